@@ -18,6 +18,7 @@ from . import network, places, processes
 from .waiting import wait_until
 
 START_S = 10
+LABS_APART = 5          # processors
 WAITING_SHELL = ["sh", "-c", '"$@"; exit $?', "sh"]
 
 
@@ -53,9 +54,16 @@ class Machine:
                 f"hf.host={places.host_number(self.name)}", f"hf.luns={c['luns']}",
                 f"hf.modules={c['kernel']['modules']}", f"hf.install={c['install'] or ''}"]
 
+    def _processor(self) -> int:
+        """A kernel and its processes take turns, at each system call: on one processor that takes half as long as
+        between two. Its neighbours have the next ones, and another lab begins elsewhere."""
+        allowed = sorted(os.sched_getaffinity(0))
+        place = [places.ARRAY, *places.node_names(self.config["nodes"])].index(self.name)
+        return allowed[(LABS_APART * sum(self.config["name"].encode()) + place) % len(allowed)]
+
     def _command(self):
         # A real computer shares its processor with no compiler: the kernels go first on this one.
-        return ["nice", "-n", "-5", "setpriv", "--pdeathsig", "KILL",
+        return ["nice", "-n", "-5", "taskset", "-c", str(self._processor()), "setpriv", "--pdeathsig", "KILL",
                 "unshare", "--pid", "--fork", "--kill-child",
                 *WAITING_SHELL, *self.config["kernel"]["program"], *self._arguments()]
 
