@@ -1,7 +1,13 @@
-"""Prepares the disk of a PostgreSQL instance the way a person would: mkfs, mount, initdb, unmount.
+"""Prepares the disk of a PostgreSQL instance: mkfs, mount, an empty database, unmount.
 
-It is done once, in one node, before the cluster knows the instance.
+It is done once, in one node, before the cluster knows the instance. The database is made on this machine, by the
+same initdb that takes ten times as long in a node.
 """
+
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
 
 BIN = "/usr/lib/postgresql/15/bin"
 
@@ -15,26 +21,36 @@ set -e
 mkfs.ext4 -q -F -E lazy_itable_init=0,lazy_journal_init=0 -m 0 {device}
 mkdir -p {mount}
 mount {device} {mount}
-install -d -o postgres -g postgres -m 700 {mount}/data
-su postgres -c '{bin}/initdb -D {mount}/data -A trust --no-sync --no-instructions' >/dev/null
-echo 'host all all {subnet} trust' >> {mount}/data/pg_hba.conf
-cat >> {mount}/data/postgresql.conf
+tar -xzm -b 512 -C {mount}
 sync -f {mount}
 umount {mount}
 """
 
 
+def _empty_database(subnet: str, settings: str) -> bytes:
+    """The folder `data`, as tar packs it."""
+    with tempfile.TemporaryDirectory(prefix="holdfast-initdb-") as folder:
+        shutil.chown(folder, "postgres")
+        subprocess.run([f"{BIN}/initdb", "-D", "data", "-A", "trust", "--no-sync"], cwd=folder, env={},
+                       user="postgres", group="postgres", extra_groups=[], stdout=subprocess.DEVNULL, check=True)
+        for name, more in (("pg_hba.conf", f"host all all {subnet} trust\n"), ("postgresql.conf", settings)):
+            with Path(folder, "data", name).open("a", encoding="utf-8") as file:
+                file.write(more)
+        return subprocess.run(["tar", "-c", "-I", "gzip -1", "data"], cwd=folder, stdout=subprocess.PIPE,
+                              check=True).stdout
+
+
 def prepare(node, device, mount, subnet="10.77.0.0/24", settings=SETTINGS):
     """Make the file system and an empty database on the disk."""
-    script = SCRIPT.format(device=device, mount=mount, subnet=subnet, bin=BIN)
-    node.run(["sh", "-c", script], timeout=180, stdin=settings.encode())
+    node.run(["sh", "-c", SCRIPT.format(device=device, mount=mount)], timeout=180,
+             stdin=_empty_database(subnet, settings))
 
 
-def sql(lab, address, statement, timeout=30):
+def sql(lab, address, statement, timeout=30, connect_s=0):
     """Run one statement through the instance's address; returns its output."""
-    done = lab.client_run(["psql", "-X", "-A", "-t", "-h", address, "-U", "postgres", "-d",
-                           "postgres", "-c", statement], capture_output=True, text=True,
-                          timeout=timeout)
+    done = lab.client_run([f"{BIN}/psql", "-X", "-A", "-t", "-h", address, "-U", "postgres", "-d",
+                           f"dbname=postgres connect_timeout={connect_s}", "-c", statement],
+                          capture_output=True, text=True, timeout=timeout)
     if done.returncode != 0:
         raise RuntimeError(f"{address}: {statement}: {done.stderr.strip()}")
     return done.stdout.strip()
