@@ -16,6 +16,7 @@ import signal
 import subprocess
 import threading
 import time
+from collections.abc import Iterable
 
 from . import paths
 from holdfast_lab import wait_until
@@ -33,10 +34,11 @@ def wall_ms():
 
 
 class RowClient:
-    """One client, writing to one instance through its address."""
+    """One client, writing to one instance through its address. It pauses rest_ms longer while nobody waits for its
+    rows, or did a second ago."""
 
-    def __init__(self, lab, address, folder, pause_ms=2, gap_ms=100):
-        self.lab, self.address = lab, address
+    def __init__(self, lab, address, folder, pause_ms=2, gap_ms=100, rest_ms=0):
+        self.lab, self.address, self.rest_ms = lab, address, rest_ms
         self.events = []
         self.file = os.path.join(folder, f"acknowledged-{address}-{wall_ms()}")
         self.log = open(self.file.replace("acknowledged", "client") + ".log", "w", encoding="utf-8")
@@ -48,7 +50,7 @@ class RowClient:
     def _command(self, pause_ms, gap_ms):
         return [paths.program("hf_client"), "--dsn", f"hostaddr={self.address} {DATABASE}",
                 "--pause-ms", str(pause_ms), "--gap-ms", str(gap_ms), "--acknowledged", self.file,
-                "--verify"]
+                "--rest-ms", str(self.rest_ms), "--verify"]
 
     def _read(self):
         for line in self.process.stdout:
@@ -65,9 +67,14 @@ class RowClient:
 
     def wait_rows(self, count, deadline_s=60):
         """Until `count` more rows are acknowledged."""
-        target = self.rows() + count
-        wait_until(lambda: self._check() or self.rows() >= target, deadline_s,
-                   f"{count} more rows on {self.address}")
+        wait_rows([self], count, deadline_s)
+
+    def has_rows(self, count: int) -> bool:
+        """In all; whoever asks waits for them."""
+        self._check()
+        if self.rest_ms and self.rows():        # by then it takes the signal
+            self.process.send_signal(signal.SIGUSR2)
+        return self.rows() >= count
 
     def _check(self):
         if self.process.poll() is not None:
@@ -118,6 +125,13 @@ class RowClient:
             if event["event"] == "verified":
                 return event
         raise ClientFailed(f"the table of {self.address} could not be read back")
+
+
+def wait_rows(clients: Iterable[RowClient], count: int, deadline_s: float = 60) -> None:
+    """Until each has so many more."""
+    targets = {client: client.rows() + count for client in clients}
+    wait_until(lambda: all([client.has_rows(target) for client, target in targets.items()]), deadline_s,
+               f"{count} more rows on {' and '.join(client.address for client in targets)}")
 
 
 class MariadbClient(RowClient):

@@ -3,6 +3,7 @@
 Failure: NotBuilt says which program is missing and what builds it.
 """
 
+import functools
 import os
 from pathlib import Path
 
@@ -18,6 +19,7 @@ def build():
     return Path(os.environ.get("HOLDFAST_BUILD", REPOSITORY / "build"))
 
 
+@functools.cache
 def program(name):
     """Path of a program that the build made. The released version (tools/released) has some of the same names."""
     for path in sorted(build().rglob(name)) if build().is_dir() else []:

@@ -10,9 +10,10 @@ import json
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
+from typing import Any
 
 from . import REPOSITORY
-from .client import RowClient, wall_ms
+from .client import RowClient, wait_rows, wall_ms
 from .cluster import INSTANCES, Cluster, CommandFailed
 from .database import sql
 from .evidence import collect, keep, write
@@ -43,6 +44,7 @@ class World:
         self.yaml = yaml.read_text(encoding="utf-8")
         self.host = WitnessHost(self.lab, folder) if yaml == HOSTED else None
         self.clients = {}
+        self.rest_ms = 0          # of the clients; who measures what they wait has none
         self.version = None       # of the configuration, since yaml was applied last
         self.checked = {}         # what the clients of the last rows() counted, by instance
         self.mixed = False        # a node may run another version
@@ -65,13 +67,13 @@ class World:
             raise
 
     def wait_home(self, deadline_s=RESTORE_S):
-        for name, node in HOME.items():
-            self.cluster.wait_online(name, node, deadline_s)
+        wait_until(lambda: (status := self.cluster.status()) and _all_home(status), deadline_s, f"online: {HOME}")
+        for name in HOME:
             wait_until(lambda n=name: self._answers(n), deadline_s, f"{name} answers a query")
 
     def _answers(self, name):
         try:
-            return sql(self.lab, INSTANCES[name]["address"], "SELECT 1") == "1"
+            return sql(self.lab, INSTANCES[name]["address"], "SELECT 1", connect_s=3) == "1"
         except (RuntimeError, subprocess.TimeoutExpired):
             return False
 
@@ -96,8 +98,10 @@ class World:
         if status["cluster"]["config_version"] != self.version:
             self.cluster.apply(self.yaml, "db2")
             self.version = wait_until(self.cluster.status, RESTORE_S, "a member")["cluster"]["config_version"]
-        for name in HOME:
-            self._bring_home(name)
+            status = None
+        if not status or not _all_home(status):
+            for name in HOME:
+                self._bring_home(name)
         self.wait_home()
 
     def _looks_whole(self):
@@ -147,14 +151,12 @@ class World:
     def rows(self, *names):
         """Clients on the instances while the scenario runs; no row may be lost or doubled."""
         self.checked = {}
-        self.clients = {n: RowClient(self.lab, INSTANCES[n]["address"], self.folder, pause_ms=PAUSE_MS)
+        self.clients = {n: RowClient(self.lab, INSTANCES[n]["address"], self.folder, PAUSE_MS, rest_ms=self.rest_ms)
                         for n in names or INSTANCES}
         try:
-            for client in self.clients.values():
-                client.wait_rows(ROWS)
+            wait_rows(self.clients.values(), ROWS)
             yield self.clients
-            for client in self.clients.values():
-                client.wait_rows(ROWS, SERVED_S)
+            wait_rows(self.clients.values(), ROWS, SERVED_S)
         finally:
             with ThreadPoolExecutor() as side_by_side:
                 found = list(zip(self.clients, side_by_side.map(_finish, self.clients.values())))
@@ -207,6 +209,11 @@ class World:
         for name, client in self.clients.items():
             write(folder, f"client.{name}",
                   "".join(json.dumps(event) + "\n" for event in client.events))
+
+
+def _all_home(status: dict[str, Any]) -> bool:
+    serving = {i["name"]: i["owner"] for i in status["instances"] if i["wanted"] and i["phase"] == "online"}
+    return HOME.items() <= serving.items()
 
 
 def _finish(client):

@@ -10,6 +10,7 @@
  *
  *   SIGTERM, SIGINT   stop, print the summary, verify if asked to
  *   SIGUSR1           print a summary and go on
+ *   SIGUSR2           somebody waits for rows: no --rest-ms for a while
  *
  * Exit: 0 fine, 1 rows lost or doubled or the table not readable, 2 usage.
  */
@@ -38,6 +39,7 @@ enum {
     ATTEMPTS_MAX = 16,
     CLEAR_WAIT_MS = 2000, /* so long the server waits for the end of the old connection */
     TABLE_MS = 2000,      /* and so long making the table may take */
+    HURRY_MS = 1000,      /* after SIGUSR2 */
 };
 
 enum row_state {
@@ -51,7 +53,8 @@ struct client {
     const char *dsn;
     const char *table;
     char name[64];
-    int pause_ms;
+    int pause_ms, rest_ms;
+    int64_t hurry_until_ms;
     bool table_made;
 
     struct ledger ledger;
@@ -197,7 +200,8 @@ static void answered(struct client *c)
         learn_patience(c);
         c->last_error[0] = 0;
         c->row = ROW_NONE;
-        c->next_row_ms = now_ms() + c->pause_ms;
+        c->ledger.rested_ms = now_ms() < c->hurry_until_ms ? 0 : c->rest_ms;
+        c->next_row_ms = now_ms() + c->pause_ms + c->ledger.rested_ms;
     }
 }
 
@@ -375,6 +379,7 @@ static int open_signals(void)
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
     sigaddset(&set, SIGUSR1);
+    sigaddset(&set, SIGUSR2);
     sigprocmask(SIG_BLOCK, &set, NULL);
     signal(SIGPIPE, SIG_IGN);
     return signalfd(-1, &set, SFD_NONBLOCK | SFD_CLOEXEC);
@@ -389,6 +394,8 @@ static void run(struct client *c, size_t rows_max)
 
         if (signo == SIGUSR1)
             ledger_summary(&c->ledger);
+        else if (signo == SIGUSR2)
+            c->hurry_until_ms = now_ms() + HURRY_MS;
         else if (signo || (rows_max && c->ledger.count >= rows_max))
             break;
     }
@@ -403,6 +410,7 @@ static void usage(void)
           "  --dsn CONNINFO        where to write, as libpq takes it\n"
           "  --table NAME          default hf_rows; made if missing\n"
           "  --pause-ms N          between an acknowledgement and the next row; default 2\n"
+          "  --rest-ms N           so much longer, but for a second after each SIGUSR2\n"
           "  --gap-ms N            report longer gaps between acknowledgements; default 100\n"
           "  --rows N              stop after so many; default: at SIGTERM\n"
           "  --acknowledged FILE   append the acknowledged ids here\n"
@@ -424,6 +432,7 @@ static const struct option long_options[] = {
     {"dsn", required_argument, NULL, 'd'},
     {"table", required_argument, NULL, 't'},
     {"pause-ms", required_argument, NULL, 'p'},
+    {"rest-ms", required_argument, NULL, 'r'},
     {"gap-ms", required_argument, NULL, 'g'},
     {"rows", required_argument, NULL, 'n'},
     {"acknowledged", required_argument, NULL, 'a'},
@@ -444,6 +453,9 @@ static void take_option(struct client *c, struct settings *s, int option)
         break;
     case 'p':
         c->pause_ms = (int)strtol(optarg, NULL, 10);
+        break;
+    case 'r':
+        c->rest_ms = (int)strtol(optarg, NULL, 10);
         break;
     case 'g':
         c->ledger.gap_ms = (int)strtol(optarg, NULL, 10);

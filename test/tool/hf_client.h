@@ -73,7 +73,8 @@ struct ledger {
     size_t outage_count, outage_room;
     int64_t last_ms; /* wall clock of the last acknowledgement, 0 = none */
     int64_t last_mono_us;
-    int gap_ms; /* what counts as an outage */
+    int gap_ms;    /* what counts as an outage, */
+    int rested_ms; /* beyond what the client has rested since the last row */
     FILE *log;
     FILE *acknowledged; /* may be NULL */
 };

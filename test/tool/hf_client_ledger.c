@@ -68,7 +68,7 @@ void ledger_acknowledge(struct ledger *ledger, uint64_t id)
     }
     if (ledger->last_ms == 0)
         ledger_event(ledger, "first", NULL);
-    else if (gap_ms > ledger->gap_ms)
+    else if (gap_ms > ledger->gap_ms + ledger->rested_ms)
         add_outage(ledger, (struct outage){.start_ms = wall - gap_ms, .end_ms = wall});
     ledger->last_ms = wall;
     ledger->last_mono_us = now_us;

@@ -65,7 +65,7 @@ def _untouched_by(world, clients, names, network):
     since = wall_ms()
     world.lab.cut("db1", network)
     for name in names:
-        wait_until(lambda n=name: clients[n].rows() > marks[n] + 500, 60, f"{name} goes on")
+        wait_until(lambda n=name: clients[n].has_rows(marks[n] + 501), 60, f"{name} goes on")
     up = [n["name"] for n in world.cluster.status("db2")["nodes"] if n["state"] == "up"]
     expect(up == ["db1", "db2", "db3"], f"all nodes stay members over the other link: {up}")
     _wait_links_down(world, {"db1": {(network, ("db2", "db3"))}, "db2": {(network, ("db1",))},
