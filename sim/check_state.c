@@ -62,7 +62,7 @@ static void cover_reasons(struct sim_world *world, uint8_t n)
     if (node->seen_index == state->index)
         return;
     node->seen_index = state->index;
-    for (unsigned i = 0; i < SIM_INSTANCES; i++) {
+    for (unsigned i = 0; i < state->instance_end; i++) {
         const struct hf_instance_state *instance = &state->instances[i];
         coverage->reasons[instance->reason.code % HF_REASON_COUNT]++;
         for (unsigned r = 0; r < instance->takeover.rejection_count; r++)

@@ -62,6 +62,8 @@ bool sim_path_works(const struct sim_world *world, uint8_t n)
 void sim_look_for_disks(struct sim_world *world, uint8_t n)
 {
     struct sim_node *node = &world->node[n];
+    if (node->disk_path && !node->lacking)
+        return;
     for (uint16_t i = 0; i < SIM_INSTANCES && node->daemon && !node->frozen; i++) {
         const struct hf_state *state = hf_core_state(node->core);
         bool disks = i < state->instance_end && state->spec.instances[i].disk_count;

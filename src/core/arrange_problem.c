@@ -291,9 +291,22 @@ static void list_instances(struct hf_core *core)
     }
 }
 
+/* As nearly always: all that is wanted has its place, and nobody asks for room. */
+static bool all_placed(const struct hf_core *core)
+{
+    for (unsigned k = 0; k < core->order_count; k++) {
+        uint16_t i = core->order[k];
+        if (core->arrange.need[i] != HF_NEED_PLACED && core->state.instances[i].wanted)
+            return false;
+    }
+    return true;
+}
+
 bool hf_arrange_problem(struct hf_core *core)
 {
     struct hf_arrange *arrange = &core->arrange;
+    if (all_placed(core))
+        return true;
     list_instances(core);
     put_nodes(core);
     if (!check_movers(core))

@@ -3,46 +3,8 @@
 #include <string.h>
 
 #include "base/assert.h"
-#include "base/planted.h"
 #include "core/limits.h"
-
-static inline uint64_t load(const uint8_t *at, unsigned size)
-{
-    switch (size) {
-    case 1:
-        return *at;
-    case 2: {
-        uint16_t value;
-        memcpy(&value, at, 2);
-        return value;
-    }
-    case 4: {
-        uint32_t value;
-        memcpy(&value, at, 4);
-        return value;
-    }
-    case 8: {
-        uint64_t value;
-        memcpy(&value, at, 8);
-        return value;
-    }
-    }
-    hf_assert_fail("size of a number", __FILE__, __LINE__);
-}
-
-static void store(uint8_t *at, unsigned size, uint64_t value)
-{
-    uint16_t value16 = (uint16_t)value;
-    uint32_t value32 = (uint32_t)value;
-    if (size == 1)
-        *at = (uint8_t)value;
-    else if (size == 2)
-        memcpy(at, &value16, 2);
-    else if (size == 4)
-        memcpy(at, &value32, 4);
-    else
-        memcpy(at, &value, 8);
-}
+#include "core/rows.h"
 
 /* The next bytes of a writer; NULL = it has no room for them. */
 static inline uint8_t *claim(struct hf_writer_buf *out, size_t length)
@@ -145,50 +107,47 @@ static unsigned number_size(uint64_t value)
     return value ? (71u - (unsigned)__builtin_clzll(value)) / 8u : 1u;
 }
 
-/* How many elements of a field are in use. */
-static unsigned used_count(const struct hf_field *field, const uint8_t *structure)
-{
-    if (field->count_offset == HF_NO_COUNT)
-        return field->count;
-    unsigned count = structure[field->count_offset];
-    HF_ASSERT(count <= field->count);
-    return count;
-}
-
-#define FIELD_HEAD 3u /* tag and length */
-
 /* Room for a field whose payload has at most this many bytes; its head is written. NULL = none. */
 static inline uint8_t *field_begin(struct hf_writer_buf *out, uint8_t tag, size_t length)
 {
-    uint8_t *at = claim(out, FIELD_HEAD + length);
+    uint8_t *at = claim(out, HF_FIELD_HEAD + length);
     if (!at)
         return NULL;
     at[0] = tag;
     at[1] = (uint8_t)length;
     at[2] = (uint8_t)(length >> 8);
-    return at + FIELD_HEAD;
+    return at + HF_FIELD_HEAD;
 }
 
-static void encode_number(struct hf_writer_buf *out, const struct hf_field *field, uint64_t value)
+/* The bytes of a number as they are written, and the other way. */
+static uint64_t little_endian(uint64_t value)
 {
-    uint8_t *to = field_begin(out, field->tag, number_size(value));
-    if (!to)
-        return;
-    do
-        *to++ = (uint8_t)value;
-    while (value >>= 8);
+    return __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__ ? value : __builtin_bswap64(value);
 }
 
-static void encode_text(struct hf_writer_buf *out, const struct hf_field *field, const uint8_t *at)
+/* All eight bytes at once where there is room; what is behind its own is written over next. */
+void hf_field_write_number(struct hf_writer_buf *out, uint8_t tag, uint64_t value)
 {
-    size_t length = strlen((const char *)at);
-    uint8_t *to = field_begin(out, field->tag, length);
+    unsigned size = number_size(value);
+    uint64_t bytes = little_endian(value);
+    bool roomy = out->room - out->length >= HF_FIELD_HEAD + sizeof(bytes);
+    uint8_t *to = field_begin(out, tag, size);
+    if (to && roomy)
+        memcpy(to, &bytes, sizeof(bytes));
+    else if (to)
+        memcpy(to, &bytes, size);
+}
+
+void hf_field_write_text(struct hf_writer_buf *out, uint8_t tag, const uint8_t *text)
+{
+    size_t length = strlen((const char *)text);
+    uint8_t *to = field_begin(out, tag, length);
     if (to)
-        memcpy(to, at, length);
+        memcpy(to, text, length);
 }
 
-static void encode_struct(struct hf_writer_buf *out, const struct hf_field *field,
-                          const uint8_t *at)
+void hf_field_write_struct(struct hf_writer_buf *out, const struct hf_field *field,
+                           const uint8_t *at)
 {
     uint8_t *payload = field_begin(out, field->tag, 0);
     size_t from = out->length;
@@ -201,115 +160,52 @@ static void encode_struct(struct hf_writer_buf *out, const struct hf_field *fiel
     payload[-1] = (uint8_t)(length >> 8);
 }
 
-static void encode_element(struct hf_writer_buf *out, const struct hf_field *field,
-                           const uint8_t *at)
-{
-    switch ((enum hf_field_kind)field->kind) {
-    case HF_FIELD_TEXT:
-        encode_text(out, field, at);
-        return;
-    case HF_FIELD_STRUCT:
-        encode_struct(out, field, at);
-        return;
-    case HF_FIELD_U8:
-    case HF_FIELD_U16:
-    case HF_FIELD_U32:
-    case HF_FIELD_U64:
-    case HF_FIELD_BOOL:
-        encode_number(out, field, load(at, field->size));
-        return;
-    }
-}
-
-/* A single field at its empty value is not written; elements of an array always are. */
-static bool is_empty(const struct hf_field *field, const uint8_t *at)
-{
-    if (field->kind == HF_FIELD_STRUCT)
-        return false;
-    return field->kind == HF_FIELD_TEXT ? !at[0] : load(at, field->size) == field->empty;
-}
-
-static bool is_newer(const struct hf_field *field, uint16_t format)
-{
-    return format != HF_FORMAT_ALL && field->since > format;
-}
-
 void hf_encode(struct hf_writer_buf *out, const struct hf_table *table, const void *structure)
 {
     const uint8_t *base = structure;
-    for (unsigned f = 0; f < table->field_count; f++) {
-        const struct hf_field *field = &table->fields[f];
-        const uint8_t *at = base + field->offset;
-        if (is_newer(field, out->format) && !HF_PLANTED(NEWER_FIELDS_WRITTEN))
-            continue;
-        if (field->count == 1 && field->count_offset == HF_NO_COUNT) {
-            if (!is_empty(field, at))
-                encode_element(out, field, at);
-            continue;
-        }
-        unsigned count = used_count(field, base);
-        for (unsigned i = 0; i < count; i++)
-            encode_element(out, field, at + (size_t)i * field->size);
-    }
+    table->write(out, base);
     if (table->ext_offset != HF_NO_COUNT)
         hf_write_bytes(out, base + table->ext_offset,
-                       load(base + table->ext_len_offset, sizeof(uint16_t)));
-}
-
-/* In zeroed bytes. Elements of a list are nothing yet; each is cleared when it comes. */
-static void set_empty_values(const struct hf_table *table, uint8_t *base)
-{
-    for (unsigned f = 0; f < table->field_count; f++) {
-        const struct hf_field *field = &table->fields[f];
-        if (!field->empty && field->kind != HF_FIELD_STRUCT)
-            continue; /* nearly all */
-        if (field->count != 1 || field->count_offset != HF_NO_COUNT)
-            continue;
-        if (field->kind == HF_FIELD_STRUCT)
-            set_empty_values(field->table, base + field->offset);
-        else
-            store(base + field->offset, field->size, field->empty);
-    }
+                       hf_number_load(base + table->ext_len_offset, sizeof(uint16_t)));
 }
 
 void hf_table_clear(const struct hf_table *table, void *structure)
 {
     memset(structure, 0, table->size);
-    set_empty_values(table, structure);
+    table->set_empty(structure);
 }
 
-/* Fields usually come in the table's order: the search begins where the last one ended. */
-static const struct hf_field *find_field(const struct hf_table *table, uint8_t tag, unsigned *from)
+/* Of the next field; NULL = it is cut off. */
+static inline const uint8_t *take_payload(struct hf_reader_buf *in, size_t *ret_length)
 {
-    for (unsigned k = 0; k < table->field_count; k++) {
-        unsigned f = *from + k < table->field_count ? *from + k : *from + k - table->field_count;
-        if (table->fields[f].tag != tag)
-            continue;
-        *from = f;
-        return &table->fields[f];
+    const uint8_t *head = take(in, HF_FIELD_HEAD);
+    *ret_length = head ? head[1] | (size_t)head[2] << 8 : 0;
+    return head ? take(in, *ret_length) : NULL;
+}
+
+bool hf_field_read_number(struct hf_reader_buf *in, uint64_t *ret_value)
+{
+    size_t length;
+    uint64_t bytes;
+    const uint8_t *payload = take_payload(in, &length);
+    if (!payload || length < 1 || length > sizeof(bytes))
+        return false;
+    if (in->at < sizeof(bytes)) {
+        *ret_value = number_at(payload, length);
+        return true;
     }
-    return NULL;
-}
-
-static bool decode_number(const struct hf_field *field, const uint8_t *payload, size_t length,
-                          uint8_t *at)
-{
-    if (length < 1 || length > 8)
-        return false;
-    uint64_t value = number_at(payload, length);
-    if (field->size < 8 && value >> (8 * field->size))
-        return false;
-    if (field->kind == HF_FIELD_BOOL && value > 1)
-        return false;
-    store(at, field->size, value);
+    memcpy(&bytes, payload + length - sizeof(bytes),
+           sizeof(bytes)); /* the eight that end with it */
+    *ret_value = little_endian(bytes) >> 8 * (sizeof(bytes) - length);
     return true;
 }
 
 /* Into bytes that are zero. */
-static bool decode_text(const struct hf_field *field, const uint8_t *payload, size_t length,
-                        uint8_t *at)
+bool hf_field_read_text(struct hf_reader_buf *in, const struct hf_field *field, uint8_t *at)
 {
-    if (length >= field->size)
+    size_t length;
+    const uint8_t *payload = take_payload(in, &length);
+    if (!payload || length >= field->size)
         return false;
     for (size_t i = 0; i < length; i++) {
         if (!payload[i])
@@ -319,85 +215,44 @@ static bool decode_text(const struct hf_field *field, const uint8_t *payload, si
     return true;
 }
 
-static bool decode_element(const struct hf_field *field, const uint8_t *payload, size_t length,
-                           uint16_t format, uint8_t *at)
+bool hf_field_read_struct(struct hf_reader_buf *in, const struct hf_field *field, uint8_t *at)
 {
-    switch ((enum hf_field_kind)field->kind) {
-    case HF_FIELD_TEXT:
-        return decode_text(field, payload, length, at);
-    case HF_FIELD_STRUCT: {
-        struct hf_reader_buf in = {payload, length, 0, false, format};
-        return hf_decode(&in, field->table, at);
-    }
-    case HF_FIELD_U8:
-    case HF_FIELD_U16:
-    case HF_FIELD_U32:
-    case HF_FIELD_U64:
-    case HF_FIELD_BOOL:
-        return decode_number(field, payload, length, at);
-    }
-    return false;
+    struct hf_reader_buf inner = {.format = in->format};
+    inner.bytes = take_payload(in, &inner.length);
+    return inner.bytes && hf_decode(&inner, field->table, at);
 }
 
 /* A field of a newer version: kept as it came, if the structure has room for such. */
-static bool keep_unknown(const struct hf_table *table, uint8_t *base, const uint8_t *from,
-                         size_t length)
+static bool keep_unknown(struct hf_reader_buf *in, const struct hf_table *table, uint8_t *base)
 {
+    size_t length;
+    const uint8_t *from = in->bytes + in->at;
+    if (!take_payload(in, &length))
+        return false;
     if (table->ext_offset == HF_NO_COUNT)
         return true;
-    size_t used = (size_t)load(base + table->ext_len_offset, sizeof(uint16_t));
+    size_t used = (size_t)hf_number_load(base + table->ext_len_offset, sizeof(uint16_t));
+    length += HF_FIELD_HEAD;
     if (length > HF_EXT_MAX - used)
         return false;
     memcpy(base + table->ext_offset + used, from, length);
-    store(base + table->ext_len_offset, sizeof(uint16_t), used + length);
+    hf_number_store(base + table->ext_len_offset, sizeof(uint16_t), used + length);
     return true;
 }
 
-/* Elements of an array arrive one after the other: where does the next one go? NULL = too many. */
-static uint8_t *element_place(const struct hf_table *table, const struct hf_field *field,
-                              uint8_t *base, uint8_t *seen)
-{
-    unsigned f = (unsigned)(field - table->fields);
-    if (seen[f] >= field->count)
-        return NULL;
-    uint8_t *at = base + field->offset + (size_t)seen[f] * field->size;
-    seen[f]++;
-    if (field->count_offset != HF_NO_COUNT)
-        base[field->count_offset] = seen[f];
-    return at;
-}
-
-#define FIELDS_MAX 48u
-
+/* Fields usually come in the table's order, and one pass over its rows takes them all. */
 bool hf_decode(struct hf_reader_buf *in, const struct hf_table *table, void *structure)
 {
-    uint8_t *base = structure;
-    uint8_t seen[FIELDS_MAX] = {0};
-    unsigned from_field = 0;
-    HF_ASSERT(table->field_count <= FIELDS_MAX);
+    uint8_t seen[HF_ROWS_MAX] = {0};
     hf_table_clear(table, structure);
     while (in->at < in->length) {
-        const uint8_t *from = take(in, FIELD_HEAD);
-        size_t length = from ? from[1] | (size_t)from[2] << 8 : 0;
-        const uint8_t *payload = from ? take(in, length) : NULL;
-        if (!payload)
+        size_t before = in->at;
+        if (!table->read(in, structure, seen))
             return false;
-        const struct hf_field *field = find_field(table, from[0], &from_field);
-        if (!field || is_newer(field, in->format)) {
-            if (!keep_unknown(table, base, from, length + FIELD_HEAD))
-                return false;
-            continue;
-        }
-        uint8_t *at = element_place(table, field, base, seen);
-        if (!at || !decode_element(field, payload, length, in->format, at))
+        if (in->at == before && !keep_unknown(in, table, structure))
             return false;
     }
     return !in->bad;
-}
-
-static bool is_single(const struct hf_field *field)
-{
-    return field->count == 1 && field->count_offset == HF_NO_COUNT;
 }
 
 /* Whether a field says anything. */
@@ -405,9 +260,10 @@ static bool says(const struct hf_field *field, const uint8_t *base)
 {
     const uint8_t *at = base + field->offset;
     if (field->count_offset != HF_NO_COUNT)
-        return used_count(field, base) > 0;
+        return hf_field_used(field, base) > 0;
     for (unsigned i = 0; i < field->count; i++) {
-        if (field->kind == HF_FIELD_STRUCT || !is_empty(field, at + (size_t)i * field->size))
+        if (field->kind == HF_FIELD_STRUCT ||
+            !hf_field_is_empty(field, at + (size_t)i * field->size))
             return true;
     }
     return false;
@@ -421,7 +277,7 @@ uint16_t hf_table_needs(const struct hf_table *table, const void *structure)
         const struct hf_field *field = &table->fields[f];
         if (field->since > needs && says(field, base))
             needs = field->since;
-        unsigned count = field->kind == HF_FIELD_STRUCT ? used_count(field, base) : 0;
+        unsigned count = field->kind == HF_FIELD_STRUCT ? hf_field_used(field, base) : 0;
         for (unsigned i = 0; i < count; i++) {
             const uint8_t *at = base + field->offset + (size_t)i * field->size;
             uint16_t inner = hf_table_needs(field->table, at);
@@ -436,10 +292,7 @@ static void empty_field(const struct hf_field *field, uint8_t *base)
     memset(base + field->offset, 0, (size_t)field->count * field->size);
     if (field->count_offset != HF_NO_COUNT)
         base[field->count_offset] = 0;
-    else if (is_single(field) && field->kind == HF_FIELD_STRUCT)
-        set_empty_values(field->table, base + field->offset);
-    else if (is_single(field) && field->empty)
-        store(base + field->offset, field->size, field->empty);
+    hf_field_set_empty(field, base);
 }
 
 void hf_table_limit(const struct hf_table *table, void *structure, uint16_t format)
@@ -447,11 +300,11 @@ void hf_table_limit(const struct hf_table *table, void *structure, uint16_t form
     uint8_t *base = structure;
     for (unsigned f = 0; f < table->field_count; f++) {
         const struct hf_field *field = &table->fields[f];
-        if (is_newer(field, format)) {
+        if (hf_field_is_newer(field, format)) {
             empty_field(field, base);
             continue;
         }
-        unsigned count = field->kind == HF_FIELD_STRUCT ? used_count(field, base) : 0;
+        unsigned count = field->kind == HF_FIELD_STRUCT ? hf_field_used(field, base) : 0;
         for (unsigned i = 0; i < count; i++)
             hf_table_limit(field->table, base + field->offset + (size_t)i * field->size, format);
     }

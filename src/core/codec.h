@@ -45,14 +45,6 @@ struct hf_field {
 
 #define HF_NO_COUNT 0xffffu
 
-struct hf_table {
-    const struct hf_field *fields;
-    uint16_t field_count;
-    uint16_t size;           /* of the structure */
-    uint16_t ext_offset;     /* uint8_t[HF_EXT_MAX], or HF_NO_COUNT */
-    uint16_t ext_len_offset; /* uint16_t */
-};
-
 struct hf_writer_buf {
     uint8_t *bytes;
     size_t room;
@@ -67,6 +59,18 @@ struct hf_reader_buf {
     size_t at;
     bool bad;
     uint16_t format; /* newer fields are not known; HF_FORMAT_ALL = all are */
+};
+
+struct hf_table {
+    const struct hf_field *fields;
+    uint16_t field_count;
+    uint16_t size;           /* of the structure */
+    uint16_t ext_offset;     /* uint8_t[HF_EXT_MAX], or HF_NO_COUNT */
+    uint16_t ext_len_offset; /* uint16_t */
+    /* Its rows, compiled (rows.h). read takes the fields that come next in their order. */
+    void (*set_empty)(uint8_t *base);
+    void (*write)(struct hf_writer_buf *out, const uint8_t *base);
+    bool (*read)(struct hf_reader_buf *in, uint8_t *base, uint8_t *seen);
 };
 
 void hf_write_u8(struct hf_writer_buf *out, uint8_t value);

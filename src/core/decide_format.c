@@ -32,6 +32,8 @@ static uint16_t spoken_by_all(const struct hf_core *core, uint64_t nodes)
 /* Not while one of them is away: it may come back with another version than it had. */
 void hf_propose_format(struct hf_core *core, struct hf_proposal *proposal)
 {
+    if (core->config.speaks <= core->state.format)
+        return;
     uint64_t up = hf_up_nodes(core), nodes = readers(core);
     bool settled = core->synced_self && core->state.members == up &&
                    core->state.coordinator == core->config.node;

@@ -305,8 +305,10 @@ static bool must_wait_for_fence(const struct hf_case *v, uint8_t lost)
 static uint8_t unfenced(struct hf_core *core, uint16_t i, uint64_t set)
 {
     const struct hf_spec *spec = &core->state.spec;
+    if (hf_spec_reserves(spec, i))
+        return HF_NODE_NONE;
     uint64_t others = hf_spec_possible(spec, &spec->instances[i]) & ~hf_up_nodes(core) & set;
-    for (uint8_t n = 0; !hf_spec_reserves(spec, i) && n < HF_NODES_MAX; n++) {
+    for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
         if (!(others & hf_bit(n)) || core->state.nodes[n].fenced)
             continue;
         if (!hf_node_lost(core, n) || hf_fence_missing(core, i, n) != HF_FENCE_DONE)

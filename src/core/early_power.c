@@ -179,6 +179,8 @@ static bool is_open(const struct hf_core *core, uint8_t n)
 static void watch_shot(struct hf_core *core, uint8_t n)
 {
     struct hf_shot *shot = &core->shot[n];
+    if (!shot->id && !shot->done && !shot->gone)
+        return;
     bool up = hf_up_nodes(core) & hf_bit(n);
     bool in_ring = core->quorum.nodes & hf_bit(n);
     uint64_t until = shot->seen_ms + fresh_ms(core);

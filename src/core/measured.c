@@ -32,7 +32,7 @@ static const struct hf_field item_rows[] = {
     HF_INSTANCE(M, 1, instance),
     HF_FIXED(M, 2, HF_FIELD_U64, amount),
 };
-static HF_TABLE(item_table, M, item_rows);
+HF_TABLE_STATIC(item_table, M, item_rows);
 #undef M
 
 static bool differs(const uint64_t a[HF_RESOURCES], const uint64_t b[HF_RESOURCES])

@@ -105,13 +105,13 @@ static bool in_service(const struct hf_core *core, uint16_t i, uint8_t node)
 bool hf_network_worse(const struct hf_core *core, uint16_t i, uint8_t node)
 {
     uint8_t level = core->network[node];
-    uint64_t possible = hf_spec_possible(&core->state.spec, &core->state.spec.instances[i]);
-    if (!hf_network_matters(core, i) || level == HF_NETWORK_UNKNOWN || level == HF_NETWORK_WHOLE)
+    if (level == HF_NETWORK_UNKNOWN || level == HF_NETWORK_WHOLE || !hf_network_matters(core, i))
         return false;
     if (!settled(core, node))
         return false;
     if (HF_PLANTED(NETWORKS_NOT_COMPARED))
         return true;
+    uint64_t possible = hf_spec_possible(&core->state.spec, &core->state.spec.instances[i]);
     for (uint8_t n = 0; n < core->state.node_end; n++) {
         if (n != node && possible & hf_bit(n) && core->network[n] > level && settled(core, n) &&
             in_service(core, i, n))

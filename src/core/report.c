@@ -179,8 +179,6 @@ static void tell_network(struct hf_core *core)
     struct hf_head head = hf_head_empty();
     struct hf_report report = {
         .instance = HF_INSTANCE_NONE, .flags = HF_REPORT_NODE, .status = core->network_own};
-    if (!core->network_report)
-        return;
     core->network_report = false;
     hf_message_begin(&out, bytes, sizeof(bytes), HF_MESSAGE_REPORT, &head);
     hf_message_item(&out, &hf_table_report, &report);
@@ -191,11 +189,11 @@ void hf_reports_send(struct hf_core *core)
 {
     if (!core->synced_self || hf_arena_room(core) < 2 * HF_MESSAGE_MAX)
         return;
-    tell_network(core);
+    if (core->network_report)
+        tell_network(core);
     hf_power_tell(core);
     uint8_t bytes[HF_MESSAGE_MAX];
     struct hf_writer_buf out;
-    struct hf_head head = hf_head_empty();
     unsigned count = 0;
     for (uint16_t i = 0; i < core->state.instance_end; i++) {
         if (!core->local[i].report || !core->state.spec.instances[i].name[0])
@@ -213,8 +211,10 @@ void hf_reports_send(struct hf_core *core)
         struct hf_report report = make_report(core, i);
         core->local[i].doubt = !(report.flags & HF_REPORT_CLEAN) &&
                                !(core->local[i].inspected && HF_PLANTED(CLEAN_NOT_TOLD));
-        if (!count)
+        if (!count) {
+            struct hf_head head = hf_head_empty();
             hf_message_begin(&out, bytes, sizeof(bytes), HF_MESSAGE_REPORT, &head);
+        }
         hf_message_item(&out, &hf_table_report, &report);
         count++;
     }

@@ -115,6 +115,13 @@ static void write_position(struct hf_writer_buf *out, const struct hf_state *sta
                           &state->history[at - AT_HISTORY]);
 }
 
+/* A short history has nothing at its other positions. */
+static uint32_t position_after(const struct hf_state *state, uint32_t at)
+{
+    bool rest = at >= AT_HISTORY && at < AT_VERSIONS && at - AT_HISTORY >= state->history_count;
+    return rest ? AT_VERSIONS : at + 1;
+}
+
 size_t hf_core_snapshot(const struct hf_core *core, uint32_t *cursor, uint8_t *bytes, size_t room)
 {
     uint32_t from = *cursor;
@@ -133,7 +140,7 @@ size_t hf_core_snapshot(const struct hf_core *core, uint32_t *cursor, uint8_t *b
             out.length = before;
             break;
         }
-        ++*cursor;
+        *cursor = position_after(&core->state, *cursor);
     }
     HF_ASSERT(*cursor > from); /* the largest record fits into a message */
     return hf_message_end(&out);

@@ -8,6 +8,7 @@
 #define HF_CORE_TABLES_H
 
 #include "core/codec.h"
+#include "core/rows.h"
 
 extern const struct hf_table hf_table_reason;
 extern const struct hf_table hf_table_cluster_spec;
@@ -58,17 +59,20 @@ extern const struct hf_table hf_table_version;
         .size = (uint16_t)sizeof(((T *)0)->m), .count = 1, .count_offset = HF_NO_COUNT,            \
         .table = (table_)                                                                          \
     }
-#define HF_TABLE(name_, T, rows_)                                                                  \
-    const struct hf_table name_ = {.fields = (rows_),                                              \
-                                   .field_count = sizeof(rows_) / sizeof((rows_)[0]),              \
-                                   .size = (uint16_t)sizeof(T),                                    \
-                                   .ext_offset = HF_NO_COUNT,                                      \
-                                   .ext_len_offset = HF_NO_COUNT}
-#define HF_TABLE_EXT(name_, T, rows_)                                                              \
-    const struct hf_table name_ = {.fields = (rows_),                                              \
-                                   .field_count = sizeof(rows_) / sizeof((rows_)[0]),              \
-                                   .size = (uint16_t)sizeof(T),                                    \
-                                   .ext_offset = (uint16_t)offsetof(T, ext),                       \
-                                   .ext_len_offset = (uint16_t)offsetof(T, ext_len)}
+#define HF_TABLE_(linkage, name, T, rows, ext_offset_, ext_len_offset_)                            \
+    HF_ROWS_COMPILED(rows);                                                                        \
+    linkage struct hf_table name = {.fields = (rows),                                              \
+                                    .field_count = HF_ROWS_COUNT(rows),                            \
+                                    .size = (uint16_t)sizeof(T),                                   \
+                                    .ext_offset = (uint16_t)(ext_offset_),                         \
+                                    .ext_len_offset = (uint16_t)(ext_len_offset_),                 \
+                                    .set_empty = rows##_set_empty,                                 \
+                                    .write = rows##_write,                                         \
+                                    .read = rows##_read}
+#define HF_TABLE(name, T, rows) HF_TABLE_(const, name, T, rows, HF_NO_COUNT, HF_NO_COUNT)
+#define HF_TABLE_STATIC(name, T, rows)                                                             \
+    HF_TABLE_(static const, name, T, rows, HF_NO_COUNT, HF_NO_COUNT)
+#define HF_TABLE_EXT(name, T, rows)                                                                \
+    HF_TABLE_(const, name, T, rows, offsetof(T, ext), offsetof(T, ext_len))
 
 #endif

@@ -7,7 +7,7 @@ static const struct hf_field agent_rows[] = {
     HF_TEXT(A, 1, program), HF_TEXT(A, 2, options_file), HF_U32(A, 3, timeout_ms),
     HF_U32(A, 4, delay_ms), HF_BOOL(A, 5, leave_off),
 };
-static HF_TABLE(agent_table, A, agent_rows);
+HF_TABLE_STATIC(agent_table, A, agent_rows);
 #undef A
 
 #define C struct hf_cluster_spec
@@ -63,7 +63,7 @@ static const struct hf_field disk_rows[] = {
     HF_TEXT(D, 3, options),
     HF_U8(D, 4, type),
 };
-static HF_TABLE(disk_table, D, disk_rows);
+HF_TABLE_STATIC(disk_table, D, disk_rows);
 #undef D
 
 #define B struct hf_database_spec
@@ -71,7 +71,7 @@ static const struct hf_field database_rows[] = {
     HF_TEXT(B, 1, name),
     HF_U8(B, 2, written_by),
 };
-static HF_TABLE(database_table, B, database_rows);
+HF_TABLE_STATIC(database_table, B, database_rows);
 #undef B
 
 #define E struct hf_engine_spec
@@ -79,7 +79,7 @@ static const struct hf_field engine_rows[] = {
     HF_U8(E, 1, type),   HF_U16(E, 2, version), HF_U16(E, 3, port),      HF_TEXT(E, 4, data),
     HF_TEXT(E, 5, user), HF_TEXT(E, 6, unit),   HF_TEXT(E, 7, settings),
 };
-static HF_TABLE(engine_table, E, engine_rows);
+HF_TABLE_STATIC(engine_table, E, engine_rows);
 #undef E
 
 #define K struct hf_check_spec
@@ -89,7 +89,7 @@ static const struct hf_field check_rows[] = {
     HF_TEXT(K, 3, query),
     HF_TEXT(K, 4, expect),
 };
-static HF_TABLE(check_table, K, check_rows);
+HF_TABLE_STATIC(check_table, K, check_rows);
 #undef K
 
 #define H struct hf_health_spec
@@ -98,7 +98,7 @@ static const struct hf_field health_rows[] = {
     HF_U32(H, 2, timeout_ms),
     HF_STRUCTS(H, 3, checks, check_count, &check_table),
 };
-static HF_TABLE(health_table, H, health_rows);
+HF_TABLE_STATIC(health_table, H, health_rows);
 #undef H
 
 #define F struct hf_failure_spec
@@ -107,7 +107,7 @@ static const struct hf_field failure_rows[] = {
     HF_U8(F, 3, failovers), HF_U32(F, 4, failover_period_ms),
     HF_U32(F, 5, retry_ms),
 };
-static HF_TABLE(failure_table, F, failure_rows);
+HF_TABLE_STATIC(failure_table, F, failure_rows);
 #undef F
 
 #define P struct hf_companion_spec
@@ -115,7 +115,7 @@ static const struct hf_field companion_rows[] = {
     HF_TEXT(P, 1, unit),
     HF_BOOL(P, 2, failover),
 };
-static HF_TABLE(companion_table, P, companion_rows);
+HF_TABLE_STATIC(companion_table, P, companion_rows);
 #undef P
 
 #define I struct hf_instance_spec

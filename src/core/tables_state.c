@@ -15,7 +15,7 @@ static const struct hf_field rejection_rows[] = {
     HF_NODE(J, 1, node),
     HF_STRUCT(J, 2, reason, &hf_table_reason),
 };
-static HF_TABLE(rejection_table, J, rejection_rows);
+HF_TABLE_STATIC(rejection_table, J, rejection_rows);
 #undef J
 
 #define T struct hf_takeover
@@ -31,7 +31,7 @@ static const struct hf_field takeover_rows[] = {
     HF_U64(T, 9, preempted_key),
     HF_STRUCTS(T, 10, rejections, rejection_count, &rejection_table),
 };
-static HF_TABLE(takeover_table, T, takeover_rows);
+HF_TABLE_STATIC(takeover_table, T, takeover_rows);
 #undef T
 
 #define I struct hf_instance_state
