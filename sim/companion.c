@@ -57,7 +57,7 @@ void sim_companions_set(struct sim_world *world, uint8_t n, uint16_t i, uint16_t
 /* One fails for a moment, or for good; on one node, or wherever it runs. */
 void sim_companions_fault(struct sim_world *world, const struct sim_fault *fault, bool set)
 {
-    uint16_t i = (uint16_t)(fault->b % 8);
+    uint16_t i = (uint16_t)(fault->b % world->aimed);
     uint16_t one = (uint16_t)(1u << (fault->b >> 8 & 1));
     uint16_t bad = fault->b >> 9 & 1 ? one : (uint16_t)(one << 8 | one);
     for (uint8_t n = 0; n < world->nodes; n++) {

@@ -3,19 +3,20 @@
  *
  * What goes wrong nearly always does with few nodes, few instances and a few faults in each other's
  * trouble. So most seeds leave out the rest of what they drew, and a whole world costs the time of
- * ten of them; one in WHOLE_EVERY keeps it all. ALIKE seeds begin in one cluster, drawn from their
- * root: it is made once for all of them (saved.c), and what happens to it is each one's own.
+ * ten of them; one in WHOLE_EVERY keeps it all. SIM_ALIKE seeds begin in one cluster, drawn from
+ * their root: it is made once for all of them (saved.c), and what happens to it is each one's own.
  * With SIM_ALONE a seed is its own root, written a123; with SIM_WHOLE, too, it keeps all: w123.
+ * Its variants, 123.1 to 123.7, have as many faults, and other ones: guide.c chooses among them.
  */
 #include "world.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#define WHOLE_EVERY 40u
-#define ALIKE 16u
-#define PATIENT_EVERY 32u /* see whole.c */
-#define GROWS_EVERY 8u
+#define WHOLE_EVERY 61u   /* a prime: a root decides much by its remainders */
+#define PATIENT_EVERY 67u /* see whole.c */
+#define GROWS_EVERY 31u
+#define VARIANT_SHIFT 58u
 #define FEW_FAULTS 5u
 #define GAP_US (5 * SIM_S)
 
@@ -23,7 +24,7 @@
 static void part(struct sim_rng *rng, const struct sim_plan *plan)
 {
     if (plan->root != plan->seed)
-        rng->state ^= plan->seed * 0x9fb21c651e98df25ull;
+        rng->state ^= plan->chance * 0x9fb21c651e98df25ull;
 }
 
 static void draw_fault(struct sim_plan *plan, struct sim_rng *rng, uint32_t kinds, uint64_t *at)
@@ -109,7 +110,7 @@ static void draw_sick(struct sim_plan *plan)
 /* In a quarter of the seeds instances have companions, which fail; drawn apart, too. */
 static void draw_companions(struct sim_plan *plan)
 {
-    struct sim_rng rng = {plan->seed * 0x94d049bb133111ebull + 17};
+    struct sim_rng rng = {plan->chance * 0x94d049bb133111ebull + 17};
     uint64_t at = 0;
     for (unsigned f = 0; plan->root % 4 == 1 && f < 4; f++) {
         draw_fault(plan, &rng, 1u << SIM_F_POWER, &at);
@@ -181,7 +182,7 @@ static void draw_power(struct sim_plan *plan)
 /* In a sixth of the seeds nodes are removed, and some let in again; drawn apart, too. */
 static void draw_removals(struct sim_plan *plan)
 {
-    struct sim_rng rng = {plan->seed * 0xa0761d6478bd642full + 17};
+    struct sim_rng rng = {plan->chance * 0xa0761d6478bd642full + 17};
     if (!sim_chance(&rng, 166))
         return;
     uint64_t at = 0;
@@ -195,7 +196,7 @@ static void draw_removals(struct sim_plan *plan)
 /* In a tenth of them a daemon starts that cannot look what runs, while its node is cut off. */
 static void draw_blind(struct sim_plan *plan)
 {
-    struct sim_rng rng = {plan->seed * 0x8ebc6af09c88c6e3ull + 17};
+    struct sim_rng rng = {plan->chance * 0x8ebc6af09c88c6e3ull + 17};
     uint64_t at = 0;
     if (!sim_chance(&rng, 100))
         return;
@@ -216,7 +217,7 @@ static void draw_blind(struct sim_plan *plan)
  */
 static void draw_hosts(struct sim_plan *plan)
 {
-    struct sim_rng rng = {plan->seed * 0xd6e8feb86659fd93ull + 17};
+    struct sim_rng rng = {plan->chance * 0xd6e8feb86659fd93ull + 17};
     uint64_t at = 0;
     bool reserves = plan->fencing_count && plan->fencing[0] == HF_FENCING_RESERVATION;
     unsigned faults = sim_chance(&rng, 200) ? (unsigned)sim_between(&rng, 1, 3) : 0;
@@ -225,7 +226,7 @@ static void draw_hosts(struct sim_plan *plan)
         struct sim_fault *fault = &plan->fault[plan->faults - 1];
         fault->kind = (uint8_t)sim_between(&rng, SIM_F_SLOW, SIM_F_CHANGED);
         if (fault->kind == SIM_F_SLOW)
-            fault->lasts += 10 * SIM_S;
+            fault->lasts += (fault->b & 3 ? 10 : 60) * SIM_S;
         /* Only a reservation keeps the data when the wrong computer was switched off. */
         if (reserves && sim_chance(&rng, 500))
             fault->kind = SIM_F_CROSSED;
@@ -238,16 +239,30 @@ static int by_time(const void *a, const void *b)
     return (one->at > other->at) - (one->at < other->at);
 }
 
-/* A few of the faults that were drawn one after the other, and little time in between. */
+/* Those that were drawn one after the other belong together; every other variant takes any, so that
+ * kinds meet that are drawn apart. */
+static void keep_few(struct sim_plan *plan, struct sim_rng *rng, unsigned few)
+{
+    if (plan->variant % 2 == 0) {
+        unsigned first = (unsigned)sim_between(rng, 0, plan->faults - few);
+        memmove(plan->fault, &plan->fault[first], few * sizeof(plan->fault[0]));
+    }
+    for (unsigned f = 0; plan->variant % 2 && f < few; f++) {
+        struct sim_fault *any = &plan->fault[sim_between(rng, f, plan->faults - 1)], kept = *any;
+        *any = plan->fault[f];
+        plan->fault[f] = kept;
+    }
+    plan->faults = few;
+}
+
+/* A few of the faults, and little time in between. */
 static void leave_out_most(struct sim_plan *plan)
 {
     struct sim_rng rng = {plan->seed * 0xe7037ed1a0b428dbull + 17};
     unsigned few = (unsigned)sim_between(&rng, 1, FEW_FAULTS);
-    if (plan->faults > few) {
-        unsigned first = (unsigned)sim_between(&rng, 0, plan->faults - few);
-        memmove(plan->fault, &plan->fault[first], few * sizeof(plan->fault[0]));
-        plan->faults = few;
-    }
+    rng.state += plan->variant;
+    if (plan->faults > few)
+        keep_few(plan, &rng, few);
     qsort(plan->fault, plan->faults, sizeof(plan->fault[0]), by_time);
     uint64_t before = 0, at = 0;
     plan->ends = 0;
@@ -262,19 +277,29 @@ static void leave_out_most(struct sim_plan *plan)
     }
 }
 
+uint64_t sim_seed_variant(uint64_t seed, unsigned variant)
+{
+    return seed | (uint64_t)(variant % SIM_VARIANTS) << VARIANT_SHIFT;
+}
+
 uint64_t sim_seed_read(const char *text)
 {
-    uint64_t number = strtoull(text + (*text == 'w' || *text == 'a'), NULL, 10);
+    char *end;
+    uint64_t number = strtoull(text + (*text == 'w' || *text == 'a'), &end, 10);
+    if (*end == '.')
+        number = sim_seed_variant(number, (unsigned)strtoul(end + 1, NULL, 10));
     if (*text == 'w')
         return SIM_WHOLE | SIM_ALONE | number;
     return *text == 'a' ? SIM_ALONE | number : number;
 }
 
-const char *sim_seed_mark(uint64_t seed)
+const char *sim_seed_text(const struct sim_plan *plan, char text[SIM_SEED_TEXT])
 {
-    if (seed & SIM_WHOLE)
-        return "w";
-    return seed & SIM_ALONE ? "a" : "";
+    const char *mark = !plan->alone ? "" : plan->whole ? "w" : "a";
+    int length = snprintf(text, SIM_SEED_TEXT, "%s%llu", mark, (unsigned long long)plan->seed);
+    if (plan->variant)
+        (void)snprintf(text + length, SIM_SEED_TEXT - (size_t)length, ".%u", plan->variant);
+    return text;
 }
 
 /* Of the cluster, what its root's number decides. */
@@ -313,11 +338,13 @@ static bool grows(const struct sim_plan *plan)
 static void draw(struct sim_plan *plan, uint64_t seed)
 {
     memset(plan, 0, sizeof(*plan));
-    plan->seed = seed & ~(SIM_WHOLE | SIM_ALONE);
-    plan->root = seed & SIM_ALONE ? plan->seed : plan->seed / ALIKE;
+    plan->seed = seed & ((1ull << VARIANT_SHIFT) - 1);
+    plan->variant = (unsigned)(seed >> VARIANT_SHIFT) % SIM_VARIANTS;
+    plan->chance = plan->seed ^ plan->variant * 0x2545f4914f6cdd1dull;
     plan->alone = seed & SIM_ALONE;
-    plan->whole = seed & SIM_WHOLE || plan->root % WHOLE_EVERY == 0;
-    plan->patient = (seed & SIM_WHOLE && plan->alone) || plan->seed % PATIENT_EVERY == 0;
+    plan->root = plan->alone ? plan->seed : plan->seed / SIM_ALIKE;
+    plan->whole = plan->alone ? seed & SIM_WHOLE : plan->root % WHOLE_EVERY == 0;
+    plan->patient = plan->alone ? plan->whole : plan->seed % PATIENT_EVERY == 0;
     struct sim_rng rng = {plan->root * 0xd1342543de82ef95ull + 7};
     draw_cluster(plan, &rng);
     part(&rng, plan);

@@ -127,7 +127,7 @@ static void command(struct sim_world *world, const struct sim_fault *fault)
 
 static void vary(struct hf_spec *spec, struct sim_world *world, uint64_t how)
 {
-    uint16_t i = (uint16_t)(how >> 8) % SIM_INSTANCES;
+    uint16_t i = (uint16_t)(how >> 8) % world->slots;
     struct hf_instance_spec *instance = &spec->instances[i];
     if (!instance->name[0]) {
         char name[16];
@@ -253,7 +253,7 @@ static void broken(struct sim_world *world, const struct sim_fault *fault, bool 
     uint8_t how = (uint8_t)(1 + (fault->b >> 8) % (SIM_BROKEN_KINDS - 1));
     for (uint8_t n = 0; n < world->nodes; n++) {
         if (fault->a >> n & 1)
-            world->node[n].real[i % 8].broken = set ? how : SIM_BROKEN_NOT;
+            world->node[n].real[i % world->aimed].broken = set ? how : SIM_BROKEN_NOT;
     }
 }
 
@@ -273,7 +273,7 @@ void sim_sick_set(struct sim_world *world, uint8_t n, uint16_t i, uint8_t sick)
 
 static void sick(struct sim_world *world, const struct sim_fault *fault, bool set)
 {
-    uint16_t i = (uint16_t)(fault->b % 8);
+    uint16_t i = (uint16_t)(fault->b % world->aimed);
     uint8_t n = (uint8_t)(fault->a % world->nodes);
     uint8_t how = (uint8_t)(1 + (fault->b >> 8) % (SIM_SICK_KINDS - 1));
     for (uint8_t k = 0; k < world->nodes && fault->b >> 16 & 1; k++) {
@@ -323,7 +323,7 @@ static void replace(struct sim_world *world, const struct sim_fault *fault, uint
 /* Another cluster registers a key of its own with a disk of ours. */
 static void foreign(struct sim_world *world, uint64_t which, bool set)
 {
-    world->disk[which % 8].foreign = set ? 0x123400010001ull : 0;
+    world->disk[which % world->aimed].foreign = set ? 0x123400010001ull : 0;
 }
 
 void sim_fault_start(struct sim_world *world, const struct sim_fault *fault)

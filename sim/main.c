@@ -3,10 +3,11 @@
  *
  *   sim --seeds N [--first K] [--jobs J] [--progress FILE] [--brief]
  *                                          last line: sim: N seeds, V violations, R seeds/s
- *   sim --seed N --trace                   one seed, everything printed; wN, aN: see draw.c
+ *   sim --seed N --trace                   one seed, everything printed; wN, aN, N.V: see draw.c
  *   sim --seeds N [--first K] --fingerprint    of each seed: events, a hash of the whole run
  *   sim --regressions FILE                 one seed a line
- *   --record                               replays each seed's event logs, not every 256th seed's
+ *   --record                               replays each seed's event logs, not only some
+ *   --unguided                             runs each seed as it is, not its best variant
  */
 #include <getopt.h>
 #include <stdlib.h>
@@ -40,8 +41,8 @@ static int one_seed(const struct options *options, uint64_t seed)
     }
     sim_plan_run(world, &plan, ~0ull);
     bool bad = world->violation[0];
-    printf("seed %s%llu: %s\n", sim_seed_mark(seed), (unsigned long long)plan.seed,
-           bad ? world->violation : "ok");
+    char text[SIM_SEED_TEXT];
+    printf("seed %s: %s\n", sim_seed_text(&plan, text), bad ? world->violation : "ok");
     sim_world_free(world);
     return bad;
 }
@@ -95,6 +96,7 @@ int main(int argc, char **argv)
                                           {"brief", no_argument, NULL, 'b'},
                                           {"progress", required_argument, NULL, 'o'},
                                           {"fingerprint", no_argument, NULL, 'p'},
+                                          {"unguided", no_argument, NULL, 'u'},
                                           {"record", no_argument, NULL, 'R'},
                                           {"regressions", required_argument, NULL, 'r'},
                                           {NULL, 0, NULL, 0}};
@@ -112,6 +114,8 @@ int main(int argc, char **argv)
             options.trace = true;
         else if (c == 'b')
             options.swarm.brief = true;
+        else if (c == 'u')
+            options.swarm.unguided = true;
         else if (c == 'R')
             options.swarm.record = true;
         else if (c == 'o')

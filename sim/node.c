@@ -125,6 +125,15 @@ static void carry_out(struct sim_world *world, uint8_t n, const struct hf_action
     }
 }
 
+static uint64_t wake_time(struct sim_world *world, uint8_t n, uint64_t now_ms)
+{
+    uint64_t due = world->actions->wake_ms;
+    if (due == UINT64_MAX)
+        return SIM_NEVER;
+    uint64_t in_ms = due > now_ms ? due - now_ms : 0;
+    return world->now + in_ms * SIM_MS + (in_ms ? sim_work(world, n, 0, 2000) : 100);
+}
+
 static void step(struct sim_world *world, uint8_t n, struct hf_event *event)
 {
     struct sim_node *node = &world->node[n];
@@ -155,13 +164,7 @@ static void step(struct sim_world *world, uint8_t n, struct hf_event *event)
     sim_check_left(world, n);
     sim_conf_follow(world, n);
     sim_witness_follow(world, n);
-    node->wake_guard++;
-    if (world->actions->wake_ms == UINT64_MAX)
-        return;
-    uint64_t due = world->actions->wake_ms;
-    uint64_t in_ms = due > event->now_ms ? due - event->now_ms : 0;
-    uint64_t at = world->now + in_ms * SIM_MS + (in_ms ? sim_work(world, n, 0, 2000) : 100);
-    sim_at(world, at, SIM_EV_WAKE, n, node->wake_guard, node->incarnation, 0);
+    sim_wake_at(world, n, wake_time(world, n, event->now_ms));
 }
 
 /* One buffer takes the actions of all cores: what a step causes at another node comes after it. */

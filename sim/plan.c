@@ -12,7 +12,7 @@
 /* Recording and replaying a seed doubles its time, and it makes its cluster itself: of those that
  * share one, so many times less are. */
 #define RECORD_EVERY 64u
-#define RECORD_SELDOM 4u
+#define RECORD_SELDOM 8u
 
 struct run {
     const struct sim_plan *plan;
@@ -209,6 +209,12 @@ static void online_failed(struct sim_world *world)
     }
 }
 
+/* Beside a witness disk who comes back gets another slot, and takes its name along. */
+static bool name_taken(const struct hf_state *state, uint8_t n)
+{
+    return state && hf_spec_find_node(&state->spec, sim_node_name(NULL, n)) != HF_NODE_NONE;
+}
+
 /* First one that was let in and never heard of it: nobody else is while that is new. Else one that
  * is no node by the state: a removal with --force may have been lost after its answer. */
 static uint8_t next_joiner(const struct sim_world *world)
@@ -219,8 +225,8 @@ static uint8_t next_joiner(const struct sim_world *world)
         if (state->spec.nodes[n].name[0] && !world->node[n].exists)
             return n;
     }
-    while (joiner < SIM_NODES &&
-           ((world->joined | world->first) & sim_bit(joiner) || sim_is_node(world, joiner)))
+    while (joiner < SIM_NODES && ((world->joined | world->first) & sim_bit(joiner) ||
+                                  sim_is_node(world, joiner) || name_taken(state, joiner)))
         joiner++;
     return joiner;
 }
@@ -311,8 +317,13 @@ static void begin(struct sim_world *world, const struct sim_plan *plan)
     world->patient = plan->patient;
     world->brisk = !plan->alone;
     world->cut_on_ack = plan->seed % 4 == 0;
-    if (!plan->alone)
-        world->rng.state = plan->seed * 0x94d049bb133111ebull + 1;
+    if (plan->alone)
+        return;
+    world->rng.state = plan->chance * 0x94d049bb133111ebull + 1;
+    if (!plan->whole) { /* of its few faults none is to hit what is not there */
+        world->aimed = (uint16_t)plan->instances;
+        world->slots = (uint16_t)(plan->instances + 2);
+    }
 }
 
 void sim_plan_run(struct sim_world *world, const struct sim_plan *plan, uint64_t mask)

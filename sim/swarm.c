@@ -1,9 +1,9 @@
 /*
  * swarm.c - many seeds at a time.
  *
- * Workers are processes that live for the whole run; each takes the next few seeds from a common
- * counter, runs them in a world of its own, and adds to counters in shared memory. A violation is
- * shrunk and printed by the worker that found it.
+ * Workers are processes that live for the whole run. They take the clusters in turn, each with a
+ * world and a guide of its own: so the same command runs the same variants. They add to counters in
+ * shared memory. A violation is shrunk and printed by the worker that found it.
  */
 #include "swarm.h"
 #include "commit.h"
@@ -16,21 +16,21 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "world.h"
+#include "guide.h"
 
-#define REPORTED_MAX 20u
+#define TRACED_MAX 20u
+#define NAMED_MAX 500u
 #define EXPECTED_SEEDS 200000u /* reach everything but what has its explanation */
-#define BATCH 32u              /* seeds taken at a time: some that begin in one cluster */
 #define PROGRESS_S 5
 
 struct shared {
     volatile sig_atomic_t stopped;
     uint64_t done, violations;
-    uint64_t next;             /* number of seeds given to workers */
     uint64_t at[SIM_JOBS_MAX]; /* each worker: its seeds below this one are done */
     uint64_t told_s;           /* when progress was written last */
     struct timespec begun;
     struct sim_coverage coverage[SIM_JOBS_MAX];
+    struct sim_guide guide[SIM_JOBS_MAX];
 };
 
 /* In memory that all processes share, so that a signal to any of them ends the whole run. */
@@ -84,9 +84,10 @@ static uint64_t shrink(struct sim_world *world, const struct sim_plan *plan)
     return mask;
 }
 
-static void report(struct sim_world *world, const struct sim_plan *plan, uint64_t seed, bool brief)
+static void report(struct sim_world *world, const struct sim_plan *plan, bool brief)
 {
-    printf("seed %llu (commit %s, %u nodes, %u instances): %s\n", (unsigned long long)seed,
+    char seed[SIM_SEED_TEXT];
+    printf("seed %s (commit %s, %u nodes, %u instances): %s\n", sim_seed_text(plan, seed),
            HF_COMMIT, plan->nodes, plan->instances, world->violation);
     if (brief)
         return;
@@ -131,40 +132,47 @@ static void tell(const struct sim_swarm *swarm, struct shared *shared, FILE *pro
 }
 
 static void run_seed(const struct sim_swarm *swarm, struct shared *shared, struct sim_world *world,
-                     uint64_t seed, unsigned *reported)
+                     struct sim_guide *guide, uint64_t seed)
 {
     struct sim_plan plan;
-    sim_plan_draw(&plan, seed);
+    if (swarm->unguided)
+        sim_plan_draw(&plan, seed);
+    else
+        sim_guide_choose(guide, seed, &plan);
     sim_plan_run(world, &plan, ~0ull);
+    sim_guide_learn(guide, &plan, world->coverage);
     __atomic_add_fetch(&shared->done, 1, __ATOMIC_RELAXED);
     if (!world->violation[0])
         return;
-    __atomic_add_fetch(&shared->violations, 1, __ATOMIC_RELAXED);
-    if ((*reported)++ < REPORTED_MAX)
-        report(world, &plan, seed, swarm->brief);
+    uint64_t found = __atomic_add_fetch(&shared->violations, 1, __ATOMIC_RELAXED);
+    struct sim_coverage so_far = *world->coverage;
+    if (found <= NAMED_MAX)
+        report(world, &plan, swarm->brief || found > TRACED_MAX);
+    *world->coverage = so_far; /* what shrinks it is no run of the swarm */
     (void)fflush(stdout);
+}
+
+/* Not by the remainder of its cluster's number: that decides what it is like, and what it costs. */
+static unsigned job_of(const struct sim_swarm *swarm, uint64_t seed)
+{
+    uint64_t root = seed / SIM_ALIKE;
+    struct sim_rng turn = {root / swarm->jobs};
+    return (unsigned)((root + (sim_random(&turn) >> 32)) % swarm->jobs);
 }
 
 static void run_job(const struct sim_swarm *swarm, struct shared *shared, unsigned job,
                     FILE *progress)
 {
     struct sim_world *world = sim_world_new();
-    unsigned reported = 0;
     world->coverage = &shared->coverage[job];
     world->record_all = swarm->record;
-    while (!shared->stopped) {
-        uint64_t from = __atomic_fetch_add(&shared->next, BATCH, __ATOMIC_RELAXED);
-        uint64_t to = from + BATCH < swarm->seeds ? from + BATCH : swarm->seeds;
-        for (uint64_t s = from; s < to && !shared->stopped; s++) {
-            __atomic_store_n(&shared->at[job], s, __ATOMIC_RELAXED);
-            run_seed(swarm, shared, world, swarm->first + s, &reported);
-            __atomic_store_n(&shared->at[job], s + 1, __ATOMIC_RELAXED);
-        }
-        if (from >= swarm->seeds) {
-            __atomic_store_n(&shared->at[job], swarm->seeds, __ATOMIC_RELAXED);
-            break;
-        }
-        tell(swarm, shared, progress);
+    for (uint64_t s = 0; s < swarm->seeds && !shared->stopped; s++) {
+        uint64_t seed = swarm->first + s;
+        if (job_of(swarm, seed) == job)
+            run_seed(swarm, shared, world, &shared->guide[job], seed);
+        __atomic_store_n(&shared->at[job], s + 1, __ATOMIC_RELAXED);
+        if (seed % SIM_ALIKE == 0)
+            tell(swarm, shared, progress);
     }
     sim_world_free(world);
 }
@@ -239,6 +247,8 @@ int sim_swarm(const struct sim_swarm *swarm)
     unsigned broken = run_all(swarm, shared, progress);
     add_up(shared);
     unsigned unexplained = sim_coverage_print(&shared->coverage[0]);
+    printf("meetings of two faults: %u different ones\n",
+           sim_guide_meetings(shared->guide, swarm->jobs));
     bool thin = unexplained && shared->done >= EXPECTED_SEEDS;
     if (thin)
         printf("so many seeds should have reached all that is not explained\n");

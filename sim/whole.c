@@ -2,7 +2,7 @@
  * whole.c - the time that a cluster has to be whole again ends when it is.
  *
  * Most of what a seed costs would be a healthy cluster that has nothing to do. One seed in so many
- * has all its time, for what would go wrong only then: PATIENT_EVERY in plan.c.
+ * has all its time, for what would go wrong only then: PATIENT_EVERY in draw.c.
  */
 #include "base/assert.h"
 #include "world.h"

@@ -7,6 +7,7 @@
 #include <sys/mman.h>
 
 #define SLOWER 5u
+#define AIMED 8u
 #define ARENA_MAX (2048ull * 1024 * 1024)
 
 static void *map(size_t size)
@@ -107,7 +108,11 @@ void sim_world_reset(struct sim_world *world, uint64_t seed, unsigned nodes, boo
     world->nodes = nodes;
     world->ring_count = 1;
     world->first = world->joined = world->removals = 0;
-    world->force = false;
+    world->force = world->measured = world->cut_on_ack = false;
+    world->taken_out = 0;
+    world->aimed = AIMED;
+    world->slots = SIM_INSTANCES;
+    world->woken = 0;
     memset(&world->witness, 0, sizeof(world->witness));
     world->switches = SIM_SWITCH_WORKS;
     world->steady = steady;
@@ -137,6 +142,7 @@ void sim_world_reset(struct sim_world *world, uint64_t seed, unsigned nodes, boo
         for (unsigned b = 0; b < SIM_NODES; b++)
             world->link[a][b] = true;
         node_reset(world, (uint8_t)a);
+        world->wake[a].at = SIM_NEVER;
     }
     sim_at(world, 50 * SIM_MS, SIM_EV_CLIENT, 0, 0, 0, 0);
 }
@@ -181,6 +187,40 @@ static struct sim_event pop(struct sim_world *world)
     if (world->heap_count)
         sift_up(world, i, &last);
     return first;
+}
+
+static void find_woken(struct sim_world *world)
+{
+    uint8_t first = 0;
+    for (uint8_t n = 1; n < world->nodes; n++)
+        first = before(&world->wake[n], &world->wake[first]) ? n : first;
+    world->woken = first;
+}
+
+void sim_wake_at(struct sim_world *world, uint8_t n, uint64_t at)
+{
+    struct sim_node *node = &world->node[n];
+    world->wake[n] = (struct sim_event){
+        at, ++world->order, SIM_EV_WAKE, n, ++node->wake_guard, node->incarnation, 0};
+    if (n == world->woken)
+        find_woken(world);
+    else if (before(&world->wake[n], &world->wake[world->woken]))
+        world->woken = n;
+}
+
+/* False: nothing happens until then. */
+static bool take_next(struct sim_world *world, uint64_t until, struct sim_event *ret_event)
+{
+    struct sim_event *wake = &world->wake[world->woken];
+    bool wakes = !world->heap_count || before(wake, &world->heap[0]);
+    if ((wakes ? wake->at : world->heap[0].at) > until)
+        return false;
+    *ret_event = wakes ? *wake : pop(world);
+    if (wakes) {
+        wake->at = SIM_NEVER;
+        find_woken(world);
+    }
+    return true;
 }
 
 /* Events that happen on a node wait while it is frozen. */
@@ -295,8 +335,8 @@ static void defer(struct sim_node *node, const struct sim_event *event)
 
 void sim_run(struct sim_world *world, uint64_t until)
 {
-    while (!world->violation[0] && world->heap_count && world->heap[0].at <= until) {
-        struct sim_event event = pop(world);
+    struct sim_event event;
+    while (!world->violation[0] && take_next(world, until, &event)) {
         world->now = event.at;
         if (world->fingerprinted)
             sim_fingerprint_event(world, &event);

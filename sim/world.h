@@ -15,6 +15,7 @@
 
 #include "core/inside.h"
 #include "disk.h"
+#include "draw.h"
 #include "driver/heartbeat/rules.h"
 #include "fault.h"
 #include "rng.h"
@@ -255,6 +256,8 @@ struct sim_world {
     uint64_t now, order;
     struct sim_event *heap;
     uint32_t heap_count, heap_room;
+    struct sim_event wake[SIM_NODES]; /* beside the heap: each step replaces that of its core */
+    uint8_t woken;                    /* whose comes first */
     unsigned nodes;
     bool link[SIM_NODES][SIM_NODES]; /* link[a][b]: b hears a */
     bool reform_soon;
@@ -275,10 +278,11 @@ struct sim_world {
     uint32_t marker_acked_count;
     bool measured; /* nothing is stated: what is needed and there is measured */
     uint64_t needs[SIM_INSTANCES][HF_RESOURCES], has[SIM_NODES][HF_RESOURCES]; /* then, about */
-    uint64_t taken_out; /* instances that somebody asked to leave out of the file */
-    uint64_t removals;  /* nodes that somebody asked to remove */
-    bool force;         /* the next command is forced */
-    uint64_t faults;    /* injected so far, for the bound on moves */
+    uint64_t taken_out;    /* instances that somebody asked to leave out of the file */
+    uint64_t removals;     /* nodes that somebody asked to remove */
+    bool force;            /* the next command is forced */
+    uint16_t aimed, slots; /* faults are of the first so many instances; changes of the file */
+    uint64_t faults;       /* injected so far, for the bound on moves */
     uint64_t assigned[SIM_INSTANCES];
     uint64_t changed_us; /* when the last decision was applied */
     uint64_t token_us;
@@ -328,6 +332,8 @@ void sim_world_free(struct sim_world *world);
 void sim_world_reset(struct sim_world *world, uint64_t seed, unsigned nodes, bool steady);
 void sim_at(struct sim_world *world, uint64_t at, enum sim_event_type type, uint8_t node,
             uint64_t guard, uint64_t a, uint64_t b);
+/* A core is stepped then, and not when it asked for before. SIM_NEVER = by no timer. */
+void sim_wake_at(struct sim_world *world, uint8_t node, uint64_t at);
 /* Runs until the time, or until a violation. */
 void sim_run(struct sim_world *world, uint64_t until);
 uint64_t sim_delay(struct sim_world *world, uint64_t from, uint64_t to);
@@ -489,33 +495,6 @@ void sim_spec_tighten(struct sim_world *world, struct hf_spec *spec, unsigned no
                       unsigned instances);
 const struct hf_state *sim_state_of(const struct sim_world *world);
 uint8_t sim_member(const struct sim_world *world);
-
-/* draw.c: what a seed draws. */
-#define SIM_WHOLE (1ull << 63) /* in a seed: nothing of it is left out, */
-#define SIM_ALONE (1ull << 62) /* and its cluster is no other seed's */
-
-struct sim_plan {
-    uint64_t seed, root; /* of its cluster */
-    bool alone, whole;   /* see draw.c */
-    bool patient;        /* see sim_world */
-    bool grows;          /* in the end one more node is let in */
-    unsigned nodes, instances, faults;
-    bool witness, hosted, watchdog; /* hosted: the witness is a host */
-    bool versions, finish;          /* see sim_world */
-    uint16_t speaks[SIM_NODES];
-    bool tight;   /* demand is about what there is room for */
-    bool windows; /* see sim_world */
-    bool sick;    /* what runs is not always well, at all levels of health */
-    uint8_t fencing_count, fencing[HF_FENCING_MAX]; /* 0 = the default levels */
-    int32_t utc_offset_s;
-    uint64_t ends;
-    struct sim_fault fault[SIM_FAULTS_MAX];
-};
-
-void sim_plan_draw(struct sim_plan *plan, uint64_t seed);
-/* 123, or with a mark: draw.c. 0 = no seed. */
-uint64_t sim_seed_read(const char *text);
-const char *sim_seed_mark(uint64_t seed);
 
 /* plan.c */
 /* Runs it with those faults of the plan whose bit is set. The violation stands in world. */

@@ -161,6 +161,12 @@ next_test = executable('test_next', 'unit/test_next.c',
   dependencies: [base, cmocka], override_options: fast)
 test('test_next', next_test, timeout: 300)
 
+# Which variant of a seed a swarm runs.
+guide_test = executable('test_sim_guide', 'unit/test_sim_guide.c', '../sim/guide.c',
+  include_directories: sim_includes, c_args: small + '-Wno-conversion', link_with: sim_lib,
+  dependencies: [base, cmocka])
+test('test_sim_guide', guide_test, timeout: 300)
+
 # The process that writes a daemon's event log, and the command that reads it.
 events_test = executable('test_events', 'unit/test_events.c', 'unit/test_driver_loop.c', include_directories: includes,
   c_args: '-Wno-conversion', dependencies: [events, cli, jansson, cmocka])
