@@ -8,6 +8,7 @@ static const struct {
 } explained[] = {
     {"reason state-differs", "the end of a daemon whose state differs: a violation of I3"},
     {"reason node-no-server", "every node has every server: next_in_line in the lab"},
+    {"reason node-unfit", "every node has all users and files: test_next"},
     {"reason node-disk-used", "nobody works by hand: free_disk in the lab"},
     {"reason disk-taken", "no disk is given twice: one_disk in the lab"},
     {"status taken", "no disk is given twice: one_disk in the lab"},

@@ -13,7 +13,7 @@
 #include "core/node_set.h"
 #include "core/owners.h"
 
-static bool others_take(const struct hf_core *core, uint16_t i);
+static bool others_take(const struct hf_core *core, uint16_t i, bool quarantined_too);
 
 enum hf_reason_code hf_node_obstacle(const struct hf_core *core, uint16_t i, uint8_t node)
 {
@@ -22,7 +22,7 @@ enum hf_reason_code hf_node_obstacle(const struct hf_core *core, uint16_t i, uin
         return HF_REASON_NODE_DOWN;
     if (state->drained)
         return HF_REASON_NODE_DRAINED;
-    if (state->quarantined && others_take(core, i) && !HF_PLANTED(QUARANTINE_IGNORED))
+    if (state->quarantined && others_take(core, i, false) && !HF_PLANTED(QUARANTINE_IGNORED))
         return HF_REASON_NODE_QUARANTINED;
     if (core->state.instances[i].excluded & hf_bit(node))
         return HF_REASON_NODE_FAILED_HERE;
@@ -31,17 +31,19 @@ enum hf_reason_code hf_node_obstacle(const struct hf_core *core, uint16_t i, uin
     enum hf_reason_code lacks = hf_lacks(core, i, node);
     if (lacks != HF_REASON_NONE)
         return lacks;
+    if (hf_lacks_unfit(core, i, node) && others_take(core, i, true))
+        return HF_REASON_NODE_UNFIT;
     return hf_network_worse(core, i, node) ? HF_REASON_NETWORK_BAD : HF_REASON_NONE;
 }
 
-/* Whether a node that is not quarantined could take it: else one that is is better than none. */
-static bool others_take(const struct hf_core *core, uint16_t i)
+/* Whether a node that is fit, and not quarantined, could take it: else any is better than none. */
+static bool others_take(const struct hf_core *core, uint16_t i, bool quarantined_too)
 {
     uint64_t left = hf_spec_possible(&core->state.spec, &core->state.spec.instances[i]);
     for (; left; left &= left - 1) {
         uint8_t n = (uint8_t)__builtin_ctzll(left);
         bool has = core->state.instances[i].owner == n && hf_up_nodes(core) & hf_bit(n);
-        if (!core->state.nodes[n].quarantined &&
+        if ((quarantined_too || !core->state.nodes[n].quarantined) && !hf_lacks_unfit(core, i, n) &&
             (has || hf_node_obstacle(core, i, n) == HF_REASON_NONE))
             return true;
     }

@@ -141,11 +141,12 @@ struct hf_event_measured {
     uint64_t amount[HF_RESOURCES];
 };
 
-#define HF_LACKS_DISK 1u    /* one of its disks */
-#define HF_LACKS_SERVER 2u  /* the program of its server */
-#define HF_LACKS_FREE 4u    /* a disk that nobody else uses there */
-#define HF_LACKS_KINDS 3u   /* these; then, of what runs there: */
-#define HF_LACKS_RESTART 8u /* files with which it would start again; or nobody has looked yet */
+#define HF_LACKS_DISK 1u     /* one of its disks */
+#define HF_LACKS_SERVER 2u   /* the program of its server */
+#define HF_LACKS_FREE 4u     /* a disk that nobody else uses there */
+#define HF_LACKS_OTHER 8u    /* its user, its mount point, a file: a start would most likely fail */
+#define HF_LACKS_KINDS 4u    /* these; then, of what runs there: */
+#define HF_LACKS_RESTART 16u /* files with which it would start again; or nobody has looked */
 
 struct hf_event_lacks {
     uint16_t instance;

@@ -20,7 +20,9 @@ static const struct kind {
     {HF_REPORT_NO_DISK, HF_REASON_NODE_NO_DISK},
     {HF_REPORT_NO_SERVER, HF_REASON_NODE_NO_SERVER},
     {HF_REPORT_DISK_USED, HF_REASON_NODE_DISK_USED},
+    {HF_REPORT_UNFIT, HF_REASON_NODE_UNFIT},
 };
+#define UNFIT (HF_LACKS_KINDS - 1)
 
 void hf_lacks_event(struct hf_core *core, const struct hf_event_lacks *lacks)
 {
@@ -85,11 +87,16 @@ bool hf_lacks_restart(const struct hf_core *core, uint16_t i)
            core->reports[i].flags & HF_REPORT_NO_RESTART && !HF_PLANTED(SLIP_IGNORED);
 }
 
+bool hf_lacks_unfit(const struct hf_core *core, uint16_t i, uint8_t node)
+{
+    return core->lacks[UNFIT][i] & hf_bit(node) && core->state.instances[i].owner != node;
+}
+
 enum hf_reason_code hf_lacks(const struct hf_core *core, uint16_t i, uint8_t node)
 {
     if (core->state.instances[i].owner == node || HF_PLANTED(LACKS_IGNORED))
         return HF_REASON_NONE;
-    for (unsigned k = 0; k < HF_LACKS_KINDS; k++) {
+    for (unsigned k = 0; k < UNFIT; k++) {
         if (core->lacks[k][i] & hf_bit(node))
             return kinds[k].reason;
     }

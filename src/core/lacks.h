@@ -22,7 +22,11 @@ uint8_t hf_lacks_mended(struct hf_core *core, uint16_t instance);
 /* Its owner says that it would not start again, or has not looked yet. */
 bool hf_lacks_restart(const struct hf_core *core, uint16_t instance);
 
-/* HF_REASON_NONE: nothing, as far as is known. */
+/* A start would most likely fail there. That may be wrong or old, so it is the last one to be
+ * tried. */
+bool hf_lacks_unfit(const struct hf_core *core, uint16_t instance, uint8_t node);
+
+/* What no start can do without. HF_REASON_NONE: nothing, as far as is known. */
 enum hf_reason_code hf_lacks(const struct hf_core *core, uint16_t instance, uint8_t node);
 
 #endif

@@ -196,14 +196,16 @@ static bool add_event(struct hf_strbuf *out, const struct hf_event *event,
                        (unsigned long long)event->measured.amount[HF_IOPS]);
         return true;
     case HF_EVENT_LACKS:
-        hf_strbuf_addf(out, "%s: %s%s%s%s", instance_name(spec, event->lacks.instance),
+        hf_strbuf_addf(out, "%s: %s%s%s%s%s", instance_name(spec, event->lacks.instance),
                        event->lacks.what == HF_LACKS_RESTART
                            ? "it might not start again: a slip in its files, or not looked at yet"
                        : event->lacks.what ? "it could not run here now:"
                                            : "nothing is missing here",
                        event->lacks.what & HF_LACKS_DISK ? " a disk is not there;" : "",
                        event->lacks.what & HF_LACKS_SERVER ? " no server is installed;" : "",
-                       event->lacks.what & HF_LACKS_FREE ? " a disk is in use;" : "");
+                       event->lacks.what & HF_LACKS_FREE ? " a disk is in use;" : "",
+                       event->lacks.what & HF_LACKS_OTHER ? " a start would most likely fail;"
+                                                          : "");
         return true;
     case HF_EVENT_WITNESS:
         return add_witness(out, &event->witness);

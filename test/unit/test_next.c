@@ -140,6 +140,55 @@ static void where_there_is_no_room(void **unused)
     run_until_next(first);
 }
 
+static void lacks(uint8_t node, uint8_t what)
+{
+    struct hf_event event = {.type = HF_EVENT_LACKS, .lacks = {0, what}};
+    sim_step(world, node, &event);
+}
+
+/* The owner's power is cut: who serves it then, as that other node knows it. */
+static uint8_t taken_over(uint8_t asked)
+{
+    const struct hf_instance_state *now = &hf_core_state(world->node[asked].core)->instances[0];
+    uint8_t owner = now->owner;
+    uint64_t until = world->now + SOON;
+    sim_power_off(world, owner);
+    while ((now->owner == owner || now->phase != HF_ONLINE) && world->now < until)
+        sim_run(world, world->now + 10 * SIM_MS);
+    assert_int_equal(now->phase, HF_ONLINE);
+    assert_int_not_equal(now->owner, owner);
+    return now->owner;
+}
+
+static void unfit_is_passed_over(void **unused)
+{
+    (void)unused;
+    uint8_t first = next(), third = other_than(first), owner = instance()->owner;
+    lacks(first, HF_LACKS_OTHER);
+    run_until_next(third);
+    assert_int_equal(hf_core_lacks(world->node[0].core, 0, first), HF_REASON_NODE_UNFIT);
+    (void)sim_ask(world, owner, HF_VERB_MOVE, 0, first, NULL);
+    sim_run(world, world->now + 5 * SIM_S);
+    assert_int_equal(instance()->owner, owner);
+    assert_int_equal(taken_over(third), third);
+}
+
+/* What serves is not stopped for such a try. */
+static void unfit_is_better_than_none(void **unused)
+{
+    (void)unused;
+    uint8_t first = next(), owner = instance()->owner;
+    lacks(first, HF_LACKS_OTHER);
+    lacks(other_than(first), HF_LACKS_OTHER);
+    sim_run(world, world->now + SIM_S);
+    assert_int_equal(hf_core_next(world->node[0].core, 0), HF_NODE_NONE);
+    (void)sim_ask(world, owner, HF_VERB_DRAIN, HF_INSTANCE_NONE, owner, NULL);
+    sim_run(world, world->now + 5 * SIM_S);
+    assert_true(hf_core_state(world->node[0].core)->nodes[owner].drained);
+    assert_int_equal(instance()->owner, owner);
+    (void)taken_over(first);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -147,6 +196,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(after_a_failed_start, begin, end),
         cmocka_unit_test_setup_teardown(beside_a_rival, begin, end),
         cmocka_unit_test_setup_teardown(where_there_is_no_room, begin, end),
+        cmocka_unit_test_setup_teardown(unfit_is_passed_over, begin, end),
+        cmocka_unit_test_setup_teardown(unfit_is_better_than_none, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
