@@ -267,8 +267,6 @@ void hf_daemon_replied(void *user, const struct hf_driver_reply *reply);
 
 /* 16 bits of the cluster's name: keys of different clusters on one array differ. Never 0. */
 uint16_t hf_daemon_cluster_tag(const char *name);
-/* owned.c: before a driver is asked for anything of an instance. */
-void hf_daemon_tell_owned(const struct hf_state *state);
 
 /* engines.c */
 void hf_engine_watch_start(struct hf_daemon *daemon, uint16_t instance, pid_t pid);

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "daemon/daemon.h"
+#include "daemon/owned.h"
 
 _Static_assert(HF_INSTANCES_MAX <= HF_OWNED_MAX, "each has a slot");
 _Static_assert(HF_DISKS_MAX <= HF_DRIVER_DISKS_MAX, "all of them go along");

@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "config/config.h"
 #include "daemon/daemon.h"
+#include "daemon/owned.h"
 #include "daemon/status/status.h"
 #include "driver/heartbeat/block.h"
 

@@ -148,14 +148,15 @@ bool hf_owned_alike(const struct hf_driver_request *request, const char *device,
     return false;
 }
 
-/* Its slot and since when; an instance of which nothing was told comes last. */
+/* Its slot and since when; one that has its disks comes first, one of which nothing was told last.
+ */
 static uint64_t own_since(const struct hf_driver_request *request, unsigned *ret_slot)
 {
     struct hf_owned owned;
     for (*ret_slot = 0; *ret_slot < atomic_load(&table->count); (*ret_slot)++) {
         read_entry(&table->entries[*ret_slot], &owned);
         if (owned.node == request->node && strcmp(owned.instance, request->instance) == 0)
-            return owned.since_ms;
+            return owned.begun ? 0 : owned.since_ms;
     }
     return UINT64_MAX;
 }
@@ -170,7 +171,7 @@ bool hf_owned_first(const struct hf_driver_request *request, const char *device,
         bool same_key = ret->node == request->node && ret->generation == request->generation;
         bool first = ret->begun || ret->since_ms < since_ms ||
                      (ret->since_ms == since_ms && slot <= own_slot);
-        if (first && (same_key || !request->reserve) &&
+        if (first && (same_key || !request->reserve || !ret->begun) &&
             has_disk(ret, device, &line, request->reserve ? HF_KIN_PARTS : HF_KIN_SAME))
             return true;
     }

@@ -43,8 +43,8 @@ bool hf_owned_key(const struct hf_driver_request *request, const char *device, u
 bool hf_owned_alike(const struct hf_driver_request *request, const char *device, uint64_t key,
                     struct hf_owned *ret);
 
-/* Where keys cannot tell, because none are used or both have the same one: another instance was
- * first. */
+/* Where keys cannot tell, because none are used, both have the same one, or the other one is still
+ * to put its own there: another instance was first. */
 bool hf_owned_first(const struct hf_driver_request *request, const char *device,
                     struct hf_owned *ret);
 
