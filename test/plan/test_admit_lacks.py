@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""What `plan` and `drain` say when a possible owner could not run an instance now.
+"""What `plan`, `drain` and `upgrade-check` say when a possible owner could not run an instance now.
 
     test_admit_lacks.py HOLDFAST
 """
@@ -28,6 +28,9 @@ class CouldNot(test_admit.Case):
             code, out, err = test_admit.holdfast(daemon.path, "drain", "db1")
             self.assertEqual(code, test_admit.NOT_CONFIRMED, out + err)
             self.assertIn("msgbox: none of its possible owners that could run it now is left", out + err)
+            code, out, err = test_admit.holdfast(daemon.path, "upgrade-check", "db1")
+            self.assertNotEqual(code, test_admit.OK)
+            self.assertIn("msgbox has no place without db1", out, err)
             self.assertEqual(daemon.acted(), [])
 
 

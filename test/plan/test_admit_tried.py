@@ -112,6 +112,18 @@ class Tried(unittest.TestCase):
         self.tried["db2"]["examined"]["msgbox"]["settings"] = ['unrecognized parameter "work_mem"']
         self.check_refused(after, 'db2: instance msgbox: unrecognized parameter "work_mem"')
 
+    def test_units_agents_and_users(self):
+        was = "engine: {type: postgresql, data: /srv/msgbox0/data}"
+        for becomes, said in (
+                ("engine: {type: service, unit: gone.service}", "instance msgbox: service gone.service is not"),
+                ("engine: {type: ocf, agent: heartbeat/gone}", "instance msgbox: agent heartbeat/gone is not"),
+                (was + "\n    companions: [{unit: gone.service}]", "instance msgbox: companion gone.service is not"),
+                (was.replace("}", ", user: gone}"), "the user gone of instance msgbox does not exist")):
+            after = BEFORE.replace(was, becomes)
+            code, err, changed = self.apply(after)
+            self.assertEqual((code, changed), (REFUSED, False), err)
+            self.assertIn(f"standard input:{self.line_of('gone', after)}: db2: {said}", err)
+
     def test_mount_options(self):
         after = BEFORE.replace("mount: /srv/msgbox0}", "mount: /srv/msgbox0, options: noatme}")
         for facts in self.tried.values():

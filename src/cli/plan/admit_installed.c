@@ -107,7 +107,27 @@ static bool names_news(const struct hf_spec *before, const struct hf_spec *after
     return false;
 }
 
-static unsigned tell_failures(const char *verb, const struct hf_outcome *outcome, bool first)
+/* Of the instance that a finding speaks of, if any: "... instance msgbox ...". */
+static void tell_line(const struct hf_admit_text *file, const struct hf_check *check,
+                      const char *text)
+{
+    static const char word[] = "instance ";
+    const char *at = strstr(text, word);
+    char name[HF_NAME_MAX];
+    if (!at)
+        return;
+    at += strlen(word);
+    (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(at, " :,"), at);
+    const char *key = strstr(check->id, "storage.") ? "disks"
+                      : strstr(at, ": companion ")  ? "companions"
+                                                    : "engine";
+    unsigned line = hf_config_line(file->text, file->length, name, key);
+    if (line)
+        (void)fprintf(stderr, "%s:%u: ", file->name, line);
+}
+
+static unsigned tell_failures(const struct hf_admit_text *file, const struct hf_outcome *outcome,
+                              bool first)
 {
     unsigned told = 0;
     for (size_t k = 0; k < outcome->n_seen; k++) {
@@ -116,8 +136,10 @@ static unsigned tell_failures(const char *verb, const struct hf_outcome *outcome
             continue;
         if (first && !told)
             (void)fprintf(stderr, "holdfast %s: what the file names does not run everywhere:\n",
-                          verb);
-        (void)fprintf(stderr, "  %s%s%s\n", seen->node, seen->node[0] ? ": " : "", seen->text);
+                          file->verb);
+        (void)fputs("  ", stderr);
+        tell_line(file, outcome->check, seen->text);
+        (void)fprintf(stderr, "%s%s%s\n", seen->node, seen->node[0] ? ": " : "", seen->text);
         told++;
     }
     if (told)
@@ -126,8 +148,8 @@ static unsigned tell_failures(const char *verb, const struct hf_outcome *outcome
 }
 
 /* Runs those checks; returns how many things failed, all of which are told. */
-static unsigned run_checks(const char *verb, const struct hf_validate_source *source,
-                           const char *const *ids)
+static unsigned run_checks(const struct hf_admit_text *file,
+                           const struct hf_validate_source *source, const char *const *ids)
 {
     size_t count = 0;
     const struct hf_check *all = hf_checks(&count);
@@ -138,16 +160,16 @@ static unsigned run_checks(const char *verb, const struct hf_validate_source *so
         for (size_t k = 0; ids[k]; k++)
             meant |= strcmp(all[c].id, ids[k]) == 0;
         if (meant && hf_check_run(&all[c], &source->input, &outcome) == 0)
-            told += tell_failures(verb, &outcome, told == 0);
+            told += tell_failures(file, &outcome, told == 0);
         hf_outcome_release(&outcome);
     }
     return told;
 }
 
-static int judge(const char *verb, const struct hf_validate_source *source)
+static int judge(const struct hf_admit_text *file, const struct hf_validate_source *source)
 {
-    (void)run_checks(verb, source, told_only);
-    if (!run_checks(verb, source, refusing))
+    (void)run_checks(file, source, told_only);
+    if (!run_checks(file, source, refusing))
         return HF_EXIT_OK;
     (void)fputs("nothing was changed.\n", stderr);
     return HF_EXIT_REFUSED;
@@ -179,7 +201,7 @@ static int ask_nodes(const struct hf_admit_text *file, const struct hf_spec *bef
     hf_progress_end(&progress);
     if (asked) {
         tell_missing(verb, &source);
-        code = judge(verb, &source);
+        code = judge(file, &source);
         if (code == HF_EXIT_OK)
             code = hf_admit_disks(verb, before, &source.input, force);
         if (code == HF_EXIT_OK)
