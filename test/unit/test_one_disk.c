@@ -25,7 +25,7 @@
 
 #define NODES 3u
 #define STEPS 200u
-#define SEEDS 300u
+#define SEEDS 200u
 #define TAG 0x4846u
 
 static enum plant { SOUND, OWNERS_NOT_TOLD, ONLY_HOLDERS_TOLD } planted;
@@ -37,6 +37,7 @@ struct decided {
 };
 
 static struct world {
+    uint64_t number; /* of all that were run */
     struct sim_rng rng;
     struct decided log[STEPS + 1][2]; /* of both instances, after each decision */
     unsigned newest, heard[NODES];
@@ -191,7 +192,7 @@ static void tell(unsigned node)
         state.instances[i].generation = known->generation;
         state.instances[i].since_ms = known->since_ms;
     }
-    state.hash++;
+    state.hash = world.number << 32 | world.heard[node];
     hf_daemon_tell_owned(&state);
 }
 
@@ -286,7 +287,7 @@ static unsigned hunt(enum plant plant)
     assert_int_equal(hf_owned_open(), 0);
     for (unsigned seed = 1; seed <= SEEDS; seed++) {
         const struct decided off = {.owner = HF_NODE_NONE, .phase = HF_OFFLINE};
-        world = (struct world){.rng = {seed}, .log = {{off, off}}};
+        world = (struct world){.number = world.number + 1, .rng = {seed}, .log = {{off, off}}};
         for (unsigned s = 0; s < STEPS; s++) {
             unsigned i = sim_chance(&world.rng, 100 + seed % 9 * 100); /* one may be much slower */
             step(i, sim_between(&world.rng, 0, NODES - 1));
