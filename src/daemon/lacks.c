@@ -2,10 +2,11 @@
  * lacks.c - what the instances that this node may own would need here, and do not find.
  *
  * Every few seconds, from the kernel's own files and the programs' places: no disk is touched, so
- * nothing can hang. The core hears of each change and tells all nodes (core/lacks.c); `status`
- * warns of it while nothing has failed yet. While a computer boots its disks may come after this
- * daemon: only what is missing at several looks is missing; what is back counts at once. Of what
- * runs here the core hears whether it would start again, from the looks of examined.c.
+ * nothing can hang; what might, workers have looked at (uses.c, looks.c). The core hears of each
+ * change and tells all nodes (core/lacks.c); `status` warns of it while nothing has failed yet.
+ * While a computer boots its disks may come after this daemon: only what is missing at several
+ * looks is missing; what is back counts at once. Of what runs here the core hears whether it would
+ * start again, from the looks of examined.c.
  */
 #include "core/node_set.h"
 #include "daemon/daemon.h"
@@ -56,7 +57,8 @@ static uint8_t lacking(const struct hf_daemon *daemon, uint16_t i)
     bool used = hf_notes_disk_used(daemon->notes, i);
     bool installed = !engine || !engine->is_installed || engine->is_installed(&request);
     return (uint8_t)((seen ? 0 : HF_LACKS_DISK) | (installed ? 0 : HF_LACKS_SERVER) |
-                     (used ? HF_LACKS_FREE : 0));
+                     (used ? HF_LACKS_FREE : 0) |
+                     (hf_notes_unfit(daemon->notes, i) ? HF_LACKS_OTHER : 0));
 }
 
 static void tell(struct hf_daemon *daemon, uint16_t i, uint8_t what)

@@ -1,6 +1,7 @@
 /*
  * looks.c - one database after the other, each about once a minute, by a worker, which may hang;
- * at once what was just started, or reads something else of its node than before.
+ * at once what was just started, or reads something else of its node than before; within seconds
+ * what this node lacks something for, which a person may be mending.
  *
  * Failure modes: it could not be looked at -> what was known of it stays; it came or went meanwhile
  * -> the answer is dropped, and the next look tells.
@@ -16,6 +17,7 @@
 #include "driver/engines/kind.h"
 
 #define ROUND_S 60u
+#define AGAIN_S 3u
 #define DEADLINE_MS 20000u
 #define LOOK_BIT HF_ASKED_BY(HF_ASKER_LOOKS)
 
@@ -31,9 +33,9 @@ struct seen {
 struct hf_looks {
     struct hf_daemon *daemon;
     unsigned seconds;
-    uint16_t next;
-    bool looking, here; /* here: as the look began */
-    json_t *now;        /* as far as it was told */
+    uint16_t next, again; /* the last one of the round, and of those that lack something */
+    bool looking, here;   /* here: as the look began */
+    json_t *now;          /* as far as it was told */
     struct seen of[HF_INSTANCES_MAX];
 };
 
@@ -108,7 +110,8 @@ static bool keeps_data(const struct hf_instance_spec *instance)
     return kind->is & HF_IS_DATABASE || (instance->disk_count && engine && engine->examine);
 }
 
-/* The next database that runs here, or could: one that is due, else the next in the round. */
+/* The next database that runs here, or instance that could: one that is due, else the next in the
+ * round. */
 static uint16_t choose(struct hf_looks *looks, bool *ret_due, unsigned *ret_count)
 {
     const struct hf_spec *spec = spec_of(looks);
@@ -119,8 +122,9 @@ static uint16_t choose(struct hf_looks *looks, bool *ret_due, unsigned *ret_coun
     for (unsigned k = 1; k <= HF_INSTANCES_MAX && !*ret_due; k++) {
         uint16_t i = (uint16_t)((looks->next + k) % HF_INSTANCES_MAX);
         const struct hf_instance_spec *instance = &spec->instances[i];
-        if (!instance->name[0] || !keeps_data(instance) ||
-            !(runs_here(looks, i) || hf_spec_possible(spec, instance) >> self & 1) ||
+        if (!instance->name[0] ||
+            !(runs_here(looks, i) ? keeps_data(instance)
+                                  : hf_spec_possible(spec, instance) >> self & 1) ||
             hf_pool_hangs(looks->daemon->pool, LOOK_BIT | i))
             continue;
         *ret_due = looks->of[i].news || looks->of[i].served != is_served(looks, i);
@@ -128,6 +132,13 @@ static uint16_t choose(struct hf_looks *looks, bool *ret_due, unsigned *ret_coun
         ++*ret_count;
     }
     return found;
+}
+
+bool hf_looks_unfit(const struct hf_looks *looks, uint16_t instance)
+{
+    const struct seen *seen = &looks->of[instance];
+    return json_array_size(json_object_get(seen->found, words[HF_LOOK_LACKS])) > 0 &&
+           strcmp(seen->name, spec_of(looks)->instances[instance].name) == 0;
 }
 
 void hf_looks_needs(const struct hf_looks *looks, uint16_t instance, char *ret, size_t size)
@@ -158,6 +169,8 @@ static void look(struct hf_looks *looks, uint16_t i)
     hf_daemon_request(looks->daemon, &action, &request);
     request.op = HF_OP_ENGINE_LOOK;
     request.here = looks->here = runs_here(looks, i);
+    /* Keys change while it changes hands, and are anybody's while it is offline. */
+    request.reserve &= hf_core_state(looks->daemon->core)->instances[i].phase == HF_ONLINE;
     seen->served = is_served(looks, i);
     seen->news = false;
     hf_looks_needs(looks, i, request.needs, sizeof(request.needs));
@@ -167,6 +180,22 @@ static void look(struct hf_looks *looks, uint16_t i)
     hf_pool_submit(looks->daemon->pool, &request);
 }
 
+static void look_again(struct hf_looks *looks)
+{
+    const struct hf_spec *spec = spec_of(looks);
+    uint8_t self = hf_core_self(looks->daemon->core);
+    for (unsigned k = 1; k <= HF_INSTANCES_MAX; k++) {
+        uint16_t i = (uint16_t)((looks->again + k) % HF_INSTANCES_MAX);
+        if (!hf_looks_unfit(looks, i) ||
+            !(hf_spec_possible(spec, &spec->instances[i]) >> self & 1) ||
+            hf_pool_hangs(looks->daemon->pool, LOOK_BIT | i))
+            continue;
+        looks->again = i;
+        look(looks, i);
+        return;
+    }
+}
+
 void hf_looks_follow(struct hf_looks *looks, json_t *const *told)
 {
     unsigned count;
@@ -174,10 +203,12 @@ void hf_looks_follow(struct hf_looks *looks, json_t *const *told)
     remember_needs(looks, told);
     uint16_t i = choose(looks, &due, &count);
     unsigned every_s = !due && count && count < ROUND_S ? ROUND_S / count : 1;
-    if (++looks->seconds % every_s != 0 || i == HF_INSTANCE_NONE || looks->looking)
-        return;
-    looks->next = i;
-    look(looks, i);
+    if (++looks->seconds % every_s == 0 && i != HF_INSTANCE_NONE && !looks->looking) {
+        looks->next = i;
+        look(looks, i);
+    }
+    if (looks->seconds % AGAIN_S == 1 && !looks->looking) /* between the turns of the round */
+        look_again(looks);
 }
 
 /* ---- What came of it ---- */

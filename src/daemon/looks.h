@@ -32,6 +32,9 @@ bool hf_looks_replied(struct hf_looks *looks, const struct hf_driver_reply *repl
  */
 json_t *hf_looks_json(const struct hf_looks *looks, int brief);
 
+/* Whether the last look found something that a start on this node would end at. */
+bool hf_looks_unfit(const struct hf_looks *looks, uint16_t instance);
+
 /* What the server of an instance reads of the other node that runs it, or ran it last: "setting
  * path" lines; "" = nothing is known, or it ran here since. */
 void hf_looks_needs(const struct hf_looks *looks, uint16_t instance, char *ret, size_t size);

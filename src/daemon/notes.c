@@ -352,6 +352,11 @@ bool hf_notes_disk_used(const struct hf_notes *notes, uint16_t instance)
     return hf_uses_hinder(notes->uses, instance);
 }
 
+bool hf_notes_unfit(const struct hf_notes *notes, uint16_t instance)
+{
+    return hf_looks_unfit(notes->looks, instance);
+}
+
 void hf_notes_needs(const struct hf_notes *notes, uint16_t instance, char *ret, size_t size)
 {
     hf_looks_needs(notes->looks, instance, ret, size);

@@ -32,7 +32,8 @@ void hf_notes_news(struct hf_notes *notes);
 /* Whether somebody on this node has a disk of instance in hand, and keeps it from taking that. */
 bool hf_notes_disk_used(const struct hf_notes *notes, uint16_t instance);
 
-/* hf_looks_needs */
+/* hf_looks_unfit, hf_looks_needs */
+bool hf_notes_unfit(const struct hf_notes *notes, uint16_t instance);
 void hf_notes_needs(const struct hf_notes *notes, uint16_t instance, char *ret, size_t size);
 
 /* The major version whose server alone takes an instance's data; 0 = not known. */

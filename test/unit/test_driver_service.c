@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "driver/driver.h"
+#include "driver/engines/kind.h"
 #include "driver/engines/service/kept.h"
 #include "driver/engines/service/unit.h"
 #include "driver/engines/service/unit_order.h"
@@ -335,6 +336,20 @@ static void what_it_keeps_elsewhere(void **unused)
     assert_int_equal(rmdir(folder), 0);
 }
 
+static void a_unit_that_this_node_lacks(void **unused)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP found;
+    uint64_t until_ms = hf_monotonic_ms() + 20000;
+    (void)unused;
+    hf_strbuf_init(&found);
+    ask_for("kept.service", 20000);
+    assert_int_equal(hf_service_driver.examine(&request, HF_EXAMINE_LACKS, until_ms, &found), 0);
+    assert_int_equal(found.length, 0);
+    ask_for("missing.service", 20000);
+    assert_int_equal(hf_service_driver.examine(&request, HF_EXAMINE_LACKS, until_ms, &found), 0);
+    assert_string_equal(found.data, "unit missing.service: systemd says not-found\n");
+}
+
 int main(void)
 {
     reap_orphans();
@@ -347,6 +362,7 @@ int main(void)
         cmocka_unit_test(a_companion_is_kept_up),
         cmocka_unit_test(one_that_keeps_failing),
         cmocka_unit_test(what_it_keeps_elsewhere),
+        cmocka_unit_test(a_unit_that_this_node_lacks),
     };
     return cmocka_run_group_tests(tests, make_place, drop_place);
 }

@@ -30,6 +30,7 @@ static unsigned installed;             /* the only version on the other node */
 static int lacks;                      /* as its core was told */
 static const char *owner_has = "";     /* names of disks that may mean others, as it told */
 static const char *slip = "";          /* in the files of what runs */
+static bool unfit;                     /* by the last look */
 
 /* ---- In the place of the daemon ---- */
 
@@ -87,6 +88,12 @@ bool hf_notes_disk_used(const struct hf_notes *notes, uint16_t instance)
 {
     (void)notes;
     return hf_uses_hinder(uses[OTHER], instance);
+}
+
+bool hf_notes_unfit(const struct hf_notes *notes, uint16_t instance)
+{
+    (void)notes, (void)instance;
+    return unfit;
 }
 
 void hf_notes_needs(const struct hf_notes *notes, uint16_t instance, char *ret, size_t size)
@@ -252,6 +259,15 @@ static void would_not_start_again(void **unused)
     slip = "";
 }
 
+static void what_a_look_found(void **unused)
+{
+    (void)unused;
+    unfit = true;
+    assert_int_equal(lacks_with(15), HF_LACKS_OTHER);
+    unfit = false;
+    assert_int_equal(lacks_with(15), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -259,6 +275,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(upgraded_while_offline, begin, end),
         cmocka_unit_test_setup_teardown(disk_of_the_same_name, begin, end),
         cmocka_unit_test_setup_teardown(would_not_start_again, begin, end),
+        cmocka_unit_test_setup_teardown(what_a_look_found, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

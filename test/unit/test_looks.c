@@ -189,12 +189,34 @@ static void no_old_word_of_a_tablespace(void **unused)
     end(looks, told);
 }
 
+/* Also of an instance that keeps no data. */
+static void what_is_mended_counts_soon(void **unused)
+{
+    json_t *told[HF_NODES_MAX] = {0};
+    struct hf_looks *looks = begin(3, told, "{}");
+    (void)unused;
+    state.spec.instances[0].engine.type = HF_ENGINE_SERVICE;
+    for (unsigned s = 0; s < 60; s++)
+        hf_looks_follow(looks, told);
+    assert_int_not_equal(asked.id, 0);
+    say(looks, HF_LOOK_LACKS, "unit a.service: systemd says masked");
+    answer(looks, HF_DRV_OK);
+    assert_true(hf_looks_unfit(looks, 0));
+    for (unsigned s = 0; s < 3; s++)
+        hf_looks_follow(looks, told);
+    assert_int_not_equal(asked.id, 0);
+    answer(looks, HF_DRV_OK);
+    assert_false(hf_looks_unfit(looks, 0));
+    end(looks, told);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(known_on_a_node_that_may_not_own_it),
         cmocka_unit_test(one_that_hangs_is_left_alone),
         cmocka_unit_test(no_old_word_of_a_tablespace),
+        cmocka_unit_test(what_is_mended_counts_soon),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -215,6 +215,12 @@ json_t *hf_looks_json(const struct hf_looks *looks, int brief)
     return json_object();
 }
 
+bool hf_looks_unfit(const struct hf_looks *looks, uint16_t instance)
+{
+    (void)looks, (void)instance;
+    return false;
+}
+
 void hf_looks_needs(const struct hf_looks *looks, uint16_t instance, char *ret, size_t size)
 {
     (void)looks;

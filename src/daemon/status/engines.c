@@ -55,8 +55,8 @@ static void warn_lacks(const struct hf_status_input *input, json_t *list, uint16
     json_t *warning = hf_warning(list, "file-missing", "%s lacks what %s needs of its node: %s",
                                  spec->nodes[n].name, spec->instances[i].name, names.data);
     (void)snprintf(hint, sizeof(hint),
-                   "A failover to it may end there. Bring it to %s as it is on %s, with owner and "
-                   "mode; or keep it in the data directory, and name it there.",
+                   "Until that is mended, %s is tried only when no other node is left. A file "
+                   "must be as on %s, with owner and mode, or be kept in the data directory.",
                    spec->nodes[n].name, hf_name_node(spec, input->state->instances[i].owner));
     hf_warning_hint(warning, hint);
     (void)json_object_set_new(warning, "instance", hf_json_instance(spec, i));

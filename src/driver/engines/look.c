@@ -3,15 +3,17 @@
  *
  * Happy path: where it runs (request->here) its driver is asked for what the server keeps elsewhere
  * than on its disks, and for what it reads of this node; on the others, for what of that is missing
- * there. A reply for each line, then the last one. Failure modes: it could not be looked at ->
- * HF_DRV_FAILED, and what was known before goes on to be true; the server lets nobody ask -> no
- * line of what it reads, where otherwise an empty one comes first.
+ * there, or else in the way (fit.c). A reply for each line, then the last one. Failure modes: it
+ * could not be looked at -> HF_DRV_FAILED, and what was known before goes on to be true; the server
+ * lets nobody ask -> no line of what it reads, where otherwise an empty one comes first.
  */
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/clock.h"
 #include "driver/engines/examine.h"
+#include "driver/engines/fit.h"
 
 static int say(enum hf_look_about about, const char *line, hf_driver_reply_fn send, void *user)
 {
@@ -40,8 +42,14 @@ void hf_engine_look(const struct hf_driver_request *request, hf_driver_reply_fn 
     hf_strbuf_init(&needs);
     int r = hf_engine_examine(request, request->here ? HF_EXAMINE_PLACES : HF_EXAMINE_LACKS,
                               until_ms, &found);
+    if (r == -EOPNOTSUPP) /* a kind of which nothing can be asked */
+        r = 0;
+    if (r == 0 && !request->here)
+        hf_fit_look(request, &found);
     bool asked = r == 0 && request->here &&
                  hf_engine_examine(request, HF_EXAMINE_NEEDS, until_ms, &needs) == 0;
+    if (asked)
+        hf_fit_tell(request, &needs);
     if (r == 0)
         tell(request->here ? HF_LOOK_ELSEWHERE : HF_LOOK_LACKS, found.data, send, user);
     if (asked)

@@ -1,4 +1,5 @@
 driver_sources += files(
+  'fit.c',
   'kind.c',
   'recheck.c',
   'look.c',

@@ -172,12 +172,12 @@ static int examine(const struct hf_driver_request *request, enum hf_examination 
                    uint64_t until_ms, struct hf_strbuf *out)
 {
     struct hf_unit unit;
-    if (what == HF_EXAMINE_LACKS)
-        return 0; /* what it reads there is not known */
-    if (what != HF_EXAMINE_PLACES)
+    if (what != HF_EXAMINE_PLACES && what != HF_EXAMINE_LACKS)
         return -EOPNOTSUPP;
     int r = hf_unit_look(request->engine.unit, until_ms, &unit);
-    if (r == 0 && hf_unit_runs(&unit) && unit.pid > 0)
+    if (r == 0 && what == HF_EXAMINE_LACKS && strcmp(unit.load, "loaded") != 0)
+        hf_strbuf_addf(out, "unit %s: systemd says %s\n", request->engine.unit, unit.load);
+    if (r == 0 && what == HF_EXAMINE_PLACES && hf_unit_runs(&unit) && unit.pid > 0)
         hf_service_kept(request, unit.pid, out);
     return r;
 }

@@ -1,0 +1,128 @@
+/*
+ * fit.c - the steps of a start, looked at and not done: disks, mount points, the engine's user.
+ *
+ * Happy path: nothing is in the way, and no line is added. Failure modes: what cannot be asked (a
+ * directory of users, a disk without a path) adds none either; a disk that is not there is told by
+ * daemon/lacks.c.
+ */
+#include "driver/engines/fit.h"
+
+#include <errno.h>
+#include <linux/fs.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "base/engine.h"
+#include "driver/disk/disk.h"
+#include "driver/disk/filesystem_mounts.h"
+#include "driver/disk/filesystem_options.h"
+#include "driver/disk/reservation_device.h"
+#include "driver/engines/server/server.h"
+#include "driver/process/process.h"
+
+#define NUMBER_OF "uid-of %s "
+
+void hf_fit_tell(const struct hf_driver_request *request, struct hf_strbuf *out)
+{
+    struct hf_process_user user;
+    if (hf_process_find_user(request->engine.user, &user) == 0)
+        hf_strbuf_addf(out, NUMBER_OF "%u\n", user.name, user.uid);
+}
+
+/* Files belong to numbers. */
+static void look_at_user(const struct hf_driver_request *request, struct hf_strbuf *out)
+{
+    const char *name = request->engine.user;
+    struct hf_process_user user;
+    char begin[sizeof(request->engine.user) + sizeof(NUMBER_OF)];
+    int length = snprintf(begin, sizeof(begin), NUMBER_OF, name);
+    const char *told = strstr(request->needs, begin);
+    unsigned long number = told ? strtoul(told + length, NULL, 10) : 0;
+    int r = hf_process_find_user(name, &user);
+    if (r == -ENOENT)
+        hf_strbuf_addf(out, "user %s: there is no such user\n", name);
+    else if (r == 0 && told && number != user.uid)
+        hf_strbuf_addf(out, "user %s: its number is %u here, and the data belongs to %lu\n", name,
+                       user.uid, number);
+}
+
+static void look_at_keys(const struct hf_driver_request *request, const char *device, int fd,
+                         struct hf_strbuf *out)
+{
+    struct hf_reservation_state state = {0};
+    int r = hf_pr_read_keys(fd, &state);
+    if (r == -EOPNOTSUPP)
+        hf_strbuf_addf(out, "disk %s: it takes no reservations from this node\n", device);
+    for (uint32_t k = 0; r == 0 && k < state.key_count; k++) {
+        if (hf_key_cluster(state.keys[k]) == request->cluster_tag)
+            continue;
+        hf_strbuf_addf(out, "disk %s: reservation key 0x%016llx is not of this cluster\n", device,
+                       (unsigned long long)state.keys[k]);
+        return;
+    }
+}
+
+static void look_at_disk(const struct hf_driver_request *request, const struct hf_driver_disk *disk,
+                         struct hf_strbuf *out)
+{
+    const char *device = disk->device;
+    char options[HF_DRIVER_NAME_MAX];
+    unsigned long flags;
+    int fd, read_only = 0;
+    hf_mount_options(disk->options, &flags, options, sizeof(options));
+    if (hf_disk_open(device, &fd) < 0)
+        return;
+    if (!(flags & MS_RDONLY) && ioctl(fd, BLKROGET, &read_only) == 0 && read_only)
+        hf_strbuf_addf(out, "disk %s: it is read-only here\n", device);
+    if (request->reserve)
+        look_at_keys(request, device, fd, out);
+    (void)close(fd);
+}
+
+/* One that is missing is made. first: else a link may lead to a disk that is mounted before it. */
+static void look_at_place(const struct hf_driver_disk *disk, bool first, struct hf_strbuf *out)
+{
+    struct hf_mount mount;
+    struct stat found;
+    dev_t number;
+    if (hf_mount_find(disk->mount, &mount) == 0) {
+        if (hf_disk_number(disk->device, &number) == 0 && mount.number != number)
+            hf_strbuf_addf(out, "mount point %s: %s is mounted there (umount %s)\n", disk->mount,
+                           mount.source, disk->mount);
+        return;
+    }
+    bool there = stat(disk->mount, &found) == 0;
+    if (there ? !S_ISDIR(found.st_mode) : errno == ENOTDIR)
+        hf_strbuf_addf(out, "mount point %s: a file is in its way\n", disk->mount);
+    else if (!there && first && lstat(disk->mount, &found) == 0)
+        hf_strbuf_addf(out, "mount point %s: it is a link that leads nowhere\n", disk->mount);
+}
+
+/* A server that cannot write beside its socket does not start. */
+static void look_at_space(struct hf_strbuf *out)
+{
+    struct statvfs space;
+    if (statvfs(HF_SERVER_RUN, &space) == 0 &&
+        ((space.f_blocks && !space.f_bavail) || (space.f_files && !space.f_favail)))
+        hf_strbuf_addf(out, "folder %s: %s\n", HF_SERVER_RUN, strerror(ENOSPC));
+}
+
+void hf_fit_look(const struct hf_driver_request *request, struct hf_strbuf *out)
+{
+    for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
+        const struct hf_driver_disk *disk = &request->disks[d];
+        if (!hf_disk_is_seen(disk->device))
+            continue;
+        look_at_disk(request, disk, out);
+        if (disk->mount[0])
+            look_at_place(disk, d == 0, out);
+    }
+    look_at_user(request, out);
+    if (hf_engine(hf_engine_find(request->engine.type))->is & HF_IS_DATABASE)
+        look_at_space(out);
+}

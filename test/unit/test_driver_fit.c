@@ -1,0 +1,125 @@
+/* test_driver_fit.c - what a start would end at is found by a look, on a node that runs nothing. */
+#include <sched.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "driver/engines/fit.h"
+#include "driver/engines/server/server.h"
+#include "test_driver_loop.h"
+
+#define PLACE "/run/msgbox" /* /run is this program's own */
+
+static struct loop_disk disk;
+static struct hf_driver_request request;
+
+static int hear(void *lines, const struct hf_driver_reply *reply)
+{
+    assert_int_equal(reply->status, HF_DRV_OK);
+    if (reply->more && reply->look.about == HF_LOOK_LACKS)
+        hf_strbuf_add(lines, reply->text);
+    return 0;
+}
+
+/* NULL: nothing is in the way. */
+static void expect_told(const char *part)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP lines;
+    hf_strbuf_init(&lines);
+    hf_engine_look(&request, hear, &lines);
+    const char *told = lines.length ? lines.data : "";
+    if (part ? !strstr(told, part) : told[0])
+        fail_msg("\"%s\" is told, not \"%s\"", told, part ? part : "");
+}
+
+static int begin(void **unused)
+{
+    (void)unused;
+    loop_attach(&disk, 1);
+    request = (struct hf_driver_request){.deadline_ms = 20000,
+                                         .disk_count = 1,
+                                         .disks = {{.mount = PLACE}},
+                                         .engine = {.type = "postgresql", .user = "nobody"}};
+    strcpy(request.disks[0].device, disk.device);
+    return mount("none", "/run", "tmpfs", 0, "size=64k");
+}
+
+static int end(void **unused)
+{
+    (void)unused;
+    (void)run_program((char *[]){"blockdev", "--setrw", disk.device, NULL});
+    loop_detach(&disk);
+    return umount2("/run", MNT_DETACH);
+}
+
+static void its_user(void **unused)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP told;
+    (void)unused;
+    hf_strbuf_init(&told);
+    hf_fit_tell(&request, &told);
+    strcpy(request.needs, told.data);
+    expect_told(NULL);
+    strcpy(strrchr(request.needs, ' '), " 26\n");
+    expect_told("the data belongs to 26");
+    strcpy(request.engine.user, "root"); /* what was told is of another one */
+    expect_told(NULL);
+    strcpy(request.engine.user, "hf-removed");
+    expect_told("user hf-removed: there is no such user");
+}
+
+static void its_mount_point(void **unused)
+{
+    (void)unused;
+    strcpy(request.engine.type, "ocf"); /* of which nothing else can be asked */
+    expect_told(NULL);
+    assert_int_equal(symlink("/run/real", PLACE), 0);
+    expect_told("leads nowhere");
+    assert_int_equal(mknod("/run/real", S_IFREG | 0600, 0), 0);
+    expect_told("a file is in its way");
+    assert_int_equal(unlink("/run/real"), 0);
+    assert_int_equal(mkdir("/run/real", 0755), 0);
+    expect_told(NULL);
+    assert_int_equal(mount("other", "/run/real", "tmpfs", 0, ""), 0);
+    expect_told("other is mounted there (umount " PLACE ")");
+}
+
+static void its_disk(void **unused)
+{
+    (void)unused;
+    request.reserve = true;
+    expect_told("takes no reservations");
+    request.reserve = false;
+    assert_int_equal(run_program((char *[]){"blockdev", "--setro", disk.device, NULL}), 0);
+    expect_told("read-only");
+}
+
+static void space_for_its_socket(void **unused)
+{
+    (void)unused;
+    assert_int_equal(mkdir(HF_SERVER_RUN, 0755), 0);
+    expect_told(NULL);
+    assert_int_equal(run_program((char *[]){"fallocate", "-l", "64k", "/run/big", NULL}), 0);
+    expect_told("No space left");
+}
+
+int main(void)
+{
+    if (access("/dev/loop-control", W_OK) < 0 || unshare(CLONE_NEWNS) < 0 ||
+        mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
+        return 77;
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(its_user, begin, end),
+        cmocka_unit_test_setup_teardown(its_mount_point, begin, end),
+        cmocka_unit_test_setup_teardown(its_disk, begin, end),
+        cmocka_unit_test_setup_teardown(space_for_its_socket, begin, end),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
