@@ -22,8 +22,10 @@ struct hf_case {
 /* choose.c */
 /* What alone keeps an instance from a node, apart from all others; HF_REASON_NONE = nothing. */
 enum hf_reason_code hf_node_obstacle(const struct hf_core *core, uint16_t i, uint8_t node);
-/* Whether it cannot be moved there, with its group, into room that is free now. */
-bool hf_case_rejected(const struct hf_case *v, uint8_t node, struct hf_reason *ret_reason);
+/* Whether it cannot be moved there, with its group, into room that is free now. forced: a person
+ * knows better than a node that calls itself unfit. */
+bool hf_case_rejected(const struct hf_case *v, uint8_t node, bool forced,
+                      struct hf_reason *ret_reason);
 /* Whether other moves when it is moved: itself and those that are kept together with it. */
 bool hf_case_goes_along(const struct hf_case *v, uint16_t other);
 /* Whether somebody who goes along with v may not share a node with one who goes along with other.

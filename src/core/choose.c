@@ -31,9 +31,10 @@ enum hf_reason_code hf_node_obstacle(const struct hf_core *core, uint16_t i, uin
     enum hf_reason_code lacks = hf_lacks(core, i, node);
     if (lacks != HF_REASON_NONE)
         return lacks;
-    if (hf_lacks_unfit(core, i, node) && others_take(core, i, true))
-        return HF_REASON_NODE_UNFIT;
-    return hf_network_worse(core, i, node) ? HF_REASON_NETWORK_BAD : HF_REASON_NONE;
+    if (hf_network_worse(core, i, node))
+        return HF_REASON_NETWORK_BAD;
+    bool unfit = hf_lacks_unfit(core, i, node) && core->state.instances[i].target != node;
+    return unfit && others_take(core, i, true) ? HF_REASON_NODE_UNFIT : HF_REASON_NONE;
 }
 
 /* Whether a node that is fit, and not quarantined, could take it: else any is better than none. */
@@ -116,7 +117,8 @@ bool hf_case_goes_along(const struct hf_case *v, uint16_t other)
            (same_group(v->core, other, v->i) && v->core->arrange.at[other] != HF_NODE_NONE);
 }
 
-bool hf_case_rejected(const struct hf_case *v, uint8_t node, struct hf_reason *ret_reason)
+bool hf_case_rejected(const struct hf_case *v, uint8_t node, bool forced,
+                      struct hf_reason *ret_reason)
 {
     struct hf_core *core = v->core;
     uint64_t load[HF_RESOURCES], more[HF_RESOURCES] = {0};
@@ -126,6 +128,8 @@ bool hf_case_rejected(const struct hf_case *v, uint8_t node, struct hf_reason *r
             continue;
         uint64_t possible = hf_spec_possible(&core->state.spec, &core->state.spec.instances[j]);
         enum hf_reason_code code = hf_node_obstacle(core, j, node);
+        if (forced && code == HF_REASON_NODE_UNFIT)
+            code = HF_REASON_NONE;
         if (j != v->i && (code != HF_REASON_NONE || !(possible & hf_bit(node))))
             code = HF_REASON_MATE_CANNOT;
         *ret_reason = hf_reason_node(code, node);
@@ -323,7 +327,7 @@ uint8_t hf_case_choose(const struct hf_case *v, uint8_t from, struct hf_change *
         struct hf_reason reason;
         if (order[k] == from)
             continue;
-        if (!hf_case_rejected(v, order[k], &reason))
+        if (!hf_case_rejected(v, order[k], false, &reason))
             return order[k];
         if (change->rejection_count < HF_REJECTIONS_MAX)
             change->rejections[change->rejection_count++] = (struct hf_rejection){order[k], reason};

@@ -95,7 +95,7 @@ static bool comes_back(const struct hf_case *v, const struct hf_case *other, uin
            other->spec->failback != HF_FAILBACK_NEVER &&
            core->arrange.need[other->i] == HF_NEED_PLACED &&
            core->relations.leader[other->i] == other->i && prefers(other, node) &&
-           !hf_case_rejected(other, node, &reason);
+           !hf_case_rejected(other, node, false, &reason);
 }
 
 /* Room is left for these: otherwise the one that may return first would keep the others away for
@@ -124,7 +124,8 @@ static uint8_t better_owner(const struct hf_case *v)
         uint8_t node = v->spec->preferred[p];
         if (node == v->state->owner)
             return HF_NODE_NONE;
-        if (possible & hf_bit(node) && !hf_case_rejected(v, node, &reason) && !in_the_way(v, node))
+        if (possible & hf_bit(node) && !hf_case_rejected(v, node, false, &reason) &&
+            !in_the_way(v, node))
             return node;
     }
     return HF_NODE_NONE;

@@ -34,7 +34,7 @@ static void decide_move(const struct hf_case *v, const struct hf_head *head,
         reason = hf_reason_node(HF_REASON_ALREADY_THERE, node);
     else if (!(hf_spec_possible(&v->core->state.spec, v->spec) & hf_bit(node)))
         reason = hf_reason_node(HF_REASON_NOT_POSSIBLE, node);
-    else if (!hf_case_rejected(v, node, &reason)) {
+    else if (!hf_case_rejected(v, node, head->flags & HF_HEAD_FORCE, &reason)) {
         change->type = HF_CHANGE_GOAL_STOP;
         change->node = node;
         change->noticed_ms = v->core->wall_ms;

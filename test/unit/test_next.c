@@ -189,6 +189,19 @@ static void unfit_is_better_than_none(void **unused)
     (void)taken_over(first);
 }
 
+static void unfit_is_tried_by_force(void **unused)
+{
+    (void)unused;
+    uint8_t first = next();
+    lacks(first, HF_LACKS_OTHER);
+    run_until_next(other_than(first));
+    world->force = true;
+    (void)sim_ask(world, instance()->owner, HF_VERB_MOVE, 0, first, NULL);
+    sim_run(world, world->now + 20 * SIM_S);
+    assert_int_equal(instance()->owner, first);
+    assert_int_equal(instance()->phase, HF_ONLINE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -198,6 +211,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(where_there_is_no_room, begin, end),
         cmocka_unit_test_setup_teardown(unfit_is_passed_over, begin, end),
         cmocka_unit_test_setup_teardown(unfit_is_better_than_none, begin, end),
+        cmocka_unit_test_setup_teardown(unfit_is_tried_by_force, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

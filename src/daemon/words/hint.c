@@ -107,7 +107,7 @@ static const struct hint hints[] = {
      "itself"},
     {HF_REASON_NODE_NO_SERVER, "Install it on {node}, in the version that the others have"},
     {HF_REASON_NODE_UNFIT,
-     "holdfast status names it. Once that is mended, {node} counts again by itself"},
+     "holdfast status names it. To try it all the same: holdfast move --force {instance} {node}"},
     {HF_REASON_NODE_UNCLEAN,
      "It goes on by itself. If it lasts, look on {node}: journalctl -u holdfastd"},
     {HF_REASON_NODE_FAILED_HERE,
