@@ -37,6 +37,27 @@ def _slips_are_told(world):
     world.cluster.apply(world.yaml, "db2")
 
 
+def _unfit_is_passed_over(world, device):
+    """Something is mounted in its place on db3, and has a key on its disk. A new daemon looks at once."""
+    place = INSTANCES["msgbox"]["mount"]
+    register = f"sg_turs --number=9 {device}; sg_persist -n --out --register-ignore {device} --param-sark="
+
+    def told(words):
+        return [w for w in world.cluster.status("db2")["warnings"] if w.get("node") == "db3" and words in w["text"]]
+
+    world.in_node("db3", f"mkdir -p {place} && mount -t tmpfs none {place}")
+    world.in_node("db3", ["systemctl", "restart", "holdfastd"])
+    wait_until(lambda: told("none is mounted there"), 2 * TAKEOVER_S, "status names it")
+    world.in_node("db3", register + "0x1")
+    wait_until(lambda: told("is not of this cluster"), TAKEOVER_S, "and the key")
+    world.in_node("db3", register + "0")
+    wait_until(lambda: world.cluster.instance("msgbox", "db1")["next"] == "db2", TAKEOVER_S, "db2 is next")
+    refused = world.cluster.attempt("db1", "move", "--yes", "msgbox", "db3")
+    expect(refused.rc == 1 and "db3 lacks something" in refused.err, f"nothing is stopped for it: {refused}")
+    expect("db3 lacks something" in world.cluster.run("db1", "why", "msgbox"), "why says the same")
+    world.in_node("db3", ["umount", place])
+
+
 def test_next_in_line_lost_its_disk(world):
     """db3 no longer sees msgbox's disk, as after a boot without the array: it is said, and passed over."""
     device = world.lab.device(INSTANCES["msgbox"]["lun"])
@@ -46,6 +67,7 @@ def test_next_in_line_lost_its_disk(world):
 
     with world.rows("msgbox"):
         _slips_are_told(world)
+        _unfit_is_passed_over(world, device)
         wait_until(lambda: world.cluster.instance("msgbox", "db2")["next"] == "db3", TAKEOVER_S, "db3 is next")
         world.in_node("db3", f"echo 1 > /sys/block/$(basename $(readlink -f {device}))/device/delete")
         wait_until(said, TAKEOVER_S, "status warns of it")

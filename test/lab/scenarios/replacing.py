@@ -74,6 +74,16 @@ def _restore(device):
     return [line.replace("/dev/disk/by-id/wwn-...0001", device) for line in lines]
 
 
+def _enlarge(world, device):
+    """While it serves, as the page says; the disk has more room than its file system."""
+    def blocks():
+        return int(world.in_node("db1", "stat -f -c %b /srv/msgbox").out)
+    before = blocks()
+    for command in re.findall(r"`(echo 1 > /sys/block/[^`]*|resize2fs [^`]*)`", PAGE.read_text(encoding="utf-8")):
+        world.in_node("db1", command.replace("DISK", "$(basename $(readlink -f DEVICE))").replace("DEVICE", device))
+    expect(blocks() > before, "its file system has grown")
+
+
 def test_disk_is_exchanged(world):
     """By one that another instance has had."""
     old, new = (world.lab.device(INSTANCES[name]["lun"]) for name in ("msgbox", "main"))
@@ -84,13 +94,14 @@ def test_disk_is_exchanged(world):
         world.in_node("db1", command)
     with world.rows("msgbox") as clients:
         clients["msgbox"].wait_rows(50)
-        world.in_node("db1", f"mkfs.ext4 -q -F {new}")
+        world.in_node("db1", f"mkfs.ext4 -q -F -b 4096 {new} 512M")
         offline, mount, umount, online = _restore(new)
         world.in_node("db1", f"{offline} && {mount} && mount --mkdir {old} /mnt/old && cp -a /mnt/old/data /srv/msgbox "
                       f"&& umount /mnt/old && {umount}", timeout=90)
         world.cluster.apply(without.replace(old, new))
         world.in_node("db1", online)
         world.cluster.wait_online("msgbox", "db1")
+        _enlarge(world, new)
         clients["msgbox"].wait_rows(50)
     world.cluster.run("db1", "offline", "msgbox")
     world.cluster.apply(without)

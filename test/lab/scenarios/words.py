@@ -138,7 +138,7 @@ def test_every_node_tells_room(world):
 def _documented(title):
     """The commands of a section of OPERATIONS.md, for the disk of msgbox."""
     page = (REPOSITORY / "docs/OPERATIONS.md").read_text(encoding="utf-8")
-    section = re.search(rf"^### {title}\n(.*?)^### ", page, re.M | re.S)[1]
+    section = re.search(rf"^###? {title}\n(.*?)^##", page, re.M | re.S)[1]
     block = re.search(r"^```\n(.*?)^```", section, re.M | re.S)[1]
     return [line.removeprefix("# ") for line in block.splitlines()]
 
@@ -153,6 +153,20 @@ def _type(world, node, command):
     return done.out
 
 
+def _type_what_changes_nothing(world):
+    """The blocks on the configuration and on reports, and what the text between them says to look at."""
+    page = (REPOSITORY / "docs/OPERATIONS.md").read_text(encoding="utf-8")
+    looks = ("holdfast config diff cluster.yaml", "holdfast config history", "corosync-cfgtool -s",
+             "corosync-quorumtool -s", "ip -br link", "holdfastd --version", "sg_persist -n -k DEVICE")
+    expect(all(f"`{look}`" in page for look in looks), "the page has them")
+    newest = world.in_node("db1", "ls /var/lib/holdfast/events | grep '^[0-9]*$' | tail -1").out.strip()
+    for command in (*_documented("Changing the configuration"), *_documented("Reporting what went wrong"), *looks):
+        meant = command.replace("00000007", newest).replace("14:00", "$(date +%H:%M)")
+        if not command.startswith("vi "):
+            _type(world, "db1", "cd /root && " + meant.replace("DEVICE", world.lab.device(MSGBOX["lun"])))
+    world.in_node("db1", "rm /root/*-events.tar.gz")
+
+
 def test_documented_commands_work(world):
     """A backup comes back on the last owner; the disk is cleared, and then mounted, on another node."""
     restore = _documented("Restoring a backup")
@@ -162,6 +176,7 @@ def test_documented_commands_work(world):
     for command in (*restore, *repair, *_documented("Passwords and settings")):
         _type(world, "db1", command)
     world.cluster.wait_online("msgbox", "db1")
+    _type_what_changes_nothing(world)
     clear = _documented("A foreign key")
     _type(world, "db1", "holdfast offline msgbox")
     for command in clear[:-1]:
