@@ -1,7 +1,7 @@
 /*
  * looks.h - what of databases a failover would lose, or end at, looked at every so often while
  * nothing has failed: what they keep elsewhere than on their disks, what they read of the node that
- * runs them, and what of that the other nodes lack (driver/engines/look.c).
+ * runs them, and what of that the other nodes lack (driver/look.c).
  */
 #ifndef HF_DAEMON_LOOKS_H
 #define HF_DAEMON_LOOKS_H

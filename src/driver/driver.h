@@ -208,7 +208,7 @@ void hf_heartbeat_watch(const struct hf_driver_request *request, hf_driver_reply
                         void *user);
 void hf_power_off(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_power_on(const struct hf_driver_request *request, struct hf_driver_reply *reply);
-/* engines/look.c */
+/* look.c */
 void hf_engine_look(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
 void hf_inspect(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 

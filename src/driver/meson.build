@@ -1,6 +1,8 @@
 driver_sources = files(
   'driver.c',
+  'fit.c',
   'inspect.c',
+  'look.c',
   'reply.c',
   'worker.c',
   'worker_child.c',

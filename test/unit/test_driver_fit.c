@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "driver/engines/fit.h"
 #include "driver/engines/server/server.h"
+#include "driver/fit.h"
 #include "test_driver_loop.h"
 
 #define PLACE "/run/msgbox" /* /run is this program's own */

@@ -1,8 +1,6 @@
 driver_sources += files(
-  'fit.c',
   'kind.c',
   'recheck.c',
-  'look.c',
 )
 subdir('server')
 

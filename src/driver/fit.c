@@ -5,7 +5,7 @@
  * directory of users, a disk without a path) adds none either; a disk that is not there is told by
  * daemon/lacks.c.
  */
-#include "driver/engines/fit.h"
+#include "driver/fit.h"
 
 #include <errno.h>
 #include <linux/fs.h>

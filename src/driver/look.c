@@ -13,7 +13,7 @@
 
 #include "base/clock.h"
 #include "driver/engines/examine.h"
-#include "driver/engines/fit.h"
+#include "driver/fit.h"
 
 static int say(enum hf_look_about about, const char *line, hf_driver_reply_fn send, void *user)
 {

@@ -1,6 +1,6 @@
 /* fit.h - what a start on this node would end at, whatever the kind of engine. */
-#ifndef HF_DRIVER_ENGINE_FIT_H
-#define HF_DRIVER_ENGINE_FIT_H
+#ifndef HF_DRIVER_FIT_H
+#define HF_DRIVER_FIT_H
 
 #include "base/strbuf.h"
 #include "driver/driver.h"
