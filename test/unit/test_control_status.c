@@ -107,6 +107,7 @@ static void a_network_that_is_gone_is_told(void **unused)
         "the private network between db3 and db2 is down: only the public one is left");
     assert_string_equal(str(warning, "network"), "private");
     assert_non_null(strstr(str(warning, "hint"), "corosync-cfgtool -s"));
+    assert_null(strstr(str(warning, "hint"), "Nothing stops")); /* something may have */
     const json_t *nodes = json_object_get(warning, "nodes");
     assert_int_equal(json_array_size(nodes), 1);
     assert_string_equal(json_string_value(json_array_get(nodes, 0)), "db2");
