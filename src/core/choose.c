@@ -13,7 +13,7 @@
 #include "core/node_set.h"
 #include "core/owners.h"
 
-static bool others_take(const struct hf_core *core, uint16_t i);
+static bool others_take(const struct hf_core *core, uint16_t i, bool quarantined_too);
 
 enum hf_reason_code hf_node_obstacle(const struct hf_core *core, uint16_t i, uint8_t node)
 {
@@ -22,7 +22,7 @@ enum hf_reason_code hf_node_obstacle(const struct hf_core *core, uint16_t i, uin
         return HF_REASON_NODE_DOWN;
     if (state->drained)
         return HF_REASON_NODE_DRAINED;
-    if (state->quarantined && others_take(core, i) && !HF_PLANTED(QUARANTINE_IGNORED))
+    if (state->quarantined && others_take(core, i, false) && !HF_PLANTED(QUARANTINE_IGNORED))
         return HF_REASON_NODE_QUARANTINED;
     if (core->state.instances[i].excluded & hf_bit(node))
         return HF_REASON_NODE_FAILED_HERE;
@@ -31,17 +31,20 @@ enum hf_reason_code hf_node_obstacle(const struct hf_core *core, uint16_t i, uin
     enum hf_reason_code lacks = hf_lacks(core, i, node);
     if (lacks != HF_REASON_NONE)
         return lacks;
-    return hf_network_worse(core, i, node) ? HF_REASON_NETWORK_BAD : HF_REASON_NONE;
+    if (hf_network_worse(core, i, node))
+        return HF_REASON_NETWORK_BAD;
+    bool unfit = hf_lacks_unfit(core, i, node) && core->state.instances[i].target != node;
+    return unfit && others_take(core, i, true) ? HF_REASON_NODE_UNFIT : HF_REASON_NONE;
 }
 
-/* Whether a node that is not quarantined could take it: else one that is is better than none. */
-static bool others_take(const struct hf_core *core, uint16_t i)
+/* Whether a node that is fit, and not quarantined, could take it: else any is better than none. */
+static bool others_take(const struct hf_core *core, uint16_t i, bool quarantined_too)
 {
     uint64_t left = hf_spec_possible(&core->state.spec, &core->state.spec.instances[i]);
     for (; left; left &= left - 1) {
         uint8_t n = (uint8_t)__builtin_ctzll(left);
         bool has = core->state.instances[i].owner == n && hf_up_nodes(core) & hf_bit(n);
-        if (!core->state.nodes[n].quarantined &&
+        if ((quarantined_too || !core->state.nodes[n].quarantined) && !hf_lacks_unfit(core, i, n) &&
             (has || hf_node_obstacle(core, i, n) == HF_REASON_NONE))
             return true;
     }
@@ -114,7 +117,8 @@ bool hf_case_goes_along(const struct hf_case *v, uint16_t other)
            (same_group(v->core, other, v->i) && v->core->arrange.at[other] != HF_NODE_NONE);
 }
 
-bool hf_case_rejected(const struct hf_case *v, uint8_t node, struct hf_reason *ret_reason)
+bool hf_case_rejected(const struct hf_case *v, uint8_t node, bool forced,
+                      struct hf_reason *ret_reason)
 {
     struct hf_core *core = v->core;
     uint64_t load[HF_RESOURCES], more[HF_RESOURCES] = {0};
@@ -124,6 +128,8 @@ bool hf_case_rejected(const struct hf_case *v, uint8_t node, struct hf_reason *r
             continue;
         uint64_t possible = hf_spec_possible(&core->state.spec, &core->state.spec.instances[j]);
         enum hf_reason_code code = hf_node_obstacle(core, j, node);
+        if (forced && code == HF_REASON_NODE_UNFIT)
+            code = HF_REASON_NONE;
         if (j != v->i && (code != HF_REASON_NONE || !(possible & hf_bit(node))))
             code = HF_REASON_MATE_CANNOT;
         *ret_reason = hf_reason_node(code, node);
@@ -321,7 +327,7 @@ uint8_t hf_case_choose(const struct hf_case *v, uint8_t from, struct hf_change *
         struct hf_reason reason;
         if (order[k] == from)
             continue;
-        if (!hf_case_rejected(v, order[k], &reason))
+        if (!hf_case_rejected(v, order[k], false, &reason))
             return order[k];
         if (change->rejection_count < HF_REJECTIONS_MAX)
             change->rejections[change->rejection_count++] = (struct hf_rejection){order[k], reason};

@@ -1,7 +1,7 @@
 /*
  * looks.h - what of databases a failover would lose, or end at, looked at every so often while
  * nothing has failed: what they keep elsewhere than on their disks, what they read of the node that
- * runs them, and what of that the other nodes lack (driver/engines/look.c).
+ * runs them, and what of that the other nodes lack (driver/look.c).
  */
 #ifndef HF_DAEMON_LOOKS_H
 #define HF_DAEMON_LOOKS_H
@@ -31,6 +31,9 @@ bool hf_looks_replied(struct hf_looks *looks, const struct hf_driver_reply *repl
  * here, {"orders":{"lacks":["..."]}} of what could. brief: 1 = what is wrong, no more; 2 = nothing.
  */
 json_t *hf_looks_json(const struct hf_looks *looks, int brief);
+
+/* Whether the last look found something that a start on this node would end at. */
+bool hf_looks_unfit(const struct hf_looks *looks, uint16_t instance);
 
 /* What the server of an instance reads of the other node that runs it, or ran it last: "setting
  * path" lines; "" = nothing is known, or it ran here since. */

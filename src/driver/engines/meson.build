@@ -1,7 +1,6 @@
 driver_sources += files(
   'kind.c',
   'recheck.c',
-  'look.c',
 )
 subdir('server')
 
