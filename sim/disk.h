@@ -16,6 +16,7 @@
 
 struct sim_disk {
     uint8_t beat_node; /* who wrote the newest heartbeat, */
+    uint16_t beat_pause_ms;
     uint32_t beat_generation;
     uint64_t beat_counter, beat_us; /* and when */
     uint64_t keys[SIM_NODES];       /* registered key of each node, 0 = none */

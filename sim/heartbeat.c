@@ -151,6 +151,9 @@ static void beat(struct sim_world *world, uint8_t n, uint16_t i)
     if (!sim_reachable(world, n) || !sim_path_works(world, n) || !sim_disk_may_write(disk, n) ||
         node->real[i].sick == SIM_SICK_HANGS)
         return;
+    const struct hf_cluster_spec *cluster = &node->core->state.spec.cluster;
+    disk->beat_pause_ms =
+        hf_heartbeat_pause_ms(cluster->patience_stated, cluster->patience_ms, node->is_virtual);
     disk->beat_node = n;
     disk->beat_generation = node->real[i].beat_generation;
     disk->beat_counter++;
@@ -191,6 +194,8 @@ static void watch(struct sim_world *world, uint8_t n, uint16_t i)
     uint64_t counter = disk->beat_counter;
     if (HF_PLANTED(CUT_OFF_IS_DEATH) && real->judge.beats)
         counter = real->judge.counter;
+    if (found)
+        hf_heartbeat_told(&real->judge, disk->beat_pause_ms);
     hf_heartbeat_look(&real->judge, now_ms, found, counter);
     if (hf_heartbeat_to_ask(&real->judge, now_ms)) {
         hf_heartbeat_asked(&real->judge, now_ms);

@@ -45,6 +45,7 @@ static const struct directed {
     {HF_PLANT_WITNESS_BEFORE_DISK, sim_turns},
     {HF_PLANT_WITNESS_NOT_ASKED, sim_turns},
     {HF_PLANT_HEIR_NOT_ASKED, sim_heirs},
+    {HF_PLANT_PAUSE_IS_DEATH, sim_pauses},
     {HF_PLANT_REMOVED_UNHEARD, sim_pair_removal},
     {HF_PLANT_PAIR_LEFT_EARLY, sim_replaced},
     {HF_PLANT_SECOND_COUNTS_EARLY, sim_replaced},

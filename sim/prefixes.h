@@ -41,6 +41,9 @@ unsigned sim_slips(struct sim_world *world);
 /* clocks.c: clocks jump while a node has to stop, and the others wait for that. */
 unsigned sim_clocks(struct sim_world *world);
 
+/* pauses.c, in planted only: an owner stands still for a moment, again and again; then it dies. */
+unsigned sim_pauses(struct sim_world *world);
+
 /* doubts.c: drivers that answer late, wrongly or not at all. */
 unsigned sim_doubts(struct sim_world *world);
 

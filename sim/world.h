@@ -160,6 +160,7 @@ struct sim_node {
     uint64_t lacking;    /* instances whose disks its daemon said it does not see, */
     uint64_t lacking_us; /* and when it said something of that last */
     bool watchdog;
+    bool is_virtual;  /* a virtual machine */
     bool switch_path; /* reaches the power switches */
     bool blind;       /* an inspection does not come to its end */
     struct sim_agent agents[SIM_NODES];

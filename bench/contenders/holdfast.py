@@ -15,7 +15,7 @@ networks:
 nodes:
 {nodes}
 fencing: {fencing}
-timings: {timings}
+timings: {{patience: 0s, {timings}}}    # the nodes stand for physical ones
 quarantine: {{failures: 0}}
 instances:
   {name}:
@@ -33,7 +33,7 @@ POWER = f"[{{agent: fence_lab, options_file: {SWITCH}, after: leave}}]"
 class Holdfast(Contender):
     """One Holdfast cluster in a lab. Without reservations it fences by the lab's power switch."""
 
-    def __init__(self, lab, instance, timings="{}"):
+    def __init__(self, lab, instance, timings="token: 500ms"):
         super().__init__(lab, instance)
         self.timings = timings
         self.cluster = Cluster(lab, "compare")

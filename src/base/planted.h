@@ -75,6 +75,7 @@
     X(WITNESS_SHARED, 500, "a node votes with the witness while others are registered on it")      \
     X(STALL_IS_DEATH, 1000, "an owner whose disk stalls is taken for dead although it answers")    \
     X(CUT_OFF_IS_DEATH, 1000, "an owner that is cut off is taken for dead although it writes")     \
+    X(PAUSE_IS_DEATH, 0, "a virtual machine that stands still for a moment is taken for dead")     \
     X(EARLY_NEVER_ENDS, 1000, "what was begun early goes on, whatever is decided")                 \
     X(SILENCE_IS_NO_PATH, 1000,                                                                    \
       "an owner whose heartbeat has ended is taken for one without its disk")                      \

@@ -9,6 +9,7 @@
 #include "config/unit.h"
 
 #define UNLIMITED "unlimited"
+#define AUTO "auto"
 
 static void store(const struct hf_key *key, void *entity, uint64_t value)
 {
@@ -43,6 +44,8 @@ void hf_number_range(const struct hf_key *key, struct hf_strbuf *out)
     hf_unit_format(key->kind, (uint64_t)key->max, out);
     if (key->unlimited)
         hf_strbuf_add(out, " or " UNLIMITED);
+    if (key->stated_offset)
+        hf_strbuf_add(out, " or " AUTO);
 }
 
 static void range_fault(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml)
@@ -71,7 +74,12 @@ static void read_number(struct hf_reader *r, const struct hf_key *key, const str
     uint64_t value;
     if (!text)
         return;
-    if (key->unlimited && strcasecmp(text, UNLIMITED) == 0)
+    bool automatic = key->stated_offset && strcasecmp(text, AUTO) == 0;
+    if (key->stated_offset)
+        *((bool *)entity + key->stated_offset) = !automatic;
+    if (automatic)
+        store(key, entity, 0);
+    else if (key->unlimited && strcasecmp(text, UNLIMITED) == 0)
         store(key, entity, UINT64_MAX);
     else if (!hf_unit_parse(key->kind, text, &value))
         unit_fault(r, key, yaml);
@@ -86,7 +94,9 @@ static void format_number(const struct hf_spec *spec, const struct hf_key *key, 
 {
     (void)spec;
     uint64_t value = load(key, entity);
-    if (key->unlimited && value > (uint64_t)key->max)
+    if (key->stated_offset && !*((const bool *)entity + key->stated_offset))
+        hf_strbuf_add(out, AUTO);
+    else if (key->unlimited && value > (uint64_t)key->max)
         hf_strbuf_add(out, UNLIMITED);
     else if (value >= (uint64_t)key->min)
         hf_unit_format(key->kind, value, out);

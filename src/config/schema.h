@@ -60,7 +60,8 @@ struct hf_key {
     size_t size;
     int64_t min; /* numbers: range of the stored value; a stored value below min is "not stated" */
     int64_t max; /* numbers; list, relation: entries at most */
-    bool unlimited; /* number: `unlimited` is a value, stored as the largest of the field */
+    bool unlimited;       /* number: `unlimited` is a value, stored as the largest of the field */
+    size_t stated_offset; /* number: `auto` is a value; a bool there says that it is not that */
     const char *const *choices; /* ends with NULL */
     const struct hf_key *keys;  /* map, list: the nested table */
     size_t count_offset;        /* list, relation: a uint8_t */

@@ -178,8 +178,18 @@ static const struct hf_key timing_keys[] = {
      .min = 0,
      .max = SECOND,
      .example = "100ms",
-     .doc = "how often an owner writes a sign of life on its disk: silent there for three times as "
-            "long, and on all networks, it is taken over; 0s: only corosync says who is dead"},
+     .doc = "how often an owner writes a sign of life on its disk: silent there and on all "
+            "networks for three of these and its patience, it is taken over; 0s: only corosync "
+            "says who is dead"},
+    {.name = "patience",
+     .kind = HF_KIND_DURATION,
+     CLUSTER(patience_ms),
+     .stated_offset = offsetof(struct hf_cluster_spec, patience_stated),
+     .min = 0,
+     .max = 5 * SECOND,
+     .example = "500ms",
+     .doc = "so long an owner may stand still, at most the token; auto: 500ms for a virtual "
+            "machine, else 0s"},
     {.name = "disk_silence",
      .kind = HF_KIND_DURATION,
      CLUSTER(disk_silence_ms),

@@ -177,6 +177,8 @@ struct hf_cluster_spec {
     uint32_t key_watch_ms;    /* how often an owner looks at its own reservation key */
     uint32_t heartbeat_ms;    /* how often it writes a heartbeat on its disk; 0 = never */
     uint32_t disk_silence_ms; /* so long the disk may answer others, and not it; 0 = for ever */
+    bool patience_stated;     /* else each owner goes by what machine it is */
+    uint16_t patience_ms;     /* so long an owner may stand still */
     uint8_t ext[HF_EXT_MAX];
     uint16_t ext_len;
 };

@@ -39,6 +39,9 @@ static const struct hf_field cluster_rows[] = {
     HF_U32(C, 60, heartbeat_ms),
     HF_U32(C, 75, disk_silence_ms),
     HF_STRUCTS(C, 50, agents, agent_count, &agent_table),
+    /* Behind all that the first release knows: it keeps these as unknown, and writes them last. */
+    HF_BOOL(C, 76, patience_stated),
+    HF_U16(C, 77, patience_ms),
 };
 HF_TABLE_EXT(hf_table_cluster_spec, C, cluster_rows);
 #undef C

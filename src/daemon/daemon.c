@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/pages.h"
 #include "daemon/status/status.h"
+#include "driver/measure/machine.h"
 
 #define SPARE_WORKERS 6u
 #define FEED_MS 1000u
@@ -406,6 +407,7 @@ static int open_all(struct hf_daemon *daemon, const char *state_dir, const char 
     static const struct hf_join_callbacks join = {hf_daemon_join_request, join_event};
     /* Looked up once before the workers are forked, so that they have its libraries loaded. */
     (void)getpwnam("postgres");
+    daemon->is_virtual = hf_machine_is_virtual();
     int rc = open_loop(daemon);
     if (rc == 0)
         rc = hf_journal_new(&daemon->loop, state_dir, &journal, daemon, &daemon->journal);

@@ -177,6 +177,7 @@ struct hf_daemon {
     uint64_t clients[HF_INSTANCES_MAX]; /* stream that looks at the clients of it, 0 = none */
     uint64_t clients_last;              /* number of the newest of them */
     bool clients_failed;                /* logged: the newest answer was a failure */
+    bool is_virtual;                    /* this computer is a virtual machine */
     struct hf_recoveries recoveries;
     struct hf_status_size sizes[HF_INSTANCES_MAX];
     uint64_t sizes_hash; /* of the state that they were looked at in */
@@ -281,6 +282,8 @@ void hf_recovery_replied(struct hf_daemon *daemon, uint16_t instance,
 void hf_recovery_follow(struct hf_daemon *daemon);
 bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
                      struct hf_recovery_estimate *ret);
+/* So long this node may stand still, and stays the owner of what it has. */
+uint16_t hf_daemon_pause_ms(const struct hf_daemon *daemon);
 
 /* sizes.c */
 void hf_sizes_replied(struct hf_daemon *daemon, uint16_t instance,

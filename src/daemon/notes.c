@@ -58,6 +58,7 @@ struct hf_notes {
     bool stops;                       /* this node does */
     struct hf_driver_room own;        /* as it was told */
     bool ballast;                     /* the same: the journal has some */
+    uint16_t pause_ms;                /* the same: so long it may stand still */
     char outlets[HF_DRIVER_TEXT_MAX]; /* what is wrong with the options of fence agents here */
     struct hf_uses_seen *uses;
     struct hf_examined *examined;
@@ -266,6 +267,7 @@ static void tell(struct hf_notes *notes)
     for (int brief = 0; brief < 3 && length == 0; brief++) {
         json_t *json = notes_json(notes, brief);
         (void)json_object_set_new(json, "addresses", hf_addresses_json(notes->daemon->addresses));
+        (void)json_object_set_new(json, "patience_ms", json_integer(notes->pause_ms));
         length = json ? hf_said_write(magic, json, data) : 0;
         json_decref(json);
     }
@@ -362,12 +364,21 @@ uint16_t hf_notes_data_version(const struct hf_notes *notes, uint16_t instance)
     return hf_uses_data_version(notes->uses, instance);
 }
 
+static void look_at_patience(struct hf_notes *notes)
+{
+    uint16_t pause_ms = hf_daemon_pause_ms(notes->daemon);
+    if (pause_ms != notes->pause_ms)
+        is_news(notes, SETTLE_S);
+    notes->pause_ms = pause_ms;
+}
+
 void hf_notes_follow(struct hf_notes *notes)
 {
     hf_uses_follow(notes->uses);
     hf_examined_follow(notes->examined);
     hf_looks_follow(notes->looks, notes->told);
     forget_corrected(notes);
+    look_at_patience(notes);
     if (notes->seconds % LOOK_S == 0)
         look_here(notes);
     if (notes->seconds++ % RECOVERY_S == 0) {

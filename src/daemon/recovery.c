@@ -105,12 +105,20 @@ void hf_recovery_follow(struct hf_daemon *daemon)
     daemon->recoveries.history_count = state->history_count;
 }
 
+uint16_t hf_daemon_pause_ms(const struct hf_daemon *daemon)
+{
+    const struct hf_cluster_spec *cluster = &hf_core_state(daemon->core)->spec.cluster;
+    return hf_heartbeat_pause_ms(cluster->patience_stated, cluster->patience_ms,
+                                 daemon->is_virtual);
+}
+
 /* How long its death goes unnoticed: the next in line sees it first, where there can be one. */
-static uint32_t detect_ms(const struct hf_spec *spec, uint16_t instance)
+static uint64_t detect_ms(const struct hf_spec *spec, uint16_t instance, uint16_t pause_ms)
 {
     uint32_t ring_ms = hf_corosync_detect_ms(spec->cluster.token_ms, spec->cluster.consensus_ms);
-    uint32_t disk_ms = HF_HEARTBEAT_INTERVALS * spec->cluster.heartbeat_ms;
-    return disk_ms && disk_ms < ring_ms && hf_spec_reserves(spec, instance) ? disk_ms : ring_ms;
+    uint32_t interval_ms = spec->cluster.heartbeat_ms;
+    uint64_t disk_ms = hf_heartbeat_patience_ms(interval_ms, pause_ms, 0);
+    return interval_ms && disk_ms < ring_ms && hf_spec_reserves(spec, instance) ? disk_ms : ring_ms;
 }
 
 bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
@@ -124,6 +132,6 @@ bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
     if (here.phase != HF_ONLINE || log_bytes == HF_RECOVERY_UNKNOWN)
         return false;
     hf_recovery_expect(all->samples, all->count, state->spec.instances[instance].name, log_bytes,
-                       detect_ms(&state->spec, instance), ret);
+                       detect_ms(&state->spec, instance, hf_daemon_pause_ms(daemon)), ret);
     return true;
 }

@@ -274,6 +274,7 @@ void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *a
     fill_disks(spec, ret);
     copy(ret->address, sizeof(ret->address), spec->address);
     ret->prefix = spec->prefix;
+    ret->pause_ms = hf_daemon_pause_ms(daemon);
     fill_engine(&spec->engine, &ret->engine);
     fill_degraded(spec, action->degraded, ret);
     fill_health(&spec->health, ret);

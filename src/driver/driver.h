@@ -124,10 +124,11 @@ struct hf_driver_request {
     uint32_t companion_count;
     char companions[HF_DRIVER_COMPANIONS_MAX][HF_DRIVER_PATH_MAX]; /* systemd units */
     uint32_t stop_mode;                                            /* enum hf_stop_mode */
-    bool degraded;  /* engine start, resize: with the settings of its degraded profile */
-    uint16_t owner; /* heartbeat watch: whose, a corosync node id; its addresses are the peers */
-    uint64_t place; /* and where it stands (heartbeat/block.h) */
-    uint64_t print; /* engine recheck: what the last one answered; 0 = look at all of it */
+    bool degraded;     /* engine start, resize: with the settings of its degraded profile */
+    uint16_t owner;    /* heartbeat watch: whose, a corosync node id; its addresses are the peers */
+    uint64_t place;    /* and where it stands (heartbeat/block.h) */
+    uint64_t print;    /* engine recheck: what the last one answered; 0 = look at all of it */
+    uint16_t pause_ms; /* heartbeat: so long this node may stand still */
     uint32_t other_count; /* heartbeat watch: nodes whose answers count, each on both networks */
     char others[HF_DRIVER_OTHERS_MAX][2][HF_DRIVER_ADDRESS_MAX];
     char beside_device[HF_DRIVER_PATH_MAX]; /* and a heartbeat of this node itself, "" = none */

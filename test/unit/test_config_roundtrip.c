@@ -131,6 +131,9 @@ static void make_cluster(struct hf_cluster_spec *cluster)
     cluster->watchdog_ms = duration(10000, 60000);
     cluster->key_watch_ms = duration(50, 10000);
     cluster->heartbeat_ms = duration(0, 1000);
+    cluster->patience_stated = cluster->token_ms <= 5000;
+    cluster->patience_ms =
+        cluster->patience_stated && cluster->consensus_ms ? (uint16_t)cluster->token_ms : 0;
     cluster->disk_silence_ms = chance(50) ? 0 : duration(1000, 60000);
     cluster->quarantine_failures = (uint8_t)pick(9);
     cluster->quarantine_period_ms = duration(60000, 24 * 3600000);

@@ -109,6 +109,23 @@ static void what_was_put_online_since_has_not_failed(void **unused)
     free(state);
 }
 
+/* Its owner's, which an older version does not tell. */
+static void patience_is_as_the_owner_told(void **unused)
+{
+    (void)unused;
+    struct hf_state *state = world_new();
+    struct hf_status_input input = world_input(state);
+    json_t *notes[HF_NODES_MAX] = {[DB3] = told("{\"patience_ms\": 500}"), [DB2] = told("{}")};
+    input.notes = notes;
+    json_t *why = hf_why_json(&input, MSGBOX);
+    assert_int_equal(json_integer_value(json_object_get(why, "patience_ms")), 500);
+    assert_ptr_equal(hf_status_patience_ms(&input, MAIN), json_null());
+    json_decref(why);
+    json_decref(notes[DB2]);
+    json_decref(notes[DB3]);
+    free(state);
+}
+
 /* It is online, and was so a moment ago: only that it ended again and again tells. */
 static void an_engine_that_ends_again_and_again(void **unused)
 {
@@ -154,6 +171,7 @@ int main(void)
         cmocka_unit_test(what_failed_is_told_with_its_log),
         cmocka_unit_test(what_was_put_online_since_has_not_failed),
         cmocka_unit_test(an_engine_that_ends_again_and_again),
+        cmocka_unit_test(patience_is_as_the_owner_told),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -80,6 +80,31 @@ static void unknown_test(void **state)
     assert_memory_equal(bytes, again, out.length);
 }
 
+/* The first release knows the cluster's fields up to its agents, and must hash the same bytes. */
+static void released_test(void **state)
+{
+    (void)state;
+    static struct hf_cluster_spec spec;
+    struct hf_table released = hf_table_cluster_spec;
+    while (released.fields[released.field_count - 1].tag != 50)
+        released.field_count--;
+    for (unsigned stated = 0; stated < 2; stated++) {
+        hf_cluster_spec_init(&spec);
+        spec.agent_count = 1;
+        spec.patience_stated = stated;
+        spec.patience_ms = stated ? 500 : 0;
+        struct hf_writer_buf out = {bytes, ROOM, 0, false, HF_FORMAT_FIRST};
+        hf_encode(&out, &hf_table_cluster_spec, &spec);
+        struct hf_reader_buf in = {bytes, out.length, 0, false, HF_FORMAT_FIRST};
+        assert_true(hf_decode(&in, &released, &spec));
+        assert_int_equal(spec.ext_len, stated ? 9 : 0);
+        struct hf_writer_buf out2 = {again, ROOM, 0, false, HF_FORMAT_FIRST};
+        hf_encode(&out2, &released, &spec);
+        assert_int_equal(out2.length, out.length);
+        assert_memory_equal(bytes, again, out.length);
+    }
+}
+
 /* Any bytes give true or false; what is taken can be written again. */
 static void damage_test(void **state)
 {
@@ -142,8 +167,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(round_trip_test), cmocka_unit_test(tags_test),
-        cmocka_unit_test(unknown_test),    cmocka_unit_test(damage_test),
-        cmocka_unit_test(checksum_test),
+        cmocka_unit_test(unknown_test),    cmocka_unit_test(released_test),
+        cmocka_unit_test(damage_test),     cmocka_unit_test(checksum_test),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -34,10 +34,11 @@ struct world {
     uint64_t away_from_ms, away_to_ms; /* the watcher is not scheduled */
 };
 
-static uint64_t found_dead(const struct world *world, uint64_t until_ms)
+static uint64_t found_dead_with(const struct world *world, uint64_t until_ms, uint16_t pause_ms)
 {
     struct hf_heartbeat_judge judge;
     hf_heartbeat_begin(&judge, INTERVAL);
+    hf_heartbeat_told(&judge, pause_ms);
     for (uint64_t now = 10000; now < 10000 + until_ms; now += 10) {
         uint64_t at = now - 10000;
         bool back = world->back_ms && at >= world->back_ms;
@@ -54,6 +55,11 @@ static uint64_t found_dead(const struct world *world, uint64_t until_ms)
             return at;
     }
     return 0;
+}
+
+static uint64_t found_dead(const struct world *world, uint64_t until_ms)
+{
+    return found_dead_with(world, until_ms, 0);
 }
 
 #define LONG 60000u
@@ -81,6 +87,39 @@ static void test_an_owner_that_is_back_in_time_lives(void **state)
     (void)state;
     struct world pause = {2000, 2000, 2000 + 2 * INTERVAL, 0, 0};
     assert_int_equal(found_dead(&pause, LONG), 0);
+}
+
+static void test_what_is_stated_goes_before_the_machine(void **state)
+{
+    (void)state;
+    assert_int_equal(hf_heartbeat_pause_ms(false, 0, false), 0);
+    assert_int_equal(hf_heartbeat_pause_ms(false, 0, true), 500);
+    assert_int_equal(hf_heartbeat_pause_ms(true, 0, true), 0);
+    assert_int_equal(hf_heartbeat_pause_ms(true, 2000, false), 2000);
+}
+
+/* At each moment between two heartbeats. */
+static void test_a_pause_that_was_told_of_is_no_death(void **state)
+{
+    (void)state;
+    for (uint64_t at = 2000; at < 2000 + INTERVAL; at += 10) {
+        struct world pause = {at, at, at + 500, 0, 0}, death = {at, at, 0, 0, 0};
+        assert_int_not_equal(found_dead(&pause, LONG), 0);
+        assert_int_equal(found_dead_with(&pause, LONG, 500), 0);
+        assert_int_equal(found_dead_with(&death, LONG, 500), found_dead(&death, LONG) + 500);
+    }
+}
+
+static void test_only_a_gap_beyond_the_pause_makes_more_patient(void **state)
+{
+    (void)state;
+    assert_int_equal(hf_heartbeat_patience_ms(INTERVAL, 500, 500 + INTERVAL), 800);
+    assert_int_equal(hf_heartbeat_patience_ms(INTERVAL, 500, 700), 1400);
+    for (uint32_t gap = 0; gap < 2000; gap++) {
+        assert_int_equal(hf_heartbeat_patience_ms(INTERVAL, 0, gap), gap > 150 ? 2 * gap : 300);
+        assert_true(hf_heartbeat_patience_ms(INTERVAL, 500, gap + 1) >=
+                    hf_heartbeat_patience_ms(INTERVAL, 500, gap));
+    }
 }
 
 /* Who was irregular while it lived has more time. */
@@ -207,11 +246,15 @@ static void test_a_block_tells_whose_it_is(void **state)
 {
     (void)state;
     static uint8_t block[HF_HEARTBEAT_BLOCK];
-    const struct hf_heartbeat mine = {0x9bcb, 3, 70000, 1ull << 40};
+    const struct hf_heartbeat mine = {0x9bcb, 3, 70000, 1ull << 40, 500};
     struct hf_heartbeat read;
     hf_heartbeat_put(&mine, block);
     assert_true(hf_heartbeat_get(block, &read));
-    assert_memory_equal(&read, &mine, sizeof(mine));
+    assert_true(read.cluster_tag == mine.cluster_tag && read.node == mine.node &&
+                read.generation == mine.generation && read.counter == mine.counter &&
+                read.pause_ms == mine.pause_ms);
+    /* Still version 1: its first readers skip the last two of these. */
+    assert_memory_equal(block, "HFHB\x01\x00\xcb\x9b\x03\x00\xf4\x01", 12);
     for (unsigned bit = 0; bit < 32 * 8; bit++) {
         block[bit / 8] ^= (uint8_t)(1u << bit % 8);
         assert_false(hf_heartbeat_get(block, &read));
@@ -340,6 +383,9 @@ int main(void)
         cmocka_unit_test(test_dead_is_who_is_silent_in_every_way),
         cmocka_unit_test(test_one_sign_is_not_enough),
         cmocka_unit_test(test_an_owner_that_is_back_in_time_lives),
+        cmocka_unit_test(test_what_is_stated_goes_before_the_machine),
+        cmocka_unit_test(test_a_pause_that_was_told_of_is_no_death),
+        cmocka_unit_test(test_only_a_gap_beyond_the_pause_makes_more_patient),
         cmocka_unit_test(test_an_irregular_owner_has_more_time),
         cmocka_unit_test(test_silence_of_who_never_answered_says_nothing),
         cmocka_unit_test(test_a_watcher_that_was_away_begins_anew),

@@ -98,6 +98,10 @@ static void parses_machine(void **unused)
     assert_true(hf_machine_parse_cpu("cpu  100 10 20 9999 500 3 4 13 50 0\ncpu0 1\n", 100, &usage));
     assert_int_equal(usage.cpu_us, 1500000);
     assert_false(hf_machine_parse_cpu("cpu 1 2 3\n", 100, &usage));
+    assert_true(hf_machine_says_virtual("flags\t\t: fpu rdrand hypervisor lahf_lm\n"));
+    assert_true(hf_machine_says_virtual("flags\t\t: fpu hypervisor\n"));
+    assert_true(hf_machine_says_virtual("processor\t: 0\nvendor_id\t: User Mode Linux\n"));
+    assert_false(hf_machine_says_virtual("vendor_id\t: GenuineIntel\nflags\t\t: fpu vme vmx\n"));
     assert_true(hf_machine_parse_memory("MemTotal:  1000 kB\nMemFree: 1 kB\nMemAvailable: 600 kB\n",
                                         &total, &used));
     assert_int_equal(total, 1000 * 1024);

@@ -105,6 +105,12 @@ void hf_log(const char *format, ...)
     (void)format;
 }
 
+uint16_t hf_daemon_pause_ms(const struct hf_daemon *daemon)
+{
+    (void)daemon;
+    return 0;
+}
+
 bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
                      struct hf_recovery_estimate *ret)
 {

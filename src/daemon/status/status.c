@@ -184,8 +184,9 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t i)
         next_json(input, i));
     json_t *recovery = recovery_json(input, i);
     json_t *more =
-        json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:i, s:i, s:I, s:b, s:o}", "recovery_ms",
-                  total_json(input, i, recovery), "recovery", recovery, "network_name",
+        json_pack("{s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:i, s:i, s:I, s:b, s:o}", "patience_ms",
+                  hf_status_patience_ms(input, i), "recovery_ms", total_json(input, i, recovery),
+                  "recovery", recovery, "network_name",
                   hf_control_text(spec->network_name[0] ? spec->network_name : NULL), "reason",
                   hf_json_reason(&now->reason, &state->spec), "detail",
                   hf_control_text(now->detail[0] ? now->detail : NULL), "here", here_json(input, i),

@@ -135,6 +135,8 @@ uint64_t hf_status_up_since(const struct hf_status_input *input, uint8_t node);
 
 /* What a failover of instance would take, as its owner said; null = not known. */
 json_t *hf_status_recovery_ms(const struct hf_status_input *input, uint16_t instance);
+/* So long its owner may stand still, as that told; null: not known. */
+json_t *hf_status_patience_ms(const struct hf_status_input *input, uint16_t instance);
 
 /* [{"mount","size_bytes","free_bytes"}] of what an instance has mounted; {"path",...} or null:
  * where a node keeps the state. free_bytes: for others than root. */

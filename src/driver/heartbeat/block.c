@@ -25,6 +25,7 @@ void hf_heartbeat_put(const struct hf_heartbeat *heartbeat, uint8_t block[HF_HEA
     hf_little_put(block + 4, 2, VERSION);
     hf_little_put(block + 6, 2, heartbeat->cluster_tag);
     hf_little_put(block + 8, 2, heartbeat->node);
+    hf_little_put(block + 10, 2, heartbeat->pause_ms);
     hf_little_put(block + 12, 4, heartbeat->generation);
     hf_little_put(block + 16, 8, heartbeat->counter);
     hf_little_put(block + SUMMED, 8, checksum(block));
@@ -38,6 +39,7 @@ bool hf_heartbeat_get(const uint8_t block[HF_HEARTBEAT_BLOCK], struct hf_heartbe
     *ret = (struct hf_heartbeat){
         .cluster_tag = (uint16_t)hf_little_get(block + 6, 2),
         .node = (uint16_t)hf_little_get(block + 8, 2),
+        .pause_ms = (uint16_t)hf_little_get(block + 10, 2),
         .generation = (uint32_t)hf_little_get(block + 12, 4),
         .counter = hf_little_get(block + 16, 8),
     };

@@ -1,8 +1,8 @@
 /*
  * block.h - the sign of life on a shared disk: its bytes, and where they stand.
  *
- *   magic "HFHB" (4)  version (2) = 1  cluster tag (2)  node (2)  0 (2)  generation (4)  counter
- * (8) checksum of these 24 bytes (8). Little endian.
+ *   magic "HFHB" (4)  version (2) = 1  cluster tag (2)  node (2)  pause (2)  generation (4)
+ *   counter (8)  checksum of these 24 bytes (8). Little endian.
  *
  * The rest of the 4 KiB is never looked at: a file system with smaller blocks may have it
  * elsewhere. A place is an offset on the disk, a multiple of 512, plus the number of the disk among
@@ -21,6 +21,7 @@ struct hf_heartbeat {
     uint16_t cluster_tag, node;
     uint32_t generation;
     uint64_t counter;
+    uint16_t pause_ms; /* so long its writer may stand still; older versions write 0, and skip it */
 };
 
 void hf_heartbeat_put(const struct hf_heartbeat *heartbeat, uint8_t block[HF_HEARTBEAT_BLOCK]);

@@ -159,6 +159,7 @@ void hf_heartbeat_write(const struct hf_driver_request *request, hf_driver_reply
     struct beat beat = {.fd = -1,
                         .next = {.cluster_tag = request->cluster_tag,
                                  .node = request->node,
+                                 .pause_ms = request->pause_ms,
                                  .generation = request->generation}};
     if (!find_path(request, &beat)) {
         hf_reply_fail(&reply, HF_DRV_FAILED, 0, "no heartbeat: the instance has no file system");

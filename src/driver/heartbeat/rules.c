@@ -1,6 +1,23 @@
 #include "driver/heartbeat/rules.h"
 
 #include "base/assert.h"
+#include "base/planted.h"
+
+uint16_t hf_heartbeat_pause_ms(bool stated, uint16_t stated_ms, bool is_virtual)
+{
+    if (stated)
+        return stated_ms;
+    return is_virtual && !HF_PLANTED(PAUSE_IS_DEATH) ? HF_HEARTBEAT_VIRTUAL_PAUSE_MS : 0;
+}
+
+/* A gap that the pause explains is no reason to wait longer: else each snapshot would leave the
+ * next death to corosync. */
+uint64_t hf_heartbeat_patience_ms(uint32_t interval_ms, uint16_t pause_ms, uint32_t longest_ms)
+{
+    uint64_t silence_ms = (uint64_t)HF_HEARTBEAT_INTERVALS * interval_ms;
+    bool explained = longest_ms <= pause_ms + silence_ms / 2;
+    return explained ? pause_ms + silence_ms : 2ull * longest_ms;
+}
 
 void hf_heartbeat_begin(struct hf_heartbeat_judge *judge, uint32_t interval_ms)
 {
@@ -38,10 +55,14 @@ static void remember_gap(struct hf_heartbeat_judge *judge, uint64_t now_ms)
 
 static uint64_t patience_ms(const struct hf_heartbeat_judge *judge)
 {
-    uint64_t longest_ms =
+    uint32_t longest_ms =
         judge->longest_ms[0] > judge->longest_ms[1] ? judge->longest_ms[0] : judge->longest_ms[1];
-    uint64_t least_ms = (uint64_t)HF_HEARTBEAT_INTERVALS * judge->interval_ms;
-    return 2 * longest_ms > least_ms ? 2 * longest_ms : least_ms;
+    return hf_heartbeat_patience_ms(judge->interval_ms, judge->pause_ms, longest_ms);
+}
+
+void hf_heartbeat_told(struct hf_heartbeat_judge *judge, uint16_t pause_ms)
+{
+    judge->pause_ms = pause_ms;
 }
 
 void hf_heartbeat_look(struct hf_heartbeat_judge *judge, uint64_t now_ms, bool found,

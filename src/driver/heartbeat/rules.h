@@ -19,8 +19,21 @@
 
 #define HF_HEARTBEAT_MEMORY_MS 60000u /* for so long, at least, the longest gap is remembered */
 
+/* Of a virtual machine: a snapshot, the end of a migration, a crowded host. With the intervals of
+ * silence it stays below the time that corosync needs by default. */
+#define HF_HEARTBEAT_VIRTUAL_PAUSE_MS 500u
+
+/* How long an owner may stand still: what timings.patience states, else what fits its machine. It
+ * tells that with each heartbeat. */
+uint16_t hf_heartbeat_pause_ms(bool stated, uint16_t stated_ms, bool is_virtual);
+
+/* The silence after which an owner that may stand still for pause_ms is dead. longest_ms: the
+ * longest time between two of its heartbeats lately; 0 = not known. */
+uint64_t hf_heartbeat_patience_ms(uint32_t interval_ms, uint16_t pause_ms, uint32_t longest_ms);
+
 struct hf_heartbeat_judge {
     uint32_t interval_ms;
+    uint16_t pause_ms;  /* as the owner told last */
     uint64_t looked_ms; /* last look; 0 = none yet */
     bool seen;          /* a block of the owner was there, with this counter */
     bool beats;         /* and it was seen to advance */
@@ -43,6 +56,9 @@ void hf_heartbeat_begin(struct hf_heartbeat_judge *judge, uint32_t interval_ms);
 /* A look at the disk. found: it could be read, and the block is the owner's. */
 void hf_heartbeat_look(struct hf_heartbeat_judge *judge, uint64_t now_ms, bool found,
                        uint64_t counter);
+
+/* The owner's block says how long it may stand still. */
+void hf_heartbeat_told(struct hf_heartbeat_judge *judge, uint16_t pause_ms);
 
 /* A look at the heartbeat that this node writes itself: a disk that takes no writes takes none of
  * anybody, and is no sign of a death. To be told from when the owner is late. */

@@ -72,6 +72,7 @@ static bool read_block(struct watch *watch, uint64_t *ret_counter)
         heartbeat.cluster_tag != request->cluster_tag || heartbeat.node != request->owner ||
         heartbeat.generation != request->generation)
         return false;
+    hf_heartbeat_told(&watch->judge, heartbeat.pause_ms);
     *ret_counter = heartbeat.counter;
     return true;
 }

@@ -116,6 +116,19 @@ static bool is_disk(unsigned major, unsigned minor)
     return !is_partition(major, minor) && hf_usage_lowest_device(major, minor);
 }
 
+bool hf_machine_says_virtual(const char *cpuinfo)
+{
+    return strstr(cpuinfo, " hypervisor ") || strstr(cpuinfo, " hypervisor\n") ||
+           strstr(cpuinfo, ": User Mode Linux\n");
+}
+
+bool hf_machine_is_virtual(void)
+{
+    char first[8192]; /* one processor tells it */
+    return hf_file_text("/proc/cpuinfo", first, sizeof(first)) >= 0 &&
+           hf_machine_says_virtual(first);
+}
+
 void hf_machine_capacity(const char *public_address, struct hf_capacity *ret)
 {
     uint64_t used = 0;

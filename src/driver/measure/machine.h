@@ -27,6 +27,11 @@ void hf_machine_capacity(const char *public_address, struct hf_capacity *ret);
 /* Used by the whole computer so far, as an instance's usage is. */
 void hf_machine_usage(const char *public_address, struct hf_usage *ret);
 
+/* Whether this is a virtual machine, by /proc/cpuinfo: x86 tells of a hypervisor, User-Mode Linux
+ * of itself. False where that cannot be told. */
+bool hf_machine_is_virtual(void);
+bool hf_machine_says_virtual(const char *cpuinfo);
+
 /* The parsers; each returns whether the text had what it needs. */
 bool hf_machine_parse_cpu(const char *stat, long ticks_per_second, struct hf_usage *usage);
 bool hf_machine_parse_memory(const char *meminfo, uint64_t *ret_total, uint64_t *ret_used);

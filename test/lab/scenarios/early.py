@@ -4,6 +4,7 @@ from support.world import expect, wait_until, wall_ms
 
 ALONE = ("early_takeover", "slow_disk_is_no_death")   # what they measure depends on who else runs; see test/lab/run
 SOON_S = 60
+PHYSICAL = "timings: {patience: 0s}\n"      # the nodes are virtual machines
 TAKEN = "grep -c . /sys/fs/cgroup/holdfast.slice/msgbox/cgroup.procs"
 
 
@@ -20,6 +21,17 @@ def wait_watched(world):
                SOON_S, "db3 watches the heartbeat of db1")
 
 
+def _as_physical(world):
+    """A new configuration begins every watch anew."""
+    def watches():
+        return _number(world, "db3", "grep -c 'msgbox: watching the heartbeat' /var/log/holdfastd.log")
+    wait_watched(world)
+    before = watches()
+    world.cluster.apply(world.yaml + PHYSICAL)
+    wait_until(lambda: watches() > before and world.cluster.why("msgbox")["patience_ms"] == 0,
+               SOON_S, "db3 watches db1, which asks for no patience")
+
+
 def membership_changed(world):
     """When the coordinator noticed that db1 left, in ms since 1970."""
     history = world.cluster.ask(world.cluster.any_member(), "history")["records"]
@@ -28,7 +40,7 @@ def membership_changed(world):
 
 def test_early_takeover(world):
     """The reservation is taken before corosync says that the owner is gone."""
-    wait_watched(world)
+    _as_physical(world)
     with world.rows("msgbox") as clients:
         since = wall_ms()
         world.lab.power_off("db1")
@@ -45,7 +57,7 @@ def test_early_takeover(world):
 
 def test_early_frozen_owner_thaws(world):
     """It thaws as soon as the next in line runs the engine: it has lost its key, and clears up."""
-    wait_watched(world)
+    _as_physical(world)
     with world.rows("msgbox") as clients:
         since = wall_ms()
         world.lab.freeze("db1")
@@ -59,7 +71,7 @@ def test_early_frozen_owner_thaws(world):
 
 def test_slow_disk_is_no_death(world):
     """The owner's disk does not answer for a while: it still answers itself, and stays the owner."""
-    wait_watched(world)
+    _as_physical(world)
     before = world.cluster.instance("msgbox")["generation"]
     with world.rows("msgbox") as clients:
         for _ in range(3):

@@ -5,7 +5,7 @@ from contextlib import contextmanager
 from support import REPOSITORY
 from support.world import expect, wait_until, wall_ms
 
-from .early import membership_changed, wait_watched
+from .early import PHYSICAL, membership_changed, wait_watched
 
 ALONE = ("power_switch_early",)   # what they measure depends on who else runs; see test/lab/run
 AGENT = "/root/fence_holdfast_lab"
@@ -91,7 +91,7 @@ def _known_heir(world):
 
 def test_power_switch_early(world):
     """The next in line has the dead owner switched off, and mounts, before corosync has noticed."""
-    with _fencing(world, _agent()), world.rows("msgbox") as clients:
+    with _fencing(world, _agent(), PHYSICAL), world.rows("msgbox") as clients:
         _known_heir(world)
         since = wall_ms()
         world.lab.power_off("db1")
@@ -113,7 +113,7 @@ def test_power_switch_early_frozen(world):
 
     The agent needs as long for it as corosync for the membership: either may be first.
     """
-    with _fencing(world, _agent()), world.rows("msgbox") as clients:
+    with _fencing(world, _agent(), PHYSICAL), world.rows("msgbox") as clients:
         _known_heir(world)
         boots = world.node("db1").boots()
         since = wall_ms()

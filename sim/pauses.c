@@ -1,0 +1,105 @@
+/*
+ * pauses.c - a pause is no death (I11): an owner stands still for as long as it may, again and
+ * again, at each moment between two heartbeats, and nothing comes of it. Then it dies, and is
+ * replaced before corosync has noticed; a physical one within half a second.
+ */
+#include "prefixes.h"
+
+#define NODES 3u
+#define HEIR 2u
+#define PAUSES 10u
+#define BETWEEN_MS 2010u /* each begins a tenth of a heartbeat later */
+
+static const struct machine {
+    const char *word;
+    bool is_virtual, stated;
+    uint32_t pause_ms, replaced_ms;
+} machines[] = {{"virtual", true, false, 500, 1000},
+                {"physical", false, false, 0, 500},
+                {"physical, with patience", false, true, 500, 1000},
+                {"virtual, without patience", true, true, 0, 500}};
+
+struct run {
+    const struct machine *machine;
+    uint8_t owner; /* 0 is the coordinator */
+    bool switched; /* a power switch fences */
+};
+
+static bool make(struct sim_world *world, uint64_t seed, const struct run *run)
+{
+    sim_world_reset(world, seed, NODES, false);
+    world->first = sim_bit(NODES) - 1;
+    world->node[run->owner].is_virtual = run->machine->is_virtual;
+    if (!sim_bootstrap(world, NODES))
+        return false;
+    struct hf_spec *spec = world->spec;
+    *spec = hf_core_state(world->node[0].core)->spec;
+    spec->cluster.patience_stated = run->machine->stated;
+    spec->cluster.patience_ms = run->machine->stated ? (uint16_t)run->machine->pause_ms : 0;
+    if (run->switched) {
+        spec->cluster.fencing_count = spec->cluster.agent_count = 1;
+        spec->cluster.fencing[0] = HF_FENCING_AGENT;
+        hf_agent_spec_init(&spec->cluster.agents[0]);
+    }
+    sim_spec_instance(spec, 0, "pg");
+    spec->instances[0].preferred_count = 2;
+    spec->instances[0].preferred[0] = run->owner;
+    spec->instances[0].preferred[1] = HEIR;
+    if (!sim_apply(world, spec))
+        return false;
+    sim_run(world, world->now + 6 * SIM_S);
+    return world->node[run->owner].real[0].ready;
+}
+
+/* Reservations and power switches that were asked before a decision. */
+static uint64_t begun_early(const struct sim_world *world)
+{
+    return world->coverage->early + world->coverage->shots;
+}
+
+/* In some its clock stands still with it, and some cost corosync its token. */
+static void stand_still(struct sim_world *world, const struct run *run, unsigned number)
+{
+    uint64_t begun = begun_early(world), starts = world->coverage->steps[HF_STEP_ENGINE_START];
+    sim_freeze(world, run->owner);
+    world->node[run->owner].paused = number % 2;
+    sim_run(world, world->now + run->machine->pause_ms * SIM_MS);
+    sim_thaw(world, run->owner);
+    if (number % 3)
+        sim_group_renew(world, HEIR);
+    sim_run(world, world->now + BETWEEN_MS * SIM_MS);
+    bool same = begun_early(world) == begun && world->node[run->owner].real[0].ready &&
+                world->coverage->steps[HF_STEP_ENGINE_START] == starts;
+    if (!same || sim_state_of(world)->nodes[run->owner].failure_count)
+        sim_violation(world, "I11: pause %u was taken for a death", number);
+}
+
+static void die(struct sim_world *world, const struct run *run)
+{
+    uint64_t begun = begun_early(world);
+    sim_power_off(world, run->owner);
+    sim_run(world, world->now + run->machine->replaced_ms * SIM_MS);
+    if (begun_early(world) == begun)
+        sim_violation(world, "early: nothing has begun %u ms after a death",
+                      run->machine->replaced_ms);
+    sim_ends_well(world);
+}
+
+unsigned sim_pauses(struct sim_world *world)
+{
+    unsigned bad = 0, runs = 0;
+    for (; runs < 4 * sizeof(machines) / sizeof(machines[0]) && !(bad && world->hunting); runs++) {
+        const struct run run = {&machines[runs / 4], runs & 1, runs & 2};
+        if (!make(world, runs + 1, &run))
+            sim_violation(world, "no cluster could be made");
+        for (unsigned p = 1; p <= PAUSES && run.machine->pause_ms && !world->violation[0]; p++)
+            stand_still(world, &run, p);
+        if (!world->violation[0])
+            die(world, &run);
+        if (world->violation[0] && !bad++)
+            printf("%s (%s), fenced by %s: %s\n", sim_node_name(world, run.owner),
+                   run.machine->word, run.switched ? "a switch" : "the array", world->violation);
+    }
+    printf("pauses: %u runs, %u violations\n", runs, bad);
+    return bad;
+}
