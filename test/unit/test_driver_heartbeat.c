@@ -114,7 +114,7 @@ static void test_only_a_gap_beyond_the_pause_makes_more_patient(void **state)
 {
     (void)state;
     assert_int_equal(hf_heartbeat_patience_ms(INTERVAL, 500, 500 + INTERVAL), 800);
-    assert_int_equal(hf_heartbeat_patience_ms(INTERVAL, 500, 700), 1400);
+    assert_int_equal(hf_heartbeat_patience_ms(INTERVAL, 500, 700), 900);
     for (uint32_t gap = 0; gap < 2000; gap++) {
         assert_int_equal(hf_heartbeat_patience_ms(INTERVAL, 0, gap), gap > 150 ? 2 * gap : 300);
         assert_true(hf_heartbeat_patience_ms(INTERVAL, 500, gap + 1) >=

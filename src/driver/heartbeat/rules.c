@@ -10,13 +10,13 @@ uint16_t hf_heartbeat_pause_ms(bool stated, uint16_t stated_ms, bool is_virtual)
     return is_virtual && !HF_PLANTED(PAUSE_IS_DEATH) ? HF_HEARTBEAT_VIRTUAL_PAUSE_MS : 0;
 }
 
-/* A gap that the pause explains is no reason to wait longer: else each snapshot would leave the
- * next death to corosync. */
+/* Of a gap only what the pause does not explain is doubled: else each snapshot would leave the next
+ * death to corosync. */
 uint64_t hf_heartbeat_patience_ms(uint32_t interval_ms, uint16_t pause_ms, uint32_t longest_ms)
 {
     uint64_t silence_ms = (uint64_t)HF_HEARTBEAT_INTERVALS * interval_ms;
-    bool explained = longest_ms <= pause_ms + silence_ms / 2;
-    return explained ? pause_ms + silence_ms : 2ull * longest_ms;
+    uint64_t beyond_ms = longest_ms > pause_ms ? longest_ms - pause_ms : 0;
+    return pause_ms + (2 * beyond_ms > silence_ms ? 2 * beyond_ms : silence_ms);
 }
 
 void hf_heartbeat_begin(struct hf_heartbeat_judge *judge, uint32_t interval_ms)
@@ -53,11 +53,15 @@ static void remember_gap(struct hf_heartbeat_judge *judge, uint64_t now_ms)
         judge->longest_ms[0] = gap_ms < UINT32_MAX ? (uint32_t)gap_ms : UINT32_MAX;
 }
 
+static uint32_t longest_gap_ms(const struct hf_heartbeat_judge *judge)
+{
+    return judge->longest_ms[0] > judge->longest_ms[1] ? judge->longest_ms[0]
+                                                       : judge->longest_ms[1];
+}
+
 static uint64_t patience_ms(const struct hf_heartbeat_judge *judge)
 {
-    uint32_t longest_ms =
-        judge->longest_ms[0] > judge->longest_ms[1] ? judge->longest_ms[0] : judge->longest_ms[1];
-    return hf_heartbeat_patience_ms(judge->interval_ms, judge->pause_ms, longest_ms);
+    return hf_heartbeat_patience_ms(judge->interval_ms, judge->pause_ms, longest_gap_ms(judge));
 }
 
 void hf_heartbeat_told(struct hf_heartbeat_judge *judge, uint16_t pause_ms)
@@ -147,5 +151,6 @@ uint32_t hf_heartbeat_still(const struct hf_heartbeat_judge *judge, uint64_t now
 {
     uint64_t silent_ms = now_ms - judge->moved_ms;
     bool still = judge->beats && now_ms >= judge->moved_ms && silent_ms >= patience_ms(judge);
+    still &= silent_ms >= 2ull * longest_gap_ms(judge); /* no pause explains a disk that stalls */
     return still && disk_takes_writes(judge, now_ms) ? (uint32_t)silent_ms : 0;
 }
