@@ -17,8 +17,15 @@ void hf_rule_filesystem(struct hf_run *run, const struct hf_instance_spec *insta
         if (!(nodes >> n & 1) || !has)
             continue;
         known = true;
+        if (strcmp(has, disk->type == HF_FS_XFS ? "ext4" : "xfs") == 0) {
+            hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
+                   "%s of %s has %s, not %s%s: if it is the right disk, write `type: %s` for it",
+                   disk->device, instance->name, has, type,
+                   disk->type == HF_FS_XFS ? "" : ", the default", has);
+            continue;
+        }
         hf_saw(run, strcmp(has, type) == 0 ? HF_RESULT_PASS : HF_RESULT_FAIL, hf_node_name(run, n),
-               "%s of %s has %s, and the file says %s", disk->device, instance->name,
+               "%s of %s has %s, and is to have %s", disk->device, instance->name,
                has[0] ? has : "no file system", type);
     }
     if (!known && hf_owner_now(run, instance)[0])

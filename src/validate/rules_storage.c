@@ -434,7 +434,8 @@ const struct hf_check hf_checks_storage[] = {
      "Unmount it there, and find what mounted it.", .disk = disk_mounted},
     {"storage.filesystem", "A disk has the file system that cluster.yaml says",
      "Nothing makes one by itself, so the instance would not start on any node.",
-     "See what is on it: lsblk -f. Only a disk that is surely empty gets one, once, on one node: "
+     "See what is on it: lsblk -f; correct `device` or `type`. Only a disk that is surely empty "
+     "gets one, once, on one node: "
      "mkfs.ext4 or mkfs.xfs.",
      .disk = hf_rule_filesystem},
     {"storage.checker", "The file system's check program is installed on every possible owner",

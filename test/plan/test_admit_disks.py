@@ -113,10 +113,15 @@ class Disks(unittest.TestCase):
         for facts in self.facts.values():
             facts["disks"][2] = lun(3, "sdd", content="")
         self.check_taken(cluster(BY_ID + "1", BY_ID + "3"),
-                         f"{BY_ID}3 of b has no file system, and the file says ext4", "mkfs.ext4")
+                         f"{BY_ID}3 of b has no file system, and is to have ext4", "mkfs.ext4")
         for facts in self.facts.values():
             facts["disks"][2] = lun(3, "sdd", content="ext4")
         self.check_taken(cluster(BY_ID + "1", BY_ID + "3"))
+
+    def test_type_left_out(self):
+        for facts in self.facts.values():
+            facts["disks"][2] = lun(3, "sdd", content="xfs")
+        self.check_taken(cluster(BY_ID + "1", BY_ID + "3"), "not ext4, the default", "`type: xfs`")
 
     def test_a_disk_of_its_own(self):
         self.check_taken(cluster(BY_ID + "1", BY_ID + "3"))
