@@ -57,6 +57,8 @@ static void note(const struct hf_config_change *change, void *user)
     struct hf_config_change shown = *change;
     if (change->effect == HF_EFFECT_FIXED && !obstacle)
         shown.effect = HF_EFFECT_NONE;
+    if (change->effect == HF_EFFECT_OFFLINE && !obstacle) /* it is */
+        shown.effect = change->verb == HF_CONFIG_REMOVED ? HF_EFFECT_NONE : HF_EFFECT_NEXT_START;
     hf_config_change_text(&shown, &line);
     if (obstacle)
         hf_strbuf_addf(&compare->obstacles, "%s\n", line.data);

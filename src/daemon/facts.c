@@ -36,6 +36,31 @@ static void add_needs(const struct hf_daemon *daemon, struct hf_strbuf *text)
     hf_strbuf_add(text, "\n");
 }
 
+/* Networks that are a guess may not hold all nodes. scratch: is overwritten. */
+static bool is_taken(const struct hf_strbuf *text, struct hf_spec *scratch)
+{
+    struct hf_config_errors *errors = calloc(1, sizeof(*errors));
+    bool taken =
+        errors && hf_config_parse("", text->data, text->length, NULL, scratch, errors) == 0;
+    free(errors);
+    return taken;
+}
+
+/* A new cluster has stated no networks: it is asked with those that `export` shows. */
+static char *first_configuration(const struct hf_spec *spec, uint8_t self)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    struct hf_spec *filled = malloc(sizeof(*filled));
+    if (!filled)
+        return NULL;
+    *filled = *spec;
+    hf_subnets_fill(filled, self);
+    bool whole = hf_config_write(filled, &text) == 0 && is_taken(&text, filled);
+    free(filled);
+    return strdup(whole ? text.data : "");
+}
+
 static char *configuration(void *user, const char *proposed)
 {
     struct hf_daemon *daemon = user;
@@ -46,7 +71,7 @@ static char *configuration(void *user, const char *proposed)
     hf_strbuf_add(&text, proposed);
     if (!proposed[0] && known && !spec->cluster.public_subnet[0] &&
         !spec->cluster.private_subnet[0])
-        return strdup(""); /* a new cluster: what it has is no whole file yet */
+        return first_configuration(spec, (uint8_t)(daemon->node.id - 1));
     if (!known || (!proposed[0] && hf_config_write(spec, &text) < 0))
         return NULL;
     add_needs(daemon, &text);

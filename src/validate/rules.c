@@ -125,7 +125,10 @@ static const json_t *section_of(struct hf_run *run, unsigned n, const char *path
     const json_t *facts = facts_of(run, n);
     if (!facts || !path[0] || hf_fact(facts, path))
         return facts;
-    hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n), "this could not be read: %s", path);
+    hf_saw(
+        run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
+        "this could not be read: %s; as root there, `holdfast inspect facts FILE` shows what can",
+        path);
     return NULL;
 }
 

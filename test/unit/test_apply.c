@@ -1,0 +1,111 @@
+/* test_apply.c - what a daemon makes of its configuration: for the facts, and in the answer to
+ * apply. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "config/config.h"
+#include "daemon/apply.h"
+#include "daemon/daemon.h"
+
+#define NODES                                                                                      \
+    "cluster: c\nnetworks: {public: {subnet: 10.0.0.0/24}, private: {subnet: 10.0.1.0/24}}\n"      \
+    "nodes: {db1: {public: 10.0.0.1, private: 10.0.1.1}}\n"
+#define WITH(unit) NODES "instances: {a: {engine: {type: service, unit: " unit "}}}\n"
+
+static struct hf_state state;
+static struct hf_gather_options gathers;
+static const char *guess; /* of the public network */
+
+const struct hf_state *hf_core_state(const struct hf_core *core)
+{
+    (void)core;
+    return &state;
+}
+
+int hf_gather_new(uv_loop_t *loop, const struct hf_gather_options *options, struct hf_gather **ret)
+{
+    (void)loop, (void)ret;
+    gathers = *options;
+    return 0;
+}
+
+void hf_subnets_fill(struct hf_spec *spec, uint8_t self)
+{
+    (void)self;
+    strcpy(spec->cluster.public_subnet, guess);
+    strcpy(spec->cluster.private_subnet, "10.0.1.0/24");
+}
+
+int hf_group_send(struct hf_group *group, const void *data, size_t length)
+{
+    (void)group, (void)data, (void)length;
+    return 0;
+}
+
+void hf_notes_needs(const struct hf_notes *notes, uint16_t instance, char *ret, size_t size)
+{
+    (void)notes, (void)instance, (void)ret, (void)size;
+}
+
+char *hf_daemon_trial(void *user, const char *instance, uint64_t members, unsigned round,
+                      const char **ret_why)
+{
+    (void)user, (void)instance, (void)members, (void)round, (void)ret_why;
+    return NULL;
+}
+
+static void configure(const char *text)
+{
+    static struct hf_config_errors errors;
+    hf_state_init(&state);
+    assert_int_equal(hf_config_parse("f", text, strlen(text), NULL, &state.spec, &errors), 0);
+    state.instances[0].owner = HF_NODE_NONE;
+}
+
+static void a_new_cluster_knows_its_nodes(void **unused)
+{
+    static struct hf_daemon daemon;
+    (void)unused;
+    daemon.node.id = 1;
+    configure(NODES);
+    state.spec.cluster.public_subnet[0] = state.spec.cluster.private_subnet[0] = '\0';
+    assert_int_equal(hf_daemon_gather_new(&daemon), 0);
+    for (int right = 0; right < 2; right++) {
+        guess = right ? "10.0.0.0/24" : "10.0.9.0/24";
+        char *text = gathers.configuration(&daemon, "");
+        assert_true(right ? strstr(text, "10.0.1.1") != NULL : !text[0]);
+        free(text);
+    }
+}
+
+static void expect_change(const char *text, const char *part)
+{
+    const struct hf_control_request request = {
+        .file_name = "f", .text = text, .text_length = strlen(text)};
+    struct hf_apply apply;
+    assert_null(hf_apply_prepare(&state, &request, &apply));
+    assert_non_null(strstr(json_string_value(json_array_get(apply.changes, 0)), part));
+    hf_apply_release(&apply);
+}
+
+static void what_is_offline_need_not_be_taken_so(void **unused)
+{
+    (void)unused;
+    configure(WITH("a.service"));
+    expect_change(NODES, "removed (nothing restarts)");
+    expect_change(WITH("b.service"), "(applies at the next start of a)");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_new_cluster_knows_its_nodes),
+        cmocka_unit_test(what_is_offline_need_not_be_taken_so),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
