@@ -38,6 +38,7 @@ static const struct option all_options[] = {
     {"override-survive", no_argument, NULL, HF_OPTION_OVERRIDE},
     {"storage", no_argument, NULL, HF_OPTION_STORAGE},
     {"check", no_argument, NULL, HF_OPTION_CHECK},
+    {"power", required_argument, NULL, HF_OPTION_POWER},
     {NULL, 0, NULL, 0},
 };
 
@@ -84,6 +85,8 @@ static int take_option(const char *verb, unsigned option, struct hf_options *ret
         ret->topology = optarg;
     if (option == HF_OPTION_FROM)
         ret->from = optarg;
+    if (option == HF_OPTION_POWER)
+        ret->power = optarg;
     if (option == HF_OPTION_ONLY)
         ret->only = optarg;
     if (option == HF_OPTION_FILE)

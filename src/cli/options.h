@@ -36,6 +36,7 @@ enum hf_option {
     HF_OPTION_STORAGE = 33554432,
     HF_OPTION_ANSWERS = 67108864,
     HF_OPTION_CHECK = 134217728,
+    HF_OPTION_POWER = 268435456,
     HF_OPTION_WAITING = HF_OPTION_FORCE | HF_OPTION_NO_WAIT | HF_OPTION_TIMEOUT,
     HF_OPTION_ADMITTED = HF_OPTION_YES | HF_OPTION_OVERRIDE /* what cli/plan/admit.h looks at */
 };
@@ -60,6 +61,7 @@ struct hf_options {
     const char *per;      /* --per: minute, hour, day; NULL = not given */
     const char *file;     /* --file; NULL = not given */
     const char *answers;  /* --answers; NULL = not given */
+    const char *power;    /* --power, a node; NULL = not given */
     int facts_count;
     const char *facts[HF_FACTS_FILES_MAX]; /* --facts, as often as it was given */
     int argument_count;

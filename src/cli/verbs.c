@@ -298,7 +298,7 @@ static const struct hf_verb verbs[] = {
      .run = verb_inspect},
     {.name = "validate",
      .arguments = "[FILE] [--facts FILE]... [--storage [--instance NAME]] [--only LIST] [--list] "
-                  "[--html FILE] [--json]",
+                  "[--html FILE] [--json] [--power NODE [--yes]]",
      .summary = "check nodes and configuration, before and after the cluster exists",
      .options = OPTIONS(
          {"FILE", NULL, NULL,
@@ -309,6 +309,10 @@ static const struct hf_verb verbs[] = {
          {"--storage", NULL, NULL,
           "also try reservations on the disks of instances that are offline, from all nodes"},
          {"--instance", NULL, "NAME", "with --storage: only on the disks of this one"},
+         {"--power", NULL, "NODE",
+          "instead of the checks: switch the outlet of this drained node off and on, and see which "
+          "node goes"},
+         {"--yes", "-y", NULL, "with --power: do not ask"},
          {"--only", NULL, "LIST", "only these checks or categories: network,storage.size"},
          {"--list", NULL, NULL, "tell which checks there are"},
          {"--html", NULL, "FILE", "also write a page to keep"}, JSON_DATA),

@@ -78,6 +78,8 @@ static json_t *collect(const struct hf_facts_source *source, const struct hf_spe
         put(facts, "mount_options", hf_facts_mount_options(source, spec));
     if (spec)
         put(facts, "examined", hf_facts_examined(source, spec));
+    if (spec)
+        hf_facts_outlets(source, spec, json_object_get(facts, "fencing"));
     put(facts, "clock", hf_facts_clock(source)); /* last: its time is compared with the asker's */
     return facts;
 }

@@ -49,6 +49,11 @@ struct hf_facts_source {
     const char *(*power)(void *user, const struct hf_agent_spec *agent, const char *node,
                          uint64_t until_ms, char *said, size_t room);
 
+    /* What the switch calls the outlet that the options give to a node, "" = nothing. False: it
+     * gives no list. Else as above. */
+    bool (*outlet)(void *user, const struct hf_agent_spec *agent, const char *node,
+                   uint64_t until_ms, char *ret, size_t size);
+
     /* What speaks against an instance's engine on this node: under "settings", "places", "durable",
      * "files" and "lacks" a list of texts each, where it could be looked at. Changes nothing.
      * until_ms: as above. NULL: nothing is looked at. */

@@ -1,5 +1,6 @@
 /* Fence agents: are they here, who reads their options, and does the power switch know each node?
  */
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -99,4 +100,61 @@ json_t *hf_facts_fencing(const struct hf_facts_source *source, const struct hf_s
         (void)json_array_append_new(list, json);
     }
     return list;
+}
+
+/* ---- What the switch calls its outlets ---- */
+
+/* The longest name of a node that stands there as a word: "db1" in "db1-psu", not in "db10". */
+static const char *name_at(const struct hf_spec *spec, const char *at)
+{
+    const char *found = "";
+    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+        const char *name = spec->nodes[n].name;
+        size_t length = strlen(name);
+        if (length > strlen(found) && strncasecmp(at, name, length) == 0 &&
+            !isalnum((unsigned char)at[length]))
+            found = name;
+    }
+    return found;
+}
+
+/* "" = after none, or several. */
+static const char *called_after(const struct hf_spec *spec, const char *label)
+{
+    const char *found = "";
+    for (const char *at = label; *at;) {
+        const char *name = at > label && isalnum((unsigned char)at[-1]) ? "" : name_at(spec, at);
+        if (name[0] && found[0] && name != found)
+            return "";
+        found = name[0] ? name : found;
+        at += name[0] ? strlen(name) : 1;
+    }
+    return found;
+}
+
+static void put_called(const struct hf_facts_source *source, const struct hf_spec *spec,
+                       const struct hf_agent_spec *agent, json_t *answers)
+{
+    size_t k = 0;
+    json_t *answer = NULL;
+    json_array_foreach(answers, k, answer)
+    {
+        char label[256];
+        const char *node = json_string_value(json_object_get(answer, "node"));
+        if (!source->outlet(source->user, agent, node, source->until_ms, label, sizeof(label)))
+            return;
+        (void)json_object_set_new(answer, "called", json_string(called_after(spec, label)));
+    }
+}
+
+void hf_facts_outlets(const struct hf_facts_source *source, const struct hf_spec *spec,
+                      json_t *fencing)
+{
+    size_t at = 0;
+    for (unsigned level = 0; source->outlet && level < spec->cluster.fencing_count; level++) {
+        const struct hf_agent_spec *agent = hf_spec_agent(&spec->cluster, level);
+        if (agent)
+            put_called(source, spec, agent,
+                       json_object_get(json_array_get(fencing, at++), "nodes"));
+    }
 }

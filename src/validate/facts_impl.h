@@ -78,6 +78,9 @@ json_t *hf_facts_virtual(const struct hf_facts_source *source, const struct hf_s
 json_t *hf_facts_firewall(const struct hf_facts_source *source);
 json_t *hf_facts_fencing(const struct hf_facts_source *source, const struct hf_spec *spec);
 /* All that are installed: so a file that names another one can be judged before it is applied. */
+/* Adds to the former after which node each outlet is called, as long as there is time. */
+void hf_facts_outlets(const struct hf_facts_source *source, const struct hf_spec *spec,
+                      json_t *fencing);
 json_t *hf_facts_fence_agents(const struct hf_facts_source *source);
 json_t *hf_facts_disks(const struct hf_facts_source *source, const struct hf_spec *spec);
 /* NULL also when there are too many names to be sent. */

@@ -74,13 +74,24 @@ static void one_answer(struct hf_run *run, unsigned n, const char *agent, const 
 {
     const char *node = hf_fact_text(answer, "node"), *power = hf_fact_text(answer, "power"),
                *said = hf_fact_text(answer, "said"), *asker = hf_node_name(run, n);
-    bool off = strcmp(power, "off") == 0;
+    const char *called = hf_fact_text(answer, "called");
+    bool off = strcmp(power, "off") == 0, on = strcmp(power, "on") == 0;
     if (off && strcmp(node, asker) == 0)
         hf_saw(run, HF_RESULT_FAIL, asker,
                "%s says that %s is off, which has just asked: that outlet is not its own", agent,
                node);
-    else if (off || strcmp(power, "on") == 0)
-        hf_saw(run, HF_RESULT_PASS, asker, "%s says that %s is %s", agent, node, power);
+    else if (called[0] && strcmp(called, node) != 0)
+        hf_saw(run, HF_RESULT_FAIL, asker,
+               "%s: the section of %s has the outlet that the switch calls %s", agent, node,
+               called);
+    else if (on && !called[0] && strcmp(node, asker) == 0)
+        hf_saw(run, HF_RESULT_NOT_RUN, asker,
+               "%s: its outlet is not proved, for the switch does not name it. To switch it off "
+               "and see: holdfast validate --power %s",
+               agent, node);
+    else if (off || on)
+        hf_saw(run, HF_RESULT_PASS, asker, "%s says that %s is %s%s", agent, node, power,
+               called[0] ? ", and calls its outlet so" : "");
     else
         hf_saw(run, HF_RESULT_FAIL, asker, "%s does not know the power of %s%s%s", agent, node,
                said[0] ? ": " : "", said);

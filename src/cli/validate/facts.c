@@ -97,6 +97,16 @@ static const char *power(void *user, const struct hf_agent_spec *spec, const cha
     return answer == HF_AGENT_DONE ? "on" : answer == HF_AGENT_OFF ? "off" : "unknown";
 }
 
+static bool outlet(void *user, const struct hf_agent_spec *spec, const char *node,
+                   uint64_t until_ms, char *ret, size_t size)
+{
+    struct hf_agent agent = {.program = spec->program};
+    struct hf_error error;
+    (void)user;
+    return hf_fence_options_read(spec->options_file, node, &agent.options, &error) == 0 &&
+           hf_agent_outlet(&agent, until_ms, ret, size);
+}
+
 static bool answers(const struct addrinfo *address, int patience_ms)
 {
     struct pollfd wait = {.events = POLLOUT};
@@ -142,6 +152,7 @@ json_t *hf_facts_here(const struct hf_spec *spec, const char *text)
                                      .answers = is_ready,
                                      .content = content,
                                      .power = power,
+                                     .outlet = outlet,
                                      .engine = hf_engine_here,
                                      .mounts = mounts,
                                      .others = hf_others_here,

@@ -7,6 +7,7 @@ cli_sources += files(
   'json.c',
   'names_here.c',
   'others_here.c',
+  'power.c',
   'settings.c',
   'settings_here.c',
   'show.c',

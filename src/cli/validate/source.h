@@ -37,6 +37,9 @@ bool hf_validate_ask(struct hf_validate_source *source, struct hf_progress *prog
 int hf_validate_try(struct hf_validate_source *source, const char *only,
                     struct hf_progress *progress);
 
+/* validate --power (power.c): asks, switches, and tells. An exit code. */
+int hf_validate_power(const struct hf_options *options);
+
 /* Adds to this node's facts what is on disks that nobody read yet (disks_here.c). */
 void hf_disks_here(struct hf_validate_source *source);
 void hf_disk_here(const struct hf_validate_source *source, const char *device);

@@ -132,7 +132,9 @@ static enum hf_agent_answer wait_for(pid_t pid, const char *action, uint64_t unt
     return ended ? answer_of(status, action) : HF_AGENT_LATE;
 }
 
-enum hf_agent_answer hf_agent_ask(struct hf_agent *agent, const char *action, uint64_t until_ms)
+/* all: NULL, or SAID_MAX bytes for what it says. */
+static enum hf_agent_answer ask(struct hf_agent *agent, const char *action, uint64_t until_ms,
+                                char *all)
 {
     char path[160];
     enum hf_agent_answer answer = HF_AGENT_FAILED;
@@ -145,6 +147,8 @@ enum hf_agent_answer hf_agent_ask(struct hf_agent *agent, const char *action, ui
     if (pid > 0) {
         answer = wait_for(pid, action, until_ms);
         keep_last_line(agent, output);
+        if (all && pread(output, all, SAID_MAX, 0) < 0)
+            answer = HF_AGENT_FAILED;
     } else {
         (void)snprintf(agent->said, sizeof(agent->said), "%.130s cannot be started", path);
     }
@@ -153,4 +157,43 @@ enum hf_agent_answer hf_agent_ask(struct hf_agent *agent, const char *action, ui
     if (output >= 0)
         (void)close(output);
     return answer;
+}
+
+enum hf_agent_answer hf_agent_ask(struct hf_agent *agent, const char *action, uint64_t until_ms)
+{
+    return ask(agent, action, until_ms, NULL);
+}
+
+/* The last one counts, as for the agent. */
+static void find_plug(const struct hf_fence_options *options, char *ret, size_t size)
+{
+    const char *at = options->lines, *end = at + options->length, *next;
+    ret[0] = '\0';
+    for (; (next = memchr(at, '\n', (size_t)(end - at))) != NULL; at = next + 1)
+        if (strncmp(at, "plug=", 5) == 0 || strncmp(at, "port=", 5) == 0)
+            (void)snprintf(ret, size, "%.*s", (int)(next - at - 5), at + 5);
+}
+
+/* "outlet,alias"; agents take either. */
+static bool is_line_of(const char *line, const char *plug)
+{
+    size_t length = strcspn(line, ",");
+    return line[length] && ((length == strlen(plug) && strncmp(line, plug, length) == 0) ||
+                            strcmp(line + length + 1, plug) == 0);
+}
+
+bool hf_agent_outlet(struct hf_agent *agent, uint64_t until_ms, char *ret, size_t size)
+{
+    char plug[256];
+    ret[0] = '\0';
+    find_plug(&agent->options, plug, sizeof(plug));
+    if (!plug[0])
+        return true;
+    char *all = calloc(1, SAID_MAX + 1), *rest = all;
+    bool listed = all && ask(agent, "list", until_ms, all) == HF_AGENT_DONE;
+    for (const char *line; listed && !ret[0] && (line = strsep(&rest, "\r\n")) != NULL;)
+        if (is_line_of(line, plug))
+            (void)snprintf(ret, size, "%s", line);
+    free(all);
+    return listed;
 }

@@ -28,6 +28,10 @@ struct hf_agent {
 /* Runs it until then at the latest. */
 enum hf_agent_answer hf_agent_ask(struct hf_agent *agent, const char *action, uint64_t until_ms);
 
+/* What its `list` calls the outlet (`plug` or `port`) of its options: "3,db1". "" = it has no such
+ * option, or the list no such line. False: it gives no list. */
+bool hf_agent_outlet(struct hf_agent *agent, uint64_t until_ms, char *ret, size_t size);
+
 /* The path that a program is looked for at. */
 void hf_agent_path(const char *program, char *path, size_t room);
 
