@@ -5,18 +5,21 @@
  * that is found and names another boot tells that the computer went down without: the reason stands
  * in it when the daemon knew that the watchdog would fire, else the watchdog itself may know. When
  * the cluster has noticed that this node is back, all nodes are told (asked.c).
- * Failure modes: a daemon that hung or was killed left no reason, and a software watchdog none
- * either: then only that it was not in order is known. The file cannot be written: nothing is told.
+ * Failure modes: for a daemon that hung or was killed watchdog_note.c leaves the reason. Where the
+ * whole computer or its disk stood still, only that it was not in order is known. The file cannot
+ * be written: nothing is told.
  */
 #include "daemon/last_end.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/file.h"
 #include "daemon/daemon.h"
+#include "daemon/watchdog_note.h"
 #include "group/durable_file.h"
 
 #define BOOT_ID "/proc/sys/kernel/random/boot_id"
@@ -26,6 +29,8 @@
 struct hf_last_end {
     struct hf_daemon *daemon;
     char path[HF_PATH_MAX];
+    char note_path[HF_PATH_MAX];
+    int note; /* to who writes that; below 0: nobody does */
     char boot[BOOT_SIZE];
     char how[64];   /* "" = there is nothing to tell */
     uint64_t up_ms; /* wall clock: the computer runs since */
@@ -46,18 +51,27 @@ static void write_down(const struct hf_last_end *last, const char *why)
     (void)hf_durable_file_write(last->path, text, (size_t)length, 0600);
 }
 
-/* The second line is why the watchdog was not fed any more. */
-static void look_back(struct hf_last_end *last)
+/* Leaves the boot in text, and returns why the watchdog was not fed any more; NULL: no such file.
+ */
+static const char *read_end(const char *path, char *text, size_t size)
 {
-    char text[256];
-    bool found = hf_file_text(last->path, text, sizeof(text)) > 0;
-    char *why = strchr(text, '\n');
-    if (!found || !why || !last->boot[0])
-        return;
+    char *why = hf_file_text(path, text, size) > 0 ? strchr(text, '\n') : NULL;
+    if (!why)
+        return NULL;
     *why++ = '\0';
     why[strcspn(why, "\n")] = '\0';
-    if (strcmp(text, last->boot) == 0)
+    return why;
+}
+
+static void look_back(struct hf_last_end *last)
+{
+    char boot[256], noted_boot[256];
+    const char *why = read_end(last->path, boot, sizeof(boot));
+    const char *noted = read_end(last->note_path, noted_boot, sizeof(noted_boot));
+    if (!why || !last->boot[0] || strcmp(boot, last->boot) == 0)
         return;
+    if (!why[0] && noted && strcmp(noted_boot, boot) == 0)
+        why = noted;
     if (why[0])
         (void)snprintf(last->how, sizeof(last->how), "reset by its watchdog: %.40s", why);
     else if (hf_watchdog_fired(&last->daemon->watchdog))
@@ -75,14 +89,21 @@ struct hf_last_end *hf_last_end_new(struct hf_daemon *daemon, const char *state_
     last->daemon = daemon;
     last->up_ms = hf_wall_ms() - hf_boottime_ms();
     (void)snprintf(last->path, sizeof(last->path), "%s/running", state_dir);
+    (void)snprintf(last->note_path, sizeof(last->note_path), "%s/unfed", state_dir);
     read_boot(last->boot);
     look_back(last);
     write_down(last, "");
+    last->note = daemon->watchdog.fd < 0 ? -1 : hf_watchdog_note_start(last->note_path, last->boot);
+    hf_last_end_fed(last);
     return last;
 }
 
 void hf_last_end_free(struct hf_last_end *last)
 {
+    if (last && last->note >= 0) {
+        hf_watchdog_note_fed(last->note, 0);
+        (void)close(last->note);
+    }
     free(last);
 }
 
@@ -95,6 +116,9 @@ void hf_last_end_unfed(struct hf_last_end *last, const char *why)
 
 void hf_last_end_fed(struct hf_last_end *last)
 {
+    /* A quarter of its time is left for the disk. */
+    const struct hf_watchdog *dog = &last->daemon->watchdog;
+    hf_watchdog_note_fed(last->note, dog->fd < 0 ? 0 : dog->timeout_s * 750);
     if (!last->unfed || last->daemon->stopping)
         return;
     write_down(last, "");

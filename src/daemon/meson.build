@@ -46,6 +46,7 @@ daemon_sources = files(
   'uses.c',
   'versions.c',
   'watchdog.c',
+  'watchdog_note.c',
   'witness.c',
   'witness_host.c',
   'witness_state.c',

@@ -49,4 +49,4 @@ def test_daemon_that_hangs(world):
         _wait_reset(world, boots)
         world.cluster.wait_online("msgbox", None, SERVED_S)
         clients["msgbox"].wait_rows(50)
-        _back_in_service(world, "after a power cut, a crash or a reset")
+        _back_in_service(world, "reset by its watchdog: holdfastd stood still")
