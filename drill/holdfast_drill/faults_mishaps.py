@@ -120,11 +120,11 @@ def _next_cannot(trial: Trial, undo: mishaps.Undo, code: str) -> None:
     _power_back(trial)
 
 
-@scenario("move-fails", "A planned move to a server that cannot start the database: its port is taken there",
+@scenario("move-fails", "A planned move to a server that cannot start the database: its program is damaged",
           "it goes back to where it ran, and what stood in the way is said", nodes=(3,))
 def move_fails(trial: Trial) -> None:
     name, target = trial.scenario.instance, trial.passive
-    with _mended_afterwards(mishaps.take_port(trial.world, target)):
+    with _mended_afterwards(mishaps.damage_server(trial.world, target)):
         def move() -> None:
             done = trial.cluster.attempt(target, "move", name, target, "--yes")
             expect(done.rc == 1 and "it said: " in done.err, f"the command says why it failed: {done}")

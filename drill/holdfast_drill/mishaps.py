@@ -28,7 +28,6 @@ FILL = """cd {folder} && for size in 256M 32M 4M 512K 32K 4K; do
 n=0; while [ $n -lt 64 ] && fallocate -l $size {file}.$size.$n 2> /dev/null; do n=$((n + 1)); done; done; sync"""
 FEW = "cd {folder} && fallocate -l $(($(df --output=avail -B1 . | tail -1) - {left})) {file}.some; sync"
 SERVERS = "/usr/lib/postgresql/*/bin/postgres"
-LISTEN = "import socket, time; s = socket.create_server((\"\", 5432)); time.sleep(900)"
 SLIP = "work_mem = lots  # typed in a hurry"
 
 
@@ -145,12 +144,10 @@ def lose_server(world: World, node: str) -> Undo:
     return lambda: world.in_node(node, f"chmod a+x {SERVERS}") and None
 
 
-def take_port(world: World, node: str) -> Undo:
-    """A server of the node's own that listens at all addresses; nobody looks for that beforehand."""
-    pid = world.in_node(node, f"setsid python3 -c '{LISTEN}' < /dev/null > /dev/null 2>&1 & echo $!").out.strip()
-    wait_until(lambda: world.in_node(node, "grep -q ':1538 00000000:0000 0A' /proc/net/tcp", check=False).rc == 0,
-               SOON_S, f"port 5432 of {node} is taken")
-    return lambda: world.in_node(node, f"kill {pid} 2> /dev/null", check=False) and None
+def damage_server(world: World, node: str) -> Undo:
+    """Its program is there and ends at once, which no look sees beforehand."""
+    world.in_node(node, f"for program in {SERVERS}; do mount --bind /bin/false $program; done")
+    return lambda: world.in_node(node, f"umount {SERVERS}") and None
 
 
 # -- Orderly stops

@@ -102,6 +102,11 @@ class World:
         if not status or not _all_home(status):
             for name in HOME:
                 self._bring_home(name)
+            status = wait_until(self.cluster.status, RESTORE_S, "a member")
+        for name in _failed_somewhere(status):
+            self.cluster.attempt("db1", "online", name)
+        if _unfit(status):
+            wait_until(lambda: (now := self.cluster.status()) and not _unfit(now), RESTORE_S, "every node is fit")
         self.wait_home()
 
     def _looks_whole(self):
@@ -214,6 +219,16 @@ class World:
 def _all_home(status: dict[str, Any]) -> bool:
     serving = {i["name"]: i["owner"] for i in status["instances"] if i["wanted"] and i["phase"] == "online"}
     return HOME.items() <= serving.items()
+
+
+def _unfit(status: dict[str, Any]) -> set[str]:
+    return {i["name"] for i in status["instances"] for node in i.get("could_not") or ()
+            if node["reason"]["code"] == "node-unfit"}
+
+
+def _failed_somewhere(status: dict[str, Any]) -> set[str]:
+    """That node is not next in line until somebody says `online`."""
+    return HOME.keys() & (_unfit(status) | {w["instance"] for w in status["warnings"] if w["code"] == "start-failed"})
 
 
 def _finish(client):

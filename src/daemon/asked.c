@@ -24,6 +24,8 @@
 #define FIGHT_MS 3600000 /* ... in this time: somebody takes it away again and again */
 #define SETTLE_S 5u      /* after a change of the membership there are more urgent messages */
 
+#define ENDED "ended %.40s" /* in the place of a reason: one decision may stop many instances */
+
 static const char magic[4] = {'H', 'F', 'S', 'B'};
 
 struct hf_asked {
@@ -229,6 +231,36 @@ bool hf_asked_note_stop(struct hf_asked *asked, uint16_t instance, uint64_t afte
     return false;
 }
 
+void hf_asked_ended(struct hf_asked *asked, uint16_t instance, const char *text)
+{
+    const struct hf_state *state = hf_core_state(asked->daemon->core);
+    uint64_t kept = state->history_count < HF_HISTORY_MAX ? state->history_count : HF_HISTORY_MAX;
+    for (uint64_t n = 1; n <= kept; n++) {
+        const struct hf_history_record *record =
+            &state->history[(state->history_count - n) % HF_HISTORY_MAX];
+        if (record->instance != instance)
+            continue;
+        struct hf_journal_asked row = {.index = record->index, .wall_ms = record->wall_ms};
+        (void)snprintf(row.code, sizeof(row.code), ENDED, state->spec.instances[instance].name);
+        (void)snprintf(row.by, sizeof(row.by), "%.24s %.100s", asked->daemon->node.name, text);
+        json_t *list = json_pack("[o]", row_json(&row));
+        keep_all(asked, list);
+        tell(asked, list);
+        json_decref(list);
+        return;
+    }
+}
+
+static void add_ended(const struct hf_asked *asked, json_t *record)
+{
+    char code[48];
+    (void)snprintf(code, sizeof(code), ENDED, text_of(record, "instance"));
+    const json_t *one = find(asked, record, code);
+    if (one)
+        (void)json_object_set_new(
+            record, "text", json_sprintf("%s [%s]", text_of(record, "text"), text_of(one, "by")));
+}
+
 /* The requests that stopped it, and let it go elsewhere, were no administrator's. */
 static void tell_stop(json_t *record)
 {
@@ -265,6 +297,7 @@ void hf_asked_sign(const struct hf_asked *asked, json_t *history)
         if (one)
             (void)json_object_set(record, "by", json_object_get(one, "by"));
         follow_stop(stopped, record, text_of(record, "kind"), text_of(record, "by"));
+        add_ended(asked, record);
     }
     json_decref(stopped);
 }

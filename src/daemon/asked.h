@@ -40,6 +40,9 @@ void hf_asked_add_addresses(const struct hf_asked *asked, json_t *history,
  * was known. False: there is no such stop. */
 bool hf_asked_note_stop(struct hf_asked *asked, uint16_t instance, uint64_t after);
 
+/* To the newest record of instance: what had to be ended on this node to free its disks. */
+void hf_asked_ended(struct hf_asked *asked, uint16_t instance, const char *text);
+
 /* Whether the node is drained because it was stopped in order, and resumes by itself. */
 bool hf_asked_stopped(const struct hf_asked *asked, uint8_t node);
 

@@ -112,6 +112,9 @@ static bool refused(struct hf_daemon *daemon, uint64_t connection,
         refusal = hf_status_refuse_move(&input, i, node);
     else if (!request->force && request->verb == HF_CONTROL_DRAIN)
         refusal = hf_status_refuse_drain(&input, node);
+    if (!refusal)
+        refusal = hf_standing_refuse(input.state, input.self,
+                                     hf_control_pid(daemon->control, connection), request);
     if (refusal)
         answer(daemon, connection, refusal);
     return refusal != NULL;
@@ -374,7 +377,14 @@ static void carry_out(struct hf_daemon *daemon, uint64_t connection, const json_
 
 void hf_daemon_control(void *user, uint64_t connection, const json_t *json)
 {
-    carry_out(user, connection, json, false);
+    struct hf_daemon *daemon = user;
+    if (!hf_afresh_first(daemon->afresh, connection, json))
+        hf_daemon_command(daemon, connection, json);
+}
+
+void hf_daemon_command(struct hf_daemon *daemon, uint64_t connection, const json_t *request)
+{
+    carry_out(daemon, connection, request, false);
 }
 
 void hf_daemon_go_on(struct hf_daemon *daemon, uint64_t connection, const json_t *request)
@@ -391,6 +401,7 @@ static void end_command(struct hf_command *command)
 void hf_daemon_control_closed(void *user, uint64_t connection)
 {
     struct hf_daemon *daemon = user;
+    hf_afresh_closed(daemon->afresh, connection);
     hf_gather_closed(daemon->gather, connection);
     hf_rehearse_closed(daemon->rehearse, connection);
     for (unsigned c = 0; c < HF_DAEMON_COMMANDS_MAX; c++) {

@@ -225,6 +225,7 @@ static void group_message(void *user, uint32_t node, const void *data, size_t le
         hf_clients_message(daemon, node - 1, data, length) ||
         hf_names_message(daemon->names, node - 1, data, length) ||
         hf_notes_message(daemon->notes, node - 1, data, length) ||
+        hf_afresh_message(daemon->afresh, node - 1, data, length) ||
         hf_asked_message(daemon->asked, data, length) ||
         hf_rehearse_message(daemon->rehearse, node - 1, data, length))
         return;
@@ -292,6 +293,7 @@ static void feed(uv_timer_t *timer)
     }
     hf_daemon_watchdog_follow(daemon);
     hf_daemon_count_votes(daemon);
+    hf_daemon_check_votes(daemon);
     hf_demand_follow(daemon);
     hf_lacks_follow(daemon);
     hf_clients_follow(daemon);
@@ -299,6 +301,7 @@ static void feed(uv_timer_t *timer)
     hf_notes_follow(daemon->notes);
     hf_addresses_follow(daemon->addresses);
     hf_dead_ends_follow(daemon);
+    hf_afresh_follow(daemon->afresh);
     hf_asked_follow(daemon->asked);
     hf_orderly_follow(daemon->orderly);
     hf_rehearse_follow(daemon->rehearse);
@@ -422,6 +425,7 @@ static int open_all(struct hf_daemon *daemon, const char *state_dir, const char 
     if (rc == 0 && (!(daemon->names = hf_names_new(daemon)) ||
                     !(daemon->notes = hf_notes_new(daemon, state_dir)) ||
                     !(daemon->addresses = hf_addresses_new(daemon)) ||
+                    !(daemon->afresh = hf_afresh_new(daemon, hf_daemon_command)) ||
                     !(daemon->orderly = hf_orderly_new(daemon, state_dir)) ||
                     !(daemon->rehearse = hf_rehearse_new(daemon)) ||
                     !(daemon->last_end = hf_last_end_new(daemon, state_dir))))
@@ -447,6 +451,7 @@ static void close_all(struct hf_daemon *daemon)
     hf_names_free(daemon->names);
     hf_notes_free(daemon->notes);
     hf_addresses_free(daemon->addresses);
+    hf_afresh_free(daemon->afresh);
     hf_asked_free(daemon->asked);
     hf_orderly_free(daemon->orderly);
     hf_rehearse_free(daemon->rehearse);

@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "core/core.h"
 #include "daemon/addresses.h"
+#include "daemon/afresh.h"
 #include "daemon/asked.h"
 #include "daemon/control/control.h"
 #include "daemon/control/events.h"
@@ -140,6 +141,14 @@ struct hf_dead_ends {
     bool made; /* since the interfaces changed last */
 };
 
+/* lacks.c: a start of an instance has failed on this node. */
+struct hf_failed_start {
+    uint64_t spec;   /* hash of its configuration then */
+    uint16_t left_s; /* 0 = none has, or it is forgotten */
+    bool counts;     /* another node could start it since */
+    bool explained;  /* something was seen to be missing since */
+};
+
 struct hf_daemon {
     uv_loop_t loop;
     struct hf_kept_clock clock; /* hf_daemon_wall_ms */
@@ -159,6 +168,7 @@ struct hf_daemon {
     struct hf_orderly *orderly;
     struct hf_rehearse *rehearse;
     struct hf_last_end *last_end;
+    struct hf_afresh *afresh;
     uint64_t members; /* nodes whose daemons are in the group now; bit = corosync's id - 1 */
     struct hf_watchdog watchdog;
     struct hf_node_file node;
@@ -188,6 +198,7 @@ struct hf_daemon {
     uint64_t reload_by_ms;  /* somebody was taken out of it: read by corosync then at the latest */
     uint8_t lacks[HF_INSTANCES_MAX];       /* as the core was told last */
     uint8_t lacks_looks[HF_INSTANCES_MAX]; /* that found something else than that */
+    struct hf_failed_start failed_starts[HF_INSTANCES_MAX];
     uint32_t lacks_ticks;
     bool lacks_any;
     uint64_t history_count;                /* records already logged */
@@ -246,11 +257,16 @@ void hf_lacks_follow(struct hf_daemon *daemon); /* once a second */
 /* Its engine was found running (looked: false), or its files were looked at: would it start again?
  */
 void hf_lacks_restarts(struct hf_daemon *daemon, uint16_t instance, bool looked);
+/* A step of it has ended here; an administrator wants it tried as if none had failed. */
+void hf_lacks_replied(struct hf_daemon *daemon, uint16_t instance,
+                      const struct hf_driver_reply *reply);
+void hf_lacks_forgive(struct hf_daemon *daemon, uint16_t instance);
 
 /* Numbers of requests to the drivers that the core did not ask for: above all that it gives, one
  * bit for each who asks; the instance stands below. */
 enum hf_asker {
-    HF_ASKER_ADDRESSES = 58,
+    HF_ASKER_AFRESH = 57,
+    HF_ASKER_ADDRESSES,
     HF_ASKER_LOOKS,
     HF_ASKER_EXAMINED,
     HF_ASKER_USES,
@@ -311,6 +327,8 @@ void hf_demand_forget_asks(struct hf_daemon *daemon);
 /* commands.c */
 void hf_daemon_control(void *user, uint64_t connection, const json_t *request);
 void hf_daemon_control_closed(void *user, uint64_t connection);
+/* A command that need not wait for afresh.h, or no longer. */
+void hf_daemon_command(struct hf_daemon *daemon, uint64_t connection, const json_t *request);
 /* A command that waited until engines were asked (rehearse.h). */
 void hf_daemon_go_on(struct hf_daemon *daemon, uint64_t connection, const json_t *request);
 void hf_daemon_reply(struct hf_daemon *daemon, const struct hf_action *action);
@@ -320,6 +338,11 @@ struct hf_command *hf_command_find(struct hf_daemon *daemon, uint64_t id);
 void hf_command_submit(struct hf_daemon *daemon, struct hf_command *command,
                        const struct hf_event_request *request);
 void hf_daemon_tell(struct hf_daemon *daemon);
+
+/* standing.c: the refusal of a command by which its giver, a process of node self, would be killed;
+ * or NULL. */
+json_t *hf_standing_refuse(const struct hf_state *state, uint8_t self, pid_t giver,
+                           const struct hf_control_request *request);
 
 /* commands_join.c */
 void hf_daemon_join_request(void *user, struct hf_join_conn *conn,
@@ -336,6 +359,7 @@ bool hf_daemon_ask(struct hf_daemon *daemon, enum hf_verb verb, uint16_t instanc
 /* nodes.c */
 void hf_daemon_write_nodes(struct hf_daemon *daemon);
 void hf_daemon_count_votes(struct hf_daemon *daemon);
+void hf_daemon_check_votes(struct hf_daemon *daemon); /* once a second */
 void hf_daemon_answer_join(struct hf_daemon *daemon, struct hf_join_conn *conn, uint8_t node);
 
 /* trial.c: struct hf_gather_options */

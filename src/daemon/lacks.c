@@ -8,6 +8,7 @@
  * looks is missing; what is back counts at once. Of what runs here the core hears whether it would
  * start again, from the looks of examined.c.
  */
+#include "core/hash.h"
 #include "core/node_set.h"
 #include "daemon/daemon.h"
 #include "daemon/examined.h"
@@ -18,6 +19,7 @@
 
 #define EVERY_TICKS 5u /* while nothing is missing; else each second */
 #define LOOKS 10u
+#define FAILED_S 600u /* so long a start that failed here is expected to fail again */
 
 static bool runs_here(const struct hf_daemon *daemon, uint16_t i)
 {
@@ -80,24 +82,77 @@ void hf_lacks_restarts(struct hf_daemon *daemon, uint16_t i, bool looked)
 /* Whether it is to be told. */
 static bool is_sure(struct hf_daemon *daemon, uint16_t i, uint8_t what)
 {
-    if (what == daemon->lacks[i] || !what) {
+    if (what == daemon->lacks[i] || !(what & ~HF_LACKS_OTHER)) {
         daemon->lacks_looks[i] = 0;
         return what != daemon->lacks[i];
     }
     return ++daemon->lacks_looks[i] >= LOOKS;
 }
 
+/* ---- A start that failed ---- */
+
+void hf_lacks_replied(struct hf_daemon *daemon, uint16_t i, const struct hf_driver_reply *reply)
+{
+    struct hf_failed_start *failed = &daemon->failed_starts[i];
+    bool of_start = reply->op == HF_OP_ACQUIRE || reply->op == HF_OP_MOUNT ||
+                    reply->op == HF_OP_ADDRESS_UP || reply->op == HF_OP_ENGINE_START;
+    if (!of_start || reply->status == HF_DRV_OK || reply->status == HF_DRV_NEWER)
+        return;
+    failed->spec = hf_hash_instance_spec(hf_core_state(daemon->core), i);
+    failed->left_s = FAILED_S;
+}
+
+/* What starts on no node says nothing of this one. missing: what it is seen to lack. */
+static void follow_failed(struct hf_daemon *daemon, uint16_t i, uint8_t missing)
+{
+    const struct hf_state *state = hf_core_state(daemon->core);
+    const struct hf_instance_state *now = &state->instances[i];
+    struct hf_failed_start *failed = &daemon->failed_starts[i];
+    if (!failed->left_s)
+        return;
+    bool here = now->owner == hf_core_self(daemon->core), online = now->phase == HF_ONLINE;
+    bool nowhere = !failed->counts && (now->phase == HF_STRANDED || now->phase == HF_FAILED);
+    bool mended = here ? online : failed->explained && !missing;
+    failed->counts |= online;
+    failed->explained = missing != 0;
+    if (--failed->left_s == 0 || nowhere || mended ||
+        failed->spec != hf_hash_instance_spec(state, i))
+        *failed = (struct hf_failed_start){0};
+}
+
+void hf_lacks_forgive(struct hf_daemon *daemon, uint16_t i)
+{
+    daemon->failed_starts[i] = (struct hf_failed_start){0};
+    if (daemon->lacks[i] & HF_LACKS_OTHER && !hf_notes_unfit(daemon->notes, i))
+        tell(daemon, i, daemon->lacks[i] & (uint8_t)~HF_LACKS_OTHER);
+}
+
+/* ---- Each second ---- */
+
+/* An unfit node is so while it tries: else the core would hear of a mend, and try again at once. */
+static void follow(struct hf_daemon *daemon, uint16_t i)
+{
+    bool runs = runs_here(daemon, i),
+         online = hf_core_state(daemon->core)->instances[i].phase == HF_ONLINE;
+    uint8_t missing = runs ? 0 : lacking(daemon, i), told = daemon->lacks[i];
+    follow_failed(daemon, i, missing);
+    uint8_t what =
+        (uint8_t)(runs ? told & (HF_LACKS_RESTART | (online ? 0 : HF_LACKS_OTHER))
+                       : missing | (daemon->failed_starts[i].counts ? HF_LACKS_OTHER : 0));
+    daemon->lacks_any |= !runs && what != 0;
+    if (is_sure(daemon, i, what))
+        tell(daemon, i, what);
+    else if (what & ~told & HF_LACKS_OTHER) /* it bars nothing, and need not be sure */
+        tell(daemon, i, told | HF_LACKS_OTHER);
+}
+
 void hf_lacks_follow(struct hf_daemon *daemon)
 {
     const struct hf_state *state = hf_core_state(daemon->core);
-    if (!daemon->lacks_any && daemon->lacks_ticks++ % EVERY_TICKS)
-        return;
+    bool all = daemon->lacks_any || daemon->lacks_ticks++ % EVERY_TICKS == 0;
     daemon->lacks_any = false;
-    for (uint16_t i = 0; i < state->instance_end; i++) {
-        bool runs = runs_here(daemon, i);
-        uint8_t what = runs ? daemon->lacks[i] & HF_LACKS_RESTART : lacking(daemon, i);
-        daemon->lacks_any |= !runs && what != 0;
-        if (is_sure(daemon, i, what))
-            tell(daemon, i, what);
-    }
+    for (uint16_t i = 0; i < state->instance_end; i++)
+        if (all || daemon->failed_starts[i].left_s || hf_notes_unfit(daemon->notes, i) ||
+            hf_notes_disk_used(daemon->notes, i))
+            follow(daemon, i);
 }

@@ -1,7 +1,8 @@
 /*
  * looks.c - one database after the other, each about once a minute, by a worker, which may hang;
  * at once what was just started, or reads something else of its node than before; within seconds
- * what this node lacks something for, which a person may be mending.
+ * what this node lacks something for, which a person may be mending. In between, what runs
+ * elsewhere has a quicker round, which starts no process.
  *
  * Failure modes: it could not be looked at -> what was known of it stays; it came or went meanwhile
  * -> the answer is dropped, and the next look tells.
@@ -17,6 +18,7 @@
 #include "driver/engines/kind.h"
 
 #define ROUND_S 60u
+#define STANDBY_S 20u
 #define AGAIN_S 3u
 #define DEADLINE_MS 20000u
 #define LOOK_BIT HF_ASKED_BY(HF_ASKER_LOOKS)
@@ -34,6 +36,8 @@ struct hf_looks {
     struct hf_daemon *daemon;
     unsigned seconds;
     uint16_t next, again; /* the last one of the round, and of those that lack something */
+    uint16_t standby;     /* and of the quicker round, */
+    unsigned standby_s;   /* so long ago */
     bool looking, here;   /* here: as the look began */
     json_t *now;          /* as far as it was told */
     struct seen of[HF_INSTANCES_MAX];
@@ -157,7 +161,7 @@ void hf_looks_needs(const struct hf_looks *looks, uint16_t instance, char *ret, 
     }
 }
 
-static void look(struct hf_looks *looks, uint16_t i)
+static void look(struct hf_looks *looks, uint16_t i, bool glance)
 {
     struct hf_driver_request request;
     const struct hf_action action = {.id = LOOK_BIT | i,
@@ -168,6 +172,7 @@ static void look(struct hf_looks *looks, uint16_t i)
     struct seen *seen = seen_of(looks, i);
     hf_daemon_request(looks->daemon, &action, &request);
     request.op = HF_OP_ENGINE_LOOK;
+    request.glance = glance;
     request.here = looks->here = runs_here(looks, i);
     /* Keys change while it changes hands, and are anybody's while it is offline. */
     request.reserve &= hf_core_state(looks->daemon->core)->instances[i].phase == HF_ONLINE;
@@ -191,9 +196,30 @@ static void look_again(struct hf_looks *looks)
             hf_pool_hangs(looks->daemon->pool, LOOK_BIT | i))
             continue;
         looks->again = i;
-        look(looks, i);
+        look(looks, i, false);
         return;
     }
+}
+
+static void look_as_standby(struct hf_looks *looks)
+{
+    const struct hf_spec *spec = spec_of(looks);
+    uint8_t self = hf_core_self(looks->daemon->core);
+    uint16_t next = HF_INSTANCE_NONE;
+    unsigned count = 0;
+    for (unsigned k = 1; k <= HF_INSTANCES_MAX; k++) {
+        uint16_t i = (uint16_t)((looks->standby + k) % HF_INSTANCES_MAX);
+        if (!spec->instances[i].name[0] || runs_here(looks, i) || hf_looks_unfit(looks, i) ||
+            !(hf_spec_possible(spec, &spec->instances[i]) >> self & 1) ||
+            hf_pool_hangs(looks->daemon->pool, LOOK_BIT | i))
+            continue;
+        next = count++ ? next : i;
+    }
+    if (!count || ++looks->standby_s < STANDBY_S / count || looks->looking)
+        return;
+    looks->standby = next;
+    looks->standby_s = 0;
+    look(looks, next, !(hf_engine(spec->instances[next].engine.type)->is & HF_IS_DATABASE));
 }
 
 void hf_looks_follow(struct hf_looks *looks, json_t *const *told)
@@ -205,10 +231,11 @@ void hf_looks_follow(struct hf_looks *looks, json_t *const *told)
     unsigned every_s = !due && count && count < ROUND_S ? ROUND_S / count : 1;
     if (++looks->seconds % every_s == 0 && i != HF_INSTANCE_NONE && !looks->looking) {
         looks->next = i;
-        look(looks, i);
+        look(looks, i, false);
     }
     if (looks->seconds % AGAIN_S == 1 && !looks->looking) /* between the turns of the round */
         look_again(looks);
+    look_as_standby(looks);
 }
 
 /* ---- What came of it ---- */

@@ -9,6 +9,7 @@ subdir('gather')
 
 daemon_sources = files(
   'addresses.c',
+  'afresh.c',
   'apply.c',
   'asked.c',
   'clients.c',
@@ -39,6 +40,7 @@ daemon_sources = files(
   'recovery.c',
   'rehearse.c',
   'sizes.c',
+  'standing.c',
   'steps.c',
   'stopped.c',
   'subnets.c',

@@ -111,6 +111,14 @@ void hf_daemon_count_votes(struct hf_daemon *daemon)
                            view.condition == HF_CORE_MEMBER);
 }
 
+void hf_daemon_check_votes(struct hf_daemon *daemon)
+{
+    const struct hf_state *state = hf_core_state(daemon->core);
+    if (hf_core_condition(daemon->core) == HF_CORE_MEMBER)
+        hf_group_check_votes(daemon->group,
+                             hf_count_bits(hf_state_voters(state)) + hf_state_has_witness(state));
+}
+
 void hf_daemon_write_nodes(struct hf_daemon *daemon)
 {
     const struct hf_state *state = hf_core_state(daemon->core);

@@ -339,6 +339,15 @@ static void forget_corrected(struct hf_notes *notes)
     }
 }
 
+void hf_notes_forgive(struct hf_notes *notes, uint16_t instance)
+{
+    struct failure *failure = &noted_of(notes, instance)->failure;
+    if (!failure->at_ms || failure->count)
+        return;
+    memset(failure, 0, sizeof(*failure));
+    tell(notes);
+}
+
 void hf_notes_exited(struct hf_notes *notes, uint16_t instance)
 {
     struct failure *failure = &noted_of(notes, instance)->failure;

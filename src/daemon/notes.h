@@ -54,6 +54,9 @@ void hf_notes_replied(struct hf_notes *notes, uint16_t instance,
                       const struct hf_driver_reply *reply);
 void hf_notes_exited(struct hf_notes *notes, uint16_t instance);
 
+/* A step of it that failed here is told no longer. */
+void hf_notes_forgive(struct hf_notes *notes, uint16_t instance);
+
 /* Who is in the group; bit = node. A message of it: false when it is none of ours. */
 void hf_notes_members(struct hf_notes *notes, uint64_t members);
 bool hf_notes_message(struct hf_notes *notes, unsigned node, const void *data, size_t length);

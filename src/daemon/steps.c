@@ -406,7 +406,8 @@ void hf_daemon_replied(void *user, const struct hf_driver_reply *reply)
 {
     struct hf_daemon *daemon = user;
     uint16_t instance = (uint16_t)(reply->id & 0xffff);
-    if (hf_clients_replied(daemon, reply) || hf_addresses_replied(daemon->addresses, reply))
+    if (hf_afresh_replied(daemon->afresh, reply) || hf_clients_replied(daemon, reply) ||
+        hf_addresses_replied(daemon->addresses, reply))
         return;
     if (hf_notes_looked(daemon->notes, reply)) {
         if (reply->op == HF_OP_ENGINE_RECHECK) {
@@ -423,6 +424,9 @@ void hf_daemon_replied(void *user, const struct hf_driver_reply *reply)
     log_failure(daemon, instance, reply);
     hf_recovery_replied(daemon, instance, reply);
     hf_sizes_replied(daemon, instance, reply);
+    hf_lacks_replied(daemon, instance, reply);
+    if (reply->op == HF_OP_UNMOUNT && reply->status == HF_DRV_OK && reply->text[0])
+        hf_asked_ended(daemon->asked, instance, reply->text);
     hf_notes_replied(daemon->notes, instance, reply);
     if (reply->op == HF_OP_INSPECT && reply->inspect.engine_running)
         hf_lacks_restarts(daemon, instance, false);

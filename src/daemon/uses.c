@@ -1,7 +1,7 @@
 /*
  * uses.c - looks, one instance after the other, at who has its disks in hand on this node.
  *
- * Happy path: nobody has; each instance is looked at about every half a minute, by a worker, which
+ * Happy path: nobody has; each instance is looked at about thrice a minute, by a worker, which
  * may hang. What was found is looked at again within seconds, for a person may be ending it.
  * Failure modes: while a worker hangs nothing more is looked at; its deadline ends that.
  */
@@ -14,7 +14,7 @@
 #include "daemon/daemon.h"
 #include "daemon/words/reply.h"
 
-#define ROUND_S 30u
+#define ROUND_S 18u
 #define AGAIN_S 3u
 #define DEADLINE_MS 10000u
 #define LOOK_BIT HF_ASKED_BY(HF_ASKER_USES)
@@ -100,7 +100,8 @@ void hf_uses_follow(struct hf_uses_seen *seen)
     }
     unsigned every_s = count && count < ROUND_S ? ROUND_S / count : 1;
     bool turn = ++seen->seconds % every_s == 0;
-    uint16_t i = seen->seconds % AGAIN_S == 0 ? choose(seen, true) : HF_INSTANCE_NONE;
+    bool again = seen->seconds % AGAIN_S == 1; /* not at every turn of the round */
+    uint16_t i = again ? choose(seen, true) : HF_INSTANCE_NONE;
     if (i == HF_INSTANCE_NONE && turn)
         i = choose(seen, false);
     if (i != HF_INSTANCE_NONE && !seen->looking)

@@ -61,6 +61,8 @@ const char *hf_driver_op_name(enum hf_driver_op op)
         return "power-off";
     case HF_OP_POWER_ON:
         return "power-on";
+    case HF_OP_WRITERS:
+        return "writers";
     case HF_OP_ROOM:
         return "room";
     case HF_OP_USES:
@@ -151,6 +153,9 @@ static bool run_single(const struct hf_driver_request *request, struct hf_driver
     switch ((enum hf_driver_op)request->op) {
     case HF_OP_ACQUIRE:
         hf_reservation_acquire(request, reply);
+        return true;
+    case HF_OP_WRITERS:
+        hf_disk_writers(request, reply);
         return true;
     case HF_OP_ROOM:
         hf_disk_room(request, reply);

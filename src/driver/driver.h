@@ -54,6 +54,7 @@ enum hf_driver_op {
     HF_OP_ROOM, /* of no instance: how much has root at each mount? none = nothing is there */
     HF_OP_USES, /* who has its disks in hand that would keep this node from giving, or taking them?
                  */
+    HF_OP_WRITERS, /* of what runs nowhere: whose work would be lost if its disks were taken? */
     HF_OP_ENGINE_RECHECK, /* would the engine that runs here start again as its files are now? */
     HF_OP_ENGINE_LOOK,    /* what of a database would a failover lose, or end at? many replies */
 };
@@ -106,6 +107,7 @@ struct hf_driver_request {
     bool wanted;   /* people want it served */
     bool barred;   /* this node may not run it: what its disks are called may be others here */
     bool here;     /* uses, engine look: it runs on this node */
+    bool glance;   /* engine look: without what only another program can tell */
     bool again;    /* address-keep: the neighbours are told also if they know */
     uint32_t disk_count;
     struct hf_driver_disk disks[HF_DRIVER_DISKS_MAX];
@@ -190,6 +192,7 @@ void hf_address_keep(const struct hf_driver_request *request, struct hf_driver_r
 void hf_disk_room(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 /* Its text says who, and how each is ended, or HF_DRIVER_DISK_OF; "" = nobody. */
 void hf_disk_uses(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+void hf_disk_writers(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_disk_check(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
 void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 /* HF_DRV_OK, HF_DRV_NO_INTERFACE (no link), HF_DRV_NO_ANSWER (a link, and nobody there). */

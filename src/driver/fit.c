@@ -1,5 +1,5 @@
 /*
- * fit.c - the steps of a start, looked at and not done: disks, mount points, the engine's user.
+ * fit.c - the steps of a start, looked at and not done: disks, mount points, user, port.
  *
  * Happy path: nothing is in the way, and no line is added. Failure modes: what cannot be asked (a
  * directory of users, a disk without a path) adds none either; a disk that is not there is told by
@@ -8,6 +8,7 @@
 #include "driver/fit.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <linux/fs.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -112,6 +113,73 @@ static void look_at_space(struct hf_strbuf *out)
         hf_strbuf_addf(out, "folder %s: %s\n", HF_SERVER_RUN, strerror(ENOSPC));
 }
 
+/* Rights from there on come with a disk. */
+static bool is_mount_point(const struct hf_driver_request *request, const char *folder)
+{
+    char place[PATH_MAX];
+    for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
+        hf_mount_place(request->disks[d].mount, place, sizeof(place));
+        if (strcmp(folder, place) == 0 || strcmp(folder, request->disks[d].mount) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Tells the first folder above path that the user cannot pass. */
+static bool is_closed(const struct hf_driver_request *request, const struct hf_process_user *user,
+                      const char *path, struct hf_strbuf *out)
+{
+    char folder[PATH_MAX];
+    for (const char *end = strchr(path + 1, '/'); end; end = strchr(end + 1, '/')) {
+        (void)snprintf(folder, sizeof(folder), "%.*s", (int)(end - path), path);
+        if (is_mount_point(request, folder))
+            return false;
+        if (hf_process_try_access(user, folder, X_OK) != EACCES)
+            continue;
+        hf_strbuf_addf(out, "folder %s: %s may not enter it (chmod o+x %s)\n", folder, user->name,
+                       folder);
+        return true;
+    }
+    return false;
+}
+
+static void look_at_way(const struct hf_driver_request *request, struct hf_strbuf *out)
+{
+    struct hf_process_user user;
+    char place[PATH_MAX];
+    if (hf_process_find_user(request->engine.user, &user) < 0)
+        return;
+    for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
+        const char *mount = request->disks[d].mount;
+        if (!mount[0])
+            continue;
+        hf_mount_place(mount, place, sizeof(place));
+        if (is_closed(request, &user, place, out) ||
+            (strcmp(place, mount) != 0 && is_closed(request, &user, mount, out)))
+            return;
+    }
+}
+
+/* Its own server may come or go meanwhile. */
+static void look_at_port(const struct hf_driver_request *request, struct hf_strbuf *out)
+{
+    char taken[HF_DRIVER_TEXT_MAX];
+    struct hf_driver_reply unused = {0};
+    if (!hf_server_runs(request->instance, &unused) &&
+        hf_server_port_taken(request, taken, sizeof(taken)) &&
+        !hf_server_runs(request->instance, &unused))
+        hf_strbuf_addf(out, "%s\n", taken);
+}
+
+void hf_fit_server(const struct hf_driver_request *request, struct hf_strbuf *out)
+{
+    if (!(hf_engine(hf_engine_find(request->engine.type))->is & HF_IS_DATABASE))
+        return;
+    look_at_way(request, out);
+    look_at_port(request, out);
+    look_at_space(out);
+}
+
 void hf_fit_look(const struct hf_driver_request *request, struct hf_strbuf *out)
 {
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
@@ -123,6 +191,5 @@ void hf_fit_look(const struct hf_driver_request *request, struct hf_strbuf *out)
             look_at_place(disk, d == 0, out);
     }
     look_at_user(request, out);
-    if (hf_engine(hf_engine_find(request->engine.type))->is & HF_IS_DATABASE)
-        look_at_space(out);
+    hf_fit_server(request, out);
 }

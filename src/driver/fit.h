@@ -12,4 +12,8 @@ void hf_fit_tell(const struct hf_driver_request *request, struct hf_strbuf *out)
  * request->reserve the disks are asked for their keys. */
 void hf_fit_look(const struct hf_driver_request *request, struct hf_strbuf *out);
 
+/* Of these, what only a database server minds: its port, the folders above its disks. Also where it
+ * runs. */
+void hf_fit_server(const struct hf_driver_request *request, struct hf_strbuf *out);
+
 #endif

@@ -40,8 +40,10 @@ void hf_engine_look(const struct hf_driver_request *request, hf_driver_reply_fn 
     struct hf_strbuf HF_STRBUF_CLEANUP found, needs;
     hf_strbuf_init(&found);
     hf_strbuf_init(&needs);
-    int r = hf_engine_examine(request, request->here ? HF_EXAMINE_PLACES : HF_EXAMINE_LACKS,
-                              until_ms, &found);
+    int r = request->glance
+                ? 0
+                : hf_engine_examine(request, request->here ? HF_EXAMINE_PLACES : HF_EXAMINE_LACKS,
+                                    until_ms, &found);
     if (r == -EOPNOTSUPP) /* a kind of which nothing can be asked */
         r = 0;
     if (r == 0 && !request->here)

@@ -55,6 +55,14 @@ static void votes_expected(votequorum_handle_t handle, uint64_t context, uint32_
     tell_quorum(group);
 }
 
+void hf_group_check_votes(struct hf_group *group, uint32_t votes)
+{
+    struct votequorum_info info;
+    if (group->votequorum && group->statement.expected_votes < votes &&
+        votequorum_getinfo(group->votequorum, group->node, &info) == CS_OK)
+        votes_expected(group->votequorum, (uint64_t)(uintptr_t)group, info.highest_expected);
+}
+
 static cs_error_t quorum_init(quorum_handle_t *handle, void *context)
 {
     quorum_model_v1_data_t model = {

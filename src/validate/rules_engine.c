@@ -251,10 +251,10 @@ const struct hf_check hf_checks_engine[] = {
      "every "
      "possible owner.",
      .run = hf_rule_engine_files},
-    {"engine.needs", "Every possible owner has the files that the engine reads",
+    {"engine.needs", "Every possible owner has the files that the engine reads, and its port",
      "A key, a file of settings or a library that only one node has: after a failover the database "
      "does not start.",
-     "Bring it to that node as it is on the owner, with owner and mode; or keep it in the data "
+     "Bring a file to that node as it is on the owner, with owner and mode; or keep it in the data "
      "directory, and name it there.",
      .run = hf_rule_engine_needs},
     {"engine.durable", "No setting turns durability off",

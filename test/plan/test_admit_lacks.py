@@ -14,6 +14,13 @@ import test_admit
 class CouldNot(test_admit.Case):
     """db3 has lost msgbox's disk: no failure is carried by it, and people are told before one comes."""
 
+    def test_a_move_to_where_it_failed_asks_nothing(self):
+        status = test_admit.status_of()
+        status["instances"][0]["could_not"] = [{"node": "db3", "reason": {"code": "node-unfit"}}]
+        with self.daemon(status=status) as daemon:
+            code, out, err = test_admit.holdfast(daemon.path, "move", "msgbox", "db3")
+            self.assertEqual(code, test_admit.OK, out + err)
+
     def test_plan_and_drain(self):
         status = test_admit.status_of()
         status["instances"][0]["could_not"] = [{"node": "db3", "reason": {"code": "node-no-disk"}}]

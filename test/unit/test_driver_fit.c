@@ -1,4 +1,6 @@
 /* test_driver_fit.c - what a start would end at is found by a look, on a node that runs nothing. */
+#include <arpa/inet.h>
+#include <fcntl.h>
 #include <sched.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -42,8 +44,9 @@ static void expect_told(const char *part)
 static int begin(void **unused)
 {
     (void)unused;
-    loop_attach(&disk, 1);
+    loop_attach(&disk, 4);
     request = (struct hf_driver_request){.deadline_ms = 20000,
+                                         .instance = "hf-test-fit",
                                          .disk_count = 1,
                                          .disks = {{.mount = PLACE}},
                                          .engine = {.type = "postgresql", .user = "nobody"}};
@@ -110,6 +113,62 @@ static void space_for_its_socket(void **unused)
     expect_told("No space left");
 }
 
+static void the_folders_above(void **unused)
+{
+    (void)unused;
+    assert_int_equal(mkdir("/run/db", 0750), 0);
+    assert_int_equal(mkdir("/run/db/erp", 0700), 0); /* the disk covers it */
+    assert_int_equal(symlink("/run/db/erp", PLACE), 0);
+    expect_told("folder /run/db: nobody may not enter it");
+    assert_int_equal(chmod("/run/db", 0751), 0);
+    expect_told(NULL);
+}
+
+static void its_port(void **unused)
+{
+    struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t length = sizeof(at);
+    int fd = socket(AF_INET, SOCK_STREAM, 0);
+    (void)unused;
+    assert_int_equal(bind(fd, (struct sockaddr *)&at, length), 0);
+    assert_int_equal(listen(fd, 1), 0);
+    assert_int_equal(getsockname(fd, (struct sockaddr *)&at, &length), 0);
+    request.engine.port = ntohs(at.sin_port);
+    strcpy(request.address, "127.0.0.1");
+    expect_told("is in use on this node, by test_driver_fit");
+    strcpy(request.address, "127.0.0.2");
+    expect_told(NULL);
+    close(fd);
+}
+
+static void expect_writers(const char *part)
+{
+    struct hf_driver_reply reply = {0};
+    hf_disk_writers(&request, &reply);
+    if (part ? !strstr(reply.text, part) : reply.text[0])
+        fail_msg("\"%s\" is told, not \"%s\"", reply.text, part ? part : "");
+}
+
+static void who_works_on_its_disk(void **unused)
+{
+    (void)unused;
+    assert_int_equal(run_program((char *[]){"mkfs.ext4", "-q", disk.device, NULL}), 0);
+    int fd = open(disk.device, O_RDWR);
+    expect_writers("written by test_driver_fit");
+    close(fd);
+    assert_int_equal(mkdir("/run/mnt", 0755) | mkdir(PLACE, 0755), 0);
+    assert_int_equal(mount(disk.device, "/run/mnt", "ext4", MS_RDONLY, ""), 0);
+    expect_writers(NULL);
+    assert_int_equal(mount(NULL, "/run/mnt", NULL, MS_REMOUNT, ""), 0);
+    expect_writers("(umount /run/mnt)");
+    assert_int_equal(mount("/run/mnt", PLACE, NULL, MS_MOVE, ""), 0);
+    expect_writers(NULL);
+    fd = open(PLACE "/postmaster.pid", O_CREAT | O_WRONLY, 0600);
+    expect_writers("held by test_driver_fit");
+    close(fd);
+    assert_int_equal(umount(PLACE), 0);
+}
+
 int main(void)
 {
     if (access("/dev/loop-control", W_OK) < 0 || unshare(CLONE_NEWNS) < 0 ||
@@ -120,6 +179,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(its_mount_point, begin, end),
         cmocka_unit_test_setup_teardown(its_disk, begin, end),
         cmocka_unit_test_setup_teardown(space_for_its_socket, begin, end),
+        cmocka_unit_test_setup_teardown(the_folders_above, begin, end),
+        cmocka_unit_test_setup_teardown(its_port, begin, end),
+        cmocka_unit_test_setup_teardown(who_works_on_its_disk, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -56,8 +56,28 @@ static void test_failure_is_not_repeated_at_once(void **state)
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
+cs_error_t votequorum_getinfo(votequorum_handle_t handle, unsigned node,
+                              struct votequorum_info *info)
+{
+    (void)handle, (void)node;
+    function_called();
+    info->highest_expected = 3;
+    return CS_OK;
+}
+
+static void test_votes_that_rose_in_silence(void **state)
+{
+    struct hf_group group = {.votequorum = 1, .statement = {.votes = 3, .expected_votes = 2}};
+    (void)state;
+    expect_function_call(votequorum_getinfo);
+    hf_group_check_votes(&group, 3);
+    assert_int_equal(group.statement.expected_votes, 3);
+    hf_group_check_votes(&group, 3);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_failure_is_not_repeated_at_once)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_failure_is_not_repeated_at_once),
+                                       cmocka_unit_test(test_votes_that_rose_in_silence)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

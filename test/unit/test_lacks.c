@@ -262,9 +262,52 @@ static void would_not_start_again(void **unused)
 static void what_a_look_found(void **unused)
 {
     (void)unused;
+    assert_int_equal(lacks_with(15), 0);
     unfit = true;
+    hf_lacks_follow(daemons[OTHER]);
+    assert_int_equal(lacks, HF_LACKS_OTHER); /* as soon as status warns of it */
     assert_int_equal(lacks_with(15), HF_LACKS_OTHER);
     unfit = false;
+    assert_int_equal(lacks_with(15), 0);
+}
+
+/* then: what becomes of it elsewhere. */
+static void start_fails(enum hf_phase then)
+{
+    const struct hf_driver_reply reply = {.op = HF_OP_ENGINE_START, .status = HF_DRV_ENGINE_EXIT};
+    hf_lacks_replied(daemons[OTHER], 0, &reply);
+    cluster->instances[0].phase = then;
+    assert_int_equal(lacks_with(15), then == HF_ONLINE ? HF_LACKS_OTHER : 0);
+    cluster->instances[0].phase = HF_ONLINE;
+}
+
+static void a_failed_start_counts_for_minutes(void **unused)
+{
+    (void)unused;
+    start_fails(HF_ONLINE);
+    for (unsigned minute = 2; minute <= 10; minute++)
+        assert_int_equal(lacks_with(15), minute < 10 ? HF_LACKS_OTHER : 0);
+    start_fails(HF_STRANDED);
+    assert_int_equal(lacks_with(15), 0);
+}
+
+static void a_failed_start_is_forgotten(void **unused)
+{
+    (void)unused;
+    start_fails(HF_ONLINE);
+    hf_lacks_forgive(daemons[OTHER], 0);
+    assert_int_equal(lacks, 0);
+    start_fails(HF_ONLINE);
+    cluster->spec.instances[0].engine.port++;
+    assert_int_equal(lacks_with(15), 0);
+    unfit = true; /* its cause, which is then mended */
+    start_fails(HF_ONLINE);
+    unfit = false;
+    assert_int_equal(lacks_with(15), 0);
+    start_fails(HF_ONLINE);
+    cluster->instances[0].owner = OTHER;
+    assert_int_equal(lacks_with(15), 0);
+    cluster->instances[0].owner = OWNER;
     assert_int_equal(lacks_with(15), 0);
 }
 
@@ -276,6 +319,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(disk_of_the_same_name, begin, end),
         cmocka_unit_test_setup_teardown(would_not_start_again, begin, end),
         cmocka_unit_test_setup_teardown(what_a_look_found, begin, end),
+        cmocka_unit_test_setup_teardown(a_failed_start_counts_for_minutes, begin, end),
+        cmocka_unit_test_setup_teardown(a_failed_start_is_forgotten, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

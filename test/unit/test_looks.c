@@ -210,6 +210,30 @@ static void what_is_mended_counts_soon(void **unused)
     end(looks, told);
 }
 
+/* And systemd is asked no more often for that. */
+static void a_standby_looks_thrice_a_minute(void **unused)
+{
+    json_t *told[HF_NODES_MAX] = {0};
+    struct hf_looks *looks = begin(3, told, "{}");
+    unsigned last[10] = {0}, whole = 0;
+    (void)unused;
+    state.spec.instances[0].engine.type = HF_ENGINE_SERVICE;
+    for (unsigned i = 1; i < 10; i++)
+        state.spec.instances[i] = state.spec.instances[0];
+    for (unsigned s = 1; s <= 180; s++) {
+        hf_looks_follow(looks, told);
+        for (unsigned i = 0; i < 10; i++)
+            assert_in_range(s - last[i], 0, 25);
+        if (!asked.id)
+            continue;
+        last[asked.id & 0xffff] = s;
+        whole += !asked.glance;
+        answer(looks, HF_DRV_OK);
+    }
+    assert_int_equal(whole, 30);
+    end(looks, told);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -217,6 +241,7 @@ int main(void)
         cmocka_unit_test(one_that_hangs_is_left_alone),
         cmocka_unit_test(no_old_word_of_a_tablespace),
         cmocka_unit_test(what_is_mended_counts_soon),
+        cmocka_unit_test(a_standby_looks_thrice_a_minute),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -64,6 +64,10 @@ static enum hf_admit_result act_move(struct work *work, const json_t *status,
     if (i < 0 || n < 0 || work->now->instances[i].now < 0 || work->now->instances[i].now == n ||
         !work->now->nodes[n].in_service)
         return HF_ADMIT_NOTHING;
+    /* It ends up there only if that node could run it after all; else the daemon says why not. */
+    struct hf_plan_instance *moved = &work->then->instances[i];
+    moved->owners |= moved->unable & UINT64_C(1) << n;
+    moved->unable &= ~moved->owners;
     hf_plan_act_move(work->then, (unsigned)i, (unsigned)n);
     return HF_ADMIT_PLANNED;
 }

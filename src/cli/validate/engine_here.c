@@ -7,6 +7,7 @@
 #include "config/config.h"
 #include "daemon/words/reply.h"
 #include "driver/engines/examine.h"
+#include "driver/fit.h"
 
 #define EACH_MS 3000u /* a server that hangs must not take the time of all */
 
@@ -46,9 +47,11 @@ static json_t *examine(const struct hf_driver_request *request, enum hf_examinat
     hf_strbuf_init(&lines);
     uint64_t now_ms = hf_monotonic_ms();
     uint64_t end_ms = until_ms && until_ms < now_ms + EACH_MS ? until_ms : now_ms + EACH_MS;
-    return now_ms < end_ms && hf_engine_examine(request, what, end_ms, &lines) == 0
-               ? texts(lines.data)
-               : NULL;
+    if (now_ms >= end_ms || hf_engine_examine(request, what, end_ms, &lines) != 0)
+        return NULL;
+    if (what == HF_EXAMINE_LACKS)
+        hf_fit_server(request, &lines);
+    return texts(lines.data);
 }
 
 /* "# msgbox reads hba_file /etc/..." (daemon/facts.c) */

@@ -371,3 +371,14 @@ const char *hf_control_user(const struct hf_control *control, uint64_t connectio
     const struct hf_conn *conn = hf_conn_find(control, connection);
     return conn ? conn->user : "";
 }
+
+pid_t hf_control_pid(const struct hf_control *control, uint64_t connection)
+{
+    const struct hf_conn *conn = hf_conn_find(control, connection);
+    struct ucred peer = {0};
+    socklen_t length = sizeof(peer);
+    int fd;
+    if (conn && uv_fileno((const uv_handle_t *)&conn->pipe, &fd) == 0)
+        (void)getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &length);
+    return peer.pid;
+}

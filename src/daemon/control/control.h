@@ -71,4 +71,7 @@ bool hf_control_peer(const struct hf_control *control, uint64_t connection, uid_
 /* The name of that user; "" when the connection has gone. Valid while it lasts. */
 const char *hf_control_user(const struct hf_control *control, uint64_t connection);
 
+/* Its process; 0 = not known. */
+pid_t hf_control_pid(const struct hf_control *control, uint64_t connection);
+
 #endif

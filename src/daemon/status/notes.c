@@ -367,8 +367,9 @@ static void warn_failure(const struct hf_status_input *input, json_t *list, uint
     else
         add_failure(spec, n, failure, warning);
     if (ended <= 0)
-        hf_warning_hint(warning, "Told until it starts there, its configuration is changed or it "
-                                 "is taken offline and online, for an hour at most.");
+        hf_warning_hint(warning, "For up to ten minutes that node is the last to be tried. Once it "
+                                 "is mended, move the instance there, or say holdfast online, "
+                                 "which stops nothing; else this is told for an hour.");
     (void)json_object_set_new(warning, "time_ms", json_integer((json_int_t)at_ms));
     (void)json_object_set_new(warning, "instance", hf_json_instance(spec, i));
 }

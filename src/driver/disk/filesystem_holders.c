@@ -119,6 +119,26 @@ int hf_holders_of_device(dev_t number, struct hf_holders *ret)
     return find(has_device, number, ret);
 }
 
+/* The link has the mode in which the file was opened. */
+static bool link_writes(int directory, const char *name, dev_t number)
+{
+    char begin[5];
+    struct stat st;
+    return readlinkat(directory, name, begin, sizeof(begin)) == sizeof(begin) &&
+           memcmp(begin, "/dev/", sizeof(begin)) == 0 && link_is_device(directory, name, number) &&
+           fstatat(directory, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && st.st_mode & S_IWUSR;
+}
+
+static bool writes_device(int process, uint64_t number)
+{
+    return has_file(process, link_writes, number);
+}
+
+int hf_holders_writing(dev_t number, struct hf_holders *ret)
+{
+    return find(writes_device, number, ret);
+}
+
 static bool is_in_space(int process, uint64_t space)
 {
     struct stat st;

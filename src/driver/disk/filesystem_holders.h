@@ -27,6 +27,9 @@ int hf_holders_find(dev_t number, struct hf_holders *ret);
 /* Processes that have the device itself open: a check, a copy, a virtual machine. */
 int hf_holders_of_device(dev_t number, struct hf_holders *ret);
 
+/* Those of them that may write to it. */
+int hf_holders_writing(dev_t number, struct hf_holders *ret);
+
 /* Kills them and waits until all have ended, or until end_ms of hf_monotonic_ms. Returns how many
  * were killed, or a negative errno. */
 int hf_holders_kill(const struct hf_holders *holders, uint64_t end_ms);

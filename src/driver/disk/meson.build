@@ -23,4 +23,5 @@ driver_sources += files(
   'spaces.c',
   'uses.c',
   'uses_end.c',
+  'writers.c',
 )

@@ -85,6 +85,7 @@ def test_of_one_node(world):
     expect(done.rc != 0 and "Unknown parameter 'noatme'" in done.out, f"each node tried them: {done}")
     expect(world.cluster.run("db1", "export") == before, "nothing was changed")
 
+    world.in_node("db1", ["systemctl", "restart", "holdfastd"])      # a new one looks at once
     told = _wait_warning(world, "data-elsewhere", "msgbox", kept)
     expect(told["node"] == "db1" and "SET TABLESPACE" in told["hint"], f"where, and what to do: {told}")
     seen = _places(world)

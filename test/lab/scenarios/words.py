@@ -7,25 +7,31 @@ from support import REPOSITORY
 from support.world import INSTANCES, expect, wait_until
 
 MSGBOX = INSTANCES["msgbox"]
+SERVER = "/usr/lib/postgresql/15/bin/postgres"
 
 
 def _warnings(world, node, code):
     return [w for w in world.cluster.ask(node, "status")["warnings"] if w["code"] == code]
 
 
-def _cluttered(world, node):
-    """Something else is mounted where the instance belongs."""
-    world.in_node(node, f"mkdir -p {MSGBOX['mount']} && mount -t tmpfs none {MSGBOX['mount']}")
+def _move_fails(world):
+    """For a cause that no look sees beforehand. Then db3 is passed over."""
+    world.in_node("db3", f"mount --bind /bin/false {SERVER}")
+    refused = world.cluster.attempt("db2", "move", "msgbox", "db3")
+    world.in_node("db3", ["umount", SERVER])
+    wait_until(lambda: world.cluster.instance("msgbox", "db2")["could_not"], 20, "db3 counts as unfit")
+    expect(world.cluster.instance("msgbox", "db2")["next"] == "db2", "and is not next")
+    return refused
 
 
 def test_a_failed_move_is_explained(world):
     """By the command itself, then by every node: what was said, where the rest is, who asked for it."""
-    _cluttered(world, "db3")
-    refused = world.cluster.attempt("db2", "move", "msgbox", "db3")
-    world.in_node("db3", ["umount", MSGBOX["mount"]], check=False)     # or it was cleaned up
-    said = f"{MSGBOX['mount']}: none is mounted there"
-    expect(refused.rc == 1 and said in refused.err, f"the command says why: {refused.err}")
-    expect("journalctl -u holdfastd, on db3" in refused.err, f"and where the rest is: {refused.err}")
+    _move_fails(world)
+    world.cluster.run("db2", "online", "msgbox")
+    expect(world.cluster.instance("msgbox", "db2")["next"] == "db3", "online forgets it")
+    refused, said = _move_fails(world), "it ended without a word"
+    expect(refused.rc == 1 and "it said: " in refused.err and said in refused.err, f"it says why: {refused.err}")
+    expect("msgbox-postgresql.log, on db3" in refused.err, f"and where the rest is: {refused.err}")
     for node in ("db1", "db2", "db3"):
         found = _warnings(world, node, "start-failed")
         expect([w["instance"] for w in found] == ["msgbox"] and said in found[0]["detail"],
@@ -167,13 +173,29 @@ def _type_what_changes_nothing(world):
     world.in_node("db1", "rm /root/*-events.tar.gz")
 
 
+def _restore_with_slips(world, offline, online):
+    """Typed in a folder on the disk, beside somebody else who is there; and umount is forgotten."""
+    inside = f"cd {MSGBOX['data']}; "
+    done = world.in_node("db1", inside + offline, check=False)
+    expect(done.rc == 1 and "would kill your shell" in done.err, f"nobody kills their own shell: {done}")
+    world.in_node("db1", inside + "setsid tail -f /dev/null < /dev/null > /dev/null 2>&1 &")
+    _type(world, "db1", offline)
+    told = world.cluster.run("db2", "history", "--instance", "msgbox")
+    expect("db1 ended for it: tail" in told, f"history says who was killed:\n{told}")
+    _type(world, "db1", "mount --mkdir /dev/disk/by-id/wwn-...0001 /mnt/repair")
+    done = world.in_node("db2", online, check=False)
+    _type(world, "db1", "umount /mnt/repair")
+    expect(done.rc == 1 and "on db1: mounted on /mnt/repair" in done.err, f"the repair keeps its disk: {done}")
+
+
 def test_documented_commands_work(world):
     """A backup comes back on the last owner; the disk is cleared, and then mounted, on another node."""
     restore = _documented("Restoring a backup")
     expect([c.split()[0] for c in restore] == ["holdfast", "mount", "umount", "holdfast"], f"{restore}")
     repair = _documented("The file system needs repair")
     expect(repair[1].startswith("e2fsck"), f"{repair}")
-    for command in (*restore, *repair, *_documented("Passwords and settings")):
+    _restore_with_slips(world, restore[0], restore[-1])
+    for command in (*restore[1:], *repair, *_documented("Passwords and settings")):
         _type(world, "db1", command)
     world.cluster.wait_online("msgbox", "db1")
     _type_what_changes_nothing(world)

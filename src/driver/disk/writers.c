@@ -1,0 +1,90 @@
+/*
+ * writers.c - who works on the disks of an instance that is about to be started: a mount for a
+ * repair or a restore, a server that was started by hand, a check of the file system.
+ *
+ * Happy path: nobody, or only to read; the text is empty. What was left at the instance's own mount
+ * point, and is used by no process, is written out: a start takes it as it is.
+ * Failure modes: a disk that is not there, or another instance's, is left to the start.
+ */
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "driver/disk/disk.h"
+#include "driver/disk/filesystem_holders.h"
+#include "driver/disk/filesystem_mounts.h"
+#include "driver/disk/owned.h"
+#include "driver/disk/uses.h"
+
+static bool is_writable(const struct hf_use *use)
+{
+    char inside[PATH_MAX];
+    struct statvfs found;
+    (void)snprintf(inside, sizeof(inside), "/proc/%d/root%s", (int)use->pid, use->name);
+    return use->kind == HF_USE_MOUNT && use->needs &&
+           statvfs(use->pid ? inside : use->name, &found) == 0 && !(found.f_flag & ST_RDONLY);
+}
+
+static bool comes_to_rest(const char *place, dev_t number)
+{
+    struct hf_holders holders;
+    if (hf_holders_find(number, &holders) < 0 || holders.count > 0)
+        return false;
+    int fd = open(place, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool written = syncfs(fd) == 0;
+    (void)close(fd);
+    return written;
+}
+
+static bool is_mounted_for_work(const struct hf_driver_disk *disk, dev_t number)
+{
+    char place[PATH_MAX];
+    struct hf_uses uses;
+    bool at_place = false;
+    hf_mount_place(disk->mount, place, sizeof(place));
+    hf_uses_find(number, &uses);
+    for (size_t u = 0; u < uses.count; u++) {
+        if (!is_writable(&uses.list[u]))
+            continue;
+        if (strcmp(uses.list[u].name, place) != 0)
+            return true;
+        at_place = true;
+    }
+    return at_place && !comes_to_rest(place, number);
+}
+
+/* Holdfast and multipathd open it so to send commands. */
+static void tell_programs(dev_t number, char *ret, size_t size)
+{
+    struct hf_holders holders;
+    (void)hf_holders_writing(number, &holders);
+    for (size_t h = 0; h < holders.count; h++) {
+        char name[32];
+        hf_holder_name(holders.pids[h], name, sizeof(name));
+        if (name[0] && strncmp(name, "hf:", 3) != 0 && strncmp(name, "holdfast", 8) != 0 &&
+            strcmp(name, "multipathd") != 0)
+            hf_uses_add(ret, size, "written by %s (%d)", name, (int)holders.pids[h]);
+    }
+}
+
+void hf_disk_writers(const struct hf_driver_request *request, struct hf_driver_reply *reply)
+{
+    reply->status = HF_DRV_OK;
+    for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
+        const struct hf_driver_disk *disk = &request->disks[d];
+        struct hf_owned other;
+        dev_t number;
+        if (request->barred || reply->text[0] || hf_disk_number(disk->device, &number) < 0 ||
+            hf_owned_here(request, disk->device, &other))
+            continue;
+        if (is_mounted_for_work(disk, number))
+            hf_uses_tell(number, reply->text, sizeof(reply->text));
+        else
+            tell_programs(number, reply->text, sizeof(reply->text));
+    }
+}
