@@ -61,6 +61,7 @@ unit_tests = {
   'test_driver_witness': [driver],
   'test_driver_worker': [driver],
   'test_addresses': [driver, control, gather],
+  'test_apply': [config, control],
   'test_clock': [base],
   'test_encoding': [base],
   'test_fence_files': [config, control],
@@ -96,9 +97,11 @@ unit_tests = {
   'test_validate_engine': [validate],
   'test_validate_facts': [validate],
   'test_versions': [config, control],
+  'test_watchdog_note': [group_conf],
 }
 helpers = {
   'test_addresses': files('../src/daemon/addresses.c', '../src/daemon/asked.c'),
+  'test_apply': files('../src/daemon/apply.c', '../src/daemon/facts.c', '../src/daemon/fence_files.c'),
   'test_control_status': files('unit/test_control_world.c'),
   'test_control_address': files('unit/test_control_world.c'),
   'test_control_failures': files('unit/test_control_world.c'),
@@ -136,6 +139,7 @@ helpers = {
     '../src/daemon/rehearse.c', '../src/daemon/stopped.c'),
   'test_subnets': files('../src/daemon/subnets.c'),
   'test_versions': files('../src/daemon/subnets.c', '../src/daemon/versions.c'),
+  'test_watchdog_note': files('../src/daemon/watchdog_note.c'),
   'test_place': files('unit/test_place_brute.c', '../bench/planner_gen.c'),
 }
 
@@ -241,12 +245,18 @@ test('transcript', python, args: files('guide/test_transcript.py'), timeout: 60)
 
 test('docs_checks', python, args: files('docs/test_docs_checks.py'), timeout: 60)
 
+test('docs_commands', python, args: [files('docs/test_commands.py'), holdfast.full_path()], depends: holdfast,
+  timeout: 300, suite: 'host', is_parallel: false)
+
 test('demo', python, args: files('demo/test_readme.py'), timeout: 60)
 
 test('history', python, args: [files('history/test_history.py'), holdfast.full_path()], depends: holdfast,
   timeout: 60)
 
 test('validate', python, args: [files('validate/test_validate.py'), holdfast.full_path()],
+  depends: holdfast, timeout: 120)
+
+test('power', python, args: [files('validate/test_power.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)
 
 test('names', python, args: [files('names/test_names.py'), holdfast.full_path()],

@@ -1,0 +1,179 @@
+#!/usr/bin/python3
+"""Each command in a code block of the administrators' pages is typed by a test, or stands here with why not.
+
+    test_commands.py HOLDFAST
+
+Those that need no cluster are typed here, on disks and servers of the test's own.
+"""
+
+import json
+import os
+import re
+import shutil
+import socketserver
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+HOLDFAST = None
+HERE, LAB = "test/docs/test_commands.py", "test/lab/scenarios/"
+NOT_FOR_THEM = "ARCHITECTURE CONTROL DEPENDENCIES LAB PERFORMANCE PLACEMENT PROTOCOL VERIFICATION".split()
+PROMPT = re.compile(r"[a-z0-9]*[#$] (.*)")
+BARE = re.compile(r"(?:holdfast|make|git|cd|sudo|systemctl|apt\S*|corosync-\S+|sg_\w+|(?:lab|drill)/\w+)(?: |$)")
+
+# The tests that read a page, or a section by its title, and type what stands there.
+READ = {
+    "GUIDE.md": "test/guide/run",
+    "in ten commands": "test/guide/run",
+    "A foreign key": LAB + "words.py",
+    "The file system needs repair": LAB + "words.py",
+    "Passwords and settings": LAB + "words.py",
+    "Restoring a backup": LAB + "words.py",
+    "Changing the configuration": LAB + "words.py",
+    "Reporting what went wrong": LAB + "words.py",
+    "Replacing a node": "lab/support/replacing.py",
+    "Validation": HERE,
+    "Which nodes": HERE,
+}
+# Typed with the test's own names and options, in these words.
+ALIKE = {
+    "holdfast offline msgbox": (LAB + "storage.py", '"offline", name'),
+    "holdfast validate --storage --instance msgbox": (LAB + "storage.py", '"validate", "--storage"'),
+    "holdfast online msgbox": (LAB + "storage.py", '"online", "msgbox"'),
+    "holdfast drain db3": ("test/plan/test_admit.py", '"drain"'),
+    "holdfast drill --live msgbox": (LAB + "drill.py", '"--live"'),
+    "holdfast drill --report drill.json": ("test/drill/test_drill.py", '"--report"'),
+}
+# By how they begin.
+NOT_TYPED = {
+    "vi ": "an editor",
+    "git clone URL": "the sources have no address",
+    "cd holdfast": "tests run there",
+    "make check": "it is what runs the tests",
+    "make demo": "installs packages; make check runs what follows, demo/run",
+    "make deb": "installs packages; make check runs what follows, tools/deb",
+    "make guide": "installs packages; make check runs what follows, test/guide/run",
+    "make drill": "takes longer than make check may",
+    "make soak": "takes longer than make check may",
+    "drill/": "takes longer than make check may",
+    "systemctl disable --now": "the lab's nodes have no systemd",
+    "apt-get purge": "the lab's corosync is this computer's; test/deb/run purges holdfast by dpkg",
+    "corosync-qdevice-net-certutil -Q": "needs ssh between the nodes; lab/support/witness_host.py does its steps",
+}
+
+
+def commands(text):
+    """(title of the section, command), of fenced and of indented blocks."""
+    title, fence = "", None
+    for line in text.splitlines():
+        if line.lstrip().startswith("```"):
+            fence = line.strip("` ") if fence is None else None
+        elif fence is None and line.startswith("#"):
+            title = line.lstrip("# ")
+        elif fence not in ("yaml", "json") and (fence is not None or line.startswith("    ")):
+            prompted = PROMPT.match(line.strip())
+            if prompted or (fence != "console" and BARE.match(line.strip())):
+                yield title, (prompted[1] if prompted else line.strip()).split("  ")[0]
+
+
+def not_covered(page, text):
+    return [command for title, command in commands(text)
+            if page not in READ and not title.endswith(tuple(READ)) and command not in ALIKE
+            and not command.startswith(tuple(NOT_TYPED))]
+
+
+PAGES = {page.name: page.read_text() for page in (ROOT / "README.md", *ROOT.glob("docs/*.md"))
+         if page.stem not in NOT_FOR_THEM}
+
+
+class Covered(unittest.TestCase):
+    def test_every_command(self):
+        self.assertEqual([(page, one) for page, text in PAGES.items() for one in not_covered(page, text)], [])
+
+    def test_a_new_one_is_found(self):
+        page = "## New\n```\ndb1# fstrim /srv  # weekly\ndone\n```\n\n    holdfast plan\n"
+        self.assertEqual(not_covered("OPERATIONS.md", page), ["fstrim /srv", "holdfast plan"])
+
+    def test_the_tables_are_true(self):
+        every = [command for text in PAGES.values() for _, command in commands(text)]
+        for begin in (*ALIKE, *NOT_TYPED):
+            self.assertTrue(any(command.startswith(begin) for command in every), f"no page has {begin}")
+        for test, words in (*ALIKE.values(), *((test, title) for title, test in READ.items())):
+            self.assertTrue(words in (ROOT / test).read_text(), f"{test} does not have {words}")
+
+
+@unittest.skipUnless(os.access("/dev/loop-control", os.W_OK), "needs root")
+class Typed(unittest.TestCase):
+    def setUp(self):
+        self.here = Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def shell(self, script, codes=(0,)):
+        """Without a network; its mounts and processes end with it."""
+        path = f"{Path(HOLDFAST).resolve().parent}:/usr/lib/postgresql/15/bin:/usr/sbin:/usr/bin"
+        done = subprocess.run(["unshare", "--net", "--pid", "--mount-proc", "--kill-child", "sh", "-ec", script],
+                              cwd=self.here, capture_output=True, text=True, timeout=240,
+                              env={"PATH": path, "HOLDFAST_SOCKET": f"{self.here}/socket"})
+        self.assertIn(done.returncode, codes, done)
+        return done.stdout
+
+    def told(self, words):
+        self.assertTrue(words in PAGES["OPERATIONS.md"], words)
+        return words
+
+    def test_xfs_is_enlarged_and_repaired(self):
+        self.told("mount, unmount, xfs_repair")
+        out = self.shell(f"""truncate -s 300M disk; mkfs.xfs -q disk; mkdir MOUNT; mount disk MOUNT
+            truncate -s 400M disk; losetup -c $(findmnt -no SOURCE MOUNT); {self.told("xfs_growfs MOUNT")}
+            echo kept > MOUNT/row; sync MOUNT/row; xfs_io -x -c 'shutdown -f' MOUNT; umount MOUNT
+            xfs_repair disk && exit 1
+            mount disk MOUNT; umount MOUNT; xfs_repair disk; mount disk MOUNT; cat MOUNT/row""")
+        self.assertRegex(out, r"(?s)data blocks changed.*kept")
+
+    def test_postgresql_is_upgraded(self):
+        shutil.chown(self.here, "postgres")
+        out = self.shell(f"""setpriv --reuid postgres --regid postgres --clear-groups sh -ec '
+            initdb -N old; cp -a old new
+            pg_ctl start -D old -l log -o "-F -k $PWD --listen_addresses="
+            psql -h $PWD -c "CREATE TABLE t AS SELECT 4711 n"; pg_ctl stop -D old
+            {self.told("pg_upgrade")} -N -b /usr/lib/postgresql/15/bin -d old -D new
+            echo "TABLE t" | postgres --single -F -D new postgres'""")
+        self.assertIn('n = "4711"', out)
+
+    def test_mariadb_is_upgraded(self):
+        """Its socket is not where the program looks by itself."""
+        upgrade = self.told("mariadb-upgrade -S SOCKET").replace("SOCKET", f"{self.here}/mariadb.sock")
+        options = f"--no-defaults --datadir={self.here}/data --user=root --innodb-log-file-size=4M"
+        out = self.shell(f"""mkdir data; mount -t tmpfs none data; mariadb-install-db {options}
+            printf 10.5.0-MariaDB > data/mysql_upgrade_info; mkfifo log; exec 3<> log
+            mariadbd {options} --skip-networking --socket={self.here}/mariadb.sock >&3 2>&3 &
+            grep -q 'ready for connections' log; {upgrade}""")
+        self.assertRegex(out, r"(?s)Phase 1/.*\nOK\n$")
+
+    def test_validate(self):
+        """The daemon is the test's, and knows sound nodes."""
+        known = json.loads((ROOT / "test/validate/facts.json").read_text())
+        text = Path(shutil.copy(ROOT / "test/validate/cluster.yaml", self.here)).read_text()
+
+        def answer(connection, *_):
+            asked = json.loads(connection.makefile().readline())["verb"] == "facts"
+            lines = [{"event": "facts", "node": one["node"]["name"], "facts": one} for one in known["facts"] if asked]
+            lines.append({"ok": True, "data": {**known["status"], "text": text}})
+            connection.sendall("".join(json.dumps(line) + "\n" for line in lines).encode())
+        server = self.enterContext(socketserver.UnixStreamServer(f"{self.here}/socket", answer))
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        self.addCleanup(server.shutdown)
+        for title, command in commands(PAGES["VALIDATE.md"]):
+            for one in known["facts"]:
+                (self.here / f"{one['node']['name']}.json").write_text(json.dumps(one))
+            if READ.get(title) == HERE:
+                self.assertRegex(self.shell(command, (0, 9)), r"\d+ passed" if "validate" in command else "^$")
+        self.assertTrue((self.here / "report.html").exists())
+
+
+if __name__ == "__main__":
+    HOLDFAST = sys.argv.pop(1)
+    unittest.main()
