@@ -11,7 +11,7 @@
 #include "cli/verbs.h"
 
 #define AGAIN_MS 200
-#define AGAIN_TIMES 50u
+#define AGAIN_TIMES 75u
 
 int hf_answer_exit(const char *code)
 {

@@ -207,7 +207,7 @@ static struct hf_reason vote_needed(const struct hf_core *core, uint8_t node, bo
      */
     if (hf_state_has_witness(&core->state) && hf_count_bits(rest) == 1 &&
         (hf_up_nodes(core) & hf_bit(node) || !hf_witness_takes_part(core) ||
-         core->witness.failing_ms))
+         hf_witness_fails(core)))
         return hf_reason_node(HF_REASON_REMOVE_WITNESS, node);
     if (hf_state_has_witness(&core->state) && hf_count_bits(rest) == 1 && !hf_witness_has_all(core))
         return hf_reason_make(HF_REASON_VOTES_BUSY);

@@ -194,6 +194,11 @@ bool hf_witness_has_all(const struct hf_core *core)
     return written_index(core) == core->state.index && !core->witness.failing_ms;
 }
 
+bool hf_witness_fails(const struct hf_core *core)
+{
+    return core->witness.failing_ms && core->now_ms >= core->witness.failing_ms + WRITE_MS;
+}
+
 static void written(struct hf_core *core, uint64_t mark)
 {
     struct hf_witness_part *part = &core->witness;

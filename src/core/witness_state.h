@@ -20,6 +20,8 @@ bool hf_witness_unread(const struct hf_core *core);
 bool hf_witness_takes_part(const struct hf_core *core);
 /* It has all that was decided: it took a write since this ring was made. */
 bool hf_witness_has_all(const struct hf_core *core);
+/* It takes no writes, and not only for the moment that an array needs after a power cut. */
+bool hf_witness_fails(const struct hf_core *core);
 /* Something waits until it holds it. */
 bool hf_witness_awaited(const struct hf_core *core);
 
