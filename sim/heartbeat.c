@@ -103,6 +103,8 @@ static void check_early(struct sim_world *world, uint8_t n, uint16_t i)
     world->coverage->early++;
     if (world->node[from].real[i].failed)
         return; /* it has given it up itself, and its word is on its way */
+    if (!world->node[from].real[i].mounted && world->node[from].boot_us > disk->beat_us)
+        return; /* who answers has booted since, and has nothing of it */
     uint64_t within = acts_within(world, n);
     if (hear_each_other(world, n, from) && !lost_path(world, from, within) &&
         world->now - world->node[n].real[i].away_us > within)

@@ -357,7 +357,8 @@ void hf_case_start(const struct hf_case *v)
         strand(v);
         return;
     }
-    if (waits_for_heir(v, node))
+    /* What it starts after is online by the state, and may be taken over by this very decision. */
+    if (comes_later(v) || waits_for_heir(v, node))
         return;
     struct hf_change change = hf_case_change(v, HF_CHANGE_ASSIGN, HF_REASON_NONE);
     struct hf_reason blocked;
