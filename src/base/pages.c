@@ -1,7 +1,10 @@
 #include "base/pages.h"
 
+#include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 void *hf_pages_new(size_t size)
 {
@@ -20,4 +23,14 @@ void hf_pages_free(void *pages, size_t size)
 {
     if (pages)
         (void)munmap(pages, size);
+}
+
+void *hf_pages_calloc(size_t size)
+{
+    uint8_t *bytes = malloc(size);
+    if (!bytes)
+        return NULL;
+    size_t before = (uintptr_t)bytes % (size_t)sysconf(_SC_PAGESIZE);
+    (void)madvise((void *)((uintptr_t)bytes - before), before + size, MADV_POPULATE_WRITE);
+    return memset(bytes, 0, size);
 }

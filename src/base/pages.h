@@ -19,4 +19,8 @@ void *hf_pages_new(size_t size);
 /* NULL is fine. */
 void hf_pages_free(void *pages, size_t size);
 
+/* Like calloc, for megabytes that are about to be read or written all over: their pages are asked
+ * for at once, which costs less than half of a fault for each. To be given to free. */
+void *hf_pages_calloc(size_t size);
+
 #endif

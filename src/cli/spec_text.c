@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/pages.h"
 #include "cli/exits.h"
 #include "config/config.h"
 
@@ -27,7 +28,7 @@ static int parse(const char *verb, const char *file_name, const char *text, size
 int hf_spec_of_text(const char *verb, const char *file_name, const char *text, size_t length,
                     struct hf_spec **ret)
 {
-    struct hf_spec *spec = calloc(1, sizeof(*spec));
+    struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
     struct hf_config_errors *errors = calloc(1, sizeof(*errors));
     int code = HF_EXIT_REFUSED;
     if (spec && errors)

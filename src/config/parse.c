@@ -1,6 +1,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/pages.h"
 #include "config/check.h"
 #include "config/config.h"
 
@@ -29,7 +30,7 @@ int hf_config_parse(const char *file_name, const char *text, size_t length,
     int result = hf_yaml_load(file_name, text, length, errors, &document);
     if (result != 0)
         return result;
-    struct hf_spec *spec = calloc(1, sizeof(*spec));
+    struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
     struct hf_reader reader = {.file_name = file_name,
                                .errors = errors,
                                .spec = spec,

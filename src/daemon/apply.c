@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/pages.h"
 #include "base/strbuf.h"
 #include "config/config.h"
 #include "daemon/fence_files.h"
@@ -81,7 +82,7 @@ static json_t *parse(const struct hf_state *state, const struct hf_control_reque
                      struct hf_apply *apply)
 {
     struct hf_config_errors *errors = malloc(sizeof(*errors));
-    apply->spec = calloc(1, sizeof(*apply->spec));
+    apply->spec = hf_pages_calloc(sizeof(*apply->spec));
     apply->changes = json_array();
     json_t *answer = NULL;
     if (!errors || !apply->spec || !apply->changes)

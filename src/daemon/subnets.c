@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/pages.h"
 #include "config/address.h"
 #include "daemon/daemon.h"
 
@@ -98,7 +99,8 @@ int hf_subnets_check_join(const struct hf_spec *spec, uint8_t self, const char *
                           const char *private_address, struct hf_error *error)
 {
     bool stated = spec->cluster.public_subnet[0];
-    struct hf_spec *filled = stated || self >= HF_NODES_MAX ? NULL : malloc(sizeof(*filled));
+    struct hf_spec *filled =
+        stated || self >= HF_NODES_MAX ? NULL : hf_pages_calloc(sizeof(*filled));
     if (filled) {
         *filled = *spec;
         hf_subnets_fill(filled, self);

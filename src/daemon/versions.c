@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/pages.h"
 #include "base/strbuf.h"
 #include "config/config.h"
 #include "core/node_set.h"
@@ -72,7 +73,8 @@ static bool list_versions(const struct hf_state *state, uint32_t count, struct h
 
 json_t *hf_versions_answer(const struct hf_state *state, uint32_t count)
 {
-    struct hf_spec *before = malloc(sizeof(*before)), *after = malloc(sizeof(*after));
+    struct hf_spec *before = hf_pages_calloc(sizeof(*before)),
+                   *after = hf_pages_calloc(sizeof(*after));
     json_t *list = json_array();
     json_t *answer = NULL;
     if (before && after && list_versions(state, count, before, after, list))
@@ -189,7 +191,7 @@ static void give_back(const struct hf_spec *then, const char *name, struct hf_sp
 /* In now, which is the present one. */
 static void with_node(const struct hf_state *state, const char *node, struct hf_spec *now)
 {
-    struct hf_spec *then = malloc(sizeof(*then));
+    struct hf_spec *then = hf_pages_calloc(sizeof(*then));
     if (then && before_removal(state, node, then))
         give_back(then, node, now);
     free(then);
@@ -199,7 +201,7 @@ static void with_node(const struct hf_state *state, const char *node, struct hf_
 json_t *hf_export_answer(const struct hf_state *state, const struct hf_control_request *request,
                          uint8_t self)
 {
-    struct hf_spec *spec = malloc(sizeof(*spec));
+    struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
     json_t *answer = NULL;
     if (spec && request->version) {
         answer = write_version(state, request, spec);

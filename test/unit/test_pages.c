@@ -3,6 +3,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
@@ -60,6 +61,19 @@ static void are_not_there_in_a_child(void **unused)
     hf_pages_free(pages, SIZE);
 }
 
+static void of_the_heap_are_zero_each_time(void **unused)
+{
+    (void)unused;
+    for (unsigned round = 0; round < 3; round++) {
+        volatile char *bytes = hf_pages_calloc(SIZE + 1);
+        assert_non_null(bytes);
+        assert_false(bytes[0] || bytes[SIZE / 2] || bytes[SIZE]);
+        bytes[0] = bytes[SIZE / 2] = bytes[SIZE] = 1;
+        free((void *)bytes);
+    }
+    assert_null(hf_pages_calloc(SIZE_MAX / 2));
+}
+
 static void too_many_are_refused(void **unused)
 {
     (void)unused;
@@ -72,6 +86,7 @@ int main(void)
         cmocka_unit_test(are_zero_and_ones_own),
         cmocka_unit_test(are_there_before_they_are_used),
         cmocka_unit_test(are_not_there_in_a_child),
+        cmocka_unit_test(of_the_heap_are_zero_each_time),
         cmocka_unit_test(too_many_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/pages.h"
 #include "cli/control_client.h"
 #include "cli/exits.h"
 #include "cli/json_get.h"
@@ -22,7 +23,7 @@ static const char *const told_only[] = {"engine.port", "storage.filesystem", NUL
 /* A new cluster has a configuration that is no whole file yet: it names nothing. */
 static struct hf_spec *parse_or_empty(const char *text, size_t length)
 {
-    struct hf_spec *spec = calloc(1, sizeof(*spec));
+    struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
     struct hf_config_errors *errors = calloc(1, sizeof(*errors));
     if (spec && errors && hf_config_parse("", text, length, NULL, spec, errors) != 0)
         memset(spec, 0, sizeof(*spec));

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/pages.h"
 #include "cli/exits.h"
 #include "cli/plan/admit_installed.h"
 #include "cli/validate/source.h"
@@ -138,7 +139,7 @@ static bool says(const struct hf_outcome *outcome, const struct hf_seen *seen)
 /* A copy in which no instance is left. */
 static struct hf_spec *without_instances(const struct hf_spec *spec)
 {
-    struct hf_spec *copy = malloc(sizeof(*copy));
+    struct hf_spec *copy = hf_pages_calloc(sizeof(*copy));
     if (copy)
         *copy = *spec;
     for (unsigned i = 0; copy && i < HF_INSTANCES_MAX; i++)

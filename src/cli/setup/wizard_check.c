@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "base/pages.h"
 #include "cli/setup/ask.h"
 #include "config/config.h"
 
@@ -36,7 +37,7 @@ static bool is_about(const char *text, const char *name)
 bool hf_wizard_fits(const struct hf_spec *spec, const char *name, char *why, size_t room)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
-    struct hf_spec *read = calloc(1, sizeof(*read));
+    struct hf_spec *read = hf_pages_calloc(sizeof(*read));
     struct hf_config_errors *errors = calloc(1, sizeof(*errors));
     bool fits = true;
     hf_strbuf_init(&text);

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/pages.h"
 #include "cli/control_client.h"
 #include "cli/exits.h"
 #include "cli/json_get.h"
@@ -24,7 +25,7 @@
  * new cluster there is no whole configuration yet. */
 static struct hf_spec *read_spec(const char *text, size_t length)
 {
-    struct hf_spec *spec = calloc(1, sizeof(*spec));
+    struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
     struct hf_config_errors *errors = calloc(1, sizeof(*errors));
     if (!spec || !errors || hf_config_parse("", text, length, NULL, spec, errors) != 0) {
         free(spec);
