@@ -161,10 +161,9 @@ def test_one_disk_of_two_instances(world):
     expect(world.cluster.instance("msgbox")["generation"] == before, "msgbox had its disk all the time")
     world.cluster.run("db1", "offline", "msgbox")
     world.cluster.wait_phase("msgbox", "offline")
-    world.cluster.run("db1", "online", "twin")
-    world.cluster.wait_online("twin")
-    world.cluster.attempt("db1", "online", "msgbox")
-    _refused_the_disk(world, "msgbox", "twin")
+    tried = world.cluster.attempt("db1", "online", "twin")
+    expect(tried.rc == 1 and "has the data of msgbox" in tried.out + tried.err,
+           f"nor does it serve the other one's data while that is offline: {tried}")
     world.cluster.run("db1", "offline", "twin")
     world.cluster.wait_phase("twin", "offline")
     world.cluster.run("db1", "online", "msgbox")
