@@ -51,14 +51,18 @@ class World:
 
     # -- one cluster for all
 
-    def bring_up(self):
+    def bring_up(self, bare=False):
+        """bare: nodes and databases on their disks, and no cluster yet."""
         self.lab.up(self.size, install=self.install)
         try:
             if self.host:
                 self.host.start()
                 self.host.certify(self.cluster.name)
-            self.cluster.set_up(self.yaml_path)
-            self.wait_home()
+            if bare:
+                self.cluster.prepare_disks()
+            else:
+                self.cluster.set_up(self.yaml_path)
+                self.wait_home()
             for node in self.lab.nodes:
                 node.run(["sync"])
         except BaseException:
@@ -135,7 +139,7 @@ class World:
             self.cluster.run("db1", "online", name)
         self.cluster.wait_online(name, None, RESTORE_S)
         if self.cluster.owner(name) != HOME[name]:  # refused until its node has its networks back
-            wait_until(lambda: self.cluster.attempt("db1", "move", name, HOME[name]).rc == 0,
+            wait_until(lambda: self.cluster.attempt("db1", "move", name, HOME[name], "--force").rc == 0,
                        RESTORE_S, f"{name} may move home")
 
     @contextmanager

@@ -19,7 +19,7 @@
 
 #include <mysql.h>
 
-enum { SILENT_S = 2, PAUSE_US = 2000, NEXT_US = 20000, READ_MS = 30000, GAP_MS = 100 };
+enum { SILENT_S = 2, PAUSE_US = 10000, NEXT_US = 20000, READ_MS = 30000, GAP_MS = 100 };
 
 static volatile sig_atomic_t ended;
 

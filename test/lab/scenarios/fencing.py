@@ -3,7 +3,7 @@
 from contextlib import contextmanager
 
 from support import REPOSITORY
-from support.world import expect, wait_until, wall_ms
+from support.world import INSTANCES, expect, wait_until, wall_ms
 
 from .early import PHYSICAL, membership_changed, wait_watched
 
@@ -29,13 +29,16 @@ def _options(world, ip=SWITCH):
 @contextmanager
 def _fencing(world, levels, more=""):
     """The cluster with other levels: how disks are taken changes only while nothing uses them."""
+    def both(verb):
+        for name in INSTANCES:
+            world.cluster.run("db2", verb, name, "--no-wait")
+        for name in INSTANCES:
+            world.cluster.wait_phase(name, verb, None, TAKEOVER_S, "db2")
+
     def change(text):
-        for name in ("msgbox", "main"):
-            world.cluster.run("db2", "offline", name)
-            world.cluster.wait_phase(name, "offline")
+        both("offline")
         world.cluster.apply(text, "db2")
-        for name in ("msgbox", "main"):
-            world.cluster.run("db2", "online", name)
+        both("online")
     _options(world)
     world.in_node("db2", ["sync"])
     change(world.yaml + f"fencing: [{levels}]\n{more}")

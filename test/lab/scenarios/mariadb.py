@@ -47,8 +47,6 @@ def prepare(world, device):
     for node in world.lab.nodes:
         node.run(f"getent passwd mysql || {{ groupadd -g {ID} mysql && "
                  f"useradd -u {ID} -g mysql -M -d /nonexistent -s /usr/sbin/nologin mysql; }}")
-    world.cluster.run("db1", "offline", "main")
-    world.cluster.wait_phase("main", "offline")
     world.in_node("db2", ["sh", "-c", INSTALL.replace("DEVICE", device)], timeout=180)
 
 
@@ -113,8 +111,10 @@ def _faults(world, client):
 
 def test_mariadb(world):
     device = world.lab.device(2)
+    world.cluster.run("db1", "offline", "main")
+    world.cluster.wait_phase("main", "offline")
     prepare(world, device)
-    world.cluster.apply(stated(world, device))
+    world.cluster.apply(stated(world, device).replace("{level: 5,", "{level: 5, timeout: 12s,"))
     try:
         world.cluster.wait_online(INSTANCE, "db2", SERVED_S)
         with rows(world) as client:

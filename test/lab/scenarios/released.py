@@ -10,7 +10,6 @@ import time
 from pathlib import Path
 
 from scenarios import mariadb
-from scenarios.export import _forget
 from support import REPOSITORY, paths, rolling
 from support.world import INSTANCES, expect, wait_until
 
@@ -43,11 +42,8 @@ def _stated(world, priority=""):
 
 
 def _make_cluster(world, released):
-    """The nodes forget everything, and the released version makes a cluster."""
+    """The released version makes a cluster of bare nodes."""
     mariadb.prepare(world, world.lab.device(2))
-    world.cluster.run("db1", "offline", "msgbox")
-    world.cluster.wait_phase("msgbox", "offline")
-    _forget(world)
     for node in world.lab.nodes:
         node.install(released)
     world.cluster.init()
