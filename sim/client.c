@@ -52,18 +52,38 @@ void sim_engine_write(struct sim_world *world, uint8_t n, uint16_t i)
         engine_write(world, sim_state_of(world), n, i);
 }
 
+/* Set of the nodes that have its mount or an engine of it. */
+static uint64_t users(const struct sim_world *world, uint16_t i)
+{
+    uint64_t nodes = 0;
+    for (uint8_t n = 0; n < SIM_NODES; n++)
+        nodes |= world->node[n].real[i].mounted || world->node[n].real[i].engine ? sim_bit(n) : 0;
+    return nodes;
+}
+
 /* Such a disk does not remember a generation over a full stop: when nobody holds it, it counts
  * anew. */
 void sim_take_unreserved(struct sim_world *world, uint16_t i, uint32_t generation)
 {
     struct sim_disk *disk = &world->disk[i];
     sim_disk_clear(disk);
-    for (uint8_t n = 0; n < SIM_NODES; n++) {
-        if (world->node[n].real[i].mounted || world->node[n].real[i].engine)
-            return;
-    }
-    if (disk->newest > generation)
+    if (!users(world, i) && disk->newest > generation)
         disk->newest = generation;
+}
+
+/* Nor does a mount tell its generation. What an owner finds, alone, is of the one that it knows,
+ * also where a later assignment to it was lost with all daemons. */
+void sim_find_unreserved(struct sim_world *world, uint8_t n, uint16_t i)
+{
+    const struct hf_instance_state *state = &hf_core_state(world->node[n].core)->instances[i];
+    struct sim_real *real = &world->node[n].real[i];
+    real->acquired = state->generation;
+    if (state->owner != n || users(world, i) != sim_bit(n) || real->engine != real->mounted ||
+        real->mounted <= state->generation + 1 || world->disk[i].newest != real->mounted - 1)
+        return;
+    world->disk[i].newest = state->generation;
+    real->mounted = state->generation + 1;
+    sim_engine_set(&world->node[n], i, real->mounted);
 }
 
 /* Who answers for the address: the last that announced it. */

@@ -494,7 +494,7 @@ void sim_driver_answer(struct sim_world *world, const struct sim_event *event)
     if (pending->step == HF_STEP_INSPECT && answer.step.key_held)
         real->acquired = answer.step.generation;
     if (pending->step == HF_STEP_INSPECT && !reserves(world, event->node, pending->instance))
-        real->acquired = hf_core_state(node->core)->instances[pending->instance].generation;
+        sim_find_unreserved(world, event->node, pending->instance);
     world->coverage->statuses[answer.step.status]++;
     pending->answered = true;
     if (pending->effect_done)

@@ -460,6 +460,7 @@ void sim_power_event(struct sim_world *world, const struct sim_event *event);
 void sim_client(struct sim_world *world);
 void sim_engine_write(struct sim_world *world, uint8_t node, uint16_t instance);
 void sim_take_unreserved(struct sim_world *world, uint16_t instance, uint32_t generation);
+void sim_find_unreserved(struct sim_world *world, uint8_t node, uint16_t instance);
 bool sim_reachable(const struct sim_world *world, uint8_t node);
 
 /* measure.c: what the daemons measure, and what counts, by a rule of its own. */
