@@ -11,7 +11,7 @@ static const struct {
     {"reason node-unfit", "every node has all users and files: test_next"},
     {"reason node-disk-used", "nobody works by hand: free_disk in the lab"},
     {"reason disk-taken", "no disk is given twice: one_disk in the lab"},
-    {"status taken", "no disk is given twice: one_disk in the lab"},
+    {"answer taken", "no disk is given twice: one_disk in the lab"},
     {"reason restarted-unlimited", "every world has a limit: story restarts_unlimited"},
     {"reason stop-hangs", "a stop without a disk that takes too long: story stop_hangs"},
     {"reason config-unreadable", "no member meets a newer field: test_core_format"},
