@@ -184,6 +184,47 @@ static void test_settings_are_tried(void **state)
     assert_int_equal(unlink(path), 0);
 }
 
+static void give(const struct hf_driver_request *request, const char *name, const char *user)
+{
+    char path[HF_DRIVER_PATH_MAX + 32], owner[80];
+    (void)snprintf(path, sizeof(path), "%s/%s", request->engine.data, name);
+    (void)snprintf(owner, sizeof(owner), "%s:", user);
+    run((const char *const[]){"chown", owner, path, NULL});
+}
+
+/* The server is the judge: it starts with none of these. */
+static void test_slips_that_only_a_start_shows(void **state)
+{
+    static const char *const cases[][2] = {
+        {"tmpdir = /no/folder", "tmpdir /no/folder: No such"},
+        {"log_bin = logs/bin", "/logs: No such"},
+        {"init_file = /no/file", "init-file /no/file: No such"},
+        {"ssl_cert = cert.pem", "/cert.pem: No such"},
+        {"ssl_ca = ca.pem", "/ca.pem: No such"},
+        {"secure_file_priv = /no/folder", "secure-file-priv names"},
+        {"innodb_buffer_pool_size = 27G", "MiB"},
+    };
+    struct hf_driver_request request = mariadb_request(), slipped = request;
+    (void)state;
+    mariadb_settings(&request, "ssl_cert = cert.pem\nssl = 0\nlog_bin = bin");
+    (void)mariadb_must_start(&request);
+    expect_found(&request, HF_EXAMINE_SETTINGS, "");
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        mariadb_settings(&slipped, cases[c][0]);
+        expect_found(&slipped, HF_EXAMINE_SETTINGS, cases[c][1]);
+    }
+    give(&request, "ibdata1", "root");
+    expect_found(&request, HF_EXAMINE_SETTINGS, "/ibdata1 (chown -R ");
+    mariadb_must_stop(&request);
+    assert_int_equal(mariadb_start(&request, 0).last.status, HF_DRV_ENGINE_EXIT);
+    give(&request, "ibdata1", request.engine.user);
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        mariadb_settings(&slipped, cases[c][0]);
+        if (mariadb_start(&slipped, 0).last.status != HF_DRV_ENGINE_EXIT)
+            fail_msg("it starts with %s", cases[c][0]);
+    }
+}
+
 /* From beside this program to where the server may read it. */
 static void take_plugin(void)
 {
@@ -288,6 +329,7 @@ static int all(void)
         cmocka_unit_test_teardown(test_settings_of_plugins, mariadb_end),
         cmocka_unit_test_teardown(test_lost_commits_are_told, mariadb_end),
         cmocka_unit_test_teardown(test_files_that_are_read_elsewhere, mariadb_end),
+        cmocka_unit_test_teardown(test_slips_that_only_a_start_shows, mariadb_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,11 +10,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cmocka.h>
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "driver/engines/examine.h"
 #include "test_driver_postgresql_server.h"
 
@@ -77,6 +79,10 @@ static void test_rules_are_tried(void **state)
     expect_found(&request, HF_EXAMINE_SETTINGS, "");
     server_write(&request, "pg_hba.conf", "local all all trust\nhots all all all trust\n");
     expect_found(&request, HF_EXAMINE_SETTINGS, "invalid connection type \"hots\"; line 2 of /");
+    server_write(&request, "pg_hba.conf", "# none\n");
+    expect_found(&request, HF_EXAMINE_SETTINGS, "pg_hba.conf has no rules");
+    server_remove(&request, "pg_hba.conf");
+    expect_found(&request, HF_EXAMINE_SETTINGS, "pg_hba.conf: No such file");
     /* Without ssl that one is passed over, and the server starts. */
     server_write(&request, "pg_hba.conf", "local all all trust\nhostssl all all all trust\n");
     expect_found(&request, HF_EXAMINE_SETTINGS, "");
@@ -151,6 +157,50 @@ static void test_a_slip_is_seen_while_it_serves(void **state)
     assert_false(look(&request).recheck.print); /* it could not be asked */
 }
 
+/* The server is the judge: it does not start with any of these, and does with the sound ones. */
+static void test_slips_that_only_a_start_shows(void **state)
+{
+    static const char *const cases[][2] = {
+        {"shared_preload_libraries = pg_stat_statement", "/lib/pg_stat_statement.so: No such"},
+        {"shared_preload_libraries = '\"plpgsql,plpgsql\"'", "plpgsql,plpgsql.so: No such"},
+        {"shared_preload_libraries = '\"\"'", "an empty name"},
+        {"SSL = yes", "/server.crt: No such"},
+        {"hba_file = '/no/rules'", "hba_file /no/rules: No such"},
+        {"wal_level = minimal\nmax_wal_senders = 1", "needs max_wal_senders = 0"},
+        {"wal_level = minimal\nmax_wal_senders = 0\narchive_mode = on", "needs archive_mode"},
+        {"max_connections = 3", "less than max_connections"},
+        {"ssl = on\nssl = off\nwal_level = minimal\nmax_wal_senders = 0\nshared_buffers = 2048\n"
+         "shared_preload_libraries = ' plpgsql , \"$libdir/plpgsql.so\"'",
+         ""},
+    };
+    struct hf_driver_request request = server_request('a');
+    (void)state;
+    server_write(&request, "postgresql.auto.conf", "");
+    (void)server_must_start(&request);
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        server_write(&request, "postgresql.auto.conf", cases[c][0]);
+        expect_found(&request, HF_EXAMINE_SETTINGS, cases[c][1]);
+    }
+    server_must_stop(&request);
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        server_write(&request, "postgresql.auto.conf", cases[c][0]);
+        assert_int_equal(server_start(&request).last.status,
+                         cases[c][1][0] ? HF_DRV_ENGINE_EXIT : HF_DRV_OK);
+    }
+    char rule[8] = "";
+    (void)hf_file_text("/proc/sys/vm/overcommit_memory", rule, sizeof(rule));
+    server_write(&request, "postgresql.auto.conf", "shared_buffers = 7TB");
+    expect_found(&request, HF_EXAMINE_SETTINGS, rule[0] == '1' ? "" : "is 7340032 MiB");
+    (void)snprintf(request.engine.settings, sizeof(request.engine.settings),
+                   "shared_buffers = 16MB");
+    assert_string_equal(look(&request).text, "");
+    assert_int_equal(chmod(request.engine.data, 0755), 0);
+    assert_non_null(strstr(look(&request).text, "open to others (chmod 700)"));
+    assert_int_equal(chmod(request.engine.data, 0750), 0);
+    assert_string_equal(look(&request).text, "");
+    server_write(&request, "postgresql.auto.conf", "");
+}
+
 static int keep(void *user, const struct hf_driver_reply *reply)
 {
     *(struct hf_driver_reply *)user = *reply;
@@ -196,6 +246,7 @@ static int tests(void)
         cmocka_unit_test_teardown(test_rules_are_tried, end_servers),
         cmocka_unit_test_teardown(test_lost_commits_are_told, end_servers),
         cmocka_unit_test_teardown(test_a_slip_is_seen_while_it_serves, end_servers),
+        cmocka_unit_test_teardown(test_slips_that_only_a_start_shows, end_servers),
     };
     return cmocka_run_group_tests(all, NULL, NULL);
 }

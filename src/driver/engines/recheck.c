@@ -29,22 +29,38 @@ static uint64_t add(uint64_t hash, const void *data, size_t length)
     return hash;
 }
 
-/* Files of settings, and folders of them. */
+/* Files of settings, folders of them, and keys. */
 static bool matters(const char *name)
 {
+    static const char *const ends[] = {".conf", ".cnf", ".d", ".crt", ".key", ".pem"};
     const char *dot = strrchr(name, '.');
-    return dot && (strcmp(dot, ".conf") == 0 || strcmp(dot, ".cnf") == 0 || strcmp(dot, ".d") == 0);
+    for (size_t e = 0; dot && e < sizeof(ends) / sizeof(ends[0]); e++)
+        if (strcmp(dot, ends[e]) == 0)
+            return true;
+    return false;
 }
 
-/* In whatever order the folder has them. */
+static uint64_t rights(const struct stat *st)
+{
+    return (uint64_t)st->st_uid << 16 | st->st_mode;
+}
+
+/* In whatever order the folder has them. What the server makes and writes leaves it as it is. */
 static uint64_t print_folder(int folder, bool below)
 {
     uint64_t print = 0;
     DIR *dir = folder < 0 ? NULL : fdopendir(folder);
     const struct dirent *entry;
+    struct stat own = {0};
+    if (dir && fstat(folder, &own) == 0)
+        print = rights(&own);
     while (dir && (entry = readdir(dir)) != NULL) {
         struct stat st;
-        if (!matters(entry->d_name) || fstatat(dirfd(dir), entry->d_name, &st, 0) < 0)
+        if (fstatat(dirfd(dir), entry->d_name, &st, 0) < 0)
+            continue;
+        if (st.st_uid != own.st_uid || !(st.st_mode & S_IWUSR))
+            print += rights(&st);
+        if (!matters(entry->d_name))
             continue;
         uint64_t one = add(UINT64_C(14695981039346656037), entry->d_name, strlen(entry->d_name));
         one = add(one, &st.st_ctim, sizeof(st.st_ctim));

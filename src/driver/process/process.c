@@ -405,6 +405,11 @@ int hf_process_become(const struct hf_process_user *user)
 
 int hf_process_try_to_read(const struct hf_process_user *user, const char *path)
 {
+    return hf_process_try_access(user, path, R_OK);
+}
+
+int hf_process_try_access(const struct hf_process_user *user, const char *path, int mode)
+{
     gid_t own[HF_PROCESS_GROUPS_MAX];
     int on_parent_death = parent_death_signal();
     int count = getgroups(HF_PROCESS_GROUPS_MAX, own);
@@ -413,7 +418,7 @@ int hf_process_try_to_read(const struct hf_process_user *user, const char *path)
         return errno;
     if (setegid(user->gid) == 0 && seteuid(user->uid) == 0) {
         (void)prctl(PR_SET_PDEATHSIG, on_parent_death);
-        error = faccessat(AT_FDCWD, path, R_OK, AT_EACCESS) < 0 ? errno : 0;
+        error = faccessat(AT_FDCWD, path, mode, AT_EACCESS) < 0 ? errno : 0;
     }
     HF_ASSERT(seteuid(0) == 0 && setegid(0) == 0 && setgroups((size_t)count, own) == 0);
     (void)prctl(PR_SET_PDEATHSIG, on_parent_death);

@@ -78,4 +78,7 @@ int hf_process_become(const struct hf_process_user *user);
  * child does it, which a hung file system would keep when its parent is killed. */
 int hf_process_try_to_read(const struct hf_process_user *user, const char *path);
 
+/* The same for any mode of access(2). */
+int hf_process_try_access(const struct hf_process_user *user, const char *path, int mode);
+
 #endif

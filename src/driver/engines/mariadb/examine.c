@@ -7,12 +7,15 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "driver/disk/mark.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/server/needs.h"
+
+#define HELP_MAX (1u << 20)
 
 /* Adds a line for each row of the running server's answer; -ENOENT: it does not run here. */
 static int ask_server(const struct hf_driver_request *request, const char *question,
@@ -37,13 +40,30 @@ static int add_plugins(const struct hf_driver_request *request, uint64_t until_m
     return r == -ENOENT || geteuid() != 0 ? 0 : r;
 }
 
+/* A program that ended badly without a word has not said that it would start. */
+static int ask_program(const struct hf_driver_request *request,
+                       const struct hf_server_command *command, uint64_t until_ms,
+                       struct hf_strbuf *out)
+{
+    size_t before = out->length;
+    char *text = malloc(HELP_MAX);
+    if (!text)
+        return -ENOMEM;
+    int r = hf_server_ask_program(command, request->engine.user, until_ms, text, HELP_MAX);
+    if (r >= 0)
+        hf_mariadb_add_errors(text, out);
+    if (r >= 0 && out->length == before)
+        hf_mariadb_slips(request, text, out);
+    free(text);
+    return out->length > before ? 0 : r > 0 ? -EIO : r;
+}
+
 static int settings(const struct hf_driver_request *request, uint64_t until_ms,
                     struct hf_strbuf *out)
 {
     struct hf_driver_request asked = *request;
     struct hf_server_command command;
     struct hf_error error;
-    char text[8192] = ""; /* the errors come before the help */
     const char *program = hf_mariadb_program();
     if (!program)
         return -ENOENT;
@@ -56,11 +76,7 @@ static int settings(const struct hf_driver_request *request, uint64_t until_ms,
         return 0;
     }
     int r = add_plugins(request, until_ms, &command);
-    if (r == 0)
-        r = hf_server_ask_program(&command, asked.engine.user, until_ms, text, sizeof(text));
-    if (r >= 0)
-        hf_mariadb_add_errors(text, out);
-    return r < 0 ? r : 0;
+    return r < 0 ? r : ask_program(request, &command, until_ms, out);
 }
 
 static int places(const struct hf_driver_request *request, struct hf_strbuf *out)

@@ -49,6 +49,11 @@ int hf_mariadb_begin_command(const struct hf_driver_request *request, const char
 int hf_mariadb_command(const struct hf_driver_request *request, const char *program,
                        struct hf_server_command *ret, struct hf_error *error);
 
+/* Adds a line for each thing that the next start of the server that runs here would end at, though
+ * its settings can be read. help: all that its program printed for --help --verbose. */
+void hf_mariadb_slips(const struct hf_driver_request *request, const char *help,
+                      struct hf_strbuf *out);
+
 /* Whether the server that was started last has been seen to serve. */
 bool hf_mariadb_has_served(const char *instance);
 

@@ -7,6 +7,7 @@ driver_sources += files(
   'places.c',
   'probe.c',
   'resize.c',
+  'slips.c',
   'start.c',
   'stop.c',
   'temporary.c',

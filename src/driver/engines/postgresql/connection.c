@@ -122,6 +122,8 @@ static void keep_value(struct hf_connection *connection, const PGresult *result)
     if (PQntuples(result) > 0 && PQnfields(result) > 0)
         (void)snprintf(connection->value, sizeof(connection->value), "%s",
                        PQgetvalue(result, 0, 0));
+    for (int row = 0; connection->rows && PQnfields(result) > 0 && row < PQntuples(result); row++)
+        hf_strbuf_addf(connection->rows, "%s\n", PQgetvalue(result, row, 0));
 }
 
 /* Takes all results of the statement that has come back. */

@@ -76,17 +76,23 @@ static int try_settings(const struct hf_driver_request *request, unsigned versio
     return r < 0 ? r : 0;
 }
 
-/* Adds a line for each row of the running server's answer; -ENOENT: it does not run here. */
-static int ask_server(const struct hf_driver_request *request, const char *question,
-                      uint64_t until_ms, struct hf_strbuf *out);
+struct question {
+    const char *text;
+    struct hf_strbuf *rows; /* gets a line for each */
+};
+
+/* Of the running server, in one session, until one fails; -ENOENT: it does not run here. */
+static int ask_all(const struct hf_driver_request *request, const struct question *questions,
+                   size_t count, uint64_t until_ms);
 
 /* It serves on with the rules that it read before, and would not start with these; but for a rule
  * of connections that cannot come, which it passes over. */
 static const char bad_rules[] =
-    "SELECT pg_catalog.concat(error, '; line ', line_number, ' of ', coalesce("
+    "(SELECT pg_catalog.concat(error, '; line ', line_number, ' of ', coalesce("
     "pg_catalog.to_jsonb(r) ->> 'file_name', pg_catalog.current_setting('hba_file'))) FROM "
     "pg_catalog.pg_hba_file_rules r WHERE error NOT LIKE '%record cannot match because%' ORDER BY "
-    "line_number";
+    "line_number) UNION ALL SELECT pg_catalog.concat(pg_catalog.current_setting('hba_file'), "
+    "' has no rules') WHERE NOT EXISTS (SELECT FROM pg_catalog.pg_hba_file_rules)";
 
 static int settings(const struct hf_driver_request *request, uint64_t until_ms,
                     struct hf_strbuf *out)
@@ -103,7 +109,13 @@ static int settings(const struct hf_driver_request *request, uint64_t until_ms,
         r = try_settings(&asked, version, request->engine.degraded, until_ms, out);
     if (r < 0)
         return r;
-    r = ask_server(request, bad_rules, until_ms, out);
+    bool taken = out->length == before;
+    struct hf_strbuf HF_STRBUF_CLEANUP values;
+    hf_strbuf_init(&values);
+    const struct question questions[] = {{hf_postgresql_next_values, &values}, {bad_rules, out}};
+    r = ask_all(request, questions, 2, until_ms);
+    if (taken)
+        hf_postgresql_slips(request, values.data, out);
     return r == -ENOENT || geteuid() != 0 || out->length > before ? 0 : r;
 }
 
@@ -149,23 +161,8 @@ static const char read_libraries[] =
     "s.name IN ('shared_preload_libraries', 'session_preload_libraries') AND one <> '') libraries "
     "WHERE (pg_catalog.pg_stat_file(path, true)).size IS NOT NULL ORDER BY 1";
 
-/* A line for each row. */
-static enum hf_answer ask_rows(struct hf_connection *connection, const char *question,
-                               uint64_t until_ms, struct hf_strbuf *out)
-{
-    enum hf_answer answer = HF_ANSWER_YES;
-    for (unsigned row = 0; answer == HF_ANSWER_YES && (row == 0 || connection->value[0]); row++) {
-        char one[2048];
-        (void)snprintf(one, sizeof(one), "%s OFFSET %u LIMIT 1", question, row);
-        answer = hf_connection_ask(connection, one, until_ms);
-        if (answer == HF_ANSWER_YES && connection->value[0])
-            hf_strbuf_addf(out, "%s\n", connection->value);
-    }
-    return answer;
-}
-
-static int ask_server(const struct hf_driver_request *request, const char *question,
-                      uint64_t until_ms, struct hf_strbuf *out)
+static int ask_all(const struct hf_driver_request *request, const struct question *questions,
+                   size_t count, uint64_t until_ms)
 {
     char directory[HF_DRIVER_PATH_MAX];
     struct hf_connection connection;
@@ -179,11 +176,19 @@ static int ask_server(const struct hf_driver_request *request, const char *quest
     hf_connection_init(&connection);
     enum hf_answer answer =
         hf_connection_open(&connection, directory, engine->port, engine->user, until_ms);
-    if (answer == HF_ANSWER_YES)
-        answer = ask_rows(&connection, question, until_ms, out);
+    for (size_t q = 0; q < count && answer == HF_ANSWER_YES; q++) {
+        connection.rows = questions[q].rows;
+        answer = hf_connection_ask(&connection, questions[q].text, until_ms);
+    }
     hf_connection_close(&connection);
     int r = hf_process_borrow_uid(0);
     return answer == HF_ANSWER_YES ? r : -EIO;
+}
+
+static int ask_server(const struct hf_driver_request *request, const char *question,
+                      uint64_t until_ms, struct hf_strbuf *out)
+{
+    return ask_all(request, &(struct question){question, out}, 1, until_ms);
 }
 
 static int needs(const struct hf_driver_request *request, uint64_t until_ms, struct hf_strbuf *out)

@@ -11,6 +11,7 @@ driver_sources += files(
   'profile.c',
   'resize.c',
   'settings.c',
+  'slips.c',
   'start.c',
   'stop.c',
   'tablespaces.c',

@@ -53,6 +53,12 @@ int hf_postgresql_read_pidfile(const char *data, struct hf_postgresql_pidfile *r
 /* Major version that made the data directory. */
 int hf_postgresql_read_version(const char *data, unsigned *ret);
 
+/* Adds a line for each thing that its next start would end at, though its settings can be read.
+ * said: the running server's rows for hf_postgresql_next_values; "" = it did not answer. */
+extern const char hf_postgresql_next_values[];
+void hf_postgresql_slips(const struct hf_driver_request *request, const char *said,
+                         struct hf_strbuf *out);
+
 /* Looks at the places where the server keeps things for good. */
 void hf_postgresql_places(struct hf_server_places *places);
 

@@ -8,6 +8,7 @@ driver_sources += files(
   'progress.c',
   'server.c',
   'settings.c',
+  'slips.c',
   'start.c',
   'stop.c',
 )

@@ -9,8 +9,7 @@
 #include "driver/disk/mark.h"
 #include "driver/engines/server/server.h"
 
-/* PostgreSQL takes no key that others could read as well. */
-static bool is_open_key(const char *what, const char *path, const struct hf_process_user *user)
+bool hf_server_is_open_key(const char *what, const char *path, const struct hf_process_user *user)
 {
     struct stat found;
     if (!hf_engine_same_setting(what, "ssl_key_file") || stat(path, &found) < 0)
@@ -41,7 +40,7 @@ static void need_one(const struct hf_driver_request *request, const char *what, 
     if (error)
         hf_strbuf_addf(out, "%s %s: %s%s%s\n", what, path, strerror(error),
                        error == EACCES ? " for " : "", error == EACCES ? user.name : "");
-    else if (is_open_key(what, path, &user))
+    else if (hf_server_is_open_key(what, path, &user))
         hf_strbuf_addf(out, "%s %s: it must be of %s or root, and closed to others (chmod 600)\n",
                        what, path, user.name);
 }

@@ -21,4 +21,8 @@ void hf_server_need(const struct hf_driver_request *request, const char *what, c
 void hf_server_needs(const struct hf_driver_request *request, const char *const *names,
                      struct hf_strbuf *out);
 
+/* PostgreSQL takes no key that others could read as well. what: the setting that names it. */
+struct hf_process_user;
+bool hf_server_is_open_key(const char *what, const char *path, const struct hf_process_user *user);
+
 #endif

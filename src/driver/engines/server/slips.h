@@ -1,0 +1,37 @@
+/*
+ * slips.h - what ends the next start of a server that runs here, although its program takes the
+ * settings. A finding holds up moves, so only what is certain is one. For root's processes.
+ *
+ * Each function adds a line for what it finds. A relative path is one in the data directory.
+ */
+#ifndef HF_DRIVER_SERVER_SLIPS_H
+#define HF_DRIVER_SERVER_SLIPS_H
+
+#include <limits.h>
+
+#include "driver/engines/server/server.h"
+
+struct hf_slips {
+    const struct hf_driver_engine *engine;
+    struct hf_process_user user;
+    struct hf_strbuf *out;
+};
+
+/* False: nothing can be said; the server does not run here, or the caller is not root. */
+bool hf_slips_begin(struct hf_slips *slips, const struct hf_driver_request *request,
+                    struct hf_strbuf *out);
+
+void hf_slips_path(const struct hf_slips *slips, const char *path, char ret[PATH_MAX]);
+
+/* What a setting names must be there, for that mode of access(2); "" names nothing. False: it is
+ * not. */
+bool hf_slips_need(const struct hf_slips *slips, const char *setting, const char *path, int mode);
+
+/* If it is there, the server must be able to write it; "" = the data directory. False: it is not.
+ */
+bool hf_slips_own(const struct hf_slips *slips, const char *path);
+
+/* The server asks the kernel for so much in one piece. */
+void hf_slips_memory(const struct hf_slips *slips, const char *setting, double bytes);
+
+#endif
