@@ -15,6 +15,7 @@
 
 #include "daemon/daemon.h"
 #include "daemon/words/reply.h"
+#include "driver/engines/examine.h"
 
 #define ROUND_S 15u
 #define WHOLE_ROUNDS 20u
@@ -37,6 +38,7 @@ struct hf_examined {
     bool stops;     /* this node does */
     uint64_t after; /* stops that were decided after that one are its */
     bool looking[HF_INSTANCES_MAX];
+    bool whole[HF_INSTANCES_MAX]; /* what status still calls elsewhere was not, at the last look */
     struct one of[HF_INSTANCES_MAX];
 };
 
@@ -60,6 +62,27 @@ static struct one *one_of(struct hf_examined *examined, uint16_t i)
     return one;
 }
 
+/* What a move would leave on the node of these notes (looks.h); "" = nothing. */
+static const char *stays(const json_t *notes, const char *name)
+{
+    const json_t *all =
+        json_object_get(json_object_get(json_object_get(notes, "engines"), name), "elsewhere");
+    for (size_t k = 0; k < json_array_size(all); k++) {
+        const char *text = json_string_value(json_array_get(all, k));
+        if (text && !strstr(text, HF_EXAMINE_STAYED))
+            return text;
+    }
+    return "";
+}
+
+static const char *stays_here(const struct hf_examined *examined, uint16_t i)
+{
+    const struct hf_daemon *daemon = examined->daemon;
+    return runs_here(examined, i) ? stays(hf_notes_told(daemon->notes)[hf_core_self(daemon->core)],
+                                          hf_core_state(daemon->core)->spec.instances[i].name)
+                                  : "";
+}
+
 /* print: what is known of its files; 0 = all of it is to be looked at. */
 static void look(struct hf_examined *examined, uint16_t i, uint64_t print, uint32_t deadline_ms)
 {
@@ -74,6 +97,7 @@ static void look(struct hf_examined *examined, uint16_t i, uint64_t print, uint3
     hf_daemon_request(examined->daemon, &action, &request);
     request.op = HF_OP_ENGINE_RECHECK;
     request.print = print;
+    request.here = stays_here(examined, i)[0];
     examined->looking[i] = true;
     hf_pool_submit(examined->daemon->pool, &request);
 }
@@ -94,9 +118,23 @@ bool hf_examined_ask(struct hf_examined *examined, uint16_t i)
     return true;
 }
 
+static bool would_not_start(const struct one *one)
+{
+    return one->text[0] && !one->loses;
+}
+
 const char *hf_examined_slip(const struct hf_examined *examined, uint16_t i)
 {
-    return examined->of[i].loses ? "" : examined->of[i].text;
+    if (would_not_start(&examined->of[i]))
+        return examined->of[i].text;
+    return examined->whole[i] ? "" : stays_here(examined, i);
+}
+
+const char *hf_examined_told(const json_t *notes, const char *name)
+{
+    const json_t *one = json_object_get(json_object_get(notes, "examined"), name);
+    const char *text = json_string_value(json_object_get(one, "text"));
+    return text && !json_is_true(json_object_get(one, "loses")) ? text : stays(notes, name);
 }
 
 /* ---- A stop of this node ---- */
@@ -115,7 +153,7 @@ static void tell_stops(struct hf_examined *examined)
 {
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
         struct one *one = &examined->of[i];
-        if (examined->looking[i] || !hf_examined_slip(examined, i)[0] ||
+        if (examined->looking[i] || !would_not_start(one) ||
             !hf_asked_note_stop(examined->daemon->asked, i, examined->after))
             continue;
         hf_log("%s is stopped with this node, and would not start again: %s", one->name, one->text);
@@ -154,11 +192,12 @@ bool hf_examined_looked(struct hf_examined *examined, const struct hf_driver_rep
     if (reply->op != HF_OP_ENGINE_RECHECK)
         return false;
     examined->looking[i] = false;
+    examined->whole[i] = reply->status == HF_DRV_OK && reply->recheck.whole;
     if (reply->status != HF_DRV_OK || reply->recheck.same ||
         !(examined->stops || runs_here(examined, i)))
         return true;
     struct one *one = one_of(examined, i);
-    bool mended = reply->recheck.starts && one->text[0] && !one->loses;
+    bool mended = reply->recheck.starts && would_not_start(one);
     if (!reply->text[0] && !reply->recheck.print && !mended) { /* not all could be asked */
         one->print = 0;
         return true;

@@ -30,8 +30,12 @@ bool hf_examined_looked(struct hf_examined *examined, const struct hf_driver_rep
  * here. */
 bool hf_examined_ask(struct hf_examined *examined, uint16_t instance);
 
-/* Why it would not start again, as far as is known; "" = nothing speaks against it. */
+/* Why it is not to be moved, as far as is known: it would not start again, or leave data behind.
+ * "" = nothing speaks against it. */
 const char *hf_examined_slip(const struct hf_examined *examined, uint16_t instance);
+
+/* The same by what its owner told last (notes.h); the text is of those notes. */
+const char *hf_examined_told(const json_t *notes, const char *name);
 
 /* What runs here will be stopped whatever is found: then that stands in the log, and in history. */
 void hf_examined_stop(struct hf_examined *examined);

@@ -3,8 +3,9 @@
  *
  * Happy path: a question to all nodes; whoever runs one of them tells what its engine says:
  * nothing, and the command goes on. Failure modes: a node of an older version does not know the
- * question, and is not asked; no answer comes in time -> the command goes on, as it does without
- * quorum, which refuses it anyway. What was to be moved runs elsewhere by then -> it is left there.
+ * question, and is not asked; no answer comes in time -> what that node told last counts. Without
+ * quorum the command goes on, to be refused. What was to be moved runs elsewhere by then -> it is
+ * left there.
  */
 #include "daemon/rehearse.h"
 
@@ -16,6 +17,7 @@
 #include "daemon/examined.h"
 #include "daemon/gather/said.h"
 #include "daemon/words/reply.h"
+#include "driver/engines/examine.h"
 
 #define WAITING_MAX 8u
 #define ANSWER_S 8u
@@ -136,6 +138,36 @@ static void go_on(struct hf_rehearse *rehearse, struct waiting *waiting)
     json_decref(command);
 }
 
+static json_t *refusal_for(const char *name, const char *text)
+{
+    if (strstr(text, HF_EXAMINE_STAYS))
+        return hf_control_errorf(
+            "data-elsewhere",
+            "Correct that first. With --force it goes without that, and may start nowhere.",
+            "%s stays where it is: %s", name, text);
+    return hf_control_errorf("would-not-start",
+                             "Correct that first. With --force it is stopped, and starts nowhere "
+                             "until that is corrected.",
+                             "%s stays where it is: it would not start again: %s", name, text);
+}
+
+/* A node that is too busy to look has not withdrawn what status says. */
+static void end_unanswered(struct hf_rehearse *rehearse, struct waiting *waiting)
+{
+    json_t *const *told = hf_notes_told(rehearse->daemon->notes);
+    const char *name = NULL;
+    json_t *node = NULL;
+    json_object_foreach(waiting->left, name, node)
+    {
+        const char *text = hf_examined_told(told[json_integer_value(node)], name);
+        if (text[0]) {
+            refuse(rehearse, waiting, refusal_for(name, text));
+            return;
+        }
+    }
+    go_on(rehearse, waiting);
+}
+
 static void take_answer(struct hf_rehearse *rehearse, unsigned node, const char *name,
                         const char *text)
 {
@@ -146,12 +178,7 @@ static void take_answer(struct hf_rehearse *rehearse, unsigned node, const char 
             continue;
         (void)json_object_del(waiting->left, name);
         if (text[0])
-            refuse(rehearse, waiting,
-                   hf_control_errorf(
-                       "would-not-start",
-                       "Correct that first. With --force it is stopped, and starts nowhere until "
-                       "that is corrected.",
-                       "%s stays where it is: it would not start again: %s", name, text));
+            refuse(rehearse, waiting, refusal_for(name, text));
         else if (!json_object_size(waiting->left))
             go_on(rehearse, waiting);
     }
@@ -165,7 +192,7 @@ void hf_rehearse_follow(struct hf_rehearse *rehearse)
             continue;
         drop_silent(rehearse, waiting->left);
         if (!json_object_size(waiting->left) || ++waiting->seconds >= ANSWER_S)
-            go_on(rehearse, waiting);
+            end_unanswered(rehearse, waiting);
     }
 }
 

@@ -105,7 +105,7 @@ struct hf_driver_request {
     bool reserve;  /* its disks are taken by reservation; else another fence stands before that */
     bool wanted;   /* people want it served */
     bool barred;   /* this node may not run it: what its disks are called may be others here */
-    bool here;     /* uses, engine look: it runs on this node */
+    bool here;     /* uses, engine look: it runs on this node. Recheck: its places, too */
     bool again;    /* address-keep: the neighbours are told also if they know */
     uint32_t disk_count;
     struct hf_driver_disk disks[HF_DRIVER_DISKS_MAX];

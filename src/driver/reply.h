@@ -111,6 +111,7 @@ struct hf_driver_reply {
             bool same;      /* as in the request: nothing was asked, the last answer holds */
             bool starts;    /* it was asked, and would start again */
             bool loses;     /* the same, and may lose what it acknowledged */
+            bool whole;     /* its places were looked at, and a move would leave nothing behind */
         } recheck;
         struct {
             uint32_t silent_ms; /* HF_DRV_NO_ANSWER: dead for so long. HF_DRV_SLOW: none is written

@@ -241,7 +241,7 @@ const struct hf_check hf_checks_engine[] = {
      .run = hf_rule_engine_settings},
     {"engine.places", "All that the engine writes for good is on the instance's disks",
      "What is on a disk of the node stays behind at a failover: it is lost, or the database does "
-     "not start. Holdfast does not start it like that, either.",
+     "not start. Holdfast moves it only with --force.",
      "Stop the instance, and move the place to one of its disks, or give it another disk.",
      .run = hf_rule_engine_places},
     {"engine.files", "The files that the engine reads are on the instance's disks",

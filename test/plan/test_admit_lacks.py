@@ -33,6 +33,17 @@ class CouldNot(test_admit.Case):
             self.assertIn("msgbox has no place without db1", out, err)
             self.assertEqual(daemon.acted(), [])
 
+    def test_what_would_start_nowhere_else(self):
+        for code, ties in (("would-not-start", True), ("data-elsewhere", True), ("not-durable", False)):
+            status = test_admit.status_of()
+            status["warnings"] = [{"code": code, "instance": "msgbox", "node": "db1", "text": "a slip"}]
+            with self.subTest(code), self.daemon(status=status) as daemon:
+                for command, words, told in ((["plan"], "db1 leaves out msgbox", ties),
+                                             (["upgrade-check", "db1"], "! a slip", ties),
+                                             (["upgrade-check", "db2"], "a slip", False)):
+                    _, out, err = test_admit.holdfast(daemon.path, *command)
+                    self.assertEqual(words in out, told, out + err)
+
 
 if __name__ == "__main__":
     test_admit.HOLDFAST = str(Path(sys.argv.pop(1)).resolve())

@@ -304,6 +304,13 @@ static void what_a_failover_would_lose_or_miss(void **unused)
         assert_null(strstr(str(json_array_get(warnings, i), "text"), "of before"));
     json_decref(warnings);
 
+    json_decref(notes[owner]);
+    notes[owner] =
+        told("{\"engines\":{\"msgbox\":{\"elsewhere\":[\"log_bin: /b is on no disk\"]}}}");
+    warnings = hf_status_warnings_json(&input);
+    assert_null(strstr(str(by(warnings, "code", "data-elsewhere"), "hint"), "TABLE"));
+    json_decref(warnings);
+
     json_decref(notes[DB2]);
     notes[DB2] =
         told("{\"engines\":{\"msgbox\":{\"lacks\":[7,{}]},\"main\":[]}}"); /* another version's */

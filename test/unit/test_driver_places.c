@@ -293,7 +293,7 @@ static void test_tablespace_with_tables(void **state)
         assert_int_equal(server_stop(&request, HF_STOP_KILL).status, HF_DRV_OK);
         expect_refusal(&request, "the tablespace", "/fast");
         shell("rm -r %s/fast", own);
-        expect_refusal(&request, "the tablespace", "/fast");
+        expect_refusal(&request, "the tablespace", "stayed on a node that served before");
         shell("install -d -o " SERVER_USER " -m 700 %s/fast", own);
         expect_refusal(&request, "the tablespace", "/fast");
     }

@@ -16,6 +16,7 @@
 #include "daemon/examined.h"
 #include "daemon/looks.h"
 #include "daemon/uses.h"
+#include "driver/engines/examine.h"
 #include "test_control_world.h"
 
 #define QUEUED_MAX 16u
@@ -30,6 +31,7 @@ static struct {
     struct hf_driver_request looks[HF_INSTANCES_MAX];
     unsigned look_count, gone_on;
     bool starts; /* its settings could be asked */
+    bool whole;  /* nothing of it is elsewhere */
     json_t *refusal;
     bool stopped; /* history has it */
     unsigned noted;
@@ -269,6 +271,7 @@ static void looked(const char *text, uint64_t print)
         struct hf_driver_reply reply = {.id = world.looks[l].id, .op = HF_OP_ENGINE_RECHECK};
         reply.recheck.print = print;
         reply.recheck.starts = world.starts;
+        reply.recheck.whole = world.whole;
         (void)snprintf(reply.text, sizeof(reply.text), "%s", text);
         assert_true(hf_notes_looked(world.daemon.notes, &reply));
         hf_rehearse_looked(world.daemon.rehearse, (uint16_t)(reply.id & 0xffff));
@@ -364,6 +367,53 @@ static void nothing_found_goes_on(void **state)
     assert_false(command("{\"verb\":\"offline\",\"instance\":\"msgbox\"}"));
     assert_false(
         command("{\"verb\":\"move\",\"instance\":\"msgbox\",\"node\":\"db2\",\"force\":true}"));
+}
+
+#define DRAIN "{\"verb\":\"drain\",\"node\":\"db3\"}"
+
+static void expect_refusal(const char *code)
+{
+    assert_int_equal(world.gone_on, 0);
+    assert_string_equal(str(json_object_get(world.refusal, "error"), "code"), code);
+    json_decref(world.refusal);
+    world.refusal = NULL;
+}
+
+static void what_is_known_holds_without_an_answer(void **state)
+{
+    (void)state;
+    assert_true(command(MOVE));
+    looked(SLIP, 5);
+    expect_refusal("would-not-start");
+    assert_true(command(DRAIN));
+    seconds(8);
+    expect_refusal("would-not-start");
+}
+
+static void tell_elsewhere(const char *text)
+{
+    (void)json_object_set_new(hf_notes_told(world.daemon.notes)[DB3], "engines",
+                              json_pack("{s:{s:[s]}}", "msgbox", "elsewhere", text));
+}
+
+static void no_data_is_left_behind(void **state)
+{
+    (void)state;
+    tell_elsewhere("the table /var/a: " HF_EXAMINE_STAYS);
+    assert_true(command(DRAIN));
+    assert_true(world.looks[0].here);
+    looked("", 5);
+    expect_refusal("data-elsewhere");
+    world.whole = true; /* mended just now */
+    assert_true(command(MOVE));
+    looked("", 5);
+    assert_int_equal(world.gone_on, 1);
+    world.whole = false;
+    tell_elsewhere("the table /var/a: " HF_EXAMINE_STAYED); /* it may go back there */
+    assert_true(command(MOVE));
+    assert_false(world.looks[0].here);
+    looked("", 5);
+    assert_int_equal(world.gone_on, 2);
 }
 
 /* It waited while its instance failed over: that is not stopped once more. */
@@ -535,6 +585,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(many_findings_silence_nobody, begin, end),
         cmocka_unit_test_setup_teardown(what_a_command_stops, begin, end),
         cmocka_unit_test_setup_teardown(a_failure_goes_with_its_configuration, begin, end),
+        cmocka_unit_test_setup_teardown(what_is_known_holds_without_an_answer, begin, end),
+        cmocka_unit_test_setup_teardown(no_data_is_left_behind, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

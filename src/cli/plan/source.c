@@ -124,6 +124,26 @@ void hf_plan_take_status(const json_t *data, struct hf_plan_input *input)
     json_array_foreach(json_object_get(data, "instances"), i, json) take_instance(json, input);
 }
 
+bool hf_plan_is_tie(const json_t *warning)
+{
+    const char *code = hf_json_str(warning, "code");
+    return strcmp(code, "would-not-start") == 0 || strcmp(code, "data-elsewhere") == 0;
+}
+
+/* For the verdict alone: a move or a drain is the daemon's to refuse, which looks anew. */
+static void take_ties(const json_t *data, struct hf_plan_input *input)
+{
+    size_t k = 0;
+    const json_t *warning = NULL;
+    json_array_foreach(json_object_get(data, "warnings"), k, warning)
+    {
+        int i = hf_plan_find_instance(input, hf_json_str(warning, "instance"));
+        for (unsigned n = 0; i >= 0 && hf_plan_is_tie(warning) && n < input->n_nodes; n++)
+            if ((int)n != input->instances[i].now)
+                hf_plan_input_unable(&input->instances[i], n);
+    }
+}
+
 int hf_plan_from_replies(const json_t *configuration, const json_t *status,
                          struct hf_plan_input *input)
 {
@@ -145,6 +165,8 @@ int hf_plan_from_cluster(struct hf_plan_input *input)
         code = hf_answer_get(json_pack("{s:s}", "verb", "status"), &status);
     if (code == HF_EXIT_OK)
         code = hf_plan_from_replies(configuration, status, input);
+    if (code == HF_EXIT_OK)
+        take_ties(json_object_get(status, "data"), input);
     json_decref(status);
     json_decref(configuration);
     return code;

@@ -94,6 +94,17 @@ static void check_settled(struct looking *look)
         note(look, "instances", true, "every instance is online");
 }
 
+static void check_ties(struct looking *look)
+{
+    size_t i = 0;
+    const json_t *warning = NULL;
+    json_array_foreach(json_object_get(look->data, "warnings"), i, warning)
+    {
+        if (hf_plan_is_tie(warning) && strcmp(hf_json_str(warning, "node"), look->name) == 0)
+            note(look, "instances", false, "%s", hf_json_str(warning, "text"));
+    }
+}
+
 static void check_places(struct looking *look)
 {
     const struct hf_plan_case *now = &look->plan->cases[0];
@@ -197,6 +208,7 @@ static int answer(struct looking *look, bool json)
     check_quorum(look);
     check_others(look);
     check_settled(look);
+    check_ties(look);
     check_places(look);
     check_formats(look, &older);
     next_step(look, older.data, &next);

@@ -3,10 +3,12 @@
  * (daemon/looks.c): said while it runs and nothing has failed.
  */
 #include <stdio.h>
+#include <string.h>
 
 #include "base/strbuf.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
+#include "driver/engines/examine.h"
 
 static const json_t *told(const struct hf_status_input *input, uint16_t instance, uint8_t node,
                           const char *word)
@@ -14,6 +16,20 @@ static const json_t *told(const struct hf_status_input *input, uint16_t instance
     const json_t *engines = json_object_get(hf_status_notes_of(input, node), "engines");
     const char *name = input->state->spec.instances[instance].name;
     return json_object_get(json_object_get(engines, name), word);
+}
+
+#define SOON "Do it soon: no other node has it, and move and drain are refused. "
+
+static const char *advice(const char *text)
+{
+    if (strstr(text, HF_EXAMINE_STAYED))
+        return "Clients miss it now. Move the instance back first: holdfast history tells where it "
+               "ran.";
+    if (strstr(text, "the tablespace ") == text)
+        return SOON "Tables can move while it serves: ALTER TABLE ... SET TABLESPACE pg_default.";
+    if (strstr(text, "the table ") == text)
+        return SOON "Copy its rows into a table without DATA DIRECTORY, and drop it.";
+    return SOON "Take the instance offline, move the files, and correct the setting or link.";
 }
 
 /* What is written there is lost at a power cut, and the next start is refused. */
@@ -28,9 +44,7 @@ static void warn_elsewhere(const struct hf_status_input *input, json_t *list, ui
         const char *text = json_string_value(one);
         json_t *warning = hf_warning(list, "data-elsewhere", "%s: %s", spec->instances[i].name,
                                      text ? text : "something is not on its disks");
-        hf_warning_hint(warning, "Do it soon: no other node has it, and the next start may be "
-                                 "refused. Tables can move while it serves, as in ALTER TABLE ... "
-                                 "SET TABLESPACE pg_default; for the rest stop the instance.");
+        hf_warning_hint(warning, advice(text ? text : ""));
         (void)json_object_set_new(warning, "instance", hf_json_instance(spec, i));
         (void)json_object_set_new(warning, "node", hf_json_node(spec, owner));
     }

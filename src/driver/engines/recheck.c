@@ -96,6 +96,14 @@ static void tell(struct hf_strbuf *found, struct hf_driver_reply *reply)
     (void)snprintf(reply->text, sizeof(reply->text), "%s", length ? found->data : "");
 }
 
+static bool is_whole(const struct hf_driver_request *request, uint64_t until_ms)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP found;
+    hf_strbuf_init(&found);
+    return hf_engine_examine(request, HF_EXAMINE_PLACES, until_ms, &found) == 0 &&
+           !strstr(found.data, HF_EXAMINE_STAYS);
+}
+
 void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
     static const enum hf_examination order[] = {HF_EXAMINE_SETTINGS, HF_EXAMINE_DURABLE};
@@ -113,6 +121,8 @@ void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver
             reply->recheck.starts = !found.length;
         reply->recheck.loses = found.length && order[i] == HF_EXAMINE_DURABLE;
     }
+    reply->recheck.whole =
+        request->here && is_whole(request, hf_driver_eighths(request, began_ms, 7));
     if (print_of(&request->engine) != print) {
         reply->recheck.print = 0;
         reply->recheck.starts = false;

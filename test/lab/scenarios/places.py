@@ -87,6 +87,8 @@ def test_of_one_node(world):
 
     told = _wait_warning(world, "data-elsewhere", "msgbox", kept)
     expect(told["node"] == "db1" and "SET TABLESPACE" in told["hint"], f"where, and what to do: {told}")
+    done = world.cluster.attempt("db2", "drain", "db1", "--yes")
+    expect(done.rc == 1 and kept in done.err and world.serves("db1", "msgbox"), f"it is not left behind: {done}")
     seen = _places(world)
     expect(len(seen) == 1 and seen[0]["node"] == "db1" and kept in seen[0]["text"],
            f"validate says the same, and nothing of the other one: {seen}")

@@ -153,7 +153,7 @@ static void look_at_table(struct hf_server_places *places, const char *database,
         return;
     path[strcspn(path, "\r\n")] = '\0';
     if (path[0] == '/')
-        hf_server_places_look(places, "the table", path);
+        hf_server_places_look_made(places, "the table", path);
 }
 
 static void look_at_database(struct hf_server_places *places, const char *database)

@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "driver/engines/examine.h"
+
 /* A kernel that does not tell (before 5.8) is believed. */
 static bool is_mount_point(const char *path)
 {
@@ -82,7 +84,7 @@ static void resolve(const char *path, char *ret)
         ret[0] = '\0';
 }
 
-void hf_server_places_look(struct hf_server_places *places, const char *what, const char *path)
+static void look(struct hf_server_places *places, const char *what, const char *path, bool was_made)
 {
     char full[PATH_MAX], real[PATH_MAX];
     bool whole = path[0] == '/';
@@ -91,10 +93,20 @@ void hf_server_places_look(struct hf_server_places *places, const char *what, co
     if (hf_server_places_has(places, full))
         return;
     resolve(full, real);
-    hf_strbuf_addf(places->out,
-                   "%s %s %s%s on no disk of the instance: a takeover would lose it. Move it below "
-                   "%s\n",
-                   what, full, real[0] ? "leads to " : "is", real[0] ? real : "", places->mount);
+    bool missing = (was_made || real[0]) && access(full, F_OK) < 0 && errno == ENOENT;
+    hf_strbuf_addf(places->out, "%s %s %s%s on no disk of the instance: %s. Move it below %s\n",
+                   what, full, real[0] ? "leads to " : "is", real[0] ? real : "",
+                   missing ? HF_EXAMINE_STAYED : HF_EXAMINE_STAYS, places->mount);
+}
+
+void hf_server_places_look(struct hf_server_places *places, const char *what, const char *path)
+{
+    look(places, what, path, false);
+}
+
+void hf_server_places_look_made(struct hf_server_places *places, const char *what, const char *path)
+{
+    look(places, what, path, true);
 }
 
 int hf_server_files(const struct hf_driver_request *request, hf_server_ask_fn ask,
