@@ -27,7 +27,7 @@ struct one {
     char name[HF_NAME_MAX]; /* another instance's when the name is */
     uint64_t print;         /* 0 = all of it is to be looked at */
     unsigned looks;         /* since that was done */
-    bool loses;
+    bool loses, in_part;
     char text[HF_DRIVER_TEXT_MAX];
 };
 
@@ -39,6 +39,7 @@ struct hf_examined {
     uint64_t after; /* stops that were decided after that one are its */
     bool looking[HF_INSTANCES_MAX];
     bool whole[HF_INSTANCES_MAX]; /* what status still calls elsewhere was not, at the last look */
+    uint32_t doubts[HF_INSTANCES_MAX]; /* of its probe, when they were looked into */
     struct one of[HF_INSTANCES_MAX];
 };
 
@@ -110,6 +111,15 @@ static void look_again(struct hf_examined *examined, uint16_t i)
     look(examined, i, whole ? 0 : one->print, DEADLINE_MS);
 }
 
+void hf_examined_probed(struct hf_examined *examined, uint16_t i, uint32_t doubts)
+{
+    if (doubts == examined->doubts[i] || examined->looking[i] || !runs_here(examined, i))
+        return;
+    examined->doubts[i] = doubts;
+    one_of(examined, i)->print = 0;
+    look(examined, i, 0, DEADLINE_MS);
+}
+
 bool hf_examined_ask(struct hf_examined *examined, uint16_t i)
 {
     if (i >= HF_INSTANCES_MAX || !runs_here(examined, i))
@@ -120,7 +130,7 @@ bool hf_examined_ask(struct hf_examined *examined, uint16_t i)
 
 static bool would_not_start(const struct one *one)
 {
-    return one->text[0] && !one->loses;
+    return one->text[0] && !one->loses && !one->in_part;
 }
 
 const char *hf_examined_slip(const struct hf_examined *examined, uint16_t i)
@@ -208,11 +218,13 @@ bool hf_examined_looked(struct hf_examined *examined, const struct hf_driver_rep
     (void)snprintf(one->text, sizeof(one->text), "%s", reply->text);
     one->print = reply->recheck.print;
     one->loses = reply->recheck.loses;
+    one->in_part = reply->recheck.in_part;
     if (*ret_news)
         hf_log("%s: %s%s", name,
-               !one->text[0] ? "nothing speaks against its next start any more"
-               : one->loses  ? "it may lose what it acknowledged: "
-                             : "it would not start again: ",
+               !one->text[0]  ? "nothing speaks against its next start any more"
+               : one->loses   ? "it may lose what it acknowledged: "
+               : one->in_part ? "it serves only in part: "
+                              : "it would not start again: ",
                one->text);
     return true;
 }
@@ -223,9 +235,10 @@ json_t *hf_examined_json(const struct hf_examined *examined)
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct one *one = &examined->of[i];
         if (one->text[0] && runs_here(examined, i))
-            (void)json_object_set_new(
-                all, one->name,
-                json_pack("{s:b, s:o}", "loses", one->loses, "text", hf_control_text(one->text)));
+            (void)json_object_set_new(all, one->name,
+                                      json_pack("{s:b, s:o}", "loses", one->loses,
+                                                one->in_part ? "in_part" : "text",
+                                                hf_control_text(one->text)));
     }
     return all;
 }

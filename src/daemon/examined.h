@@ -26,6 +26,9 @@ void hf_examined_follow(struct hf_examined *examined);
 bool hf_examined_looked(struct hf_examined *examined, const struct hf_driver_reply *reply,
                         bool *ret_news);
 
+/* An answer of its probe: where that has new doubts, all of it is looked at. */
+void hf_examined_probed(struct hf_examined *examined, uint16_t instance, uint32_t doubts);
+
 /* Somebody waits for a look at all of it, which hf_examined_looked ends. False: it does not run
  * here. */
 bool hf_examined_ask(struct hf_examined *examined, uint16_t instance);
@@ -40,7 +43,8 @@ const char *hf_examined_told(const json_t *notes, const char *name);
 /* What runs here will be stopped whatever is found: then that stands in the log, and in history. */
 void hf_examined_stop(struct hf_examined *examined);
 
-/* {"msgbox":{"loses":false,"text":"..."}}, for the other nodes. */
+/* {"msgbox":{"loses":false,"text":"..."}}, for the other nodes; "in_part" in place of "text" where
+ * it would start again, and serves only in part. */
 json_t *hf_examined_json(const struct hf_examined *examined);
 
 #endif

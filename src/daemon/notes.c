@@ -303,6 +303,8 @@ void hf_notes_replied(struct hf_notes *notes, uint16_t instance,
     for (unsigned d = 0; reply->op == HF_OP_DISK_CHECK && d < HF_DRIVER_DISKS_MAX; d++)
         if (reply->room[d].bytes)
             note_room(notes, &noted->rooms[d], &reply->room[d]);
+    if (reply->op == HF_OP_ENGINE_PROBE && reply->more)
+        hf_examined_probed(notes->examined, instance, reply->probe.doubts);
     if (!is_step(reply->op) || reply->status == HF_DRV_NEWER) /* that one is tried again at once */
         return;
     if (reply->status == HF_DRV_OK) {

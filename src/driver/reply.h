@@ -112,7 +112,11 @@ struct hf_driver_reply {
             bool starts;    /* it was asked, and would start again */
             bool loses;     /* the same, and may lose what it acknowledged */
             bool whole;     /* its places were looked at, and a move would leave nothing behind */
+            bool in_part;   /* text: it would start again, and serves only in part */
         } recheck;
+        struct {
+            uint32_t doubts; /* a print of settings that are worth a recheck; 0 = none is */
+        } probe;
         struct {
             uint32_t silent_ms; /* HF_DRV_NO_ANSWER: dead for so long. HF_DRV_SLOW: none is written
                                    for so long, and the disk answers; 0 = none was ever seen */

@@ -267,6 +267,11 @@ static void engines_that_would_not_start_again(void **unused)
     assert_null(strstr(str(by(warnings, "code", "not-durable"), "hint"), "serves until"));
     json_decref(warnings);
     json_decref(notes[DB3]);
+    notes[DB3] = told("{\"examined\":{\"msgbox\":{\"in_part\":\"it takes no writes\"}}}");
+    warnings = hf_status_warnings_json(&input);
+    assert_true(count(warnings, "serves-in-part") == 1 && !count(warnings, "would-not-start"));
+    json_decref(warnings);
+    json_decref(notes[DB3]);
     notes[DB3] = told("{\"examined\":[\"msgbox\"]}"); /* another version's */
     warnings = hf_status_warnings_json(&input);
     assert_int_equal(count(warnings, "would-not-start") + count(warnings, "not-durable"), 0);

@@ -213,6 +213,20 @@ static void test_slips_that_only_a_start_shows(void **state)
         mariadb_settings(&slipped, cases[c][0]);
         expect_found(&slipped, HF_EXAMINE_SETTINGS, cases[c][1]);
     }
+    mariadb_query(&request, "CREATE DATABASE restored", NULL, 0, NULL);
+    expect_found(&request, HF_EXAMINE_SERVES, "");
+    give(&request, "restored", "root"); /* it starts, and has no such tables */
+    expect_found(&request, HF_EXAMINE_SERVES, "/restored (chown -R ");
+    expect_found(&request, HF_EXAMINE_SETTINGS, "");
+    give(&request, "restored", request.engine.user);
+    struct hf_driver_reply reply = {0};
+    request.deadline_ms = 60000;
+    request.here = true;
+    request.disk_count = 1; /* a mount that has nothing of it */
+    (void)snprintf(request.disks[0].mount, sizeof(request.disks[0].mount), "/proc");
+    hf_engine_recheck(&request, &reply);
+    assert_true(reply.recheck.starts && !reply.recheck.whole);
+    request.disk_count = 0;
     give(&request, "ibdata1", "root");
     expect_found(&request, HF_EXAMINE_SETTINGS, "/ibdata1 (chown -R ");
     mariadb_must_stop(&request);
@@ -267,6 +281,12 @@ static void test_settings_of_plugins(void **state)
     assert_int_equal(unlink(path), 0);
 }
 
+static int until_doubts(void *user, const struct hf_driver_reply *reply)
+{
+    assert_true(++*(unsigned *)user < 600);
+    return reply->probe.doubts ? -EPIPE : 0;
+}
+
 static void test_lost_commits_are_told(void **state)
 {
     struct hf_driver_request request = mariadb_request();
@@ -281,6 +301,9 @@ static void test_lost_commits_are_told(void **state)
     expect_found(&request, HF_EXAMINE_DURABLE, "");
     mariadb_query(&request, "SET GLOBAL sync_binlog = 0", NULL, 0, NULL);
     expect_found(&request, HF_EXAMINE_DURABLE, "sync_binlog is 0 (SQL)");
+    unsigned turns = 0;
+    request.interval_ms = request.log_interval_ms = 50;
+    hf_mariadb_probe(&request, until_doubts, &turns);
     mariadb_must_stop(&request);
     mariadb_write(path, "[mysqld]\ninnodb_flush_log_at_trx_commit=0\n");
     (void)mariadb_must_start(&request);

@@ -106,6 +106,11 @@ static void test_lost_commits_are_told(void **state)
     server_query(&request, "alter role hasty set synchronous_commit = off", NULL, 0);
     expect_found(&request, HF_EXAMINE_DURABLE,
                  "synchronous_commit=off for role hasty in database any\n");
+    request.interval_ms = request.log_interval_ms = 50;
+    struct server_probe probe = server_probe(&request);
+    for (unsigned turn = 0; !server_probe_expect(&probe, HF_DRV_OK).probe.doubts; turn++)
+        assert_true(turn < 600);
+    server_probe_end(&probe);
     server_query(&request, "drop role hasty", NULL, 0);
     server_must_stop(&request);
     server_write(&request, "postgresql.auto.conf", "fsync = off\nfull_page_writes = off\n");
@@ -201,6 +206,19 @@ static void test_slips_that_only_a_start_shows(void **state)
     server_write(&request, "postgresql.auto.conf", "");
 }
 
+static void test_a_standby_of_nobody_is_told(void **state)
+{
+    struct hf_driver_request request = server_request('a');
+    (void)state;
+    server_write(&request, "standby.signal", "");
+    (void)server_must_start(&request);
+    struct hf_driver_reply reply = look(&request);
+    assert_true(reply.recheck.in_part && strstr(reply.text, "takes no writes"));
+    server_query(&request, "SELECT pg_promote()", NULL, 0);
+    expect_found(&request, HF_EXAMINE_SERVES, "");
+    server_must_stop(&request);
+}
+
 static int keep(void *user, const struct hf_driver_reply *reply)
 {
     *(struct hf_driver_reply *)user = *reply;
@@ -246,6 +264,7 @@ static int tests(void)
         cmocka_unit_test_teardown(test_rules_are_tried, end_servers),
         cmocka_unit_test_teardown(test_lost_commits_are_told, end_servers),
         cmocka_unit_test_teardown(test_a_slip_is_seen_while_it_serves, end_servers),
+        cmocka_unit_test_teardown(test_a_standby_of_nobody_is_told, end_servers),
         cmocka_unit_test_teardown(test_slips_that_only_a_start_shows, end_servers),
     };
     return cmocka_run_group_tests(all, NULL, NULL);

@@ -416,6 +416,18 @@ static void no_data_is_left_behind(void **state)
     assert_int_equal(world.gone_on, 2);
 }
 
+static void new_doubts_of_the_probe_are_looked_into(void **state)
+{
+    struct hf_driver_reply reply = {.op = HF_OP_ENGINE_PROBE, .more = true};
+    (void)state;
+    for (unsigned turn = 0; turn < 4; turn++) {
+        reply.probe.doubts = turn / 2;
+        hf_notes_replied(world.daemon.notes, MSGBOX, &reply);
+        assert_int_equal(world.look_count, turn == 2);
+        looked("", 5);
+    }
+}
+
 /* It waited while its instance failed over: that is not stopped once more. */
 static void a_move_does_not_follow_a_failover(void **state)
 {
@@ -587,6 +599,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_failure_goes_with_its_configuration, begin, end),
         cmocka_unit_test_setup_teardown(what_is_known_holds_without_an_answer, begin, end),
         cmocka_unit_test_setup_teardown(no_data_is_left_behind, begin, end),
+        cmocka_unit_test_setup_teardown(new_doubts_of_the_probe_are_looked_into, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

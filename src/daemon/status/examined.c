@@ -8,14 +8,28 @@
 #include "daemon/words/json.h"
 
 /* NULL = nothing speaks against it. */
-static const char *found(const struct hf_status_input *input, uint16_t i, bool *ret_loses)
+static const json_t *told(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_instance_state *now = &input->state->instances[i];
     const json_t *one =
         json_object_get(json_object_get(hf_status_notes_of(input, now->owner), "examined"),
                         input->state->spec.instances[i].name);
-    *ret_loses = json_is_true(json_object_get(one, "loses"));
-    return now->phase == HF_ONLINE ? json_string_value(json_object_get(one, "text")) : NULL;
+    return now->phase == HF_ONLINE ? one : NULL;
+}
+
+static void warn_in_part(const struct hf_status_input *input, json_t *list, uint16_t i)
+{
+    const struct hf_spec *spec = &input->state->spec;
+    const char *text = json_string_value(json_object_get(told(input, i), "in_part"));
+    if (!text)
+        return;
+    json_t *warning = hf_warning(list, "serves-in-part", "%s serves only in part: %s",
+                                 spec->instances[i].name, text);
+    hf_warning_hint(warning,
+                    "A restore may leave it so. Correct that where it runs: no move does.");
+    (void)json_object_set_new(warning, "instance", hf_json_instance(spec, i));
+    (void)json_object_set_new(warning, "node",
+                              hf_json_node(spec, input->state->instances[i].owner));
 }
 
 void hf_warn_examined(const struct hf_status_input *input, json_t *list, uint16_t instance)
@@ -23,9 +37,10 @@ void hf_warn_examined(const struct hf_status_input *input, json_t *list, uint16_
     const struct hf_spec *spec = &input->state->spec;
     const char *name = spec->instances[instance].name;
     uint8_t owner = input->state->instances[instance].owner;
-    bool loses;
-    const char *text = found(input, instance, &loses);
+    bool loses = json_is_true(json_object_get(told(input, instance), "loses"));
+    const char *text = json_string_value(json_object_get(told(input, instance), "text"));
     char hint[HF_NAME_MAX + 200];
+    warn_in_part(input, list, instance);
     if (!text)
         return;
     json_t *warning =

@@ -17,6 +17,7 @@ enum hf_examination {
     HF_EXAMINE_FILES,    /* which files does that read that are not on the instance's disks? */
     HF_EXAMINE_NEEDS,    /* the same, with libraries and folders for temporary files */
     HF_EXAMINE_LACKS,    /* which of those that it needs does this node not have for it? */
+    HF_EXAMINE_SERVES,   /* what does the running server keep from clients, though it answers? */
 };
 
 /* How a comment of the configuration begins by which a daemon tells `holdfast inspect facts` what

@@ -106,20 +106,22 @@ static bool is_whole(const struct hf_driver_request *request, uint64_t until_ms)
 
 void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
-    static const enum hf_examination order[] = {HF_EXAMINE_SETTINGS, HF_EXAMINE_DURABLE};
+    static const enum hf_examination order[] = {HF_EXAMINE_SETTINGS, HF_EXAMINE_DURABLE,
+                                                HF_EXAMINE_SERVES};
     uint64_t began_ms = hf_monotonic_ms(), print = print_of(&request->engine);
     struct hf_strbuf HF_STRBUF_CLEANUP found;
     hf_strbuf_init(&found);
     reply->recheck.print = print;
     reply->recheck.same = print == request->print;
-    for (unsigned i = 0; !reply->recheck.same && i < 2 && !found.length; i++) {
-        uint64_t until_ms = hf_driver_eighths(request, began_ms, 5 + 2 * i);
+    for (unsigned i = 0; !reply->recheck.same && i < 3 && !found.length; i++) {
+        uint64_t until_ms = hf_driver_eighths(request, began_ms, i ? 7 : 5);
         int r = hf_engine_examine(request, order[i], until_ms, &found);
         if (r < 0 && r != -EOPNOTSUPP)
             reply->recheck.print = 0;
         else if (order[i] == HF_EXAMINE_SETTINGS)
             reply->recheck.starts = !found.length;
         reply->recheck.loses = found.length && order[i] == HF_EXAMINE_DURABLE;
+        reply->recheck.in_part = found.length && order[i] == HF_EXAMINE_SERVES;
     }
     reply->recheck.whole =
         request->here && is_whole(request, hf_driver_eighths(request, began_ms, 7));

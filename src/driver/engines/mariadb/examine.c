@@ -14,6 +14,7 @@
 #include "driver/disk/mark.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/server/needs.h"
+#include "driver/engines/server/slips.h"
 
 #define HELP_MAX (1u << 20)
 
@@ -186,6 +187,9 @@ int hf_mariadb_examine(const struct hf_driver_request *request, enum hf_examinat
         return needs(request, until_ms, out);
     case HF_EXAMINE_LACKS:
         return lacks(request, out);
+    case HF_EXAMINE_SERVES:
+        hf_slips_databases(request, "", "db.opt", out);
+        return 0;
     }
     return -EINVAL;
 }

@@ -14,6 +14,10 @@ static const char connections_question[] =
     "CONCAT(VARIABLE_VALUE, ' of ', @@GLOBAL.max_connections), '') "
     "FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='THREADS_CONNECTED'";
 
+static const char doubts_question[] =
+    "SELECT CONCAT(IF(@@GLOBAL.innodb_flush_log_at_trx_commit IN (0, 2), 'log', ''), "
+    "IF(@@GLOBAL.log_bin AND @@GLOBAL.sync_binlog <> 1, 'binlog', ''))";
+
 static enum hf_probe_state state(const void *of)
 {
     switch (((const struct hf_mariadb *)of)->state) {
@@ -80,7 +84,8 @@ void hf_mariadb_probe(const struct hf_driver_request *request, hf_driver_reply_f
                                               .judge = judge,
                                               .main_process = main_process,
                                               .connections_question = connections_question,
-                                              .log_question = log_question};
+                                              .log_question = log_question,
+                                              .doubts_question = doubts_question};
     struct hf_mariadb own[2];
     struct hf_probe_connection connections[2];
     for (int i = 0; i < 2; i++) {

@@ -17,6 +17,7 @@
 #include "driver/engines/postgresql/connection.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/server/needs.h"
+#include "driver/engines/server/slips.h"
 
 #define VERSIONS "/usr/lib/postgresql"
 #define NOWHERE "/nonexistent"
@@ -244,6 +245,22 @@ static int lacks(const struct hf_driver_request *request, struct hf_strbuf *out)
     return 0;
 }
 
+/* One that follows another server is meant to be so. */
+static const char only_reads[] =
+    "SELECT 'it takes no writes: it is a standby that follows no server, or its recovery is not "
+    "over (SELECT pg_promote())' WHERE pg_catalog.pg_is_in_recovery() AND NOT EXISTS (SELECT FROM "
+    "pg_catalog.pg_stat_wal_receiver WHERE sender_host <> "
+    "pg_catalog.current_setting('listen_addresses'))";
+
+static int serves(const struct hf_driver_request *request, uint64_t until_ms, struct hf_strbuf *out)
+{
+    struct hf_postgresql_control control;
+    hf_slips_databases(request, "base", "PG_VERSION", out);
+    bool writes =
+        hf_postgresql_read_control(request->engine.data, &control) == 0 && control.crashed;
+    return writes ? 0 : ask_server(request, only_reads, until_ms, out);
+}
+
 int hf_postgresql_examine(const struct hf_driver_request *request, enum hf_examination what,
                           uint64_t until_ms, struct hf_strbuf *out)
 {
@@ -260,6 +277,8 @@ int hf_postgresql_examine(const struct hf_driver_request *request, enum hf_exami
         return needs(request, until_ms, out);
     case HF_EXAMINE_LACKS:
         return lacks(request, out);
+    case HF_EXAMINE_SERVES:
+        return serves(request, until_ms, out);
     }
     return -EINVAL;
 }

@@ -23,6 +23,12 @@ static const char log_question[] =
     "SELECT pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_current_wal_insert_lsn(), redo_lsn) "
     "FROM pg_catalog.pg_control_checkpoint()";
 
+static const char doubts_question[] =
+    "SELECT pg_catalog.concat(nullif(pg_catalog.current_setting('fsync'), 'on'), "
+    "nullif(pg_catalog.current_setting('full_page_writes'), 'on'), "
+    "nullif(pg_catalog.current_setting('synchronous_commit'), 'on'), (SELECT "
+    "pg_catalog.sum(pg_catalog.hashtext(setconfig::text)) FROM pg_catalog.pg_db_role_setting))";
+
 static enum hf_probe_state state(const void *of)
 {
     switch (((const struct hf_connection *)of)->state) {
@@ -102,7 +108,8 @@ void hf_postgresql_probe(const struct hf_driver_request *request, hf_driver_repl
                                               .judge = judge,
                                               .main_process = main_process,
                                               .connections_question = connections_question,
-                                              .log_question = log_question};
+                                              .log_question = log_question,
+                                              .doubts_question = doubts_question};
     struct hf_connection own[2];
     struct hf_probe_connection connections[2];
     for (int i = 0; i < 2; i++) {

@@ -27,6 +27,8 @@ struct probe {
     uint64_t log_due_ms;
     bool log_known; /* at the last look */
     uint64_t log_bytes;
+    uint64_t doubts_due_ms;
+    uint32_t doubts;
     struct hf_server_work work; /* while it gives no answer: at the last look; at_ms 0 = none */
 };
 
@@ -147,6 +149,7 @@ static void fill(struct probe *probe, enum hf_answer answer, struct hf_driver_re
     reply->took_ms = (uint32_t)(hf_monotonic_ms() - probe->asked_ms);
     reply->log_known = probe->log_known;
     reply->log_bytes = probe->log_bytes;
+    reply->probe.doubts = probe->doubts;
     reply->status = HF_DRV_NO_ANSWER;
     switch (answer) {
     case HF_ANSWER_YES:
@@ -188,6 +191,22 @@ static void look_at_log(struct probe *probe)
     probe->log_due_ms = now + (probe->log_known ? interval : LOG_PAUSE * interval);
 }
 
+/* A statement changes these, and no file shows it. */
+static void look_at_doubts(struct probe *probe)
+{
+    uint64_t now = hf_monotonic_ms();
+    uint32_t interval = probe->request->log_interval_ms;
+    if (probe->kind->state(probe->main.of) != HF_PROBE_IDLE || now < probe->doubts_due_ms)
+        return;
+    probe->doubts_due_ms = now + (interval ? interval : LOG_INTERVAL_MS);
+    bool some = ask_beside(probe, probe->kind->doubts_question, LOG_WAIT_MS);
+    if (probe->kind->state(probe->main.of) != HF_PROBE_IDLE) /* no answer */
+        return;
+    probe->doubts = 0;
+    for (const char *at = probe->main.value; some && *at; at++)
+        probe->doubts = probe->doubts * 31 + (unsigned char)*at;
+}
+
 void hf_server_probe(const struct hf_driver_request *request, const struct hf_probe_kind *kind,
                      const struct hf_probe_connection connections[2], hf_driver_reply_fn send,
                      void *user)
@@ -203,8 +222,10 @@ void hf_server_probe(const struct hf_driver_request *request, const struct hf_pr
         probe.turn_ms = hf_monotonic_ms() + probe.interval_ms;
         fill(&probe, ask(&probe), &reply);
         r = send(user, &reply);
-        if (r == 0 && reply.status == HF_DRV_OK)
+        if (r == 0 && reply.status == HF_DRV_OK) {
             look_at_log(&probe);
+            look_at_doubts(&probe);
+        }
         kind->rest(probe.main.of, probe.turn_ms);
     } while (r == 0);
     kind->close(probe.main.of);

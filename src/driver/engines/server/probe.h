@@ -13,7 +13,8 @@
  * wrote, or waited for a processor meanwhile, and which is not stopped. HF_DRV_EXHAUSTED: it has no
  * connection or no memory left. HF_DRV_CHECK_FAILED. Any other error that the server itself answers
  * (access refused) shows that it lives: HF_DRV_OK with the text. Beside that, and only after an
- * answer, it asks now and then how much log a recovery would have to replay. That is for people,
+ * answer, it asks now and then how much log a recovery would have to replay, and
+ * whether commits are still synced. That is for people,
  * and no answer to it is no sign of ill health: it is asked again after a longer while. It never
  * gives up; it ends when nobody takes its replies.
  */
@@ -49,6 +50,7 @@ struct hf_probe_kind {
     pid_t (*main_process)(const struct hf_driver_request *request);
     const char *connections_question; /* answer: "" or, when only the reserved are left, "N of M" */
     const char *log_question;         /* answer: bytes */
+    const char *doubts_question; /* answer: changes when commits cease to be synced; mostly "" */
 };
 
 /* connections: the first for the questions, the second for the checks. */

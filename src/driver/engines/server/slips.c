@@ -1,5 +1,6 @@
 #include "driver/engines/server/slips.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -68,4 +69,25 @@ void hf_slips_memory(const struct hf_slips *slips, const char *setting, double b
     if (bytes > has)
         hf_strbuf_addf(slips->out, "%s is %.0f MiB, and the node has %.0f MiB with its swap\n",
                        setting, bytes / MIB, has / MIB);
+}
+
+void hf_slips_databases(const struct hf_driver_request *request, const char *folder,
+                        const char *mark, struct hf_strbuf *out)
+{
+    struct hf_slips slips;
+    char all[PATH_MAX], path[2 * PATH_MAX];
+    if (!hf_slips_begin(&slips, request, out))
+        return;
+    hf_slips_path(&slips, folder, all);
+    DIR *entries = opendir(all);
+    const struct dirent *entry;
+    while (entries && (entry = readdir(entries)) != NULL) {
+        (void)snprintf(path, sizeof(path), "%s/%s/%s", all, entry->d_name, mark);
+        if (entry->d_name[0] == '.' || access(path, F_OK) < 0)
+            continue;
+        *strrchr(path, '/') = '\0';
+        (void)hf_slips_own(&slips, path);
+    }
+    if (entries)
+        (void)closedir(entries);
 }

@@ -34,4 +34,9 @@ bool hf_slips_own(const struct hf_slips *slips, const char *path);
 /* The server asks the kernel for so much in one piece. */
 void hf_slips_memory(const struct hf_slips *slips, const char *setting, double bytes);
 
+/* Of no start, which passes over them: databases that the running server may not write. They are
+ * the folders in that one that have a file called mark. */
+void hf_slips_databases(const struct hf_driver_request *request, const char *folder,
+                        const char *mark, struct hf_strbuf *out);
+
 #endif
