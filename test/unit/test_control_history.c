@@ -102,6 +102,30 @@ static void what_is_tried_again(void **unused)
     free(state);
 }
 
+static void time_offline_is_no_part_of_a_start(void **unused)
+{
+    static const struct hf_history_record records[] = {
+        {.type = HF_CHANGE_WANTED, .wall_ms = 1000, .reason.code = HF_REASON_REQUESTED_OFFLINE},
+        {.type = HF_CHANGE_WANTED, .wall_ms = 25700, .reason.code = HF_REASON_REQUESTED_ONLINE},
+        {.type = HF_CHANGE_ASSIGN, .wall_ms = 25710, .reason.code = HF_REASON_REQUESTED_ONLINE},
+        {.type = HF_CHANGE_PHASE, .wall_ms = 27000, .phase = HF_ONLINE, .number = 26000},
+    };
+    (void)unused;
+    for (unsigned forgotten = 0; forgotten < 2; forgotten++) {
+        struct hf_state *state = world_new();
+        for (unsigned r = forgotten; r < 4; r++) {
+            struct hf_history_record record = records[r];
+            record.instance = MSGBOX;
+            world_remember(state, &record);
+        }
+        state->instances[MSGBOX].takeover.noticed_ms = 1000;
+        state->instances[MSGBOX].takeover.online_ms = 27000;
+        assert_int_equal(hf_last_outage(state, MSGBOX).ms, 1300);
+        assert_int_equal(hf_takeover_outage(state, MSGBOX).ms, 1300);
+        free(state);
+    }
+}
+
 /* Every record of every kind has a text, also with slots that are empty or out of range. */
 static void history_of_anything(void **unused)
 {
@@ -179,9 +203,8 @@ static void why_tells_what_was_done_to_fence(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(history_is_filtered_and_counted),
-        cmocka_unit_test(what_is_tried_again),
-        cmocka_unit_test(history_of_anything),
+        cmocka_unit_test(history_is_filtered_and_counted),    cmocka_unit_test(what_is_tried_again),
+        cmocka_unit_test(time_offline_is_no_part_of_a_start), cmocka_unit_test(history_of_anything),
         cmocka_unit_test(why_tells_what_was_done_to_fence),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

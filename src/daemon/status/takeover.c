@@ -17,7 +17,7 @@ struct hf_outage hf_takeover_outage(const struct hf_state *state, uint16_t insta
     if (takeover->online_ms == 0 || takeover->noticed_ms == 0 || takeover->from == HF_NODE_NONE)
         return (struct hf_outage){0}; /* a first start interrupts nobody */
     struct hf_outage outage = hf_last_outage(state, instance);
-    if (!outage.failed)
+    if (!outage.failed && !outage.wanted_ms)
         outage.ms = takeover->online_ms > takeover->noticed_ms
                         ? takeover->online_ms - takeover->noticed_ms
                         : 0;

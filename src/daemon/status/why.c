@@ -140,10 +140,12 @@ static void tell_cause(const struct hf_state *state, uint16_t i, json_t *list)
     const struct hf_takeover *takeover = &state->instances[i].takeover;
     char text[HF_ERROR_TEXT_MAX];
     hf_cause_text(&takeover->cause, &state->spec, text, sizeof(text));
+    uint64_t wanted_ms = hf_takeover_outage(state, i).wanted_ms;
+    bool was_offline = wanted_ms > takeover->noticed_ms; /* that stop is no part of this start */
     if (takeover->noticed_ms && text[0])
-        (void)entry(list, takeover->noticed_ms, "noticed", "%s", text);
+        (void)entry(list, was_offline ? wanted_ms : takeover->noticed_ms, "noticed", "%s", text);
     uint32_t stop_ms = takeover->timings[HF_TIMING_STOP];
-    if (stop_ms)
+    if (stop_ms && !was_offline)
         took(entry(list, takeover->decided_ms, "stopped", "stopped on %s, nothing of it left there",
                    hf_name_node(&state->spec, takeover->from)),
              stop_ms);

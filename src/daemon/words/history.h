@@ -26,6 +26,7 @@ json_t *hf_phases_json(const uint32_t timings[HF_TIMINGS], uint64_t outage_ms);
 struct hf_outage {
     uint64_t ms;
     bool failed;
+    uint64_t wanted_ms; /* wall clock: it was to be offline until then; 0 = it was not */
 };
 
 /* The outage that ended with the n-th record of history, and the newest one of an instance. */

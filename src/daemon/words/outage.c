@@ -10,6 +10,7 @@
 struct past {
     uint64_t lost_ms, wanted_ms; /* wall clock; wanted_ms 0 = it was all the time */
     unsigned starts;
+    bool offline;         /* people wanted that, until wanted_ms */
     bool gave_up, served; /* served: before that */
 };
 
@@ -27,6 +28,8 @@ static bool look_back(const struct hf_history_record *record, struct past *past)
     bool offline = wanted && record->reason.code == HF_REASON_REQUESTED_OFFLINE;
     if (offline && past->wanted_ms)
         past->lost_ms = past->wanted_ms;
+    /* The oldest record counts: history may have lost that of a stop long ago. */
+    past->offline = offline || (wanted && record->reason.code == HF_REASON_REQUESTED_ONLINE);
     past->served = online || offline;
     if (past->served)
         return false;
@@ -57,6 +60,11 @@ struct hf_outage hf_history_outage(const struct hf_state *state, uint64_t n)
                                .failed = past.served && (past.gave_up || past.starts > 1)};
     if (outage.failed && since_ms > outage.ms)
         outage.ms = since_ms;
+    if (past.offline && past.wanted_ms && past.wanted_ms < online->wall_ms) {
+        uint64_t waited_ms = online->wall_ms - past.wanted_ms;
+        outage.wanted_ms = past.wanted_ms;
+        outage.ms = waited_ms < outage.ms ? waited_ms : outage.ms;
+    }
     return outage;
 }
 
