@@ -34,10 +34,9 @@ class CouldNot(test_admit.Case):
             self.assertEqual(daemon.acted(), [])
 
     def test_what_would_start_nowhere_else(self):
-        for code, ties in (("would-not-start", True), ("data-elsewhere", True), ("not-durable", False)):
-            status = test_admit.status_of()
-            status["warnings"] = [{"code": code, "instance": "msgbox", "node": "db1", "text": "a slip"}]
-            with self.subTest(code), self.daemon(status=status) as daemon:
+        with self.daemon() as daemon:
+            for code, ties in (("would-not-start", True), ("data-elsewhere", True), ("not-durable", False)):
+                daemon.status["warnings"] = [{"code": code, "instance": "msgbox", "node": "db1", "text": "a slip"}]
                 for command, words, told in ((["plan"], "db1 leaves out msgbox", ties),
                                              (["upgrade-check", "db1"], "! a slip", ties),
                                              (["upgrade-check", "db2"], "a slip", False)):

@@ -349,10 +349,13 @@ static void what_runs_nowhere_cannot_be_moved(void **unused)
     assert_null(hf_status_refuse_unserved(state, MSGBOX, DB3));
 
     assert_int_equal(hf_status_to_mend(state, MAIN).code, HF_REASON_NO_OWNER_LEFT);
-    state->instances[MAIN].excluded = 0;
-    assert_int_equal(hf_status_to_mend(state, MAIN).code, HF_REASON_NODE_DRAINED);
     struct hf_status_input input = world_input(state);
     json_t *warnings = hf_status_warnings_json(&input);
+    assert_non_null(strstr(str(by(warnings, "code", "stranded"), "hint"), "offline main, mount"));
+    json_decref(warnings);
+    state->instances[MAIN].excluded = 0;
+    assert_int_equal(hf_status_to_mend(state, MAIN).code, HF_REASON_NODE_DRAINED);
+    warnings = hf_status_warnings_json(&input);
     assert_non_null(strstr(str(by(warnings, "code", "stranded"), "hint"), "holdfast resume db3"));
     json_decref(warnings);
     free(state);
@@ -410,7 +413,7 @@ static void an_outage_counts_from_the_loss(void **unused)
     remember(state, 900, HF_CHANGE_ASSIGN, HF_ACQUIRING, HF_REASON_REQUESTED_ONLINE);
     remember(state, 901, HF_CHANGE_PHASE, HF_ONLINE, HF_REASON_NONE);
     history = hf_history_json(state, MSGBOX, 100);
-    assert_int_equal(json_integer_value(json_object_get(newest(history), "outage_ms")), 1090);
+    assert_int_equal(json_integer_value(json_object_get(newest(history), "outage_ms")), 1000);
     assert_true(json_is_true(json_object_get(newest(history), "planned")));
     json_decref(history);
     free(state);

@@ -18,6 +18,7 @@
 #include <cmocka.h>
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "driver/engines/examine.h"
 #include "test_driver_mariadb_server.h"
 
@@ -202,7 +203,6 @@ static void test_slips_that_only_a_start_shows(void **state)
         {"ssl_cert = cert.pem", "/cert.pem: No such"},
         {"ssl_ca = ca.pem", "/ca.pem: No such"},
         {"secure_file_priv = /no/folder", "secure-file-priv names"},
-        {"innodb_buffer_pool_size = 27G", "MiB"},
     };
     struct hf_driver_request request = mariadb_request(), slipped = request;
     (void)state;
@@ -213,6 +213,13 @@ static void test_slips_that_only_a_start_shows(void **state)
         mariadb_settings(&slipped, cases[c][0]);
         expect_found(&slipped, HF_EXAMINE_SETTINGS, cases[c][1]);
     }
+    char rule[8] = "", one_piece[64];
+    (void)hf_file_text("/proc/sys/vm/overcommit_memory", rule, sizeof(rule));
+    mariadb_query(&request, "SHOW VARIABLES LIKE 'innodb_buffer_pool_size_max'", one_piece,
+                  sizeof(one_piece), NULL);
+    mariadb_settings(&slipped, "innodb_buffer_pool_size = 7T");
+    expect_found(&slipped, HF_EXAMINE_SETTINGS,
+                 one_piece[0] && rule[0] != '1' ? "7340032 MiB" : "");
     mariadb_query(&request, "CREATE DATABASE restored", NULL, 0, NULL);
     expect_found(&request, HF_EXAMINE_SERVES, "");
     give(&request, "restored", "root"); /* it starts, and has no such tables */

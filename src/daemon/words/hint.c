@@ -72,8 +72,10 @@ static const struct hint hints[] = {
     {HF_REASON_TOO_MANY_FAILOVERS,
      "Find out why it fails before you try it again: holdfast history --instance {instance}; the "
      "engine's own log. Then: holdfast online {instance}"},
-    {HF_REASON_NO_OWNER_LEFT, "Make one of the nodes above able to run it; to try again at once: "
-                              "holdfast online {instance}"},
+    {HF_REASON_NO_OWNER_LEFT,
+     "Mend what is said above. For a file on its disk: holdfast offline {instance}, mount the disk "
+     "on the node which that names, correct the file, umount. To try again at once: "
+     "holdfast online {instance}"},
     {HF_REASON_NO_ROOM,
      "holdfast plan says which change would make room. At once: take something that is needed less "
      "offline, or correct 'demand' and 'capacity'; it then starts by itself."},

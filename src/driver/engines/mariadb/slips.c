@@ -78,6 +78,7 @@ void hf_mariadb_slips(const struct hf_driver_request *request, const char *help,
     if (strcmp(value(&next, "ssl"), "TRUE") == 0 && need(&next, "ssl-cert") &&
         need(&next, "ssl-key"))
         (void)need(&next, "ssl-ca");
-    hf_slips_memory(&next.slips, "innodb-buffer-pool-size",
-                    strtod(value(&next, "innodb-buffer-pool-size"), NULL));
+    if (value(&next, "innodb-buffer-pool-size-max")[0]) /* older ones ask for it in pieces */
+        hf_slips_memory(&next.slips, "innodb-buffer-pool-size",
+                        strtod(value(&next, "innodb-buffer-pool-size"), NULL));
 }
