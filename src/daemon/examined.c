@@ -15,7 +15,6 @@
 
 #include "daemon/daemon.h"
 #include "daemon/words/reply.h"
-#include "driver/engines/examine.h"
 
 #define ROUND_S 15u
 #define WHOLE_ROUNDS 20u
@@ -70,7 +69,7 @@ static const char *stays(const json_t *notes, const char *name)
         json_object_get(json_object_get(json_object_get(notes, "engines"), name), "elsewhere");
     for (size_t k = 0; k < json_array_size(all); k++) {
         const char *text = json_string_value(json_array_get(all, k));
-        if (text && !strstr(text, HF_EXAMINE_STAYED))
+        if (text && !strstr(text, HF_DRIVER_STAYED))
             return text;
     }
     return "";

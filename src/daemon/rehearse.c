@@ -17,7 +17,6 @@
 #include "daemon/examined.h"
 #include "daemon/gather/said.h"
 #include "daemon/words/reply.h"
-#include "driver/engines/examine.h"
 
 #define WAITING_MAX 8u
 #define ANSWER_S 8u
@@ -140,7 +139,7 @@ static void go_on(struct hf_rehearse *rehearse, struct waiting *waiting)
 
 static json_t *refusal_for(const char *name, const char *text)
 {
-    if (strstr(text, HF_EXAMINE_STAYS))
+    if (strstr(text, HF_DRIVER_STAYS))
         return hf_control_errorf(
             "data-elsewhere",
             "Correct that first. With --force it goes without that, and may start nowhere.",

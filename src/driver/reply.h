@@ -18,6 +18,10 @@
  * uses such a disk is nobody's to end. */
 #define HF_DRIVER_DISK_OF "the disk of "
 
+/* In the text about data on no disk of its instance: this node has it; it is missing here. */
+#define HF_DRIVER_STAYS "a takeover would lose it"
+#define HF_DRIVER_STAYED "it stayed on a node that served before"
+
 /* How an operation ended. */
 enum hf_driver_status {
     HF_DRV_OK,

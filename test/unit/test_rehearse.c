@@ -16,7 +16,6 @@
 #include "daemon/examined.h"
 #include "daemon/looks.h"
 #include "daemon/uses.h"
-#include "driver/engines/examine.h"
 #include "test_control_world.h"
 
 #define QUEUED_MAX 16u
@@ -204,22 +203,19 @@ void hf_looks_free(struct hf_looks *looks)
 
 void hf_looks_follow(struct hf_looks *looks, json_t *const *told)
 {
-    (void)looks;
-    (void)told;
+    (void)looks, (void)told;
 }
 
 bool hf_looks_replied(struct hf_looks *looks, const struct hf_driver_reply *reply, bool *ret_news)
 {
-    (void)looks;
-    (void)reply;
+    (void)looks, (void)reply;
     *ret_news = false;
     return false;
 }
 
 json_t *hf_looks_json(const struct hf_looks *looks, int brief)
 {
-    (void)looks;
-    (void)brief;
+    (void)looks, (void)brief;
     return json_object();
 }
 
@@ -399,7 +395,7 @@ static void tell_elsewhere(const char *text)
 static void no_data_is_left_behind(void **state)
 {
     (void)state;
-    tell_elsewhere("the table /var/a: " HF_EXAMINE_STAYS);
+    tell_elsewhere("the table /var/a: " HF_DRIVER_STAYS);
     assert_true(command(DRAIN));
     assert_true(world.looks[0].here);
     looked("", 5);
@@ -409,7 +405,7 @@ static void no_data_is_left_behind(void **state)
     looked("", 5);
     assert_int_equal(world.gone_on, 1);
     world.whole = false;
-    tell_elsewhere("the table /var/a: " HF_EXAMINE_STAYED); /* it may go back there */
+    tell_elsewhere("the table /var/a: " HF_DRIVER_STAYED); /* it may go back there */
     assert_true(command(MOVE));
     assert_false(world.looks[0].here);
     looked("", 5);
@@ -435,9 +431,7 @@ static void a_move_does_not_follow_a_failover(void **state)
     assert_true(command(MOVE));
     world.state->instances[MSGBOX].owner = DB1;
     looked("", 5);
-    assert_int_equal(world.gone_on, 0);
-    const json_t *error = json_object_get(world.refusal, "error");
-    assert_string_equal(str(error, "code"), "not-moved");
+    expect_refusal("not-moved");
 }
 
 /* Its notes lack what this version looks at. */

@@ -8,7 +8,7 @@
 #include "base/strbuf.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
-#include "driver/engines/examine.h"
+#include "driver/reply.h"
 
 static const json_t *told(const struct hf_status_input *input, uint16_t instance, uint8_t node,
                           const char *word)
@@ -22,7 +22,7 @@ static const json_t *told(const struct hf_status_input *input, uint16_t instance
 
 static const char *advice(const char *text)
 {
-    if (strstr(text, HF_EXAMINE_STAYED))
+    if (strstr(text, HF_DRIVER_STAYED))
         return "Clients miss it now. Move the instance back first: holdfast history tells where it "
                "ran.";
     if (strstr(text, "the tablespace ") == text)

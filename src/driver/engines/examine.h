@@ -24,10 +24,6 @@ enum hf_examination {
  * the running server of an instance reads of its node: a setting and a path follow. */
 #define HF_EXAMINE_READS "\n# %s reads "
 
-/* In a line of HF_EXAMINE_PLACES about what this node has, and about what is missing here. */
-#define HF_EXAMINE_STAYS "a takeover would lose it"
-#define HF_EXAMINE_STAYED "it stayed on a node that served before"
-
 /* Adds a line for each thing that was found. 0: it was looked at; -ENOENT: there is nothing to look
  * at here now (no program, no mounted disk, no running server); or another negative errno. */
 int hf_engine_examine(const struct hf_driver_request *request, enum hf_examination what,

@@ -101,7 +101,7 @@ static bool is_whole(const struct hf_driver_request *request, uint64_t until_ms)
     struct hf_strbuf HF_STRBUF_CLEANUP found;
     hf_strbuf_init(&found);
     return hf_engine_examine(request, HF_EXAMINE_PLACES, until_ms, &found) == 0 &&
-           !strstr(found.data, HF_EXAMINE_STAYS);
+           !strstr(found.data, HF_DRIVER_STAYS);
 }
 
 void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver_reply *reply)

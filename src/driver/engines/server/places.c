@@ -9,8 +9,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "driver/engines/examine.h"
-
 /* A kernel that does not tell (before 5.8) is believed. */
 static bool is_mount_point(const char *path)
 {
@@ -96,7 +94,7 @@ static void look(struct hf_server_places *places, const char *what, const char *
     bool missing = (was_made || real[0]) && access(full, F_OK) < 0 && errno == ENOENT;
     hf_strbuf_addf(places->out, "%s %s %s%s on no disk of the instance: %s. Move it below %s\n",
                    what, full, real[0] ? "leads to " : "is", real[0] ? real : "",
-                   missing ? HF_EXAMINE_STAYED : HF_EXAMINE_STAYS, places->mount);
+                   missing ? HF_DRIVER_STAYED : HF_DRIVER_STAYS, places->mount);
 }
 
 void hf_server_places_look(struct hf_server_places *places, const char *what, const char *path)
