@@ -26,17 +26,25 @@ void hf_examined_follow(struct hf_examined *examined);
 bool hf_examined_looked(struct hf_examined *examined, const struct hf_driver_reply *reply,
                         bool *ret_news);
 
+/* An answer of its probe: where that has new doubts, all of it is looked at. */
+void hf_examined_probed(struct hf_examined *examined, uint16_t instance, uint32_t doubts);
+
 /* Somebody waits for a look at all of it, which hf_examined_looked ends. False: it does not run
  * here. */
 bool hf_examined_ask(struct hf_examined *examined, uint16_t instance);
 
-/* Why it would not start again, as far as is known; "" = nothing speaks against it. */
+/* Why it is not to be moved, as far as is known: it would not start again, or leave data behind.
+ * "" = nothing speaks against it. */
 const char *hf_examined_slip(const struct hf_examined *examined, uint16_t instance);
+
+/* The same by what its owner told last (notes.h); the text is of those notes. */
+const char *hf_examined_told(const json_t *notes, const char *name);
 
 /* What runs here will be stopped whatever is found: then that stands in the log, and in history. */
 void hf_examined_stop(struct hf_examined *examined);
 
-/* {"msgbox":{"loses":false,"text":"..."}}, for the other nodes. */
+/* {"msgbox":{"loses":false,"text":"..."}}, for the other nodes; "in_part" in place of "text" where
+ * it would start again, and serves only in part. */
 json_t *hf_examined_json(const struct hf_examined *examined);
 
 #endif

@@ -29,22 +29,38 @@ static uint64_t add(uint64_t hash, const void *data, size_t length)
     return hash;
 }
 
-/* Files of settings, and folders of them. */
+/* Files of settings, folders of them, and keys. */
 static bool matters(const char *name)
 {
+    static const char *const ends[] = {".conf", ".cnf", ".d", ".crt", ".key", ".pem"};
     const char *dot = strrchr(name, '.');
-    return dot && (strcmp(dot, ".conf") == 0 || strcmp(dot, ".cnf") == 0 || strcmp(dot, ".d") == 0);
+    for (size_t e = 0; dot && e < sizeof(ends) / sizeof(ends[0]); e++)
+        if (strcmp(dot, ends[e]) == 0)
+            return true;
+    return false;
 }
 
-/* In whatever order the folder has them. */
+static uint64_t rights(const struct stat *st)
+{
+    return (uint64_t)st->st_uid << 16 | st->st_mode;
+}
+
+/* In whatever order the folder has them. What the server makes and writes leaves it as it is. */
 static uint64_t print_folder(int folder, bool below)
 {
     uint64_t print = 0;
     DIR *dir = folder < 0 ? NULL : fdopendir(folder);
     const struct dirent *entry;
+    struct stat own = {0};
+    if (dir && fstat(folder, &own) == 0)
+        print = rights(&own);
     while (dir && (entry = readdir(dir)) != NULL) {
         struct stat st;
-        if (!matters(entry->d_name) || fstatat(dirfd(dir), entry->d_name, &st, 0) < 0)
+        if (fstatat(dirfd(dir), entry->d_name, &st, 0) < 0)
+            continue;
+        if (st.st_uid != own.st_uid || !(st.st_mode & S_IWUSR))
+            print += rights(&st);
+        if (!matters(entry->d_name))
             continue;
         uint64_t one = add(UINT64_C(14695981039346656037), entry->d_name, strlen(entry->d_name));
         one = add(one, &st.st_ctim, sizeof(st.st_ctim));
@@ -80,23 +96,35 @@ static void tell(struct hf_strbuf *found, struct hf_driver_reply *reply)
     (void)snprintf(reply->text, sizeof(reply->text), "%s", length ? found->data : "");
 }
 
+static bool is_whole(const struct hf_driver_request *request, uint64_t until_ms)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP found;
+    hf_strbuf_init(&found);
+    return hf_engine_examine(request, HF_EXAMINE_PLACES, until_ms, &found) == 0 &&
+           !strstr(found.data, HF_DRIVER_STAYS);
+}
+
 void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
-    static const enum hf_examination order[] = {HF_EXAMINE_SETTINGS, HF_EXAMINE_DURABLE};
+    static const enum hf_examination order[] = {HF_EXAMINE_SETTINGS, HF_EXAMINE_DURABLE,
+                                                HF_EXAMINE_SERVES};
     uint64_t began_ms = hf_monotonic_ms(), print = print_of(&request->engine);
     struct hf_strbuf HF_STRBUF_CLEANUP found;
     hf_strbuf_init(&found);
     reply->recheck.print = print;
     reply->recheck.same = print == request->print;
-    for (unsigned i = 0; !reply->recheck.same && i < 2 && !found.length; i++) {
-        uint64_t until_ms = hf_driver_eighths(request, began_ms, 5 + 2 * i);
+    for (unsigned i = 0; !reply->recheck.same && i < 3 && !found.length; i++) {
+        uint64_t until_ms = hf_driver_eighths(request, began_ms, i ? 7 : 5);
         int r = hf_engine_examine(request, order[i], until_ms, &found);
         if (r < 0 && r != -EOPNOTSUPP)
             reply->recheck.print = 0;
         else if (order[i] == HF_EXAMINE_SETTINGS)
             reply->recheck.starts = !found.length;
         reply->recheck.loses = found.length && order[i] == HF_EXAMINE_DURABLE;
+        reply->recheck.in_part = found.length && order[i] == HF_EXAMINE_SERVES;
     }
+    reply->recheck.whole =
+        request->here && is_whole(request, hf_driver_eighths(request, began_ms, 7));
     if (print_of(&request->engine) != print) {
         reply->recheck.print = 0;
         reply->recheck.starts = false;
