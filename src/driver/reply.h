@@ -18,6 +18,10 @@
  * uses such a disk is nobody's to end. */
 #define HF_DRIVER_DISK_OF "the disk of "
 
+/* In the text about data on no disk of its instance: this node has it; it is missing here. */
+#define HF_DRIVER_STAYS "a takeover would lose it"
+#define HF_DRIVER_STAYED "it stayed on a node that served before"
+
 /* How an operation ended. */
 enum hf_driver_status {
     HF_DRV_OK,
@@ -111,7 +115,12 @@ struct hf_driver_reply {
             bool same;      /* as in the request: nothing was asked, the last answer holds */
             bool starts;    /* it was asked, and would start again */
             bool loses;     /* the same, and may lose what it acknowledged */
+            bool whole;     /* its places were looked at, and a move would leave nothing behind */
+            bool in_part;   /* text: it would start again, and serves only in part */
         } recheck;
+        struct {
+            uint32_t doubts; /* a print of settings that are worth a recheck; 0 = none is */
+        } probe;
         struct {
             uint32_t silent_ms; /* HF_DRV_NO_ANSWER: dead for so long. HF_DRV_SLOW: none is written
                                    for so long, and the disk answers; 0 = none was ever seen */

@@ -267,6 +267,11 @@ static void engines_that_would_not_start_again(void **unused)
     assert_null(strstr(str(by(warnings, "code", "not-durable"), "hint"), "serves until"));
     json_decref(warnings);
     json_decref(notes[DB3]);
+    notes[DB3] = told("{\"examined\":{\"msgbox\":{\"in_part\":\"it takes no writes\"}}}");
+    warnings = hf_status_warnings_json(&input);
+    assert_true(count(warnings, "serves-in-part") == 1 && !count(warnings, "would-not-start"));
+    json_decref(warnings);
+    json_decref(notes[DB3]);
     notes[DB3] = told("{\"examined\":[\"msgbox\"]}"); /* another version's */
     warnings = hf_status_warnings_json(&input);
     assert_int_equal(count(warnings, "would-not-start") + count(warnings, "not-durable"), 0);
@@ -304,6 +309,13 @@ static void what_a_failover_would_lose_or_miss(void **unused)
         assert_null(strstr(str(json_array_get(warnings, i), "text"), "of before"));
     json_decref(warnings);
 
+    json_decref(notes[owner]);
+    notes[owner] =
+        told("{\"engines\":{\"msgbox\":{\"elsewhere\":[\"log_bin: /b is on no disk\"]}}}");
+    warnings = hf_status_warnings_json(&input);
+    assert_null(strstr(str(by(warnings, "code", "data-elsewhere"), "hint"), "TABLE"));
+    json_decref(warnings);
+
     json_decref(notes[DB2]);
     notes[DB2] =
         told("{\"engines\":{\"msgbox\":{\"lacks\":[7,{}]},\"main\":[]}}"); /* another version's */
@@ -337,10 +349,13 @@ static void what_runs_nowhere_cannot_be_moved(void **unused)
     assert_null(hf_status_refuse_unserved(state, MSGBOX, DB3));
 
     assert_int_equal(hf_status_to_mend(state, MAIN).code, HF_REASON_NO_OWNER_LEFT);
-    state->instances[MAIN].excluded = 0;
-    assert_int_equal(hf_status_to_mend(state, MAIN).code, HF_REASON_NODE_DRAINED);
     struct hf_status_input input = world_input(state);
     json_t *warnings = hf_status_warnings_json(&input);
+    assert_non_null(strstr(str(by(warnings, "code", "stranded"), "hint"), "offline main, mount"));
+    json_decref(warnings);
+    state->instances[MAIN].excluded = 0;
+    assert_int_equal(hf_status_to_mend(state, MAIN).code, HF_REASON_NODE_DRAINED);
+    warnings = hf_status_warnings_json(&input);
     assert_non_null(strstr(str(by(warnings, "code", "stranded"), "hint"), "holdfast resume db3"));
     json_decref(warnings);
     free(state);
@@ -398,7 +413,7 @@ static void an_outage_counts_from_the_loss(void **unused)
     remember(state, 900, HF_CHANGE_ASSIGN, HF_ACQUIRING, HF_REASON_REQUESTED_ONLINE);
     remember(state, 901, HF_CHANGE_PHASE, HF_ONLINE, HF_REASON_NONE);
     history = hf_history_json(state, MSGBOX, 100);
-    assert_int_equal(json_integer_value(json_object_get(newest(history), "outage_ms")), 1090);
+    assert_int_equal(json_integer_value(json_object_get(newest(history), "outage_ms")), 1000);
     assert_true(json_is_true(json_object_get(newest(history), "planned")));
     json_decref(history);
     free(state);

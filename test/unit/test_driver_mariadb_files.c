@@ -18,6 +18,7 @@
 #include <cmocka.h>
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "driver/engines/examine.h"
 #include "test_driver_mariadb_server.h"
 
@@ -184,6 +185,67 @@ static void test_settings_are_tried(void **state)
     assert_int_equal(unlink(path), 0);
 }
 
+static void give(const struct hf_driver_request *request, const char *name, const char *user)
+{
+    char path[HF_DRIVER_PATH_MAX + 32], owner[80];
+    (void)snprintf(path, sizeof(path), "%s/%s", request->engine.data, name);
+    (void)snprintf(owner, sizeof(owner), "%s:", user);
+    run((const char *const[]){"chown", owner, path, NULL});
+}
+
+/* The server is the judge: it starts with none of these. */
+static void test_slips_that_only_a_start_shows(void **state)
+{
+    static const char *const cases[][2] = {
+        {"tmpdir = /no/folder", "tmpdir /no/folder: No such"},
+        {"log_bin = logs/bin", "/logs: No such"},
+        {"init_file = /no/file", "init-file /no/file: No such"},
+        {"ssl_cert = cert.pem", "/cert.pem: No such"},
+        {"ssl_ca = ca.pem", "/ca.pem: No such"},
+        {"secure_file_priv = /no/folder", "secure-file-priv names"},
+    };
+    struct hf_driver_request request = mariadb_request(), slipped = request;
+    (void)state;
+    mariadb_settings(&request, "ssl_cert = cert.pem\nssl = 0\nlog_bin = bin");
+    (void)mariadb_must_start(&request);
+    expect_found(&request, HF_EXAMINE_SETTINGS, "");
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        mariadb_settings(&slipped, cases[c][0]);
+        expect_found(&slipped, HF_EXAMINE_SETTINGS, cases[c][1]);
+    }
+    char rule[8] = "", one_piece[64];
+    (void)hf_file_text("/proc/sys/vm/overcommit_memory", rule, sizeof(rule));
+    mariadb_query(&request, "SHOW VARIABLES LIKE 'innodb_buffer_pool_size_max'", one_piece,
+                  sizeof(one_piece), NULL);
+    mariadb_settings(&slipped, "innodb_buffer_pool_size = 7T");
+    expect_found(&slipped, HF_EXAMINE_SETTINGS,
+                 one_piece[0] && rule[0] != '1' ? "7340032 MiB" : "");
+    mariadb_query(&request, "CREATE DATABASE restored", NULL, 0, NULL);
+    expect_found(&request, HF_EXAMINE_SERVES, "");
+    give(&request, "restored", "root"); /* it starts, and has no such tables */
+    expect_found(&request, HF_EXAMINE_SERVES, "/restored (chown -R ");
+    expect_found(&request, HF_EXAMINE_SETTINGS, "");
+    give(&request, "restored", request.engine.user);
+    struct hf_driver_reply reply = {0};
+    request.deadline_ms = 60000;
+    request.here = true;
+    request.disk_count = 1; /* a mount that has nothing of it */
+    (void)snprintf(request.disks[0].mount, sizeof(request.disks[0].mount), "/proc");
+    hf_engine_recheck(&request, &reply);
+    assert_true(reply.recheck.starts && !reply.recheck.whole);
+    request.disk_count = 0;
+    give(&request, "ibdata1", "root");
+    expect_found(&request, HF_EXAMINE_SETTINGS, "/ibdata1 (chown -R ");
+    mariadb_must_stop(&request);
+    assert_int_equal(mariadb_start(&request, 0).last.status, HF_DRV_ENGINE_EXIT);
+    give(&request, "ibdata1", request.engine.user);
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        mariadb_settings(&slipped, cases[c][0]);
+        if (mariadb_start(&slipped, 0).last.status != HF_DRV_ENGINE_EXIT)
+            fail_msg("it starts with %s", cases[c][0]);
+    }
+}
+
 /* From beside this program to where the server may read it. */
 static void take_plugin(void)
 {
@@ -226,6 +288,12 @@ static void test_settings_of_plugins(void **state)
     assert_int_equal(unlink(path), 0);
 }
 
+static int until_doubts(void *user, const struct hf_driver_reply *reply)
+{
+    assert_true(++*(unsigned *)user < 600);
+    return reply->probe.doubts ? -EPIPE : 0;
+}
+
 static void test_lost_commits_are_told(void **state)
 {
     struct hf_driver_request request = mariadb_request();
@@ -240,6 +308,9 @@ static void test_lost_commits_are_told(void **state)
     expect_found(&request, HF_EXAMINE_DURABLE, "");
     mariadb_query(&request, "SET GLOBAL sync_binlog = 0", NULL, 0, NULL);
     expect_found(&request, HF_EXAMINE_DURABLE, "sync_binlog is 0 (SQL)");
+    unsigned turns = 0;
+    request.interval_ms = request.log_interval_ms = 50;
+    hf_mariadb_probe(&request, until_doubts, &turns);
     mariadb_must_stop(&request);
     mariadb_write(path, "[mysqld]\ninnodb_flush_log_at_trx_commit=0\n");
     (void)mariadb_must_start(&request);
@@ -288,6 +359,7 @@ static int all(void)
         cmocka_unit_test_teardown(test_settings_of_plugins, mariadb_end),
         cmocka_unit_test_teardown(test_lost_commits_are_told, mariadb_end),
         cmocka_unit_test_teardown(test_files_that_are_read_elsewhere, mariadb_end),
+        cmocka_unit_test_teardown(test_slips_that_only_a_start_shows, mariadb_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,6 +30,7 @@ static struct {
     struct hf_driver_request looks[HF_INSTANCES_MAX];
     unsigned look_count, gone_on;
     bool starts; /* its settings could be asked */
+    bool whole;  /* nothing of it is elsewhere */
     json_t *refusal;
     bool stopped; /* history has it */
     unsigned noted;
@@ -202,22 +203,19 @@ void hf_looks_free(struct hf_looks *looks)
 
 void hf_looks_follow(struct hf_looks *looks, json_t *const *told)
 {
-    (void)looks;
-    (void)told;
+    (void)looks, (void)told;
 }
 
 bool hf_looks_replied(struct hf_looks *looks, const struct hf_driver_reply *reply, bool *ret_news)
 {
-    (void)looks;
-    (void)reply;
+    (void)looks, (void)reply;
     *ret_news = false;
     return false;
 }
 
 json_t *hf_looks_json(const struct hf_looks *looks, int brief)
 {
-    (void)looks;
-    (void)brief;
+    (void)looks, (void)brief;
     return json_object();
 }
 
@@ -269,6 +267,7 @@ static void looked(const char *text, uint64_t print)
         struct hf_driver_reply reply = {.id = world.looks[l].id, .op = HF_OP_ENGINE_RECHECK};
         reply.recheck.print = print;
         reply.recheck.starts = world.starts;
+        reply.recheck.whole = world.whole;
         (void)snprintf(reply.text, sizeof(reply.text), "%s", text);
         assert_true(hf_notes_looked(world.daemon.notes, &reply));
         hf_rehearse_looked(world.daemon.rehearse, (uint16_t)(reply.id & 0xffff));
@@ -366,6 +365,65 @@ static void nothing_found_goes_on(void **state)
         command("{\"verb\":\"move\",\"instance\":\"msgbox\",\"node\":\"db2\",\"force\":true}"));
 }
 
+#define DRAIN "{\"verb\":\"drain\",\"node\":\"db3\"}"
+
+static void expect_refusal(const char *code)
+{
+    assert_int_equal(world.gone_on, 0);
+    assert_string_equal(str(json_object_get(world.refusal, "error"), "code"), code);
+    json_decref(world.refusal);
+    world.refusal = NULL;
+}
+
+static void what_is_known_holds_without_an_answer(void **state)
+{
+    (void)state;
+    assert_true(command(MOVE));
+    looked(SLIP, 5);
+    expect_refusal("would-not-start");
+    assert_true(command(DRAIN));
+    seconds(8);
+    expect_refusal("would-not-start");
+}
+
+static void tell_elsewhere(const char *text)
+{
+    (void)json_object_set_new(hf_notes_told(world.daemon.notes)[DB3], "engines",
+                              json_pack("{s:{s:[s]}}", "msgbox", "elsewhere", text));
+}
+
+static void no_data_is_left_behind(void **state)
+{
+    (void)state;
+    tell_elsewhere("the table /var/a: " HF_DRIVER_STAYS);
+    assert_true(command(DRAIN));
+    assert_true(world.looks[0].here);
+    looked("", 5);
+    expect_refusal("data-elsewhere");
+    world.whole = true; /* mended just now */
+    assert_true(command(MOVE));
+    looked("", 5);
+    assert_int_equal(world.gone_on, 1);
+    world.whole = false;
+    tell_elsewhere("the table /var/a: " HF_DRIVER_STAYED); /* it may go back there */
+    assert_true(command(MOVE));
+    assert_false(world.looks[0].here);
+    looked("", 5);
+    assert_int_equal(world.gone_on, 2);
+}
+
+static void new_doubts_of_the_probe_are_looked_into(void **state)
+{
+    struct hf_driver_reply reply = {.op = HF_OP_ENGINE_PROBE, .more = true};
+    (void)state;
+    for (unsigned turn = 0; turn < 4; turn++) {
+        reply.probe.doubts = turn / 2;
+        hf_notes_replied(world.daemon.notes, MSGBOX, &reply);
+        assert_int_equal(world.look_count, turn == 2);
+        looked("", 5);
+    }
+}
+
 /* It waited while its instance failed over: that is not stopped once more. */
 static void a_move_does_not_follow_a_failover(void **state)
 {
@@ -373,9 +431,7 @@ static void a_move_does_not_follow_a_failover(void **state)
     assert_true(command(MOVE));
     world.state->instances[MSGBOX].owner = DB1;
     looked("", 5);
-    assert_int_equal(world.gone_on, 0);
-    const json_t *error = json_object_get(world.refusal, "error");
-    assert_string_equal(str(error, "code"), "not-moved");
+    expect_refusal("not-moved");
 }
 
 /* Its notes lack what this version looks at. */
@@ -535,6 +591,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(many_findings_silence_nobody, begin, end),
         cmocka_unit_test_setup_teardown(what_a_command_stops, begin, end),
         cmocka_unit_test_setup_teardown(a_failure_goes_with_its_configuration, begin, end),
+        cmocka_unit_test_setup_teardown(what_is_known_holds_without_an_answer, begin, end),
+        cmocka_unit_test_setup_teardown(no_data_is_left_behind, begin, end),
+        cmocka_unit_test_setup_teardown(new_doubts_of_the_probe_are_looked_into, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
