@@ -85,24 +85,39 @@ static void released_test(void **state)
 {
     (void)state;
     static struct hf_cluster_spec spec;
-    struct hf_table released = hf_table_cluster_spec;
-    while (released.fields[released.field_count - 1].tag != 50)
-        released.field_count--;
+    static const uint8_t patience[] = {76, 1, 0, 1, 77, 2, 0, 500 & 255, 500 >> 8};
     for (unsigned stated = 0; stated < 2; stated++) {
         hf_cluster_spec_init(&spec);
         spec.agent_count = 1;
+        struct hf_cluster_spec released = spec; /* as it keeps what it does not know */
+        released.ext_len = stated ? sizeof(patience) : 0;
+        memcpy(released.ext, patience, released.ext_len);
         spec.patience_stated = stated;
         spec.patience_ms = stated ? 500 : 0;
         struct hf_writer_buf out = {bytes, ROOM, 0, false, HF_FORMAT_FIRST};
-        hf_encode(&out, &hf_table_cluster_spec, &spec);
-        struct hf_reader_buf in = {bytes, out.length, 0, false, HF_FORMAT_FIRST};
-        assert_true(hf_decode(&in, &released, &spec));
-        assert_int_equal(spec.ext_len, stated ? 9 : 0);
         struct hf_writer_buf out2 = {again, ROOM, 0, false, HF_FORMAT_FIRST};
-        hf_encode(&out2, &released, &spec);
+        hf_encode(&out, &hf_table_cluster_spec, &spec);
+        hf_encode(&out2, &hf_table_cluster_spec, &released);
         assert_int_equal(out2.length, out.length);
         assert_memory_equal(bytes, again, out.length);
     }
+}
+
+/* Fields may come in any order, with unknown ones between them; none more often than it fits. */
+static void order_test(void **state)
+{
+    (void)state;
+    static const uint8_t mixed[] = {5, 2, 0, 1, 2, 200, 1, 0, 9, 2, 1,
+                                    0, 3, 1, 1, 0, 7,   2, 1, 0, 4};
+    struct hf_reason reason;
+    struct hf_reader_buf in = {mixed, sizeof(mixed) - 4, 0, false, HF_FORMAT_ALL};
+    assert_true(hf_decode(&in, &hf_table_reason, &reason));
+    assert_int_equal(reason.number, 0x201);
+    assert_int_equal(reason.node, 3);
+    assert_int_equal(reason.code, 7);
+    assert_int_equal(reason.node2, HF_NODE_NONE);
+    in = (struct hf_reader_buf){mixed, sizeof(mixed), 0, false, HF_FORMAT_ALL};
+    assert_false(hf_decode(&in, &hf_table_reason, &reason));
 }
 
 /* Any bytes give true or false; what is taken can be written again. */
@@ -168,7 +183,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(round_trip_test), cmocka_unit_test(tags_test),
         cmocka_unit_test(unknown_test),    cmocka_unit_test(released_test),
-        cmocka_unit_test(damage_test),     cmocka_unit_test(checksum_test),
+        cmocka_unit_test(order_test),      cmocka_unit_test(damage_test),
+        cmocka_unit_test(checksum_test),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
