@@ -140,8 +140,8 @@ def lose_disk(world: World, name: str, node: str) -> Undo:
 
 def lose_server(world: World, node: str) -> Undo:
     """As where the package was taken away, or never installed; what runs goes on."""
-    world.in_node(node, f"chmod a-x {SERVERS}")
-    return lambda: world.in_node(node, f"chmod a+x {SERVERS}") and None
+    world.in_node(node, f"chmod a-x {SERVERS}; sync")
+    return lambda: world.in_node(node, f"chmod a+x {SERVERS}; sync") and None
 
 
 def damage_server(world: World, node: str) -> Undo:
