@@ -20,7 +20,7 @@ static bool excused(const struct sim_world *world, const struct hf_instance_stat
 static bool no_room(const struct hf_instance_state *state)
 {
     if (state->phase != HF_STRANDED)
-        return state->reason.code == HF_REASON_WAITS_FOR;
+        return state->reason.code == HF_REASON_WAITS_FOR && state->owner == HF_NODE_NONE;
     for (unsigned r = 0; r < state->takeover.rejection_count; r++) {
         uint16_t code = state->takeover.rejections[r].reason.code;
         if (code == HF_REASON_NO_CAPACITY || code == HF_REASON_KEPT_APART ||
