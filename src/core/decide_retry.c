@@ -23,13 +23,21 @@ static bool lacks_disk(const struct hf_case *v)
            why == HF_REASON_MOUNT_FAILED;
 }
 
+/* Its trouble began a pause before it was first tried again, however briefly it had served. */
+static uint64_t not_before_trouble(const struct hf_case *v, uint64_t since, uint64_t first_try)
+{
+    if (!first_try)
+        return v->core->wall_ms;
+    return first_try > since + FIRST_MS ? first_try - FIRST_MS : since;
+}
+
 /* By its history; as long as that reaches back. What ended for its disk was well until then. */
 static uint64_t unwell_since(const struct hf_case *v)
 {
     uint64_t well_ms = lacks_disk(v) ? 0 : WELL_MS;
     const struct hf_state *state = &v->core->state;
     uint64_t kept = state->history_count < HF_HISTORY_MAX ? state->history_count : HF_HISTORY_MAX;
-    uint64_t since = v->core->wall_ms;
+    uint64_t since = v->core->wall_ms, first_try = 0;
     for (uint64_t k = 1; k <= kept; k++) {
         const struct hf_history_record *record =
             &state->history[(state->history_count - k) % HF_HISTORY_MAX];
@@ -40,13 +48,16 @@ static uint64_t unwell_since(const struct hf_case *v)
         bool asked =
             record->type == HF_CHANGE_WANTED && why != HF_REASON_RETRY && why != HF_REASON_MENDED;
         if (asked || (online && since >= record->wall_ms + well_ms))
-            return since;
+            return not_before_trouble(v, since, first_try);
         since = record->wall_ms < since ? record->wall_ms : since;
+        if (record->type == HF_CHANGE_WANTED)
+            first_try = since;
     }
     /* Where many fail at once it reaches back no further than their last try. */
     uint64_t oldest = state->history[(state->history_count - kept) % HF_HISTORY_MAX].wall_ms;
     bool full = kept == HF_HISTORY_MAX && v->core->wall_ms < oldest + WELL_MS;
-    return full && v->core->wall_ms > WELL_MS ? v->core->wall_ms - WELL_MS : since;
+    return full && v->core->wall_ms > WELL_MS ? v->core->wall_ms - WELL_MS
+                                              : not_before_trouble(v, since, first_try);
 }
 
 static uint64_t first_pause(const struct hf_case *v)
