@@ -242,6 +242,8 @@ void hf_plan_say_unable(const struct hf_plan_input *input, struct hf_strbuf *out
     for (unsigned n = 0; n < input->n_nodes; n++)
         count += say_unable_node(input, n, &text);
     if (count)
-        hf_strbuf_addf(out, "%s now, which does not count: mend that first, see holdfast status",
+        hf_strbuf_addf(out,
+                       "%s now, and this plan goes by that: mend that first, before anything is "
+                       "added; see holdfast status",
                        text.data);
 }

@@ -33,7 +33,7 @@ void hf_plan_say_slowly(const struct hf_plan_verdict *verdict, struct hf_strbuf 
 /* What the verdict does not know: "as far as is stated: ...". Nothing when all is known. */
 void hf_plan_say_unknown(const struct hf_plan_verdict *verdict, struct hf_strbuf *out);
 
-/* "db3 could not run msgbox now, and does not count for it". Nothing when all possible owners
+/* "db3 could not run msgbox now, and this plan goes by that". Nothing when all possible owners
  * could. */
 void hf_plan_say_unable(const struct hf_plan_input *input, struct hf_strbuf *out);
 
