@@ -6,12 +6,14 @@ from support.world import expect, wait_until
 
 DATA = "/srv/msgbox/data"
 ELSEWHERE = "/var/lib/elsewhere"      # on the node's own disk
+SPACES = "/var/lib/spaces"            # the same
 BIN = "/usr/lib/postgresql/15/bin"
 SERVED_S = 90
 
 # As with Debian's own file: it names another, complete database, where clients would be let in.
 OTHER = f"""
 set -e
+rm -rf {ELSEWHERE}
 install -d -o postgres -m 700 {ELSEWHERE}
 su postgres -c '{BIN}/initdb -D {ELSEWHERE} -A trust --no-sync --no-instructions' >/dev/null
 cp -p {DATA}/pg_hba.conf {ELSEWHERE}
@@ -67,7 +69,7 @@ def _other_yaml(world, was, becomes):
 
 def test_of_one_node(world):
     """What only one node has: told of while it serves, refused by apply, and no takeover waits for it."""
-    fast, kept, key = f"{ELSEWHERE}/fast", f"{ELSEWHERE}/kept", "/etc/msgbox.key"
+    fast, kept, key = f"{SPACES}/fast", f"{SPACES}/kept", "/etc/msgbox.key"
     world.in_node("db1", ["install", "-d", "-o", "postgres", "-m", "700", fast, kept])
     world.in_node("db1", ["install", "-o", "postgres", "-m", "600", "/dev/null", key])
     world.sql("msgbox", f"CREATE TABLESPACE fast LOCATION '{fast}'")
