@@ -577,6 +577,9 @@ void sim_heal(struct sim_world *world)
         else if (world->now > node->boot_us + 5 * SIM_S) {
             sim_group_start(world, n);
             sim_daemon_start(world, n);
+        } else { /* it may still be booting, or have lost one of them already */
+            sim_at(world, node->boot_us + 5 * SIM_S, SIM_EV_COROSYNC, n, node->life, 0, 0);
+            sim_at(world, node->boot_us + 5 * SIM_S, SIM_EV_DAEMON, n, node->life, 0, 0);
         }
     }
     sim_upgrade_all(world);
