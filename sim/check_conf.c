@@ -38,11 +38,13 @@ void sim_check_quorate(struct sim_world *world)
 void sim_check_conf(struct sim_world *world)
 {
     /* One that left, when all power went before the others had that on disk, is a lost node to them
-     * until it is removed once more. */
+     * until it is removed once more. One that was let in, and never told so, has no vote. */
     const struct hf_state *state = sim_state_of(world);
     uint64_t there = 0;
-    for (uint8_t n = 0; state && n < world->nodes; n++)
-        there |= state->spec.nodes[n].name[0] ? sim_bit(n) : 0;
+    for (uint8_t n = 0; state && n < world->nodes; n++) {
+        bool came = world->node[n].exists || state->nodes[n].joined_epoch;
+        there |= state->spec.nodes[n].name[0] && came ? sim_bit(n) : 0;
+    }
     for (uint8_t n = 0; n < world->nodes; n++) {
         const struct sim_conf *live = &world->node[n].live;
         if (sim_is_node(world, n) && (live->votes != there || (live->nodes & there) != there))
@@ -73,6 +75,18 @@ void sim_check_left(struct sim_world *world, uint8_t n)
         sim_violation(world, "remove: %s knows of it and goes on", sim_node_name(world, n));
 }
 
+/* Whether a join of that node may have been decided after its removal: answers have no order. */
+static bool joins_after(const struct sim_world *world, const struct sim_request *removal)
+{
+    for (uint32_t r = 0; r < world->request_count; r++) {
+        const struct sim_request *join = &world->request[r];
+        if (join->verb == HF_VERB_JOIN && join->target == removal->target &&
+            (!join->done || join->order > removal->asked))
+            return true;
+    }
+    return false;
+}
+
 /* Who nobody asked to remove is there, and who was removed and not let in again is not. With
  * --force a few nodes may have been all that knew of it: others that went on without them have it
  * back. */
@@ -82,10 +96,9 @@ void sim_check_removed(struct sim_world *world)
     uint64_t gone = 0;
     for (uint32_t r = 0; r < world->request_count; r++) {
         const struct sim_request *request = &world->request[r];
-        if (request->ok && request->verb == HF_VERB_REMOVE && !request->forced)
+        if (request->ok && request->verb == HF_VERB_REMOVE && !request->forced &&
+            !joins_after(world, request))
             gone |= sim_bit(request->target);
-        else if (request->verb == HF_VERB_JOIN)
-            gone &= ~sim_bit(request->target); /* perhaps in the end */
     }
     for (uint8_t n = 0; state && n < world->nodes; n++) {
         bool named = state->spec.nodes[n].name[0];

@@ -90,7 +90,9 @@ void sim_check_start(struct sim_world *world, uint8_t n, uint16_t i)
         const struct sim_node *other = &world->node[m];
         if (m == n || !other->powered || !other->real[i].engine)
             continue;
-        bool could_write = !disks || (sim_disk_may_write(&world->disk[i], m) && other->disk_path);
+        /* Without a disk the switch's word is all there is: `validate --power` tries it. */
+        bool could_write = disks ? sim_disk_may_write(&world->disk[i], m) && other->disk_path
+                                 : !other->taken_for_off;
         if (could_write)
             sim_violation(world, "I8: engine of %u starts on %s while %s may still write", i,
                           sim_node_name(world, n), sim_node_name(world, m));

@@ -384,6 +384,7 @@ uint64_t sim_ask(struct sim_world *world, uint8_t n, enum hf_verb verb, uint16_t
                                     .instance = instance,
                                     .id = world->request_count,
                                     .at = world->now,
+                                    .asked = world->order,
                                     .marker = world->marker,
                                     .forced = world->force,
                                     .incarnation = node->incarnation};

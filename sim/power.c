@@ -58,8 +58,10 @@ void sim_power_cancel(struct sim_world *world, uint8_t n, uint64_t id)
 
 static uint8_t effect(struct sim_world *world, const struct sim_agent *agent, uint8_t target)
 {
-    if (agent->mood == SIM_SWITCH_CROSSED)
+    if (agent->mood == SIM_SWITCH_CROSSED) {
+        world->node[target].taken_for_off |= agent->off && world->node[target].powered;
         target = (uint8_t)((target + 1u) % world->nodes);
+    }
     struct sim_node *node = &world->node[target];
     if (agent->off && !node->powered)
         return HF_STEP_OFF_ALREADY;
@@ -103,6 +105,7 @@ void sim_driver_power_off(struct sim_world *world, uint8_t n)
 {
     struct sim_node *node = &world->node[n];
     node->engines = node->addresses = node->beats = node->heirs = 0;
+    node->taken_for_off = false;
     for (unsigned i = 0; i < SIM_INSTANCES; i++) {
         uint8_t broken = node->real[i].broken, sick = node->real[i].sick;
         memset(&node->real[i], 0, sizeof(node->real[i]));

@@ -161,9 +161,10 @@ struct sim_node {
     uint64_t lacking;    /* instances whose disks its daemon said it does not see, */
     uint64_t lacking_us; /* and when it said something of that last */
     bool watchdog;
-    bool is_virtual;  /* a virtual machine */
-    bool switch_path; /* reaches the power switches */
-    bool blind;       /* an inspection does not come to its end */
+    bool taken_for_off; /* a switch said so, and meant another computer */
+    bool is_virtual;    /* a virtual machine */
+    bool switch_path;   /* reaches the power switches */
+    bool blind;         /* an inspection does not come to its end */
     struct sim_agent agents[SIM_NODES];
     uint8_t network;     /* enum hf_network: of its public one; 0 = whole */
     uint64_t network_us; /* since */
@@ -244,7 +245,8 @@ struct sim_request {
     uint16_t instance, reason;
     bool forced;     /* and, once it is answered: fewer than a majority were up to hold it */
     uint16_t format; /* APPLY: that the specification needs */
-    uint64_t id, at, marker, order;
+    uint64_t id, at, marker;
+    uint64_t asked, order; /* places in the world's order: of the question, of the answer */
     uint64_t incarnation;
 };
 

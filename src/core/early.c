@@ -20,11 +20,13 @@
 #include "core/node_set.h"
 #include "core/size.h"
 
-/* Whether a takeover from that node with that generation is what the state leaves open. */
+/* Whether a takeover from that node with that generation is what the state leaves open. What is
+ * stranded has no place: what was begun of it would keep another one from its own. */
 static bool is_open(const struct hf_instance_state *state, uint8_t from, uint32_t generation)
 {
     bool runs = state->owner == from && state->goal == HF_GOAL_RUN;
-    bool ran = state->owner == HF_NODE_NONE && state->last_owner == from;
+    bool ran =
+        state->owner == HF_NODE_NONE && state->last_owner == from && state->phase != HF_STRANDED;
     return generation == state->generation + 1 && state->wanted && (runs || ran);
 }
 

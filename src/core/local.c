@@ -149,6 +149,9 @@ static enum want want_of(struct hf_core *core, uint16_t i)
         return hf_local_holds_disk(local) || local->phase != HF_OFFLINE ? WANT_CLEAR : WANT_HOLD;
     if (state->goal == HF_GOAL_STOP)
         return WANT_STOP;
+    /* What it began early was decided, perhaps while it was away: then only a snapshot tells. */
+    if (local->early.generation == state->generation)
+        local->ordered = state->generation;
     if (local->ordered == state->generation)
         return WANT_RUN;
     /* Ours, but not to be begun or gone on with here: what is left of it is removed, then it starts

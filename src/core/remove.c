@@ -224,7 +224,9 @@ static struct hf_reason vote_needed(const struct hf_core *core, uint8_t node, bo
         reason.number = rest & ~up;
         return reason;
     }
-    if (others || !hf_core_votes_settled(core))
+    /* Two that were removed would have a quorum together while they list each other. */
+    unsigned votes = hf_count_bits(rest) + 1 + hf_state_has_witness(&core->state);
+    if (others || !hf_core_votes_settled(core) || core->quorum.expected > votes)
         return hf_reason_make(HF_REASON_VOTES_BUSY);
     return hf_reason_make(HF_REASON_NONE);
 }
