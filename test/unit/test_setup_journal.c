@@ -95,7 +95,9 @@ static unsigned wait_left(const char *says, unsigned at)
 static void the_old_cluster_has_left(void **state)
 {
     (void)state;
-    assert_int_equal(wait_left("[{\"name\": \"db1\"}]", 3), 3);
+    assert_int_equal(wait_left("[{\"name\": \"db1\", \"state\": \"up\"}]", 20), 20);
+    /* It read of it on the witness, and never hears that the other one knows. */
+    assert_in_range(wait_left("[{\"name\": \"db1\", \"state\": \"not seen\"}]", 20), 2, 19);
     assert_int_equal(wait_left(NULL, 2), 2); /* it ends just now */
     /* A member stays one, and so does who has not heard of the others yet. */
     assert_int_equal(wait_left("[{\"name\": \"db1\"}, {\"name\": \"db3\"}]", 2), 1);

@@ -4,10 +4,12 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "cli/json_get.h"
 #include "cli/setup/setup.h"
 
 #define STEP_MS 200
 #define LEFT_MS 60000u
+#define ALONE_TIMES 15u /* in a row: three of the seconds at which its daemon would end */
 #define SILENT_MS 3000u /* its daemon may have ended a moment ago */
 
 static void pause_ms(long ms)
@@ -39,9 +41,10 @@ static bool is_up(hf_setup_call_fn call, char *state, size_t room)
 
 /* ---- Out of another cluster ---- */
 
-enum place { PLACE_SILENT, PLACE_MEMBER, PLACE_REMOVED };
+enum place { PLACE_SILENT, PLACE_MEMBER, PLACE_REMOVED, PLACE_ALONE };
 
-/* What this node's daemon says of it: one that was removed still knows the others. */
+/* What this node's daemon says of it: one that was removed still knows the others. Where it sees
+ * none of them it ends at once, or never: it cannot tell whether they know. */
 static enum place ask_place(hf_setup_call_fn call, const char *node)
 {
     struct hf_error error = {""};
@@ -51,12 +54,13 @@ static enum place ask_place(hf_setup_call_fn call, const char *node)
     size_t i = 0;
     if (request && call(request, &reply, &error) == 0) {
         const json_t *nodes = json_object_get(json_object_get(reply, "data"), "nodes");
-        place = json_array_size(nodes) > 0 ? PLACE_REMOVED : PLACE_MEMBER;
+        place = json_array_size(nodes) > 0 ? PLACE_ALONE : PLACE_MEMBER;
         json_array_foreach((json_t *)(uintptr_t)nodes, i, one)
         {
-            const char *name = json_string_value(json_object_get(one, "name"));
-            if (name && strcmp(name, node) == 0)
+            if (strcmp(hf_json_str(one, "name"), node) == 0)
                 place = PLACE_MEMBER;
+            else if (place == PLACE_ALONE && strcmp(hf_json_str(one, "state"), "up") == 0)
+                place = PLACE_REMOVED;
         }
     }
     json_decref(reply);
@@ -68,18 +72,20 @@ void hf_setup_wait_left(hf_setup_call_fn call, const char *path)
 {
     struct hf_node_file node;
     bool removed = false;
+    unsigned alone = 0;
     enum place place;
     uint64_t began_ms = hf_monotonic_ms();
     if (hf_node_file_read(path, &node, NULL) < 0)
         return;
     while ((place = ask_place(call, node.name)) != PLACE_MEMBER && access(path, F_OK) == 0 &&
-           hf_monotonic_ms() - began_ms < (removed ? LEFT_MS : SILENT_MS)) {
-        if (place == PLACE_REMOVED && !removed)
+           hf_monotonic_ms() - began_ms < (removed ? LEFT_MS : SILENT_MS) && alone < ALONE_TIMES) {
+        alone = place == PLACE_ALONE ? alone + 1 : 0;
+        if (place != PLACE_SILENT && !removed)
             printf("this node was just removed from the cluster %s: waiting until nothing of that "
                    "is left here\n",
                    node.cluster);
         (void)fflush(stdout);
-        removed |= place == PLACE_REMOVED;
+        removed |= place != PLACE_SILENT;
         pause_ms(STEP_MS);
     }
 }
