@@ -93,7 +93,8 @@ static void check_clean(struct sim_world *world, uint16_t i, uint8_t n)
     const struct hf_local *local = &world->node[n].core->local[i];
     for (uint8_t m = 0; m < world->nodes && local->inspected; m++) {
         bool said = world->node[m].daemon && world->node[m].core->unclean[i] >> n & 1;
-        if (said && sim_is_node(world, m) && !hf_local_holds_disk(local))
+        bool on_its_way = world->node[n].out.count || world->node[m].inbox_count;
+        if (said && !on_its_way && sim_is_node(world, m) && !hf_local_holds_disk(local))
             sim_violation(world, "I4: %s has nothing of instance %u, and %s does not know it",
                           sim_node_name(world, n), i, sim_node_name(world, m));
     }

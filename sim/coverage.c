@@ -10,6 +10,7 @@ static const struct {
     {"reason node-no-server", "every node has every server: next_in_line in the lab"},
     {"reason node-unfit", "every node has all users and files: test_next"},
     {"reason node-disk-used", "nobody works by hand: free_disk in the lab"},
+    {"reason repair", "nobody works by hand: retries.c"},
     {"reason disk-taken", "no disk is given twice: one_disk in the lab"},
     {"answer taken", "no disk is given twice: one_disk in the lab"},
     {"reason restarted-unlimited", "every world has a limit: story restarts_unlimited"},

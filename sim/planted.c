@@ -38,6 +38,7 @@ static const struct directed {
     {HF_PLANT_LAST_NODE_QUARANTINED, sim_last_node},
     {HF_PLANT_RETRY_LATE, sim_retries},
     {HF_PLANT_MENDED_IGNORED, sim_retries},
+    {HF_PLANT_REPAIR_IGNORED, sim_retries},
     {HF_PLANT_DISK_RETRY_LATE, sim_retries},
     {HF_PLANT_SLIP_IGNORED, sim_slips},
     {HF_PLANT_WITNESS_TERM_IGNORED, sim_turns},

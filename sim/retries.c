@@ -75,12 +75,49 @@ static bool mended(struct sim_world *world, uint64_t seed)
     return !world->violation[0];
 }
 
+static void work_by_hand(struct sim_world *world, uint8_t n, bool does)
+{
+    struct hf_event event = {.type = HF_EVENT_LACKS,
+                             .lacks = {0, does ? HF_LACKS_FREE | HF_LACKS_REST : 0}};
+    sim_step(world, n, &event);
+}
+
+/* It failed everywhere, and somebody mounts its disk to mend it. Nobody takes that from him,
+ * however long he needs and whichever node comes back meanwhile; when he has done, it is served. */
+static bool repaired(struct sim_world *world, uint64_t seed)
+{
+    if (!sim_drawn_world(world, seed, 3, false))
+        return false;
+    broken_everywhere(world, SIM_BROKEN_START);
+    for (uint8_t n = 0; n < world->nodes; n++)
+        sim_engine_exit(world, n, 0);
+    sim_run(world, world->now + 30 * SIM_S);
+    uint8_t at = sim_state_of(world)->instances[0].last_owner, other = (uint8_t)((at + 1) % 3);
+    uint32_t generation = sim_state_of(world)->instances[0].generation;
+    work_by_hand(world, at, true);
+    broken_everywhere(world, SIM_BROKEN_NOT);
+    sim_power_off(world, other);
+    sim_run(world, world->now + seed * 5 * SIM_S);
+    sim_power_on(world, other);
+    sim_run(world, world->now + 60 * SIM_S);
+    if (sim_state_of(world)->instances[0].generation != generation)
+        sim_violation(world, "its disk was taken from somebody who repairs it");
+    work_by_hand(world, at, false);
+    sim_run(world, world->now + 8 * SIM_S);
+    world->all_tried = true;
+    sim_check_served(world);
+    return !world->violation[0];
+}
+
 unsigned sim_retries(struct sim_world *world)
 {
     static const struct {
         const char *name;
         bool (*run)(struct sim_world *world, uint64_t seed);
-    } worlds[] = {{"down", down_for_a_while}, {"array away", array_away}, {"mended", mended}};
+    } worlds[] = {{"down", down_for_a_while},
+                  {"array away", array_away},
+                  {"mended", mended},
+                  {"repaired", repaired}};
     unsigned bad = 0, runs = 0;
     for (unsigned w = 0; w < sizeof(worlds) / sizeof(worlds[0]); w++) {
         for (uint64_t seed = 1; seed <= SEEDS && !(bad && world->hunting); seed++) {

@@ -98,6 +98,7 @@
     X(REMOVED_GOES_ON, 1000, "a node that was removed goes on")                                    \
     X(HALF_KNOWS_ALL, 0, "half of the cluster does not doubt what it knows of the other half")     \
     X(MENDED_IGNORED, 0, "what a node has again does not bring back what could run nowhere")       \
+    X(REPAIR_IGNORED, 0, "what could run nowhere is tried again while somebody repairs its disk")  \
     X(DISK_RETRY_LATE, 0, "a disk that was away for a moment is tried again after a minute")       \
     X(RETRY_LATE, 0, "what could run nowhere is tried again only after the whole time")            \
     X(LACKS_IGNORED, 500, "a node that said it has no disk for it is given an instance")           \

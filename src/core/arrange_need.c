@@ -9,6 +9,7 @@
 #include "core/case.h"
 #include "core/early.h"
 #include "core/inside.h"
+#include "core/lacks.h"
 #include "core/membership.h"
 #include "core/network.h"
 #include "core/node_set.h"
@@ -45,7 +46,9 @@ static enum hf_need need_of_ownerless(struct hf_core *core, uint16_t i)
 {
     const struct hf_instance_state *state = &core->state.instances[i];
     enum hf_fence_need fence = hf_fences_missing(core, i);
-    if (waits_for_retry(core, state) || fence == HF_FENCE_NEVER)
+    bool repair =
+        state->reason.code == HF_REASON_REPAIR || hf_lacks_repair(core, i) != HF_NODE_NONE;
+    if (waits_for_retry(core, state) || repair || fence == HF_FENCE_NEVER)
         return HF_NEED_ABSENT;
     if (fence == HF_FENCE_SOON || waits_for_others(core, i))
         return HF_NEED_LATER;
@@ -68,7 +71,7 @@ static enum hf_need need_of_owned(struct hf_core *core, uint16_t i)
         return usable(core, i, state->target) ? HF_NEED_MOVING : HF_NEED_HOMELESS;
     if (says_offline(core, i))
         return need_of_ownerless(core, i);
-    bool bad = core->state.nodes[state->owner].drained || hf_network_worse(core, i, state->owner);
+    bool bad = core->state.nodes[state->owner].drained || hf_network_leaves(core, i);
     return bad && state->phase == HF_ONLINE ? HF_NEED_LEAVING : HF_NEED_PLACED;
 }
 

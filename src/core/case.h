@@ -69,6 +69,8 @@ unsigned hf_case_failovers_left(const struct hf_case *v);
 /* decide_retry.c */
 /* Wall clock: when what could run nowhere is tried again. */
 uint64_t hf_case_retry_at(const struct hf_case *v);
+/* True: it is not started now, as somebody works on its disk, or did until now. */
+bool hf_case_repair(const struct hf_case *v);
 /* Where it ran, when it was moved by request or failback and failed before it was online. */
 uint8_t hf_goes_back_to(const struct hf_instance_state *state);
 

@@ -4,11 +4,13 @@
  * What could run nowhere may run again soon: a full disk is emptied, an array comes back. So it is
  * tried after a minute, and each time after as long as it has not been well by then: one, two, four
  * minutes, up to the time that the file states; at once, when a node has again what it lacked. What
- * fails where it was moved goes back.
+ * fails where it was moved goes back. Nothing is tried while a person repairs its disk.
  */
 #include "base/planted.h"
 #include "core/case.h"
+#include "core/decision.h"
 #include "core/inside.h"
+#include "core/lacks.h"
 
 #define FIRST_MS 60000u
 #define FIRST_DISK_MS 5000u
@@ -74,6 +76,24 @@ uint64_t hf_case_retry_at(const struct hf_case *v)
     if (HF_PLANTED(RETRY_LATE))
         pause = most;
     return v->core->wall_ms + (pause < most ? pause : most);
+}
+
+bool hf_case_repair(const struct hf_case *v)
+{
+    uint8_t node = hf_lacks_repair(v->core, v->i);
+    bool said = v->state->reason.code == HF_REASON_REPAIR;
+    if (node == HF_NODE_NONE && said) {
+        struct hf_change change = hf_case_change(v, HF_CHANGE_WANTED, HF_REASON_RETRY);
+        change.flags = HF_FLAG_ON;
+        hf_propose(v->proposal, &change);
+    } else if (node != HF_NODE_NONE && (!said || v->state->reason.node != node)) {
+        struct hf_change change = hf_case_change(v, HF_CHANGE_PHASE, HF_REASON_REPAIR);
+        change.reason.node = node;
+        change.phase = HF_STRANDED;
+        change.number = v->core->wall_ms; /* it is due: no later time is promised */
+        hf_propose(v->proposal, &change);
+    }
+    return said || node != HF_NODE_NONE;
 }
 
 uint8_t hf_goes_back_to(const struct hf_instance_state *state)

@@ -350,7 +350,8 @@ static bool waits_for_fences(const struct hf_case *v, uint64_t set)
 void hf_case_start(const struct hf_case *v)
 {
     HF_ASSERT(v->state->wanted && v->state->owner == HF_NODE_NONE);
-    if (wait_for_retry(v) || waits_for_others(v) || waits_for_fences(v, UINT64_MAX))
+    if (hf_case_repair(v) || wait_for_retry(v) || waits_for_others(v) ||
+        waits_for_fences(v, UINT64_MAX))
         return;
     uint8_t node = v->core->arrange.node[v->i];
     if (node == HF_NODE_NONE) {

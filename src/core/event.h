@@ -147,6 +147,7 @@ struct hf_event_measured {
 #define HF_LACKS_OTHER 8u    /* its user, its mount point, a file: a start would most likely fail */
 #define HF_LACKS_KINDS 4u    /* these; then, of what runs there: */
 #define HF_LACKS_RESTART 16u /* files with which it would start again; or nobody has looked */
+#define HF_LACKS_REST 32u    /* of what runs nowhere: somebody there writes to its disks */
 
 struct hf_event_lacks {
     uint16_t instance;

@@ -81,6 +81,7 @@ struct hf_core {
     uint8_t report_node[HF_INSTANCES_MAX];            /* who reported; HF_NODE_NONE = nothing */
     uint64_t unclean[HF_INSTANCES_MAX];               /* nodes where something of it is left, */
     uint64_t lacks[HF_LACKS_KINDS][HF_INSTANCES_MAX]; /* that lack something for it (lacks.c) */
+    uint64_t repairs[HF_INSTANCES_MAX];      /* where somebody writes to its disks by hand */
     uint64_t mended[HF_INSTANCES_MAX];       /* that have it again since the instance failed */
     uint8_t network[HF_NODES_MAX];           /* enum hf_network: what each node says of its own */
     uint64_t network_since_ms[HF_NODES_MAX]; /* it says so since then */

@@ -5,6 +5,7 @@
  * program. What is missing is soft knowledge, like every report: such a node is given nothing,
  * named as the next owner by nobody, and counts again as soon as it says so. Of what it runs a node
  * says whether that would start again: if not, it is not sent back to a better preferred owner.
+ * Of what is down it says whether somebody writes to the disks: a start would undo that repair.
  */
 #include "core/lacks.h"
 #include "base/planted.h"
@@ -38,13 +39,14 @@ uint32_t hf_lacks_flags(const struct hf_core *core, uint16_t i)
     uint32_t flags = 0;
     for (unsigned k = 0; k < HF_LACKS_KINDS; k++)
         flags |= core->local[i].lacks >> k & 1 ? kinds[k].flag : 0;
+    flags |= core->local[i].lacks & HF_LACKS_REST ? HF_REPORT_REPAIR : 0;
     return flags | (core->local[i].lacks & HF_LACKS_RESTART ? HF_REPORT_NO_RESTART : 0);
 }
 
 /* What is missing, for whoever has come since; and that nothing is any more. */
 bool hf_lacks_news(const struct hf_core *core, uint16_t i)
 {
-    uint64_t told = 0;
+    uint64_t told = core->repairs[i];
     for (unsigned k = 0; k < HF_LACKS_KINDS; k++)
         told |= core->lacks[k][i];
     return core->local[i].lacks || told & hf_bit(core->config.node);
@@ -62,6 +64,8 @@ void hf_lacks_told(struct hf_core *core, uint8_t node, const struct hf_report *r
     }
     if (before && !now)
         core->mended[report->instance] |= hf_bit(node);
+    core->repairs[report->instance] &= ~hf_bit(node);
+    core->repairs[report->instance] |= report->flags & HF_REPORT_REPAIR ? hf_bit(node) : 0;
 }
 
 uint8_t hf_lacks_mended(struct hf_core *core, uint16_t i)
@@ -77,7 +81,17 @@ void hf_lacks_forget(struct hf_core *core, uint8_t node)
         for (unsigned k = 0; k < HF_LACKS_KINDS; k++)
             core->lacks[k][i] &= ~hf_bit(node);
         core->mended[i] &= ~hf_bit(node);
+        core->repairs[i] &= ~hf_bit(node);
     }
+}
+
+uint8_t hf_lacks_repair(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_instance_state *state = &core->state.instances[i];
+    bool waits = (state->phase == HF_STRANDED || state->phase == HF_FAILED) &&
+                 state->reason.code != HF_REASON_REQUESTED_ONLINE;
+    uint64_t who = waits ? core->repairs[i] & hf_up_nodes(core) : 0;
+    return who && !HF_PLANTED(REPAIR_IGNORED) ? (uint8_t)__builtin_ctzll(who) : HF_NODE_NONE;
 }
 
 bool hf_lacks_restart(const struct hf_core *core, uint16_t i)

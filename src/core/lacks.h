@@ -19,6 +19,10 @@ void hf_lacks_forget(struct hf_core *core, uint8_t node);
 /* One that has what it lacked since this was asked last, or HF_NODE_NONE. */
 uint8_t hf_lacks_mended(struct hf_core *core, uint16_t instance);
 
+/* Of what is down, and was not just asked for: where somebody writes to its disks, or HF_NODE_NONE.
+ */
+uint8_t hf_lacks_repair(const struct hf_core *core, uint16_t instance);
+
 /* Its owner says that it would not start again, or has not looked yet. */
 bool hf_lacks_restart(const struct hf_core *core, uint16_t instance);
 

@@ -95,6 +95,7 @@ struct hf_head {
 #define HF_REPORT_DISK_USED 8192u   /* or a disk is in somebody else's hand */
 #define HF_REPORT_NO_RESTART 16384u /* it runs here, and might not start again (lacks.c) */
 #define HF_REPORT_UNFIT 32768u      /* a start here would most likely fail (lacks.c) */
+#define HF_REPORT_REPAIR 65536u     /* somebody here writes to its disks by hand (lacks.c) */
 
 struct hf_report {
     uint16_t instance;

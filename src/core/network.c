@@ -9,14 +9,17 @@
 #include "core/network.h"
 #include "base/planted.h"
 #include "core/actions.h"
+#include "core/case.h"
 #include "core/inside.h"
 #include "core/lacks.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/times.h"
 
 #define LOOK_MS 300u /* three in silence: known before corosync has a new ring */
 #define RETRY_MS 5000u
-#define SETTLE_MS 3000u /* what hits all nodes is not seen by all at the same moment */
+#define LAST_RESORT_MS 60000u /* then the others are tried again */
+#define SETTLE_MS 3000u       /* what hits all nodes is not seen by all at the same moment */
 
 void hf_network_watch(struct hf_core *core)
 {
@@ -118,4 +121,25 @@ bool hf_network_worse(const struct hf_core *core, uint16_t i, uint8_t node)
             return true;
     }
     return false;
+}
+
+/* It has just failed on those that have more, and was given to this one in spite of what it lacks.
+ */
+static bool is_last_resort(struct hf_core *core, uint16_t i)
+{
+    const struct hf_instance_state *state = &core->state.instances[i];
+    const struct hf_takeover *takeover = &state->takeover;
+    uint64_t ago_ms =
+        core->wall_ms > takeover->decided_ms ? core->wall_ms - takeover->decided_ms : 0;
+    if (takeover->from == takeover->to || !hf_reason_is_failure(takeover->cause.code) ||
+        hf_is_ahead(takeover->decided_ms, core->wall_ms) || ago_ms >= LAST_RESORT_MS ||
+        core->now_ms < core->network_since_ms[state->owner] + SETTLE_MS + ago_ms)
+        return false;
+    hf_wake_at(core, core->now_ms + LAST_RESORT_MS - ago_ms);
+    return true;
+}
+
+bool hf_network_leaves(struct hf_core *core, uint16_t i)
+{
+    return hf_network_worse(core, i, core->state.instances[i].owner) && !is_last_resort(core, i);
 }

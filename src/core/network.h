@@ -13,5 +13,7 @@ void hf_network_told(struct hf_core *core, uint8_t node, uint8_t level);
 bool hf_network_matters(const struct hf_core *core, uint16_t instance);
 /* Whether node has less of it than another one that may run the instance. */
 bool hf_network_worse(const struct hf_core *core, uint16_t instance, uint8_t node);
+/* Whether what runs is to leave its owner for that now. */
+bool hf_network_leaves(struct hf_core *core, uint16_t instance);
 
 #endif

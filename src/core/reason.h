@@ -202,7 +202,8 @@
     X(NODE_DISK_USED, "node-disk-used", "something else uses its disk on %n")                      \
     X(DISK_TAKEN, "disk-taken", "another instance has its disk")                                   \
     X(MENDED, "mended", "%n has again what it lacked")                                             \
-    X(NODE_UNFIT, "node-unfit", "%n lacks something that it needs there")
+    X(NODE_UNFIT, "node-unfit", "%n lacks something that it needs there")                          \
+    X(REPAIR, "repair", "somebody works on its disk on %n")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,

@@ -49,10 +49,9 @@ static bool tell(const struct hf_daemon *daemon, json_t *json)
 
 static uint64_t who_answer(const struct hf_daemon *daemon)
 {
-    json_t *const *told = hf_notes_told(daemon->notes);
     uint64_t nodes = hf_bit(hf_core_self(daemon->core));
     for (uint8_t n = 0; n < HF_NODES_MAX; n++)
-        nodes |= json_object_get(told[n], "uses") ? hf_bit(n) : 0;
+        nodes |= hf_notes_may_have(daemon->notes, n, "uses") ? hf_bit(n) : 0;
     return nodes & daemon->members;
 }
 
@@ -136,7 +135,7 @@ void hf_afresh_follow(struct hf_afresh *afresh)
     for (unsigned w = 0; w < HF_DAEMON_COMMANDS_MAX; w++) {
         struct waiting *waiting = &afresh->waiting[w];
         if (waiting->command &&
-            (!(waiting->left & afresh->daemon->members) || ++waiting->seconds >= ANSWER_S))
+            (!(waiting->left & who_answer(afresh->daemon)) || ++waiting->seconds >= ANSWER_S))
             finish(afresh, waiting, NULL);
     }
 }

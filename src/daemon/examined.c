@@ -28,6 +28,7 @@ struct one {
     unsigned looks;         /* since that was done */
     bool loses, in_part;
     char text[HF_DRIVER_TEXT_MAX];
+    char stays[HF_DRIVER_TEXT_MAX]; /* what a move would leave behind, by the last look */
 };
 
 struct hf_examined {
@@ -36,7 +37,7 @@ struct hf_examined {
     uint16_t next;
     bool stops;     /* this node does */
     uint64_t after; /* stops that were decided after that one are its */
-    bool looking[HF_INSTANCES_MAX];
+    bool looking[HF_INSTANCES_MAX], asked[HF_INSTANCES_MAX]; /* and somebody waits for that */
     bool whole[HF_INSTANCES_MAX]; /* what status still calls elsewhere was not, at the last look */
     uint32_t doubts[HF_INSTANCES_MAX]; /* of its probe, when they were looked into */
     struct one of[HF_INSTANCES_MAX];
@@ -83,21 +84,23 @@ static const char *stays_here(const struct hf_examined *examined, uint16_t i)
                                   : "";
 }
 
-/* print: what is known of its files; 0 = all of it is to be looked at. */
-static void look(struct hf_examined *examined, uint16_t i, uint64_t print, uint32_t deadline_ms)
+/* print: what is known of its files; 0 = all of it is to be looked at. Who asks is not answered by
+ * a look of the round, which began before, and leaves out its places. */
+static void look(struct hf_examined *examined, uint16_t i, uint64_t print, bool asked)
 {
     struct hf_driver_request request;
     struct hf_action action = {.id = LOOK_BIT | i,
                                .type = HF_ACTION_STEP,
                                .step = HF_STEP_INSPECT,
                                .instance = i,
-                               .deadline_ms = deadline_ms};
-    if (examined->looking[i])
+                               .deadline_ms = asked ? SOON_MS : DEADLINE_MS};
+    if (examined->looking[i] && (examined->asked[i] || !asked))
         return;
+    hf_pool_cancel(examined->daemon->pool, action.id);
     hf_daemon_request(examined->daemon, &action, &request);
     request.op = HF_OP_ENGINE_RECHECK;
     request.print = print;
-    request.here = stays_here(examined, i)[0];
+    request.here = examined->asked[i] = asked;
     examined->looking[i] = true;
     hf_pool_submit(examined->daemon->pool, &request);
 }
@@ -107,7 +110,7 @@ static void look_again(struct hf_examined *examined, uint16_t i)
     struct one *one = one_of(examined, i);
     /* A person may be mending what was found, wherever that stands. */
     bool whole = one->text[0] || ++one->looks % WHOLE_ROUNDS == 0;
-    look(examined, i, whole ? 0 : one->print, DEADLINE_MS);
+    look(examined, i, whole ? 0 : one->print, false);
 }
 
 void hf_examined_probed(struct hf_examined *examined, uint16_t i, uint32_t doubts)
@@ -116,14 +119,14 @@ void hf_examined_probed(struct hf_examined *examined, uint16_t i, uint32_t doubt
         return;
     examined->doubts[i] = doubts;
     one_of(examined, i)->print = 0;
-    look(examined, i, 0, DEADLINE_MS);
+    look(examined, i, 0, false);
 }
 
 bool hf_examined_ask(struct hf_examined *examined, uint16_t i)
 {
     if (i >= HF_INSTANCES_MAX || !runs_here(examined, i))
         return false;
-    look(examined, i, 0, SOON_MS);
+    look(examined, i, 0, true);
     return true;
 }
 
@@ -136,6 +139,8 @@ const char *hf_examined_slip(const struct hf_examined *examined, uint16_t i)
 {
     if (would_not_start(&examined->of[i]))
         return examined->of[i].text;
+    if (examined->of[i].stays[0])
+        return examined->of[i].stays;
     return examined->whole[i] ? "" : stays_here(examined, i);
 }
 
@@ -202,18 +207,23 @@ bool hf_examined_looked(struct hf_examined *examined, const struct hf_driver_rep
         return false;
     examined->looking[i] = false;
     examined->whole[i] = reply->status == HF_DRV_OK && reply->recheck.whole;
+    examined->of[i].stays[0] = '\0';
     if (reply->status != HF_DRV_OK || reply->recheck.same ||
         !(examined->stops || runs_here(examined, i)))
         return true;
     struct one *one = one_of(examined, i);
+    const char *name = hf_core_state(examined->daemon->core)->spec.instances[i].name;
+    (void)snprintf(one->name, sizeof(one->name), "%s", name);
+    if (reply->recheck.stays) {
+        (void)snprintf(one->stays, sizeof(one->stays), "%s", reply->text);
+        return true;
+    }
     bool mended = reply->recheck.starts && would_not_start(one);
     if (!reply->text[0] && !reply->recheck.print && !mended) { /* not all could be asked */
         one->print = 0;
         return true;
     }
-    const char *name = hf_core_state(examined->daemon->core)->spec.instances[i].name;
     *ret_news = strcmp(one->text, reply->text) != 0;
-    (void)snprintf(one->name, sizeof(one->name), "%s", name);
     (void)snprintf(one->text, sizeof(one->text), "%s", reply->text);
     one->print = reply->recheck.print;
     one->loses = reply->recheck.loses;

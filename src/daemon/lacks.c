@@ -19,6 +19,7 @@
 
 #define EVERY_TICKS 5u /* while nothing is missing; else each second */
 #define LOOKS 10u
+#define AT_ONCE (HF_LACKS_OTHER | HF_LACKS_REST) /* these bar no node, and need not be sure */
 #define FAILED_S 600u /* so long a start that failed here is expected to fail again */
 
 static bool runs_here(const struct hf_daemon *daemon, uint16_t i)
@@ -56,10 +57,9 @@ static uint8_t lacking(const struct hf_daemon *daemon, uint16_t i)
     if (!request.engine.version)
         request.engine.version = hf_notes_data_version(daemon->notes, i);
     const struct hf_engine_driver *engine = hf_engine_driver_find(request.engine.type);
-    bool used = hf_notes_disk_used(daemon->notes, i);
     bool installed = !engine || !engine->is_installed || engine->is_installed(&request);
     return (uint8_t)((seen ? 0 : HF_LACKS_DISK) | (installed ? 0 : HF_LACKS_SERVER) |
-                     (used ? HF_LACKS_FREE : 0) |
+                     hf_notes_disk_used(daemon->notes, i) |
                      (hf_notes_unfit(daemon->notes, i) ? HF_LACKS_OTHER : 0));
 }
 
@@ -142,8 +142,8 @@ static void follow(struct hf_daemon *daemon, uint16_t i)
     daemon->lacks_any |= !runs && what != 0;
     if (is_sure(daemon, i, what))
         tell(daemon, i, what);
-    else if (what & ~told & HF_LACKS_OTHER) /* it bars nothing, and need not be sure */
-        tell(daemon, i, told | HF_LACKS_OTHER);
+    else if (what & ~told & AT_ONCE)
+        tell(daemon, i, told | (what & AT_ONCE));
 }
 
 void hf_lacks_follow(struct hf_daemon *daemon)

@@ -296,6 +296,8 @@ bool hf_looks_replied(struct hf_looks *looks, const struct hf_driver_reply *repl
 {
     uint16_t i = (uint16_t)(reply->id & 0xffff);
     *ret_news = false;
+    if (reply->op == HF_OP_ENGINE_RECHECK && reply->recheck.stays)
+        looks->of[i].news = true; /* status is to say it, too */
     if (reply->op != HF_OP_ENGINE_LOOK)
         return false;
     if (reply->more) {

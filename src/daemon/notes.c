@@ -27,6 +27,7 @@
 #define LOOK_S 30u
 #define RECOVERY_S 10u
 #define LOOK_ID (HF_ASKED_BY(HF_ASKER_NOTES) | 0xffffu) /* of no instance */
+#define NEW_S 8u    /* by then a node that has come has told of itself, if its version does */
 #define SETTLE_S 3u /* after a change of the membership there are more urgent messages */
 
 static const char magic[4] = {'H', 'F', 'S', 'O'};
@@ -65,6 +66,8 @@ struct hf_notes {
     struct hf_looks *looks;
     struct noted noted[HF_INSTANCES_MAX];
     json_t *told[HF_NODES_MAX];
+    uint64_t members;
+    unsigned came_s[HF_NODES_MAX]; /* of each of them: at that count of seconds */
 };
 
 static void is_news(struct hf_notes *notes, unsigned in_s)
@@ -360,7 +363,7 @@ void hf_notes_exited(struct hf_notes *notes, uint16_t instance)
     is_news(notes, 1);
 }
 
-bool hf_notes_disk_used(const struct hf_notes *notes, uint16_t instance)
+uint8_t hf_notes_disk_used(const struct hf_notes *notes, uint16_t instance)
 {
     return hf_uses_hinder(notes->uses, instance);
 }
@@ -424,13 +427,24 @@ bool hf_notes_message(struct hf_notes *notes, unsigned node, const void *data, s
 void hf_notes_members(struct hf_notes *notes, uint64_t members)
 {
     for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+        if (!(notes->members >> n & 1))
+            notes->came_s[n] = notes->seconds;
         if (members >> n & 1)
             continue;
         json_decref(notes->told[n]);
         notes->told[n] = NULL;
     }
+    notes->members = members;
     if (members) /* whoever is new has not heard it */
         is_news(notes, SETTLE_S);
+}
+
+bool hf_notes_may_have(const struct hf_notes *notes, unsigned node, const char *part)
+{
+    if (node >= HF_NODES_MAX || !(notes->daemon->members >> node & 1))
+        return false;
+    return notes->told[node] ? json_object_get(notes->told[node], part) != NULL
+                             : notes->seconds < notes->came_s[node] + NEW_S;
 }
 
 json_t *const *hf_notes_told(const struct hf_notes *notes)

@@ -29,8 +29,8 @@ void hf_notes_follow(struct hf_notes *notes);
 /* What hf_addresses_json says is another thing than before. */
 void hf_notes_news(struct hf_notes *notes);
 
-/* Whether somebody on this node has a disk of instance in hand, and keeps it from taking that. */
-bool hf_notes_disk_used(const struct hf_notes *notes, uint16_t instance);
+/* hf_uses_hinder */
+uint8_t hf_notes_disk_used(const struct hf_notes *notes, uint16_t instance);
 
 /* hf_looks_unfit, hf_looks_needs */
 bool hf_notes_unfit(const struct hf_notes *notes, uint16_t instance);
@@ -60,6 +60,10 @@ void hf_notes_forgive(struct hf_notes *notes, uint16_t instance);
 /* Who is in the group; bit = node. A message of it: false when it is none of ours. */
 void hf_notes_members(struct hf_notes *notes, uint64_t members);
 bool hf_notes_message(struct hf_notes *notes, unsigned node, const void *data, size_t length);
+
+/* Whether that node is there, and of a version whose notes have this part; or has only just come,
+ * and may be. */
+bool hf_notes_may_have(const struct hf_notes *notes, unsigned node, const char *part);
 
 /* By node, NULL = it said nothing; status/notes.c reads them. Borrowed. */
 json_t *const *hf_notes_told(const struct hf_notes *notes);

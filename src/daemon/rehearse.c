@@ -12,7 +12,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/node_set.h"
 #include "daemon/daemon.h"
 #include "daemon/examined.h"
 #include "daemon/gather/said.h"
@@ -63,14 +62,13 @@ static void forget(struct waiting *waiting)
 /* Drops those whose node is gone, or of a version that looks at no engine. */
 static void drop_silent(const struct hf_rehearse *rehearse, json_t *left)
 {
-    json_t *const *told = hf_notes_told(rehearse->daemon->notes);
     const char *name = NULL;
     json_t *node = NULL;
     void *next = NULL;
     json_object_foreach_safe(left, next, name, node)
     {
         uint8_t n = (uint8_t)json_integer_value(node);
-        if (!(rehearse->daemon->members & hf_bit(n)) || !json_object_get(told[n], "examined"))
+        if (!hf_notes_may_have(rehearse->daemon->notes, n, "examined"))
             (void)json_object_del(left, name);
     }
 }

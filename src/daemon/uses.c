@@ -2,7 +2,8 @@
  * uses.c - looks, one instance after the other, at who has its disks in hand on this node.
  *
  * Happy path: nobody has; each instance is looked at about thrice a minute, by a worker, which
- * may hang. What was found is looked at again within seconds, for a person may be ending it.
+ * may hang. What was found is looked at again within seconds, for a person may be ending it; so
+ * is what could start nowhere, for a person may begin to repair it.
  * Failure modes: while a worker hangs nothing more is looked at; its deadline ends that.
  */
 #include "daemon/uses.h"
@@ -21,7 +22,7 @@
 
 struct seen {
     char name[HF_NAME_MAX]; /* another instance's when the name is */
-    bool here;
+    bool here, written;
     char text[HF_DRIVER_TEXT_MAX];
     uint16_t version; /* of its data, as who has it mounted tells; 0 = not known */
 };
@@ -29,7 +30,7 @@ struct seen {
 struct hf_uses_seen {
     struct hf_daemon *daemon;
     unsigned seconds;
-    uint16_t next;
+    uint16_t next, again; /* the last one of the round, and of those that cannot wait for it */
     bool looking;
     struct seen of[HF_INSTANCES_MAX];
 };
@@ -70,17 +71,20 @@ static void look(struct hf_uses_seen *seen, uint16_t i)
     hf_pool_submit(seen->daemon->pool, &request);
 }
 
-/* The next one after the last, of those with a disk; what was found before every other time. */
-static uint16_t choose(struct hf_uses_seen *seen, bool found)
+static bool cannot_wait(const struct hf_uses_seen *seen, uint16_t i)
 {
+    return is_current(seen, i) || hf_core_state(seen->daemon->core)->instances[i].retry_ms;
+}
+
+/* The next one after the last, of those with a disk. urgent: of those that cannot wait. */
+static uint16_t choose(struct hf_uses_seen *seen, bool urgent)
+{
+    uint16_t *last = urgent ? &seen->again : &seen->next;
     for (unsigned k = 1; k <= HF_INSTANCES_MAX; k++) {
-        uint16_t i = (uint16_t)((seen->next + k) % HF_INSTANCES_MAX);
+        uint16_t i = (uint16_t)((*last + k) % HF_INSTANCES_MAX);
         const struct hf_instance_spec *spec = &spec_of(seen)->instances[i];
-        if (!spec->name[0] || !spec->disk_count || (found && !is_current(seen, i)))
-            continue;
-        if (!found)
-            seen->next = i;
-        return i;
+        if (spec->name[0] && spec->disk_count && (!urgent || cannot_wait(seen, i)))
+            return *last = i;
     }
     return HF_INSTANCE_NONE;
 }
@@ -152,14 +156,17 @@ bool hf_uses_looked(struct hf_uses_seen *seen, const struct hf_driver_reply *rep
         return true;
     hf_core_local_view(seen->daemon->core, i, &view);
     *ret_news = note_text(one, reply->text);
+    one->written = reply->uses.written;
     /* Where nothing is mounted, the folder may be that of another server. */
     *ret_news |= view.mounted && note_version(one, reply->uses.data_version);
     return true;
 }
 
-bool hf_uses_hinder(const struct hf_uses_seen *seen, uint16_t instance)
+uint8_t hf_uses_hinder(const struct hf_uses_seen *seen, uint16_t instance)
 {
-    return is_current(seen, instance) && !seen->of[instance].here;
+    if (!is_current(seen, instance) || seen->of[instance].here)
+        return 0;
+    return HF_LACKS_FREE | (seen->of[instance].written ? HF_LACKS_REST : 0);
 }
 
 uint16_t hf_uses_data_version(struct hf_uses_seen *seen, uint16_t instance)

@@ -24,8 +24,9 @@ void hf_uses_follow(struct hf_uses_seen *seen);
 /* Whether the answer was of such a look; *ret_news: it differs from the last one. */
 bool hf_uses_looked(struct hf_uses_seen *seen, const struct hf_driver_reply *reply, bool *ret_news);
 
-/* Whether another one's hand on its disk keeps this node from taking it. */
-bool hf_uses_hinder(const struct hf_uses_seen *seen, uint16_t instance);
+/* HF_LACKS_FREE: another one's hand on its disk keeps this node from taking it; with HF_LACKS_REST
+ * where that may write. Else 0. */
+uint8_t hf_uses_hinder(const struct hf_uses_seen *seen, uint16_t instance);
 
 /* The major version whose server alone takes an instance's data: read where it is mounted, which is
  * told to the others ({"msgbox":15}) and taken from them; 0 = not known, or it matters not. */

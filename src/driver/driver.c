@@ -144,6 +144,7 @@ static void look_at_uses(const struct hf_driver_request *request, struct hf_driv
     hf_disk_uses(request, reply);
     if (request->here && engine && engine->data_version)
         reply->uses.data_version = engine->data_version(request);
+    reply->uses.written = !request->here && reply->text[0] && hf_disk_is_written(request);
 }
 
 /* Runs an operation that answers once. Returns false when op is one that answers often. */

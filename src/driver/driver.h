@@ -193,6 +193,8 @@ void hf_disk_room(const struct hf_driver_request *request, struct hf_driver_repl
 /* Its text says who, and how each is ended, or HF_DRIVER_DISK_OF; "" = nobody. */
 void hf_disk_uses(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_disk_writers(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+/* Whether one of them is mounted for writing on this node, or a program has it open so. */
+bool hf_disk_is_written(const struct hf_driver_request *request);
 void hf_disk_check(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
 void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 /* HF_DRV_OK, HF_DRV_NO_INTERFACE (no link), HF_DRV_NO_ANSWER (a link, and nobody there). */

@@ -85,12 +85,14 @@ static void look_at_disk(const struct hf_driver_request *request, const struct h
     (void)close(fd);
 }
 
-/* One that is missing is made. first: else a link may lead to a disk that is mounted before it. */
+/* One that is missing is made now, while there is room for it. first: else a link may lead to a
+ * disk that is mounted before it. */
 static void look_at_place(const struct hf_driver_disk *disk, bool first, struct hf_strbuf *out)
 {
     struct hf_mount mount;
     struct stat found;
     dev_t number;
+    int r;
     if (hf_mount_find(disk->mount, &mount) == 0) {
         if (hf_disk_number(disk->device, &number) == 0 && mount.number != number)
             hf_strbuf_addf(out, "mount point %s: %s is mounted there (umount %s)\n", disk->mount,
@@ -102,6 +104,8 @@ static void look_at_place(const struct hf_driver_disk *disk, bool first, struct 
         hf_strbuf_addf(out, "mount point %s: a file is in its way\n", disk->mount);
     else if (!there && first && lstat(disk->mount, &found) == 0)
         hf_strbuf_addf(out, "mount point %s: it is a link that leads nowhere\n", disk->mount);
+    else if (!there && (r = hf_mount_make_place(disk->mount)) < 0 && (first || r != -ENOENT))
+        hf_strbuf_addf(out, "mount point %s: it cannot be made: %s\n", disk->mount, strerror(-r));
 }
 
 /* A server that cannot write beside its socket does not start. */

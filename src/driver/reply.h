@@ -106,6 +106,7 @@ struct hf_driver_reply {
         } address_keep;
         struct {
             uint16_t data_version; /* major, of the engine's data; 0 = it is not known */
+            bool written;          /* where it does not run: who uses its disks may write to them */
         } uses;
         struct {
             uint64_t place; /* where it stands on the disk (heartbeat/block.h) */
@@ -116,6 +117,7 @@ struct hf_driver_reply {
             bool starts;    /* it was asked, and would start again */
             bool loses;     /* the same, and may lose what it acknowledged */
             bool whole;     /* its places were looked at, and a move would leave nothing behind */
+            bool stays;     /* text: what a move would leave behind; nothing else was asked */
             bool in_part;   /* text: it would start again, and serves only in part */
         } recheck;
         struct {

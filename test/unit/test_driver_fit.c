@@ -82,7 +82,11 @@ static void its_mount_point(void **unused)
 {
     (void)unused;
     strcpy(request.engine.type, "ocf"); /* of which nothing else can be asked */
+    assert_int_equal(mount(NULL, "/run", NULL, MS_REMOUNT | MS_RDONLY, ""), 0);
+    expect_told("it cannot be made: Read-only file system");
+    assert_int_equal(mount(NULL, "/run", NULL, MS_REMOUNT, ""), 0);
     expect_told(NULL);
+    assert_int_equal(rmdir(PLACE), 0); /* it was made while there is room */
     assert_int_equal(symlink("/run/real", PLACE), 0);
     expect_told("leads nowhere");
     assert_int_equal(mknod("/run/real", S_IFREG | 0600, 0), 0);
@@ -155,14 +159,17 @@ static void who_works_on_its_disk(void **unused)
     assert_int_equal(run_program((char *[]){"mkfs.ext4", "-q", disk.device, NULL}), 0);
     int fd = open(disk.device, O_RDWR);
     expect_writers("written by test_driver_fit");
+    assert_true(hf_disk_is_written(&request));
     close(fd);
     assert_int_equal(mkdir("/run/mnt", 0755) | mkdir(PLACE, 0755), 0);
     assert_int_equal(mount(disk.device, "/run/mnt", "ext4", MS_RDONLY, ""), 0);
     expect_writers(NULL);
+    assert_false(hf_disk_is_written(&request));
     assert_int_equal(mount(NULL, "/run/mnt", NULL, MS_REMOUNT, ""), 0);
     expect_writers("(umount /run/mnt)");
     assert_int_equal(mount("/run/mnt", PLACE, NULL, MS_MOVE, ""), 0);
     expect_writers(NULL);
+    assert_true(hf_disk_is_written(&request)); /* between two commands of a repair */
     fd = open(PLACE "/postmaster.pid", O_CREAT | O_WRONLY, 0600);
     expect_writers("held by test_driver_fit");
     close(fd);

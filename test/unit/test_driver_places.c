@@ -14,39 +14,10 @@
 
 #include <cmocka.h>
 
-#include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/postgresql/postgresql.h"
-#include "test_driver_postgresql_server.h"
+#include "test_driver_places_disk.h"
 
-static char disk[96], own[96]; /* a disk of the instance, and a folder of this node */
-static char fast[128];         /* in such a folder, of a tablespace */
-
-static void assert_contains(const char *text, const char *part)
-{
-    if (!strstr(text, part))
-        fail_msg("\"%s\" is not in \"%s\"", part, text);
-}
-
-__attribute__((format(printf, 1, 2))) static void shell(const char *format, ...)
-{
-    char text[1024];
-    const char *const argv[] = {"sh", "-ec", text, NULL};
-    va_list args;
-    va_start(args, format);
-    (void)vsnprintf(text, sizeof(text), format, args);
-    va_end(args);
-    run(argv);
-}
-
-static void add_disk(struct hf_driver_request *request, const char *mount)
-{
-    (void)snprintf(request->disks[request->disk_count++].mount, HF_DRIVER_PATH_MAX, "%s", mount);
-}
-
-static void name_data(struct hf_driver_request *request, const char *folder, const char *name)
-{
-    (void)snprintf(request->engine.data, sizeof(request->engine.data), "%.90s/%s", folder, name);
-}
+static char fast[128]; /* in a folder of this node, of a tablespace */
 
 /* PostgreSQL's data below the mount point, as it was made; own has a copy, and nothing else. */
 static struct hf_driver_request postgresql(void)
@@ -57,17 +28,6 @@ static struct hf_driver_request postgresql(void)
     add_disk(&request, disk);
     name_data(&request, disk, "data");
     return request;
-}
-
-static int set_up(void **state)
-{
-    (void)state;
-    (void)snprintf(disk, sizeof(disk), "%s/disk", servers_folder());
-    (void)snprintf(own, sizeof(own), "%s/own", servers_folder());
-    shell("mkdir %s", disk);
-    for (size_t k = 0; k < 3; k++)
-        shell("mount -t tmpfs -o mode=755 none %s", ((const char *[]){disk, "/mnt", "/boot"})[k]);
-    return 0;
 }
 
 static int end_servers(void **state)
@@ -90,8 +50,6 @@ static void expect_refusal(const struct hf_driver_request *request, const char *
     assert_int_equal(start.last.pid, 0);
     assert_false(server_runs(request));
 }
-
-/* ---- PostgreSQL ---- */
 
 static void expect_data(const struct hf_driver_request *request)
 {
@@ -155,6 +113,24 @@ static void test_parts_that_are_elsewhere(void **state)
         shell("rm -r %s", own); /* and where the next node has nothing there */
         expect_refusal(&request, parts[p][1], own);
     }
+}
+
+/* The look before a planned stop goes by no earlier one. */
+static void test_what_a_move_would_leave(void **state)
+{
+    struct hf_driver_request request = postgresql();
+    struct hf_driver_reply before = {0}, after = {0};
+    (void)state;
+    (void)server_must_start(&request);
+    request.here = true;
+    hf_engine_recheck(&request, &before);
+    assert_true(before.recheck.whole && !before.recheck.stays);
+    shell("ln -s %s/data %s/data/pg_tblspc/99999 && cd %s/data && mkdir -p PG_15_1/5 && touch "
+          "PG_15_1/5/16401",
+          own, disk, own);
+    hf_engine_recheck(&request, &after);
+    assert_true(!after.recheck.whole && after.recheck.stays);
+    assert_contains(after.text, "pg_tblspc/99999");
 }
 
 static void test_a_mount_in_the_data(void **state)
@@ -475,106 +451,13 @@ static void test_data_at_the_mount_point(void **state)
     assert_contains(start.last.text, "no disk is mounted at");
 }
 
-/* ---- MariaDB: what it says before it would start a server ---- */
-
-static struct hf_driver_request mariadb(const char *file, const char *settings)
-{
-    struct hf_driver_request request = server_request('a');
-    shell("rm -rf %s/* %s && mkdir -m 755 %s && mkdir -p %s/data/mysql", disk, own, own, disk);
-    if (file)
-        shell("printf '[mysqld]\\n%s\\n' > %s/data/my.cnf", file, disk);
-    (void)snprintf(request.engine.type, sizeof(request.engine.type), "mariadb");
-    add_disk(&request, disk);
-    name_data(&request, disk, "data");
-    (void)snprintf(request.engine.settings, sizeof(request.engine.settings), "%s", settings);
-    return request;
-}
-
-static void find_strays(const struct hf_driver_request *request, struct hf_strbuf *out)
-{
-    struct hf_server_command command;
-    struct hf_server_places places;
-    struct hf_error error;
-    hf_strbuf_clear(out);
-    assert_int_equal(hf_mariadb_command(request, hf_mariadb_program(), &command, &error), 0);
-    assert_int_equal(hf_server_places_begin(&places, request, out, &error), 0);
-    hf_mariadb_places(&command, &places);
-}
-
-static void test_mariadb(void **state)
-{
-    static const struct {
-        const char *file, *settings, *says; /* NULL: nothing */
-    } cases[] = {
-        {NULL, "", NULL},
-        {"log-bin", "", NULL},
-        {"log_bin=binlog", "", NULL},
-        {"log-bin=/var/log/mysql-bin", "", "log_bin: /var/log/mysql-bin is on no disk"},
-        {"log-bin=/var/log/mysql-bin", "log_bin = binlog", NULL},
-        {NULL, "log-bin = /var/log/mysql-bin", "log_bin: /var/log/mysql-bin is on"},
-        {"loose-innodb-log-group-home-dir = /var/my log", "", "home_dir: /var/my log is on"},
-        {"innodb_undo_directory=/var/undo\\nmax_connections=5", "", "directory: /var/undo is on"},
-        {"innodb_data_file_path=a:12M;/var/b:12M:autoextend", "", "path: /var/b is on"},
-        {"general_log_file=/var/log/all.log", "", NULL},
-    };
-    struct hf_strbuf HF_STRBUF_CLEANUP out;
-    (void)state;
-    hf_strbuf_init(&out);
-    for (size_t c = 0; hf_mariadb_program() && c < sizeof(cases) / sizeof(cases[0]); c++) {
-        struct hf_driver_request request = mariadb(cases[c].file, cases[c].settings);
-        find_strays(&request, &out);
-        assert_contains(out.data, cases[c].says ? cases[c].says : "");
-        if (!cases[c].says)
-            assert_string_equal(out.data, "");
-    }
-}
-
-/* As CREATE TABLE ... DATA DIRECTORY leaves them. */
-static void test_tables_of_mariadb(void **state)
-{
-    struct hf_driver_request request = mariadb(NULL, "");
-    struct hf_strbuf HF_STRBUF_CLEANUP out;
-    (void)state;
-    if (!hf_mariadb_program())
-        skip();
-    hf_strbuf_init(&out);
-    shell("mkdir %s/data/shop && printf %s/data/x.ibd > %s/data/shop/near.isl", disk, disk, disk);
-    assert_int_equal(hf_engine_examine(&request, HF_EXAMINE_PLACES, 0, &out), 0);
-    assert_string_equal(out.data, "");
-    shell("printf %s/shop/far.ibd > %s/data/shop/far.isl && ln -s %s/old.MYD %s/data/shop/old.MYD",
-          own, disk, own, disk);
-    assert_int_equal(hf_engine_examine(&request, HF_EXAMINE_PLACES, 0, &out), 0);
-    assert_contains(out.data, "/shop/far.ibd is on no disk");
-    assert_contains(out.data, "/data/shop/old.MYD leads to");
-}
-
-static int keep(void *user, const struct hf_driver_reply *reply)
-{
-    *(struct hf_driver_reply *)user = *reply;
-    return 0;
-}
-
-static void test_mariadb_is_not_started(void **state)
-{
-    struct hf_driver_request request = mariadb(NULL, "");
-    struct hf_driver_reply reply = {0};
-    (void)state;
-    if (!hf_mariadb_program())
-        skip();
-    shell("mkdir %s/shop && ln -s %s/shop %s/data/shop && ln -s /etc/my.cnf %s/data/x.cnf", own,
-          own, disk, disk);
-    hf_mariadb_start(&request, keep, &reply);
-    assert_int_equal(reply.status, HF_DRV_FAILED);
-    assert_contains(reply.text, "/data/shop leads to");
-    assert_contains(reply.text, "on no disk of the instance");
-}
-
 static int tests(void)
 {
     const struct CMUnitTest all[] = {
         cmocka_unit_test_teardown(test_files_that_name_other_data, end_servers),
         cmocka_unit_test_teardown(test_files_that_are_read_elsewhere, end_servers),
         cmocka_unit_test_teardown(test_parts_that_are_elsewhere, end_servers),
+        cmocka_unit_test_teardown(test_what_a_move_would_leave, end_servers),
         cmocka_unit_test_teardown(test_a_mount_in_the_data, end_servers),
         cmocka_unit_test_teardown(test_tablespace_for_temporary_files, end_servers),
         cmocka_unit_test_teardown(test_folders_that_root_does_not_make, end_servers),
@@ -587,9 +470,6 @@ static int tests(void)
         cmocka_unit_test_teardown(test_the_data_directory_itself, end_servers),
         cmocka_unit_test_teardown(test_another_disk_of_the_instance, end_servers),
         cmocka_unit_test_teardown(test_data_at_the_mount_point, end_servers),
-        cmocka_unit_test(test_mariadb),
-        cmocka_unit_test(test_tables_of_mariadb),
-        cmocka_unit_test(test_mariadb_is_not_started),
     };
     return cmocka_run_group_tests(all, set_up, NULL);
 }

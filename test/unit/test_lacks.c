@@ -84,7 +84,7 @@ uint16_t hf_notes_data_version(const struct hf_notes *notes, uint16_t instance)
     return hf_uses_data_version(uses[OTHER], instance);
 }
 
-bool hf_notes_disk_used(const struct hf_notes *notes, uint16_t instance)
+uint8_t hf_notes_disk_used(const struct hf_notes *notes, uint16_t instance)
 {
     (void)notes;
     return hf_uses_hinder(uses[OTHER], instance);
@@ -271,6 +271,33 @@ static void what_a_look_found(void **unused)
     assert_int_equal(lacks_with(15), 0);
 }
 
+/* The other node's next look, which is within seconds, finds this. */
+static int lacks_after_use(const char *text, bool written)
+{
+    struct hf_driver_reply reply = {.op = HF_OP_USES, .uses = {.written = written}};
+    bool news;
+    asked.id = 0;
+    for (unsigned second = 0; second < 3; second++)
+        hf_uses_follow(uses[OTHER]);
+    assert_true(asked.id);
+    reply.id = asked.id;
+    strcpy(reply.text, text);
+    assert_true(hf_uses_looked(uses[OTHER], &reply, &news));
+    hf_lacks_follow(daemons[OTHER]);
+    return lacks;
+}
+
+static void a_repair_is_told_at_once(void **unused)
+{
+    (void)unused;
+    cluster->instances[0].owner = HF_NODE_NONE;
+    cluster->instances[0].retry_ms = 1;
+    assert_int_equal(lacks_after_use("mounted on /mnt", false), 0);
+    assert_int_equal(lacks_after_use("mounted on /mnt", true), HF_LACKS_REST);
+    assert_int_equal(lacks_with(15), HF_LACKS_REST | HF_LACKS_FREE);
+    assert_int_equal(lacks_after_use("", false), 0);
+}
+
 /* then: what becomes of it elsewhere. */
 static void start_fails(enum hf_phase then)
 {
@@ -319,6 +346,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(disk_of_the_same_name, begin, end),
         cmocka_unit_test_setup_teardown(would_not_start_again, begin, end),
         cmocka_unit_test_setup_teardown(what_a_look_found, begin, end),
+        cmocka_unit_test_setup_teardown(a_repair_is_told_at_once, begin, end),
         cmocka_unit_test_setup_teardown(a_failed_start_counts_for_minutes, begin, end),
         cmocka_unit_test_setup_teardown(a_failed_start_is_forgotten, begin, end),
     };

@@ -11,232 +11,10 @@
 
 #include <cmocka.h>
 
-#include "daemon/addresses.h"
-#include "daemon/daemon.h"
 #include "daemon/examined.h"
-#include "daemon/looks.h"
-#include "daemon/uses.h"
-#include "test_control_world.h"
+#include "test_rehearse_world.h"
 
-#define QUEUED_MAX 16u
 #define SLIP "unrecognized \"shared_bufers\" in file \"/srv/msgbox/postgresql.conf\" line 816"
-
-static struct {
-    struct hf_daemon daemon;
-    struct hf_state *state;
-    unsigned queued;
-    size_t lengths[QUEUED_MAX];
-    char queue[QUEUED_MAX][60000];
-    struct hf_driver_request looks[HF_INSTANCES_MAX];
-    unsigned look_count, gone_on;
-    bool starts; /* its settings could be asked */
-    bool whole;  /* nothing of it is elsewhere */
-    json_t *refusal;
-    bool stopped; /* history has it */
-    unsigned noted;
-} world;
-
-/* ---- What is around it ---- */
-
-const struct hf_state *hf_core_state(const struct hf_core *core)
-{
-    (void)core;
-    return world.state;
-}
-
-uint8_t hf_core_self(const struct hf_core *core)
-{
-    (void)core;
-    return DB3;
-}
-
-enum hf_core_condition hf_core_condition(const struct hf_core *core)
-{
-    (void)core;
-    return HF_CORE_MEMBER;
-}
-
-int hf_group_send(struct hf_group *group, const void *data, size_t length)
-{
-    (void)group;
-    assert_true(world.queued < QUEUED_MAX);
-    memcpy(world.queue[world.queued], data, length);
-    world.lengths[world.queued++] = length;
-    return 0;
-}
-
-void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *action,
-                       struct hf_driver_request *ret)
-{
-    (void)daemon;
-    *ret = (struct hf_driver_request){.id = action->id};
-}
-
-void hf_pool_submit(struct hf_pool *pool, const struct hf_driver_request *request)
-{
-    (void)pool;
-    if (request->op == HF_OP_ENGINE_RECHECK)
-        world.looks[world.look_count++] = *request;
-}
-
-bool hf_control_reply(struct hf_control *control, uint64_t connection, json_t *message, bool last)
-{
-    (void)control;
-    assert_true(connection == 7 && last && !world.refusal);
-    world.refusal = message;
-    return true;
-}
-
-void hf_daemon_go_on(struct hf_daemon *daemon, uint64_t connection, const json_t *request)
-{
-    assert_true(daemon == &world.daemon && connection == 7 && json_is_object(request));
-    world.gone_on++;
-}
-
-bool hf_asked_note_stop(struct hf_asked *asked, uint16_t instance, uint64_t after)
-{
-    (void)asked;
-    (void)after;
-    world.noted += world.stopped && instance == MSGBOX;
-    return world.stopped;
-}
-
-void hf_log(const char *format, ...)
-{
-    (void)format;
-}
-
-uint16_t hf_daemon_pause_ms(const struct hf_daemon *daemon)
-{
-    (void)daemon;
-    return 0;
-}
-
-bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
-                     struct hf_recovery_estimate *ret)
-{
-    (void)daemon;
-    (void)instance;
-    (void)ret;
-    return false;
-}
-
-json_t *hf_fence_files_refuse(const struct hf_spec *spec)
-{
-    (void)spec;
-    return NULL;
-}
-
-const char *hf_driver_op_name(enum hf_driver_op op)
-{
-    return op == HF_OP_ENGINE_START ? "engine-start" : "another one";
-}
-
-const char *hf_driver_status_text(enum hf_driver_status status)
-{
-    return status == HF_DRV_OK ? "ok" : "failed";
-}
-
-struct hf_uses_seen *hf_uses_new(struct hf_daemon *daemon)
-{
-    return (struct hf_uses_seen *)daemon;
-}
-
-void hf_uses_free(struct hf_uses_seen *seen)
-{
-    (void)seen;
-}
-
-void hf_uses_follow(struct hf_uses_seen *seen)
-{
-    (void)seen;
-}
-
-bool hf_uses_looked(struct hf_uses_seen *seen, const struct hf_driver_reply *reply, bool *ret_news)
-{
-    (void)seen;
-    *ret_news = false;
-    return reply->op == HF_OP_USES;
-}
-
-bool hf_uses_hinder(const struct hf_uses_seen *seen, uint16_t instance)
-{
-    (void)seen;
-    (void)instance;
-    return false;
-}
-
-json_t *hf_uses_json(const struct hf_uses_seen *seen)
-{
-    (void)seen;
-    return json_object();
-}
-
-uint16_t hf_uses_data_version(struct hf_uses_seen *seen, uint16_t instance)
-{
-    (void)seen;
-    (void)instance;
-    return 0;
-}
-
-json_t *hf_uses_versions_json(const struct hf_uses_seen *seen)
-{
-    (void)seen;
-    return json_object();
-}
-
-void hf_uses_take_versions(struct hf_uses_seen *seen, const json_t *versions)
-{
-    (void)seen;
-    (void)versions;
-}
-
-struct hf_looks *hf_looks_new(struct hf_daemon *daemon)
-{
-    return (struct hf_looks *)daemon;
-}
-
-void hf_looks_free(struct hf_looks *looks)
-{
-    (void)looks;
-}
-
-void hf_looks_follow(struct hf_looks *looks, json_t *const *told)
-{
-    (void)looks, (void)told;
-}
-
-bool hf_looks_replied(struct hf_looks *looks, const struct hf_driver_reply *reply, bool *ret_news)
-{
-    (void)looks, (void)reply;
-    *ret_news = false;
-    return false;
-}
-
-json_t *hf_looks_json(const struct hf_looks *looks, int brief)
-{
-    (void)looks, (void)brief;
-    return json_object();
-}
-
-bool hf_looks_unfit(const struct hf_looks *looks, uint16_t instance)
-{
-    (void)looks, (void)instance;
-    return false;
-}
-
-void hf_looks_needs(const struct hf_looks *looks, uint16_t instance, char *ret, size_t size)
-{
-    (void)looks;
-    (void)instance;
-    (void)snprintf(ret, size, "%s", "");
-}
-
-json_t *hf_addresses_json(const struct hf_addresses *addresses)
-{
-    (void)addresses;
-    return json_object();
-}
 
 /* ---- Steps ---- */
 
@@ -268,6 +46,7 @@ static void looked(const char *text, uint64_t print)
         reply.recheck.print = print;
         reply.recheck.starts = world.starts;
         reply.recheck.whole = world.whole;
+        reply.recheck.stays = world.stays;
         (void)snprintf(reply.text, sizeof(reply.text), "%s", text);
         assert_true(hf_notes_looked(world.daemon.notes, &reply));
         hf_rehearse_looked(world.daemon.rehearse, (uint16_t)(reply.id & 0xffff));
@@ -407,9 +186,37 @@ static void no_data_is_left_behind(void **state)
     world.whole = false;
     tell_elsewhere("the table /var/a: " HF_DRIVER_STAYED); /* it may go back there */
     assert_true(command(MOVE));
-    assert_false(world.looks[0].here);
     looked("", 5);
     assert_int_equal(world.gone_on, 2);
+}
+
+/* No look of the round has seen it, and one is under way that will not. */
+static void what_was_just_put_elsewhere(void **state)
+{
+    (void)state;
+    seconds(16);
+    assert_true(world.look_count == 1 && !world.looks[0].here);
+    assert_true(command(MOVE));
+    assert_true(world.look_count == 1 && world.looks[0].here);
+    world.stays = true;
+    looked("the table /var/a: " HF_DRIVER_STAYS, 0);
+    expect_refusal("data-elsewhere");
+    seconds(1);
+    assert_string_equal(known("msgbox"), "(null)"); /* it would start again */
+}
+
+/* Its notes have not come yet. An older version never sends any. */
+static void a_daemon_that_has_just_started_is_asked(void **state)
+{
+    (void)state;
+    hf_notes_members(world.daemon.notes, 0);
+    hf_notes_members(world.daemon.notes, world.daemon.members);
+    assert_true(command(MOVE));
+    looked(SLIP, 5);
+    expect_refusal("would-not-start");
+    assert_true(hf_notes_may_have(world.daemon.notes, DB2, "examined"));
+    seconds(8);
+    assert_false(hf_notes_may_have(world.daemon.notes, DB2, "examined"));
 }
 
 static void new_doubts_of_the_probe_are_looked_into(void **state)
@@ -593,6 +400,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_failure_goes_with_its_configuration, begin, end),
         cmocka_unit_test_setup_teardown(what_is_known_holds_without_an_answer, begin, end),
         cmocka_unit_test_setup_teardown(no_data_is_left_behind, begin, end),
+        cmocka_unit_test_setup_teardown(what_was_just_put_elsewhere, begin, end),
+        cmocka_unit_test_setup_teardown(a_daemon_that_has_just_started_is_asked, begin, end),
         cmocka_unit_test_setup_teardown(new_doubts_of_the_probe_are_looked_into, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

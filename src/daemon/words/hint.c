@@ -110,6 +110,9 @@ static const struct hint hints[] = {
     {HF_REASON_NODE_NO_SERVER, "Install it on {node}, in the version that the others have"},
     {HF_REASON_NODE_UNFIT,
      "holdfast status names it. To try it all the same: holdfast move --force {instance} {node}"},
+    {HF_REASON_REPAIR,
+     "It is tried again when that has ended. To take the disk from under it: holdfast online "
+     "--force {instance}"},
     {HF_REASON_NODE_UNCLEAN,
      "It goes on by itself. If it lasts, look on {node}: journalctl -u holdfastd"},
     {HF_REASON_NODE_FAILED_HERE,

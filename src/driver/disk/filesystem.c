@@ -16,7 +16,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "driver/disk/disk.h"
@@ -26,21 +25,6 @@
 #include "driver/disk/mark.h"
 #include "driver/disk/uses.h"
 #include "driver/driver.h"
-
-/* mkdir -p; a parent that is missing is made for root alone to change. */
-static int make_directory(const char *path)
-{
-    char part[HF_DRIVER_PATH_MAX];
-    for (const char *slash = path; slash; slash = strchr(slash + 1, '/')) {
-        size_t length = (size_t)(slash - path);
-        if (length == 0)
-            continue;
-        (void)snprintf(part, sizeof(part), "%.*s", (int)length, path);
-        if (mkdir(part, 0755) < 0 && errno != EEXIST)
-            return -errno;
-    }
-    return mkdir(path, 0755) < 0 && errno != EEXIST ? -errno : 0;
-}
 
 static enum hf_driver_status mount_status(int error)
 {
@@ -114,7 +98,7 @@ static bool mount_new(const struct hf_driver_request *request, const struct hf_d
 {
     unsigned long flags;
     char data[HF_DRIVER_NAME_MAX];
-    int r = make_directory(disk->mount);
+    int r = hf_mount_make_place(disk->mount);
     if (r < 0) {
         hf_reply_fail(reply, HF_DRV_FAILED, r, "%s: cannot be made: %s", disk->mount, strerror(-r));
         return false;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/sysmacros.h>
 
 static bool is_octal(const char *text)
@@ -183,4 +184,18 @@ int hf_mount_find(const char *path, struct hf_mount *ret)
     }
     hf_mounts_free(&mounts);
     return r < 0 ? r : found ? 0 : -ENOENT;
+}
+
+int hf_mount_make_place(const char *path)
+{
+    char part[HF_DRIVER_PATH_MAX];
+    for (const char *slash = path; slash; slash = strchr(slash + 1, '/')) {
+        size_t length = (size_t)(slash - path);
+        if (length == 0)
+            continue;
+        (void)snprintf(part, sizeof(part), "%.*s", (int)length, path);
+        if (mkdir(part, 0755) < 0 && errno != EEXIST)
+            return -errno;
+    }
+    return mkdir(path, 0755) < 0 && errno != EEXIST ? -errno : 0;
 }

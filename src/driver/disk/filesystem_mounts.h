@@ -48,6 +48,9 @@ void hf_mounts_decode(char *text);
 /* Where the mount table would have a path: links in it are followed. */
 void hf_mount_place(const char *path, char *ret, size_t size);
 
+/* mkdir -p; what is missing is made for root alone to change. Returns 0 or a negative errno. */
+int hf_mount_make_place(const char *path);
+
 /* The topmost mount at a path, links in it followed; without its texts path and layers. Returns 0,
  * -ENOENT when nothing is mounted there, or another negative errno. */
 int hf_mount_find(const char *path, struct hf_mount *ret);

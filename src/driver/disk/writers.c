@@ -72,15 +72,37 @@ static void tell_programs(dev_t number, char *ret, size_t size)
     }
 }
 
+static bool is_its_own(const struct hf_driver_request *request, const char *device, dev_t *ret)
+{
+    struct hf_owned other;
+    return !request->barred && hf_disk_number(device, ret) == 0 &&
+           !hf_owned_here(request, device, &other);
+}
+
+bool hf_disk_is_written(const struct hf_driver_request *request)
+{
+    char programs[HF_DRIVER_TEXT_MAX] = "";
+    for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
+        struct hf_uses uses;
+        dev_t number;
+        if (!is_its_own(request, request->disks[d].device, &number))
+            continue;
+        hf_uses_find(number, &uses);
+        for (size_t u = 0; u < uses.count; u++)
+            if (is_writable(&uses.list[u]))
+                return true;
+        tell_programs(number, programs, sizeof(programs));
+    }
+    return programs[0];
+}
+
 void hf_disk_writers(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
     reply->status = HF_DRV_OK;
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
         const struct hf_driver_disk *disk = &request->disks[d];
-        struct hf_owned other;
         dev_t number;
-        if (request->barred || reply->text[0] || hf_disk_number(disk->device, &number) < 0 ||
-            hf_owned_here(request, disk->device, &other))
+        if (reply->text[0] || !is_its_own(request, disk->device, &number))
             continue;
         if (is_mounted_for_work(disk, number))
             hf_uses_tell(number, reply->text, sizeof(reply->text));

@@ -3,9 +3,10 @@
  * what it acknowledges?
  *
  * Happy path: nothing in its data directory has changed since the last look, and its program is not
- * run again for it. Else it is asked, and the first thing that speaks against it is told.
- * Failure modes: it cannot be asked, or its files change or leave meanwhile -> no print, and all of
- * it is asked again at the next look; that it does not answer is the probe's business.
+ * run again for it. Else it is asked, and the first thing that speaks against it is told. Before
+ * a planned stop (request->here) its places come first: what stays behind is not to be mended
+ * later. Failure modes: it cannot be asked, or its files change or leave meanwhile -> no print, and
+ * all of it is asked again at the next look; that it does not answer is the probe's business.
  */
 #include "driver/engines/examine.h"
 
@@ -96,12 +97,20 @@ static void tell(struct hf_strbuf *found, struct hf_driver_reply *reply)
     (void)snprintf(reply->text, sizeof(reply->text), "%s", length ? found->data : "");
 }
 
-static bool is_whole(const struct hf_driver_request *request, uint64_t until_ms)
+static void look_at_places(const struct hf_driver_request *request, uint64_t until_ms,
+                           struct hf_driver_reply *reply)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP found;
+    const char *line;
     hf_strbuf_init(&found);
-    return hf_engine_examine(request, HF_EXAMINE_PLACES, until_ms, &found) == 0 &&
-           !strstr(found.data, HF_DRIVER_STAYS);
+    if (hf_engine_examine(request, HF_EXAMINE_PLACES, until_ms, &found) < 0)
+        return;
+    char *lines = found.length ? found.data : NULL;
+    while ((line = strsep(&lines, "\n")) != NULL && !strstr(line, HF_DRIVER_STAYS)) {
+    }
+    reply->recheck.whole = !line;
+    reply->recheck.stays = line;
+    (void)snprintf(reply->text, sizeof(reply->text), "%s", line ? line : "");
 }
 
 void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver_reply *reply)
@@ -111,6 +120,10 @@ void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver
     uint64_t began_ms = hf_monotonic_ms(), print = print_of(&request->engine);
     struct hf_strbuf HF_STRBUF_CLEANUP found;
     hf_strbuf_init(&found);
+    if (request->here)
+        look_at_places(request, hf_driver_eighths(request, began_ms, 2), reply);
+    if (reply->recheck.stays)
+        return;
     reply->recheck.print = print;
     reply->recheck.same = print == request->print;
     for (unsigned i = 0; !reply->recheck.same && i < 3 && !found.length; i++) {
@@ -123,8 +136,6 @@ void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver
         reply->recheck.loses = found.length && order[i] == HF_EXAMINE_DURABLE;
         reply->recheck.in_part = found.length && order[i] == HF_EXAMINE_SERVES;
     }
-    reply->recheck.whole =
-        request->here && is_whole(request, hf_driver_eighths(request, began_ms, 7));
     if (print_of(&request->engine) != print) {
         reply->recheck.print = 0;
         reply->recheck.starts = false;

@@ -5,7 +5,7 @@ from pathlib import Path
 from support.world import INSTANCES, expect, wait_until
 
 PLACE, REAL = "/srv/msgbox", "/srv/databases"
-TO_LINK = f"rmdir {PLACE}; mkdir -p {REAL} && ln -sfn {REAL} {PLACE}"
+TO_LINK = f"mkdir -p {REAL}; until ln -sT {REAL} {PLACE}; do rmdir {PLACE} || exit; done"    # a look makes it anew
 TO_FOLDER = f"rm -f {PLACE}; mkdir -p {PLACE}"
 # A backup's second mount, a container, and a file system below the mount point.
 USERS = f"""set -e; mkdir -p /mnt/backup {PLACE}/scratch
@@ -116,3 +116,22 @@ def test_disk_of_what_is_offline(world):
     world.cluster.wait_online("msgbox", None, 60)
     world.lab.power_on("db1")
     world.cluster.wait_members(3, 90)
+
+
+def test_disk_under_repair(world):
+    """It starts nowhere, and somebody mounts its disk to mend that: the next try waits until he has done."""
+    at, conf = "/mnt/by-hand", "data/postgresql.conf"
+    world.in_node("db1", f"echo 'shared_bufers = 1GB' >> {PLACE}/{conf}")
+    world.cluster.attempt("db2", "move", "msgbox", "db3", "--force")
+    wait_until(lambda: world.cluster.instance("msgbox")["phase"] in ("stranded", "failed"), 90, "msgbox is given up")
+    node = world.cluster.instance("msgbox")["last_owner"]
+    world.in_node(node, f"mkdir -p {at} && mount {_device(world)} {at}")
+    try:
+        wait_until(lambda: world.cluster.instance("msgbox")["reason"]["code"] == "repair", 60, "it waits for him")
+        said = " ".join(world.cluster.run("db2", "status").split())
+        expect(f"works on its disk on {node}" in said and "by itself at" not in said, f"status says so: {said}")
+        refused = world.cluster.attempt("db2", "online", "msgbox")
+        expect(refused.rc == 1 and f"umount {at}" in refused.err, f"and so does online: {refused}")
+    finally:
+        world.in_node(node, f"sed -i /shared_bufers/d {at}/{conf}; umount {at}")
+    world.cluster.wait_online("msgbox", None, 60)

@@ -87,17 +87,17 @@ def test_of_one_node(world):
     expect(done.rc != 0 and "Unknown parameter 'noatme'" in done.out, f"each node tried them: {done}")
     expect(world.cluster.run("db1", "export") == before, "nothing was changed")
 
-    world.in_node("db1", ["systemctl", "restart", "holdfastd"])      # a new one looks at once
-    told = _wait_warning(world, "data-elsewhere", "msgbox", kept)
-    expect(told["node"] == "db1" and "SET TABLESPACE" in told["hint"], f"where, and what to do: {told}")
     done = world.cluster.attempt("db2", "drain", "db1", "--yes")
     expect(done.rc == 1 and kept in done.err and world.serves("db1", "msgbox"), f"it is not left behind: {done}")
+    told = _wait_warning(world, "data-elsewhere", "msgbox", kept)
+    expect(told["node"] == "db1" and "SET TABLESPACE" in told["hint"], f"where, and what to do: {told}")
     seen = _places(world)
     expect(len(seen) == 1 and seen[0]["node"] == "db1" and kept in seen[0]["text"],
            f"validate says the same, and nothing of the other one: {seen}")
 
     world.sql("msgbox", "DROP TABLE quick")
     world.sql("msgbox", "DROP TABLESPACE kept")
+    world.in_node("db1", ["sync"])      # the server does not: its link would be back after the power cut
     with world.rows("msgbox") as clients:
         clients["msgbox"].wait_rows(50)
         world.lab.power_off("db1")
@@ -109,4 +109,5 @@ def test_of_one_node(world):
             world.lab.power_on("db1")
             world.cluster.wait_members(3)
     world.sql("msgbox", "DROP TABLESPACE fast")
-    world.in_node("db1", ["rm", key])
+    world.in_node("db1", ["rm", "-r", key, SPACES])
+    world.in_node("db3", ["rm", "-r", SPACES])
