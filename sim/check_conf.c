@@ -66,12 +66,9 @@ void sim_check_left(struct sim_world *world, uint8_t n)
 {
     const struct hf_core *core = world->node[n].core;
     const struct hf_node_spec *own = &hf_core_state(core)->spec.nodes[n];
-    bool holds = false;
     if (own->name[0] || !own->former[0])
         return;
-    for (uint16_t i = 0; i < hf_core_state(core)->instance_end; i++)
-        holds |= hf_local_holds(&core->local[i]);
-    if (!holds && hf_nodes_holding(core, core->vote_index) && has_said(core, n))
+    if (!hf_local_may_hold(core) && hf_nodes_holding(core, core->vote_index) && has_said(core, n))
         sim_violation(world, "remove: %s knows of it and goes on", sim_node_name(world, n));
 }
 

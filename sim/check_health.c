@@ -132,6 +132,7 @@ static bool another_takes(const struct sim_world *world, uint8_t n, uint16_t i)
     const struct hf_core *core = world->node[n].core;
     const struct hf_state *state = hf_core_state(core);
     uint64_t kept = state->instances[i].excluded | core->unclean[i] | ~hf_up_nodes(core);
+    kept |= ~state->members; /* it may know itself to be there before the coordinator does */
     for (unsigned k = 0; k < HF_LACKS_KINDS; k++)
         kept |= core->lacks[k][i];
     for (uint8_t m = 0; m < SIM_NODES; m++) {

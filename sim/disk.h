@@ -19,6 +19,7 @@ struct sim_disk {
     uint16_t beat_pause_ms;
     uint32_t beat_generation;
     uint64_t beat_counter, beat_us; /* and when */
+    uint64_t beat_again_us;         /* the first one after a silence */
     uint64_t keys[SIM_NODES];       /* registered key of each node, 0 = none */
     uint64_t foreign;               /* somebody who is not of this cluster registered this key */
     uint64_t holder;                /* key that holds the reservation, 0 = there is none */

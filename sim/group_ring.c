@@ -223,11 +223,13 @@ static void install(struct sim_world *world, uint64_t set)
               (unsigned long long)processes);
 }
 
+/* Whoever knows of a removal may not have started yet. */
 static bool with_a_removed_one(const struct sim_world *world, uint8_t n)
 {
     for (uint8_t m = 0; m < SIM_NODES; m++) {
+        bool may_be = world->removals & sim_bit(m) && sim_member(world) == HF_NODE_NONE;
         if (sim_alive(world, m) && world->node[m].ring == world->node[n].ring &&
-            !sim_is_node(world, m))
+            (may_be || !sim_is_node(world, m)))
             return true;
     }
     return false;
@@ -236,16 +238,22 @@ static bool with_a_removed_one(const struct sim_world *world, uint8_t n)
 /* Corosync goes on looking for nodes that it hears and that are in another ring. With all links
  * whole, a node that has not heard who was removed gets away from that one in this way. Others that
  * are kept apart by their lists of nodes would form ring after ring: they stay where they are, and
- * the end is no good one. */
+ * the end is no good one. Returns who is looked for, or HF_NODE_NONE. */
+static uint8_t looked_for(const struct sim_world *world)
+{
+    for (uint8_t a = 0; a < SIM_NODES && world->calm; a++) {
+        for (uint8_t b = 0; b < SIM_NODES; b++) {
+            if (sim_hears(world, a, b) && world->node[a].ring != world->node[b].ring &&
+                with_a_removed_one(world, a))
+                return b;
+        }
+    }
+    return HF_NODE_NONE;
+}
+
 static void look_for_others(struct sim_world *world)
 {
-    bool others = false;
-    for (uint8_t a = 0; a < SIM_NODES && world->calm; a++) {
-        for (uint8_t b = 0; b < SIM_NODES; b++)
-            others |= sim_hears(world, a, b) && world->node[a].ring != world->node[b].ring &&
-                      with_a_removed_one(world, a);
-    }
-    if (others)
+    if (looked_for(world) != HF_NODE_NONE)
         sim_at(world, world->now + sim_delay(world, 1000, 2000) * SIM_MS, SIM_EV_REFORM, 0, 0, 0,
                0);
 }
@@ -257,6 +265,8 @@ void sim_group_reform(struct sim_world *world)
     for (uint8_t n = 0; n < SIM_NODES; n++)
         left |= sim_alive(world, n) ? sim_bit(n) : 0;
     uint8_t start = world->steady ? 0 : (uint8_t)sim_between(&world->rng, 0, SIM_NODES - 1);
+    if (start % 2 && looked_for(world) != HF_NODE_NONE)
+        start = looked_for(world); /* of two that each leave out the other, either may be first */
     /* Whole rings that nobody else can join stay as they are. */
     for (uint8_t k = 0; k < SIM_NODES; k++) {
         uint8_t first = (uint8_t)((start + k) % SIM_NODES);

@@ -63,7 +63,8 @@ void sim_check_shot(struct sim_world *world, uint8_t n, uint8_t target, uint64_t
         if (node->real[i].heir_id && node->real[i].heir_of == target &&
             node->real[i].away_us > since)
             since = node->real[i].away_us;
-        if (disk->beat_node == target && world->now - disk->beat_us < WROTE_US &&
+        bool seen = world->now - disk->beat_again_us > acts_within(world, n);
+        if (disk->beat_node == target && world->now - disk->beat_us < WROTE_US && seen &&
             world->node[target].real[i].engine)
             sim_violation(world, "early: %s switches off %s, which writes the heartbeat of %u",
                           sim_node_name(world, n), sim_node_name(world, target), i);
@@ -159,6 +160,8 @@ static void beat(struct sim_world *world, uint8_t n, uint16_t i)
     disk->beat_node = n;
     disk->beat_generation = node->real[i].beat_generation;
     disk->beat_counter++;
+    if (world->now - disk->beat_us >= WROTE_US)
+        disk->beat_again_us = world->now;
     disk->beat_us = world->now;
 }
 

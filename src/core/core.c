@@ -267,13 +267,10 @@ static void answer_without_quorum(struct hf_core *core)
 /* An address that was kept for a new owner goes at once; with the last of it ends this daemon. */
 static void leave(struct hf_core *core)
 {
-    bool holds = false;
     for (uint16_t i = 0; i < core->state.instance_end; i++)
         core->local[i].handover_ms = 0;
     hf_local_run(core);
-    for (uint16_t i = 0; i < core->state.instance_end; i++)
-        holds |= hf_local_holds(&core->local[i]);
-    if (!holds)
+    if (!hf_local_may_hold(core))
         hf_halt(core, hf_reason_node(HF_REASON_NODE_REMOVED, core->config.node));
 }
 

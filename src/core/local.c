@@ -46,6 +46,16 @@ bool hf_local_holds(const struct hf_local *local)
     return hf_local_holds_disk(local) || local->address_up || local->side.id;
 }
 
+bool hf_local_may_hold(const struct hf_core *core)
+{
+    for (uint16_t i = 0; i < core->state.instance_end; i++) {
+        const struct hf_local *local = &core->local[i];
+        if (hf_local_holds(local) || (core->state.spec.instances[i].name[0] && !local->inspected))
+            return true;
+    }
+    return false;
+}
+
 /* A start goes on only from what is surely there; what has stopped holds nothing. */
 bool hf_local_in_order(const struct hf_local *local)
 {

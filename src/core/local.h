@@ -34,6 +34,8 @@ void hf_local_submit(struct hf_core *core, uint16_t instance, struct hf_lane *la
 /* Whether anything of it may be here; on its disk. */
 bool hf_local_holds(const struct hf_local *local);
 bool hf_local_holds_disk(const struct hf_local *local);
+/* Of any instance; what was not inspected yet counts. */
+bool hf_local_may_hold(const struct hf_core *core);
 
 /* local_steps.c */
 void hf_local_step_event(struct hf_core *core, const struct hf_event_step *step);

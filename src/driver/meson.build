@@ -24,7 +24,7 @@ pr = declare_dependency(link_with: pr_lib, dependencies: base)
 agent_lib = static_library('holdfast-agent', agent_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: base)
 agent = declare_dependency(link_with: agent_lib, dependencies: base)
-driver_dependencies = [pr, agent, uv, pq, mariadb, mnl, blkid]
+driver_dependencies = [pr, agent, uv, pq, mariadb, mnl, blkid, gnutls]
 driver_lib = static_library('holdfast-driver', driver_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: driver_dependencies)
 driver = declare_dependency(link_with: driver_lib, dependencies: driver_dependencies)

@@ -33,10 +33,24 @@ static bool add_node(struct hf_plan_input *input, const int64_t *amount)
     return true;
 }
 
+/* False: there is nothing to mend. */
+static bool mend(struct hf_plan_input *input)
+{
+    bool any = false;
+    for (unsigned i = 0; i < input->n_instances; i++) {
+        any |= input->instances[i].unable != 0;
+        input->instances[i].owners |= input->instances[i].unable;
+        input->instances[i].unable = 0;
+    }
+    return any;
+}
+
 bool hf_plan_change_apply(struct hf_plan_input *input, const struct hf_plan_change *change)
 {
     input->witness |= change->witness;
     switch (change->kind) {
+    case HF_PLAN_MEND:
+        return mend(input);
     case HF_PLAN_ADD_WITNESS:
         input->witness = true;
         return true;

@@ -3,7 +3,7 @@
  * a vote, one more possible owner, more of a resource on one node, the same on every node, one more
  * passive node; each with a witness where votes would lack. Amounts are the smallest that do: one
  * resource after the other is brought down while the others are as they are. Each proposal is
- * planned again before it is given.
+ * planned again before it is given. Where mending what nodes lack would do, nothing else is tried.
  */
 
 #include <errno.h>
@@ -380,7 +380,11 @@ static int try_amount(struct healing *h, enum hf_plan_change_kind kind)
 
 static int try_all(struct healing *h)
 {
-    int r = try_witness(h);
+    const struct hf_plan_change mend = {.kind = HF_PLAN_MEND};
+    int r = h->n_targets && carries(h, &mend) ? propose(h, &mend) : 0;
+    if (r < 0 || h->heal->n_changes)
+        return r;
+    r = try_witness(h);
     if (h->n_targets == 0)
         return r;
     if (r == 0)

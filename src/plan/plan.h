@@ -221,6 +221,7 @@ bool hf_plan_wants_pairs(const struct hf_plan_input *input);
 /* ---- The least change that heals a verdict ---- */
 
 enum hf_plan_change_kind {
+    HF_PLAN_MEND, /* the possible owners that could not now get what they lack */
     HF_PLAN_ADD_WITNESS,
     HF_PLAN_ADD_OWNER, /* one more possible owner of an instance */
     HF_PLAN_GROW_NODE, /* more of something on one node */

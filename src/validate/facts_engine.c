@@ -117,7 +117,8 @@ json_t *hf_facts_examined(const struct hf_facts_source *source, const struct hf_
     json_t *examined = json_object();
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *instance = &spec->instances[i];
-        if (!instance->name[0] || !(hf_engine(instance->engine.type)->is & HF_IS_DATABASE) ||
+        if (!instance->name[0] ||
+            !(hf_engine(instance->engine.type)->is & (HF_IS_DATABASE | HF_IS_AGENT)) ||
             !may_own(source, spec, instance))
             continue;
         (void)json_object_set_new(examined, instance->name,

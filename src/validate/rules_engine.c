@@ -251,11 +251,13 @@ const struct hf_check hf_checks_engine[] = {
      "every "
      "possible owner.",
      .run = hf_rule_engine_files},
-    {"engine.needs", "Every possible owner has the files that the engine reads, and its port",
+    {"engine.needs",
+     "Every possible owner has the files that the engine reads, its port, and memory for its "
+     "buffers",
      "A key, a file of settings or a library that only one node has: after a failover the database "
      "does not start.",
      "Bring a file to that node as it is on the owner, with owner and mode; or keep it in the data "
-     "directory, and name it there.",
+     "directory, and name it there. Buffers must fit into the memory of the smallest node.",
      .run = hf_rule_engine_needs},
     {"engine.durable", "No setting turns durability off",
      "With fsync, full_page_writes or synchronous_commit off (MariaDB: "

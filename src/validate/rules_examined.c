@@ -40,8 +40,8 @@ static void try_settings(struct hf_run *run, const struct hf_instance_spec *inst
                          const json_t *facts)
 {
     (void)facts;
-    if (is_database(instance) &&
-        !tell(run, instance, n, "settings", HF_RESULT_FAIL, "its engine takes all"))
+    if (!tell(run, instance, n, "settings", HF_RESULT_FAIL, "its engine takes all") &&
+        is_database(instance))
         hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
                "instance %s: its engine could not be asked", instance->name);
 }

@@ -232,7 +232,7 @@ static void test_slips_that_only_a_start_shows(void **state)
     request.disk_count = 1; /* a mount that has nothing of it */
     (void)snprintf(request.disks[0].mount, sizeof(request.disks[0].mount), "/proc");
     hf_engine_recheck(&request, &reply);
-    assert_true(reply.recheck.starts && !reply.recheck.whole);
+    assert_true(reply.recheck.stays && !reply.recheck.whole);
     request.disk_count = 0;
     give(&request, "ibdata1", "root");
     expect_found(&request, HF_EXAMINE_SETTINGS, "/ibdata1 (chown -R ");

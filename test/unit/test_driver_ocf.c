@@ -282,6 +282,28 @@ static void metadata(void **unused)
         assert_int_equal(hf_ocf_metadata_timeout_ms(cases[i].text, "start"), cases[i].ms);
 }
 
+static void parameters(void **unused)
+{
+    static const char listed[] =
+        "<parameters><parameter name='config' unique='1' required='1'><content/></parameter>\n"
+        "<parameter required=\"1\" name=\"port\"><content default=\"6379\"/></parameter>\n"
+        "<parameter name='user' required='0'><content default=''/></parameter></parameters>";
+    static const char *const cases[][3] = {
+        {listed, "config = /a\nuser=me\ntrace_ra = 1\n", ""},
+        {listed, "config = /a\nuse = me", "use is no parameter of its agent\n"},
+        {listed, "", "its agent needs the parameter config\n"},
+        {"<actions/>", "config = /a", ""}, /* it does not tell */
+    };
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    (void)unused;
+    hf_strbuf_init(&out);
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        hf_strbuf_clear(&out);
+        hf_ocf_metadata_settings(cases[c][0], cases[c][1], &out);
+        assert_string_equal(out.data, cases[c][2]);
+    }
+}
+
 int main(void)
 {
     reap_orphans();
@@ -296,6 +318,7 @@ int main(void)
         cmocka_unit_test(stop_that_fails),
         cmocka_unit_test(settings),
         cmocka_unit_test(metadata),
+        cmocka_unit_test(parameters),
     };
     return cmocka_run_group_tests(tests, make_place, drop_place);
 }

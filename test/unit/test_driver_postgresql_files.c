@@ -206,6 +206,53 @@ static void test_slips_that_only_a_start_shows(void **state)
     server_write(&request, "postgresql.auto.conf", "");
 }
 
+/* On any node, and where nothing runs: by the file, else by what the owner has told. */
+static void test_buffers_that_a_node_has_no_memory_for(void **state)
+{
+    struct hf_driver_request request = server_request('a');
+    char rule[8] = "";
+    (void)state;
+    (void)hf_file_text("/proc/sys/vm/overcommit_memory", rule, sizeof(rule));
+    strcpy(request.needs, "uid-of postgres 1\nshared_buffers 7TB\n");
+    expect_found(&request, HF_EXAMINE_LACKS, rule[0] == '1' ? "" : "is 7340032 MiB");
+    strcpy(request.engine.settings, "shared_buffers = 939524096");
+    expect_found(&request, HF_EXAMINE_LACKS, rule[0] == '1' ? "" : "is 7340032 MiB");
+    strcpy(request.engine.degraded, "shared_buffers = 16MB");
+    expect_found(&request, HF_EXAMINE_LACKS, "");
+}
+
+/* A certificate is renewed, and its key is not. The server is the judge again. */
+static void test_certificates(void **state)
+{
+    static const char make[] =
+        "cd $0; for n in server other; do openssl req -x509 -newkey ec -pkeyopt "
+        "ec_paramgen_curve:P-256 -nodes -subj /CN=db -keyout $n.key -out $n.crt 2>/dev/null; done; "
+        "head -3 server.crt > cut.crt; chown --reference . *.key *.crt";
+    static const char *const cases[][2] = {
+        {"ssl = on\nssl_cert_file = 'other.crt'", "other.crt does not belong to its key"},
+        {"ssl = on\nssl_cert_file = 'cut.crt'", "cut.crt is no whole certificate"},
+        {"ssl = on\nssl_cert_file = 'server.key'", "server.key is no whole certificate"},
+        {"ssl = on", ""},
+    };
+    struct hf_driver_request request = server_request('a');
+    (void)state;
+    run((const char *const[]){"sh", "-ec", make, request.engine.data, NULL});
+    server_write(&request, "postgresql.auto.conf", "");
+    (void)server_must_start(&request);
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        server_write(&request, "postgresql.auto.conf", cases[c][0]);
+        expect_found(&request, HF_EXAMINE_SETTINGS, cases[c][1]);
+    }
+    server_must_stop(&request);
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        server_write(&request, "postgresql.auto.conf", cases[c][0]);
+        assert_int_equal(server_start(&request).last.status,
+                         cases[c][1][0] ? HF_DRV_ENGINE_EXIT : HF_DRV_OK);
+    }
+    server_write(&request, "postgresql.auto.conf", "");
+    run((const char *const[]){"sh", "-ec", "cd $0; rm *.key *.crt", request.engine.data, NULL});
+}
+
 static void test_a_standby_of_nobody_is_told(void **state)
 {
     struct hf_driver_request request = server_request('a');
@@ -264,6 +311,8 @@ static int tests(void)
         cmocka_unit_test_teardown(test_rules_are_tried, end_servers),
         cmocka_unit_test_teardown(test_lost_commits_are_told, end_servers),
         cmocka_unit_test_teardown(test_a_slip_is_seen_while_it_serves, end_servers),
+        cmocka_unit_test_teardown(test_buffers_that_a_node_has_no_memory_for, end_servers),
+        cmocka_unit_test_teardown(test_certificates, end_servers),
         cmocka_unit_test_teardown(test_a_standby_of_nobody_is_told, end_servers),
         cmocka_unit_test_teardown(test_slips_that_only_a_start_shows, end_servers),
     };

@@ -114,7 +114,7 @@ static void test_add_owner(void **state)
     hf_plan_free(plan);
 }
 
-/* Its node has lost the disks: nothing is carried by it, and it need not be made an owner. */
+/* Its node has lost the disks: nothing is carried by it, and nothing need be bought. */
 static void test_an_owner_that_could_not(void **state)
 {
     (void)state;
@@ -131,8 +131,9 @@ static void test_an_owner_that_could_not(void **state)
     struct hf_plan *plan = make();
     struct hf_plan_heal heal = heal_of(plan);
     assert_int_equal(find_case(plan, "a")->n_left_out, 1);
-    assert_true(heal.wanted);
-    assert_null(proposal(&heal, HF_PLAN_ADD_OWNER));
+    assert_int_equal(heal.n_changes, 1);
+    assert_int_equal(heal.changes[0].kind, HF_PLAN_MEND);
+    assert_true(holds_with(&heal.changes[0]));
     hf_plan_free(plan);
 }
 

@@ -182,7 +182,7 @@ static json_t *heal_json(const struct hf_plan_report *report)
             (void)json_object_set_new(json, "node", name_or_null(input, change->node));
         if (change->kind == HF_PLAN_GROW_ALL)
             (void)json_object_set_new(json, "nodes", names_json(input, change->nodes));
-        if (!owner && change->kind != HF_PLAN_ADD_WITNESS)
+        if (!owner && change->kind != HF_PLAN_ADD_WITNESS && change->kind != HF_PLAN_MEND)
             (void)json_object_set_new(json, "amount", amounts(change->amount, false));
         if (change->witness)
             (void)json_object_set_new(json, "witness", json_true());

@@ -56,6 +56,8 @@ const char *hf_plan_why_word(enum hf_plan_why why)
 const char *hf_plan_change_word(enum hf_plan_change_kind kind)
 {
     switch (kind) {
+    case HF_PLAN_MEND:
+        return "mend";
     case HF_PLAN_ADD_WITNESS:
         return "add-witness";
     case HF_PLAN_ADD_OWNER:
@@ -309,6 +311,9 @@ static void say_kind(const struct hf_plan *plan, const struct hf_plan_change *ch
 {
     const struct hf_plan_input *input = plan->input;
     switch (change->kind) {
+    case HF_PLAN_MEND:
+        hf_strbuf_add(out, "nothing new: mend what holdfast status says that the nodes lack");
+        return;
     case HF_PLAN_ADD_WITNESS:
         hf_strbuf_add(out, "a witness disk, for one more vote");
         return;

@@ -123,6 +123,9 @@ static const char read_plugins[] =
     "SELECT DISTINCT CONCAT('plugin ', TRIM(TRAILING '/' FROM @@plugin_dir), '/', PLUGIN_LIBRARY) "
     "FROM information_schema.PLUGINS WHERE PLUGIN_LIBRARY <> '' ORDER BY 1";
 
+static const char read_buffers[] =
+    "SELECT CONCAT('innodb_buffer_pool_size ', @@innodb_buffer_pool_size)";
+
 /* A line for each row. */
 static int ask_server(const struct hf_driver_request *request, const char *question,
                       uint64_t until_ms, struct hf_strbuf *out)
@@ -149,6 +152,8 @@ static int needs(const struct hf_driver_request *request, uint64_t until_ms, str
     if (r == 0)
         hf_mark_tell(request, out);
     if (r == 0)
+        r = ask_server(request, read_buffers, until_ms, out);
+    if (r == 0)
         r = hf_server_files(request, ask_server, read_folders, until_ms, out);
     return r == 0 ? hf_server_files(request, ask_server, read_plugins, until_ms, out) : r;
 }
@@ -168,6 +173,7 @@ static int lacks(const struct hf_driver_request *request, struct hf_strbuf *out)
                                         "file_key_management_filename",
                                         NULL};
     hf_server_needs(request, names, out);
+    hf_server_needs_memory(request, "innodb_buffer_pool_size", 1, out);
     return 0;
 }
 

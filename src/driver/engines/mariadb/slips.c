@@ -8,11 +8,11 @@
 #include "driver/engines/server/slips.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/server/needs.h"
 
 struct next {
     struct hf_slips slips;
@@ -51,6 +51,16 @@ static bool need(struct next *next, const char *name)
     return hf_slips_need(&next->slips, name, value(next, name), R_OK);
 }
 
+static void keys(struct next *next)
+{
+    char key[PATH_MAX];
+    if (strcmp(value(next, "ssl"), "TRUE") != 0 || !need(next, "ssl-cert") ||
+        !need(next, "ssl-key") || !need(next, "ssl-ca"))
+        return;
+    (void)snprintf(key, sizeof(key), "%s", value(next, "ssl-key"));
+    hf_slips_certificate(&next->slips, "ssl-cert", value(next, "ssl-cert"), key);
+}
+
 static void folders(struct next *next)
 {
     if (!strchr(value(next, "tmpdir"), ':')) /* of several, a start may not come by each */
@@ -75,10 +85,8 @@ void hf_mariadb_slips(const struct hf_driver_request *request, const char *help,
     rights(&next);
     folders(&next);
     (void)need(&next, "init-file");
-    if (strcmp(value(&next, "ssl"), "TRUE") == 0 && need(&next, "ssl-cert") &&
-        need(&next, "ssl-key"))
-        (void)need(&next, "ssl-ca");
+    keys(&next);
     if (value(&next, "innodb-buffer-pool-size-max")[0]) /* older ones ask for it in pieces */
-        hf_slips_memory(&next.slips, "innodb-buffer-pool-size",
-                        strtod(value(&next, "innodb-buffer-pool-size"), NULL));
+        hf_server_need_memory("innodb-buffer-pool-size", value(&next, "innodb-buffer-pool-size"), 1,
+                              out);
 }

@@ -12,6 +12,7 @@
 #include "driver/process/process.h"
 
 #define LOG_DIRECTORY "/var/log/holdfast"
+#define METADATA_MAX 65536u
 #define METADATA_MS 10000u
 #define LOG_TAIL 8192
 
@@ -188,12 +189,27 @@ void hf_ocf_explain(const struct hf_ocf_agent *agent, const char *action, int co
                        separator, words);
 }
 
-uint32_t hf_ocf_advised_ms(struct hf_ocf_agent *agent, const char *action)
+static int read_metadata(struct hf_ocf_agent *agent, uint64_t until_ms, char ret[METADATA_MAX])
 {
-    char metadata[65536];
     const char *const argv[] = {agent->path, "meta-data", NULL};
     const struct hf_command command = {
         .argv = argv, .environment = agent->environment, .output = -1};
-    int r = hf_command_read(&command, hf_monotonic_ms() + METADATA_MS, metadata, sizeof(metadata));
+    return hf_command_read(&command, until_ms, ret, METADATA_MAX);
+}
+
+uint32_t hf_ocf_advised_ms(struct hf_ocf_agent *agent, const char *action)
+{
+    char metadata[METADATA_MAX];
+    int r = read_metadata(agent, hf_monotonic_ms() + METADATA_MS, metadata);
     return r == 0 ? hf_ocf_metadata_timeout_ms(metadata, action) : 0;
+}
+
+int hf_ocf_try_settings(struct hf_ocf_agent *agent, const char *settings, uint64_t until_ms,
+                        struct hf_strbuf *out)
+{
+    char metadata[METADATA_MAX];
+    int r = read_metadata(agent, until_ms, metadata);
+    if (r == 0)
+        hf_ocf_metadata_settings(metadata, settings, out);
+    return r > 0 ? -EIO : r;
 }

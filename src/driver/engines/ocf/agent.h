@@ -17,6 +17,7 @@
 #include <sys/types.h>
 
 #include "base/error.h"
+#include "base/strbuf.h"
 #include "driver/driver.h"
 #include "driver/process/command.h"
 
@@ -70,5 +71,13 @@ uint32_t hf_ocf_advised_ms(struct hf_ocf_agent *agent, const char *action);
 
 /* The same, out of a text of metadata: total on any text. */
 uint32_t hf_ocf_metadata_timeout_ms(const char *metadata, const char *action);
+
+/* Adds a line for each setting that the agent's metadata does not list, and for each that it
+ * requires in vain. Returns 0, or a negative errno when the agent does not tell. */
+int hf_ocf_try_settings(struct hf_ocf_agent *agent, const char *settings, uint64_t until_ms,
+                        struct hf_strbuf *out);
+
+/* The same, out of a text of metadata; nothing where that has no list of parameters. */
+void hf_ocf_metadata_settings(const char *metadata, const char *settings, struct hf_strbuf *out);
 
 #endif

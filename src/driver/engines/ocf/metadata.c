@@ -1,5 +1,5 @@
 /*
- * metadata.c - the time that an agent's metadata advises for an action.
+ * metadata.c - the time that an agent's metadata advises for an action, and its parameters.
  *
  * Happy path: <action name="start" timeout="240s" /> -> 240,000. Of the whole document only this is
  * of interest, so it is looked for without reading the rest: any text gives an answer, 0 when there
@@ -67,4 +67,70 @@ uint32_t hf_ocf_metadata_timeout_ms(const char *metadata, const char *action)
         at = end;
     }
     return 0;
+}
+
+/* ---- Parameters ---- */
+
+struct parameter {
+    const char *name;
+    size_t length;
+    bool required;
+};
+
+/* The next one from *at on. One with a default is required of nobody. */
+static bool next_parameter(const char **at, struct parameter *ret)
+{
+    static const char tag[] = "<parameter";
+    const char *start, *end, *value;
+    while ((start = strstr(*at, tag)) != NULL && (end = strchr(start, '>')) != NULL) {
+        *at = end;
+        start += sizeof(tag) - 1;
+        ret->length = attribute(start, end, "name", &ret->name);
+        if (!ret->length)
+            continue;
+        const char *close = strstr(end, "</parameter>");
+        ret->required = attribute(start, end, "required", &value) && value[0] == '1' &&
+                        !(close && attribute(end, close, "default", &value));
+        return true;
+    }
+    return false;
+}
+
+static size_t key_length(const char *line)
+{
+    return strcspn(line, " \t=\n");
+}
+
+static const char *next_line(const char *line)
+{
+    line += strcspn(line, "\n");
+    return line + strspn(line, " \t\n");
+}
+
+static bool is_named(const struct parameter *parameter, const char *line)
+{
+    return key_length(line) == parameter->length &&
+           strncmp(line, parameter->name, parameter->length) == 0;
+}
+
+void hf_ocf_metadata_settings(const char *metadata, const char *settings, struct hf_strbuf *out)
+{
+    struct parameter one;
+    settings += strspn(settings, " \t\n");
+    if (!strstr(metadata, "</parameters>"))
+        return;
+    for (const char *line = settings; *line; line = next_line(line)) {
+        bool known = strncmp(line, "trace_", 6) == 0; /* of the library that agents share */
+        for (const char *at = metadata; !known && next_parameter(&at, &one);)
+            known = is_named(&one, line);
+        if (!known)
+            hf_strbuf_addf(out, "%.*s is no parameter of its agent\n", (int)key_length(line), line);
+    }
+    for (const char *at = metadata; next_parameter(&at, &one);) {
+        const char *line = settings;
+        while (*line && !is_named(&one, line))
+            line = next_line(line);
+        if (one.required && !*line)
+            hf_strbuf_addf(out, "its agent needs the parameter %.*s\n", (int)one.length, one.name);
+    }
 }

@@ -277,10 +277,24 @@ static bool is_installed(const struct hf_driver_request *request)
     return hf_ocf_agent_init(&agent, request, &error) != -ENOENT;
 }
 
+/* For apply and validate. An agent that runs has shown that it starts with them, whatever its
+ * metadata says. */
+static int examine(const struct hf_driver_request *request, enum hf_examination what,
+                   uint64_t until_ms, struct hf_strbuf *out)
+{
+    struct hf_ocf_agent agent;
+    struct hf_error error;
+    if (what != HF_EXAMINE_SETTINGS || request->op == HF_OP_ENGINE_RECHECK)
+        return -EOPNOTSUPP;
+    int r = hf_ocf_agent_init(&agent, request, &error);
+    return r < 0 ? r : hf_ocf_try_settings(&agent, request->engine.settings, until_ms, out);
+}
+
 const struct hf_engine_driver hf_ocf_driver = {
     .start = start,
     .stop = stop,
     .probe = probe,
     .inspect = inspect,
+    .examine = examine,
     .is_installed = is_installed,
 };

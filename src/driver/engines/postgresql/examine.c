@@ -20,6 +20,7 @@
 #include "driver/engines/server/slips.h"
 
 #define VERSIONS "/usr/lib/postgresql"
+#define BLOCK_BYTES 8192
 #define NOWHERE "/nonexistent"
 
 /* 0 = none has that file; "" = any. */
@@ -162,6 +163,9 @@ static const char read_libraries[] =
     "s.name IN ('shared_preload_libraries', 'session_preload_libraries') AND one <> '') libraries "
     "WHERE (pg_catalog.pg_stat_file(path, true)).size IS NOT NULL ORDER BY 1";
 
+static const char read_buffers[] =
+    "SELECT pg_catalog.concat('shared_buffers ', pg_catalog.current_setting('shared_buffers'))";
+
 static int ask_all(const struct hf_driver_request *request, const struct question *questions,
                    size_t count, uint64_t until_ms)
 {
@@ -198,6 +202,8 @@ static int needs(const struct hf_driver_request *request, uint64_t until_ms, str
                                                                               on it */
     if (r == 0)
         hf_mark_tell(request, out);
+    if (r == 0)
+        r = ask_server(request, read_buffers, until_ms, out);
     if (r == 0)
         r = hf_server_files(request, ask_server, read_files, until_ms, out);
     return r == 0 ? hf_server_files(request, ask_server, read_libraries, until_ms, out) : r;
@@ -240,6 +246,7 @@ static int lacks(const struct hf_driver_request *request, struct hf_strbuf *out)
         "config_file", "hba_file",     "ident_file",  "ssl_cert_file",      "ssl_key_file",
         "ssl_ca_file", "ssl_crl_file", "ssl_crl_dir", "ssl_dh_params_file", NULL};
     hf_server_needs(request, names, out);
+    hf_server_needs_memory(request, "shared_buffers", BLOCK_BYTES, out);
     lacks_libraries(request, "shared_preload_libraries", out);
     lacks_libraries(request, "session_preload_libraries", out);
     return 0;

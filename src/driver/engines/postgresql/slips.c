@@ -126,6 +126,7 @@ static void keys(struct next *next)
     hf_slips_path(&next->slips, value(next, "ssl_key_file"), path);
     if (hf_server_is_open_key("ssl_key_file", path, &next->slips.user))
         hf_strbuf_addf(next->slips.out, "ssl_key_file %s is open to others (chmod 600)\n", path);
+    hf_slips_certificate(&next->slips, "ssl_cert_file", value(next, "ssl_cert_file"), path);
 }
 
 /* ---- Values ---- */
@@ -149,14 +150,8 @@ static void contradictions(struct next *next)
 
 static void memory(struct next *next)
 {
-    static const char units[] = "BkMGT";
-    char *end;
     double block = (double)number(next, "block_size");
-    double amount = strtod(value(next, "shared_buffers"), &end);
-    end += strspn(end, " \t");
-    const char *unit = *end ? strchr(units, *end) : NULL;
-    hf_slips_memory(&next->slips, "shared_buffers",
-                    amount * (unit ? (double)(UINT64_C(1) << 10 * (unit - units)) : block));
+    hf_server_need_memory("shared_buffers", value(next, "shared_buffers"), block, next->slips.out);
 }
 
 void hf_postgresql_slips(const struct hf_driver_request *request, const char *said,

@@ -5,12 +5,13 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/sysinfo.h>
 #include <unistd.h>
+
+#include <gnutls/gnutls.h>
 
 #include "base/file.h"
 
-#define MIB 1048576.0
+#define PEM_MAX 65536u
 
 bool hf_slips_begin(struct hf_slips *slips, const struct hf_driver_request *request,
                     struct hf_strbuf *out)
@@ -57,18 +58,43 @@ bool hf_slips_own(const struct hf_slips *slips, const char *path)
     return false;
 }
 
-/* By its usual rule the kernel refuses just what exceeds memory and swap. */
-void hf_slips_memory(const struct hf_slips *slips, const char *setting, double bytes)
+/* As the server's user reads it; false: that is not all of it. */
+static bool read_as_user(const struct hf_slips *slips, const char *path, char ret[PEM_MAX])
 {
-    char rule[8] = "";
-    struct sysinfo node;
-    (void)hf_file_text("/proc/sys/vm/overcommit_memory", rule, sizeof(rule));
-    if (rule[0] == '1' || sysinfo(&node) < 0)
-        return;
-    double has = ((double)node.totalram + (double)node.totalswap) * node.mem_unit;
-    if (bytes > has)
-        hf_strbuf_addf(slips->out, "%s is %.0f MiB, and the node has %.0f MiB with its swap\n",
-                       setting, bytes / MIB, has / MIB);
+    char full[PATH_MAX];
+    hf_slips_path(slips, path, full);
+    if (!path[0] || hf_process_borrow_uid(slips->user.uid) < 0)
+        return false;
+    int r = hf_file_text(full, ret, PEM_MAX);
+    return hf_process_borrow_uid(0) == 0 && r >= 0 && strlen(ret) < PEM_MAX - 1;
+}
+
+/* What GnuTLS finds wrong with them, where the servers' own library is sure to agree. */
+static const char *judge_pair(char *certificate, char *key)
+{
+    gnutls_certificate_credentials_t pair;
+    const gnutls_datum_t one = {(unsigned char *)certificate, (unsigned)strlen(certificate)};
+    const gnutls_datum_t other = {(unsigned char *)key, (unsigned)strlen(key)};
+    if (!strstr(certificate, "CERTIFICATE-----") || !strstr(certificate, "-----END "))
+        return "is no whole certificate in PEM form";
+    if (!strstr(key, "PRIVATE KEY-----") || !strstr(key, "-----END "))
+        return "has a key that is no whole private key in PEM form";
+    if (gnutls_certificate_allocate_credentials(&pair) < 0)
+        return NULL;
+    int r = gnutls_certificate_set_x509_key_mem(pair, &one, &other, GNUTLS_X509_FMT_PEM);
+    gnutls_certificate_free_credentials(pair);
+    return r == GNUTLS_E_CERTIFICATE_KEY_MISMATCH ? "does not belong to its key" : NULL;
+}
+
+void hf_slips_certificate(const struct hf_slips *slips, const char *setting, const char *path,
+                          const char *key_path)
+{
+    static char certificate[PEM_MAX], key[PEM_MAX];
+    bool read = read_as_user(slips, path, certificate) && read_as_user(slips, key_path, key);
+    const char *wrong = read ? judge_pair(certificate, key) : NULL;
+    explicit_bzero(key, sizeof(key));
+    if (wrong)
+        hf_strbuf_addf(slips->out, "%s %s %s\n", setting, path, wrong);
 }
 
 void hf_slips_databases(const struct hf_driver_request *request, const char *folder,

@@ -31,8 +31,9 @@ bool hf_slips_need(const struct hf_slips *slips, const char *setting, const char
  */
 bool hf_slips_own(const struct hf_slips *slips, const char *path);
 
-/* The server asks the kernel for so much in one piece. */
-void hf_slips_memory(const struct hf_slips *slips, const char *setting, double bytes);
+/* Both files are there, and must make a pair. */
+void hf_slips_certificate(const struct hf_slips *slips, const char *setting, const char *path,
+                          const char *key_path);
 
 /* Of no start, which passes over them: databases that the running server may not write. They are
  * the folders in that one that have a file called mark. */
