@@ -307,7 +307,7 @@ static void send_proposal(struct hf_core *core, struct hf_proposal *proposal)
 
 void hf_decide(struct hf_core *core)
 {
-    bool rest = core->now_ms < core->tilt_until_ms;
+    bool rest = core->now_ms < core->tilt_until_ms || core->behind;
     if (rest || (!hf_has_quorum(core) && !HF_PLANTED(DECIDE_WITHOUT_QUORUM)) ||
         hf_coordinator(core) != core->config.node)
         return;

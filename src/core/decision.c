@@ -261,7 +261,8 @@ static bool lacks_parts(const struct hf_core *core, struct hf_message message)
 
 /*
  * The others take this decision, and this node does not. What it answers was queued here, too, and
- * must not be decided once more when this node coordinates, perhaps long after.
+ * must not be decided once more when this node coordinates, perhaps long after. Whatever is based
+ * on its state from here on, a decision of its own too, they refuse: it would be alone with that.
  */
 static void cannot_follow(struct hf_core *core, struct hf_message message)
 {
@@ -271,6 +272,7 @@ static void cannot_follow(struct hf_core *core, struct hf_message message)
         if (hf_message_read(&item, &hf_table_change, &change) && change.request)
             hf_request_unqueue(core, change.origin, change.request);
     }
+    core->behind = true;
     if (core->need & hf_bit(core->config.node) || core->receiving)
         return;
     struct hf_head head = hf_head_empty();
@@ -326,7 +328,7 @@ void hf_decision_message(struct hf_core *core, uint8_t node, struct hf_message *
             cannot_follow(core, *message);
         return;
     }
-    if (core->synced_self && lacks_parts(core, *message)) {
+    if (core->behind || (core->synced_self && lacks_parts(core, *message))) {
         core->synced_self = false;
         cannot_follow(core, *message);
         return;

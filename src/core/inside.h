@@ -57,6 +57,7 @@ struct hf_core {
     bool cold;        /* nobody who was heard was: the cluster starts */
     uint64_t cold_ms; /* wall clock of the regime that was opened then; 0 = none */
     bool synced_self; /* this node is in the regime of these members */
+    bool behind;      /* the others have gone on from its state: only a snapshot helps */
     bool receiving;   /* snapshot records are being installed */
     bool sending;     /* this node sends the snapshot */
     uint32_t send_cursor;

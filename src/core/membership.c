@@ -99,7 +99,7 @@ bool hf_of_this_ring(const struct hf_core *core, const struct hf_head *head)
 
 bool hf_sync_holds(const struct hf_core *core)
 {
-    return !core->synced_self || core->sync == HF_SYNC_REGIME;
+    return !core->synced_self || (core->sync == HF_SYNC_REGIME && !core->behind);
 }
 
 static void hello_start(struct hf_core *core)
@@ -108,7 +108,7 @@ static void hello_start(struct hf_core *core)
     core->sync = HF_SYNC_HELLO;
     core->hello_ms = core->now_ms;
     core->synced = 0;
-    core->synced_self = false;
+    core->synced_self = core->behind = false;
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         core->hellos[n].heard = false;
     memset(core->acked, 0, sizeof(core->acked));
@@ -384,7 +384,8 @@ void hf_group_down(struct hf_core *core)
     memset(&core->quorum, 0, sizeof(core->quorum));
     memset(core->hellos, 0, sizeof(core->hellos));
     core->synced = core->need = 0;
-    core->synced_self = core->receiving = core->sending = core->in_flight = false;
+    core->synced_self = core->behind = false;
+    core->receiving = core->sending = core->in_flight = false;
     core->queue_count = core->parts_out = 0;
     hf_stage_drop(core);
     hf_requests_refuse(core, HF_REASON_NO_QUORUM);
@@ -398,7 +399,8 @@ void hf_group_down(struct hf_core *core)
 static void say_again(struct hf_core *core)
 {
     uint64_t self = hf_bit(core->config.node);
-    bool part = core->synced & self && (!core->synced_self || core->state.members & self);
+    bool part =
+        core->synced & self && !core->behind && (!core->synced_self || core->state.members & self);
     if (part || core->sync != HF_SYNC_REGIME || !hf_has_quorum(core) || hf_was_removed(core)) {
         core->again_ms = 0;
         return;

@@ -331,6 +331,7 @@ void hf_history_begin(struct hf_core *core)
 void hf_synced_now(struct hf_core *core)
 {
     core->synced_self = core->running = true;
+    core->behind = false;
     core->need &= ~hf_bit(core->config.node);
     hf_history_begin(core);
     HF_ASSERT(hf_sync_holds(core));
