@@ -26,6 +26,8 @@ void sim_check_quorate(struct sim_world *world);
 void sim_check_moves(struct sim_world *world);
 void sim_check_window(struct sim_world *world, uint8_t node,
                       const struct hf_history_record *record);
+/* A regime has only just begun: what its members say anew may come after a decision was made. */
+bool sim_reports_under_way(const struct sim_world *world);
 void sim_check_given(struct sim_world *world, uint8_t n, const struct hf_history_record *record);
 void sim_check_time(struct sim_world *world, uint8_t n, const struct hf_history_record *record);
 void sim_check_health(struct sim_world *world, uint8_t node);

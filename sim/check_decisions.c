@@ -28,6 +28,13 @@ void sim_check_reasons(struct sim_world *world, const struct hf_history_record *
         sim_violation(world, "reasons: an owner chosen without saying why");
     if (record->type == HF_CHANGE_ASSIGN && record->instance < SIM_INSTANCES)
         world->assigned[record->instance]++;
+    if (record->type == HF_CHANGE_REGIME)
+        world->regime_us = world->now;
+}
+
+bool sim_reports_under_way(const struct sim_world *world)
+{
+    return world->now < world->regime_us + 50 * SIM_MS;
 }
 
 /* Not to a node that said long ago that it does not see the disk, unless it is there already. */
@@ -41,7 +48,7 @@ void sim_check_given(struct sim_world *world, uint8_t n, const struct hf_history
         return;
     const struct hf_core *core = world->node[state->coordinator].core;
     const struct sim_node *node = &world->node[record->node];
-    if (state->wall_ms < state->nodes[record->node].since_ms + 5000)
+    if (state->wall_ms < state->nodes[record->node].since_ms + 5000 || sim_reports_under_way(world))
         return; /* it has just come, and what it says is on its way */
     if (core->lacks[0][i] >> record->node & 1 && node->lacking >> i & 1 &&
         !node->real[i].acquired && world->now > node->lacking_us + 5 * SIM_S)

@@ -102,14 +102,15 @@ bool sim_network_told(const struct sim_world *world)
 }
 
 /* Nothing leaves a node for its public network, or is kept from it, while no other has more of it.
- * What changed a moment ago may not be known yet. */
+ * What changed a moment ago may not be known yet, nor what changed while a node stood still. */
 void sim_check_network(struct sim_world *world, uint8_t n, const struct hf_history_record *record)
 {
     const struct hf_state *state = hf_core_state(world->node[n].core);
     uint16_t i = record->instance;
     bool kept = false;
     uint8_t most = HF_NETWORK_UNKNOWN, least = HF_NETWORK_WHOLE;
-    if (record->index != state->index || i >= SIM_INSTANCES || !sim_network_told(world))
+    if (record->index != state->index || i >= SIM_INSTANCES || !sim_network_told(world) ||
+        world->now < world->thawed_us + TOLD_US)
         return;
     for (uint8_t k = 0; k < world->nodes; k++) {
         uint8_t level = network_of(world, k);
@@ -155,7 +156,7 @@ void sim_check_quarantine(struct sim_world *world, uint8_t n,
     bool set =
         record->type == HF_CHANGE_NODE_FLAGS && record->reason.code == HF_REASON_NODE_QUARANTINED;
     if (record->type == HF_CHANGE_ASSIGN && of->quarantined &&
-        record->reason.code != HF_REASON_GENERATION_BEHIND &&
+        record->reason.code != HF_REASON_GENERATION_BEHIND && !sim_reports_under_way(world) &&
         another_takes(world, n, record->instance))
         sim_violation(world, "quarantine: instance %u is given to %s", record->instance,
                       sim_node_name(world, record->node));

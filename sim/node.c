@@ -316,6 +316,7 @@ void sim_thaw(struct sim_world *world, uint8_t n)
     if (!node->frozen)
         return;
     node->frozen = false;
+    world->thawed_us = world->now;
     if (node->paused)
         sim_mono_back(world, n, (world->now - node->frozen_us) / SIM_MS);
     for (uint16_t i = 0; i < SIM_INSTANCES; i++)

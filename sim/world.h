@@ -287,7 +287,8 @@ struct sim_world {
     uint16_t aimed, slots; /* faults are of the first so many instances; changes of the file */
     uint64_t faults;       /* injected so far, for the bound on moves */
     uint64_t assigned[SIM_INSTANCES];
-    uint64_t changed_us; /* when the last decision was applied */
+    uint64_t changed_us;           /* when the last decision was applied */
+    uint64_t regime_us, thawed_us; /* the last regime began; the last frozen node went on */
     uint64_t token_us;
     bool cut_on_ack; /* all power goes right after the first acknowledged apply */
     bool stale;      /* the next apply is based on an older configuration */

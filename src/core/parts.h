@@ -203,7 +203,7 @@ struct hf_queued {
 struct hf_waiting {
     uint64_t id; /* 0 = free */
     bool force;
-    unsigned needed; /* nodes that must hold the decision on disk: a majority of the configured */
+    unsigned needed; /* durable: nodes that must hold the decision on disk; else a majority must */
     bool durable;    /* also what changes nothing is answered when all that was decided is held */
     uint64_t index;  /* decided; waiting until durable up to here; 0 = not decided */
     struct hf_reason reason;

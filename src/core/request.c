@@ -73,14 +73,6 @@ static struct hf_reason check_now(const struct hf_core *core,
     return hf_reason_make(HF_REASON_NONE);
 }
 
-/* A removal: a majority of the rest. Of two nodes that is the one that is left, and the witness,
- * which may vote for the other one later. */
-static unsigned needed_without(const struct hf_core *core, uint8_t node)
-{
-    unsigned left = hf_count_bits(hf_state_voters(&core->state) & ~hf_bit(node));
-    return left / 2 + 1 + (left == 1 && hf_on_witness(core));
-}
-
 /* New votes: whoever says that it holds the new list has given it to its corosync before. A node
  * that joins by this very command is not there to hold it. */
 static unsigned needed_to_count(const struct hf_core *core, const struct hf_event_request *request)
@@ -121,16 +113,13 @@ void hf_request_event(struct hf_core *core, const struct hf_event_request *reque
         refuse(core, request->id, reason);
         return;
     }
-    *waiting =
-        (struct hf_waiting){.id = request->id, .force = request->force, .needed = majority(core)};
+    *waiting = (struct hf_waiting){.id = request->id, .force = request->force};
     bool votes = request->verb == HF_VERB_APPLY &&
                  hf_spec_other_witness(&request->spec->cluster, &core->state.spec.cluster);
     if ((request->verb == HF_VERB_JOIN || votes) && !HF_PLANTED(JOIN_NOT_KNOWN)) {
         waiting->needed = needed_to_count(core, request);
         waiting->durable = true;
     }
-    if (request->verb == HF_VERB_REMOVE)
-        waiting->needed = needed_without(core, request->node);
     struct hf_head head = head_of(request);
     if (request->verb != HF_VERB_APPLY) {
         hf_emit_plain(core, HF_MESSAGE_REQUEST, &head);
@@ -212,9 +201,14 @@ bool hf_core_votes_known(const struct hf_core *core)
     return hf_nodes_holding(core, core->vote_index) >= hf_count_bits(here);
 }
 
+/* By the voters of now: one may have been removed since it was asked, or have got its vote, and is
+ * counted among those who hold it. */
 static unsigned needed_now(const struct hf_core *core, const struct hf_waiting *waiting)
 {
-    return waiting->durable ? hf_count_bits(hf_state_voters(&core->state)) : majority(core);
+    unsigned voters = hf_count_bits(hf_state_voters(&core->state));
+    if (!waiting->durable)
+        return majority(core);
+    return voters < waiting->needed ? voters : waiting->needed;
 }
 
 unsigned hf_holders(const struct hf_core *core, uint64_t index)
@@ -230,8 +224,7 @@ void hf_requests_check(struct hf_core *core)
         if (!waiting->id || !waiting->index)
             continue;
         HF_ASSERT(waiting->index <= core->state.index); /* decided in this history */
-        unsigned needed = waiting->needed, now = needed_now(core, waiting);
-        needed = now < needed ? now : needed; /* a node was removed since */
+        unsigned needed = needed_now(core, waiting);
         unsigned up = hf_count_bits(hf_up_nodes(core)) + hf_witness_outlives_pair(core);
         if (waiting->force && up < needed)
             needed = up;
