@@ -1,0 +1,49 @@
+"""What commands say of ordinary stops and starts, read as a person reads it."""
+
+import re
+import time
+
+from support.world import expect, wait_until
+
+SOON_S = 60
+UNITS = {"ms": 0.001, "s": 1, "min": 60}
+
+
+def _seconds(line):
+    """With which a line of progress begins."""
+    return sum(float(number) * UNITS[unit] for number, unit in re.findall(r"([\d.]+) (ms|s|min)\b", line[:12]))
+
+
+def test_progress_counts_from_its_command(world):
+    """Not from the last failure."""
+    first = world.cluster.postmaster("msgbox")
+    with world.rows("msgbox"):
+        world.in_node("db1", ["kill", "-9", str(first)])
+    for verb in ("offline", "online"):
+        begun = time.monotonic()
+        lines = world.cluster.run("db2", verb, "msgbox").splitlines()
+        expect(max(map(_seconds, lines)) <= time.monotonic() - begun, f"no time is from before it was typed: {lines}")
+
+
+def test_a_move_fences_nobody(world):
+    world.cluster.run("db2", "move", "msgbox", "db3")
+    said = world.cluster.run("db2", "why", "msgbox")
+    expect("db3" in said and "fenced" not in said, f"why tells of a move:\n{said}")
+
+
+def test_history_says_a_thing_once(world):
+    world.cluster.run("db2", "move", "msgbox", "db3")
+    told = world.cluster.run("db2", "history", "-n", "500")
+    expect("root" in told and not re.search(r"  ([^:\n]+): \1$", told, re.M), f"and who asked:\n{told}")
+
+
+def test_what_failed_too_often_goes_offline(world):
+    """And why has other advice for it than to ask why."""
+    world.cluster.apply(world.yaml.replace("{failovers: unlimited, restarts: unlimited}", "{failovers: 1, restarts: 0}", 1))
+    for node in ("db1", "db3"):
+        world.cluster.wait_online("msgbox", node)
+        world.in_node(node, ["kill", "-9", str(world.cluster.postmaster("msgbox"))])
+    wait_until(lambda: "within the period" in world.cluster.instance("msgbox")["reason"]["text"], SOON_S, "it has failed")
+    said = world.cluster.run("db2", "why", "msgbox")
+    done = world.cluster.attempt("db2", "offline", "msgbox", "--timeout", "20")
+    expect(done.rc == 0 and "holdfast why msgbox" not in said, f"offline comes to its end: {done}\n{said}")
