@@ -72,6 +72,11 @@ uint64_t hf_epoch_term(const struct hf_core *core)
     return ring > own ? ring : own;
 }
 
+bool hf_epoch_of_ring(const struct hf_core *core)
+{
+    return core->state.epoch >> EPOCH_RING_SHIFT >= core->membership.ring.seq;
+}
+
 /* The term of who had the witness's vote last, while that orders what rings do not. */
 static uint64_t witness_term(const struct hf_core *core)
 {
@@ -88,18 +93,28 @@ static uint64_t epoch_after(const struct hf_core *core)
            (core->config.incarnation & mask) << EPOCH_NODE_BITS | core->config.node;
 }
 
+/*
+ * A joiner that was cut off may have opened a regime that only it heard of. Those who stay have the
+ * members that they had, and would go on in the epoch before it: what they decide would be lost to
+ * it when it comes back. A regime of this ring is above all of the earlier one.
+ */
+static bool may_be_outranked(const struct hf_core *core)
+{
+    return core->outsider && !hf_epoch_of_ring(core);
+}
+
 static void propose_regime(struct hf_core *core, struct hf_proposal *proposal)
 {
     uint8_t self = core->config.node;
     uint64_t up = hf_up_nodes(core);
     HF_ASSERT(up & hf_bit(self));
     bool in_order = core->state.epoch >> EPOCH_RING_SHIFT >= witness_term(core);
-    if (core->synced_self && core->state.coordinator == self && core->state.members == up &&
-        in_order)
-        return;
-    struct hf_change change = hf_change_make(HF_CHANGE_REGIME, HF_REASON_NEW_REGIME);
     /* Too few to outvote what others may hold: they go on, but are no newer than those. */
     bool enough = hf_enough_nodes(up, hf_state_voters(&core->state));
+    if (core->synced_self && core->state.coordinator == self && core->state.members == up &&
+        in_order && !(enough && may_be_outranked(core)))
+        return;
+    struct hf_change change = hf_change_make(HF_CHANGE_REGIME, HF_REASON_NEW_REGIME);
     change.key = enough ? epoch_after(core) : core->state.epoch;
     change.number = up;
     change.node = self;

@@ -13,6 +13,8 @@ void hf_decide(struct hf_core *core);
 void hf_order_instances(struct hf_core *core);
 /* The part of an epoch that orders rings and terms: what this node knows to be taken. */
 uint64_t hf_epoch_term(const struct hf_core *core);
+/* Whether the regime in force is above all that were opened in earlier rings. */
+bool hf_epoch_of_ring(const struct hf_core *core);
 /* decide_instance.c */
 void hf_decide_instance(struct hf_core *core, uint16_t instance, struct hf_proposal *proposal);
 

@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "core/actions.h"
+#include "core/decide.h"
 #include "core/decide_format.h"
 #include "core/decision.h"
 #include "core/inside.h"
@@ -121,6 +122,7 @@ static void applied(struct hf_core *core, const struct hf_change *change)
         if (core->cold)
             core->cold_ms = core->state.wall_ms;
         core->cold = false;
+        core->outsider &= !core->membership.settled || !hf_epoch_of_ring(core);
         core->synced = change->number & core->membership.members;
         hf_not_away(core, core->synced);
         /* What came before may have been heard by some of its members only. */

@@ -58,6 +58,7 @@ struct hf_core {
     uint64_t cold_ms; /* wall clock of the regime that was opened then; 0 = none */
     bool synced_self; /* this node is in the regime of these members */
     bool behind;      /* the others have gone on from its state: only a snapshot helps */
+    bool outsider;    /* one left that the regime does not have: it may have opened its own */
     bool receiving;   /* snapshot records are being installed */
     bool sending;     /* this node sends the snapshot */
     uint32_t send_cursor;

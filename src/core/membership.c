@@ -318,6 +318,7 @@ static void node_left(struct hf_core *core, uint8_t node, bool down)
     core->hellos[node].speaks = 0;
     core->synced &= ~hf_bit(node);
     core->need &= ~hf_bit(node);
+    core->outsider |= !(core->state.members & hf_bit(node));
     hf_reports_forget(core, node);
 }
 
