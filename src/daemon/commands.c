@@ -488,7 +488,7 @@ void hf_daemon_tell(struct hf_daemon *daemon)
         struct hf_command *command = &daemon->commands[c];
         if (!command->id || !command->accepted)
             continue;
-        json_t *end = hf_control_follow_end(&command->follow, hf_core_state(daemon->core));
+        json_t *end = hf_control_follow_end(&command->follow, &input);
         if (!end)
             continue;
         uint64_t connection = command->connection;

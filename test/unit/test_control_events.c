@@ -89,6 +89,19 @@ static void tells_each_difference_once(void **unused)
     free(state);
 }
 
+static enum hf_reason_code others_lack;
+
+static enum hf_reason_code lacks(void *user, uint16_t instance, uint8_t node)
+{
+    (void)user, (void)instance, (void)node;
+    return others_lack;
+}
+
+static json_t *end_of(const struct hf_control_follow *follow, const struct hf_state *state)
+{
+    return hf_control_follow_end(follow, &(struct hf_status_input){.state = state, .lacks = lacks});
+}
+
 static const char *end_code(json_t *line)
 {
     static char code[64];
@@ -108,26 +121,26 @@ static void move_ends_online_elsewhere(void **unused)
     assert_true(hf_control_follow_wants(&follow, MSGBOX));
     assert_false(hf_control_follow_wants(&follow, MAIN));
     assert_false(hf_control_follow_wants(&follow, HF_INSTANCE_NONE));
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "not yet");
+    assert_string_equal(end_code(end_of(&follow, state)), "not yet");
     msgbox->generation++;
     msgbox->owner = DB2;
     msgbox->phase = HF_RECOVERING;
     msgbox->takeover.cause = hf_reason_node(HF_REASON_REQUESTED_MOVE, DB2);
     msgbox->takeover.from = DB3;
     msgbox->takeover.to = DB2;
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "not yet");
+    assert_string_equal(end_code(end_of(&follow, state)), "not yet");
     msgbox->phase = HF_ONLINE;
-    json_t *end = hf_control_follow_end(&follow, state);
+    json_t *end = end_of(&follow, state);
     assert_string_equal(json_string_value(json_object_get(json_object_get(end, "data"), "text")),
                         "msgbox moved db3 -> db2");
     assert_int_equal(json_integer_value(json_object_get(json_object_get(end, "data"), "outage_ms")),
                      810);
     json_decref(end);
     msgbox->owner = DB3;
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "not-moved");
+    assert_string_equal(end_code(end_of(&follow, state)), "not-moved");
     msgbox->phase = HF_STRANDED;
     msgbox->reason = hf_reason_make(HF_REASON_NO_OWNER_LEFT);
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "no-owner-left");
+    assert_string_equal(end_code(end_of(&follow, state)), "no-owner-left");
     free(state);
 }
 
@@ -137,14 +150,14 @@ static void online_and_offline_end(void **unused)
     struct hf_state *state = world_new();
     struct hf_control_follow follow;
     hf_control_follow_begin(&follow, HF_CONTROL_OFFLINE, MSGBOX, HF_NODE_NONE, state);
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "not yet");
+    assert_string_equal(end_code(end_of(&follow, state)), "not yet");
     state->instances[MSGBOX].wanted = false;
     state->instances[MSGBOX].phase = HF_OFFLINE;
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "ok");
+    assert_string_equal(end_code(end_of(&follow, state)), "ok");
     hf_control_follow_begin(&follow, HF_CONTROL_ONLINE, MSGBOX, HF_NODE_NONE, state);
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "not yet");
+    assert_string_equal(end_code(end_of(&follow, state)), "not yet");
     state->instances[MSGBOX].phase = HF_ONLINE;
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "ok");
+    assert_string_equal(end_code(end_of(&follow, state)), "ok");
     free(state);
 }
 
@@ -162,14 +175,14 @@ static void commands_of_what_failed_end(void **unused)
                                          .last_owner = DB3,
                                          .reason = hf_reason_make(HF_REASON_TOO_MANY_FAILOVERS)};
     state->index += 2;
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "too-many-failovers");
+    assert_string_equal(end_code(end_of(&follow, state)), "too-many-failovers");
     hf_control_follow_begin(&follow, HF_CONTROL_OFFLINE, MSGBOX, HF_NODE_NONE, state);
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "not yet");
+    assert_string_equal(end_code(end_of(&follow, state)), "not yet");
     msgbox->wanted = false;
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "ok");
+    assert_string_equal(end_code(end_of(&follow, state)), "ok");
     struct hf_status_input input = world_input(state);
     assert_string_equal(hf_status_phase(&input, MSGBOX), "offline");
-    json_t *end = hf_control_follow_end(&follow, state);
+    json_t *end = end_of(&follow, state);
     assert_string_equal(json_string_value(json_object_get(json_object_get(end, "data"), "text")),
                         "msgbox is offline; its disk stays reserved for db3: mount or repair it "
                         "there, elsewhere it gives errors");
@@ -185,15 +198,20 @@ static void drain_ends_when_all_is_elsewhere(void **unused)
     hf_control_follow_begin(&follow, HF_CONTROL_DRAIN, HF_INSTANCE_NONE, DB3, state);
     assert_true(hf_control_follow_wants(&follow, MSGBOX));
     state->nodes[DB3].drained = true;
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "not yet");
+    assert_string_equal(end_code(end_of(&follow, state)), "not yet");
+    others_lack = HF_REASON_NODE_UNCLEAN;
+    assert_string_equal(end_code(end_of(&follow, state)), "not yet");
+    others_lack = HF_REASON_NODE_NO_DISK;
+    assert_string_equal(end_code(end_of(&follow, state)), "drained-not-empty");
+    others_lack = HF_REASON_NONE;
     state->instances[MSGBOX].owner = DB2;
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "ok");
+    assert_string_equal(end_code(end_of(&follow, state)), "ok");
     state->instances[MSGBOX].phase = HF_STRANDED;
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "drained-with-loss");
+    assert_string_equal(end_code(end_of(&follow, state)), "drained-with-loss");
     hf_control_follow_begin(&follow, HF_CONTROL_RESUME, HF_INSTANCE_NONE, DB3, state);
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "not yet");
+    assert_string_equal(end_code(end_of(&follow, state)), "not yet");
     state->nodes[DB3].drained = false;
-    assert_string_equal(end_code(hf_control_follow_end(&follow, state)), "ok");
+    assert_string_equal(end_code(end_of(&follow, state)), "ok");
     free(state);
 }
 

@@ -6,7 +6,6 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "core/owners.h"
-#include "daemon/status/status.h"
 #include "daemon/words/hint.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
@@ -132,13 +131,32 @@ static json_t *end_of_offline(const struct hf_control_follow *follow, const stru
     return done(text, 0);
 }
 
-/* Everything that ran there is served elsewhere, or certainly cannot be now. */
-/* It goes on being served where it is, because no other node can take it. */
-static bool stays(const struct hf_control_follow *follow, const struct hf_state *state, uint16_t i)
+/* Whether all other nodes have told of something that will not pass in a moment. */
+static bool all_others_lack(const struct hf_status_input *input, uint16_t i)
 {
+    const struct hf_state *state = input->state;
+    uint64_t left = hf_spec_possible(&state->spec, &state->spec.instances[i]);
+    for (; input->lacks && left; left &= left - 1) {
+        uint8_t n = (uint8_t)__builtin_ctzll(left);
+        if (n == state->instances[i].owner || !state->nodes[n].up)
+            continue;
+        enum hf_reason_code code = input->lacks(input->local_user, i, n);
+        if (code == HF_REASON_NONE || code == HF_REASON_NODE_DOWN || code == HF_REASON_NODE_UNCLEAN)
+            return false;
+    }
+    return input->lacks;
+}
+
+/* It goes on being served where it is, because no other node can take it. */
+static bool stays(const struct hf_control_follow *follow, const struct hf_status_input *input,
+                  uint16_t i)
+{
+    const struct hf_state *state = input->state;
     const struct hf_instance_state *now = &state->instances[i];
-    return now->owner == follow->node && now->phase == HF_ONLINE && now->goal == HF_GOAL_RUN &&
-           state->index > follow->decisions + 1 && hf_owners_next(state, i) == HF_NODE_NONE;
+    if (now->owner != follow->node || now->phase != HF_ONLINE || now->goal != HF_GOAL_RUN)
+        return false;
+    return all_others_lack(input, i) ||
+           (state->index > follow->decisions + 1 && hf_owners_next(state, i) == HF_NODE_NONE);
 }
 
 static json_t *stays_answer(const struct hf_state *state, uint8_t node, unsigned count)
@@ -151,8 +169,11 @@ static json_t *stays_answer(const struct hf_state *state, uint8_t node, unsigned
                              hf_name_node(&state->spec, node), count, count == 1 ? "" : "s");
 }
 
-static json_t *end_of_drain(const struct hf_control_follow *follow, const struct hf_state *state)
+/* Everything that ran there is served elsewhere, or certainly cannot be now. */
+static json_t *end_of_drain(const struct hf_control_follow *follow,
+                            const struct hf_status_input *input)
 {
+    const struct hf_state *state = input->state;
     unsigned moved = 0;
     unsigned stopped = 0;
     unsigned left = 0;
@@ -166,7 +187,7 @@ static json_t *end_of_drain(const struct hf_control_follow *follow, const struct
             moved++;
         else if (hf_gave_up(now) || (hf_phase_of(now) == HF_OFFLINE && !now->wanted))
             stopped++;
-        else if (stays(follow, state, i))
+        else if (stays(follow, input, i))
             left++;
         else
             return NULL;
@@ -203,8 +224,10 @@ static json_t *end_of_resume(const struct hf_control_follow *follow, const struc
     return done(text, 0);
 }
 
-json_t *hf_control_follow_end(const struct hf_control_follow *follow, const struct hf_state *state)
+json_t *hf_control_follow_end(const struct hf_control_follow *follow,
+                              const struct hf_status_input *input)
 {
+    const struct hf_state *state = input->state;
     switch (follow->verb) {
     case HF_CONTROL_MOVE:
         return end_of_move(follow, state);
@@ -213,7 +236,7 @@ json_t *hf_control_follow_end(const struct hf_control_follow *follow, const stru
     case HF_CONTROL_OFFLINE:
         return end_of_offline(follow, state);
     case HF_CONTROL_DRAIN:
-        return end_of_drain(follow, state);
+        return end_of_drain(follow, input);
     case HF_CONTROL_RESUME:
         return end_of_resume(follow, state);
     case HF_CONTROL_STATUS:

@@ -11,6 +11,7 @@
 
 #include "core/state.h"
 #include "daemon/control/parse.h"
+#include "daemon/status/status.h"
 
 struct hf_control_follow {
     enum hf_control_verb verb;
@@ -29,6 +30,7 @@ void hf_control_follow_begin(struct hf_control_follow *follow, enum hf_control_v
 bool hf_control_follow_wants(const struct hf_control_follow *follow, uint16_t instance);
 
 /* The last line once the command was accepted and carried out, or cannot be; NULL = not yet. */
-json_t *hf_control_follow_end(const struct hf_control_follow *follow, const struct hf_state *state);
+json_t *hf_control_follow_end(const struct hf_control_follow *follow,
+                              const struct hf_status_input *input);
 
 #endif
