@@ -2,20 +2,17 @@
  * writers.c - who works on the disks of an instance that is about to be started: a mount for a
  * repair or a restore, a server that was started by hand, a check of the file system.
  *
- * Happy path: nobody, or only to read; the text is empty. What was left at the instance's own mount
- * point, and is used by no process, is written out: a start takes it as it is.
+ * Happy path: nobody, or only to read; the text is empty. A mount at the instance's own mount point
+ * counts like any other, with or without a process in it: a repair is several commands.
  * Failure modes: a disk that is not there, or another instance's, is left to the start.
  */
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/statvfs.h>
-#include <unistd.h>
 
 #include "driver/disk/disk.h"
 #include "driver/disk/filesystem_holders.h"
-#include "driver/disk/filesystem_mounts.h"
 #include "driver/disk/owned.h"
 #include "driver/disk/uses.h"
 
@@ -28,34 +25,14 @@ static bool is_writable(const struct hf_use *use)
            statvfs(use->pid ? inside : use->name, &found) == 0 && !(found.f_flag & ST_RDONLY);
 }
 
-static bool comes_to_rest(const char *place, dev_t number)
+static bool is_mounted_for_work(dev_t number)
 {
-    struct hf_holders holders;
-    if (hf_holders_find(number, &holders) < 0 || holders.count > 0)
-        return false;
-    int fd = open(place, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return false;
-    bool written = syncfs(fd) == 0;
-    (void)close(fd);
-    return written;
-}
-
-static bool is_mounted_for_work(const struct hf_driver_disk *disk, dev_t number)
-{
-    char place[PATH_MAX];
     struct hf_uses uses;
-    bool at_place = false;
-    hf_mount_place(disk->mount, place, sizeof(place));
     hf_uses_find(number, &uses);
-    for (size_t u = 0; u < uses.count; u++) {
-        if (!is_writable(&uses.list[u]))
-            continue;
-        if (strcmp(uses.list[u].name, place) != 0)
+    for (size_t u = 0; u < uses.count; u++)
+        if (is_writable(&uses.list[u]))
             return true;
-        at_place = true;
-    }
-    return at_place && !comes_to_rest(place, number);
+    return false;
 }
 
 /* Holdfast and multipathd open it so to send commands. */
@@ -83,14 +60,11 @@ bool hf_disk_is_written(const struct hf_driver_request *request)
 {
     char programs[HF_DRIVER_TEXT_MAX] = "";
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
-        struct hf_uses uses;
         dev_t number;
         if (!is_its_own(request, request->disks[d].device, &number))
             continue;
-        hf_uses_find(number, &uses);
-        for (size_t u = 0; u < uses.count; u++)
-            if (is_writable(&uses.list[u]))
-                return true;
+        if (is_mounted_for_work(number))
+            return true;
         tell_programs(number, programs, sizeof(programs));
     }
     return programs[0];
@@ -104,7 +78,7 @@ void hf_disk_writers(const struct hf_driver_request *request, struct hf_driver_r
         dev_t number;
         if (reply->text[0] || !is_its_own(request, disk->device, &number))
             continue;
-        if (is_mounted_for_work(disk, number))
+        if (is_mounted_for_work(number))
             hf_uses_tell(number, reply->text, sizeof(reply->text));
         else
             tell_programs(number, reply->text, sizeof(reply->text));
