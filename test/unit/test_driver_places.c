@@ -343,6 +343,12 @@ static void test_looks_at_what_a_node_lacks(void **state)
     struct heard heard = look(&request, false, "tablespace temporary /gone\n");
     assert_string_equal(heard.text[HF_LOOK_LACKS], ""); /* a start makes it */
     server_must_stop(&request);
+    shell("printf '\\n  # a remark\\r\\n' >> %s/hba.conf && touch -d -1hour %s/hba.conf", own, own);
+    assert_string_equal(look(&request, false, needs).text[HF_LOOK_LACKS], "");
+    shell("echo 'host all all all reject' >> %s/hba.conf", own);
+    assert_string_equal(look(&request, false, needs).text[HF_LOOK_LACKS], ""); /* being edited */
+    shell("touch -d -1hour %s/hba.conf", own);
+    assert_contains(look(&request, false, needs).text[HF_LOOK_LACKS], "not those of the owner");
     shell("chmod 600 %s/hba.conf && chown root %s/hba.conf", own, own);
     assert_contains(look(&request, false, needs).text[HF_LOOK_LACKS],
                     "hba.conf: Permission denied for " SERVER_USER);

@@ -219,6 +219,14 @@ static void test_buffers_that_a_node_has_no_memory_for(void **state)
     expect_found(&request, HF_EXAMINE_LACKS, rule[0] == '1' ? "" : "is 7340032 MiB");
     strcpy(request.engine.degraded, "shared_buffers = 16MB");
     expect_found(&request, HF_EXAMINE_LACKS, "");
+    strcpy(request.engine.settings, "max_connections = 900000000");
+    expect_found(&request, HF_EXAMINE_LACKS, rule[0] == '1' ? "" : "what max_connections takes");
+    strcpy(request.engine.degraded, "");
+    strcpy(request.engine.settings, "huge_pages = 'ON'");
+    expect_found(&request, HF_EXAMINE_LACKS, "vm.nr_hugepages");
+    strcpy(request.needs, "huge_pages on\n");
+    strcpy(request.engine.settings, "huge_pages = try");
+    expect_found(&request, HF_EXAMINE_LACKS, "");
 }
 
 /* A certificate is renewed, and its key is not. The server is the judge again. */

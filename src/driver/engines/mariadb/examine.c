@@ -173,7 +173,9 @@ static int lacks(const struct hf_driver_request *request, struct hf_strbuf *out)
                                         "file_key_management_filename",
                                         NULL};
     hf_server_needs(request, names, out);
-    hf_server_needs_memory(request, "innodb_buffer_pool_size", 1, out);
+    char pool[32];
+    hf_server_least(request, "innodb_buffer_pool_size", pool, sizeof(pool));
+    hf_server_need_memory("innodb_buffer_pool_size", hf_server_bytes(pool, 1), out);
     return 0;
 }
 

@@ -87,6 +87,6 @@ void hf_mariadb_slips(const struct hf_driver_request *request, const char *help,
     (void)need(&next, "init-file");
     keys(&next);
     if (value(&next, "innodb-buffer-pool-size-max")[0]) /* older ones ask for it in pieces */
-        hf_server_need_memory("innodb-buffer-pool-size", value(&next, "innodb-buffer-pool-size"), 1,
-                              out);
+        hf_server_need_memory("innodb-buffer-pool-size",
+                              hf_server_bytes(value(&next, "innodb-buffer-pool-size"), 1), out);
 }

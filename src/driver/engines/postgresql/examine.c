@@ -164,7 +164,8 @@ static const char read_libraries[] =
     "WHERE (pg_catalog.pg_stat_file(path, true)).size IS NOT NULL ORDER BY 1";
 
 static const char read_buffers[] =
-    "SELECT pg_catalog.concat('shared_buffers ', pg_catalog.current_setting('shared_buffers'))";
+    "SELECT pg_catalog.concat(name, ' ', pg_catalog.current_setting(name)) FROM "
+    "pg_catalog.unnest(ARRAY['shared_buffers', 'max_connections', 'huge_pages']) name";
 
 static int ask_all(const struct hf_driver_request *request, const struct question *questions,
                    size_t count, uint64_t until_ms)
@@ -206,6 +207,8 @@ static int needs(const struct hf_driver_request *request, uint64_t until_ms, str
         r = ask_server(request, read_buffers, until_ms, out);
     if (r == 0)
         r = hf_server_files(request, ask_server, read_files, until_ms, out);
+    if (r == 0)
+        hf_postgresql_tell_rules(out);
     return r == 0 ? hf_server_files(request, ask_server, read_libraries, until_ms, out) : r;
 }
 
@@ -240,13 +243,23 @@ static void lacks_libraries(const struct hf_driver_request *request, const char 
     }
 }
 
+static void lacks_memory(const struct hf_driver_request *request, struct hf_strbuf *out)
+{
+    struct hf_postgresql_memory asked = {.block = BLOCK_BYTES};
+    hf_server_least(request, "shared_buffers", asked.buffers, sizeof(asked.buffers));
+    hf_server_least(request, "max_connections", asked.connections, sizeof(asked.connections));
+    hf_server_least(request, "huge_pages", asked.huge_pages, sizeof(asked.huge_pages));
+    hf_postgresql_need_memory(&asked, out);
+}
+
 static int lacks(const struct hf_driver_request *request, struct hf_strbuf *out)
 {
     static const char *const names[] = {
         "config_file", "hba_file",     "ident_file",  "ssl_cert_file",      "ssl_key_file",
         "ssl_ca_file", "ssl_crl_file", "ssl_crl_dir", "ssl_dh_params_file", NULL};
     hf_server_needs(request, names, out);
-    hf_server_needs_memory(request, "shared_buffers", BLOCK_BYTES, out);
+    hf_postgresql_compare_rules(request, out);
+    lacks_memory(request, out);
     lacks_libraries(request, "shared_preload_libraries", out);
     lacks_libraries(request, "session_preload_libraries", out);
     return 0;

@@ -75,6 +75,21 @@ bool hf_postgresql_is_temporary(const struct hf_driver_request *request, const c
 int hf_postgresql_tablespaces(const struct hf_driver_request *request, hf_server_ask_fn ask,
                               uint64_t until_ms, struct hf_strbuf *out);
 
+/* Settings as they are written; "" = not known. */
+struct hf_postgresql_memory {
+    char buffers[32], connections[32], huge_pages[32];
+    double block; /* bytes of a buffer */
+};
+
+/* Adds a line where this node has too little for them. */
+void hf_postgresql_need_memory(const struct hf_postgresql_memory *asked, struct hf_strbuf *out);
+
+/* Adds to what the server reads of this node a sum of the rules by which it lets clients in. */
+void hf_postgresql_tell_rules(struct hf_strbuf *needs);
+
+/* Adds a line for each of those files that has other rules here than the owner told. */
+void hf_postgresql_compare_rules(const struct hf_driver_request *request, struct hf_strbuf *out);
+
 /* Makes the folders of those for temporary files that the last owner told of. */
 void hf_postgresql_make_temporary(const struct hf_driver_request *request,
                                   const struct hf_process_user *user);

@@ -23,7 +23,8 @@ const char hf_postgresql_next_values[] =
     "setting FROM pg_catalog.pg_file_settings ORDER BY 1, seqno DESC) f USING (name) WHERE s.name "
     "IN ('shared_preload_libraries', 'dynamic_library_path', 'ssl', 'ssl_cert_file', "
     "'ssl_key_file', 'ssl_ca_file', 'hba_file', 'wal_level', 'max_wal_senders', 'archive_mode', "
-    "'max_connections', 'superuser_reserved_connections', 'shared_buffers', 'block_size') UNION "
+    "'max_connections', 'superuser_reserved_connections', 'shared_buffers', 'block_size', "
+    "'huge_pages') UNION "
     "ALL SELECT pg_catalog.concat('=', slot_type, '_slot ', slot_name) FROM "
     "pg_catalog.pg_replication_slots WHERE NOT temporary";
 
@@ -150,8 +151,12 @@ static void contradictions(struct next *next)
 
 static void memory(struct next *next)
 {
-    double block = (double)number(next, "block_size");
-    hf_server_need_memory("shared_buffers", value(next, "shared_buffers"), block, next->slips.out);
+    struct hf_postgresql_memory asked = {.block = (double)number(next, "block_size")};
+    (void)snprintf(asked.buffers, sizeof(asked.buffers), "%.31s", value(next, "shared_buffers"));
+    (void)snprintf(asked.connections, sizeof(asked.connections), "%.31s",
+                   value(next, "max_connections"));
+    (void)snprintf(asked.huge_pages, sizeof(asked.huge_pages), "%.31s", value(next, "huge_pages"));
+    hf_postgresql_need_memory(&asked, next->slips.out);
 }
 
 void hf_postgresql_slips(const struct hf_driver_request *request, const char *said,

@@ -14,7 +14,6 @@
 #include "driver/engines/server/server.h"
 
 #define MIB 1048576.0
-#define AMOUNT_MAX 32u
 
 bool hf_server_is_open_key(const char *what, const char *path, const struct hf_process_user *user)
 {
@@ -103,7 +102,7 @@ void hf_server_needs(const struct hf_driver_request *request, const char *const 
 
 /* ---- Memory ---- */
 
-static double bytes_of(const char *amount, double each)
+double hf_server_bytes(const char *amount, double each)
 {
     static const char units[] = "BKMGT";
     char *end;
@@ -114,23 +113,21 @@ static double bytes_of(const char *amount, double each)
 }
 
 /* By its usual rule the kernel refuses just what exceeds memory and swap. */
-void hf_server_need_memory(const char *setting, const char *amount, double each,
-                           struct hf_strbuf *out)
+void hf_server_need_memory(const char *what, double bytes, struct hf_strbuf *out)
 {
     char rule[8] = "";
     struct sysinfo node;
     (void)hf_file_text("/proc/sys/vm/overcommit_memory", rule, sizeof(rule));
     if (rule[0] == '1' || sysinfo(&node) < 0)
         return;
-    double bytes = bytes_of(amount, each);
     double has = ((double)node.totalram + (double)node.totalswap) * node.mem_unit;
     if (bytes > has)
-        hf_strbuf_addf(out, "%s is %.0f MiB, and the node has %.0f MiB with its swap\n", setting,
+        hf_strbuf_addf(out, "%s is %.0f MiB, and the node has %.0f MiB with its swap\n", what,
                        bytes / MIB, has / MIB);
 }
 
 /* Leaves ret as it is where they do not have it. */
-static void find_amount(const char *settings, const char *name, char ret[AMOUNT_MAX])
+static void find_amount(const char *settings, const char *name, char *ret, size_t size)
 {
     char text[HF_DRIVER_SETTINGS_MAX];
     char *rest = text;
@@ -138,19 +135,18 @@ static void find_amount(const char *settings, const char *name, char ret[AMOUNT_
     (void)snprintf(text, sizeof(text), "%s", settings);
     while (hf_server_next_setting(&rest, &setting, NULL) > 0)
         if (hf_engine_same_setting(setting.key, name))
-            (void)snprintf(ret, AMOUNT_MAX, "%s", setting.value);
+            (void)snprintf(ret, size, "%s", setting.value);
 }
 
-void hf_server_needs_memory(const struct hf_driver_request *request, const char *setting,
-                            double each, struct hf_strbuf *out)
+void hf_server_least(const struct hf_driver_request *request, const char *setting, char *ret,
+                     size_t size)
 {
-    char amount[AMOUNT_MAX] = "", begin[64];
+    char begin[64];
     int length = snprintf(begin, sizeof(begin), "%s ", setting);
     const char *line = strstr(request->needs, begin);
+    ret[0] = '\0';
     if (line && (line == request->needs || line[-1] == '\n'))
-        (void)snprintf(amount, sizeof(amount), "%.*s", (int)strcspn(line + length, "\n"),
-                       line + length);
-    find_amount(request->engine.settings, setting, amount);
-    find_amount(request->engine.degraded, setting, amount);
-    hf_server_need_memory(setting, amount, each, out);
+        (void)snprintf(ret, size, "%.*s", (int)strcspn(line + length, "\n"), line + length);
+    find_amount(request->engine.settings, setting, ret, size);
+    find_amount(request->engine.degraded, setting, ret, size);
 }

@@ -21,15 +21,17 @@ void hf_server_need(const struct hf_driver_request *request, const char *what, c
 void hf_server_needs(const struct hf_driver_request *request, const char *const *names,
                      struct hf_strbuf *out);
 
-/* The server asks the kernel for so much in one piece: a number with a unit (B, k, M, G, T; what
- * follows that is passed over), else of so many bytes each. */
-void hf_server_need_memory(const char *setting, const char *amount, double each,
-                           struct hf_strbuf *out);
+/* A number with a unit (B, k, M, G, T; what follows that is passed over), else of so many bytes
+ * each. */
+double hf_server_bytes(const char *amount, double each);
 
-/* The same by the least that a start may take: the setting of the degraded profile, else of the
- * instance, else what the running server has told in a line "setting amount". */
-void hf_server_needs_memory(const struct hf_driver_request *request, const char *setting,
-                            double each, struct hf_strbuf *out);
+/* The server asks the kernel for so much in one piece. */
+void hf_server_need_memory(const char *what, double bytes, struct hf_strbuf *out);
+
+/* The least that a start may take: the setting of the degraded profile, else of the instance, else
+ * what the running server has told in a line "setting value", else "". */
+void hf_server_least(const struct hf_driver_request *request, const char *setting, char *ret,
+                     size_t size);
 
 /* PostgreSQL takes no key that others could read as well. what: the setting that names it. */
 struct hf_process_user;
