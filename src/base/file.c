@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <sys/statfs.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 int hf_file_text(const char *path, char *ret, size_t size)
@@ -43,6 +44,9 @@ int hf_file_room(const char *path, struct hf_file_room *ret)
     ret->size = found.f_blocks * block;
     ret->free = found.f_bavail * block;
     ret->root = ret->free + reserve(&found) * block;
-    ret->inode = !found.f_files || found.f_ffree;
+    ret->files = found.f_files;
+    ret->files_free = found.f_ffree;
+    ret->inode = !found.f_files || found.f_ffree >= 8;
+    ret->read_only = found.f_flags & ST_RDONLY;
     return 0;
 }

@@ -15,9 +15,11 @@ int hf_file_text(const char *path, char *ret, size_t size);
 /* Of the file system of a path, in bytes. */
 struct hf_file_room {
     uint64_t size;
-    uint64_t free; /* for others than root */
-    uint64_t root; /* free for root, at least so much */
-    bool inode;    /* there is one for another file */
+    uint64_t free;              /* for others than root */
+    uint64_t root;              /* free for root, at least so much */
+    uint64_t files, files_free; /* 0: it has no such limit */
+    bool inode;                 /* there are enough for the few files of a start */
+    bool read_only;
 };
 
 /* 0 or a negative errno. Asks the kernel, which may have to ask the disk. */

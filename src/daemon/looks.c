@@ -102,7 +102,7 @@ static void remember_needs(struct hf_looks *looks, json_t *const *told)
             continue;
         json_decref(seen->needs);
         seen->needs = json_incref(needs);
-        seen->news = !here;
+        seen->news |= !here;
     }
 }
 

@@ -95,11 +95,18 @@ static struct noted *noted_of(struct hf_notes *notes, uint16_t i)
 /* ---- Room ---- */
 
 /* Small changes are no news: a hundredth of it, or an eighth of what is left. */
+static bool is_as_told(uint64_t all, uint64_t told, uint64_t now)
+{
+    uint64_t moved = now > told ? now - told : told - now;
+    return moved <= all / 100 && moved <= told / 8;
+}
+
 static void note_room(struct hf_notes *notes, struct hf_driver_room *told,
                       const struct hf_driver_room *now)
 {
-    uint64_t moved = now->free > told->free ? now->free - told->free : told->free - now->free;
-    if (now->bytes == told->bytes && moved <= now->bytes / 100 && moved <= told->free / 8)
+    if (now->bytes == told->bytes && now->read_only == told->read_only &&
+        is_as_told(now->bytes, told->free, now->free) &&
+        is_as_told(now->files, told->files_free, now->files_free))
         return;
     *told = *now;
     is_news(notes, 1);
@@ -183,10 +190,19 @@ static bool is_step(uint32_t op)
 
 /* ---- Telling ---- */
 
+static bool has_few_files(const struct hf_driver_room *room)
+{
+    return room->files_free < room->files / 4;
+}
+
 static json_t *room_json(const char *key, const char *path, const struct hf_driver_room *room)
 {
-    return json_pack("{s:o, s:I, s:I}", key, hf_control_text(path), "bytes",
-                     (json_int_t)room->bytes, "free", (json_int_t)room->free);
+    json_t *json = json_pack("{s:o, s:I, s:I}", key, hf_control_text(path), "bytes",
+                             (json_int_t)room->bytes, "free", (json_int_t)room->free);
+    if (has_few_files(room))
+        (void)json_object_update_new(json, json_pack("{s:I, s:I}", "files", (json_int_t)room->files,
+                                                     "files_free", (json_int_t)room->files_free));
+    return json;
 }
 
 /* Of what runs here. low: only where less than a quarter is free. */
@@ -198,7 +214,7 @@ static json_t *rooms_json(const struct hf_notes *notes, uint16_t i, bool low)
     bool here = state->instances[i].owner == hf_core_self(notes->daemon->core);
     for (unsigned d = 0; here && d < spec->disk_count; d++) {
         const struct hf_driver_room *room = &notes->noted[i].rooms[d];
-        if (room->bytes && (!low || room->free < room->bytes / 4))
+        if (room->bytes && (!low || room->free < room->bytes / 4 || has_few_files(room)))
             (void)json_array_append_new(list, room_json("mount", spec->disks[d].mount, room));
     }
     return list;
@@ -234,6 +250,7 @@ static json_t *own_room_json(const struct hf_notes *notes)
 {
     json_t *room = room_json("path", notes->dir, &notes->own);
     (void)json_object_set_new(room, "ballast", json_boolean(notes->ballast));
+    (void)json_object_set_new(room, "read_only", json_boolean(notes->own.read_only));
     return room;
 }
 

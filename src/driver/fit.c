@@ -108,6 +108,20 @@ static void look_at_place(const struct hf_driver_disk *disk, bool first, struct 
         hf_strbuf_addf(out, "mount point %s: it cannot be made: %s\n", disk->mount, strerror(-r));
 }
 
+/* A server whose log cannot be opened does not start; it does without room in it. */
+static void look_at_log(const struct hf_driver_request *request, struct hf_strbuf *out)
+{
+    char log[PATH_MAX];
+    struct statvfs space;
+    if (hf_server_log(request->instance, request->engine.type, log, sizeof(log)) < 0 ||
+        (statvfs(HF_SERVER_LOGS, &space) < 0 && statvfs("/var/log", &space) < 0))
+        return;
+    if (space.f_flag & ST_RDONLY)
+        hf_strbuf_addf(out, "folder %s: %s\n", HF_SERVER_LOGS, strerror(EROFS));
+    else if (space.f_files && !space.f_ffree && access(log, F_OK) < 0)
+        hf_strbuf_addf(out, "folder %s: there is no inode for its log\n", HF_SERVER_LOGS);
+}
+
 /* A server that cannot write beside its socket does not start. */
 static void look_at_space(struct hf_strbuf *out)
 {
@@ -182,6 +196,7 @@ void hf_fit_server(const struct hf_driver_request *request, struct hf_strbuf *ou
     look_at_way(request, out);
     look_at_port(request, out);
     look_at_space(out);
+    look_at_log(request, out);
 }
 
 void hf_fit_look(const struct hf_driver_request *request, struct hf_strbuf *out)

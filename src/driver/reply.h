@@ -93,9 +93,11 @@ struct hf_driver_reply {
             uint8_t down;    /* a bit for each, by its place in the request */
             uint8_t failing; /* those of them that keep failing */
         } companions;
-        struct hf_driver_room { /* disk check: of the file system of each disk */
-            uint64_t bytes;     /* 0 = not known, or it has none */
-            uint64_t free;      /* for others than root; HF_OP_ROOM: for root */
+        struct hf_driver_room {         /* disk check: of the file system of each disk */
+            uint64_t bytes;             /* 0 = not known, or it has none */
+            uint64_t free;              /* for others than root; HF_OP_ROOM: for root */
+            uint64_t files, files_free; /* 0 = it has no such limit */
+            bool read_only;
         } room[HF_DRIVER_DISKS_MAX];
         struct {
             uint32_t about; /* enum hf_look_about */

@@ -26,6 +26,7 @@ struct hf_plan_node {
     char site[HF_NAME_MAX]; /* "" = not stated */
     bool passive;
     bool up;                        /* it votes */
+    bool frail;                     /* but not after another one is lost */
     bool in_service;                /* up, and not drained or quarantined: it may carry */
     int64_t capacity[HF_RESOURCES]; /* 0 = not known: not limited */
     uint8_t measured; /* bit = enum hf_resource: not stated, and placement ignores it */
@@ -153,6 +154,8 @@ bool hf_plan_fullest(const struct hf_plan *plan, const struct hf_plan_case *c, u
 
 /* Nodes in service that do not fail in this case. */
 uint64_t hf_plan_left(const struct hf_plan_input *input, const struct hf_plan_case *c);
+/* Of the witness, and of the nodes that vote without the lost ones. */
+unsigned hf_plan_votes_left(const struct hf_plan_input *input, uint64_t lost);
 
 /* Where an instance is before the loss: its node in normal times. */
 int hf_plan_home(const struct hf_plan *plan, unsigned instance);

@@ -9,14 +9,19 @@ unsigned hf_plan_votes(const struct hf_plan_input *input, unsigned *ret_needed)
     return votes;
 }
 
+unsigned hf_plan_votes_left(const struct hf_plan_input *input, uint64_t lost)
+{
+    unsigned left = input->witness;
+    for (unsigned n = 0; n < input->n_nodes; n++)
+        left += input->nodes[n].up && !(lost & hf_plan_bit(n)) && !(lost && input->nodes[n].frail);
+    return left;
+}
+
 bool hf_plan_quorum(const struct hf_plan_input *input, uint64_t lost)
 {
     unsigned needed = 0;
-    unsigned left = input->witness;
     (void)hf_plan_votes(input, &needed);
-    for (unsigned n = 0; n < input->n_nodes; n++)
-        left += input->nodes[n].up && !(lost & hf_plan_bit(n));
-    return left >= needed;
+    return hf_plan_votes_left(input, lost) >= needed;
 }
 
 uint64_t hf_plan_left(const struct hf_plan_input *input, const struct hf_plan_case *c)

@@ -65,6 +65,13 @@ static void room_is_told_and_warned_of_early(void **unused)
     list = hf_status_warnings_json(&input);
     assert_non_null(strstr(str(by(list, "node", "db2"), "hint"), "lets holdfastd start again"));
     json_decref(list);
+    json_decref(notes[DB3]);
+    notes[DB3] = told("{\"rooms\":{\"msgbox\":[{\"mount\":\"/a\",\"bytes\":1000,\"free\":900,"
+                      "\"files\":500,\"files_free\":3}]},\"room\":{\"read_only\":true}}");
+    list = hf_status_warnings_json(&input);
+    assert_non_null(by(list, "text", "msgbox: /a has inodes for 3 more files, of 500 (df -i)"));
+    assert_string_equal(str(by(list, "code", "node-read-only"), "node"), "db3");
+    json_decref(list);
     json_decref(notes[DB2]);
     json_decref(notes[DB3]);
     free(state);

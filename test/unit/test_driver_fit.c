@@ -117,6 +117,18 @@ static void space_for_its_socket(void **unused)
     expect_told("No space left");
 }
 
+static void a_place_for_its_log(void **unused)
+{
+    (void)unused;
+    assert_int_equal(mount("none", "/var/log", "tmpfs", 0, "size=64k,nr_inodes=2"), 0);
+    expect_told(NULL);
+    assert_int_equal(mkdir(HF_SERVER_LOGS, 0755), 0);
+    expect_told("no inode for its log");
+    assert_int_equal(mount(NULL, "/var/log", NULL, MS_REMOUNT | MS_RDONLY, "nr_inodes=9"), 0);
+    expect_told("Read-only file system");
+    assert_int_equal(umount("/var/log"), 0);
+}
+
 static void the_folders_above(void **unused)
 {
     (void)unused;
@@ -168,7 +180,7 @@ static void who_works_on_its_disk(void **unused)
     assert_int_equal(mount(NULL, "/run/mnt", NULL, MS_REMOUNT, ""), 0);
     expect_writers("(umount /run/mnt)");
     assert_int_equal(mount("/run/mnt", PLACE, NULL, MS_MOVE, ""), 0);
-    expect_writers(NULL);
+    expect_writers("(umount " PLACE ")");
     assert_true(hf_disk_is_written(&request)); /* between two commands of a repair */
     fd = open(PLACE "/postmaster.pid", O_CREAT | O_WRONLY, 0600);
     expect_writers("held by test_driver_fit");
@@ -186,6 +198,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(its_mount_point, begin, end),
         cmocka_unit_test_setup_teardown(its_disk, begin, end),
         cmocka_unit_test_setup_teardown(space_for_its_socket, begin, end),
+        cmocka_unit_test_setup_teardown(a_place_for_its_log, begin, end),
         cmocka_unit_test_setup_teardown(the_folders_above, begin, end),
         cmocka_unit_test_setup_teardown(its_port, begin, end),
         cmocka_unit_test_setup_teardown(who_works_on_its_disk, begin, end),

@@ -227,7 +227,12 @@ static void test_drained_votes(void **state)
     add_instance("i", 0, 10);
     struct hf_plan *plan = make();
     assert_true(hf_plan_carried(find_case(plan, "a")));
-    input.nodes[2].up = false;
+    input.nodes[2].frail = true;
+    hf_plan_free(plan);
+    plan = make();
+    assert_false(find_case(plan, "a")->quorum);
+    assert_true(find_case(plan, "c")->quorum);
+    input.nodes[2].frail = input.nodes[2].up = false;
     hf_plan_free(plan);
     plan = make();
     assert_false(find_case(plan, "a")->quorum);

@@ -138,6 +138,9 @@ static void take_ties(const json_t *data, struct hf_plan_input *input)
     json_array_foreach(json_object_get(data, "warnings"), k, warning)
     {
         int i = hf_plan_find_instance(input, hf_json_str(warning, "instance"));
+        int node = hf_plan_find_node(input, hf_json_str(warning, "node"));
+        if (node >= 0 && strcmp(hf_json_str(warning, "code"), "node-read-only") == 0)
+            input->nodes[node].frail = true;
         for (unsigned n = 0; i >= 0 && hf_plan_is_tie(warning) && n < input->n_nodes; n++)
             if ((int)n != input->instances[i].now)
                 hf_plan_input_unable(&input->instances[i], n);

@@ -153,9 +153,7 @@ void hf_plan_say_left_out(const struct hf_plan *plan, const struct hf_plan_case 
 void hf_plan_say_no_quorum(const struct hf_plan *plan, const struct hf_plan_case *c,
                            struct hf_strbuf *out)
 {
-    unsigned left = plan->input->witness;
-    for (unsigned n = 0; n < plan->input->n_nodes; n++)
-        left += plan->input->nodes[n].up && !(c->lost >> n & 1);
+    unsigned left = hf_plan_votes_left(plan->input, c->lost);
     if (!hf_plan_left(plan->input, c))
         hf_strbuf_add(out, "everything: no node is left");
     else

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <spawn.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -41,11 +42,13 @@ int hf_settings_try(const char *verb, const char *text, size_t length)
         (void)close(fd);
     if (status != HF_EXIT_CHECK_FAILED)
         return HF_EXIT_OK;
-    (void)fprintf(
-        stderr,
-        "holdfast %s: nothing was changed: the engine could not be started with that.\n"
-        "  Correct engine.settings or degraded.settings. What belongs to a plugin that is "
-        "installed in a MariaDB server: write loose_ before its name.\n",
-        verb);
+    (void)fprintf(stderr,
+                  "holdfast %s: nothing was changed: the engine could not be started with that.\n"
+                  "  Correct it in the file.%s\n",
+                  verb,
+                  memmem(text, length, "mariadb", 7)
+                      ? " What belongs to a plugin that is installed in a "
+                        "MariaDB server: write loose_ before its name."
+                      : "");
     return HF_EXIT_FILE;
 }

@@ -26,7 +26,8 @@ static const char *advice(const char *text)
         return "Clients miss it now. Move the instance back first: holdfast history tells where it "
                "ran.";
     if (strstr(text, "the tablespace ") == text)
-        return SOON "Tables can move while it serves: ALTER TABLE ... SET TABLESPACE pg_default.";
+        return SOON "Tables can move while it serves: ALTER TABLE ... SET TABLESPACE pg_default; "
+                    "then DROP TABLESPACE.";
     if (strstr(text, "the table ") == text)
         return SOON "Copy its rows into a table without DATA DIRECTORY, and drop it.";
     return SOON "Take the instance offline, move the files, and correct the setting or link.";
@@ -50,6 +51,14 @@ static void warn_elsewhere(const struct hf_status_input *input, json_t *list, ui
     }
 }
 
+/* A setting and its path, and none of the things of driver/fit.c. */
+static bool is_of_a_file(const char *text)
+{
+    const char *second = strchr(text, ' ');
+    return second && second[1] == '/' && strstr(text, "folder ") != text &&
+           strstr(text, "disk ") != text;
+}
+
 static void warn_lacks(const struct hf_status_input *input, json_t *list, uint16_t i, uint8_t n)
 {
     const struct hf_spec *spec = &input->state->spec;
@@ -57,21 +66,27 @@ static void warn_lacks(const struct hf_status_input *input, json_t *list, uint16
     char hint[2 * HF_NAME_MAX + 200];
     size_t at = 0;
     json_t *one = NULL;
+    bool files = false;
     hf_strbuf_init(&names);
     json_array_foreach(told(input, i, n, "lacks"), at, one)
     {
         const char *text = json_string_value(one);
         if (text)
             hf_strbuf_addf(&names, "%s%s", names.length ? "; " : "", text);
+        files |= text && is_of_a_file(text);
     }
     if (!names.length)
         return;
     json_t *warning = hf_warning(list, "file-missing", "%s lacks what %s needs of its node: %s",
                                  spec->nodes[n].name, spec->instances[i].name, names.data);
-    (void)snprintf(hint, sizeof(hint),
-                   "Until that is mended, %s is tried only when no other node is left. A file "
-                   "must be as on %s, with owner and mode, or be kept in the data directory.",
-                   spec->nodes[n].name, hf_name_node(spec, input->state->instances[i].owner));
+    int length = snprintf(hint, sizeof(hint),
+                          "Until that is mended, %s is tried only when no other node is left.",
+                          spec->nodes[n].name);
+    if (files)
+        (void)snprintf(hint + length, sizeof(hint) - (size_t)length,
+                       " A file must be as on %s, with owner and mode, or be kept in the data "
+                       "directory.",
+                       hf_name_node(spec, input->state->instances[i].owner));
     hf_warning_hint(warning, hint);
     (void)json_object_set_new(warning, "instance", hf_json_instance(spec, i));
     (void)json_object_set_new(warning, "node", hf_json_node(spec, n));

@@ -13,6 +13,7 @@
 #include "daemon/words/reply.h"
 
 #define GIB ((double)(UINT64_C(1) << 30))
+#define LOW_FILES 100000
 #define LOW_PERCENT 10                     /* free: less than this share ... */
 #define LOW_BYTES (INT64_C(20) << 30)      /* ... and than this amount */
 #define FAILED_MS (UINT64_C(3600) * 1000u) /* so long a failed start is told while it is served */
@@ -101,8 +102,18 @@ static bool is_low(const json_t *room)
     return is_room(room) && free < LOW_BYTES && free < number(room, "bytes") / 100 * LOW_PERCENT;
 }
 
+static bool has_few_files(const json_t *room)
+{
+    int64_t free = number(room, "files_free");
+    return free < LOW_FILES && free * 100 < number(room, "files") * LOW_PERCENT;
+}
+
 static json_t *warn_room(json_t *list, const char *whose, const json_t *room, const char *path)
 {
+    if (!is_low(room))
+        return hf_warning(list, "disk-fills",
+                          "%s: %s has inodes for %" PRId64 " more files, of %" PRId64 " (df -i)",
+                          whose, path, number(room, "files_free"), number(room, "files"));
     double size = (double)number(room, "bytes"), free = (double)number(room, "free");
     return hf_warning(list, "disk-fills", "%s: %s has %.1f GiB free of %.1f GiB (%.0f %%)", whose,
                       path, free / GIB, size / GIB, 100 * free / size);
@@ -115,7 +126,7 @@ static void warn_rooms(const struct hf_status_input *input, json_t *list, uint16
     json_t *room = NULL;
     json_array_foreach(rooms_of(input, i), at, room)
     {
-        if (!is_low(room))
+        if (!is_low(room) && !has_few_files(room))
             continue;
         json_t *warning = warn_room(list, name, room, text_of(room, "mount"));
         hf_warning_hint(warning, "A full disk ends its service, and it does not move away from "
@@ -149,6 +160,16 @@ static void warn_outlets(const struct hf_status_input *input, json_t *list, uint
     (void)json_object_set_new(warning, "node", hf_json_node(spec, node));
 }
 
+static void warn_read_only(json_t *list, const struct hf_spec *spec, uint8_t node, const char *path)
+{
+    json_t *warning =
+        hf_warning(list, "node-read-only", "%s: %s is read-only: its vote is not to be counted on",
+                   spec->nodes[node].name, path);
+    hf_warning_hint(warning, "The node confirms no change, and its corosync ends when another node "
+                             "comes or goes. dmesg there says why; drain it, and repair it.");
+    (void)json_object_set_new(warning, "node", hf_json_node(spec, node));
+}
+
 /* What a restart of a node's daemon would meet; an older version does not tell. */
 static const char *start_on_full(const json_t *room)
 {
@@ -164,9 +185,11 @@ void hf_warn_node_notes(const struct hf_status_input *input, json_t *list, uint8
     warn_outlets(input, list, node);
     const json_t *room = json_object_get(hf_status_notes_of(input, node), "room");
     char hint[HF_NAME_MAX + 400];
-    if (!is_low(room))
-        return;
     const char *path = text_of(room, "path");
+    if (json_is_true(json_object_get(room, "read_only")))
+        warn_read_only(list, spec, node, path);
+    if (!is_low(room) && !has_few_files(room))
+        return;
     json_t *warning = warn_room(list, spec->nodes[node].name, room, path);
     (void)snprintf(hint, sizeof(hint),
                    "Full, the node confirms no change, and %s. On %s: df -h %.100s; "

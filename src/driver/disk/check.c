@@ -159,13 +159,19 @@ static void fill(int error, struct hf_driver_reply *reply)
         (void)snprintf(reply->text, sizeof(reply->text), "a test write: %s", strerror(error));
 }
 
+static struct hf_driver_room room_of(const struct hf_file_room *room, uint64_t free)
+{
+    return (struct hf_driver_room){room->size, free, room->files, room->files_free,
+                                   room->read_only};
+}
+
 /* After a write came to its end: the file systems answer. */
 static void look_at_room(const struct check *check, struct hf_driver_reply *reply)
 {
     struct hf_file_room room;
     for (unsigned p = 0; p < check->count; p++)
         if (hf_file_room(check->places[p].path, &room) == 0)
-            reply->room[check->places[p].disk] = (struct hf_driver_room){room.size, room.free};
+            reply->room[check->places[p].disk] = room_of(&room, room.free);
 }
 
 void hf_disk_room(const struct hf_driver_request *request, struct hf_driver_reply *reply)
@@ -173,7 +179,7 @@ void hf_disk_room(const struct hf_driver_request *request, struct hf_driver_repl
     struct hf_file_room room;
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)
         if (hf_file_room(request->disks[d].mount, &room) == 0)
-            reply->room[d] = (struct hf_driver_room){room.size, room.root};
+            reply->room[d] = room_of(&room, room.root);
 }
 
 static bool admits_start(const struct hf_driver_request *request)

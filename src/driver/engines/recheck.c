@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/file.h"
 
 /* ---- Whether anything has changed ---- */
 
@@ -113,6 +114,17 @@ static void look_at_places(const struct hf_driver_request *request, uint64_t unt
     (void)snprintf(reply->text, sizeof(reply->text), "%s", line ? line : "");
 }
 
+/* It serves on with the files that it has, and a start makes new ones. */
+static bool lacks_inodes(const struct hf_driver_request *request, struct hf_driver_reply *reply)
+{
+    struct hf_file_room room;
+    if (hf_file_room(request->engine.data, &room) < 0 || room.inode)
+        return false;
+    (void)snprintf(reply->text, sizeof(reply->text), "%.200s has no inodes left (df -i)",
+                   request->engine.data);
+    return true;
+}
+
 void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
     static const enum hf_examination order[] = {HF_EXAMINE_SETTINGS, HF_EXAMINE_DURABLE,
@@ -122,7 +134,7 @@ void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver
     hf_strbuf_init(&found);
     if (request->here)
         look_at_places(request, hf_driver_eighths(request, began_ms, 2), reply);
-    if (reply->recheck.stays)
+    if (reply->recheck.stays || lacks_inodes(request, reply))
         return;
     reply->recheck.print = print;
     reply->recheck.same = print == request->print;

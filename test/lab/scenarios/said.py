@@ -39,11 +39,29 @@ def test_history_says_a_thing_once(world):
 
 def test_what_failed_too_often_goes_offline(world):
     """And why has other advice for it than to ask why."""
-    world.cluster.apply(world.yaml.replace("{failovers: unlimited, restarts: unlimited}", "{failovers: 1, restarts: 0}", 1))
+    unlimited = "{failovers: unlimited, restarts: unlimited}"
+    world.cluster.apply(world.yaml.replace(unlimited, "{failovers: 1, restarts: 0}", 1))
     for node in ("db1", "db3"):
         world.cluster.wait_online("msgbox", node)
         world.in_node(node, ["kill", "-9", str(world.cluster.postmaster("msgbox"))])
-    wait_until(lambda: "within the period" in world.cluster.instance("msgbox")["reason"]["text"], SOON_S, "it has failed")
+    wait_until(lambda: "within the period" in world.cluster.instance("msgbox")["reason"]["text"], SOON_S, "it failed")
     said = world.cluster.run("db2", "why", "msgbox")
     done = world.cluster.attempt("db2", "offline", "msgbox", "--timeout", "20")
     expect(done.rc == 0 and "holdfast why msgbox" not in said, f"offline comes to its end: {done}\n{said}")
+
+
+def test_a_node_that_cannot_write(world):
+    """It is passed over, and plan does not count on its vote."""
+    def codes():
+        return {w["code"] for w in world.cluster.status("db2")["warnings"] if w.get("node") == "db3"}
+
+    folders = "for f in /var/lib/holdfast /var/log/holdfast; do mkdir -p $f; {}; done"
+    world.in_node("db3", folders.format("mount --bind $f $f && mount -o remount,bind,ro $f"))
+    try:
+        wait_until(lambda: {"node-read-only", "file-missing"} <= codes(), SOON_S, "status warns of both")
+        expect(world.cluster.instance("msgbox", "db2")["next"] == "db2", "another node is next")
+        done = world.cluster.attempt("db2", "plan")
+        expect(done.rc != 0 and "no quorum" in done.out, f"plan says what the loss of another node would be: {done}")
+    finally:
+        world.in_node("db3", folders.format("umount -l $f") + "; systemctl restart holdfastd")
+    wait_until(lambda: not codes(), SOON_S, "it is well again")
