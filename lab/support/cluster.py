@@ -147,7 +147,11 @@ class Cluster:
                           f"{name} {phase}" + (f" on {owner}" if owner else ""))
 
     def wait_online(self, name, owner=None, deadline_s=60):
-        return self.wait_phase(name, "online", owner, deadline_s)
+        """An heir may serve before anybody has noticed that the owner is gone."""
+        def look():
+            found = self.wait_phase(name, "online", owner, deadline_s)
+            return found if owner or self.lab[found["owner"]].state()["power"] == "on" else None
+        return wait_until(look, deadline_s, f"{name} online on a node that has power")
 
     def postmaster(self, name):
         """Process id of the engine's main process, as its own file has it."""

@@ -163,16 +163,22 @@ void hf_examined_stop(struct hf_examined *examined)
 }
 
 /* It stops them whatever was found: that is told where people look for it afterwards. */
-static void tell_stops(struct hf_examined *examined)
+static void tell_stops(struct hf_examined *examined, bool last)
 {
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
         struct one *one = &examined->of[i];
-        if (examined->looking[i] || !would_not_start(one) ||
+        if ((examined->looking[i] && !last) || !would_not_start(one) ||
             !hf_asked_note_stop(examined->daemon->asked, i, examined->after))
             continue;
         hf_log("%s is stopped with this node, and would not start again: %s", one->name, one->text);
         memset(one, 0, sizeof(*one));
     }
+}
+
+void hf_examined_leave(struct hf_examined *examined)
+{
+    if (examined->stops)
+        tell_stops(examined, true);
 }
 
 /* ---- The looks ---- */
@@ -182,7 +188,7 @@ void hf_examined_follow(struct hf_examined *examined)
     const struct hf_state *state = hf_core_state(examined->daemon->core);
     unsigned count = 0;
     if (examined->stops) {
-        tell_stops(examined);
+        tell_stops(examined, false);
         return;
     }
     for (uint16_t i = 0; i < state->instance_end; i++) {

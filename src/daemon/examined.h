@@ -42,6 +42,8 @@ const char *hf_examined_told(const json_t *notes, const char *name);
 
 /* What runs here will be stopped whatever is found: then that stands in the log, and in history. */
 void hf_examined_stop(struct hf_examined *examined);
+/* The daemon ends, perhaps within the second in which that began. */
+void hf_examined_leave(struct hf_examined *examined);
 
 /* {"msgbox":{"loses":false,"text":"..."}}, for the other nodes; "in_part" in place of "text" where
  * it would start again, and serves only in part. */

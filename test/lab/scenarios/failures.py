@@ -79,8 +79,9 @@ def test_engine_killed(world):
         expect(world.cluster.postmaster("msgbox") != before, "a new engine serves")
         instance = world.cluster.instance("msgbox")
         expect(instance["restarts"] >= 1, "the restart in place is counted")
-        found = [w for w in world.cluster.status("db2")["warnings"] if w["code"] == "engine-ended"]
-        expect(found and found[0]["log"]["path"].endswith("msgbox-postgresql.log"),
+        found = wait_until(lambda: [w for w in world.cluster.status("db2")["warnings"] if w["code"] == "engine-ended"],
+                           20, "the others hear of it")
+        expect(found[0]["log"]["path"].endswith("msgbox-postgresql.log"),
                f"it is told where to look for the cause: {found}")
         expect(not world.cluster.why("msgbox")["fenced"], "nobody was fenced")
 

@@ -1,5 +1,6 @@
 """What counts as a failure of an instance that runs, and of a node; and what is none."""
 
+import contextlib
 import subprocess
 
 from support.world import INSTANCES, expect, wait_until, wall_ms
@@ -103,17 +104,25 @@ def test_read_only_file_system(world):
 
 def test_exhausted_connections(world):
     """At level 3 that is nothing; at level 4 the instance is started anew."""
-    address = INSTANCES["msgbox"]["address"]
+    def holder():
+        return world.lab.client_popen(
+            ["psql", "-h", INSTANCES["msgbox"]["address"], "-U", "postgres", "-c", "SELECT pg_sleep(3600)"],
+            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+    def all_taken():
+        """One is turned away when it comes together with the looks at a server that has just started."""
+        holders[:] = [one if one.poll() is None else holder() for one in holders]
+        taken = "SELECT count(*) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(3600)'"
+        with contextlib.suppress(RuntimeError):
+            return int(world.sql("msgbox", taken)) == len(holders)
+        return False
+
     world.sql("msgbox", f"ALTER SYSTEM SET max_connections = {MAX_CONNECTIONS}")
     _apply(world, 3)
     _new_engine(world)
-    holders = [world.lab.client_popen(
-        ["psql", "-h", address, "-U", "postgres", "-c", "SELECT pg_sleep(3600)"],
-        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) for _ in range(MAX_CONNECTIONS - 3)]
+    holders = [holder() for _ in range(MAX_CONNECTIONS - 3)]
     try:
-        taken = "SELECT count(*) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(3600)'"
-        wait_until(lambda: int(world.sql("msgbox", taken)) == len(holders), SOON_S,
-                   "the connections are taken")
+        wait_until(all_taken, SOON_S, "the connections are taken")
         seen = _last(world, "msgbox", "exhausted")
         engine = world.cluster.postmaster("msgbox")
         _apply(world, 4)
@@ -121,9 +130,9 @@ def test_exhausted_connections(world):
         world.cluster.wait_online("msgbox", "db1", SOON_S)
         _wait_new_engine(world, engine)
     finally:
-        for holder in holders:
-            holder.kill()
-            holder.wait()
+        for one in holders:
+            one.kill()
+            one.wait()
         world.sql("msgbox", "ALTER SYSTEM RESET max_connections")
         _new_engine(world)
 

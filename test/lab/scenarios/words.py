@@ -33,7 +33,7 @@ def test_a_failed_move_is_explained(world):
     expect(refused.rc == 1 and "it said: " in refused.err and said in refused.err, f"it says why: {refused.err}")
     expect("msgbox-postgresql.log, on db3" in refused.err, f"and where the rest is: {refused.err}")
     for node in ("db1", "db2", "db3"):
-        found = _warnings(world, node, "start-failed")
+        found = wait_until(lambda n=node: _warnings(world, n, "start-failed"), 20, f"{node} hears of it")
         expect([w["instance"] for w in found] == ["msgbox"] and said in found[0]["detail"],
                f"{node} says why: {found}")
         records = world.cluster.ask(node, "history", "--instance", "msgbox")["records"]
@@ -70,8 +70,8 @@ def _settled(done):
 def _stop_with_a_slip(world):
     """It cannot wait for somebody to mend it: history tells, and afterwards there is nothing to move."""
     world.in_node("db1", ["systemctl", "stop", "holdfastd"], timeout=120)
-    told = world.cluster.run("db2", "history", "--instance", "msgbox")
-    expect("(msgbox would not start again)" in told, f"history has it:\n{told}")
+    wait_until(lambda: "(msgbox would not start again)" in world.cluster.run("db2", "history", "--instance", "msgbox"),
+               20, "history has it")
     world.in_node("db1", ["systemctl", "start", "holdfastd"])
     world.cluster.wait_members(3)
     again = wait_until(lambda: _settled(world.cluster.attempt("db2", "move", "msgbox", "db1")), 60,
@@ -180,8 +180,8 @@ def _restore_with_slips(world, offline, online):
     expect(done.rc == 1 and "would kill your shell" in done.err, f"nobody kills their own shell: {done}")
     world.in_node("db1", inside + "setsid tail -f /dev/null < /dev/null > /dev/null 2>&1 &")
     _type(world, "db1", offline)
-    told = world.cluster.run("db2", "history", "--instance", "msgbox")
-    expect("db1 ended for it: tail" in told, f"history says who was killed:\n{told}")
+    wait_until(lambda: "db1 ended for it: tail" in world.cluster.run("db2", "history", "--instance", "msgbox"), 20,
+               "history says who was killed")
     _type(world, "db1", "mount --mkdir /dev/disk/by-id/wwn-...0001 /mnt/repair")
     done = world.in_node("db2", online, check=False)
     _type(world, "db1", "umount /mnt/repair")
