@@ -139,7 +139,8 @@ static bool another_takes(const struct sim_world *world, uint8_t n, uint16_t i)
     for (uint8_t m = 0; m < SIM_NODES; m++) {
         const struct hf_node_state *node = &state->nodes[m];
         if (hf_spec_possible(&state->spec, &state->spec.instances[i]) & ~kept & sim_bit(m) &&
-            !node->drained && !node->quarantined && !sim_network_less(world, state, i, m))
+            node->joined_epoch && !node->drained && !node->quarantined &&
+            !sim_network_less(world, state, i, m))
             return true;
     }
     return false;

@@ -237,6 +237,10 @@ static void join_late(struct sim_world *world, const struct sim_plan *plan)
     sim_upgrade_all(world);
     sim_join_again(world);
     uint8_t joiner = next_joiner(world);
+    for (uint8_t n = 0; n < world->nodes; n++) {
+        if (world->node[n].exists && !world->node[n].powered) /* by an order from before the calm */
+            sim_power_on(world, n);
+    }
     sim_run_until_whole(world, 20 * SIM_S);
     sim_upgrade_all(world); /* the newer format may be in use since */
     if (plan->grows && world->joined && joiner < SIM_NODES && !world->violation[0] &&
@@ -262,8 +266,14 @@ static void finish(struct sim_world *world, const struct sim_plan *plan)
         sim_run(world, world->now + SIM_S);
     if (somebody_quarantined(world)) /* not while nobody else was there to carry anything */
         (void)resume_all(world);
-    sim_run_until_whole(world, WHOLE_AGAIN_US - SIM_S);
+    uint64_t until = world->now + WHOLE_AGAIN_US - SIM_S;
+    sim_run_until_whole(world, until - world->now);
     settle(world);
+    /* What waited for its time may have been tried just now. */
+    if (!world->violation[0] && world->now < until && !sim_whole(world)) {
+        sim_run_until_whole(world, until - world->now);
+        settle(world);
+    }
     if (!world->violation[0])
         sim_check_served(world);
     if (!world->violation[0])

@@ -21,7 +21,7 @@ static void check_all_there(struct sim_world *world)
 }
 
 /* What a checker finds here is no violation yet: there is time left. None lets time pass. */
-static bool whole(struct sim_world *world)
+bool sim_whole(struct sim_world *world)
 {
     static void (*const checks[])(struct sim_world *) = {
         check_all_there,   sim_check_answered, sim_check_serving, sim_check_conf,
@@ -40,7 +40,7 @@ static bool whole(struct sim_world *world)
 static bool rests(struct sim_world *world)
 {
     return !world->violation[0] && !world->patient && world->now >= world->changed_us + QUIET_US &&
-           whole(world);
+           sim_whole(world);
 }
 
 void sim_run_until_whole(struct sim_world *world, uint64_t within)

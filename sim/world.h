@@ -474,6 +474,7 @@ uint64_t sim_capacity(const struct hf_state *state, uint8_t n, unsigned r);
 
 /* whole.c: until everything is as it has to be, at most so long. */
 void sim_run_until_whole(struct sim_world *world, uint64_t within);
+bool sim_whole(struct sim_world *world);
 
 /* coverage.c: says what was never reached, and why not. Returns how many have no explanation. */
 unsigned sim_coverage_print(const struct sim_coverage *coverage);

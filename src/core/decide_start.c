@@ -59,7 +59,10 @@ static void strand(const struct hf_case *v)
         change.reason.code =
             v->core->arrange.unproved ? HF_REASON_NO_ROOM_FOUND : HF_REASON_NO_ROOM;
     bool known = v->state->phase == HF_STRANDED && same_rejections(&v->state->takeover, &change);
-    if (known && !is_other_room(v->state->reason.code, change.reason.code))
+    uint16_t said = v->state->reason.code;
+    bool tried =
+        said == HF_REASON_RETRY || said == HF_REASON_MENDED || said == HF_REASON_REQUESTED_ONLINE;
+    if (known && !tried && !is_other_room(said, change.reason.code))
         return;
     if (v->state->excluded) /* another reason on some node does not put it off */
         change.number = v->state->retry_ms ? v->state->retry_ms : hf_case_retry_at(v);

@@ -363,8 +363,9 @@ static void run_to(struct hf_core *core, uint16_t i, enum want want)
         run(core, i);
         break;
     case WANT_STOP: {
-        if (local->generation != state->generation && !hf_local_holds(local)) {
-            local->generation = state->generation; /* it never began: say that it is stopped */
+        /* It never began: say that it is stopped. Its address may be here from the time before. */
+        if (local->generation != state->generation && !hf_local_holds_disk(local)) {
+            local->generation = state->generation;
             local->report = true;
         }
         bool moves = state->target != HF_NODE_NONE && state->target != core->config.node;
