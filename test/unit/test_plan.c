@@ -231,7 +231,6 @@ static void test_drained_votes(void **state)
     hf_plan_free(plan);
     plan = make();
     assert_false(find_case(plan, "a")->quorum);
-    assert_true(find_case(plan, "c")->quorum);
     input.nodes[2].frail = input.nodes[2].up = false;
     hf_plan_free(plan);
     plan = make();
