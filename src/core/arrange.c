@@ -6,6 +6,7 @@
 #include "base/planted.h"
 #include "core/arrange_impl.h"
 #include "core/case.h"
+#include "core/early.h"
 #include "core/inside.h"
 #include "core/node_set.h"
 
@@ -166,12 +167,9 @@ static void part_with_leavers(struct hf_core *core)
     }
 }
 
-/* Into arrange.node. later: what will need a place counts too. False: the simple rule does not
- * serve all, and only that one was to be asked. */
-static bool answer(struct hf_core *core, bool later, bool simply)
+static bool answer_once(struct hf_core *core, bool later, bool simply)
 {
     struct hf_arrange *arrange = &core->arrange;
-    memset(arrange->called_off, 0, sizeof(arrange->called_off));
     do
         hf_arrange_needs(core, later);
     while (!hf_arrange_problem(core)); /* ends: each time one more is called off */
@@ -191,6 +189,33 @@ static bool answer(struct hf_core *core, bool later, bool simply)
         arrange->node[arrange->slot[k]] = node[k] < 0 ? HF_NODE_NONE : (uint8_t)node[k];
     part_with_leavers(core);
     sum_up(arrange);
+    return true;
+}
+
+/* What began early and is not to stay there is still with its owner, where it takes room and has to
+ * be told to go. Whether there is more of that than was known. */
+static bool call_off_displaced(struct hf_core *core)
+{
+    struct hf_arrange *arrange = &core->arrange;
+    bool more = false;
+    for (unsigned k = 0; k < core->order_count; k++) {
+        uint16_t i = core->order[k];
+        if (arrange->need[i] == HF_NEED_MOVING && arrange->node[i] != arrange->at[i] &&
+            !arrange->called_off[i] && hf_ahead_at(core, i) != HF_NODE_NONE)
+            arrange->called_off[i] = more = true;
+    }
+    return more;
+}
+
+/* Into arrange.node. later: what will need a place counts too. False: the simple rule does not
+ * serve all, and only that one was to be asked. */
+static bool answer(struct hf_core *core, bool later, bool simply)
+{
+    memset(core->arrange.called_off, 0, sizeof(core->arrange.called_off));
+    do {
+        if (!answer_once(core, later, simply))
+            return false;
+    } while (call_off_displaced(core));
     return true;
 }
 
