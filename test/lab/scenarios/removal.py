@@ -26,7 +26,7 @@ def _listed(world, node):
 def _two_are_left(world):
     for node in ("db1", "db2"):
         wait_until(lambda n=node: _votes(world, n) == (2, 2), GONE_S, f"{node} counts two votes")
-        expect(_listed(world, node) == ["db1", "db2"], f"{node}: two nodes are in corosync.conf")
+        wait_until(lambda n=node: _listed(world, n) == ["db1", "db2"], GONE_S, f"{node} has two in corosync.conf")
     status = world.cluster.status("db1")
     expect([n["name"] for n in status["nodes"]] == ["db1", "db2"], f"status has two: {status['nodes']}")
 
