@@ -44,6 +44,7 @@ void sim_witness_cast(struct sim_world *world, uint8_t n, bool vote)
                   vote ? "has" : "has not");
     sim_tell_quorum(world, n, sim_delay(world, 1, 5) * SIM_MS);
     sim_check_quorate(world);
+    sim_check_i7(world); /* a quorum may be over again before the node is told of it */
 }
 
 bool sim_witness_waits(struct sim_world *world, uint8_t n)
