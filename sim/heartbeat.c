@@ -106,6 +106,8 @@ static void check_early(struct sim_world *world, uint8_t n, uint16_t i)
         return; /* it has given it up itself, and its word is on its way */
     if (!world->node[from].real[i].mounted && world->node[from].boot_us > disk->beat_us)
         return; /* who answers has booted since, and has nothing of it */
+    if (world->node[from].real[i].sick == SIM_SICK_HANGS && core->local[i].early.no_path)
+        return; /* its writes do not end, and it has said that the disk does not answer */
     uint64_t within = acts_within(world, n);
     if (hear_each_other(world, n, from) && !lost_path(world, from, within) &&
         world->now - world->node[n].real[i].away_us > within)
