@@ -48,6 +48,9 @@ def disk_fills(trial: Trial) -> None:
 @scenario("var-full", "/var is full on the next server in line; then the active one loses power",
           "status warns; the next one takes the instance over all the same")
 def var_full(trial: Trial) -> None:
+    mount = INSTANCES[trial.scenario.instance]["mount"]
+    trial.wait(lambda: trial.in_node(trial.passive, ["test", "-d", mount], check=False).rc == 0,
+               f"{trial.passive} has made {mount} beforehand")
     with _mended_afterwards(mishaps.fill_var(trial.world, trial.passive)):
         trial.foretells("disk-fills", f"{trial.passive}: /var")
         _power_cut(trial)
