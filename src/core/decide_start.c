@@ -204,8 +204,8 @@ static bool comes_back(struct hf_core *core, uint16_t i)
     bool starts = state->phase == HF_ACQUIRING || state->phase == HF_MOUNTING ||
                   state->phase == HF_RECOVERING || stops;
     bool soon = is_lost(core, i) ? may_be_taken(core, i) : starts;
-    return core->state.spec.instances[i].name[0] && state->wanted &&
-           (soon || hf_ahead_at(core, i) != HF_NODE_NONE);
+    bool ahead = !core->arrange.called_off[i] && hf_ahead_at(core, i) != HF_NODE_NONE;
+    return core->state.spec.instances[i].name[0] && state->wanted && (soon || ahead);
 }
 
 bool hf_follows_others(struct hf_core *core, uint16_t i)
