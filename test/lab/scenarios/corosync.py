@@ -47,6 +47,7 @@ def test_node_with_an_old_file_comes_back(world):
     world.in_node("db3", ["sed", "-i", "s/token: 600$/token: 7777/", conf])
     checked = json.loads(world.cluster.attempt("db1", "validate", "--only", "quorum.token", "--json").out)
     expect([c["result"] for c in checked["checks"]] == ["fail"], f"validate sees it: {checked}")
+    expect("systemctl restart holdfastd" in json.dumps(checked), f"and advises what helps: {checked}")
     world.in_node("db3", ["systemctl", "restart", "holdfastd"])
     wait_until(lambda: says(600), TAKEOVER_S, "db3 has the right file again")
     world.cluster.wait_members(3)
