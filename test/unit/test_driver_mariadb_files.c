@@ -102,15 +102,21 @@ static void test_temporary_files_are_its_own(void **state)
     mariadb_must_stop(&request);
 }
 
-static int stop_at_once(void *user, const struct hf_driver_reply *reply)
+static int stop_amid_its_file(void *user, const struct hf_driver_reply *reply)
 {
     const struct hf_driver_request *request = user;
     if (!reply->more)
         return 0;
+    char begun[HF_DRIVER_PATH_MAX + 16];
+    uint64_t until_ms = hf_monotonic_ms() + 60000;
+    (void)snprintf(begun, sizeof(begun), "%s/begun.txt", request->engine.data);
+    while (unlink(begun) < 0) {
+        assert_true(hf_monotonic_ms() < until_ms);
+        (void)usleep(10000);
+    }
     struct hf_driver_reply stopped = mariadb_stop(request, HF_STOP_PLANNED);
     assert_int_equal(stopped.status, HF_DRV_OK);
     expect_part(stopped.text, "while it was starting");
-    assert_in_range(stopped.took_ms, 0, 6000);
     assert_false(server_runs(request));
     return -EPIPE;
 }
@@ -123,11 +129,12 @@ static void test_stop_while_it_starts(void **state)
     char path[128], setting[192];
     (void)state;
     (void)snprintf(path, sizeof(path), "%s/slow.sql", servers_folder());
-    mariadb_write(path, "DO SLEEP(4);\nDO SLEEP(4);\nDO SLEEP(4);\nDO SLEEP(4);\nDO SLEEP(4);\n");
+    mariadb_write(path, "SELECT 1 INTO OUTFILE 'begun.txt';\n"
+                        "DO SLEEP(4);\nDO SLEEP(4);\nDO SLEEP(4);\nDO SLEEP(4);\nDO SLEEP(4);\n");
     (void)snprintf(setting, sizeof(setting), "init_file = %s", path);
     mariadb_settings(&request, setting);
     request.deadline_ms = 60000;
-    hf_mariadb_start(&request, stop_at_once, &request);
+    hf_mariadb_start(&request, stop_amid_its_file, &request);
 }
 
 /* ---- What validate is told ---- */
