@@ -47,6 +47,20 @@ static bool would_start(const struct hf_case *v)
     return true;
 }
 
+/* Of its group, one that is about to start beside it. Without that it may fit where the group does
+ * not, and would be fetched back for ever. */
+static bool mate_comes(const struct hf_case *v)
+{
+    const struct hf_core *core = v->core;
+    for (unsigned k = 0; core->relations.grouped[v->i] && k < core->order_count; k++) {
+        uint16_t j = core->order[k];
+        if (core->relations.leader[j] == core->relations.leader[v->i] &&
+            core->arrange.at[j] == HF_NODE_NONE && core->arrange.node[j] != HF_NODE_NONE)
+            return true;
+    }
+    return false;
+}
+
 /* How long until its window opens, in the coordinator's local time; 0 = it is open. A window may
  * pass midnight. */
 static uint64_t until_window_ms(const struct hf_case *v)
@@ -137,7 +151,7 @@ void hf_case_fail_back(const struct hf_case *v)
     HF_ASSERT(v->state->phase == HF_ONLINE && v->state->owner != HF_NODE_NONE);
     bool leads = core->relations.leader[v->i] == v->i; /* the others of its group follow it */
     bool wanted = (leads && may_now(v)) || HF_PLANTED(MOVED_ON_AT_ONCE);
-    if (!wanted || failed_lately(v) || !would_start(v))
+    if (!wanted || failed_lately(v) || !would_start(v) || mate_comes(v))
         return;
     uint8_t node = better_owner(v);
     if (HF_PLANTED(MOVED_ON_AT_ONCE))
