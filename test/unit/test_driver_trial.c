@@ -44,6 +44,7 @@ static struct {
     enum bug bug;
     unsigned used_by;    /* node + 1 */
     unsigned last_owner; /* node + 1: the disk was reserved for it; 0 = it never ran */
+    unsigned fails_once; /* node + 1: when it takes its key back */
 } array;
 
 static struct hf_trial trials[NODES];
@@ -79,6 +80,10 @@ static int change(void *user, uint64_t from, uint64_t to)
         return -EOPNOTSUPP;
     if (array.keys[n] != from)
         return HF_PR_CONFLICT;
+    if (!to && array.fails_once == n + 1) {
+        array.fails_once = 0;
+        return -EIO;
+    }
     array.keys[n] = to;
     array.changes++;
     if (!to && array.holder == n + 1)
@@ -407,6 +412,20 @@ static void the_others_clean_up(void **state)
         }
 }
 
+/* Who keeps the disk for the dead owner is registered, and cannot take that key away. */
+static void a_key_that_did_not_go_is_taken_back_again(void **state)
+{
+    (void)state;
+    victim = 0;
+    for (when = 0; when < 90; when++) {
+        new_disk(SOUND, 1);
+        array.fails_once = 3;
+        new_trials(7);
+        run(7, when, dies);
+        it_is_kept();
+    }
+}
+
 static void all_die(unsigned tick, uint64_t *alive)
 {
     if (tick == when)
@@ -440,6 +459,7 @@ int main(void)
         cmocka_unit_test(other_keys_are_left_alone),
         cmocka_unit_test(a_start_is_given_way),
         cmocka_unit_test(the_others_clean_up),
+        cmocka_unit_test(a_key_that_did_not_go_is_taken_back_again),
         cmocka_unit_test(the_next_trial_removes_what_all_left),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

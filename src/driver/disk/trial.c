@@ -143,16 +143,23 @@ static void sweep(struct hf_trial *trial, uint64_t left, uint64_t now_ms)
     trial->changed_ms = now_ms;
 }
 
-/* Of trials that were cut off; nobody waits for those. The holder's is the first's business. */
-static void clean_up(struct hf_trial *trial, const struct hf_reservation_state *state,
-                     uint64_t now_ms)
+/* A node has one key at a time, so it sweeps only without one: its own goes first. That may be
+ * left from this very trial, where a command failed. */
+static void drop_own(struct hf_trial *trial, const struct hf_reservation_state *state)
 {
-    for (uint32_t i = 0; i < state->key_count; i++) { /* its own first: it has one at a time */
+    for (uint32_t i = 0; i < state->key_count; i++) {
         uint64_t key = state->keys[i];
         bool kept = trial->kept && key == state->holder;
         if (!kept && hf_trial_owns(trial, key) && hf_trial_node(key) == trial->self)
             (void)trial->disk.change(trial->disk.user, key, 0);
     }
+}
+
+/* Of trials that were cut off; nobody waits for those. The holder's is the first's business. */
+static void clean_up(struct hf_trial *trial, const struct hf_reservation_state *state,
+                     uint64_t now_ms)
+{
+    drop_own(trial, state);
     for (uint32_t i = 0; i < state->key_count; i++) {
         uint64_t key = state->keys[i];
         bool kept = trial->kept && key == state->holder;
@@ -461,6 +468,7 @@ static void watch(struct hf_trial *trial, const struct hf_reservation_state *sta
             (unsigned long long)(left ? left : state->holder));
         go_to(trial, HF_TRIAL_OVER, now_ms);
     } else if (now_ms - trial->changed_ms >= DEAD_MS + 50u * trial->self) {
+        drop_own(trial, state);
         sweep(trial, left, now_ms);
     }
 }
