@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "driver/disk/ballast.h"
+#include "driver/driver.h"
 #include "test_driver_loop.h"
 #include "test_driver_postgresql_server.h"
 
@@ -78,6 +79,11 @@ static void test_room_for_a_start(void **state)
         name[0]++;
     assert_int_equal(errno, ENOSPC);
     assert_false(hf_ballast_admits(disk));
+    struct hf_driver_request request = {.deadline_ms = 20000, .engine = {.type = "postgresql"}};
+    struct hf_driver_reply reply = {0};
+    strcpy(request.engine.data, disk);
+    hf_engine_recheck(&request, &reply); /* by which a move is refused */
+    assert_non_null(strstr(reply.text, "has no inodes left"));
     hf_ballast_trim(disk, nobody);
     assert_int_equal(mkdir(on_disk(name), 0700), 0);
 }
