@@ -121,7 +121,7 @@ def _check(row, begin, end):
     _close("processor", row["cpu"]["p50"], rate("cpu_us") / 1000, 0.7, 1.4)
     # A vacuum may come and go between the two looks, or be there at one of them.
     nearest = min(begin["memory"], end["memory"], key=lambda memory: abs(memory - row["memory"]["p50"]))
-    _close("memory", row["memory"]["p50"], nearest, 0.85, 1.15)
+    _close("memory", row["memory"]["p50"], nearest, 0.9, 1.15)
     busier = max(e - b for b, e in zip(begin["network"], end["network"])) / took_s
     # The interface also counts headers, acknowledgements, and the cluster's own messages.
     _close("network", row["network"]["p50"], busier, 0.3, 1.05)
