@@ -81,7 +81,10 @@ static void test_room_for_a_start(void **state)
     assert_false(hf_ballast_admits(disk));
     struct hf_driver_request request = {.deadline_ms = 20000, .engine = {.type = "postgresql"}};
     struct hf_driver_reply reply = {0};
-    strcpy(request.engine.data, disk);
+    strcpy(request.engine.data, servers_folder());
+    request.disk_count = 2;
+    strcpy(request.disks[0].mount, servers_folder());
+    strcpy(request.disks[1].mount, disk);
     hf_engine_recheck(&request, &reply); /* by which a move is refused */
     assert_non_null(strstr(reply.text, "has no inodes left"));
     hf_ballast_trim(disk, nobody);

@@ -115,14 +115,24 @@ static void look_at_places(const struct hf_driver_request *request, uint64_t unt
 }
 
 /* It serves on with the files that it has, and a start makes new ones. */
-static bool lacks_inodes(const struct hf_driver_request *request, struct hf_driver_reply *reply)
+static bool is_out_of_inodes(const char *path, struct hf_driver_reply *reply)
 {
     struct hf_file_room room;
-    if (hf_file_room(request->engine.data, &room) < 0 || room.inode)
+    if (hf_file_room(path, &room) < 0 || room.inode || room.read_only)
         return false;
-    (void)snprintf(reply->text, sizeof(reply->text), "%.200s has no inodes left (df -i)",
-                   request->engine.data);
+    (void)snprintf(reply->text, sizeof(reply->text), "%.200s has no inodes left (df -i)", path);
     return true;
+}
+
+/* Its log may be on another disk than its data. What a service needs nobody knows. */
+static bool lacks_inodes(const struct hf_driver_request *request, struct hf_driver_reply *reply)
+{
+    if (!request->engine.data[0])
+        return false;
+    for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)
+        if (is_out_of_inodes(request->disks[d].mount, reply))
+            return true;
+    return false;
 }
 
 void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver_reply *reply)
