@@ -1,5 +1,6 @@
 #include "base/encoding.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdint.h>
 #include <stdlib.h>
@@ -103,5 +104,35 @@ void hf_encoding_clean(char *text)
         if (size == 0)
             *text = *text == '\t' ? ' ' : '?';
         text += size ? size : 1;
+    }
+}
+
+/* The character that a JSON text has there as \u00XX; -1: it has none. */
+static int escaped(const char *at, size_t left)
+{
+    char digits[3] = "";
+    if (left < 6 || strncmp(at, "\\u00", 4) != 0 || !isxdigit((unsigned char)at[4]) ||
+        !isxdigit((unsigned char)at[5]))
+        return -1;
+    memcpy(digits, at + 4, 2);
+    return (int)strtol(digits, NULL, 16);
+}
+
+void hf_encoding_clean_json(char *text, size_t length)
+{
+    for (size_t i = 0; i < length; i++) {
+        unsigned char one = (unsigned char)text[i],
+                      next = i + 1 < length ? (unsigned char)text[i + 1] : 0;
+        int code = escaped(text + i, length - i);
+        if (code >= 0 && code != '\n' && code != '\t' &&
+            (code < 0x20 || (code >= 0x7f && code < 0xa0)))
+            memcpy(text + i + 4, "3f", 2);
+        else if ((one == '\\' && next && strchr("bfr", next)) ||
+                 (one == 0xc2 && next >= 0x80 && next < 0xa0))
+            memset(text + i, '?', 2);
+        else if (one == 0x7f)
+            text[i] = '?';
+        else if (one == '\\')
+            i++;
     }
 }

@@ -24,4 +24,7 @@ int hf_encoding_to_utf8(char **text, size_t *length);
  * control character, becomes '?', and a tab a blank. */
 void hf_encoding_clean(char *text);
 
+/* The same of a JSON text before it is read, whoever wrote it; lines and tabs stay. */
+void hf_encoding_clean_json(char *text, size_t length);
+
 #endif

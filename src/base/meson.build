@@ -8,7 +8,10 @@ base_sources = files(
   'file.c',
   'name.c',
   'pages.c',
+  'roots.c',
+  'secret.c',
   'strbuf.c',
+  'theirs.c',
 )
 base_lib = static_library('holdfast-base', base_sources, include_directories: includes,
   implicit_include_directories: false)

@@ -198,12 +198,10 @@ static bool run_single(const struct hf_driver_request *request, struct hf_driver
     case HF_OP_POWER_ON:
         hf_power_on(request, reply);
         return true;
-    case HF_OP_INSPECT:
-        hf_inspect(hf_owned_leave(request, &own), reply);
-        return true;
     case HF_OP_COMPANIONS_STOP:
         hf_companions_stop(request, reply);
         return true;
+    case HF_OP_INSPECT:
     case HF_OP_KEY_WATCH:
     case HF_OP_ENGINE_START:
     case HF_OP_ENGINE_PROBE:
@@ -223,7 +221,10 @@ static bool run_single(const struct hf_driver_request *request, struct hf_driver
 static void run_stream(const struct hf_driver_request *request, struct stamp *stamp)
 {
     struct hf_driver_reply end = {0};
-    if (request->op == HF_OP_KEY_WATCH)
+    static struct hf_driver_request own;
+    if (request->op == HF_OP_INSPECT)
+        hf_inspect(hf_owned_leave(request, &own), send_stamped, stamp);
+    else if (request->op == HF_OP_KEY_WATCH)
         hf_reservation_watch(request, send_stamped, stamp);
     else if (request->op == HF_OP_ENGINE_LOOK)
         hf_engine_look(request, send_stamped, stamp);

@@ -44,7 +44,7 @@ enum hf_driver_op {
     HF_OP_DISK_CHECK,    /* stream: can the file systems of the instance be written? */
     HF_OP_NETWORK,       /* stream, of no instance: is the public network there? */
     HF_OP_CLIENTS, /* stream: who is connected? answers when that has changed (network/clients.h) */
-    HF_OP_INSPECT, /* what of an instance is on this node now? changes nothing */
+    HF_OP_INSPECT, /* what of an instance is on this node now? up to two replies */
     HF_OP_COMPANIONS, /* stream: keeps its companions up; says which are down */
     HF_OP_COMPANIONS_STOP,
     HF_OP_HEARTBEAT, /* stream: writes a sign of life on the disk; its first answer says where */
@@ -216,6 +216,6 @@ void hf_power_off(const struct hf_driver_request *request, struct hf_driver_repl
 void hf_power_on(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 /* look.c */
 void hf_engine_look(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
-void hf_inspect(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+void hf_inspect(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
 
 #endif

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "base/engine.h"
+#include "base/theirs.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/filesystem_mounts.h"
 #include "driver/disk/filesystem_options.h"
@@ -152,7 +153,7 @@ static bool is_closed(const struct hf_driver_request *request, const struct hf_p
         (void)snprintf(folder, sizeof(folder), "%.*s", (int)(end - path), path);
         if (is_mount_point(request, folder))
             return false;
-        if (hf_process_try_access(user, folder, X_OK) != EACCES)
+        if (hf_theirs_access(user->name, folder, X_OK) == 0 || errno != EACCES)
             continue;
         hf_strbuf_addf(out, "folder %s: %s may not enter it (chmod o+x %s)\n", folder, user->name,
                        folder);

@@ -1,10 +1,11 @@
 /*
  * inspect.c - what of an instance is on this node now?
  *
- * Happy path: mount table, interface addresses, the instance's cgroup and the registrations on its
- * disks are read; nothing is changed. The daemon asks this when it starts, to adopt what runs.
- * Failure modes: a part that cannot be read counts as not there, and the text says so; a disk
- * that does not answer keeps the worker waiting until its deadline.
+ * Happy path: the daemon asks this when it starts, to adopt what runs; nothing is changed. The
+ * first answer has what the kernel knows without a disk: cgroup, address, and what may be mounted.
+ * The last one has the registrations on its disks too, and whose mounts those are.
+ * Failure modes: a part that cannot be read counts as not there, and the text says so; a disk that
+ * does not answer keeps the last answer back, until the core gives up.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -26,8 +27,10 @@
 
 /* A name may mean a disk of this node alone, which is nobody's to unmount: on the shared one stands
  * a key of the cluster. Without reservations nothing tells but who may run the instance. */
-static bool is_shared(const struct hf_driver_request *request, const char *device)
+static bool is_shared(const struct hf_driver_request *request, const char *device, bool asks)
 {
+    if (request->reserve && !asks)
+        return true; /* it may be */
     struct hf_reservation_state state = {0};
     bool found = !request->reserve && !request->barred;
     int fd = -1;
@@ -42,7 +45,7 @@ static bool is_shared(const struct hf_driver_request *request, const char *devic
 /* By its number, however the path is spelled. Of an instance that nobody wants served only what is
  * at its own place counts: the rest may be a person at work on the disk. */
 static bool is_mounted(const struct hf_driver_request *request, const struct hf_driver_disk *disk,
-                       const struct hf_mounts *mounts)
+                       const struct hf_mounts *mounts, bool asks)
 {
     char place[PATH_MAX];
     dev_t number;
@@ -58,7 +61,7 @@ static bool is_mounted(const struct hf_driver_request *request, const struct hf_
     if (there && !request->barred)
         return true;
     if (there || (elsewhere && request->wanted))
-        return is_shared(request, disk->device);
+        return is_shared(request, disk->device, asks);
     return false;
 }
 
@@ -73,14 +76,16 @@ static bool is_other_path(const struct hf_driver_disk *disk, const struct hf_mou
            hf_kin_alike(there->number, number);
 }
 
-static bool any_mounted(const struct hf_driver_request *request)
+/* asks: the disks, where only they can tell. */
+static bool any_mounted(const struct hf_driver_request *request, bool asks)
 {
     struct hf_mounts mounts;
     bool found = false;
     (void)hf_mounts_read(0, &mounts);
     for (uint32_t i = 0; i < request->disk_count && !found; i++)
-        found = request->disks[i].mount[0] && (is_mounted(request, &request->disks[i], &mounts) ||
-                                               is_other_path(&request->disks[i], &mounts));
+        found =
+            request->disks[i].mount[0] && (is_mounted(request, &request->disks[i], &mounts, asks) ||
+                                           is_other_path(&request->disks[i], &mounts));
     hf_mounts_free(&mounts);
     return found;
 }
@@ -204,18 +209,24 @@ static void inspect_keys(const struct hf_driver_request *request, struct hf_driv
     }
 }
 
-void hf_inspect(const struct hf_driver_request *request, struct hf_driver_reply *reply)
+void hf_inspect(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
-    reply->status = HF_DRV_OK;
+    struct hf_driver_reply reply = {.status = HF_DRV_OK};
     if (request->disk_count > HF_DRIVER_DISKS_MAX) {
-        hf_reply_fail(reply, HF_DRV_FAILED, EINVAL, "%u disks", request->disk_count);
+        hf_reply_fail(&reply, HF_DRV_FAILED, EINVAL, "%u disks", request->disk_count);
+        (void)send(user, &reply);
         return;
     }
-    reply->inspect.mounted =
-        any_mounted(request) || (!request->reserve && !request->barred && any_held(request));
-    reply->inspect.address_up = request->address[0] && address_is_up(request->address);
-    inspect_engine(request, reply);
-    reply->inspect.companions_may_run = hf_companions_may_run(request->instance);
-    if (request->reserve)
-        inspect_keys(request, reply);
+    reply.inspect.mounted =
+        any_mounted(request, false) || (!request->reserve && !request->barred && any_held(request));
+    reply.inspect.address_up = request->address[0] && address_is_up(request->address);
+    inspect_engine(request, &reply);
+    reply.inspect.companions_may_run = hf_companions_may_run(request->instance);
+    reply.more = request->reserve;
+    if (send(user, &reply) < 0 || !reply.more)
+        return;
+    reply.more = false;
+    reply.inspect.mounted = any_mounted(request, true);
+    inspect_keys(request, &reply);
+    (void)send(user, &reply);
 }

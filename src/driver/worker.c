@@ -171,6 +171,7 @@ static bool receive(struct worker *worker)
     struct hf_driver_reply reply;
     ssize_t n = recv(worker->socket, &reply, sizeof(reply), MSG_DONTWAIT);
     if (n == (ssize_t)sizeof(reply)) {
+        reply.text[sizeof(reply.text) - 1] = '\0'; /* a worker may have become another user */
         take_reply(worker, &reply);
         return true;
     }

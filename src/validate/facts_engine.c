@@ -1,9 +1,13 @@
 /* Engines that are installed, and the libraries and tools that must be alike beside them. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
+#include "base/theirs.h"
+#include "config/config.h"
 #include "validate/facts_impl.h"
 
 struct walk {
@@ -55,13 +59,38 @@ static bool data_version(const struct hf_facts_source *source, const struct hf_e
                          char *line, size_t size)
 {
     const char *const *files = hf_engine(engine->type)->data_version;
-    char path[HF_PATH_MAX + 32];
+    char path[1024];
     for (unsigned f = 0; f < HF_ENGINE_FILES_MAX && files[f]; f++) {
-        (void)snprintf(path, sizeof(path), "%s/%s", engine->data, files[f]);
-        if (hf_facts_line(source, path, line, size))
+        (void)snprintf(path, sizeof(path), "%s%s/%s", source->root, engine->data, files[f]);
+        /* Below another root nobody of this machine has anything. */
+        const char *user = source->root[0] ? "root" : hf_config_engine_user(engine);
+        if (hf_theirs_text(user, path, line, size) <= 0)
+            continue;
+        line[strcspn(line, " \t\r\n")] = '\0';
+        if (line[0])
             return true;
     }
     return false;
+}
+
+/* Who owns the top of each instance's file system that is mounted here. */
+json_t *hf_facts_tops(const struct hf_facts_source *source, const struct hf_spec *spec)
+{
+    json_t *tops = json_object();
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        for (unsigned d = 0; spec->instances[i].name[0] && d < spec->instances[i].disk_count; d++) {
+            const char *mount = spec->instances[i].disks[d].mount;
+            char path[1024];
+            struct statx found;
+            hf_facts_path(source, mount, path, sizeof(path));
+            if (mount[0] && statx(AT_FDCWD, path, 0, STATX_UID | STATX_MODE, &found) == 0 &&
+                found.stx_attributes & STATX_ATTR_MOUNT_ROOT)
+                (void)json_object_set_new(tops, mount,
+                                          json_pack("{s:I, s:i}", "uid", (json_int_t)found.stx_uid,
+                                                    "mode", found.stx_mode & 07777));
+        }
+    }
+    return tops;
 }
 
 /* Version of a data directory that is to be seen on this node now. */

@@ -159,16 +159,22 @@ static void start_child(bool (*do_this)(void))
     (void)close(ready[0]);
 }
 
+static int keep_last(void *user, const struct hf_driver_reply *said)
+{
+    *(struct hf_driver_reply *)user = *said;
+    return 0;
+}
+
 static void through_a_link(void **unused)
 {
     (void)unused;
     do_mount(); /* it is recognised */
     request.engine = (struct hf_driver_engine){.type = "postgresql"};
     request.reserve = false;
-    hf_inspect(&request, &reply);
+    hf_inspect(&request, keep_last, &reply);
     assert_true(reply.inspect.mounted);
     request.barred = request.wanted = true; /* a disk of that name, and not the instance's */
-    hf_inspect(&request, &reply);
+    hf_inspect(&request, keep_last, &reply);
     assert_false(reply.inspect.mounted);
     request.barred = request.wanted = false;
     request.reserve = true;

@@ -46,10 +46,16 @@ static int drop_place(void **unused)
     return rmdir(root);
 }
 
+static int keep_last(void *user, const struct hf_driver_reply *said)
+{
+    *(struct hf_driver_reply *)user = *said;
+    return 0;
+}
+
 static struct hf_driver_found look(void)
 {
     struct hf_driver_reply reply = {0};
-    hf_inspect(&request, &reply);
+    hf_inspect(&request, keep_last, &reply);
     assert_int_equal(reply.status, HF_DRV_OK);
     return reply.inspect;
 }

@@ -196,8 +196,8 @@ static void test_start_and_planned_stop(void **state)
     struct stat log;
     (void)state;
     pid_t pid = server_must_start(&request);
-    assert_int_equal(hf_postgresql_find_pid(request.engine.data, request.instance), pid);
-    assert_int_equal(hf_postgresql_find_pid("", request.instance), pid);
+    assert_int_equal(hf_postgresql_find_pid(&request.engine, request.instance), pid);
+    assert_int_equal(hf_postgresql_find_pid(&(struct hf_driver_engine){0}, request.instance), pid);
     assert_int_equal(getsid(pid) == getsid(0), 0);
     server_query(&request, "show cluster_name", value, sizeof(value));
     assert_string_equal(value, request.instance);
@@ -208,7 +208,7 @@ static void test_start_and_planned_stop(void **state)
     assert_true(log.st_uid != 0 && log.st_size > 0);
     server_must_stop(&request);
     assert_false(server_has(&request, "postmaster.pid"));
-    assert_int_equal(hf_postgresql_find_pid(request.engine.data, request.instance), 0);
+    assert_int_equal(hf_postgresql_find_pid(&request.engine, request.instance), 0);
     struct hf_driver_reply again = server_stop(&request, HF_STOP_PLANNED);
     assert_int_equal(again.status, HF_DRV_OK);
     assert_string_equal(again.text, "it was not running");
@@ -514,7 +514,7 @@ static void test_survives_its_starter(void **state)
     struct server_probe probe = server_probe(&request);
     (void)server_probe_expect(&probe, HF_DRV_OK);
     server_probe_end(&probe);
-    assert_int_equal(hf_postgresql_find_pid(request.engine.data, request.instance), pid);
+    assert_int_equal(hf_postgresql_find_pid(&request.engine, request.instance), pid);
     server_must_stop(&request);
 }
 

@@ -47,7 +47,7 @@ static void test_replayed_log(void **state)
     struct hf_driver_request request = server_request('a');
     struct hf_postgresql_control control;
     (void)state;
-    assert_int_equal(hf_postgresql_read_control(request.engine.data, &control), 0);
+    assert_int_equal(hf_postgresql_read_control(&request.engine, &control), 0);
     assert_true(control.stopped);
     assert_false(control.crashed);
     struct server_start start = server_start(&request);
@@ -56,7 +56,7 @@ static void test_replayed_log(void **state)
     assert_int_equal(start.last.log_bytes, 0);
     checkpoint(&request);
     write_log(&request, 5);
-    assert_int_equal(hf_postgresql_read_control(request.engine.data, &control), 0);
+    assert_int_equal(hf_postgresql_read_control(&request.engine, &control), 0);
     assert_false(control.stopped);
     assert_true(control.crashed);
     (void)server_stop(&request, HF_STOP_KILL);
@@ -77,8 +77,10 @@ static void test_control_file_that_is_not_known(void **state)
     uint32_t head[12] = {0};
     (void)state;
     (void)snprintf(folder, sizeof(folder), "%s/control", servers_folder());
+    struct hf_driver_engine engine = {.user = SERVER_USER};
+    (void)snprintf(engine.data, sizeof(engine.data), "%s", folder);
     assert_int_equal(mkdir(folder, 0755), 0);
-    assert_int_equal(hf_postgresql_read_control(folder, &control), -ENOENT);
+    assert_int_equal(hf_postgresql_read_control(&engine, &control), -ENOENT);
     (void)snprintf(path, sizeof(path), "%s/global", folder);
     assert_int_equal(mkdir(path, 0755), 0);
     (void)snprintf(path, sizeof(path), "%s/global/pg_control", folder);
@@ -91,12 +93,12 @@ static void test_control_file_that_is_not_known(void **state)
         head[4] = 5; /* a standby: neither stopped nor crashed */
         assert_int_equal(fwrite(head, sizeof(head), 1, file), 1);
         assert_int_equal(fclose(file), 0);
-        assert_int_equal(hf_postgresql_read_control(folder, &control), wanted[i]);
+        assert_int_equal(hf_postgresql_read_control(&engine, &control), wanted[i]);
     }
     assert_false(control.stopped);
     assert_false(control.crashed);
     assert_int_equal(truncate(path, 47), 0);
-    assert_int_equal(hf_postgresql_read_control(folder, &control), -EIO);
+    assert_int_equal(hf_postgresql_read_control(&engine, &control), -EIO);
 }
 
 static void expect_log(const struct server_probe *probe, uint64_t from, uint64_t to)

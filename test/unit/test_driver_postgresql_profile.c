@@ -199,7 +199,7 @@ static void test_takes_it_and_gives_it_back(void **state)
     must_resize(&request, false, "");
     expect(&request, "work_mem", "8MB");
     expect(&request, "effective_cache_size", "4GB");
-    assert_int_equal(hf_postgresql_find_pid(request.engine.data, request.instance), pid);
+    assert_int_equal(hf_postgresql_find_pid(&request.engine, request.instance), pid);
     server_must_stop(&request);
 }
 
@@ -215,7 +215,7 @@ static void test_starts_with_it(void **state)
     must_resize(&request, false, "at the next start: shared_buffers");
     expect(&request, "shared_buffers", "16MB");
     expect(&request, "work_mem", "8MB");
-    assert_int_equal(hf_postgresql_find_pid(request.engine.data, request.instance), pid);
+    assert_int_equal(hf_postgresql_find_pid(&request.engine, request.instance), pid);
     server_must_stop(&request);
     request.degraded = false;
     (void)server_must_start(&request);
@@ -271,7 +271,7 @@ static void test_file_that_is_not_taken(void **state)
         assert_int_equal(reply.status, HF_DRV_FAILED);
         if (!strstr(reply.text, bad[i][1]))
             fail_msg("%s", reply.text);
-        assert_int_equal(hf_postgresql_find_pid(request.engine.data, request.instance), pid);
+        assert_int_equal(hf_postgresql_find_pid(&request.engine, request.instance), pid);
         must_resize(&request, false, "");
         server_must_stop(&request);
     }

@@ -236,11 +236,11 @@ static void open_connection(const struct hf_driver_request *request,
     struct hf_process_user user;
     assert_int_equal(hf_server_directory(request->instance, directory, sizeof(directory)), 0);
     assert_int_equal(hf_process_find_user(SERVER_USER, &user), 0);
-    assert_int_equal(hf_process_borrow_uid(user.uid), 0);
+    assert_int_equal(hf_process_borrow(&user), 0);
     hf_connection_init(connection);
     enum hf_answer answer =
         hf_connection_open(connection, directory, request->engine.port, SERVER_USER, until_ms);
-    assert_int_equal(hf_process_borrow_uid(0), 0);
+    hf_process_give_back();
     if (answer != HF_ANSWER_YES)
         fail_msg("connect: %s", connection->text);
 }

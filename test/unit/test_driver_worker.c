@@ -439,7 +439,7 @@ static void dies_with_the_daemon(void **unused)
     (void)snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
     FILE *file = fopen(path, "re"); /* a zombie where nobody reaps orphans */
     if (file) {
-        (void)fscanf(file, "%*d (%*[^)]) %1s", state);
+        (void)!fscanf(file, "%*d (%*[^)]) %1s", state);
         (void)fclose(file);
         assert_string_equal(state, "Z");
     }

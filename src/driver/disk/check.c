@@ -29,6 +29,7 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/theirs.h"
 #include "driver/disk/ballast.h"
 #include "driver/disk/disk.h"
 #include "driver/driver.h"
@@ -170,7 +171,7 @@ static void look_at_room(const struct check *check, struct hf_driver_reply *repl
 {
     struct hf_file_room room;
     for (unsigned p = 0; p < check->count; p++)
-        if (hf_file_room(check->places[p].path, &room) == 0)
+        if (hf_theirs_room(check->user.name, check->places[p].path, &room) == 0)
             reply->room[check->places[p].disk] = room_of(&room, room.free);
 }
 

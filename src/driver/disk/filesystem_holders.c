@@ -90,6 +90,8 @@ static int find(bool (*matches)(int process, uint64_t number), uint64_t number,
 {
     DIR *dir = opendir("/proc");
     ret->count = 0;
+    ret->matches = matches;
+    ret->number = number;
     if (!dir)
         return -errno;
     const struct dirent *entry;
@@ -170,12 +172,27 @@ static int wait_end(int pidfd, uint64_t end_ms)
     }
 }
 
+/* Its number may be another process's by now. Once it is in hand, it is looked at again. */
+static int take_hold(const struct hf_holders *holders, pid_t pid)
+{
+    char path[32];
+    int pidfd = may_kill(pid) ? pidfd_open(pid, 0) : -1;
+    (void)snprintf(path, sizeof(path), "/proc/%d", (int)pid);
+    int process = pidfd < 0 ? -1 : open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    bool same = process >= 0 && holders->matches(process, holders->number);
+    if (process >= 0)
+        (void)close(process);
+    if (pidfd >= 0 && !same)
+        (void)close(pidfd);
+    return same ? pidfd : -1;
+}
+
 int hf_holders_kill(const struct hf_holders *holders, uint64_t end_ms)
 {
     int pidfds[HF_HOLDERS_MAX];
     int result = 0, killed = 0;
     for (size_t i = 0; i < holders->count; i++) {
-        pidfds[i] = may_kill(holders->pids[i]) ? pidfd_open(holders->pids[i], 0) : -1;
+        pidfds[i] = take_hold(holders, holders->pids[i]);
         if (pidfds[i] >= 0)
             (void)pidfd_send_signal(pidfds[i], SIGKILL, NULL, 0);
     }

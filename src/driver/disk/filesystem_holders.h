@@ -10,6 +10,7 @@
 #ifndef HF_DRIVER_FILESYSTEM_HOLDERS_H
 #define HF_DRIVER_FILESYSTEM_HOLDERS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -18,7 +19,9 @@
 
 struct hf_holders {
     size_t count;
-    pid_t pids[HF_HOLDERS_MAX]; /* more of them are found in the next round */
+    pid_t pids[HF_HOLDERS_MAX];                    /* more of them are found in the next round */
+    bool (*matches)(int process, uint64_t number); /* how they were found */
+    uint64_t number;
 };
 
 /* Processes that use the file system on this device. */
@@ -30,8 +33,8 @@ int hf_holders_of_device(dev_t number, struct hf_holders *ret);
 /* Those of them that may write to it. */
 int hf_holders_writing(dev_t number, struct hf_holders *ret);
 
-/* Kills them and waits until all have ended, or until end_ms of hf_monotonic_ms. Returns how many
- * were killed, or a negative errno. */
+/* Kills those that still are such, and waits until all have ended, or until end_ms of
+ * hf_monotonic_ms. Returns how many were killed, or a negative errno. */
 int hf_holders_kill(const struct hf_holders *holders, uint64_t end_ms);
 
 /* Processes in a mount namespace (spaces.h). */

@@ -8,6 +8,7 @@
  * later. Failure modes: it cannot be asked, or its files change or leave meanwhile -> no print, and
  * all of it is asked again at the next look; that it does not answer is the probe's business.
  */
+#include "base/theirs.h"
 #include "driver/engines/examine.h"
 
 #include <dirent.h>
@@ -68,7 +69,8 @@ static uint64_t print_folder(int folder, bool below)
         one = add(one, &st.st_ctim, sizeof(st.st_ctim));
         print += add(one, &st.st_size, sizeof(st.st_size));
         if (!below && S_ISDIR(st.st_mode))
-            print += print_folder(openat(dirfd(dir), entry->d_name, O_RDONLY | O_CLOEXEC), true);
+            print += print_folder(
+                openat(dirfd(dir), entry->d_name, O_RDONLY | O_DIRECTORY | O_CLOEXEC), true);
     }
     if (dir)
         (void)closedir(dir);
@@ -77,9 +79,28 @@ static uint64_t print_folder(int folder, bool below)
     return print;
 }
 
+struct printing {
+    const char *data;
+    uint64_t print;
+};
+
+/* As the engine's user. Of a folder that is closed to it, its rights are what may change. */
+static int print_data(void *argument)
+{
+    struct printing *printing = argument;
+    struct stat own;
+    int folder = open(printing->data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool closed = folder < 0 && stat(printing->data, &own) == 0;
+    printing->print = closed ? rights(&own) : print_folder(folder, false);
+    return 0;
+}
+
 static uint64_t print_of(const struct hf_driver_engine *engine)
 {
-    uint64_t print = print_folder(open(engine->data, O_RDONLY | O_DIRECTORY | O_CLOEXEC), false);
+    struct printing printing = {engine->data, 0};
+    if (engine->data[0])
+        (void)hf_theirs_do(engine->user, print_data, &printing);
+    uint64_t print = printing.print;
     print = add(print, engine->settings, strlen(engine->settings));
     print = add(print, engine->degraded, strlen(engine->degraded));
     return print ? print : 1;

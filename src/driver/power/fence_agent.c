@@ -3,8 +3,9 @@
  *
  * Happy path: the agent is executed without a shell, reads its options and the action, answers with
  * its exit status, and its last line is kept for people.
- * Failure modes: it is not there, or says that it failed -> HF_AGENT_FAILED with its last words; no
- * answer in time -> HF_AGENT_LATE, and it is killed with all that it started.
+ * Failure modes: it is not there, is not root's alone, or says that it failed -> HF_AGENT_FAILED
+ * with its last words; no answer in time -> HF_AGENT_LATE, and it is killed with all that it
+ * started.
  *
  * What it reads is a file in memory, and so is what it says: neither can block, and no secret
  * stands in a command line, an environment or a log.
@@ -26,6 +27,7 @@
 #include "base/child.h"
 #include "base/clock.h"
 #include "base/encoding.h"
+#include "base/roots.h"
 
 #define SAID_MAX (1 << 20)
 
@@ -138,8 +140,13 @@ static enum hf_agent_answer ask(struct hf_agent *agent, const char *action, uint
 {
     char path[160];
     enum hf_agent_answer answer = HF_AGENT_FAILED;
-    int input = make_input(agent, action), output = make_output();
+    struct hf_error error;
     hf_agent_path(agent->program, path, sizeof(path));
+    if (geteuid() == 0 && hf_roots_alone(path, &error) == -EPERM) {
+        (void)snprintf(agent->said, sizeof(agent->said), "it is not run: %.135s", error.text);
+        return answer;
+    }
+    int input = make_input(agent, action), output = make_output();
     agent->said[0] = '\0';
     pid_t parent = getpid(), pid = input < 0 || output < 0 ? -1 : _Fork();
     if (pid == 0)

@@ -147,7 +147,8 @@ static bool is_secret(const char *name, size_t length)
 
 static void hide(char *text, const char *value, size_t length)
 {
-    for (char *at = text; length && (at = memmem(at, strlen(at), value, length)) != NULL;)
+    for (char *at = text; length && (at = memmem(at, strlen(at), value, length)) != NULL;
+         at += length)
         memset(at, '*', length);
 }
 

@@ -385,13 +385,35 @@ static int parent_death_signal(void)
     return prctl(PR_GET_PDEATHSIG, &number) < 0 ? 0 : number;
 }
 
-int hf_process_borrow_uid(uid_t uid)
+static struct {
+    gid_t groups[HF_PROCESS_GROUPS_MAX];
+    int count; /* below 0: nothing is borrowed */
+} own = {.count = -1};
+
+int hf_process_borrow(const struct hf_process_user *user)
 {
     int on_parent_death = parent_death_signal();
-    if (seteuid(uid) < 0)
-        return -errno;
+    HF_ASSERT(own.count < 0);
+    if (geteuid() != 0)
+        return geteuid() == user->uid ? 0 : -EPERM;
+    own.count = getgroups(HF_PROCESS_GROUPS_MAX, own.groups);
+    bool taken = own.count >= 0 && setgroups((size_t)user->group_count, user->groups) == 0 &&
+                 setegid(user->gid) == 0 && seteuid(user->uid) == 0;
+    int r = taken ? 0 : -errno;
     (void)prctl(PR_SET_PDEATHSIG, on_parent_death);
-    return 0;
+    if (r < 0)
+        hf_process_give_back();
+    return r;
+}
+
+void hf_process_give_back(void)
+{
+    int on_parent_death = parent_death_signal();
+    if (own.count < 0)
+        return;
+    HF_ASSERT(seteuid(0) == 0 && setegid(0) == 0 && setgroups((size_t)own.count, own.groups) == 0);
+    own.count = -1;
+    (void)prctl(PR_SET_PDEATHSIG, on_parent_death);
 }
 
 int hf_process_become(const struct hf_process_user *user)
@@ -401,26 +423,4 @@ int hf_process_become(const struct hf_process_user *user)
         return -errno;
     (void)prctl(PR_SET_PDEATHSIG, on_parent_death);
     return 0;
-}
-
-int hf_process_try_to_read(const struct hf_process_user *user, const char *path)
-{
-    return hf_process_try_access(user, path, R_OK);
-}
-
-int hf_process_try_access(const struct hf_process_user *user, const char *path, int mode)
-{
-    gid_t own[HF_PROCESS_GROUPS_MAX];
-    int on_parent_death = parent_death_signal();
-    int count = getgroups(HF_PROCESS_GROUPS_MAX, own);
-    int error = EPERM;
-    if (count < 0 || setgroups((size_t)user->group_count, user->groups) < 0)
-        return errno;
-    if (setegid(user->gid) == 0 && seteuid(user->uid) == 0) {
-        (void)prctl(PR_SET_PDEATHSIG, on_parent_death);
-        error = faccessat(AT_FDCWD, path, mode, AT_EACCESS) < 0 ? errno : 0;
-    }
-    HF_ASSERT(seteuid(0) == 0 && setegid(0) == 0 && setgroups((size_t)count, own) == 0);
-    (void)prctl(PR_SET_PDEATHSIG, on_parent_death);
-    return error;
 }

@@ -69,16 +69,11 @@ uint32_t hf_process_first_ms(uint32_t interval_ms);
 /* In a child that becomes another program: it does not run before others, as the daemon does. */
 void hf_process_be_ordinary(int oom_score_adj);
 
-/* Takes the effective user id (back), or becomes the user for good. The signal that the kernel
- * sends when the parent ends survives, which credentials otherwise clear. */
-int hf_process_borrow_uid(uid_t uid);
+/* Is the user, with its groups and no others, until it gives that back, as a server's socket asks
+ * for; or for good. The signal that the kernel sends when the parent ends survives, which
+ * credentials otherwise clear. Work on files is base/theirs.h's. */
+int hf_process_borrow(const struct hf_process_user *user);
+void hf_process_give_back(void);
 int hf_process_become(const struct hf_process_user *user);
-
-/* Whether that user, with all its groups, could read it: 0 or an errno. For root's processes. No
- * child does it, which a hung file system would keep when its parent is killed. */
-int hf_process_try_to_read(const struct hf_process_user *user, const char *path);
-
-/* The same for any mode of access(2). */
-int hf_process_try_access(const struct hf_process_user *user, const char *path, int mode);
 
 #endif

@@ -4,6 +4,7 @@
  *
  * The configuration travels with the disk, as PostgreSQL's does: my.cnf in the data directory, when
  * there is one. The node's own files in /etc are not read, for they may differ from node to node.
+ * Secrets, which everybody would read here, stand in a file that includes that one.
  * What stands on the command line wins. A setting that would move the server away from its address,
  * socket or data is refused; names may be written with - or _, as MariaDB takes them.
  */
@@ -14,6 +15,8 @@
 #include <unistd.h>
 
 #include "base/engine.h"
+#include "base/secret.h"
+#include "base/theirs.h"
 #include "driver/engines/mariadb/mariadb.h"
 
 /* With a binary log a recovery rolls back what that lacks, whatever InnoDB has synced; and the
@@ -78,7 +81,8 @@ static int add_settings(const char *settings, struct hf_server_command *command,
                          setting.key);
             return -EINVAL;
         }
-        if (!hf_server_add(command, "--%s=%s", setting.key, setting.value)) {
+        if (!hf_is_secret(setting.key, setting.value) &&
+            !hf_server_add(command, "--%s=%s", setting.key, setting.value)) {
             hf_error_set(error, "there are too many settings");
             return -EINVAL;
         }
@@ -86,12 +90,13 @@ static int add_settings(const char *settings, struct hf_server_command *command,
     return r;
 }
 
-static bool add_defaults(const char *data, struct hf_server_command *command)
+static bool add_defaults(const struct hf_driver_engine *engine, struct hf_server_command *command)
 {
     char path[HF_DRIVER_PATH_MAX + 8];
-    (void)snprintf(path, sizeof(path), "%s/my.cnf", data);
-    return access(path, F_OK) == 0 ? hf_server_add(command, "--defaults-file=%s", path)
-                                   : hf_server_add(command, "--no-defaults");
+    (void)snprintf(path, sizeof(path), "%s/my.cnf", engine->data);
+    return hf_theirs_access(engine->user, path, F_OK) == 0
+               ? hf_server_add(command, "--defaults-file=%s", path)
+               : hf_server_add(command, "--no-defaults");
 }
 
 /* Without an address it may have a socket only. */
@@ -128,7 +133,7 @@ int hf_mariadb_begin_command(const struct hf_driver_request *request, const char
                              struct hf_server_command *ret, struct hf_error *error)
 {
     memset(ret, 0, sizeof(*ret));
-    if (!hf_server_add(ret, "%s", program) || !add_defaults(request->engine.data, ret) ||
+    if (!hf_server_add(ret, "%s", program) || !add_defaults(&request->engine, ret) ||
         !hf_server_add(ret, DURABLE)) {
         hf_error_set(error, "the command line of %s is too long", request->instance);
         return -EINVAL;
@@ -151,4 +156,42 @@ int hf_mariadb_command(const struct hf_driver_request *request, const char *prog
         return 0;
     hf_error_set(error, "the command line of %s is too long", request->instance);
     return -EINVAL;
+}
+
+/* As an option file reads it between double quotes. */
+static void add_quoted(const char *value, struct hf_strbuf *out)
+{
+    hf_strbuf_add(out, "\"");
+    for (; *value; value++)
+        hf_strbuf_addf(out, "%s%c", strchr("\\\"", *value) ? "\\" : "", *value);
+    hf_strbuf_add(out, "\"\n");
+}
+
+int hf_mariadb_give_secrets(const struct hf_driver_request *request,
+                            const struct hf_process_user *user, struct hf_server_command *command)
+{
+    char text[HF_DRIVER_SETTINGS_MAX], folder[HF_DRIVER_PATH_MAX];
+    char *rest = text;
+    struct hf_server_setting setting;
+    struct hf_strbuf HF_STRBUF_CLEANUP file;
+    hf_strbuf_init(&file);
+    if (!hf_secrets_in(request->engine.settings))
+        return 0;
+    if (strchr(command->argv[1], '='))
+        hf_strbuf_addf(&file, "!include %s\n", strchr(command->argv[1], '=') + 1);
+    hf_strbuf_add(&file, "[mysqld]\n");
+    (void)snprintf(text, sizeof(text), "%s", request->engine.settings);
+    while (hf_server_next_setting(&rest, &setting, NULL) > 0) {
+        hf_mariadb_name(setting.key);
+        if (!hf_is_secret(setting.key, setting.value))
+            continue;
+        hf_strbuf_addf(&file, "%s = ", setting.key);
+        add_quoted(setting.value, &file);
+    }
+    (void)hf_server_directory(request->instance, folder, sizeof(folder));
+    if (!hf_strbuf_ok(&file) || !hf_server_add(command, "--defaults-file=%s/my.cnf", folder))
+        return -ENOMEM;
+    command->argv[1] = command->argv[--command->count]; /* it must be the first */
+    command->argv[command->count] = NULL;
+    return hf_server_write_own(request->instance, user, "my.cnf", &file);
 }

@@ -128,4 +128,9 @@ void hf_mariadb_add_errors(const char *text, struct hf_strbuf *out);
  * does not say. */
 bool hf_mariadb_log_replayed(const char *path, off_t offset, uint64_t *ret);
 
+/* No command has the secrets among the settings: this writes them into the instance's folder, and
+ * has the command read that. 0 or a negative errno. */
+int hf_mariadb_give_secrets(const struct hf_driver_request *request,
+                            const struct hf_process_user *user, struct hf_server_command *command);
+
 #endif

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/theirs.h"
 #include "driver/engines/mariadb/mariadb.h"
 
 #define ASK_MS 5000u
@@ -107,15 +108,17 @@ static bool is_kept(const char *name)
 }
 
 /* Databases, logs and tablespaces are entries of the data directory. */
-static void look_at_links(struct hf_server_places *places)
+static int look_at_links(void *argument)
 {
-    DIR *entries = opendir(places->request->engine.data);
+    struct hf_server_places *places = argument;
+    DIR *entries = hf_theirs_opendir(places->request->engine.user, places->request->engine.data);
     const struct dirent *entry;
     while (entries && (entry = readdir(entries)) != NULL)
         if (entry->d_type != DT_REG && is_kept(entry->d_name))
             hf_server_places_look(places, "the database or file", entry->d_name);
     if (entries)
         (void)closedir(entries);
+    return 0;
 }
 
 void hf_mariadb_places(const struct hf_server_command *command, struct hf_server_places *places)
@@ -132,7 +135,7 @@ void hf_mariadb_places(const struct hf_server_command *command, struct hf_server
     }
     find_value(command, defaults, "innodb_data_file_path", value, sizeof(value));
     look_at_files(places, value);
-    look_at_links(places);
+    (void)hf_theirs_do(places->request->engine.user, look_at_links, places);
 }
 
 /* ---- Tables ---- */
@@ -149,7 +152,8 @@ static void look_at_table(struct hf_server_places *places, const char *database,
     if (!end || strcmp(end, ".isl") != 0)
         return;
     (void)snprintf(folder, sizeof(folder), "%s/%s", places->request->engine.data, database);
-    if (hf_server_read_file(folder, entry->d_name, path, sizeof(path)) < 0)
+    if (hf_server_read_file(places->request->engine.user, folder, entry->d_name, path,
+                            sizeof(path)) < 0)
         return;
     path[strcspn(path, "\r\n")] = '\0';
     if (path[0] == '/')
@@ -160,7 +164,7 @@ static void look_at_database(struct hf_server_places *places, const char *databa
 {
     char path[PATH_MAX];
     (void)snprintf(path, sizeof(path), "%s/%s", places->request->engine.data, database);
-    DIR *entries = opendir(path);
+    DIR *entries = hf_theirs_opendir(places->request->engine.user, path);
     const struct dirent *entry;
     while (entries && (entry = readdir(entries)) != NULL)
         look_at_table(places, database, entry);
@@ -170,7 +174,7 @@ static void look_at_database(struct hf_server_places *places, const char *databa
 
 void hf_mariadb_table_places(struct hf_server_places *places)
 {
-    DIR *entries = opendir(places->request->engine.data);
+    DIR *entries = hf_theirs_opendir(places->request->engine.user, places->request->engine.data);
     const struct dirent *entry;
     while (entries && (entry = readdir(entries)) != NULL)
         if (entry->d_name[0] != '.' && entry->d_type != DT_REG)

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/theirs.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/server/start.h"
 #include "driver/process/cgroup.h"
@@ -70,7 +71,7 @@ static enum hf_driver_status find(struct hf_server_start *start)
         return hf_server_refuse(start, HF_DRV_NO_ENGINE, ENOENT,
                                 "MariaDB is not installed on this node");
     (void)snprintf(tables, sizeof(tables), "%s/mysql", engine->data);
-    if (stat(tables, &found) < 0)
+    if (hf_theirs_stat(engine->user, tables, &found) < 0)
         return hf_server_refuse(
             start, HF_DRV_NO_ENGINE, errno,
             "%s is no data directory of MariaDB (mariadb-install-db makes one): %s: %s",
@@ -100,7 +101,18 @@ bool hf_mariadb_has_served(const char *instance)
     return notify_path(instance, path, sizeof(path)) < 0 || access(path, F_OK) < 0;
 }
 
-/* The socket on which it tells how it is; its folder belongs to the engine's user. */
+struct binding {
+    int fd;
+    const struct sockaddr_un *address;
+};
+
+static int bind_it(void *argument)
+{
+    const struct binding *binding = argument;
+    return bind(binding->fd, (const struct sockaddr *)binding->address, sizeof(*binding->address));
+}
+
+/* The socket on which it tells how it is; its folder belongs to the engine's user, who makes it. */
 static int open_notify(struct hf_server_start *start)
 {
     struct own *own = start->own;
@@ -113,8 +125,7 @@ static int open_notify(struct hf_server_start *start)
     start->more = own->more;
     start->news = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (start->news < 0 ||
-        bind(start->news, (const struct sockaddr *)&address, sizeof(address)) < 0 ||
-        lchown(address.sun_path, start->user.uid, start->user.gid) < 0)
+        hf_theirs_do(start->user.name, bind_it, &(struct binding){start->news, &address}) < 0)
         return -errno;
     return 0;
 }
@@ -143,6 +154,8 @@ static enum hf_driver_status prepare(struct hf_server_start *start)
         (void)close(fd);
     if (r == 0)
         r = open_notify(start);
+    if (r == 0)
+        r = hf_mariadb_give_secrets(start->request, &start->user, &start->command);
     if (r < 0)
         return hf_server_refuse(start, HF_DRV_FAILED, -r, "folder of the sockets %s/%s: %s",
                                 HF_SERVER_RUN, instance, strerror(-r));
@@ -194,7 +207,7 @@ static bool serves(struct hf_server_start *start)
     own->ask_ms = now_ms + UNASKED_MS;
     if (!answers(start))
         return false;
-    (void)unlink(own->notify_variable + strlen(NOTIFY));
+    (void)hf_theirs_unlink(start->user.name, own->notify_variable + strlen(NOTIFY));
     return true;
 }
 

@@ -10,21 +10,20 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/theirs.h"
 #include "driver/engines/mariadb/mariadb.h"
 
 #define NAMES 10u /* everybody may make folders there; a name that is taken is left alone */
 
-/* The engine's user has it from an earlier start; root, when that was broken off. */
+/* The engine's user makes it, or has it from an earlier start. */
 static int take(const char *path, const struct hf_process_user *user)
 {
     struct stat found;
-    if (mkdir(path, 0700) < 0 && errno != EEXIST)
+    if (hf_theirs_mkdir(user->name, path, 0700) < 0 && errno != EEXIST)
         return -errno;
-    if (lstat(path, &found) < 0)
+    if (hf_theirs_lstat(user->name, path, &found) < 0)
         return -errno;
-    if (!S_ISDIR(found.st_mode) || (found.st_uid != 0 && found.st_uid != user->uid))
-        return -EEXIST;
-    return found.st_uid == user->uid || lchown(path, user->uid, user->gid) == 0 ? 0 : -errno;
+    return S_ISDIR(found.st_mode) && found.st_uid == user->uid ? 0 : -EEXIST;
 }
 
 int hf_mariadb_temporary(const char *instance, const struct hf_process_user *user, char *ret,

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/roots.h"
 #include "driver/process/process.h"
 
 #define LOG_DIRECTORY "/var/log/holdfast"
@@ -109,6 +110,12 @@ int hf_ocf_agent_init(struct hf_ocf_agent *agent, const struct hf_driver_request
         hf_error_set(error, "the agent %s is not installed on this node: %s: %s",
                      request->engine.unit, agent->path, strerror(errno));
         return -ENOENT;
+    }
+    struct hf_error whose;
+    if (geteuid() == 0 && hf_roots_alone(agent->path, &whose) == -EPERM) {
+        hf_error_set(error, "the agent %s is not run, for it would run as root: %.300s",
+                     request->engine.unit, whose.text);
+        return -EPERM;
     }
     if (!add_standard(agent, request, provider, type))
         return -E2BIG;

@@ -284,9 +284,13 @@ static int examine(const struct hf_driver_request *request, enum hf_examination 
 {
     struct hf_ocf_agent agent;
     struct hf_error error;
+    int r = hf_ocf_agent_init(&agent, request, &error);
+    if (r == -EPERM && (what == HF_EXAMINE_SETTINGS || what == HF_EXAMINE_LACKS)) {
+        hf_strbuf_addf(out, "%s\n", error.text);
+        return 0;
+    }
     if (what != HF_EXAMINE_SETTINGS || request->op == HF_OP_ENGINE_RECHECK)
         return -EOPNOTSUPP;
-    int r = hf_ocf_agent_init(&agent, request, &error);
     return r < 0 ? r : hf_ocf_try_settings(&agent, request->engine.settings, until_ms, out);
 }
 

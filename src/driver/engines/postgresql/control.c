@@ -9,6 +9,7 @@
  * padding), time (8), newest checkpoint (8), that checkpoint's redo position (8); each in the
  * machine's own order. Other versions are not read. The server writes the file as one sector.
  */
+#include "base/theirs.h"
 #include "driver/engines/postgresql/postgresql.h"
 
 #include <errno.h>
@@ -37,14 +38,15 @@ _Static_assert(offsetof(struct head, redo) == 40, "as PostgreSQL lays it out");
 /* enum DBState, same file. */
 enum { STOPPED = 1, STOPPING = 3, RECOVERING = 4, RUNNING = 6 };
 
-int hf_postgresql_read_control(const char *data, struct hf_postgresql_control *ret)
+int hf_postgresql_read_control(const struct hf_driver_engine *engine,
+                               struct hf_postgresql_control *ret)
 {
     char path[PATH_MAX];
     struct head head;
     struct stat found;
-    if (snprintf(path, sizeof(path), "%s/global/pg_control", data) >= (int)sizeof(path))
+    if (snprintf(path, sizeof(path), "%s/global/pg_control", engine->data) >= (int)sizeof(path))
         return -ENAMETOOLONG;
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    int fd = hf_theirs_open(engine->user, path, O_RDONLY, 0);
     if (fd < 0)
         return -errno;
     bool is_file = fstat(fd, &found) == 0 && S_ISREG(found.st_mode);

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/secret.h"
 #include "driver/disk/mark.h"
 #include "driver/engines/postgresql/connection.h"
 #include "driver/engines/postgresql/postgresql.h"
@@ -52,7 +53,7 @@ bool hf_postgresql_is_installed(const struct hf_driver_request *request)
 uint16_t hf_postgresql_data_version(const struct hf_driver_request *request)
 {
     unsigned version = 0;
-    return hf_postgresql_read_version(request->engine.data, &version) == 0 ? (uint16_t)version : 0;
+    return hf_postgresql_read_version(&request->engine, &version) == 0 ? (uint16_t)version : 0;
 }
 
 /* One set of settings; what a profile says comes as settings, for its file may not be here. */
@@ -65,6 +66,7 @@ static int try_settings(const struct hf_driver_request *request, unsigned versio
     char text[8192];
     asked.engine.degraded[0] = '\0';
     (void)snprintf(asked.engine.settings, sizeof(asked.engine.settings), "%s", settings);
+    hf_secrets_without(asked.engine.settings);
     if (hf_postgresql_command(&asked, version, &command, &error) < 0 ||
         !hf_server_add(&command, "-C") || !hf_server_add(&command, "port")) {
         hf_strbuf_addf(out, "%s\n", error.text);
@@ -102,7 +104,7 @@ static int settings(const struct hf_driver_request *request, uint64_t until_ms,
     struct hf_driver_request asked = *request;
     size_t before = out->length;
     unsigned version = 0;
-    if (hf_postgresql_read_version(request->engine.data, &version) < 0) {
+    if (hf_postgresql_read_version(&request->engine, &version) < 0) {
         version = request->engine.version ? request->engine.version : newest_installed("");
         (void)snprintf(asked.engine.data, sizeof(asked.engine.data), NOWHERE);
     }
@@ -177,7 +179,7 @@ static int ask_all(const struct hf_driver_request *request, const struct questio
     if (hf_server_main_process(request->instance, 0) <= 0)
         return -ENOENT;
     if (hf_server_directory(request->instance, directory, sizeof(directory)) < 0 ||
-        hf_process_find_user(engine->user, &user) < 0 || hf_process_borrow_uid(user.uid) < 0)
+        hf_process_find_user(engine->user, &user) < 0 || hf_process_borrow(&user) < 0)
         return -EPERM;
     hf_connection_init(&connection);
     enum hf_answer answer =
@@ -187,8 +189,8 @@ static int ask_all(const struct hf_driver_request *request, const struct questio
         answer = hf_connection_ask(&connection, questions[q].text, until_ms);
     }
     hf_connection_close(&connection);
-    int r = hf_process_borrow_uid(0);
-    return answer == HF_ANSWER_YES ? r : -EIO;
+    hf_process_give_back();
+    return answer == HF_ANSWER_YES ? 0 : -EIO;
 }
 
 static int ask_server(const struct hf_driver_request *request, const char *question,
@@ -208,7 +210,7 @@ static int needs(const struct hf_driver_request *request, uint64_t until_ms, str
     if (r == 0)
         r = hf_server_files(request, ask_server, read_files, until_ms, out);
     if (r == 0)
-        hf_postgresql_tell_rules(out);
+        hf_postgresql_tell_rules(request->engine.user, out);
     return r == 0 ? hf_server_files(request, ask_server, read_libraries, until_ms, out) : r;
 }
 
@@ -223,7 +225,7 @@ static void lacks_libraries(const struct hf_driver_request *request, const char 
     const char *settings = request->engine.settings;
     unsigned stated = request->engine.version;
     if (!stated)
-        (void)hf_postgresql_read_version(request->engine.data, &stated);
+        (void)hf_postgresql_read_version(&request->engine, &stated);
     if (hf_postgresql_find_setting(settings, name, list, sizeof(list)) <= 0 ||
         hf_postgresql_find_setting(settings, "dynamic_library_path", NULL, 0) > 0)
         return;
@@ -276,8 +278,7 @@ static int serves(const struct hf_driver_request *request, uint64_t until_ms, st
 {
     struct hf_postgresql_control control;
     hf_slips_databases(request, "base", "PG_VERSION", out);
-    bool writes =
-        hf_postgresql_read_control(request->engine.data, &control) == 0 && control.crashed;
+    bool writes = hf_postgresql_read_control(&request->engine, &control) == 0 && control.crashed;
     return writes ? 0 : ask_server(request, only_reads, until_ms, out);
 }
 

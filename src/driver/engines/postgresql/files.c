@@ -19,10 +19,11 @@ static const char *line_of(const char *text, unsigned number)
     return text;
 }
 
-int hf_postgresql_read_pidfile(const char *data, struct hf_postgresql_pidfile *ret)
+int hf_postgresql_read_pidfile(const struct hf_driver_engine *engine,
+                               struct hf_postgresql_pidfile *ret)
 {
     char text[1024];
-    int r = hf_server_read_file(data, "postmaster.pid", text, sizeof(text));
+    int r = hf_server_read_file(engine->user, engine->data, "postmaster.pid", text, sizeof(text));
     if (r < 0)
         return r;
     long pid = strtol(text, NULL, 10);
@@ -35,10 +36,10 @@ int hf_postgresql_read_pidfile(const char *data, struct hf_postgresql_pidfile *r
     return 0;
 }
 
-int hf_postgresql_read_version(const char *data, unsigned *ret)
+int hf_postgresql_read_version(const struct hf_driver_engine *engine, unsigned *ret)
 {
     char text[64];
-    int r = hf_server_read_file(data, "PG_VERSION", text, sizeof(text));
+    int r = hf_server_read_file(engine->user, engine->data, "PG_VERSION", text, sizeof(text));
     if (r < 0)
         return r;
     unsigned long version = strtoul(text, NULL, 10);
@@ -48,10 +49,10 @@ int hf_postgresql_read_version(const char *data, unsigned *ret)
     return 0;
 }
 
-pid_t hf_postgresql_find_pid(const char *data, const char *instance)
+pid_t hf_postgresql_find_pid(const struct hf_driver_engine *engine, const char *instance)
 {
     struct hf_postgresql_pidfile file = {0};
-    if (!data[0] || hf_postgresql_read_pidfile(data, &file) < 0)
+    if (!engine->data[0] || hf_postgresql_read_pidfile(engine, &file) < 0)
         file.pid = 0;
     return hf_server_main_process(instance, file.pid);
 }

@@ -7,6 +7,7 @@
  * With logging_collector a process of the server writes them to a file that current_logfiles names,
  * in the data directory. Both are the engine's user's, who must not have us show files of others.
  */
+#include "base/theirs.h"
 #include "driver/engines/postgresql/postgresql.h"
 
 #include <ctype.h>
@@ -131,23 +132,24 @@ void hf_postgresql_add_lines(const char *text, struct hf_strbuf *out)
 }
 
 /* "stderr log/postgresql-Mon.log", and other formats on lines of their own. */
-void hf_postgresql_find_collected(const char *data, struct hf_postgresql_collected *ret)
+void hf_postgresql_find_collected(const struct hf_driver_engine *engine,
+                                  struct hf_postgresql_collected *ret)
 {
     char text[1024];
     struct stat found;
     *ret = (struct hf_postgresql_collected){.path = ""};
-    if (hf_server_read_file(data, "current_logfiles", text, sizeof(text)) < 0)
+    if (hf_server_read_file(engine->user, engine->data, "current_logfiles", text, sizeof(text)) < 0)
         return;
     const char *name = strncmp(text, "stderr ", 7) == 0 ? text : strstr(text, "\nstderr ");
     if (!name)
         return;
     name = strchr(name, ' ') + 1;
     int length = (int)strcspn(name, "\n");
-    int n = snprintf(ret->path, sizeof(ret->path), "%s%s%.*s", name[0] == '/' ? "" : data,
+    int n = snprintf(ret->path, sizeof(ret->path), "%s%s%.*s", name[0] == '/' ? "" : engine->data,
                      name[0] == '/' ? "" : "/", length, name);
     if (n >= (int)sizeof(ret->path))
         ret->path[0] = '\0';
-    ret->size = lstat(ret->path, &found) == 0 ? found.st_size : 0;
+    ret->size = hf_theirs_lstat(engine->user, ret->path, &found) == 0 ? found.st_size : 0;
 }
 
 void hf_postgresql_collected_reason(const struct hf_driver_request *request,
@@ -158,11 +160,11 @@ void hf_postgresql_collected_reason(const struct hf_driver_request *request,
     struct hf_postgresql_collected now;
     struct stat found;
     ret[0] = '\0';
-    hf_postgresql_find_collected(request->engine.data, &now);
+    hf_postgresql_find_collected(&request->engine, &now);
     if (!now.path[0])
         return;
     (void)hf_cgroup_wait_empty(request->instance, COLLECTOR_MS);
-    int fd = open(now.path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    int fd = hf_theirs_open(user->name, now.path, O_RDONLY | O_NOFOLLOW, 0);
     if (fd < 0)
         return;
     off_t from = strcmp(now.path, before->path) == 0 ? before->size : 0;

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/theirs.h"
 #include "driver/engines/postgresql/postgresql.h"
 
 /* What is not there in a version was not moved. Statistics and the server's log are no loss. */
@@ -24,10 +25,10 @@ static const char *const parts[][2] = {
     {"pg_replslot", "the folder of replication slots"},
 };
 
-bool hf_postgresql_each_entry(const char *folder, bool (*each)(void *user, const char *name),
-                              void *user)
+bool hf_postgresql_each_entry(const char *as, const char *folder,
+                              bool (*each)(void *user, const char *name), void *user)
 {
-    DIR *entries = opendir(folder);
+    DIR *entries = hf_theirs_opendir(as, folder);
     const struct dirent *entry;
     bool goes_on = true;
     while (entries && goes_on && (entry = readdir(entries)) != NULL)
@@ -60,15 +61,22 @@ static void look_below(struct hf_server_places *places, const char *folder, cons
     struct walk walk = {places, folder, what};
     char path[PATH_MAX];
     (void)snprintf(path, sizeof(path), "%s/%s", places->request->engine.data, folder);
-    (void)hf_postgresql_each_entry(path, one_link, &walk);
+    (void)hf_postgresql_each_entry(places->request->engine.user, path, one_link, &walk);
 }
 
-void hf_postgresql_places(struct hf_server_places *places)
+static int look_at_all(void *argument)
 {
-    if (places->count == 0)
-        return;
+    struct hf_server_places *places = argument;
     for (size_t p = 0; p < sizeof(parts) / sizeof(parts[0]); p++)
         hf_server_places_look(places, parts[p][1], parts[p][0]);
     look_below(places, "pg_tblspc", "the tablespace");
     look_below(places, "base", "the database");
+    return 0;
+}
+
+/* One process for all of it: there may be thousands of databases. */
+void hf_postgresql_places(struct hf_server_places *places)
+{
+    if (places->count > 0)
+        (void)hf_theirs_do(places->request->engine.user, look_at_all, places);
 }

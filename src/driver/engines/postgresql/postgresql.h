@@ -39,7 +39,7 @@ int hf_postgresql_examine(const struct hf_driver_request *request, enum hf_exami
 /* The postmaster of an instance on this node: the process of the instance's cgroup that
  * data/postmaster.pid names, else the one whose parent is outside the group. 0 = none. Data may be
  * "" or a folder that is not there. Changes nothing. */
-pid_t hf_postgresql_find_pid(const char *data, const char *instance);
+pid_t hf_postgresql_find_pid(const struct hf_driver_engine *engine, const char *instance);
 
 /* What data/postmaster.pid says. */
 struct hf_postgresql_pidfile {
@@ -48,10 +48,11 @@ struct hf_postgresql_pidfile {
 };
 
 /* Returns 0, -ENOENT without such a file, -EAGAIN while it is half written. */
-int hf_postgresql_read_pidfile(const char *data, struct hf_postgresql_pidfile *ret);
+int hf_postgresql_read_pidfile(const struct hf_driver_engine *engine,
+                               struct hf_postgresql_pidfile *ret);
 
 /* Major version that made the data directory. */
-int hf_postgresql_read_version(const char *data, unsigned *ret);
+int hf_postgresql_read_version(const struct hf_driver_engine *engine, unsigned *ret);
 
 /* Adds a line for each thing that its next start would end at, though its settings can be read.
  * said: the running server's rows for hf_postgresql_next_values; "" = it did not answer. */
@@ -63,8 +64,8 @@ void hf_postgresql_slips(const struct hf_driver_request *request, const char *sa
 void hf_postgresql_places(struct hf_server_places *places);
 
 /* Calls each for the entries of a folder until one says no; false then. */
-bool hf_postgresql_each_entry(const char *folder, bool (*each)(void *user, const char *name),
-                              void *user);
+bool hf_postgresql_each_entry(const char *as, const char *folder,
+                              bool (*each)(void *user, const char *name), void *user);
 
 /* Whether the tablespace (the name of a link in pg_tblspc) has temporary files only: as the last
  * owner told (request->needs), else by its folder. */
@@ -85,7 +86,7 @@ struct hf_postgresql_memory {
 void hf_postgresql_need_memory(const struct hf_postgresql_memory *asked, struct hf_strbuf *out);
 
 /* Adds to what the server reads of this node a sum of the rules by which it lets clients in. */
-void hf_postgresql_tell_rules(struct hf_strbuf *needs);
+void hf_postgresql_tell_rules(const char *user, struct hf_strbuf *needs);
 
 /* Adds a line for each of those files that has other rules here than the owner told. */
 void hf_postgresql_compare_rules(const struct hf_driver_request *request, struct hf_strbuf *out);
@@ -104,7 +105,8 @@ struct hf_postgresql_control {
 
 /* Returns 0; -EPROTONOSUPPORT: of a version whose layout is not known; or another negative errno.
  */
-int hf_postgresql_read_control(const char *data, struct hf_postgresql_control *ret);
+int hf_postgresql_read_control(const struct hf_driver_engine *engine,
+                               struct hf_postgresql_control *ret);
 
 /* The server's whole command line. Returns 0 or -EINVAL with the reason in error. */
 int hf_postgresql_command(const struct hf_driver_request *request, unsigned version,
@@ -141,12 +143,18 @@ struct hf_postgresql_collected {
     off_t size;
 };
 
-void hf_postgresql_find_collected(const char *data, struct hf_postgresql_collected *ret);
+void hf_postgresql_find_collected(const struct hf_driver_engine *engine,
+                                  struct hf_postgresql_collected *ret);
 
 /* The reason in that log, of a server that has ended; before: as the log was when it was started.
  */
 void hf_postgresql_collected_reason(const struct hf_driver_request *request,
                                     const struct hf_postgresql_collected *before,
                                     const struct hf_process_user *user, char *ret, size_t size);
+
+/* Whether it is started with that file; whether a setting stands there. */
+bool hf_postgresql_has_profile(const struct hf_driver_engine *engine);
+bool hf_postgresql_is_in_profile(const struct hf_driver_engine *engine,
+                                 const struct hf_server_setting *setting);
 
 #endif

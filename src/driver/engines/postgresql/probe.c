@@ -86,7 +86,7 @@ static enum hf_driver_status judge(const void *of)
 
 static pid_t main_process(const struct hf_driver_request *request)
 {
-    return hf_postgresql_find_pid(request->engine.data, request->instance);
+    return hf_postgresql_find_pid(&request->engine, request->instance);
 }
 
 static int take_user(const struct hf_driver_request *request)

@@ -1,10 +1,10 @@
 /*
- * profile.c - the configuration file of an instance that has a degraded profile.
+ * profile.c - the configuration file of an instance that has a degraded profile, or secrets.
  *
  * It includes the server's own postgresql.conf and then states what the profile is about: the
  * profile's values while the instance shares a node, else those of the instance's settings. The
  * server is started with config_file = this file, so that a reload can change them: what stands
- * on its command line, no reload can. Instances without a profile have no such file.
+ * on its command line, no reload can. Only its user reads it. Other instances have none.
  *
  * Values are quoted as PostgreSQL's configuration files want it (documentation 15, 20.1.2: a quote
  * is doubled, a backslash would escape). A key cannot be include, or move a file.
@@ -17,10 +17,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/secret.h"
 #include "driver/engines/postgresql/postgresql.h"
 
 #define NAME "postgresql.conf"
-#define NEW_NAME "postgresql.conf.new"
 
 /* Words of the file's own, and settings that would lead to other files. */
 static const char *const other_files[] = {"include",          "include_dir", "include_if_exists",
@@ -31,6 +31,18 @@ int hf_postgresql_profile_path(const char *instance, char *ret, size_t size)
 {
     int n = snprintf(ret, size, "%s/%s/" NAME, HF_SERVER_RUN, instance);
     return n < 0 || (size_t)n >= size ? -ENAMETOOLONG : 0;
+}
+
+bool hf_postgresql_has_profile(const struct hf_driver_engine *engine)
+{
+    return engine->degraded[0] || hf_secrets_in(engine->settings);
+}
+
+bool hf_postgresql_is_in_profile(const struct hf_driver_engine *engine,
+                                 const struct hf_server_setting *setting)
+{
+    return hf_is_secret(setting->key, setting->value) ||
+           hf_postgresql_find_setting(engine->degraded, setting->key, NULL, 0) > 0;
 }
 
 static int add_quoted(struct hf_strbuf *out, const char *value, struct hf_error *error)
@@ -59,8 +71,8 @@ static int add_include(const struct hf_driver_engine *engine, struct hf_strbuf *
     return add_quoted(out, base, error);
 }
 
-/* The lines of settings whose key is in the profile. */
-static int add_lines(const struct hf_driver_engine *engine, const char *settings,
+/* The lines of settings that are secrets; or the others whose key is in the profile. */
+static int add_lines(const struct hf_driver_engine *engine, const char *settings, bool secrets,
                      struct hf_strbuf *out, struct hf_error *error)
 {
     char text[HF_DRIVER_SETTINGS_MAX];
@@ -69,7 +81,8 @@ static int add_lines(const struct hf_driver_engine *engine, const char *settings
     int r;
     (void)snprintf(text, sizeof(text), "%s", settings);
     while ((r = hf_postgresql_next_setting(&rest, &setting, error)) > 0) {
-        if (hf_postgresql_find_setting(engine->degraded, setting.key, NULL, 0) <= 0)
+        if (!hf_postgresql_is_in_profile(engine, &setting) ||
+            hf_is_secret(setting.key, setting.value) != secrets)
             continue;
         if (hf_server_key_in(setting.key, other_files,
                              sizeof(other_files) / sizeof(*other_files))) {
@@ -96,27 +109,14 @@ int hf_postgresql_profile_render(const struct hf_driver_request *request, struct
                                      : "its full size");
     int r = add_include(engine, out, error);
     if (r == 0)
-        r = add_lines(engine, request->degraded ? engine->degraded : engine->settings, out, error);
+        r = add_lines(engine, engine->settings, true, out, error);
+    if (r == 0)
+        r = add_lines(engine, request->degraded ? engine->degraded : engine->settings, false, out,
+                      error);
     if (r == 0 && !hf_strbuf_ok(out)) {
         hf_error_set(error, "out of memory");
         r = -ENOMEM;
     }
-    return r;
-}
-
-static int replace(int folder, const struct hf_strbuf *text)
-{
-    (void)unlinkat(folder, NEW_NAME, 0);
-    int fd = openat(folder, NEW_NAME, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644);
-    if (fd < 0)
-        return -errno;
-    int r = fchmod(fd, 0644) < 0 ? -errno : 0;
-    ssize_t n = r == 0 ? write(fd, text->data, text->length) : 0;
-    if (r == 0 && n != (ssize_t)text->length)
-        r = n < 0 ? -errno : -ENOSPC;
-    (void)close(fd);
-    if (r == 0 && renameat(folder, NEW_NAME, folder, NAME) < 0)
-        r = -errno;
     return r;
 }
 
@@ -125,15 +125,12 @@ int hf_postgresql_profile_write(const struct hf_driver_request *request,
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
-    if (!request->engine.degraded[0])
+    if (!hf_postgresql_has_profile(&request->engine))
         return 0;
     int r = hf_postgresql_profile_render(request, &text, error);
     if (r < 0)
         return r;
-    int folder = hf_server_open_directory(request->instance, user);
-    r = folder < 0 ? folder : replace(folder, &text);
-    if (folder >= 0)
-        (void)close(folder);
+    r = hf_server_write_own(request->instance, user, NAME, &text);
     if (r < 0)
         hf_error_set(error, "%s/%s/" NAME " cannot be written: %s", HF_SERVER_RUN,
                      request->instance, strerror(-r));

@@ -86,17 +86,16 @@ static bool connect_to(struct resize *resize)
 {
     const struct hf_driver_engine *engine = &resize->request->engine;
     char directory[HF_DRIVER_PATH_MAX];
-    uid_t own = geteuid();
     if (hf_server_directory(resize->request->instance, directory, sizeof(directory)) < 0)
         return fail(resize, HF_DRV_FAILED, "the name of the instance is too long");
-    int r = hf_process_borrow_uid(resize->user.uid);
+    int r = hf_process_borrow(&resize->user);
     if (r < 0)
         return fail(resize, HF_DRV_FAILED, "cannot become the user %s: %s", engine->user,
                     strerror(-r));
     enum hf_answer answer = hf_connection_open(&resize->connection, directory, engine->port,
                                                engine->user, resize->until_ms);
-    r = hf_process_borrow_uid(own);
-    if (r == 0 && answer == HF_ANSWER_YES)
+    hf_process_give_back();
+    if (answer == HF_ANSWER_YES)
         return true;
     return fail(resize, HF_DRV_FAILED, "no connection: %s",
                 answer == HF_ANSWER_ERROR ? resize->connection.text : "it does not answer");
@@ -201,7 +200,7 @@ static bool check_refused(struct resize *resize)
 static bool run(struct resize *resize)
 {
     const struct hf_driver_request *request = resize->request;
-    pid_t pid = hf_postgresql_find_pid(request->engine.data, request->instance);
+    pid_t pid = hf_postgresql_find_pid(&request->engine, request->instance);
     if (pid <= 0)
         return fail(resize, HF_DRV_NO_ENGINE, "it does not run");
     return list_names(resize) && write_file(resize) && connect_to(resize) && reload(resize, pid) &&

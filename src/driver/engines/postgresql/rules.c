@@ -7,13 +7,16 @@
  * that was changed a moment ago is not judged, for the owner may not have told of its own yet.
  */
 #include <ctype.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
+#include "base/theirs.h"
 #include "driver/engines/postgresql/postgresql.h"
 
 #define SUM_OF "rules-of "
@@ -36,12 +39,16 @@ static bool find(const char *lines, const char *before, const char *word, char r
     return false;
 }
 
-static bool sum_of(const char *path, char ret[17])
+static bool sum_of(const char *user, const char *path, char ret[17])
 {
     struct stat found;
-    FILE *file = stat(path, &found) == 0 && S_ISREG(found.st_mode) ? fopen(path, "re") : NULL;
+    int fd = hf_theirs_open(user, path, O_RDONLY, 0);
+    FILE *file =
+        fd >= 0 && fstat(fd, &found) == 0 && S_ISREG(found.st_mode) ? fdopen(fd, "r") : NULL;
     uint64_t sum = UINT64_C(14695981039346656037);
     bool comment = false, quoted = false;
+    if (!file && fd >= 0)
+        (void)close(fd);
     if (!file)
         return false;
     for (int c; (c = getc(file)) != EOF;) {
@@ -55,11 +62,11 @@ static bool sum_of(const char *path, char ret[17])
     return true;
 }
 
-void hf_postgresql_tell_rules(struct hf_strbuf *needs)
+void hf_postgresql_tell_rules(const char *user, struct hf_strbuf *needs)
 {
     char path[PATH_MAX], sum[17];
     for (size_t s = 0; s < sizeof(settings) / sizeof(settings[0]); s++)
-        if (needs->length && find(needs->data, "", settings[s], path) && sum_of(path, sum))
+        if (needs->length && find(needs->data, "", settings[s], path) && sum_of(user, path, sum))
             hf_strbuf_addf(needs, SUM_OF "%s %s\n", settings[s], sum);
 }
 
@@ -69,10 +76,12 @@ void hf_postgresql_compare_rules(const struct hf_driver_request *request, struct
     struct stat found;
     for (size_t s = 0; s < sizeof(settings) / sizeof(settings[0]); s++) {
         if (!find(request->needs, "", settings[s], path) ||
-            !find(request->needs, SUM_OF, settings[s], told) || stat(path, &found) < 0)
+            !find(request->needs, SUM_OF, settings[s], told) ||
+            hf_theirs_stat(request->engine.user, path, &found) < 0)
             continue;
         time_t age = time(NULL) - found.st_mtime;
-        if ((age < 0 || age > FRESH_S) && sum_of(path, sum) && strcmp(sum, told) != 0)
+        if ((age < 0 || age > FRESH_S) && sum_of(request->engine.user, path, sum) &&
+            strcmp(sum, told) != 0)
             hf_strbuf_addf(out, "%s %s: its rules are not those of the owner\n", settings[s], path);
     }
 }

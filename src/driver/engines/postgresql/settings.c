@@ -3,9 +3,9 @@
  * settings ("key = value" lines; a value may stand in single quotes as in postgresql.conf).
  *
  * Options on the command line win over postgresql.conf and over ALTER SYSTEM, but no reload can
- * change them: settings that a degraded profile states as well stand in a file
- * (profile.c). A setting that would move the server away from its address, socket or
- * data is refused.
+ * change them, and everybody reads them: secrets, and settings that a degraded profile states as
+ * well, stand in a file (profile.c). A setting that would move the server away from its address,
+ * socket or data is refused.
  */
 #include "driver/engines/postgresql/postgresql.h"
 
@@ -60,9 +60,9 @@ static int add_settings(struct hf_server_command *command, const struct hf_drive
     int r;
     (void)snprintf(text, sizeof(text), "%s", engine->settings);
     while ((r = hf_postgresql_next_setting(&rest, &setting, error)) > 0) {
-        bool in_file = engine->degraded[0] &&
-                       (strcasecmp(setting.key, "config_file") == 0 ||
-                        hf_postgresql_find_setting(engine->degraded, setting.key, NULL, 0) > 0);
+        bool in_file =
+            hf_postgresql_has_profile(engine) && (strcasecmp(setting.key, "config_file") == 0 ||
+                                                  hf_postgresql_is_in_profile(engine, &setting));
         if (!in_file && !add_setting(command, setting.key, setting.value)) {
             hf_error_set(error, "there are too many settings");
             return -EINVAL;
@@ -94,7 +94,7 @@ int hf_postgresql_command(const struct hf_driver_request *request, unsigned vers
     int r = add_settings(ret, request, error);
     if (r < 0)
         return r;
-    if (fits && request->engine.degraded[0])
+    if (fits && hf_postgresql_has_profile(&request->engine))
         fits = add_setting(ret, "config_file", profile);
     if (fits && request->address[0])
         fits = add_setting(ret, "listen_addresses", request->address);

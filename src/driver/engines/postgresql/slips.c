@@ -6,6 +6,7 @@
  * settings win over that. Failure modes: it tells nothing -> only its data's rights are looked at.
  */
 #include "driver/engines/server/slips.h"
+#include "base/theirs.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -65,10 +66,10 @@ static bool is_on(struct next *next, const char *name)
 
 static void rights(const struct hf_slips *slips)
 {
-    static const char *const written[] = {"global/pg_control", "pg_wal"};
+    static const char *const written[] = {"", "PG_VERSION", "global/pg_control", "pg_wal"};
     const char *data = slips->engine->data;
     struct stat found;
-    if (stat(data, &found) < 0)
+    if (hf_theirs_stat(slips->user.name, data, &found) < 0)
         return;
     if (found.st_uid != slips->user.uid) {
         hf_strbuf_addf(slips->out, "the data directory %s has another owner (chown -R %s)\n", data,
@@ -86,11 +87,12 @@ static void library(const struct next *next, const char *name)
     char path[PATH_MAX + 4];
     bool own = strncmp(name, "$libdir/", 8) == 0;
     hf_slips_path(&next->slips, name, path);
-    if (access(path, F_OK) < 0 && (own || !strchr(name, '/')))
+    const char *user = next->slips.user.name;
+    if (hf_theirs_access(user, path, F_OK) < 0 && (own || !strchr(name, '/')))
         (void)snprintf(path, PATH_MAX, "/usr/lib/postgresql/%u/lib/%s", next->version,
                        own ? name + 8 : name);
     struct stat found;
-    if (stat(path, &found) < 0 || S_ISDIR(found.st_mode))
+    if (hf_theirs_stat(user, path, &found) < 0 || S_ISDIR(found.st_mode))
         memcpy(path + strlen(path), ".so", 4);
     (void)hf_slips_need(&next->slips, "shared_preload_libraries", path, R_OK);
 }
@@ -163,11 +165,12 @@ void hf_postgresql_slips(const struct hf_driver_request *request, const char *sa
                          struct hf_strbuf *out)
 {
     struct next next = {.said = said};
-    if (!hf_slips_begin(&next.slips, request, out) ||
-        hf_postgresql_read_version(request->engine.data, &next.version) < 0)
+    if (!hf_slips_begin(&next.slips, request, out))
         return;
-    rights(&next.slips);
-    if (!said[0])
+    int r = hf_postgresql_read_version(&request->engine, &next.version);
+    if (r == 0 || r == -EACCES)
+        rights(&next.slips);
+    if (r < 0 || !said[0])
         return;
     (void)need(&next, "hba_file");
     libraries(&next);

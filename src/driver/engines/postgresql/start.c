@@ -17,6 +17,7 @@
 #include <sys/inotify.h>
 #include <unistd.h>
 
+#include "base/theirs.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/server/start.h"
 
@@ -32,7 +33,7 @@ static enum hf_driver_status choose_version(struct hf_server_start *start, unsig
 {
     const struct hf_driver_engine *engine = &start->request->engine;
     char program[64];
-    int r = hf_postgresql_read_version(engine->data, ret);
+    int r = hf_postgresql_read_version(engine, ret);
     if (r < 0)
         return hf_server_refuse(start, HF_DRV_NO_ENGINE, -r,
                                 "%s is no data directory of PostgreSQL: "
@@ -82,18 +83,24 @@ static enum hf_driver_status clear_pidfile(struct hf_server_start *start)
 {
     char path[PATH_MAX];
     (void)snprintf(path, sizeof(path), "%s/postmaster.pid", start->request->engine.data);
-    if (unlink(path) < 0 && errno != ENOENT)
+    if (hf_theirs_unlink(start->user.name, path) < 0 && errno != ENOENT)
         return hf_server_refuse(start, HF_DRV_FAILED, errno, "%s of a dead server: %s", path,
                                 strerror(errno));
     return HF_DRV_OK;
+}
+
+static int add_watch(void *argument)
+{
+    const struct hf_server_start *start = argument;
+    return inotify_add_watch(start->news, start->request->engine.data,
+                             IN_MODIFY | IN_CLOSE_WRITE | IN_MOVED_TO);
 }
 
 /* The watch stands before the server does, so that no write is missed. */
 static enum hf_driver_status watch_data(struct hf_server_start *start)
 {
     start->news = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-    if (start->news < 0 || inotify_add_watch(start->news, start->request->engine.data,
-                                             IN_MODIFY | IN_CLOSE_WRITE | IN_MOVED_TO) < 0)
+    if (start->news < 0 || hf_theirs_do(start->user.name, add_watch, start) < 0)
         return hf_server_refuse(start, HF_DRV_FAILED, errno, "inotify on %s: %s",
                                 start->request->engine.data, strerror(errno));
     return HF_DRV_OK;
@@ -114,9 +121,9 @@ static enum hf_driver_status prepare(struct hf_server_start *start)
     if (r < 0)
         return hf_server_fail(start, r);
     hf_postgresql_make_temporary(start->request, &start->user);
-    hf_postgresql_find_collected(start->request->engine.data, &control->collected);
+    hf_postgresql_find_collected(&start->request->engine, &control->collected);
     /* For what recoveries take (daemon/recovery.h): without it that is not measured, no more. */
-    control->known = hf_postgresql_read_control(start->request->engine.data, &control->before) == 0;
+    control->known = hf_postgresql_read_control(&start->request->engine, &control->before) == 0;
     start->more = more;
     return watch_data(start);
 }
@@ -132,7 +139,7 @@ static bool serves(struct hf_server_start *start)
 {
     struct hf_postgresql_pidfile file;
     drain(start->news);
-    return hf_postgresql_read_pidfile(start->request->engine.data, &file) == 0 &&
+    return hf_postgresql_read_pidfile(&start->request->engine, &file) == 0 &&
            file.pid == start->pid && file.serving;
 }
 
@@ -149,7 +156,7 @@ static void note_replayed(struct hf_server_start *start)
     const struct hf_postgresql_control *before = &control->before;
     struct hf_postgresql_control now;
     bool known = control->known && (before->stopped || before->crashed) &&
-                 hf_postgresql_read_control(start->request->engine.data, &now) == 0 &&
+                 hf_postgresql_read_control(&start->request->engine, &now) == 0 &&
                  now.redo >= before->redo;
     start->reply.log_known = known;
     start->reply.log_bytes = known && before->crashed ? now.redo - before->redo : 0;

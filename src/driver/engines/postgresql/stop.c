@@ -35,11 +35,11 @@ static bool checkpoint(const struct hf_server_stop *stop)
     if (hf_process_find_user(stop->request->engine.user, &user) < 0 ||
         hf_server_directory(stop->request->instance, directory, sizeof(directory)) < 0)
         return false;
-    uid_t own = geteuid();
-    if (hf_process_borrow_uid(user.uid) < 0)
+    if (hf_process_borrow(&user) < 0)
         return false;
     enum hf_answer answer = ask_checkpoint(stop, directory, hf_server_stop_eighths(stop, 3));
-    return hf_process_borrow_uid(own) == 0 && answer == HF_ANSWER_YES;
+    hf_process_give_back();
+    return answer == HF_ANSWER_YES;
 }
 
 static const char *rungs(const struct hf_server_stop *stop)
@@ -53,6 +53,9 @@ static const char *rungs(const struct hf_server_stop *stop)
 
 void hf_postgresql_stop(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
-    pid_t pid = hf_postgresql_find_pid(request->engine.data, request->instance);
+    /* A kill asks neither the disk nor the user database: both may hang. */
+    pid_t pid = request->stop_mode == HF_STOP_KILL
+                    ? hf_server_main_process(request->instance, 0)
+                    : hf_postgresql_find_pid(&request->engine, request->instance);
     hf_server_stop(request, pid, rungs, reply);
 }

@@ -20,6 +20,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/theirs.h"
 #include "driver/engines/postgresql/postgresql.h"
 
 /* ---- What is in one ---- */
@@ -30,18 +31,26 @@ static bool is_no_table(void *user, const char *name)
     return !isdigit((unsigned char)name[0]);
 }
 
-static bool database_has_none(void *user, const char *name)
+struct folder {
+    const char *as, *path;
+};
+
+static bool has_only(const struct folder *above, const char *name,
+                     bool (*each)(void *user, const char *name))
 {
     char path[PATH_MAX];
-    (void)snprintf(path, sizeof(path), "%s/%s", (const char *)user, name);
-    return hf_postgresql_each_entry(path, is_no_table, NULL);
+    (void)snprintf(path, sizeof(path), "%s/%s", above->path, name);
+    return hf_postgresql_each_entry(above->as, path, each, &(struct folder){above->as, path});
+}
+
+static bool database_has_none(void *user, const char *name)
+{
+    return has_only(user, name, is_no_table);
 }
 
 static bool version_has_none(void *user, const char *name)
 {
-    char path[PATH_MAX];
-    (void)snprintf(path, sizeof(path), "%s/%s", (const char *)user, name);
-    return strncmp(name, "PG_", 3) != 0 || hf_postgresql_each_entry(path, database_has_none, path);
+    return strncmp(name, "PG_", 3) != 0 || has_only(user, name, database_has_none);
 }
 
 /* What the server says of each, in the words of request->needs: no path begins there, so that
@@ -67,9 +76,9 @@ static bool was_told(const char *needs, const char *what, const char *path)
 }
 
 /* Where a link leads; "": it is none. */
-static void read_link(const char *place, char ret[PATH_MAX])
+static void read_link(const char *user, const char *place, char ret[PATH_MAX])
 {
-    ssize_t length = readlink(place, ret, PATH_MAX - 1);
+    ssize_t length = hf_theirs_readlink(user, place, ret, PATH_MAX - 1);
     ret[length > 0 ? length : 0] = '\0';
 }
 
@@ -77,10 +86,11 @@ bool hf_postgresql_is_temporary(const struct hf_driver_request *request, const c
 {
     char place[PATH_MAX], path[PATH_MAX];
     (void)snprintf(place, sizeof(place), "%s/pg_tblspc/%s", request->engine.data, tablespace);
-    read_link(place, path);
+    const char *user = request->engine.user;
+    read_link(user, place, path);
     return was_told(request->needs, TEMPORARY, path) ||
-           (!was_told(request->needs, TABLES, path) && access(place, F_OK) == 0 &&
-            hf_postgresql_each_entry(place, version_has_none, place));
+           (!was_told(request->needs, TABLES, path) && hf_theirs_access(user, place, F_OK) == 0 &&
+            hf_postgresql_each_entry(user, place, version_has_none, &(struct folder){user, place}));
 }
 
 /* Only folders of the server's own user: root makes them on the next node. */
@@ -97,7 +107,8 @@ int hf_postgresql_tablespaces(const struct hf_driver_request *request, hf_server
         r = hf_server_files(request, ask, read_tablespaces, until_ms, &all);
     char *rest = r == 0 && all.length ? all.data : NULL;
     while ((line = strsep(&rest, "\n")) != NULL)
-        if (line[0] && stat(strchr(line, '/'), &found) == 0 && found.st_uid == user.uid)
+        if (line[0] && hf_theirs_stat(user.name, strchr(line, '/'), &found) == 0 &&
+            found.st_uid == user.uid)
             hf_strbuf_addf(out, "%s\n", line);
     return r;
 }
@@ -114,16 +125,13 @@ struct making {
 static bool make_as_user(const struct hf_process_user *user, const char *path)
 {
     char part[PATH_MAX];
-    uid_t own = geteuid();
     bool made = true;
-    if (hf_process_borrow_uid(user->uid) < 0)
-        return false;
     for (const char *end = path; made && *end;) {
         end += 1 + strcspn(end + 1, "/");
         (void)snprintf(part, sizeof(part), "%.*s", (int)(end - path), path);
-        made = mkdir(part, 0700) == 0 || errno == EEXIST;
+        made = hf_theirs_mkdir(user->name, part, 0700) == 0 || errno == EEXIST;
     }
-    return hf_process_borrow_uid(own) == 0 && made;
+    return made;
 }
 
 /* The last owner's root has seen there a folder of that user. Nothing leads elsewhere here: root
@@ -154,9 +162,10 @@ static bool make_one(void *user, const char *name)
     const char *data = making->request->engine.data;
     char place[PATH_MAX], path[PATH_MAX], whole[PATH_MAX + 40];
     (void)snprintf(place, sizeof(place), "%s/pg_tblspc/%s", data, name);
-    read_link(place, path);
+    read_link(making->user->name, place, path);
     (void)snprintf(whole, sizeof(whole), "%s/%s", path, making->version);
-    if (was_told(making->request->needs, TEMPORARY, path) && access(whole, F_OK) < 0 &&
+    if (was_told(making->request->needs, TEMPORARY, path) &&
+        hf_theirs_access(making->user->name, whole, F_OK) < 0 &&
         !make_as_user(making->user, whole) && make_as_root(making->user, path))
         (void)make_as_user(making->user, whole);
     return true;
@@ -170,10 +179,10 @@ void hf_postgresql_make_temporary(const struct hf_driver_request *request,
     struct hf_postgresql_control control;
     char folder[PATH_MAX];
     unsigned version = 0;
-    if (hf_postgresql_read_version(data, &version) < 0 ||
-        hf_postgresql_read_control(data, &control) < 0)
+    if (hf_postgresql_read_version(&request->engine, &version) < 0 ||
+        hf_postgresql_read_control(&request->engine, &control) < 0)
         return;
     (void)snprintf(making.version, sizeof(making.version), "PG_%u_%u", version, control.catalogue);
     (void)snprintf(folder, sizeof(folder), "%s/pg_tblspc", data);
-    (void)hf_postgresql_each_entry(folder, make_one, &making);
+    (void)hf_postgresql_each_entry(user->name, folder, make_one, &making);
 }

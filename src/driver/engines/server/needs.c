@@ -7,9 +7,11 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysinfo.h>
+#include <unistd.h>
 
 #include "base/engine.h"
 #include "base/file.h"
+#include "base/theirs.h"
 #include "driver/disk/mark.h"
 #include "driver/engines/server/server.h"
 
@@ -18,7 +20,8 @@
 bool hf_server_is_open_key(const char *what, const char *path, const struct hf_process_user *user)
 {
     struct stat found;
-    if (!hf_engine_same_setting(what, "ssl_key_file") || stat(path, &found) < 0)
+    if (!hf_engine_same_setting(what, "ssl_key_file") ||
+        hf_theirs_stat(user->name, path, &found) < 0)
         return false;
     return found.st_uid == 0 ? found.st_mode & (S_IWGRP | S_IXGRP | S_IRWXO)
                              : found.st_uid != user->uid || found.st_mode & (S_IRWXG | S_IRWXO);
@@ -42,7 +45,7 @@ static void need_one(const struct hf_driver_request *request, const char *what, 
     if (path[0] != '/' || comes_along(request, path) ||
         hf_process_find_user(request->engine.user, &user) < 0)
         return;
-    int error = hf_process_try_to_read(&user, path);
+    int error = hf_theirs_access(user.name, path, R_OK) < 0 ? errno : 0;
     if (error)
         hf_strbuf_addf(out, "%s %s: %s%s%s\n", what, path, strerror(error),
                        error == EACCES ? " for " : "", error == EACCES ? user.name : "");

@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/theirs.h"
+
 /* A kernel that does not tell (before 5.8) is believed. */
 static bool is_mount_point(const char *path)
 {
@@ -44,16 +46,16 @@ int hf_server_places_begin(struct hf_server_places *places, const struct hf_driv
     return r;
 }
 
-/* Of the path, or of the folder in which it would be made. False: a link on its way leads nowhere.
- */
-static bool find_device(const char *path, dev_t *ret)
+/* Of the path, or of the folder in which it would be made. False: a link on its way leads nowhere,
+ * or errno is EACCES. */
+static bool find_device(const char *user, const char *path, dev_t *ret)
 {
     char at[PATH_MAX];
     struct stat found;
     (void)snprintf(at, sizeof(at), "%s", path);
-    while (stat(at, &found) < 0) {
+    while (hf_theirs_stat(user, at, &found) < 0) {
         char *slash = strrchr(at, '/');
-        if (errno != ENOENT || lstat(at, &found) == 0 || !slash || slash == at)
+        if (errno != ENOENT || hf_theirs_lstat(user, at, &found) == 0 || !slash || slash == at)
             return false;
         *slash = '\0';
     }
@@ -64,7 +66,9 @@ static bool find_device(const char *path, dev_t *ret)
 bool hf_server_places_has(const struct hf_server_places *places, const char *path)
 {
     dev_t device;
-    bool found = find_device(path, &device);
+    bool found = find_device(places->request->engine.user, path, &device);
+    if (!found && errno == EACCES)
+        return true; /* where its user does not get, the server leaves nothing behind */
     for (unsigned d = 0; found && d < places->count; d++)
         if (places->disks[d] == device)
             return true;
@@ -72,10 +76,10 @@ bool hf_server_places_has(const struct hf_server_places *places, const char *pat
 }
 
 /* Where it is in truth; "" when it is where it says. */
-static void resolve(const char *path, char *ret)
+static void resolve(const char *user, const char *path, char *ret)
 {
-    if (!realpath(path, ret)) {
-        ssize_t n = readlink(path, ret, PATH_MAX - 1);
+    if (!hf_theirs_realpath(user, path, ret)) {
+        ssize_t n = hf_theirs_readlink(user, path, ret, PATH_MAX - 1);
         ret[n > 0 ? n : 0] = '\0';
     }
     if (strcmp(path, ret) == 0)
@@ -90,8 +94,10 @@ static void look(struct hf_server_places *places, const char *what, const char *
                    whole ? "" : "/", path);
     if (hf_server_places_has(places, full))
         return;
-    resolve(full, real);
-    bool missing = (was_made || real[0]) && access(full, F_OK) < 0 && errno == ENOENT;
+    const char *user = places->request->engine.user;
+    resolve(user, full, real);
+    bool missing =
+        (was_made || real[0]) && hf_theirs_access(user, full, F_OK) < 0 && errno == ENOENT;
     hf_strbuf_addf(places->out, "%s %s %s%s on no disk of the instance: %s. Move it below %s\n",
                    what, full, real[0] ? "leads to " : "is", real[0] ? real : "",
                    missing ? HF_DRIVER_STAYED : HF_DRIVER_STAYS, places->mount);

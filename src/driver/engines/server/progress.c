@@ -9,6 +9,7 @@
  */
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/theirs.h"
 #include "driver/engines/server/server.h"
 
 #include <dirent.h>
@@ -69,12 +70,12 @@ static uint64_t io_bytes_of(pid_t pid)
     return number_after(text, "\nread_bytes: ") + number_after(text, "\nwrite_bytes: ");
 }
 
-static uint64_t disk_bytes_of(const char *data)
+static uint64_t disk_bytes_of(const struct hf_driver_engine *engine)
 {
     struct stat found;
     char path[64];
     char text[512];
-    if (stat(data, &found) < 0)
+    if (hf_theirs_stat(engine->user, engine->data, &found) < 0)
         return 0;
     (void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/stat", major(found.st_dev),
                    minor(found.st_dev));
@@ -97,7 +98,7 @@ void hf_server_progress_look(const struct hf_driver_request *request,
         if (strncmp(title, "postgres:", 9) == 0 && strstr(title, "startup"))
             memcpy(ret->title, title, sizeof(title));
     }
-    ret->disk_bytes = disk_bytes_of(request->engine.data);
+    ret->disk_bytes = disk_bytes_of(&request->engine);
 }
 
 static char state_of(pid_t pid)

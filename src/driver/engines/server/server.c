@@ -1,8 +1,8 @@
 /*
  * server.c - folder, processes, files and log of a database server's instance.
  *
- * Data directory and log belong to the engine's user, so their files are opened without following
- * links and without waiting on what is no file.
+ * The data directory is the engine's user's, who reads it for us (base/theirs.h). The log and the
+ * folder of the sockets are that user's too, but stand in folders of root.
  */
 #include "driver/engines/server/server.h"
 
@@ -16,26 +16,20 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/theirs.h"
 #include "driver/process/cgroup.h"
 
 #define PROCESSES_MAX 4096
 #define PID_LINE 8 /* at most seven digits, and the end of the line */
 
-int hf_server_read_file(const char *folder, const char *name, char *ret, size_t size)
+int hf_server_read_file(const char *user, const char *folder, const char *name, char *ret,
+                        size_t size)
 {
     char path[PATH_MAX];
     if (snprintf(path, sizeof(path), "%s/%s", folder, name) >= (int)sizeof(path))
         return -ENAMETOOLONG;
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
-    if (fd < 0)
-        return -errno;
-    struct stat found;
-    ssize_t n = fstat(fd, &found) == 0 && S_ISREG(found.st_mode) ? read(fd, ret, size - 1) : -1;
-    (void)close(fd);
-    if (n < 0)
-        return -EIO;
-    ret[n] = '\0';
-    return 0;
+    int r = hf_theirs_text(user, path, ret, size);
+    return r < 0 ? r : 0;
 }
 
 size_t hf_server_read_end(int fd, off_t offset, char *ret)
@@ -49,7 +43,7 @@ size_t hf_server_read_end(int fd, off_t offset, char *ret)
 
 size_t hf_server_read_log(const char *path, off_t offset, char *ret)
 {
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
     if (fd < 0)
         return 0;
     size_t length = hf_server_read_end(fd, offset, ret);
@@ -112,6 +106,35 @@ int hf_server_open_directory(const char *instance, const struct hf_process_user 
     return r;
 }
 
+/* In a folder of the user: by its descriptor, and by names that no link can stand for. */
+static int replace(int folder, const struct hf_process_user *user, const char *name,
+                   const struct hf_strbuf *text)
+{
+    char passing[NAME_MAX];
+    (void)snprintf(passing, sizeof(passing), "%s.new", name);
+    (void)unlinkat(folder, passing, 0);
+    int fd = openat(folder, passing, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return -errno;
+    int r = fchown(fd, user->uid, user->gid) < 0 ? -errno : 0;
+    ssize_t n = r == 0 ? write(fd, text->data, text->length) : 0;
+    if (r == 0 && n != (ssize_t)text->length)
+        r = n < 0 ? -errno : -ENOSPC;
+    (void)close(fd);
+    return r == 0 && renameat(folder, passing, folder, name) < 0 ? -errno : r;
+}
+
+int hf_server_write_own(const char *instance, const struct hf_process_user *user, const char *name,
+                        const struct hf_strbuf *text)
+{
+    int folder = hf_server_open_directory(instance, user);
+    if (folder < 0)
+        return folder;
+    int r = replace(folder, user, name, text);
+    (void)close(folder);
+    return r;
+}
+
 int hf_server_processes(const char *instance, pid_t *ret, size_t max)
 {
     char text[PROCESSES_MAX * PID_LINE + 1];
@@ -128,8 +151,8 @@ static pid_t parent_of(pid_t pid)
 {
     char path[64];
     char text[512];
-    (void)snprintf(path, sizeof(path), "/proc/%d", pid);
-    if (hf_server_read_file(path, "stat", text, sizeof(text)) < 0)
+    (void)snprintf(path, sizeof(path), "/proc/%d/stat", pid);
+    if (hf_file_text(path, text, sizeof(text)) < 0)
         return 0;
     const char *after_name = strrchr(text, ')');
     if (!after_name || strlen(after_name) < 4)

@@ -31,6 +31,10 @@ int hf_server_log(const char *instance, const char *kind, char *ret, size_t size
 /* Opens that folder, made when missing, owned by that user. A descriptor or a negative errno. */
 int hf_server_open_directory(const char *instance, const struct hf_process_user *user);
 
+/* Replaces a file there as a whole; only that user reads it. 0 or a negative errno. */
+int hf_server_write_own(const char *instance, const struct hf_process_user *user, const char *name,
+                        const struct hf_strbuf *text);
+
 /* Ends what an earlier start left, and makes the cgroup anew. 0, or a negative errno with an error;
  * -ETIMEDOUT: processes are still there. */
 int hf_server_clear(const char *instance, struct hf_error *error);
@@ -43,8 +47,10 @@ bool hf_server_port_taken(const struct hf_driver_request *request, char *ret, si
  * server ends with a text that names the address. */
 void hf_server_allow_early_bind(const char *address);
 
-/* A small file as text. 0 or a negative errno; -EIO: it cannot be read, or is no file. */
-int hf_server_read_file(const char *folder, const char *name, char *ret, size_t size);
+/* A small file as text, as that user reads it. 0 or a negative errno; -EIO: it cannot be read, or
+ * is no file. */
+int hf_server_read_file(const char *user, const char *folder, const char *name, char *ret,
+                        size_t size);
 
 /* The end of a log, from offset on, at most HF_SERVER_LOG_MAX bytes; returns how many. */
 #define HF_SERVER_LOG_MAX 16384

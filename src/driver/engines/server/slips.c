@@ -9,7 +9,7 @@
 
 #include <gnutls/gnutls.h>
 
-#include "base/file.h"
+#include "base/theirs.h"
 
 #define PEM_MAX 65536u
 
@@ -18,7 +18,7 @@ bool hf_slips_begin(struct hf_slips *slips, const struct hf_driver_request *requ
 {
     *slips = (struct hf_slips){.engine = &request->engine, .out = out};
     return geteuid() == 0 && hf_server_main_process(request->instance, 0) > 0 &&
-           access(request->engine.data, F_OK) == 0 &&
+           hf_theirs_access(request->engine.user, request->engine.data, F_OK) == 0 &&
            hf_process_find_user(request->engine.user, &slips->user) == 0;
 }
 
@@ -34,7 +34,7 @@ bool hf_slips_need(const struct hf_slips *slips, const char *setting, const char
 {
     char full[PATH_MAX];
     hf_slips_path(slips, path, full);
-    int error = path[0] ? hf_process_try_access(&slips->user, full, mode) : 0;
+    int error = path[0] && hf_theirs_access(slips->user.name, full, mode) < 0 ? errno : 0;
     if (error != ENOENT && error != ENOTDIR && error != EACCES)
         return true;
     hf_strbuf_addf(slips->out, "%s %s: %s%s%s\n", setting, full, strerror(error),
@@ -47,10 +47,10 @@ bool hf_slips_own(const struct hf_slips *slips, const char *path)
     char full[PATH_MAX];
     struct stat found;
     hf_slips_path(slips, path, full);
-    if (stat(full, &found) < 0)
+    if (hf_theirs_stat(slips->user.name, full, &found) < 0)
         return true;
     int mode = R_OK | W_OK | (S_ISDIR(found.st_mode) ? X_OK : 0);
-    if (hf_process_try_access(&slips->user, full, mode) != EACCES)
+    if (hf_theirs_access(slips->user.name, full, mode) == 0 || errno != EACCES)
         return true;
     bool own = found.st_uid == slips->user.uid;
     hf_strbuf_addf(slips->out, "%s may not write %s (%s %s)\n", slips->user.name, full,
@@ -63,10 +63,8 @@ static bool read_as_user(const struct hf_slips *slips, const char *path, char re
 {
     char full[PATH_MAX];
     hf_slips_path(slips, path, full);
-    if (!path[0] || hf_process_borrow_uid(slips->user.uid) < 0)
-        return false;
-    int r = hf_file_text(full, ret, PEM_MAX);
-    return hf_process_borrow_uid(0) == 0 && r >= 0 && strlen(ret) < PEM_MAX - 1;
+    return path[0] && hf_theirs_text(slips->user.name, full, ret, PEM_MAX) >= 0 &&
+           strlen(ret) < PEM_MAX - 1;
 }
 
 /* What GnuTLS finds wrong with them, where the servers' own library is sure to agree. */
@@ -105,11 +103,12 @@ void hf_slips_databases(const struct hf_driver_request *request, const char *fol
     if (!hf_slips_begin(&slips, request, out))
         return;
     hf_slips_path(&slips, folder, all);
-    DIR *entries = opendir(all);
+    DIR *entries = hf_theirs_opendir(slips.user.name, all);
     const struct dirent *entry;
     while (entries && (entry = readdir(entries)) != NULL) {
         (void)snprintf(path, sizeof(path), "%s/%s/%s", all, entry->d_name, mark);
-        if (entry->d_name[0] == '.' || access(path, F_OK) < 0)
+        if (entry->d_name[0] == '.' ||
+            (hf_theirs_access(slips.user.name, path, F_OK) < 0 && errno != EACCES))
             continue;
         *strrchr(path, '/') = '\0';
         (void)hf_slips_own(&slips, path);

@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/theirs.h"
 #include "driver/disk/ballast.h"
 #include "driver/process/cgroup.h"
 
@@ -89,6 +89,12 @@ static enum hf_driver_status find(struct hf_server_start *start, const struct hf
     int r = hf_server_places_begin(&places, start->request, &out, &start->error);
     if (r < 0)
         return hf_server_fail(start, r);
+    const char *data = start->request->engine.data, *user = start->user.name;
+    if (!out.length && hf_theirs_access(user, data, R_OK | X_OK) < 0 && errno == EACCES)
+        return hf_server_refuse(start, HF_DRV_NO_ENGINE, EACCES,
+                                "%s may not read the data directory %s: is it another user's, or a "
+                                "folder above it closed? (namei -l)",
+                                user, data);
     enum hf_driver_status status = out.length ? HF_DRV_OK : kind->find(start);
     if (status == HF_DRV_OK && !out.length)
         kind->places(start, &places);
@@ -100,9 +106,9 @@ static enum hf_driver_status find(struct hf_server_start *start, const struct hf
 
 static enum hf_driver_status begin(struct hf_server_start *start, const struct hf_server_kind *kind)
 {
-    enum hf_driver_status status = find(start, kind);
+    enum hf_driver_status status = find_user(start);
     if (status == HF_DRV_OK)
-        status = find_user(start);
+        status = find(start, kind);
     if (status == HF_DRV_OK)
         status = clear_cgroup(start);
     if (status == HF_DRV_OK) {
@@ -187,10 +193,11 @@ static enum hf_driver_status await(struct hf_server_start *start, const struct h
 /* A file system that takes no writes any more is of this node, whoever found it first. */
 static void blame_disk(struct hf_server_start *start)
 {
-    struct statvfs room;
+    struct hf_file_room room;
+    const struct hf_driver_engine *engine = &start->request->engine;
     enum hf_driver_status status = start->reply.status;
     if ((status == HF_DRV_FAILED || status == HF_DRV_ENGINE_EXIT) &&
-        statvfs(start->request->engine.data, &room) == 0 && room.f_flag & ST_RDONLY)
+        hf_theirs_room(engine->user, engine->data, &room) == 0 && room.read_only)
         start->reply.status = HF_DRV_READ_ONLY;
 }
 
