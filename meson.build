@@ -7,6 +7,7 @@ project('holdfast', 'c',
     'werror=true',
     'buildtype=debugoptimized',
     'b_ndebug=false',
+    'b_pie=true',
     'prefix=/usr/local',
   ])
 
@@ -18,12 +19,21 @@ add_project_arguments(
   cc.get_supported_arguments('-Wshadow', '-Wconversion', '-Wstrict-prototypes', '-Wvla',
     '-fno-strict-aliasing', '-fno-common'),
   language: 'c')
+# Hardening, in every build (test/hardening). Fortifying needs an optimiser, and hides calls from sanitizers.
+hardening = cc.get_supported_arguments('-fstack-protector-strong', '-fstack-clash-protection', '-fcf-protection')
+hardening += ['-Wformat', '-Wformat-security']
+if get_option('optimization') not in ['0', 'plain'] and get_option('b_sanitize') == 'none'
+  hardening += ['-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=2']
+endif
+add_project_arguments(hardening, language: 'c')
+add_project_link_arguments('-Wl,-z,relro', '-Wl,-z,now', '-Wl,-z,noexecstack', language: 'c')
 includes = include_directories('src')
 
 cmocka = dependency('cmocka', required: get_option('tests'))
 uv = dependency('libuv')
 jansson = dependency('jansson')
 gnutls = dependency('gnutls')
+sodium = dependency('libsodium')
 sqlite = dependency('sqlite3')
 yaml = dependency('yaml-0.1')
 pq = dependency('libpq')

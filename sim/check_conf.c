@@ -15,7 +15,10 @@ static bool stands_back(const struct sim_world *world, uint8_t n)
     const struct hf_core *core = world->node[n].core;
     if (!world->node[n].daemon) /* by its own list it is alone: its daemon asks the witness first */
         return world->node[n].live.votes == sim_bit(n) || world->node[n].shut_out;
-    return hf_witness_unread(core) || hf_was_removed(core);
+    /* Corosync may not have told it yet who is in this ring: until then it has no quorum. */
+    uint64_t voters = world->ring[world->node[n].ring].members & hf_state_voters(&core->state);
+    bool will_ask = hf_on_witness(core) && !core->witness.known && !(voters & (voters - 1));
+    return hf_witness_unread(core) || will_ask || hf_was_removed(core);
 }
 
 /* But for a moment beside a witness host: sim/witness_host.c. */

@@ -64,6 +64,8 @@ void sim_check_time(struct sim_world *world, uint8_t n, const struct hf_history_
     if (record->index != state->index || decides >= SIM_NODES ||
         world->now < world->node[decides].wall_set_us + SIM_S)
         return;
+    if (world->node[decides].decided_us <= world->node[decides].wall_set_us)
+        return; /* it was made before the clock was set, and waited for a ring */
     uint64_t own_ms = sim_wall_ms(world, decides);
     if (record->wall_ms > own_ms + 2 * 60000)
         sim_violation(world, "time: %s decides in %llu s by its own clock",

@@ -19,7 +19,7 @@ static bool ask(struct sim_world *world, enum hf_verb verb)
     return done;
 }
 
-static bool make(struct sim_world *world, uint64_t seed)
+bool sim_watchdog_world(struct sim_world *world, uint64_t seed)
 {
     if (!sim_drawn_world(world, seed, 3, false))
         return false;
@@ -74,7 +74,7 @@ unsigned sim_clocks(struct sim_world *world)
 {
     unsigned bad = 0;
     for (uint64_t seed = 1; seed <= RUNS && !(bad && world->hunting); seed++) {
-        bool fine = make(world, seed);
+        bool fine = sim_watchdog_world(world, seed);
         for (unsigned t = 0; t < TURNS && fine && !world->violation[0]; t++)
             turn(world);
         if (fine && !world->violation[0])

@@ -193,7 +193,7 @@ static void draw_removals(struct sim_plan *plan)
     }
 }
 
-/* In a tenth of them a daemon starts that cannot look what runs, while its node is cut off. */
+/* In a tenth of them a daemon starts that cannot look what runs; half of these are cut off. */
 static void draw_blind(struct sim_plan *plan)
 {
     struct sim_rng rng = {plan->chance * 0x8ebc6af09c88c6e3ull + 17};
@@ -206,6 +206,8 @@ static void draw_blind(struct sim_plan *plan)
     fault->kind = SIM_F_BLIND;
     fault->lasts += 15 * SIM_S;
     uint64_t node = fault->a % plan->nodes;
+    if (fault->b >> 24 & 1)
+        return; /* whatever else was drawn stands beside it */
     draw_fault(plan, &rng, any, &at);
     fault = &plan->fault[plan->faults - 1];
     fault->kind = SIM_F_PARTITION;

@@ -157,11 +157,13 @@ void sim_driver_begin(struct sim_world *world, uint8_t n, const struct hf_action
     uint64_t took = usual_us(world, n, action->step);
     if (world->mood.slow && sim_chance(&world->rng, world->mood.slow))
         took *= sim_between(&world->rng, 5, 40);
-    bool hangs = (world->mood.hang && sim_chance(&world->rng, world->mood.hang)) ||
-                 (action->step == HF_STEP_INSPECT && world->node[n].blind);
+    bool blind = sim_blind_hangs(world, pending);
+    bool hangs = (world->mood.hang && sim_chance(&world->rng, world->mood.hang)) || blind;
     if (hangs)
         took += (uint64_t)action->deadline_ms * SIM_MS + sim_between(&world->rng, 0, 20) * SIM_S;
     took += sim_path_delay(world, n, action->step);
+    if (action->step == HF_STEP_INSPECT)
+        took += sim_inspect_begin(world, pending, slot);
     if (world->mood.fail && sim_chance(&world->rng, world->mood.fail))
         pending->status = failure_of(action->step);
     uint64_t answer = world->now + took, effect = world->now + took;
@@ -173,7 +175,7 @@ void sim_driver_begin(struct sim_world *world, uint8_t n, const struct hf_action
         if (effect > answer && !outlives_worker(action->step))
             effect = sim_chance(&world->rng, 500) ? answer - 1 : SIM_NEVER;
     }
-    if (effect == SIM_NEVER)
+    if (effect == SIM_NEVER || (blind && action->step != HF_STEP_INSPECT))
         pending->effect_done = true;
     else
         sim_at(world, effect, SIM_EV_EFFECT, n, pending->life, slot, pending->id);
@@ -313,8 +315,7 @@ static bool is_late(const struct sim_world *world, const struct sim_pending *pen
     return pending->answered || world->node[pending->node].incarnation != pending->incarnation;
 }
 
-/* A mount that was given up is still in the hands of the kernel. */
-static bool mounts_late(const struct sim_world *world, uint8_t n, uint16_t i)
+bool sim_mounts_late(const struct sim_world *world, uint8_t n, uint16_t i)
 {
     for (uint32_t k = 0; k < world->pending_end; k++) {
         const struct sim_pending *pending = &world->pending[k];
@@ -377,7 +378,7 @@ static void do_effect(struct sim_world *world, struct sim_pending *pending)
         real->mounted = 0;
         sim_engine_set(node, i, 0);
         real->ready = false;
-        if (!reserves(world, n, i) && mounts_late(world, n, i))
+        if (!reserves(world, n, i) && sim_mounts_late(world, n, i))
             pending->status = HF_STEP_BUSY;
         return;
     case HF_STEP_ADDRESS_UP:
@@ -449,22 +450,6 @@ void sim_driver_effect(struct sim_world *world, const struct sim_event *event)
         pending->used = false;
 }
 
-static void inspect(const struct sim_world *world, const struct sim_pending *pending,
-                    struct hf_event_step *step)
-{
-    const struct sim_real *real = &world->node[pending->node].real[pending->instance];
-    step->mounted = real->mounted || (!reserves(world, pending->node, pending->instance) &&
-                                      mounts_late(world, pending->node, pending->instance));
-    step->address_up = real->address;
-    step->engine_running = real->engine;
-    step->generation = sim_disk_generation(&world->disk[pending->instance], pending->node);
-    step->key_held = step->generation;
-    step->companions_up = real->companions;
-    /* Whether it is mounted, and what runs, the kernel knows; only a key has to be read. */
-    if (!world->node[pending->node].disk_path && reserves(world, pending->node, pending->instance))
-        step->status = HF_STEP_DISK_IO;
-}
-
 void sim_driver_answer(struct sim_world *world, const struct sim_event *event)
 {
     struct sim_pending *pending = find(world, event);
@@ -473,6 +458,14 @@ void sim_driver_answer(struct sim_world *world, const struct sim_event *event)
     struct sim_node *node = &world->node[event->node];
     bool wanted = node->daemon && node->incarnation == pending->incarnation && !pending->cancelled;
     struct hf_event answer = {.type = HF_EVENT_STEP};
+    if (pending->glimpse) {
+        pending->glimpse = false;
+        answer.step = (struct hf_event_step){.id = pending->id, .more = true};
+        sim_inspect_kernel(world, pending, &answer.step);
+        if (wanted)
+            sim_step(world, event->node, &answer);
+        return;
+    }
     answer.step = (struct hf_event_step){
         .id = pending->id,
         .status = pending->late ? (uint8_t)HF_STEP_TIMEOUT : pending->status,
@@ -484,8 +477,10 @@ void sim_driver_answer(struct sim_world *world, const struct sim_event *event)
     bool started = pending->step == HF_STEP_ENGINE_START && answer.step.status == HF_STEP_OK;
     if (started && real->engine == pending->generation + 1)
         real->ready = true;
-    if (pending->step == HF_STEP_INSPECT && answer.step.status == HF_STEP_OK)
-        inspect(world, pending, &answer.step);
+    if (pending->step == HF_STEP_INSPECT && answer.step.status == HF_STEP_OK) {
+        sim_inspect_kernel(world, pending, &answer.step);
+        sim_inspect_disks(world, pending, &answer.step);
+    }
     /* The driver kills what it could not start, unless it was killed itself. */
     if (pending->step == HF_STEP_ENGINE_START && !started && !pending->cancelled)
         sim_engine_set(node, pending->instance, 0);

@@ -406,7 +406,7 @@ void sim_fault_start(struct sim_world *world, const struct sim_fault *fault)
         sim_companions_fault(world, fault, true);
         return;
     case SIM_F_BLIND:
-        world->node[n].blind = true;
+        world->node[n].blind = (uint8_t)(1 + (fault->b >> 16) % (SIM_BLIND_KINDS - 1));
         if (world->node[n].frozen)
             return;
         sim_daemon_kill(world, n);
@@ -493,7 +493,7 @@ void sim_fault_end(struct sim_world *world, const struct sim_fault *fault)
         sim_companions_fault(world, fault, false);
         return;
     case SIM_F_BLIND:
-        world->node[n].blind = false;
+        world->node[n].blind = SIM_BLIND_NOT;
         return;
     case SIM_F_SLOW:
         world->node[n].slow = false;
@@ -563,15 +563,16 @@ void sim_heal(struct sim_world *world)
         struct sim_node *node = &world->node[n];
         sim_path_mend(world, n);
         node->switch_path = true;
-        node->blind = node->slow = false;
+        node->blind = SIM_BLIND_NOT;
+        node->slow = false;
         sim_network_set(world, n, HF_NETWORK_WHOLE);
         for (unsigned i = 0; i < SIM_INSTANCES; i++)
             node->real[i].broken = node->real[i].sick = 0;
         for (uint16_t i = 0; i < SIM_INSTANCES; i++)
             sim_companions_set(world, n, i, 0);
+        sim_thaw(world, n); /* also one that was removed: it may be let in again */
         if (!node->exists)
             continue;
-        sim_thaw(world, n);
         if (!node->powered)
             sim_power_on(world, n);
         else if (world->now > node->boot_us + 5 * SIM_S) {

@@ -108,6 +108,9 @@ static void check_early(struct sim_world *world, uint8_t n, uint16_t i)
         return; /* who answers has booted since, and has nothing of it */
     if (world->node[from].real[i].sick == SIM_SICK_HANGS && core->local[i].early.no_path)
         return; /* its writes do not end, and it has said that the disk does not answer */
+    if (core->local[i].early.no_path && core->reports[i].flags & HF_REPORT_NO_PATH &&
+        !world->node[from].real[i].beat_id)
+        return; /* that was the last word of its daemon, which has ended with its heartbeat */
     uint64_t within = acts_within(world, n);
     if (hear_each_other(world, n, from) && !lost_path(world, from, within) &&
         world->now - world->node[n].real[i].away_us > within)

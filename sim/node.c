@@ -1,6 +1,8 @@
 /* node.c - a computer: power, freezing, its daemon, and what the core's actions do. */
 #include "world.h"
 
+#include "core/local.h"
+
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -52,6 +54,8 @@ static void multicast(struct sim_world *world, uint8_t n, const struct hf_action
     uint8_t type = bytes[HF_MESSAGE_TYPE_AT];
     if (type == HF_MESSAGE_DECISION && !world->node[n].told_quorate)
         sim_violation(world, "quorum: %s decides without it", sim_node_name(world, n));
+    if (type == HF_MESSAGE_DECISION)
+        world->node[n].decided_us = world->now;
     sim_journal_check_ack(world, n, action);
     if (world->node[n].released && type == HF_MESSAGE_HELLO)
         say_less(world, n, action);
@@ -198,6 +202,8 @@ void sim_daemon_start(struct sim_world *world, uint8_t n)
     node->config.watchdog = node->watchdog;
     uint64_t unfed_us = node->unfed_us;
     node->unfed_us = node->conf_seen = node->unserved_us = node->reload_by_us = 0;
+    if (node->watchdog && node->promised_us && world->now > node->promised_us)
+        node->unfed_us = node->promised_us; /* it is opened with the time that is left */
     node->lacking = 0;
     node->armed = node->watchdog;
     hf_core_init(node->core, &node->config, sim_mono_ms(world, n), sim_wall_ms(world, n));
@@ -276,7 +282,9 @@ void sim_power_off(struct sim_world *world, uint8_t n)
         return;
     node->powered = false;
     node->frozen = node->armed = false; /* a reset disarms the watchdog */
-    node->unfed_us = 0;
+    if (node->blind == SIM_BLIND_NUMB)
+        node->blind = SIM_BLIND_NOT; /* what hung in its kernel is gone with that */
+    node->unfed_us = node->promised_ms = node->promised_us = 0;
     node->daemon = false;
     node->life++;
     node->incarnation++;
@@ -330,6 +338,24 @@ void sim_thaw(struct sim_world *world, uint8_t n)
     sim_group_changed(world);
 }
 
+/* A promise that is kept by serving nothing is over. */
+static bool feed(struct sim_world *world, uint8_t n)
+{
+    struct sim_node *node = &world->node[n];
+    uint64_t now_ms = sim_mono_ms(world, n);
+    if (!node->daemon || node->frozen ||
+        !hf_core_may_feed_watchdog(node->core, now_ms, node->promised_ms))
+        return false;
+    uint64_t promise_ms = hf_core_promise_ms(node->core, now_ms);
+    if (promise_ms && node->armed) {
+        node->promised_ms = promise_ms;
+        node->promised_us = world->now + (promise_ms - now_ms) * SIM_MS;
+    } else if (!node->armed || !hf_local_may_hold(node->core)) {
+        node->promised_ms = node->promised_us = 0;
+    }
+    return true;
+}
+
 /* Once a second; a node that is not fed for the watchdog's time is reset. */
 void sim_watchdog(struct sim_world *world, const struct sim_event *event)
 {
@@ -337,8 +363,7 @@ void sim_watchdog(struct sim_world *world, const struct sim_event *event)
     struct sim_node *node = &world->node[n];
     if (!node->powered || node->life != event->guard)
         return;
-    bool fed = node->daemon && !node->frozen &&
-               hf_core_may_feed_watchdog(node->core, sim_mono_ms(world, n));
+    bool fed = feed(world, n);
     if (fed || !node->watchdog || !node->armed)
         node->unfed_us = 0;
     else if (!node->unfed_us)

@@ -79,10 +79,15 @@ void sim_look_for_disks(struct sim_world *world, uint8_t n)
     }
 }
 
+uint64_t sim_path_wait(const struct sim_world *world, uint8_t n)
+{
+    return sim_path_hangs(world, n) ? hangs_until(&world->node[n]) - world->now : 0;
+}
+
 uint64_t sim_path_delay(const struct sim_world *world, uint8_t n, uint8_t step)
 {
     bool waits = step == HF_STEP_ACQUIRE || step == HF_STEP_RELEASE || step == HF_STEP_MOUNT ||
                  step == HF_STEP_UNMOUNT || step == HF_STEP_ENGINE_START ||
                  step == HF_STEP_ENGINE_STOP || step == HF_STEP_ENGINE_KILL;
-    return waits && sim_path_hangs(world, n) ? hangs_until(&world->node[n]) - world->now : 0;
+    return waits ? sim_path_wait(world, n) : 0;
 }

@@ -41,6 +41,12 @@ unsigned sim_slips(struct sim_world *world);
 /* clocks.c: clocks jump while a node has to stop, and the others wait for that. */
 unsigned sim_clocks(struct sim_world *world);
 
+/* The small world of three, with nothing but watchdogs to fence. */
+bool sim_watchdog_world(struct sim_world *world, uint64_t seed);
+
+/* unseen.c, in planted only: a new daemon cannot find out what runs. */
+unsigned sim_unseen(struct sim_world *world);
+
 /* pauses.c, in planted only: an owner stands still for a moment, again and again; then it dies. */
 unsigned sim_pauses(struct sim_world *world);
 

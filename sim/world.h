@@ -150,6 +150,16 @@ struct sim_real {
     uint32_t acquired; /* generation of the newest acquire that answered ok */
 };
 
+/* What becomes of an inspection. */
+enum sim_blind {
+    SIM_BLIND_NOT,
+    SIM_BLIND_MUTE,  /* it never answers */
+    SIM_BLIND_DISKS, /* only with what the kernel knows */
+    SIM_BLIND_FAILS,
+    SIM_BLIND_NUMB, /* it never answers, and no engine or mount can be removed */
+    SIM_BLIND_KINDS
+};
+
 struct sim_node {
     bool exists, powered, frozen, corosync, daemon, connected, joined;
     bool disk_path;              /* sees the shared disks */
@@ -164,7 +174,7 @@ struct sim_node {
     bool taken_for_off; /* a switch said so, and meant another computer */
     bool is_virtual;    /* a virtual machine */
     bool switch_path;   /* reaches the power switches */
-    bool blind;         /* an inspection does not come to its end */
+    uint8_t blind;      /* enum sim_blind */
     struct sim_agent agents[SIM_NODES];
     uint8_t network;     /* enum hf_network: of its public one; 0 = whole */
     uint64_t network_us; /* since */
@@ -178,6 +188,7 @@ struct sim_node {
     uint64_t boot_us, mono_base_ms;
     int64_t wall_shift_ms;
     uint64_t wall_set_us; /* when somebody set it */
+    uint64_t decided_us;  /* when it sent its last decision */
     int32_t drift_ppm;
     struct hf_core *core;
     struct sim_journal journal;
@@ -196,9 +207,10 @@ struct sim_node {
     uint64_t reload_by_us; /* then at the latest it asks all to read theirs again, 0 = it has */
     bool told_quorate;     /* what votequorum said last */
     uint64_t view, view_incarnations[SIM_NODES];
-    uint64_t ring_seq;    /* highest it knows; on its disk */
-    uint64_t unfed_us;    /* watchdog not fed since, 0 = fed */
-    uint64_t unserved_us; /* for I7: no quorum since */
+    uint64_t ring_seq;                 /* highest it knows; on its disk */
+    uint64_t unfed_us;                 /* watchdog not fed since, 0 = fed */
+    uint64_t promised_ms, promised_us; /* hf_core_promise_ms, by its clock and the world's */
+    uint64_t unserved_us;              /* for I7: no quorum since */
     struct sim_real real[SIM_INSTANCES];
     uint64_t engines, addresses; /* instances of real[] that have one here */
     uint64_t beats, heirs;       /* and that may have such a stream */
@@ -215,6 +227,7 @@ struct sim_node {
 
 struct sim_pending {
     bool used, effect_done, answered, late, cancelled;
+    bool glimpse; /* an inspection whose first answer is still to come */
     uint8_t node, step, status;
     uint16_t instance;
     uint32_t generation, found, mounts;
@@ -553,6 +566,17 @@ bool sim_path_works(const struct sim_world *world, uint8_t n);
 bool sim_path_hangs(const struct sim_world *world, uint8_t node);
 /* How long such a step is held up now. */
 uint64_t sim_path_delay(const struct sim_world *world, uint8_t node, uint8_t step);
+uint64_t sim_path_wait(const struct sim_world *world, uint8_t node); /* of any command, from now */
+
+/* inspect.c. Begin: returns how long it waits for the disks. */
+bool sim_blind_hangs(const struct sim_world *world, const struct sim_pending *pending);
+uint64_t sim_inspect_begin(struct sim_world *world, struct sim_pending *pending, uint32_t slot);
+void sim_inspect_kernel(const struct sim_world *world, const struct sim_pending *pending,
+                        struct hf_event_step *step);
+void sim_inspect_disks(const struct sim_world *world, const struct sim_pending *pending,
+                       struct hf_event_step *step);
+/* driver.c: a mount that was given up is still in the hands of the kernel. */
+bool sim_mounts_late(const struct sim_world *world, uint8_t node, uint16_t instance);
 
 #include "check.h"
 

@@ -24,7 +24,10 @@
     X(HASH_WRONG, 500, "the hash is not that of the state")                                        \
     X(APPLIED_DIFFERENTLY, 500, "members apply a change differently")                              \
     X(HALF_SNAPSHOT, 200, "a joiner gets half a snapshot")                                         \
-    X(UNSEEN_HAS_NO_DUTY, 1000, "what could not be inspected need not stop without quorum")        \
+    X(UNSEEN_HAS_NO_DUTY, 0, "what could not be inspected need not stop without quorum")           \
+    X(UNSEEN_WAITED_FOR, 0, "with quorum an inspection is waited for without end")                 \
+    X(UNSEEN_FEEDS_WATCHDOG, 0, "what could not be inspected does not count for the watchdog")     \
+    X(RESTART_PUTS_OFF, 0, "each new daemon has the whole time to stop anew")                      \
     X(DOUBT_IGNORED, 0, "a step in doubt is taken for one that did nothing")                       \
     X(ADDRESS_LEFT, 100, "the address is not removed")                                             \
     X(ANSWER_BEFORE_DURABLE, 3000,                                                                 \

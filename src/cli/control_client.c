@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/encoding.h"
 
 #define DEFAULT_SOCKET "/run/holdfast/control.sock"
 #define REPLY_MAX (64u << 20)
@@ -52,6 +54,19 @@ static int unreachable(struct client *client, const char *path, int cause)
     return HF_CLIENT_UNREACHABLE;
 }
 
+/* The daemon learns from the name of this end for whom root asks (docs/CONTROL.md). */
+static void name_caller(int fd)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    const char *caller = geteuid() == 0 ? getenv("SUDO_USER") : NULL;
+    if (!caller || !caller[0])
+        return;
+    int length = snprintf(address.sun_path + 1, sizeof(address.sun_path) - 1,
+                          "holdfast-for %d %.64s", (int)getpid(), caller);
+    (void)bind(fd, (struct sockaddr *)&address,
+               (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)length));
+}
+
 static int open_socket(struct client *client)
 {
     const char *path = socket_path();
@@ -62,6 +77,7 @@ static int open_socket(struct client *client)
     client->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (client->fd < 0)
         return -errno;
+    name_caller(client->fd);
     if (client->until_ms != FOR_EVER) { /* bounds connect: it waits while others fill the backlog */
         int left = hf_left_ms(client->until_ms);
         struct timeval wait = {.tv_sec = left / 1000,
@@ -162,6 +178,7 @@ static int next_line(struct client *client, json_t **ret)
             return r;
     }
     size_t length = (size_t)(end - client->buffer);
+    hf_encoding_clean_json(client->buffer, length); /* other nodes have said some of it */
     *ret = json_loadb(client->buffer, length, 0, NULL);
     client->length -= length + 1;
     memmove(client->buffer, end + 1, client->length);

@@ -10,7 +10,7 @@
     X(REFUSED, 1, "refused or failed; the message says why")                                       \
     X(USAGE, 2, "the command line is wrong")                                                       \
     X(UNREACHABLE, 3, "holdfastd does not answer on this node")                                    \
-    X(NOT_PERMITTED, 4, "this user may not: not root, not in the group holdfast")                  \
+    X(NOT_PERMITTED, 4, "this user may not: it takes another role")                                \
     X(NO_QUORUM, 5, "no quorum, or too few nodes, to decide it")                                   \
     X(TIMED_OUT, 6, "it did not end in the time given; it may still go on")                        \
     X(FILE, 7, "the file has errors or cannot be read; nothing was changed")                       \

@@ -16,7 +16,7 @@ subdir('endpoint')
 subdir('drill')
 subdir('verbs')
 
-cli_dependencies = [core, config, plan, group_conf, join_common, replay, words, validate, importer, driver, pq]
+cli_dependencies = [core, config, plan, group_conf, join_common, replay, words, validate, importer, driver, roles, pq]
 cli_lib = static_library('holdfast-cli', cli_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: cli_dependencies)
 cli = declare_dependency(link_with: cli_lib, dependencies: [cli_dependencies, blkid])
@@ -57,6 +57,8 @@ cli_verbs_sources = files(
   'show/why.c',
   'verbs.c',
   'verbs/apply.c',
+  'verbs/key.c',
+  'verbs/roles.c',
   'verbs/apply_text.c',
   'verbs/confirm_fenced.c',
   'verbs/demand.c',

@@ -36,6 +36,7 @@ static const struct option all_options[] = {
     {"per", required_argument, NULL, HF_OPTION_PER},
     {"answers", required_argument, NULL, HF_OPTION_ANSWERS},
     {"override-survive", no_argument, NULL, HF_OPTION_OVERRIDE},
+    {"public", no_argument, NULL, HF_OPTION_PUBLIC},
     {"storage", no_argument, NULL, HF_OPTION_STORAGE},
     {"check", no_argument, NULL, HF_OPTION_CHECK},
     {"power", required_argument, NULL, HF_OPTION_POWER},
@@ -63,6 +64,7 @@ static void take_flag(unsigned option, struct hf_options *ret)
     ret->dry_run |= option == HF_OPTION_DRY_RUN;
     ret->yes |= option == HF_OPTION_YES;
     ret->override |= option == HF_OPTION_OVERRIDE;
+    ret->also_public |= option == HF_OPTION_PUBLIC;
     ret->storage |= option == HF_OPTION_STORAGE;
     ret->check |= option == HF_OPTION_CHECK;
     ret->mermaid |= option == HF_OPTION_MERMAID;

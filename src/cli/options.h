@@ -37,6 +37,7 @@ enum hf_option {
     HF_OPTION_ANSWERS = 67108864,
     HF_OPTION_CHECK = 134217728,
     HF_OPTION_POWER = 268435456,
+    HF_OPTION_PUBLIC = 536870912,
     HF_OPTION_WAITING = HF_OPTION_FORCE | HF_OPTION_NO_WAIT | HF_OPTION_TIMEOUT,
     HF_OPTION_ADMITTED = HF_OPTION_YES | HF_OPTION_OVERRIDE /* what cli/plan/admit.h looks at */
 };
@@ -48,6 +49,7 @@ struct hf_options {
     bool json, watch, force, no_wait, dry_run, yes, mermaid, all, list;
     bool env, libpq, jdbc, odbc;
     bool override;        /* --override-survive */
+    bool also_public;     /* --public */
     bool storage;         /* --storage */
     bool check;           /* --check */
     int timeout_s;        /* 120 */

@@ -84,6 +84,8 @@ json_t *hf_read_json(const char *name, size_t flags, json_error_t *error)
     if (file)
         (void)fclose(file);
     bool good = text && hf_encoding_to_utf8(&text, &length) == 0;
+    if (good)
+        hf_encoding_clean_json(text, length);
     /* What cannot be read is told by jansson. */
     json_t *json =
         good ? json_loadb(text, length, flags, error) : json_load_file(name, flags, error);

@@ -25,6 +25,10 @@
     {                                                                                              \
         "--force", "-f", NULL, "also while fewer than a majority of the configured nodes are up"   \
     }
+#define ALSO_PUBLIC                                                                                \
+    {                                                                                              \
+        "--public", NULL, NULL, "the new node may also come over the public network"               \
+    }
 #define ONLY_INSTANCE                                                                              \
     {                                                                                              \
         "--instance", NULL, "INSTANCE", "only what concerns this instance"                         \
@@ -216,24 +220,31 @@ static const struct hf_verb verbs[] = {
                         {"--private-subnet", NULL, "NET", "likewise"}),
      .run = verb_init},
     {.name = "node",
-     .arguments = "add NAME [--ttl S] [--json] | remove NAME [OPTIONS]",
+     .arguments = "add NAME [OPTIONS] | remove NAME [OPTIONS]",
      .summary = "let a new node join under this name, or take one out of the cluster for good",
      .options = OPTIONS(
          {"add", NULL, NULL,
           "the new node, or one in place of a node that is down: a token, and the command to run "
           "there"},
-         {"--ttl", NULL, "S", "the token is good for S seconds (600, at most 86400)"},
+         {"--ttl", NULL, "S", "the token is good for S seconds (600, at most 86400)"}, ALSO_PUBLIC,
          {"remove", NULL, NULL, "a node that runs nothing any more, or is dead"},
          {"--force", "-f", NULL, "also while another node is down, which then does not hear of it"},
          ADMITTED, {"--timeout", NULL, "S", "wait at most S seconds (120)"}, JSON_ANSWER),
      .words = {"add|remove", "NODE"},
      .run = verb_node},
     {.name = "token",
-     .arguments = "[--ttl S] [--json]",
+     .arguments = "[--ttl S] [--public] [--json]",
      .summary = "make a token that lets one new node join",
      .options = OPTIONS({"--ttl", NULL, "S", "it is good for S seconds (600, at most 86400)"},
-                        JSON_ANSWER),
+                        ALSO_PUBLIC, JSON_ANSWER),
      .run = verb_token},
+    {.name = "key",
+     .arguments = "renew [--json]",
+     .summary = "give the cluster a new key, so that a removed or stolen node's is worth nothing",
+     .options = OPTIONS({"renew", NULL, NULL, "all nodes must be up; nothing is interrupted"},
+                        JSON_ANSWER),
+     .words = {"renew"},
+     .run = verb_key},
     {.name = "join",
      .arguments = "--node NAME --public ADDRESS --private ADDRESS [OPTIONS] < TOKEN",
      .summary = "join this node to a cluster, with a token from holdfast token",
@@ -284,17 +295,19 @@ static const struct hf_verb verbs[] = {
      .words = {"FILE"},
      .run = verb_replay},
     {.name = "inspect",
-     .arguments = "lifecycle [--mermaid] | facts [FILE] | names [instances|nodes]",
-     .summary = "print the table of an instance's life, the facts of this node, or names",
+     .arguments = "lifecycle [--mermaid] | facts [FILE] | roles | names [instances|nodes]",
+     .summary =
+         "print the table of an instance's life, the facts of this node, its roles, or names",
      .options = OPTIONS(
          {"lifecycle", NULL, NULL, "the table of an instance's life"},
          {"--mermaid", NULL, NULL, "with lifecycle: as a diagram for Mermaid"},
          {"facts", NULL, NULL, "facts of this node as JSON, for validate --facts; as root"},
          {"FILE", NULL, NULL, "with facts: the cluster.yaml that says whom and what to look for"},
+         {"roles", NULL, NULL, "who may do what on this node, and faults in /etc/holdfast/roles"},
          {"names", NULL, NULL,
           "names of the cluster's instances and nodes, one a line; for the completion of a shell: "
           "without an answer within half a second there are none, and no word about it"}),
-     .words = {"lifecycle|facts|names", "FILE|instances|nodes"},
+     .words = {"lifecycle|facts|roles|names", "FILE|instances|nodes"},
      .run = verb_inspect},
     {.name = "validate",
      .arguments = "[FILE] [--facts FILE]... [--storage [--instance NAME]] [--only LIST] [--list] "

@@ -372,6 +372,9 @@ void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf
         .phase = (enum hf_phase)local->phase,
         .generation = local->generation,
         .inspected = local->inspected,
+        .glimpsed = local->glimpsed,
+        .unseen = local->unseen,
+        .asked_ms = local->asked_ms - core->behind_ms,
         .acquired = local->acquired,
         .mounted = local->mounted,
         .address_up = local->address_up,
@@ -380,15 +383,33 @@ void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf
     };
 }
 
-bool hf_core_may_feed_watchdog(const struct hf_core *core, uint64_t now_ms)
+uint64_t hf_core_promise_ms(const struct hf_core *core, uint64_t now_ms)
 {
+    bool part = hf_has_quorum(core) && core->synced_self;
+    return part ? now_ms + core->state.spec.cluster.quorum_loss_stop_ms : 0;
+}
+
+/* What was not looked at yet counts. */
+static bool may_serve(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_local *local = &core->local[i];
+    bool writes = local->mounted && (local->acquired || !hf_spec_reserves(&core->state.spec, i));
+    bool unknown = core->state.spec.instances[i].name[0] && !local->inspected;
+    if ((unknown || local->unseen) && HF_PLANTED(UNSEEN_FEEDS_WATCHDOG))
+        return false;
+    return unknown || local->engine_up || local->address_up || writes;
+}
+
+bool hf_core_may_feed_watchdog(const struct hf_core *core, uint64_t now_ms, uint64_t promised_ms)
+{
+    bool owed = promised_ms && now_ms > promised_ms && core->quorum_lost_ms && !core->running &&
+                !HF_PLANTED(RESTART_PUTS_OFF);
     now_ms += core->behind_ms;
-    for (unsigned i = 0; i < core->state.instance_end; i++) {
+    uint64_t duty_ms = core->quorum_lost_ms + core->state.spec.cluster.quorum_loss_stop_ms;
+    for (uint16_t i = 0; i < core->state.instance_end; i++) {
         const struct hf_local *local = &core->local[i];
-        bool writes = local->mounted &&
-                      (local->acquired || !hf_spec_reserves(&core->state.spec, (uint16_t)i));
-        bool serves = local->engine_up || local->address_up || writes;
-        if (serves && local->stop_by_ms && now_ms > local->stop_by_ms)
+        uint64_t by_ms = !local->inspected && core->quorum_lost_ms ? duty_ms : local->stop_by_ms;
+        if ((owed || (by_ms && now_ms > by_ms)) && may_serve(core, i))
             return false;
     }
     return true;

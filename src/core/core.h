@@ -105,16 +105,24 @@ enum hf_core_condition hf_core_condition(const struct hf_core *core);
 struct hf_local_view {
     enum hf_phase phase;
     uint32_t generation;
-    bool inspected; /* false: not yet known after the start of the daemon */
+    bool inspected;    /* false: not yet known after the start of the daemon */
+    bool glimpsed;     /* before that: only the disks have not answered */
+    bool unseen;       /* it never was known: all is taken to be here, and is being removed */
+    uint64_t asked_ms; /* when the daemon began to look */
     bool acquired, mounted, address_up, engine_up;
     bool unclean; /* something could not be removed yet */
 };
 
 void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf_local_view *ret);
 
+/* What a member promises with each feeding of the watchdog: to be a member still at that time, or
+ * to serve nothing. It outlives the daemon. 0: this node is no member now. */
+uint64_t hf_core_promise_ms(const struct hf_core *core, uint64_t now_ms);
+
 /* Whether this node keeps its promises (what must be stopped is stopped in time). While it is false
- * the daemon must not feed the watchdog. */
-bool hf_core_may_feed_watchdog(const struct hf_core *core, uint64_t now_ms);
+ * the daemon must not feed the watchdog. promised_ms: the last promise of a daemon before this one,
+ * since the computer started; 0 = none. */
+bool hf_core_may_feed_watchdog(const struct hf_core *core, uint64_t now_ms, uint64_t promised_ms);
 
 /* What this node has of the public network, over which clients come. More is better; what is not
  * known is no better than anything. */

@@ -179,6 +179,13 @@ static void owner_up(const struct hf_case *v)
         cleared(v, report, &reason);
         return;
     }
+    if (report && report->flags & HF_REPORT_RELEASED) { /* it stops of itself, and cannot */
+        struct hf_reason reason = hf_reason_node(HF_REASON_STOP_STUCK, v->state->owner);
+        if (!hf_spec_reserves(&v->core->state.spec, v->i))
+            reason.code = HF_REASON_STOPPED_ON_OWNER;
+        hf_case_stop(v, &reason, HF_NODE_NONE, 0);
+        return;
+    }
     if (hf_case_make_room(v) || !current)
         return;
     progress(v, report);

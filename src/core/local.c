@@ -24,8 +24,6 @@
 #define UNREACHED_STOP_MS 4000u /* for stopping what no client reaches, at most */
 #define ACQUIRE_MS 10000u
 #define ADDRESS_MS 5000u
-#define INSPECT_MS 10000u
-#define UNSEEN_MS 1000u /* an inspection takes less where it can come to its end */
 
 enum want {
     WANT_HOLD, /* leave it as it is */
@@ -116,7 +114,7 @@ void hf_local_fail(struct hf_core *core, uint16_t i, uint8_t status, const char 
     hf_local_move(core, i, HF_FAIL);
 }
 
-static uint64_t duty_starts(const struct hf_core *core)
+uint64_t hf_local_duty_starts(const struct hf_core *core)
 {
     return core->quorum_lost_ms + core->state.spec.cluster.quorum_loss_stop_ms / 2;
 }
@@ -126,8 +124,8 @@ static bool duty_to_stop(struct hf_core *core, struct hf_local *local)
     uint32_t limit = core->state.spec.cluster.quorum_loss_stop_ms;
     if (!core->quorum_lost_ms || !hf_local_holds(local) || HF_PLANTED(SERVE_WITHOUT_QUORUM))
         return false;
-    if (core->now_ms < duty_starts(core)) {
-        hf_wake_at(core, duty_starts(core));
+    if (core->now_ms < hf_local_duty_starts(core)) {
+        hf_wake_at(core, hf_local_duty_starts(core));
         return false;
     }
     local->stop_by_ms = core->quorum_lost_ms + limit;
@@ -343,6 +341,9 @@ static void run(struct hf_core *core, uint16_t i)
 static uint32_t stop_budget(const struct hf_core *core, uint16_t i)
 {
     uint32_t budget_ms = core->state.spec.instances[i].stop_timeout_ms;
+    uint32_t promised_ms = core->state.spec.cluster.quorum_loss_stop_ms;
+    if (core->local[i].unseen && budget_ms > promised_ms)
+        return promised_ms;
     bool unreached = core->state.instances[i].reason.code == HF_REASON_NETWORK_LOST;
     return unreached && budget_ms > UNREACHED_STOP_MS ? UNREACHED_STOP_MS : budget_ms;
 }
@@ -391,41 +392,6 @@ static void run_to(struct hf_core *core, uint16_t i, enum want want)
     hf_local_handover(core, i);
 }
 
-/* Whatever could not be looked at by then may run, since before this daemon was started: it is
- * taken for all there, and has to stop as if it were. */
-static bool taken_for_running(struct hf_core *core, struct hf_local *local)
-{
-    uint64_t at = duty_starts(core), asked = local->main.since_ms;
-    if (!core->quorum_lost_ms || !asked || HF_PLANTED(UNSEEN_HAS_NO_DUTY))
-        return false;
-    if (at < asked + UNSEEN_MS)
-        at = asked + UNSEEN_MS;
-    if (core->now_ms < at) {
-        hf_wake_at(core, at);
-        return false;
-    }
-    hf_emit_cancel(core, &local->main.id);
-    local->inspected = local->report = true;
-    local->acquired = local->mounted = local->address_up = local->engine_up = true;
-    local->companions_up = true;
-    return true;
-}
-
-/* After its start the daemon first looks what of an instance is here. */
-static bool inspected(struct hf_core *core, uint16_t i)
-{
-    struct hf_local *local = &core->local[i];
-    if (local->inspected || taken_for_running(core, local))
-        return true;
-    if (local->retry_ms > core->now_ms) {
-        hf_wake_at(core, local->retry_ms);
-        return false;
-    }
-    if (!local->main.id)
-        hf_local_submit(core, i, &local->main, HF_STEP_INSPECT, INSPECT_MS);
-    return false;
-}
-
 void hf_local_run(struct hf_core *core)
 {
     for (uint16_t i = 0; i < core->state.instance_end; i++) {
@@ -440,7 +406,7 @@ void hf_local_run(struct hf_core *core)
             hf_wake_at(core, core->now_ms);
             return;
         }
-        if (!inspected(core, i))
+        if (!hf_local_inspected(core, i))
             continue;
         run_to(core, i, want_of(core, i));
         hf_heir_watch(core, i);
@@ -471,7 +437,7 @@ void hf_local_back(struct hf_core *core)
     for (uint16_t i = 0; i < core->state.instance_end; i++) {
         struct hf_local *local = &core->local[i];
         bool waits = local->phase == HF_OFFLINE || local->phase == HF_ACQUIRING;
-        if (!waits || hf_local_holds_disk(local) || core->now_ms < duty_starts(core))
+        if (!waits || hf_local_holds_disk(local) || core->now_ms < hf_local_duty_starts(core))
             continue;
         local->early.generation = 0;
         uint64_t until = local->ordered_ms + core->state.spec.cluster.quorum_loss_stop_ms / 2;

@@ -37,6 +37,14 @@ bool hf_local_holds_disk(const struct hf_local *local);
 /* Of any instance; what was not inspected yet counts. */
 bool hf_local_may_hold(const struct hf_core *core);
 
+/* When what runs here begins to stop for want of quorum. */
+uint64_t hf_local_duty_starts(const struct hf_core *core);
+
+/* local_inspect.c */
+/* Whether it is known what of it is here, or has been taken for known; if not, it is asked. */
+bool hf_local_inspected(struct hf_core *core, uint16_t instance);
+void hf_local_found(struct hf_core *core, uint16_t instance, const struct hf_event_step *step);
+
 /* local_steps.c */
 void hf_local_step_event(struct hf_core *core, const struct hf_event_step *step);
 void hf_local_exited(struct hf_core *core, uint16_t instance, uint32_t generation);

@@ -268,5 +268,7 @@ void hf_local_tilted(struct hf_core *core)
         local->engine_sick.since_ms = local->disk_sick.since_ms = core->now_ms;
         if (local->slow_since_ms)
             local->slow_since_ms = core->now_ms;
+        if (local->asked_ms && !local->inspected)
+            local->patient_ms = core->now_ms;
     }
 }

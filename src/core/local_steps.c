@@ -31,51 +31,6 @@ static bool in_doubt(uint8_t status)
     return !HF_PLANTED(DOUBT_IGNORED) && (status == HF_STEP_TIMEOUT || status == HF_STEP_FAILED);
 }
 
-static void adopt_or_not(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
-{
-    struct hf_local *local = &core->local[i];
-    const struct hf_instance_state *state = &core->state.instances[i];
-    const struct hf_instance_spec *spec = &core->state.spec.instances[i];
-    bool reserves = hf_spec_reserves(&core->state.spec, i);
-    HF_ASSERT(!local->inspected && local->phase == HF_OFFLINE);
-    if (step->status != HF_STEP_OK) {
-        local->retry_ms = core->now_ms + HF_CLEAN_RETRY_MS;
-        local->report |= !local->doubt;
-        local->doubt = true;
-        return;
-    }
-    local->inspected = true;
-    local->retry_ms = 0;
-    local->report = true;
-    local->acquired = step->generation || step->key_held;
-    local->mounted = step->mounted;
-    local->address_up = step->address_up;
-    local->engine_up = step->engine_running;
-    local->generation = step->generation;
-    local->companions_up = step->companions_up;
-    if (reserves && !step->generation && (step->mounted || step->engine_running)) {
-        local->fenced = true; /* somebody took the disk while no daemon was here to see it */
-        local->status = HF_STEP_KEY_LOST;
-        local->stop_by_ms = core->now_ms + core->state.spec.cluster.quorum_loss_stop_ms;
-        return;
-    }
-    /* Also what is not adopted, and stops only when somebody says so, ends when its key is gone. */
-    if (local->mounted || local->engine_up)
-        hf_local_watch(core, i);
-    bool whole = step->engine_running && (step->mounted || !spec->disk_count) &&
-                 (step->key_held || !reserves) && (step->address_up || !spec->address[0]);
-    if (!whole || state->owner != core->config.node || state->goal != HF_GOAL_RUN)
-        return;
-    if (reserves && step->generation != state->generation)
-        return;
-    HF_ASSERT(!reserves || local->acquired); /* I7: what is adopted has its key */
-    local->generation = local->ordered = state->generation;
-    local->attempt = state->attempt;
-    local->done = HF_DONE_ALL;
-    hf_local_move(core, i, HF_ADOPT);
-    hf_local_watch(core, i);
-}
-
 static void acquired(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
 {
     struct hf_local *local = &core->local[i];
@@ -95,6 +50,8 @@ static void acquired(struct hf_core *core, uint16_t i, const struct hf_event_ste
         return;
     }
     local->acquired = in_doubt(step->status);
+    if (step->status == HF_STEP_BUSY && local->mount_late) /* it came after its unmount */
+        local->mounted = true;
     local->found_generation = step->generation;
     hf_local_fail(core, i, step->status, step->text);
 }
@@ -105,6 +62,8 @@ static void mounted(struct hf_core *core, uint16_t i, const struct hf_event_step
     local->timings[HF_TIMING_MOUNT] = step->took_ms;
     HF_ASSERT(local->mounted);                /* as it was noted when it was asked for */
     HF_ASSERT(local->done & HF_DONE_ACQUIRE); /* I8 */
+    local->mount_late =
+        step->status == HF_STEP_TIMEOUT || (local->mount_late && step->status != HF_STEP_OK);
     if (step->status == HF_STEP_OK) {
         local->done |= HF_DONE_MOUNT;
         return;
@@ -181,7 +140,7 @@ static void main_ended(struct hf_core *core, uint16_t i, const struct hf_event_s
     core->local[i].main.id = 0;
     switch (kind) {
     case HF_STEP_INSPECT:
-        adopt_or_not(core, i, step);
+        hf_local_found(core, i, step);
         return;
     case HF_STEP_ACQUIRE:
         acquired(core, i, step);
@@ -273,6 +232,8 @@ void hf_local_step_event(struct hf_core *core, const struct hf_event_step *step)
     if (step->id == local->main.id) {
         if (!step->more)
             main_ended(core, i, step);
+        else if (local->main.step == HF_STEP_INSPECT)
+            hf_local_found(core, i, step);
     } else if (step->id == local->side.id) {
         side_ended(core, i, step);
     } else if (step->id == local->watch_id) {

@@ -96,7 +96,7 @@ static void stop_end(struct hf_core *core, uint16_t i, bool keep_address)
     hf_emit_cancel(core, &local->watch_id);
     if (core->wall_ms > local->event_wall_ms)
         local->timings[HF_TIMING_STOP] = (uint32_t)(core->wall_ms - local->event_wall_ms);
-    local->fenced = local->unclean = local->kill = false;
+    local->fenced = local->unclean = local->kill = local->unseen = false;
     local->stop_by_ms = 0;
     local->done = 0;
     local->handover_ms = keep_address ? core->now_ms + HANDOVER_MS : 0;

@@ -36,6 +36,7 @@ core_sources = files(
   'local.c',
   'local_companion.c',
   'local_health.c',
+  'local_inspect.c',
   'local_size.c',
   'local_steps.c',
   'local_stop.c',

@@ -107,13 +107,15 @@ static uint32_t report_flags(const struct hf_local *local)
     return flags;
 }
 
-/* An owner that was told to run it before its daemon started says "offline" for that generation. */
+/* An owner that was told to run it before its daemon started says for that generation that it is
+ * offline, or cannot be removed. */
 static uint32_t report_generation(const struct hf_core *core, uint16_t i)
 {
     const struct hf_local *local = &core->local[i];
     const struct hf_instance_state *state = &core->state.instances[i];
     bool idle = local->phase == HF_OFFLINE && !hf_local_holds(local);
-    if (idle && state->owner == core->config.node && local->ordered != state->generation)
+    bool stuck = local->unclean && !local->acquired;
+    if ((idle || stuck) && state->owner == core->config.node && local->ordered != state->generation)
         return state->generation;
     return local->generation;
 }

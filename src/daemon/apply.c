@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/pages.h"
+#include "base/secret.h"
 #include "base/strbuf.h"
 #include "config/config.h"
 #include "daemon/fence_files.h"
@@ -98,11 +99,27 @@ static json_t *parse(const struct hf_state *state, const struct hf_control_reque
     return answer;
 }
 
+/* A file that was exported by somebody who may not see secrets. */
+static json_t *find_hidden(const struct hf_spec *spec)
+{
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        if (strstr(spec->instances[i].engine.settings, "= " HF_SECRET_HIDDEN "\n"))
+            return hf_control_errorf(
+                "bad-file", NULL,
+                "instance %s: a secret in engine.settings is " HF_SECRET_HIDDEN
+                ".\n  Write its value there, or begin with your own `holdfast export`.",
+                spec->instances[i].name);
+    }
+    return NULL;
+}
+
 json_t *hf_apply_prepare(const struct hf_state *state, const struct hf_control_request *request,
                          struct hf_apply *ret)
 {
     *ret = (struct hf_apply){0};
     json_t *answer = parse(state, request, ret);
+    if (!answer)
+        answer = find_hidden(ret->spec);
     if (!answer)
         answer = hf_fence_files_refuse(ret->spec);
     if (!answer)

@@ -302,7 +302,19 @@ void hf_asked_sign(const struct hf_asked *asked, json_t *history)
     json_decref(stopped);
 }
 
-/* ---- Addresses ---- */
+/* ---- What no decision did ---- */
+
+void hf_asked_deed(struct hf_asked *asked, const char *deed, const char *instance, const char *by)
+{
+    struct hf_journal_asked row = {.index = hf_core_state(asked->daemon->core)->index,
+                                   .wall_ms = hf_wall_ms()};
+    (void)snprintf(row.code, sizeof(row.code), "%s", deed);
+    (void)snprintf(row.by, sizeof(row.by), "%s %.63s", instance[0] ? instance : "-", by);
+    json_t *list = json_pack("[o]", row_json(&row));
+    keep_all(asked, list);
+    tell(asked, list);
+    json_decref(list);
+}
 
 void hf_asked_address(struct hf_asked *asked, uint16_t instance)
 {
@@ -327,7 +339,7 @@ void hf_asked_address(struct hf_asked *asked, uint16_t instance)
     json_decref(list);
 }
 
-void hf_asked_add_addresses(const struct hf_asked *asked, json_t *history,
+void hf_asked_add_undecided(const struct hf_asked *asked, json_t *history,
                             const struct hf_control_request *request)
 {
     size_t i = 0;
@@ -336,6 +348,8 @@ void hf_asked_add_addresses(const struct hf_asked *asked, json_t *history,
     {
         if (is_address(one))
             hf_history_add_address(history, one, request->instance, request->count);
+        else
+            hf_history_add_deed(history, one, request->instance, request->count);
     }
 }
 

@@ -31,9 +31,12 @@ void hf_asked_tell(struct hf_asked *asked, const struct hf_history_record *recor
 /* An address of instance was gone from this node, and was put back: history has that, too, though
  * no decision did it. */
 void hf_asked_address(struct hf_asked *asked, uint16_t instance);
+/* So has what somebody did that changes nothing in the state. deed: HF_DEED_* (words/history.h);
+ * instance, by: "" = none. */
+void hf_asked_deed(struct hf_asked *asked, const char *deed, const char *instance, const char *by);
 /* Adds these to the answer to that request. */
 struct hf_control_request;
-void hf_asked_add_addresses(const struct hf_asked *asked, json_t *history,
+void hf_asked_add_undecided(const struct hf_asked *asked, json_t *history,
                             const struct hf_control_request *request);
 
 /* To the newest stop of instance, decided later than after: that it would not start again, which

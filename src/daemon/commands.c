@@ -223,29 +223,13 @@ static void command_apply(struct hf_daemon *daemon, uint64_t connection,
     hf_apply_release(&apply);
 }
 
-static void answer_token(struct hf_daemon *daemon, uint64_t connection,
-                         const struct hf_control_request *request)
+static void command_trial(struct hf_daemon *daemon, uint64_t connection, const char *instance)
 {
-    const struct hf_node_spec *self =
-        &hf_core_state(daemon->core)->spec.nodes[hf_core_self(daemon->core)];
-    const char *addresses[] = {self->private_address, self->public_address};
-    struct hf_strbuf HF_STRBUF_CLEANUP token;
-    struct hf_error error = {""};
-    hf_strbuf_init(&token);
-    if (!self->name[0]) {
-        answer(daemon, connection,
-               hf_control_error("not-synced", "this node is not yet a member of a cluster",
-                                "`holdfast status` shows what it waits for"));
+    if (find_instance(daemon, connection, instance) == HF_INSTANCE_NONE)
         return;
-    }
-    int rc = hf_join_server_token(daemon->join, request->ttl_s, addresses, 2, HF_JOIN_PORT, &token,
-                                  &error);
-    json_t *message = rc < 0 ? hf_control_error("token", error.text, NULL)
-                             : hf_control_ok(json_pack("{s:s, s:i}", "token", token.data, "ttl_s",
-                                                       (int)request->ttl_s));
-    if (token.length)
-        explicit_bzero(token.data, token.length);
-    answer(daemon, connection, message);
+    hf_asked_deed(daemon->asked, HF_DEED_TRIAL, instance,
+                  hf_control_user(daemon->control, connection));
+    hf_gather_try(daemon->gather, connection, daemon->members, instance);
 }
 
 static void answer_history(struct hf_daemon *daemon, uint64_t connection,
@@ -257,7 +241,7 @@ static void answer_history(struct hf_daemon *daemon, uint64_t connection,
         return;
     json_t *history = hf_history_json(hf_core_state(daemon->core), i, request->count);
     hf_asked_sign(daemon->asked, history);
-    hf_asked_add_addresses(daemon->asked, history, request);
+    hf_asked_add_undecided(daemon->asked, history, request);
     answer(daemon, connection, hf_control_ok(history));
 }
 
@@ -276,11 +260,24 @@ static void answer_status(struct hf_daemon *daemon, uint64_t connection)
 {
     struct hf_status_input input;
     hf_daemon_status_input(daemon, &input);
-    answer(daemon, connection, hf_status_reply(&input));
+    json_t *reply = hf_status_reply(&input), *status = json_object_get(reply, "data");
+    hf_permit_status(daemon, connection, status);
+    hf_renew_warn(daemon->renew, json_object_get(status, "warnings"));
+    answer(daemon, connection, reply);
 }
 
+/* Those who look on leave room for those who act. */
 static void subscribe(struct hf_daemon *daemon, uint64_t connection)
 {
+    unsigned count = 0;
+    for (unsigned c = 0; c < HF_DAEMON_COMMANDS_MAX; c++)
+        count += daemon->commands[c].subscribed;
+    if (count >= HF_DAEMON_COMMANDS_MAX * 3 / 4) {
+        answer(daemon, connection,
+               hf_control_error("busy", "too many follow this node's events already",
+                                "End some 'holdfast status --watch'."));
+        return;
+    }
     struct hf_command *command = new_command(daemon, connection);
     if (!command)
         return;
@@ -310,6 +307,7 @@ static void carry_out(struct hf_daemon *daemon, uint64_t connection, const json_
     }
     if (!rehearsed && hf_rehearse_first(daemon->rehearse, connection, json, &request))
         return;
+    bool hide = hf_control_role(daemon->control, connection) != HF_ROLE_ADMINISTER;
     if (request.override_survive)
         log_override(hf_control_user(daemon->control, connection), &request);
     switch (request.verb) {
@@ -330,13 +328,14 @@ static void carry_out(struct hf_daemon *daemon, uint64_t connection, const json_
         return;
     case HF_CONTROL_EXPORT:
         answer(daemon, connection,
-               hf_export_answer(hf_core_state(daemon->core), &request, hf_core_self(daemon->core)));
+               hf_export_answer(hf_core_state(daemon->core), &request, hf_core_self(daemon->core),
+                                hide));
         return;
     case HF_CONTROL_APPLY:
         command_apply(daemon, connection, &request);
         return;
     case HF_CONTROL_TOKEN:
-        answer_token(daemon, connection, &request);
+        hf_command_token(daemon, connection, &request);
         return;
     case HF_CONTROL_MOVE:
         command_on_instance(daemon, connection, &request, HF_VERB_MOVE);
@@ -363,11 +362,14 @@ static void carry_out(struct hf_daemon *daemon, uint64_t connection, const json_
         hf_gather_ask(daemon->gather, connection, daemon->members, request.text);
         return;
     case HF_CONTROL_TRIAL:
-        if (find_instance(daemon, connection, request.instance) != HF_INSTANCE_NONE)
-            hf_gather_try(daemon->gather, connection, daemon->members, request.instance);
+        command_trial(daemon, connection, request.instance);
+        return;
+    case HF_CONTROL_RENEW_KEY:
+        hf_renew_begin(daemon->renew, connection);
         return;
     case HF_CONTROL_VERSIONS:
-        answer(daemon, connection, hf_versions_answer(hf_core_state(daemon->core), request.count));
+        answer(daemon, connection,
+               hf_versions_answer(hf_core_state(daemon->core), request.count, hide));
         return;
     case HF_CONTROL_VERBS:
         break;
@@ -378,7 +380,14 @@ static void carry_out(struct hf_daemon *daemon, uint64_t connection, const json_
 void hf_daemon_control(void *user, uint64_t connection, const json_t *json)
 {
     struct hf_daemon *daemon = user;
-    if (!hf_afresh_first(daemon->afresh, connection, json))
+    struct hf_control_request request;
+    struct hf_error error;
+    json_t *refused = hf_control_parse(json, &request, &error) < 0
+                          ? hf_control_error("bad-request", error.text, NULL)
+                          : hf_permit_refuse(daemon, connection, &request);
+    if (refused)
+        answer(daemon, connection, refused);
+    else if (!hf_afresh_first(daemon->afresh, connection, json))
         hf_daemon_command(daemon, connection, json);
 }
 

@@ -1,5 +1,5 @@
 /*
- * commands_join.c - what a joining computer asks for becomes a request of the core.
+ * commands_join.c - tokens; what a joining computer asks for becomes a request of the core.
  *
  * Happy path: a new name is let in. The name of a node that is down, with its addresses, is that
  * node.
@@ -14,6 +14,45 @@
 #include "base/name.h"
 #include "daemon/daemon.h"
 #include "daemon/words/hint.h"
+#include "daemon/words/history.h"
+#include "daemon/words/reply.h"
+
+/* As far as this node knows, the private network leads to another node that is up. */
+static bool private_works(const struct hf_daemon *daemon)
+{
+    uint64_t others = daemon->members & ~(UINT64_C(1) << hf_core_self(daemon->core));
+    uint64_t known = daemon->links.known[0] & others;
+    return !known || daemon->links.up[0] & known;
+}
+
+void hf_command_token(struct hf_daemon *daemon, uint64_t connection,
+                      const struct hf_control_request *request)
+{
+    const struct hf_node_spec *self =
+        &hf_core_state(daemon->core)->spec.nodes[hf_core_self(daemon->core)];
+    const char *addresses[] = {self->private_address, self->public_address};
+    struct hf_strbuf HF_STRBUF_CLEANUP token;
+    struct hf_error error = {""};
+    unsigned count = request->also_public || !private_works(daemon) ? 2 : 1;
+    int rc = -EADDRNOTAVAIL;
+    hf_strbuf_init(&token);
+    for (; self->name[0] && rc == -EADDRNOTAVAIL && count <= 2; count++)
+        rc = hf_join_server_token(daemon->join, request->ttl_s, addresses, count, HF_JOIN_PORT,
+                                  &token, &error);
+    json_t *message =
+        !self->name[0]
+            ? hf_control_error("not-synced", "this node is not yet a member of a cluster",
+                               "`holdfast status` shows what it waits for")
+        : rc < 0 ? hf_control_error("token", error.text, NULL)
+                 : hf_control_ok(
+                       json_pack("{s:s, s:i}", "token", token.data, "ttl_s", (int)request->ttl_s));
+    if (rc == 0)
+        hf_asked_deed(daemon->asked, HF_DEED_TOKEN, "",
+                      hf_control_user(daemon->control, connection));
+    if (token.length)
+        explicit_bzero(token.data, token.length);
+    (void)hf_control_reply(daemon->control, connection, message, true);
+}
 
 static struct hf_event_request translate(const struct hf_join_request *request)
 {
@@ -35,6 +74,10 @@ void hf_daemon_join_request(void *user, struct hf_join_conn *conn,
         hf_subnets_check_join(&hf_core_state(daemon->core)->spec, hf_core_self(daemon->core),
                               request->public_address, request->private_address, &error) < 0) {
         hf_join_answer(conn, -EACCES, NULL, error.text);
+        return;
+    }
+    if (hf_renew_unfinished(daemon->renew)) {
+        hf_join_answer(conn, -EAGAIN, NULL, "the cluster's key is being renewed: holdfast status");
         return;
     }
     if (!command) {

@@ -143,6 +143,7 @@ void hf_daemon_status_input(struct hf_daemon *daemon, struct hf_status_input *re
         .self = hf_core_self(daemon->core),
         .self_name = daemon->node.name,
         .wall_ms = hf_daemon_wall_ms(daemon),
+        .now_ms = hf_boottime_ms(),
         .local = local_view,
         .recovery = recovery_now,
         .next = next_now,
@@ -207,6 +208,7 @@ static void group_membership(void *user, const struct hf_group_members *members)
 static void group_quorum(void *user, const struct hf_group_quorum *quorum)
 {
     struct hf_daemon *daemon = user;
+    daemon->ring_nodes = quorum->nodes;
     struct hf_event event = {.type = HF_EVENT_QUORUM};
     event.quorum = (struct hf_event_quorum){
         .quorate = quorum->quorate,
@@ -226,6 +228,7 @@ static void group_message(void *user, uint32_t node, const void *data, size_t le
         hf_names_message(daemon->names, node - 1, data, length) ||
         hf_notes_message(daemon->notes, node - 1, data, length) ||
         hf_afresh_message(daemon->afresh, node - 1, data, length) ||
+        hf_renew_message(daemon->renew, node - 1, data, length) ||
         hf_asked_message(daemon->asked, data, length) ||
         hf_rehearse_message(daemon->rehearse, node - 1, data, length))
         return;
@@ -239,6 +242,7 @@ static void group_reloaded(void *user, int rc)
     struct hf_daemon *daemon = user;
     if (rc < 0)
         hf_log("corosync did not read its changed configuration: %s", uv_strerror(rc));
+    hf_renew_reloaded(daemon->renew, rc);
     if (!daemon->reload_again)
         return;
     daemon->reload_again = false;
@@ -278,10 +282,10 @@ static bool restore(void *user, bool snapshot, const uint8_t *bytes, size_t leng
     return ok;
 }
 
-static void join_event(void *user, enum hf_join_event event, const char *name)
+static void join_event(void *user, enum hf_join_event event, const char *who)
 {
     (void)user;
-    hf_log("join token: %s %s", hf_join_event_text(event), name);
+    hf_log("join token: %s%s%s", hf_join_event_text(event), who[0] ? ": " : "", who);
 }
 
 static void feed(uv_timer_t *timer)
@@ -291,18 +295,21 @@ static void feed(uv_timer_t *timer)
         hf_leave_follow(daemon);
         return;
     }
-    hf_daemon_watchdog_follow(daemon);
     hf_daemon_count_votes(daemon);
     hf_daemon_check_votes(daemon);
     hf_demand_follow(daemon);
     hf_lacks_follow(daemon);
     hf_clients_follow(daemon);
     hf_names_follow(daemon->names);
+    struct hf_status_input input;
+    hf_daemon_status_input(daemon, &input);
+    hf_notes_unseen(daemon->notes, hf_status_unseen_json(&input));
     hf_notes_follow(daemon->notes);
     hf_addresses_follow(daemon->addresses);
     hf_dead_ends_follow(daemon);
     hf_afresh_follow(daemon->afresh);
     hf_asked_follow(daemon->asked);
+    hf_renew_follow(daemon->renew);
     hf_orderly_follow(daemon->orderly);
     hf_rehearse_follow(daemon->rehearse);
     hf_last_end_follow(daemon->last_end);
@@ -310,13 +317,7 @@ static void feed(uv_timer_t *timer)
     if (unrecorded)
         hf_log("%s", unrecorded);
     log_condition(daemon); /* here, so that what lasts milliseconds is not told */
-    if (hf_core_may_feed_watchdog(daemon->core, hf_boottime_ms())) {
-        (void)hf_watchdog_pet(&daemon->watchdog);
-        hf_last_end_fed(daemon->last_end);
-        return;
-    }
-    hf_log("an instance that must be stopped still runs: the watchdog will reset this node");
-    hf_last_end_unfed(daemon->last_end, "an instance could not be stopped");
+    hf_daemon_watchdog_feed(daemon);
 }
 
 static void told_to_stop(uv_signal_t *signal, int number)
@@ -422,13 +423,14 @@ static int open_all(struct hf_daemon *daemon, const char *state_dir, const char 
         rc = hf_join_server_new(&daemon->loop, &join, daemon, &daemon->join);
     if (rc == 0)
         rc = hf_daemon_gather_new(daemon);
-    if (rc == 0 && (!(daemon->names = hf_names_new(daemon)) ||
-                    !(daemon->notes = hf_notes_new(daemon, state_dir)) ||
-                    !(daemon->addresses = hf_addresses_new(daemon)) ||
-                    !(daemon->afresh = hf_afresh_new(daemon, hf_daemon_command)) ||
-                    !(daemon->orderly = hf_orderly_new(daemon, state_dir)) ||
-                    !(daemon->rehearse = hf_rehearse_new(daemon)) ||
-                    !(daemon->last_end = hf_last_end_new(daemon, state_dir))))
+    if (rc == 0 &&
+        (!(daemon->names = hf_names_new(daemon)) ||
+         !(daemon->notes = hf_notes_new(daemon, state_dir)) ||
+         !(daemon->addresses = hf_addresses_new(daemon)) ||
+         !(daemon->afresh = hf_afresh_new(daemon, hf_daemon_command)) ||
+         !(daemon->orderly = hf_orderly_new(daemon, state_dir)) ||
+         !(daemon->renew = hf_renew_new(daemon)) || !(daemon->rehearse = hf_rehearse_new(daemon)) ||
+         !(daemon->last_end = hf_last_end_new(daemon, state_dir))))
         rc = -ENOMEM;
     if (rc == 0)
         rc = hf_daemon_witness_open(daemon);
@@ -454,6 +456,7 @@ static void close_all(struct hf_daemon *daemon)
     hf_afresh_free(daemon->afresh);
     hf_asked_free(daemon->asked);
     hf_orderly_free(daemon->orderly);
+    hf_renew_free(daemon->renew);
     hf_rehearse_free(daemon->rehearse);
     hf_last_end_free(daemon->last_end);
     hf_join_server_free(daemon->join);
@@ -510,10 +513,10 @@ int hf_daemon_run(const char *state_dir, const char *socket_path, const char *no
     hf_daemon_watchdog_open(daemon, watchdog_path);
     int rc = load(daemon, state_dir, node_path);
     /* On a busy computer these steps together may take longer than the watchdog waits. */
-    (void)hf_watchdog_pet(&daemon->watchdog);
+    hf_daemon_watchdog_starting(daemon);
     if (rc == 0)
         rc = open_all(daemon, state_dir, socket_path);
-    (void)hf_watchdog_pet(&daemon->watchdog);
+    hf_daemon_watchdog_starting(daemon);
     if (rc == 0) {
         struct hf_status_input input;
         hf_daemon_status_input(daemon, &input);

@@ -29,6 +29,7 @@
 #include "daemon/notes.h"
 #include "daemon/orderly.h"
 #include "daemon/rehearse.h"
+#include "daemon/renew.h"
 #include "daemon/status/status.h"
 #include "driver/measure/meter.h"
 #include "driver/power/watchdog.h"
@@ -132,6 +133,7 @@ struct hf_daemon_witness {
     struct hf_qdevice_host host; /* no name: there is none */
     bool well_known;             /* the file that says whether this node is well was written, */
     enum hf_network network;     /* for this */
+    uint64_t well_version;       /* and this configuration */
     struct hf_status_witness status;
 };
 
@@ -169,8 +171,11 @@ struct hf_daemon {
     struct hf_rehearse *rehearse;
     struct hf_last_end *last_end;
     struct hf_afresh *afresh;
-    uint64_t members; /* nodes whose daemons are in the group now; bit = corosync's id - 1 */
+    struct hf_renew *renew;
+    uint64_t ring_nodes; /* computers in corosync's ring, with a daemon or without */
+    uint64_t members;    /* nodes whose daemons are in the group now; bit = corosync's id - 1 */
     struct hf_watchdog watchdog;
+    uint64_t promised_ms; /* by the daemon before this one (hf_core_promise_ms); 0 = nothing */
     struct hf_node_file node;
     struct hf_status_links links;
     uint64_t links_down[HF_STATUS_NETWORKS]; /* as last logged, by network; bit = node */
@@ -226,7 +231,9 @@ void hf_daemon_status_input(struct hf_daemon *daemon, struct hf_status_input *re
 
 /* watchdog.c */
 void hf_daemon_watchdog_open(struct hf_daemon *daemon, const char *path);
-void hf_daemon_watchdog_follow(struct hf_daemon *daemon); /* the configuration */
+void hf_daemon_watchdog_starting(struct hf_daemon *daemon); /* between two steps of the start */
+void hf_daemon_watchdog_feed(struct hf_daemon *daemon);     /* once a second */
+int hf_daemon_watchdog_close(struct hf_daemon *daemon);     /* as hf_watchdog_disarm */
 
 /* format_check.c: false, and said why, when this node's journal is in a newer format. */
 bool hf_daemon_can_read(const char *state_dir);
@@ -344,7 +351,14 @@ void hf_daemon_tell(struct hf_daemon *daemon);
 json_t *hf_standing_refuse(const struct hf_state *state, uint8_t self, pid_t giver,
                            const struct hf_control_request *request);
 
+/* permit.c: the refusal of a request for want of a role, or NULL; what `status` says of roles. */
+json_t *hf_permit_refuse(const struct hf_daemon *daemon, uint64_t connection,
+                         const struct hf_control_request *request);
+void hf_permit_status(const struct hf_daemon *daemon, uint64_t connection, json_t *status);
+
 /* commands_join.c */
+void hf_command_token(struct hf_daemon *daemon, uint64_t connection,
+                      const struct hf_control_request *request);
 void hf_daemon_join_request(void *user, struct hf_join_conn *conn,
                             const struct hf_join_request *request);
 void hf_command_joined(struct hf_daemon *daemon, struct hf_join_conn *conn,

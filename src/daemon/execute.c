@@ -25,7 +25,7 @@ void hf_daemon_snapshot(struct hf_daemon *daemon)
 static void too_old(struct hf_daemon *daemon)
 {
     if (!hf_daemon_holds_anything(daemon))
-        (void)hf_watchdog_disarm(&daemon->watchdog);
+        (void)hf_daemon_watchdog_close(daemon);
     daemon->stopping = daemon->too_old = true;
     uv_stop(&daemon->loop);
 }

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/roots.h"
 #include "config/fence_file.h"
 #include "daemon/words/reply.h"
 #include "driver/power/fence_options.h"
@@ -26,6 +27,17 @@ static size_t read_text(const char *path, char *text)
     return length > 0 ? (size_t)length : 0;
 }
 
+/* One that is missing here may be installed later. */
+static void look_at_program(const char *program, struct hf_strbuf *faults)
+{
+    char path[HF_PATH_MAX + 16];
+    struct hf_error error;
+    (void)snprintf(path, sizeof(path), "%s%s", program[0] == '/' ? "" : "/usr/sbin/", program);
+    if (access(path, F_OK) == 0 && hf_roots_alone(path, &error) == -EPERM)
+        hf_strbuf_addf(faults, "the fence agent %s is not run, for it would run as root: %s\n",
+                       program, error.text);
+}
+
 json_t *hf_fence_files_refuse(const struct hf_spec *spec)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP faults;
@@ -34,6 +46,8 @@ json_t *hf_fence_files_refuse(const struct hf_spec *spec)
     for (unsigned level = 0; text && level < spec->cluster.fencing_count; level++) {
         const struct hf_agent_spec *agent = hf_spec_agent(&spec->cluster, level);
         size_t length = agent ? read_text(agent->options_file, text) : 0;
+        if (agent)
+            look_at_program(agent->program, &faults);
         if (length > HF_FENCE_FILE_MAX)
             hf_strbuf_addf(&faults, "%s: it has more than %u bytes\n", agent->options_file,
                            HF_FENCE_FILE_MAX);

@@ -37,7 +37,7 @@ bool hf_daemon_holds_anything(struct hf_daemon *daemon)
 void hf_leave_begin(struct hf_daemon *daemon)
 {
     if (!hf_daemon_holds_anything(daemon))
-        (void)hf_watchdog_disarm(&daemon->watchdog);
+        (void)hf_daemon_watchdog_close(daemon);
     daemon->leaving = 1;
 }
 
@@ -78,6 +78,7 @@ void hf_leave_finish(const char *state_dir, const char *node_path)
                                           "stopped",    HF_JOURNAL_BALLAST, "running"};
     char path[4096];
     systemctl("disable", "holdfastd", "corosync");
+    (void)hf_corosync_key_forget(HF_COROSYNC_KEY_PATH);
     drop_file(HF_COROSYNC_KEY_PATH);
     drop_file(HF_COROSYNC_CONF_PATH);
     for (size_t f = 0; f < sizeof(journal) / sizeof(journal[0]); f++) {

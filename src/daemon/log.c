@@ -1,9 +1,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #include "base/clock.h"
+#include "base/encoding.h"
 #include "core/reason.h"
 #include "daemon/daemon.h"
 
@@ -18,11 +20,16 @@ void hf_log(const char *format, ...)
         (void)strftime(text, sizeof(text), "%F %T", &tm);
         (void)fprintf(stderr, "%s.%03u ", text, (unsigned)(now_ms % 1000));
     }
+    char said[4096];
     va_list args;
     va_start(args, format);
-    (void)vfprintf(stderr, format, args);
+    (void)vsnprintf(said, sizeof(said), format, args);
     va_end(args);
-    (void)fputc('\n', stderr);
+    const char *line;
+    for (char *rest = said; (line = rest) != NULL;) { /* other programs and nodes have said some */
+        hf_encoding_clean(strsep(&rest, "\n"));
+        (void)fprintf(stderr, "%s\n", line);
+    }
 }
 
 static const char *node_name(const struct hf_state *state, uint8_t node)

@@ -39,6 +39,7 @@ int main(int argc, char **argv)
     const char *state = HF_DAEMON_STATE, *socket = HF_CONTROL_SOCKET;
     const char *node = HF_NODE_FILE_PATH, *watchdog = HF_DAEMON_WATCHDOG;
     int option;
+    hf_join_child_main(argv[0]);
     while ((option = getopt_long(argc, argv, "hv", options, NULL)) != -1) {
         switch (option) {
         case 's':

@@ -6,6 +6,7 @@ subdir('control')
 subdir('journal')
 subdir('events')
 subdir('gather')
+subdir('key')
 
 daemon_sources = files(
   'addresses.c',
@@ -37,8 +38,10 @@ daemon_sources = files(
   'orderly_jobs.c',
   'orderly_note.c',
   'owned.c',
+  'permit.c',
   'recovery.c',
   'rehearse.c',
+  'renew.c',
   'sizes.c',
   'standing.c',
   'steps.c',
@@ -53,7 +56,7 @@ daemon_sources = files(
   'witness_host.c',
   'witness_state.c',
 )
-daemon_dependencies = [core, config, group, group_conf, driver, join_server, control, journal, events, gather]
+daemon_dependencies = [core, config, group, group_conf, driver, join_server, control, journal, events, gather, cluster_key]
 daemon_lib = static_library('holdfast-daemon', daemon_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: daemon_dependencies)
 

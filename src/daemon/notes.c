@@ -52,6 +52,7 @@ struct noted {
 
 struct hf_notes {
     struct hf_daemon *daemon;
+    json_t *unseen; /* hf_status_unseen_json, as it was a second ago */
     char dir[HF_DRIVER_PATH_MAX];
     uint64_t boot_ms;
     unsigned seconds, tell_in_s;      /* 0 = there is nothing to tell */
@@ -288,6 +289,7 @@ static void tell(struct hf_notes *notes)
         json_t *json = notes_json(notes, brief);
         (void)json_object_set_new(json, "addresses", hf_addresses_json(notes->daemon->addresses));
         (void)json_object_set_new(json, "patience_ms", json_integer(notes->pause_ms));
+        (void)json_object_set(json, "unseen", notes->unseen);
         length = json ? hf_said_write(magic, json, data) : 0;
         json_decref(json);
     }
@@ -408,6 +410,15 @@ static void look_at_patience(struct hf_notes *notes)
     notes->pause_ms = pause_ms;
 }
 
+void hf_notes_unseen(struct hf_notes *notes, json_t *unseen)
+{
+    if ((json_object_size(unseen) || json_object_size(notes->unseen)) &&
+        !json_equal(unseen, notes->unseen))
+        is_news(notes, 1);
+    json_decref(notes->unseen);
+    notes->unseen = unseen;
+}
+
 void hf_notes_follow(struct hf_notes *notes)
 {
     hf_uses_follow(notes->uses);
@@ -497,5 +508,6 @@ void hf_notes_free(struct hf_notes *notes)
     hf_uses_free(notes->uses);
     hf_examined_free(notes->examined);
     hf_looks_free(notes->looks);
+    json_decref(notes->unseen);
     free(notes);
 }

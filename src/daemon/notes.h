@@ -29,6 +29,9 @@ void hf_notes_follow(struct hf_notes *notes);
 /* What hf_addresses_json says is another thing than before. */
 void hf_notes_news(struct hf_notes *notes);
 
+/* Takes over what hf_status_unseen_json says now. */
+void hf_notes_unseen(struct hf_notes *notes, json_t *unseen);
+
 /* hf_uses_hinder */
 uint8_t hf_notes_disk_used(const struct hf_notes *notes, uint16_t instance);
 

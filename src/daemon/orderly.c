@@ -131,7 +131,7 @@ static void end(struct hf_orderly *orderly)
     struct hf_daemon *daemon = orderly->daemon;
     bool holds = hf_daemon_holds_anything(daemon);
     hf_examined_leave(hf_notes_examined(daemon->notes));
-    int closed = holds ? 0 : hf_watchdog_disarm(&daemon->watchdog);
+    int closed = holds ? 0 : hf_daemon_watchdog_close(daemon);
     hf_log("%s%s", orderly->stops ? "the stop ends" : "told to stop",
            holds ? "; instances run on here: start holdfastd again soon, or the watchdog resets "
                    "this node"

@@ -294,7 +294,7 @@ static void watch_engine(struct hf_daemon *daemon, uint16_t instance,
 {
     if (reply->op == HF_OP_ENGINE_START && reply->pid > 0)
         hf_engine_watch_start(daemon, instance, reply->pid);
-    else if (reply->op == HF_OP_INSPECT && reply->inspect.engine_pid > 0)
+    else if (reply->op == HF_OP_INSPECT && !reply->more && reply->inspect.engine_pid > 0)
         hf_engine_watch_start(daemon, instance, reply->inspect.engine_pid);
 }
 

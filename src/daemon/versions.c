@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/pages.h"
+#include "base/secret.h"
 #include "base/strbuf.h"
 #include "config/config.h"
 #include "core/node_set.h"
@@ -24,6 +25,41 @@ static void note(const struct hf_config_change *change, void *user)
     hf_config_what_text(change, &text);
     changes->failed |= !hf_strbuf_ok(&text) ||
                        json_array_append_new(changes->list, hf_control_text(text.data)) != 0;
+}
+
+static void hide_secrets(struct hf_spec *spec)
+{
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        struct hf_instance_spec *instance = &spec->instances[i];
+        if (instance->name[0])
+            hf_secrets_hide(instance->engine.settings, sizeof(instance->engine.settings));
+    }
+}
+
+/* That a secret was changed shows; to what, does not. */
+static int diff_hidden(const struct hf_spec *before, const struct hf_spec *after,
+                       struct changes *changes)
+{
+    struct hf_spec *both = hf_pages_calloc(2 * sizeof(*both));
+    if (!both)
+        return -ENOMEM;
+    both[0] = *before;
+    both[1] = *after;
+    hide_secrets(&both[0]);
+    hide_secrets(&both[1]);
+    int rc = hf_config_diff(&both[0], &both[1], note, changes);
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        const char *name = after->instances[i].name;
+        if (name[0] && strcmp(name, before->instances[i].name) == 0 &&
+            strcmp(before->instances[i].engine.settings, after->instances[i].engine.settings) !=
+                0 &&
+            strcmp(both[0].instances[i].engine.settings, both[1].instances[i].engine.settings) == 0)
+            (void)json_array_append_new(
+                changes->list,
+                json_sprintf("instance %s: engine.settings: a secret was changed", name));
+    }
+    free(both);
+    return rc;
 }
 
 static const char *what_word(uint8_t type)
@@ -48,8 +84,8 @@ static json_t *version_json(const struct hf_state *state, const struct hf_versio
 }
 
 /* From the newest back: after holds the version itself, before becomes the one that it replaced. */
-static bool list_versions(const struct hf_state *state, uint32_t count, struct hf_spec *before,
-                          struct hf_spec *after, json_t *list)
+static bool list_versions(const struct hf_state *state, uint32_t count, bool hide,
+                          struct hf_spec *before, struct hf_spec *after, json_t *list)
 {
     const struct hf_versions *versions = &state->versions;
     uint32_t offset = versions->used;
@@ -58,7 +94,8 @@ static bool list_versions(const struct hf_state *state, uint32_t count, struct h
         struct changes changes = {.list = json_array()};
         *after = *before;
         bool kept = hf_versions_undo(versions, v - 1, &offset, before);
-        changes.failed |= kept && hf_config_diff(before, after, note, &changes) < 0;
+        changes.failed |= kept && (hide ? diff_hidden(before, after, &changes)
+                                        : hf_config_diff(before, after, note, &changes)) < 0;
         if (!kept) {
             json_decref(changes.list);
             changes.list = NULL;
@@ -71,13 +108,13 @@ static bool list_versions(const struct hf_state *state, uint32_t count, struct h
     return true;
 }
 
-json_t *hf_versions_answer(const struct hf_state *state, uint32_t count)
+json_t *hf_versions_answer(const struct hf_state *state, uint32_t count, bool hide)
 {
     struct hf_spec *before = hf_pages_calloc(sizeof(*before)),
                    *after = hf_pages_calloc(sizeof(*after));
     json_t *list = json_array();
     json_t *answer = NULL;
-    if (before && after && list_versions(state, count, before, after, list))
+    if (before && after && list_versions(state, count, hide, before, after, list))
         answer = hf_control_ok(json_pack("{s:I, s:I, s:O}", "version",
                                          (json_int_t)state->config_version, "oldest",
                                          (json_int_t)hf_versions_oldest(state), "versions", list));
@@ -95,9 +132,11 @@ static json_t *not_kept(const struct hf_state *state, uint32_t version)
         (unsigned long long)hf_versions_oldest(state), (unsigned long long)state->config_version);
 }
 
-static json_t *write_text(const struct hf_state *state, const struct hf_spec *spec,
-                          uint32_t version)
+static json_t *write_text(const struct hf_state *state, struct hf_spec *spec, uint32_t version,
+                          bool hide)
 {
+    if (hide)
+        hide_secrets(spec);
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
     if (hf_config_write(spec, &text) < 0 || !hf_strbuf_ok(&text))
@@ -108,13 +147,13 @@ static json_t *write_text(const struct hf_state *state, const struct hf_spec *sp
 }
 
 static json_t *write_version(const struct hf_state *state, const struct hf_control_request *request,
-                             struct hf_spec *spec)
+                             struct hf_spec *spec, bool hide)
 {
     if (!hf_versions_spec(state, request->version, spec) || !spec->cluster.name[0])
         return not_kept(state, request->version);
     uint16_t orphan = request->for_now ? hf_versions_for_now(&state->spec, spec) : HF_INSTANCE_NONE;
     if (orphan == HF_INSTANCE_NONE)
-        return write_text(state, spec, request->version);
+        return write_text(state, spec, request->version, hide);
     return hf_control_errorf(
         "owners-gone",
         "Print that version with `holdfast config show`, give the instance other owners, and apply "
@@ -199,19 +238,19 @@ static void with_node(const struct hf_state *state, const char *node, struct hf_
 
 /* Only a cluster that nothing was applied to has no networks yet. */
 json_t *hf_export_answer(const struct hf_state *state, const struct hf_control_request *request,
-                         uint8_t self)
+                         uint8_t self, bool hide)
 {
     struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
     json_t *answer = NULL;
     if (spec && request->version) {
-        answer = write_version(state, request, spec);
+        answer = write_version(state, request, spec, hide);
     } else if (spec) {
         *spec = state->spec;
         if (request->node[0])
             with_node(state, request->node, spec);
         if (self < HF_NODES_MAX && !spec->cluster.public_subnet[0])
             hf_subnets_fill(spec, self);
-        answer = write_text(state, spec, 0);
+        answer = write_text(state, spec, 0, hide);
     }
     free(spec);
     return answer;

@@ -79,23 +79,33 @@ static bool has_gateway(const char *address)
     return found;
 }
 
+#define WELL_BEFORE "/run/holdfast/" HF_COROSYNC_WELL_BEFORE
+
+static bool mark(const char *path, bool there)
+{
+    if (!there)
+        return unlink(path) == 0 || errno == ENOENT;
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    return fd >= 0 && close(fd) == 0;
+}
+
 static void follow_well(struct hf_daemon *daemon)
 {
     struct hf_daemon_witness *w = &daemon->witness;
     const struct hf_state *state = hf_core_state(daemon->core);
     enum hf_network network = hf_core_network(daemon->core);
-    if (w->well_known && network == w->network)
+    if (w->well_known && network == w->network && w->well_version == state->config_version)
         return;
     w->well_known = true;
+    w->well_version = state->config_version;
     w->network = network;
     bool well = network != HF_NETWORK_GONE;
     if (network == HF_NETWORK_SILENT)
         well = !has_gateway(state->spec.nodes[hf_core_self(daemon->core)].public_address);
-    int fd = well ? open(HF_COROSYNC_WELL_PATH, O_WRONLY | O_CREAT | O_CLOEXEC, 0644) : -1;
-    if (fd >= 0)
-        (void)close(fd);
-    else if (well || (unlink(HF_COROSYNC_WELL_PATH) < 0 && errno != ENOENT))
+    if (!mark(HF_COROSYNC_WELL_PATH, well))
         hf_log("%s: %s", HF_COROSYNC_WELL_PATH, strerror(errno));
+    (void)mark(WELL_BEFORE, well && hf_spec_find_instance(&state->spec, HF_COROSYNC_WELL_BEFORE) ==
+                                        HF_INSTANCE_NONE);
 }
 
 void hf_daemon_witness_host_follow(struct hf_daemon *daemon)
@@ -109,6 +119,9 @@ void hf_daemon_witness_host_follow(struct hf_daemon *daemon)
         host.port = cluster->witness_port ? cluster->witness_port : HF_WITNESS_PORT;
         host.tls = cluster->witness_tls == HF_WITNESS_TLS_REQUIRED;
         follow_well(daemon);
+    } else if (w->well_known) {
+        w->well_known = false;
+        (void)unlink(WELL_BEFORE);
     }
     if (memcmp(&host, &w->host, sizeof(host)) == 0)
         return;
@@ -127,4 +140,5 @@ void hf_daemon_witness_host_close(struct hf_daemon *daemon)
 {
     hf_qdevice_free(daemon->witness.qdevice);
     (void)unlink(HF_COROSYNC_WELL_PATH);
+    (void)unlink(WELL_BEFORE);
 }

@@ -4,10 +4,14 @@
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
+
+#include "group/durable_file.h"
 
 /* A name goes between braces and newlines of a line format: no other characters than these. */
 static bool is_name(const char *text)
@@ -323,6 +327,19 @@ int hf_corosync_key_make(uint8_t key[static HF_COROSYNC_KEY_BYTES])
             done += (size_t)got;
     }
     return 0;
+}
+
+int hf_corosync_key_forget(const char *path)
+{
+    static const char *const ends[] = {HF_COROSYNC_KEY_OFFERED, HF_COROSYNC_KEY_NEXT,
+                                       HF_COROSYNC_KEY_BEFORE};
+    int rc = 0;
+    for (size_t e = 0; rc == 0 && e < sizeof(ends) / sizeof(ends[0]); e++) {
+        char name[PATH_MAX];
+        (void)snprintf(name, sizeof(name), "%s%s", path, ends[e]);
+        rc = hf_durable_file_remove(name);
+    }
+    return rc;
 }
 
 uint64_t hf_corosync_conf_nodes(const char *text)

@@ -17,6 +17,10 @@
 
 #define HF_COROSYNC_CONF_PATH "/etc/corosync/corosync.conf"
 #define HF_COROSYNC_KEY_PATH "/etc/corosync/authkey"
+/* Beside it while it is renewed (daemon/key/files.h). */
+#define HF_COROSYNC_KEY_BEFORE ".before"
+#define HF_COROSYNC_KEY_OFFERED ".offered"
+#define HF_COROSYNC_KEY_NEXT ".next"
 #define HF_COROSYNC_KEY_BYTES 256u
 #define HF_COROSYNC_NODES_MAX 64u
 
@@ -39,8 +43,10 @@
 #define HF_COROSYNC_HOST_TIMEOUT_MS 1500u
 #define HF_COROSYNC_HOST_SYNC_MS 100u
 
-/* A file that is there while this node can serve clients: corosync-qnetd prefers its side. */
-#define HF_COROSYNC_WELL_PATH "/run/holdfast/well"
+/* A file that is there while this node can serve clients: corosync-qnetd prefers its side. No
+ * instance's folder is named so. One that began with the released version looks for the second. */
+#define HF_COROSYNC_WELL_PATH "/run/holdfast/.well"
+#define HF_COROSYNC_WELL_BEFORE "well"
 
 struct hf_corosync_node {
     uint32_t id;       /* 1 to 64 */
@@ -76,5 +82,8 @@ uint32_t hf_corosync_detect_ms(uint32_t token_ms, uint32_t consensus_ms);
 
 /* Fills key from the kernel's random numbers. Returns 0 or a negative errno. */
 int hf_corosync_key_make(uint8_t key[static HF_COROSYNC_KEY_BYTES]);
+
+/* Removes the keys of a renewal beside the one at path. The same. */
+int hf_corosync_key_forget(const char *path);
 
 #endif

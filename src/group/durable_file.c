@@ -42,9 +42,9 @@ static int sync_folder_of(const char *path)
 }
 
 /* The mode is set before a byte of a secret is in the file. */
-static int fill(int fd, const void *data, size_t length, mode_t mode)
+static int fill(int fd, const void *data, size_t length, const struct stat *like)
 {
-    if (fchmod(fd, mode) < 0)
+    if (fchown(fd, like->st_uid, like->st_gid) < 0 || fchmod(fd, like->st_mode & 07777) < 0)
         return -errno;
     int rc = write_all(fd, data, length);
     if (rc == 0 && fsync(fd) < 0)
@@ -54,6 +54,18 @@ static int fill(int fd, const void *data, size_t length, mode_t mode)
 
 int hf_durable_file_write(const char *path, const void *data, size_t length, mode_t mode)
 {
+    const struct stat own = {.st_mode = mode, .st_uid = (uid_t)-1, .st_gid = (gid_t)-1};
+    return hf_durable_file_write_like(path, data, length, &own);
+}
+
+int hf_durable_file_rename(const char *from, const char *to)
+{
+    return rename(from, to) < 0 ? -errno : sync_folder_of(to);
+}
+
+int hf_durable_file_write_like(const char *path, const void *data, size_t length,
+                               const struct stat *like)
+{
     char temporary[PATH_MAX];
     int size = snprintf(temporary, sizeof(temporary), "%s.XXXXXX", path);
     if (size < 0 || (size_t)size >= sizeof(temporary))
@@ -61,7 +73,7 @@ int hf_durable_file_write(const char *path, const void *data, size_t length, mod
     int fd = mkostemp(temporary, O_CLOEXEC);
     if (fd < 0)
         return -errno;
-    int rc = fill(fd, data, length, mode);
+    int rc = fill(fd, data, length, like);
     if (close(fd) < 0 && rc == 0)
         rc = -errno;
     if (rc == 0 && rename(temporary, path) < 0)

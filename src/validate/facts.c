@@ -72,6 +72,8 @@ static json_t *collect(const struct hf_facts_source *source, const struct hf_spe
     if (spec)
         put(facts, "data", hf_facts_data(source, spec));
     if (spec)
+        put(facts, "tops", hf_facts_tops(source, spec));
+    if (spec)
         put(facts, "fencing", hf_facts_fencing(source, spec));
     put(facts, "fence_agents", hf_facts_fence_agents(source));
     if (spec)

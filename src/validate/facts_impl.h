@@ -96,6 +96,7 @@ json_t *hf_facts_engines(const struct hf_facts_source *source);
 /* *ret_aliases: those that are another name of one, and of which. */
 json_t *hf_facts_services(const struct hf_facts_source *source, json_t **ret_aliases);
 json_t *hf_facts_agents(const struct hf_facts_source *source);
+json_t *hf_facts_tops(const struct hf_facts_source *source, const struct hf_spec *spec);
 json_t *hf_facts_data(const struct hf_facts_source *source, const struct hf_spec *spec);
 /* Of the databases that this node may own. */
 json_t *hf_facts_examined(const struct hf_facts_source *source, const struct hf_spec *spec);

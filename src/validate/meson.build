@@ -23,6 +23,7 @@ validate_sources = files(
   'rules_examined.c',
   'rules_fencing.c',
   'rules_filesystem.c',
+  'rules_guards.c',
   'rules_identity.c',
   'rules_inventory.c',
   'rules_network.c',

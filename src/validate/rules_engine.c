@@ -267,6 +267,12 @@ const struct hf_check hf_checks_engine[] = {
      "ALTER "
      "ROLE or DATABASE, SET GLOBAL.",
      .run = hf_rule_engine_durable},
+    {"engine.secrets", "No secret of a database stands in cluster.yaml",
+     "Every node keeps the configuration and its earlier versions, in its journal and its event "
+     "logs, and so does a witness disk.",
+     "Write it into the server's own file in the data directory, which moves with it; then change "
+     "the secret.",
+     .run = hf_rule_secrets},
     {"engine.port", "Instances that may share a node have addresses or ports of their own",
      "The second one cannot start while the first one runs there.",
      "Give each an address, or another engine.port.", .run = ports},

@@ -425,6 +425,12 @@ const struct hf_check hf_checks_storage[] = {
      "A node that mounts a disk at boot writes it while another one owns it.",
      "Remove the line; Holdfast mounts it.", .disk = disk_at_boot,
      .facts = {{"fstab", "/etc/fstab"}}},
+    {"storage.mount-owner", "The top of a database's disk is root's",
+     "Who may write there can remove the heartbeat, and put other data in the place of the data "
+     "directory.",
+     "Where it is mounted: chown root and chmod 755 the mount point alone; the data directory "
+     "stays the engine's.",
+     .run = hf_rule_mount_owner},
     {"storage.mount-unit", "No systemd unit mounts a clustered disk",
      "A node that mounts a disk at boot writes it while another one owns it.",
      "systemctl disable --now UNIT, and remove it; Holdfast mounts it.", .disk = disk_at_boot,

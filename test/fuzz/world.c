@@ -106,7 +106,7 @@ void world_step(struct world *world, struct hf_event *event)
     struct hf_core_view view;
     hf_core_view(world->core, &view);
     HF_ASSERT(view.condition <= HF_CORE_MEMBER);
-    (void)hf_core_may_feed_watchdog(world->core, world->now_ms);
+    (void)hf_core_may_feed_watchdog(world->core, world->now_ms, world->now_ms / 2);
 }
 
 /* Takes the oldest own message out of the queue into bytes; its length, 0 = there is none. */

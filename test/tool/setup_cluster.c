@@ -51,6 +51,7 @@ static void on_event(void *user, enum hf_join_event event, const char *name)
 
 int main(int argc, char **argv)
 {
+    hf_join_child_main(argv[0]);
     static const struct hf_join_callbacks callbacks = {on_request, on_event};
     const char *const addresses[] = {argc == 2 ? argv[1] : "127.0.0.1"};
     struct hf_error error = {""};

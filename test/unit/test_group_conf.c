@@ -210,8 +210,8 @@ static int corosync_test(const char *path)
 {
     pid_t pid = fork();
     if (pid == 0) {
-        (void)freopen("/dev/null", "w", stdout);
-        (void)freopen("/dev/null", "w", stderr);
+        (void)!freopen("/dev/null", "w", stdout);
+        (void)!freopen("/dev/null", "w", stderr);
         execlp("corosync", "corosync", "-t", "-c", path, (char *)NULL);
         _exit(127);
     }

@@ -391,8 +391,9 @@ static void too_many_tokens(void **state)
 
 #define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
 
-int main(void)
+int main(int argc, char **argv)
 {
+    hf_join_child_main(argc ? argv[0] : NULL);
     const struct CMUnitTest tests[] = {
         TEST(right_token),      TEST(used_token),
         TEST(wrong_secret),     TEST(too_many_wrong),

@@ -98,6 +98,7 @@ static const struct fault faults[] = {
      "+{\"device\": \"UUID=77\", \"mount\": \"/data\", \"kernel\": \"dm-0\"}", NULL},
     {"storage.fstab", FAIL, 3, "fstab", "+{\"device\": \"UUID=77\", \"mount\": \"/srv/main\"}",
      NULL},
+    {"storage.mount-owner", WARN, 0, "tops>/srv/msgbox>uid", "105", NULL},
     {"storage.mount-unit", FAIL, 3, "mount_units",
      "+{\"device\": \"/dev/disk/by-id/wwn-0x6001405a11ce0001\", \"mount\": \"/mnt\"}", NULL},
     {"storage.mounted", FAIL, 3, "mounts",

@@ -241,7 +241,7 @@ static void a_node_gets_back_what_it_had(void **unused)
     spec->instances[0].priority_stated = true;
     change(state, HF_CHANGE_CONFIG, 0, "anna", spec);
     change(state, HF_CHANGE_NODE_ADD, 1, "db2", NULL);
-    json_t *answer = hf_export_answer(state, &request, HF_NODE_NONE);
+    json_t *answer = hf_export_answer(state, &request, HF_NODE_NONE, false);
     const char *text = json_string_value(json_object_get(json_object_get(answer, "data"), "text"));
     assert_non_null(text);
     const char *first = strstr(text, "pg0"), *second = strstr(text, "pg1");
@@ -254,7 +254,7 @@ static void a_node_gets_back_what_it_had(void **unused)
     assert_non_null(strstr(text, "priority: 77"));
     json_decref(answer);
     (void)snprintf(request.node, sizeof(request.node), "db3"); /* which was never removed */
-    answer = hf_export_answer(state, &request, HF_NODE_NONE);
+    answer = hf_export_answer(state, &request, HF_NODE_NONE, false);
     text = json_string_value(json_object_get(json_object_get(answer, "data"), "text"));
     assert_null(strstr(text, "role: passive"));
     json_decref(answer);
@@ -272,9 +272,9 @@ static void who_joins_first_gets_nothing_back(void **unused)
     memset(spec->cluster.public_subnet, 0, sizeof(spec->cluster.public_subnet));
     (void)snprintf(spec->nodes[0].public_address, sizeof(spec->nodes[0].public_address),
                    "127.0.0.1");
-    json_t *plain = hf_export_answer(&core->state, &request, 0);
+    json_t *plain = hf_export_answer(&core->state, &request, 0, false);
     (void)snprintf(request.node, sizeof(request.node), "db2");
-    json_t *joined = hf_export_answer(&core->state, &request, 0);
+    json_t *joined = hf_export_answer(&core->state, &request, 0, false);
     const json_t *text = json_object_get(json_object_get(plain, "data"), "text");
     assert_non_null(strstr(json_string_value(text), "127.0.0.0/8"));
     assert_true(json_equal(plain, joined));
@@ -297,7 +297,7 @@ static void answer_test(void **unused)
     *spec = core->state.spec;
     make_instance(spec, 0);
     change(&core->state, HF_CHANGE_CONFIG, 1, "anna as root", spec);
-    json_t *answer = hf_versions_answer(&core->state, 2);
+    json_t *answer = hf_versions_answer(&core->state, 2, false);
     const json_t *data = json_object_get(answer, "data");
     const json_t *versions = json_object_get(data, "versions");
     assert_int_equal(json_integer_value(json_object_get(data, "version")), 5);
@@ -312,13 +312,13 @@ static void answer_test(void **unused)
     assert_string_equal(json_string_value(json_array_get(changes, 0)), "instance pg0: added");
     json_decref(answer);
     struct hf_control_request request = {.version = 4};
-    answer = hf_export_answer(&core->state, &request, HF_NODE_NONE);
+    answer = hf_export_answer(&core->state, &request, HF_NODE_NONE, false);
     const char *text = json_string_value(json_object_get(json_object_get(answer, "data"), "text"));
     assert_non_null(strstr(text, "db3"));
     assert_null(strstr(text, "pg0"));
     json_decref(answer);
     request.version = 6;
-    answer = hf_export_answer(&core->state, &request, HF_NODE_NONE);
+    answer = hf_export_answer(&core->state, &request, HF_NODE_NONE, false);
     assert_true(json_is_false(json_object_get(answer, "ok")));
     json_decref(answer);
     free(spec);

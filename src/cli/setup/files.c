@@ -73,6 +73,8 @@ int hf_setup_files_write(struct hf_setup_files *files, const char *corosync_conf
         rc = write_one(&files->file[2], HF_NODE_FILE_PATH, text.data, text.length, 0644, error);
     if (rc < 0)
         hf_setup_files_undo(files);
+    else
+        (void)hf_corosync_key_forget(HF_COROSYNC_KEY_PATH);
     return rc;
 }
 

@@ -6,8 +6,10 @@
  * DNS: `nsupdate` sends the update (RFC 2136), signed with the key that an administrator tries it
  * with. Hosts file: our lines stand between two marks; everything else in the file stays as it is.
  */
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,6 +19,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/encoding.h"
+#include "base/roots.h"
 #include "base/strbuf.h"
 #include "cli/exits.h"
 #include "cli/json_get.h"
@@ -63,9 +67,15 @@ static void execute(const char *key_file, int script, int out)
     _exit(127);
 }
 
-/* What it says, on one line, without the marks of comments. */
-static void take_reason(const char *said, struct hf_strbuf *why)
+/* What it says, on one line, without the marks of comments. Of a key file that it cannot read it
+ * quotes the words, and all nodes would show them. */
+static void take_reason(const char *said, const char *key_file, struct hf_strbuf *why)
 {
+    if (key_file[0] && strstr(said, key_file)) {
+        hf_strbuf_addf(why, "nsupdate does not take the key in %s; tsig-keygen makes one",
+                       key_file);
+        return;
+    }
     while (*said) {
         said += strspn(said, "; \n");
         size_t length = strcspn(said, "\n");
@@ -75,11 +85,37 @@ static void take_reason(const char *said, struct hf_strbuf *why)
     }
 }
 
+/* As tsig-keygen writes one, or as dnssec-keygen does, whose two files nsupdate finds by either. */
+static bool is_key_file(const char *path, struct hf_strbuf *why)
+{
+    char text[4096];
+    struct stat found;
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) {
+        hf_strbuf_addf(why, "%s: %s", path, strerror(errno));
+        return false;
+    }
+    ssize_t got =
+        fstat(fd, &found) == 0 && S_ISREG(found.st_mode) ? read(fd, text, sizeof(text) - 1) : 0;
+    (void)close(fd);
+    text[got > 0 ? got : 0] = '\0';
+    bool is = (strcasestr(text, "key") && strcasestr(text, "secret") && strchr(text, '{')) ||
+              strstr(text, "Private-key-format:") || strstr(text, " KEY ");
+    explicit_bzero(text, sizeof(text));
+    if (!is)
+        hf_strbuf_addf(
+            why, "%s is no key file of the form that nsupdate reads; tsig-keygen makes one", path);
+    return is;
+}
+
 static void set_in_dns(const json_t *task, struct hf_strbuf *why)
 {
     char said[2048] = "";
     size_t length = 0;
     int ends[2], status = -1;
+    const char *key_file = hf_json_str(json_object_get(task, "dns"), "key_file");
+    if (key_file[0] && !is_key_file(key_file, why))
+        return;
     int script = script_for(task);
     if (script < 0 || pipe(ends) < 0) {
         hf_strbuf_add(why, "nsupdate cannot be started: out of memory or files");
@@ -87,7 +123,7 @@ static void set_in_dns(const json_t *task, struct hf_strbuf *why)
     }
     pid_t pid = fork();
     if (pid == 0)
-        execute(hf_json_str(json_object_get(task, "dns"), "key_file"), script, ends[1]);
+        execute(key_file, script, ends[1]);
     (void)close(ends[1]);
     (void)close(script);
     for (ssize_t got = 1; got > 0 && length<sizeof(said) - 1; length += got> 0 ? (size_t)got : 0)
@@ -99,7 +135,7 @@ static void set_in_dns(const json_t *task, struct hf_strbuf *why)
     else if (WEXITSTATUS(status) == 127)
         hf_strbuf_add(why, "nsupdate is not installed: apt install bind9-dnsutils");
     else if (WEXITSTATUS(status) != 0 && said[0])
-        take_reason(said, why);
+        take_reason(said, key_file, why);
     else if (WEXITSTATUS(status) != 0)
         hf_strbuf_addf(why, "nsupdate ended with status %d", WEXITSTATUS(status));
 }
@@ -149,37 +185,83 @@ static bool replace(const char *old, const json_t *task, struct hf_strbuf *out)
     return true;
 }
 
-static char *old_text(const char *path, mode_t *mode, int *error)
+/* A file that is not there is an empty one of root's. */
+static char *old_text(const char *path, struct stat *like, int *error)
 {
-    struct stat st;
     char *text = calloc(1, HOSTS_MAX + 1);
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC);
     *error = text ? 0 : ENOMEM;
-    *mode = 0644;
+    *like = (struct stat){.st_mode = S_IFREG | 0644, .st_uid = (uid_t)-1, .st_gid = (gid_t)-1};
     if (fd < 0) {
         *error = errno == ENOENT ? *error : errno;
         return text;
     }
     size_t length = 0;
-    for (ssize_t got = 1; text && got > 0 && length<HOSTS_MAX; length += got> 0 ? (size_t)got : 0)
-        got = read(fd, text + length, HOSTS_MAX - length);
-    if (fstat(fd, &st) == 0)
-        *mode = st.st_mode & 07777;
+    ssize_t got = text && fstat(fd, like) == 0 && S_ISREG(like->st_mode) ? 1 : -1;
+    while (got > 0 && length < HOSTS_MAX && (got = read(fd, text + length, HOSTS_MAX - length)) > 0)
+        length += (size_t)got;
+    if (got < 0 || strlen(text) != length)
+        *error = EINVAL;
     if (length == HOSTS_MAX)
         *error = EFBIG;
     (void)close(fd);
     return text;
 }
 
+/* It has comments alone, or some line begins with an address: a slip in one line is passed over. */
+static bool is_hosts_file(const char *text)
+{
+    bool other = false;
+    for (text += hf_encoding_mark(text, strlen(text)); *(text += strspn(text, " \t\r\n"));
+         text += strcspn(text, "\n")) {
+        char word[64];
+        struct in6_addr address;
+        (void)snprintf(word, sizeof(word), "%.*s", (int)strcspn(text, " \t\r\n%"), text);
+        if (inet_pton(AF_INET, word, &address) == 1 || inet_pton(AF_INET6, word, &address) == 1)
+            return true;
+        other |= text[0] != '#' || text[1] == '!';
+    }
+    return !other;
+}
+
+/* Where it is in truth, so that a link to it stays one. Nobody else may lead root elsewhere. */
+static bool find_file(const char *stated, char ret[PATH_MAX], struct hf_strbuf *why)
+{
+    struct hf_error error;
+    struct stat found;
+    if (!realpath(stated, ret) && lstat(stated, &found) == 0) {
+        hf_strbuf_addf(why, "%s is a link that leads nowhere", stated);
+        return false;
+    }
+    if (lstat(stated, &found) < 0)
+        (void)snprintf(ret, PATH_MAX, "%s", stated);
+    const char *const both[] = {stated, ret};
+    for (size_t b = 0; b < 2 && geteuid() == 0; b++) {
+        char folder[PATH_MAX];
+        const char *slash = strrchr(both[b], '/');
+        (void)snprintf(folder, sizeof(folder), "%.*s/", slash ? (int)(slash - both[b]) : 0,
+                       both[b]);
+        if (hf_roots_alone(folder, &error) == -EPERM) {
+            hf_strbuf_addf(why, "%s is not written: %s", stated, error.text);
+            return false;
+        }
+    }
+    return true;
+}
+
 static void set_in_file(const json_t *task, struct hf_strbuf *why)
 {
-    const char *path = hf_json_str(task, "hosts");
+    char path[PATH_MAX];
     struct hf_strbuf HF_STRBUF_CLEANUP new;
-    mode_t mode = 0;
+    struct stat like;
     int error = 0;
-    char *old = old_text(path, &mode, &error);
     hf_strbuf_init(&new);
-    if (error)
+    if (!find_file(hf_json_str(task, "hosts"), path, why))
+        return;
+    char *old = old_text(path, &like, &error);
+    if (error == EINVAL || (!error && !is_hosts_file(old)))
+        hf_strbuf_addf(why, "%s is no hosts file, and is left as it is", path);
+    else if (error)
         hf_strbuf_addf(why, "%s: %s", path, strerror(error));
     else if (!replace(old, task, &new))
         hf_strbuf_addf(why,
@@ -189,7 +271,7 @@ static void set_in_file(const json_t *task, struct hf_strbuf *why)
     else if (!hf_strbuf_ok(&new))
         hf_strbuf_add(why, strerror(ENOMEM));
     else if (strcmp(old, new.data) != 0)
-        error = hf_durable_file_write(path, new.data, new.length, mode);
+        error = hf_durable_file_write_like(path, new.data, new.length, &like);
     if (error < 0)
         hf_strbuf_addf(why, "%s: %s", path, strerror(-error));
     free(old);

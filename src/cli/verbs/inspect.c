@@ -8,6 +8,7 @@
 #include "cli/show/show.h"
 #include "cli/validate/source.h"
 #include "cli/verbs.h"
+#include "cli/verbs/roles.h"
 
 static int lifecycle(const struct hf_options *options)
 {
@@ -68,13 +69,15 @@ int verb_inspect(int argc, char **argv)
 {
     struct hf_options options;
     int code = hf_options_parse(argc, argv, HF_OPTION_MERMAID, 1, 2,
-                                "what to inspect: lifecycle, facts, names", &options);
+                                "what to inspect: lifecycle, facts, roles, names", &options);
     if (code != 0)
         return code;
     if (strcmp(options.arguments[0], "lifecycle") == 0)
         return lifecycle(&options);
     if (strcmp(options.arguments[0], "facts") == 0)
         return hf_inspect_facts(options.argument_count > 1 ? options.arguments[1] : NULL);
+    if (strcmp(options.arguments[0], "roles") == 0 && options.argument_count == 1)
+        return hf_inspect_roles();
     if (strcmp(options.arguments[0], "settings") == 0)
         return hf_inspect_settings(options.argument_count > 1 ? options.arguments[1] : NULL);
     if (strcmp(options.arguments[0], "trial") == 0)
@@ -83,7 +86,7 @@ int verb_inspect(int argc, char **argv)
         return hf_inspect_network_names(options.argument_count > 1 ? options.arguments[1] : NULL);
     if (strcmp(options.arguments[0], "names") == 0)
         return names(options.argument_count > 1 ? options.arguments[1] : NULL);
-    return hf_answer_usage(argv[0],
-                           "there is no '%s' to inspect; there are lifecycle, facts and names",
-                           options.arguments[0]);
+    return hf_answer_usage(
+        argv[0], "there is no '%s' to inspect; there are lifecycle, facts, roles and names",
+        options.arguments[0]);
 }

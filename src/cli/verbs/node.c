@@ -107,7 +107,9 @@ static int tell_removed(const char *name, bool was_up)
                        "  To take it in again: holdfast node add %s, and there holdfast join with "
                        "--force\n",
                        name);
-    hf_strbuf_add(&out, "  It gets back its role, capacity and place in 'owners' then.\n");
+    hf_strbuf_add(&out,
+                  "  It gets back its role, capacity and place in 'owners' then.\n"
+                  "  So that no copy of the cluster's key is worth anything: holdfast key renew\n");
     return hf_answer_print(&out);
 }
 
@@ -131,7 +133,8 @@ int verb_node(int argc, char **argv)
     struct hf_options options;
     int code = hf_options_parse(
         argc, argv,
-        HF_OPTION_JSON | HF_OPTION_TTL | HF_OPTION_FORCE | HF_OPTION_ADMITTED | HF_OPTION_TIMEOUT,
+        HF_OPTION_JSON | HF_OPTION_TTL | HF_OPTION_PUBLIC | HF_OPTION_FORCE | HF_OPTION_ADMITTED |
+            HF_OPTION_TIMEOUT,
         2, 2, "add or remove, and the name of a node, as in: holdfast node add db4", &options);
     if (code != HF_EXIT_OK)
         return code;

@@ -13,6 +13,8 @@ int hf_token_print(const struct hf_options *options, const char *node)
     json_t *request = json_pack("{s:s}", "verb", "token");
     if (options->ttl_s)
         (void)json_object_set_new(request, "ttl_s", json_integer(options->ttl_s));
+    if (options->also_public)
+        (void)json_object_set_new(request, "public", json_true());
     int code = hf_answer_get(request, &reply);
     if (code != HF_EXIT_OK)
         return code;
@@ -39,6 +41,7 @@ int hf_token_print(const struct hf_options *options, const char *node)
 int verb_token(int argc, char **argv)
 {
     struct hf_options options;
-    int code = hf_options_parse(argc, argv, HF_OPTION_TTL | HF_OPTION_JSON, 0, 0, "", &options);
+    int code = hf_options_parse(argc, argv, HF_OPTION_TTL | HF_OPTION_PUBLIC | HF_OPTION_JSON, 0, 0,
+                                "", &options);
     return code == HF_EXIT_OK ? hf_token_print(&options, NULL) : code;
 }

@@ -66,11 +66,30 @@ static void on_shut(uv_shutdown_t *request, int status)
     (void)status;
 }
 
+struct crowd {
+    uint32_t all, own; /* connections that are served or wait for it; of them, one user's */
+    uint32_t ending;   /* of that user */
+};
+
+static struct crowd crowd_of(const struct hf_conn *conn)
+{
+    struct crowd crowd = {0};
+    for (const struct hf_conn *one = conn->control->connections; one; one = one->next) {
+        bool served = one->state == HF_CONN_CHECKING || one->state == HF_CONN_OPEN;
+        crowd.all += served;
+        crowd.own += served && one->uid == conn->uid;
+        crowd.ending += one->state == HF_CONN_ENDING && one->uid == conn->uid;
+    }
+    return crowd;
+}
+
 /* The last answer is out. One who is still about to send its request must not find the connection
  * broken before it has read why: it is closed from the other side, or after a while. */
 static void linger(struct hf_conn *conn)
 {
-    bool crowded = conn->control->count > conn->control->options.connections_max;
+    const struct hf_control_options *options = &conn->control->options;
+    bool crowded = conn->control->count > options->connections_max ||
+                   crowd_of(conn).ending > options->each_max;
     if (conn->eof || crowded || uv_shutdown(&conn->shut, (uv_stream_t *)&conn->pipe, on_shut) < 0)
         hf_conn_close(conn);
 }
@@ -146,6 +165,11 @@ static void handle_line(struct hf_conn *conn, const char *line, size_t length)
 {
     json_error_t fault;
     HF_ASSERT(!conn->busy && conn->state == HF_CONN_OPEN);
+    if (conn->uid != 0 && conn->roles_stamp != hf_roles_stamp(conn->control->roles)) {
+        hf_conn_refuse(conn, "not-permitted",
+                       "the roles have changed since this connection was made", "Connect again.");
+        return;
+    }
     json_t *request = json_loadb(line, length, JSON_REJECT_DUPLICATES, &fault);
     if (!request || !json_is_object(request)) {
         json_decref(request);
@@ -194,7 +218,7 @@ static void take_lines(struct hf_conn *conn)
         conn->heard_ms = uv_now(conn->control->loop);
         if (length > 0)
             handle_line(conn, conn->buffer, length);
-        if (conn->state != HF_CONN_CLOSING)
+        if (conn->state == HF_CONN_OPEN)
             consume(conn, length + 1);
     }
     conn->handling = false;
@@ -269,6 +293,7 @@ void hf_conn_admit(struct hf_conn *conn)
 static void admit_root(struct hf_conn *conn, struct hf_peer *peer)
 {
     hf_peer_name_root(peer);
+    conn->role = HF_ROLE_ADMINISTER;
     memcpy(conn->user, peer->name, sizeof(conn->user));
     hf_conn_admit(conn);
 }
@@ -286,7 +311,12 @@ static void receive(struct hf_conn *conn)
     conn->uid = peer.uid;
     uint32_t places =
         control->options.connections_max + (peer.uid == 0 ? HF_CONTROL_ROOT_EXTRA : 0);
-    if (control->count > places)
+    struct crowd crowd = crowd_of(conn);
+    if (peer.uid != 0 && crowd.own > control->options.each_max)
+        hf_conn_refuse(conn, "too-many-connections",
+                       "holdfastd serves too many connections of your user already",
+                       "End some 'holdfast status --watch', or wait a minute and try again.");
+    else if (crowd.all > places)
         hf_conn_refuse(conn, "too-many-connections",
                        "holdfastd serves too many connections already",
                        "End some 'holdfast status --watch', or wait a minute and try again.");
@@ -370,6 +400,12 @@ const char *hf_control_user(const struct hf_control *control, uint64_t connectio
 {
     const struct hf_conn *conn = hf_conn_find(control, connection);
     return conn ? conn->user : "";
+}
+
+enum hf_user_role hf_control_role(const struct hf_control *control, uint64_t connection)
+{
+    const struct hf_conn *conn = hf_conn_find(control, connection);
+    return conn ? conn->role : HF_ROLE_NONE;
 }
 
 pid_t hf_control_pid(const struct hf_control *control, uint64_t connection)

@@ -116,8 +116,11 @@ static void take_options(struct hf_control *control, const struct hf_control_opt
     own->idle_ms = own->idle_ms ? own->idle_ms : 60000;
     own->stall_ms = own->stall_ms ? own->stall_ms : 20000;
     own->connections_max = own->connections_max ? own->connections_max : 64;
+    own->each_max = own->each_max ? own->each_max : 24;
     (void)snprintf(control->group, sizeof(control->group), "%s",
-                   own->group ? own->group : HF_CONTROL_GROUP);
+                   own->group ? own->group : HF_ROLES_GROUP);
+    (void)snprintf(control->roles, sizeof(control->roles), "%s",
+                   own->roles ? own->roles : HF_ROLES_PATH);
 }
 
 int hf_control_new(uv_loop_t *loop, const struct hf_control_options *options,

@@ -2,9 +2,9 @@
  * control.h - the Unix socket on which programs, holdfast first, talk to this node's daemon.
  *
  * Line-delimited JSON, one object a line; docs/CONTROL.md describes it. The socket is open to all,
- * so that the refusal is ours and says what to do: root, the daemon's own user and members of the
- * group may; the kernel names the peer. Group look-ups may ask a directory service, so they
- * run in a thread, one at a time, and never hold up the loop.
+ * so that the refusal is ours and says what to do: root, the daemon's own user and who has a role
+ * (roles.h) may connect; the kernel names the peer. Group look-ups may ask a directory service, so
+ * they run in a thread, one at a time, and never hold up the loop.
  *
  * Everything is bounded: connections, the size of a request, the time without a request, the bytes
  * and the time that a reader may lag. One request at a time is handled per connection; its
@@ -25,9 +25,9 @@
 #include <uv.h>
 
 #include "base/error.h"
+#include "daemon/control/roles.h"
 
 #define HF_CONTROL_SOCKET "/run/holdfast/control.sock"
-#define HF_CONTROL_GROUP "holdfast"
 
 struct hf_control;
 
@@ -41,7 +41,8 @@ typedef void (*hf_control_closed)(void *user, uint64_t connection);
 /* Zero or NULL: the default. */
 struct hf_control_options {
     const char *path;
-    const char *group;
+    const char *group; /* administers, unless the file of roles names it */
+    const char *roles;
     hf_control_handler handler; /* must be given */
     hf_control_closed closed;
     void *user;
@@ -50,6 +51,7 @@ struct hf_control_options {
     uint32_t idle_ms;         /* without a complete request; 60 s */
     uint32_t stall_ms;        /* without taking any waiting byte; 20 s */
     uint32_t connections_max; /* of all users but root, who may have 16 more; 64 */
+    uint32_t each_max;        /* of one of them; 24 */
 };
 
 /* Listens. Returns 0 or a negative errno with a text: -EADDRINUSE when another daemon serves
@@ -70,6 +72,9 @@ bool hf_control_peer(const struct hf_control *control, uint64_t connection, uid_
 
 /* The name of that user; "" when the connection has gone. Valid while it lasts. */
 const char *hf_control_user(const struct hf_control *control, uint64_t connection);
+
+/* What it may; HF_ROLE_NONE when the connection has gone. */
+enum hf_user_role hf_control_role(const struct hf_control *control, uint64_t connection);
 
 /* Its process; 0 = not known. */
 pid_t hf_control_pid(const struct hf_control *control, uint64_t connection);

@@ -252,6 +252,7 @@ json_t *hf_control_follow_end(const struct hf_control_follow *follow,
     case HF_CONTROL_APPLY:
     case HF_CONTROL_TOKEN:
     case HF_CONTROL_CONFIRM_FENCED:
+    case HF_CONTROL_RENEW_KEY:
     case HF_CONTROL_VERBS:
         break;
     }

@@ -21,10 +21,9 @@ struct hf_peer {
     gid_t groups[HF_PEER_GROUPS_MAX]; /* supplementary ones, as far as the kernel told */
     int group_count;
     uid_t login;            /* the user who logged in and became uid; (uid_t)-1 = not known */
+    char caller[24];        /* for whom root says that it asks; "" = for nobody */
     char name[HF_NAME_MAX]; /* for people */
 };
-
-enum hf_verdict { HF_PEER_ALLOWED, HF_PEER_REFUSED, HF_PEER_NO_GROUP };
 
 enum hf_conn_state {
     HF_CONN_CHECKING, /* its user is being looked up; nothing is read */
@@ -42,11 +41,13 @@ struct hf_conn {
     enum hf_conn_state state;
     uid_t uid;
     char user[HF_NAME_MAX];
-    bool busy;         /* a request is being handled */
-    bool handling;     /* inside take_lines: do not enter it again */
-    bool eof;          /* the peer will send no more */
-    uint64_t heard_ms; /* loop time: last complete request, or its end */
-    uint64_t sent_ms;  /* loop time: last progress of writing */
+    enum hf_user_role role;
+    uint64_t roles_stamp; /* of the file that gave it */
+    bool busy;            /* a request is being handled */
+    bool handling;        /* inside take_lines: do not enter it again */
+    bool eof;             /* the peer will send no more */
+    uint64_t heard_ms;    /* loop time: last complete request, or its end */
+    uint64_t sent_ms;     /* loop time: last progress of writing */
     char *buffer;
     size_t length, room, searched;
 };
@@ -57,8 +58,9 @@ struct hf_check {
     bool running;
     uint64_t connection;
     struct hf_peer peer;
-    char group[64];
-    enum hf_verdict verdict;
+    struct hf_roles roles;
+    uint64_t roles_stamp;
+    enum hf_user_role role;
 };
 
 struct hf_control {
@@ -68,6 +70,7 @@ struct hf_control {
     struct hf_control_options options;
     char path[108];
     char group[64];
+    char roles[256];
     struct hf_conn *connections;
     uint32_t count;
     uint32_t handles; /* own handles not yet closed */
@@ -89,9 +92,10 @@ struct hf_conn *hf_conn_find(const struct hf_control *control, uint64_t id);
 
 /* peer.c */
 int hf_peer_read(int fd, struct hf_peer *ret);
-enum hf_verdict hf_peer_check(const struct hf_peer *peer, const char *group); /* may block */
-void hf_peer_name(struct hf_peer *peer);                                      /* may block */
-void hf_peer_name_root(struct hf_peer *peer);   /* of uid 0, at once */
+enum hf_user_role hf_peer_role(const struct hf_peer *peer,
+                               const struct hf_roles *roles); /* may block */
+void hf_peer_name(struct hf_peer *peer);                      /* may block */
+void hf_peer_name_root(struct hf_peer *peer);                 /* of uid 0, at once */
 void hf_check_next(struct hf_control *control); /* starts the next look-up if none runs */
 
 #endif

@@ -1,3 +1,11 @@
+# The command line reads the file of roles as well.
+roles_sources = files(
+  'roles.c',
+)
+roles_lib = static_library('holdfast-roles', roles_sources, include_directories: includes,
+  implicit_include_directories: false, dependencies: base)
+roles = declare_dependency(link_with: roles_lib, dependencies: base)
+
 control_sources = files(
   'conn.c',
   'control.c',
@@ -7,5 +15,5 @@ control_sources = files(
   'peer.c',
 )
 control_lib = static_library('holdfast-control', control_sources, include_directories: includes,
-  implicit_include_directories: false, dependencies: [status, uv])
-control = declare_dependency(link_with: control_lib, dependencies: [status, uv])
+  implicit_include_directories: false, dependencies: [status, roles, uv])
+control = declare_dependency(link_with: control_lib, dependencies: [status, roles, uv])

@@ -21,12 +21,13 @@ enum field {
     FIELD_PER,
     FIELD_VERSION,
     FIELD_FOR_NOW,
+    FIELD_PUBLIC,
     FIELDS
 };
 
 static const char *const field_words[FIELDS] = {
-    "verb",  "instance", "node",      "force", "follow", "override_survive", "dry_run",
-    "ttl_s", "count",    "file_name", "text",  "per",    "version",          "for_now",
+    "verb",  "instance",  "node", "force", "follow",  "override_survive", "dry_run", "ttl_s",
+    "count", "file_name", "text", "per",   "version", "for_now",          "public",
 };
 
 #define BIT(field) (1u << (field))
@@ -35,38 +36,50 @@ static const char *const field_words[FIELDS] = {
 
 struct row {
     const char *word;
-    unsigned must; /* fields that have to be there; the verb itself is understood */
+    enum hf_user_role role; /* the least that may */
+    unsigned must;          /* fields that have to be there; the verb itself is understood */
     unsigned may;
 };
 
 static const struct row rows[HF_CONTROL_VERBS] = {
-    [HF_CONTROL_STATUS] = {"status", 0, 0},
-    [HF_CONTROL_SUBSCRIBE] = {"subscribe", 0, BIT(FIELD_INSTANCE)},
-    [HF_CONTROL_WHY] = {"why", BIT(FIELD_INSTANCE), 0},
-    [HF_CONTROL_HISTORY] = {"history", 0, BIT(FIELD_INSTANCE) | BIT(FIELD_COUNT)},
-    [HF_CONTROL_DEMAND] = {"demand", 0, BIT(FIELD_INSTANCE) | BIT(FIELD_COUNT) | BIT(FIELD_PER)},
-    [HF_CONTROL_EXPORT] = {"export", 0, BIT(FIELD_VERSION) | BIT(FIELD_FOR_NOW) | BIT(FIELD_NODE)},
-    [HF_CONTROL_VERSIONS] = {"versions", 0, BIT(FIELD_COUNT)},
-    [HF_CONTROL_APPLY] = {"apply", BIT(FIELD_TEXT),
+    [HF_CONTROL_STATUS] = {"status", HF_ROLE_VIEW, 0, 0},
+    [HF_CONTROL_SUBSCRIBE] = {"subscribe", HF_ROLE_VIEW, 0, BIT(FIELD_INSTANCE)},
+    [HF_CONTROL_WHY] = {"why", HF_ROLE_VIEW, BIT(FIELD_INSTANCE), 0},
+    [HF_CONTROL_HISTORY] = {"history", HF_ROLE_VIEW, 0, BIT(FIELD_INSTANCE) | BIT(FIELD_COUNT)},
+    [HF_CONTROL_DEMAND] = {"demand", HF_ROLE_VIEW, 0,
+                           BIT(FIELD_INSTANCE) | BIT(FIELD_COUNT) | BIT(FIELD_PER)},
+    [HF_CONTROL_EXPORT] = {"export", HF_ROLE_VIEW, 0,
+                           BIT(FIELD_VERSION) | BIT(FIELD_FOR_NOW) | BIT(FIELD_NODE)},
+    [HF_CONTROL_VERSIONS] = {"versions", HF_ROLE_VIEW, 0, BIT(FIELD_COUNT)},
+    [HF_CONTROL_APPLY] = {"apply", HF_ROLE_ADMINISTER, BIT(FIELD_TEXT),
                           BIT(FIELD_FILE_NAME) | BIT(FIELD_DRY_RUN) | BIT(FIELD_FORCE) |
                               BIT(FIELD_OVERRIDE_SURVIVE)},
-    [HF_CONTROL_TOKEN] = {"token", 0, BIT(FIELD_TTL_S)},
-    [HF_CONTROL_MOVE] = {"move", BIT(FIELD_INSTANCE), BIT(FIELD_NODE) | ADMITTED},
-    [HF_CONTROL_ONLINE] = {"online", BIT(FIELD_INSTANCE), ADMITTED},
-    [HF_CONTROL_OFFLINE] = {"offline", BIT(FIELD_INSTANCE), ADMITTED},
-    [HF_CONTROL_DRAIN] = {"drain", BIT(FIELD_NODE), ADMITTED},
-    [HF_CONTROL_RESUME] = {"resume", BIT(FIELD_NODE), WAITING},
-    [HF_CONTROL_FACTS] = {"facts", 0, BIT(FIELD_TEXT)},
-    [HF_CONTROL_TRIAL] = {"trial", BIT(FIELD_INSTANCE), 0},
-    [HF_CONTROL_REMOVE] = {"remove", BIT(FIELD_NODE),
+    [HF_CONTROL_TOKEN] = {"token", HF_ROLE_ADMINISTER, 0, BIT(FIELD_TTL_S) | BIT(FIELD_PUBLIC)},
+    [HF_CONTROL_RENEW_KEY] = {"renew-key", HF_ROLE_ADMINISTER, 0, 0},
+    [HF_CONTROL_MOVE] = {"move", HF_ROLE_OPERATE, BIT(FIELD_INSTANCE), BIT(FIELD_NODE) | ADMITTED},
+    [HF_CONTROL_ONLINE] = {"online", HF_ROLE_OPERATE, BIT(FIELD_INSTANCE), ADMITTED},
+    [HF_CONTROL_OFFLINE] = {"offline", HF_ROLE_OPERATE, BIT(FIELD_INSTANCE), ADMITTED},
+    [HF_CONTROL_DRAIN] = {"drain", HF_ROLE_OPERATE, BIT(FIELD_NODE), ADMITTED},
+    [HF_CONTROL_RESUME] = {"resume", HF_ROLE_OPERATE, BIT(FIELD_NODE), WAITING},
+    [HF_CONTROL_FACTS] = {"facts", HF_ROLE_OPERATE, 0, BIT(FIELD_TEXT)},
+    [HF_CONTROL_TRIAL] = {"trial", HF_ROLE_ADMINISTER, BIT(FIELD_INSTANCE), 0},
+    [HF_CONTROL_REMOVE] = {"remove", HF_ROLE_ADMINISTER, BIT(FIELD_NODE),
                            BIT(FIELD_FORCE) | BIT(FIELD_OVERRIDE_SURVIVE)},
-    [HF_CONTROL_CONFIRM_FENCED] = {"confirm-fenced", BIT(FIELD_NODE), BIT(FIELD_FORCE)},
+    [HF_CONTROL_CONFIRM_FENCED] = {"confirm-fenced", HF_ROLE_ADMINISTER, BIT(FIELD_NODE),
+                                   BIT(FIELD_FORCE)},
 };
 
 const char *hf_control_verb_word(enum hf_control_verb verb)
 {
     HF_ASSERT(verb < HF_CONTROL_VERBS);
     return rows[verb].word;
+}
+
+/* The nodes try a file by running what it names. */
+enum hf_user_role hf_control_needs(const struct hf_control_request *request)
+{
+    HF_ASSERT(request->verb < HF_CONTROL_VERBS && rows[request->verb].role != HF_ROLE_NONE);
+    return request->text ? HF_ROLE_ADMINISTER : rows[request->verb].role;
 }
 
 static int refuse_verb(const char *given, struct hf_error *error)
@@ -193,6 +206,8 @@ static int take_field(enum field field, const json_t *value, struct hf_control_r
         return take_number(value, word, INT32_MAX, &ret->version, error);
     case FIELD_FOR_NOW:
         return take_flag(value, word, &ret->for_now, error);
+    case FIELD_PUBLIC:
+        return take_flag(value, word, &ret->also_public, error);
     case FIELD_FILE_NAME:
         return take_file_name(value, ret->file_name, error);
     case FIELD_TEXT:

@@ -15,6 +15,7 @@
 
 #include "base/error.h"
 #include "core/limits.h"
+#include "daemon/control/roles.h"
 #include "daemon/measure/measure.h"
 
 enum hf_control_verb {
@@ -36,6 +37,7 @@ enum hf_control_verb {
     HF_CONTROL_TRIAL,
     HF_CONTROL_VERSIONS,
     HF_CONTROL_REMOVE,
+    HF_CONTROL_RENEW_KEY,
     HF_CONTROL_VERBS
 };
 
@@ -51,6 +53,7 @@ struct hf_control_request {
     bool follow;
     bool override_survive; /* the administrator overrode policy.survive; to be logged */
     bool dry_run;
+    bool also_public; /* token */
     uint32_t ttl_s;
     uint32_t count;
     enum hf_measure_level per;
@@ -63,6 +66,9 @@ struct hf_control_request {
 
 /* The word of the verb in requests, for logs. */
 const char *hf_control_verb_word(enum hf_control_verb verb);
+
+/* The least role that may give it. */
+enum hf_user_role hf_control_needs(const struct hf_control_request *request);
 
 /* Returns 0, or -EINVAL with a text; *ret is set only on success. */
 int hf_control_parse(const json_t *json, struct hf_control_request *ret, struct hf_error *error);

@@ -2,14 +2,17 @@
 #include <grp.h>
 #include <pwd.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "daemon/control/impl.h"
 
 #define LOOKUP_ROOM 65536
+#define GROUP_ROOM_MAX (16u << 20)
 #define USER_GROUPS_MAX 1024
 
 #ifndef SO_PEERGROUPS
@@ -31,6 +34,19 @@ static uid_t read_login(pid_t pid)
     return (uid_t)login;
 }
 
+/* `holdfast` names its end of the socket "holdfast-for PID USER" under sudo. Its environment is not
+ * read: that waits for a process that hangs. */
+static void read_caller(int fd, char *ret, size_t room)
+{
+    struct sockaddr_un address = {0};
+    socklen_t length = sizeof(address) - 1;
+    char name[65];
+    if (getpeername(fd, (struct sockaddr *)&address, &length) == 0 && !address.sun_path[0] &&
+        sscanf(address.sun_path + 1, "holdfast-for %*d %64[A-Za-z0-9._@\\-]", name) == 1 &&
+        strcmp(name, "root") != 0)
+        (void)snprintf(ret, room, "%.23s", name);
+}
+
 int hf_peer_read(int fd, struct hf_peer *ret)
 {
     struct ucred credentials;
@@ -40,6 +56,9 @@ int hf_peer_read(int fd, struct hf_peer *ret)
     ret->uid = credentials.uid;
     ret->gid = credentials.gid;
     ret->group_count = 0;
+    ret->caller[0] = '\0';
+    if (ret->uid == 0)
+        read_caller(fd, ret->caller, sizeof(ret->caller));
     ret->login = read_login(credentials.pid);
     length = sizeof(ret->groups);
     if (getsockopt(fd, SOL_SOCKET, SO_PEERGROUPS, ret->groups, &length) == 0)
@@ -56,33 +75,47 @@ static bool contains(const gid_t *groups, int count, gid_t wanted)
 }
 
 /* What the user database says; also right for somebody who was added after logging in. */
-static bool listed(uid_t uid, gid_t wanted)
+static int listed(uid_t uid, gid_t ret[USER_GROUPS_MAX])
 {
     struct passwd entry;
     struct passwd *found = NULL;
     char room[LOOKUP_ROOM];
-    if (getpwuid_r(uid, &entry, room, sizeof(room), &found) != 0 || !found)
-        return false;
-    gid_t groups[USER_GROUPS_MAX];
     int count = USER_GROUPS_MAX;
-    if (getgrouplist(entry.pw_name, entry.pw_gid, groups, &count) < 0)
-        return false;
-    return contains(groups, count, wanted);
+    if (getpwuid_r(uid, &entry, room, sizeof(room), &found) != 0 || !found)
+        return 0;
+    return getgrouplist(entry.pw_name, entry.pw_gid, ret, &count) < 0 ? USER_GROUPS_MAX : count;
 }
 
-enum hf_verdict hf_peer_check(const struct hf_peer *peer, const char *group)
+/* A group of a directory service may have very many members. */
+static bool find_group(const char *name, gid_t *ret)
 {
-    if (peer->uid == 0 || peer->uid == geteuid())
-        return HF_PEER_ALLOWED;
     struct group entry;
     struct group *found = NULL;
-    char room[LOOKUP_ROOM];
-    if (getgrnam_r(group, &entry, room, sizeof(room), &found) != 0 || !found)
-        return HF_PEER_NO_GROUP;
-    gid_t wanted = entry.gr_gid;
-    bool member = peer->gid == wanted || contains(peer->groups, peer->group_count, wanted) ||
-                  listed(peer->uid, wanted);
-    return member ? HF_PEER_ALLOWED : HF_PEER_REFUSED;
+    int r = ERANGE;
+    for (size_t size = LOOKUP_ROOM; r == ERANGE && size <= GROUP_ROOM_MAX; size *= 4) {
+        char *room = malloc(size);
+        r = room ? getgrnam_r(name, &entry, room, size, &found) : ENOMEM;
+        free(room);
+    }
+    if (r == 0 && found)
+        *ret = entry.gr_gid;
+    return r == 0 && found;
+}
+
+enum hf_user_role hf_peer_role(const struct hf_peer *peer, const struct hf_roles *roles)
+{
+    gid_t groups[USER_GROUPS_MAX], wanted;
+    enum hf_user_role role = HF_ROLE_NONE;
+    if (peer->uid == 0 || peer->uid == geteuid())
+        return HF_ROLE_ADMINISTER;
+    int count = listed(peer->uid, groups);
+    for (unsigned g = 0; g < roles->count; g++) {
+        if (roles->given[g].role > role && find_group(roles->given[g].group, &wanted) &&
+            (peer->gid == wanted || contains(peer->groups, peer->group_count, wanted) ||
+             contains(groups, count, wanted)))
+            role = roles->given[g].role;
+    }
+    return role;
 }
 
 static void user_name(uid_t uid, char *ret, size_t room)
@@ -114,14 +147,16 @@ static void local_name(uid_t uid, char *ret, size_t room)
         (void)fclose(file);
 }
 
+/* Who has logged in, who has called sudo, root: each once. */
 void hf_peer_name_root(struct hf_peer *peer)
 {
-    char login[28];
-    (void)snprintf(peer->name, sizeof(peer->name), "root");
-    if (peer->login == (uid_t)-1 || peer->login == 0)
-        return;
-    local_name(peer->login, login, sizeof(login));
-    (void)snprintf(peer->name, sizeof(peer->name), "%s as root", login);
+    char login[24] = "";
+    if (peer->login != (uid_t)-1 && peer->login != 0)
+        local_name(peer->login, login, sizeof(login));
+    if (strcmp(login, peer->caller) == 0)
+        login[0] = '\0';
+    (void)snprintf(peer->name, sizeof(peer->name), "%s%s%s%sroot", login, login[0] ? " as " : "",
+                   peer->caller, peer->caller[0] ? " as " : "");
 }
 
 void hf_peer_name(struct hf_peer *peer)
@@ -140,23 +175,20 @@ static void run_check(uv_work_t *work)
 {
     struct hf_check *check = work->data;
     hf_peer_name(&check->peer);
-    check->verdict = hf_peer_check(&check->peer, check->group);
+    check->role = hf_peer_role(&check->peer, &check->roles);
 }
 
-static void refuse(struct hf_conn *conn, enum hf_verdict verdict, const char *group)
+static void refuse(struct hf_conn *conn, const struct hf_roles *roles)
 {
-    char text[160];
-    char hint[256];
-    (void)snprintf(
-        text, sizeof(text),
-        verdict == HF_PEER_NO_GROUP
-            ? "user id %u may not command this cluster: there is no group '%s' on this node"
-            : "user id %u may not command this cluster: it is not in the group '%s'",
-        (unsigned)conn->uid, group);
-    (void)snprintf(
-        hint, sizeof(hint), "Use sudo, or let root add the user: %s%s%susermod -aG %s USER",
-        verdict == HF_PEER_NO_GROUP ? "groupadd --system " : "",
-        verdict == HF_PEER_NO_GROUP ? group : "", verdict == HF_PEER_NO_GROUP ? " && " : "", group);
+    const struct hf_control *control = conn->control;
+    char text[HF_ERROR_TEXT_MAX + 128];
+    char hint[512];
+    (void)snprintf(text, sizeof(text), "%s has no role in this cluster%s%s", conn->user,
+                   roles->fault.text[0] ? "; " : "", roles->fault.text);
+    (void)snprintf(hint, sizeof(hint),
+                   "Use sudo, or let root give one to a group of yours in %s (`holdfast inspect "
+                   "roles` shows them). The group %s is as good as root.",
+                   control->roles, control->group);
     hf_conn_refuse(conn, "not-permitted", text, hint);
 }
 
@@ -178,10 +210,12 @@ static void after_check(uv_work_t *work, int status)
     struct hf_conn *conn = hf_conn_find(control, check->connection);
     if (conn && conn->state == HF_CONN_CHECKING) {
         memcpy(conn->user, check->peer.name, sizeof(conn->user));
-        if (status == 0 && check->verdict == HF_PEER_ALLOWED)
+        conn->role = status == 0 ? check->role : HF_ROLE_NONE;
+        conn->roles_stamp = check->roles_stamp;
+        if (conn->role != HF_ROLE_NONE)
             hf_conn_admit(conn);
         else
-            refuse(conn, check->verdict, control->group);
+            refuse(conn, &check->roles);
     }
     hf_check_next(control);
 }
@@ -209,7 +243,8 @@ void hf_check_next(struct hf_control *control)
     }
     check->connection = conn->id;
     check->work.data = check;
-    (void)snprintf(check->group, sizeof(check->group), "%s", control->group);
+    check->roles_stamp = hf_roles_stamp(control->roles);
+    hf_roles_read(control->roles, control->group, &check->roles);
     check->running = uv_queue_work(control->loop, &check->work, run_check, after_check) == 0;
     if (!check->running)
         hf_conn_close(conn);

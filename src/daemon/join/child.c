@@ -2,10 +2,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -17,6 +19,8 @@
 
 #define CLIENT_FD 3
 #define DAEMON_FD 4
+#define CHILD_NAME "hf:join"
+#define NOBODY 65534
 
 /* Writes a frame to the daemon, with an optional byte in front. The daemon reads always. */
 static int tell_daemon(int fd, int token, const struct hf_strbuf *text)
@@ -117,19 +121,45 @@ static void keep_descriptors(int client, int daemon)
     (void)close_range(DAEMON_FD + 1, ~0U, 0);
 }
 
-_Noreturn static void child_main(int client, int daemon, pid_t parent,
-                                 const struct hf_join_token *tokens, unsigned token_count)
+/* The tokens wait in the socketpair: nothing else of the daemon's memory comes along. */
+_Noreturn static void child_begin(int client, int daemon, pid_t parent)
 {
+    char *const argv[] = {(char[]){CHILD_NAME}, NULL}, *const environment[] = {NULL};
     hf_child_signals();
     (void)signal(SIGPIPE, SIG_IGN);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent)
         _exit(HF_JOIN_CHILD_BROKEN);
     keep_descriptors(client, daemon);
-    _exit(talk(tokens, token_count));
+    (void)execve("/proc/self/exe", argv, environment);
+    _exit(HF_JOIN_CHILD_BROKEN);
 }
 
-int hf_join_child_fork(int client, const struct hf_join_token *tokens, unsigned token_count,
+/* Others who are nobody cannot look into it, and it can start nothing. */
+static bool become_nobody(void)
+{
+    pid_t parent = getppid();
+    if (geteuid() == 0 && (setgroups(0, NULL) < 0 || setresgid(NOBODY, NOBODY, NOBODY) < 0 ||
+                           setresuid(NOBODY, NOBODY, NOBODY) < 0))
+        return false;
+    return prctl(PR_SET_DUMPABLE, 0) == 0 && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0 &&
+           setrlimit(RLIMIT_NPROC, &(struct rlimit){0}) == 0 && chdir("/") == 0 &&
+           prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent;
+}
+
+void hf_join_child_main(const char *name)
+{
+    struct hf_join_token tokens[HF_JOIN_TOKENS_MAX];
+    if (!name || strcmp(name, CHILD_NAME) != 0)
+        return;
+    (void)prctl(PR_SET_NAME, CHILD_NAME);
+    if (!become_nobody() ||
+        read_daemon(DAEMON_FD, tokens, sizeof(tokens), hf_monotonic_ms() + HF_JOIN_REQUEST_MS) < 0)
+        _exit(HF_JOIN_CHILD_BROKEN);
+    _exit(talk(tokens, HF_JOIN_TOKENS_MAX));
+}
+
+int hf_join_child_fork(int client, const struct hf_join_token tokens[HF_JOIN_TOKENS_MAX],
                        pid_t *pid)
 {
     int pair[2];
@@ -143,9 +173,10 @@ int hf_join_child_fork(int client, const struct hf_join_token *tokens, unsigned 
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, &before);
     pid_t parent = getpid();
-    *pid = fork();
+    ssize_t size = (ssize_t)(HF_JOIN_TOKENS_MAX * sizeof(*tokens));
+    *pid = send(pair[0], tokens, (size_t)size, MSG_DONTWAIT) == size ? fork() : -1;
     if (*pid == 0)
-        child_main(client, pair[1], parent, tokens, token_count);
+        child_begin(client, pair[1], parent);
     int rc = *pid < 0 ? -errno : pair[0];
     sigprocmask(SIG_SETMASK, &before, NULL);
     close(client);

@@ -1,6 +1,7 @@
 /*
  * child.h - the process that talks to one joiner.
  *
+ * Anybody may talk to it, so it has nobody's rights, and of the daemon the tokens alone.
  * It relays: the joiner's request to the daemon, the daemon's answer to the joiner. Between it and
  * the daemon frames travel over a socketpair: four bytes of length, highest first, and the text;
  * the first frame has one byte more in front, the index of the token.
@@ -10,6 +11,7 @@
 
 #include <sys/types.h>
 
+#include "daemon/join/join.h"
 #include "daemon/join/token.h"
 
 /* Exit statuses. */
@@ -24,10 +26,11 @@
 #define HF_JOIN_TOTAL_MS 140000  /* then the daemon kills the child */
 
 /*
- * Forks. tokens are copied by the fork. client is closed in the parent in every case. Returns the
- * daemon's end of the socketpair (non-blocking) and *pid, or a negative errno.
+ * Starts this program anew, whose main() hands over to hf_join_child_main. client is closed in the
+ * parent in every case. Returns the daemon's end of the socketpair (non-blocking) and *pid, or a
+ * negative errno.
  */
-int hf_join_child_fork(int client, const struct hf_join_token *tokens, unsigned token_count,
+int hf_join_child_fork(int client, const struct hf_join_token tokens[HF_JOIN_TOKENS_MAX],
                        pid_t *pid);
 
 #endif

@@ -66,7 +66,8 @@ static const char *advice(int rc)
         return "the cluster does not know this token (it expired, was used, or is of another "
                "cluster); make a new one with `holdfast token`";
     case -ETIMEDOUT:
-        return "no answer in time: is the node up, and does a firewall let this port through?";
+        return "no answer in time: is the node up, and does a firewall let this port through? With "
+               "`holdfast token --public` the cluster listens on the public network as well";
     case -EPROTO:
         return "what answers there is not Holdfast, or another version of it";
     default:

@@ -2,6 +2,7 @@
  * conn.c - the daemon's view of one joiner: its child process and the socketpair to it.
  */
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/pidfd.h>
@@ -232,6 +233,15 @@ static void conn_watch(struct hf_join_conn *conn, int fd)
     uv_read_start((uv_stream_t *)&conn->pipe, on_room, on_input);
 }
 
+static void note_peer(struct hf_join_conn *conn, int client)
+{
+    struct sockaddr_storage peer;
+    socklen_t length = sizeof(peer);
+    if (getpeername(client, (struct sockaddr *)&peer, &length) < 0 ||
+        uv_ip_name((struct sockaddr *)&peer, conn->peer, sizeof(conn->peer)) < 0)
+        (void)snprintf(conn->peer, sizeof(conn->peer), "somebody who has gone");
+}
+
 int hf_join_conn_new(struct hf_join_server *server, int client)
 {
     struct hf_join_conn *conn = calloc(1, sizeof(*conn));
@@ -242,7 +252,8 @@ int hf_join_conn_new(struct hf_join_server *server, int client)
     conn->server = server;
     conn->token = -1;
     hf_strbuf_init(&conn->input);
-    int fd = hf_join_child_fork(client, server->tokens, HF_JOIN_TOKENS_MAX, &conn->pid);
+    note_peer(conn, client);
+    int fd = hf_join_child_fork(client, server->tokens, &conn->pid);
     if (fd < 0) {
         free(conn);
         return fd;

@@ -54,6 +54,7 @@ struct hf_join_conn {
     bool answered; /* ... and the daemon has answered */
     bool accepted; /* with a bundle */
     int token;     /* -1 = none yet */
+    char peer[HF_JOIN_ADDRESS_MAX];
     struct hf_join_request request;
     struct hf_strbuf input;
 };

@@ -35,9 +35,12 @@ enum hf_join_event {
 struct hf_join_callbacks {
     /* Answer exactly once with hf_join_answer, now or later; conn is valid until then. */
     void (*request)(void *user, struct hf_join_conn *conn, const struct hf_join_request *request);
-    /* For log and history; name: the node that joined, or "". May be NULL. */
-    void (*event)(void *user, enum hf_join_event event, const char *name);
+    /* For log and history; who: "db4 at 10.0.0.4", the address alone, or "". May be NULL. */
+    void (*event)(void *user, enum hf_join_event event, const char *who);
 };
+
+/* First in main() of a program that has a server, with argv[0]: does not return in a child. */
+void hf_join_child_main(const char *name);
 
 const char *hf_join_event_text(enum hf_join_event event);
 

@@ -1,6 +1,7 @@
 /*
  * server.c - tokens that are out, and what becomes of them.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -105,6 +106,9 @@ static bool too_many_failures(struct hf_join_server *server)
 void hf_join_server_conn_ended(struct hf_join_server *server, struct hf_join_conn *conn,
                                int exit_status)
 {
+    char who[HF_JOIN_NAME_MAX + HF_JOIN_ADDRESS_MAX + 4];
+    (void)snprintf(who, sizeof(who), "%s%s%s", conn->request.name,
+                   conn->request.name[0] ? " at " : "", conn->peer);
     server->child_count--;
     bool user = conn->token >= 0 && server->users[conn->token] == conn;
     bool spent = user && conn->accepted && exit_status == HF_JOIN_CHILD_DONE;
@@ -116,13 +120,13 @@ void hf_join_server_conn_ended(struct hf_join_server *server, struct hf_join_con
         token_drop(server, (unsigned)conn->token);
         server->failures = 0;
         tokens_changed(server);
-        hf_join_server_event(server, HF_JOIN_SPENT, conn->request.name);
+        hf_join_server_event(server, HF_JOIN_SPENT, who);
     } else if (exit_status == HF_JOIN_CHILD_DENIED) {
-        hf_join_server_event(server, HF_JOIN_DENIED, "");
+        hf_join_server_event(server, HF_JOIN_DENIED, who);
         if (too_many_failures(server))
             hf_join_server_event(server, HF_JOIN_WITHDRAWN, "");
     } else {
-        hf_join_server_event(server, HF_JOIN_BROKEN, conn->request.name);
+        hf_join_server_event(server, HF_JOIN_BROKEN, who);
     }
     hf_join_listeners_attend(server);
 }

@@ -69,6 +69,19 @@ static void explain(const struct hf_store *store, const char *dir, struct hf_err
                      dir, why);
 }
 
+/* The configuration in it may have secrets. SQLite gives its further files the mode of the first.
+ * No descriptor of one that is there is closed: that would end this process's locks on it. */
+static void keep_private(const char *path)
+{
+    static const char *const ends[] = {"", "-wal", "-shm"};
+    (void)mknod(path, S_IFREG | 0600, 0);
+    for (size_t e = 0; e < sizeof(ends) / sizeof(ends[0]); e++) {
+        char name[4200];
+        (void)snprintf(name, sizeof(name), "%s%s", path, ends[e]);
+        (void)chmod(name, 0600);
+    }
+}
+
 int hf_store_open(struct hf_store *store, const char *dir, struct hf_error *error)
 {
     char path[4096];
@@ -79,6 +92,7 @@ int hf_store_open(struct hf_store *store, const char *dir, struct hf_error *erro
         return rc;
     }
     (void)snprintf(path, sizeof(path), "%s/journal.db", dir);
+    keep_private(path);
     int rc = sqlite3_open_v2(
         path, &store->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, NULL);
     if (rc == SQLITE_OK)

@@ -155,8 +155,7 @@ static void warn_outlets(const struct hf_status_input *input, json_t *list, uint
     if (!text[0])
         return;
     json_t *warning = hf_warning(list, "fence-options", "on %s: %s", spec->nodes[node].name, text);
-    hf_warning_hint(warning,
-                    "Correct that file there; holdfast validate --only quorum.fence-options");
+    hf_warning_hint(warning, "Correct that file there; holdfast validate --only quorum");
     (void)json_object_set_new(warning, "node", hf_json_node(spec, node));
 }
 

@@ -68,6 +68,7 @@ struct hf_status_input {
     uint8_t self;
     const char *self_name; /* also known before this node has the state */
     uint64_t wall_ms;
+    uint64_t now_ms; /* by the core's clock */
     /* What this node itself runs; NULL = not looked at. */
     void (*local)(void *user, uint16_t instance, struct hf_local_view *ret);
     /* What would follow if the node of instance failed now. False: not known; NULL = never. */
@@ -199,5 +200,8 @@ bool hf_takeover_planned(const struct hf_takeover *takeover);
 
 /* The newest time without service, which a takeover of instance ended. */
 struct hf_outage hf_takeover_outage(const struct hf_state *state, uint16_t instance);
+
+/* unseen.c: by instance, why this node does not know what of it runs here. */
+json_t *hf_status_unseen_json(const struct hf_status_input *input);
 
 #endif

@@ -365,6 +365,7 @@ json_t *hf_status_warnings_json(const struct hf_status_input *input)
             hf_warn_address(input, list, i);
             hf_warn_instance_notes(input, list, i);
         }
+        hf_warn_unseen(input, list, i);
         warn_unclean(input, list, i);
     }
     return list;

@@ -30,6 +30,9 @@ void hf_warn_lacks(const struct hf_status_input *input, json_t *list, uint8_t no
 /* engines.c */
 void hf_warn_engine(const struct hf_status_input *input, json_t *list, uint16_t instance);
 
+/* unseen.c */
+void hf_warn_unseen(const struct hf_status_input *input, json_t *list, uint16_t instance);
+
 /* votes.c */
 void hf_warn_votes(const struct hf_status_input *input, json_t *list);
 

@@ -229,32 +229,70 @@ static json_int_t number(const json_t *object, const char *key)
     return json_integer_value(json_object_get(object, key));
 }
 
-static json_t *address_json(const json_t *kept, const char *instance, const char *node)
+/* instance, node: "" = none. */
+static json_t *undecided_json(const json_t *kept, const char *instance, const char *node,
+                              const char *text)
 {
-    char text[HF_ERROR_TEXT_MAX];
-    (void)snprintf(text, sizeof(text), "its address was gone from %s, and was put back", node);
-    return json_pack("{s:I, s:I, s:s, s:o, s:o, s:n, s:I, s:o, s:n, s:n}", "index",
+    return json_pack("{s:I, s:I, s:O, s:o, s:o, s:n, s:I, s:o, s:n, s:n}", "index",
                      number(kept, "index"), "time_ms", number(kept, "time_ms"), "kind",
-                     "address-put-back", "instance", hf_control_text(instance), "node",
-                     hf_control_text(node), "from", "generation", (json_int_t)0, "text",
-                     hf_control_text(text), "reason", "choice");
+                     json_object_get(kept, "code"), "instance",
+                     hf_control_text(instance[0] ? instance : NULL), "node",
+                     hf_control_text(node[0] ? node : NULL), "from", "generation", (json_int_t)0,
+                     "text", hf_control_text(text), "reason", "choice");
+}
+
+/* Takes over record. */
+static void put_in(json_t *history, json_t *record, uint32_t count)
+{
+    json_t *records = json_object_get(history, "records");
+    size_t all = json_array_size(records), at = all;
+    while (at > 0 && number(json_array_get(records, at - 1), "time_ms") > number(record, "time_ms"))
+        at--;
+    if (all >= count && at == 0) { /* before the oldest that was asked for */
+        json_decref(record);
+        return;
+    }
+    if (json_array_insert_new(records, at, record) == 0 && all >= count)
+        (void)json_array_remove(records, 0);
 }
 
 void hf_history_add_address(json_t *history, const json_t *kept, const char *instance,
                             uint32_t count)
 {
-    json_t *records = json_object_get(history, "records");
     const char *by = json_string_value(json_object_get(kept, "by"));
-    char whose[HF_NAME_MAX], node[HF_NAME_MAX];
+    char whose[HF_NAME_MAX], node[HF_NAME_MAX], text[HF_ERROR_TEXT_MAX];
     if (!by || sscanf(by, "%63s %63s", whose, node) != 2 ||
         (instance[0] && strcmp(instance, whose) != 0))
         return;
-    size_t all = json_array_size(records), at = all;
-    while (at > 0 && number(json_array_get(records, at - 1), "time_ms") > number(kept, "time_ms"))
-        at--;
-    if (all >= count && at == 0)
-        return; /* before the oldest that was asked for */
-    (void)json_array_insert_new(records, at, address_json(kept, whose, node));
-    if (all >= count)
-        (void)json_array_remove(records, 0);
+    (void)snprintf(text, sizeof(text), "its address was gone from %s, and was put back", node);
+    put_in(history, undecided_json(kept, whose, node, text), count);
+}
+
+static const char *deed_text(const char *code)
+{
+    static const char *const deeds[][2] = {
+        {HF_DEED_TOKEN, "a token was made, with which one node can join"},
+        {HF_DEED_TRIAL, "the reservations of its disks are tried"},
+        {HF_DEED_KEY, "the cluster's key is being renewed"},
+        {HF_DEED_KEY_NEW, "all nodes run with the new key"},
+        {HF_DEED_KEY_OLD, "the old key stays: not all nodes got the new one"},
+    };
+    for (size_t d = 0; code && d < sizeof(deeds) / sizeof(deeds[0]); d++)
+        if (strcmp(code, deeds[d][0]) == 0)
+            return deeds[d][1];
+    return NULL;
+}
+
+void hf_history_add_deed(json_t *history, const json_t *kept, const char *instance, uint32_t count)
+{
+    const char *text = deed_text(json_string_value(json_object_get(kept, "code")));
+    const char *both = json_string_value(json_object_get(kept, "by"));
+    char whose[HF_NAME_MAX], by[HF_NAME_MAX] = "";
+    if (!text || !both || sscanf(both, "%63s %63[^\n]", whose, by) < 1 ||
+        (instance[0] && strcmp(instance, whose) != 0))
+        return;
+    json_t *record = undecided_json(kept, whose[0] == '-' ? "" : whose, "", text);
+    if (by[0])
+        (void)json_object_set_new(record, "by", hf_control_text(by));
+    put_in(history, record, count);
 }

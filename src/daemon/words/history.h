@@ -45,4 +45,14 @@ void hf_cause_text(const struct hf_reason *cause, const struct hf_spec *spec, ch
                    size_t room);
 json_t *hf_json_cause(const struct hf_reason *cause, const struct hf_spec *spec);
 
+/* What somebody did that no decision has: the kind of its record. */
+#define HF_DEED_TOKEN "token-made"
+#define HF_DEED_TRIAL "disks-tried"
+#define HF_DEED_KEY "key-begun"
+#define HF_DEED_KEY_NEW "key-renewed"
+#define HF_DEED_KEY_OLD "key-kept"
+
+/* The same of one of these, kept with "INSTANCE WHO" or "- WHO"; of any other code nothing. */
+void hf_history_add_deed(json_t *history, const json_t *kept, const char *instance, uint32_t count);
+
 #endif

@@ -1,0 +1,87 @@
+/*
+ * unseen.c - the daemon of an owner starts anew and cannot find out what runs there.
+ *
+ * Its inspection fails, hangs at the disks or never answers, and in some runs nothing can be
+ * stopped either. Beside that the node has lost its disks, or the other nodes, or its daemon ends
+ * again and again. Nothing is mended: another node must serve in time, and never beside this one.
+ */
+#include "prefixes.h"
+
+#define RUNS 240u
+#define OWNER 0u
+#define BY_RESERVATION_US (22 * SIM_S)
+#define BY_WATCHDOG_US (50 * SIM_S)
+
+enum beside { ALONE, NO_DISKS, CUT_OFF, CRASHES, BESIDES };
+
+static void cut_off(struct sim_world *world)
+{
+    for (uint8_t n = 0; n < 3; n++)
+        world->link[OWNER][n] = world->link[n][OWNER] = n == OWNER;
+    sim_group_changed(world);
+}
+
+static bool served_elsewhere(const struct sim_world *world)
+{
+    return world->node[1].real[0].ready || world->node[2].real[0].ready;
+}
+
+/* No daemon lives until it has to stop anything, and each opens the watchdog. */
+static void crash(struct sim_world *world, uint64_t until)
+{
+    uint64_t life = world->node[OWNER].life;
+    while (world->now < until && world->node[OWNER].life == life && !world->violation[0]) {
+        sim_run(world, world->now + sim_between(&world->rng, 200, 2000) * SIM_MS);
+        sim_daemon_kill(world, OWNER);
+        sim_run(world, world->now + 100 * SIM_MS);
+        sim_daemon_start(world, OWNER);
+    }
+}
+
+static void strike(struct sim_world *world, uint8_t blind, enum beside beside, uint64_t within_us)
+{
+    uint64_t until = world->now + within_us;
+    sim_daemon_kill(world, OWNER);
+    world->node[OWNER].blind = blind;
+    if (beside == NO_DISKS)
+        sim_path_cut(world, OWNER, 120 * SIM_S);
+    else if (beside != ALONE)
+        cut_off(world);
+    sim_run(world, world->now + sim_between(&world->rng, 100, 500) * SIM_MS);
+    sim_daemon_start(world, OWNER);
+    if (beside == CRASHES)
+        crash(world, until);
+    sim_run(world, until);
+    if (!world->violation[0] && !served_elsewhere(world))
+        sim_violation(world, "I4: what its owner could not look at is served nowhere else");
+}
+
+/* Without reservations a silent disk is not asked by the inspection. */
+static bool run(struct sim_world *world, uint64_t seed)
+{
+    uint8_t blind = (uint8_t)(seed % SIM_BLIND_KINDS);
+    enum beside beside = (enum beside)(seed / SIM_BLIND_KINDS % BESIDES);
+    bool by_watchdog = seed / SIM_BLIND_KINDS / BESIDES % 2;
+    if (beside == NO_DISKS && by_watchdog)
+        beside = CUT_OFF;
+    if (beside == ALONE && !blind)
+        return true;
+    if (by_watchdog ? !sim_watchdog_world(world, seed) : !sim_drawn_world(world, seed, 3, false))
+        sim_violation(world, "no cluster could be made");
+    else
+        strike(world, blind, beside, by_watchdog ? BY_WATCHDOG_US : BY_RESERVATION_US);
+    if (!world->violation[0])
+        sim_ends_well(world);
+    return !world->violation[0];
+}
+
+unsigned sim_unseen(struct sim_world *world)
+{
+    unsigned bad = 0;
+    for (uint64_t seed = 1; seed <= RUNS && !(bad && world->hunting); seed++) {
+        if (!run(world, seed) && !bad++)
+            printf("unseen, seed %llu: %s\n", (unsigned long long)seed, world->violation);
+    }
+    printf("unseen: %u runs, %u violations\n", RUNS, bad);
+    return bad;
+}

@@ -1,0 +1,47 @@
+/*
+ * roles.h - what a person may do, and the file that gives that to groups of this node:
+ *
+ *     view: monitoring, "domain users"
+ *     operate: on-call
+ *     administer: dba
+ *
+ * Each role has all of those before it. Root administers, and so does the group holdfast unless the
+ * file names it. A line with a fault gives nothing; a file that others than root could write gives
+ * nothing at all.
+ */
+#ifndef HF_DAEMON_CONTROL_ROLES_H
+#define HF_DAEMON_CONTROL_ROLES_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/error.h"
+
+#define HF_ROLES_PATH "/etc/holdfast/roles"
+#define HF_ROLES_GROUP "holdfast"
+#define HF_ROLES_GROUPS_MAX 64u
+#define HF_ROLES_FILE_MAX 16384u
+
+enum hf_user_role { HF_ROLE_NONE, HF_ROLE_VIEW, HF_ROLE_OPERATE, HF_ROLE_ADMINISTER, HF_ROLES };
+
+struct hf_roles {
+    unsigned count;
+    struct hf_role_given {
+        char group[128];
+        enum hf_user_role role;
+    } given[HF_ROLES_GROUPS_MAX + 1];
+    struct hf_error fault; /* the first one; "" = none */
+};
+
+const char *hf_role_word(enum hf_user_role role);
+
+/* path: for the text of a fault. group: who administers unless the text says otherwise. */
+void hf_roles_parse(const char *text, const char *path, const char *group, struct hf_roles *ret);
+
+/* No file is as an empty one. Asks no directory service. */
+void hf_roles_read(const char *path, const char *group, struct hf_roles *ret);
+
+/* Differs after each change of the file or of its rights. */
+uint64_t hf_roles_stamp(const char *path);
+
+#endif
