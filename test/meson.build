@@ -39,6 +39,7 @@ unit_tests = {
   'test_driver_fence': [driver],
   'test_driver_filesystem': [driver],
   'test_driver_free': [driver],
+  'test_driver_guards': [driver],
   'test_driver_heartbeat': [driver],
   'test_driver_inspect': [driver],
   'test_driver_ocf': [driver],
@@ -74,7 +75,9 @@ unit_tests = {
   'test_group_links': [group],
   'test_group_recount': [group],
   'test_join_text': [join_common],
+  'test_key': [cluster_key],
   'test_lacks': [control],
+  'test_roles': [roles],
   'test_measures': [journal],
   'test_join_tls': [join_server],
   'test_journal': [journal],
@@ -116,6 +119,7 @@ helpers = {
   'test_driver_filesystem': files('unit/test_driver_loop.c'),
   'test_driver_free': files('unit/test_driver_loop.c'),
   'test_journal_store': files('unit/test_driver_loop.c'),
+  'test_driver_guards': files('unit/test_driver_mariadb_server.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_mariadb': files('unit/test_driver_mariadb_server.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_mariadb_files': files('unit/test_driver_mariadb_server.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_mariadb_places': files('unit/test_driver_places_disk.c', 'unit/test_driver_postgresql_server.c'),
@@ -240,6 +244,10 @@ test('drill', python, args: [files('drill/test_drill.py'), holdfast.full_path()]
 test('systemd', python, args: [files('systemd/test_systemd.py'), holdfastd.full_path(),
     meson.project_build_root() / 'holdfastd.service', driver_tool.full_path()], depends: [holdfastd, driver_tool],
   timeout: 300, suite: 'host', is_parallel: false)
+
+test('guards', python, args: [files('guards/test_guards.py'), holdfast.full_path(), holdfastd.full_path(),
+    driver_tool.full_path(), meson.project_build_root() / 'holdfastd.service'],
+  depends: [holdfast, holdfastd, driver_tool], timeout: 300, suite: 'host', is_parallel: false)
 
 test('soak', python, args: files('drill/test_soak.py'), timeout: 60)
 

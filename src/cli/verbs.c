@@ -240,7 +240,7 @@ static const struct hf_verb verbs[] = {
      .run = verb_token},
     {.name = "key",
      .arguments = "renew [--json]",
-     .summary = "give the cluster a new key, so that a removed or stolen node's is worth nothing",
+     .summary = "give the cluster a new key: a removed or stolen node's is worth nothing then",
      .options = OPTIONS({"renew", NULL, NULL, "all nodes must be up; nothing is interrupted"},
                         JSON_ANSWER),
      .words = {"renew"},
@@ -296,8 +296,7 @@ static const struct hf_verb verbs[] = {
      .run = verb_replay},
     {.name = "inspect",
      .arguments = "lifecycle [--mermaid] | facts [FILE] | roles | names [instances|nodes]",
-     .summary =
-         "print the table of an instance's life, the facts of this node, its roles, or names",
+     .summary = "print the table of an instance's life, this node's facts or roles, or names",
      .options = OPTIONS(
          {"lifecycle", NULL, NULL, "the table of an instance's life"},
          {"--mermaid", NULL, NULL, "with lifecycle: as a diagram for Mermaid"},

@@ -67,6 +67,7 @@ class Toy(unittest.TestCase):
         temporary = tempfile.TemporaryDirectory()
         cls.addClassCleanup(temporary.cleanup)
         cls.folder = Path(temporary.name)
+        cls.folder.chmod(0o755)
         cls.mount, cls.data = cls.folder / "srv", cls.folder / "srv/data"
         cls.data.mkdir(parents=True)
         (cls.data / "toyd").write_text(PROGRAM)

@@ -120,7 +120,7 @@ def check_join(first, second):
     expect(result, 0, "db2 is up in the cluster test")
     assert token.decode()[13:45] not in result[1], "the secret was shown"
     assert cluster.popen.wait(30) == 0
-    cluster.wait(lambda line: line == "a node has joined with its token db2", what="spent")
+    cluster.wait(lambda line: line == "a node has joined with its token db2 at 10.99.1.2", what="spent")
     assert second.run(["cat", "/etc/holdfast/node"]) == (
         b"id: 2\nname: db2\ncluster: test\npublic: 10.99.0.2\nprivate: 10.99.1.2\n")
     assert second.run(["cat", FILES[0]]) == first.run(["cat", FILES[0]])

@@ -86,13 +86,22 @@ class Dns(unittest.TestCase):
 
     def test_what_goes_wrong_is_said(self):
         for more, said in (({"key": "other.key"}, "BADSIG"), ({"key": None}, "REFUSED"),
-                           ({"key": "none.key"}, "file not found"), ({"zone": "other.test"}, "NOT"),
+                           ({"key": "none.key"}, "none.key: No such file"), ({"zone": "other.test"}, "NOT"),
                            ({"server": "127.0.0.9"}, "127.0.0.9")):
             code, answer, _ = keep(self.task("wrong", "10.0.0.9", **more))
             self.assertEqual(code, 0)
             self.assertIn(said, answer.get("why", "nothing"), more)
             self.assertNotIn("\n", answer["why"])
         self.assertEqual(self.look("wrong"), "")
+
+    def test_a_key_file_of_another_form_is_not_quoted(self):
+        for text in ("c2VzYW1lc2VzYW1l\n", 'key "holdfast" { secret c2VzYW1lc2VzYW1l c2VzYW1l };\n',
+                     'c2VzYW1l key "a" { algorithm hmac-sha256; secret "AAAA"; };\n'):
+            (self.at / "odd.key").write_text(text)
+            dns = {"server": "127.0.0.1", "zone": "example.test", "key_file": str(self.at / "odd.key")}
+            why = keep({"dns": dns, "name": "odd.example.test", "address": "10.0.0.9"})[1]["why"]
+            self.assertNotIn("c2VzYW1l", why)
+            self.assertIn("tsig-keygen", why)
 
 
 class Hosts(unittest.TestCase):
@@ -135,6 +144,25 @@ class Hosts(unittest.TestCase):
         self.path.write_text("# holdfast demo: begin\n10.0.0.5 printer\n")
         self.assertIn("end` is missing", self.keep(("a.test", "1.1.1.1"))[1]["why"])
         self.assertEqual(self.path.read_text(), "# holdfast demo: begin\n10.0.0.5 printer\n")
+
+    def test_link_owner_and_group_stay(self):
+        real = self.path.with_name("real")
+        real.write_text("127.0.0.1 localhost\n")
+        os.chown(real, 4001, 4002)
+        self.path.symlink_to(real)
+        self.assertEqual(self.keep(("a.test", "10.0.0.1")), (0, {}, ""))
+        self.assertTrue(self.path.is_symlink())
+        self.assertIn("10.0.0.1 a.test", real.read_text())
+        self.assertEqual((real.stat().st_uid, real.stat().st_gid), (4001, 4002))
+
+    def test_no_other_file_is_written(self):
+        for text in ("root:x:0:0::/root:/bin/sh\n", "#!/bin/sh\n", "\x7fELF\0\0\n10.0.0.9 a\n"):
+            self.path.write_text(text)
+            self.assertIn("is no hosts file", self.keep(("a.test", "10.0.0.1"))[1].get("why", ""))
+            self.assertEqual(self.path.read_text(), text)
+        self.path.write_text("")
+        os.chown(self.folder.name, 4001, 0)
+        self.assertIn("does not belong to root", self.keep(("a.test", "10.0.0.1"))[1].get("why", ""))
 
     def test_no_task(self):
         for task in ({}, [], {"hosts": ""}):

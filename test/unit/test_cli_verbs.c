@@ -367,7 +367,7 @@ static void usage_is_told(void **unused)
         {"move a --timeout 0", "--timeout wants a whole number from 1 to 86400, not '0'"},
         {"demand --per week", "--per wants minute, hour or day, not 'week'"},
         {"history -n x", "-n wants a whole number from 1 to 512, not 'x'"},
-        {"inspect brain", "there is no 'brain' to inspect; there are lifecycle, facts and names"},
+        {"inspect brain", "no 'brain' to inspect; there are lifecycle, facts, roles and names"},
         {"help me", "there is no verb 'me'"},
         {"confirm-fenced db1", "there is no terminal to ask on"},
     };

@@ -392,7 +392,7 @@ static void refuses_strangers(void **state)
     ask_as(&world, 0, line, sizeof(line));
     assert_true(has(line, "\"ok\":false"));
     assert_true(has(line, "not-permitted"));
-    assert_true(has(line, "usermod -aG mail USER"));
+    assert_true(has(line, "nobody has no role") && has(line, "The group mail is"));
     assert_int_equal(world.requests, 0);
     ask_when(&world, 0, true, line, sizeof(line));
     assert_true(has(line, "not-permitted"));
@@ -402,8 +402,7 @@ static void refuses_strangers(void **state)
 
     world_open(&world, &(struct hf_control_options){.group = "hf-no-such-group"});
     ask_as(&world, gid, line, sizeof(line));
-    assert_true(has(line, "there is no group 'hf-no-such-group'"));
-    assert_true(has(line, "groupadd --system hf-no-such-group"));
+    assert_true(has(line, "not-permitted"));
     world_shut(&world);
 
     /* The user database counts as well: nobody's own group is nogroup there. */

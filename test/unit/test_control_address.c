@@ -17,8 +17,8 @@ static json_t *with_address(const struct hf_state *state, int64_t time_ms, const
                             uint32_t count)
 {
     json_t *all = hf_history_json(state, HF_INSTANCE_NONE, count);
-    json_t *kept = json_pack("{s:i, s:I, s:s}", "index", 7, "time_ms", (json_int_t)time_ms, "by",
-                             "msgbox db1");
+    json_t *kept = json_pack("{s:i, s:I, s:s, s:s}", "index", 7, "time_ms", (json_int_t)time_ms,
+                             "code", "address-put-back", "by", "msgbox db1");
     hf_history_add_address(all, kept, instance, count);
     json_decref(kept);
     return all;

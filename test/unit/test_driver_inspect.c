@@ -134,9 +134,7 @@ static void engine(void **unused)
     assert_int_equal(look().engine_pid, 0);
     pid_t pid = start_engine();
     assert_true(look().engine_running);
-    assert_int_equal(look().engine_pid, 0);
-    write_pid(pid);
-    assert_int_equal(look().engine_pid, pid);
+    assert_int_equal(look().engine_pid, pid); /* the kernel tells, whatever the file says */
     (void)snprintf(request.engine.type, sizeof(request.engine.type), "ocf");
     assert_true(look().engine_running);
     assert_int_equal(look().engine_pid, 0);

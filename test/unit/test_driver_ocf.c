@@ -227,6 +227,21 @@ static void starts_that_fail(void **unused)
     assert_int_equal(run(HF_OP_ENGINE_STOP).status, HF_DRV_OK);
 }
 
+static void only_roots_agent_is_run(void **unused)
+{
+    (void)unused;
+    write_file("resource.d/test/open", script, 0755);
+    char path[160];
+    (void)snprintf(path, sizeof(path), "%s/resource.d/test/open", root);
+    assert_int_equal(chmod(path, 0757), 0);
+    ask_for("good", 20000);
+    (void)snprintf(request.engine.unit, sizeof(request.engine.unit), "test/open");
+    struct hf_driver_reply reply = run(HF_OP_ENGINE_START);
+    assert_int_not_equal(reply.status, HF_DRV_OK);
+    assert_non_null(strstr(reply.text, "chmod go-w"));
+    assert_false(run(HF_OP_INSPECT).inspect.engine_running);
+}
+
 /* What its agent does not stop, the kill of its cgroup does. */
 static void stop_that_fails(void **unused)
 {
@@ -315,6 +330,7 @@ int main(void)
         cmocka_unit_test(death_is_seen_at_once),
         cmocka_unit_test(illness),
         cmocka_unit_test(starts_that_fail),
+        cmocka_unit_test(only_roots_agent_is_run),
         cmocka_unit_test(stop_that_fails),
         cmocka_unit_test(settings),
         cmocka_unit_test(metadata),

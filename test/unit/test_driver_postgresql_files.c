@@ -288,6 +288,7 @@ static void test_version_of_the_data(void **state)
     char folder[] = "/tmp/hf-version-XXXXXX";
     (void)state;
     assert_non_null(mkdtemp(folder));
+    assert_int_equal(chmod(folder, 0755), 0);
     (void)snprintf(request.engine.data, sizeof(request.engine.data), "%s", folder);
     server_write(&request, "PG_VERSION", "14\n");
     request.op = HF_OP_USES;

@@ -29,6 +29,7 @@ enum {
     DO_COUNT_FDS,
     DO_ANSWER_AND_CRASH,
     DO_TELL_WARM,
+    DO_TEXT_WITHOUT_END,
 };
 
 static uint32_t warm; /* in a worker: how often it was warmed up */
@@ -88,6 +89,9 @@ static void run_test_op(const struct hf_driver_request *request, hf_driver_reply
         break;
     case DO_TELL_WARM:
         reply.error = warm;
+        break;
+    case DO_TEXT_WITHOUT_END:
+        memset(reply.text, 'x', sizeof(reply.text));
         break;
     case DO_ANSWER_AND_CRASH:
         (void)send(user, &reply);
@@ -191,6 +195,17 @@ static void answers_and_uses_again(void **unused)
     assert_int_equal(seen->last.id, 2);
     assert_int_equal(seen->count, 3);
     assert_int_equal(seen->statuses[HF_DRV_OK], 3);
+    finish(seen);
+}
+
+static void text_has_an_end(void **unused)
+{
+    (void)unused;
+    struct seen *seen = start(1);
+    submit(seen, 1, DO_TEXT_WITHOUT_END, 5000);
+    run_until(seen, &seen->ends, 1);
+    assert_int_equal(strnlen(seen->last.text, sizeof(seen->last.text)),
+                     sizeof(seen->last.text) - 1);
     finish(seen);
 }
 
@@ -451,6 +466,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(answers_and_uses_again),
+        cmocka_unit_test(text_has_an_end),
         cmocka_unit_test(hang_ends_at_its_deadline),
         cmocka_unit_test(crash_is_told),
         cmocka_unit_test(crash_after_the_answer),

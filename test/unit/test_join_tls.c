@@ -174,7 +174,7 @@ static void right_token(void **state)
     pid_t pid = joiner(&token, true);
     run_until(w, &w->events[HF_JOIN_SPENT], 1);
     assert_int_equal(status_of(pid), WELL);
-    assert_string_equal(w->joined, "db2");
+    assert_string_equal(w->joined, "db2 at 127.0.0.1");
 }
 
 static void used_token(void **state)

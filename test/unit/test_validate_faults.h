@@ -1,4 +1,4 @@
-/* test_validate_faults.h - a fault for each check that looks at the facts of nodes. */
+/* test_validate_faults.h - a fault for each check: in the facts of a node, or in cluster.yaml. */
 #ifndef HF_TEST_VALIDATE_FAULTS_H
 #define HF_TEST_VALIDATE_FAULTS_H
 
@@ -179,6 +179,44 @@ static const struct fault faults[] = {
     {"capacity.cpu", FAIL, 2, "system>cpus", "4", "inventory.cpus"},
     {"capacity.memory", FAIL, 2, "system>memory_mib", "16000", "inventory.memory"},
     {"capacity.network", WARN, 2, "interfaces>0>speed_mbit", "1000", "network.speed"},
+};
+
+struct mistake {
+    const char *id;
+    enum hf_result result;
+    const char *from, *to; /* in cluster.yaml */
+    const char *also;
+};
+
+#define DEVICE "/dev/disk/by-id/wwn-0x6001405a11ce000"
+
+/* What was tried is known by the disk's old name; with one owner nobody can be thrown out. */
+#define NOT_TRIED                                                                                  \
+    "storage.try-free storage.try-register storage.try-persist storage.try-left "                  \
+    "storage.try-reserve storage.try-conflict storage.try-preempt storage.try-fenced"
+#define TRIED_ALONE "storage.try-conflict storage.try-preempt"
+
+static const struct mistake mistakes[] = {
+    {"storage.name", WARN, DEVICE "1", "/dev/dm-0", NOT_TRIED},
+    {"storage.barrier", FAIL, "mount: /srv/main,", "mount: /srv/main, options: nobarrier,", NULL},
+    {"quorum.votes", WARN, "witness: {disk: " DEVICE "9}", "",
+     "quorum.witness quorum.witness-apart quorum.sites"},
+    {"quorum.sites", WARN,
+     "site: b, capacity: {cpu: 8, memory: 32GiB, network: 10Gbit, iops: "
+     "20k}}\n  db4",
+     "site: a, capacity: {cpu: 8, memory: 32GiB, network: 10Gbit, iops: 20k}}\n  db4", NULL},
+    {"engine.durable", FAIL, "data: /srv/main/data}",
+     "data: /srv/main/data, settings: {work_mem: 1MB, Fsync: off}}", NULL},
+    {"engine.secrets", WARN, "data: /srv/main/data}",
+     "data: /srv/main/data, settings: {primary_conninfo: 'host=a password=b'}}", NULL},
+    {"engine.port", FAIL, "    address: 10.77.0.102\n", "", "network.virtual-address"},
+    {"capacity.known", WARN, "    demand: {cpu: 2, memory: 8GiB, network: 1Gbit, iops: 2k}\n", "",
+     NULL},
+    {"capacity.owners", WARN, "owners: {preferred: [db1, db3]}",
+     "owners: {possible: [db1], preferred: [db1]}", "capacity.failures " TRIED_ALONE},
+    {"capacity.failures", FAIL, "demand: {cpu: 2,", "apart_from: [main]\n    demand: {cpu: 9,",
+     "capacity.normal"},
+    {"capacity.normal", FAIL, "demand: {cpu: 2,", "demand: {cpu: 9,", "capacity.failures"},
 };
 
 #endif

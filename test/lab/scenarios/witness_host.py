@@ -77,6 +77,17 @@ def test_hosted_change_made_alone(world):
     world.cluster.wait_members(2)
 
 
+def test_hosted_instance_named_well(world):
+    """Its folder for sockets has the name of the file by which older nodes asked for the host's vote."""
+    pair.wait_votes(world)
+    world.cluster.run("db1", "offline", "main", "--yes")
+    world.cluster.apply(world.yaml.replace("  main:", "  well:"), "db1")
+    world.cluster.wait_online("well")
+    pair.wait_votes(world)
+    world.cluster.run("db1", "offline", "well", "--yes")
+    world.cluster.apply(world.yaml, "db1")
+
+
 def test_hosted_disk_instead(world):
     """A disk takes the place of a host that is dead, as status advises, and gives it back to one that is well."""
     pair.wait_votes(world)

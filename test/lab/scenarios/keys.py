@@ -1,0 +1,93 @@
+"""The cluster's key is renewed while it serves, also when a node fails in the middle."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+from scenarios.removal import _join, _reloads, _two_are_left, _votes
+from support.world import expect, wait_until
+
+KEY = "/etc/corosync/authkey"
+NODES = ("db1", "db2", "db3")
+SOON_S = 120
+
+
+def _keys(world, nodes=NODES):
+    """Whatever key files there are."""
+    return {world.in_node(node, f"sha256sum {KEY}*").out for node in nodes}
+
+
+def _one_key(world, nodes=NODES):
+    keys = _keys(world, nodes)
+    return next(iter(keys)) if len(keys) == 1 and next(iter(keys)).count("\n") == 1 else None
+
+
+def _corosync_runs_s(world):
+    return int(world.in_node("db3", "ps -o etimes= -p $(systemctl pid corosync)").out)
+
+
+def test_key_is_renewed(world):
+    before, since = _one_key(world), world.cluster.ask("db1", "history")["ever"]
+    pids = {n: world.cluster.postmaster(n) for n in ("msgbox", "main")}
+    with world.rows():
+        expect("a new key, on 3 nodes" in world.cluster.run("db2", "key", "renew"), "it says so")
+    expect(wait_until(lambda: _one_key(world), SOON_S, "all have one key") != before, "it is another one")
+    expect({n: world.cluster.postmaster(n) for n in pids} == pids, "no engine was restarted")
+    expect(world.cluster.ask("db1", "history")["ever"] == since, "no node missed another one for a moment")
+    expect(world.in_node("db3", f"stat -c %a {KEY}").out.strip() == "400", "only root reads it")
+    world.lab.reset("db3")
+    world.cluster.wait_members(3)
+
+
+def test_removed_nodes_key_is_worth_nothing(world):
+    """It was stolen; its name and addresses are let in again, for the computer that comes in its place."""
+    world.in_node("db3", f"cp {KEY} /root/stolen && sync")
+    world.lab.power_off("db3")
+    wait_until(lambda: _votes(world, "db1")[0] == 2, SOON_S, "db3 is gone")
+    refused = world.cluster.attempt("db1", "key", "renew")
+    expect(refused.rc == 1 and "db3 is not up" in refused.err, f"it would be locked out: {refused}")
+    expect("holdfast key renew" in world.cluster.run("db2", "node", "remove", "db3", "--yes"), "what is left to do")
+    _two_are_left(world)
+    with world.rows():
+        world.cluster.run("db1", "key", "renew")
+        world.lab.power_on("db3")
+        _join(world, "--force")
+        world.in_node("db3", f"systemctl stop holdfastd corosync && cp {KEY} /root/own && cp /root/stolen {KEY}",
+                      timeout=SOON_S)
+        try:
+            wait_until(lambda: _votes(world, "db1")[0] == 2, SOON_S, "db3 has left")
+            world.in_node("db3", "systemctl start corosync")
+            wait_until(lambda: _corosync_runs_s(world) >= 5, SOON_S, "db3 has tried for a while")
+            expect(_votes(world, "db3")[0] == 1 and _votes(world, "db1")[0] == 2, "the old key opens nothing")
+        finally:
+            world.in_node("db3", f"systemctl stop corosync; cp /root/own {KEY}; systemctl start corosync holdfastd")
+        world.cluster.wait_members(3)
+
+
+def test_key_renewal_outlives_a_power_cut(world):
+    """db3 has stored the new key, and is gone before corosync reads it."""
+    before = _one_key(world)
+    reloads = _reloads(world, "db1")
+    late = str(world.pid("db3", "holdfastd"))
+    with world.rows(), ThreadPoolExecutor(1) as beside:
+        asked = beside.submit(world.cluster.attempt, "db1", "key", "renew")
+        world.in_node("db3", f"until [ -e {KEY}.offered -o -e {KEY}.next ]; do :; done; kill -STOP {late}; sync")
+        world.lab.power_off("db3")
+        wait_until(lambda: "key-unfinished" in str(world.cluster.status("db2")["warnings"]), SOON_S, "status tells")
+        wait_until(lambda: _votes(world, "db1")[0] == 2, SOON_S, "db3 is gone")
+        wait_until(lambda: _reloads(world, "db1") != reloads, SOON_S, "the others have settled on one")
+        world.lab.power_on("db3")
+        world.cluster.wait_members(3, SOON_S)
+        expect(wait_until(lambda: _one_key(world), SOON_S, "all have one key") != before, "the new one")
+        expect(asked.result().rc in (0, 6), f"the command has ended, or said that it goes on: {asked.result()}")
+    expect("key-unfinished" not in str(world.cluster.status("db2")["warnings"]), "status tells no more")
+
+
+def test_key_that_cannot_be_stored(world):
+    before = _one_key(world)
+    world.in_node("db3", "mount --bind -o ro /etc/corosync /etc/corosync")
+    try:
+        with world.rows():
+            done = world.cluster.attempt("db1", "key", "renew")
+    finally:
+        world.in_node("db3", "umount /etc/corosync")
+    expect(done.rc == 1 and "db3" in done.err and "old key" in done.err, f"it says where, and what now: {done}")
+    expect(wait_until(lambda: _one_key(world), SOON_S, "all have one key") == before, "the old one")

@@ -1,0 +1,64 @@
+"""A daemon starts anew at the wrong moment: what may be running has its duties all the same."""
+
+from support.world import INSTANCES, expect, wait_until
+
+ALONE = ("daemon_starts_while_its_disk_hangs",)   # status tells for ten seconds; see test/lab/run
+NEVER_S = 600
+SERVED_S = 45               # the disk is silent for 10 s; in that time nothing comes back by itself
+RESET_S = 90
+NETWORKS = ("public", "private")
+PIDFILE = f"{INSTANCES['msgbox']['data']}/postmaster.pid"
+
+
+def _kill_daemon(world):
+    world.in_node("db1", "kill -KILL $(systemctl pid holdfastd)")
+
+
+def _unknown(world):
+    status = world.cluster.status("db2")
+    return [w["text"] for w in status["warnings"] if w["code"] == "not-inspected"] if status else []
+
+
+def test_daemon_starts_while_its_disk_hangs(world):
+    with world.rows() as clients:
+        world.in_node("db1", f"for t in /sys/class/iscsi_session/session*/recovery_tmo; do echo {NEVER_S} > $t; done")
+        world.in_node("db1", "kill -STOP $(systemctl pid holdfastd)")
+        world.lab.cut("db1", "storage")
+        _kill_daemon(world)
+        said = wait_until(lambda: _unknown(world), SERVED_S, "another node says what is not known")
+        expect(any("msgbox" in text and "db1" in text and "disks do not answer" in text for text in said), said)
+        world.cluster.wait_phase("msgbox", "online", "db3", SERVED_S, "db2")
+        clients["msgbox"].wait_rows(50)
+        world.lab.heal("db1", "storage")
+        world.lab.reset("db1")          # its sessions have the usual time again
+        world.cluster.wait_members(3)
+
+
+def test_pipe_in_the_place_of_the_pid_file(world):
+    with world.rows():
+        world.in_node("db1", f"rm {PIDFILE} && setpriv --reuid=postgres mkfifo {PIDFILE}")
+        for network in NETWORKS:
+            world.lab.cut("db1", network)
+        _kill_daemon(world)
+        world.wait_gone("db1", "msgbox", SERVED_S)
+        for network in NETWORKS:
+            world.lab.heal("db1", network)
+        world.cluster.wait_members(3)
+
+
+def test_daemon_that_ends_again_and_again(world):
+    """No daemon lives until it has to stop anything, and each opens the watchdog."""
+    with world.rows():
+        boots = world.node("db1").boots()
+        again = world.node("db1").start(["sh", "-c", "while :; do kill -KILL $(systemctl pid holdfastd); "
+                                                     "sleep 0.7; done"])
+        try:
+            for network in NETWORKS:
+                world.lab.cut("db1", network)
+            wait_until(lambda: world.node("db1").state()["boots"] > boots, RESET_S, "the watchdog resets db1")
+        finally:
+            again.close()
+        for network in NETWORKS:
+            world.lab.heal("db1", network)
+        world.node("db1").wait_ready(RESET_S)
+        world.cluster.wait_members(3)
