@@ -75,13 +75,18 @@ void sim_check_left(struct sim_world *world, uint8_t n)
         sim_violation(world, "remove: %s knows of it and goes on", sim_node_name(world, n));
 }
 
-/* Whether a join of that node may have been decided after its removal: answers have no order. */
+/* Whether a join of that node may have been decided after its removal: answers have no order.
+ * Beside a witness disk it may have come to that slot under the name of another one. */
 static bool joins_after(const struct sim_world *world, const struct sim_request *removal)
 {
+    const struct hf_state *state = sim_state_of(world);
     for (uint32_t r = 0; r < world->request_count; r++) {
         const struct sim_request *join = &world->request[r];
-        if (join->verb == HF_VERB_JOIN && join->target == removal->target &&
-            (!join->done || join->order > removal->asked))
+        if (join->verb != HF_VERB_JOIN || (join->done && join->order <= removal->asked))
+            continue;
+        const char *name = sim_node_name(NULL, join->target);
+        if (join->target == removal->target ||
+            (state && hf_spec_find_node(&state->spec, name) == removal->target))
             return true;
     }
     return false;

@@ -164,7 +164,7 @@ static void take_message(struct hf_core *core, const struct hf_event_message *ev
         hf_ack_message(core, event->node, &message.head);
         return;
     case HF_MESSAGE_GO:
-        hf_go_message(core, &message.head);
+        hf_go_message(core, event->node, &message.head);
         return;
     case HF_MESSAGE_MEASURED:
         hf_measured_message(core, event->node, &message);

@@ -282,11 +282,20 @@ void hf_hello_repeat(struct hf_core *core)
         hello_send(core);
 }
 
-/* The time for HELLO is over, at the same place of the order for everybody. */
-void hf_go_message(struct hf_core *core, const struct hf_head *head)
+/*
+ * The time for HELLO is over, at the same place of the order for everybody. Who is left with too
+ * few may have come unseen just after the others spoke: they count it in, and wait for it for ever.
+ */
+void hf_go_message(struct hf_core *core, uint8_t node, const struct hf_head *head)
 {
-    if (core->sync == HF_SYNC_HELLO && hf_of_this_ring(core, head))
-        hello_end(core);
+    if (core->sync != HF_SYNC_HELLO || !hf_of_this_ring(core, head))
+        return;
+    hello_end(core);
+    if (core->sync == HF_SYNC_HELLO && node == core->config.node && core->membership.settled &&
+        core->membership.members & ~heard_nodes(core)) {
+        core->connections++; /* what it says now is news to all */
+        hello_send(core);
+    }
 }
 
 void hf_not_away(struct hf_core *core, uint64_t nodes)

@@ -13,7 +13,7 @@ void hf_group_down(struct hf_core *core);
 void hf_hello_message(struct hf_core *core, uint8_t node, const struct hf_head *head);
 void hf_synced_message(struct hf_core *core, uint8_t node, const struct hf_head *head);
 void hf_hello_again(struct hf_core *core);
-void hf_go_message(struct hf_core *core, const struct hf_head *head);
+void hf_go_message(struct hf_core *core, uint8_t node, const struct hf_head *head);
 /* Whether a message was sent in the ring that this node is in. */
 bool hf_of_this_ring(const struct hf_core *core, const struct hf_head *head);
 /* Half of the configured nodes or more: two such groups share a node with every majority. */

@@ -44,6 +44,7 @@ ALIKE = {
     "holdfast offline msgbox": (LAB + "storage.py", '"offline", name'),
     "holdfast validate --storage --instance msgbox": (LAB + "storage.py", '"validate", "--storage"'),
     "holdfast online msgbox": (LAB + "storage.py", '"online", "msgbox"'),
+    "holdfast key renew": (LAB + "keys.py", '"key", "renew"'),
     "holdfast drain db3": ("test/plan/test_admit.py", '"drain"'),
     "holdfast drill --live msgbox": (LAB + "drill.py", '"--live"'),
     "holdfast drill --report drill.json": ("test/drill/test_drill.py", '"--report"'),
