@@ -104,6 +104,7 @@ struct hf_driver_request {
     char instance[HF_DRIVER_NAME_MAX];
     uint16_t slot; /* its place in the daemon's tables */
     bool reserve;  /* its disks are taken by reservation; else another fence stands before that */
+    bool no_abort; /* by PREEMPT alone: what aborts commands in flight stands before it */
     bool wanted;   /* people want it served */
     bool barred;   /* this node may not run it: what its disks are called may be others here */
     bool glance;   /* engine look: without what only another program can tell */

@@ -118,6 +118,11 @@ int hf_pr_release(int fd, uint64_t key)
     return 0;
 }
 
+int hf_pr_preempt_only(int fd, uint64_t ours, uint64_t theirs)
+{
+    return hf_pr_preempt(fd, ours, theirs);
+}
+
 int hf_pr_preempt(int fd, uint64_t ours, uint64_t theirs)
 {
     uint64_t *other = &world.keys[hf_key_node(theirs) - 1];

@@ -15,6 +15,7 @@
 #include "driver/disk/filesystem_check.h"
 #include "driver/disk/filesystem_options.h"
 #include "driver/disk/reservation_device.h"
+#include "driver/disk/scsi.h"
 #include "driver/power/fence_agent.h"
 #include "validate/facts.h"
 

@@ -1,7 +1,10 @@
 pr_sources = files(
   'disk.c',
+  'pr.c',
+  'pr_scsi.c',
   'reservation_device.c',
   'reservation_rules.c',
+  'scsi.c',
   'trial.c',
   'trial_device.c',
   'trial_keys.c',

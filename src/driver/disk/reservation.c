@@ -142,7 +142,8 @@ static int do_step(struct taking *disk, struct hf_reservation_move move, bool he
     case HF_STEP_RELEASE:
         return hf_pr_release(disk->fd, disk->ours);
     case HF_STEP_PREEMPT:
-        r = hf_pr_preempt(disk->fd, disk->ours, move.key);
+        r = disk->request->no_abort ? hf_pr_preempt_only(disk->fd, disk->ours, move.key)
+                                    : hf_pr_preempt(disk->fd, disk->ours, move.key);
         if (r == 0 && held_by_other)
             disk->preempted = move.key;
         return r;
