@@ -15,7 +15,7 @@ BUILD ?= build
 STAGE = $(CURDIR)/$(BUILD)/stage
 LAB_INSTALL = $(STAGE)/usr/local
 
-.PHONY: all build deps stage lab demo drill soak guide deb check bench bench-compare sim swarm fuzz clean format
+.PHONY: all build deps stage lab demo drill soak guide deb check bench bench-compare bench-multipath sim swarm fuzz clean format
 
 all: build
 
@@ -56,6 +56,9 @@ check: lab
 
 bench: lab
 	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/failover $(ARGS)
+
+bench-multipath: lab
+	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/multipath $(ARGS)
 
 bench-compare: stage
 	@had=$$(dpkg-query -W -f '$${db:Status-Status}' pacemaker 2>/dev/null); tools/install-packages bench/packages; \

@@ -51,6 +51,9 @@ endif
 configure_file(input: 'systemd/holdfastd.service', output: 'holdfastd.service',
   configuration: {'sbindir': get_option('prefix') / get_option('sbindir')},
   install: true, install_dir: units)
+configure_file(input: 'systemd/59-holdfast.rules', output: '59-holdfast.rules',
+  configuration: {'sbindir': get_option('prefix') / get_option('sbindir')},
+  install: true, install_dir: units / '../../udev/rules.d')
 install_data('systemd/tmpfiles.conf', rename: 'holdfast.conf',
   install_dir: get_option('prefix') / 'lib/tmpfiles.d')
 

@@ -54,9 +54,9 @@ def power_all(trial):
           "another node takes the instance over; when the path is back the node cleans up by itself")
 def disk_active(trial):
     trial.fault(f"{trial.active} lost its path to the array",
-                lambda: trial.lab.cut(trial.active, "storage"))
+                lambda: trial.lab.cut(trial.active, "disks"))
     trial.moves()
-    trial.lab.heal(trial.active, "storage")
+    trial.lab.heal(trial.active, "disks")
     trial.gone(trial.active, trial.scenario.instance, 120)
     trial.whole()
 

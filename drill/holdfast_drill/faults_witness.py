@@ -2,12 +2,13 @@
 
 from contextlib import contextmanager
 
+from .mishaps import paths_to
 from .scenario import scenario
 from .trial import STOPPED_S
 
 DISK = "/dev/disk/by-id/wwn-0x6001405a11ce00000000000000000000"
 WARNING = "witness disk, as seen from"
-SET = f"echo {{}} > /sys/block/$(basename $(readlink -f {DISK}))/device/state"
+SET = f"for d in {paths_to(DISK)}; do echo {{}} > $d/state; done"
 
 
 def _set(trial, state):

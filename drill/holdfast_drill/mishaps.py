@@ -125,13 +125,18 @@ def _unmount(world: World, node: str, place: str) -> None:
     world.in_node(node, f"if mountpoint -q {place}; then umount {place}; fi")
 
 
+def paths_to(disk: str) -> str:
+    """For a shell: the folder in /sys of each path to it."""
+    return f"$(grep -l {disk.rpartition('-0x')[2]} /sys/block/sd*/device/wwid | xargs dirname)"
+
+
 def lose_disk(world: World, name: str, node: str) -> Undo:
     """As after a boot without the array."""
     disk = device(world, name)
-    world.in_node(node, f"echo 1 > /sys/block/$(basename $(readlink -f {disk}))/device/delete")
+    world.in_node(node, f"for d in {paths_to(disk)}; do echo 1 > $d/delete; done")
 
     def undo() -> None:
-        again = f"iscsiadm -m session --rescan; test -e {disk}"      # after a boot there is no session yet
+        again = f"iscsiadm -m session --rescan; sg_turs {disk}"      # after a boot there is no session yet
         wait_until(lambda: world.in_node(node, again, check=False).rc == 0, SOON_S, f"{node} sees the disk of {name}")
     return undo
 

@@ -15,9 +15,9 @@ DATABASE_S = 60
 
 
 class Runner:
-    def __init__(self, cluster, folder, install, records):
+    def __init__(self, cluster, folder, install, records, paths=1):
         self.cluster, self.folder, self.install = cluster, folder, install
-        self.records = records
+        self.records, self.paths = records, paths
         self.world = None
 
     def run(self, scenarios):
@@ -42,7 +42,7 @@ class Runner:
                 self.world = None
         print(f"  bringing up {self.cluster.nodes} nodes, {self.cluster.topology}", flush=True)
         world = World(os.environ.get("LAB", "drill"), self.folder, self.install,
-                      self.cluster.nodes, self.cluster.yaml)
+                      self.cluster.nodes, self.cluster.yaml, self.paths)
         world.bring_up()
         self.world = world
 

@@ -31,7 +31,7 @@ def do_prepare(_lab, _args):
 
 
 def do_up(lab, args):
-    lab.up(args.nodes, args.luns, args.lun_size, args.install, args.mem, say, args.native)
+    lab.up(args.nodes, args.luns, args.lun_size, args.install, args.mem, say, args.native, args.paths)
     print_disks(lab)
 
 
@@ -64,7 +64,7 @@ def do_net(lab, args):
 
 
 def do_storage(lab, args):
-    cut_or_heal(lab, args, "storage")
+    cut_or_heal(lab, args, "disks")
 
 
 def cut_or_heal(lab, args, net):
@@ -173,6 +173,7 @@ def parser():
     p.add_argument("--mem", default="512M")
     p.add_argument("--native", action="store_true",
                    help="nodes as namespaces on this machine's kernel: its speed, no reservations")
+    p.add_argument("--paths", type=int, default=1, help="2: a second storage network, and multipathd")
     verb("down", do_down, "end the lab, leave nothing behind")
     p = verb("power", do_power, "power switch of a node")
     p.add_argument("what", choices=["on", "off", "reset"])
@@ -183,7 +184,7 @@ def parser():
         p.add_argument("what", choices=["cut", "heal"])
         p.add_argument("node")
         if name == "net":
-            p.add_argument("network", choices=["public", "private", "storage", "all"])
+            p.add_argument("network", choices=["public", "private", "storage", "second", "all"])
         p.add_argument("--how", choices=["state", "link"], default="state")
     for name, function in (("freeze", do_freeze), ("thaw", do_thaw), ("console", do_console)):
         verb(name, function, f"{name} of a node").add_argument("node")

@@ -97,13 +97,16 @@ class Lab:
     # -- up and down
 
     def up(self, nodes, luns=2, lun_size="1G", install=None, mem="512M", say=lambda text: None,
-           on_host=False):
+           on_host=False, paths=1):
         """Boot N nodes and the array with a witness and `luns` data disks; return when ready.
 
         on_host: nodes that are namespaces on the machine's own kernel, see native.py.
+        paths: 2 = a second storage network, and udev and multipathd in the nodes.
         """
         if not 1 <= nodes <= 64 or not 0 <= luns <= places.LUNS_MAX:
             raise LabError(f"a lab has 1 to 64 nodes and at most {places.LUNS_MAX} data disks")
+        if paths not in (1, 2) or (on_host and paths > 1):
+            raise LabError("nodes have one path to the array, or two; native ones have none")
         begin = time.monotonic()
         guard.leave_on_sigterm()
         chosen = kernel.native() if on_host else kernel.prepare(retry=False)
@@ -114,7 +117,7 @@ class Lab:
             say(f"{nodes} nodes{'' if on_host else ' and the array'}, {chosen.kind} kernel "
                 f"{chosen.release}")
             try:
-                self._begin(nodes, luns, lun_size, install, mem, chosen)
+                self._begin(nodes, luns, lun_size, install, mem, chosen, paths)
                 for node in self.nodes if on_host else [self.array, *self.nodes]:
                     _wait_for_boot(node)
                     say(f"{node.name} is up after {time.monotonic() - begin:.1f} s")
@@ -123,17 +126,17 @@ class Lab:
                 raise
         return self
 
-    def _begin(self, nodes, luns, lun_size, install, mem, chosen):
+    def _begin(self, nodes, luns, lun_size, install, mem, chosen, paths):
         on_host = chosen.kind == "native"
         program = self.folder / ("program" if on_host else "initramfs")
         machines = [] if on_host else [places.ARRAY, *places.node_names(nodes)]
         self.folder.mkdir(parents=True)
         self._config = {"name": self.name, "nodes": nodes, "luns": luns + 1, "mem": mem,
                         "install": _install_folder(install), "kernel": asdict(chosen),
-                        "native": on_host, program.name: str(program)}
+                        "native": on_host, "paths": paths, program.name: str(program)}
         shutil.copy(kernel.node_program() if on_host else kernel.initramfs(), program)
         (self.folder / "config.json").write_text(json.dumps(self._config))
-        network.create(self.name, machines)
+        network.create(self.name, machines, paths)
         disks.create(places.disk_folder(self.name), machines, luns, lun_size)
         self._start_monitor()
 
@@ -233,7 +236,7 @@ class Lab:
         self._request("thaw", node)
 
     def cut(self, node, net, how="state"):
-        """Cut a node off: public, private, storage, or all three.
+        """Cut a node off: public, private, storage, second, disks (these two), or all.
 
         how="state": silently, both ways, the node sees nothing; survives its reset.
         how="link": the node's interface goes down as well, until heal or its next boot.
@@ -250,10 +253,13 @@ class Lab:
         self._set_links(node, nets, "up")
 
     def _networks(self, node):
-        return places.NATIVE_NETWORKS if self.config()["native"] else places.networks_of(node)
+        config = self.config()
+        return places.NATIVE_NETWORKS if config["native"] else places.networks_of(node, config.get("paths", 1))
 
     def _cuttable(self, node, net):
         nets = [n for n in self._networks(node) if n != "mgmt"]
+        if net == "disks" and "storage" in nets:
+            return [n for n in nets if n in ("storage", places.SECOND)]
         if net != "all" and net not in nets:
             raise LabError(f"{node} has no network {net!r} that can be cut ({', '.join(nets)}, all)")
         if self.config()["native"] and self.state()["nodes"][node]["power"] != "on":

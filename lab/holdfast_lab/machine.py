@@ -44,14 +44,14 @@ class Machine:
 
     def _arguments(self):
         c = self.config
-        interfaces = enumerate(places.networks_of(self.name))
+        interfaces = enumerate(places.networks_of(self.name, c["paths"]))
         return [f"mem={c['mem']}", f"umid={self.name}", f"uml_dir={self.folder}/uml",
                 f"initrd={c['initramfs']}", "con=null", "con0=null,fd:1", "console=tty0",
                 "panic=1", "noreboot", "quiet", "selinux=0", "apparmor=0", "rt_group_sched=0",
                 *c["kernel"]["arguments"], *self._disks(),
                 *(network.vector(i, self.name, n) for i, n in interfaces),
                 f"hf.lab={c['name']}", f"hf.name={self.name}", f"hf.nodes={c['nodes']}",
-                f"hf.host={places.host_number(self.name)}", f"hf.luns={c['luns']}",
+                f"hf.host={places.host_number(self.name)}", f"hf.luns={c['luns']}", f"hf.paths={c['paths']}",
                 f"hf.modules={c['kernel']['modules']}", f"hf.install={c['install'] or ''}"]
 
     def _processor(self) -> int:

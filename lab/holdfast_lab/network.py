@@ -1,6 +1,6 @@
 """The networks of a lab: bridges and taps in a network namespace of its own.
 
-Happy path: four bridges, a tap for each interface of each node, addresses .1 for the machine.
+Happy path: a bridge a network, a tap for each interface of each node, addresses .1 for the machine.
 Cutting: `state` moves the port to a bridge that is down: nothing passes either way, silently, with
 the carrier up, and a reset of the node does not heal it (the port's own state 0 would: the kernel
 sets it to forwarding whenever the carrier comes back). `link` does that, and the node's interface
@@ -50,7 +50,7 @@ def vector(index, node, network):
             f"mac={_mac(node, network)}")
 
 
-def create(name, nodes):
+def create(name, nodes, paths=1):
     """Make the namespace, its bridges, and the taps of these nodes."""
     _call(["ip", "netns", "add", places.namespace(name)])
     lines = ["link set lo up", f"link add {VOID} type bridge stp_state 0"]
@@ -63,7 +63,7 @@ def create(name, nodes):
             lines.append(f"addr add 10.77.{subnet}.1/24 dev {network}")
         lines.append(f"link set {network} up")
     for node in nodes:
-        for network in places.networks_of(node):
+        for network in places.networks_of(node, paths):
             tap = places.tap(node, network)
             lines += [f"tuntap add dev {tap} mode tap", f"link set {tap} master {network}",
                       f"link set {tap} up"]

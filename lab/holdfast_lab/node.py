@@ -195,10 +195,11 @@ class Node:
     def sees_disks(self):
         """Are all disks of the array there under their stable names?"""
         try:
-            listing = self.run(["ls", "/dev/disk/by-id"], timeout=5, check=False).out
+            listing = self.run(["ls", "-l", "/dev/disk/by-id"], timeout=5, check=False).out
         except (NodeGone, OSError, subprocess.TimeoutExpired):
             return False
-        return all(f"wwn-0x{places.wwn(i)}" in listing for i in range(self.lab.config()["luns"]))
+        to = " -> ../../dm-" if self.lab.config().get("paths", 1) > 1 else ""
+        return all(f"wwn-0x{places.wwn(i)}{to}" in listing for i in range(self.lab.config()["luns"]))
 
     def wait_ready(self, deadline_s=60, disks=True):
         """Until the agent answers and, for database nodes, the disks are there."""

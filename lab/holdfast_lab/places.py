@@ -10,7 +10,8 @@ import os
 import re
 from pathlib import Path
 
-NETWORKS = {"public": 0, "private": 1, "storage": 2, "mgmt": 9}
+NETWORKS = {"public": 0, "private": 1, "storage": 2, "mgmt": 9, "second": 3}
+SECOND = "second"                         # storage network, of a lab with two paths
 ARRAY = "array"
 ARRAY_NETWORKS = ("storage", "mgmt")
 NATIVE_NETWORKS = ("public", "private", "mgmt")
@@ -68,8 +69,9 @@ def host_number(node):
     return 2 if node == ARRAY else 10 + int(node[2:])
 
 
-def networks_of(node):
-    return ARRAY_NETWORKS if node == ARRAY else tuple(NETWORKS)
+def networks_of(node, paths=1):
+    usual = ARRAY_NETWORKS if node == ARRAY else tuple(n for n in NETWORKS if n != SECOND)
+    return (*usual, SECOND) if paths > 1 else usual
 
 
 def address(node, network):

@@ -2,7 +2,7 @@
  *
  * Happy path: one iblock backstore a disk with a serial number that makes the world-wide name
  * predictable; persistent reservations of an earlier life restored (APTPL) before anything is
- * exported; one target, one portal, open to every initiator.
+ * exported; one target, a portal a path, open to every initiator.
  * The disks' write cache is declared write-through: what the array has acknowledged is with the
  * host, and a power cut of the array (SIGKILL of its kernel) does not lose it.
  * Failure: the first step that fails is reported on the console and the array stays without target.
@@ -125,7 +125,7 @@ static int open_to_all(void)
     return r;
 }
 
-static int make_target(int luns)
+static int make_target(int luns, int paths)
 {
     int r = step(make(CONFIG "/iscsi"), "iSCSI fabric");
 
@@ -139,6 +139,8 @@ static int make_target(int luns)
         r = step(export_disk(i), "export of a disk");
     if (r == 0)
         r = step(make(GROUP "/np/10.77.2.2:3260"), "portal");
+    if (r == 0 && paths > 1)
+        r = step(make(GROUP "/np/10.77.3.2:3260"), "second portal");
     return r == 0 ? step(file_write(GROUP "/enable", "1"), "enable") : r;
 }
 
@@ -171,7 +173,7 @@ int array_start(const struct identity *self)
     for (int i = 0; r == 0 && i < self->luns; i++)
         r = step(make_disk(i), "disk");
     if (r == 0)
-        r = make_target(self->luns);
+        r = make_target(self->luns, self->paths);
     note(r == 0 ? "array: %d disks exported" : "array: not usable (%d disks)", self->luns);
     return r;
 }

@@ -26,6 +26,8 @@ static void take_word(struct identity *self, const char *key, const char *value)
         self->host = (int)strtol(value, NULL, 10);
     else if (strcmp(key, "hf.nodes") == 0)
         self->nodes = (int)strtol(value, NULL, 10);
+    else if (strcmp(key, "hf.paths") == 0)
+        self->paths = (int)strtol(value, NULL, 10);
     else if (strcmp(key, "hf.luns") == 0)
         self->luns = (int)strtol(value, NULL, 10);
 }

@@ -24,6 +24,8 @@ static const char *const node_modules[][2] = {
 
 static void load_modules(const struct identity *self)
 {
+    if (self->paths > 1 && module_load(self->modules, "dm_service_time", "") < 0)
+        note("no multipath in this kernel");
     for (size_t i = 0; i < sizeof node_modules / sizeof *node_modules; i++) {
         int r = module_load(self->modules, node_modules[i][0], node_modules[i][1]);
 

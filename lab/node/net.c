@@ -19,11 +19,12 @@ struct network {
 };
 
 static const struct network node_networks[] = {
-    {"public0", 0}, {"private0", 1}, {"storage0", 2}, {"mgmt0", 9}, {NULL, 0},
+    {"public0", 0}, {"private0", 1}, {"storage0", 2}, {"mgmt0", 9}, {"second0", 3}, {NULL, 0},
 };
 static const struct network array_networks[] = {
     {"storage0", 2},
     {"mgmt0", 9},
+    {"second0", 3},
     {NULL, 0},
 };
 
@@ -80,6 +81,9 @@ int net_configure(const struct identity *self)
     int worst = fd < 0 ? -errno : set_up(fd, "lo");
 
     for (int i = 0; fd >= 0 && network[i].interface; i++) {
+        if (network[i].subnet == 3 && self->paths < 2)
+            continue;
+
         int r = configure_one(fd, i, &network[i], self->host);
 
         if (r < 0) {

@@ -33,6 +33,7 @@ struct identity {
     int host;          /* last number of the node's addresses */
     int nodes;         /* how many database nodes the lab has */
     int luns;          /* disks of the array, witness included */
+    int paths;         /* to the array */
     bool array;
     bool native;      /* namespaces on the host's kernel */
     char folder[512]; /* native: a folder of the host, in place of the node's disk */

@@ -25,6 +25,29 @@ static void define_service(const char *name, const char *definition, bool enable
         file_write(path, "");
 }
 
+/* As an array's maker would have it: data waits while no path is there. Of udev's rules only those
+ * for disks: the others would rename interfaces, and take their time. */
+static void define_multipath(void)
+{
+    static const char *const unwanted[] = {"75-net-description",   "80-net-setup-link",
+                                           "73-special-net-names", "80-drivers",
+                                           "99-systemd",           "70-iscsi-network-interface"};
+    char path[256];
+
+    folder_make("/etc/udev/rules.d", 0755);
+    for (size_t i = 0; i < sizeof unwanted / sizeof *unwanted; i++) {
+        snprintf(path, sizeof path, "/etc/udev/rules.d/%s.rules", unwanted[i]);
+        (void)!symlink("/dev/null", path);
+    }
+    if (access(LAB_SERVICES "/multipathd", F_OK) < 0)
+        file_write("/etc/multipath.conf",
+                   "defaults {\n find_multipaths greedy\n polling_interval 1\n}\n"
+                   "overrides {\n no_path_retry queue\n path_grouping_policy multibus\n"
+                   " detect_prio no\n prio const\n}\n");
+    define_service("udevd", "exec /lib/systemd/systemd-udevd\n", true);
+    define_service("multipathd", "exec /sbin/multipathd -d\nafter udevd\n", true);
+}
+
 static void define_services(const struct identity *self)
 {
     folder_make(LAB_SERVICES, 0755);
@@ -36,6 +59,8 @@ static void define_services(const struct identity *self)
         define_service("iscsid", "exec /usr/sbin/iscsid -f\n", true);
         define_service("lab-storage", "exec " LAB_PROGRAM " storage\nafter iscsid\n", true);
     }
+    if (self->paths > 1)
+        define_multipath();
     define_service("corosync", "exec /usr/sbin/corosync -f\n", false);
     define_service("corosync-qdevice", "exec /usr/sbin/corosync-qdevice -f\nafter corosync\n",
                    false);

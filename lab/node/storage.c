@@ -1,10 +1,11 @@
 /* A node's way to the array: iSCSI by open-iscsi, kept for as long as the node lives.
  *
  * Happy path: one static node record (in memory: a power cut would leave half of one),
- * login once the portal accepts, links for the disks that appear. Later losses of the path are
- * iscsid's to repair; this program only looks whether a session exists, and logs in again when none
- * does. Failures: array absent at boot -> its portal is tried until it accepts (a failed login
- * would cost 5 s); disks come and go -> kernel events bring the links up to date. */
+ * login once the portal accepts, links for the disks that appear (with two paths: by udev). Later
+ * losses of the path are iscsid's to repair; this program only looks whether a session exists, and
+ * logs in again when none does. Failures: array absent at boot -> its portal is tried until it
+ * accepts (a failed login would cost 5 s); disks come and go -> kernel events bring the links up to
+ * date. */
 #include "node.h"
 
 #include <arpa/inet.h>
@@ -21,7 +22,8 @@
 #include <unistd.h>
 
 #define TARGET "iqn.2026-01.org.holdfast:array"
-#define PORTAL "10.77.2.2:3260"
+
+static const char *const portals[] = {"10.77.2.2", "10.77.3.2"};
 
 enum { LOOK_MS = 1000, KNOCK_MS = 100 };
 
@@ -69,21 +71,27 @@ static int run(const char *const *argv)
                                                                            : -1;
 }
 
-static bool has_session(void)
+static bool has_session(const char *portal)
 {
-    DIR *folder = opendir("/sys/class/iscsi_session");
+    DIR *folder = opendir("/sys/class/iscsi_connection");
     struct dirent *entry;
     bool found = false;
 
-    while (folder && (entry = readdir(folder)))
-        found |= strncmp(entry->d_name, "session", 7) == 0;
+    while (folder && (entry = readdir(folder))) {
+        char path[512], address[64];
+
+        snprintf(path, sizeof path, "/sys/class/iscsi_connection/%s/persistent_address",
+                 entry->d_name);
+        found |= file_read(path, address, sizeof address) > 0 &&
+                 strncmp(address, portal, strlen(portal)) == 0;
+    }
     if (folder)
         closedir(folder);
     return found;
 }
 
 /* Does the array accept connections now? Knocks for at most KNOCK_MS. */
-static bool portal_accepts(void)
+static bool portal_accepts(const char *portal)
 {
     struct sockaddr_in in = {.sin_family = AF_INET, .sin_port = htons(3260)};
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -91,7 +99,7 @@ static bool portal_accepts(void)
     int error = ECONNREFUSED;
     socklen_t size = sizeof error;
 
-    inet_pton(AF_INET, "10.77.2.2", &in.sin_addr);
+    inet_pton(AF_INET, portal, &in.sin_addr);
     (void)connect(fd, (struct sockaddr *)&in, sizeof in);
     if (poll(&p, 1, KNOCK_MS) == 1)
         getsockopt(fd, SOL_SOCKET, SO_ERROR, &error, &size);
@@ -99,18 +107,26 @@ static bool portal_accepts(void)
     return error == 0;
 }
 
-static bool log_in(void)
+static bool log_in(int path)
 {
-    static const char *const record[] = {
-        "/usr/bin/iscsiadm", "-m", "node", "-o", "new", "-T", TARGET, "-p", PORTAL ",1", NULL};
-    static const char *const login[] = {
-        "/usr/bin/iscsiadm", "-m", "node", "-T", TARGET, "-p", PORTAL, "--login", NULL};
+    static bool recorded[2];
+    char portal[32];
+    const char *const record[] = {
+        "/usr/bin/iscsiadm", "-m", "node", "-o", "new", "-T", TARGET, "-p", portal, NULL};
+    const char *const login[] = {"/usr/bin/iscsiadm", "-m", "node", "-T", TARGET, "-p", portal,
+                                 "--login",           NULL};
 
-    static bool recorded;
+    snprintf(portal, sizeof portal, "%s:3260,1", portals[path]);
+    if (!recorded[path])
+        recorded[path] = run(record) == 0;
+    return recorded[path] && run(login) == 0;
+}
 
-    if (!recorded)
-        recorded = run(record) == 0;
-    return recorded && run(login) == 0;
+/* Else the first disks come unheard. */
+static void await_udev(void)
+{
+    while (access("/run/udev/control", F_OK) < 0)
+        poll(NULL, 0, KNOCK_MS);
 }
 
 static int open_kernel_events(void)
@@ -134,14 +150,19 @@ static void swallow(int fd)
 int storage_main(void)
 {
     int events = open_kernel_events();
+    struct identity self;
+    int paths = identity_read(&self) == 0 && self.paths > 1 ? 2 : 1;
 
+    if (paths > 1)
+        await_udev();
     for (;;) {
         struct pollfd p = {.fd = events, .events = POLLIN};
-        bool connected = has_session();
+        bool connected = true;
 
-        if (!connected && portal_accepts())
-            connected = log_in();
-        devlinks_update();
+        for (int i = 0; i < paths; i++)
+            connected &= has_session(portals[i]) || (portal_accepts(portals[i]) && log_in(i));
+        if (paths == 1)
+            devlinks_update();
         if (poll(&p, 1, connected ? LOOK_MS : KNOCK_MS) > 0)
             swallow(events);
     }

@@ -113,7 +113,8 @@ static void list_jobs(int client)
 /* What the node itself needs runs until the power goes. */
 static bool is_needed(const struct service *s)
 {
-    static const char *const needed[] = {"lab-agent", "iscsid", "lab-storage"};
+    static const char *const needed[] = {"lab-agent", "iscsid", "lab-storage", "udevd",
+                                         "multipathd"};
 
     for (size_t i = 0; i < sizeof needed / sizeof *needed; i++)
         if (strcmp(s->name, needed[i]) == 0)

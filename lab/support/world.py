@@ -25,7 +25,6 @@ PAIR = REPOSITORY / "test/lab/pair.yaml"
 HOSTED = REPOSITORY / "test/lab/hosted.yaml"
 HOME = {"msgbox": "db1", "main": "db2"}
 SERVICES = ("corosync", "holdfastd")
-NETWORKS = ("public", "private", "storage")
 RESTORE_S = 90
 ROWS = 50
 PAUSE_MS = 10           # between two rows of a client: all nodes share this machine's processors
@@ -36,9 +35,10 @@ BAD_SIGNS = ("AddressSanitizer", "LeakSanitizer", "runtime error:", "HF_ASSERT",
 class World:
     """A lab with a cluster in it, and what a scenario needs to use both."""
 
-    def __init__(self, lab_name, folder, install=None, nodes=3, yaml=YAML):
+    def __init__(self, lab_name, folder, install=None, nodes=3, yaml=YAML, paths=1):
         self.lab = Lab(lab_name)
         self.folder, self.install, self.size = folder, install, nodes
+        self.paths = paths
         self.cluster = Cluster(self.lab)
         self.yaml_path = yaml
         self.yaml = yaml.read_text(encoding="utf-8")
@@ -53,7 +53,7 @@ class World:
 
     def bring_up(self, bare=False):
         """bare: nodes and databases on their disks, and no cluster yet."""
-        self.lab.up(self.size, install=self.install)
+        self.lab.up(self.size, install=self.install, paths=self.paths)
         try:
             if self.host:
                 self.host.start()
@@ -129,8 +129,7 @@ class World:
             state = node.state()
             if state["frozen"]:
                 self.lab.thaw(node.name)
-            for network in NETWORKS:
-                self.lab.heal(node.name, network)
+            self.lab.heal(node.name, "all")
             if state["power"] != "on":
                 self.lab.power_on(node.name, wait=False)
         for node in self.lab.nodes:

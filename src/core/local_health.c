@@ -22,8 +22,10 @@
 #include "core/local_health.h"
 #include "core/times.h"
 
-#define KEY_SILENCE_MS 10000u /* a key watch that is silent so long has lost its disk */
-#define SLOW_TIMEOUTS 10u     /* so many timeouts progress excuses an engine's silence */
+/* A key watch that is silent so long has lost its disk: an array may take 10 s to change its
+ * controller, and the node some more to log in again. */
+#define KEY_SILENCE_MS 15000u
+#define SLOW_TIMEOUTS 10u /* so many timeouts progress excuses an engine's silence */
 #define NEVER 6u
 
 /* The least level at which it is a failure. */

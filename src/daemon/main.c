@@ -3,10 +3,12 @@
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 
 #include "daemon/arguments.h"
 #include "daemon/daemon.h"
+#include "driver/disk/paths_keep.h"
 
 #ifndef HF_VERSION
 #define HF_VERSION "0"
@@ -26,6 +28,15 @@ static void print_usage(FILE *out)
     (void)fputs("  --help, --version\n", out);
 }
 
+/* For udev, before multipathd hears of it. */
+static int new_path(const char *name)
+{
+    int r = hf_path_new(name);
+    if (r < 0)
+        (void)fprintf(stderr, "holdfastd: %s is not registered: %s\n", name, strerror(-r));
+    return r < 0;
+}
+
 int main(int argc, char **argv)
 {
     static const struct option options[] = {
@@ -39,6 +50,8 @@ int main(int argc, char **argv)
     const char *state = HF_DAEMON_STATE, *socket = HF_CONTROL_SOCKET;
     const char *node = HF_NODE_FILE_PATH, *watchdog = HF_DAEMON_WATCHDOG;
     int option;
+    if (argc == 3 && strcmp(argv[1], "--new-path") == 0)
+        return new_path(argv[2]);
     hf_join_child_main(argv[0]);
     while ((option = getopt_long(argc, argv, "hv", options, NULL)) != -1) {
         switch (option) {

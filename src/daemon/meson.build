@@ -21,6 +21,7 @@ daemon_sources = files(
   'demand.c',
   'demand_ask.c',
   'engines.c',
+  'disk_paths.c',
   'examined.c',
   'execute.c',
   'facts.c',

@@ -16,6 +16,7 @@
 #include "base/clock.h"
 #include "core/hash.h"
 #include "daemon/daemon.h"
+#include "daemon/disk_paths.h"
 #include "daemon/examined.h"
 #include "daemon/fence_files.h"
 #include "daemon/gather/said.h"
@@ -62,6 +63,7 @@ struct hf_notes {
     bool ballast;                     /* the same: the journal has some */
     uint16_t pause_ms;                /* the same: so long it may stand still */
     char outlets[HF_DRIVER_TEXT_MAX]; /* what is wrong with the options of fence agents here */
+    struct hf_disk_paths paths;
     struct hf_uses_seen *uses;
     struct hf_examined *examined;
     struct hf_looks *looks;
@@ -290,6 +292,7 @@ static void tell(struct hf_notes *notes)
         (void)json_object_set_new(json, "addresses", hf_addresses_json(notes->daemon->addresses));
         (void)json_object_set_new(json, "patience_ms", json_integer(notes->pause_ms));
         (void)json_object_set(json, "unseen", notes->unseen);
+        (void)json_object_set(json, "paths", notes->paths.lacking);
         length = json ? hf_said_write(magic, json, data) : 0;
         json_decref(json);
     }
@@ -426,6 +429,8 @@ void hf_notes_follow(struct hf_notes *notes)
     hf_looks_follow(notes->looks, notes->told);
     forget_corrected(notes);
     look_at_patience(notes);
+    if (hf_disk_paths_follow(&notes->paths, &hf_core_state(notes->daemon->core)->spec))
+        is_news(notes, 1);
     if (notes->seconds % LOOK_S == 0)
         look_here(notes);
     if (notes->seconds++ % RECOVERY_S == 0) {
@@ -505,6 +510,7 @@ void hf_notes_free(struct hf_notes *notes)
         return;
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         json_decref(notes->told[n]);
+    hf_disk_paths_end(&notes->paths);
     hf_uses_free(notes->uses);
     hf_examined_free(notes->examined);
     hf_looks_free(notes->looks);

@@ -12,7 +12,10 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "driver/disk/disk.h"
 #include "driver/disk/owned.h"
+#include "driver/disk/paths_keep.h"
+#include "driver/disk/paths_send.h"
 #include "driver/engines/kind.h"
 #include "driver/process/process.h"
 
@@ -106,6 +109,7 @@ static int send_stamped(void *user, const struct hf_driver_reply *reply)
     copy.id = stamp->request->id;
     copy.op = stamp->request->op;
     copy.took_ms = (uint32_t)(hf_monotonic_ms() - stamp->start_ms);
+    copy.spent = !copy.more && hf_paths_left_behind();
     stamp->open = copy.more;
     int r = stamp->send(stamp->user, &copy);
     stamp->failed = r < 0;
@@ -147,6 +151,15 @@ static void look_at_uses(const struct hf_driver_request *request, struct hf_driv
     reply->uses.written = !request->here && reply->text[0] && hf_disk_is_written(request);
 }
 
+static void unmount(const struct hf_driver_request *request, struct hf_driver_reply *reply)
+{
+    dev_t number;
+    hf_filesystem_unmount(request, reply);
+    for (uint32_t d = 0; reply->status == HF_DRV_OK && d < request->disk_count; d++)
+        if (hf_disk_number(request->disks[d].device, &number) == 0)
+            hf_paths_let_go(number);
+}
+
 /* Runs an operation that answers once. Returns false when op is one that answers often. */
 static bool run_single(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
@@ -174,7 +187,7 @@ static bool run_single(const struct hf_driver_request *request, struct hf_driver
         hf_filesystem_mount(request, reply);
         return true;
     case HF_OP_UNMOUNT:
-        hf_filesystem_unmount(hf_owned_leave(request, &own), reply);
+        unmount(hf_owned_leave(request, &own), reply);
         return true;
     case HF_OP_ADDRESS_UP:
         hf_address_up(request, reply);

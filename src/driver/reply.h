@@ -67,6 +67,7 @@ struct hf_driver_reply {
     uint32_t op;      /* enum hf_driver_op */
     uint32_t status;  /* enum hf_driver_status */
     bool more;        /* further replies of this operation follow */
+    bool spent;       /* its worker still waits for a path to a disk, and takes no other */
     int32_t error;    /* errno, 0 = none */
     uint32_t took_ms; /* since the worker got the request */
     int32_t pid;      /* engine start: main process */

@@ -159,7 +159,7 @@ static void take_reply(struct worker *worker, const struct hf_driver_reply *repl
     if (!reply->more) {
         worker->state = WORKER_FREE;
         /* A prober has become the engine's user for good. */
-        if (count_spare(pool) > pool->spare || worker->op == HF_OP_ENGINE_PROBE)
+        if (count_spare(pool) > pool->spare || worker->op == HF_OP_ENGINE_PROBE || reply->spent)
             lose(worker);
     }
     pool->reply(pool->user, reply);

@@ -38,7 +38,14 @@ static bool put_text(const struct disks *disks, const char *key, const char *fil
 static void one_slave(void *user, const char *name)
 {
     struct disks *disks = user;
+    char path[512], state[32];
     (void)json_array_append_new(json_object_get(disks->disk, "paths"), json_string(name));
+    (void)snprintf(path, sizeof(path), "/sys/block/%s/device/state", name);
+    if (hf_facts_line(disks->source, path, state, sizeof(state)) && strcmp(state, "running") != 0 &&
+        strcmp(state, "live") != 0)
+        (void)json_object_set_new(
+            disks->disk, "down",
+            json_integer(json_integer_value(json_object_get(disks->disk, "down")) + 1));
 }
 
 static void one_disk(void *user, const char *name)

@@ -179,8 +179,13 @@ static void node_paths(struct hf_run *run, const char *who, const char *device, 
                        const json_t *disk)
 {
     size_t count = json_array_size(hf_fact(disk, "paths"));
-    hf_saw(run, count == 1 ? HF_RESULT_WARNING : HF_RESULT_PASS, hf_node_name(run, n),
-           "%s of %s: %zu path%s", device, who, count ? count : 1, count > 1 ? "s" : "");
+    size_t down = (size_t)hf_fact_number(disk, "down", 0);
+    if (down)
+        hf_saw(run, HF_RESULT_WARNING, hf_node_name(run, n), "%s of %s: %zu of %zu paths down",
+               device, who, down, count);
+    else
+        hf_saw(run, count == 1 ? HF_RESULT_WARNING : HF_RESULT_PASS, hf_node_name(run, n),
+               "%s of %s: %zu path%s", device, who, count ? count : 1, count > 1 ? "s" : "");
 }
 
 /* ---- Who else mounts it ---- */
@@ -395,9 +400,7 @@ const struct hf_check hf_checks_storage[] = {
      .disk_there = node_state},
     {"storage.reservations", "Every disk knows persistent reservations",
      "They are the fence: without them two nodes can write one disk.",
-     "Turn SCSI-3 persistent reservations on at the array; through multipath, set "
-     "`reservation_key file` in multipath.conf.",
-     .run = reservations},
+     "Turn SCSI-3 persistent reservations on at the array.", .run = reservations},
     {"storage.name", "Disks are named by what does not change",
      "A name like /dev/sdb may mean another disk on another node, or after the next boot.",
      "Use /dev/disk/by-id/... in cluster.yaml.", .disk = disk_name},

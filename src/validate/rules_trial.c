@@ -176,8 +176,8 @@ const struct hf_check hf_checks_trial[] = {
      .run = is_free},
     {"storage.try-register", "Every possible owner can register on the disk",
      "An instance can only be started by a node that has registered.",
-     "Let the array accept SCSI-3 persistent reservations from this node's initiator; through "
-     "multipath, set `reservation_key file` in multipath.conf.",
+     "Let the array accept SCSI-3 persistent reservations from this node's initiator, on each of "
+     "its paths.",
      .run = registers},
     {"storage.try-persist", "The array keeps registrations over a power cut of its own",
      "Else a node that was fenced can write again once the array is back.",
@@ -194,7 +194,9 @@ const struct hf_check hf_checks_trial[] = {
     {"storage.try-preempt", "Another node can throw the holder out and take the disk",
      "It is the first step of every failover: without it the instance stays down when its node "
      "fails.",
-     "Let the array accept PREEMPT AND ABORT; a newer firmware may know it.", .run = preempts},
+     "Let the array accept PREEMPT AND ABORT; a newer firmware may know it. If it has only "
+     "PREEMPT: `preempt` and a fence agent in `fencing`.",
+     .run = preempts},
     {"storage.try-fenced", "A node that was thrown out can no longer write",
      "It is the fence: an old owner that still runs would write beside the new one.",
      "Do not use this disk without power fencing. See the array's settings for persistent "

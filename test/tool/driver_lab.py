@@ -109,6 +109,15 @@ def check_release(rig):
     assert rig.keys() == ["0x" + "0" * 16]
 
 
+def check_assumption_10_our_key_holds_another_type(rig):
+    """A person has reserved it by hand: write exclusive."""
+    for how in (["--register-ignore", f"--param-sark={key(1, 1)}"], ["--reserve", f"--param-rk={key(1, 1)}", "-T1"]):
+        wait_until(lambda h=how: rig.lab["db1"].run(["sg_persist", "--out", *h, rig.device], check=False).rc == 0, 30,
+                   how[0])
+    expect(rig.run("db1", "acquire", generation=2), "OK")
+    assert "registrants only" in text_of(rig.lab["db1"].run(["sg_persist", "-r", rig.device]))
+
+
 def check_foreign(rig):
     expect(rig.run("db1", "acquire", generation=1, tag=9), "OK")
     reply = rig.run("db2", "acquire", generation=7)
@@ -430,6 +439,7 @@ def check_unmount_without_path(rig):
 
 
 CHECKS = [check_takeover, check_newer_is_refused, check_release, check_foreign,
+          check_assumption_10_our_key_holds_another_type,
           check_second_disk_undoes_first, check_other_instance, check_other_instance_on_a_second_path,
           check_watch, check_inspect, check_stale_mount_blocks_acquire, check_xfs,
           check_fenced_planned_unmount, check_whatever_uses_it,

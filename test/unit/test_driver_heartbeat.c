@@ -221,6 +221,21 @@ static void test_a_disk_that_cannot_be_read_is_no_verdict(void **state)
     }
 }
 
+/* The array was away for both, and is back for the watcher first. */
+static void assumption_06_the_owner_has_time_to_find_the_array_again(void **state)
+{
+    struct hf_heartbeat_judge judge;
+    (void)state;
+    hf_heartbeat_begin(&judge, INTERVAL);
+    for (uint64_t now = 1000; now < 3000; now += 10)
+        hf_heartbeat_look(&judge, now, true, now / INTERVAL);
+    hf_heartbeat_waited(&judge, 13000, 10000);
+    for (uint64_t now = 13000; now < 21000; now += 10) {
+        hf_heartbeat_look(&judge, now, true, 2990 / INTERVAL);
+        assert_int_equal(hf_heartbeat_still(&judge, now) > 0, now >= 19000);
+    }
+}
+
 /* It may live: the disk was read all the time, and nothing was written. */
 static void test_still_is_who_writes_nothing_to_a_disk_that_answers(void **state)
 {
@@ -381,6 +396,7 @@ int main(void)
 {
     const struct CMUnitTest rules[] = {
         cmocka_unit_test(test_dead_is_who_is_silent_in_every_way),
+        cmocka_unit_test(assumption_06_the_owner_has_time_to_find_the_array_again),
         cmocka_unit_test(test_one_sign_is_not_enough),
         cmocka_unit_test(test_an_owner_that_is_back_in_time_lives),
         cmocka_unit_test(test_what_is_stated_goes_before_the_machine),

@@ -34,6 +34,7 @@ enum bug {
     KEEPS_PREEMPTED, /* says that it preempted, and did not */
     LETS_WRITE,      /* of a node that was thrown out */
     NO_WRITE,        /* does not know the harmless write */
+    NO_ABORT,        /* has PREEMPT alone */
 };
 
 /* One disk; each node reaches it by a path of its own. */
@@ -133,6 +134,21 @@ static int preempt(void *user, uint64_t ours, uint64_t theirs)
     return found ? 0 : HF_PR_CONFLICT;
 }
 
+static int preempt_and_abort(void *user, uint64_t ours, uint64_t theirs)
+{
+    return array.bug == NO_ABORT ? -EOPNOTSUPP : preempt(user, ours, theirs);
+}
+
+static int second_path; /* what it answers */
+
+static int two_paths(void *user, uint64_t key, struct hf_pr_paths *ret)
+{
+    (void)user, (void)key;
+    *ret = (struct hf_pr_paths){.paths = {.map = 1, .count = 2, .list[1].name = "sdb"},
+                                .results[1] = second_path};
+    return 0;
+}
+
 static int persists(void *user)
 {
     (void)user;
@@ -172,8 +188,8 @@ static void new_trials(uint64_t nodes)
     memset(trials, 0, sizeof(trials));
     for (unsigned n = 0; n < NODES; n++)
         trials[n] = (struct hf_trial){
-            .disk = {in_use, read_disk, change, reserve, release, preempt, persists, write_nothing,
-                     &numbers[n]},
+            .disk = {in_use, read_disk, change, reserve, release, preempt_and_abort, preempt, NULL,
+                     persists, write_nothing, &numbers[n]},
             .name = name,
             .cluster_tag = TAG,
             .generation = array.last_owner ? GENERATION : 0,
@@ -271,6 +287,50 @@ static void a_sound_disk_works(void **state)
                              hf_trial_step_word(step), trials[0].said[step].text);
             it_is_as_it_was();
         }
+    }
+}
+
+static void assumption_12_it_says_which_fencing_the_array_needs(void **state)
+{
+    static const struct {
+        enum bug bug;
+        bool stated;
+        enum hf_trial_result result;
+        const char *says;
+    } cases[] = {{NO_ABORT, false, HF_TRIAL_FAILED, "it needs `fencing: [preempt,"},
+                 {NO_ABORT, true, HF_TRIAL_OK, "by PREEMPT, which is all"},
+                 {SOUND, true, HF_TRIAL_OK, "`fencing: [reservation]` would do"}};
+    (void)state;
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        new_disk(cases[c].bug, 1);
+        new_trials(3);
+        trials[0].no_abort = trials[1].no_abort = cases[c].stated;
+        run(3, 1, NULL);
+        assert_int_equal(worst(3, HF_TRIAL_PREEMPT), cases[c].result);
+        assert_non_null(strstr(trials[1].said[HF_TRIAL_PREEMPT].text, cases[c].says));
+        assert_int_equal(worst(3, HF_TRIAL_FENCED), HF_TRIAL_OK);
+        it_is_as_it_was();
+    }
+}
+
+static void each_path_is_told_of(void **state)
+{
+    static const struct {
+        int answers;
+        enum hf_trial_result result;
+        const char *says;
+    } cases[] = {{0, HF_TRIAL_OK, "on each of 2 paths"},
+                 {-ETIMEDOUT, HF_TRIAL_OK, "1 of 2 paths; sdb does not answer"},
+                 {HF_PR_CONFLICT, HF_TRIAL_FAILED, "the path sdb refuses it"}};
+    (void)state;
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        new_disk(SOUND, 1);
+        new_trials(3);
+        trials[1].disk.paths = two_paths;
+        second_path = cases[c].answers;
+        run(3, 1, NULL);
+        assert_int_equal(worst(3, HF_TRIAL_REGISTER), cases[c].result);
+        assert_non_null(strstr(trials[1].said[HF_TRIAL_REGISTER].text, cases[c].says));
     }
 }
 
@@ -453,6 +513,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_sound_disk_works),
+        cmocka_unit_test(assumption_12_it_says_which_fencing_the_array_needs),
+        cmocka_unit_test(each_path_is_told_of),
         cmocka_unit_test(one_node_tries_what_it_can),
         cmocka_unit_test(each_fault_of_a_disk_is_seen),
         cmocka_unit_test(a_disk_in_use_is_left_alone),

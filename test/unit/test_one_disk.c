@@ -80,8 +80,14 @@ int hf_pr_read_keys(int fd, struct hf_reservation_state *ret)
     return hf_pr_read(fd, ret);
 }
 
-int hf_pr_register(int fd, uint64_t key)
+void hf_paths_keep(struct hf_paths_keeper *keeper, int fd, uint64_t key)
 {
+    (void)keeper, (void)fd, (void)key;
+}
+
+int hf_pr_register(int fd, uint64_t key, struct hf_paths_keeper *keeper)
+{
+    (void)keeper;
     uint64_t *own = own_key();
     (void)fd;
     world.holder = *own && world.holder == *own ? key : world.holder;

@@ -10,6 +10,7 @@ status_sources = files(
   'size.c',
   'status.c',
   'takeover.c',
+  'paths.c',
   'unseen.c',
   'use.c',
   'votes.c',

@@ -1,11 +1,16 @@
 pr_sources = files(
   'disk.c',
+  'multipathd.c',
+  'paths.c',
+  'paths_keep.c',
+  'paths_send.c',
   'pr.c',
   'pr_scsi.c',
   'reservation_device.c',
   'reservation_rules.c',
   'scsi.c',
   'trial.c',
+  'trial_array.c',
   'trial_device.c',
   'trial_keys.c',
 )

@@ -42,6 +42,7 @@ struct taking {
     uint64_t preempted; /* holder that was displaced, 0 = none */
     uint64_t nobodys;   /* a key that was found to be no other instance's; 0 = none yet */
     bool registered;
+    struct hf_paths_keeper paths;
 };
 
 static uint64_t key_of(const struct hf_driver_request *request)
@@ -118,8 +119,14 @@ static const char *step_name(enum hf_reservation_step step)
 static void command_failed(const struct taking *disk, const char *command, int error,
                            struct hf_driver_reply *reply)
 {
-    /* CHECK CONDITION, illegal request: the target does not know the command or its APTPL bit. */
-    enum hf_driver_status status = error == -EINVAL ? HF_DRV_UNSUPPORTED : hf_disk_status(error);
+    enum hf_driver_status status = hf_disk_status(error);
+    if (error == -EOPNOTSUPP && strcmp(command, step_name(HF_STEP_REGISTER)) == 0) {
+        hf_reply_fail(reply, status, error,
+                      "%s: the array does not keep registrations over a power cut of its own: turn "
+                      "APTPL on for this disk there",
+                      disk->device);
+        return;
+    }
     hf_reply_fail(
         reply, status, error, "%s: %s failed: %s%s", disk->device, command, strerror(-error),
         status == HF_DRV_UNSUPPORTED
@@ -136,7 +143,7 @@ static int do_step(struct taking *disk, struct hf_reservation_move move, bool he
     switch (move.step) {
     case HF_STEP_REGISTER:
         disk->registered = true; /* also when the answer got lost */
-        return hf_pr_register(disk->fd, disk->ours);
+        return hf_pr_register(disk->fd, disk->ours, &disk->paths);
     case HF_STEP_RESERVE:
         return hf_pr_reserve(disk->fd, disk->ours);
     case HF_STEP_RELEASE:
@@ -165,7 +172,7 @@ static void undo(struct taking *disk, struct hf_driver_reply *reply)
     int r = hf_pr_unregister(disk->fd, disk->ours);
     disk->registered = false;
     size_t used = strlen(reply->text);
-    if (r < 0)
+    if (r < 0 && r != -EOPNOTSUPP) /* who does not know the command has registered nothing */
         (void)snprintf(reply->text + used, sizeof(reply->text) - used,
                        "; our key may be left on %s: %s", disk->device, strerror(-r));
 }
@@ -215,7 +222,8 @@ static bool never_fenced(const struct taking *disk)
         return false;
     for (uint32_t i = 0; i < state.key_count; i++) {
         if (hf_key_cluster(state.keys[i]) == hf_key_cluster(disk->ours) &&
-            hf_key_node(state.keys[i]) == hf_key_node(disk->ours))
+            hf_key_node(state.keys[i]) == hf_key_node(disk->ours) &&
+            hf_key_generation(state.keys[i])) /* 0: a path's, for a moment (paths_keep.h) */
             return true;
     }
     return false;
@@ -334,6 +342,8 @@ static bool take_all(const struct hf_driver_request *request, struct taking *dis
         if (!take(&disks[i], reply))
             return false;
     }
+    for (uint32_t i = 0; i < request->disk_count && request->reserve; i++)
+        hf_paths_keep(&disks[i].paths, disks[i].fd, disks[i].ours);
     return true;
 }
 

@@ -7,7 +7,8 @@
  * and again twice a second while that lasts; a disk answers with errors or is gone -> HF_DRV_IO,
  * and the watch goes on. A disk that does not answer at all keeps this worker waiting: the signs of
  * life stop, and the daemon judges their absence. Where disks are not taken by reservation, a block
- * is read past the cache in place of the keys.
+ * is read past the cache in place of the keys. Of several paths one is enough; those that come back
+ * are registered from here (paths_keep.h).
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -31,6 +32,7 @@ struct watched {
     int fd; /* -1 = to be opened */
     bool confirmed;
     uint32_t changes; /* of the last time the reservation was confirmed */
+    struct hf_paths_keeper paths;
 };
 
 struct watch {
@@ -165,6 +167,8 @@ void hf_reservation_watch(const struct hf_driver_request *request, hf_driver_rep
         struct hf_driver_reply reply = {.more = true};
         look_at_all(&watch, &reply);
         r = report(&watch, &reply, send, user);
+        for (uint32_t i = 0; i < watch.count && watch.reserve && reply.status == HF_DRV_OK; i++)
+            hf_paths_keep(&watch.disks[i].paths, watch.disks[i].fd, watch.ours);
         if (r == 0 && read(timer, &ticks, sizeof(ticks)) < 0 && errno != EINTR)
             r = -errno;
     }

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "driver/disk/reservation_device.h"
+#include "driver/disk/trial_array.h"
 #include "driver/disk/trial_keys.h"
 #include "driver/driver.h"
 
@@ -99,6 +100,15 @@ static bool late(const struct hf_trial *trial, uint64_t now_ms, uint64_t wait_ms
     return now_ms - trial->since_ms >= wait_ms;
 }
 
+/* With what the array has. */
+static int preempt(struct hf_trial *trial, uint64_t ours, uint64_t theirs)
+{
+    const struct hf_trial_disk *disk = &trial->disk;
+    int r = disk->preempt(disk->user, ours, theirs);
+    trial->abortless |= r == -EOPNOTSUPP;
+    return r == -EOPNOTSUPP ? disk->preempt_only(disk->user, ours, theirs) : r;
+}
+
 /* ---- Who else has the disk ---- */
 
 static void tell_taken(struct hf_trial *trial, uint64_t key)
@@ -136,7 +146,7 @@ static void sweep(struct hf_trial *trial, uint64_t left, uint64_t now_ms)
     if (disk->change(disk->user, 0, key) != 0)
         return;
     if (left)
-        (void)disk->preempt(disk->user, key, left);
+        (void)preempt(trial, key, left);
     (void)disk->read(disk->user, &state);
     give_back(trial, key, state.type != 0 && state.holder == key);
     trial->swept = true;
@@ -191,7 +201,7 @@ static int come(struct hf_trial *trial, const struct hf_reservation_state *state
         r = disk->change(disk->user, 0, key);
     else
         return r;
-    return r == 0 ? disk->preempt(disk->user, key, state->holder) : r;
+    return r == 0 ? preempt(trial, key, state->holder) : r;
 }
 
 static bool is_free(struct hf_trial *trial, struct hf_reservation_state *state)
@@ -263,7 +273,7 @@ void hf_trial_begin(struct hf_trial *trial, uint64_t now_ms)
         return;
     }
     trial->key = key;
-    say(trial, HF_TRIAL_REGISTER, HF_TRIAL_OK, "registered");
+    hf_trial_tell_paths(trial);
     ask_persists(trial);
     go_to(trial, trial->home && reserve(trial) != 0 ? HF_TRIAL_LEAVES : HF_TRIAL_GATHERS, now_ms);
 }
@@ -340,7 +350,7 @@ static void tell_preempted(struct hf_trial *trial)
     bool out = !hf_reservation_registered(&state, hf_trial_key(trial, first(trial), FAR_HERE));
     bool holds = state.holder == trial->key || !hf_reservation_registered(&state, trial->key);
     if (r == 0 && out && holds)
-        say(trial, HF_TRIAL_PREEMPT, HF_TRIAL_OK, "taken from %s", trial->name(first(trial)));
+        hf_trial_tell_preempt(trial, trial->name(first(trial)));
     else
         say(trial, HF_TRIAL_PREEMPT, HF_TRIAL_FAILED, "the disk says that it was done, and %s",
             out ? "this node does not hold it" : "the other node is still registered");
@@ -357,8 +367,7 @@ static void take(struct hf_trial *trial, const struct hf_reservation_state *stat
     if (hf_trial_behind(trial, state, trial->nodes & ~leader, FAR_LOOKED) &&
         !late(trial, now_ms, HF_TRIAL_STEP_MS))
         return;
-    int r = trial->disk.preempt(trial->disk.user, trial->key,
-                                hf_trial_key(trial, first(trial), FAR_HERE));
+    int r = preempt(trial, trial->key, hf_trial_key(trial, first(trial), FAR_HERE));
     if (r == 0) {
         tell_preempted(trial);
         go_to(trial, HF_TRIAL_SEES, now_ms);
@@ -447,7 +456,7 @@ static void leave(struct hf_trial *trial, const struct hf_reservation_state *sta
     }
     bool holds = registered && state->type != 0 && state->holder == trial->key;
     if (registered && !holds && trial->home && hf_trial_owns(trial, state->holder))
-        holds = trial->disk.preempt(trial->disk.user, trial->key, state->holder) == 0;
+        holds = preempt(trial, trial->key, state->holder) == 0;
     if (registered)
         give_back(trial, trial->key, holds);
     trial->key = 0;

@@ -5,7 +5,7 @@
  * else has to carry their steps, and whoever is left can clean up after who died.
  *
  *   each     the disk is not in use here, and nobody else has it       FREE
- *            registers; does the array keep it over a power cut?       REGISTER, PERSIST
+ *            registers on each path; is it kept over a power cut?      REGISTER, PERSIST
  *   first    once all have registered: reserves                        RESERVE
  *   others   reserve as well, and must be refused                      CONFLICT
  *   second   throws the first out and takes its reservation            PREEMPT
@@ -31,7 +31,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "driver/disk/reservation_rules.h"
+#include "driver/disk/reservation_device.h"
 
 #define HF_TRIAL_JOIN_MS 10000u /* until all have registered: a daemon may be busy */
 #define HF_TRIAL_STEP_MS 5000u  /* for the step of another node */
@@ -66,6 +66,9 @@ struct hf_trial_disk {
     int (*reserve)(void *user, uint64_t key);
     int (*release)(void *user, uint64_t key);
     int (*preempt)(void *user, uint64_t ours, uint64_t theirs);
+    int (*preempt_only)(void *user, uint64_t ours, uint64_t theirs);
+    /* NULL: it has one. */
+    int (*paths)(void *user, uint64_t key, struct hf_pr_paths *ret);
     int (*persists)(void *user); /* registrations outlive a power cut: 1, 0, negative: not known */
     int (*write)(void *user);    /* HF_PR_CONFLICT: refused; 0: it would have been let through */
     void *user;
@@ -90,6 +93,7 @@ struct hf_trial {
     uint32_t generation; /* of the instance, which is offline */
     uint8_t self;        /* node id, 1 to 64 */
     uint8_t round;  /* 1 to HF_TRIAL_ROUNDS: tells the keys of one trial from those of another */
+    bool no_abort;  /* cluster.yaml knows that the array lacks PREEMPT AND ABORT */
     uint64_t nodes; /* who takes part; bit = id - 1 */
     struct hf_trial_said said[HF_TRIAL_STEPS];
     /* Its own: */
@@ -102,6 +106,7 @@ struct hf_trial {
     uint64_t changed_ms; /* what stands on the disk has been the same since */
     uint64_t seen;       /* a sum of it */
     bool swept;
+    bool abortless; /* the array was seen to lack it */
 };
 
 /* The first step: looks and registers. */

@@ -47,6 +47,16 @@ static int preempt(void *user, uint64_t ours, uint64_t theirs)
     return hf_pr_preempt(((const struct opened *)user)->fd, ours, theirs);
 }
 
+static int preempt_only(void *user, uint64_t ours, uint64_t theirs)
+{
+    return hf_pr_preempt_only(((const struct opened *)user)->fd, ours, theirs);
+}
+
+static int paths(void *user, uint64_t key, struct hf_pr_paths *ret)
+{
+    return hf_pr_try_paths(((const struct opened *)user)->fd, key, ret);
+}
+
 static int persists(void *user)
 {
     return hf_pr_persists(((const struct opened *)user)->fd);
@@ -66,6 +76,8 @@ void hf_trial_run(struct hf_trial *trial, const char *device)
                                          .reserve = reserve,
                                          .release = release,
                                          .preempt = preempt,
+                                         .preempt_only = preempt_only,
+                                         .paths = paths,
                                          .persists = persists,
                                          .write = write_nothing,
                                          .user = &disk};

@@ -69,6 +69,12 @@ void hf_heartbeat_told(struct hf_heartbeat_judge *judge, uint16_t pause_ms)
     judge->pause_ms = pause_ms;
 }
 
+void hf_heartbeat_waited(struct hf_heartbeat_judge *judge, uint64_t now_ms, uint64_t waited_ms)
+{
+    if (waited_ms >= HF_HEARTBEAT_STALL_MS)
+        judge->back_ms = now_ms;
+}
+
 void hf_heartbeat_look(struct hf_heartbeat_judge *judge, uint64_t now_ms, bool found,
                        uint64_t counter)
 {
@@ -152,5 +158,6 @@ uint32_t hf_heartbeat_still(const struct hf_heartbeat_judge *judge, uint64_t now
     uint64_t silent_ms = now_ms - judge->moved_ms;
     bool still = judge->beats && now_ms >= judge->moved_ms && silent_ms >= patience_ms(judge);
     still &= silent_ms >= 2ull * longest_gap_ms(judge); /* no pause explains a disk that stalls */
+    still &= !judge->back_ms || now_ms - judge->back_ms >= HF_HEARTBEAT_RETURN_MS;
     return still && disk_takes_writes(judge, now_ms) ? (uint32_t)silent_ms : 0;
 }

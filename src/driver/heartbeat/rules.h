@@ -17,6 +17,11 @@
 #define HF_HEARTBEAT_REACHED_MS 3000u  /* a network that was silent before says nothing now */
 #define HF_HEARTBEAT_GREETING_MS 1000u /* so often an owner that is alive is asked */
 
+/* A disk that was away so long for the watcher may have been away for all, and comes back to one
+ * node after the other: for so long again, an owner that writes nothing has not lost its path. */
+#define HF_HEARTBEAT_STALL_MS 1000u
+#define HF_HEARTBEAT_RETURN_MS 6000u
+
 #define HF_HEARTBEAT_MEMORY_MS 60000u /* for so long, at least, the longest gap is remembered */
 
 /* Of a virtual machine: a snapshot, the end of a migration, a crowded host. With the intervals of
@@ -46,6 +51,7 @@ struct hf_heartbeat_judge {
     uint64_t unheard_ms; /* the first question since the last answer, or since the counter moved */
     unsigned unheard;    /* and how many */
     uint32_t others;     /* set of the other nodes that answered since the counter moved last */
+    uint64_t back_ms;    /* when the disk came back from a stall; 0 = it had none */
     bool beside;         /* this node writes a heartbeat itself, on such a disk, */
     uint64_t beside_counter,
         beside_ms; /* which was seen to advance then; 0 = not since it matters */
@@ -56,6 +62,9 @@ void hf_heartbeat_begin(struct hf_heartbeat_judge *judge, uint32_t interval_ms);
 /* A look at the disk. found: it could be read, and the block is the owner's. */
 void hf_heartbeat_look(struct hf_heartbeat_judge *judge, uint64_t now_ms, bool found,
                        uint64_t counter);
+
+/* The read for the next look has taken so long. */
+void hf_heartbeat_waited(struct hf_heartbeat_judge *judge, uint64_t now_ms, uint64_t waited_ms);
 
 /* The owner's block says how long it may stand still. */
 void hf_heartbeat_told(struct hf_heartbeat_judge *judge, uint16_t pause_ms);

@@ -106,8 +106,10 @@ static void listen_until(struct watch *watch, uint64_t until_ms)
 static void look(struct watch *watch)
 {
     uint64_t counter = 0, interval_ms = watch->judge.interval_ms;
+    uint64_t asked_ms = hf_monotonic_ms();
     bool found = read_block(watch, &counter);
     uint64_t now_ms = hf_monotonic_ms();
+    hf_heartbeat_waited(&watch->judge, now_ms, now_ms - asked_ms);
     hf_heartbeat_look(&watch->judge, now_ms, found, counter);
     bool late = hf_heartbeat_is_late(&watch->judge, now_ms);
     if (late)

@@ -75,7 +75,7 @@ int hf_witness_disk_open(struct hf_witness_disk *disk, const char *device, uint1
                          uint8_t self, uint64_t now_ms, char *text, size_t size)
 {
     dev_t number;
-    *disk = (struct hf_witness_disk){.fd = -1, .tag = tag, .self = self};
+    *disk = (struct hf_witness_disk){.fd = -1, .tag = tag, .self = self, .paths.shared = true};
     text[0] = '\0';
     int r = hf_disk_number(device, &number);
     if (r == 0)
@@ -148,6 +148,9 @@ static int take_keys(struct hf_witness_disk *disk, const struct hf_reservation_s
         unsigned node = hf_key_node(key);
         if (hf_key_cluster(key) != disk->tag || node < 1 || node > HF_WITNESS_NODES)
             return -EEXIST;
+        /* With several paths a node has two keys while it changes them: the later one counts. */
+        if (view->registered >> (node - 1) & 1 && view->seq[node - 1] > hf_key_generation(key))
+            continue;
         view->registered |= UINT64_C(1) << (node - 1);
         view->seq[node - 1] = hf_key_generation(key);
         if (node - 1 == disk->self)
@@ -200,6 +203,8 @@ int hf_witness_disk_look(struct hf_witness_disk *disk, uint64_t now_ms,
     int r = shown ? show_alive(disk) : 0;
     if (r == 0)
         r = see_keys(disk, view);
+    if (r == 0 && disk->key)
+        hf_paths_keep(&disk->paths, disk->fd, disk->key);
     if (r == 0)
         r = reserve(disk);
     if (r == 0)
@@ -223,7 +228,7 @@ int hf_witness_disk_do(struct hf_witness_disk *disk, const struct hf_witness_mov
     HF_ASSERT(disk->key || move->step == HF_WITNESS_REGISTER || move->step <= HF_WITNESS_WAIT);
     switch (move->step) {
     case HF_WITNESS_REGISTER:
-        r = hf_pr_register(disk->fd, hf_key_make(disk->tag, node, move->seq));
+        r = hf_pr_register(disk->fd, hf_key_make(disk->tag, node, move->seq), &disk->paths);
         break;
     case HF_WITNESS_RENEW:
         r = hf_pr_change(disk->fd, disk->key, hf_key_make(disk->tag, node, move->seq));

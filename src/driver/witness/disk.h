@@ -15,6 +15,7 @@
 
 #include <stddef.h>
 
+#include "driver/disk/paths_keep.h"
 #include "driver/witness/rules.h"
 
 #define HF_WITNESS_BLOCK 4096u
@@ -32,6 +33,7 @@ struct hf_witness_disk {
     uint64_t changed_ms[HF_WITNESS_NODES];
     uint8_t *room; /* aligned, for all heartbeats */
     bool ours;     /* it says that it belongs to this cluster */
+    struct hf_paths_keeper paths;
 };
 
 /* Opens it and looks whose it is. 0 or a negative errno; text says what is wrong with it. */

@@ -12,7 +12,7 @@ SOON_S = 120
 
 def _keys(world, nodes=NODES):
     """Whatever key files there are."""
-    return {world.in_node(node, f"sha256sum {KEY}*").out for node in nodes}
+    return {world.in_node(node, f"sha256sum {KEY}*", check=False).out for node in nodes}
 
 
 def _one_key(world, nodes=NODES):

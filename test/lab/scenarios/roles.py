@@ -177,4 +177,4 @@ def test_who_knocks_meets_nobody(world):
     finally:
         knocking.close()
     wait_until(lambda: world.node("db2").address("private") in world.in_node(
-        "db1", "grep 'join token' /var/log/holdfastd.log", check=False).out, SOON_S, "the log says who knocked")
+        "db1", "grep -a 'join token' /var/log/holdfastd.log", check=False).out, SOON_S, "the log says who knocked")

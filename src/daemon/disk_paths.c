@@ -1,0 +1,112 @@
+#include "daemon/disk_paths.h"
+
+#include <string.h>
+
+#include "base/strbuf.h"
+#include "daemon/daemon.h"
+#include "driver/disk/disk.h"
+#include "driver/disk/paths.h"
+
+#define AT_ONCE 8u   /* instances */
+#define TOLD_MAX 32u /* disks: one cable is enough for all of them */
+
+/* One that has been dead for long is taken out of the table: what the disk once had counts. */
+static json_int_t most_of(struct hf_disk_paths *all, const char *device, unsigned count)
+{
+    json_int_t most = json_integer_value(json_object_get(all->most, device));
+    if (count > most)
+        (void)json_object_set_new(all->most, device, json_integer(most = count));
+    return most;
+}
+
+/* NULL: all work. */
+static json_t *lacking_json(struct hf_disk_paths *all, const char *of, const char *device)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP down;
+    struct hf_paths paths;
+    dev_t number;
+    unsigned working = 0;
+    hf_strbuf_init(&down);
+    if (hf_disk_number(device, &number) < 0 || hf_paths_read(number, &paths) < 0 || !paths.map)
+        return NULL;
+    for (unsigned p = 0; p < paths.count; p++) {
+        if (paths.list[p].down || paths.list[p].failed)
+            hf_strbuf_addf(&down, "%s%s", down.length ? ", " : "", paths.list[p].name);
+        else
+            working++;
+    }
+    json_int_t most = most_of(all, device, paths.count);
+    if (working == most)
+        return NULL;
+    return json_pack("{s:s, s:I, s:i, s:s}", "of", of, "count", most, "working", (int)working,
+                     "down", down.length ? down.data : "");
+}
+
+static bool look(struct hf_disk_paths *all, const char *of, const char *device)
+{
+    json_t *was = json_object_get(all->lacking, device), *now = lacking_json(all, of, device);
+    bool full = !was && json_object_size(all->lacking) >= TOLD_MAX;
+    bool news = !full && (was || now) && !json_equal(was, now);
+    if (news && now) {
+        hf_log("%s: %lld of %lld paths work", device,
+               (long long)json_integer_value(json_object_get(now, "working")),
+               (long long)json_integer_value(json_object_get(now, "count")));
+        (void)json_object_set(all->lacking, device, now);
+    } else if (news) {
+        hf_log("%s: no path is down any more", device);
+        (void)json_object_del(all->lacking, device);
+    }
+    json_decref(now);
+    return news;
+}
+
+static bool is_stated(const struct hf_spec *spec, const char *device)
+{
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
+        for (unsigned d = 0; spec->instances[i].name[0] && d < spec->instances[i].disk_count; d++)
+            if (strcmp(spec->instances[i].disks[d].device, device) == 0)
+                return true;
+    return strcmp(spec->cluster.witness_disk, device) == 0;
+}
+
+static bool forget_others(struct hf_disk_paths *all, const struct hf_spec *spec)
+{
+    const char *device;
+    json_t *one;
+    void *next;
+    bool news = false;
+    json_object_foreach_safe(all->lacking, next, device, one)
+    {
+        if (is_stated(spec, device))
+            continue;
+        news = true;
+        (void)json_object_del(all->most, device);
+        (void)json_object_del(all->lacking, device);
+    }
+    return news;
+}
+
+bool hf_disk_paths_follow(struct hf_disk_paths *paths, const struct hf_spec *spec)
+{
+    if (!paths->lacking)
+        paths->lacking = json_object();
+    if (!paths->most)
+        paths->most = json_object();
+    bool news = forget_others(paths, spec);
+    if (spec->cluster.witness_disk[0])
+        news |= look(paths, "", spec->cluster.witness_disk);
+    for (unsigned k = 0, done = 0; k < HF_INSTANCES_MAX && done < AT_ONCE; k++) {
+        const struct hf_instance_spec *instance = &spec->instances[paths->next];
+        paths->next = (paths->next + 1) % HF_INSTANCES_MAX;
+        done += instance->name[0] && instance->disk_count;
+        for (unsigned d = 0; instance->name[0] && d < instance->disk_count; d++)
+            news |= look(paths, instance->name, instance->disks[d].device);
+    }
+    return news;
+}
+
+void hf_disk_paths_end(struct hf_disk_paths *paths)
+{
+    json_decref(paths->lacking);
+    json_decref(paths->most);
+}

@@ -1,0 +1,75 @@
+/*
+ * paths.c - paths to disks that are down: one warning a node, for one cable has many disks.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/strbuf.h"
+#include "daemon/status/warning.h"
+#include "daemon/words/json.h"
+
+#define NAMED_MAX 6u
+
+static const char *text_of(const json_t *disk, const char *key)
+{
+    const char *text = json_string_value(json_object_get(disk, key));
+    return text ? text : "";
+}
+
+static json_int_t number_of(const json_t *disk, const char *key)
+{
+    return json_integer_value(json_object_get(disk, key));
+}
+
+/* Whose disks, and which paths. Returns the one that is worst off. */
+static const json_t *gather(json_t *told, struct hf_strbuf *whose, struct hf_strbuf *down)
+{
+    const char *device, *last = NULL;
+    json_t *disk;
+    const json_t *worst = NULL;
+    unsigned count = 0;
+    json_object_foreach(told, device, disk)
+    {
+        const char *of = text_of(disk, "of"), *paths = text_of(disk, "down");
+        if (!worst || number_of(disk, "working") < number_of(worst, "working"))
+            worst = disk;
+        if (++count == NAMED_MAX + 1)
+            hf_strbuf_addf(whose, " and more");
+        if (count > NAMED_MAX)
+            continue;
+        if (!last || strcmp(last, of) != 0)
+            hf_strbuf_addf(whose, "%s%.64s", last ? ", " : "", of[0] ? of : "the witness");
+        if (paths[0])
+            hf_strbuf_addf(down, "%s%.64s", down->length ? ", " : "", paths);
+        last = of;
+    }
+    return worst;
+}
+
+void hf_warn_paths(const struct hf_status_input *input, json_t *list, uint8_t node)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP whose;
+    struct hf_strbuf HF_STRBUF_CLEANUP down;
+    const char *name = hf_name_node(&input->state->spec, node);
+    char hint[HF_NAME_MAX + 256];
+    hf_strbuf_init(&whose);
+    hf_strbuf_init(&down);
+    const json_t *worst =
+        gather(json_object_get(hf_status_notes_of(input, node), "paths"), &whose, &down);
+    if (!worst || !whose.length)
+        return;
+    long long working = number_of(worst, "working"), count = number_of(worst, "count");
+    json_t *warning = hf_warning(
+        list, "path-down", "%s has lost %lld of %lld paths to the disks of %s (%s): %s", name,
+        count - working, count, whose.data, down.length ? down.data : "gone from multipath",
+        working > 1 ? "the others carry on"
+        : working   ? "the other one carries on, and must not fail too"
+                    : "it can neither read nor write them");
+    (void)snprintf(hint, sizeof(hint),
+                   "On %s: multipath -ll; then look at that path's cable, switch and port of the "
+                   "array. It is used again by itself. Taken away for good: systemctl restart "
+                   "holdfastd",
+                   name);
+    hf_warning_hint(warning, hint);
+    (void)json_object_set_new(warning, "node", hf_json_node(&input->state->spec, node));
+}

@@ -1,0 +1,160 @@
+"""Every node has two paths to the array, with udev and multipathd."""
+
+import json
+import re
+import time
+
+from support.world import INSTANCES, expect, wait_until
+
+CLUSTER = "paths"           # of these scenarios; see test/lab/run
+SOON_S = 60
+FAILOVER_S = 10
+SECOND = "10.77.3.2:3260"
+
+
+def _device(world):
+    return world.lab.device(INSTANCES["msgbox"]["lun"])
+
+
+def _keys(world):
+    def ask():
+        done = world.in_node("db2", ["sg_persist", "--in", "--read-keys", _device(world)], check=False)
+        return done.rc == 0 and (re.findall(r"0x[0-9a-f]{9,}", done.out),)
+    return wait_until(ask, SOON_S, "the keys of the disk")[0]
+
+
+def _paths(world, node):
+    """Of the disk of msgbox, each A(ctive) or F(ailed)."""
+    status = world.in_node(node, ["dmsetup", "status", _device(world)]).out
+    return "".join(sorted(re.findall(r"\d+:\d+ ([AF])", status)))
+
+
+def _wait_paths(world, node, wanted):
+    wait_until(lambda: _paths(world, node) == wanted, SOON_S, f"the paths of {node} are {wanted}")
+
+
+def _whole(world):
+    for node in ("db1", "db2", "db3"):
+        _wait_paths(world, node, "AA")
+    wait_until(lambda: not _warned(world), SOON_S, "no path is warned of")
+    world.cluster.run("db2", "online", "msgbox")
+    for node in world.lab.nodes:
+        node.run("dmesg -C")
+
+
+def _warned(world):
+    return {w["node"]: w for w in world.cluster.status("db2")["warnings"] if w["code"] == "path-down"}
+
+
+def _life(world):
+    return {name: (world.cluster.instance(name)["generation"], world.cluster.postmaster(name)) for name in INSTANCES}
+
+
+def _no_write_was_refused(world, node):
+    said = world.in_node(node, "dmesg | grep -iE 'reservation conflict|EXT4-fs.*error|I/O error'", check=False).out
+    data = [line for line in said.splitlines() if "dm-" in line]
+    expect(not data, f"the file system of {node} met no error: {data[:3]}")
+
+
+def _the_second_carries_it(world, node, client):
+    world.lab.cut(node, "storage")
+    _wait_paths(world, node, "AF")
+    client.wait_rows(50)
+    _no_write_was_refused(world, node)
+
+
+def test_assumption_03_one_cable_of_the_owner(world):
+    _whole(world)
+    with world.rows() as clients:
+        before = _life(world)
+        _the_second_carries_it(world, "db1", clients["msgbox"])
+        expect(_life(world) == before, "nothing has moved, nor started anew")
+        warning = wait_until(lambda: _warned(world).get("db1"), SOON_S, "another node tells of it")
+        expect("1 of 2 paths" in warning["text"] and "multipath -ll" in warning["hint"], f"in plain words: {warning}")
+        said = world.cluster.attempt("db2", "validate", "--only", "storage.paths").out
+        expect("1 of 2 paths" in said, f"so does validate: {said}")
+        world.lab.heal("db1", "storage")
+        wait_until(lambda: not _warned(world), SOON_S, "and that it is over")
+        expect(_life(world) == before, "nor now")
+
+
+def test_assumption_04_move_to_a_node_with_a_dead_path(world):
+    """It has only just died, and nobody knows yet. When it is back, data may go over it at once."""
+    _whole(world)
+    with world.rows() as clients:
+        world.lab.cut("db3", "second")
+        world.cluster.run("db2", "move", "msgbox", "db3", "--yes")
+        expect(world.cluster.owner("msgbox") == "db3" and len(_keys(world)) == 1, "it runs there, over one path")
+        before = _life(world)
+        wait_until(lambda: "offline" in world.in_node("db3", "multipathd show paths format %o").out, SOON_S,
+                   "the path is given up")
+        world.lab.heal("db3", "second")
+        _wait_paths(world, "db3", "AA")
+        expect(len(_keys(world)) == 2 and len(set(_keys(world))) == 1, f"both are registered: {_keys(world)}")
+        _the_second_carries_it(world, "db3", clients["msgbox"])
+        expect(_life(world) == before, "nothing has moved since")
+
+
+def test_assumption_05_path_that_is_new(world):
+    """To the array a new session is another initiator. No daemon is at work while it comes."""
+    _whole(world)
+    with world.rows() as clients:
+        before, daemon = _life(world), world.pid("db1", "holdfastd")
+        world.in_node("db1", f"systemctl stop lab-storage; iscsiadm -m node -p {SECOND} --logout")
+        _wait_paths(world, "db1", "A")
+        wait_until(lambda: _warned(world).get("db1"), SOON_S, "a path that is gone is told of too")
+        watch = world.in_node("db1", ["pgrep", "-P", str(daemon), "^hf:key"]).out.split()
+        world.in_node("db1", f"kill -STOP {' '.join(watch)}; systemctl start lab-storage")
+        try:
+            _wait_paths(world, "db1", "AA")
+            clients["msgbox"].wait_rows(20)
+        finally:
+            world.in_node("db1", ["kill", "-CONT", *watch], check=False)
+        _the_second_carries_it(world, "db1", clients["msgbox"])
+        expect(_life(world) == before, "nothing has moved")
+
+
+def test_assumption_06_array_changes_its_controller(world):
+    """For ten seconds nothing of it answers, on any path."""
+    _whole(world)
+    with world.rows() as clients:
+        before = _life(world)
+        world.lab.freeze("array")
+        time.sleep(FAILOVER_S)      # the fault itself
+        world.lab.thaw("array")
+        for client in clients.values():
+            client.wait_rows(100)
+        _whole(world)
+        expect(_life(world) == before, "nothing has moved, nor started anew")
+
+
+def test_paths_all_dead_is_a_lost_disk(world):
+    """A node that was thrown out does not get back in by a path that it had not registered."""
+    _whole(world)
+    with world.rows() as clients:
+        world.lab.cut("db3", "second")
+        world.cluster.run("db2", "move", "msgbox", "db3", "--yes")
+        wait_until(lambda: world.cluster.instance("msgbox")["next"] == "db1", SOON_S, "db1 is next")
+        clients["msgbox"].wait_rows(50)
+        world.lab.cut("db3", "storage")
+        world.cluster.wait_online("msgbox", "db1", SOON_S)
+        world.wait_gone("db3", "msgbox", SOON_S)
+        world.lab.heal("db3", "all")
+        _wait_paths(world, "db3", "AA")
+        expect(len(_keys(world)) == 2 and len(set(_keys(world))) == 1, f"only db1 is registered: {_keys(world)}")
+        expect("queue_if_no_path" in world.in_node("db3", ["dmsetup", "table", _device(world)]).out, "as it was")
+
+
+def test_paths_are_tried_one_by_one(world):
+    _whole(world)
+    world.cluster.run("db2", "offline", "msgbox", "--yes")
+    before = _keys(world)
+
+    def tried():
+        done = world.cluster.attempt("db2", "validate", "--storage", "--json", "--only", "storage", timeout=150)
+        seen = {c["id"]: [s for s in c["seen"] if "of msgbox" in s["text"]] for c in json.loads(done.out)["checks"]}
+        return any(s["result"] == "pass" for s in seen["storage.try-fenced"]) and seen
+    seen = wait_until(tried, 300, "a trial in which every node kept up")
+    expect(["each of 2 paths" in s["text"] for s in seen["storage.try-register"]] == [True] * 3, f"{seen}")
+    wrong = [s for check in seen.values() for s in check if s["result"] == "fail"]
+    expect(not wrong and _keys(world) == before, f"all works, and is as it was: {wrong} {before} {_keys(world)}")
