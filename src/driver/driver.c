@@ -151,19 +151,27 @@ static void look_at_uses(const struct hf_driver_request *request, struct hf_driv
     reply->uses.written = !request->here && reply->text[0] && hf_disk_is_written(request);
 }
 
-static void unmount(const struct hf_driver_request *request, struct hf_driver_reply *reply)
+static void with_each_disk(const struct hf_driver_request *request, void (*does)(dev_t number))
 {
     dev_t number;
-    hf_filesystem_unmount(request, reply);
-    for (uint32_t d = 0; reply->status == HF_DRV_OK && d < request->disk_count; d++)
+    for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)
         if (hf_disk_number(request->disks[d].device, &number) == 0)
-            hf_paths_let_go(number);
+            does(number);
+}
+
+static void unmount(const struct hf_driver_request *request, struct hf_driver_reply *reply)
+{
+    hf_filesystem_unmount(request, reply);
+    if (reply->status == HF_DRV_OK)
+        with_each_disk(request, hf_paths_let_go);
 }
 
 /* Runs an operation that answers once. Returns false when op is one that answers often. */
 static bool run_single(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
     static struct hf_driver_request own;
+    if (request->stop_mode == HF_STOP_KILL)
+        with_each_disk(request, hf_paths_give_up);
     switch ((enum hf_driver_op)request->op) {
     case HF_OP_ACQUIRE:
         hf_reservation_acquire(request, reply);

@@ -184,6 +184,10 @@ static uint64_t inspect_disk(const struct hf_driver_request *request, const char
     if (fd >= 0)
         (void)close(fd);
     if (r < 0) {
+        /* That the key of what runs cannot be read does not say that it is gone. */
+        if ((hf_disk_status(r) == HF_DRV_IO || r == -ENXIO || r == -ENODEV) &&
+            (reply->inspect.mounted || reply->inspect.engine_running))
+            reply->status = HF_DRV_IO;
         (void)snprintf(reply->text, sizeof(reply->text), "%s: %s", device, strerror(-r));
         return 0;
     }

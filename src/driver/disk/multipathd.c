@@ -10,7 +10,7 @@
 
 #define NAME "\0/org/kernel/linux/storage/multipathd"
 
-static int converse(int fd, const char *verb, const char *path, uint32_t patience_ms)
+static int converse(int fd, const char *command, const char *device, uint32_t patience_ms)
 {
     static const struct sockaddr_un address = {AF_UNIX, NAME};
     struct {
@@ -22,18 +22,18 @@ static int converse(int fd, const char *verb, const char *path, uint32_t patienc
                 offsetof(struct sockaddr_un, sun_path) + sizeof(NAME) - 1) < 0)
         return errno == EAGAIN ? -ETIMEDOUT : -errno;
     packet.length =
-        (size_t)snprintf(packet.text, sizeof(packet.text), "%.16s path %.64s", verb, path) + 1;
+        (size_t)snprintf(packet.text, sizeof(packet.text), "%.24s %.64s", command, device) + 1;
     if (send(fd, &packet, sizeof(packet.length) + packet.length, MSG_NOSIGNAL) < 0)
         return -errno;
     return poll(&answer, 1, (int)patience_ms) == 1 ? 0 : -ETIMEDOUT;
 }
 
-int hf_multipathd_tell(const char *verb, const char *path, uint32_t patience_ms)
+int hf_multipathd_tell(const char *command, const char *device, uint32_t patience_ms)
 {
     int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return -errno;
-    int r = converse(fd, verb, path, patience_ms);
+    int r = converse(fd, command, device, patience_ms);
     (void)close(fd);
     return r;
 }

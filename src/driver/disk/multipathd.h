@@ -9,6 +9,6 @@
 #include <stdint.h>
 
 /* 0: it has answered, whatever; -ECONNREFUSED: none runs; -ETIMEDOUT: it may still do it. */
-int hf_multipathd_tell(const char *verb, const char *path, uint32_t patience_ms);
+int hf_multipathd_tell(const char *command, const char *device, uint32_t patience_ms);
 
 #endif

@@ -17,7 +17,7 @@
 #include "driver/disk/multipathd.h"
 #include "driver/disk/paths_send.h"
 
-/* They outlive a daemon: "held-sdb", and the key of each disk under its identity. */
+/* They outlive a daemon: "held-sdb", "fails-dm-1", and the key of each disk under its identity. */
 #define NOTES "/run/holdfast/.paths"
 #define NOTE_MAX 192u
 #define HOLD_AGAIN_MS 1000u /* a multipathd that starts anew, or reloads, has forgotten it */
@@ -102,17 +102,44 @@ static bool hold(dev_t map, const struct hf_path *path)
     held_note(path, note);
     write_note(note, "");
     int r = tell_kernel(map, "fail_path", path);
-    return hf_multipathd_tell("fail", path->name, HF_PATH_PATIENCE_MS) != -ETIMEDOUT && r == 0;
+    return hf_multipathd_tell("fail path", path->name, HF_PATH_PATIENCE_MS) != -ETIMEDOUT && r == 0;
 }
 
 static void let_go(dev_t map, const struct hf_path *path)
 {
     char note[NOTE_MAX];
-    int r = hf_multipathd_tell("reinstate", path->name, HF_PATH_PATIENCE_MS);
+    int r = hf_multipathd_tell("reinstate path", path->name, HF_PATH_PATIENCE_MS);
     (void)tell_kernel(map, path->down ? "fail_path" : "reinstate_path", path);
     held_note(path, note);
     if (r != -ETIMEDOUT)
         (void)unlink(note);
+}
+
+/* ---- Waiting for a path ---- */
+
+static void set_queueing(dev_t map, bool on)
+{
+    char note[NOTE_MAX], name[24];
+    (void)snprintf(name, sizeof(name), "dm-%u", minor(map));
+    (void)snprintf(note, sizeof(note), NOTES "/fails-%s", name);
+    if (on && unlink(note) < 0)
+        return; /* it is as the administrator has it */
+    if (!on)
+        write_note(note, "");
+    (void)hf_multipathd_tell(on ? "restorequeueing map" : "disablequeueing map", name,
+                             HF_PATH_PATIENCE_MS);
+    (void)hf_paths_message(map, on ? "queue_if_no_path" : "fail_if_no_path");
+}
+
+void hf_paths_give_up(dev_t number)
+{
+    struct hf_paths paths;
+    if (hf_paths_read(number, &paths) < 0 || !paths.queues)
+        return;
+    for (unsigned p = 0; p < paths.count; p++)
+        if (!paths.list[p].down && !paths.list[p].failed)
+            return;
+    set_queueing(paths.map, false);
 }
 
 void hf_paths_let_go(dev_t number)
@@ -121,6 +148,7 @@ void hf_paths_let_go(dev_t number)
     if (hf_paths_read(number, &paths) < 0 || !paths.map)
         return;
     note_key(&paths, 0, false);
+    set_queueing(paths.map, true);
     for (unsigned p = 0; p < paths.count; p++)
         if (hf_path_is_held(&paths.list[p]))
             let_go(paths.map, &paths.list[p]);
@@ -224,6 +252,8 @@ void hf_paths_keep(struct hf_paths_keeper *keeper, int fd, uint64_t key)
     struct hf_paths paths;
     if (hf_paths_of(fd, &paths) < 0 || !paths.map)
         return;
+    if (key != keeper->key && !paths.queues)
+        set_queueing(paths.map, true);
     follow(keeper, &paths, key);
     for (unsigned p = 0; p < paths.count; p++)
         keep_one(keeper, paths.map, &paths.list[p], &keeper->list[p]);

@@ -40,6 +40,10 @@ void hf_paths_keep(struct hf_paths_keeper *keeper, int fd, uint64_t key);
 void hf_paths_registered(struct hf_paths_keeper *keeper, const struct hf_paths *paths,
                          const int *results, uint64_t key);
 
+/* The disk counts as lost. If it has no path, what waits for one gets an error: else nothing that
+ * uses it could ever be ended. Until it is let go. */
+void hf_paths_give_up(dev_t number);
+
 /* Nothing of this node writes to the disk any more. */
 void hf_paths_let_go(dev_t number);
 

@@ -37,6 +37,7 @@ struct watched {
 
 struct watch {
     bool reserve;
+    bool errors_count; /* as a failure of the instance */
     uint64_t ours;
     uint32_t count;
     struct watched disks[HF_DRIVER_DISKS_MAX];
@@ -103,6 +104,9 @@ static void look_at_all(struct watch *watch, struct hf_driver_reply *reply)
             hf_reply_fail(reply, HF_DRV_IO, r, "%s: %s", disk->device, strerror(-r));
             give_up(disk);
         }
+        dev_t number;
+        if (r < 0 && watch->errors_count && hf_disk_number(disk->device, &number) == 0)
+            hf_paths_give_up(number);
     }
 }
 
@@ -141,6 +145,7 @@ static void watch_init(struct watch *watch, const struct hf_driver_request *requ
 {
     *watch = (struct watch){
         .reserve = request->reserve,
+        .errors_count = request->health_level >= 3,
         .ours = hf_key_make(request->cluster_tag, request->node, request->generation)};
     watch->count =
         request->disk_count < HF_DRIVER_DISKS_MAX ? request->disk_count : HF_DRIVER_DISKS_MAX;

@@ -86,7 +86,7 @@ def test_assumption_04_move_to_a_node_with_a_dead_path(world):
         world.cluster.run("db2", "move", "msgbox", "db3", "--yes")
         expect(world.cluster.owner("msgbox") == "db3" and len(_keys(world)) == 1, "it runs there, over one path")
         before = _life(world)
-        wait_until(lambda: "offline" in world.in_node("db3", "multipathd show paths format %o").out, SOON_S,
+        wait_until(lambda: "offline" in world.in_node("db3", "cat /sys/block/sd*/device/state").out, SOON_S,
                    "the path is given up")
         world.lab.heal("db3", "second")
         _wait_paths(world, "db3", "AA")

@@ -34,6 +34,20 @@ def test_daemon_starts_while_its_disk_hangs(world):
         world.cluster.wait_members(3)
 
 
+def test_daemon_starts_while_its_disk_fails(world):
+    """Nobody has taken the disk, and history does not say so."""
+    since = max(r["index"] for r in world.cluster.ask("db2", "history")["records"])
+    with world.rows():
+        world.in_node("db1", "kill -STOP $(systemctl pid holdfastd); "
+                             "for d in /sys/block/sd*; do echo offline > $d/device/state; done")
+        _kill_daemon(world)
+        world.cluster.wait_phase("msgbox", "online", "db3", SERVED_S, "db2")
+        world.in_node("db1", "for d in /sys/block/sd*; do echo running > $d/device/state; done")
+    said = [r["text"] for r in world.cluster.ask("db2", "history", "--instance", "msgbox")["records"]
+            if r["index"] > since]
+    expect(not any("took the disk" in text for text in said), f"{said}")
+
+
 def test_pipe_in_the_place_of_the_pid_file(world):
     with world.rows():
         world.in_node("db1", f"rm {PIDFILE} && setpriv --reuid=postgres mkfifo {PIDFILE}")
