@@ -27,13 +27,19 @@ options {{ directory "{at}"; listen-on {{ 127.0.0.1; }}; listen-on-v6 {{ none; }
           pid-file "{at}/pid"; session-keyfile "{at}/session.key"; dnssec-validation no; }};
 controls {{ }};
 zone "example.test" {{ type primary; file "{at}/zone"; update-policy {{ grant holdfast zonesub ANY; }}; }};
+zone "own.example.test" {{ type primary; file "{at}/own"; }};
 """
 ZONE = """$TTL 60
 @ IN SOA ns.example.test. root.example.test. 1 3600 600 86400 60
 @ IN NS ns.example.test.
 ns IN A 127.0.0.1
 old IN A 10.0.0.1
+alias IN CNAME old
+away IN NS ns
+moved IN DNAME example.test.
+noted IN TXT "stays"
 """
+OWN = ZONE.split("ns IN A")[0] + "db IN A 10.0.0.1\n"
 
 
 def keep(task):
@@ -53,6 +59,7 @@ class Dns(unittest.TestCase):
             (cls.at / name).write_bytes(key.stdout)
         (cls.at / "named.conf").write_text(CONF.format(at=cls.at))
         (cls.at / "zone").write_text(ZONE)
+        (cls.at / "own").write_text(OWN)
         cls.log = open(cls.at / "log", "w", encoding="utf-8")
         cls.server = subprocess.Popen([NAMED, "-g", "-c", cls.at / "named.conf"], stderr=cls.log)
         until = time.monotonic() + DEADLINE_S
@@ -94,6 +101,31 @@ class Dns(unittest.TestCase):
             self.assertNotIn("\n", answer["why"])
         self.assertEqual(self.look("wrong"), "")
 
+    def test_assumption_21_name_beside_a_cname(self):
+        why = keep(self.task("alias", "10.77.0.101"))[1].get("why", "nothing")
+        self.assertIn("alias.example.test is an alias", why)
+        self.assertIn("remove its CNAME record", why)
+        self.assertEqual(self.look("alias", "CNAME"), "old.example.test.")
+        subprocess.run([NSUPDATE, "-k", self.at / "dns.key"], text=True, check=True,
+                       input="server 127.0.0.1\nzone example.test\nupdate delete alias.example.test CNAME\nsend\n")
+        self.assertEqual(keep(self.task("alias", "10.77.0.101")), (0, {}, ""))
+        self.assertEqual(self.look("alias"), "10.77.0.101")
+
+    def test_assumption_21_name_that_others_answer_for(self):
+        for name, said in (("away", "away.example.test is delegated"), ("a.b.away", "away.example.test is delegated"),
+                           ("db.moved", "moved.example.test redirects"), ("db.own", "zone own.example.test")):
+            with self.subTest(name):
+                why = keep(self.task(name, "10.77.0.101"))[1].get("why", "nothing")
+                self.assertIn(said, why)
+                self.assertNotEqual(self.look(name), "10.77.0.101")
+
+    def test_other_records_are_no_obstacle(self):
+        for name in ("noted", "moved", "a.b.noted"):
+            self.assertEqual(keep(self.task(name, "10.77.0.101", zone="Example.test.")), (0, {}, ""))
+            self.assertEqual(self.look(name), "10.77.0.101")
+        self.assertEqual(self.look("noted", "TXT"), '"stays"')
+        self.assertEqual(keep({**self.task("", "10.77.0.101"), "name": "example.test"}), (0, {}, ""))
+
     def test_a_key_file_of_another_form_is_not_quoted(self):
         for text in ("c2VzYW1lc2VzYW1l\n", 'key "holdfast" { secret c2VzYW1lc2VzYW1l c2VzYW1l };\n',
                      'c2VzYW1l key "a" { algorithm hmac-sha256; secret "AAAA"; };\n'):
@@ -132,6 +164,14 @@ class Hosts(unittest.TestCase):
         self.assertIn("10.0.0.7 a.test", text)
         self.assertEqual((self.keep(), self.keep(cluster="other")), ((0, {}, ""), (0, {}, "")))
         self.assertEqual(self.path.read_text(), before + "\n10.0.0.6 scanner\n")
+
+    def test_assumption_21_name_on_another_line(self):
+        before = "10.0.0.1 a.test\n10.0.0.8 a.test.org # a.test\n10.0.0.9 old B.test\n"
+        self.path.write_text(before)
+        self.assertEqual(self.keep(("a.test", "10.0.0.1")), (0, {}, ""))
+        why = self.keep(("a.test", "10.0.0.1"), ("b.test", "10.0.0.2"))[1].get("why", "nothing")
+        self.assertIn("sends clients of B.test to 10.0.0.9", why)
+        self.assertTrue(self.path.read_text().startswith(before))
 
     def test_a_file_that_is_as_it_should_be_is_not_written(self):
         self.keep(("a.test", "10.0.0.1"))

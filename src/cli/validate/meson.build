@@ -5,6 +5,7 @@ cli_sources += files(
   'facts.c',
   'html.c',
   'json.c',
+  'names_dns.c',
   'names_here.c',
   'others_here.c',
   'power.c',

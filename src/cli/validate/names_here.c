@@ -3,20 +3,17 @@
  * in a hosts file. The daemon starts it when the configuration wants names to be kept
  * (daemon/names.c), and reads the answer: {} or {"why": "..."}.
  *
- * DNS: `nsupdate` sends the update (RFC 2136), signed with the key that an administrator tries it
- * with. Hosts file: our lines stand between two marks; everything else in the file stays as it is.
+ * DNS: names_dns.c. Hosts file: our lines stand between two marks; everything else in the file
+ * stays as it is.
  */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/encoding.h"
@@ -25,120 +22,11 @@
 #include "cli/exits.h"
 #include "cli/json_get.h"
 #include "cli/read_file.h"
+#include "cli/validate/names_dns.h"
 #include "cli/validate/source.h"
 #include "group/durable_file.h"
 
-#define TTL_S 60
 #define HOSTS_MAX (1u << 20)
-
-/* ---- DNS ---- */
-
-static int script_for(const json_t *task)
-{
-    const json_t *dns = json_object_get(task, "dns");
-    const char *name = hf_json_str(task, "name"), *address = hf_json_str(task, "address");
-    const char *kind = strchr(address, ':') ? "AAAA" : "A";
-    struct hf_strbuf HF_STRBUF_CLEANUP text;
-    hf_strbuf_init(&text);
-    hf_strbuf_addf(&text, "server %s\nzone %s\n", hf_json_str(dns, "server"),
-                   hf_json_str(dns, "zone"));
-    hf_strbuf_addf(&text, "update delete %s. A\nupdate delete %s. AAAA\n", name, name);
-    hf_strbuf_addf(&text, "update add %s. %d %s %s\nsend\n", name, TTL_S, kind, address);
-    int fd = memfd_create("nsupdate", 0);
-    bool good = fd >= 0 && hf_strbuf_ok(&text) &&
-                write(fd, text.data, text.length) == (ssize_t)text.length &&
-                lseek(fd, 0, SEEK_SET) == 0;
-    if (!good && fd >= 0)
-        (void)close(fd);
-    return good ? fd : -1;
-}
-
-static void execute(const char *key_file, int script, int out)
-{
-    const char *argv[8] = {"nsupdate", "-t", "8"};
-    if (key_file[0]) {
-        argv[3] = "-k";
-        argv[4] = key_file;
-    }
-    (void)dup2(script, STDIN_FILENO);
-    (void)dup2(out, STDOUT_FILENO);
-    (void)dup2(out, STDERR_FILENO);
-    (void)execvp(argv[0], (char **)(uintptr_t)argv);
-    _exit(127);
-}
-
-/* What it says, on one line, without the marks of comments. Of a key file that it cannot read it
- * quotes the words, and all nodes would show them. */
-static void take_reason(const char *said, const char *key_file, struct hf_strbuf *why)
-{
-    if (key_file[0] && strstr(said, key_file)) {
-        hf_strbuf_addf(why, "nsupdate does not take the key in %s; tsig-keygen makes one",
-                       key_file);
-        return;
-    }
-    while (*said) {
-        said += strspn(said, "; \n");
-        size_t length = strcspn(said, "\n");
-        if (length > 0)
-            hf_strbuf_addf(why, "%s%.*s", why->length ? "; " : "", (int)length, said);
-        said += length;
-    }
-}
-
-/* As tsig-keygen writes one, or as dnssec-keygen does, whose two files nsupdate finds by either. */
-static bool is_key_file(const char *path, struct hf_strbuf *why)
-{
-    char text[4096];
-    struct stat found;
-    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    if (fd < 0) {
-        hf_strbuf_addf(why, "%s: %s", path, strerror(errno));
-        return false;
-    }
-    ssize_t got =
-        fstat(fd, &found) == 0 && S_ISREG(found.st_mode) ? read(fd, text, sizeof(text) - 1) : 0;
-    (void)close(fd);
-    text[got > 0 ? got : 0] = '\0';
-    bool is = (strcasestr(text, "key") && strcasestr(text, "secret") && strchr(text, '{')) ||
-              strstr(text, "Private-key-format:") || strstr(text, " KEY ");
-    explicit_bzero(text, sizeof(text));
-    if (!is)
-        hf_strbuf_addf(
-            why, "%s is no key file of the form that nsupdate reads; tsig-keygen makes one", path);
-    return is;
-}
-
-static void set_in_dns(const json_t *task, struct hf_strbuf *why)
-{
-    char said[2048] = "";
-    size_t length = 0;
-    int ends[2], status = -1;
-    const char *key_file = hf_json_str(json_object_get(task, "dns"), "key_file");
-    if (key_file[0] && !is_key_file(key_file, why))
-        return;
-    int script = script_for(task);
-    if (script < 0 || pipe(ends) < 0) {
-        hf_strbuf_add(why, "nsupdate cannot be started: out of memory or files");
-        return;
-    }
-    pid_t pid = fork();
-    if (pid == 0)
-        execute(key_file, script, ends[1]);
-    (void)close(ends[1]);
-    (void)close(script);
-    for (ssize_t got = 1; got > 0 && length<sizeof(said) - 1; length += got> 0 ? (size_t)got : 0)
-        got = read(ends[0], said + length, sizeof(said) - 1 - length);
-    (void)close(ends[0]);
-    said[length] = '\0';
-    if (pid < 0 || waitpid(pid, &status, 0) < 0 || !WIFEXITED(status))
-        hf_strbuf_add(why, "nsupdate ended before it was done");
-    else if (WEXITSTATUS(status) == 127)
-        hf_strbuf_add(why, "nsupdate is not installed: apt install bind9-dnsutils");
-    else if (WEXITSTATUS(status) != 0 && said[0])
-        take_reason(said, key_file, why);
-    else if (WEXITSTATUS(status) != 0)
-        hf_strbuf_addf(why, "nsupdate ended with status %d", WEXITSTATUS(status));
-}
 
 /* ---- Hosts file ---- */
 
@@ -249,6 +137,40 @@ static bool find_file(const char *stated, char ret[PATH_MAX], struct hf_strbuf *
     return true;
 }
 
+/* Of a line "ADDRESS NAME...": whether it gives one of our names another address. */
+static bool contradicts(char *line, const json_t *names, const char *path, struct hf_strbuf *why)
+{
+    char *rest = NULL;
+    const char *address = strtok_r(line, " \t\r", &rest);
+    for (const char *name; address && (name = strtok_r(NULL, " \t\r", &rest)) != NULL;)
+        for (size_t k = 0; k < json_array_size(names); k++) {
+            const json_t *one = json_array_get(names, k);
+            if (strcasecmp(name, hf_json_str(one, "name")) != 0 ||
+                strcasecmp(address, hf_json_str(one, "address")) == 0)
+                continue;
+            hf_strbuf_addf(why, "another line of %s sends clients of %s to %s: remove it", path,
+                           name, address);
+            return true;
+        }
+    return false;
+}
+
+/* Lines that no cluster keeps are somebody's: they are told of, and stay. */
+static void look_for_other_lines(const char *text, const json_t *task, const char *path,
+                                 struct hf_strbuf *why)
+{
+    static const char mark[] = "# holdfast ";
+    bool kept = false;
+    for (; *(text += strspn(text, "\n")); text += strcspn(text, "\n")) {
+        char line[1024];
+        if (strncmp(text, mark, strlen(mark)) == 0)
+            kept = memmem(text, strcspn(text, "\n"), ": begin", 7) != NULL;
+        (void)snprintf(line, sizeof(line), "%.*s", (int)strcspn(text, "#\n"), text);
+        if (!kept && contradicts(line, json_object_get(task, "names"), path, why))
+            return;
+    }
+}
+
 static void set_in_file(const json_t *task, struct hf_strbuf *why)
 {
     char path[PATH_MAX];
@@ -274,6 +196,8 @@ static void set_in_file(const json_t *task, struct hf_strbuf *why)
         error = hf_durable_file_write_like(path, new.data, new.length, &like);
     if (error < 0)
         hf_strbuf_addf(why, "%s: %s", path, strerror(-error));
+    if (!why->length)
+        look_for_other_lines(new.data, task, path, why);
     free(old);
 }
 
@@ -294,7 +218,7 @@ int hf_inspect_network_names(const char *file)
         return HF_EXIT_FILE;
     }
     if (in_dns)
-        set_in_dns(task, &why);
+        hf_names_set_in_dns(task, &why);
     else
         set_in_file(task, &why);
     json_t *answer = why.length ? json_pack("{s:s}", "why", why.data) : json_object();

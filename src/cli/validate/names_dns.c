@@ -1,0 +1,288 @@
+/*
+ * names_dns.c - `nsupdate` sends the update (RFC 2136), signed with the key that an administrator
+ * tries it with.
+ *
+ * A server says "done" to updates that no client will ever see: it drops an address beside a CNAME,
+ * and keeps one below a delegation or a DNAME, or in a zone that another of its own hides. So the
+ * update has conditions, and is looked at afterwards. What is in the way is somebody's, and may be
+ * in use: it is told, and never removed.
+ */
+#include "cli/validate/names_dns.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "cli/json_get.h"
+
+#define TTL_S 60
+#define SAID_MAX 2048
+#define NAME_BYTES 256
+#define OBSTACLES_MAX NAME_BYTES /* two a label */
+#define NOT_INSTALLED 127
+
+struct update {
+    const char *server, *key_file, *address, *kind;
+    char name[NAME_BYTES], zone[NAME_BYTES]; /* without the last dot */
+    char said[SAID_MAX];                     /* by the last program */
+};
+
+/* A record that must not be there. */
+struct obstacle {
+    const char *owner, *type;
+    const char *is; /* for people */
+};
+
+static int input_of(const struct hf_strbuf *text)
+{
+    int fd = memfd_create("nsupdate", MFD_CLOEXEC);
+    bool good = fd >= 0 && hf_strbuf_ok(text) &&
+                write(fd, text->data, text->length) == (ssize_t)text->length &&
+                lseek(fd, 0, SEEK_SET) == 0;
+    if (!good && fd >= 0)
+        (void)close(fd);
+    return good ? fd : -1;
+}
+
+/* Its exit status; -1: it could not be started, or was ended. */
+static int run(const char *const argv[], const struct hf_strbuf *text, char said[SAID_MAX])
+{
+    int ends[2], status = -1, input = input_of(text);
+    size_t length = 0;
+    said[0] = '\0';
+    if (input < 0)
+        return -1;
+    if (pipe2(ends, O_CLOEXEC) < 0) {
+        (void)close(input);
+        return -1;
+    }
+    pid_t pid = fork();
+    if (pid == 0) {
+        (void)dup2(input, STDIN_FILENO);
+        (void)dup2(ends[1], STDOUT_FILENO);
+        (void)dup2(ends[1], STDERR_FILENO);
+        (void)execvp(argv[0], (char *const *)(uintptr_t)argv);
+        _exit(NOT_INSTALLED);
+    }
+    (void)close(ends[1]);
+    (void)close(input);
+    for (ssize_t got; (got = read(ends[0], said + length, SAID_MAX - 1 - length)) > 0;)
+        length += (size_t)got;
+    (void)close(ends[0]);
+    said[length] = '\0';
+    return pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status) ? WEXITSTATUS(status)
+                                                                           : -1;
+}
+
+/* One message; with conditions alone it changes nothing. */
+static int send_lines(struct update *update, const char *lines)
+{
+    const char *const argv[] = {"nsupdate",       "-t", "8", update->key_file[0] ? "-k" : NULL,
+                                update->key_file, NULL};
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    hf_strbuf_addf(&text, "server %s\nzone %s.\n%ssend\n", update->server, update->zone, lines);
+    return run(argv, &text, update->said);
+}
+
+/* What it says, on one line, without the marks of comments. Of a key file that it cannot read it
+ * quotes the words, and all nodes would show them. */
+static void take_reason(const char *said, const char *key_file, struct hf_strbuf *why)
+{
+    if (key_file[0] && strstr(said, key_file)) {
+        hf_strbuf_addf(why, "nsupdate does not take the key in %s; tsig-keygen makes one",
+                       key_file);
+        return;
+    }
+    while (*said) {
+        said += strspn(said, "; \n");
+        size_t length = strcspn(said, "\n");
+        if (length > 0)
+            hf_strbuf_addf(why, "%s%.*s", why->length ? "; " : "", (int)length, said);
+        said += length;
+    }
+}
+
+/* As tsig-keygen writes one, or as dnssec-keygen does, whose two files nsupdate finds by either. */
+static bool is_key_file(const char *path, struct hf_strbuf *why)
+{
+    char text[4096];
+    struct stat found;
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0) {
+        hf_strbuf_addf(why, "%s: %s", path, strerror(errno));
+        return false;
+    }
+    ssize_t got =
+        fstat(fd, &found) == 0 && S_ISREG(found.st_mode) ? read(fd, text, sizeof(text) - 1) : 0;
+    (void)close(fd);
+    text[got > 0 ? got : 0] = '\0';
+    bool is = (strcasestr(text, "key") && strcasestr(text, "secret") && strchr(text, '{')) ||
+              strstr(text, "Private-key-format:") || strstr(text, " KEY ");
+    explicit_bzero(text, sizeof(text));
+    if (!is)
+        hf_strbuf_addf(
+            why, "%s is no key file of the form that nsupdate reads; tsig-keygen makes one", path);
+    return is;
+}
+
+static void tell_failure(const struct update *update, int status, struct hf_strbuf *why)
+{
+    if (status < 0)
+        hf_strbuf_add(why, "nsupdate could not be started, or ended before it was done");
+    else if (status == NOT_INSTALLED)
+        hf_strbuf_add(why, "nsupdate is not installed: apt install bind9-dnsutils");
+    else
+        take_reason(update->said, update->key_file, why);
+    if (!why->length)
+        hf_strbuf_addf(why, "nsupdate ended with status %d", status);
+}
+
+/* ---- What is in the way ---- */
+
+static bool is_below(const char *name, const char *zone)
+{
+    size_t length = strlen(name), end = strlen(zone);
+    return length > end && name[length - end - 1] == '.' &&
+           strcasecmp(name + length - end, zone) == 0;
+}
+
+/* From the name up to the top of its zone. */
+static size_t list_obstacles(const struct update *update, struct obstacle ret[OBSTACLES_MAX])
+{
+    size_t count = 0;
+    ret[count++] = (struct obstacle){update->name, "CNAME", "is an alias"};
+    for (const char *at = update->name; is_below(at, update->zone) && count + 2 <= OBSTACLES_MAX;) {
+        ret[count++] = (struct obstacle){at, "NS", "is delegated to other name servers"};
+        at = strchr(at, '.') + 1;
+        ret[count++] = (struct obstacle){at, "DNAME", "redirects all names below it"};
+    }
+    return count;
+}
+
+static void add_condition(const struct obstacle *obstacle, struct hf_strbuf *lines)
+{
+    hf_strbuf_addf(lines, "prereq nxrrset %s. %s\n", obstacle->owner, obstacle->type);
+}
+
+static bool is_in_the_way(const struct update *update, int status)
+{
+    return status > 0 && strstr(update->said, "YXRRSET");
+}
+
+/* The server does not say which condition failed. */
+static void tell_obstacle(struct update *update, const struct obstacle *obstacles, size_t count,
+                          struct hf_strbuf *why)
+{
+    for (size_t k = 0; k < count && !why->length; k++) {
+        struct hf_strbuf HF_STRBUF_CLEANUP line;
+        hf_strbuf_init(&line);
+        add_condition(&obstacles[k], &line);
+        if (is_in_the_way(update, send_lines(update, line.data)))
+            hf_strbuf_addf(why,
+                           "%s %s, and clients follow that: remove its %s record, or choose "
+                           "another network_name",
+                           obstacles[k].owner, obstacles[k].is, obstacles[k].type);
+    }
+    if (!why->length)
+        hf_strbuf_add(why, "a CNAME, NS or DNAME record was in the way");
+}
+
+/* The zone out of which the server answers for the name. A server that answers us no questions is
+ * taken at its word. */
+static void look_for_other_zone(struct update *update, struct hf_strbuf *why)
+{
+    char server[NAME_BYTES + 1], owner[NAME_BYTES], type[16];
+    struct hf_strbuf HF_STRBUF_CLEANUP nothing;
+    hf_strbuf_init(&nothing);
+    (void)snprintf(server, sizeof(server), "@%s", update->server);
+    const char *const argv[] = {"dig",
+                                "-r",
+                                server,
+                                "-q",
+                                update->name,
+                                "-t",
+                                "SOA",
+                                "+norecurse",
+                                "+time=2",
+                                "+tries=1",
+                                "+noall",
+                                "+answer",
+                                "+authority",
+                                update->key_file[0] ? "-k" : NULL,
+                                update->key_file,
+                                NULL};
+    if (run(argv, &nothing, update->said) != 0 ||
+        sscanf(update->said, "%255s %*s IN %15s", owner, type) != 2 || strcmp(type, "SOA") != 0)
+        return;
+    owner[strlen(owner) - 1] = '\0';
+    if (is_below(owner, update->zone))
+        hf_strbuf_addf(why,
+                       "the server answers for it out of the zone %s, not %s: name that zone, or "
+                       "choose another network_name",
+                       owner, update->zone);
+}
+
+/* ---- The update ---- */
+
+static void verify(struct update *update, struct hf_strbuf *why)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP line;
+    hf_strbuf_init(&line);
+    hf_strbuf_addf(&line, "prereq yxrrset %s. %s %s\n", update->name, update->kind,
+                   update->address);
+    int status = send_lines(update, line.data);
+    if (status > 0 && strstr(update->said, "NXRRSET"))
+        hf_strbuf_addf(why, "the server took the update, but does not have %s alone for the name",
+                       update->address);
+    else if (status != 0)
+        tell_failure(update, status, why);
+    else
+        look_for_other_zone(update, why);
+}
+
+static void set(struct update *update, struct hf_strbuf *why)
+{
+    struct obstacle obstacles[OBSTACLES_MAX];
+    struct hf_strbuf HF_STRBUF_CLEANUP lines;
+    size_t count = list_obstacles(update, obstacles);
+    hf_strbuf_init(&lines);
+    for (size_t k = 0; k < count; k++)
+        add_condition(&obstacles[k], &lines);
+    hf_strbuf_addf(&lines, "update delete %s. A\nupdate delete %s. AAAA\n", update->name,
+                   update->name);
+    hf_strbuf_addf(&lines, "update add %s. %d %s %s\n", update->name, TTL_S, update->kind,
+                   update->address);
+    int status = hf_strbuf_ok(&lines) ? send_lines(update, lines.data) : -1;
+    if (is_in_the_way(update, status))
+        tell_obstacle(update, obstacles, count, why);
+    else if (status != 0)
+        tell_failure(update, status, why);
+    else
+        verify(update, why);
+}
+
+static void take_name(const char *name, char ret[NAME_BYTES])
+{
+    size_t length = strlen(name);
+    (void)snprintf(ret, NAME_BYTES, "%.*s", (int)(length - (length && name[length - 1] == '.')),
+                   name);
+}
+
+void hf_names_set_in_dns(const json_t *task, struct hf_strbuf *why)
+{
+    const json_t *dns = json_object_get(task, "dns");
+    struct update update = {.server = hf_json_str(dns, "server"),
+                            .key_file = hf_json_str(dns, "key_file"),
+                            .address = hf_json_str(task, "address")};
+    update.kind = strchr(update.address, ':') ? "AAAA" : "A";
+    take_name(hf_json_str(task, "name"), update.name);
+    take_name(hf_json_str(dns, "zone"), update.zone);
+    if (!update.key_file[0] || is_key_file(update.key_file, why))
+        set(&update, why);
+}
