@@ -242,7 +242,8 @@ test('drill', python, args: [files('drill/test_drill.py'), holdfast.full_path()]
 
 # A real systemd stops and restarts the daemon by its unit.
 test('systemd', python, args: [files('systemd/test_systemd.py'), holdfastd.full_path(),
-    meson.project_build_root() / 'holdfastd.service', driver_tool.full_path()], depends: [holdfastd, driver_tool],
+    meson.project_build_root() / 'holdfastd.service', driver_tool.full_path(), holdfast.full_path()],
+  depends: [holdfastd, driver_tool, holdfast],
   timeout: 300, suite: 'host', is_parallel: false)
 
 test('guards', python, args: [files('guards/test_guards.py'), holdfast.full_path(), holdfastd.full_path(),
@@ -265,6 +266,9 @@ test('history', python, args: [files('history/test_history.py'), holdfast.full_p
 
 test('validate', python, args: [files('validate/test_validate.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)
+
+test('neighbours', python, args: [files('validate/test_neighbours.py'), holdfast.full_path()],
+  depends: holdfast, timeout: 300)
 
 test('power', python, args: [files('validate/test_power.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)

@@ -154,6 +154,7 @@ void hf_daemon_status_input(struct hf_daemon *daemon, struct hf_status_input *re
         .uses = daemon->demand.uses,
         .machine = &daemon->demand.machine,
         .witness = &daemon->witness.status,
+        .timings_refused = daemon->timings.refusal.text,
         .names = hf_names_told(daemon->names),
         .notes = hf_notes_told(daemon->notes),
     };
@@ -450,6 +451,7 @@ static void close_all(struct hf_daemon *daemon)
     hf_daemon_witness_host_close(daemon);
     hf_control_free(daemon->control);
     hf_gather_free(daemon->gather);
+    hf_timings_end(&daemon->timings);
     hf_names_free(daemon->names);
     hf_notes_free(daemon->notes);
     hf_addresses_free(daemon->addresses);

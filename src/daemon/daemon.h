@@ -31,6 +31,7 @@
 #include "daemon/rehearse.h"
 #include "daemon/renew.h"
 #include "daemon/status/status.h"
+#include "daemon/timings.h"
 #include "driver/measure/meter.h"
 #include "driver/power/watchdog.h"
 #include "driver/witness/witness.h"
@@ -198,6 +199,7 @@ struct hf_daemon {
     uint64_t sizes_hash; /* of the state that they were looked at in */
     struct hf_demand demand;
     struct hf_daemon_witness witness;
+    struct hf_timings timings;
     uint64_t nodes_version; /* that corosync.conf was written for */
     uint64_t nodes_listed;  /* in it; bit = node, 0 = not known */
     uint64_t reload_by_ms;  /* somebody was taken out of it: read by corosync then at the latest */

@@ -47,6 +47,7 @@ daemon_sources = files(
   'steps.c',
   'stopped.c',
   'subnets.c',
+  'timings.c',
   'trial.c',
   'uses.c',
   'versions.c',

@@ -23,11 +23,11 @@
 #include "group/corosync_conf.h"
 #include "group/durable_file.h"
 
-#define FILE_MAX 32768     /* 64 nodes take a third of it */
 #define ALL_WRITE_MS 3000u /* a member whose disk hangs does not keep the others from it */
 
-static int render(const struct hf_state *state, struct hf_strbuf *text, struct hf_error *error)
+static int render(const struct hf_daemon *daemon, struct hf_strbuf *text, struct hf_error *error)
 {
+    const struct hf_state *state = hf_core_state(daemon->core);
     struct hf_corosync_node nodes[HF_NODES_MAX];
     uint32_t count = 0;
     for (uint32_t n = 0; n < HF_NODES_MAX; n++) {
@@ -40,8 +40,6 @@ static int render(const struct hf_state *state, struct hf_strbuf *text, struct h
     const struct hf_cluster_spec *cluster = &state->spec.cluster;
     struct hf_corosync_conf conf = {
         .cluster = state->spec.cluster.name,
-        .token_ms = state->spec.cluster.token_ms,
-        .consensus_ms = state->spec.cluster.consensus_ms,
         .node_count = count,
         .nodes = nodes,
         .witness = hf_state_has_witness(state),
@@ -49,6 +47,7 @@ static int render(const struct hf_state *state, struct hf_strbuf *text, struct h
         .port = cluster->witness_port ? cluster->witness_port : HF_WITNESS_PORT,
         .tls = cluster->witness_tls == HF_WITNESS_TLS_REQUIRED,
     };
+    hf_timings_usable(daemon, &conf.token_ms, &conf.consensus_ms);
     return hf_corosync_conf_render(&conf, text, error);
 }
 
@@ -67,7 +66,7 @@ static bool same_as_file(const struct hf_strbuf *text)
 /* A daemon that was just started has written none: a node that was removed may be in it still. */
 static uint64_t listed_in_file(void)
 {
-    static char text[FILE_MAX];
+    static char text[HF_COROSYNC_CONF_MAX];
     return hf_file_text(HF_COROSYNC_CONF_PATH, text, sizeof(text)) < 0
                ? 0
                : hf_corosync_conf_nodes(text);
@@ -94,7 +93,8 @@ static bool file_counts(const struct hf_daemon *daemon, enum hf_core_condition c
         return condition == HF_CORE_MEMBER || condition == HF_CORE_NO_QUORUM;
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
-    return condition == HF_CORE_NO_QUORUM && render(state, &text, NULL) == 0 && same_as_file(&text);
+    return condition == HF_CORE_NO_QUORUM && render(daemon, &text, NULL) == 0 &&
+           same_as_file(&text);
 }
 
 void hf_daemon_count_votes(struct hf_daemon *daemon)
@@ -126,6 +126,11 @@ void hf_daemon_write_nodes(struct hf_daemon *daemon)
     if (daemon->reload_by_ms &&
         (hf_core_votes_known(daemon->core) || uv_now(&daemon->loop) >= daemon->reload_by_ms))
         reload(daemon);
+    hf_timings_follow(daemon);
+    if (daemon->timings.news && !daemon->reload_by_ms) {
+        daemon->timings.news = false;
+        daemon->nodes_version = 0;
+    }
     hf_core_view(daemon->core, &view);
     uint64_t listed = hf_spec_nodes(&state->spec);
     if (!daemon->nodes_listed)
@@ -148,7 +153,7 @@ void hf_daemon_write_nodes(struct hf_daemon *daemon)
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     struct hf_error error = {""};
     hf_strbuf_init(&text);
-    int rc = render(state, &text, &error);
+    int rc = render(daemon, &text, &error);
     if (rc == 0 && same_as_file(&text))
         return;
     if (rc == 0)
@@ -192,7 +197,7 @@ void hf_daemon_answer_join(struct hf_daemon *daemon, struct hf_join_conn *conn, 
     struct hf_error error = {""};
     hf_strbuf_init(&text);
     struct hf_join_bundle *bundle = calloc(1, sizeof(*bundle));
-    int rc = bundle ? render(state, &text, &error) : -ENOMEM;
+    int rc = bundle ? render(daemon, &text, &error) : -ENOMEM;
     if (rc == 0) {
         bundle->node_id = node + 1u;
         memcpy(bundle->cluster, state->spec.cluster.name, sizeof(bundle->cluster));

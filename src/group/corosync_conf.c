@@ -190,7 +190,7 @@ uint32_t hf_corosync_detect_ms(uint32_t token_ms, uint32_t consensus_ms)
 
 /* No config_version: a node whose file is older than the others' would end its corosync as often as
  * it comes, and never get the newer file, which holdfastd writes once it is a member. */
-static void render_totem(const struct hf_corosync_conf *conf, struct hf_strbuf *out)
+static void render_totem(const struct hf_corosync_conf *conf, bool keyed, struct hf_strbuf *out)
 {
     hf_strbuf_addf(out,
                    "totem {\n"
@@ -198,14 +198,15 @@ static void render_totem(const struct hf_corosync_conf *conf, struct hf_strbuf *
                    "    cluster_name: %s\n"
                    "    transport: knet\n"
                    "    link_mode: active\n"
-                   "    crypto_cipher: aes256\n"
-                   "    crypto_hash: sha256\n"
+                   "    crypto_cipher: %s\n"
+                   "    crypto_hash: %s\n"
                    "    knet_mtu: %u\n"
                    "    token: %" PRIu32 "\n"
                    "    token_coefficient: 0\n"
                    "    seqno_unchanged_const: %u\n"
                    "    consensus: %" PRIu32 "\n",
-                   conf->cluster, PACKET_BYTES, conf->token_ms, IDLE_ROUNDS,
+                   conf->cluster, keyed ? "aes256" : "none", keyed ? "sha256" : "none",
+                   PACKET_BYTES, conf->token_ms, IDLE_ROUNDS,
                    consensus(conf->token_ms, conf->consensus_ms));
     render_link(0, 2, conf->token_ms, out);
     render_link(1, 1, conf->token_ms, out);
@@ -301,7 +302,7 @@ int hf_corosync_conf_render(const struct hf_corosync_conf *conf, struct hf_strbu
         return rc;
     hf_strbuf_add(out, "# Written by Holdfast; changes by hand are overwritten.\n"
                        "# Nodes: holdfast join. Timings: cluster.yaml and holdfast apply.\n\n");
-    render_totem(conf, out);
+    render_totem(conf, true, out);
     render_nodes(conf, out);
     render_quorum(conf, out);
     hf_strbuf_add(out, "system {\n"
@@ -314,6 +315,54 @@ int hf_corosync_conf_render(const struct hf_corosync_conf *conf, struct hf_strbu
                        "    timestamp: hires\n"
                        "}\n");
     return hf_strbuf_ok(out) ? 0 : -ENOMEM;
+}
+
+static bool number_after(const char *text, const char *key, uint32_t *ret)
+{
+    const char *at = strstr(text, key);
+    unsigned long number = at ? strtoul(at + strlen(key), NULL, 10) : 0;
+    *ret = (uint32_t)number;
+    return number > 0 && number <= UINT32_MAX;
+}
+
+bool hf_corosync_conf_timings(const char *text, uint32_t *ret_token_ms, uint32_t *ret_consensus_ms)
+{
+    return number_after(text, "\n    token: ", ret_token_ms) &&
+           number_after(text, "\n    consensus: ", ret_consensus_ms) &&
+           *ret_token_ms >= HF_COROSYNC_TOKEN_MS_MIN && *ret_token_ms <= HF_COROSYNC_TOKEN_MS_MAX;
+}
+
+int hf_corosync_conf_retime(const char *text, const struct hf_corosync_conf *conf,
+                            struct hf_strbuf *out)
+{
+    static const char end[] = "\n}\n\n";
+    const char *from = strstr(text, "\ntotem {\n");
+    const char *to = from ? strstr(from, end) : NULL;
+    if (!to || !is_name(conf->cluster))
+        return -EINVAL;
+    hf_strbuf_add_bytes(out, text, (size_t)(from + 1 - text));
+    render_totem(conf, true, out);
+    hf_strbuf_add(out, to + strlen(end));
+    return hf_strbuf_ok(out) ? 0 : -ENOMEM;
+}
+
+void hf_corosync_conf_trial(uint32_t token_ms, uint32_t consensus_ms, struct hf_strbuf *out)
+{
+    const struct hf_corosync_node node = {1, "localhost", "127.0.0.1", "127.0.0.2", false};
+    const struct hf_corosync_conf conf = {.cluster = "trial",
+                                          .token_ms = token_ms,
+                                          .consensus_ms = consensus_ms,
+                                          .node_count = 1,
+                                          .nodes = &node};
+    render_totem(&conf, false, out);
+    render_nodes(&conf, out);
+    render_quorum(&conf, out);
+    hf_strbuf_add(out, "logging {\n"
+                       "    to_stderr: yes\n"
+                       "    to_logfile: no\n"
+                       "    to_syslog: no\n"
+                       "    blackbox: off\n"
+                       "}\n");
 }
 
 int hf_corosync_key_make(uint8_t key[static HF_COROSYNC_KEY_BYTES])

@@ -23,6 +23,7 @@
 #define HF_COROSYNC_KEY_NEXT ".next"
 #define HF_COROSYNC_KEY_BYTES 256u
 #define HF_COROSYNC_NODES_MAX 64u
+#define HF_COROSYNC_CONF_MAX 32768 /* bytes; 64 nodes take a third of it */
 
 /* The token; shorter ones flap under load, a longer one delays every failover by 2.05 times it. */
 #define HF_COROSYNC_TOKEN_MS 500u
@@ -75,6 +76,17 @@ int hf_corosync_conf_render(const struct hf_corosync_conf *conf, struct hf_strbu
 
 /* Whom such a text lists: bit = id - 1. */
 uint64_t hf_corosync_conf_nodes(const char *text);
+
+/* The timings of such a text. False: it has none. */
+bool hf_corosync_conf_timings(const char *text, uint32_t *ret_token_ms, uint32_t *ret_consensus_ms);
+
+/* Appends such a text with the name and the timings of conf; nodes and quorum stay as they are.
+ * Returns 0, -EINVAL or -ENOMEM. */
+int hf_corosync_conf_retime(const char *text, const struct hf_corosync_conf *conf,
+                            struct hf_strbuf *out);
+
+/* Appends a file with these timings that corosync can judge on any computer (corosync_judge.h). */
+void hf_corosync_conf_trial(uint32_t token_ms, uint32_t consensus_ms, struct hf_strbuf *out);
 
 /* Time from the last sign of a node until the others are told that it is gone, at most: the token,
  * then consensus on the new membership (corosync.conf(5), totem). */

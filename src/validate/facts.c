@@ -42,6 +42,16 @@ static void put_storage(json_t *facts, const struct hf_facts_source *source,
     put(facts, "state_dir", hf_facts_state_dir(source));
 }
 
+static void put_neighbours(json_t *facts, const struct hf_facts_source *source,
+                           const struct hf_spec *spec)
+{
+    put(facts, "updates", hf_facts_updates(source, spec));
+    if (!spec)
+        return;
+    put(facts, "poolers", hf_facts_poolers(source, spec));
+    put(facts, "dependents", hf_facts_dependents(source, spec));
+}
+
 static json_t *collect(const struct hf_facts_source *source, const struct hf_spec *spec)
 {
     json_t *aliases = NULL;
@@ -67,6 +77,9 @@ static json_t *collect(const struct hf_facts_source *source, const struct hf_spe
     put(facts, "locale", hf_facts_locale(source));
     put(facts, "tools", hf_facts_tools(source));
     put(facts, "corosync", hf_facts_corosync(source));
+    if (spec)
+        put(facts, "timings", hf_facts_timings(source, spec));
+    put_neighbours(facts, source, spec);
     put(facts, "witness", hf_facts_witness(source, spec));
     put(facts, "watchdogs", hf_facts_watchdogs(source));
     if (spec)

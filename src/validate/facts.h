@@ -67,6 +67,10 @@ struct hf_facts_source {
      * hardware addresses of other computers that have it. NULL: nobody is asked. */
     void (*others)(void *user, json_t *addresses);
 
+    /* Whether this node's corosync takes the cluster's timings: 0; 1 = not, and why; negative: it
+     * cannot be told. NULL: it is not asked. */
+    int (*timings)(void *user, const struct hf_cluster_spec *cluster, char *why, size_t size);
+
     /* Whether something listens there. NULL: nothing is tried. */
     bool (*reaches)(void *user, const char *host, unsigned port, int patience_ms);
     void *user;

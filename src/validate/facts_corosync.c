@@ -171,3 +171,12 @@ json_t *hf_facts_corosync(const struct hf_facts_source *source)
         (void)json_object_set_new(all, "links", links);
     return all;
 }
+
+json_t *hf_facts_timings(const struct hf_facts_source *source, const struct hf_spec *spec)
+{
+    char why[256] = "";
+    if (!source->timings || source->timings(source->user, &spec->cluster, why, sizeof(why)) < 0)
+        return NULL;
+    return json_pack("{s:I, s:I, s:s}", "token_ms", (json_int_t)spec->cluster.token_ms,
+                     "consensus_ms", (json_int_t)spec->cluster.consensus_ms, "refused", why);
+}

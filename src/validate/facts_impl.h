@@ -103,6 +103,15 @@ json_t *hf_facts_examined(const struct hf_facts_source *source, const struct hf_
 json_t *hf_facts_locale(const struct hf_facts_source *source);
 json_t *hf_facts_tools(const struct hf_facts_source *source);
 json_t *hf_facts_corosync(const struct hf_facts_source *source);
+/* What it says to the timings of the specification. */
+json_t *hf_facts_timings(const struct hf_facts_source *source, const struct hf_spec *spec);
+/* No section: the cluster's own services, and those that it starts. spec may be NULL. */
+json_t *hf_facts_own_units(const struct hf_spec *spec);
+json_t *hf_facts_updates(const struct hf_facts_source *source, const struct hf_spec *spec);
+json_t *hf_facts_poolers(const struct hf_facts_source *source, const struct hf_spec *spec);
+/* Services that need an instance and that systemd restarts; not those that Holdfast starts, which
+ * takes the start limit back each time. */
+json_t *hf_facts_dependents(const struct hf_facts_source *source, const struct hf_spec *spec);
 json_t *hf_facts_witness(const struct hf_facts_source *source, const struct hf_spec *spec);
 json_t *hf_facts_watchdogs(const struct hf_facts_source *source);
 json_t *hf_facts_state_dir(const struct hf_facts_source *source);

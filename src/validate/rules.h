@@ -122,6 +122,9 @@ void hf_rule_filesystem(struct hf_run *run, const struct hf_instance_spec *insta
 void hf_rule_mount_owner(struct hf_run *run);
 void hf_rule_secrets(struct hf_run *run);
 
+/* rules_neighbours.c: rows of the table of system. */
+hf_node_fn hf_rule_needrestart, hf_rule_unattended, hf_rule_pooler, hf_rule_start_limit;
+
 /* rules_examined.c: rows of the table of engines. */
 void hf_rule_engine_settings(struct hf_run *run);
 void hf_rule_engine_places(struct hf_run *run);

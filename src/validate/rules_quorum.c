@@ -148,12 +148,49 @@ static void conf_nodes(struct hf_run *run)
         hf_each_node(run, with_conf(run), one_conf_nodes);
 }
 
+/* Facts may have been gathered with another file. */
+static bool is_judged(const struct hf_run *run, const json_t *facts)
+{
+    return hf_fact_number(facts, "timings.token_ms", -1) == run->spec->cluster.token_ms &&
+           hf_fact_number(facts, "timings.consensus_ms", -1) == run->spec->cluster.consensus_ms;
+}
+
+static void one_timings(struct hf_run *run, unsigned n, const json_t *facts)
+{
+    const char *refused = hf_fact_text(facts, "timings.refused");
+    if (!is_judged(run, facts))
+        hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
+               "its corosync was asked about other timings: gather the facts with this file");
+    else
+        hf_saw(run, refused[0] ? HF_RESULT_FAIL : HF_RESULT_PASS, hf_node_name(run, n), "%s",
+               refused[0] ? refused : "corosync takes the timings");
+}
+
+/* corosync.conf(5), consensus. */
+static void consensus(struct hf_run *run)
+{
+    const struct hf_cluster_spec *cluster = &run->spec->cluster;
+    if (!run->in->configured)
+        hf_no_need(run, "no configuration was given");
+    else if (!cluster->consensus_ms)
+        hf_saw(run, HF_RESULT_PASS, "", "consensus is 1.2 times the token");
+    else
+        hf_saw(run,
+               count_nodes(run) > 2 && cluster->consensus_ms <= cluster->token_ms
+                   ? HF_RESULT_WARNING
+                   : HF_RESULT_PASS,
+               "", "timings.consensus is %u ms, timings.token %u ms, with %u nodes",
+               cluster->consensus_ms, cluster->token_ms, count_nodes(run));
+}
+
 static void one_token(struct hf_run *run, unsigned n, const json_t *facts)
 {
     json_int_t has = hf_fact_number(facts, CONF ".totem.token", 0);
     json_int_t wants = (json_int_t)run->spec->cluster.token_ms;
     if (!run->in->configured)
         hf_no_need(run, "no configuration was given");
+    else if (has != wants && is_judged(run, facts) && hf_fact_text(facts, "timings.refused")[0])
+        hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n), "corosync refuses the timings");
     else
         hf_saw(run, has == wants ? HF_RESULT_PASS : HF_RESULT_FAIL, hf_node_name(run, n),
                "the token is %lld ms, %lld ms are configured", (long long)has, (long long)wants);
@@ -331,6 +368,15 @@ const struct hf_check hf_checks_quorum[] = {
      "The time after which a node counts as lost must be the same on all nodes.",
      "systemctl restart holdfastd on that node writes it anew; its log says what hinders it.",
      .run = token},
+    {"quorum.timings", "corosync takes the configured timings",
+     "It does not start with a file that it refuses.",
+     "Raise that value in cluster.yaml, or leave it out.", .node = one_timings,
+     .section = "timings"},
+    {"quorum.consensus", "From three nodes on, consensus is longer than the token",
+     "A healthy node that answers late is left out of a new membership, and its instances fail "
+     "over.",
+     "Leave timings.consensus out of cluster.yaml: it is then 1.2 times the token.",
+     .run = consensus},
     {"quorum.crypto", "corosync encrypts and signs",
      "Whoever can send packets into the network could otherwise command the cluster.",
      "crypto_cipher: aes256 and crypto_hash: sha256 in totem of corosync.conf; Holdfast writes "

@@ -259,6 +259,28 @@ const struct hf_check hf_checks_system[] = {
      "keeps it from starting here.",
      "Write `manual` into /etc/postgresql/VERSION/NAME/start.conf, or systemctl disable UNIT.",
      .owner = one_engine_unit, .section = "pg_clusters"},
+    {"system.needrestart", "needrestart restarts nothing of the cluster",
+     "After the update of a library it restarts who uses it: with corosync the node leaves the "
+     "cluster, and its instances fail over.",
+     "Put each line into /etc/needrestart/conf.d/holdfast-local.conf; restart by hand, after "
+     "holdfast drain.",
+     .node = hf_rule_needrestart, .section = "updates"},
+    {"system.unattended-upgrades", "unattended-upgrades restarts nothing of the cluster",
+     "A package restarts its service when it is upgraded, on all nodes in the same hour.",
+     "Put each line into /etc/apt/apt.conf.d/51holdfast; upgrade these by hand, after holdfast "
+     "drain.",
+     .node = hf_rule_unattended, .section = "updates"},
+    {"system.pooler", "PgBouncer tries an instance again within a second",
+     "Its clients go on waiting for so long after a takeover is over.",
+     "server_login_retry = 1 under [pgbouncer] in that file, then systemctl reload pgbouncer; on "
+     "other computers too.",
+     .node = hf_rule_pooler, .section = "poolers"},
+    {"system.start-limit", "systemd gives up no service that needs an instance",
+     "One that ends while its database is away uses up its starts, and stays down when that is "
+     "back.",
+     "systemctl edit UNIT: StartLimitIntervalSec=0 under [Unit], RestartSec=1s under [Service]; on "
+     "other computers too.",
+     .node = hf_rule_start_limit, .section = "dependents"},
     {"system.watchdog", "Every node has a watchdog",
      "It resets a node that can no longer stop what it must stop.",
      "Load the board's driver (ipmi_watchdog, iTCO_wdt), or softdog where there is none.",

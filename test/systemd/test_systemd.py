@@ -1,15 +1,17 @@
 #!/usr/bin/python3
-"""test_systemd.py HOLDFASTD UNIT DRIVERS: a real systemd stops, restarts and shuts down the real daemon by its unit.
+"""test_systemd.py HOLDFASTD UNIT DRIVERS HOLDFAST: a real systemd stops, restarts and shuts down the daemon.
 
 The daemon is alone, without a corosync: what it does then is in test/lab/scenarios/orderly.py; here it has to know
 which of these it is. systemd runs as a user's, in namespaces of its own, with a copy of the unit and
 targets of its own; it sees no service of this machine. Skips (77) without root, systemd or cgroup v2.
 """
 
+import json
 import os
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -127,7 +129,54 @@ def hands_over_units(daemon, folder):
     wait_until(lambda: daemon.pid() == 0, "it ends")
 
 
-def write_units(folder, holdfastd, unit, driver_tool):
+def start_limits(folder):
+    """What validate says of this node: {unit: result}."""
+    program = Path(folder, "holdfast").read_text(encoding="utf-8")
+    Path(folder, "cluster.yaml").write_text(
+        "cluster: demo\nnetworks: {public: {subnet: 10.77.0.0/24}}\n"
+        "nodes: {db1: {public: 10.77.0.11}}\n"
+        "instances: {keys: {engine: {type: service, unit: keys.service}, address: 10.77.0.101}}\n", encoding="utf-8")
+    done = subprocess.run([program, "validate", "--json", "--only", "system.start-limit", f"{folder}/cluster.yaml"],
+                          capture_output=True, text=True, check=False)
+    assert done.stdout, done
+    return {seen["text"].split()[0]: seen["result"] for seen in json.loads(done.stdout)["checks"][0]["seen"]}
+
+
+def assumption_26_start_limit_gives_up_an_application(folder):
+    """systemd does give it up, validate says so, and what it advises mends it."""
+    Path(folder, "env").write_text("DATABASE=10.77.0.101\n", encoding="utf-8")
+    for name, more in {"app": f"EnvironmentFile={folder}/env", "other": "Environment=DATABASE=10.77.0.10",
+                       "slow": "RestartSec=1min 30s\n[Unit]\nAfter=keys.service"}.items():
+        Path(folder, f"units/{name}.service").write_text(
+            f"[Service]\nExecStart=/bin/false\nRestart=always\n{more}\n", encoding="utf-8")
+    systemctl("daemon-reload")
+    systemctl("start", "app", "other", "slow", check=False)
+    wait_until(lambda: systemctl("is-active", "app", check=False) == "failed", "systemd gives it up")
+    assert (seen := start_limits(folder)) == {"app.service": "warning", "slow.service": "pass"}, seen
+    with open(f"{folder}/units/app.service", "a", encoding="utf-8") as unit:
+        unit.write("RestartSec=1s\n[Unit]\nStartLimitIntervalSec=0\n")
+    systemctl("daemon-reload")
+    systemctl("start", "app")
+    assert (seen := start_limits(folder)) == {"app.service": "pass", "slow.service": "pass"}, seen
+    systemctl("stop", "app", "other", "slow")
+
+
+def assumption_26_start_limit_does_not_hold_our_units(folder):
+    """Once it refuses a person, it still starts for Holdfast."""
+    Path(folder, "units/keys.service.d").mkdir()
+    Path(folder, "units/keys.service.d/limit.conf").write_text(
+        "[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=1\n", encoding="utf-8")
+    systemctl("daemon-reload")
+
+    def refused():
+        systemctl("restart", "keys", check=False)
+        return systemctl("show", "--property=Result", "--value", "keys") == "start-limit-hit"
+    wait_until(refused, "systemd refuses the unit")
+    assert "status=OK" in (said := driver(folder, "engine-start")), said
+    systemctl("stop", "keys")
+
+
+def write_units(folder, holdfastd, unit, driver_tool, holdfast):
     """The unit as it is, with the program and the files of this test."""
     units = Path(folder, "units")
     shutil.rmtree(units, ignore_errors=True)
@@ -142,6 +191,7 @@ def write_units(folder, holdfastd, unit, driver_tool):
     slow = f"ExecStartPre=/bin/sh -c 'while [ -e {folder}/slow ]; do sleep 0.1; done'"
     Path(units, "keys.service").write_text(f"[Service]\n{slow}\nExecStart=/bin/sleep 1000\n", encoding="utf-8")
     Path(folder, "driver").write_text(driver_tool, encoding="utf-8")
+    Path(folder, "holdfast").write_text(holdfast, encoding="utf-8")
     down = "Requires=shutdown.target\nAfter=shutdown.target\n"       # systemd's own, but for their last step
     for name, more in {"basic": "", "default": "", "shutdown": "", "reboot": down, "poweroff": down}.items():
         Path(units, f"{name}.target").write_text(f"[Unit]\nDefaultDependencies=no\n{more}", encoding="utf-8")
@@ -151,6 +201,7 @@ def inside(folder, ending, what):
     """In the namespaces: systemd, and what is tried with it."""
     subprocess.run(["mount", "-t", "tmpfs", "run", "/run"], check=True)
     subprocess.run(["mount", "-t", "cgroup2", "cgroup", "/sys/fs/cgroup"], check=True)
+    socket.sethostname("db1")
     for path in ("/run/systemd/system", f"{RUNTIME}/systemd"):
         os.makedirs(path)
     os.symlink(f"{RUNTIME}/systemd/private", "/run/systemd/private")    # root's systemctl asks there
@@ -168,6 +219,8 @@ def inside(folder, ending, what):
         restarts(daemon)
         comes_back_beside_units(daemon, folder)
         hands_over_units(daemon, folder)
+        assumption_26_start_limit_does_not_hold_our_units(folder)
+        assumption_26_start_limit_gives_up_an_application(folder)
     else:
         goes_down(daemon, ending, what)
 
@@ -179,7 +232,8 @@ def tried(argv, ending, what):
                                         encoding="utf-8")
         Path(folder, "state").mkdir()
         write_units(folder, *argv)
-        alone = ["unshare", "--mount", "--pid", "--cgroup", "--net", "--fork", "--kill-child", "--mount-proc"]
+        alone = ["unshare", "--mount", "--pid", "--cgroup", "--net", "--uts", "--fork", "--kill-child",
+                 "--mount-proc"]
         done = subprocess.run([*alone, sys.executable, __file__, "--inside", folder, ending, what], check=False)
         if done.returncode:
             for name in ("systemd.log", "log"):

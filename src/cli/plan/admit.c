@@ -6,6 +6,7 @@
 
 #include "cli/answer.h"
 #include "cli/plan/admit_installed.h"
+#include "cli/plan/admit_timings.h"
 #include "cli/plan/admit_words.h"
 #include "cli/read_file.h"
 
@@ -155,7 +156,9 @@ int hf_admit_file(const char *verb, const char *name, const struct hf_options *o
     struct hf_admit_action action = {
         .verb = verb, .options = options, .name = name, .text = text, .length = length};
     *ret_json = NULL;
-    int code = hf_admit_installed(verb, name, text, length, options->force);
+    int code = hf_admit_timings(verb, name, text, length);
+    if (code == HF_EXIT_OK)
+        code = hf_admit_installed(verb, name, text, length, options->force);
     return code == HF_EXIT_OK ? admit(&action, ret_json) : code;
 }
 
@@ -168,6 +171,8 @@ int hf_admit_file_alone(const struct hf_options *options, const char *text, size
                                      .text = text,
                                      .length = length};
     struct hf_admit_plans plans;
+    if (hf_admit_timings(action.verb, action.name, text, length) != HF_EXIT_OK)
+        return HF_EXIT_FILE;
     enum hf_admit_result result = hf_admit_plan_alone(&action, &plans);
     int code = result == HF_ADMIT_NOTHING ? HF_EXIT_FILE : HF_EXIT_REFUSED;
     if (result == HF_ADMIT_FAILED)

@@ -17,6 +17,7 @@
 #include "driver/disk/reservation_device.h"
 #include "driver/disk/scsi.h"
 #include "driver/power/fence_agent.h"
+#include "group/corosync_judge.h"
 #include "validate/facts.h"
 
 /* Reading the keys asks the disk and changes nothing. */
@@ -145,6 +146,19 @@ static int mounts(void *user, const char *type, const char *options, char *why, 
     return hf_mount_options_try(type, options, why, size);
 }
 
+static int timings(void *user, const struct hf_cluster_spec *cluster, char *why, size_t size)
+{
+    struct hf_error refusal, words;
+    (void)user;
+    enum hf_corosync_verdict verdict =
+        hf_corosync_judge(cluster->token_ms, cluster->consensus_ms, &words);
+    if (verdict == HF_COROSYNC_TAKES || verdict == HF_COROSYNC_NOT_ASKED)
+        return verdict == HF_COROSYNC_TAKES ? 0 : -EIO;
+    hf_corosync_refusal(verdict, cluster->token_ms, cluster->consensus_ms, &refusal);
+    (void)snprintf(why, size, "%.80s: %.160s", refusal.text, words.text);
+    return 1;
+}
+
 json_t *hf_facts_here(const struct hf_spec *spec, const char *text)
 {
     struct hf_facts_source source = {.root = "",
@@ -156,6 +170,7 @@ json_t *hf_facts_here(const struct hf_spec *spec, const char *text)
                                      .outlet = outlet,
                                      .engine = hf_engine_here,
                                      .mounts = mounts,
+                                     .timings = timings,
                                      .others = hf_others_here,
                                      .reaches = reaches,
                                      .user = (void *)(uintptr_t)text};

@@ -82,6 +82,7 @@ struct hf_status_input {
     const struct hf_status_size *sizes;      /* of each instance; NULL = not looked at */
     const struct hf_status_use *uses;        /* of each instance; NULL = not measured */
     const struct hf_status_machine *machine; /* of this node; NULL = not measured */
+    const char *timings_refused;             /* by corosync; NULL or "" = none */
     json_t *const *names; /* by node: network names it cannot keep; NULL = not looked at */
     json_t *const *notes; /* by node: what it told of itself (daemon/notes.c); NULL = nothing */
     uint64_t stopped;     /* nodes that are drained only because they were stopped in order */

@@ -27,6 +27,15 @@ static void warn_names(const struct hf_status_input *input, json_t *list, uint8_
     }
 }
 
+static void warn_timings(const struct hf_status_input *input, json_t *list)
+{
+    if (input->timings_refused && input->timings_refused[0])
+        hf_warning_hint(hf_warning(list, "timings-refused", "%s: %s works with the default instead",
+                                   input->timings_refused, input->self_name),
+                        "Raise it in cluster.yaml, or leave it out, then holdfast apply. Do so "
+                        "before a node with an older Holdfast restarts: its corosync would not.");
+}
+
 static void warn_self(const struct hf_status_input *input, json_t *list)
 {
     const char *name = input->self_name;
@@ -339,6 +348,7 @@ json_t *hf_status_warnings_json(const struct hf_status_input *input)
     json_t *list = json_array();
     bool current = hf_status_current(input);
     warn_self(input, list);
+    warn_timings(input, list);
     for (uint8_t n = 0; current && input->names && n < HF_NODES_MAX; n++)
         if (spec->nodes[n].name[0])
             warn_names(input, list, n);

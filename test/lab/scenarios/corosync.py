@@ -8,6 +8,13 @@ ALONE = ("corosync_hangs",)   # what they measure depends on who else runs; see 
 TAKEOVER_S = 60
 HANGS_S = 20             # longer than the watchdog waits for a daemon that hangs with it
 ANSWERS_MS = 3000
+CONF = "/etc/corosync/corosync.conf"
+REQUEST = """import socket, sys
+link = socket.socket(socket.AF_UNIX)
+link.connect("/run/holdfast/control.sock")
+link.sendall(sys.argv[1].encode() + b"\\n")
+print(next(line for line in link.makefile() if '"ok"' in line))
+"""
 
 
 def test_corosync_hangs(world):
@@ -33,10 +40,8 @@ def test_corosync_hangs(world):
 def test_node_with_an_old_file_comes_back(world):
     """What corosync.conf says was changed while it was down: it is let in, and gets the new file. So it does
     when somebody wrote into it, and the daemon is restarted as validate advises."""
-    conf = "/etc/corosync/corosync.conf"
-
     def says(token):
-        return f"token: {token}\n" in world.in_node("db3", ["cat", conf]).out
+        return f"token: {token}\n" in world.in_node("db3", ["cat", CONF]).out
 
     world.lab.power_off("db3")
     world.cluster.wait_members(2)
@@ -44,13 +49,45 @@ def test_node_with_an_old_file_comes_back(world):
     world.lab.power_on("db3")
     world.cluster.wait_members(3)
     wait_until(lambda: says(600), TAKEOVER_S, "db3 has the new file")
-    world.in_node("db3", ["sed", "-i", "s/token: 600$/token: 7777/", conf])
+    world.in_node("db3", ["sed", "-i", "s/token: 600$/token: 7777/", CONF])
     checked = json.loads(world.cluster.attempt("db1", "validate", "--only", "quorum.token", "--json").out)
     expect([c["result"] for c in checked["checks"]] == ["fail"], f"validate sees it: {checked}")
     expect("systemctl restart holdfastd" in json.dumps(checked), f"and advises what helps: {checked}")
     world.in_node("db3", ["systemctl", "restart", "holdfastd"])
     wait_until(lambda: says(600), TAKEOVER_S, "db3 has the right file again")
     world.cluster.wait_members(3)
+
+
+def test_assumption_13_stored_timings_that_corosync_refuses(world):
+    """They came in past the command line, as with an older version: no file gets them, `status` tells, and a
+    node whose file has them comes up."""
+    def says(node, token):
+        return f"token: {token}\n" in world.in_node(node, ["cat", CONF]).out
+
+    def told(node):
+        return [w["text"] for w in world.cluster.ask(node, "status")["warnings"] if w["code"] == "timings-refused"]
+
+    short = world.yaml + "timings: {token: 110ms}\n"
+    request = json.dumps({"verb": "apply", "file_name": "cluster.yaml", "text": short})
+    answer = world.in_node("db1", ["python3", "-c", REQUEST, request]).out
+    expect(json.loads(answer)["ok"], f"the timings are stored: {answer}")
+    for node in ("db1", "db2", "db3"):
+        wait_until(lambda n=node: told(n) or says(n, 110), TAKEOVER_S, f"{node} has taken them in")
+        expect(says(node, 500), f"{node} has a file that corosync starts with")
+    expect("timings.token of 110ms" in told("db1")[0], f"status says which: {told('db1')}")
+    world.in_node("db3", ["systemctl", "stop", "holdfastd", "corosync"], timeout=TAKEOVER_S)
+    world.cluster.wait_members(2)
+    world.in_node("db3", ["sed", "-i", "s/token: 500$/token: 110/", CONF])
+    world.in_node("db3", ["systemctl", "start", "holdfastd"])
+    world.cluster.wait_members(3)
+    expect(says("db3", 500), "db3 has mended its file")
+    stored = world.cluster.ask("db1", "status")["cluster"]["config_version"]
+    world.cluster.apply(world.yaml + "timings: {token: 600ms}\n", "db1", "--yes")
+    wait_until(lambda: says("db2", 600) and not told("db2"), TAKEOVER_S, "good timings count")
+    world.node("db1").put(short, "/run/short.yaml")
+    for argv in (("apply", "/run/short.yaml"), ("config", "rollback", str(stored))):
+        done = world.cluster.attempt("db1", *argv, "--yes")
+        expect(done.rc != 0 and "corosync refuses timings.token" in done.err, f"{argv[0]} refuses: {done}")
 
 
 def _answers(world):

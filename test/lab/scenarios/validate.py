@@ -18,6 +18,8 @@ TRUE_HERE = {
     "system.clock-synchronised": "nothing in the nodes keeps time",
     "system.holdfastd": "the lab's own init starts it",
     "system.corosync": "the lab's own init starts it",
+    "system.needrestart": "the nodes have this machine's packages",
+    "system.unattended-upgrades": "the nodes have this machine's packages",
     "system.watchdog": "this scenario's nodes have none",
     "system.scheduling": "three kernels share this machine's processors",
     "quorum.round-trip": "three kernels share this machine's processors",
