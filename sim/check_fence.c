@@ -10,7 +10,7 @@
 
 static bool reserves(const struct sim_world *world, uint8_t n, uint16_t i)
 {
-    return hf_spec_reserves(&hf_core_state(world->node[n].core)->spec, i);
+    return hf_spec_keyed(&hf_core_state(world->node[n].core)->spec, i);
 }
 
 /* Whether clients could still commit through this node. */
@@ -90,9 +90,10 @@ void sim_check_start(struct sim_world *world, uint8_t n, uint16_t i)
         const struct sim_node *other = &world->node[m];
         if (m == n || !other->powered || !other->real[i].engine)
             continue;
+        /* PREEMPT alone leaves what is in flight. */
+        bool lands = state->spec.cluster.preempt || sim_disk_may_write(&world->disk[i], m);
         /* Without a disk the switch's word is all there is: `validate --power` tries it. */
-        bool could_write = disks ? sim_disk_may_write(&world->disk[i], m) && other->disk_path
-                                 : !other->taken_for_off;
+        bool could_write = disks ? lands && other->disk_path : !other->taken_for_off;
         if (could_write)
             sim_violation(world, "I8: engine of %u starts on %s while %s may still write", i,
                           sim_node_name(world, n), sim_node_name(world, m));

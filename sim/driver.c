@@ -237,7 +237,7 @@ static bool disks_of(const struct sim_world *world, uint8_t n, uint16_t i)
 /* Else nothing of its node stands on the disk, which takes writes from everybody. */
 static bool reserves(const struct sim_world *world, uint8_t n, uint16_t i)
 {
-    return hf_spec_reserves(&hf_core_state(world->node[n].core)->spec, i);
+    return hf_spec_keyed(&hf_core_state(world->node[n].core)->spec, i);
 }
 
 static void acquire(struct sim_world *world, struct sim_pending *pending)
@@ -378,7 +378,7 @@ static void do_effect(struct sim_world *world, struct sim_pending *pending)
         real->mounted = 0;
         sim_engine_set(node, i, 0);
         real->ready = false;
-        if (!reserves(world, n, i) && sim_mounts_late(world, n, i))
+        if (!hf_spec_reserves(&hf_core_state(node->core)->spec, i) && sim_mounts_late(world, n, i))
             pending->status = HF_STEP_BUSY;
         return;
     case HF_STEP_ADDRESS_UP:

@@ -8,8 +8,7 @@
 
 static bool reserves(const struct sim_world *world, const struct sim_pending *pending)
 {
-    return hf_spec_reserves(&hf_core_state(world->node[pending->node].core)->spec,
-                            pending->instance);
+    return hf_spec_keyed(&hf_core_state(world->node[pending->node].core)->spec, pending->instance);
 }
 
 bool sim_blind_hangs(const struct sim_world *world, const struct sim_pending *pending)
@@ -39,7 +38,8 @@ void sim_inspect_kernel(const struct sim_world *world, const struct sim_pending 
                         struct hf_event_step *step)
 {
     const struct sim_real *real = &world->node[pending->node].real[pending->instance];
-    step->mounted = real->mounted || (!reserves(world, pending) &&
+    const struct hf_spec *spec = &hf_core_state(world->node[pending->node].core)->spec;
+    step->mounted = real->mounted || (!hf_spec_reserves(spec, pending->instance) &&
                                       sim_mounts_late(world, pending->node, pending->instance));
     step->address_up = real->address;
     step->engine_running = real->engine;

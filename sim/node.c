@@ -200,6 +200,7 @@ void sim_daemon_start(struct sim_world *world, uint8_t n)
     node->config.node = n;
     node->config.incarnation = ++node->incarnation;
     node->config.watchdog = node->watchdog;
+    node->config.watchdog_s = node->watchdog_s;
     uint64_t unfed_us = node->unfed_us;
     node->unfed_us = node->conf_seen = node->unserved_us = node->reload_by_us = 0;
     if (node->watchdog && node->promised_us && world->now > node->promised_us)
@@ -368,7 +369,8 @@ void sim_watchdog(struct sim_world *world, const struct sim_event *event)
         node->unfed_us = 0;
     else if (!node->unfed_us)
         node->unfed_us = world->now;
-    if (node->unfed_us && world->now - node->unfed_us >= WATCHDOG_US) {
+    if (node->unfed_us && world->now - node->unfed_us >=
+                              (node->watchdog_s ? node->watchdog_s * SIM_S : WATCHDOG_US)) {
         sim_trace(world, "%s: the watchdog resets it", sim_node_name(world, n));
         sim_power_off(world, n);
         sim_power_on(world, n);

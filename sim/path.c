@@ -36,6 +36,8 @@ void sim_path_detour(struct sim_world *world, uint8_t n, uint64_t hangs_us)
 void sim_path_mend(struct sim_world *world, uint8_t n)
 {
     struct sim_node *node = &world->node[n];
+    if (node->port_shut)
+        return;
     if (!node->disk_path)
         node->mended_us = world->now;
     node->disk_path = true;

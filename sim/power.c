@@ -36,6 +36,8 @@ void sim_power_begin(struct sim_world *world, uint8_t n, const struct hf_action 
     if (off)
         sim_check_shot(world, n, target, action->id);
     *agent = (struct sim_agent){.id = action->id, .off = off, .until = world->now + deadline};
+    agent->fabric = world->fabric && action->generation == 0;
+    agent->path = action->path;
     agent->mood = (uint8_t)mood_of(world, n);
     if (agent->mood == SIM_SWITCH_SLOW)
         took = 1500 * SIM_MS;
@@ -56,8 +58,35 @@ void sim_power_cancel(struct sim_world *world, uint8_t n, uint64_t id)
     }
 }
 
+/* The computer goes on, with all that it has mounted. */
+static uint8_t port_effect(struct sim_world *world, const struct sim_agent *agent, uint8_t target)
+{
+    struct sim_node *node = &world->node[target];
+    if (!agent->path)
+        return HF_STEP_FABRIC;
+    if (agent->off && node->port_shut)
+        return HF_STEP_OFF_ALREADY;
+    if (agent->mood == SIM_SWITCH_LIES)
+        return agent->off ? HF_STEP_STILL_ON : HF_STEP_FAILED;
+    sim_trace(world, "the port of %s is %s", sim_node_name(world, target),
+              agent->off ? "shut" : "opened");
+    for (uint16_t i = 0; i < world->instance_end && !agent->off && node->port_shut; i++) {
+        if (node->real[i].mounted)
+            sim_violation(world, "I1: the path of %s is opened, which still has disk %u mounted",
+                          sim_node_name(world, target), i);
+    }
+    node->port_shut = agent->off;
+    if (agent->off)
+        sim_path_cut(world, target, SIM_PATH_HANGS_US);
+    else
+        sim_path_mend(world, target);
+    return HF_STEP_OK;
+}
+
 static uint8_t effect(struct sim_world *world, const struct sim_agent *agent, uint8_t target)
 {
+    if (agent->fabric)
+        return port_effect(world, agent, target);
     if (agent->mood == SIM_SWITCH_CROSSED) {
         world->node[target].taken_for_off |= agent->off && world->node[target].powered;
         target = (uint8_t)((target + 1u) % world->nodes);

@@ -43,7 +43,7 @@ enum sim_switch {
 /* A fence agent that a node runs against another one. */
 struct sim_agent {
     uint64_t id, until;
-    bool off;
+    bool off, fabric, path; /* path: whoever runs it knows that it is one of a fabric */
     uint8_t mood, status;
 };
 

@@ -52,6 +52,7 @@ static const char *const status_words[HF_STEP_STATUSES] = {
     [HF_STEP_CHECK_FAILED] = "check-failed",
     [HF_STEP_OFF_ALREADY] = "off-already",
     [HF_STEP_STILL_ON] = "still-on",
+    [HF_STEP_FABRIC] = "fabric",
     [HF_STEP_TAKEN] = "taken",
 };
 

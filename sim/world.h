@@ -173,6 +173,8 @@ struct sim_node {
     bool watchdog;
     bool taken_for_off; /* a switch said so, and meant another computer */
     bool is_virtual;    /* a virtual machine */
+    bool port_shut;     /* a fence agent has shut its path to the disks */
+    uint8_t watchdog_s; /* its watchdog cannot be quicker; 0 = it does what is stated */
     bool switch_path;   /* reaches the power switches */
     uint8_t blind;      /* enum sim_blind */
     struct sim_agent agents[SIM_NODES];
@@ -306,6 +308,7 @@ struct sim_world {
     bool cut_on_ack; /* all power goes right after the first acknowledged apply */
     bool stale;      /* the next apply is based on an older configuration */
     enum sim_switch switches;
+    bool fabric;     /* the agent of the first level shuts paths, and switches no power */
     bool steady;     /* golden traces: all delays fixed */
     bool calm;       /* faults have ended */
     bool all_tried;  /* what failed for a while was tried again by now */

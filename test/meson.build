@@ -63,10 +63,11 @@ unit_tests = {
   'test_driver_witness': [driver],
   'test_driver_worker': [driver],
   'test_addresses': [driver, control, gather],
-  'test_apply': [config, control],
+  'test_apply': [config, control, agent],
   'test_clock': [base],
   'test_encoding': [base],
-  'test_fence_files': [config, control],
+  'test_fence_agents': [agent],
+  'test_fence_files': [config, control, agent],
   'test_file': [base],
   'test_name': [base],
   'test_pages': [base],
@@ -102,6 +103,7 @@ unit_tests = {
   'test_validate_facts': [validate],
   'test_versions': [config, control],
   'test_watchdog_note': [group_conf],
+  'test_watchdog_rounds': [base],
 }
 helpers = {
   'test_addresses': files('../src/daemon/addresses.c', '../src/daemon/asked.c'),
@@ -145,6 +147,7 @@ helpers = {
     '../src/daemon/notes.c', '../src/daemon/rehearse.c', '../src/daemon/stopped.c'),
   'test_subnets': files('../src/daemon/subnets.c'),
   'test_versions': files('../src/daemon/subnets.c', '../src/daemon/versions.c'),
+  'test_watchdog_rounds': files('../src/driver/power/watchdog.c'),
   'test_watchdog_note': files('../src/daemon/watchdog_note.c'),
   'test_place': files('unit/test_place_brute.c', '../bench/planner_gen.c'),
 }

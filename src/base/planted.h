@@ -54,6 +54,11 @@
     X(ENGINE_BEFORE_COMPANIONS, 1000, "the engine is stopped before its companions")               \
     X(EVERY_COMPANION_MOVES, 2000, "every companion that fails moves its instance")                \
     X(FENCE_FAILURE_BELIEVED, 3000, "a fence agent that failed is believed all the same")          \
+    X(PATH_OPENED_AT_ONCE, 0, "a path that was shut is opened as if its node had been reset")      \
+    X(PATH_OPENED_UNCLEAN, 0, "a node opens its path before it has cleaned up")                    \
+    X(PATH_FENCES_ALL, 0, "a shut path counts as a fence of an instance without disks")            \
+    X(PREEMPT_IS_FENCE, 0, "PREEMPT without ABORT counts as a fence")                              \
+    X(WATCHDOG_AS_STATED, 0, "a watchdog that takes longer is waited for as long as stated")       \
     X(FORMAT_TOO_SOON, 300, "a newer format is put in use before every node speaks it")            \
     X(NEWER_FIELDS_WRITTEN, 1000, "newer fields are written in the older format")                  \
     X(NEWER_FIELDS_COUNT, 1000, "what only newer members knew counts when a format is put in use") \

@@ -68,7 +68,7 @@ static bool are_parts(const struct hf_reader *r, const struct claim *one, const 
     if (!*first || !*second || strcmp(first, second) == 0)
         return false;
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
-        reserved |= hf_spec_reserves(r->spec, i);
+        reserved |= hf_spec_keyed(r->spec, i);
     return !reserved || strcmp(one->name, two->name) == 0;
 }
 

@@ -167,6 +167,8 @@ static void read_agent(struct hf_reader *r, const struct hf_yaml *item,
                  r->path, agent->program);
 }
 
+#define PREEMPT (HF_FENCING_WATCHDOG + 1) /* stands in the list, and is no level */
+
 /* The level that an item names; negative (and an error) when it is none. */
 static int read_level(struct hf_reader *r, const struct hf_yaml *item,
                       struct hf_cluster_spec *cluster)
@@ -177,13 +179,31 @@ static int read_level(struct hf_reader *r, const struct hf_yaml *item,
     }
     if (strcasecmp(item->text, "reservation") == 0)
         return HF_FENCING_RESERVATION;
+    if (strcasecmp(item->text, "preempt") == 0)
+        return PREEMPT;
     if (strcasecmp(item->text, "watchdog") == 0)
         return HF_FENCING_WATCHDOG;
     hf_fault(r, item,
              "%s: \"%.60s\" is not known.\n  It may be one of: reservation, watchdog, "
-             "{agent: NAME, options_file: PATH}.",
+             "{agent: NAME, options_file: PATH}, preempt.",
              r->path, item->text);
     return -1;
+}
+
+/* seen: set of what the list names. */
+static void check_preempt(struct hf_reader *r, const struct hf_yaml *yaml, unsigned seen)
+{
+    if (seen & 1u << HF_FENCING_RESERVATION)
+        hf_fault(r, yaml,
+                 "%s names reservation and preempt.\n  Remove one: preempt is for an array "
+                 "without PREEMPT AND ABORT.",
+                 r->path);
+    else if (seen == 1u << PREEMPT)
+        hf_fault(r, yaml,
+                 "%s names preempt alone: what a failed node has in flight could still be "
+                 "written.\n  Add what switches it off: `fencing: [preempt, {agent: NAME, "
+                 "options_file: PATH}]`, or watchdog.",
+                 r->path);
 }
 
 static void read_fencing(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
@@ -210,9 +230,13 @@ static void read_fencing(struct hf_reader *r, const struct hf_key *key, const st
             hf_fault(r, item, "%s names the same kind of level twice.\n  Remove one.", r->path);
         } else if (level >= 0) {
             seen |= 1u << level;
-            cluster->fencing[cluster->fencing_count++] = (uint8_t)level;
+            if (level != PREEMPT)
+                cluster->fencing[cluster->fencing_count++] = (uint8_t)level;
         }
     }
+    cluster->preempt = seen & 1u << PREEMPT;
+    if (cluster->preempt)
+        check_preempt(r, yaml, seen);
 }
 
 static void format_fencing(const struct hf_spec *spec, const struct hf_key *key, const void *entity,
@@ -224,7 +248,7 @@ static void format_fencing(const struct hf_spec *spec, const struct hf_key *key,
     (void)key;
     for (unsigned i = 0; i < cluster->fencing_count; i++) {
         const struct hf_agent_spec *agent = hf_spec_agent(cluster, i);
-        hf_strbuf_add(out, i == 0 ? "[" : ", ");
+        hf_strbuf_add(out, i ? ", " : cluster->preempt ? "[preempt, " : "[");
         if (agent)
             hf_format_map(spec, agent_keys, agent, &defaults, 0, out);
         else

@@ -279,7 +279,8 @@ const struct hf_key hf_cluster_keys[] = {
      CLUSTER(fencing),
      .example = "[reservation, watchdog]",
      .doc = "how a node is kept from writing, tried in this order: reservation, watchdog, "
-            "{agent: NAME, options_file: PATH}"},
+            "{agent: NAME, options_file: PATH}; preempt in place of reservation, where the array "
+            "cannot abort"},
     {.name = "policy", .kind = HF_KIND_MAP, .keys = policy_keys, .doc = "rules for changes"},
     {.name = "quarantine",
      .kind = HF_KIND_MAP,

@@ -12,6 +12,7 @@
 #include "core/network.h"
 #include "core/node_set.h"
 #include "core/owners.h"
+#include "core/path.h"
 
 static bool others_take(const struct hf_core *core, uint16_t i, bool quarantined_too);
 
@@ -20,6 +21,8 @@ enum hf_reason_code hf_node_obstacle(const struct hf_core *core, uint16_t i, uin
     const struct hf_node_state *state = &core->state.nodes[node];
     if (!(hf_up_nodes(core) & hf_bit(node)) || !state->joined_epoch)
         return HF_REASON_NODE_DOWN;
+    if (hf_path_shut(state))
+        return HF_REASON_NODE_PATH_SHUT;
     if (state->drained)
         return HF_REASON_NODE_DRAINED;
     if (state->quarantined && others_take(core, i, false) && !HF_PLANTED(QUARANTINE_IGNORED))

@@ -289,6 +289,7 @@ static void act(struct hf_core *core)
     hf_power_run(core);
     hf_shots_run(core);
     hf_local_run(core);
+    hf_power_own(core);
     hf_reports_send(core);
     hf_measured_send(core);
     hf_heirs_run(core);

@@ -16,12 +16,17 @@
 
 struct hf_core;
 
+/* A watchdog is opened with this time. One that cannot be as quick is told by its time alone:
+ * an earlier version, which does not read that, must not count on it. */
+#define HF_WATCHDOG_FIRST_S 15u
+
 /* How this node knows itself when it starts. */
 struct hf_core_config {
     uint8_t node;              /* own slot = corosync node id - 1 */
     uint64_t incarnation;      /* differs each time the daemon starts */
     uint16_t speaks;           /* newest format it speaks (format.h); 0 = HF_FORMAT_NEWEST */
     bool watchdog;             /* a hardware or software watchdog guards this node */
+    uint8_t watchdog_s;        /* the shortest time that it can do; 0 = any that is stated */
     char cluster[HF_NAME_MAX]; /* used only when this node makes a new cluster */
     char name[HF_NAME_MAX];
     char public_address[HF_ADDRESS_MAX];

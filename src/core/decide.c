@@ -19,6 +19,7 @@
 #include "core/measured.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/path.h"
 #include "core/power.h"
 #include "core/remove.h"
 #include "core/request.h"
@@ -156,14 +157,18 @@ static bool propose_node(struct hf_core *core, uint8_t node, bool added,
 {
     const struct hf_node_state *state = &core->state.nodes[node];
     bool up = hf_up_nodes(core) & hf_bit(node);
+    if (up && hf_path_shut(state))
+        return false; /* it is up once that is open: decide_path.c */
     if (up && !state->joined_epoch && (added || !may_add_vote(core) || hf_core_second_waits(core)))
         return false;
     uint16_t speaks = core->hellos[node].speaks ? core->hellos[node].speaks : state->speaks;
-    bool differs = state->watchdog != core->hellos[node].watchdog || state->speaks != speaks;
+    bool differs = state->watchdog != core->hellos[node].watchdog || state->speaks != speaks ||
+                   state->reason.number != core->hellos[node].watchdog_s;
     if (up && (!state->up || differs)) {
         struct hf_change change = hf_change_make(HF_CHANGE_NODE_UP, HF_REASON_NODE_BACK);
         change.node = change.reason.node = node;
         change.flags = core->hellos[node].watchdog ? HF_FLAG_WATCHDOG : 0;
+        change.reason.number = core->hellos[node].watchdog_s;
         change.number = speaks > HF_FORMAT_FIRST ? speaks : 0;
         hf_propose(proposal, &change);
     } else if (!up && state->up && hf_node_lost(core, node)) {
@@ -171,6 +176,7 @@ static bool propose_node(struct hf_core *core, uint8_t node, bool added,
         struct hf_change change =
             hf_change_make(HF_CHANGE_NODE_LOST, down ? HF_REASON_NODE_LOST : HF_REASON_DAEMON_LOST);
         change.node = change.reason.node = node;
+        change.reason.number = state->reason.number;
         change.noticed_ms = core->away[node].wall_ms;
         hf_propose(proposal, &change);
     }
@@ -189,6 +195,7 @@ static bool propose_doubts(struct hf_core *core, struct hf_proposal *proposal)
     core->doubted = core->sure ? core->doubted & away : away;
     for (uint8_t n = 0; n < core->state.node_end && !core->sure; n++) {
         const struct hf_node_state *state = &core->state.nodes[n];
+        any |= away & hf_bit(n) && hf_propose_path_doubt(core, n, proposal);
         if (!(away & hf_bit(n)) || !state->fenced)
             continue;
         struct hf_change change = hf_change_make(HF_CHANGE_NODE_FLAGS, HF_REASON_FENCE_IN_DOUBT);

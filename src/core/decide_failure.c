@@ -54,6 +54,7 @@ static enum hf_reason_code failure_code(const struct hf_report *report)
     case HF_STEP_FAILED:
     case HF_STEP_OFF_ALREADY:
     case HF_STEP_STILL_ON:
+    case HF_STEP_FABRIC:
     case HF_STEP_STATUSES:
         break;
     }

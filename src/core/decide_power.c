@@ -7,7 +7,7 @@
  * waited for. A computer that is in the ring has some time to start its daemon, and is spared when
  * the quorum stands on its vote: without one nobody could start anything, nor switch it on again.
  * When all have failed, `fenced` stays false, its instances are stranded, and it is tried again
- * after a while: the switch may be back.
+ * after a while: the switch may be back. An agent that shuts a path instead: path.h.
  */
 #include <string.h>
 
@@ -18,24 +18,21 @@
 #include "core/inside.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/path.h"
 #include "core/power.h"
 #include "core/times.h"
 
-#define POWER_RETRY_MS 30000u /* after every fence agent failed on every node */
 #define NO_LEVEL HF_FENCING_MAX
-
-static bool is_guarded(const struct hf_core *core, uint8_t n)
-{
-    return core->state.nodes[n].watchdog && core->state.spec.cluster.watchdog_ms;
-}
 
 static uint8_t next_level(const struct hf_core *core, uint8_t n, unsigned from)
 {
     const struct hf_cluster_spec *cluster = &core->state.spec.cluster;
+    const struct hf_node_state *state = &core->state.nodes[n];
+    unsigned done = state->power_level & HF_PATH_SURE ? hf_path_shut(state) : 0;
     for (unsigned f = from; f < cluster->fencing_count; f++) {
-        if (cluster->fencing[f] == HF_FENCING_WATCHDOG && is_guarded(core, n))
+        if (cluster->fencing[f] == HF_FENCING_WATCHDOG && hf_watchdog_ms(&core->state, n))
             return NO_LEVEL;
-        if (hf_spec_agent(cluster, f))
+        if (hf_path_bit(cluster, f) & ~done)
             return (uint8_t)f;
     }
     return NO_LEVEL;
@@ -68,8 +65,7 @@ bool hf_power_pending(const struct hf_core *core, uint8_t n)
            (next_level(core, n, 0) != NO_LEVEL && !is_needed(core, n));
 }
 
-/* The coordinator, else the first node that did not fail at it. */
-static uint8_t runner(const struct hf_core *core, uint64_t tried)
+uint8_t hf_power_runner(const struct hf_core *core, uint64_t tried)
 {
     uint64_t left = hf_up_nodes(core) & ~tried;
     if (left & hf_bit(core->config.node))
@@ -86,7 +82,7 @@ static uint8_t first_runner(const struct hf_core *core, uint8_t n)
             state->heir < HF_NODES_MAX && hf_up_nodes(core) & hf_bit(state->heir))
             return state->heir;
     }
-    return runner(core, 0);
+    return hf_power_runner(core, 0);
 }
 
 /* The heir of an owner that is lost, too. */
@@ -98,12 +94,13 @@ static bool may_have_begun(struct hf_core *core, uint16_t i, uint8_t n)
 }
 
 /* Whether something may not start, or may not be given up, while it could still write. */
-static bool is_waited_for(struct hf_core *core, uint8_t n)
+static bool is_waited_for(struct hf_core *core, uint8_t n, bool with_disks)
 {
     const struct hf_spec *spec = &core->state.spec;
     for (uint16_t i = 0; i < core->state.instance_end; i++) {
         const struct hf_instance_state *state = &core->state.instances[i];
-        if (!spec->instances[i].name[0] || hf_spec_reserves(spec, i))
+        if (!spec->instances[i].name[0] || hf_spec_reserves(spec, i) ||
+            hf_path_fences(&core->state, i, n) || (with_disks && !spec->instances[i].disk_count))
             continue;
         bool free = state->owner == HF_NODE_NONE ||
                     (core->doubted & hf_bit(n) && hf_node_lost(core, state->owner));
@@ -115,8 +112,8 @@ static bool is_waited_for(struct hf_core *core, uint8_t n)
     return false;
 }
 
-static struct hf_change change_of(uint8_t n, enum hf_power power, enum hf_reason_code code,
-                                  uint8_t by)
+struct hf_change hf_power_change(uint8_t n, enum hf_power power, enum hf_reason_code code,
+                                 uint8_t by)
 {
     struct hf_change change = hf_change_make(HF_CHANGE_POWER, code);
     change.node = change.reason.node = n;
@@ -124,6 +121,13 @@ static struct hf_change change_of(uint8_t n, enum hf_power power, enum hf_reason
     change.phase = (uint8_t)power;
     change.number = HF_NODE_NONE;
     return change;
+}
+
+/* What is known of its path stays. */
+static void propose(struct hf_core *core, struct hf_change *change, struct hf_proposal *proposal)
+{
+    change->generation |= core->state.nodes[change->node].power_level & ~HF_PATH_LEVEL;
+    hf_propose(proposal, change);
 }
 
 static struct hf_reason begins(enum hf_power power, uint8_t n, uint8_t by)
@@ -151,7 +155,7 @@ static bool was_switched(const struct hf_core *core, uint8_t n, uint8_t status)
     const struct hf_node_state *state = &core->state.nodes[n];
     const struct hf_cut *cut = &core->cut[n];
     return status == HF_STEP_OK || state->power_tried || state->power_retry_ms ||
-           (cut->said && cut->status != HF_STEP_OFF_ALREADY);
+           (cut->said && cut->status != HF_STEP_OFF_ALREADY && cut->status != HF_STEP_FABRIC);
 }
 
 /* By whom it was switched off, or found off, through which agent. */
@@ -167,14 +171,14 @@ static void is_off(struct hf_core *core, uint8_t n, struct hand hand, uint8_t st
     HF_ASSERT(!(hf_up_nodes(core) & hf_bit(n)));
     bool on_again = was_switched(core, n, status) && agent && !agent->leave_off;
     struct hf_change change =
-        change_of(n, on_again ? HF_POWER_ON : HF_POWER_LEFT, off_ended(status), hand.by);
+        hf_power_change(n, on_again ? HF_POWER_ON : HF_POWER_LEFT, off_ended(status), hand.by);
     change.flags = HF_FLAG_FENCED;
     change.generation = hand.level;
     if (on_again) {
         change.number = hand.by;
         change.choice = begins(HF_POWER_ON, n, hand.by);
     }
-    hf_propose(proposal, &change);
+    propose(core, &change, proposal);
 }
 
 /* Its heir did that before it was decided, or says so late: then it may only have to be switched on
@@ -198,13 +202,14 @@ static void has_failed(struct hf_core *core, uint8_t n, enum hf_reason_code code
 {
     const struct hf_node_state *state = &core->state.nodes[n];
     enum hf_power power = (enum hf_power)state->power;
-    struct hf_change change = change_of(n, power, code, state->power_by);
+    struct hf_change change = hf_power_change(n, power, code, state->power_by);
     uint64_t tried = state->power_tried | hf_bit(state->power_by);
-    uint8_t by = runner(core, tried), level = state->power_level;
+    uint8_t by = hf_power_runner(core, code == HF_REASON_PATH_NO_FENCE ? UINT64_MAX : tried);
+    uint8_t level = hf_level_tried(state);
     if (by == HF_NODE_NONE && power == HF_POWER_OFF) {
         level = next_level(core, n, level + 1u);
         tried = 0;
-        by = level == NO_LEVEL ? HF_NODE_NONE : runner(core, 0);
+        by = level == NO_LEVEL ? HF_NODE_NONE : hf_power_runner(core, 0);
     }
     change.generation = level;
     change.key = tried;
@@ -217,11 +222,33 @@ static void has_failed(struct hf_core *core, uint8_t n, enum hf_reason_code code
         change.phase = HF_POWER_LEFT;
         change.generation = 0;
         change.key = 0;
-        change.noticed_ms = power == HF_POWER_OFF ? core->wall_ms + POWER_RETRY_MS : 0;
+        change.noticed_ms = power == HF_POWER_OFF ? core->wall_ms + HF_POWER_RETRY_MS : 0;
         if (power == HF_POWER_ON)
             change.choice = hf_reason_node(HF_REASON_POWER_LEFT_OFF, n);
     }
-    hf_propose(proposal, &change);
+    propose(core, &change, proposal);
+}
+
+/* The agent is noted before it shuts anything, and the same node runs it again. */
+static void is_fabric(struct hf_core *core, uint8_t n, struct hf_proposal *proposal)
+{
+    const struct hf_node_state *state = &core->state.nodes[n];
+    uint8_t level = hf_level_tried(state);
+    struct hf_change change =
+        hf_power_change(n, HF_POWER_OFF, HF_REASON_PATH_BEGINS, state->power_by);
+    change.generation = level | hf_path_bit(&core->state.spec.cluster, level);
+    change.number = state->power_by;
+    change.key = state->power_tried;
+    change.noticed_ms = state->power_retry_ms;
+    propose(core, &change, proposal);
+}
+
+static void is_shut(struct hf_core *core, uint8_t n, struct hf_proposal *proposal)
+{
+    struct hf_change change =
+        hf_power_change(n, HF_POWER_LEFT, HF_REASON_PATH_IS_SHUT, core->state.nodes[n].power_by);
+    change.generation = HF_PATH_SURE;
+    propose(core, &change, proposal);
 }
 
 static void under_way(struct hf_core *core, uint8_t n, struct hf_proposal *proposal)
@@ -237,14 +264,24 @@ static void under_way(struct hf_core *core, uint8_t n, struct hf_proposal *propo
     bool answered = said->order == state->power_order && said->node == state->power_by;
     if (!answered || !said->order)
         return;
+    bool off = said->status == HF_STEP_OK || said->status == HF_STEP_OFF_ALREADY;
+    bool path = hf_path_meant(&core->state, n);
     if (state->power == HF_POWER_ON && said->status == HF_STEP_OK) {
-        struct hf_change change = change_of(n, HF_POWER_LEFT, HF_REASON_NONE, state->power_by);
-        hf_propose(proposal, &change);
+        struct hf_change change =
+            hf_power_change(n, HF_POWER_LEFT, HF_REASON_NONE, state->power_by);
+        propose(core, &change, proposal);
     } else if (state->power == HF_POWER_ON) {
         has_failed(core, n, HF_REASON_POWER_ON_FAILED, said->text, proposal);
-    } else if (said->status == HF_STEP_OK || said->status == HF_STEP_OFF_ALREADY ||
-               HF_PLANTED(FENCE_FAILURE_BELIEVED)) {
-        is_off(core, n, (struct hand){state->power_by, state->power_level}, said->status, proposal);
+    } else if (said->status == HF_STEP_FABRIC && !path) {
+        if (is_waited_for(core, n, true))
+            is_fabric(core, n, proposal);
+        else
+            has_failed(core, n, HF_REASON_PATH_NO_FENCE, nothing, proposal);
+    } else if (off && path) {
+        is_shut(core, n, proposal);
+    } else if (off || HF_PLANTED(FENCE_FAILURE_BELIEVED)) {
+        is_off(core, n, (struct hand){state->power_by, hf_level_tried(state)}, said->status,
+               proposal);
     } else {
         has_failed(core, n, off_ended(said->status), said->text, proposal);
     }
@@ -261,37 +298,43 @@ bool hf_power_spared(struct hf_core *core, uint8_t n)
     return true;
 }
 
+bool hf_power_rests(struct hf_core *core, uint8_t n)
+{
+    uint64_t retry_ms = core->state.nodes[n].power_retry_ms;
+    if (core->wall_ms >= retry_ms || hf_is_ahead(retry_ms, core->wall_ms + HF_POWER_RETRY_MS))
+        return false;
+    hf_wake_at(core, core->now_ms + (retry_ms - core->wall_ms));
+    return true;
+}
+
 static void begin(struct hf_core *core, uint8_t n, struct hf_proposal *proposal)
 {
     const struct hf_node_state *state = &core->state.nodes[n];
     uint8_t level = next_level(core, n, 0), by = first_runner(core, n);
-    if (level == NO_LEVEL || !is_waited_for(core, n) || hf_power_spared(core, n))
+    if (level == NO_LEVEL || !is_waited_for(core, n, false) || hf_power_spared(core, n) ||
+        hf_power_rests(core, n))
         return;
-    if (core->wall_ms < state->power_retry_ms &&
-        !hf_is_ahead(state->power_retry_ms, core->wall_ms + POWER_RETRY_MS)) {
-        hf_wake_at(core, core->now_ms + (state->power_retry_ms - core->wall_ms));
-        return;
-    }
     HF_ASSERT(by < HF_NODES_MAX && by != n);
-    struct hf_change change = change_of(n, HF_POWER_OFF, HF_REASON_POWER_BEGINS, by);
+    struct hf_change change = hf_power_change(n, HF_POWER_OFF, HF_REASON_POWER_BEGINS, by);
     change.generation = level;
     change.number = by;
     change.noticed_ms = state->power_retry_ms;
-    hf_propose(proposal, &change);
+    propose(core, &change, proposal);
 }
 
 void hf_propose_power(struct hf_core *core, struct hf_proposal *proposal)
 {
     for (uint8_t n = 0; n < core->state.node_end; n++) {
         const struct hf_node_state *state = &core->state.nodes[n];
-        if (!core->state.spec.nodes[n].name[0] || !hf_node_lost(core, n))
+        if (!core->state.spec.nodes[n].name[0] || hf_propose_path(core, n, proposal) ||
+            !hf_node_lost(core, n))
             continue; /* that it is lost stands before this in the same decision */
         if (is_cut(core, n, proposal))
             continue;
         if (state->power == HF_POWER_OFF && state->fenced) { /* somebody was faster */
             struct hf_change change =
-                change_of(n, HF_POWER_LEFT, HF_REASON_CONFIRMED_FENCED, HF_NODE_NONE);
-            hf_propose(proposal, &change);
+                hf_power_change(n, HF_POWER_LEFT, HF_REASON_CONFIRMED_FENCED, HF_NODE_NONE);
+            propose(core, &change, proposal);
         } else if (state->power != HF_POWER_LEFT) {
             under_way(core, n, proposal);
         } else if (!state->fenced) {

@@ -8,6 +8,7 @@
 #include "core/inside.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/path.h"
 #include "core/remove.h"
 #include "core/request.h"
 #include "core/stage.h"
@@ -99,7 +100,7 @@ static void decide_on_node(struct hf_core *core, const struct hf_head *head,
     } else if (head->verb == HF_VERB_RESUME) {
         wanted &= ~(HF_FLAG_DRAINED | HF_FLAG_QUARANTINED);
         change->reason = hf_reason_node(HF_REASON_RESUMED, node);
-    } else if (state->up) {
+    } else if (state->up || (hf_path_shut(state) && hf_up_nodes(core) & hf_bit(node))) {
         change->reason = hf_reason_node(HF_REASON_NODE_IS_UP, node);
         return;
     } else {

@@ -16,6 +16,7 @@
 #include "core/lacks.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/path.h"
 #include "core/power.h"
 #include "core/times.h"
 
@@ -257,13 +258,14 @@ static enum hf_fence_need watchdog_missing(struct hf_core *core, uint8_t lost)
     bool watchdog = false;
     for (unsigned f = 0; f < cluster->fencing_count; f++)
         watchdog |= cluster->fencing[f] == HF_FENCING_WATCHDOG;
-    if (!watchdog || !cluster->watchdog_ms || !core->state.nodes[lost].watchdog)
+    uint32_t watchdog_ms = hf_watchdog_ms(&core->state, lost);
+    if (!watchdog || !watchdog_ms)
         return HF_FENCE_NEVER;
     /* It may have had the quorum itself until we got it: its time begins no earlier. */
     uint64_t since = core->away[lost].since_ms;
     if (since < core->quorum_since_ms)
         since = core->quorum_since_ms;
-    uint64_t until = since + cluster->quorum_loss_stop_ms + cluster->watchdog_ms + FENCE_MARGIN_MS;
+    uint64_t until = since + cluster->quorum_loss_stop_ms + watchdog_ms + FENCE_MARGIN_MS;
     if (core->now_ms >= until)
         return HF_FENCE_DONE;
     /* Often enough to notice when the own clock runs ahead of what happens. */
@@ -277,7 +279,8 @@ enum hf_fence_need hf_fence_missing(struct hf_core *core, uint16_t i, uint8_t lo
 {
     HF_ASSERT(lost < HF_NODES_MAX);
     if (core->state.nodes[lost].fenced || hf_spec_reserves(&core->state.spec, i) ||
-        HF_PLANTED(OWNER_NOT_AWAITED))
+        hf_path_fences(&core->state, i, lost) || HF_PLANTED(OWNER_NOT_AWAITED) ||
+        (HF_PLANTED(PREEMPT_IS_FENCE) && hf_spec_keyed(&core->state.spec, i)))
         return HF_FENCE_DONE;
     enum hf_fence_need missing = watchdog_missing(core, lost);
     return missing == HF_FENCE_NEVER && hf_power_pending(core, lost) ? HF_FENCE_SOON : missing;

@@ -85,6 +85,7 @@ enum hf_step_status {
     HF_STEP_OFF_ALREADY,  /* power off: it was, before anybody asked for it */
     HF_STEP_STILL_ON,     /* power off: the switch took the command, and it is on */
     HF_STEP_TAKEN,        /* another instance of this cluster has the disk */
+    HF_STEP_FABRIC,       /* power off: the agent would shut a path instead; nothing was done */
     HF_STEP_STATUSES
 };
 
@@ -255,6 +256,7 @@ struct hf_action {
     bool sync;      /* PERSIST: sync it at once, somebody waits; else within a second */
     bool degraded;  /* ENGINE_START, RESIZE: with the settings of its degraded profile */
     bool kill;      /* UNMOUNT: as after a power cut, nothing more is to be written */
+    bool path;      /* POWER_OFF, POWER_ON: it is known that this shuts or opens a path */
     uint8_t node;   /* HEARTBEAT_WATCH: whose */
     uint64_t place; /* and where it stands */
     struct hf_reason reason;

@@ -19,6 +19,7 @@
 #include "core/local_companion.h"
 #include "core/local_health.h"
 #include "core/membership.h"
+#include "core/path.h"
 #include "core/size.h"
 
 #define UNREACHED_STOP_MS 4000u /* for stopping what no client reaches, at most */
@@ -153,7 +154,9 @@ static enum want want_of(struct hf_core *core, uint16_t i)
     /* Of another generation: also a start that failed, or waits for its disk and holds nothing. */
     bool idle = local->phase == HF_OFFLINE && !hf_local_holds_disk(local);
     bool current = local->generation == state->generation || idle;
-    if (!mine || !current)
+    bool shut = hf_path_shut(&core->state.nodes[core->config.node]) &&
+                core->state.spec.instances[i].disk_count;
+    if (!mine || !current || shut)
         return hf_local_holds_disk(local) || local->phase != HF_OFFLINE ? WANT_CLEAR : WANT_HOLD;
     if (state->goal == HF_GOAL_STOP)
         return WANT_STOP;

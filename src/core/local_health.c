@@ -58,6 +58,7 @@ static unsigned counts_from(uint8_t status)
     case HF_STEP_SLOW:
     case HF_STEP_OFF_ALREADY:
     case HF_STEP_STILL_ON:
+    case HF_STEP_FABRIC:
     case HF_STEP_TAKEN:
     case HF_STEP_STATUSES:
         break;

@@ -31,7 +31,7 @@ static void adopt_or_not(struct hf_core *core, uint16_t i, const struct hf_event
     struct hf_local *local = &core->local[i];
     const struct hf_instance_state *state = &core->state.instances[i];
     const struct hf_instance_spec *spec = &core->state.spec.instances[i];
-    bool reserves = hf_spec_reserves(&core->state.spec, i);
+    bool reserves = hf_spec_keyed(&core->state.spec, i);
     local->inspected = true;
     local->retry_ms = 0;
     local->report = true;

@@ -83,7 +83,9 @@ static void hello_send(struct hf_core *core)
     head.members = core->membership.members;
     head.speaks = core->config.speaks;
     head.format = core->state.format;
-    head.flags = HF_HEAD_OUT | (core->config.watchdog ? HF_HEAD_WATCHDOG : 0) |
+    head.watchdog_s = core->config.watchdog_s;
+    bool watchdog = core->config.watchdog && head.watchdog_s <= HF_WATCHDOG_FIRST_S;
+    head.flags = HF_HEAD_OUT | HF_HEAD_OPENS | (watchdog ? HF_HEAD_WATCHDOG : 0) |
                  (core->running ? HF_HEAD_RUNNING : 0) |
                  (core->witness.known ? HF_HEAD_WITNESS : 0) |
                  (hf_state_on_witness(&core->state) ? HF_HEAD_THIRD : 0);
@@ -259,6 +261,8 @@ void hf_hello_message(struct hf_core *core, uint8_t node, const struct hf_head *
                                .speaks = head->speaks,
                                .format = head->format,
                                .watchdog = head->flags & HF_HEAD_WATCHDOG,
+                               .watchdog_s = head->watchdog_s,
+                               .opens = head->flags & HF_HEAD_OPENS,
                                .running = head->flags & HF_HEAD_RUNNING,
                                .witness = head->flags & HF_HEAD_WITNESS,
                                .third = head->flags & HF_HEAD_THIRD,

@@ -18,6 +18,7 @@ core_sources = files(
   'decide_heir.c',
   'decide_instance.c',
   'decide_move.c',
+  'decide_path.c',
   'decide_power.c',
   'decide_request.c',
   'decide_retry.c',

@@ -25,6 +25,7 @@ static const struct hf_field head_rows[] = {
     HF_U64(H, 16, members),
     HF_ROW(H, 17, HF_FIELD_U16, speaks, 2, HF_FORMAT_FIRST),
     HF_ROW(H, 18, HF_FIELD_U16, format, 2, HF_FORMAT_FIRST),
+    HF_U8(H, 19, watchdog_s),
 };
 HF_TABLE(hf_table_head, H, head_rows);
 #undef H

@@ -53,6 +53,7 @@ enum hf_record_kind {
 #define HF_HEAD_WITNESS 16u   /* HELLO: I know what stands on the witness; ACK: that disk has it */
 #define HF_HEAD_THIRD 32u     /* HELLO: by my state the witness holds it beside two nodes */
 #define HF_HEAD_OUT 64u       /* HELLO: I can take the witness out while others are down */
+#define HF_HEAD_OPENS 128u    /* HELLO: I open my path to the disks when I am told to, and clean */
 
 struct hf_head {
     uint64_t epoch; /* HELLO, DECISION: state it is about, or based on */
@@ -69,10 +70,11 @@ struct hf_head {
     char text[HF_NAME_MAX];
     char address[HF_ADDRESS_MAX];
     char address2[HF_ADDRESS_MAX];
-    uint64_t ring;    /* HELLO, GO, NEED, SYNCED, SNAPSHOT: ring it was sent in; others ignore */
-    uint64_t members; /* HELLO: the group as its sender saw it */
-    uint16_t speaks;  /* HELLO, SYNCED: the newest format its sender speaks */
-    uint16_t format;  /* HELLO: the format in use in the state it holds */
+    uint64_t ring;      /* HELLO, GO, NEED, SYNCED, SNAPSHOT: ring it was sent in; others ignore */
+    uint64_t members;   /* HELLO: the group as its sender saw it */
+    uint16_t speaks;    /* HELLO, SYNCED: the newest format its sender speaks */
+    uint16_t format;    /* HELLO: the format in use in the state it holds */
+    uint8_t watchdog_s; /* HELLO: the shortest time of its watchdog; 0 = any */
 };
 
 /* What a node says of one instance it has, had, or is to have. */

@@ -187,6 +187,8 @@ struct hf_hello {
     uint16_t speaks;     /* newest format; 0 = it has not said so since it came */
     uint16_t format;     /* in use in its state */
     bool watchdog;
+    uint8_t watchdog_s;
+    bool opens;   /* it can open its own path to the disks */
     bool running; /* it was in a regime since its daemon started */
     bool witness; /* it has read what stands on the witness disk */
     bool third;   /* by its state that disk holds the state beside two nodes */

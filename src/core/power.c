@@ -11,16 +11,35 @@
 #include "base/assert.h"
 #include "core/actions.h"
 #include "core/inside.h"
+#include "core/local.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/path.h"
 #include "core/power.h"
 #include "core/shot.h"
 
 static bool is_mine(const struct hf_core *core, uint8_t n)
 {
     const struct hf_node_state *state = &core->state.nodes[n];
-    return state->power != HF_POWER_LEFT && state->power_by == core->config.node &&
-           hf_may_act(core) && !(hf_up_nodes(core) & hf_bit(n));
+    if (state->power == HF_POWER_LEFT || state->power_by != core->config.node || !hf_may_act(core))
+        return false;
+    /* The path of one that is back: it opens it itself, or was clean when it failed at that. */
+    bool opens = state->power == HF_POWER_ON && hf_path_meant(&core->state, n) &&
+                 (n == core->config.node || state->power_tried & hf_bit(n));
+    return opens || !(hf_up_nodes(core) & hf_bit(n));
+}
+
+/* Nothing here would write to a disk if it could. */
+static bool is_clean(const struct hf_core *core)
+{
+    for (uint16_t i = 0; i < core->state.instance_end; i++) {
+        const struct hf_instance_spec *spec = &core->state.spec.instances[i];
+        bool known = spec->name[0];
+        if ((known && !core->local[i].inspected) ||
+            ((!known || spec->disk_count) && hf_local_holds_disk(&core->local[i])))
+            return HF_PLANTED(PATH_OPENED_UNCLEAN);
+    }
+    return true;
 }
 
 /* Of two that would switch each other off at the same moment, one goes first. */
@@ -38,7 +57,7 @@ static void begin(struct hf_core *core, uint8_t n)
 {
     const struct hf_node_state *state = &core->state.nodes[n];
     const struct hf_agent_spec *agent =
-        hf_spec_agent(&core->state.spec.cluster, state->power_level);
+        hf_spec_agent(&core->state.spec.cluster, hf_level_tried(state));
     struct hf_power_work *work = &core->power_work[n];
     HF_ASSERT(hf_may_act(core)); /* nobody is switched off without quorum */
     if (!agent) {                /* the configuration was changed meanwhile */
@@ -50,11 +69,14 @@ static void begin(struct hf_core *core, uint8_t n)
     /* It may have been asked for long ago, before this node was without quorum itself. */
     if (must_wait(core, n, agent) || (off && hf_power_spared(core, n)))
         return;
+    if (n == core->config.node && !is_clean(core))
+        return;
     if (off && hf_shot_adopt(core, n, work))
         return;
     struct hf_action *action = hf_emit(core, HF_ACTION_STEP);
     action->step = off ? HF_STEP_POWER_OFF : HF_STEP_POWER_ON;
-    action->generation = state->power_level;
+    action->generation = hf_level_tried(state);
+    action->path = hf_path_meant(&core->state, n);
     action->deadline_ms = agent->timeout_ms;
     action->id = work->id = ++core->next_id << 16 | HF_INSTANCE_NONE;
     action->reason = hf_reason_node(off ? HF_REASON_POWER_BEGINS : HF_REASON_POWER_ON_AGAIN, n);
@@ -64,19 +86,30 @@ static void begin(struct hf_core *core, uint8_t n)
         work->begun = work->order;
 }
 
+static void run(struct hf_core *core, uint8_t n)
+{
+    struct hf_power_work *work = &core->power_work[n];
+    uint64_t order = is_mine(core, n) ? core->state.nodes[n].power_order : 0;
+    if (work->order != order) {
+        hf_emit_cancel(core, &work->id);
+        *work =
+            (struct hf_power_work){.order = order, .since_ms = core->now_ms, .begun = work->begun};
+    }
+    if (order && !work->id && !work->done)
+        begin(core, n);
+}
+
 void hf_power_run(struct hf_core *core)
 {
     for (uint8_t n = 0; n < core->state.node_end; n++) {
-        struct hf_power_work *work = &core->power_work[n];
-        uint64_t order = is_mine(core, n) ? core->state.nodes[n].power_order : 0;
-        if (work->order != order) {
-            hf_emit_cancel(core, &work->id);
-            *work = (struct hf_power_work){
-                .order = order, .since_ms = core->now_ms, .begun = work->begun};
-        }
-        if (order && !work->id && !work->done)
-            begin(core, n);
+        if (n != core->config.node)
+            run(core, n);
     }
+}
+
+void hf_power_own(struct hf_core *core)
+{
+    run(core, core->config.node);
 }
 
 void hf_power_seen(struct hf_core *core, const struct hf_event_step *step)

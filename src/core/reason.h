@@ -203,7 +203,23 @@
     X(DISK_TAKEN, "disk-taken", "another instance has its disk")                                   \
     X(MENDED, "mended", "%n has again what it lacked")                                             \
     X(NODE_UNFIT, "node-unfit", "%n lacks something that it needs there")                          \
-    X(REPAIR, "repair", "somebody works on its disk on %n")
+    X(REPAIR, "repair", "somebody works on its disk on %n")                                        \
+    X(PATH_BEGINS, "path-begins",                                                                  \
+      "the fence agent switches no power: %m shuts the path of %n to the disks")                   \
+    X(PATH_IS_SHUT, "path-is-shut",                                                                \
+      "%m shut the path of %n to the disks; it is opened when %n is back and has cleaned up")      \
+    X(PATH_NO_FENCE, "path-no-fence",                                                              \
+      "the fence agent only shuts the path of %n to the disks, which stops no instance without "   \
+      "disks")                                                                                     \
+    X(PATH_OPENS, "path-opens",                                                                    \
+      "%m opens the path of %n to the disks once nothing of them is in use there")                 \
+    X(PATH_IS_OPEN, "path-is-open", "%m opened the path of %n to the disks")                       \
+    X(PATH_OPEN_FAILED, "path-open-failed", "%m could not open the path of %n to the disks")       \
+    X(PATH_LEFT_SHUT, "path-left-shut",                                                            \
+      "the path of %n to the disks is left shut: open it by hand once %n has none of them "        \
+      "mounted")                                                                                   \
+    X(NODE_PATH_SHUT, "node-path-shut",                                                            \
+      "the path of %n to the disks is shut until it has cleaned up")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,

@@ -139,6 +139,11 @@ bool hf_spec_reserves(const struct hf_spec *spec, uint16_t i)
     return spec->instances[i].disk_count && has_level(&spec->cluster, HF_FENCING_RESERVATION);
 }
 
+bool hf_spec_keyed(const struct hf_spec *spec, uint16_t i)
+{
+    return hf_spec_reserves(spec, i) || (spec->instances[i].disk_count && spec->cluster.preempt);
+}
+
 const struct hf_agent_spec *hf_spec_agent(const struct hf_cluster_spec *cluster, unsigned level)
 {
     unsigned agent = 0;

@@ -162,6 +162,7 @@ struct hf_cluster_spec {
     uint8_t witness_tls;            /* enum hf_witness_tls */
     uint8_t fencing_count;
     uint8_t fencing[HF_FENCING_MAX]; /* enum hf_fencing, tried in this order */
+    bool preempt; /* without the level of reservations: disks carry one, and it is no fence */
     uint8_t agent_count;
     struct hf_agent_spec agents[HF_AGENTS_MAX]; /* of the levels that are one, in their order */
     uint8_t survive;              /* policy: failures that must be carried; 0 = not stated */
@@ -212,6 +213,9 @@ uint64_t hf_spec_possible(const struct hf_spec *spec, const struct hf_instance_s
 
 /* Whether the array itself keeps others from writing its disks: they are taken by reservation. */
 bool hf_spec_reserves(const struct hf_spec *spec, uint16_t instance);
+/* Whether its disks carry the key of their owner: then, or with `preempt`, which leaves what the
+ * old owner has in flight to another fence. */
+bool hf_spec_keyed(const struct hf_spec *spec, uint16_t instance);
 
 /* The agent of a fencing level; NULL = that level is none. */
 const struct hf_agent_spec *hf_spec_agent(const struct hf_cluster_spec *cluster, unsigned level);

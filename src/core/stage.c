@@ -199,7 +199,8 @@ static bool same_disks(const struct hf_instance_spec *from, const struct hf_inst
 /* Its disks would be taken in another way than they are held. */
 static bool other_reserving(const struct hf_spec *from, const struct hf_spec *to, uint16_t i)
 {
-    return hf_spec_reserves(from, i) != hf_spec_reserves(to, i);
+    return hf_spec_reserves(from, i) != hf_spec_reserves(to, i) ||
+           hf_spec_keyed(from, i) != hf_spec_keyed(to, i);
 }
 
 /* Changes that would pull the ground from under a running instance. */

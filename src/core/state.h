@@ -82,13 +82,13 @@ struct hf_node_state {
     bool watchdog;           /* said that a watchdog guards it */
     uint64_t joined_epoch;   /* regime in which it became a member: seniority */
     uint64_t since_ms;       /* up, or down, since */
-    struct hf_reason reason; /* why it is up or down */
+    struct hf_reason reason; /* why it is up or down; number: see hf_watchdog_ms */
     uint8_t failure_count;
     uint64_t failures[HF_RESTARTS_KEPT];
     uint16_t speaks; /* the newest format that its daemon speaks, as it said when it came up */
     uint64_t measured[HF_RESOURCES]; /* what it has, where nothing is stated; 0 = not known */
     uint8_t power;                   /* enum hf_power */
-    uint8_t power_level;             /* the fencing level whose agent is tried */
+    uint8_t power_level;             /* the level whose agent is tried, and more: core/path.h */
     uint8_t power_by;                /* the node that runs the agent, or HF_NODE_NONE */
     uint64_t power_order;         /* names the attempt: index of the decision that asked for it */
     uint64_t power_tried;         /* set of the nodes on which this agent failed */
@@ -247,6 +247,10 @@ uint64_t hf_takeover_online(struct hf_instance_state *instance, uint64_t wall_ms
 bool hf_power_apply(struct hf_state *state, const struct hf_change *change, bool *ret_news);
 /* Nothing is done about its power any more. */
 void hf_power_left(struct hf_node_state *node);
+
+/* So long the watchdog of a node may take to reset it; 0 = none guards it. One that cannot do short
+ * times has its shortest, in seconds, in the number of the node's reason. */
+uint32_t hf_watchdog_ms(const struct hf_state *state, uint8_t node);
 
 /* state_heir.c: HF_CHANGE_HEIR. */
 bool hf_heir_apply(struct hf_state *state, const struct hf_change *change);

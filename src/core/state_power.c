@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/planted.h"
 #include "core/hash.h"
 #include "core/state.h"
 
@@ -21,7 +22,9 @@ bool hf_power_apply(struct hf_state *state, const struct hf_change *change, bool
     struct hf_node_state *node = &state->nodes[change->node];
     if (!state->spec.nodes[change->node].name[0] || node->up || change->phase >= HF_POWERS)
         return false;
-    bool again = node->power_retry_ms && !(change->flags & HF_FLAG_FENCED);
+    bool worked = change->flags & HF_FLAG_FENCED || change->reason.code == HF_REASON_PATH_IS_SHUT ||
+                  change->reason.code == HF_REASON_PATH_IS_OPEN;
+    bool again = node->power_retry_ms && !worked;
     state->hash ^= hf_hash_node(state, change->node);
     node->power = change->phase;
     node->power_level = (uint8_t)change->generation;
@@ -35,4 +38,14 @@ bool hf_power_apply(struct hf_state *state, const struct hf_change *change, bool
     state->hash ^= hf_hash_node(state, change->node);
     *ret_news = !again && change->reason.code != HF_REASON_NONE;
     return true;
+}
+
+uint32_t hf_watchdog_ms(const struct hf_state *state, uint8_t n)
+{
+    const struct hf_node_state *node = &state->nodes[n];
+    uint32_t stated_ms = state->spec.cluster.watchdog_ms;
+    uint32_t least_ms = node->reason.number <= UINT8_MAX ? (uint32_t)node->reason.number * 1000 : 0;
+    if (!stated_ms || !(node->watchdog || least_ms))
+        return 0;
+    return least_ms > stated_ms && !HF_PLANTED(WATCHDOG_AS_STATED) ? least_ms : stated_ms;
 }

@@ -42,6 +42,7 @@ static const struct hf_field cluster_rows[] = {
     /* Behind all that the first release knows: it keeps these as unknown, and writes them last. */
     HF_BOOL(C, 76, patience_stated),
     HF_U16(C, 77, patience_ms),
+    HF_BOOL(C, 78, preempt),
 };
 HF_TABLE_EXT(hf_table_cluster_spec, C, cluster_rows);
 #undef C

@@ -334,7 +334,9 @@ static void make_core(struct hf_daemon *daemon)
     while (getrandom(&config.incarnation, (size_t)size, 0) != size) {
         /* interrupted while the kernel gathers its first */
     }
-    config.watchdog = daemon->watchdog.fd >= 0;
+    config.watchdog = daemon->watchdog.fd >= 0 && daemon->watchdog.timeout_s &&
+                      daemon->watchdog.timeout_s <= HF_WATCHDOG_SLOW_S;
+    config.watchdog_s = config.watchdog ? (uint8_t)daemon->watchdog.least_s : 0;
     config.speaks = HF_FORMAT_NEWEST;
     memcpy(config.cluster, daemon->node.cluster, sizeof(config.cluster));
     memcpy(config.name, daemon->node.name, sizeof(config.name));

@@ -175,7 +175,8 @@ struct hf_daemon {
     uint64_t ring_nodes; /* computers in corosync's ring, with a daemon or without */
     uint64_t members;    /* nodes whose daemons are in the group now; bit = corosync's id - 1 */
     struct hf_watchdog watchdog;
-    uint64_t promised_ms; /* by the daemon before this one (hf_core_promise_ms); 0 = nothing */
+    unsigned watchdog_asked_s; /* by the configuration; UINT_MAX = not yet */
+    uint64_t promised_ms;      /* by the daemon before this one (hf_core_promise_ms); 0 = nothing */
     struct hf_node_file node;
     struct hf_status_links links;
     uint64_t links_down[HF_STATUS_NETWORKS]; /* as last logged, by network; bit = node */

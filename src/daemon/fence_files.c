@@ -1,6 +1,7 @@
 #include "daemon/fence_files.h"
 
 #include <fcntl.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -9,6 +10,7 @@
 #include "base/roots.h"
 #include "config/fence_file.h"
 #include "daemon/words/reply.h"
+#include "driver/power/fence_kind.h"
 #include "driver/power/fence_options.h"
 
 #define TEXT_MAX (HF_FENCE_FILE_MAX + 1)
@@ -27,12 +29,19 @@ static size_t read_text(const char *path, char *text)
     return length > 0 ? (size_t)length : 0;
 }
 
-/* One that is missing here may be installed later. */
+/* One that is missing here may be installed later. It may hang, so only its name tells what it is.
+ */
 static void look_at_program(const char *program, struct hf_strbuf *faults)
 {
     char path[HF_PATH_MAX + 16];
     struct hf_error error;
     (void)snprintf(path, sizeof(path), "%s%s", program[0] == '/' ? "" : "/usr/sbin/", program);
+    char real[PATH_MAX];
+    struct hf_agent_traits traits = hf_agent_traits_of(path, "");
+    if (!hf_agent_refusal(&traits) && realpath(path, real))
+        traits = hf_agent_traits_of(real, "");
+    if (hf_agent_refusal(&traits))
+        hf_strbuf_addf(faults, "the fence agent %s %s\n", program, hf_agent_refusal(&traits));
     if (access(path, F_OK) == 0 && hf_roots_alone(path, &error) == -EPERM)
         hf_strbuf_addf(faults, "the fence agent %s is not run, for it would run as root: %s\n",
                        program, error.text);

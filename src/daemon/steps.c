@@ -88,6 +88,8 @@ static enum hf_step_status status_of(enum hf_driver_status status)
         return HF_STEP_OFF_ALREADY;
     case HF_DRV_STILL_ON:
         return HF_STEP_STILL_ON;
+    case HF_DRV_FABRIC:
+        return HF_STEP_FABRIC;
     case HF_DRV_TAKEN:
         return HF_STEP_TAKEN;
     case HF_DRV_FAILED:
@@ -236,6 +238,7 @@ static void fill_power(const struct hf_spec *spec, const struct hf_action *actio
     copy(ret->agent, sizeof(ret->agent), agent->program);
     copy(ret->agent_options, sizeof(ret->agent_options), agent->options_file);
     copy(ret->target, sizeof(ret->target), spec->nodes[action->reason.node].name);
+    ret->path = action->path;
 }
 
 /* Whether this node has nothing to do with the instance. */
@@ -269,7 +272,10 @@ void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *a
     ret->node = (uint16_t)(hf_core_self(daemon->core) + 1);
     ret->cluster_tag = hf_daemon_cluster_tag(state->spec.cluster.name);
     copy(ret->instance, sizeof(ret->instance), spec->name);
-    ret->reserve = hf_spec_reserves(&state->spec, action->instance);
+    /* Where the key is no fence, an unmount has to see that the kernel has let go of the disk. */
+    ret->no_abort = !hf_spec_reserves(&state->spec, action->instance);
+    ret->reserve = hf_spec_keyed(&state->spec, action->instance) &&
+                   !(ret->no_abort && action->step == HF_STEP_UNMOUNT);
     ret->wanted = state->instances[action->instance].wanted;
     ret->barred = is_barred(state, action->instance, hf_core_self(daemon->core));
     fill_disks(spec, ret);

@@ -9,6 +9,7 @@
  */
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -16,7 +17,6 @@
 #include "daemon/daemon.h"
 #include "driver/process/process.h"
 
-#define WATCHDOG_S 15u
 #define PROMISE "/run/holdfast/.promise"
 #define LATE_MS 2000u /* a watchdog that was to fire has by then */
 
@@ -46,12 +46,13 @@ static void write_promise(uint64_t promised_ms, uint64_t reset_ms)
 void hf_daemon_watchdog_open(struct hf_daemon *daemon, const char *path)
 {
     daemon->watchdog = HF_WATCHDOG_NONE;
+    daemon->watchdog_asked_s = UINT_MAX;
     uint64_t reset_ms = *path ? read_promise(&daemon->promised_ms) : 0, now_ms = hf_boottime_ms();
     uint64_t left_s = reset_ms > now_ms ? (reset_ms - now_ms) / 1000 : 0;
     if (reset_ms && !left_s && now_ms < reset_ms + LATE_MS)
         hf_process_sleep(hf_monotonic_ms() + reset_ms + LATE_MS - now_ms);
-    int rc = *path ? hf_watchdog_open(&daemon->watchdog, path, WATCHDOG_S) : -ENOENT;
-    if (rc == 0 && left_s && left_s < WATCHDOG_S)
+    int rc = *path ? hf_watchdog_open(&daemon->watchdog, path, HF_WATCHDOG_FIRST_S) : -ENOENT;
+    if (rc == 0 && left_s && left_s < HF_WATCHDOG_FIRST_S)
         (void)hf_watchdog_set(&daemon->watchdog, (unsigned)left_s);
     if (rc < 0)
         hf_log("no watchdog guards this node (%s: %s): a node that cannot stop an instance in "
@@ -77,14 +78,16 @@ void hf_daemon_watchdog_starting(struct hf_daemon *daemon)
 static void follow(struct hf_daemon *daemon, const struct hf_cluster_spec *cluster)
 {
     unsigned wanted = (cluster->watchdog_ms + 999) / 1000;
-    if (daemon->watchdog.fd < 0 || !cluster->public_subnet[0] ||
-        wanted == daemon->watchdog.timeout_s)
+    if (daemon->watchdog.fd < 0 || !cluster->public_subnet[0] || wanted == daemon->watchdog_asked_s)
         return;
     int rc = wanted ? hf_watchdog_set(&daemon->watchdog, wanted) : hf_daemon_watchdog_close(daemon);
     if (rc < 0)
         hf_log("the watchdog cannot be set to %u s: %s; it stays at %u s", wanted, uv_strerror(rc),
                daemon->watchdog.timeout_s);
-    daemon->watchdog.timeout_s = wanted; /* asked once */
+    else if (wanted && wanted != daemon->watchdog.timeout_s)
+        hf_log("the watchdog cannot do %u s: it has %u s", wanted, daemon->watchdog.timeout_s);
+    daemon->watchdog_asked_s = wanted;
+    hf_notes_news(daemon->notes);
 }
 
 static void promise(struct hf_daemon *daemon, const struct hf_cluster_spec *cluster,

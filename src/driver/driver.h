@@ -139,6 +139,7 @@ struct hf_driver_request {
     char agent[HF_DRIVER_PATH_MAX]; /* power: the program, its options, and whose power */
     char agent_options[HF_DRIVER_PATH_MAX];
     char target[HF_DRIVER_NAME_MAX];
+    bool path; /* it is known that this agent shuts and opens a path; else such a one is not run */
 };
 
 /* Reservation key: cluster tag (16 bit), node id (16 bit), generation (32 bit). A key never is 0.

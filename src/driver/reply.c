@@ -72,6 +72,8 @@ const char *hf_driver_status_text(enum hf_driver_status status)
         return "it was off already";
     case HF_DRV_STILL_ON:
         return "the power switch took the command, and says that it is still on";
+    case HF_DRV_FABRIC:
+        return "the fence agent switches no power: it shuts a path to the disks";
     case HF_DRV_FAILED:
         return "failed";
     }

@@ -52,6 +52,7 @@ enum hf_driver_status {
     HF_DRV_CHECK_FAILED, /* it answers, and a check of the administrator says no */
     HF_DRV_OFF_ALREADY,  /* power off: it was, before anybody asked for it */
     HF_DRV_STILL_ON,     /* power off: the switch took the command, and says that it is on */
+    HF_DRV_FABRIC,       /* power: the agent would shut or open a path instead; nothing was done */
     HF_DRV_FAILED,       /* anything else: error and text say what */
 };
 

@@ -128,7 +128,7 @@ enum hf_log_found hf_log_next(const uint8_t *bytes, size_t length, size_t *at, u
 static void put_config(struct hf_writer_buf *out, const struct hf_core_config *config)
 {
     hf_write_u8(out, config->node);
-    hf_write_u8(out, config->watchdog);
+    hf_write_u8(out, config->watchdog_s > 1 ? config->watchdog_s : config->watchdog);
     hf_put_varint(out, config->speaks);
     hf_put_varint(out, config->incarnation);
     hf_put_text(out, config->cluster);
@@ -140,7 +140,9 @@ static void put_config(struct hf_writer_buf *out, const struct hf_core_config *c
 static void get_config(struct hf_reader_buf *in, struct hf_core_config *config)
 {
     config->node = hf_read_u8(in);
-    config->watchdog = hf_read_u8(in) != 0;
+    uint8_t watchdog = hf_read_u8(in);
+    config->watchdog = watchdog != 0;
+    config->watchdog_s = watchdog > 1 ? watchdog : 0;
     uint64_t speaks = hf_get_varint(in);
     in->bad |= speaks > HF_FORMAT_PLANNED;
     config->speaks = in->bad ? 0 : (uint16_t)speaks;

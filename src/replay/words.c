@@ -53,6 +53,7 @@ static const char *const statuses[HF_STEP_STATUSES] = {
     [HF_STEP_CHECK_FAILED] = "a check failed",
     [HF_STEP_OFF_ALREADY] = "it was off already",
     [HF_STEP_STILL_ON] = "it is still on",
+    [HF_STEP_FABRIC] = "the agent shuts paths",
     [HF_STEP_TAKEN] = "another instance has the disk",
 };
 

@@ -49,6 +49,10 @@ struct hf_facts_source {
     const char *(*power)(void *user, const struct hf_agent_spec *agent, const char *node,
                          uint64_t until_ms, char *said, size_t room);
 
+    /* What an agent is: "kind", whether it has "status", and a "refusal" if it is no fence. NULL:
+     * that cannot be told. Else as above. */
+    json_t *(*agent)(void *user, const struct hf_agent_spec *agent, uint64_t until_ms);
+
     /* What the switch calls the outlet that the options give to a node, "" = nothing. False: it
      * gives no list. Else as above. */
     bool (*outlet)(void *user, const struct hf_agent_spec *agent, const char *node,

@@ -96,7 +96,13 @@ json_t *hf_facts_fencing(const struct hf_facts_source *source, const struct hf_s
                                  is_here(source, agent->program), "options", agent->options_file);
         put_file(json, source, agent->options_file);
         put_faults(json, source, spec, agent->options_file);
-        put_answers(json, source, spec, agent);
+        if (source->agent)
+            (void)json_object_update_new(json,
+                                         source->agent(source->user, agent, source->until_ms));
+        bool mute =
+            json_is_false(json_object_get(json, "status")) || json_object_get(json, "refusal");
+        if (!mute)
+            put_answers(json, source, spec, agent);
         (void)json_array_append_new(list, json);
     }
     return list;

@@ -100,6 +100,7 @@ unsigned hf_engine_port(const struct hf_instance_spec *instance);
 void hf_rule_fence_agents(struct hf_run *run);
 void hf_rule_fence_options(struct hf_run *run);
 void hf_rule_fence_switch(struct hf_run *run);
+void hf_rule_fabric_alone(struct hf_run *run, const struct hf_instance_spec *instance);
 
 /* rules_witness.c: the same. */
 void hf_rule_witness(struct hf_run *run);

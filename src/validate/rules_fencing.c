@@ -25,6 +25,35 @@ static enum hf_result agent_here(const json_t *facts, const char *program)
     return hf_fact_has(facts, "fence_agents", program) ? HF_RESULT_PASS : HF_RESULT_FAIL;
 }
 
+static bool is_fabric(const json_t *agent)
+{
+    return strcmp(hf_fact_text(agent, "kind"), "fabric") == 0;
+}
+
+/* As any node has found it. */
+static bool shuts_paths(const struct hf_run *run, const struct hf_agent_spec *agent)
+{
+    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+        if (is_fabric(hf_fact_find(run->in->facts[n], "fencing", "agent", agent->program)))
+            return true;
+    }
+    return false;
+}
+
+void hf_rule_fabric_alone(struct hf_run *run, const struct hf_instance_spec *instance)
+{
+    const struct hf_cluster_spec *cluster = &run->spec->cluster;
+    for (unsigned f = 0; f < cluster->fencing_count; f++) {
+        const struct hf_agent_spec *agent = hf_spec_agent(cluster, f);
+        if (cluster->fencing[f] == HF_FENCING_WATCHDOG || (agent && !shuts_paths(run, agent)))
+            return;
+    }
+    if (cluster->agent_count && !instance->disk_count)
+        hf_saw(run, HF_RESULT_WARNING, "",
+               "instance %s has no disk, and an agent that shuts a storage port does not stop it",
+               instance->name);
+}
+
 static void one_agent(struct hf_run *run, unsigned n, const json_t *facts)
 {
     static const char *const words[] = {[HF_RESULT_PASS] = "installed",
@@ -35,8 +64,17 @@ static void one_agent(struct hf_run *run, unsigned n, const json_t *facts)
         if (!agent)
             continue;
         enum hf_result here = agent_here(facts, agent->program);
-        hf_saw(run, here, hf_node_name(run, n), "the fence agent %s is %s", agent->program,
-               words[here]);
+        const json_t *known = hf_fact_find(facts, "fencing", "agent", agent->program);
+        if (hf_fact_text(known, "refusal")[0])
+            hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n), "the fence agent %s %s",
+                   agent->program, hf_fact_text(known, "refusal"));
+        else if (is_fabric(known))
+            hf_saw(run, here, hf_node_name(run, n),
+                   "the fence agent %s shuts a path: a node's section must name all its ports",
+                   agent->program);
+        else
+            hf_saw(run, here, hf_node_name(run, n), "the fence agent %s is %s", agent->program,
+                   words[here]);
     }
 }
 
@@ -69,17 +107,38 @@ void hf_rule_fence_options(struct hf_run *run)
         hf_each_with(run, hf_all_nodes(run), "fencing", one_file);
 }
 
-/* What the switch says of node, asked by node n. */
-static void one_answer(struct hf_run *run, unsigned n, const char *agent, const json_t *answer)
+/* It has sent its facts, or is a member. */
+static bool runs(const struct hf_run *run, const char *name)
 {
+    uint8_t n = hf_spec_find_node(run->spec, name);
+    const json_t *known = hf_fact_find(run->in->status, "nodes", "name", name);
+    return (n != HF_NODE_NONE && run->in->facts[n]) ||
+           strcmp(hf_fact_text(known, "state"), "up") == 0;
+}
+
+/* What the switch says of node, asked by node n. */
+static void one_answer(struct hf_run *run, unsigned n, const json_t *of, const json_t *answer)
+{
+    const char *agent = hf_fact_text(of, "agent");
     const char *node = hf_fact_text(answer, "node"), *power = hf_fact_text(answer, "power"),
                *said = hf_fact_text(answer, "said"), *asker = hf_node_name(run, n);
     const char *called = hf_fact_text(answer, "called");
     bool off = strcmp(power, "off") == 0, on = strcmp(power, "on") == 0;
-    if (off && strcmp(node, asker) == 0)
+    if (off && is_fabric(of) && runs(run, node))
+        hf_saw(run, HF_RESULT_FAIL, asker,
+               "%s says that the path of %s is shut, which runs: if `holdfast status` does not say "
+               "so too, and it reaches its disks, those ports are not its own",
+               agent, node);
+    else if (on && is_fabric(of) && !called[0])
+        hf_saw(run, HF_RESULT_PASS, asker, "%s says that the path of %s is open", agent, node);
+    else if (off && strcmp(node, asker) == 0)
         hf_saw(run, HF_RESULT_FAIL, asker,
                "%s says that %s is off, which has just asked: that outlet is not its own", agent,
                node);
+    else if (off && runs(run, node))
+        hf_saw(run, HF_RESULT_FAIL, asker,
+               "%s says that %s is off, which runs: it would count as fenced while it writes",
+               agent, node);
     else if (called[0] && strcmp(called, node) != 0)
         hf_saw(run, HF_RESULT_FAIL, asker,
                "%s: the section of %s has the outlet that the switch calls %s", agent, node,
@@ -109,9 +168,14 @@ static void one_switch(struct hf_run *run, unsigned n, const json_t *facts)
             const char *text = json_string_value(fault);
             hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n), "%s", text ? text : "?");
         }
+        if (json_is_false(hf_fact(agent, "status")))
+            hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
+                   "%s has no `status`: it is taken at its word. To try it: holdfast validate "
+                   "--power NODE",
+                   hf_fact_text(agent, "agent"));
         json_array_foreach(hf_fact(agent, "nodes"), k, answer)
         {
-            one_answer(run, n, hf_fact_text(agent, "agent"), answer);
+            one_answer(run, n, agent, answer);
         }
     }
 }

@@ -294,7 +294,13 @@ static void fencing(struct hf_run *run)
                disks   ? "is fenced by its disks"
                : other ? "is fenced by watchdog or agent: no reservation protects it"
                        : "has no disk, and nothing else fences");
+        hf_rule_fabric_alone(run, instance);
     }
+    if (cluster->preempt && cluster->witness_disk[0])
+        hf_saw(
+            run, HF_RESULT_WARNING, "",
+            "the witness disk needs PREEMPT AND ABORT, also with `preempt`: on an array without, "
+            "its vote is not taken over. Put it on another one, or add a node");
     if (!any)
         hf_no_need(run, "no instances are configured");
 }

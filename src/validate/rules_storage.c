@@ -100,7 +100,7 @@ static void node_reservations(struct hf_run *run, const char *who, const char *d
 
 static void reservations(struct hf_run *run)
 {
-    bool used = false;
+    bool used = run->spec->cluster.preempt;
     for (unsigned f = 0; f < run->spec->cluster.fencing_count; f++)
         used |= run->spec->cluster.fencing[f] == HF_FENCING_RESERVATION;
     if (!used && run->spec->cluster.fencing_count) {

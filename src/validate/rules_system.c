@@ -144,6 +144,20 @@ static void watchdog(struct hf_run *run)
         hf_each_with(run, hf_all_nodes(run), "watchdogs", one_watchdog);
 }
 
+/* Only who has armed it knows what it made of the time. NULL: nothing is said of that. */
+static const char *rounding(const struct hf_run *run, unsigned n)
+{
+    size_t k;
+    const json_t *warning;
+    json_array_foreach(hf_fact(run->in->status, "warnings"), k, warning)
+    {
+        if (strcmp(hf_fact_text(warning, "code"), "watchdog-time") == 0 &&
+            strcmp(hf_fact_text(warning, "node"), hf_node_name(run, n)) == 0)
+            return hf_fact_text(warning, "text");
+    }
+    return NULL;
+}
+
 /* Some drivers take any time (max_timeout 0); softdog 65,535 s. */
 static void one_watchdog_time(struct hf_run *run, unsigned n, const json_t *facts)
 {
@@ -152,6 +166,8 @@ static void one_watchdog_time(struct hf_run *run, unsigned n, const json_t *fact
     json_int_t wanted = (json_int_t)run->spec->cluster.watchdog_ms / 1000;
     if (!dog)
         hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n), "there is no watchdog");
+    else if (rounding(run, n))
+        hf_saw(run, HF_RESULT_WARNING, hf_node_name(run, n), "%s", rounding(run, n));
     else
         hf_saw(run, most && most < wanted ? HF_RESULT_FAIL : HF_RESULT_PASS, hf_node_name(run, n),
                "%s: %lld s are wanted, it can do %lld s", hf_fact_text(dog, "name"),

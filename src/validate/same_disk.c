@@ -222,7 +222,7 @@ int hf_same_disks(const struct hf_validate_input *input, const struct hf_disk_cl
         hf_device_names_release(&names);
     }
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
-        pairs.reserved |= hf_spec_reserves(input->spec, i);
+        pairs.reserved |= hf_spec_keyed(input->spec, i);
     if (!marks.failed)
         find_pairs(&pairs, &marks);
     free(marks.list);

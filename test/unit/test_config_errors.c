@@ -123,6 +123,8 @@ static const struct bad values[] = {
     {TOP "timings: {quorum_loss_stop: 20s}\n", "7:10: timings.watchdog must be longer than timings.quorum_loss_stop."},
     {TOP "witness: {disk: /dev/disk/by-id/wwn-0x1}\ntimings: {quorum_loss_stop: 2s}\n", "8:29: timings.quorum_loss_stop is too short for a cluster with a witness."},
     {TOP "fencing: []\n", "7:10: fencing is empty: no failed node could be kept from writing."},
+    {TOP "fencing: [preempt]\n", "7:10: fencing names preempt alone: what a failed node has in flight could still be written."},
+    {TOP "fencing: [preempt, reservation, watchdog]\n", "7:10: fencing names reservation and preempt."},
     {TOP "fencing: [prayer]\n", "7:11: fencing: \"prayer\" is not known."},
     {TOP "fencing: [[reservation]]\n", "7:11: fencing: \"\" is not known."},
     {TOP "fencing: [reservation, reservation]\n", "7:24: fencing names the same kind of level twice."},

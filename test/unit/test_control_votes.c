@@ -9,6 +9,7 @@
 
 #include <cmocka.h>
 
+#include "core/path.h"
 #include "daemon/status/status.h"
 #include "test_control_world.h"
 
@@ -67,6 +68,38 @@ static void a_pair_without_a_witness(void **unused)
     free(state);
 }
 
+static void assumption_02_status_tells_a_shut_path(void **unused)
+{
+    (void)unused;
+    struct hf_state *state = world_new();
+    struct hf_status_input input = world_input(state);
+    state->spec.cluster.fencing_count = state->spec.cluster.agent_count = 1;
+    state->spec.cluster.fencing[0] = HF_FENCING_AGENT;
+    assert_string_equal(hint_of(&input, "path-shut"), "");
+    state->nodes[DB1].power_level = HF_PATH_FIRST | HF_PATH_SURE;
+    assert_non_null(strstr(hint_of(&input, "path-shut"), "holdfast confirm-fenced db1"));
+    input.view.members |= 1u << DB1;
+    assert_non_null(strstr(hint_of(&input, "path-shut"), "once it has unmounted"));
+    state->spec.cluster.agents[0].leave_off = true;
+    assert_non_null(strstr(hint_of(&input, "path-shut"), "Open it by hand"));
+    free(state);
+}
+
+static void assumption_15_status_tells_the_watchdogs_time(void **unused)
+{
+    (void)unused;
+    struct hf_state *state = world_new();
+    struct hf_status_input input = world_input(state);
+    json_t *notes[HF_NODES_MAX] = {[DB2] = json_pack("{s:i}", "watchdog_s", 60)};
+    input.notes = notes;
+    state->spec.cluster.watchdog_ms = 15000;
+    assert_non_null(strstr(hint_of(&input, "watchdog-time"), "timings: {watchdog: 60s}"));
+    state->spec.cluster.watchdog_ms = 60000;
+    assert_string_equal(hint_of(&input, "watchdog-time"), "");
+    json_decref(notes[DB2]);
+    free(state);
+}
+
 /* After a power cut of all one stays off: it looks as if its daemon were missing. */
 static void a_node_of_which_nothing_answers(void **unused)
 {
@@ -88,6 +121,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(votes_that_are_left),
+        cmocka_unit_test(assumption_02_status_tells_a_shut_path),
+        cmocka_unit_test(assumption_15_status_tells_the_watchdogs_time),
         cmocka_unit_test(a_pair_without_a_witness),
         cmocka_unit_test(a_node_of_which_nothing_answers),
     };

@@ -26,8 +26,10 @@ static const char agent[] =
     "while IFS='=' read -r name value; do\n"
     "  case $name in action) action=$value;; port) port=$value;; password) password=$value;; esac\n"
     "done\n"
-    "echo \"$action $port\" >> asked\n"
     "mode=$(cat mode)\n"
+    "[ $action = metadata ] && { [ \"$mode\" = mute ] && exec sleep 600; exec cat metadata; }\n"
+    "[ $action = status ] && [ \"$mode\" = blind ] && exit 1\n"
+    "echo \"$action $port\" >> asked\n"
     "[ \"$mode\" = hangs ] && { echo $$ > pid; exec sleep 600; }\n"
     "[ \"$mode\" = fails ] && { echo starting; echo \"cannot log in with $password\" >&2; exit 1; "
     "}\n"
@@ -35,6 +37,7 @@ static const char agent[] =
     "case $action in\n"
     "  status) [ \"$(cat \"power.$port\")\" = on ] && exit 0; exit 2;;\n"
     "  on|off) [ \"$mode\" = lies ] || echo \"$action\" > \"power.$port\"; exit 0;;\n"
+    "  reboot) exit 0;;\n"
     "esac\n"
     "exit 1\n";
 
@@ -88,17 +91,26 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     static const char *const files[] = {"agent",   "options", "mode", "asked",
-                                        "power.7", "power.8", "pid"};
+                                        "power.7", "power.8", "pid",  "metadata"};
     (void)state;
     for (size_t f = 0; f < sizeof(files) / sizeof(files[0]); f++)
         (void)unlink(in_folder(files[f]));
     return rmdir(folder);
 }
 
+static bool path_meant;
+
+static int forget_kind(void **state)
+{
+    (void)state;
+    path_meant = false;
+    return unlink(in_folder("metadata"));
+}
+
 static struct hf_driver_reply run(enum hf_driver_op op, const char *mode, const char *power,
                                   const char *node, uint32_t deadline_ms)
 {
-    struct hf_driver_request request = {.op = op, .deadline_ms = deadline_ms};
+    struct hf_driver_request request = {.op = op, .deadline_ms = deadline_ms, .path = path_meant};
     struct hf_driver_reply reply = {0};
     put("mode", mode);
     put("power.7", power);
@@ -182,6 +194,63 @@ static void test_hangs(void **state)
     assert_int_not_equal(access(path, F_OK), 0);
 }
 
+#define METADATA(inside) "<resource-agent name='fence_x'>" inside "</resource-agent>\n"
+#define SWITCHES(automatic) "<action automatic='" automatic "' name='on'/><action name='off'/>"
+#define STATUS "<action name=\"status\" />"
+
+/* Its "off" says that a key is not there, which never was. */
+static void assumption_01_reservation_agent_is_no_fence(void **state)
+{
+    (void)state;
+    put("metadata", METADATA("<parameter name='key'/>" SWITCHES("1") STATUS));
+    struct hf_driver_reply reply = run(HF_OP_POWER_OFF, "works", "off\n", "db1", 60000);
+    assert_int_equal(reply.status, HF_DRV_FAILED);
+    assert_non_null(strstr(reply.text, "reservations are built in"));
+}
+
+/* It might be any kind: its "off" is not believed. */
+static void test_metadata_late(void **state)
+{
+    (void)state;
+    assert_int_equal(run(HF_OP_POWER_OFF, "mute", "off\n", "db1", 1500).status, HF_DRV_TIMEOUT);
+}
+
+static void assumption_02_fabric_agent_is_no_power_switch(void **state)
+{
+    (void)state;
+    put("metadata", METADATA(SWITCHES("1") STATUS));
+    assert_int_equal(run(HF_OP_POWER_OFF, "works", "on\n", "db1", 60000).status, HF_DRV_FABRIC);
+    assert_string_equal(get("power.7"), "on\n");
+    assert_int_equal(run(HF_OP_POWER_ON, "works", "off\n", "db1", 60000).status, HF_DRV_FABRIC);
+    assert_string_equal(get("power.7"), "off\n");
+    path_meant = true;
+    assert_int_equal(run(HF_OP_POWER_OFF, "works", "on\n", "db1", 60000).status, HF_DRV_OK);
+    assert_string_equal(get("asked"), "status 7\noff 7\nstatus 7\n");
+    assert_int_equal(run(HF_OP_POWER_ON, "works", "off\n", "db1", 60000).status, HF_DRV_OK);
+    assert_string_equal(get("power.7"), "on\n");
+}
+
+static void assumption_22_agent_without_status(void **state)
+{
+    (void)state;
+    put("metadata", METADATA(SWITCHES("0") "<!-- " STATUS " -->"));
+    assert_int_equal(run(HF_OP_POWER_OFF, "blind", "on\n", "db1", 60000).status, HF_DRV_OK);
+    assert_string_equal(get("power.7"), "off\n");
+    /* What it makes of an action that it has not means nothing. */
+    assert_int_equal(run(HF_OP_POWER_OFF, "works", "off\n", "db1", 60000).status, HF_DRV_OK);
+    assert_int_equal(run(HF_OP_POWER_OFF, "fails", "on\n", "db1", 60000).status, HF_DRV_FAILED);
+}
+
+static void assumption_22_agent_that_only_resets(void **state)
+{
+    (void)state;
+    put("metadata", METADATA("<action name='reboot'/>"));
+    assert_int_equal(run(HF_OP_POWER_OFF, "blind", "on\n", "db1", 60000).status, HF_DRV_OK);
+    assert_string_equal(get("asked"), "reboot 7\n");
+    assert_int_equal(run(HF_OP_POWER_ON, "blind", "on\n", "db1", 60000).status, HF_DRV_OK);
+    assert_string_equal(get("asked"), "");
+}
+
 static void test_no_section(void **state)
 {
     (void)state;
@@ -259,12 +328,23 @@ static void test_too_large(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_off),         cmocka_unit_test(test_off_already),
-        cmocka_unit_test(test_on),          cmocka_unit_test(test_lies),
-        cmocka_unit_test(test_fails),       cmocka_unit_test(test_paints),
-        cmocka_unit_test(test_hangs),       cmocka_unit_test(test_no_section),
-        cmocka_unit_test(test_no_agent),    cmocka_unit_test(test_options),
-        cmocka_unit_test(test_bad_options), cmocka_unit_test(test_too_large),
+        cmocka_unit_test(test_off),
+        cmocka_unit_test(test_off_already),
+        cmocka_unit_test(test_on),
+        cmocka_unit_test(test_lies),
+        cmocka_unit_test(test_fails),
+        cmocka_unit_test(test_paints),
+        cmocka_unit_test(test_hangs),
+        cmocka_unit_test(test_no_section),
+        cmocka_unit_test(test_no_agent),
+        cmocka_unit_test(test_options),
+        cmocka_unit_test(test_bad_options),
+        cmocka_unit_test(test_too_large),
+        cmocka_unit_test(test_metadata_late),
+        cmocka_unit_test_teardown(assumption_01_reservation_agent_is_no_fence, forget_kind),
+        cmocka_unit_test_teardown(assumption_02_fabric_agent_is_no_power_switch, forget_kind),
+        cmocka_unit_test_teardown(assumption_22_agent_without_status, forget_kind),
+        cmocka_unit_test_teardown(assumption_22_agent_that_only_resets, forget_kind),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

@@ -105,11 +105,29 @@ static void test_apply_refuses(void **state)
     assert_int_equal(unlink(path), 0);
 }
 
+static void assumption_01_apply_refuses_reservation_agents(void **state)
+{
+    static const char *const programs[] = {"fence_scsi", "/opt/agents/fence_mpath"};
+    (void)state;
+    spec->cluster.fencing_count = spec->cluster.agent_count = 1;
+    spec->cluster.fencing[0] = HF_FENCING_AGENT;
+    for (size_t k = 0; k < 2; k++) {
+        (void)snprintf(spec->cluster.agents[0].program, HF_PATH_MAX, "%s", programs[k]);
+        json_t *refused = hf_fence_files_refuse(spec);
+        char *said = json_dumps(refused, 0);
+        assert_non_null(said);
+        assert_non_null(strstr(said, "reservations are built in"));
+        free(said);
+        json_decref(refused);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_text),
         cmocka_unit_test(test_apply_refuses),
+        cmocka_unit_test(assumption_01_apply_refuses_reservation_agents),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }

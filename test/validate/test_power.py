@@ -18,6 +18,8 @@ NODES = ("db1", "db2", "db3")
 AGENT = """#!/bin/sh
 cd "${0%/*}" && eval "$(cat)"
 case $action in
+metadata) cat metadata;;
+status) test ! -e off.$plug || exit 2;;
 list) cat list;;
 off) echo off $plug >> done; touch off.$plug; test ! -e breaks;;
 on) echo on $plug >> done; rm off.$plug;;
@@ -91,6 +93,49 @@ class Power(unittest.TestCase):
         self.instance.update(wanted=False, owner=None)
         (self.here / "off.2").touch()
         self.tried("db3 --yes", 1, "all nodes must be up")
+
+    def kind(self, automatic, *tags):
+        (self.here / "metadata").write_text(
+            f'<resource-agent name="x"><action name="on" automatic="{automatic}"/><action name="off"/>'
+            f'{"".join(tags)}</resource-agent>')
+
+    def seen(self, check, *nodes):
+        """By the facts of this computer, as those of each of these nodes."""
+        facts = json.loads(self.holdfast("inspect", "facts", "-").stdout)
+        for node in nodes:
+            facts["node"]["name"] = node
+            (self.here / node).write_text(json.dumps(facts))
+        done = self.holdfast("validate", "-", *(f"--facts={self.here}/{n}" for n in nodes), "--json",
+                             f"--only=quorum.{check}")
+        return [f"{s['result']}: {s['text']}" for s in json.loads(done.stdout)["checks"][0]["seen"]]
+
+    def test_assumption_01_reservation_agent(self):
+        self.kind(1, '<action name="status"/><parameter name="key"/>')
+        self.assertRegex("\n".join(self.seen("fence-agents", "db1")), "fail: .*reservations are built in")
+        self.tried("db3 --yes", 1, "reservations are built in")
+        done = self.holdfast("inspect", "settings", "-")    # what apply asks
+        self.assertEqual(done.returncode, 1)
+        self.assertIn("reservations are built in", done.stderr)
+
+    def test_assumption_01_off_of_a_node_that_runs(self):
+        (self.here / "off.2").touch()
+        (self.here / "off.3").touch()
+        seen = "\n".join(self.seen("fence-switch", "db1", "db2"))
+        self.assertRegex(seen, "fail: .*db2 is off, which runs")
+        self.assertRegex(seen, "pass: .*db3 is off")
+
+    def test_assumption_02_fabric_agent(self):
+        self.kind(1, '<action name="status"/>')
+        self.tried("db3 --yes", 1, "shuts a path")
+        self.yaml += "  b:\n    engine: {type: service, unit: b.service}\n"
+        self.assertRegex("\n".join(self.seen("fencing", "db1")), "warning: instance b has no disk")
+
+    def test_assumption_22_without_status(self):
+        self.kind(0)
+        (self.here / "off.1").touch()
+        self.assertRegex("\n".join(self.seen("fence-switch", "db1")), "not-run: .*has no `status`")
+        (self.here / "off.1").unlink()
+        self.tried("db3 --yes", 0, "is its own", "off 3\non 3\n")
 
     def test_by_the_list(self):
         """This computer is none of the nodes, and so sends them nothing."""

@@ -98,6 +98,17 @@ static const char *power(void *user, const struct hf_agent_spec *spec, const cha
     return answer == HF_AGENT_DONE ? "on" : answer == HF_AGENT_OFF ? "off" : "unknown";
 }
 
+static json_t *agent_is(void *user, const struct hf_agent_spec *spec, uint64_t until_ms)
+{
+    struct hf_agent agent = {.program = spec->program};
+    struct hf_agent_traits traits;
+    (void)user;
+    if (!hf_agent_meet(&agent, until_ms, &traits, NULL) && !hf_agent_refusal(&traits))
+        return NULL;
+    return json_pack("{s:s, s:b, s:s*}", "kind", hf_agent_kind_word(traits.kind), "status",
+                     traits.status, "refusal", hf_agent_refusal(&traits));
+}
+
 static bool outlet(void *user, const struct hf_agent_spec *spec, const char *node,
                    uint64_t until_ms, char *ret, size_t size)
 {
@@ -153,6 +164,7 @@ json_t *hf_facts_here(const struct hf_spec *spec, const char *text)
                                      .answers = is_ready,
                                      .content = content,
                                      .power = power,
+                                     .agent = agent_is,
                                      .outlet = outlet,
                                      .engine = hf_engine_here,
                                      .mounts = mounts,

@@ -21,12 +21,14 @@
 
 #define GONE_MS 10000u  /* for a switch to act, beside what corosync takes to notice */
 #define BACK_MS 900000u /* for a server to boot, before the next agent is tried */
+#define METADATA_MS 10000u
 #define LOOK_MS 200
 
 struct trial {
     const char *node;
     struct hf_spec *spec;
     json_t *status; /* NULL = the daemon does not answer */
+    bool switched;
 };
 
 __attribute__((format(printf, 1, 2))) static int refuse(const char *format, ...)
@@ -149,6 +151,21 @@ static int confirm(const char *node, bool yes)
     return strcmp(line, node) == 0 ? HF_EXIT_OK : refuse("nothing was switched");
 }
 
+bool hf_agents_fence(const struct hf_spec *spec)
+{
+    bool all = true;
+    for (unsigned a = 0; a < spec->cluster.agent_count; a++) {
+        struct hf_agent agent = {.program = spec->cluster.agents[a].program};
+        struct hf_agent_traits traits;
+        (void)hf_agent_meet(&agent, hf_monotonic_ms() + METADATA_MS, &traits, NULL);
+        const char *refusal = hf_agent_refusal(&traits);
+        if (refusal)
+            (void)fprintf(stderr, "the fence agent %s %s\n", agent.program, refusal);
+        all = all && !refusal;
+    }
+    return all;
+}
+
 /* ---- Doing it ---- */
 
 static bool tell(struct hf_agent *agent, const struct hf_agent_spec *spec, const char *action)
@@ -181,18 +198,30 @@ static int try_agent(struct trial *trial, const struct hf_agent_spec *spec)
 {
     struct hf_agent agent = {.program = spec->program};
     struct hf_error error;
+    struct hf_agent_traits traits;
     sigset_t all, before;
     if (hf_fence_options_read(spec->options_file, trial->node, &agent.options, &error) < 0)
         return refuse("%s", error.text);
-    if (!tell(&agent, spec, "status"))
+    if (!hf_agent_meet(&agent, hf_monotonic_ms() + spec->timeout_ms, &traits, NULL))
+        return refuse("%s does not say what it is; nothing was switched. %s", spec->program,
+                      agent.said);
+    if (hf_agent_refusal(&traits))
+        return refuse("%s %s", spec->program, hf_agent_refusal(&traits));
+    if (traits.kind == HF_AGENT_FABRIC) {
+        (void)printf("not run: %s switches no power: it shuts a path to the disks\n",
+                     spec->program);
+        return HF_EXIT_OK;
+    }
+    if (traits.status && !tell(&agent, spec, "status"))
         return refuse("%s does not say that %s is on; nothing was switched. %s", spec->program,
                       trial->node, agent.said);
     (void)sigfillset(&all); /* neither Ctrl-C nor a lost session leaves it off */
     (void)sigprocmask(SIG_BLOCK, &all, &before);
-    int code = tell(&agent, spec, "off")
+    trial->switched = true;
+    int code = tell(&agent, spec, traits.off ? "off" : "reboot")
                    ? see_who_goes(trial, spec->program)
                    : refuse("%s did not switch it off. %s", spec->program, agent.said);
-    if (!tell(&agent, spec, "on"))
+    if (traits.off && traits.on && !tell(&agent, spec, "on"))
         code =
             refuse("%s did not switch it on again: do that by hand. %s", spec->program, agent.said);
     (void)fflush(stdout);
@@ -213,6 +242,8 @@ static int try_all(struct trial *trial)
         if (code == HF_EXIT_OK)
             code = try_agent(trial, &cluster->agents[a]);
     }
+    if (code == HF_EXIT_OK && !trial->switched)
+        return refuse("no fence agent switches power; nothing was switched");
     if (code == HF_EXIT_OK)
         (void)printf("It is switched on again. When it is up: holdfast resume %s\n", trial->node);
     return code;

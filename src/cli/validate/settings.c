@@ -40,6 +40,10 @@ int hf_settings_try(const char *verb, const char *text, size_t length)
             : -1;
     if (fd >= 0)
         (void)close(fd);
+    if (status == HF_EXIT_REFUSED) { /* a fence agent; it has said why */
+        (void)fprintf(stderr, "holdfast %s: nothing was changed.\n", verb);
+        return HF_EXIT_FILE;
+    }
     if (status != HF_EXIT_CHECK_FAILED)
         return HF_EXIT_OK;
     (void)fprintf(stderr,

@@ -95,6 +95,8 @@ int hf_inspect_settings(const char *file)
             !is_as_before(new, old) && !try_one(new, old))
             code = HF_EXIT_CHECK_FAILED;
     }
+    if (code == HF_EXIT_OK && !hf_agents_fence(spec))
+        code = HF_EXIT_REFUSED;
     free(before);
     free(spec);
     return code;

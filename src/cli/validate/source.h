@@ -37,6 +37,9 @@ bool hf_validate_ask(struct hf_validate_source *source, struct hf_progress *prog
 int hf_validate_try(struct hf_validate_source *source, const char *only,
                     struct hf_progress *progress);
 
+/* Whether no agent is one that never fences, by its metadata here (power.c); else that was told. */
+bool hf_agents_fence(const struct hf_spec *spec);
+
 /* validate --power (power.c): asks, switches, and tells. An exit code. */
 int hf_validate_power(const struct hf_options *options);
 

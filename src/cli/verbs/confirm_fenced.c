@@ -18,6 +18,7 @@ static bool ask(const char *node)
         "ARE DESTROYED. \"It does not answer\" is no proof.\n"
         "\n"
         "Look at it: is its power off, or has it been reset since it was lost?\n"
+        "A shut storage port is not enough: your word opens it again.\n"
         "Type its name to confirm, anything else to stop: ",
         node, node);
     char line[256];

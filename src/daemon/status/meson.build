@@ -3,6 +3,7 @@ status_sources = files(
   'examined.c',
   'engines.c',
   'fence.c',
+  'fences.c',
   'in_use.c',
   'lacks.c',
   'not_served.c',

@@ -15,6 +15,7 @@ void hf_warning_hint(json_t *warning, const char *hint);
 
 /* notes.c: of an instance, of a node; by what the nodes told of themselves. */
 void hf_warn_instance_notes(const struct hf_status_input *input, json_t *list, uint16_t instance);
+void hf_warn_fences(const struct hf_status_input *input, json_t *list, uint8_t node);
 void hf_warn_node_notes(const struct hf_status_input *input, json_t *list, uint8_t node);
 
 /* What node told of itself, NULL = nothing. Borrowed. */

@@ -209,7 +209,7 @@ static void tell_steps(const struct hf_state *state, uint16_t i, json_t *list)
     uint64_t at_ms = takeover->decided_ms;
     if (!in_place && spec->disk_count > 0 && (ended || timings[HF_TIMING_ACQUIRE])) {
         at_ms += timings[HF_TIMING_ACQUIRE];
-        if (hf_spec_reserves(&state->spec, i))
+        if (hf_spec_keyed(&state->spec, i))
             tell_reservation(state, i, list, at_ms);
     }
     uint64_t mounted_ms = at_ms + timings[HF_TIMING_MOUNT];
@@ -336,8 +336,8 @@ static json_t *fenced_json(const struct hf_state *state, uint16_t i)
 {
     const struct hf_takeover *takeover = &state->instances[i].takeover;
     bool left = takeover->from < HF_NODES_MAX && takeover->from != takeover->to;
-    if (takeover->preempted_key == 0 || !left || takeover->timings[HF_TIMING_STOP] ||
-        hf_takeover_planned(takeover))
+    if (takeover->preempted_key == 0 || state->spec.cluster.preempt || !left ||
+        takeover->timings[HF_TIMING_STOP] || hf_takeover_planned(takeover))
         return json_null();
     return json_pack("{s:o, s:s}", "node", hf_json_node(&state->spec, takeover->from), "by",
                      "reservation");

@@ -38,7 +38,8 @@ static const struct hint hints[] = {
                              "-m session; multipath -ll"},
     {HF_REASON_NO_RESERVATIONS,
      "Use a disk that supports SCSI-3 persistent reservations (sg_persist -c {device}), or add a "
-     "fence agent under 'fencing'."},
+     "fence agent under 'fencing'. If only PREEMPT AND ABORT is missing: fencing: [preempt, "
+     "AGENT]"},
     {HF_REASON_DISK_TAKEN,
      "Each instance needs a disk of its own: holdfast disks shows free ones. If "
      "this one is to change hands, take the other instance out of "

@@ -47,6 +47,11 @@ static void power_text(const char *node, const struct hf_history_record *record,
 {
     if (record->number & HF_FLAG_FENCED)
         (void)snprintf(text, room, "%s is fenced: it has no power", node);
+    else if (record->reason.code == HF_REASON_PATH_IS_SHUT)
+        (void)snprintf(text, room, "%s is fenced from the disks", node);
+    else if (record->reason.code >= HF_REASON_PATH_BEGINS &&
+             record->reason.code <= HF_REASON_PATH_LEFT_SHUT)
+        (void)snprintf(text, room, "the path of %s", node);
     else if (record->phase == HF_POWER_OFF)
         (void)snprintf(text, room, "%s is to be switched off", node);
     else if (record->phase == HF_POWER_ON)

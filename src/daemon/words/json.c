@@ -73,6 +73,6 @@ uint8_t hf_reserved_for(const struct hf_state *state, uint16_t instance)
     const struct hf_instance_state *now = &state->instances[instance];
     bool kept = hf_phase_of(now) == HF_OFFLINE && now->owner == HF_NODE_NONE &&
                 state->spec.instances[instance].disk_count > 0 &&
-                hf_spec_reserves(&state->spec, instance);
+                hf_spec_keyed(&state->spec, instance);
     return kept ? now->last_owner : HF_NODE_NONE;
 }

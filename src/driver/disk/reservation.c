@@ -197,6 +197,14 @@ static bool take(struct taking *disk, struct hf_driver_reply *reply)
             hf_owned_alike(disk->request, disk->device, move.key, &other))
             return refuse_taken(disk, &other, reply);
         r = do_step(disk, move, move.key == state.holder);
+        if (r < 0 && move.step == HF_STEP_PREEMPT && !disk->request->no_abort &&
+            (r == -EINVAL || r == -EOPNOTSUPP)) {
+            hf_reply_fail(reply, HF_DRV_UNSUPPORTED, r,
+                          "the array lacks PREEMPT AND ABORT: it needs `fencing: [preempt, "
+                          "{agent: ...}]` in cluster.yaml (%s)",
+                          disk->device);
+            return false;
+        }
         if (r < 0) {
             command_failed(disk, step_name(move.step), r, reply);
             return false;

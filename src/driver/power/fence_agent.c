@@ -122,48 +122,102 @@ static bool ends(pid_t pid, uint64_t until_ms)
     return n > 0;
 }
 
-static enum hf_agent_answer wait_for(pid_t pid, const char *action, uint64_t until_ms)
+/* One run of an agent. */
+struct question {
+    const char *action;
+    pid_t pid; /* -1 = it was not started */
+    int output;
+    int status; /* of waitpid */
+};
+
+static enum hf_agent_answer wait_for(struct question *question, uint64_t until_ms)
 {
-    int status = 0;
+    pid_t pid = question->pid;
     bool ended = ends(pid, until_ms);
     (void)kill(-pid, SIGKILL); /* also what it started and left behind */
     if (!ended)
         (void)kill(pid, SIGKILL);
-    while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
+    while (waitpid(pid, &question->status, 0) < 0 && errno == EINTR)
         continue;
-    return ended ? answer_of(status, action) : HF_AGENT_LATE;
+    return ended ? answer_of(question->status, question->action) : HF_AGENT_LATE;
 }
 
-/* all: NULL, or SAID_MAX bytes for what it says. */
-static enum hf_agent_answer ask(struct hf_agent *agent, const char *action, uint64_t until_ms,
-                                char *all)
+static struct question put(struct hf_agent *agent, const char *action)
 {
     char path[160];
-    enum hf_agent_answer answer = HF_AGENT_FAILED;
+    struct question question = {.action = action, .pid = -1, .output = -1};
     struct hf_error error;
     hf_agent_path(agent->program, path, sizeof(path));
     if (geteuid() == 0 && hf_roots_alone(path, &error) == -EPERM) {
         (void)snprintf(agent->said, sizeof(agent->said), "it is not run: %.135s", error.text);
-        return answer;
+        return question;
     }
-    int input = make_input(agent, action), output = make_output();
-    agent->said[0] = '\0';
-    pid_t parent = getpid(), pid = input < 0 || output < 0 ? -1 : _Fork();
-    if (pid == 0)
-        become_agent(path, input, output, parent);
-    if (pid > 0) {
-        answer = wait_for(pid, action, until_ms);
-        keep_last_line(agent, output);
-        if (all && pread(output, all, SAID_MAX, 0) < 0)
-            answer = HF_AGENT_FAILED;
-    } else {
+    int input = make_input(agent, action);
+    question.output = make_output();
+    pid_t parent = getpid();
+    question.pid = input < 0 || question.output < 0 ? -1 : _Fork();
+    if (question.pid == 0)
+        become_agent(path, input, question.output, parent);
+    if (question.pid < 0)
         (void)snprintf(agent->said, sizeof(agent->said), "%.130s cannot be started", path);
-    }
     if (input >= 0)
         (void)close(input);
-    if (output >= 0)
-        (void)close(output);
+    return question;
+}
+
+/* all: NULL, or SAID_MAX bytes for what it says. */
+static enum hf_agent_answer hear(struct hf_agent *agent, struct question *question,
+                                 uint64_t until_ms, char *all)
+{
+    enum hf_agent_answer answer = HF_AGENT_FAILED;
+    if (question->pid > 0) {
+        answer = wait_for(question, until_ms);
+        keep_last_line(agent, question->output);
+        off_t length = lseek(question->output, 0, SEEK_CUR);
+        if (all && (length < 0 || pread(question->output, all, (size_t)length, 0) < 0))
+            answer = HF_AGENT_FAILED;
+    }
+    if (question->output >= 0)
+        (void)close(question->output);
     return answer;
+}
+
+static enum hf_agent_answer ask(struct hf_agent *agent, const char *action, uint64_t until_ms,
+                                char *all)
+{
+    struct question question = put(agent, action);
+    return hear(agent, &question, until_ms, all);
+}
+
+/* An agent that knows no metadata refuses the action. A shell or an interpreter that could not
+ * start it, or broke down in it, has told nothing. */
+static bool has_told(const struct question *question, const char *all)
+{
+    return question->pid > 0 && WIFEXITED(question->status) &&
+           WEXITSTATUS(question->status) < 126 &&
+           (!strstr(all, "<resource-agent") || strstr(all, "</resource-agent>"));
+}
+
+bool hf_agent_meet(struct hf_agent *agent, uint64_t until_ms, struct hf_agent_traits *ret,
+                   enum hf_agent_answer *ret_status)
+{
+    struct hf_agent bare = {.program = agent->program};
+    char *all = calloc(1, SAID_MAX + 1);
+    struct question metadata = put(&bare, "metadata");
+    struct question status = {.pid = -1, .output = -1};
+    if (ret_status)
+        status = put(agent, "status");
+    (void)hear(&bare, &metadata, until_ms, all);
+    bool known = all && has_told(&metadata, all);
+    *ret = hf_agent_traits_of(agent->program, known ? all : "");
+    free(all);
+    bool wanted = known && ret->status && !hf_agent_refusal(ret);
+    enum hf_agent_answer answer = hear(agent, &status, wanted ? until_ms : 0, NULL);
+    if (ret_status)
+        *ret_status = wanted ? answer : HF_AGENT_FAILED;
+    if (!known)
+        memcpy(agent->said, bare.said, sizeof(agent->said));
+    return known;
 }
 
 enum hf_agent_answer hf_agent_ask(struct hf_agent *agent, const char *action, uint64_t until_ms)

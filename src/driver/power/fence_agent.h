@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "driver/power/fence_kind.h"
 #include "driver/power/fence_options.h"
 
 enum hf_agent_answer {
@@ -27,6 +28,12 @@ struct hf_agent {
 
 /* Runs it until then at the latest. */
 enum hf_agent_answer hf_agent_ask(struct hf_agent *agent, const char *action, uint64_t until_ms);
+
+/* What it is: it is asked for its metadata, without any option. ret_status: NULL, or what it says
+ * to `status`, which is asked side by side, for a takeover waits for both. False: it came to no end
+ * by itself, or could not be started, and nothing is known of it. */
+bool hf_agent_meet(struct hf_agent *agent, uint64_t until_ms, struct hf_agent_traits *ret,
+                   enum hf_agent_answer *ret_status);
 
 /* What its `list` calls the outlet (`plug` or `port`) of its options: "3,db1". "" = it has no such
  * option, or the list no such line. False: it gives no list. */

@@ -1,5 +1,6 @@
 agent_sources = files(
   'fence_agent.c',
+  'fence_kind.c',
   'fence_options.c',
 )
 driver_sources += files(

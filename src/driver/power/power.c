@@ -3,10 +3,12 @@
  *
  * Happy path: the agent is asked for the status; when that is off already, it is done. Else the
  * agent is told to switch it off and asked again: only "off" is a proof, for there are switches
- * that take the command and do nothing.
+ * that take the command and do nothing. One that has no status is taken at its word; one that
+ * can only reset does that.
  * Failure modes: options that cannot be read, an agent that is not there or says that it failed ->
  * HF_DRV_FAILED with its last words; it gives no answer in time -> it is killed, HF_DRV_TIMEOUT;
- * the switch still says on some time after the command -> HF_DRV_STILL_ON.
+ * the switch still says on some time after the command -> HF_DRV_STILL_ON; it is of a
+ * fabric, and was not asked for as that -> HF_DRV_FABRIC; it is no fence -> HF_DRV_FAILED.
  */
 #include <poll.h>
 
@@ -69,29 +71,52 @@ static uint64_t prepare(const struct hf_driver_request *request, struct hf_agent
     return hf_monotonic_ms() + request->deadline_ms - spare;
 }
 
+/* Whether it is an agent that does what is asked for. ret_status: see hf_agent_meet. */
+static bool fits(struct hf_agent *agent, const struct hf_driver_request *request, uint64_t until_ms,
+                 struct hf_agent_traits *ret, enum hf_agent_answer *ret_status,
+                 struct hf_driver_reply *reply)
+{
+    bool known = hf_agent_meet(agent, until_ms, ret, ret_status);
+    const char *refusal = hf_agent_refusal(ret);
+    if (refusal)
+        hf_reply_fail(reply, HF_DRV_FAILED, 0, "%s %s", request->agent, refusal);
+    else if (!known)
+        failed(agent, request, hf_monotonic_ms() >= until_ms ? HF_AGENT_LATE : HF_AGENT_FAILED,
+               "metadata", reply);
+    else if (ret->kind == HF_AGENT_FABRIC && !request->path)
+        hf_reply_fail(reply, HF_DRV_FABRIC, 0, "%s", request->agent);
+    return reply->status == HF_DRV_OK;
+}
+
 void hf_power_off(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
     struct hf_agent agent;
+    struct hf_agent_traits traits;
+    enum hf_agent_answer answer;
     uint64_t until_ms = prepare(request, &agent, reply);
-    if (reply->status != HF_DRV_OK)
+    if (reply->status != HF_DRV_OK || !fits(&agent, request, until_ms, &traits, &answer, reply))
         return;
-    if (hf_agent_ask(&agent, "status", until_ms) == HF_AGENT_OFF) {
+    if (answer == HF_AGENT_OFF) {
         reply->status = HF_DRV_OFF_ALREADY;
         return;
     }
-    enum hf_agent_answer answer = hf_agent_ask(&agent, "off", until_ms);
-    if (answer == HF_AGENT_DONE)
+    const char *action = traits.off ? "off" : "reboot";
+    answer = hf_agent_ask(&agent, action, until_ms);
+    if (answer != HF_AGENT_DONE)
+        failed(&agent, request, answer, action, reply);
+    else if (traits.status && traits.off)
         see_off(&agent, request, until_ms, reply);
-    else
-        failed(&agent, request, answer, "off", reply);
 }
 
 void hf_power_on(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
     struct hf_agent agent;
+    struct hf_agent_traits traits;
     uint64_t until_ms = prepare(request, &agent, reply);
-    if (reply->status != HF_DRV_OK)
+    if (reply->status != HF_DRV_OK || !fits(&agent, request, until_ms, &traits, NULL, reply))
         return;
+    if (!traits.on || !traits.off)
+        return; /* it was reset, and comes back by itself */
     enum hf_agent_answer answer = hf_agent_ask(&agent, "on", until_ms);
     if (answer != HF_AGENT_DONE)
         failed(&agent, request, answer, "on", reply);

@@ -6,16 +6,44 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-/* The device is open, and so armed: on failure it is stopped again. */
-static int set_timeout(struct hf_watchdog *dog, unsigned timeout_s)
+/* A driver refuses a time that it cannot do, or takes another one and says which. */
+static int ask_for(struct hf_watchdog *dog, unsigned timeout_s)
 {
     int seconds = (int)timeout_s;
-    if (ioctl(dog->fd, WDIOC_SETTIMEOUT, &seconds) < 0)
+    if (ioctl(dog->fd, WDIOC_SETTIMEOUT, &seconds) < 0 &&
+        (errno != EOPNOTSUPP || ioctl(dog->fd, WDIOC_GETTIMEOUT, &seconds) < 0))
         return errno == EINVAL ? -ERANGE : -errno;
-    dog->timeout_s = (unsigned)seconds;
-    return dog->timeout_s == timeout_s ? 0 : -ERANGE;
+    dog->timeout_s = seconds > 0 ? (unsigned)seconds : 0;
+    return 0;
 }
 
+/* Leaves it at the shortest time that is of use. */
+static int set_least(struct hf_watchdog *dog)
+{
+    for (unsigned s = HF_WATCHDOG_QUICK_S; s <= HF_WATCHDOG_SLOW_S; s++) {
+        int r = ask_for(dog, s);
+        if (r < 0 && r != -ERANGE)
+            return r;
+        if (r == 0 && dog->timeout_s >= HF_WATCHDOG_QUICK_S)
+            return dog->timeout_s <= HF_WATCHDOG_SLOW_S ? 0 : -ERANGE;
+    }
+    return -ERANGE;
+}
+
+static int set_timeout(struct hf_watchdog *dog, unsigned timeout_s)
+{
+    unsigned lowest_s = timeout_s < HF_WATCHDOG_QUICK_S ? timeout_s : HF_WATCHDOG_QUICK_S;
+    for (unsigned s = timeout_s; s && s >= lowest_s; s--) {
+        int r = ask_for(dog, s);
+        if (r < 0 && r != -ERANGE)
+            return r;
+        if (r == 0 && dog->timeout_s <= timeout_s && dog->timeout_s >= lowest_s)
+            return 0;
+    }
+    return set_least(dog);
+}
+
+/* The device is open, and so armed: on failure it is stopped again. */
 int hf_watchdog_open(struct hf_watchdog *dog, const char *device, unsigned timeout_s)
 {
     *dog = HF_WATCHDOG_NONE;
@@ -23,7 +51,10 @@ int hf_watchdog_open(struct hf_watchdog *dog, const char *device, unsigned timeo
     if (fd < 0)
         return errno == ENODEV || errno == ENXIO ? -ENOENT : -errno;
     dog->fd = fd;
-    int r = set_timeout(dog, timeout_s);
+    int r = set_least(dog);
+    dog->least_s = dog->timeout_s > HF_WATCHDOG_QUICK_S ? dog->timeout_s : 0;
+    if (r == 0)
+        r = set_timeout(dog, timeout_s);
     if (r == 0)
         r = hf_watchdog_pet(dog);
     if (r < 0)

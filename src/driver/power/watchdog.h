@@ -3,8 +3,10 @@
  *
  * Happy path: open arms it with a timeout; pet at least every third of that; disarm stops it, when
  * nothing of the cluster runs here any more.
+ * One that does only some times takes the longest that is not above the wanted one, else its
+ * shortest: timeout_s is what it really has.
  * Failure modes (negative errno): -ENOENT there is no watchdog device; -EBUSY another program has
- * it; -ERANGE it cannot do the timeout; -EPERM from disarm: it cannot be stopped once armed
+ * it; -ERANGE it takes no time that is known; -EPERM from disarm: it cannot be stopped once armed
  * (nowayout), it stays open, and the node is reset unless petting goes on. The same holds when open
  * fails but leaves fd open: such a watchdog was armed by the opening.
  * Closing without disarm, or the end of the process, leaves it armed: that is its purpose.
@@ -17,7 +19,12 @@
 struct hf_watchdog {
     int fd; /* -1 = not armed */
     unsigned timeout_s;
+    unsigned least_s; /* it never has more than the wanted time or this; 0 = never more than wanted,
+                         from HF_WATCHDOG_QUICK_S on */
 };
+
+#define HF_WATCHDOG_QUICK_S 3u  /* less is not looked for: feeding would come too late */
+#define HF_WATCHDOG_SLOW_S 255u /* nor is more */
 
 #define HF_WATCHDOG_NONE ((struct hf_watchdog){.fd = -1})
 

@@ -1,0 +1,118 @@
+/*
+ * fences.c - what a fence has left behind on a node, or is not as the file says: a path to the
+ * disks that is shut, a watchdog with another time.
+ */
+#include <stdio.h>
+
+#include "base/error.h"
+#include "core/path.h"
+#include "daemon/status/warning.h"
+#include "daemon/words/json.h"
+
+/* The agent of the first bit that is set; NULL = it is no longer in the file. */
+static const struct hf_agent_spec *shut_by(const struct hf_state *state, uint8_t n)
+{
+    const struct hf_cluster_spec *cluster = &state->spec.cluster;
+    for (unsigned f = 0; f < cluster->fencing_count; f++) {
+        if (hf_path_shut(&state->nodes[n]) & hf_path_bit(cluster, f))
+            return hf_spec_agent(cluster, f);
+    }
+    return NULL;
+}
+
+static json_t *warn_shut(const struct hf_status_input *input, json_t *list, uint8_t n)
+{
+    const struct hf_node_state *node = &input->state->nodes[n];
+    const struct hf_agent_spec *agent = shut_by(input->state, n);
+    const char *name = input->state->spec.nodes[n].name;
+    bool back = input->view.members >> n & 1;
+    char hint[HF_ERROR_TEXT_MAX];
+    json_t *warning = hf_warning(list, "path-shut", "the path of %s to the disks %s shut by %s",
+                                 name, back || node->power_level & HF_PATH_SURE ? "is" : "may be",
+                                 agent ? agent->program : "a fence agent");
+    if (!agent || agent->leave_off)
+        (void)snprintf(hint, sizeof(hint),
+                       "Open it by hand, and only when %s was reset or has none of them mounted.",
+                       name);
+    else if (back)
+        (void)snprintf(hint, sizeof(hint),
+                       "%s is back, and opens it once it has unmounted them all. If that hangs, "
+                       "reboot it. Do not open it by hand.",
+                       name);
+    else
+        (void)snprintf(
+            hint, sizeof(hint),
+            "It is opened when %s is back and has cleaned up; not by hand: it may still "
+            "write. Only when it is surely off, or was reset: holdfast confirm-fenced %s",
+            name, name);
+    hf_warning_hint(warning, hint);
+    return warning;
+}
+
+/* The last that was done about its power was to give up its path. */
+static bool was_left_shut(const struct hf_state *state, uint8_t n)
+{
+    uint64_t kept = state->history_count < HF_HISTORY_MAX ? state->history_count : HF_HISTORY_MAX;
+    for (uint64_t k = 1; k <= kept; k++) {
+        const struct hf_history_record *record =
+            &state->history[(state->history_count - k) % HF_HISTORY_MAX];
+        if (record->type == HF_CHANGE_POWER && record->node == n)
+            return record->reason.code == HF_REASON_PATH_LEFT_SHUT ||
+                   record->choice.code == HF_REASON_PATH_LEFT_SHUT;
+    }
+    return false;
+}
+
+static bool lacks_a_disk(const struct hf_status_input *input, uint8_t n)
+{
+    for (uint16_t i = 0; input->lacks && i < input->state->instance_end; i++) {
+        if (input->state->spec.instances[i].name[0] &&
+            input->lacks(input->local_user, i, n) == HF_REASON_NODE_NO_DISK)
+            return true;
+    }
+    return false;
+}
+
+static json_t *warn_path(const struct hf_status_input *input, json_t *list, uint8_t n)
+{
+    if (hf_path_shut(&input->state->nodes[n]))
+        return warn_shut(input, list, n);
+    if (!was_left_shut(input->state, n) || !lacks_a_disk(input, n))
+        return NULL;
+    json_t *warning = hf_warning(
+        list, "path-shut", "the path of %s to the disks was shut by a fence agent, and left so",
+        input->state->spec.nodes[n].name);
+    hf_warning_hint(warning,
+                    "Open it by hand at the switch, once that node has none of them mounted.");
+    return warning;
+}
+
+static json_t *warn_watchdog(const struct hf_status_input *input, json_t *list, uint8_t n)
+{
+    const struct hf_state *state = input->state;
+    long long has_s =
+        json_integer_value(json_object_get(hf_status_notes_of(input, n), "watchdog_s"));
+    long long wanted_s = (state->spec.cluster.watchdog_ms + 999) / 1000;
+    long long waits_s = (hf_watchdog_ms(state, n) + 999) / 1000;
+    char hint[HF_ERROR_TEXT_MAX];
+    if (has_s <= 0 || !wanted_s || has_s == wanted_s || !state->nodes[n].up)
+        return NULL;
+    json_t *warning =
+        hf_warning(list, "watchdog-time",
+                   "the watchdog of %s cannot do %lld s: it resets the node after %lld s, %s",
+                   state->spec.nodes[n].name, wanted_s, has_s,
+                   !waits_s           ? "and nobody counts on it"
+                   : has_s > wanted_s ? "and the others wait for that"
+                                      : "which is sooner");
+    (void)snprintf(hint, sizeof(hint), "To say so in cluster.yaml: timings: {watchdog: %llds}",
+                   has_s);
+    hf_warning_hint(warning, hint);
+    return warning;
+}
+
+void hf_warn_fences(const struct hf_status_input *input, json_t *list, uint8_t n)
+{
+    json_t *path = warn_path(input, list, n), *watchdog = warn_watchdog(input, list, n);
+    (void)json_object_set_new(path, "node", hf_json_node(&input->state->spec, n));
+    (void)json_object_set_new(watchdog, "node", hf_json_node(&input->state->spec, n));
+}
