@@ -195,8 +195,11 @@ static void watch(struct sim_world *world, uint8_t n, uint16_t i)
     bool reached = hear_each_other(world, n, real->heir_of);
     if (!reached)
         real->away_us = world->now;
-    if (!sim_reachable(world, n))
+    if (!sim_reachable(world, n) || world->now < node->silent_us)
         return;
+    if (node->silent_us && now_ms - real->judge.looked_ms >= HF_HEARTBEAT_STALL_MS)
+        hf_heartbeat_waited(&real->judge, now_ms,
+                            (node->silent_us - node->silent_from_us) / SIM_MS);
     if (real->judge.beats && hf_heartbeat_is_late(&real->judge, now_ms))
         look_beside(world, n, &real->judge);
     bool found = node->disk_path && disk->beat_node == real->heir_of &&

@@ -33,6 +33,14 @@ void sim_path_detour(struct sim_world *world, uint8_t n, uint64_t hangs_us)
     node->mended_us = node->detour_us = world->now + hangs_us;
 }
 
+/* It changes its controller: reads hang as well. */
+void sim_array_silent(struct sim_world *world, uint8_t n, uint64_t hangs_us)
+{
+    sim_path_detour(world, n, hangs_us);
+    world->node[n].silent_from_us = world->now;
+    world->node[n].silent_us = world->now + hangs_us;
+}
+
 void sim_path_mend(struct sim_world *world, uint8_t n)
 {
     struct sim_node *node = &world->node[n];

@@ -40,6 +40,8 @@ static const struct directed {
     {HF_PLANT_MENDED_IGNORED, sim_retries},
     {HF_PLANT_REPAIR_IGNORED, sim_retries},
     {HF_PLANT_DISK_RETRY_LATE, sim_retries},
+    {HF_PLANT_CONTROLLER_IS_LOSS, sim_retries},
+    {HF_PLANT_FIRST_BACK_TAKES, sim_retries},
     {HF_PLANT_SLIP_IGNORED, sim_slips},
     {HF_PLANT_WITNESS_TERM_IGNORED, sim_turns},
     {HF_PLANT_WITNESS_NOT_LOOKED_AT, sim_turns},

@@ -55,6 +55,23 @@ static bool array_away(struct sim_world *world, uint64_t seed)
     return !world->violation[0];
 }
 
+/* The array changes its controller, in up to ten seconds. Then the nodes find it again, one after
+ * the other: nothing moves, and nothing starts anew. */
+static bool controller_changes(struct sim_world *world, uint64_t seed)
+{
+    if (!sim_drawn_world(world, seed, 3, false))
+        return false;
+    uint32_t generation = sim_state_of(world)->instances[0].generation;
+    for (uint8_t n = 0; n < world->nodes; n++)
+        sim_array_silent(world, n,
+                         (1 + seed % 10) * SIM_S + sim_between(&world->rng, 0, 4 * SIM_S));
+    sim_run(world, world->now + 30 * SIM_S);
+    if (!world->violation[0] && sim_state_of(world)->instances[0].generation != generation)
+        sim_violation(world, "it was moved, for an array that was away for all");
+    sim_check_served(world);
+    return !world->violation[0];
+}
+
 /* It failed everywhere, and waits for the next minute. Then the nodes lack its disks for some time:
  * whoever repaired that may have repaired the rest. */
 static bool mended(struct sim_world *world, uint64_t seed)
@@ -116,6 +133,7 @@ unsigned sim_retries(struct sim_world *world)
         bool (*run)(struct sim_world *world, uint64_t seed);
     } worlds[] = {{"down", down_for_a_while},
                   {"array away", array_away},
+                  {"controller", controller_changes},
                   {"mended", mended},
                   {"repaired", repaired}};
     unsigned bad = 0, runs = 0;

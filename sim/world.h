@@ -175,8 +175,10 @@ struct sim_node {
     bool is_virtual;    /* a virtual machine */
     bool port_shut;     /* a fence agent has shut its path to the disks */
     uint8_t watchdog_s; /* its watchdog cannot be quicker; 0 = it does what is stated */
-    bool switch_path;   /* reaches the power switches */
-    uint8_t blind;      /* enum sim_blind */
+    uint64_t silent_from_us,
+        silent_us;    /* the array answers it nothing between these; 0 = it does */
+    bool switch_path; /* reaches the power switches */
+    uint8_t blind;    /* enum sim_blind */
     struct sim_agent agents[SIM_NODES];
     uint8_t network;     /* enum hf_network: of its public one; 0 = whole */
     uint64_t network_us; /* since */
@@ -563,6 +565,7 @@ static inline uint64_t sim_bit(unsigned node)
 #define SIM_PATH_HANGS_US (6 * SIM_S)
 void sim_path_cut(struct sim_world *world, uint8_t node, uint64_t hangs_us);
 void sim_path_detour(struct sim_world *world, uint8_t n, uint64_t hangs_us);
+void sim_array_silent(struct sim_world *world, uint8_t n, uint64_t hangs_us);
 void sim_path_mend(struct sim_world *world, uint8_t node);
 void sim_look_for_disks(struct sim_world *world, uint8_t n);
 bool sim_path_works(const struct sim_world *world, uint8_t n);

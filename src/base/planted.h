@@ -107,6 +107,8 @@
     X(HALF_KNOWS_ALL, 0, "half of the cluster does not doubt what it knows of the other half")     \
     X(MENDED_IGNORED, 0, "what a node has again does not bring back what could run nowhere")       \
     X(REPAIR_IGNORED, 0, "what could run nowhere is tried again while somebody repairs its disk")  \
+    X(CONTROLLER_IS_LOSS, 0, "an array that changes its controller counts as lost")                \
+    X(FIRST_BACK_TAKES, 0, "who finds the array again first takes what the others run")            \
     X(DISK_RETRY_LATE, 0, "a disk that was away for a moment is tried again after a minute")       \
     X(RETRY_LATE, 0, "what could run nowhere is tried again only after the whole time")            \
     X(LACKS_IGNORED, 500, "a node that said it has no disk for it is given an instance")           \

@@ -24,7 +24,7 @@
 
 /* A key watch that is silent so long has lost its disk: an array may take 10 s to change its
  * controller, and the node some more to log in again. */
-#define KEY_SILENCE_MS 15000u
+#define KEY_SILENCE_MS (HF_PLANTED(CONTROLLER_IS_LOSS) ? 10000u : 15000u)
 #define SLOW_TIMEOUTS 10u /* so many timeouts progress excuses an engine's silence */
 #define NEVER 6u
 

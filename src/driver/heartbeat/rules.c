@@ -71,7 +71,7 @@ void hf_heartbeat_told(struct hf_heartbeat_judge *judge, uint16_t pause_ms)
 
 void hf_heartbeat_waited(struct hf_heartbeat_judge *judge, uint64_t now_ms, uint64_t waited_ms)
 {
-    if (waited_ms >= HF_HEARTBEAT_STALL_MS)
+    if (waited_ms >= HF_HEARTBEAT_STALL_MS && !HF_PLANTED(FIRST_BACK_TAKES))
         judge->back_ms = now_ms;
 }
 
