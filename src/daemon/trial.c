@@ -68,6 +68,9 @@ char *hf_daemon_trial(void *user, const char *instance, uint64_t members, unsign
         (int)daemon->node.id, "round", (int)round, "generation",
         (json_int_t)state->instances[i].generation, "nodes", nodes_of(&state->spec, nodes), "disks",
         takes_part ? disks_of(spec) : json_array());
+    (void)json_object_set_new(
+        task, "no_abort",
+        json_boolean(hf_spec_keyed(&state->spec, i) && !hf_spec_reserves(&state->spec, i)));
     char *text = task ? json_dumps(task, JSON_COMPACT) : NULL;
     json_decref(task);
     *ret_why = "it has no memory for it";

@@ -66,6 +66,7 @@ static bool take_task(const json_t *task, struct hf_trial *ret)
     ret->cluster_tag = (uint16_t)tag;
     ret->self = (uint8_t)self;
     ret->round = (uint8_t)round;
+    ret->no_abort = json_is_true(json_object_get(task, "no_abort"));
     ret->generation = (uint32_t)generation;
     bool takes_part = ret->nodes >> (self - 1) & 1;
     return takes_part || json_array_size(json_object_get(task, "disks")) == 0;
