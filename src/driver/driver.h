@@ -47,7 +47,7 @@ enum hf_driver_op {
     HF_OP_INSPECT, /* what of an instance is on this node now? up to two replies */
     HF_OP_COMPANIONS, /* stream: keeps its companions up; says which are down */
     HF_OP_COMPANIONS_STOP,
-    HF_OP_HEARTBEAT, /* stream: writes a sign of life on the disk; its first answer says where */
+    HF_OP_HEARTBEAT, /* stream: writes a sign of life on the disk; answers say where it stands */
     HF_OP_HEARTBEAT_WATCH, /* stream: reads another node's, and says when that node is dead */
     HF_OP_POWER_OFF,       /* of another node, by its fence agent, and see that it is */
     HF_OP_POWER_ON,

@@ -4,10 +4,13 @@
  * Happy path: a file of one block at the top of the instance's first file system; the file system
  * says where on the disk it lies; HF_DRV_OK goes out with that place; then the block is written in
  * place each interval, past every cache, with the next number.
+ * The block may move: at the write after a copy that shares it (cp --reflink), by defragmentation,
+ * when the file is emptied. So its place is asked for after each write, and a new one goes out as
+ * the first did. A file that is removed or replaced keeps its block for as long as it is open here.
  * Failure modes: no file system, a file that cannot be made, a place that cannot be told (an
- * encrypted or compressed file), a write that fails -> HF_DRV_FAILED, and the stream ends: without
- * a heartbeat nobody takes over early. A write that hangs keeps this worker waiting, and the
- * heartbeat stands still.
+ * encrypted or compressed file) or is another one at every write, a write that fails ->
+ * HF_DRV_FAILED, and the stream ends: without a heartbeat nobody takes over early. A write that
+ * hangs keeps this worker waiting, and the heartbeat stands still.
  */
 #include "driver/heartbeat/heartbeat.h"
 
@@ -29,6 +32,7 @@
 #include "driver/heartbeat/block.h"
 
 #define INTERVAL_DEFAULT_MS 100u
+#define RESTLESS_MAX 10u
 
 /* Where such an extent lies is not known, or not where the bytes can be read from the disk. */
 #define NOT_PLAIN                                                                                  \
@@ -55,6 +59,10 @@ struct beat {
     unsigned disk;
     int fd;
     struct hf_heartbeat next;
+    uint64_t place;    /* as it was told */
+    unsigned restless; /* writes in a row after which it was elsewhere, or nowhere */
+    hf_driver_reply_fn send;
+    void *user;
 };
 
 static bool find_path(const struct hf_driver_request *request, struct beat *beat)
@@ -107,13 +115,11 @@ static int find_place(const struct beat *beat, uint64_t *ret)
     struct {
         struct fiemap map;
         struct fiemap_extent extent;
-    } ask = {.map = {.fm_length = HF_HEARTBEAT_BLOCK,
-                     .fm_flags = FIEMAP_FLAG_SYNC,
-                     .fm_extent_count = 1}};
+    } ask = {.map = {.fm_length = HF_HEARTBEAT_BLOCK, .fm_extent_count = 1}};
     if (ioctl(beat->fd, FS_IOC_FIEMAP, &ask) < 0)
         return -errno;
     if (ask.map.fm_mapped_extents != 1 || ask.extent.fe_flags & NOT_PLAIN ||
-        ask.extent.fe_length < HF_HEARTBEAT_ALIGN ||
+        ask.extent.fe_logical != 0 || ask.extent.fe_length < HF_HEARTBEAT_ALIGN ||
         ask.extent.fe_physical % HF_HEARTBEAT_ALIGN != 0)
         return -EOPNOTSUPP;
     *ret = hf_heartbeat_place(ask.extent.fe_physical, beat->disk);
@@ -132,6 +138,24 @@ static int prepare(struct beat *beat, uint64_t *ret_place)
     return r == 0 ? find_place(beat, ret_place) : r;
 }
 
+static int tell(struct beat *beat, uint64_t place)
+{
+    const struct hf_driver_reply reply = {.more = true, .heartbeat.place = place};
+    beat->place = place;
+    return beat->send(beat->user, &reply);
+}
+
+/* While somebody else is at the file it may have no place; the next write gives it one. */
+static int follow(struct beat *beat)
+{
+    uint64_t place = 0;
+    int r = find_place(beat, &place);
+    beat->restless = r == 0 && place == beat->place ? 0 : beat->restless + 1;
+    if (beat->restless >= RESTLESS_MAX)
+        return r < 0 ? r : -ESTALE;
+    return r == 0 && place != beat->place ? tell(beat, place) : 0;
+}
+
 static int write_all(struct beat *beat, uint32_t interval_ms)
 {
     const struct timespec every = {.tv_sec = interval_ms / 1000,
@@ -146,6 +170,8 @@ static int write_all(struct beat *beat, uint32_t interval_ms)
             r = -errno;
         else
             r = write_next(beat);
+        if (r == 0)
+            r = follow(beat);
     }
     if (fd >= 0)
         (void)close(fd);
@@ -155,26 +181,29 @@ static int write_all(struct beat *beat, uint32_t interval_ms)
 void hf_heartbeat_write(const struct hf_driver_request *request, hf_driver_reply_fn send,
                         void *user)
 {
-    struct hf_driver_reply reply = {.more = true};
+    struct hf_driver_reply reply = {0};
+    uint64_t place = 0;
     struct beat beat = {.fd = -1,
+                        .send = send,
+                        .user = user,
                         .next = {.cluster_tag = request->cluster_tag,
                                  .node = request->node,
                                  .pause_ms = request->pause_ms,
                                  .generation = request->generation}};
     if (!find_path(request, &beat)) {
         hf_reply_fail(&reply, HF_DRV_FAILED, 0, "no heartbeat: the instance has no file system");
-        reply.more = false;
         (void)send(user, &reply);
         return;
     }
     hf_heartbeat_hurry();
-    int r = prepare(&beat, &reply.heartbeat.place);
-    if (r == 0 && send(user, &reply) == 0)
+    int r = prepare(&beat, &place);
+    if (r == 0 && tell(&beat, place) == 0)
         r = write_all(&beat, request->interval_ms ? request->interval_ms : INTERVAL_DEFAULT_MS);
     hf_heartbeat_rest();
     if (beat.fd >= 0)
         (void)close(beat.fd);
-    hf_reply_fail(&reply, HF_DRV_FAILED, r, "no heartbeat: %s: %s", beat.path, strerror(-r));
-    reply.more = false;
+    hf_reply_fail(&reply, HF_DRV_FAILED, r, "no heartbeat: %s: %s", beat.path,
+                  beat.restless >= RESTLESS_MAX ? "its block does not stay in one place"
+                                                : strerror(-r));
     (void)send(user, &reply);
 }

@@ -6,6 +6,14 @@ ALONE = ("early_takeover", "slow_disk_is_no_death")   # what they measure depend
 SOON_S = 60
 PHYSICAL = "timings: {patience: 0s}\n"      # the nodes are virtual machines
 TAKEN = "grep -c . /sys/fs/cgroup/holdfast.slice/msgbox/cgroup.procs"
+DEFRAGMENT = """
+import fcntl, os, struct
+EXT4_IOC_MOVE_EXT = 0xc028660f
+donor = os.open("/srv/msgbox", os.O_WRONLY | os.O_TMPFILE)
+os.posix_fallocate(donor, 0, 4096)
+fcntl.ioctl(os.open("/srv/msgbox/.holdfast-heartbeat", os.O_RDWR), EXT4_IOC_MOVE_EXT,
+            struct.pack("IIQQQQ", 0, donor, 0, 0, 1, 0))
+"""
 
 
 def _number(world, node, command):
@@ -53,6 +61,17 @@ def test_early_takeover(world):
         expect(taken < changed, f"the disk was taken first: {taken}, membership {changed}")
     print(f"  reservation taken {changed - taken} ms before the membership changed; clients "
           f"waited {outage['ms']} ms", flush=True)
+
+
+def test_assumption_23_heartbeat_that_moved_is_followed(world):
+    """Its block is put elsewhere, as by defragmentation: the next in line finds it there."""
+    def watches():
+        return _number(world, "db3", "grep -c 'msgbox: watching the heartbeat' /var/log/holdfastd.log")
+    wait_watched(world)
+    before, generation = watches(), world.cluster.instance("msgbox")["generation"]
+    world.in_node("db1", ["/usr/bin/python3", "-c", DEFRAGMENT])
+    wait_until(lambda: watches() > before, SOON_S, "db3 sees it advance at its new place")
+    expect(world.cluster.instance("msgbox")["generation"] == generation, "and nothing was taken over")
 
 
 def test_early_frozen_owner_thaws(world):
