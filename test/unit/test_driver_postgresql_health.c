@@ -91,6 +91,59 @@ static void test_probe_of_a_server_for_administrators_only(void **state)
     server_must_stop(&request);
 }
 
+/* Version 15 is made to say that it has the setting of 16, in a database that only this test uses.
+ */
+static void assumption_17_reserved_connections_are_not_free(void **state)
+{
+    struct hf_driver_request request = server_request('b');
+    char text[128];
+    (void)state;
+    set_settings(&request, "max_connections = 9\nsuperuser_reserved_connections = 2\n"
+                           "max_wal_senders = 0");
+    (void)server_must_start(&request);
+    server_query(&request,
+                 "ALTER FUNCTION current_setting(text, bool) RENAME TO real_setting; CREATE "
+                 "FUNCTION pg_catalog.current_setting(text, bool) RETURNS text RETURN CASE $1 WHEN "
+                 "'reserved_connections' THEN '3' ELSE real_setting($1, $2) END",
+                 NULL, 0);
+    (void)snprintf(text, sizeof(text), "host=%s user=postgres dbname=postgres", request.address);
+    PGconn *held[] = {PQconnectdb(text), PQconnectdb(text), PQconnectdb(text)};
+    request.health_level = 4;
+    struct server_probe probe = server_probe(&request);
+    assert_contains(server_probe_expect(&probe, HF_DRV_EXHAUSTED).text, "of 9 connections");
+    PQfinish(held[0]);
+    (void)server_probe_expect(&probe, HF_DRV_OK);
+    PQfinish(held[1]);
+    PQfinish(held[2]);
+    server_probe_end(&probe);
+    server_must_stop(&request);
+}
+
+/* With what a server of version 16 answers. */
+static void assumption_17_reserved_connections_that_no_start_takes(void **state)
+{
+    static const char *const cases[][2] = {{"6", ""},
+                                           {"7", "superuser_reserved_connections plus "
+                                                 "reserved_connections must be less than "
+                                                 "max_connections\n"}};
+    struct hf_driver_request request = server_request('a');
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    char said[200];
+    (void)state;
+    hf_strbuf_init(&out);
+    (void)server_must_start(&request);
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        (void)snprintf(said, sizeof(said),
+                       "=superuser_reserved_connections 3\n=max_connections 10\n"
+                       "=reserved_connections %s\n",
+                       cases[c][0]);
+        hf_strbuf_clear(&out);
+        hf_postgresql_slips(&request, said, &out);
+        assert_string_equal(out.data, cases[c][1]);
+    }
+    assert_contains(hf_postgresql_next_values, "'reserved_connections'");
+}
+
 static void set_check(struct hf_driver_check *check, const char *query, const char *expect)
 {
     (void)snprintf(check->name, sizeof(check->name), "orders");
@@ -233,6 +286,8 @@ static int tests(void)
     const struct CMUnitTest all[] = {
         SERVER(test_probe_of_a_full_server),
         SERVER(test_probe_of_a_server_for_administrators_only),
+        SERVER(assumption_17_reserved_connections_are_not_free),
+        SERVER(assumption_17_reserved_connections_that_no_start_takes),
         SERVER(test_checks),
         cmocka_unit_test(test_pressure),
         cmocka_unit_test(test_work),

@@ -11,10 +11,12 @@
 #include "driver/engines/server/probe.h"
 #include "driver/process/process.h"
 
-/* Others are refused as soon as only the connections kept for administrators are left. */
+/* Others are refused as soon as only reserved connections are left: those for administrators, and
+ * from version 16 on those for the members of pg_use_reserved_connections. */
 static const char connections_question[] =
     "SELECT CASE WHEN pg_catalog.current_setting('max_connections')::int - pg_catalog.count(*) <= "
-    "pg_catalog.current_setting('superuser_reserved_connections')::int THEN "
+    "pg_catalog.current_setting('superuser_reserved_connections')::int + "
+    "coalesce(pg_catalog.current_setting('reserved_connections', true)::int, 0) THEN "
     "pg_catalog.count(*)::text || ' of ' || pg_catalog.current_setting('max_connections') ELSE '' "
     "END FROM pg_catalog.pg_stat_get_activity(NULL) WHERE backend_type = 'client backend'";
 

@@ -25,7 +25,7 @@ const char hf_postgresql_next_values[] =
     "IN ('shared_preload_libraries', 'dynamic_library_path', 'ssl', 'ssl_cert_file', "
     "'ssl_key_file', 'ssl_ca_file', 'hba_file', 'wal_level', 'max_wal_senders', 'archive_mode', "
     "'max_connections', 'superuser_reserved_connections', 'shared_buffers', 'block_size', "
-    "'huge_pages') UNION "
+    "'huge_pages', 'reserved_connections') UNION "
     "ALL SELECT pg_catalog.concat('=', slot_type, '_slot ', slot_name) FROM "
     "pg_catalog.pg_replication_slots WHERE NOT temporary";
 
@@ -147,8 +147,10 @@ static void contradictions(struct next *next)
         (minimal && value(next, "physical_slot")[0]))
         hf_strbuf_addf(out, "wal_level is too low for the replication slot %s\n", next->value);
     long reserved = number(next, "superuser_reserved_connections");
-    if ((double)reserved >= strtod(value(next, "max_connections"), NULL))
-        hf_strbuf_add(out, "superuser_reserved_connections must be less than max_connections\n");
+    long more = number(next, "reserved_connections"); /* from version 16 on */
+    if ((double)reserved + (double)more >= strtod(value(next, "max_connections"), NULL))
+        hf_strbuf_addf(out, "superuser_reserved_connections%s must be less than max_connections\n",
+                       more ? " plus reserved_connections" : "");
 }
 
 static void memory(struct next *next)
