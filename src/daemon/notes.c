@@ -42,11 +42,18 @@ struct failure {
     char text[HF_DRIVER_TEXT_MAX];
 };
 
+/* What the probe says of an engine that has not failed, and is not well. */
+struct condition {
+    bool recovers;                 /* from a crash; else it serves, and may fail soon */
+    char text[HF_DRIVER_TEXT_MAX]; /* "" = it is well */
+};
+
 /* What is noted of an instance; it is another one's when the name is. */
 struct noted {
     char name[HF_NAME_MAX];
     struct hf_driver_room rooms[HF_DRIVER_DISKS_MAX]; /* as they were told */
     struct failure failure;
+    struct condition condition;
     uint64_t recovery_ms; /* expected, as it was told; 0 = not known */
 };
 
@@ -281,6 +288,20 @@ static json_t *notes_json(struct hf_notes *notes, int brief)
         hf_control_text(notes->outlets), "engines", hf_looks_json(notes->looks, brief));
 }
 
+static json_t *conditions_json(struct hf_notes *notes, int brief)
+{
+    const struct hf_state *state = hf_core_state(notes->daemon->core);
+    json_t *all = json_object();
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        const struct condition *one = &noted_of(notes, i)->condition;
+        if (one->text[0] && brief < 2)
+            (void)json_object_set_new(all, state->spec.instances[i].name,
+                                      json_pack("{s:b, s:o}", "recovers", one->recovers, "text",
+                                                hf_control_text(one->text)));
+    }
+    return all;
+}
+
 static void tell(struct hf_notes *notes)
 {
     static char data[HF_SAID_MAX];
@@ -289,6 +310,7 @@ static void tell(struct hf_notes *notes)
         json_t *json = notes_json(notes, brief);
         (void)json_object_set_new(json, "addresses", hf_addresses_json(notes->daemon->addresses));
         (void)json_object_set_new(json, "patience_ms", json_integer(notes->pause_ms));
+        (void)json_object_set_new(json, "conditions", conditions_json(notes, brief));
         (void)json_object_set(json, "unseen", notes->unseen);
         length = json ? hf_said_write(magic, json, data) : 0;
         json_decref(json);
@@ -316,6 +338,25 @@ bool hf_notes_stops(const struct hf_notes *notes, unsigned node)
 
 /* ---- What drivers say ---- */
 
+/* Silence changes nothing; an answer, a start or a stop ends it. */
+static void note_condition(struct hf_notes *notes, struct condition *told,
+                           const struct hf_driver_reply *reply)
+{
+    struct condition now = {0};
+    if (reply->op == HF_OP_ENGINE_PROBE) {
+        now.recovers = reply->probe.recovers;
+        if (now.recovers || reply->status == HF_DRV_AILING)
+            (void)snprintf(now.text, sizeof(now.text), "%s", reply->text);
+        else if (reply->status == HF_DRV_NO_ANSWER || reply->status == HF_DRV_SLOW)
+            return;
+    } else if (reply->op != HF_OP_ENGINE_START && reply->op != HF_OP_ENGINE_STOP) {
+        return;
+    }
+    if (strcmp(now.text, told->text) != 0)
+        is_news(notes, 1);
+    *told = now;
+}
+
 void hf_notes_replied(struct hf_notes *notes, uint16_t instance,
                       const struct hf_driver_reply *reply)
 {
@@ -327,6 +368,7 @@ void hf_notes_replied(struct hf_notes *notes, uint16_t instance,
             note_room(notes, &noted->rooms[d], &reply->room[d]);
     if (reply->op == HF_OP_ENGINE_PROBE && reply->more)
         hf_examined_probed(notes->examined, instance, reply->probe.doubts);
+    note_condition(notes, &noted->condition, reply);
     if (!is_step(reply->op) || reply->status == HF_DRV_NEWER) /* that one is tried again at once */
         return;
     if (reply->status == HF_DRV_OK) {

@@ -1,8 +1,8 @@
 /*
  * notes.h - what each node tells the others of itself, only to be shown by `status` and `why`:
  * since when its computer runs, how much room its file systems have, what failed there last, who
- * has disks of instances in hand, which engines would not start again, what a failover of
- * databases would lose or miss, and which addresses it could not put back.
+ * has disks of instances in hand, which engines recover, ail, or would not start again, what a
+ * failover of databases would lose or miss, and which addresses it could not put back.
  */
 #ifndef HF_DAEMON_NOTES_H
 #define HF_DAEMON_NOTES_H

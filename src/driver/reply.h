@@ -50,6 +50,8 @@ enum hf_driver_status {
     HF_DRV_READ_ONLY,    /* a file system takes no writes */
     HF_DRV_EXHAUSTED,    /* it answers, and has no connection or memory to spare */
     HF_DRV_CHECK_FAILED, /* it answers, and a check of the administrator says no */
+    HF_DRV_RECOVERS,     /* it admits nobody, and its recovery from a crash advances */
+    HF_DRV_AILING,       /* it serves, and says that it may fail soon */
     HF_DRV_OFF_ALREADY,  /* power off: it was, before anybody asked for it */
     HF_DRV_STILL_ON,     /* power off: the switch took the command, and says that it is on */
     HF_DRV_FAILED,       /* anything else: error and text say what */
@@ -124,6 +126,7 @@ struct hf_driver_reply {
         } recheck;
         struct {
             uint32_t doubts; /* a print of settings that are worth a recheck; 0 = none is */
+            bool recovers;   /* the text is about a recovery, whether it advances or not */
         } probe;
         struct {
             uint32_t silent_ms; /* HF_DRV_NO_ANSWER: dead for so long. HF_DRV_SLOW: none is written

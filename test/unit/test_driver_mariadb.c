@@ -311,6 +311,36 @@ static void test_probe(void **state)
     mariadb_must_stop(&request);
 }
 
+static int stop_and_hang_up(void *user, const struct hf_driver_reply *reply)
+{
+    *(pid_t *)user = reply->pid;
+    assert_true(reply->more);
+    assert_int_equal(kill(reply->pid, SIGSTOP), 0);
+    return -EPIPE;
+}
+
+/* The daemon that started it has ended; the next one takes it for online. */
+static void assumption_16_mariadb_adopted_in_its_recovery(void **state)
+{
+    struct hf_driver_request request = mariadb_request();
+    pid_t pid = 0;
+    (void)state;
+    (void)mariadb_must_start(&request);
+    mariadb_query(&request,
+                  "CREATE OR REPLACE TABLE mysql.crash ENGINE=InnoDB SELECT seq FROM "
+                  "mysql.seq_1_to_200000",
+                  NULL, 0, NULL);
+    (void)mariadb_stop(&request, HF_STOP_KILL);
+    hf_mariadb_start(&request, stop_and_hang_up, &pid);
+    struct server_probe probe = begin_probe(&request);
+    server_recover_slowly(&probe, pid, 3);
+    assert_string_equal(server_probe_expect(&probe, HF_DRV_NO_ANSWER).text,
+                        "its recovery from a crash stands still");
+    assert_int_equal(kill(pid, SIGCONT), 0);
+    (void)server_probe_expect(&probe, HF_DRV_OK);
+    server_probe_end(&probe);
+}
+
 /* The log is looked at after an answer: the reply after that has it. */
 static void test_probe_tells_the_log(void **state)
 {
@@ -394,6 +424,7 @@ static int all(void)
         cmocka_unit_test_teardown(test_hanging_server_is_killed, mariadb_end),
         cmocka_unit_test_teardown(test_degraded, mariadb_end),
         cmocka_unit_test_teardown(test_probe, mariadb_end),
+        cmocka_unit_test_teardown(assumption_16_mariadb_adopted_in_its_recovery, mariadb_end),
         cmocka_unit_test_teardown(test_probe_tells_the_log, mariadb_end),
         cmocka_unit_test_teardown(test_exhausted, mariadb_end),
         cmocka_unit_test_teardown(test_checks, mariadb_end),

@@ -3,6 +3,7 @@
  * stands still, and a file system that takes nothing any more. With real servers.
  */
 #include <setjmp.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -13,7 +14,11 @@
 
 #include <cmocka.h>
 
-#include "driver/engines/server/server.h"
+#include <libpq-fe.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "driver/engines/server/recovery.h"
 #include "test_driver_postgresql_server.h"
 
 static int end_server(void **state)
@@ -59,6 +64,85 @@ static void test_recovery_that_advances(void **state)
     assert_true(start.last.took_ms > 2000);
     request.deadline_ms = 30000;
     server_must_stop(&request);
+}
+
+/* ---- In place: the postmaster lives on ---- */
+
+static pid_t wait_process(const struct hf_driver_request *request, const char *word)
+{
+    pid_t pids[64];
+    char path[64], title[128];
+    for (uint64_t until_ms = hf_monotonic_ms() + 30000; hf_monotonic_ms() < until_ms;) {
+        for (int i = hf_server_processes(request->instance, pids, 64); i-- > 0;) {
+            (void)snprintf(path, sizeof(path), "/proc/%d/cmdline", pids[i]);
+            if (hf_file_text(path, title, sizeof(title)) > 0 && strstr(title, word))
+                return pids[i];
+        }
+        (void)usleep(1000);
+    }
+    fail_msg("no process is called %s", word);
+    return 0;
+}
+
+/* Clients that are turned away make the server work, and write its log. */
+static void expect_standstill(const struct hf_driver_request *request,
+                              const struct server_probe *probe)
+{
+    char text[128];
+    (void)snprintf(text, sizeof(text), "host=%s user=postgres dbname=postgres", request->address);
+    for (unsigned turns = 0, in_a_row = 0; in_a_row < 5; turns++) {
+        assert_true(turns < 200);
+        for (unsigned client = 0; client < 5; client++)
+            assert_int_equal(PQping(text), PQPING_REJECT);
+        struct hf_driver_reply reply = server_probe_next(probe);
+        if (reply.status == HF_DRV_SLOW) /* a busy machine */
+            continue;
+        bool still = reply.status == HF_DRV_NO_ANSWER &&
+                     strstr(reply.text, "its recovery from a crash stands still: startup");
+        in_a_row = still ? in_a_row + 1 : 0;
+    }
+}
+
+static void assumption_16_recovery_in_place(void **state)
+{
+    struct hf_driver_request request = server_request('a');
+    char rows[16];
+    (void)state;
+    set_settings(&request, "cluster_name = 'startup one'");
+    (void)server_must_start(&request);
+    server_query(&request, "CREATE TABLE crash AS SELECT generate_series(1, 1000000)", NULL, 0);
+    assert_int_equal(kill(wait_process(&request, ": walwriter"), SIGKILL), 0);
+    pid_t startup = wait_process(&request, "one: startup");
+    assert_int_equal(kill(startup, SIGSTOP), 0);
+    struct server_probe probe = server_probe(&request);
+    server_recover_slowly(&probe, startup, 5);
+    expect_standstill(&request, &probe);
+    server_recover_slowly(&probe, startup, 2);
+    assert_int_equal(kill(startup, SIGCONT), 0);
+    assert_false(server_probe_expect(&probe, HF_DRV_OK).probe.recovers);
+    server_probe_end(&probe);
+    server_query(&request, "SELECT count(*) FROM crash", rows, sizeof(rows));
+    assert_string_equal(rows, "1000000");
+    server_must_stop(&request);
+}
+
+/* As on a full disk, where the checkpoint at its end crashes again. */
+static void assumption_16_recovery_that_begins_again_and_again(void **state)
+{
+    const struct hf_driver_request request = server_request('a');
+    struct hf_server_recovery recovery = {0};
+    char text[HF_DRIVER_TEXT_MAX];
+    (void)state;
+    for (unsigned n = 1; n <= HF_RECOVERY_BEGINNINGS + 1; n++) {
+        struct hf_recoverers who = {.replays = n % 2 ? getpid() : getppid()};
+        for (char step = 'a'; step <= 'c'; step++) {
+            who.says[0] = step;
+            assert_int_equal(
+                hf_server_recovery_look(&recovery, &request.engine, &who, text, sizeof(text)),
+                n <= HF_RECOVERY_BEGINNINGS ? HF_DRV_RECOVERS : HF_DRV_NO_ANSWER);
+        }
+    }
+    assert_string_equal(text, "its recovery from a crash begins again and again: c");
 }
 
 static void test_progress(void **state)
@@ -110,6 +194,8 @@ static int tests(void)
         cmocka_unit_test(test_progress),
         SERVER(test_recovery_that_stands_still),
         SERVER(test_recovery_that_advances),
+        SERVER(assumption_16_recovery_in_place),
+        cmocka_unit_test(assumption_16_recovery_that_begins_again_and_again),
         SERVER(test_read_only_file_system),
     };
     return cmocka_run_group_tests_name("driver_postgresql_recovery", all, NULL, NULL);

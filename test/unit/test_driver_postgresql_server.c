@@ -336,3 +336,22 @@ struct hf_driver_reply server_probe_expect(const struct server_probe *probe, uin
     } while (reply.status != status);
     return reply;
 }
+
+struct hf_driver_reply server_probe_next(const struct server_probe *probe)
+{
+    struct hf_driver_reply reply;
+    assert_int_equal(poll(&(struct pollfd){.fd = probe->fd, .events = POLLIN}, 1, DEADLINE_MS), 1);
+    assert_int_equal(read(probe->fd, &reply, sizeof(reply)), sizeof(reply));
+    return reply;
+}
+
+void server_recover_slowly(const struct server_probe *probe, pid_t pid, unsigned times)
+{
+    for (uint64_t until_ms = hf_monotonic_ms() + DEADLINE_MS; times > 0;) {
+        assert_true(hf_monotonic_ms() < until_ms);
+        assert_int_equal(kill(pid, SIGCONT), 0);
+        (void)usleep(3000);
+        assert_int_equal(kill(pid, SIGSTOP), 0);
+        times -= server_probe_next(probe).status == HF_DRV_RECOVERS;
+    }
+}

@@ -62,6 +62,13 @@ void server_probe_end(struct server_probe *probe);
 /* The next reply with that status, skipping others; fails the test when none comes in time. */
 struct hf_driver_reply server_probe_expect(const struct server_probe *probe, uint32_t status);
 
+/* The very next one. */
+struct hf_driver_reply server_probe_next(const struct server_probe *probe);
+
+/* Lets a stopped process run in short spells until the probe has said so often that its recovery
+ * advances. It is left stopped. */
+void server_recover_slowly(const struct server_probe *probe, pid_t pid, unsigned times);
+
 /* Runs a program; fails the test when it fails. */
 void run(const char *const argv[]);
 

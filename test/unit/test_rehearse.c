@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "daemon/examined.h"
+#include "daemon/status/status.h"
 #include "test_rehearse_world.h"
 
 #define SLIP "unrecognized \"shared_bufers\" in file \"/srv/msgbox/postgresql.conf\" line 816"
@@ -385,6 +386,49 @@ static void a_failure_goes_with_its_configuration(void **state)
     assert_int_equal(failures_told(), 0);
 }
 
+/* The warning of status about msgbox after this reply: its code, "" = none. why says the same. */
+static void expect_condition(enum hf_driver_op op, enum hf_driver_status status, const char *text,
+                             const char *code)
+{
+    struct hf_driver_reply reply = {.op = op, .status = status};
+    struct hf_status_input input = world_input(world.state);
+    const json_t *found = NULL, *one;
+    size_t at;
+    reply.probe.recovers = strstr(text, "recovery");
+    (void)snprintf(reply.text, sizeof(reply.text), "%s", text);
+    hf_notes_replied(world.daemon.notes, MSGBOX, &reply);
+    seconds(3);
+    input.notes = hf_notes_told(world.daemon.notes);
+    json_t *warnings = hf_status_warnings_json(&input), *why = hf_why_json(&input, MSGBOX);
+    json_array_foreach(warnings, at, one)
+    {
+        found = strncmp(str(one, "code"), "engine-", 7) == 0 ? one : found;
+    }
+    assert_string_equal(found ? str(found, "code") : "", code);
+    assert_int_equal(json_object_get(why, "condition") != NULL, found != NULL);
+    if (found) {
+        assert_non_null(strstr(str(found, "text"), text));
+        assert_string_equal(str(why, "condition"), str(found, "text"));
+        assert_string_equal(str(why, "hint"), str(found, "hint"));
+    }
+    json_decref(warnings);
+    json_decref(why);
+}
+
+static void an_engine_that_is_not_well_is_told_of(void **state)
+{
+    const enum hf_driver_op probe = HF_OP_ENGINE_PROBE;
+    (void)state;
+    expect_condition(probe, HF_DRV_NO_ANSWER, "refused", "");
+    expect_condition(probe, HF_DRV_RECOVERS, "its recovery advances", "engine-recovers");
+    expect_condition(probe, HF_DRV_SLOW, "", "engine-recovers");
+    expect_condition(HF_OP_DISK_CHECK, HF_DRV_OK, "", "engine-recovers");
+    expect_condition(probe, HF_DRV_NO_ANSWER, "its recovery stands still", "engine-recovers");
+    expect_condition(HF_OP_ENGINE_STOP, HF_DRV_OK, "killed", "");
+    expect_condition(probe, HF_DRV_AILING, "one fan is left", "engine-ailing");
+    expect_condition(probe, HF_DRV_OK, "", "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -402,6 +446,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(no_data_is_left_behind, begin, end),
         cmocka_unit_test_setup_teardown(what_was_just_put_elsewhere, begin, end),
         cmocka_unit_test_setup_teardown(a_daemon_that_has_just_started_is_asked, begin, end),
+        cmocka_unit_test_setup_teardown(an_engine_that_is_not_well_is_told_of, begin, end),
         cmocka_unit_test_setup_teardown(new_doubts_of_the_probe_are_looked_into, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -20,6 +20,10 @@ static void show_sentence(const json_t *data, const struct hf_terminal *terminal
                    since_ms ? " since " : "", since_ms ? clock.text : "",
                    because[0] ? " because " : "", because);
     hf_terminal_wrap(terminal, out, 0, 2, text);
+    if (hf_json_str(data, "condition")[0]) {
+        hf_strbuf_add(out, "  now: ");
+        hf_terminal_wrap(terminal, out, 7, 4, hf_json_str(data, "condition"));
+    }
     if (hf_json_str(data, "detail")[0]) {
         hf_strbuf_add(out, "  it said: ");
         hf_terminal_wrap(terminal, out, 11, 4, hf_json_str(data, "detail"));

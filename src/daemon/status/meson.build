@@ -1,5 +1,6 @@
 status_sources = files(
   'addresses.c',
+  'condition.c',
   'examined.c',
   'engines.c',
   'fence.c',

@@ -398,6 +398,7 @@ static void warn_failure(const struct hf_status_input *input, json_t *list, uint
 
 void hf_warn_instance_notes(const struct hf_status_input *input, json_t *list, uint16_t instance)
 {
+    hf_warn_condition(input, list, instance);
     warn_rooms(input, list, instance);
     hf_warn_in_use(input, list, instance);
     hf_warn_examined(input, list, instance);

@@ -155,6 +155,9 @@ json_t *hf_status_rejections_json(const struct hf_status_input *input, uint16_t 
  */
 void hf_status_add_said(const struct hf_status_input *input, uint16_t instance, json_t *json);
 
+/* Of what is online and not well: adds "condition", what is the matter, and "hint". */
+void hf_status_add_condition(const struct hf_status_input *input, uint16_t instance, json_t *json);
+
 /* The same of the newest failure since then, to the answer of a command that failed. */
 void hf_status_add_newest(const struct hf_status_input *input, uint16_t instance, uint64_t since_ms,
                           json_t *error);

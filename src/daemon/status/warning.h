@@ -27,6 +27,9 @@ void hf_warning_failure(const struct hf_status_input *input, uint16_t instance, 
 /* lacks.c */
 void hf_warn_lacks(const struct hf_status_input *input, json_t *list, uint8_t node);
 
+/* condition.c */
+void hf_warn_condition(const struct hf_status_input *input, json_t *list, uint16_t instance);
+
 /* engines.c */
 void hf_warn_engine(const struct hf_status_input *input, json_t *list, uint16_t instance);
 

@@ -51,6 +51,44 @@ def test_hung_postmaster(world):
         _wait_new_engine(world, before)
 
 
+def _recovers(world):
+    """What another node's status says of it."""
+    warnings = world.cluster.ask("db3", "status")["warnings"]
+    return " ".join(w["text"] for w in warnings if w["code"] == "engine-recovers")
+
+
+def _crash_and_hold(world):
+    """A process of the server is killed; the one that then recovers is stopped, and returned."""
+    world.sql("msgbox", "CHECKPOINT")
+    world.sql("msgbox", "CREATE TABLE crash AS SELECT generate_series(1, 1000000)")
+    children = f"-P {world.cluster.postmaster('msgbox')}"
+    done = world.in_node("db1", f"pkill -KILL {children} -f ': walwriter'; "
+                                f"until pkill -STOP {children} -f ': startup'; do :; done; "
+                                f"pgrep {children} -f ': startup'", timeout=SOON_S)
+    return int(done.out)
+
+
+def test_assumption_16_recovery_in_place(world):
+    """After a crash of one of its processes: left alone while it advances, ended when it stands still."""
+    _apply(world, 3)
+    before, seen = world.cluster.postmaster("msgbox"), _last(world, "msgbox", "engine-silent")
+    startup = _crash_and_hold(world)
+    try:
+        world.in_node("db1", f"for spell in $(seq {4 * 3 * TIMEOUT_S}); do kill -CONT {startup}; sleep 0.004; "
+                             f"kill -STOP {startup}; sleep 0.25; done", check=False, timeout=SOON_S)
+        told, why = _recovers(world), world.cluster.why("msgbox")
+        expect(_last(world, "msgbox", "engine-silent") == seen and world.cluster.postmaster("msgbox") == before,
+               "three timeouts later it is still left alone")
+        expect("msgbox admits no client on db1: its recovery from a crash" in told, f"status tells: {told}")
+        expect("admits no client" in why["condition"], f"and why: {why}")
+        _wait_history(world, "msgbox", "engine-silent", seen)
+    finally:
+        world.in_node("db1", ["kill", "-CONT", str(startup)], check=False)
+        _wait_new_engine(world, before)
+        world.sql("msgbox", "DROP TABLE crash")
+    wait_until(lambda: not _recovers(world), SOON_S, "the warning goes")
+
+
 def test_busy_engine_is_left_alone(world):
     """As much load as the node takes, for many times the timeout: slow is not dead."""
     _apply(world, 4)

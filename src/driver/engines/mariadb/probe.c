@@ -5,6 +5,10 @@
 #include "driver/engines/server/probe.h"
 #include "driver/engines/mariadb/mariadb.h"
 
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
 static const char log_question[] = "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS "
                                    "WHERE VARIABLE_NAME='INNODB_CHECKPOINT_AGE'";
 
@@ -73,6 +77,26 @@ static pid_t main_process(const struct hf_driver_request *request)
     return hf_server_main_process(request->instance, 0);
 }
 
+static bool has_made(const char *instance, const char *name)
+{
+    char folder[HF_DRIVER_PATH_MAX], path[PATH_MAX];
+    (void)hf_server_directory(instance, folder, sizeof(folder));
+    (void)snprintf(path, sizeof(path), "%s/%s", folder, name);
+    return access(path, F_OK) == 0;
+}
+
+/* A crash ends all of it, so only a start recovers: one whose daemon ended meanwhile. Its socket
+ * and its pid file come after that. */
+static void recoverers(const void *of, const struct hf_driver_request *request,
+                       struct hf_recoverers *ret)
+{
+    const char *instance = request->instance;
+    (void)of;
+    if (!hf_mariadb_has_served(instance) && !has_made(instance, HF_MARIADB_SOCKET) &&
+        !has_made(instance, HF_MARIADB_PIDFILE))
+        ret->replays = main_process(request);
+}
+
 void hf_mariadb_probe(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
     static const struct hf_probe_kind kind = {.state = state,
@@ -82,6 +106,7 @@ void hf_mariadb_probe(const struct hf_driver_request *request, hf_driver_reply_f
                                               .close = close_one,
                                               .restrain = restrain,
                                               .judge = judge,
+                                              .recoverers = recoverers,
                                               .main_process = main_process,
                                               .connections_question = connections_question,
                                               .log_question = log_question,

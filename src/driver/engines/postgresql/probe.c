@@ -86,6 +86,41 @@ static enum hf_driver_status judge(const void *of)
                                                                              : HF_DRV_OK;
 }
 
+/* What follows "postgres: " and the cluster_name, if that begins with this word; else NULL. */
+static const char *role_in(const char *title, const char *word)
+{
+    const char *role = strrchr(title, ':');
+    size_t length = strlen(word);
+    if (!role || role[1] != ' ' || strncmp(role + 2, word, length) != 0)
+        return NULL;
+    return role[2 + length] == ' ' || role[2 + length] == '\0' ? role + 2 : NULL;
+}
+
+/* 57P03 is also said during a shutdown, but then there is no startup process. That one waits at its
+ * end while the checkpointer writes. */
+static void recoverers(const void *of, const struct hf_driver_request *request,
+                       struct hf_recoverers *ret)
+{
+    pid_t pids[HF_SERVER_WORK_MAX];
+    char title[256];
+    if (strcmp(((const struct hf_connection *)of)->sqlstate, "57P03") != 0)
+        return;
+    int count = hf_server_processes(request->instance, pids, HF_SERVER_WORK_MAX);
+    for (int i = 0; i < count; i++) {
+        hf_server_title(pids[i], title, sizeof(title));
+        const char *role = role_in(title, "startup");
+        if (role_in(title, "checkpointer"))
+            ret->writes = pids[i];
+        if (!role)
+            continue;
+        size_t length = strlen(role);
+        while (role[length - 1] == ' ')
+            length--;
+        ret->replays = pids[i];
+        (void)snprintf(ret->says, sizeof(ret->says), "%.*s", (int)length, role);
+    }
+}
+
 static pid_t main_process(const struct hf_driver_request *request)
 {
     return hf_postgresql_find_pid(&request->engine, request->instance);
@@ -108,6 +143,7 @@ void hf_postgresql_probe(const struct hf_driver_request *request, hf_driver_repl
                                               .close = close_one,
                                               .restrain = restrain,
                                               .judge = judge,
+                                              .recoverers = recoverers,
                                               .main_process = main_process,
                                               .connections_question = connections_question,
                                               .log_question = log_question,

@@ -6,6 +6,7 @@ driver_sources += files(
   'port.c',
   'probe.c',
   'progress.c',
+  'recovery.c',
   'server.c',
   'settings.c',
   'slips.c',

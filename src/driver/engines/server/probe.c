@@ -30,6 +30,7 @@ struct probe {
     uint64_t doubts_due_ms;
     uint32_t doubts;
     struct hf_server_work work; /* while it gives no answer: at the last look; at_ms 0 = none */
+    struct hf_server_recovery recovery;
 };
 
 static enum hf_answer ask_until(struct probe *probe, uint64_t until_ms)
@@ -139,6 +140,17 @@ static bool at_work(struct probe *probe)
     return works && !hf_server_is_stopped(probe->kind->main_process(probe->request));
 }
 
+/* It turned the question away, or was not there for it. */
+static void look_for_recovery(struct probe *probe, struct hf_driver_reply *reply)
+{
+    struct hf_recoverers who = {0};
+    probe->kind->recoverers(probe->main.of, probe->request, &who);
+    reply->probe.recovers = who.replays > 0;
+    if (reply->probe.recovers)
+        reply->status = hf_server_recovery_look(&probe->recovery, &probe->request->engine, &who,
+                                                reply->text, sizeof(reply->text));
+}
+
 static void fill(struct probe *probe, enum hf_answer answer, struct hf_driver_reply *reply)
 {
     const struct hf_probe_kind *kind = probe->kind;
@@ -167,6 +179,10 @@ static void fill(struct probe *probe, enum hf_answer answer, struct hf_driver_re
         (void)snprintf(reply->text, sizeof(reply->text), "%s", probe->main.text);
         break;
     }
+    if (reply->status == HF_DRV_NO_ANSWER)
+        look_for_recovery(probe, reply);
+    else
+        memset(&probe->recovery, 0, sizeof(probe->recovery));
     probe->asked_ms = 0;
     probe->work.at_ms = 0;
 }

@@ -9,19 +9,20 @@
  * of memory; at level 5 the checks of the file are asked, each in a connection of its own that can
  * change nothing. Failure modes: HF_DRV_NO_ANSWER: nothing came within the interval (it keeps
  * waiting for the same answer, and says so each interval); the connection was refused or lost; the
- * server starts up or shuts down. HF_DRV_SLOW: nothing came from a server whose processes read,
- * wrote, or waited for a processor meanwhile, and which is not stopped. HF_DRV_EXHAUSTED: it has no
- * connection or no memory left. HF_DRV_CHECK_FAILED. Any other error that the server itself answers
- * (access refused) shows that it lives: HF_DRV_OK with the text. Beside that, and only after an
- * answer, it asks now and then how much log a recovery would have to replay, and
- * whether commits are still synced. That is for people,
- * and no answer to it is no sign of ill health: it is asked again after a longer while. It never
- * gives up; it ends when nobody takes its replies.
+ * server shuts down, or its recovery gets nowhere. HF_DRV_RECOVERS: one that advances (recovery.h).
+ * HF_DRV_SLOW: nothing came from a server whose processes read, wrote, or waited for a processor
+ * meanwhile, and which is not stopped. HF_DRV_EXHAUSTED: it has no connection or no memory left.
+ * HF_DRV_CHECK_FAILED. Any other error that the server itself answers (access refused) shows that
+ * it lives: HF_DRV_OK with the text. Beside that, and only after an answer, it asks now and then
+ * how much log a recovery would have to replay, and whether commits are still synced. That is for
+ * people, and no answer to it is no sign of ill health: it is asked again after a longer while. It
+ * never gives up; it ends when nobody takes its replies.
  */
 #ifndef HF_DRIVER_SERVER_PROBE_H
 #define HF_DRIVER_SERVER_PROBE_H
 
 #include "driver/engines/server/answer.h"
+#include "driver/engines/server/recovery.h"
 #include "driver/engines/server/server.h"
 
 enum hf_probe_state { HF_PROBE_CLOSED, HF_PROBE_OPENING, HF_PROBE_IDLE, HF_PROBE_ASKING };
@@ -46,6 +47,10 @@ struct hf_probe_kind {
 
     /* What the last error says of the server: HF_DRV_NO_ANSWER, HF_DRV_OK or HF_DRV_EXHAUSTED. */
     enum hf_driver_status (*judge)(const void *of);
+
+    /* After an error that is no answer: who recovers, if that is why. ret is all zero. */
+    void (*recoverers)(const void *of, const struct hf_driver_request *request,
+                       struct hf_recoverers *ret);
 
     pid_t (*main_process)(const struct hf_driver_request *request);
     const char *connections_question; /* answer: "" or, when only the reserved are left, "N of M" */

@@ -70,7 +70,7 @@ static uint64_t io_bytes_of(pid_t pid)
     return number_after(text, "\nread_bytes: ") + number_after(text, "\nwrite_bytes: ");
 }
 
-static uint64_t disk_bytes_of(const struct hf_driver_engine *engine)
+uint64_t hf_server_disk_bytes(const struct hf_driver_engine *engine)
 {
     struct stat found;
     char path[64];
@@ -84,6 +84,12 @@ static uint64_t disk_bytes_of(const struct hf_driver_engine *engine)
     return (field_of(text, 3) + field_of(text, 7)) * 512u;
 }
 
+void hf_server_title(pid_t pid, char *ret, size_t size)
+{
+    if (read_of(pid, "cmdline", ret, size) <= 0)
+        ret[0] = '\0';
+}
+
 void hf_server_progress_look(const struct hf_driver_request *request,
                              struct hf_server_progress *ret)
 {
@@ -94,11 +100,11 @@ void hf_server_progress_look(const struct hf_driver_request *request,
     for (int i = 0; i < count; i++) {
         ret->cpu_ms += cpu_ms_of(pids[i]);
         ret->io_bytes += io_bytes_of(pids[i]);
-        (void)read_of(pids[i], "cmdline", title, sizeof(title));
+        hf_server_title(pids[i], title, sizeof(title));
         if (strncmp(title, "postgres:", 9) == 0 && strstr(title, "startup"))
             memcpy(ret->title, title, sizeof(title));
     }
-    ret->disk_bytes = disk_bytes_of(&request->engine);
+    ret->disk_bytes = hf_server_disk_bytes(&request->engine);
 }
 
 static char state_of(pid_t pid)
@@ -124,10 +130,18 @@ static void look_at_threads(struct hf_process_work *process)
             continue;
         process->ran_us += field_of(text, 1) / 1000u;
         process->waited_us += field_of(text, 2) / 1000u;
-        process->ready = process->ready || state_of(task) == 'R';
+        char state = state_of(task);
+        process->ready |= state == 'R';
+        process->in_kernel |= state == 'D';
     }
     if (tasks)
         (void)closedir(tasks);
+}
+
+void hf_server_process_look(pid_t pid, struct hf_process_work *ret)
+{
+    *ret = (struct hf_process_work){.pid = pid, .io_bytes = io_bytes_of(pid)};
+    look_at_threads(ret);
 }
 
 void hf_server_work_look(const char *instance, struct hf_server_work *ret)
@@ -136,10 +150,8 @@ void hf_server_work_look(const char *instance, struct hf_server_work *ret)
     int count = hf_server_processes(instance, pids, PROCESSES_MAX);
     ret->at_ms = hf_monotonic_ms();
     ret->count = count > 0 ? (unsigned)count : 0;
-    for (unsigned i = 0; i < ret->count; i++) {
-        ret->of[i] = (struct hf_process_work){.pid = pids[i], .io_bytes = io_bytes_of(pids[i])};
-        look_at_threads(&ret->of[i]);
-    }
+    for (unsigned i = 0; i < ret->count; i++)
+        hf_server_process_look(pids[i], &ret->of[i]);
 }
 
 /* A process that was not there yet has done nothing. */

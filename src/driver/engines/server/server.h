@@ -105,10 +105,18 @@ struct hf_server_work {
         uint64_t io_bytes;          /* read and written */
         uint64_t ran_us, waited_us; /* on a processor, and for one */
         bool ready;                 /* waits for one now, or runs */
+        bool in_kernel;             /* waits there, as for a disk */
     } of[HF_SERVER_WORK_MAX];
 };
 
 void hf_server_work_look(const char *instance, struct hf_server_work *ret);
+void hf_server_process_look(pid_t pid, struct hf_process_work *ret);
+
+/* What ps shows of a process; "" = it is gone. */
+void hf_server_title(pid_t pid, char *ret, size_t size);
+
+/* Read and written by anyone on the disk of the data directory; 0 = not known. */
+uint64_t hf_server_disk_bytes(const struct hf_driver_engine *engine);
 
 /* Whether one of them read or wrote between two looks, or they waited for a processor, together,
  * for half of the time. */
