@@ -26,18 +26,25 @@ static const char script[] =
     "#!/bin/sh\n"
     "state=$OCF_RESKEY_state; mode=$OCF_RESKEY_mode\n"
     "alive() { [ -s \"$state\" ] && kill -0 \"$(cat \"$state\")\" 2>/dev/null; }\n"
+    "echo $1 ${OCF_RESKEY_CRM_meta_interval:--1} $OCF_RESKEY_CRM_meta_timeout "
+    "${OCF_CHECK_LEVEL:--1} >>\"$state.calls\"\n"
     "case $1 in\n"
-    "meta-data) echo '<actions><action timeout=\"1\" name=\"start\"/>"
+    "meta-data) [ \"$mode\" = long ] && echo '<action name=\"start\" timeout=\"1h\"/>'\n"
+    "  echo '<actions><action timeout=\"1\" name=\"start\"/>"
     "<action name=\"monitor\" timeout=\"1s\"/></actions>'; exit 0;;\n"
     "start) [ \"$mode\" = hang ] && sleep 1000\n"
     "  [ \"$mode\" = broken ] && { echo 'ocf-exit-reason:no licence' >&2; exit 1; }\n"
     "  [ \"$mode\" = lacking ] && exit 5\n"
-    "  alive || { sleep 1000 & echo $! >\"$state\"; }; exit 0;;\n"
+    "  alive || { sleep 1000 & echo $! >\"$state\"; }\n"
+    "  [ -e \"$state.code\" ] && exit \"$(cat \"$state.code\")\"; exit 0;;\n"
     "stop) [ \"$mode\" = stubborn ] && exit 1\n"
+    "  [ \"$mode\" = last ] && sleep $((OCF_RESKEY_CRM_meta_timeout / 1000 - 1))\n"
     "  alive && kill \"$(cat \"$state\")\"; rm -f \"$state\"; exit 0;;\n"
     "monitor) [ -e \"$state.slow\" ] && sleep 1000\n"
     "  [ -e \"$state.ill\" ] && exit 1\n"
-    "  alive && exit 0; exit 7;;\n"
+    "  alive && [ -e \"$state.code\" ] && exit \"$(cat \"$state.code\")\"\n"
+    "  alive && exit 0\n"
+    "  [ \"$mode\" = strict ] && [ -s \"$state\" ] && exit 1; exit 7;;\n"
     "esac\n"
     "exit 3\n";
 
@@ -259,6 +266,124 @@ static void stop_that_fails(void **unused)
     assert_string_equal(run(HF_OP_ENGINE_STOP).text, "killed");
 }
 
+/* ---- What the standard and its agents expect ---- */
+
+struct call {
+    long interval_ms, timeout_ms, level; /* -1 = it was not told */
+};
+
+static struct call last_call(const char *action)
+{
+    char path[128], name[16];
+    struct call one, last = {.timeout_ms = -1};
+    (void)snprintf(path, sizeof(path), "%s.calls", state);
+    FILE *file = fopen(path, "r");
+    assert_non_null(file);
+    while (fscanf(file, "%15s %ld %ld %ld", name, &one.interval_ms, &one.timeout_ms, &one.level) ==
+           4)
+        last = strcmp(name, action) == 0 ? one : last;
+    (void)fclose(file);
+    assert_true(last.timeout_ms > 0);
+    return last;
+}
+
+static int end_server(void **unused)
+{
+    static const char *const ends[] = {"", ".calls", ".code"};
+    char path[128];
+    (void)unused;
+    for (size_t e = 0; e < sizeof(ends) / sizeof(ends[0]); e++) {
+        (void)snprintf(path, sizeof(path), "%s%s", state, ends[e]);
+        (void)unlink(path);
+    }
+    return hf_cgroup_kill(group, 5000);
+}
+
+static void assumption_18_monitor_is_no_probe(void **unused)
+{
+    (void)unused;
+    ask_for("good\nOCF_CHECK_LEVEL = 10", 20000);
+    assert_int_equal(run(HF_OP_ENGINE_START).status, HF_DRV_OK);
+    struct call probe = last_call("monitor");
+    (void)probe_until(HF_DRV_OK);
+    assert_int_equal(last_call("monitor").interval_ms, request.interval_ms);
+    assert_int_equal(last_call("monitor").level, 10);
+    assert_int_equal(probe.interval_ms, 0);
+    assert_int_equal(probe.level, -1);
+    assert_int_equal(last_call("start").interval_ms, 0);
+    assert_int_equal(run(HF_OP_ENGINE_STOP).status, HF_DRV_OK);
+    assert_false(run(HF_OP_INSPECT).inspect.engine_running);
+    assert_int_equal(last_call("monitor").interval_ms, 0);
+}
+
+static int kill_when_well(void *user, const struct hf_driver_reply *reply)
+{
+    *(struct hf_driver_reply *)user = *reply;
+    if (reply->status != HF_DRV_OK)
+        return -EPIPE;
+    pid_t pid = server();
+    assert_int_equal(kill(pid, SIGKILL), 0);
+    wait_gone(pid);
+    return 0;
+}
+
+/* A monitor that is no probe says "failed" of a server that crashed, not "not running". */
+static void assumption_18_crash_is_an_end_at_once(void **unused)
+{
+    struct hf_driver_reply reply;
+    (void)unused;
+    ask_for("strict", 20000);
+    assert_int_equal(run(HF_OP_ENGINE_START).status, HF_DRV_OK);
+    request.op = HF_OP_ENGINE_PROBE;
+    request.interval_ms = 60000;
+    hf_driver_run(&request, kill_when_well, &reply);
+    assert_int_equal(reply.status, HF_DRV_ENGINE_EXIT);
+    assert_string_equal(reply.text, "monitor: failed (1)");
+}
+
+/* As VirtualDomain does, it uses force shortly before the time that it was told. */
+static void assumption_19_stop_has_the_time_it_is_told(void **unused)
+{
+    (void)unused;
+    ask_for("last", 20000);
+    assert_int_equal(run(HF_OP_ENGINE_START).status, HF_DRV_OK);
+    request.deadline_ms = 5500;
+    assert_string_equal(run(HF_OP_ENGINE_STOP).text, "stopped");
+}
+
+static void assumption_19_each_action_is_told_its_own_time(void **unused)
+{
+    (void)unused;
+    ask_for("good", 20000);
+    assert_int_equal(run(HF_OP_ENGINE_START).status, HF_DRV_OK);
+    assert_in_range(last_call("start").timeout_ms, 1, hf_driver_eighths(&request, 0, 7));
+    assert_in_range(last_call("monitor").timeout_ms, 1, hf_driver_eighths(&request, 0, 6));
+    request.deadline_ms = 0; /* as of every stream */
+    request.interval_ms = 10000;
+    (void)probe_until(HF_DRV_OK);
+    assert_in_range(last_call("monitor").timeout_ms, 1, 1000); /* its metadata */
+    ask_for("long", 20000);
+    assert_int_equal(run(HF_OP_ENGINE_START).status, HF_DRV_OK);
+    assert_in_range(last_call("start").timeout_ms, 3000000, 3600000);
+}
+
+static void assumption_20_degraded_is_not_failed(void **unused)
+{
+    static const char *const codes[][2] = {{"190", "monitor: degraded (190)"},
+                                           {"191", "monitor: degraded (191)"}};
+    (void)unused;
+    ask_for("good", 20000);
+    for (size_t c = 0; c < sizeof(codes) / sizeof(codes[0]); c++) {
+        write_file("state.code", codes[c][0], 0644);
+        assert_int_equal(run(HF_OP_ENGINE_START).status, HF_DRV_OK);
+        assert_string_equal(probe_until(HF_DRV_AILING).text, codes[c][1]);
+    }
+    write_file("state.code", "8", 0644);
+    (void)probe_until(HF_DRV_OK);
+    write_file("state.code", "9", 0644);
+    (void)probe_until(HF_DRV_NO_ANSWER);
+}
+
 static void settings(void **unused)
 {
     struct hf_ocf_agent agent;
@@ -284,6 +409,11 @@ static void metadata(void **unused)
         {"<action name=\"start\" timeout=\"2min\"/>", 120000},
         {"<action name=\"start\" timeout=\"500ms\"/>", 500},
         {"<action name=\"start\" timeout=\"inf\"/>", 86400000},
+        {"<action name='start' timeout='1d'/>", 86400000},
+        {"<action name='start' timeout='1' role='a'/><action name='start' timeout='2'/>", 2000},
+        {"<action name='start' timeout='9' depth='20'/><action name='start' timeout='2' "
+         "depth='10'/><action name='start' timeout='1' depth='0'/>",
+         2000},
         {"<action name=\"start\"/>", 0},
         {"<action name=\"start\" timeout=\"nan\"/>", 0},
         {"<action name=\"start\" timeout=\"5", 0},
@@ -294,7 +424,7 @@ static void metadata(void **unused)
     };
     (void)unused;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
-        assert_int_equal(hf_ocf_metadata_timeout_ms(cases[i].text, "start"), cases[i].ms);
+        assert_int_equal(hf_ocf_metadata_timeout_ms(cases[i].text, "start", 10), cases[i].ms);
 }
 
 static void parameters(void **unused)
@@ -307,6 +437,8 @@ static void parameters(void **unused)
         {listed, "config = /a\nuser=me\ntrace_ra = 1\n", ""},
         {listed, "config = /a\nuse = me", "use is no parameter of its agent\n"},
         {listed, "", "its agent needs the parameter config\n"},
+        {listed, "config = /a\nOCF_CHECK_LEVEL = 10\n", ""},
+        {"<actions/>", "OCF_CHECK_LEVEL = deep", "OCF_CHECK_LEVEL must be a number: 0, 10 or 20\n"},
         {"<actions/>", "config = /a", ""}, /* it does not tell */
     };
     struct hf_strbuf HF_STRBUF_CLEANUP out;
@@ -332,6 +464,15 @@ int main(void)
         cmocka_unit_test(starts_that_fail),
         cmocka_unit_test(only_roots_agent_is_run),
         cmocka_unit_test(stop_that_fails),
+        cmocka_unit_test_setup_teardown(assumption_18_monitor_is_no_probe, end_server, end_server),
+        cmocka_unit_test_setup_teardown(assumption_18_crash_is_an_end_at_once, end_server,
+                                        end_server),
+        cmocka_unit_test_setup_teardown(assumption_19_stop_has_the_time_it_is_told, end_server,
+                                        end_server),
+        cmocka_unit_test_setup_teardown(assumption_19_each_action_is_told_its_own_time, end_server,
+                                        end_server),
+        cmocka_unit_test_setup_teardown(assumption_20_degraded_is_not_failed, end_server,
+                                        end_server),
         cmocka_unit_test(settings),
         cmocka_unit_test(metadata),
         cmocka_unit_test(parameters),

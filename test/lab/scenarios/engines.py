@@ -40,6 +40,27 @@ NOTE = """
     health: {timeout: 15s}
     failure: {failovers: unlimited, restarts: unlimited}
 """
+WORN = """
+  worn:
+    engine: {type: ocf, agent: heartbeat/worn, settings: {OCF_CHECK_LEVEL: 10}}
+    owners: {preferred: [db2, db3]}
+    health: {timeout: 3s}
+    failure: {failovers: unlimited, restarts: unlimited}
+"""
+WORN_PATH = "/usr/lib/ocf/resource.d/heartbeat/worn"
+WORN_AGENT = """#!/bin/sh
+case $1 in
+start) touch /run/worn.state;;
+stop) rm -f /run/worn.state;;
+meta-data) echo '<parameters></parameters>';;
+monitor)
+    [ -e /run/worn.state ] || exit 7
+    [ -e /run/worn ] && [ "$OCF_CHECK_LEVEL" = 10 ] || exit 0
+    echo asked | dd of=/run/worn oflag=append conv=nocreat,notrunc status=none
+    echo 'ocf-exit-reason:one fan is left'
+    exit 190;;
+esac
+"""
 
 
 def _install(world):
@@ -149,6 +170,30 @@ def _agents_server(world, node):
     """Process id of what the agent started, 0 = none."""
     done = world.in_node(node, ["pgrep", "-f", "^/usr/bin/sleep 100000"], check=False)
     return int(done.out.split()[0]) if done.out.split() else 0
+
+
+def test_assumption_20_degraded_agent_is_left_alone(world):
+    """Its monitor says 190: status and why tell, and nothing is restarted."""
+    def warned():
+        return [w["text"] for w in world.cluster.ask("db1", "status")["warnings"] if w["code"] == "engine-ailing"]
+
+    def monitors():
+        return len(world.in_node("db2", ["cat", "/run/worn"]).out.split())
+
+    for node in world.lab.nodes:
+        node.put(WORN_AGENT, WORN_PATH)
+        world.in_node(node.name, ["chmod", "755", WORN_PATH])
+    world.cluster.apply(world.yaml + WORN)
+    world.cluster.wait_online("worn", "db2")
+    world.in_node("db2", ["touch", "/run/worn"])
+    wait_until(lambda: monitors() > 4, SOON_S, "it has said so for longer than the timeout")
+    expect("engine-silent" not in _codes(world, "worn"), "that is no failure")
+    text = wait_until(warned, SOON_S, "status warns")[0]
+    expect(text.endswith("may fail soon: monitor: degraded (190): one fan is left"), text)
+    expect("one fan is left" in " ".join(world.cluster.attempt("db1", "why", "worn").out.split()), "why tells")
+    world.in_node("db2", ["rm", "/run/worn"])
+    wait_until(lambda: not warned(), SOON_S, "the warning goes")
+    _remove(world, "worn")
 
 
 def test_ocf_agent(world):

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,8 +15,8 @@
 
 #define LOG_DIRECTORY "/var/log/holdfast"
 #define METADATA_MAX 65536u
-#define METADATA_MS 10000u
 #define LOG_TAIL 8192
+#define OF_CALL 5u /* variables */
 
 const char *hf_ocf_root = "/usr/lib/ocf";
 
@@ -59,6 +60,10 @@ static int add_setting(struct hf_ocf_agent *agent, const char *line, size_t leng
     }
     value++;
     value += strspn(line + value, " ");
+    if (name == strlen(HF_OCF_CHECK_LEVEL) && strncmp(line, HF_OCF_CHECK_LEVEL, name) == 0) {
+        agent->check_level_stated = hf_ocf_parse_level(line + value, &agent->check_level);
+        return 0;
+    }
     if (add(agent, "OCF_RESKEY_%.*s=%.*s", (int)name, line,
             value < length ? (int)(length - value) : 0, line + value))
         return 0;
@@ -87,8 +92,7 @@ static bool add_standard(struct hf_ocf_agent *agent, const struct hf_driver_requ
            add(agent, "OCF_RA_VERSION_MINOR=1") &&
            add(agent, "OCF_RESOURCE_PROVIDER=%s", provider) &&
            add(agent, "OCF_RESOURCE_TYPE=%s", type) &&
-           add(agent, "OCF_RESOURCE_INSTANCE=%s", request->instance) &&
-           add(agent, "OCF_RESKEY_CRM_meta_timeout=%u", request->deadline_ms);
+           add(agent, "OCF_RESOURCE_INSTANCE=%s", request->instance);
 }
 
 int hf_ocf_agent_init(struct hf_ocf_agent *agent, const struct hf_driver_request *request,
@@ -122,18 +126,46 @@ int hf_ocf_agent_init(struct hf_ocf_agent *agent, const struct hf_driver_request
     return add_settings(agent, request->engine.settings, error);
 }
 
-int hf_ocf_begin(struct hf_ocf_agent *agent, const char *action, struct hf_command_child *ret)
+/* The environment of one call. */
+struct call {
+    char own[OF_CALL][64];
+    const char *environment[OF_CALL + HF_OCF_ENVIRONMENT_MAX + 1];
+};
+
+static void prepare(const struct hf_ocf_agent *agent, const char *action, uint32_t interval_ms,
+                    uint64_t until_ms, struct call *ret)
 {
+    const size_t size = sizeof(ret->own[0]);
+    uint64_t now_ms = hf_monotonic_ms();
+    unsigned count = 0;
+    (void)snprintf(ret->own[count++], size, "OCF_RESKEY_CRM_meta_name=%s", action);
+    (void)snprintf(ret->own[count++], size, "OCF_RESKEY_CRM_meta_interval=%u", interval_ms);
+    (void)snprintf(ret->own[count++], size, "OCF_RESKEY_CRM_meta_timeout=%" PRIu64,
+                   until_ms > now_ms ? until_ms - now_ms : 1);
+    if (interval_ms && agent->check_level_stated) {
+        (void)snprintf(ret->own[count++], size, HF_OCF_CHECK_LEVEL "=%u", agent->check_level);
+        (void)snprintf(ret->own[count++], size, "OCF_RESKEY_" HF_OCF_CHECK_LEVEL "=%u",
+                       agent->check_level);
+    }
+    for (unsigned i = 0; i < count; i++)
+        ret->environment[i] = ret->own[i];
+    for (unsigned i = 0; i <= agent->count; i++)
+        ret->environment[count + i] = agent->environment[i];
+}
+
+int hf_ocf_begin(struct hf_ocf_agent *agent, const char *action, uint32_t interval_ms,
+                 uint64_t until_ms, struct hf_command_child *ret)
+{
+    struct call call;
     static const struct hf_process_user root = {.name = "root"};
     const char *const argv[] = {agent->path, action, NULL};
     int log = hf_process_open_log(agent->log, &root);
     if (log < 0)
         return log;
     agent->log_offset = lseek(log, 0, SEEK_END);
-    const struct hf_command command = {.argv = argv,
-                                       .environment = agent->environment,
-                                       .instance = agent->instance,
-                                       .output = log};
+    prepare(agent, action, interval_ms, until_ms, &call);
+    const struct hf_command command = {
+        .argv = argv, .environment = call.environment, .instance = agent->instance, .output = log};
     int r = hf_command_begin(&command, ret);
     (void)close(log);
     return r;
@@ -142,7 +174,7 @@ int hf_ocf_begin(struct hf_ocf_agent *agent, const char *action, struct hf_comma
 int hf_ocf_call(struct hf_ocf_agent *agent, const char *action, uint64_t until_ms)
 {
     struct hf_command_child child;
-    int r = hf_ocf_begin(agent, action, &child);
+    int r = hf_ocf_begin(agent, action, 0, until_ms, &child);
     if (r < 0)
         return r;
     r = hf_command_wait(&child, until_ms);
@@ -157,6 +189,8 @@ const char *hf_ocf_code_text(int code)
         "not installed", "not configured", "not running",   "running",       "failed"};
     if (code == -ETIMEDOUT)
         return "no answer in time";
+    if (code == HF_OCF_DEGRADED || code == HF_OCF_DEGRADED_PROMOTED)
+        return "degraded";
     if (code < 0)
         return strerror(-code);
     return code < (int)(sizeof(texts) / sizeof(texts[0])) ? texts[code] : "ended unexpectedly";
@@ -199,16 +233,19 @@ void hf_ocf_explain(const struct hf_ocf_agent *agent, const char *action, int co
 static int read_metadata(struct hf_ocf_agent *agent, uint64_t until_ms, char ret[METADATA_MAX])
 {
     const char *const argv[] = {agent->path, "meta-data", NULL};
-    const struct hf_command command = {
-        .argv = argv, .environment = agent->environment, .output = -1};
+    struct call call;
+    prepare(agent, "meta-data", 0, until_ms, &call);
+    const struct hf_command command = {.argv = argv, .environment = call.environment, .output = -1};
     return hf_command_read(&command, until_ms, ret, METADATA_MAX);
 }
 
-uint32_t hf_ocf_advised_ms(struct hf_ocf_agent *agent, const char *action)
+bool hf_ocf_advised_ms(struct hf_ocf_agent *agent, const char *action, uint64_t until_ms,
+                       uint32_t *ret)
 {
     char metadata[METADATA_MAX];
-    int r = read_metadata(agent, hf_monotonic_ms() + METADATA_MS, metadata);
-    return r == 0 ? hf_ocf_metadata_timeout_ms(metadata, action) : 0;
+    int r = read_metadata(agent, until_ms, metadata);
+    *ret = r == 0 ? hf_ocf_metadata_timeout_ms(metadata, action, agent->check_level) : 0;
+    return r != -ETIMEDOUT;
 }
 
 int hf_ocf_try_settings(struct hf_ocf_agent *agent, const char *settings, uint64_t until_ms,

@@ -46,27 +46,28 @@ static uint32_t parse_time(const char *text)
         number *= 60;
     else if (unit[0] == 'h')
         number *= 3600;
+    else if (unit[0] == 'd')
+        number *= 86400;
     if (!(number > 0))
         return 0;
     return number * 1000 > LONGEST_MS ? LONGEST_MS : (uint32_t)(number * 1000);
 }
 
-uint32_t hf_ocf_metadata_timeout_ms(const char *metadata, const char *action)
+uint32_t hf_ocf_metadata_timeout_ms(const char *metadata, const char *action, unsigned depth)
 {
     static const char tag[] = "<action";
-    const char *at = metadata;
-    while ((at = strstr(at, tag)) != NULL) {
+    const char *at = metadata, *end, *value;
+    uint32_t longest_ms = 0;
+    for (; (at = strstr(at, tag)) != NULL && (end = strchr(at, '>')) != NULL; at = end) {
         at += sizeof(tag) - 1;
-        const char *end = strchr(at, '>');
-        const char *value;
-        if (!end)
-            return 0;
         size_t length = attribute(at, end, "name", &value);
-        if (length == strlen(action) && strncmp(value, action, length) == 0)
-            return attribute(at, end, "timeout", &value) ? parse_time(value) : 0;
-        at = end;
+        if (length != strlen(action) || strncmp(value, action, length) != 0 ||
+            (attribute(at, end, "depth", &value) && strtoul(value, NULL, 10) > depth))
+            continue;
+        uint32_t ms = attribute(at, end, "timeout", &value) ? parse_time(value) : 0;
+        longest_ms = ms > longest_ms ? ms : longest_ms;
     }
-    return 0;
+    return longest_ms;
 }
 
 /* ---- Parameters ---- */
@@ -113,20 +114,42 @@ static bool is_named(const struct parameter *parameter, const char *line)
            strncmp(line, parameter->name, parameter->length) == 0;
 }
 
+bool hf_ocf_parse_level(const char *text, unsigned *ret)
+{
+    size_t digits = strspn(text, "0123456789");
+    if (digits == 0 || digits > 3 || digits != strcspn(text, "\n"))
+        return false;
+    *ret = (unsigned)strtoul(text, NULL, 10);
+    return true;
+}
+
+/* Whether the line is that of the check level, which any agent may be given. */
+static bool judge_level(const char *line, struct hf_strbuf *out)
+{
+    const struct parameter level = {HF_OCF_CHECK_LEVEL, strlen(HF_OCF_CHECK_LEVEL), false};
+    unsigned number;
+    if (!is_named(&level, line))
+        return false;
+    line += level.length;
+    if (!hf_ocf_parse_level(line + strspn(line, " \t="), &number))
+        hf_strbuf_add(out, HF_OCF_CHECK_LEVEL " must be a number: 0, 10 or 20\n");
+    return true;
+}
+
 void hf_ocf_metadata_settings(const char *metadata, const char *settings, struct hf_strbuf *out)
 {
     struct parameter one;
     settings += strspn(settings, " \t\n");
-    if (!strstr(metadata, "</parameters>"))
-        return;
+    bool listed = strstr(metadata, "</parameters>");
     for (const char *line = settings; *line; line = next_line(line)) {
-        bool known = strncmp(line, "trace_", 6) == 0; /* of the library that agents share */
+        bool known = judge_level(line, out) || !listed ||
+                     strncmp(line, "trace_", 6) == 0; /* of the library that agents share */
         for (const char *at = metadata; !known && next_parameter(&at, &one);)
             known = is_named(&one, line);
         if (!known)
             hf_strbuf_addf(out, "%.*s is no parameter of its agent\n", (int)key_length(line), line);
     }
-    for (const char *at = metadata; next_parameter(&at, &one);) {
+    for (const char *at = metadata; listed && next_parameter(&at, &one);) {
         const char *line = settings;
         while (*line && !is_named(&one, line))
             line = next_line(line);

@@ -10,11 +10,14 @@
  *   `start` fails                                      -> HF_DRV_ENGINE_EXIT, text = its reason
  *   `start` does not end in time                       -> ended again, HF_DRV_TIMEOUT
  *   what an earlier start left cannot be stopped       -> HF_DRV_BUSY
- *   probe: "not running"                               -> HF_DRV_ENGINE_EXIT
+ *   probe: "not running"; an error, and its processes
+ *          have all ended                              -> HF_DRV_ENGINE_EXIT
+ *   probe: "degraded"                                  -> HF_DRV_AILING
  *   probe: any other error, or no answer in time       -> HF_DRV_NO_ANSWER
  *   stop: neither `stop` nor the kill ended it         -> HF_DRV_BUSY
- * An action has the time of the file, or what the agent's metadata advises, where that is longer:
- * it is asked for only when the first is over. A `monitor` within its advised time is HF_DRV_SLOW.
+ * `start` has the time of the file, or what the agent's metadata advises, where that is longer.
+ * `stop` has what the kill after it leaves of the file's. A `monitor` within its advised time is
+ * HF_DRV_SLOW.
  */
 #include <errno.h>
 #include <poll.h>
@@ -28,13 +31,19 @@
 #include "driver/process/process.h"
 
 #define INTERVAL_DEFAULT_MS 1000u
-#define MONITOR_MS 20000u /* where the metadata advises nothing */
+#define MONITOR_MS 20000u     /* where the metadata advises nothing */
+#define MONITOR_INTERVALS 30u /* the core has no more patience with what is slow */
 #define KILL_MS 5000u
 #define INSPECT_MS 8000u /* within the core's 10 s */
 
+static bool ails(int code)
+{
+    return code == HF_OCF_DEGRADED || code == HF_OCF_DEGRADED_PROMOTED;
+}
+
 static bool runs(int code)
 {
-    return code == HF_OCF_SUCCESS || code == HF_OCF_RUNNING_PROMOTED;
+    return code == HF_OCF_SUCCESS || code == HF_OCF_RUNNING_PROMOTED || ails(code);
 }
 
 static bool cannot_run(int code)
@@ -89,31 +98,34 @@ static bool clear(const struct hf_driver_request *request, struct hf_ocf_agent *
     return r == 0;
 }
 
-/* The file's time is over. The agent knows better how long its server may take. */
-static int wait_longer(struct hf_ocf_agent *agent, struct hf_command_child *child,
-                       uint64_t began_ms, hf_driver_reply_fn send, void *user)
+/* The agent may know better how long its server takes. Beyond the file's time, until_ms, the worker
+ * is given up unless it says that it goes on. */
+static int call_start(struct hf_ocf_agent *agent, uint64_t until_ms, hf_driver_reply_fn send,
+                      void *user)
 {
     const struct hf_driver_reply goes_on = {.status = HF_DRV_OK, .more = true};
-    uint64_t until_ms = began_ms + hf_ocf_advised_ms(agent, "start");
-    if (until_ms <= hf_monotonic_ms() || send(user, &goes_on) < 0)
-        return -ETIMEDOUT;
-    return hf_command_wait(child, until_ms);
+    struct hf_command_child child;
+    uint32_t advised_ms;
+    (void)hf_ocf_advised_ms(agent, "start", hf_monotonic_ms() + (uint64_t)hf_left_ms(until_ms) / 4,
+                            &advised_ms);
+    uint64_t last_ms = hf_monotonic_ms() + advised_ms;
+    last_ms = last_ms > until_ms ? last_ms : until_ms;
+    int code = hf_ocf_begin(agent, "start", 0, last_ms, &child);
+    if (code < 0)
+        return code;
+    code = hf_command_wait(&child, until_ms);
+    if (code == -ETIMEDOUT && last_ms > until_ms && send(user, &goes_on) == 0)
+        code = hf_command_wait(&child, last_ms);
+    hf_command_kill(&child);
+    return code;
 }
 
 static void launch(const struct hf_driver_request *request, struct hf_ocf_agent *agent,
                    uint64_t until_ms, hf_driver_reply_fn send, void *user,
                    struct hf_driver_reply *reply)
 {
-    struct hf_command_child child;
-    uint64_t began_ms = hf_monotonic_ms();
-    int code = hf_ocf_begin(agent, "start", &child);
-    if (code == 0) {
-        code = hf_command_wait(&child, until_ms);
-        if (code == -ETIMEDOUT)
-            code = wait_longer(agent, &child, began_ms, send, user);
-        hf_command_kill(&child);
-    }
-    if (code == HF_OCF_SUCCESS) {
+    int code = call_start(agent, until_ms, send, user);
+    if (code == HF_OCF_SUCCESS || ails(code)) {
         reply->status = HF_DRV_OK;
         return;
     }
@@ -149,7 +161,7 @@ static int end(const struct hf_driver_request *request, struct hf_ocf_agent *age
     if (kill)
         (void)hf_cgroup_kill(request->instance, KILL_MS);
     *how = kill ? "killed" : "stopped";
-    int code = hf_ocf_call(agent, "stop", hf_driver_eighths(request, now, 5));
+    int code = hf_ocf_call(agent, "stop", hf_driver_eighths(request, now, 6));
     if (code == HF_OCF_SUCCESS)
         return HF_OCF_SUCCESS;
     *how = "killed: its agent could not stop it";
@@ -180,61 +192,73 @@ static void stop(const struct hf_driver_request *request, struct hf_driver_reply
 }
 
 struct probe {
-    const struct hf_driver_request *request;
+    const char *instance;
+    uint32_t interval_ms;
     struct hf_ocf_agent agent;
-    struct hf_command_child child; /* a monitor that has not answered yet */
-    uint64_t began_ms;
-    uint32_t patience_ms; /* how long it may take; 0 = not asked for yet */
+    bool advised;                  /* its metadata was read */
+    uint32_t advised_ms;           /* for a monitor; 0 = it does not say */
+    struct hf_command_child child; /* a monitor that has not answered yet, */
+    uint64_t until_ms;             /* how long it may take, */
+    bool found_processes;          /* and whether the instance had some when it began */
+    bool has_server;               /* it had, when it last ran: they are what serves */
 };
 
-/* The monitor takes longer than an interval. */
-static enum hf_driver_status patience(struct probe *probe)
+static bool has_processes(const char *instance)
 {
-    if (!probe->patience_ms)
-        probe->patience_ms = hf_ocf_advised_ms(&probe->agent, "monitor");
-    if (!probe->patience_ms)
-        probe->patience_ms = MONITOR_MS;
-    if (hf_monotonic_ms() < probe->began_ms + probe->patience_ms)
+    bool populated = false;
+    return hf_cgroup_populated(instance, &populated) == 0 && populated;
+}
+
+static int begin_monitor(struct probe *probe)
+{
+    uint64_t most_ms = (uint64_t)MONITOR_INTERVALS * probe->interval_ms;
+    uint64_t patience_ms = probe->advised_ms ? probe->advised_ms : MONITOR_MS;
+    probe->until_ms = hf_monotonic_ms() + (patience_ms < most_ms ? patience_ms : most_ms);
+    probe->found_processes = has_processes(probe->instance);
+    return hf_ocf_begin(&probe->agent, "monitor", probe->interval_ms, probe->until_ms,
+                        &probe->child);
+}
+
+/* "Not running" is for what was stopped in order: of a server that crashed agents say "failed". */
+static enum hf_driver_status judge(struct probe *probe, int code)
+{
+    if (runs(code)) {
+        probe->has_server = probe->found_processes;
+        return ails(code) ? HF_DRV_AILING : HF_DRV_OK;
+    }
+    if (code == -ETIMEDOUT && hf_monotonic_ms() < probe->until_ms)
         return HF_DRV_SLOW;
     hf_command_kill(&probe->child);
-    return HF_DRV_NO_ANSWER;
+    if (code != HF_OCF_NOT_RUNNING && (!probe->has_server || has_processes(probe->instance)))
+        return HF_DRV_NO_ANSWER;
+    probe->has_server = false;
+    return HF_DRV_ENGINE_EXIT;
 }
 
 static void ask(struct probe *probe, uint64_t turn_ms, struct hf_driver_reply *reply)
 {
-    int code = 0;
-    *reply = (struct hf_driver_reply){.more = true, .status = HF_DRV_OK};
-    if (probe->child.pid == 0) {
-        probe->began_ms = hf_monotonic_ms();
-        code = hf_ocf_begin(&probe->agent, "monitor", &probe->child);
-    }
+    int code = probe->child.pid == 0 ? begin_monitor(probe) : 0;
     if (code == 0)
         code = hf_command_wait(&probe->child, turn_ms);
-    if (runs(code))
-        return;
-    enum hf_driver_status status = HF_DRV_NO_ANSWER;
-    if (code == -ETIMEDOUT)
-        status = patience(probe);
-    else if (code == HF_OCF_NOT_RUNNING)
-        status = HF_DRV_ENGINE_EXIT;
-    fail(reply, status, &probe->agent, "monitor", code);
+    *reply = (struct hf_driver_reply){.more = true, .status = judge(probe, code)};
+    if (reply->status != HF_DRV_OK)
+        fail(reply, reply->status, &probe->agent, "monitor", code);
 }
 
 /* Until the interval is over, or the last process of the instance has ended. */
-static void rest(const char *instance, uint64_t until_ms)
+static void rest(const struct probe *probe, uint64_t until_ms)
 {
-    bool populated = false;
     int left_ms = hf_left_ms(until_ms);
-    if (hf_cgroup_populated(instance, &populated) == 0 && populated)
-        (void)hf_cgroup_wait_empty(instance, (uint32_t)left_ms);
-    else
+    if (has_processes(probe->instance))
+        (void)hf_cgroup_wait_empty(probe->instance, (uint32_t)left_ms);
+    else if (!probe->has_server)
         (void)poll(NULL, 0, left_ms);
 }
 
 static void probe(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
     uint32_t interval_ms = request->interval_ms ? request->interval_ms : INTERVAL_DEFAULT_MS;
-    struct probe probe = {.request = request};
+    struct probe probe = {.instance = request->instance, .interval_ms = interval_ms};
     struct hf_driver_reply reply = {0};
     struct hf_error error;
     int r = open_agent(request, &probe.agent, &error);
@@ -243,14 +267,18 @@ static void probe(const struct hf_driver_request *request, hf_driver_reply_fn se
         (void)send(user, &reply);
         return;
     }
-    rest(request->instance, hf_monotonic_ms() + hf_process_first_ms(interval_ms));
+    probe.has_server = has_processes(probe.instance);
+    rest(&probe, hf_monotonic_ms() + hf_process_first_ms(interval_ms));
     for (;;) {
+        if (!probe.advised)
+            probe.advised = hf_ocf_advised_ms(
+                &probe.agent, "monitor", hf_monotonic_ms() + interval_ms / 2, &probe.advised_ms);
         uint64_t turn_ms = hf_monotonic_ms() + interval_ms;
         ask(&probe, turn_ms, &reply);
         if (send(user, &reply) < 0)
             break;
         if (probe.child.pid == 0)
-            rest(request->instance, turn_ms);
+            rest(&probe, turn_ms);
     }
     hf_command_kill(&probe.child);
 }
