@@ -246,9 +246,12 @@ static void format_fencing(const struct hf_spec *spec, const struct hf_key *key,
     struct hf_agent_spec defaults;
     hf_agent_spec_init(&defaults);
     (void)key;
+    /* An earlier version keeps it unseen when a file with reservation is applied there. */
+    bool preempt = cluster->preempt &&
+                   !memchr(cluster->fencing, HF_FENCING_RESERVATION, cluster->fencing_count);
     for (unsigned i = 0; i < cluster->fencing_count; i++) {
         const struct hf_agent_spec *agent = hf_spec_agent(cluster, i);
-        hf_strbuf_add(out, i ? ", " : cluster->preempt ? "[preempt, " : "[");
+        hf_strbuf_add(out, i ? ", " : preempt ? "[preempt, " : "[");
         if (agent)
             hf_format_map(spec, agent_keys, agent, &defaults, 0, out);
         else
