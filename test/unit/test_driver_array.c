@@ -130,7 +130,9 @@ static void assumption_12_preempt_alone_only_where_that_is_stated(void **unused)
 {
     (void)unused;
     array.no_abort = true;
-    assert_int_equal(acquire(false).status, HF_DRV_UNSUPPORTED);
+    struct hf_driver_reply reply = acquire(false);
+    assert_int_equal(reply.status, HF_DRV_UNSUPPORTED);
+    assert_non_null(strstr(reply.text, "`fencing: [preempt, "));
     assert_true(array.holder == OLD && !array.ours);
     assert_int_equal(acquire(true).status, HF_DRV_OK);
     assert_int_equal(array.holder, hf_key_make(7, 1, 2));
