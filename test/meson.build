@@ -84,6 +84,7 @@ unit_tests = {
   'test_journal_store': [journal],
   'test_one_disk': [control],
   'test_orderly': [group_conf, control],
+  'test_pr_nvme': [pr],
   'test_recovery_model': [control],
   'test_rehearse': [control, gather],
   'test_place': [core],
@@ -199,6 +200,7 @@ executable('hf_mariadb_client', 'tool/hf_mariadb_client.c', 'tool/hf_client_ledg
   dependencies: [pq.partial_dependency(compile_args: true, includes: true), mariadb])
 driver_tool = executable('hf_driver_tool', 'tool/hf_driver_tool.c', include_directories: includes,
   dependencies: driver)
+executable('hf_nvme_tool', 'nvme/hf_nvme_tool.c', include_directories: includes, dependencies: pr)
 # The next version of the daemon, for the test of an upgrade: it speaks the format that is planned.
 executable('holdfastd_next', speaking_sources, include_directories: includes,
   c_args: ['-UHF_FORMAT_NEWEST', '-DHF_FORMAT_NEWEST=HF_FORMAT_PLANNED'], link_with: daemon_lib,

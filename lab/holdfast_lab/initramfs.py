@@ -4,6 +4,7 @@ Failure: none of its own; what the disk refuses is passed on.
 """
 
 import stat
+from pathlib import PurePath
 
 
 def _member(number, name, mode, data=b"", device=(0, 0)):
@@ -13,12 +14,16 @@ def _member(number, name, mode, data=b"", device=(0, 0)):
     return head + b"\0" * (-len(head) % 4) + data + b"\0" * (-len(data) % 4)
 
 
-def write_initramfs(path, program):
-    """Write the archive with `program` as /init."""
+def write_initramfs(path, program, files=None):
+    """Write the archive with `program` as /init, and `files`: {path without the first slash: bytes}."""
+    files = files or {}
+    folders = sorted({str(folder) for name in files for folder in PurePath(name).parents[:-1]})
     members = [
         _member(1, "dev", stat.S_IFDIR | 0o755),
         _member(2, "dev/console", stat.S_IFCHR | 0o600, device=(5, 1)),
         _member(3, "init", stat.S_IFREG | 0o755, program),
+        *(_member(4, folder, stat.S_IFDIR | 0o755) for folder in folders),
+        *(_member(5, name, stat.S_IFREG | 0o755, data) for name, data in files.items()),
         _member(0, "TRAILER!!!", 0),
     ]
     path.write_bytes(b"".join(members))

@@ -50,12 +50,12 @@ def _fast_folder():
     return places.cache() / "fast"
 
 
-def _apt_configuration(work):
+def apt_configuration(work, suite="sid"):
     """Signatures are checked. A mirror that is some weeks behind is good enough for the lab's kernel."""
     for sub in ("lists/partial", "archives/partial"):
         (work / sub).mkdir(parents=True)
     (work / "status").touch()
-    (work / "sources.list").write_text(f"deb [signed-by={KEYRING}] {MIRROR} sid main\n")
+    (work / "sources.list").write_text(f"deb [signed-by={KEYRING}] {MIRROR} {suite} main\n")
     conf = work / "apt.conf"
     conf.write_text(f'''Dir::State "{work}"; Dir::State::lists "{work}/lists";
 Dir::State::status "{work}/status"; Dir::Cache "{work}"; Dir::Cache::archives "{work}/archives";
@@ -74,7 +74,7 @@ def _checked(argv, **options):
 
 
 def _download(work):
-    env = dict(os.environ, APT_CONFIG=str(_apt_configuration(work)))
+    env = dict(os.environ, APT_CONFIG=str(apt_configuration(work)))
     say("fast kernel: reading the package list of Debian unstable")
     _checked(["apt-get", "-q", "update"], env=env)
     say("fast kernel: downloading user-mode-linux and libc6 (38 MB)")

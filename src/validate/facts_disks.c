@@ -48,6 +48,10 @@ static void one_disk(void *user, const char *name)
     if (strncmp(name, "loop", 4) == 0 || strncmp(name, "ram", 3) == 0 ||
         strncmp(name, "zram", 4) == 0)
         return;
+    /* A path of NVMe's own multipath: it has the identity of its disk, and cannot be opened. */
+    (void)snprintf(path, sizeof(path), "/sys/block/%s/hidden", name);
+    if (hf_facts_number(disks->source, path, 0) == 1)
+        return;
     disks->name = name;
     disks->disk = json_pack("{s:s, s:[], s:[]}", "name", name, "links", "paths");
     put_number(disks, "bytes", "size", 512);

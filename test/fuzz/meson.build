@@ -17,6 +17,7 @@ fuzz_targets = {
   'journal': {'uses': [control], 'with': files('check_state.c', 'wire.c'),
     'mutator': files('mutate_series.c', 'mutate_wire.c')},
   'message': {'uses': [core], 'mutator': files('mutate_message.c', 'mutate_wire.c', 'wire.c')},
+  'nvme': {'uses': [pr]},
   'place': {'uses': [cli]},
   'said': {'uses': [control, gather]},
   'snapshot': {'uses': [control], 'with': files('check_state.c', 'wire.c'),

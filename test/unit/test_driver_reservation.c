@@ -289,12 +289,32 @@ static void every_race(void **unused)
     }
 }
 
+/* Only NVMe has it. Its host can write, so it must not stay. */
+static void assumption_08_the_key_0_is_preempted(void **unused)
+{
+    (void)unused;
+    struct hf_reservation_state state = {.key_count = 1};
+    assert_int_equal(hf_reservation_next(&state, OURS, false).step, HF_STEP_REGISTER);
+    state.keys[state.key_count++] = OURS;
+    state.type = PR_WRITE_EXCLUSIVE_REG_ONLY;
+    for (unsigned ours = 0; ours < 2; ours++) {
+        state.holder = state.keys[ours];
+        struct hf_reservation_move next = hf_reservation_next(&state, OURS, true);
+        assert_int_equal(next.step, HF_STEP_PREEMPT);
+        assert_int_equal(next.key, 0);
+    }
+    state.holder = 0;
+    state.type = PR_WRITE_EXCLUSIVE_ALL_REGS;
+    assert_int_equal(hf_reservation_next(&state, OURS, true).step, HF_STEP_FOREIGN);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_disk),
         cmocka_unit_test(steps_of_a_takeover),
         cmocka_unit_test(every_race),
+        cmocka_unit_test(assumption_08_the_key_0_is_preempted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -321,6 +321,7 @@ static void disks_are_read(void **state)
     struct hf_spec *spec = spec_of(yaml);
     (void)state;
     plant("/sys/block/loop0/size", "1\n");
+    plant("/sys/block/nvme0c0n1/hidden", "1\n");
     plant("/sys/block/sda/size", "2048\n");
     plant("/sys/block/sda/device/wwid", "naa.6001\n");
     plant("/sys/block/sda/ro", "1\n");

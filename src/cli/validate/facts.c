@@ -14,6 +14,7 @@
 #include "cli/validate/source.h"
 #include "driver/disk/filesystem_check.h"
 #include "driver/disk/filesystem_options.h"
+#include "driver/disk/nvme.h"
 #include "driver/disk/reservation_device.h"
 #include "driver/disk/scsi.h"
 #include "driver/power/fence_agent.h"
@@ -48,6 +49,18 @@ static int ask(const char *device, const struct hf_scsi_request *request,
     return r;
 }
 
+/* Whether it is NVMe; then what hf_nvme_caches says. */
+static bool ask_nvme(const char *device, int *ret)
+{
+    int fd = open(device, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool is = hf_nvme_is(fd);
+    *ret = is ? hf_nvme_caches(fd) : 0;
+    close(fd);
+    return is;
+}
+
 /* The caching page of MODE SENSE. */
 static int caches(void *user, const char *device)
 {
@@ -57,7 +70,10 @@ static int caches(void *user, const char *device)
         .command = command, .length = sizeof(command), .data = answer, .size = sizeof(answer)};
     struct hf_scsi_answer said;
     (void)user;
-    int r = ask(device, &request, &said);
+    int r;
+    if (ask_nvme(device, &r))
+        return r < 0 ? -1 : r;
+    r = ask(device, &request, &said);
     size_t page = 4u + answer[3]; /* behind the header and the block descriptors */
     if (r < 0 || said.status != 0 || page + 2 >= sizeof(answer) || (answer[page] & 0x3f) != 0x08)
         return -1;
@@ -71,7 +87,10 @@ static int is_ready(void *user, const char *device)
     struct hf_scsi_request request = {.command = command, .length = sizeof(command)};
     struct hf_scsi_answer said;
     (void)user;
-    int r = ask(device, &request, &said);
+    int r;
+    if (ask_nvme(device, &r))
+        return r >= 0 ? 1 : r == -EAGAIN || r == -EIO || r == -ENXIO || r == -ENODEV ? 0 : -1;
+    r = ask(device, &request, &said);
     if (r < 0)
         return r == -EIO || r == -ENXIO || r == -ENODEV ? 0 : -1;
     return said.status == 0 || said.status == HF_SCSI_RESERVATION_CONFLICT;

@@ -74,24 +74,11 @@ static void find_places(const struct hf_driver_request *request, struct check *c
     }
 }
 
-/* Reads and writes that have come to their end; fields 1 and 5 of the kernel's block/stat. */
-static uint64_t requests_done(const struct place *place)
-{
-    char path[64], text[512];
-    unsigned long long reads = 0, writes = 0;
-    (void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/stat", major(place->number),
-                   minor(place->number));
-    (void)hf_file_text(path, text, sizeof(text));
-    if (sscanf(text, "%llu %*u %*u %*u %llu", &reads, &writes) != 2)
-        return 0;
-    return reads + writes;
-}
-
 static uint64_t all_done(const struct check *check)
 {
     uint64_t sum = 0;
     for (unsigned p = 0; p < check->count; p++)
-        sum += requests_done(&check->places[p]);
+        sum += hf_disk_requests_done(check->places[p].number);
     return sum;
 }
 

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <linux/fs.h>
 #include <poll.h>
 #include <stdio.h>
@@ -144,6 +145,37 @@ bool hf_disk_is_seen(const char *device)
 {
     dev_t number;
     return hf_disk_number(device, &number) == 0 && !is_offline(number) && has_path(number);
+}
+
+/* Fields 1 and 5 of the kernel's block/stat. */
+static uint64_t requests_in(const char *path)
+{
+    char text[512];
+    unsigned long long reads = 0, writes = 0;
+    bool told = hf_file_text(path, text, sizeof(text)) > 0 &&
+                sscanf(text, "%llu %*u %*u %*u %llu", &reads, &writes) == 2;
+    return told ? reads + writes : 0;
+}
+
+/* Of NVMe's own multipath Linux 6.1 counts only at the paths: nvme0c1n2 is one of nvme0n2. */
+uint64_t hf_disk_requests_done(dev_t number)
+{
+    char path[96], target[512] = "";
+    unsigned subsystem, disk;
+    glob_t paths;
+    (void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/stat", major(number), minor(number));
+    uint64_t sum = requests_in(path);
+    *strrchr(path, '/') = '\0';
+    const char *name = readlink(path, target, sizeof(target) - 1) > 0 ? strrchr(target, '/') : NULL;
+    if (sum || !name || sscanf(name, "/nvme%un%u", &subsystem, &disk) != 2)
+        return sum;
+    (void)snprintf(path, sizeof(path), "/sys/block/nvme%uc*n%u/stat", subsystem, disk);
+    if (glob(path, GLOB_NOSORT, NULL, &paths) != 0)
+        return 0;
+    for (size_t i = 0; i < paths.gl_pathc; i++)
+        sum += requests_in(paths.gl_pathv[i]);
+    globfree(&paths);
+    return sum;
 }
 
 int hf_disk_size(int fd, uint64_t *ret_bytes)

@@ -53,4 +53,7 @@ void hf_disk_turn_end(int fd);
 /* The status that a negative errno of a disk operation means. */
 enum hf_driver_status hf_disk_status(int error);
 
+/* Reads and writes that have come to their end; 0 when the kernel does not tell. */
+uint64_t hf_disk_requests_done(dev_t number);
+
 #endif

@@ -1,6 +1,8 @@
 pr_sources = files(
   'disk.c',
+  'nvme.c',
   'pr.c',
+  'pr_nvme.c',
   'pr_scsi.c',
   'reservation_device.c',
   'reservation_rules.c',

@@ -42,6 +42,7 @@ struct hf_pr_answer {
 
 /* fd: a whole disk of that kind, not a device of multipath. */
 int hf_pr_scsi(int fd, const struct hf_pr_command *command, struct hf_pr_answer *ret);
+int hf_pr_nvme(int fd, const struct hf_pr_command *command, struct hf_pr_answer *ret);
 
 /* By the kind that the disk is. */
 int hf_pr_send(int fd, const struct hf_pr_command *command, struct hf_pr_answer *ret);

@@ -23,6 +23,8 @@ static struct hf_reservation_move move(enum hf_reservation_step step, uint64_t k
 static enum hf_reservation_step judge(uint64_t key, uint64_t ours, bool tie)
 {
     HF_ASSERT(key != ours);
+    if (key == 0)
+        return HF_STEP_DONE;
     if (hf_key_cluster(key) != hf_key_cluster(ours))
         return HF_STEP_FOREIGN;
     if (hf_key_generation(key) > hf_key_generation(ours))
@@ -37,6 +39,9 @@ static struct hf_reservation_move refusal(const struct hf_reservation_state *sta
                                           bool registered)
 {
     struct hf_reservation_move found = move(HF_STEP_DONE, 0);
+    if (state->type != 0 && state->holder == 0 &&
+        (state->type >= PR_WRITE_EXCLUSIVE_ALL_REGS || !hf_reservation_registered(state, 0)))
+        return move(HF_STEP_FOREIGN, 0);
     if (state->type != 0 && state->holder != ours) {
         found = move(judge(state->holder, ours, false), state->holder);
         if (found.step == HF_STEP_FOREIGN)
@@ -55,13 +60,13 @@ static struct hf_reservation_move refusal(const struct hf_reservation_state *sta
     return found;
 }
 
-static uint64_t leftover(const struct hf_reservation_state *state, uint64_t ours)
+static struct hf_reservation_move leftover(const struct hf_reservation_state *state, uint64_t ours)
 {
     for (uint32_t i = 0; i < state->key_count; i++) {
         if (state->keys[i] != ours)
-            return state->keys[i];
+            return move(HF_STEP_PREEMPT, state->keys[i]);
     }
-    return 0;
+    return move(HF_STEP_DONE, 0);
 }
 
 struct hf_reservation_move hf_reservation_next(const struct hf_reservation_state *state,
@@ -80,6 +85,5 @@ struct hf_reservation_move hf_reservation_next(const struct hf_reservation_state
         return move(HF_STEP_PREEMPT, state->holder);
     if (state->type != PR_WRITE_EXCLUSIVE_REG_ONLY)
         return move(HF_STEP_RELEASE, 0);
-    uint64_t other = leftover(state, ours);
-    return other ? move(HF_STEP_PREEMPT, other) : move(HF_STEP_DONE, 0);
+    return leftover(state, ours);
 }

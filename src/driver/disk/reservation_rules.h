@@ -18,6 +18,7 @@
  *   another key is registered                                       -> PREEMPT, its key
  *   otherwise                                                       -> DONE
  * Two nodes with the same generation that both registered: the one that gets the reservation wins.
+ * The key 0, which only NVMe has, is no cluster's; its host can write, so it is preempted.
  */
 #ifndef HF_DRIVER_RESERVATION_RULES_H
 #define HF_DRIVER_RESERVATION_RULES_H

@@ -77,7 +77,7 @@ bool hf_trial_taken(const struct hf_trial *trial, const struct hf_reservation_st
 {
     for (uint32_t i = 0; i < state->key_count; i++) {
         *ret = state->keys[i];
-        if (is_of_others(trial, *ret))
+        if (*ret && is_of_others(trial, *ret)) /* 0 is nobody's: reservation_rules.h */
             return true;
     }
     *ret = state->holder;
