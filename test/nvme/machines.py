@@ -86,6 +86,9 @@ class Machine:
         assert status == 0 or not check, f"db{self.number}: {line}: {said}"
         return said
 
+    def await_file(self, path):
+        wait_until(lambda: self.run(f"ls -d {path}", check=False) == path, PATIENCE_S, f"{path} on db{self.number}")
+
     def connect(self, port):
         host = f"00000000-0000-4000-8000-00000000000{self.number}"
         self.run(f"echo transport=tcp,traddr=10.0.{port}.9,trsvcid=4420,nqn={SUBSYSTEM},hostid={host},"
@@ -114,8 +117,8 @@ def add_disk(machines, device, reservations):
                     f"echo -n /tmp/disk{number} >device_path && echo 1 >buffered_io && "
                     f"echo {reservations:d} >resv_enable && echo 1 >enable && cd /")
     for machine in machines:
-        look = f"ls -d {device} /sys/block/nvme0c?n{number} 2>/dev/null"
-        wait_until(lambda m=machine, line=look: len(m.run(line, False).split()) == 1 + len(PORTS), PATIENCE_S, device)
+        machine.run("echo 1 >/sys/class/nvme/nvme0/rescan_controller")      # a new host may miss the array's notice
+        machine.await_file(device)
 
 
 @contextmanager
@@ -135,8 +138,11 @@ def booted(programs, work):
         for port in PORTS:
             machines[0].run(f"ip address add 10.0.{port}.1/24 dev eth0")
         for machine in machines:
-            for port in PORTS:
-                machine.connect(port)
+            machine.connect(PORTS[0])
         add_disk(machines, DISK, True)
         add_disk(machines, PLAIN_DISK, False)
+        for machine in machines:
+            machine.connect(PORTS[1])
+            machine.await_file("/sys/block/nvme0c1n1")
+            machine.await_file("/sys/block/nvme0c1n2")
         yield machines
