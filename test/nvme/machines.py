@@ -21,6 +21,7 @@ from holdfast_lab import wait_until
 from holdfast_lab.initramfs import write_initramfs
 
 PATIENCE_S = 300
+HOUR_S = 3600       # the kernels' own patience with a path: one that is silent has to be found by our code
 DISK, PLAIN_DISK = "/dev/nvme0n1", "/dev/nvme0n2"       # with reservations, and without
 SUBSYSTEM = "nqn.2014-08.org.example:array"
 TARGET = "/sys/kernel/config/nvmet"
@@ -92,7 +93,8 @@ class Machine:
     def connect(self, port):
         host = f"00000000-0000-4000-8000-00000000000{self.number}"
         self.run(f"echo transport=tcp,traddr=10.0.{port}.9,trsvcid=4420,nqn={SUBSYSTEM},hostid={host},"
-                 f"hostnqn=nqn.2014-08.org.nvmexpress:uuid:{host},reconnect_delay=1 >/dev/nvme-fabrics")
+                 f"hostnqn=nqn.2014-08.org.nvmexpress:uuid:{host},reconnect_delay=1,keep_alive_tmo={HOUR_S} "
+                 ">/dev/nvme-fabrics")
 
     def paths(self):
         """The state of each."""
@@ -134,6 +136,7 @@ def booted(programs, work):
         for machine in machines:
             machine.answer()
             machine.run("ip link set lo up && ip link set eth0 up")
+            machine.run(f"echo {HOUR_S} >/sys/module/nvme_core/parameters/io_timeout")
         make_array(machines[1])
         for port in PORTS:
             machines[0].run(f"ip address add 10.0.{port}.1/24 dev eth0")

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <glob.h>
 #include <linux/fs.h>
 #include <poll.h>
 #include <stdio.h>
@@ -16,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "driver/disk/nvme.h"
 
 #define ALONE_TRIES 250
 #define ALONE_PAUSE_MS 1 /* flock waits without end or not at all */
@@ -157,21 +157,15 @@ static uint64_t requests_in(const char *path)
     return told ? reads + writes : 0;
 }
 
-/* Of NVMe's own multipath Linux 6.1 counts only at the paths: nvme0c1n2 is one of nvme0n2. */
+/* Of NVMe's own multipath Linux 6.1 counts only at the paths. */
 uint64_t hf_disk_requests_done(dev_t number)
 {
-    char path[96], target[512] = "";
-    unsigned subsystem, disk;
+    char path[64];
     glob_t paths;
     (void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/stat", major(number), minor(number));
     uint64_t sum = requests_in(path);
-    *strrchr(path, '/') = '\0';
-    const char *name = readlink(path, target, sizeof(target) - 1) > 0 ? strrchr(target, '/') : NULL;
-    if (sum || !name || sscanf(name, "/nvme%un%u", &subsystem, &disk) != 2)
+    if (sum || !hf_nvme_paths(number, "/stat", &paths))
         return sum;
-    (void)snprintf(path, sizeof(path), "/sys/block/nvme%uc*n%u/stat", subsystem, disk);
-    if (glob(path, GLOB_NOSORT, NULL, &paths) != 0)
-        return 0;
     for (size_t i = 0; i < paths.gl_pathc; i++)
         sum += requests_in(paths.gl_pathv[i]);
     globfree(&paths);

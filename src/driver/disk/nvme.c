@@ -2,8 +2,14 @@
 
 #include <errno.h>
 #include <linux/nvme_ioctl.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
 
+#include "base/file.h"
 #include "driver/disk/pr.h"
 
 #define INVALID_OPCODE 0x001
@@ -13,6 +19,9 @@
 #define TYPE_PATH 3 /* the states of ANA, and what the kernel says of a connection that broke */
 #define DO_NOT_RETRY 0x4000
 #define PATHS_TRIED 4
+/* By itself the kernel gives a silent path up after some 14 s: later than the daemon does the disk.
+ */
+#define BRIEF_MS 4000u
 
 #define IDENTIFY 0x06
 #define IDENTIFY_CONTROLLER 1
@@ -21,6 +30,44 @@
 bool hf_nvme_is(int fd)
 {
     return ioctl(fd, NVME_IOCTL_ID) > 0 || errno == EAGAIN;
+}
+
+/* nvme0c1n2 is a path of nvme0n2. */
+bool hf_nvme_paths(dev_t number, const char *file, glob_t *ret)
+{
+    char path[128], target[512] = "";
+    unsigned subsystem, disk;
+    (void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u", major(number), minor(number));
+    const char *name = readlink(path, target, sizeof(target) - 1) > 0 ? strrchr(target, '/') : NULL;
+    if (!name || sscanf(name, "/nvme%un%u", &subsystem, &disk) != 2)
+        return false;
+    (void)snprintf(path, sizeof(path), "/sys/block/nvme%uc*n%u%s", subsystem, disk, file);
+    return glob(path, GLOB_NOSORT, NULL, ret) == 0;
+}
+
+/* A path without ANA has no state of that. */
+static bool is_usable(const char *folder)
+{
+    char path[160], state[32];
+    (void)snprintf(path, sizeof(path), "%s/device/state", folder);
+    if (hf_file_text(path, state, sizeof(state)) <= 0 || strcmp(state, "live\n") != 0)
+        return false;
+    (void)snprintf(path, sizeof(path), "%s/ana_state", folder);
+    return hf_file_text(path, state, sizeof(state)) <= 0 || strstr(state, "optimized");
+}
+
+/* When a command's time is up the kernel resets its path: the last one is left to take its time. */
+static bool has_spare_path(int fd)
+{
+    struct stat found;
+    glob_t paths;
+    unsigned usable = 0;
+    if (fstat(fd, &found) < 0 || !hf_nvme_paths(found.st_rdev, "", &paths))
+        return false;
+    for (size_t i = 0; i < paths.gl_pathc && usable < 2; i++)
+        usable += is_usable(paths.gl_pathv[i]);
+    globfree(&paths);
+    return usable >= 2;
 }
 
 /* -EINTR: the kernel gave the command up together with its connection. */
@@ -40,6 +87,8 @@ static int send_once(int fd, const struct hf_nvme_request *request)
                                         .data_len = request->size,
                                         .cdw10 = request->word10,
                                         .cdw11 = request->word11};
+    if (request->brief && has_spare_path(fd))
+        command.timeout_ms = BRIEF_MS;
     int status = ioctl(fd, request->admin ? NVME_IOCTL_ADMIN_CMD : NVME_IOCTL_IO_CMD, &command);
     return status < 0 ? -errno : status;
 }

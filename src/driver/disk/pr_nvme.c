@@ -80,8 +80,12 @@ int hf_pr_nvme_decode(const uint8_t *report, size_t size, bool extended, struct 
 static int report_of_size(int fd, uint32_t size, struct hf_pr_answer *ret)
 {
     uint8_t report[REPORT_MAX];
-    struct hf_nvme_request request = {
-        .opcode = REPORT, .word10 = size / 4 - 1, .word11 = true, .data = report, .size = size};
+    struct hf_nvme_request request = {.brief = true,
+                                      .opcode = REPORT,
+                                      .word10 = size / 4 - 1,
+                                      .word11 = true,
+                                      .data = report,
+                                      .size = size};
     memset(report, 0, size);
     int status = hf_nvme_command(fd, &request);
     if (status > 0 && (HF_NVME_CODE(status) == HF_NVME_HOST_ID_FORMAT ||
