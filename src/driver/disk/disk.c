@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "driver/disk/nvme.h"
 
 #define ALONE_TRIES 250
 #define ALONE_PAUSE_MS 1 /* flock waits without end or not at all */
@@ -144,6 +145,31 @@ bool hf_disk_is_seen(const char *device)
 {
     dev_t number;
     return hf_disk_number(device, &number) == 0 && !is_offline(number) && has_path(number);
+}
+
+/* Fields 1 and 5 of the kernel's block/stat. */
+static uint64_t requests_in(const char *path)
+{
+    char text[512];
+    unsigned long long reads = 0, writes = 0;
+    bool told = hf_file_text(path, text, sizeof(text)) > 0 &&
+                sscanf(text, "%llu %*u %*u %*u %llu", &reads, &writes) == 2;
+    return told ? reads + writes : 0;
+}
+
+/* Of NVMe's own multipath Linux 6.1 counts only at the paths. */
+uint64_t hf_disk_requests_done(dev_t number)
+{
+    char path[64];
+    glob_t paths;
+    (void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/stat", major(number), minor(number));
+    uint64_t sum = requests_in(path);
+    if (sum || !hf_nvme_paths(number, "/stat", &paths))
+        return sum;
+    for (size_t i = 0; i < paths.gl_pathc; i++)
+        sum += requests_in(paths.gl_pathv[i]);
+    globfree(&paths);
+    return sum;
 }
 
 int hf_disk_size(int fd, uint64_t *ret_bytes)

@@ -1,10 +1,12 @@
 pr_sources = files(
   'disk.c',
   'multipathd.c',
+  'nvme.c',
   'paths.c',
   'paths_keep.c',
   'paths_send.c',
   'pr.c',
+  'pr_nvme.c',
   'pr_scsi.c',
   'reservation_device.c',
   'reservation_rules.c',
