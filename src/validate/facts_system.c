@@ -54,6 +54,31 @@ static void put_text(json_t *to, const char *key, const char *text)
     (void)json_object_set_new(to, key, json_string(text));
 }
 
+struct initiators {
+    const struct hf_facts_source *source;
+    const char *folder, *file;
+    json_t *node;
+};
+
+static void one_initiator(void *user, const char *name)
+{
+    const struct initiators *of = user;
+    char path[512], value[256];
+    (void)snprintf(path, sizeof(path), "%s/%s/%s", of->folder, name, of->file);
+    if (hf_facts_line(of->source, path, value, sizeof(value)) &&
+        strspn(value, "0-") < strlen(value))
+        put_text(of->node, "initiator", value);
+}
+
+/* As whom it is logged in at an array: a registration is of that name. */
+static void put_initiator(const struct hf_facts_source *source, json_t *node)
+{
+    struct initiators kinds[] = {{source, "/sys/class/iscsi_session", "initiatorname", node},
+                                 {source, "/sys/class/nvme", "hostid", node}};
+    for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]); k++)
+        hf_facts_folder(source, kinds[k].folder, one_initiator, &kinds[k]);
+}
+
 json_t *hf_facts_node(const struct hf_facts_source *source, const struct hf_spec *spec)
 {
     static const char *const keys[] = {"id", "name", "cluster", "public_address",
@@ -67,6 +92,7 @@ json_t *hf_facts_node(const struct hf_facts_source *source, const struct hf_spec
     put_text(node, "hostname", value);
     if (hf_facts_line(source, "/etc/machine-id", value, sizeof(value)))
         put_text(node, "machine_id", value);
+    put_initiator(source, node);
     for (size_t k = 0; k < sizeof(keys) / sizeof(keys[0]); k++)
         if (node_file(source, keys[k], value, sizeof(value)))
             put_text(file, keys[k], value);

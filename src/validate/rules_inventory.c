@@ -94,6 +94,14 @@ static void unique(struct hf_run *run, const char *path, const char *what)
 static void machine_id(struct hf_run *run)
 {
     unique(run, "node.machine_id", "machine id");
+    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+        const char *own = hf_fact_text(run->in->facts[n], "node.initiator");
+        for (unsigned k = 0; own[0] && k < n; k++)
+            if (strcmp(hf_fact_text(run->in->facts[k], "node.initiator"), own) == 0)
+                hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
+                       "the array knows it as %s, and %s too: neither can fence the other", own,
+                       hf_node_name(run, k));
+    }
 }
 
 static void host_names(struct hf_run *run)
@@ -147,7 +155,8 @@ const struct hf_check hf_checks_inventory[] = {
      .alike = {"tools.corosync", "corosync", HF_RESULT_WARNING}},
     {"inventory.machine-id", "No two nodes have the same machine id",
      "A node that was cloned shares identities (of DHCP, of the journal, of iSCSI) with its twin.",
-     "On the clone: remove /etc/machine-id, run systemd-machine-id-setup, reboot.",
+     "On the clone: remove /etc/machine-id, run systemd-machine-id-setup; give it its own "
+     "/etc/iscsi/initiatorname.iscsi, /etc/nvme/hostid and hostnqn; reboot.",
      .run = machine_id},
     {"inventory.hostname", "No two nodes have the same host name",
      "Logs, initiators and certificates of the two cannot be told apart.",

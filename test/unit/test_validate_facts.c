@@ -196,6 +196,10 @@ static void node_is_read(void **state)
     expect(hf_facts_node(&source, NULL),
            "{\"file\":{\"cluster\":\"c\",\"id\":\"2\",\"name\":\"db1\"},\"hostname\":\"server1."
            "example.net\",\"machine_id\":\"abc\",\"name\":\"db1\"}");
+    plant("/sys/class/nvme/nvme0/hostid", "8a7c\n");
+    json_t *node = hf_facts_node(&source, NULL);
+    assert_string_equal(json_string_value(json_object_get(node, "initiator")), "8a7c");
+    json_decref(node);
 }
 
 static void users_are_read(void **state)

@@ -34,6 +34,7 @@ static const struct fault faults[] = {
     {"inventory.memory", WARN, 1, "system>memory_mib", "30000", "capacity.memory"},
     {"inventory.corosync-installed", FAIL, 1, "tools>corosync", NULL, "inventory.corosync"},
     {"inventory.corosync", WARN, 1, "tools>corosync", "\"3.1.8\"", NULL},
+    {"inventory.machine-id", FAIL, 1, "node>initiator", "\"iqn.2026-01.org.example:db1\"", NULL},
     {"inventory.machine-id", FAIL, 3, "node>machine_id", "\"025d1219c7c4c5404aaa1f6d2a48adf\"",
      NULL},
     {"inventory.hostname", FAIL, 3, "node>hostname", "\"db2\"", "identity.hostname"},
