@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #define CONFIG "/sys/kernel/config/target"
-#define GROUP CONFIG "/iscsi/iqn.2026-01.org.holdfast:array/tpgt_1"
+#define TARGET CONFIG "/iscsi/iqn.2026-01.org.holdfast:array"
 
 static int step(int r, const char *what)
 {
@@ -94,11 +94,11 @@ static int make_disk(int lun)
     return r;
 }
 
-static int export_disk(int lun)
+static int export_disk(const char *group, int lun)
 {
     char path[512], store[256], link[768];
 
-    snprintf(path, sizeof path, GROUP "/lun/lun_%d", lun);
+    snprintf(path, sizeof path, "%s/lun/lun_%d", group, lun);
     snprintf(store, sizeof store, CONFIG "/core/iblock_%d/lun%d", lun, lun);
     snprintf(link, sizeof link, "%s/store", path);
 
@@ -109,20 +109,46 @@ static int export_disk(int lun)
     return r;
 }
 
-static int open_to_all(void)
+static int set(const char *group, const char *name, const char *value)
+{
+    char path[512];
+
+    snprintf(path, sizeof path, "%s/%s", group, name);
+    return step(file_write(path, value), name);
+}
+
+static int open_to_all(const char *group)
 {
     static const char *const settings[][2] = {
-        {GROUP "/attrib/authentication", "0"},
-        {GROUP "/attrib/generate_node_acls", "1"},
-        {GROUP "/attrib/cache_dynamic_acls", "1"},
-        {GROUP "/attrib/demo_mode_write_protect", "0"},
-        {GROUP "/attrib/default_cmdsn_depth", "128"},
+        {"attrib/authentication", "0"},        {"attrib/generate_node_acls", "1"},
+        {"attrib/cache_dynamic_acls", "1"},    {"attrib/demo_mode_write_protect", "0"},
+        {"attrib/default_cmdsn_depth", "128"},
     };
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < sizeof settings / sizeof *settings; i++)
-        r = step(file_write(settings[i][0], settings[i][1]), settings[i][0]);
+        r = set(group, settings[i][0], settings[i][1]);
     return r;
+}
+
+/* A portal group a path. Within one, LIO lets an initiator that holds a disk write by any session,
+ * registered or not; arrays do not. */
+static int make_port(int number, int luns)
+{
+    char group[256], portal[320];
+
+    snprintf(group, sizeof group, TARGET "/tpgt_%d", number);
+    snprintf(portal, sizeof portal, "%s/np/10.77.%d.2:3260", group, 1 + number);
+
+    int r = step(make(group), "target");
+
+    if (r == 0)
+        r = open_to_all(group);
+    for (int i = 0; r == 0 && i < luns; i++)
+        r = step(export_disk(group, i), "export of a disk");
+    if (r == 0)
+        r = step(make(portal), "portal");
+    return r == 0 ? set(group, "enable", "1") : r;
 }
 
 static int make_target(int luns, int paths)
@@ -130,18 +156,10 @@ static int make_target(int luns, int paths)
     int r = step(make(CONFIG "/iscsi"), "iSCSI fabric");
 
     if (r == 0)
-        r = make(CONFIG "/iscsi/iqn.2026-01.org.holdfast:array");
-    if (r == 0)
-        r = step(make(GROUP), "target");
-    if (r == 0)
-        r = open_to_all();
-    for (int i = 0; r == 0 && i < luns; i++)
-        r = step(export_disk(i), "export of a disk");
-    if (r == 0)
-        r = step(make(GROUP "/np/10.77.2.2:3260"), "portal");
-    if (r == 0 && paths > 1)
-        r = step(make(GROUP "/np/10.77.3.2:3260"), "second portal");
-    return r == 0 ? step(file_write(GROUP "/enable", "1"), "enable") : r;
+        r = make(TARGET);
+    for (int port = 1; r == 0 && port <= paths; port++)
+        r = make_port(port, luns);
+    return r;
 }
 
 static int load_modules(const struct identity *self)

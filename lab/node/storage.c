@@ -116,7 +116,7 @@ static bool log_in(int path)
     const char *const login[] = {"/usr/bin/iscsiadm", "-m", "node", "-T", TARGET, "-p", portal,
                                  "--login",           NULL};
 
-    snprintf(portal, sizeof portal, "%s:3260,1", portals[path]);
+    snprintf(portal, sizeof portal, "%s:3260,%d", portals[path], path + 1);
     if (!recorded[path])
         recorded[path] = run(record) == 0;
     return recorded[path] && run(login) == 0;

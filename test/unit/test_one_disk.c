@@ -80,6 +80,12 @@ int hf_pr_read_keys(int fd, struct hf_reservation_state *ret)
     return hf_pr_read(fd, ret);
 }
 
+bool hf_paths_is_claimed(dev_t number)
+{
+    (void)number;
+    return false;
+}
+
 void hf_paths_keep(struct hf_paths_keeper *keeper, int fd, uint64_t key)
 {
     (void)keeper, (void)fd, (void)key;

@@ -156,6 +156,18 @@ int hf_paths_read(dev_t number, struct hf_paths *ret)
     return 0;
 }
 
+bool hf_paths_is_claimed(dev_t number)
+{
+    char file[64], record[8192];
+    if (is_mapped(number))
+        return false;
+    (void)snprintf(file, sizeof(file), "/run/udev/data/b%u:%u", major(number), minor(number));
+    int r = hf_file_text(file, record, sizeof(record));
+    if (r == -ENOENT) /* udev makes the name first */
+        return access("/run/multipathd.pid", F_OK) == 0 && access("/run/udev/control", F_OK) == 0;
+    return strstr(record, "E:DM_MULTIPATH_DEVICE_PATH=1") != NULL;
+}
+
 int hf_paths_of(int fd, struct hf_paths *ret)
 {
     struct stat found;

@@ -33,6 +33,10 @@ struct hf_paths {
 int hf_paths_read(dev_t number, struct hf_paths *ret);
 int hf_paths_of(int fd, struct hf_paths *ret);
 
+/* Whether it is one path that multipath claims, or may yet. At boot the disk's name leads to such
+ * a one for a moment; mounted then, multipath could never have it. */
+bool hf_paths_is_claimed(dev_t number);
+
 /* The paths in the status line of a multipath target: numbers, and which have failed. */
 int hf_paths_parse(const char *status, struct hf_paths *ret);
 

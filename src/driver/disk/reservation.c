@@ -302,7 +302,14 @@ static bool open_disk(struct taking *disk, bool reserve, struct hf_driver_reply 
         hf_reply_fail(reply, hf_disk_status(r), r, "%s: %s", disk->device, strerror(-r));
         return false;
     }
-    if (reserve && hf_disk_number(disk->device, &number) == 0 && hf_disk_is_partition(number)) {
+    bool known = hf_disk_number(disk->device, &number) == 0;
+    if (known && hf_paths_is_claimed(number)) {
+        hf_reply_fail(reply, HF_DRV_NO_DEVICE, 0,
+                      "%s is one path of multipath, not its device: see `multipath -ll`",
+                      disk->device);
+        return false;
+    }
+    if (reserve && known && hf_disk_is_partition(number)) {
         hf_reply_fail(reply, HF_DRV_UNSUPPORTED, 0,
                       "%s is a partition, and a reservation is of a whole disk: copy its data to a "
                       "disk without partitions; mkfs on the disk it is on would destroy them",

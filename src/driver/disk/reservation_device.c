@@ -122,6 +122,14 @@ int hf_pr_change(int fd, uint64_t from, uint64_t to)
     return r;
 }
 
+int hf_pr_renew(int fd, uint64_t from, uint64_t to)
+{
+    struct hf_pr_paths done;
+    HF_ASSERT(from && to);
+    return on_all(fd, (struct hf_pr_command){.action = HF_PR_CHANGE, .key = from, .other = to},
+                  &done);
+}
+
 int hf_pr_unregister(int fd, uint64_t key)
 {
     return hf_pr_change(fd, key, 0);

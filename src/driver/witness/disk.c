@@ -78,6 +78,10 @@ int hf_witness_disk_open(struct hf_witness_disk *disk, const char *device, uint1
     *disk = (struct hf_witness_disk){.fd = -1, .tag = tag, .self = self, .paths.shared = true};
     text[0] = '\0';
     int r = hf_disk_number(device, &number);
+    if (r == 0 && hf_paths_is_claimed(number)) {
+        (void)snprintf(text, size, "%s is one path of multipath, not its device", device);
+        r = -ENXIO;
+    }
     if (r == 0)
         disk->fd = open(device, O_RDWR | O_DIRECT | O_CLOEXEC);
     if (r == 0 && disk->fd < 0)
@@ -148,7 +152,7 @@ static int take_keys(struct hf_witness_disk *disk, const struct hf_reservation_s
         unsigned node = hf_key_node(key);
         if (hf_key_cluster(key) != disk->tag || node < 1 || node > HF_WITNESS_NODES)
             return -EEXIST;
-        /* With several paths a node has two keys while it changes them: the later one counts. */
+        /* With several paths a node may have an older key too, on one that is dead. */
         if (view->registered >> (node - 1) & 1 && view->seq[node - 1] > hf_key_generation(key))
             continue;
         view->registered |= UINT64_C(1) << (node - 1);
@@ -231,7 +235,7 @@ int hf_witness_disk_do(struct hf_witness_disk *disk, const struct hf_witness_mov
         r = hf_pr_register(disk->fd, hf_key_make(disk->tag, node, move->seq), &disk->paths);
         break;
     case HF_WITNESS_RENEW:
-        r = hf_pr_change(disk->fd, disk->key, hf_key_make(disk->tag, node, move->seq));
+        r = hf_pr_renew(disk->fd, disk->key, hf_key_make(disk->tag, node, move->seq));
         break;
     case HF_WITNESS_PREEMPT:
         r = hf_pr_preempt(disk->fd, disk->key,

@@ -145,6 +145,20 @@ def test_paths_all_dead_is_a_lost_disk(world):
         expect("queue_if_no_path" in world.in_node("db3", ["dmsetup", "table", _device(world)]).out, "as it was")
 
 
+def test_paths_come_before_their_device(world):
+    """As for a moment at each boot: the disk's name leads to a path. Mounted, it would stay the only one."""
+    _whole(world)
+    path = world.in_node("db3", f"ls /sys/block/$(basename $(readlink {_device(world)}))/slaves").out.split()[0]
+    world.in_node("db3", f"systemctl stop multipathd; dmsetup remove --retry {_device(world)}; udevadm settle; "
+                         f"ln -sfn /dev/{path} {_device(world)}")
+    try:
+        done = world.cluster.attempt("db2", "move", "msgbox", "db3", "--yes", "--force")
+    finally:
+        world.in_node("db3", "systemctl start multipathd")
+    expect(done.rc != 0 and "one path of multipath" in done.out + done.err, f"it is not taken: {done}")
+    world.node("db3").wait_ready()
+
+
 def test_paths_are_tried_one_by_one(world):
     _whole(world)
     world.cluster.run("db2", "offline", "msgbox", "--yes")

@@ -18,6 +18,7 @@ def test_paths_to_the_witness(world):
     pair.power_cut(world, "db1")
     world.lab.heal("db2", "second")
     wait_until(lambda: " F " not in _witness_paths(world), 60, "it is back")
+    world.cluster.run("db2", "move", "msgbox", "db1", "--yes")
     world.lab.cut("db2", "storage")
     wait_until(lambda: " F " in _witness_paths(world), 60, "the other one is given up")
     pair.power_cut(world, "db1")
