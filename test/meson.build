@@ -82,6 +82,7 @@ unit_tests = {
   'test_join_tls': [join_server],
   'test_journal': [journal],
   'test_journal_store': [journal],
+  'test_names_kept': [control],
   'test_one_disk': [control],
   'test_orderly': [group_conf, control],
   'test_recovery_model': [control],
@@ -144,6 +145,7 @@ helpers = {
   'test_rehearse': files('unit/test_control_world.c', 'unit/test_rehearse_world.c', '../src/daemon/examined.c',
     '../src/daemon/notes.c', '../src/daemon/rehearse.c', '../src/daemon/stopped.c'),
   'test_subnets': files('../src/daemon/subnets.c'),
+  'test_names_kept': files('../src/daemon/gather/said.c', '../src/daemon/names.c'),
   'test_versions': files('../src/daemon/subnets.c', '../src/daemon/versions.c'),
   'test_watchdog_note': files('../src/daemon/watchdog_note.c'),
   'test_place': files('unit/test_place_brute.c', '../bench/planner_gen.c'),
@@ -228,6 +230,8 @@ test('plan', python, args: [files('plan/test_plan.py'), holdfast.full_path()], d
 
 test('admit', python, args: [files('plan/test_admit.py'), holdfast.full_path()], depends: holdfast,
   timeout: 300)
+test('admit_roles', python, args: [files('plan/test_admit_roles.py'), holdfast.full_path()],
+  depends: holdfast, timeout: 120)
 test('admit_disks', python, args: [files('plan/test_admit_disks.py'), holdfast.full_path()],
   depends: holdfast, timeout: 300)
 test('admit_tried', python, args: [files('plan/test_admit_tried.py'), holdfast.full_path()],

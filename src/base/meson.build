@@ -6,6 +6,7 @@ base_sources = files(
   'engine.c',
   'error.c',
   'file.c',
+  'hosts_file.c',
   'name.c',
   'pages.c',
   'roots.c',

@@ -10,19 +10,30 @@
 
 #define LINKS_MAX 40u
 
-/* In a folder that is sticky, as /tmp, nobody touches what is root's. */
-static int judge(const char *path, const struct stat *found, bool last, struct hf_error *error)
+/* Each once, for links may lead through a folder twice; and only whole. */
+static void add(struct hf_error *all, const struct hf_error *one)
 {
+    size_t used = strlen(all->text);
+    if (!strstr(all->text, one->text) && used + strlen(one->text) + 2 < sizeof(all->text))
+        (void)snprintf(all->text + used, sizeof(all->text) - used, "%s%.300s", used ? "; " : "",
+                       one->text);
+}
+
+/* In a folder that is sticky, as /tmp, nobody touches what is root's. */
+static void judge(const char *path, const struct stat *found, bool last, struct hf_error *faults)
+{
+    struct hf_error one;
     bool writable = found->st_mode & S_IWOTH || (found->st_mode & S_IWGRP && found->st_gid != 0);
     bool sticky = S_ISDIR(found->st_mode) && found->st_mode & S_ISVTX && !last;
-    if (found->st_uid != 0)
-        hf_error_set(error, "%.200s does not belong to root (chown%s root)", path,
+    if (found->st_uid != 0) {
+        hf_error_set(&one, "%.200s does not belong to root (chown%s root)", path,
                      S_ISLNK(found->st_mode) ? " -h" : "");
-    else if (writable && !sticky && !S_ISLNK(found->st_mode))
-        hf_error_set(error, "others than root may write %.200s (chmod go-w)", path);
-    else
-        return 0;
-    return -EPERM;
+        add(faults, &one);
+    }
+    if (writable && !sticky && !S_ISLNK(found->st_mode)) {
+        hf_error_set(&one, "others than root may write %.200s (chmod go-w)", path);
+        add(faults, &one);
+    }
 }
 
 /* Puts where the link at way leads before what is left, and goes back to where that begins. */
@@ -42,23 +53,32 @@ static int follow(char *way, size_t before, char *left)
 int hf_roots_alone(const char *path, struct hf_error *error)
 {
     char way[PATH_MAX] = "", left[PATH_MAX];
+    struct hf_error faults = {""};
     unsigned links = 0;
     int r = path[0] == '/' && strlen(path) < sizeof(left) ? 0 : -EINVAL;
     (void)snprintf(left, sizeof(left), "%s", path);
     while (r == 0 && left[strspn(left, "/")]) {
         struct stat found;
         size_t before = strlen(way), skip = strspn(left, "/"), length = strcspn(left + skip, "/");
-        if (before + length + 2 > sizeof(way))
-            return -ENAMETOOLONG;
+        if (before + length + 2 > sizeof(way)) {
+            r = -ENAMETOOLONG;
+            break;
+        }
         way[before] = '/';
         memcpy(way + before + 1, left + skip, length);
         way[before + 1 + length] = '\0';
         memmove(left, left + skip + length, strlen(left + skip + length) + 1);
-        r = lstat(way, &found) < 0 ? -errno : judge(way, &found, !left[strspn(left, "/")], error);
+        r = lstat(way, &found) < 0 ? -errno : 0;
+        if (r == 0)
+            judge(way, &found, !left[strspn(left, "/")], &faults);
         if (r == 0 && S_ISLNK(found.st_mode))
             r = ++links > LINKS_MAX ? -ELOOP : follow(way, before, left);
     }
-    if (r < 0 && r != -EPERM)
+    if (faults.text[0]) {
+        hf_error_set(error, "%s", faults.text);
+        return -EPERM;
+    }
+    if (r < 0)
         hf_error_set(error, "%.200s: %s", path, strerror(-r));
     return r;
 }

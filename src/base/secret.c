@@ -1,51 +1,105 @@
 #include "base/secret.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
-#include <strings.h>
 
 #define LINE_MAX_BYTES 1024
+#define BLANKS " \t"
 
+/* Dashes and dots are as underscores. */
 static bool ends_with(const char *text, size_t length, const char *end)
 {
     size_t size = strlen(end);
-    return length >= size && strncasecmp(text + length - size, end, size) == 0;
+    for (size_t k = 0; k < size && size <= length; k++) {
+        int one = tolower((unsigned char)text[length - size + k]);
+        if ((one == '-' || one == '.' ? '_' : one) != end[k])
+            return false;
+    }
+    return size <= length;
+}
+
+static bool last_word_is(const char *text, size_t length, const char *word)
+{
+    size_t size = strlen(word);
+    return ends_with(text, length, word) &&
+           (length == size || !isalnum((unsigned char)text[length - size - 1]));
 }
 
 /* How it ends tells: password_encryption and ssl_key_file are none. */
 static bool names_one(const char *name, size_t length)
 {
-    static const char *const ends[] = {"password",   "passwd",   "_pass",      "_pwd",
-                                       "passphrase", "secret",   "secret_key", "access_key",
-                                       "api_key",    "apikey",   "filekey",    "passphrase_command",
-                                       "token",      "sst_auth", "community",  "credentials"};
+    static const char *const ends[] = {"password",
+                                       "passwd",
+                                       "pwd",
+                                       "passphrase",
+                                       "secret",
+                                       "secret_key",
+                                       "access_key",
+                                       "account_key",
+                                       "accountkey",
+                                       "api_key",
+                                       "apikey",
+                                       "filekey",
+                                       "passphrase_command",
+                                       "token",
+                                       "sst_auth",
+                                       "community",
+                                       "credentials",
+                                       "sshpass",
+                                       "authorization"};
     for (size_t e = 0; e < sizeof(ends) / sizeof(ends[0]); e++)
         if (ends_with(name, length, ends[e]))
             return true;
-    return false;
+    return last_word_is(name, length, "pass") || last_word_is(name, length, "pw");
 }
 
-static bool has_one(const char *value)
+/* password=x, Pwd = x, "password": "x" */
+static bool assigns_one(const char *value)
 {
-    for (const char *at = strchr(value, '='); at; at = strchr(at + 1, '=')) {
+    for (const char *at = strpbrk(value, "=:"); at; at = strpbrk(at + 1, "=:")) {
         size_t length = (size_t)(at - value);
-        while (length > 0 && value[length - 1] == ' ')
+        while (length > 0 && strchr(" \"'", value[length - 1]))
             length--;
         if (names_one(value, length))
             return true;
     }
-    const char *who = strstr(value, "://");
-    size_t length = who ? strcspn(who + 3, "@/ ") : 0;
-    return who && who[3 + length] == '@' && memchr(who + 3, ':', length);
+    return false;
+}
+
+/* --password x, --user name:word, sshpass -p x */
+static bool option_has_one(const char *value)
+{
+    for (const char *at = value; *(at += strspn(at, BLANKS));) {
+        size_t length = strcspn(at, BLANKS);
+        const char *next = at + length + strspn(at + length, BLANKS);
+        bool option = at[0] == '-' && next[0] && next[0] != '-';
+        bool user = last_word_is(at, length, "u") || last_word_is(at, length, "user");
+        if (option && names_one(at, length) && !last_word_is(at, length, "no_password"))
+            return true;
+        if (option && user && memchr(next, ':', strcspn(next, BLANKS)))
+            return true;
+        if (last_word_is(at, length, "sshpass") && strncmp(next, "-p", 2) == 0)
+            return true;
+        at = next;
+    }
+    return false;
+}
+
+static bool url_has_one(const char *value)
+{
+    for (const char *who = strstr(value, "://"); who; who = strstr(who + 3, "://")) {
+        size_t length = strcspn(who + 3, "@/ ");
+        if (who[3 + length] == '@' && memchr(who + 3, ':', length))
+            return true;
+    }
+    return false;
 }
 
 bool hf_is_secret(const char *name, const char *value)
 {
-    char plain[128];
-    size_t length = 0;
-    for (; name[length] && length < sizeof(plain); length++)
-        plain[length] = name[length] == '-' ? '_' : name[length];
-    return value[0] && (names_one(plain, length) || has_one(value));
+    return value[0] && (names_one(name, strlen(name)) || assigns_one(value) ||
+                        option_has_one(value) || url_has_one(value));
 }
 
 /* Returns the length of the line, with its end; *ret_value: where a secret value begins, or 0. */
@@ -66,6 +120,21 @@ bool hf_secrets_in(const char *lines)
     while (*lines && !value)
         lines += look_at_line(lines, &value);
     return value;
+}
+
+bool hf_secrets_changed(const char *before, const char *after)
+{
+    for (size_t value, length; *before; before += length) {
+        length = look_at_line(before, &value);
+        const char *line = after;
+        for (size_t other, size; value && *line; line += size) {
+            size = look_at_line(line, &other);
+            if (other == value && strncmp(line, before, value) == 0 &&
+                strncmp(line, before, length) != 0)
+                return true;
+        }
+    }
+    return false;
 }
 
 void hf_secrets_hide(char *lines, size_t size)

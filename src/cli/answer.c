@@ -113,6 +113,46 @@ int hf_answer_get(json_t *request, json_t **ret_reply)
     return HF_EXIT_OK;
 }
 
+/* An older daemon has no roles, and says nothing. */
+bool hf_answer_lacks(const json_t *status, enum hf_user_role needed)
+{
+    const char *has = hf_json_str(json_object_get(status, "you"), "role");
+    for (enum hf_user_role role = HF_ROLE_NONE; role < needed; role++)
+        if (strcmp(has, hf_role_word(role)) == 0)
+            return true;
+    return false;
+}
+
+int hf_answer_may(const json_t *status, enum hf_user_role needed)
+{
+    const json_t *you = json_object_get(status, "you");
+    const char *node = hf_json_str(json_object_get(status, "self"), "name");
+    if (!hf_answer_lacks(status, needed))
+        return HF_EXIT_OK;
+    (void)fprintf(stderr,
+                  "%s has the role %s on %s; that takes the role %s. Nothing was done\n"
+                  "  Use sudo, or let root give it to one of your groups in " HF_ROLES_PATH
+                  "; `holdfast inspect roles` shows who has which.\n",
+                  hf_json_str(you, "name"), hf_json_str(you, "role"), node[0] ? node : "this node",
+                  hf_role_word(needed));
+    return HF_EXIT_NOT_PERMITTED;
+}
+
+int hf_answer_ask_may(enum hf_user_role needed)
+{
+    struct hf_error error;
+    json_t *reply = NULL;
+    int code = HF_EXIT_OK;
+    json_t *request = json_pack("{s:s}", "verb", "status");
+    if (hf_control_call(request, &reply, &error) == 0)
+        code = strcmp(hf_json_str(json_object_get(reply, "error"), "code"), "not-permitted") == 0
+                   ? hf_answer_refused(reply)
+                   : hf_answer_may(json_object_get(reply, "data"), needed);
+    json_decref(request);
+    json_decref(reply);
+    return code;
+}
+
 static int written(bool whole)
 {
     if (!whole)

@@ -12,6 +12,7 @@
 #include "base/strbuf.h"
 #include "cli/exits.h"
 #include "cli/output/terminal.h"
+#include "daemon/control/roles.h"
 
 /* Sends request, which it takes over. On HF_EXIT_OK *ret_reply is the reply (owned by the caller);
  * otherwise the failure has been told on standard error. */
@@ -27,6 +28,15 @@ bool hf_answer_again(json_t **reply, unsigned *tries);
 typedef void (*hf_answer_show_fn)(const json_t *data, const struct hf_terminal *terminal,
                                   struct hf_strbuf *out);
 int hf_answer_list(json_t *request, bool json, hf_answer_show_fn show);
+
+/* Before a verb asks a question, gives advice or begins anything: HF_EXIT_NOT_PERMITTED, which has
+ * been told, when status (the data of that answer) says that the caller has less than the role.
+ * This only spares the caller the way: the daemon checks each request. */
+int hf_answer_may(const json_t *status, enum hf_user_role needed);
+bool hf_answer_lacks(const json_t *status, enum hf_user_role needed); /* tells nothing */
+
+/* The same, and asks for the status. Whatever else is wrong is left to the verb's own request. */
+int hf_answer_ask_may(enum hf_user_role needed);
 
 /* Tells the failure of hf_control_stream on standard error; returns the exit code. */
 int hf_answer_failed(int result, const struct hf_error *error);

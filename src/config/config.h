@@ -137,6 +137,7 @@ struct hf_config_change {
     const char *key;  /* changed: "health.timeout"; added and removed: "" */
     const char *from; /* changed: value text, or a word such as "measured" for a value not stated */
     const char *to;
+    bool secret; /* one was changed; from and to never show any, and so may be the same */
 };
 
 typedef void hf_config_change_fn(const struct hf_config_change *change, void *userdata);
@@ -148,6 +149,9 @@ typedef void hf_config_change_fn(const struct hf_config_change *change, void *us
  */
 int hf_config_diff(const struct hf_spec *from, const struct hf_spec *to, hf_config_change_fn *fn,
                    void *userdata);
+
+/* Of all settings (base/secret.h). Returns whether there was one. */
+bool hf_config_hide_secrets(struct hf_spec *spec);
 
 /* For programs: "cluster", "node", "instance"; "none", "next-start", ... */
 const char *hf_config_entity_word(enum hf_config_entity entity);

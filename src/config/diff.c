@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/secret.h"
 #include "config/kind.h"
 
 /* The two versions of one entity, and where its changes go. */
@@ -31,6 +32,33 @@ static void value_text(const struct hf_spec *spec, const struct hf_key *key, con
         hf_strbuf_add(out, key->unset ? key->unset : "none");
 }
 
+static bool hide_secrets(struct hf_instance_spec *instance)
+{
+    bool any =
+        hf_secrets_in(instance->engine.settings) || hf_secrets_in(instance->degraded_settings);
+    hf_secrets_hide(instance->engine.settings, sizeof(instance->engine.settings));
+    hf_secrets_hide(instance->degraded_settings, sizeof(instance->degraded_settings));
+    return any;
+}
+
+bool hf_config_hide_secrets(struct hf_spec *spec)
+{
+    bool any = false;
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
+        any |= spec->instances[i].name[0] && hide_secrets(&spec->instances[i]);
+    return any;
+}
+
+/* In the place of what value_text made of settings, which only instances have. */
+static void hidden_text(const struct hf_spec *spec, const struct hf_key *key, const void *entity,
+                        unsigned engine_is, struct hf_strbuf *out)
+{
+    struct hf_instance_spec hidden = *(const struct hf_instance_spec *)entity;
+    (void)hide_secrets(&hidden);
+    hf_strbuf_release(out);
+    value_text(spec, key, &hidden, engine_is, out);
+}
+
 static void diff_value(struct pair *pair, const struct hf_key *key, const char *path)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP from;
@@ -44,6 +72,14 @@ static void diff_value(struct pair *pair, const struct hf_key *key, const char *
     if (strcmp(from.data, to.data) == 0)
         return;
     struct hf_config_change change = pair->change;
+    if (key->kind == HF_KIND_SETTINGS) {
+        hidden_text(pair->from_spec, key, pair->from, pair->from_engine, &from);
+        hidden_text(pair->to_spec, key, pair->to, pair->to_engine, &to);
+        pair->failed |= !hf_strbuf_ok(&from) || !hf_strbuf_ok(&to);
+        change.secret = strcmp(from.data, to.data) == 0 ||
+                        hf_secrets_changed(hf_kind_const_field(key, pair->from),
+                                           hf_kind_const_field(key, pair->to));
+    }
     change.key = path;
     change.from = from.data;
     change.to = to.data;

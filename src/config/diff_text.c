@@ -1,4 +1,6 @@
 /* Changes in words. */
+#include <string.h>
+
 #include "config/config.h"
 
 void hf_config_effect_text(const struct hf_config_change *change, struct hf_strbuf *out)
@@ -89,7 +91,11 @@ void hf_config_what_text(const struct hf_config_change *change, struct hf_strbuf
         hf_strbuf_add(out, "removed");
         break;
     case HF_CONFIG_CHANGED:
-        hf_strbuf_addf(out, "%s: %s -> %s", change->key, change->from, change->to);
+        hf_strbuf_addf(out, "%s: ", change->key);
+        if (!change->secret || strcmp(change->from, change->to) != 0)
+            hf_strbuf_addf(out, "%s -> %s%s", change->from, change->to, change->secret ? "; " : "");
+        if (change->secret)
+            hf_strbuf_add(out, "a secret was changed");
         break;
     }
 }

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hosts_file.h"
 #include "base/pages.h"
 #include "base/secret.h"
 #include "base/strbuf.h"
@@ -103,14 +104,30 @@ static json_t *parse(const struct hf_state *state, const struct hf_control_reque
 static json_t *find_hidden(const struct hf_spec *spec)
 {
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (strstr(spec->instances[i].engine.settings, "= " HF_SECRET_HIDDEN "\n"))
+        if (strstr(spec->instances[i].engine.settings, "= " HF_SECRET_HIDDEN "\n") ||
+            strstr(spec->instances[i].degraded_settings, "= " HF_SECRET_HIDDEN "\n"))
             return hf_control_errorf(
                 "bad-file", NULL,
-                "instance %s: a secret in engine.settings is " HF_SECRET_HIDDEN
+                "instance %s: a secret in its settings is " HF_SECRET_HIDDEN
                 ".\n  Write its value there, or begin with your own `holdfast export`.",
                 spec->instances[i].name);
     }
     return NULL;
+}
+
+/* Of one that is in force already `status` tells; it holds no other change up. */
+static json_t *find_unwritten(const struct hf_state *state, const struct hf_spec *spec)
+{
+    const char *path = spec->cluster.names_hosts;
+    struct hf_strbuf HF_STRBUF_CLEANUP why;
+    hf_strbuf_init(&why);
+    if (!path[0] || strcmp(path, state->spec.cluster.names_hosts) == 0 ||
+        hf_hosts_file_check(path, &why))
+        return NULL;
+    return hf_control_errorf("bad-file", NULL,
+                             "names.hosts: %s.\n  Name a hosts file, or a new one, in a folder "
+                             "that is root's alone.",
+                             why.data);
 }
 
 json_t *hf_apply_prepare(const struct hf_state *state, const struct hf_control_request *request,
@@ -122,6 +139,8 @@ json_t *hf_apply_prepare(const struct hf_state *state, const struct hf_control_r
         answer = find_hidden(ret->spec);
     if (!answer)
         answer = hf_fence_files_refuse(ret->spec);
+    if (!answer)
+        answer = find_unwritten(state, ret->spec);
     if (!answer)
         answer = find_obstacles(state, ret);
     if (answer)

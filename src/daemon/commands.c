@@ -368,8 +368,7 @@ static void carry_out(struct hf_daemon *daemon, uint64_t connection, const json_
         hf_renew_begin(daemon->renew, connection);
         return;
     case HF_CONTROL_VERSIONS:
-        answer(daemon, connection,
-               hf_versions_answer(hf_core_state(daemon->core), request.count, hide));
+        answer(daemon, connection, hf_versions_answer(hf_core_state(daemon->core), request.count));
         return;
     case HF_CONTROL_VERBS:
         break;

@@ -35,10 +35,20 @@ void hf_command_token(struct hf_daemon *daemon, uint64_t connection,
     struct hf_error error = {""};
     unsigned count = request->also_public || !private_works(daemon) ? 2 : 1;
     int rc = -EADDRNOTAVAIL;
+    char about[HF_NAME_MAX];
     hf_strbuf_init(&token);
+    if (hf_renew_unfinished(daemon->renew)) {
+        (void)hf_control_reply(
+            daemon->control, connection,
+            hf_control_error("token", "the cluster's key is being renewed; no token was made",
+                             "Try again when holdfast status warns of that no longer."),
+            true);
+        return;
+    }
+    hf_history_token_about(request->node, request->ttl_s, about);
     for (; self->name[0] && rc == -EADDRNOTAVAIL && count <= 2; count++)
-        rc = hf_join_server_token(daemon->join, request->ttl_s, addresses, count, HF_JOIN_PORT,
-                                  &token, &error);
+        rc = hf_join_server_token(daemon->join, request->node, request->ttl_s, addresses, count,
+                                  HF_JOIN_PORT, &token, &error);
     json_t *message =
         !self->name[0]
             ? hf_control_error("not-synced", "this node is not yet a member of a cluster",
@@ -47,7 +57,7 @@ void hf_command_token(struct hf_daemon *daemon, uint64_t connection,
                  : hf_control_ok(
                        json_pack("{s:s, s:i}", "token", token.data, "ttl_s", (int)request->ttl_s));
     if (rc == 0)
-        hf_asked_deed(daemon->asked, HF_DEED_TOKEN, "",
+        hf_asked_deed(daemon->asked, HF_DEED_TOKEN, about,
                       hf_control_user(daemon->control, connection));
     if (token.length)
         explicit_bzero(token.data, token.length);

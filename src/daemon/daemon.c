@@ -310,6 +310,7 @@ static void feed(uv_timer_t *timer)
     hf_afresh_follow(daemon->afresh);
     hf_asked_follow(daemon->asked);
     hf_renew_follow(daemon->renew);
+    hf_roles_watch_follow(daemon->roles);
     hf_orderly_follow(daemon->orderly);
     hf_rehearse_follow(daemon->rehearse);
     hf_last_end_follow(daemon->last_end);
@@ -380,6 +381,7 @@ static int open_control(struct hf_daemon *daemon, const char *socket_path)
     struct hf_error error = {""};
     struct hf_control_options options = {
         .path = socket_path,
+        .node = daemon->node.name,
         .handler = hf_daemon_control,
         .closed = hf_daemon_control_closed,
         .user = daemon,
@@ -430,6 +432,7 @@ static int open_all(struct hf_daemon *daemon, const char *state_dir, const char 
          !(daemon->afresh = hf_afresh_new(daemon, hf_daemon_command)) ||
          !(daemon->orderly = hf_orderly_new(daemon, state_dir)) ||
          !(daemon->renew = hf_renew_new(daemon)) || !(daemon->rehearse = hf_rehearse_new(daemon)) ||
+         !(daemon->roles = hf_roles_watch_new(daemon)) ||
          !(daemon->last_end = hf_last_end_new(daemon, state_dir))))
         rc = -ENOMEM;
     if (rc == 0)
@@ -457,6 +460,7 @@ static void close_all(struct hf_daemon *daemon)
     hf_asked_free(daemon->asked);
     hf_orderly_free(daemon->orderly);
     hf_renew_free(daemon->renew);
+    hf_roles_watch_free(daemon->roles);
     hf_rehearse_free(daemon->rehearse);
     hf_last_end_free(daemon->last_end);
     hf_join_server_free(daemon->join);

@@ -30,6 +30,7 @@
 #include "daemon/orderly.h"
 #include "daemon/rehearse.h"
 #include "daemon/renew.h"
+#include "daemon/roles_watch.h"
 #include "daemon/status/status.h"
 #include "driver/measure/meter.h"
 #include "driver/power/watchdog.h"
@@ -172,6 +173,7 @@ struct hf_daemon {
     struct hf_last_end *last_end;
     struct hf_afresh *afresh;
     struct hf_renew *renew;
+    struct hf_roles_watch *roles;
     uint64_t ring_nodes; /* computers in corosync's ring, with a daemon or without */
     uint64_t members;    /* nodes whose daemons are in the group now; bit = corosync's id - 1 */
     struct hf_watchdog watchdog;

@@ -34,8 +34,11 @@ static void look_at_program(const char *program, struct hf_strbuf *faults)
     struct hf_error error;
     (void)snprintf(path, sizeof(path), "%s%s", program[0] == '/' ? "" : "/usr/sbin/", program);
     if (access(path, F_OK) == 0 && hf_roots_alone(path, &error) == -EPERM)
-        hf_strbuf_addf(faults, "the fence agent %s is not run, for it would run as root: %s\n",
-                       program, error.text);
+        hf_strbuf_addf(
+            faults,
+            "the fence agent %s is not run, for it would run as root: %s\n"
+            "  Mend that on every node, or copy it to /usr/local/sbin as root and name that.\n",
+            program, error.text);
 }
 
 json_t *hf_fence_files_refuse(const struct hf_spec *spec)

@@ -42,6 +42,7 @@ daemon_sources = files(
   'recovery.c',
   'rehearse.c',
   'renew.c',
+  'roles_watch.c',
   'sizes.c',
   'standing.c',
   'steps.c',

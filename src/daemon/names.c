@@ -212,6 +212,15 @@ static void set_in_dns(struct hf_names *names, uint16_t i)
                     spec->instances[i].network_name, "address", spec->instances[i].address));
 }
 
+/* So that it is set anew when it is wanted again, and no failure of it is told any longer. */
+static void forget(struct hf_names *names, struct kept *kept)
+{
+    bool failed = kept->why[0];
+    *kept = (struct kept){0};
+    if (failed)
+        tell(names);
+}
+
 /* An instance that has left this node, or lost its name, is nobody's failure here. */
 static bool follow_dns(struct hf_names *names)
 {
@@ -222,11 +231,8 @@ static bool follow_dns(struct hf_names *names)
             set_in_dns(names, i);
             return true;
         }
-        bool failed = !kept->wanted && kept->why[0];
         if (!kept->wanted)
-            *kept = (struct kept){0};
-        if (failed)
-            tell(names);
+            forget(names, kept);
     }
     return false;
 }
@@ -251,6 +257,7 @@ static bool follow_hosts(struct hf_names *names)
     const char *path = spec->cluster.names_hosts;
     struct kept *kept = &names->hosts;
     if (names->hosts_path[0] && strcmp(names->hosts_path, path) != 0) { /* elsewhere from now on */
+        forget(names, kept);
         set_in_file(names, names->hosts_path, false);
         names->hosts_path[0] = '\0';
         return true;
@@ -261,6 +268,8 @@ static bool follow_hosts(struct hf_names *names)
             kept->wanted = sum_of(sum_of(kept->wanted, spec->instances[i].network_name),
                                   spec->instances[i].address) |
                            1;
+    if (!kept->wanted)
+        forget(names, kept);
     if (!kept->wanted || !is_due(names, kept))
         return false;
     (void)snprintf(names->hosts_path, sizeof(names->hosts_path), "%s", path);

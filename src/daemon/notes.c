@@ -289,6 +289,7 @@ static void tell(struct hf_notes *notes)
         json_t *json = notes_json(notes, brief);
         (void)json_object_set_new(json, "addresses", hf_addresses_json(notes->daemon->addresses));
         (void)json_object_set_new(json, "patience_ms", json_integer(notes->pause_ms));
+        (void)json_object_set_new(json, "roles", hf_roles_watch_json(notes->daemon->roles));
         (void)json_object_set(json, "unseen", notes->unseen);
         length = json ? hf_said_write(magic, json, data) : 0;
         json_decref(json);

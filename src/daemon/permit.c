@@ -26,17 +26,31 @@ json_t *hf_permit_refuse(const struct hf_daemon *daemon, uint64_t connection,
                              user, hf_role_word(has), daemon->node.name, hf_role_word(needed));
 }
 
+/* This node's own note is taken as it is now: without a group it does not come back. */
+static void warn(const struct hf_daemon *daemon, json_t *warnings)
+{
+    const struct hf_spec *spec = &hf_core_state(daemon->core)->spec;
+    const char *names[HF_NODES_MAX];
+    const json_t *notes[HF_NODES_MAX];
+    hf_roles_watch_follow_file(daemon->roles);
+    json_t *own = hf_roles_watch_json(daemon->roles);
+    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+        bool self = n + 1 == daemon->node.id;
+        names[n] = self ? daemon->node.name : spec->nodes[n].name;
+        notes[n] = self          ? own
+                   : names[n][0] ? json_object_get(hf_notes_told(daemon->notes)[n], "roles")
+                                 : NULL;
+    }
+    hf_warn_roles(warnings, names, notes);
+    json_decref(own);
+}
+
 void hf_permit_status(const struct hf_daemon *daemon, uint64_t connection, json_t *status)
 {
-    struct hf_roles roles;
     (void)json_object_set_new(
         status, "you",
         json_pack("{s:o, s:s}", "name",
                   hf_control_text(hf_control_user(daemon->control, connection)), "role",
                   hf_role_word(hf_control_role(daemon->control, connection))));
-    hf_roles_read(HF_ROLES_PATH, HF_ROLES_GROUP, &roles);
-    if (roles.fault.text[0])
-        hf_warning_hint(hf_warning(json_object_get(status, "warnings"), "roles-file", "on %s: %s",
-                                   daemon->node.name, roles.fault.text),
-                        "Correct it as root; it counts at once. holdfast inspect roles");
+    warn(daemon, json_object_get(status, "warnings"));
 }

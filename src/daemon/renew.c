@@ -27,6 +27,7 @@
 
 #define READY_S 10u  /* for all to say so */
 #define ANSWER_S 40u /* the command waits no longer */
+#define LONG_S 8u    /* from then on it says what it waits for */
 #define SETTLE_S 3u  /* after a reload: a node that did not follow is out of the ring by then */
 #define QUIET_S 5u   /* without a question, until another node asks */
 #define LONELY_S 8u  /* without quorum, and up to as much more, until the other key is tried */
@@ -221,6 +222,19 @@ static void ended(struct hf_renew *renew, uint64_t key)
                                                               : "a node did not get the new key"));
 }
 
+/* A line that is not the last. */
+static void say_waiting(const struct hf_renew *renew)
+{
+    uint64_t all = hf_spec_nodes(spec_of(renew)), away = all & ~renew->daemon->members;
+    uint64_t silent =
+        renew->command.print ? renew->round.members & ~renew->round.heard : not_ready(renew);
+    json_t *text = away     ? json_sprintf("waiting for %s to be up again", first_of(renew, away))
+                   : silent ? json_sprintf("waiting for %s to answer", first_of(renew, silent))
+                            : json_string("waiting for corosync to change over on all nodes");
+    (void)hf_control_reply(renew->daemon->control, renew->command.connection,
+                           json_pack("{s:s, s:o}", "event", "waiting", "text", text), false);
+}
+
 static void follow_command(struct hf_renew *renew)
 {
     unsigned seconds = renew->command.connection ? ++renew->command.seconds : 0;
@@ -235,6 +249,8 @@ static void follow_command(struct hf_renew *renew)
                                         "status tells until then.",
                                         "the renewal of the key is not finished%s%s",
                                         renew->command.why[0] ? ": " : "", renew->command.why));
+    else if (seconds >= (renew->command.print ? LONG_S : SETTLE_S))
+        say_waiting(renew);
 }
 
 /* ---- Each node's part ---- */
@@ -280,6 +296,8 @@ static void heard_key(struct hf_renew *renew, unsigned node, json_int_t id, cons
                  ? hf_key_offer(HF_COROSYNC_KEY_PATH, key)
                  : -ECANCELED;
     explicit_bzero(key, sizeof(key));
+    if (hf_join_server_withdraw(renew->daemon->join) > 0) /* they would fetch the new key */
+        hf_log("join tokens that were out are withdrawn: the cluster's key is being renewed");
     if (renew->begun == id) {
         explicit_bzero(&renew->opener, sizeof(renew->opener));
         renew->begun = 0;

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/pages.h"
-#include "base/secret.h"
 #include "base/strbuf.h"
 #include "config/config.h"
 #include "core/node_set.h"
@@ -25,41 +24,6 @@ static void note(const struct hf_config_change *change, void *user)
     hf_config_what_text(change, &text);
     changes->failed |= !hf_strbuf_ok(&text) ||
                        json_array_append_new(changes->list, hf_control_text(text.data)) != 0;
-}
-
-static void hide_secrets(struct hf_spec *spec)
-{
-    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
-        struct hf_instance_spec *instance = &spec->instances[i];
-        if (instance->name[0])
-            hf_secrets_hide(instance->engine.settings, sizeof(instance->engine.settings));
-    }
-}
-
-/* That a secret was changed shows; to what, does not. */
-static int diff_hidden(const struct hf_spec *before, const struct hf_spec *after,
-                       struct changes *changes)
-{
-    struct hf_spec *both = hf_pages_calloc(2 * sizeof(*both));
-    if (!both)
-        return -ENOMEM;
-    both[0] = *before;
-    both[1] = *after;
-    hide_secrets(&both[0]);
-    hide_secrets(&both[1]);
-    int rc = hf_config_diff(&both[0], &both[1], note, changes);
-    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
-        const char *name = after->instances[i].name;
-        if (name[0] && strcmp(name, before->instances[i].name) == 0 &&
-            strcmp(before->instances[i].engine.settings, after->instances[i].engine.settings) !=
-                0 &&
-            strcmp(both[0].instances[i].engine.settings, both[1].instances[i].engine.settings) == 0)
-            (void)json_array_append_new(
-                changes->list,
-                json_sprintf("instance %s: engine.settings: a secret was changed", name));
-    }
-    free(both);
-    return rc;
 }
 
 static const char *what_word(uint8_t type)
@@ -84,8 +48,8 @@ static json_t *version_json(const struct hf_state *state, const struct hf_versio
 }
 
 /* From the newest back: after holds the version itself, before becomes the one that it replaced. */
-static bool list_versions(const struct hf_state *state, uint32_t count, bool hide,
-                          struct hf_spec *before, struct hf_spec *after, json_t *list)
+static bool list_versions(const struct hf_state *state, uint32_t count, struct hf_spec *before,
+                          struct hf_spec *after, json_t *list)
 {
     const struct hf_versions *versions = &state->versions;
     uint32_t offset = versions->used;
@@ -94,8 +58,7 @@ static bool list_versions(const struct hf_state *state, uint32_t count, bool hid
         struct changes changes = {.list = json_array()};
         *after = *before;
         bool kept = hf_versions_undo(versions, v - 1, &offset, before);
-        changes.failed |= kept && (hide ? diff_hidden(before, after, &changes)
-                                        : hf_config_diff(before, after, note, &changes)) < 0;
+        changes.failed |= kept && hf_config_diff(before, after, note, &changes) < 0;
         if (!kept) {
             json_decref(changes.list);
             changes.list = NULL;
@@ -108,13 +71,13 @@ static bool list_versions(const struct hf_state *state, uint32_t count, bool hid
     return true;
 }
 
-json_t *hf_versions_answer(const struct hf_state *state, uint32_t count, bool hide)
+json_t *hf_versions_answer(const struct hf_state *state, uint32_t count)
 {
     struct hf_spec *before = hf_pages_calloc(sizeof(*before)),
                    *after = hf_pages_calloc(sizeof(*after));
     json_t *list = json_array();
     json_t *answer = NULL;
-    if (before && after && list_versions(state, count, hide, before, after, list))
+    if (before && after && list_versions(state, count, before, after, list))
         answer = hf_control_ok(json_pack("{s:I, s:I, s:O}", "version",
                                          (json_int_t)state->config_version, "oldest",
                                          (json_int_t)hf_versions_oldest(state), "versions", list));
@@ -135,13 +98,13 @@ static json_t *not_kept(const struct hf_state *state, uint32_t version)
 static json_t *write_text(const struct hf_state *state, struct hf_spec *spec, uint32_t version,
                           bool hide)
 {
-    if (hide)
-        hide_secrets(spec);
+    bool hidden = hide && hf_config_hide_secrets(spec);
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
     if (hf_config_write(spec, &text) < 0 || !hf_strbuf_ok(&text))
         return NULL;
-    return hf_control_ok(json_pack("{s:o, s:I, s:I}", "text", hf_control_text(text.data), "version",
+    return hf_control_ok(json_pack("{s:o, s:b, s:I, s:I}", "text", hf_control_text(text.data),
+                                   "hidden", hidden, "version",
                                    (json_int_t)(version ? version : state->config_version),
                                    "present", (json_int_t)state->config_version));
 }

@@ -11,8 +11,8 @@
 #include "daemon/control/parse.h"
 
 /* The answers to `versions` and `export`; NULL when memory ran out. */
+json_t *hf_versions_answer(const struct hf_state *state, uint32_t count);
 /* hide: secrets among the settings (base/secret.h). */
-json_t *hf_versions_answer(const struct hf_state *state, uint32_t count, bool hide);
 json_t *hf_export_answer(const struct hf_state *state, const struct hf_control_request *request,
                          uint8_t self, bool hide);
 

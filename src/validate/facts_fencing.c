@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/roots.h"
 #include "config/fence_file.h"
 #include "validate/facts_impl.h"
 
@@ -17,6 +18,16 @@ static bool is_here(const struct hf_facts_source *source, const char *program)
     (void)snprintf(path, sizeof(path), "%s%s", program[0] == '/' ? "" : "/usr/sbin/", program);
     hf_facts_path(source, path, full, sizeof(full));
     return stat(full, &found) == 0 && S_ISREG(found.st_mode) && found.st_mode & 0111;
+}
+
+/* Why root would not run it. */
+static void put_not_roots(json_t *json, const struct hf_facts_source *source, const char *program)
+{
+    char path[512];
+    struct hf_error error;
+    (void)snprintf(path, sizeof(path), "%s%s", program[0] == '/' ? "" : "/usr/sbin/", program);
+    if (!source->root[0] && hf_roots_alone(path, &error) == -EPERM)
+        (void)json_object_set_new(json, "not_roots", json_string(error.text));
 }
 
 struct agents {
@@ -94,6 +105,7 @@ json_t *hf_facts_fencing(const struct hf_facts_source *source, const struct hf_s
             continue;
         json_t *json = json_pack("{s:s, s:b, s:s}", "agent", agent->program, "here",
                                  is_here(source, agent->program), "options", agent->options_file);
+        put_not_roots(json, source, agent->program);
         put_file(json, source, agent->options_file);
         put_faults(json, source, spec, agent->options_file);
         put_answers(json, source, spec, agent);

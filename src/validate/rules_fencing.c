@@ -35,8 +35,15 @@ static void one_agent(struct hf_run *run, unsigned n, const json_t *facts)
         if (!agent)
             continue;
         enum hf_result here = agent_here(facts, agent->program);
-        hf_saw(run, here, hf_node_name(run, n), "the fence agent %s is %s", agent->program,
-               words[here]);
+        const char *others =
+            hf_fact_text(hf_fact_find(facts, "fencing", "agent", agent->program), "not_roots");
+        if (here == HF_RESULT_PASS && others[0])
+            hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
+                   "the fence agent %s is not run: %s. Mend that, or copy it to /usr/local/sbin",
+                   agent->program, others);
+        else
+            hf_saw(run, here, hf_node_name(run, n), "the fence agent %s is %s", agent->program,
+                   words[here]);
     }
 }
 

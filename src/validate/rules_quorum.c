@@ -356,7 +356,8 @@ const struct hf_check hf_checks_quorum[] = {
      .run = fencing},
     {"quorum.fence-agents", "Every node has the fence agents",
      "Any node may have to switch another one off.",
-     "apt install fence-agents, or correct `agent:` under `fencing:`.",
+     "apt install fence-agents, or correct `agent:` under `fencing:`. One of your own must be "
+     "root's alone, with its folders.",
      .run = hf_rule_fence_agents},
     {"quorum.fence-options", "Only root reads the options of the fence agents",
      "Whoever has them can switch the nodes off.", "chown root: FILE; chmod 0600 FILE",

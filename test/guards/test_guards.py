@@ -10,10 +10,12 @@ import pwd
 import re
 import resource
 import shutil
+import signal
 import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import unittest
 from pathlib import Path
@@ -28,6 +30,7 @@ INSIDE = "HF_TEST_GUARDS_INSIDE"
 SKIP = 77
 DEADLINE_S = 60
 EXPOSURE = 7.2          # of systemd-analyze security: a ratchet, it may only go down
+ROLES = Path("/etc/holdfast/roles")
 ENGINE = pwd.getpwnam("nobody")
 INSTANCE = f"guards-{os.getpid()}"
 CLUSTER = """cluster: demo
@@ -115,6 +118,17 @@ class Agents(InFolder):
     def test_a_password_of_stars(self):
         self.assertEqual(self.said(), "wrong password ****")
 
+    def test_validate_names_all_that_is_not_roots(self):
+        os.chown(self.at / "agent", ENGINE.pw_uid, -1)
+        self.at.chmod(0o777)
+        (self.at / "facts").write_text(run(HOLDFAST, "inspect", "facts", self.at / "cluster.yaml").stdout)
+        facts = json.loads((self.at / "facts").read_text())
+        facts["node"]["name"] = "db1"
+        (self.at / "facts").write_text(json.dumps(facts))
+        done = run(HOLDFAST, "validate", self.at / "cluster.yaml", "--facts", self.at / "facts",
+                   "--only", "quorum.fence-agents")
+        self.assertRegex(" ".join(done.stdout.split()), r"chmod go-w.*chown root.*/usr/local/sbin.* 1 failed")
+
     def test_only_roots_program_is_run(self):
         (self.at / "options").write_text("[db1]\nplug = 1\n")
         agent = self.at / "agent"
@@ -159,21 +173,27 @@ class Terminal(InFolder):
                 self.assertNotRegex(done.stdout + done.stderr, "[\x00-\x08\x0b-\x1f\x7f-\x9f]")
 
 
-class Socket(InFolder):
+class Alone(InFolder):
     """A daemon that is alone."""
 
     def setUp(self):
         super().setUp()
         (self.at / "node").write_text("cluster: demo\nname: db1\nid: 1\npublic: 10.77.0.11\nprivate: 10.77.1.11\n")
         self.path = str(self.at / "socket")
-        daemon = subprocess.Popen([HOLDFASTD, "--state", self.at / "state", "--node", self.at / "node",
-                                   "--watchdog", "", "--socket", self.path], stderr=subprocess.DEVNULL)
+        for program in (HOLDFASTD, HOLDFAST, f"{HOLDFAST}-all"):    # side by side, and for every user
+            if os.path.exists(program):
+                shutil.copy(program, self.at)
+        log = self.enterContext(open(self.at / "log", "wb"))
+        daemon = subprocess.Popen([self.at / "holdfastd", "--state", self.at / "state", "--node", self.at / "node",
+                                   "--watchdog", "", "--socket", self.path], stderr=log)
         self.addCleanup(daemon.wait)
         self.addCleanup(daemon.kill)
         until = time.monotonic() + DEADLINE_S
         while run(HOLDFAST, "history", env={"HOLDFAST_SOCKET": self.path}).returncode:
             self.assertLess(time.monotonic(), until)
 
+
+class Socket(Alone):
     def connect_as(self, uid):
         """The kernel tells the daemon who has connected."""
         peer = socket.socket(socket.AF_UNIX)
@@ -210,6 +230,114 @@ class Socket(InFolder):
         self.assertEqual(set(modes.values()), {0}, modes)
 
 
+class Roles(Alone):
+    """The user nobody, whose own group is holdfast here."""
+
+    def setUp(self):
+        self.addCleanup(ROLES.unlink, missing_ok=True)
+        super().setUp()
+
+    def nobody(self, *argv, path=None):
+        return run(self.at / "holdfast", *argv, env={"HOLDFAST_SOCKET": path or self.path}, stdin=subprocess.DEVNULL,
+                   user=ENGINE.pw_uid, group=ENGINE.pw_gid, extra_groups=[], cwd="/")
+
+    def warnings(self):
+        status = json.loads(run(HOLDFAST, "status", "--json", env={"HOLDFAST_SOCKET": self.path}).stdout)
+        return {warning["code"]: warning["text"] for warning in status["warnings"]}
+
+    def test_a_fault_raises_nobody(self):
+        self.assertIn("with the role administer", self.nobody("inspect", "roles").stdout)
+        for text, mode in (("viewer: holdfast", 0o644), ("view: holdfast root", 0o644), ("view: holdfast", 0o666)):
+            with self.subTest(text):
+                ROLES.write_text(text)
+                ROLES.chmod(mode)
+                done = self.nobody("history")
+                self.assertEqual(done.returncode, 4)
+                self.assertRegex(done.stderr, "no role on db1; .*the group holdfast has")
+                self.assertIn("on db1", self.warnings()["roles-file"])
+
+    def test_a_login_has_the_groups_of_the_user_database(self):
+        """The user daemon is not in the group there; its process is."""
+        for login, code in ((2 ** 32 - 1, 0), (pwd.getpwnam("daemon").pw_uid, 4)):
+            done = run("sh", "-c", f"printf {login} > /proc/self/loginuid || exit {SKIP}; exec setpriv --reuid=daemon "
+                       f"--regid=1 --groups={ENGINE.pw_gid} {self.at}/holdfast history",
+                       env={"HOLDFAST_SOCKET": self.path, "PATH": "/usr/bin"})
+            if done.returncode == SKIP:
+                self.skipTest("the loginuid cannot be set")
+            self.assertEqual(done.returncode, code, done.stderr)
+
+    def test_who_cannot_read_the_file_says_so(self):
+        ROLES.write_text("view: holdfast")
+        ROLES.chmod(0o600)
+        done = self.nobody("inspect", "roles")
+        self.assertIn("You may not read", done.stderr)
+        self.assertEqual(done.stdout.strip(), "You are nobody, with the role view.")
+
+    def test_a_change_is_logged_and_a_missing_group_told(self):
+        ROLES.write_text("view: root, hf-no-such-group")
+        until = time.monotonic() + DEADLINE_S
+        while "roles-group" not in self.warnings():
+            self.assertLess(time.monotonic(), until)
+        self.assertRegex(self.warnings()["roles-group"], "on db1 .*there: hf-no-such-group$")
+        self.assertIn("view: root, view: hf-no-such-group", (self.at / "log").read_text())
+
+    def test_refusals_come_first(self):
+        for role, commands in (("view", ("drill --live main", "move main", "offline main", "drain db2")),
+                               ("operate", ("validate --storage", "node remove db2", "node add db2",
+                                            "confirm-fenced db2", "validate --power db2",
+                                            "databases set a --instance b"))):
+            ROLES.write_text(f"{role}: holdfast")
+            for command in commands:
+                with self.subTest(command):
+                    done = self.nobody(*command.split())
+                    self.assertEqual((done.returncode, done.stdout), (4, ""), done.stderr)
+                    self.assertRegex(done.stderr, r"\A[^\n]* takes [^\n]*Nothing was done\n  Use sudo[^\n]*\n\Z")
+
+    def test_validate_says_last_that_it_was_alone(self):
+        ROLES.write_text("view: root\nx")
+        done = self.nobody("validate", "--only", "storage.mount-owner")
+        self.assertRegex(done.stdout, r"; only this node was looked at\n\Z", done.stderr)
+
+
+class Scripted(InFolder):
+    def test_hidden_secrets_are_no_difference(self):
+        text = CLUSTER.format(at=self.at).replace(
+            "instances: {}", "instances: {a: {engine: {type: ocf, agent: x/y, settings: {b: 1, pwd: VALUE}}}}")
+        (self.at / "file").write_text(text.replace("VALUE", "s3same"))
+        for shown, hidden, code in (("(hidden)", True, 0), ("0ld", False, 13)):
+            with self.subTest(shown), tempfile.TemporaryDirectory() as folder:
+                daemon = Daemon(folder, {"export": {"text": text.replace("VALUE", shown), "hidden": hidden}})
+                done = run(HOLDFAST, "config", "diff", self.at / "file", "--json", env={"HOLDFAST_SOCKET": daemon.path})
+                daemon.close()
+                self.assertEqual(done.returncode, code, done.stderr)
+                self.assertNotRegex(done.stdout, "s3same|0ld")
+
+    def test_an_older_daemon_still_makes_a_token(self):
+        answers = iter(({"ok": False, "error": {"code": "bad-request", "text": "'token' has no field 'node'"}},
+                        {"ok": True, "data": {"token": "T1", "ttl_s": 60}}))
+        daemon = Daemon(self.at, {"status": {}, "token": lambda send: send([next(answers)]), "one more": None})
+        done = run(HOLDFAST, "node", "add", "db4", env={"HOLDFAST_SOCKET": daemon.path})
+        daemon.close()
+        self.assertEqual(done.stdout, "T1\n")
+        self.assertIn("good under any name", done.stderr)
+
+    def test_a_renewal_says_what_it_waits_for_and_that_it_goes_on(self):
+        ended = threading.Event()
+
+        def wait(send):
+            send([{"event": "waiting", "text": "waiting for db3"}] * 2)
+            ended.wait(DEADLINE_S)
+        daemon = Daemon(self.at, {"renew-key": wait})
+        self.addCleanup(daemon.close)
+        self.addCleanup(ended.set)
+        with subprocess.Popen([HOLDFAST, "key", "renew"], env={"HOLDFAST_SOCKET": daemon.path}, text=True,
+                              stderr=subprocess.PIPE) as verb:
+            self.assertEqual(verb.stderr.readline(), "waiting for db3\n")
+            verb.send_signal(signal.SIGINT)
+            self.assertRegex(verb.stderr.read(), r"\A\n.*goes on by itself")
+        self.assertEqual(verb.returncode, -signal.SIGINT)
+
+
 class Build(unittest.TestCase):
     def test_programs_are_hardened(self):
         everything = Path(HOLDFAST).with_name("holdfast-all")
@@ -230,6 +358,9 @@ class Build(unittest.TestCase):
 def come_inside():
     """The group holdfast is nobody's here, and no file gives roles."""
     subprocess.run(["mount", "-t", "tmpfs", "run", "/run"], check=True)
+    if not ROLES.parent.is_dir():
+        os.makedirs("/run/etc/upper/holdfast")
+        subprocess.run(["mount", "-t", "overlay", "-o", "lowerdir=/run/etc/upper:/etc", "etc", "/etc"], check=True)
     Path("/run/group").write_text(f"root:x:0:\nholdfast:x:{ENGINE.pw_gid}:\n", encoding="ascii")
     subprocess.run(["mount", "--bind", "/run/group", "/etc/group"], check=True)
     for folder in filter(os.path.isdir, ("/etc/holdfast", "/var/log")):

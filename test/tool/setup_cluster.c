@@ -61,7 +61,7 @@ int main(int argc, char **argv)
     hf_strbuf_init(&token);
     HF_ASSERT(uv_loop_init(&loop) == 0);
     HF_ASSERT(hf_join_server_new(&loop, &callbacks, NULL, &server) == 0);
-    if (hf_join_server_token(server, 60, addresses, 1, HF_JOIN_PORT, &token, &error) < 0) {
+    if (hf_join_server_token(server, "", 60, addresses, 1, HF_JOIN_PORT, &token, &error) < 0) {
         fprintf(stderr, "%s\n", error.text);
         return 1;
     }

@@ -101,10 +101,49 @@ static void what_is_offline_need_not_be_taken_so(void **unused)
     expect_change(WITH("b.service"), "(applies at the next start of a)");
 }
 
+#define SET(settings)                                                                              \
+    NODES "instances: {a: {engine: {type: ocf, agent: x/y, settings: {" settings "}}}}\n"
+
+static void changes_show_no_secret(void **unused)
+{
+    (void)unused;
+    configure(SET("a: 1, password: old"));
+    expect_change(SET("a: 1, password: new"), "engine.settings: a secret was changed (");
+    expect_change(SET("a: 2, password: new"), "(hidden)\"}; a secret was changed (");
+    expect_change(SET("a: 2, password: old"), "(hidden)\"} (applies");
+    expect_change(SET("a: 1"), "(hidden)\"} -> {a: ");
+}
+
+static void a_hosts_file_that_is_not_written_is_refused(void **unused)
+{
+    static const char *const rows[][2] = {{"/etc/passwd", "is no hosts file"},
+                                          {"/etc", "is no hosts file"},
+                                          {"/etc/hf-nowhere/hosts", "there is no folder"}};
+    char text[512];
+    struct hf_apply apply;
+    (void)unused;
+    for (size_t r = 0; r < sizeof(rows) / sizeof(rows[0]); r++) {
+        configure(NODES);
+        (void)snprintf(text, sizeof(text), NODES "names: {hosts: %s}\n", rows[r][0]);
+        const struct hf_control_request request = {
+            .file_name = "f", .text = text, .text_length = strlen(text)};
+        json_t *refusal = hf_apply_prepare(&state, &request, &apply);
+        const json_t *said = json_object_get(json_object_get(refusal, "error"), "text");
+        assert_true(said && strstr(json_string_value(said), rows[r][1]));
+        json_decref(refusal);
+        configure(text);
+        assert_null(hf_apply_prepare(&state, &request, &apply));
+        hf_apply_release(&apply);
+    }
+    expect_change(NODES "names: {hosts: /etc/hf-new-hosts}\n", "names.hosts");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_new_cluster_knows_its_nodes),
+        cmocka_unit_test(changes_show_no_secret),
+        cmocka_unit_test(a_hosts_file_that_is_not_written_is_refused),
         cmocka_unit_test(what_is_offline_need_not_be_taken_so),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -481,7 +481,7 @@ static void a_node_is_added_by_name(void **unused)
     assert_string_equal(said.out, "T1\n");
     assert_non_null(strstr(said.err, "within 1 min 0 s:\n  holdfast join --node db4 --public"));
     assert_null(strstr(said.err, "takes its place"));
-    assert_string_equal(said.request, "{\"verb\":\"status\"}\n{\"verb\":\"token\",\"ttl_s\":60}\n");
+    assert_non_null(strstr(said.request, "\"token\",\"ttl_s\":60,\"node\":\"db4\"}"));
     said = run("node add db2", ANSWERS(status, token));
     assert_int_equal(said.code, HF_EXIT_OK);
     assert_non_null(strstr(said.err, "a computer with its addresses takes"));
@@ -520,6 +520,7 @@ static void a_node_is_removed(void **unused)
     assert_int_equal(said.code, HF_EXIT_OK);
     assert_non_null(strstr(said.out, "db1 is no node of this cluster any more.\n  It disables"));
     assert_non_null(strstr(said.out, "It gets back its role, capacity and place in 'owners'"));
+    assert_non_null(strstr(said.out, "stays in its /var/lib/holdfast"));
     assert_non_null(strstr(said.request, "{\"verb\":\"remove\",\"node\":\"db1\",\"force\":false,"));
     said = run("node remove db2 --force", ANSWERS(status, done));
     assert_int_equal(said.code, HF_EXIT_OK);

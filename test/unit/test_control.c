@@ -19,7 +19,7 @@
 
 #include <cmocka.h>
 
-#include "daemon/control/control.h"
+#include "daemon/control/impl.h"
 #include "daemon/words/reply.h"
 
 #define NOBODY 65534
@@ -343,8 +343,9 @@ static void ask_when(struct world *world, gid_t group, bool late, char *line, si
     pid_t pid = fork();
     assert_true(pid >= 0);
     if (pid == 0) {
+        uid_t uid = group ? 4001 : NOBODY; /* the user database knows nothing of the first */
         if (setgroups(group ? 1 : 0, &group) < 0 || setresgid(NOBODY, NOBODY, NOBODY) < 0 ||
-            setresuid(NOBODY, NOBODY, NOBODY) < 0)
+            setresuid(uid, uid, uid) < 0)
             _exit(1);
         int fd = dial(world);
         char heard[1024] = "no answer";
@@ -392,7 +393,7 @@ static void refuses_strangers(void **state)
     ask_as(&world, 0, line, sizeof(line));
     assert_true(has(line, "\"ok\":false"));
     assert_true(has(line, "not-permitted"));
-    assert_true(has(line, "nobody has no role") && has(line, "The group mail is"));
+    assert_true(has(line, "nobody has no role on this node") && has(line, "The group mail is"));
     assert_int_equal(world.requests, 0);
     ask_when(&world, 0, true, line, sizeof(line));
     assert_true(has(line, "not-permitted"));
@@ -410,6 +411,23 @@ static void refuses_strangers(void **state)
     ask_as(&world, 0, line, sizeof(line));
     assert_true(has(line, "\"ok\":true"));
     world_shut(&world);
+}
+
+static void the_user_database_decides_for_logins(void **state)
+{
+    (void)state;
+    struct hf_roles roles;
+    struct hf_peer peer = {.uid = NOBODY, .gid = NOBODY, .groups = {0}, .group_count = 1};
+    if (geteuid() == NOBODY)
+        skip();
+    hf_roles_parse("operate: root", "roles", "hf-no-such-group", &roles);
+    assert_int_equal(hf_peer_role(&peer, &roles), HF_ROLE_NONE);
+    peer.gid = 0; /* newgrp */
+    assert_int_equal(hf_peer_role(&peer, &roles), HF_ROLE_NONE);
+    peer.service = true;
+    assert_int_equal(hf_peer_role(&peer, &roles), HF_ROLE_OPERATE);
+    peer = (struct hf_peer){.uid = 4001, .gid = NOBODY, .groups = {0}, .group_count = 1};
+    assert_int_equal(hf_peer_role(&peer, &roles), HF_ROLE_OPERATE);
 }
 
 /* Freed while a request is open. */
@@ -430,11 +448,17 @@ static void frees_under_way(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(answers_in_turn),     cmocka_unit_test(answers_after_half_close),
-        cmocka_unit_test(forgets_who_hung_up), cmocka_unit_test(tells_garbage),
-        cmocka_unit_test(refuses_oversize),    cmocka_unit_test(drops_slow_readers),
-        cmocka_unit_test(drops_the_idle),      cmocka_unit_test(bounds_connections),
-        cmocka_unit_test(is_the_only_one),     cmocka_unit_test(refuses_strangers),
+        cmocka_unit_test(answers_in_turn),
+        cmocka_unit_test(answers_after_half_close),
+        cmocka_unit_test(forgets_who_hung_up),
+        cmocka_unit_test(tells_garbage),
+        cmocka_unit_test(refuses_oversize),
+        cmocka_unit_test(drops_slow_readers),
+        cmocka_unit_test(drops_the_idle),
+        cmocka_unit_test(bounds_connections),
+        cmocka_unit_test(is_the_only_one),
+        cmocka_unit_test(refuses_strangers),
+        cmocka_unit_test(the_user_database_decides_for_logins),
         cmocka_unit_test(frees_under_way),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,7 +10,9 @@
 #include <cmocka.h>
 #include <stdio.h>
 
+#include "daemon/status/warning.h"
 #include "daemon/words/hint.h"
+#include "daemon/words/history.h"
 #include "test_control_world.h"
 
 /* What db2 and db3 told of themselves; the rest is what another version may say. */
@@ -508,9 +510,49 @@ static void who_could_not_run_it_is_told(void **unused)
     free(state);
 }
 
+static void roles_of_all_nodes_are_compared(void **unused)
+{
+    const char *names[HF_NODES_MAX] = {"db1", "older", "db3", "db4", "db5"};
+    json_t *all = json_loads("[{\"sum\":1},{\"sum\":2},{\"sum\":3,\"fault\":\"a slip\"}]", 0, NULL);
+    const json_t *notes[HF_NODES_MAX] = {json_array_get(all, 0), NULL, json_array_get(all, 0)};
+    json_t *list = json_array();
+    (void)unused;
+    hf_warn_roles(list, names, notes);
+    assert_int_equal(json_array_size(list), 0);
+    notes[3] = json_array_get(all, 1);
+    notes[4] = json_array_get(all, 2);
+    hf_warn_roles(list, names, notes);
+    assert_int_equal(json_array_size(list), 2);
+    assert_string_equal(json_string_value(json_object_get(json_array_get(list, 0), "text")),
+                        "on db5: a slip");
+    assert_string_equal(json_string_value(json_object_get(json_array_get(list, 1), "text")),
+                        "the roles on db4 are not those on db1");
+    json_decref(list);
+    json_decref(all);
+}
+
+static void history_says_whom_a_token_is_for(void **unused)
+{
+    char about[HF_NAME_MAX];
+    (void)unused;
+    hf_history_token_about("db4", 600, about);
+    json_t *history = json_pack("{s:[]}", "records");
+    json_t *kept = json_pack("{s:i, s:i, s:s, s:s+}", "index", 1, "time_ms", 1, "code",
+                             HF_DEED_TOKEN, "by", about, " anna");
+    hf_history_add_deed(history, kept, "", 10);
+    const json_t *record = json_array_get(json_object_get(history, "records"), 0);
+    assert_string_equal(json_string_value(json_object_get(record, "text")),
+                        "a token was made, with which db4 can join within 10 min");
+    assert_string_equal(json_string_value(json_object_get(record, "by")), "anna");
+    json_decref(kept);
+    json_decref(history);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(roles_of_all_nodes_are_compared),
+        cmocka_unit_test(history_says_whom_a_token_is_for),
         cmocka_unit_test(who_could_not_run_it_is_told),
         cmocka_unit_test(a_disk_that_another_instance_has),
         cmocka_unit_test(what_runs_nowhere_cannot_be_moved),

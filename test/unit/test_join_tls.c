@@ -33,7 +33,8 @@ struct world {
     struct hf_join_conn *waiting;
     unsigned requests;
     unsigned events[HF_JOIN_BROKEN + 1];
-    unsigned ended; /* denied or broken */
+    unsigned ended;              /* denied or broken */
+    char node[HF_JOIN_NAME_MAX]; /* whom the next token is for */
     char joined[HF_JOIN_NAME_MAX];
 };
 
@@ -102,7 +103,8 @@ static void new_token(struct world *w, unsigned ttl_s, struct hf_join_token *tok
     struct hf_strbuf text HF_STRBUF_CLEANUP;
     struct hf_error error;
     hf_strbuf_init(&text);
-    assert_int_equal(hf_join_server_token(w->server, ttl_s, addresses, 3, 0, &text, &error), 0);
+    assert_int_equal(
+        hf_join_server_token(w->server, w->node, ttl_s, addresses, 3, 0, &text, &error), 0);
     assert_int_equal(hf_join_token_decode(text.data, token, &error), 0);
     assert_string_equal(token->endpoints[0].address, "127.0.0.1");
 }
@@ -125,7 +127,7 @@ static void run_until(struct world *w, const unsigned *counter, unsigned value)
     uv_run(&w->loop, UV_RUN_NOWAIT);
 }
 
-enum { WELL, NO_CONNECTION, DENIED, REFUSED, REFUSED_OTHER };
+enum { WELL, NO_CONNECTION, DENIED, REFUSED, REFUSED_OTHER, OTHER_NAME };
 
 static int joiner_run(const struct hf_join_token *token, bool confirm)
 {
@@ -137,6 +139,8 @@ static int joiner_run(const struct hf_join_token *token, bool confirm)
     int result = WELL;
     if (rc < 0 && strstr(error.text, "the name is taken"))
         result = REFUSED;
+    else if (rc < 0 && strstr(error.text, "is for the node db4, not for db2; it stays good"))
+        result = OTHER_NAME;
     else if (rc < 0 && strstr(error.text, "nobody listens"))
         result = NO_CONNECTION;
     else if (rc < 0 && strstr(error.text, "does not know this token"))
@@ -256,6 +260,41 @@ static void refused_then_good(void **state)
     pid = joiner(&token, true);
     run_until(w, &w->events[HF_JOIN_SPENT], 1);
     assert_int_equal(status_of(pid), WELL);
+}
+
+static void a_token_is_for_its_name(void **state)
+{
+    struct world *w = *state;
+    struct hf_join_token other, own;
+    strcpy(w->node, "db4");
+    new_token(w, 60, &other);
+    strcpy(w->node, "db2");
+    new_token(w, 60, &own);
+    for (unsigned tries = 1; tries <= 2; tries++) {
+        pid_t pid = joiner(&other, true);
+        run_until(w, &w->ended, tries);
+        assert_int_equal(status_of(pid), OTHER_NAME);
+    }
+    assert_int_equal(w->requests, 0);
+    pid_t pid = joiner(&own, true);
+    run_until(w, &w->events[HF_JOIN_SPENT], 1);
+    assert_int_equal(status_of(pid), WELL);
+}
+
+static void withdrawn_tokens_fetch_nothing(void **state)
+{
+    struct world *w = *state;
+    struct hf_join_token used, idle;
+    new_token(w, 60, &used);
+    new_token(w, 60, &idle);
+    w->how = ANSWER_LATER;
+    pid_t pid = joiner(&used, true);
+    run_until(w, &w->requests, 1);
+    assert_int_equal(hf_join_server_withdraw(w->server), 2);
+    answer(w, w->waiting);
+    uv_run(&w->loop, UV_RUN_NOWAIT);
+    assert_int_not_equal(status_of(pid), WELL);
+    assert_int_equal(status_of(joiner(&idle, true)), NO_CONNECTION);
 }
 
 static void one_at_a_time(void **state)
@@ -380,12 +419,12 @@ static void too_many_tokens(void **state)
     struct hf_error error;
     const char *const bad[] = {"203.0.113.7"};
     hf_strbuf_init(&text);
-    assert_true(hf_join_server_token(w->server, 60, bad, 1, 0, &text, &error) < 0);
+    assert_true(hf_join_server_token(w->server, "", 60, bad, 1, 0, &text, &error) < 0);
     assert_non_null(strstr(error.text, "203.0.113.7"));
     for (unsigned i = 0; i < HF_JOIN_TOKENS_MAX; i++)
         new_token(w, 60, &token);
     const char *const good[] = {"127.0.0.1"};
-    assert_int_equal(hf_join_server_token(w->server, 60, good, 1, 0, &text, &error), -ENOSPC);
+    assert_int_equal(hf_join_server_token(w->server, "", 60, good, 1, 0, &text, &error), -ENOSPC);
     assert_int_equal(text.length, 0);
 }
 
@@ -395,12 +434,20 @@ int main(int argc, char **argv)
 {
     hf_join_child_main(argc ? argv[0] : NULL);
     const struct CMUnitTest tests[] = {
-        TEST(right_token),      TEST(used_token),
-        TEST(wrong_secret),     TEST(too_many_wrong),
-        TEST(expired_token),    TEST(refused_then_good),
-        TEST(one_at_a_time),    TEST(joiner_gone_before_answer),
-        TEST(garbage),          TEST(hanging),
-        TEST(freed_while_busy), TEST(too_many_tokens),
+        TEST(right_token),
+        TEST(used_token),
+        TEST(wrong_secret),
+        TEST(too_many_wrong),
+        TEST(expired_token),
+        TEST(refused_then_good),
+        TEST(one_at_a_time),
+        TEST(joiner_gone_before_answer),
+        TEST(garbage),
+        TEST(hanging),
+        TEST(freed_while_busy),
+        TEST(too_many_tokens),
+        TEST(a_token_is_for_its_name),
+        TEST(withdrawn_tokens_fetch_nothing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

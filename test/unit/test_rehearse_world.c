@@ -216,6 +216,12 @@ void hf_looks_needs(const struct hf_looks *looks, uint16_t instance, char *ret, 
     (void)snprintf(ret, size, "%s", "");
 }
 
+json_t *hf_roles_watch_json(const struct hf_roles_watch *watch)
+{
+    (void)watch;
+    return json_object();
+}
+
 json_t *hf_addresses_json(const struct hf_addresses *addresses)
 {
     (void)addresses;

@@ -297,7 +297,7 @@ static void answer_test(void **unused)
     *spec = core->state.spec;
     make_instance(spec, 0);
     change(&core->state, HF_CHANGE_CONFIG, 1, "anna as root", spec);
-    json_t *answer = hf_versions_answer(&core->state, 2, false);
+    json_t *answer = hf_versions_answer(&core->state, 2);
     const json_t *data = json_object_get(answer, "data");
     const json_t *versions = json_object_get(data, "versions");
     assert_int_equal(json_integer_value(json_object_get(data, "version")), 5);

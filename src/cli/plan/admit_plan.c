@@ -171,6 +171,10 @@ static enum hf_admit_result gather(struct work *work, const struct hf_admit_acti
     enum hf_admit_result result = fetch(work, "export", &configuration);
     if (result == HF_ADMIT_PLANNED)
         result = fetch(work, "status", &status);
+    bool configures = action->text || strcmp(action->verb, "node") == 0;
+    if (hf_answer_lacks(json_object_get(status, "data"),
+                        configures ? HF_ROLE_ADMINISTER : HF_ROLE_OPERATE))
+        result = HF_ADMIT_NOTHING;
     if (result == HF_ADMIT_PLANNED && action->text && serves_nothing(status))
         result = act_first(work, status, action);
     else if (result == HF_ADMIT_PLANNED &&

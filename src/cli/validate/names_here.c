@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #include "base/encoding.h"
-#include "base/roots.h"
+#include "base/hosts_file.h"
 #include "base/strbuf.h"
 #include "cli/exits.h"
 #include "cli/json_get.h"
@@ -208,47 +208,6 @@ static char *old_text(const char *path, struct stat *like, int *error)
     return text;
 }
 
-/* It has comments alone, or some line begins with an address: a slip in one line is passed over. */
-static bool is_hosts_file(const char *text)
-{
-    bool other = false;
-    for (text += hf_encoding_mark(text, strlen(text)); *(text += strspn(text, " \t\r\n"));
-         text += strcspn(text, "\n")) {
-        char word[64];
-        struct in6_addr address;
-        (void)snprintf(word, sizeof(word), "%.*s", (int)strcspn(text, " \t\r\n%"), text);
-        if (inet_pton(AF_INET, word, &address) == 1 || inet_pton(AF_INET6, word, &address) == 1)
-            return true;
-        other |= text[0] != '#' || text[1] == '!';
-    }
-    return !other;
-}
-
-/* Where it is in truth, so that a link to it stays one. Nobody else may lead root elsewhere. */
-static bool find_file(const char *stated, char ret[PATH_MAX], struct hf_strbuf *why)
-{
-    struct hf_error error;
-    struct stat found;
-    if (!realpath(stated, ret) && lstat(stated, &found) == 0) {
-        hf_strbuf_addf(why, "%s is a link that leads nowhere", stated);
-        return false;
-    }
-    if (lstat(stated, &found) < 0)
-        (void)snprintf(ret, PATH_MAX, "%s", stated);
-    const char *const both[] = {stated, ret};
-    for (size_t b = 0; b < 2 && geteuid() == 0; b++) {
-        char folder[PATH_MAX];
-        const char *slash = strrchr(both[b], '/');
-        (void)snprintf(folder, sizeof(folder), "%.*s/", slash ? (int)(slash - both[b]) : 0,
-                       both[b]);
-        if (hf_roots_alone(folder, &error) == -EPERM) {
-            hf_strbuf_addf(why, "%s is not written: %s", stated, error.text);
-            return false;
-        }
-    }
-    return true;
-}
-
 static void set_in_file(const json_t *task, struct hf_strbuf *why)
 {
     char path[PATH_MAX];
@@ -256,10 +215,10 @@ static void set_in_file(const json_t *task, struct hf_strbuf *why)
     struct stat like;
     int error = 0;
     hf_strbuf_init(&new);
-    if (!find_file(hf_json_str(task, "hosts"), path, why))
+    if (!hf_hosts_file_find(hf_json_str(task, "hosts"), path, why))
         return;
     char *old = old_text(path, &like, &error);
-    if (error == EINVAL || (!error && !is_hosts_file(old)))
+    if (error == EINVAL || (!error && !hf_hosts_file_is(old)))
         hf_strbuf_addf(why, "%s is no hosts file, and is left as it is", path);
     else if (error)
         hf_strbuf_addf(why, "%s: %s", path, strerror(error));

@@ -225,6 +225,12 @@ int hf_validate_power(const struct hf_options *options)
     if (options->argument_count || options->facts_count || options->storage || options->only ||
         options->list || options->json || options->html || options->instance)
         return hf_answer_usage("validate", "--power goes with nothing but --yes");
+    if (geteuid() != 0) {
+        (void)fputs("holdfast validate: --power runs the fence agents here, which takes root; no "
+                    "role is enough. Nothing was done\n  Use sudo.\n",
+                    stderr);
+        return HF_EXIT_NOT_PERMITTED;
+    }
     int code = get("export", &exported);
     const char *text = hf_json_str(exported, "text");
     if (code == HF_EXIT_OK)

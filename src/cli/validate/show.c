@@ -103,6 +103,8 @@ void hf_validate_say_summary(const struct hf_validate_report *report, struct hf_
                    report->n_outcomes, report->n_outcomes == 1 ? "" : "s",
                    report->count[HF_RESULT_PASS], report->count[HF_RESULT_FAIL],
                    report->count[HF_RESULT_WARNING], report->count[HF_RESULT_NOT_RUN]);
+    if (report->alone)
+        hf_strbuf_add(out, "; only this node was looked at");
 }
 
 /* Nodes that nobody looked at, once, ahead of all that did not run because of it. */

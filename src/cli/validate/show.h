@@ -11,6 +11,7 @@ struct hf_validate_report {
     size_t n_outcomes;
     const struct hf_outcome *outcomes; /* in the order of the checks */
     unsigned count[HF_RESULTS];        /* of each result */
+    bool alone;                        /* this node was looked at in the place of its cluster */
 };
 
 /* A check a line; what did not pass with what was seen, why it matters, and what to do. */

@@ -177,22 +177,27 @@ static void tell_refusal(const char *verb, const json_t *reply)
                   verb, hf_json_str(error, "text"), hf_json_str(error, "hint"));
 }
 
-/* Whether a daemon serves the socket of this node, with its status. */
-static bool cluster_runs(struct hf_validate_source *source)
+/* The status, if a daemon serves the socket of this node. tries: disks are to be, which is of no
+ * use without the role. An exit code. */
+static int take_status(struct hf_validate_source *source, bool tries)
 {
     json_t *request = json_pack("{s:s}", "verb", "status");
     json_t *reply = NULL;
     struct hf_error error = {""};
+    int code = HF_EXIT_OK;
     bool answers = request && hf_control_call(request, &reply, &error) == 0;
     bool runs = answers && json_is_true(json_object_get(reply, "ok"));
     json_decref(request);
     if (runs)
         source->status = json_incref(json_object_get(reply, "data"));
-    else if (answers)
+    if (tries && answers)
+        code = runs ? hf_answer_may(source->status, HF_ROLE_ADMINISTER) : hf_answer_refused(reply);
+    else if (answers && !runs)
         tell_refusal(source->verb, reply);
+    source->alone = answers && !runs;
     source->input.status = source->status;
     json_decref(reply);
-    return runs;
+    return code;
 }
 
 /* All nodes, or this one where they cannot be asked. */
@@ -208,6 +213,7 @@ static int take_cluster(struct hf_validate_source *source, struct hf_progress *p
                   "holdfast %s: the other nodes could not be asked: %s\n"
                   "  Only this node is looked at.\n",
                   source->verb, error.text);
+    source->alone = true;
     return take_this_node(source, progress);
 }
 
@@ -215,10 +221,13 @@ int hf_validate_gather(const char *verb, const struct hf_options *options,
                        struct hf_progress *progress, struct hf_validate_source *ret)
 {
     *ret = (struct hf_validate_source){.verb = verb, .input = {.now_ms = (json_int_t)hf_wall_ms()}};
-    bool runs = options->facts_count == 0 && cluster_runs(ret);
-    int code = options->argument_count ? spec_of_file(ret, options->arguments[0])
-               : runs                  ? spec_of_cluster(ret)
-                                       : spec_of_nothing(ret);
+    int code = options->facts_count ? HF_EXIT_OK : take_status(ret, options->storage);
+    if (code != HF_EXIT_OK)
+        return code;
+    bool runs = ret->status != NULL;
+    code = options->argument_count ? spec_of_file(ret, options->arguments[0])
+           : runs                  ? spec_of_cluster(ret)
+                                   : spec_of_nothing(ret);
     ret->input.spec = ret->spec;
     for (int k = 0; code == HF_EXIT_OK && k < options->facts_count; k++)
         code = take_file(ret, options->facts[k]);

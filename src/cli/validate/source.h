@@ -18,6 +18,7 @@ struct hf_validate_source {
     json_t *facts[HF_NODES_MAX]; /* owned; input points to them */
     json_t *answers;             /* of the daemons: facts, or why a node has none */
     json_t *status;
+    bool alone; /* a daemon runs here, and the other nodes could not be asked */
 };
 
 /* From the files that were named, the cluster that runs, or this node alone. An exit code; what

@@ -19,6 +19,7 @@
 struct side {
     const char *name;
     struct hf_spec *spec; /* owned */
+    bool hidden;          /* its secrets are */
 };
 
 struct differences {
@@ -46,6 +47,7 @@ static int of_cluster(struct side *ret)
         return code;
     const char *text = hf_json_str(json_object_get(reply, "data"), "text");
     ret->name = RUNNING;
+    ret->hidden = hf_json_true(json_object_get(reply, "data"), "hidden");
     code = hf_spec_of_text(VERB, RUNNING, text, strlen(text), &ret->spec);
     json_decref(reply);
     return code;
@@ -131,6 +133,11 @@ static int diff(const struct hf_options *options)
     int code = two ? of_file(options->arguments[1], &from) : of_cluster(&from);
     if (code == HF_EXIT_OK)
         code = of_file(options->arguments[two ? 2 : 1], &to);
+    if (code == HF_EXIT_OK && from.hidden) {
+        (void)hf_config_hide_secrets(to.spec);
+        (void)fputs("The values of secrets are not compared: that takes the role administer.\n",
+                    stderr);
+    }
     if (code == HF_EXIT_OK)
         code = compare(&from, &to, options->json);
     free(from.spec);

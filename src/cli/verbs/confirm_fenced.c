@@ -35,6 +35,9 @@ int verb_confirm_fenced(int argc, char **argv)
     if (code != 0)
         return code;
     const char *node = options.arguments[0];
+    code = options.yes ? HF_EXIT_OK : hf_answer_ask_may(HF_ROLE_ADMINISTER);
+    if (code != HF_EXIT_OK)
+        return code;
     if (!options.yes && !isatty(STDIN_FILENO))
         return hf_answer_usage(argv[0],
                                "it asks before it acts, and there is no terminal to ask on; "

@@ -134,6 +134,8 @@ static int get_cluster(struct hf_spec **ret, long long *ret_version)
     json_t *status = NULL;
     json_t *configuration = NULL;
     int code = hf_answer_get(json_pack("{s:s}", "verb", "status"), &status);
+    if (code == HF_EXIT_OK)
+        code = hf_answer_may(json_object_get(status, "data"), HF_ROLE_ADMINISTER);
     if (code == HF_EXIT_OK) {
         const json_t *data = json_object_get(status, "data");
         *ret_version = hf_json_int(json_object_get(data, "cluster"), "config_version");

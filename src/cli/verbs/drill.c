@@ -145,8 +145,12 @@ static int default_conninfo(const char *instance, char *ret, size_t room)
     size_t i = 0;
     bool other = false; /* than one that libpq speaks to */
     int code = hf_answer_get(json_pack("{s:s}", "verb", "status"), &reply);
-    if (code != HF_EXIT_OK)
+    if (code == HF_EXIT_OK)
+        code = hf_answer_may(json_object_get(reply, "data"), HF_ROLE_OPERATE);
+    if (code != HF_EXIT_OK) {
+        json_decref(reply);
         return code;
+    }
     ret[0] = '\0';
     json_array_foreach(json_object_get(json_object_get(reply, "data"), "instances"), i, one)
     {

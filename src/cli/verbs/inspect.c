@@ -76,8 +76,9 @@ int verb_inspect(int argc, char **argv)
         return lifecycle(&options);
     if (strcmp(options.arguments[0], "facts") == 0)
         return hf_inspect_facts(options.argument_count > 1 ? options.arguments[1] : NULL);
-    if (strcmp(options.arguments[0], "roles") == 0 && options.argument_count == 1)
-        return hf_inspect_roles();
+    if (strcmp(options.arguments[0], "roles") == 0 &&
+        (options.argument_count == 1 || strcmp(options.arguments[1], "-") == 0))
+        return hf_inspect_roles(options.argument_count > 1);
     if (strcmp(options.arguments[0], "settings") == 0)
         return hf_inspect_settings(options.argument_count > 1 ? options.arguments[1] : NULL);
     if (strcmp(options.arguments[0], "trial") == 0)

@@ -1,6 +1,8 @@
 /* holdfast key renew: all nodes get a new key for what they tell each other. */
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "cli/answer.h"
 #include "cli/control_client.h"
@@ -23,22 +25,54 @@ static int tell(const json_t *reply, bool json)
     return hf_answer_print(&out);
 }
 
+/* Each thing once. user: what was said last. */
+static bool say_waiting(void *user, const json_t *line)
+{
+    struct hf_error *said = user;
+    const char *text = hf_json_str(line, "text");
+    if (text[0] && strcmp(text, said->text) != 0)
+        (void)fprintf(stderr, "%s\n", text);
+    hf_error_set(said, "%s", text);
+    return true;
+}
+
+static void interrupted(int number)
+{
+    static const char text[] = "\nholdfast key: a renewal that has begun goes on by itself; "
+                               "holdfast history tells how it ended.\n";
+    (void)!write(STDERR_FILENO, text, sizeof(text) - 1);
+    (void)raise(number);
+}
+
+static int ask(json_t **ret_reply, struct hf_error *error)
+{
+    struct sigaction once = {.sa_handler = interrupted, .sa_flags = (int)SA_RESETHAND}, before;
+    struct hf_error said = {""};
+    json_t *request = json_pack("{s:s}", "verb", "renew-key");
+    unsigned tries = 0;
+    int r;
+    (void)sigaction(SIGINT, &once, &before);
+    do {
+        if (tries == 1)
+            (void)fputs("waiting for an earlier renewal, or a node that comes or goes\n", stderr);
+        r = hf_control_stream(request, WAIT_MS, say_waiting, &said, ret_reply, error);
+    } while (r == 0 && hf_answer_again(ret_reply, &tries));
+    (void)sigaction(SIGINT, &before, NULL);
+    json_decref(request);
+    return r;
+}
+
 int verb_key(int argc, char **argv)
 {
     struct hf_options options;
     struct hf_error error = {""};
     json_t *reply = NULL;
-    unsigned tries = 0;
-    int r, code = hf_options_parse(argc, argv, HF_OPTION_JSON, 1, 1, "what to do: renew", &options);
+    int code = hf_options_parse(argc, argv, HF_OPTION_JSON, 1, 1, "what to do: renew", &options);
     if (code != HF_EXIT_OK)
         return code;
     if (strcmp(options.arguments[0], "renew") != 0)
         return hf_answer_usage(argv[0], "there is no '%s'; there is renew", options.arguments[0]);
-    json_t *request = json_pack("{s:s}", "verb", "renew-key");
-    do
-        r = hf_control_stream(request, WAIT_MS, NULL, NULL, &reply, &error);
-    while (r == 0 && hf_answer_again(&reply, &tries));
-    json_decref(request);
+    int r = ask(&reply, &error);
     if (r != 0)
         return hf_answer_failed(r, &error);
     code = hf_json_true(reply, "ok") ? tell(reply, options.json) : hf_answer_refused(reply);

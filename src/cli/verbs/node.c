@@ -28,8 +28,12 @@ static int check_name(const char *name)
         return HF_EXIT_REFUSED;
     }
     int code = hf_answer_get(json_pack("{s:s}", "verb", "status"), &reply);
-    if (code != HF_EXIT_OK)
+    if (code == HF_EXIT_OK)
+        code = hf_answer_may(json_object_get(reply, "data"), HF_ROLE_ADMINISTER);
+    if (code != HF_EXIT_OK) {
+        json_decref(reply);
         return code;
+    }
     const json_t *node =
         hf_json_named(json_object_get(json_object_get(reply, "data"), "nodes"), name);
     const char *state = hf_json_str(node, "state");
@@ -58,17 +62,18 @@ static int add(const struct hf_options *options)
     return code == HF_EXIT_OK ? hf_token_print(options, options->arguments[1]) : code;
 }
 
-/* Before it is removed: it decides what is left to do there. Down, when that is not known. */
-static bool is_up(const char *name)
+/* Before it is removed: whether it is up decides what is left to do there. */
+static int look(const char *name, bool *ret_up)
 {
     json_t *reply = NULL;
-    if (hf_answer_get(json_pack("{s:s}", "verb", "status"), &reply) != HF_EXIT_OK)
-        return false;
-    const json_t *node =
-        hf_json_named(json_object_get(json_object_get(reply, "data"), "nodes"), name);
-    bool up = node && strcmp(hf_json_str(node, "state"), "up") == 0;
+    int code = hf_answer_get(json_pack("{s:s}", "verb", "status"), &reply);
+    const json_t *status = json_object_get(reply, "data");
+    const json_t *node = hf_json_named(json_object_get(status, "nodes"), name);
+    *ret_up = node && strcmp(hf_json_str(node, "state"), "up") == 0;
+    if (code == HF_EXIT_OK)
+        code = hf_answer_may(status, HF_ROLE_ADMINISTER);
     json_decref(reply);
-    return up;
+    return code;
 }
 
 static int ask(const struct hf_options *options, json_t **ret_reply)
@@ -109,6 +114,8 @@ static int tell_removed(const char *name, bool was_up)
                        name);
     hf_strbuf_add(&out,
                   "  It gets back its role, capacity and place in 'owners' then.\n"
+                  "  The configuration, with any secrets in it, stays in its /var/lib/holdfast: "
+                  "remove that there.\n"
                   "  So that no copy of the cluster's key is worth anything: holdfast key renew\n");
     return hf_answer_print(&out);
 }
@@ -116,8 +123,10 @@ static int tell_removed(const char *name, bool was_up)
 static int remove_node(const struct hf_options *options)
 {
     json_t *reply = NULL;
-    bool was_up = is_up(options->arguments[1]);
-    int code = hf_admit(VERB, options);
+    bool was_up = false;
+    int code = look(options->arguments[1], &was_up);
+    if (code == HF_EXIT_OK)
+        code = hf_admit(VERB, options);
     if (code == HF_EXIT_OK)
         code = ask(options, &reply);
     if (code == HF_EXIT_OK && options->json)

@@ -45,13 +45,45 @@ static void add_own(struct hf_strbuf *out)
     json_decref(reply);
 }
 
-int hf_inspect_roles(void)
+/* For the daemon, which asks no directory service in its loop. */
+static int tell_missing(const struct hf_roles *roles)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP groups;
+    hf_strbuf_init(&groups);
+    for (unsigned g = 0; g < roles->count; g++) {
+        const char *name = roles->given[g].group;
+        if (strcmp(name, HF_ROLES_GROUP) != 0 && !getgrnam(name))
+            hf_strbuf_addf(&groups, "%s%s", groups.length ? ", " : "", name);
+    }
+    json_t *reply = json_pack("{s:{s:s}}", "data", "missing", groups.data);
+    int code = hf_answer_print_json(reply);
+    json_decref(reply);
+    return code;
+}
+
+static int tell_closed(void)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    hf_strbuf_init(&out);
+    add_own(&out);
+    (void)fputs("You may not read " HF_ROLES_PATH ", so what it gives is not shown; it counts all "
+                "the same.\n  Use sudo.\n",
+                stderr);
+    (void)hf_answer_print(&out);
+    return HF_EXIT_NOT_PERMITTED;
+}
+
+int hf_inspect_roles(bool missing)
 {
     struct hf_roles roles;
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     bool known = true;
     hf_strbuf_init(&out);
     hf_roles_read(HF_ROLES_PATH, HF_ROLES_GROUP, &roles);
+    if (roles.closed)
+        return tell_closed();
+    if (missing)
+        return tell_missing(&roles);
     hf_strbuf_add(&out, "administer  root\n");
     for (unsigned role = HF_ROLE_ADMINISTER; role > HF_ROLE_NONE; role--)
         for (unsigned g = 0; g < roles.count; g++)

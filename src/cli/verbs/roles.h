@@ -2,7 +2,9 @@
 #ifndef HF_CLI_VERBS_ROLES_H
 #define HF_CLI_VERBS_ROLES_H
 
-/* Returns an exit code. */
-int hf_inspect_roles(void);
+#include <stdbool.h>
+
+/* missing: only the groups that do not exist, as JSON. Returns an exit code. */
+int hf_inspect_roles(bool missing);
 
 #endif

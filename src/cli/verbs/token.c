@@ -1,11 +1,34 @@
 #include <stdio.h>
+#include <string.h>
 
 #include "cli/answer.h"
+#include "cli/control_client.h"
 #include "cli/json_get.h"
 #include "cli/options.h"
 #include "cli/output/time_text.h"
 #include "cli/verbs.h"
 #include "cli/verbs/token.h"
+
+/* Takes over request. A daemon that was not started again since an upgrade knows no "node". */
+static int ask(json_t *request, const char *node, json_t **ret_reply)
+{
+    struct hf_error error = {""};
+    json_t *reply = NULL;
+    if (node)
+        (void)json_object_set_new(request, "node", json_string(node));
+    int r = hf_control_call(request, &reply, &error);
+    const json_t *refusal = json_object_get(reply, "error");
+    if (node && strcmp(hf_json_str(refusal, "code"), "bad-request") == 0 &&
+        strstr(hf_json_str(refusal, "text"), "'node'")) {
+        (void)fputs("This node's holdfastd is older: its token is good under any name.\n", stderr);
+        (void)json_object_del(request, "node");
+        json_decref(reply);
+        return hf_answer_get(request, ret_reply);
+    }
+    json_decref(request);
+    *ret_reply = reply;
+    return r != 0 ? hf_answer_failed(r, &error) : refusal ? hf_answer_refused(reply) : HF_EXIT_OK;
+}
 
 int hf_token_print(const struct hf_options *options, const char *node)
 {
@@ -15,9 +38,11 @@ int hf_token_print(const struct hf_options *options, const char *node)
         (void)json_object_set_new(request, "ttl_s", json_integer(options->ttl_s));
     if (options->also_public)
         (void)json_object_set_new(request, "public", json_true());
-    int code = hf_answer_get(request, &reply);
-    if (code != HF_EXIT_OK)
+    int code = ask(request, node, &reply);
+    if (code != HF_EXIT_OK) {
+        json_decref(reply);
         return code;
+    }
     if (options->json) {
         code = hf_answer_print_json(reply);
     } else {

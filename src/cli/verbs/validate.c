@@ -127,7 +127,7 @@ static int validate(const struct hf_options *options, struct hf_validate_source 
 {
     size_t count = 0;
     (void)hf_checks(&count);
-    struct hf_validate_report report = {.input = &source->input};
+    struct hf_validate_report report = {.input = &source->input, .alone = source->alone};
     struct hf_outcome *outcomes = calloc(count, sizeof(*outcomes));
     int code = HF_EXIT_REFUSED;
     bool ran = outcomes && run_checks(options, progress, &report, outcomes) == 0;

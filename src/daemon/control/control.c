@@ -121,6 +121,7 @@ static void take_options(struct hf_control *control, const struct hf_control_opt
                    own->group ? own->group : HF_ROLES_GROUP);
     (void)snprintf(control->roles, sizeof(control->roles), "%s",
                    own->roles ? own->roles : HF_ROLES_PATH);
+    (void)snprintf(control->node, sizeof(control->node), "%s", own->node ? own->node : "this node");
 }
 
 int hf_control_new(uv_loop_t *loop, const struct hf_control_options *options,

@@ -43,6 +43,7 @@ struct hf_control_options {
     const char *path;
     const char *group; /* administers, unless the file of roles names it */
     const char *roles;
+    const char *node;           /* this one's name, for refusals */
     hf_control_handler handler; /* must be given */
     hf_control_closed closed;
     void *user;

@@ -20,6 +20,7 @@ struct hf_peer {
     gid_t gid;
     gid_t groups[HF_PEER_GROUPS_MAX]; /* supplementary ones, as far as the kernel told */
     int group_count;
+    bool service;           /* it is known to come from no login */
     uid_t login;            /* the user who logged in and became uid; (uid_t)-1 = not known */
     char caller[24];        /* for whom root says that it asks; "" = for nobody */
     char name[HF_NAME_MAX]; /* for people */
@@ -71,6 +72,7 @@ struct hf_control {
     char path[108];
     char group[64];
     char roles[256];
+    char node[HF_NAME_MAX];
     struct hf_conn *connections;
     uint32_t count;
     uint32_t handles; /* own handles not yet closed */

@@ -19,19 +19,18 @@
 #define SO_PEERGROUPS 59
 #endif
 
-/* Of somebody who became root, or of a service (nobody: -1). */
-static uid_t read_login(pid_t pid)
+/* A process that has ended, or whose kernel does not tell, is not taken for a service. */
+static void read_login(pid_t pid, struct hf_peer *peer)
 {
     char path[64];
-    unsigned long login = (uid_t)-1;
+    unsigned long login = 0;
     (void)snprintf(path, sizeof(path), "/proc/%d/loginuid", (int)pid);
     FILE *file = fopen(path, "re");
-    if (!file)
-        return (uid_t)-1;
-    if (fscanf(file, "%lu", &login) != 1)
-        login = (uid_t)-1;
-    (void)fclose(file);
-    return (uid_t)login;
+    bool told = file && fscanf(file, "%lu", &login) == 1;
+    if (file)
+        (void)fclose(file);
+    peer->login = told ? (uid_t)login : (uid_t)-1;
+    peer->service = told && peer->login == (uid_t)-1;
 }
 
 /* `holdfast` names its end of the socket "holdfast-for PID USER" under sudo. Its environment is not
@@ -59,7 +58,7 @@ int hf_peer_read(int fd, struct hf_peer *ret)
     ret->caller[0] = '\0';
     if (ret->uid == 0)
         read_caller(fd, ret->caller, sizeof(ret->caller));
-    ret->login = read_login(credentials.pid);
+    read_login(credentials.pid, ret);
     length = sizeof(ret->groups);
     if (getsockopt(fd, SOL_SOCKET, SO_PEERGROUPS, ret->groups, &length) == 0)
         ret->group_count = (int)(length / sizeof(ret->groups[0]));
@@ -74,7 +73,7 @@ static bool contains(const gid_t *groups, int count, gid_t wanted)
     return false;
 }
 
-/* What the user database says; also right for somebody who was added after logging in. */
+/* What the user database says; 0 = it does not know the user. */
 static int listed(uid_t uid, gid_t ret[USER_GROUPS_MAX])
 {
     struct passwd entry;
@@ -102,6 +101,8 @@ static bool find_group(const char *name, gid_t *ret)
     return r == 0 && found;
 }
 
+/* A login keeps the groups that it began with, so the user database decides. The groups of the
+ * process count where that cannot: a service gets them from its unit, a container from its host. */
 enum hf_user_role hf_peer_role(const struct hf_peer *peer, const struct hf_roles *roles)
 {
     gid_t groups[USER_GROUPS_MAX], wanted;
@@ -109,10 +110,11 @@ enum hf_user_role hf_peer_role(const struct hf_peer *peer, const struct hf_roles
     if (peer->uid == 0 || peer->uid == geteuid())
         return HF_ROLE_ADMINISTER;
     int count = listed(peer->uid, groups);
+    bool own = peer->service || count == 0;
     for (unsigned g = 0; g < roles->count; g++) {
         if (roles->given[g].role > role && find_group(roles->given[g].group, &wanted) &&
-            (peer->gid == wanted || contains(peer->groups, peer->group_count, wanted) ||
-             contains(groups, count, wanted)))
+            (contains(groups, count, wanted) ||
+             (own && (peer->gid == wanted || contains(peer->groups, peer->group_count, wanted)))))
             role = roles->given[g].role;
     }
     return role;
@@ -181,13 +183,14 @@ static void run_check(uv_work_t *work)
 static void refuse(struct hf_conn *conn, const struct hf_roles *roles)
 {
     const struct hf_control *control = conn->control;
-    char text[HF_ERROR_TEXT_MAX + 128];
-    char hint[512];
-    (void)snprintf(text, sizeof(text), "%s has no role in this cluster%s%s", conn->user,
+    char text[HF_ERROR_TEXT_MAX + 192];
+    char hint[640];
+    (void)snprintf(text, sizeof(text), "%s has no role on %s%s%s", conn->user, control->node,
                    roles->fault.text[0] ? "; " : "", roles->fault.text);
     (void)snprintf(hint, sizeof(hint),
                    "Use sudo, or let root give one to a group of yours in %s (`holdfast inspect "
-                   "roles` shows them). The group %s is as good as root.",
+                   "roles` shows them). Your groups are those of `id YOUR-NAME`. The group %s is "
+                   "as good as root, unless that file lowers it.",
                    control->roles, control->group);
     hf_conn_refuse(conn, "not-permitted", text, hint);
 }

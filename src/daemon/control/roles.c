@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,8 +13,11 @@
 
 #include "base/encoding.h"
 #include "base/roots.h"
+#include "base/strbuf.h"
 
 #define BLANKS " \t\r"
+#define WORDED_MAX 500u   /* bytes of faults; of further ones the number of the line is told ... */
+#define NUMBERED_MAX 780u /* ... up to here */
 
 const char *hf_role_word(enum hf_user_role role)
 {
@@ -87,11 +91,24 @@ static void give_default(const char *group, struct hf_roles *roles)
     (void)snprintf(given->group, sizeof(given->group), "%s", group);
 }
 
+static void add_fault(struct hf_strbuf *faults, const char *path, unsigned line, const char *fault)
+{
+    if (faults->length < WORDED_MAX)
+        hf_strbuf_addf(faults, "%.200s:%u: %s; ", path, line, fault);
+    else if (faults->length < NUMBERED_MAX)
+        hf_strbuf_addf(faults, "line %u too; ", line);
+    else if (!strstr(faults->data, "and more; "))
+        hf_strbuf_add(faults, "and more; ");
+}
+
 void hf_roles_parse(const char *text, const char *path, const char *group, struct hf_roles *ret)
 {
     char lines[HF_ROLES_FILE_MAX + 1];
     char *rest = lines, *line;
     enum hf_user_role role = HF_ROLE_NONE;
+    struct hf_strbuf HF_STRBUF_CLEANUP faults;
+    bool faulty = false;
+    hf_strbuf_init(&faults);
     memset(ret, 0, sizeof(*ret));
     (void)snprintf(lines, sizeof(lines), "%s", text);
     for (unsigned number = 1; (line = strsep(&rest, "\n")) != NULL; number++) {
@@ -99,13 +116,19 @@ void hf_roles_parse(const char *text, const char *path, const char *group, struc
         line[strcspn(line, "#")] = '\0';
         line = trim(line);
         const char *fault = line[0] && strcmp(line, "---") ? take_line(line, &role, ret) : NULL;
-        if (fault)
-            ret->count = before;
-        if (fault && !ret->fault.text[0])
-            hf_error_set(&ret->fault, "%.200s:%u: %s; that line gives nothing", path, number,
-                         fault);
+        if (!fault)
+            continue;
+        ret->count = before;
+        faulty = true;
+        add_fault(&faults, path, number, fault);
     }
-    give_default(group, ret);
+    if (faulty)
+        hf_error_set(&ret->fault,
+                     "%ssuch a line gives nothing, and until all are mended the group %s has only "
+                     "what a sound line gives it",
+                     faults.data, group);
+    else
+        give_default(group, ret);
 }
 
 /* *ret is the caller's, whatever is returned. */
@@ -128,21 +151,72 @@ static int read_text(const char *path, char **ret, struct hf_error *error)
     return r;
 }
 
+/* Whether the file, or a folder on the way to it, is a link to nothing; ret: which. */
+static bool dangles(const char *path, char ret[PATH_MAX])
+{
+    struct stat found;
+    (void)snprintf(ret, PATH_MAX, "%s", path);
+    while (lstat(ret, &found) < 0) {
+        char *slash = strrchr(ret, '/');
+        if (!slash)
+            return false;
+        *slash = '\0';
+    }
+    return access(ret, F_OK) < 0;
+}
+
 void hf_roles_read(const char *path, const char *group, struct hf_roles *ret)
 {
     struct hf_error error = {""};
-    char *text = NULL;
-    int r = access(path, F_OK) < 0 && errno == ENOENT ? -ENOENT : read_text(path, &text, &error);
-    hf_roles_parse(r == 0 ? text : "", path, group, ret);
-    if (r < 0 && r != -ENOENT)
-        hf_error_set(&ret->fault, "%.200s gives no roles: %.260s", path, error.text);
+    char *text = NULL, link[PATH_MAX];
+    int r = 0;
+    if (access(path, F_OK) == 0 || errno != ENOENT) {
+        r = read_text(path, &text, &error);
+    } else if (dangles(path, link)) {
+        hf_error_set(&error, "%.200s is a link that leads nowhere", link);
+        r = -ENOENT;
+    }
+    if (r == 0) {
+        hf_roles_parse(text ? text : "", path, group, ret);
+    } else {
+        *ret = (struct hf_roles){.closed = r == -EACCES};
+        hf_error_set(&ret->fault,
+                     "%.200s gives no roles, and the group %s has none until it is mended: %.600s",
+                     path, group, error.text);
+    }
     free(text);
+}
+
+/* Another entry gives that group more, or the same and stands before it. */
+static bool is_idle(const struct hf_roles *roles, unsigned g)
+{
+    const struct hf_role_given *given = roles->given;
+    for (unsigned other = 0; other < roles->count; other++)
+        if (strcmp(given[other].group, given[g].group) == 0 &&
+            (given[other].role > given[g].role ||
+             (given[other].role == given[g].role && other < g)))
+            return true;
+    return false;
+}
+
+uint64_t hf_roles_sum(const struct hf_roles *roles)
+{
+    uint64_t all = 0;
+    for (unsigned g = 0; g < roles->count; g++) {
+        uint64_t sum = UINT64_C(14695981039346656037) * roles->given[g].role;
+        for (const char *at = roles->given[g].group; *at; at++) {
+            sum = (sum ^ (uint8_t)*at) * UINT64_C(0x9e3779b97f4a7c15);
+            sum ^= sum >> 32;
+        }
+        all += is_idle(roles, g) ? 0 : sum;
+    }
+    return all;
 }
 
 uint64_t hf_roles_stamp(const char *path)
 {
     struct stat found;
-    if (stat(path, &found) < 0)
+    if (stat(path, &found) < 0 && lstat(path, &found) < 0)
         return 0;
     return ((uint64_t)found.st_ctim.tv_sec * 1000000000u + (uint64_t)found.st_ctim.tv_nsec) ^
            found.st_ino << 32 ^ (uint64_t)found.st_size << 16;

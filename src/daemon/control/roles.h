@@ -7,11 +7,13 @@
  *
  * Each role has all of those before it. Root administers, and so does the group holdfast unless the
  * file names it. A line with a fault gives nothing; a file that others than root could write gives
- * nothing at all.
+ * nothing at all. With any fault holdfast has only what a sound line gives it: the faulty one may
+ * be what was to lower it.
  */
 #ifndef HF_DAEMON_CONTROL_ROLES_H
 #define HF_DAEMON_CONTROL_ROLES_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -30,7 +32,8 @@ struct hf_roles {
         char group[128];
         enum hf_user_role role;
     } given[HF_ROLES_GROUPS_MAX + 1];
-    struct hf_error fault; /* the first one; "" = none */
+    struct hf_error fault; /* all of them, and what follows; "" = none */
+    bool closed;           /* this process may not read the file: nothing is known */
 };
 
 const char *hf_role_word(enum hf_user_role role);
@@ -40,6 +43,9 @@ void hf_roles_parse(const char *text, const char *path, const char *group, struc
 
 /* No file is as an empty one. Asks no directory service. */
 void hf_roles_read(const char *path, const char *group, struct hf_roles *ret);
+
+/* The same for two that give the same, in whatever order and however often they say it. */
+uint64_t hf_roles_sum(const struct hf_roles *roles);
 
 /* Differs after each change of the file or of its rights. */
 uint64_t hf_roles_stamp(const char *path);

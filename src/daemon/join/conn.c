@@ -163,6 +163,14 @@ static void take_request(struct hf_join_conn *conn, const char *text, size_t len
     const char *why = token_trouble(conn, &rc);
     if (!why && hf_join_request_decode(text, length, &conn->request, &error) < 0)
         why = error.text;
+    const char *node = conn->server->nodes[conn->token];
+    if (!why && node[0] && strcmp(node, conn->request.name) != 0) {
+        hf_error_set(&error,
+                     "this join token is for the node %s, not for %s; it stays good.\n  Join with "
+                     "--node %s, or make another one: holdfast node add %s",
+                     node, conn->request.name, node, conn->request.name);
+        why = error.text;
+    }
     if (why) {
         refuse(conn, rc, why);
         return;

@@ -29,8 +29,9 @@ struct hf_join_server {
     void *user;
     /* A token with an empty id is free; the other arrays go along. */
     struct hf_join_token tokens[HF_JOIN_TOKENS_MAX];
-    uint64_t expires[HF_JOIN_TOKENS_MAX];           /* uv_now */
-    struct hf_join_conn *users[HF_JOIN_TOKENS_MAX]; /* whose request is under way with it */
+    uint64_t expires[HF_JOIN_TOKENS_MAX];             /* uv_now */
+    struct hf_join_conn *users[HF_JOIN_TOKENS_MAX];   /* whose request is under way with it */
+    char nodes[HF_JOIN_TOKENS_MAX][HF_JOIN_NAME_MAX]; /* whom it is for; "" = anybody */
     unsigned failures;
     struct hf_join_listener listeners[HF_JOIN_LISTENERS_MAX];
     struct hf_join_conn *conns;

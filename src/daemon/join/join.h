@@ -56,11 +56,15 @@ void hf_join_server_free(struct hf_join_server *server);
  * Makes a token and listens at the addresses (port 0: any free port; the token says which). An
  * address that cannot be listened at is left out of the token. Appends the token's text to out:
  * show it to the administrator, never log it. Returns 0, -ENOSPC: too many tokens are out, or
- * another negative errno with error set.
+ * another negative errno with error set. node: the one name that may join with it; "" = any.
  */
-int hf_join_server_token(struct hf_join_server *server, unsigned ttl_s,
+int hf_join_server_token(struct hf_join_server *server, const char *node, unsigned ttl_s,
                          const char *const *addresses, unsigned address_count, uint16_t port,
                          struct hf_strbuf *out, struct hf_error *error);
+
+/* Withdraws all tokens and ends all connections; returns how many tokens were out. Not from inside
+ * a callback. */
+unsigned hf_join_server_withdraw(struct hf_join_server *server);
 
 /*
  * rc 0: sends the bundle. rc < 0: sends why as the refusal; bundle may be NULL. -EAGAIN: it may

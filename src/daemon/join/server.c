@@ -161,7 +161,7 @@ static int token_listen(struct hf_join_server *server, struct hf_join_token *tok
     return rc;
 }
 
-int hf_join_server_token(struct hf_join_server *server, unsigned ttl_s,
+int hf_join_server_token(struct hf_join_server *server, const char *node, unsigned ttl_s,
                          const char *const *addresses, unsigned address_count, uint16_t port,
                          struct hf_strbuf *out, struct hf_error *error)
 {
@@ -183,6 +183,7 @@ int hf_join_server_token(struct hf_join_server *server, unsigned ttl_s,
         server->tokens[slot] = token;
         server->expires[slot] = uv_now(server->loop) + (uint64_t)ttl_s * 1000;
         server->users[slot] = NULL;
+        (void)snprintf(server->nodes[slot], sizeof(server->nodes[slot]), "%s", node);
         server->failures = 0;
         hf_join_token_encode(&token, out);
         hf_join_listeners_attend(server);
@@ -190,6 +191,20 @@ int hf_join_server_token(struct hf_join_server *server, unsigned ttl_s,
     tokens_changed(server);
     explicit_bzero(&token, sizeof(token));
     return rc;
+}
+
+/* A child has its own copy of the tokens. */
+unsigned hf_join_server_withdraw(struct hf_join_server *server)
+{
+    unsigned count = 0;
+    for (struct hf_join_conn *conn = server->conns; conn; conn = conn->next)
+        hf_join_conn_kill(conn);
+    for (unsigned i = 0; i < HF_JOIN_TOKENS_MAX; i++) {
+        count += server->tokens[i].id[0] != '\0';
+        token_drop(server, i);
+    }
+    tokens_changed(server);
+    return count;
 }
 
 /* ---- life ---- */

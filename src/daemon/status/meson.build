@@ -7,6 +7,7 @@ status_sources = files(
   'lacks.c',
   'not_served.c',
   'notes.c',
+  'roles.c',
   'size.c',
   'status.c',
   'takeover.c',

@@ -33,6 +33,10 @@ void hf_warn_engine(const struct hf_status_input *input, json_t *list, uint16_t 
 /* unseen.c */
 void hf_warn_unseen(const struct hf_status_input *input, json_t *list, uint16_t instance);
 
+/* roles.c: by node, its name and its note of the roles ("sum", "fault", "missing") or NULL. */
+void hf_warn_roles(json_t *list, const char *const names[HF_NODES_MAX],
+                   const json_t *const notes[HF_NODES_MAX]);
+
 /* votes.c */
 void hf_warn_votes(const struct hf_status_input *input, json_t *list);
 

@@ -1,4 +1,5 @@
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/error.h"
@@ -283,14 +284,33 @@ static const char *deed_text(const char *code)
     return NULL;
 }
 
+/* It begins with the dash that stands for no instance. */
+void hf_history_token_about(const char *node, uint32_t ttl_s, char ret[HF_NAME_MAX])
+{
+    (void)snprintf(ret, HF_NAME_MAX, "-%u:%.51s", ttl_s, node);
+}
+
+static const char *token_text(const char *about, char *ret, size_t room)
+{
+    char *end = NULL;
+    unsigned long ttl_s = strtoul(about + 1, &end, 10);
+    bool minutes = ttl_s % 60 == 0;
+    (void)snprintf(ret, room, "a token was made, with which %s can join within %lu %s",
+                   end[0] && end[1] ? end + 1 : "one node", minutes ? ttl_s / 60 : ttl_s,
+                   minutes ? "min" : "s");
+    return ret;
+}
+
 void hf_history_add_deed(json_t *history, const json_t *kept, const char *instance, uint32_t count)
 {
     const char *text = deed_text(json_string_value(json_object_get(kept, "code")));
     const char *both = json_string_value(json_object_get(kept, "by"));
-    char whose[HF_NAME_MAX], by[HF_NAME_MAX] = "";
+    char whose[HF_NAME_MAX], by[HF_NAME_MAX] = "", token[160];
     if (!text || !both || sscanf(both, "%63s %63[^\n]", whose, by) < 1 ||
         (instance[0] && strcmp(instance, whose) != 0))
         return;
+    if (whose[0] == '-' && whose[1])
+        text = token_text(whose, token, sizeof(token));
     json_t *record = undecided_json(kept, whose[0] == '-' ? "" : whose, "", text);
     if (by[0])
         (void)json_object_set_new(record, "by", hf_control_text(by));

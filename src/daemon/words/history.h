@@ -55,4 +55,7 @@ json_t *hf_json_cause(const struct hf_reason *cause, const struct hf_spec *spec)
 /* The same of one of these, kept with "INSTANCE WHO" or "- WHO"; of any other code nothing. */
 void hf_history_add_deed(json_t *history, const json_t *kept, const char *instance, uint32_t count);
 
+/* What HF_DEED_TOKEN has in the place of an instance. node: "" = any. */
+void hf_history_token_about(const char *node, uint32_t ttl_s, char ret[HF_NAME_MAX]);
+
 #endif

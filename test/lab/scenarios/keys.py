@@ -27,8 +27,10 @@ def _corosync_runs_s(world):
 def test_key_is_renewed(world):
     before, since = _one_key(world), world.cluster.ask("db1", "history")["ever"]
     pids = {n: world.cluster.postmaster(n) for n in ("msgbox", "main")}
+    world.cluster.run("db1", "node", "add", "db4")
     with world.rows():
         expect("a new key, on 3 nodes" in world.cluster.run("db2", "key", "renew"), "it says so")
+    expect(":5410" not in world.in_node("db1", "ss -ltn").out, "the token that was out is withdrawn")
     expect(wait_until(lambda: _one_key(world), SOON_S, "all have one key") != before, "it is another one")
     expect({n: world.cluster.postmaster(n) for n in pids} == pids, "no engine was restarted")
     expect(world.cluster.ask("db1", "history")["ever"] == since, "no node missed another one for a moment")
@@ -72,6 +74,7 @@ def test_key_renewal_outlives_a_power_cut(world):
         world.in_node("db3", f"until [ -e {KEY}.offered -o -e {KEY}.next ]; do :; done; kill -STOP {late}; sync")
         world.lab.power_off("db3")
         wait_until(lambda: "key-unfinished" in str(world.cluster.status("db2")["warnings"]), SOON_S, "status tells")
+        expect("being renewed" in world.cluster.attempt("db2", "token").err, "no token is made meanwhile")
         wait_until(lambda: _votes(world, "db1")[0] == 2, SOON_S, "db3 is gone")
         wait_until(lambda: _reloads(world, "db1") != reloads, SOON_S, "the others have settled on one")
         world.lab.power_on("db3")

@@ -127,10 +127,13 @@ def test_roles_file_with_a_slip(world):
         done = _as(world, "otto", "holdfast", "status")
         expect(done.rc == NOT_PERMITTED and f"{FILE}:2" in done.err, f"who is left out is told why: {done}")
         expect(f"{FILE}:2" in _as(world, "vera", "holdfast", "status").out, "the others go on, and see it")
+        wait_until(lambda: f"on db1: {FILE}:2" in str(world.cluster.status("db2")["warnings"]), SOON_S, "so does db2")
         world.node("db1").put(ROLES, FILE, 0o666)
         done = _as(world, "adam", "holdfast", "status")
         expect(done.rc == NOT_PERMITTED and "chmod go-w" in done.err, f"everybody's file gives nothing: {done}")
         expect(world.cluster.attempt("db1", "inspect", "roles").rc == 7, "and root is told")
+        world.node("db1").put(ROLES, FILE)
+        wait_until(lambda: "roles-differ" in str(world.cluster.status("db2")["warnings"]), SOON_S, "only db1 has one")
     finally:
         world.node("db1").put(ROLES, FILE)
 
