@@ -43,8 +43,11 @@ static void look_at_program(const char *program, struct hf_strbuf *faults)
     if (hf_agent_refusal(&traits))
         hf_strbuf_addf(faults, "the fence agent %s %s\n", program, hf_agent_refusal(&traits));
     if (access(path, F_OK) == 0 && hf_roots_alone(path, &error) == -EPERM)
-        hf_strbuf_addf(faults, "the fence agent %s is not run, for it would run as root: %s\n",
-                       program, error.text);
+        hf_strbuf_addf(
+            faults,
+            "the fence agent %s is not run, for it would run as root: %s\n"
+            "  Mend that on every node, or copy it to /usr/local/sbin as root and name that.\n",
+            program, error.text);
 }
 
 json_t *hf_fence_files_refuse(const struct hf_spec *spec)

@@ -65,7 +65,12 @@ static void one_agent(struct hf_run *run, unsigned n, const json_t *facts)
             continue;
         enum hf_result here = agent_here(facts, agent->program);
         const json_t *known = hf_fact_find(facts, "fencing", "agent", agent->program);
-        if (hf_fact_text(known, "refusal")[0])
+        const char *others = hf_fact_text(known, "not_roots");
+        if (here == HF_RESULT_PASS && others[0])
+            hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
+                   "the fence agent %s is not run: %s. Mend that, or copy it to /usr/local/sbin",
+                   agent->program, others);
+        else if (hf_fact_text(known, "refusal")[0])
             hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n), "the fence agent %s %s",
                    agent->program, hf_fact_text(known, "refusal"));
         else if (is_fabric(known))

@@ -119,7 +119,7 @@ static bool is_offline(dev_t number)
             !strcmp(state, "deleted"));
 }
 
-/* A device of multipath has those of its paths below it. */
+/* A device of multipath has those of its paths below it; it stays when the last one has gone. */
 static bool has_path(dev_t number)
 {
     char path[96];
@@ -138,7 +138,8 @@ static bool has_path(dev_t number)
     }
     if (slaves)
         (void)closedir(slaves);
-    return !count || working;
+    (void)snprintf(path, sizeof(path), "/sys/dev/block/%u:%u/dm", major(number), minor(number));
+    return count ? working > 0 : access(path, F_OK) < 0;
 }
 
 bool hf_disk_is_seen(const char *device)
