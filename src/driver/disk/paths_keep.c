@@ -252,7 +252,7 @@ void hf_paths_keep(struct hf_paths_keeper *keeper, int fd, uint64_t key)
     struct hf_paths paths;
     if (hf_paths_of(fd, &paths) < 0 || !paths.map)
         return;
-    if (key != keeper->key && !paths.queues)
+    if (!paths.queues)
         set_queueing(paths.map, true);
     follow(keeper, &paths, key);
     for (unsigned p = 0; p < paths.count; p++)

@@ -41,7 +41,7 @@ void hf_paths_registered(struct hf_paths_keeper *keeper, const struct hf_paths *
                          const int *results, uint64_t key);
 
 /* The disk counts as lost. If it has no path, what waits for one gets an error: else nothing that
- * uses it could ever be ended. Until it is let go. */
+ * uses it could ever be ended. Until it is let go, or kept again. */
 void hf_paths_give_up(dev_t number);
 
 /* Nothing of this node writes to the disk any more. */
