@@ -4,7 +4,7 @@
  * A log is HF_LOG_MAGIC, then records: length of the payload (varint), CRC-32C (4 bytes, of the
  * record's number and the payload), payload; its first byte is the kind. The number is not stored:
  * a record that is missing, doubled or of another place has a wrong checksum. Numbers are varints
- * (7 bits a byte, lowest first); signed ones are zigzag. docs/REPLAY.md has the whole format.
+ * (7 bits a byte, lowest first); signed ones are zigzag. README.md has the whole format.
  * Reading is total: any bytes give a record or say why not.
  */
 #ifndef HF_REPLAY_RECORD_H

@@ -4,7 +4,7 @@
  * The collector only reads: files below a root, the answers of programs that change nothing, and a
  * few questions to the kernel. It judges nothing; what could not be read is left out, and the rules
  * then say that a check did not run. Bytes, MiB, milliseconds and microseconds stand in the names
- * of the members. docs/VALIDATE.md lists the sections.
+ * of the members. holdfast-inspect(1) lists the sections.
  */
 #ifndef HF_VALIDATE_FACTS_H
 #define HF_VALIDATE_FACTS_H
