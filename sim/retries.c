@@ -61,6 +61,10 @@ static bool controller_changes(struct sim_world *world, uint64_t seed)
 {
     if (!sim_drawn_world(world, seed, 3, false))
         return false;
+    world->spec->instances[0].health.timeout_ms = 30000; /* the default */
+    if (!sim_apply(world, world->spec))
+        return false;
+    sim_run(world, world->now + seed * 100 * SIM_MS + 3 * SIM_S);
     uint32_t generation = sim_state_of(world)->instances[0].generation;
     for (uint8_t n = 0; n < world->nodes; n++)
         sim_array_silent(world, n,

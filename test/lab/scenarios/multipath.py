@@ -102,7 +102,6 @@ def test_assumption_05_path_that_is_new(world):
         before, daemon = _life(world), world.pid("db1", "holdfastd")
         world.in_node("db1", f"systemctl stop lab-storage; iscsiadm -m node -p {SECOND} --logout")
         _wait_paths(world, "db1", "A")
-        wait_until(lambda: _warned(world).get("db1"), SOON_S, "a path that is gone is told of too")
         watch = world.in_node("db1", ["pgrep", "-P", str(daemon), "^hf:key"]).out.split()
         world.in_node("db1", f"kill -STOP {' '.join(watch)}; systemctl start lab-storage")
         try:
@@ -112,6 +111,15 @@ def test_assumption_05_path_that_is_new(world):
             world.in_node("db1", ["kill", "-CONT", *watch], check=False)
         _the_second_carries_it(world, "db1", clients["msgbox"])
         expect(_life(world) == before, "nothing has moved")
+
+
+def test_paths_that_are_gone_are_told_of(world):
+    _whole(world)
+    world.in_node("db3", f"systemctl stop lab-storage; iscsiadm -m node -p {SECOND} --logout")
+    try:
+        wait_until(lambda: "gone from multipath" in str(_warned(world).get("db3")), SOON_S, "status tells")
+    finally:
+        world.in_node("db3", "systemctl start lab-storage")
 
 
 def test_assumption_06_array_changes_its_controller(world):

@@ -49,12 +49,14 @@ def test_daemon_starts_while_its_disk_fails(world):
 
 
 def test_pipe_in_the_place_of_the_pid_file(world):
+    boots = world.node("db1").boots()
     with world.rows():
         world.in_node("db1", f"rm {PIDFILE} && setpriv --reuid=postgres mkfifo {PIDFILE}")
         for network in NETWORKS:
             world.lab.cut("db1", network)
         _kill_daemon(world)
         world.wait_gone("db1", "msgbox", SERVED_S)
+        expect(world.node("db1").boots() == boots, "the daemon has stopped it, and not the watchdog")
         for network in NETWORKS:
             world.lab.heal("db1", network)
         world.cluster.wait_members(3)

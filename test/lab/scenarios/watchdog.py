@@ -6,6 +6,8 @@ ALONE = ("engine_that_cannot_be_stopped",)   # what they measure depends on who 
 RESET_S = 90               # noticed, told to stop, 15 s without being fed, and a slow machine
 SERVED_S = 90
 NEVER_S = 600
+WAITS_FOR_THE_DISK = ("sh -c 'echo $$ > /sys/fs/cgroup/holdfast.slice/msgbox/cgroup.procs; "
+                      "exec dd if=/srv/msgbox/.holdfast-heartbeat of=/dev/null bs=4096 iflag=direct' >/dev/null 2>&1 &")
 
 
 def _wait_reset(world, boots):
@@ -28,7 +30,9 @@ def test_engine_that_cannot_be_stopped(world):
         boots = world.node("db1").boots()
         world.in_node("db1", f"for t in /sys/class/iscsi_session/session*/recovery_tmo; do "
                              f"echo {NEVER_S} > $t; done")
-        for network in ("storage", "public", "private"):
+        world.lab.cut("db1", "storage")
+        world.in_node("db1", WAITS_FOR_THE_DISK)    # no client's commit may be under way just then
+        for network in ("public", "private"):
             world.lab.cut("db1", network)
         world.cluster.wait_phase("msgbox", "online", "db3", SERVED_S, "db2")
         expect(world.node("db1").boots() == boots, "msgbox is served again before the reset")
