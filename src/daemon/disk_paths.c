@@ -4,9 +4,11 @@
 
 #include "base/strbuf.h"
 #include "daemon/daemon.h"
+#include "daemon/words/history.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/paths.h"
 
+#define REST_S 60u
 #define AT_ONCE 8u   /* instances */
 #define TOLD_MAX 32u /* disks: one cable is enough for all of them */
 
@@ -36,7 +38,8 @@ static json_t *lacking_json(struct hf_disk_paths *all, const char *of, const cha
             working++;
     }
     json_int_t most = most_of(all, device, paths.count);
-    if (working == most)
+    all->highest = paths.count > all->highest ? paths.count : all->highest;
+    if (working == most && most != 1)
         return NULL;
     return json_pack("{s:s, s:I, s:i, s:s}", "of", of, "count", most, "working", (int)working,
                      "down", down.length ? down.data : "");
@@ -103,6 +106,34 @@ bool hf_disk_paths_follow(struct hf_disk_paths *paths, const struct hf_spec *spe
             news |= look(paths, instance->name, instance->disks[d].device);
     }
     return news;
+}
+
+static json_int_t number_of(const json_t *disk, const char *key)
+{
+    return json_integer_value(json_object_get(disk, key));
+}
+
+bool hf_disk_paths_none(const struct hf_disk_paths *paths, const char *device)
+{
+    const json_t *disk = json_object_get(paths->lacking, device);
+    return disk && !number_of(disk, "working");
+}
+
+const char *hf_disk_paths_deed(struct hf_disk_paths *paths)
+{
+    const char *device;
+    json_t *disk;
+    bool down = false;
+    json_object_foreach(paths->lacking, device, disk)
+    {
+        down |= number_of(disk, "working") < number_of(disk, "count");
+    }
+    paths->rest_s -= paths->rest_s > 0;
+    if (down == paths->down || (down && paths->rest_s))
+        return NULL;
+    paths->down = down;
+    paths->rest_s = down ? REST_S : paths->rest_s;
+    return down ? HF_DEED_PATH_DOWN : HF_DEED_PATH_BACK;
 }
 
 void hf_disk_paths_end(struct hf_disk_paths *paths)

@@ -40,12 +40,22 @@ static bool is_another(const struct hf_daemon *daemon, uint16_t i,
     return found.length > 0;
 }
 
+/* That is no disk that is late. */
+static bool is_pathless(const struct hf_daemon *daemon, uint16_t i)
+{
+    const struct hf_instance_spec *instance = &hf_core_state(daemon->core)->spec.instances[i];
+    for (unsigned d = 0; instance->name[0] && d < instance->disk_count; d++)
+        if (hf_notes_pathless(daemon->notes, instance->disks[d].device))
+            return true;
+    return false;
+}
+
 static uint8_t lacking(const struct hf_daemon *daemon, uint16_t i)
 {
     const struct hf_spec *spec = &hf_core_state(daemon->core)->spec;
     const struct hf_instance_spec *instance = &spec->instances[i];
     uint8_t self = hf_core_self(daemon->core);
-    bool seen = true;
+    bool seen = !is_pathless(daemon, i);
     if (!instance->name[0] || !(hf_spec_possible(spec, instance) & hf_bit(self)))
         return 0;
     for (unsigned d = 0; d < instance->disk_count; d++)
@@ -140,10 +150,11 @@ static void follow(struct hf_daemon *daemon, uint16_t i)
         (uint8_t)(runs ? told & (HF_LACKS_RESTART | (online ? 0 : HF_LACKS_OTHER))
                        : missing | (daemon->failed_starts[i].counts ? HF_LACKS_OTHER : 0));
     daemon->lacks_any |= !runs && what != 0;
+    uint8_t at_once = AT_ONCE | (is_pathless(daemon, i) ? HF_LACKS_DISK : 0);
     if (is_sure(daemon, i, what))
         tell(daemon, i, what);
-    else if (what & ~told & AT_ONCE)
-        tell(daemon, i, told | (what & AT_ONCE));
+    else if (what & ~told & at_once)
+        tell(daemon, i, told | (what & at_once));
 }
 
 void hf_lacks_follow(struct hf_daemon *daemon)
@@ -153,6 +164,6 @@ void hf_lacks_follow(struct hf_daemon *daemon)
     daemon->lacks_any = false;
     for (uint16_t i = 0; i < state->instance_end; i++)
         if (all || daemon->failed_starts[i].left_s || hf_notes_unfit(daemon->notes, i) ||
-            hf_notes_disk_used(daemon->notes, i))
+            hf_notes_disk_used(daemon->notes, i) || is_pathless(daemon, i))
             follow(daemon, i);
 }

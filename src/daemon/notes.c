@@ -319,6 +319,7 @@ static void tell(struct hf_notes *notes)
         (void)json_object_set_new(json, "roles", hf_roles_watch_json(notes->daemon->roles));
         (void)json_object_set(json, "unseen", notes->unseen);
         (void)json_object_set(json, "paths", notes->paths.lacking);
+        (void)json_object_set_new(json, "paths_most", json_integer(notes->paths.highest));
         length = json ? hf_said_write(magic, json, data) : 0;
         json_decref(json);
     }
@@ -459,6 +460,22 @@ static void look_at_patience(struct hf_notes *notes)
     notes->pause_ms = pause_ms;
 }
 
+static void look_at_paths(struct hf_notes *notes)
+{
+    unsigned highest = notes->paths.highest;
+    if (hf_disk_paths_follow(&notes->paths, &hf_core_state(notes->daemon->core)->spec) ||
+        highest != notes->paths.highest)
+        is_news(notes, 1);
+    const char *deed = hf_disk_paths_deed(&notes->paths);
+    if (deed)
+        hf_asked_deed(notes->daemon->asked, deed, "", notes->daemon->node.name);
+}
+
+bool hf_notes_pathless(const struct hf_notes *notes, const char *device)
+{
+    return hf_disk_paths_none(&notes->paths, device);
+}
+
 void hf_notes_unseen(struct hf_notes *notes, json_t *unseen)
 {
     if ((json_object_size(unseen) || json_object_size(notes->unseen)) &&
@@ -475,8 +492,7 @@ void hf_notes_follow(struct hf_notes *notes)
     hf_looks_follow(notes->looks, notes->told);
     forget_corrected(notes);
     look_at_patience(notes);
-    if (hf_disk_paths_follow(&notes->paths, &hf_core_state(notes->daemon->core)->spec))
-        is_news(notes, 1);
+    look_at_paths(notes);
     if (notes->seconds % LOOK_S == 0)
         look_here(notes);
     if (notes->seconds++ % RECOVERY_S == 0) {

@@ -32,6 +32,9 @@ void hf_notes_news(struct hf_notes *notes);
 /* Takes over what hf_status_unseen_json says now. */
 void hf_notes_unseen(struct hf_notes *notes, json_t *unseen);
 
+/* hf_disk_paths_none */
+bool hf_notes_pathless(const struct hf_notes *notes, const char *device);
+
 /* hf_uses_hinder */
 uint8_t hf_notes_disk_used(const struct hf_notes *notes, uint16_t instance);
 

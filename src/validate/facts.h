@@ -35,6 +35,9 @@ struct hf_facts_source {
      * NULL: nothing is asked. */
     int (*caches)(void *user, const char *device);
 
+    /* Whether it is multipath that gives an error at once when it has no path. NULL: not asked. */
+    bool (*impatient)(void *user, const char *device);
+
     /* Whether it says that it can be used: 1, 0, or -1 when it cannot be asked. A disk that its
      * array no longer gives to this node is there for the kernel all the same. NULL: nothing is
      * asked. */

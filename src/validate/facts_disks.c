@@ -164,6 +164,8 @@ static void ask_disk(struct disks *disks, const char *path)
         (void)json_object_set_new(disk, "caches", json_boolean(caches));
     if (answers >= 0)
         (void)json_object_set_new(disk, "answers", json_boolean(answers));
+    if (disk && source->impatient && source->impatient(source->user, path))
+        (void)json_object_set_new(disk, "impatient", json_true());
     char content[32];
     if (disk && answers && source->content &&
         source->content(source->user, path, content, sizeof(content)))

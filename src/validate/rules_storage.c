@@ -117,6 +117,16 @@ static void disk_name(struct hf_run *run, const struct hf_instance_spec *instanc
 {
     const char *name = "";
     unsigned n = 0;
+    for (unsigned k = 0; k < HF_NODES_MAX; k++) {
+        const char *whole =
+            nodes >> k & 1 ? hf_device_of_path(run->in->facts[k], disk->device) : NULL;
+        if (!whole)
+            continue;
+        hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, k),
+               "%s of %s is one path of multipath: name %s", disk->device, hf_disk_user(instance),
+               whole);
+        return;
+    }
     if (hf_device_lasts(disk->device)) {
         hf_saw(run, HF_RESULT_PASS, "", "%s of %s is a lasting name", disk->device,
                hf_disk_user(instance));
@@ -180,6 +190,10 @@ static void node_paths(struct hf_run *run, const char *who, const char *device, 
 {
     size_t count = json_array_size(hf_fact(disk, "paths"));
     size_t down = (size_t)hf_fact_number(disk, "down", 0);
+    if (json_is_true(hf_fact(disk, "impatient")))
+        hf_saw(run, HF_RESULT_WARNING, hf_node_name(run, n),
+               "%s of %s does not wait for a path: a stall of the array ends what uses it", device,
+               who);
     if (down)
         hf_saw(run, HF_RESULT_WARNING, hf_node_name(run, n), "%s of %s: %zu of %zu paths down",
                device, who, down, count);
@@ -417,7 +431,9 @@ const struct hf_check hf_checks_storage[] = {
      "Set multipathd up alike on all nodes.", .disk = disk_multipath},
     {"storage.paths", "A multipath disk has at least two paths",
      "With one path left the next cable or switch ends the instance.",
-     "multipath -ll shows the paths that are gone.", .disk_there = node_paths},
+     "Compare multipath -ll with another node's, and mend the path. In multipath.conf: "
+     "no_path_retry queue.",
+     .disk_there = node_paths},
     {"storage.mount-options", "The file systems take their mount options",
      "With one that it does not know the disk is mounted nowhere: not at the next start, nor after "
      "a "

@@ -362,3 +362,25 @@ const char *hf_device_lasting_name(const json_t *facts, const char *device)
     }
     return best;
 }
+
+const char *hf_device_of_path(const json_t *facts, const char *device)
+{
+    const char *path = hf_fact_text(hf_fact_disk(facts, device), "name");
+    size_t d = 0, l = 0;
+    json_t *disk = NULL, *link = NULL;
+    json_array_foreach(path[0] ? hf_fact(facts, "disks") : NULL, d, disk)
+    {
+        const char *name = "its device";
+        if (!hf_fact_has(disk, "paths", path) ||
+            strncmp(hf_fact_text(disk, "wwid"), "mpath-", 6) != 0)
+            continue;
+        json_array_foreach(hf_fact(disk, "links"), l, link)
+        {
+            const char *text = json_is_string(link) ? json_string_value(link) : "";
+            if (strstr(text, "/wwn-") || (strstr(text, "/dm-uuid-") && !strstr(name, "/wwn-")))
+                name = text;
+        }
+        return name;
+    }
+    return NULL;
+}

@@ -66,4 +66,7 @@ int hf_same_disks(const struct hf_validate_input *input, const struct hf_disk_cl
 void hf_same_disk_text(const struct hf_spec *spec, const struct hf_disk_claim *claims,
                        const struct hf_same_disk *same, char *ret, size_t size);
 
+/* A name of the device of multipath that this one is a path of, on that node; NULL: it is none. */
+const char *hf_device_of_path(const json_t *facts, const char *device);
+
 #endif

@@ -122,6 +122,12 @@ const char *hf_examined_slip(const struct hf_examined *examined, uint16_t instan
     return slip;
 }
 
+bool hf_notes_pathless(const struct hf_notes *notes, const char *device)
+{
+    (void)notes, (void)device;
+    return false;
+}
+
 bool hf_disk_is_seen(const char *device)
 {
     (void)device;

@@ -216,6 +216,12 @@ void hf_looks_needs(const struct hf_looks *looks, uint16_t instance, char *ret, 
     (void)snprintf(ret, size, "%s", "");
 }
 
+void hf_asked_deed(struct hf_asked *asked, const char *deed, const char *instance, const char *by)
+{
+    (void)asked, (void)deed, (void)instance, (void)by;
+    fail_msg("no disk here has paths");
+}
+
 json_t *hf_roles_watch_json(const struct hf_roles_watch *watch)
 {
     (void)watch;

@@ -114,6 +114,15 @@ static void object_to_missing(struct objections *all, const struct hf_disk_claim
 static void object_to_name(struct objections *all, const struct hf_disk_claim *claim)
 {
     const struct hf_spec *spec = all->input->spec;
+    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+        const char *whole =
+            claim->nodes >> n & 1 ? hf_device_of_path(all->input->facts[n], claim->device) : NULL;
+        if (!whole)
+            continue;
+        hf_strbuf_addf(&all->refused, "  %s of %s is one path of multipath on %s: name %s\n",
+                       claim->device, claim->user, spec->nodes[n].name, whole);
+        return;
+    }
     for (unsigned n = 0; n < HF_NODES_MAX && !hf_device_lasts(claim->device); n++) {
         const char *name = claim->nodes >> n & 1
                                ? hf_device_lasting_name(all->input->facts[n], claim->device)

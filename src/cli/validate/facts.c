@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "cli/exits.h"
@@ -95,6 +96,15 @@ static int is_ready(void *user, const char *device)
     if (r < 0)
         return r == -EIO || r == -ENXIO || r == -ENODEV ? 0 : -1;
     return said.status == 0 || said.status == HF_SCSI_RESERVATION_CONFLICT;
+}
+
+static bool impatient(void *user, const char *device)
+{
+    struct hf_paths paths;
+    struct stat found;
+    (void)user;
+    return stat(device, &found) == 0 && hf_paths_read(found.st_rdev, &paths) == 0 && paths.map &&
+           !paths.queues;
 }
 
 static bool content(void *user, const char *device, char *ret, size_t size)
@@ -194,6 +204,7 @@ json_t *hf_facts_here(const struct hf_spec *spec, const char *text)
     struct hf_facts_source source = {.root = "",
                                      .reservations = reservations,
                                      .caches = caches,
+                                     .impatient = impatient,
                                      .answers = is_ready,
                                      .content = content,
                                      .power = power,

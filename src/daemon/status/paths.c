@@ -21,8 +21,18 @@ static json_int_t number_of(const json_t *disk, const char *key)
     return json_integer_value(json_object_get(disk, key));
 }
 
-/* Whose disks, and which paths. Returns the one that is worst off. */
-static const json_t *gather(json_t *told, struct hf_strbuf *whose, struct hf_strbuf *down)
+static bool others_have_more(const struct hf_status_input *input, uint8_t node)
+{
+    for (uint8_t n = 0; n < input->state->node_end; n++)
+        if (n != node && number_of(hf_status_notes_of(input, n), "paths_most") > 1)
+            return true;
+    return false;
+}
+
+/* Whose disks, and which paths. Returns the one that is worst off. singles: those count too that
+ * never had a second path, as after a boot with a cable out. */
+static const json_t *gather(json_t *told, bool singles, struct hf_strbuf *whose,
+                            struct hf_strbuf *down)
 {
     const char *device, *last = NULL;
     json_t *disk;
@@ -31,6 +41,8 @@ static const json_t *gather(json_t *told, struct hf_strbuf *whose, struct hf_str
     json_object_foreach(told, device, disk)
     {
         const char *of = text_of(disk, "of"), *paths = text_of(disk, "down");
+        if (!singles && number_of(disk, "working") == number_of(disk, "count"))
+            continue;
         if (!worst || number_of(disk, "working") < number_of(worst, "working"))
             worst = disk;
         if (++count == NAMED_MAX + 1)
@@ -54,17 +66,23 @@ void hf_warn_paths(const struct hf_status_input *input, json_t *list, uint8_t no
     char hint[HF_NAME_MAX + 256];
     hf_strbuf_init(&whose);
     hf_strbuf_init(&down);
-    const json_t *worst =
-        gather(json_object_get(hf_status_notes_of(input, node), "paths"), &whose, &down);
+    const json_t *worst = gather(json_object_get(hf_status_notes_of(input, node), "paths"),
+                                 others_have_more(input, node), &whose, &down);
     if (!worst || !whose.length)
         return;
     long long working = number_of(worst, "working"), count = number_of(worst, "count");
-    json_t *warning = hf_warning(
-        list, "path-down", "%s has lost %lld of %lld paths to the disks of %s (%s): %s", name,
-        count - working, count, whose.data, down.length ? down.data : "gone from multipath",
-        working > 1 ? "the others carry on"
-        : working   ? "the other one carries on, and must not fail too"
-                    : "it can neither read nor write them");
+    json_t *warning =
+        working == count
+            ? hf_warning(list, "path-down",
+                         "%s has only one path to the disks of %s, and other nodes have more", name,
+                         whose.data)
+            : hf_warning(list, "path-down",
+                         "%s has lost %lld of %lld paths to the disks of %s (%s): %s", name,
+                         count - working, count, whose.data,
+                         down.length ? down.data : "gone from multipath",
+                         working > 1 ? "the others carry on"
+                         : working   ? "the other one carries on, and must not fail too"
+                                     : "it can neither read nor write them");
     (void)snprintf(hint, sizeof(hint),
                    "On %s: multipath -ll; then look at that path's cable, switch and port of the "
                    "array. It is used again by itself. Taken away for good: systemctl restart "

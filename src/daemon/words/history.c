@@ -279,6 +279,8 @@ static const char *deed_text(const char *code)
     static const char *const deeds[][2] = {
         {HF_DEED_TOKEN, "a token was made, with which one node can join"},
         {HF_DEED_TRIAL, "the reservations of its disks are tried"},
+        {HF_DEED_PATH_DOWN, "a node has lost a path to the array"},
+        {HF_DEED_PATH_BACK, "a node has all its paths to the array again"},
         {HF_DEED_KEY, "the cluster's key is being renewed"},
         {HF_DEED_KEY_NEW, "all nodes run with the new key"},
         {HF_DEED_KEY_OLD, "the old key stays: not all nodes got the new one"},

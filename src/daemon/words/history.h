@@ -48,6 +48,8 @@ json_t *hf_json_cause(const struct hf_reason *cause, const struct hf_spec *spec)
 /* What somebody did that no decision has: the kind of its record. */
 #define HF_DEED_TOKEN "token-made"
 #define HF_DEED_TRIAL "disks-tried"
+#define HF_DEED_PATH_DOWN "path-down" /* by: the node */
+#define HF_DEED_PATH_BACK "path-back"
 #define HF_DEED_KEY "key-begun"
 #define HF_DEED_KEY_NEW "key-renewed"
 #define HF_DEED_KEY_OLD "key-kept"

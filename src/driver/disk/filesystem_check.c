@@ -47,6 +47,23 @@ static int probe(int fd, const char *only, char *ret, size_t size)
     return r;
 }
 
+/* libblkid takes what it cannot read for nothing. */
+static int read_begin(int fd)
+{
+    char block[4096];
+    return pread(fd, block, sizeof(block), 0) < 0 ? -errno : 0;
+}
+
+/* Of whatever type. That there is none is said only of a disk that was readable before and after.
+ */
+static int probe_any(int fd, char *ret, size_t size)
+{
+    int r = read_begin(fd);
+    if (r == 0)
+        r = probe(fd, NULL, ret, size);
+    return r == 0 && !ret[0] ? read_begin(fd) : r;
+}
+
 /* Whether there is a partition table: then data may be on the partitions. */
 static bool has_partitions(int fd)
 {
@@ -72,7 +89,7 @@ int hf_filesystem_find(const char *device, char *ret, size_t size)
     if (r == 0)
         r = hf_disk_flush(fd); /* another node may have written it since it was read here */
     if (r == 0)
-        r = probe(fd, NULL, ret, size);
+        r = probe_any(fd, ret, size);
     if (r == 0 && !ret[0] && has_partitions(fd))
         (void)snprintf(ret, size, "partitions");
     if (fd >= 0)
@@ -87,7 +104,9 @@ static bool check_type(const struct hf_driver_disk *disk, int fd, struct hf_driv
     if (r == 0 && strcmp(type, disk->type) == 0)
         return true;
     if (r == 0)
-        r = probe(fd, NULL, type, sizeof(type));
+        r = probe_any(fd, type, sizeof(type));
+    if (r == 0 && strcmp(type, disk->type) == 0)
+        return true;
     if (r < 0)
         hf_reply_fail(reply, hf_disk_status(r), r, "%s: cannot read its superblock: %s",
                       disk->device, strerror(-r));

@@ -4,6 +4,7 @@ import json
 import re
 import time
 
+from support import paths
 from support.world import INSTANCES, expect, wait_until
 
 CLUSTER = "paths"           # of these scenarios; see test/lab/run
@@ -27,6 +28,11 @@ def _paths(world, node):
     """Of the disk of msgbox, each A(ctive) or F(ailed)."""
     status = world.in_node(node, ["dmsetup", "status", _device(world)]).out
     return "".join(sorted(re.findall(r"\d+:\d+ ([AF])", status)))
+
+
+def _a_path(world, node):
+    slaves = world.in_node(node, f"ls /sys/block/$(basename $(readlink {_device(world)}))/slaves").out
+    return "/dev/" + slaves.split()[0]
 
 
 def _wait_paths(world, node, wanted):
@@ -76,6 +82,8 @@ def test_assumption_03_one_cable_of_the_owner(world):
         world.lab.heal("db1", "storage")
         wait_until(lambda: not _warned(world), SOON_S, "and that it is over")
         expect(_life(world) == before, "nor now")
+    wait_until(lambda: "a node has lost a path to the array (db1)" in world.cluster.run("db2", "history"), SOON_S,
+               "history has it for the morning")
 
 
 def test_assumption_04_move_to_a_node_with_a_dead_path(world):
@@ -118,6 +126,8 @@ def test_paths_that_are_gone_are_told_of(world):
     world.in_node("db3", f"systemctl stop lab-storage; iscsiadm -m node -p {SECOND} --logout")
     try:
         wait_until(lambda: "gone from multipath" in str(_warned(world).get("db3")), SOON_S, "status tells")
+        world.in_node("db3", "systemctl restart holdfastd")
+        wait_until(lambda: "only one path" in str(_warned(world).get("db3")), SOON_S, "also of who never saw it")
     finally:
         world.in_node("db3", "systemctl start lab-storage")
 
@@ -153,12 +163,44 @@ def test_paths_all_dead_is_a_lost_disk(world):
         expect("queue_if_no_path" in world.in_node("db3", ["dmsetup", "table", _device(world)]).out, "as it was")
 
 
+def test_paths_none_bars_a_node(world):
+    _whole(world)
+    world.lab.cut("db3", "disks")
+    wait_until(lambda: "2 of 2" in str(_warned(world).get("db3")), SOON_S, "status tells")
+    wait_until(lambda: world.cluster.instance("msgbox")["next"] == "db2", SOON_S, "another node is next")
+    before = _life(world)
+    done = world.cluster.attempt("db2", "move", "msgbox", "db3", "--yes")
+    expect(done.rc != 0 and _life(world) == before, f"nothing is stopped for it: {done}")
+
+
+def test_paths_that_fail_are_no_empty_disk(world):
+    """multipath.conf without queueing, and a path named in the place of the disk."""
+    _whole(world)
+    path = _a_path(world, "db2")
+    world.cluster.run("db2", "offline", "msgbox", "--yes")
+    world.node("db2").put(world.yaml.replace(_device(world), path), "/root/slip.yaml")
+    done = world.cluster.attempt("db2", "apply", "/root/slip.yaml")
+    expect(done.rc != 0 and re.search("is one path of multipath.*: name /dev/disk/by-id/wwn-", done.err), f"{done}")
+    world.in_node("db1", f"systemctl stop multipathd; dmsetup message {_device(world)} 0 fail_if_no_path; for p in "
+                         f"$(dmsetup status {_device(world)} | grep -o '[0-9]*:[0-9]*'); do "
+                         f"dmsetup message {_device(world)} 0 fail_path $p; done")
+    try:
+        said = world.cluster.attempt("db1", "validate", "--only", "storage.paths").out
+        expect("does not wait for a path" in said, f"validate warns: {said}")
+        tool = [str(paths.program("hf_driver_tool")), "mount", "--device", _device(world), "--mount", "/mnt/x"]
+        world.node("db1").put_file(tool[0], "/root/tool")
+        said = world.in_node("db1", ["/root/tool", *tool[1:], "--type", "ext4"], check=False).out
+        expect("cannot read its superblock" in said, f"it is not taken for empty: {said}")
+    finally:
+        world.in_node("db1", "systemctl start multipathd")
+
+
 def test_paths_come_before_their_device(world):
     """As for a moment at each boot: the disk's name leads to a path. Mounted, it would stay the only one."""
     _whole(world)
-    path = world.in_node("db3", f"ls /sys/block/$(basename $(readlink {_device(world)}))/slaves").out.split()[0]
+    path = _a_path(world, "db3")
     world.in_node("db3", f"systemctl stop multipathd; dmsetup remove --retry {_device(world)}; udevadm settle; "
-                         f"ln -sfn /dev/{path} {_device(world)}")
+                         f"ln -sfn {path} {_device(world)}")
     try:
         done = world.cluster.attempt("db2", "move", "msgbox", "db3", "--yes", "--force")
     finally:
