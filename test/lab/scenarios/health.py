@@ -108,7 +108,8 @@ def test_full_disk(world):
     """It is started anew once, and then left to serve what it can; it goes nowhere."""
     _apply(world, 3)
     seen = _last(world, "msgbox", "disk-full")
-    world.in_node("db1", "dd if=/dev/zero of=/srv/msgbox/big bs=1M; sync", check=False, timeout=120)
+    world.in_node("db1", "cd /srv/msgbox; fallocate -l 2G big; dd if=/dev/zero of=big.rest bs=4k; sync", check=False,
+                  timeout=120)
     try:
         _wait_history(world, "msgbox", "disk-full", seen)
         world.cluster.wait_online("msgbox", "db1", SOON_S)
@@ -120,7 +121,7 @@ def test_full_disk(world):
         expect(world.serves("db1", "msgbox"), "it is left to serve what it can")
         expect(world.cluster.postmaster("msgbox") == engine, "it is not started anew again")
     finally:
-        world.in_node("db1", "rm -f /srv/msgbox/big; sync")
+        world.in_node("db1", "rm -f /srv/msgbox/big*; sync")
     with world.rows("msgbox"):
         expect(world.cluster.owner("msgbox") == "db1", "it stayed")
 
