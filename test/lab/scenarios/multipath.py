@@ -104,20 +104,21 @@ def test_assumption_04_move_to_a_node_with_a_dead_path(world):
 
 
 def test_assumption_05_path_that_is_new(world):
-    """To the array a new session is another initiator. No daemon is at work while it comes."""
+    """It was not there when the disk was taken. No key watch is at work while it comes."""
     _whole(world)
     with world.rows() as clients:
-        before, daemon = _life(world), world.pid("db1", "holdfastd")
-        world.in_node("db1", f"systemctl stop lab-storage; iscsiadm -m node -p {SECOND} --logout")
-        _wait_paths(world, "db1", "A")
-        watch = world.in_node("db1", ["pgrep", "-P", str(daemon), "^hf:key"]).out.split()
-        world.in_node("db1", f"kill -STOP {' '.join(watch)}; systemctl start lab-storage")
+        world.in_node("db3", f"systemctl stop lab-storage; iscsiadm -m node -p {SECOND} --logout")
+        _wait_paths(world, "db3", "A")
+        world.cluster.run("db2", "move", "msgbox", "db3", "--yes")
+        before = _life(world)
+        watch = world.in_node("db3", ["pgrep", "-P", str(world.pid("db3", "holdfastd")), "^hf:key"]).out.split()
+        world.in_node("db3", f"kill -STOP {' '.join(watch)}; systemctl start lab-storage")
         try:
-            _wait_paths(world, "db1", "AA")
-            clients["msgbox"].wait_rows(20)
+            _wait_paths(world, "db3", "AA")
+            expect(len(_keys(world)) == 2, f"it was registered before multipath had it: {_keys(world)}")
         finally:
-            world.in_node("db1", ["kill", "-CONT", *watch], check=False)
-        _the_second_carries_it(world, "db1", clients["msgbox"])
+            world.in_node("db3", ["kill", "-CONT", *watch], check=False)
+        _the_second_carries_it(world, "db3", clients["msgbox"])
         expect(_life(world) == before, "nothing has moved")
 
 

@@ -52,6 +52,10 @@ def test_pipe_in_the_place_of_the_pid_file(world):
     boots = world.node("db1").boots()
     with world.rows():
         world.in_node("db1", f"rm {PIDFILE} && setpriv --reuid=postgres mkfifo {PIDFILE}")
+        before = world.pid("db1", "holdfastd")
+        _kill_daemon(world)
+        wait_until(lambda: (now := world.pid("db1", "holdfastd")) not in (0, before) and world.in_node(
+            "db1", ["pgrep", "-P", str(now), "^hf:key"], check=False).rc == 0, SERVED_S, "a new daemon watches its key")
         for network in NETWORKS:
             world.lab.cut("db1", network)
         _kill_daemon(world)
