@@ -373,8 +373,8 @@ static void do_effect(struct sim_world *world, struct sim_pending *pending)
             pending->status = HF_STEP_FS_WRONG;
         return;
     case HF_STEP_UNMOUNT:
-        if (is_late(world, pending) && real->mounts != pending->mounts)
-            return; /* what the call had in hand is unmounted; a later mount is another one */
+        if (is_late(world, pending) && (real->mounts != pending->mounts || !disks_of(world, n, i)))
+            return; /* what the call had in hand, if anything, is gone; a later mount is another */
         real->mounted = 0;
         sim_engine_set(node, i, 0);
         real->ready = false;
