@@ -181,7 +181,7 @@ def start_watch(rig, node, generation):
     """Runs a key watch; returns its lines with arrival times, and a function that ends it."""
     lines = []
     log = "/tmp/watch.log"
-    rig.lab[node].run(["sh", "-c",
+    rig.lab[node].run(["sh", "-c", f": > {log}; "     # it is read at once
                        f"{TOOL} key-watch --device {rig.device} --node {node[2:]} --tag {TAG} "
                        f"--generation {generation} --interval 100 > {log} 2>&1 & echo $! > {log}.pid"])
 
