@@ -77,7 +77,7 @@ uint8_t hf_lacks_mended(struct hf_core *core, uint16_t i)
 
 void hf_lacks_forget(struct hf_core *core, uint8_t node)
 {
-    for (unsigned i = 0; i < core->state.instance_end; i++) {
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         for (unsigned k = 0; k < HF_LACKS_KINDS; k++)
             core->lacks[k][i] &= ~hf_bit(node);
         core->mended[i] &= ~hf_bit(node);

@@ -22,7 +22,8 @@
 
 void hf_reports_forget(struct hf_core *core, uint8_t node)
 {
-    for (unsigned i = 0; i < core->state.instance_end; i++) {
+    /* Of all: a node that joins hears reports before it knows any instance. */
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         if (core->report_node[i] == node)
             core->report_node[i] = HF_NODE_NONE;
         core->unclean[i] &= ~hf_bit(node);

@@ -42,8 +42,8 @@ const char *hf_core_witness_disk(const struct hf_core *core)
     return counts ? core->state.spec.cluster.witness_disk : NULL;
 }
 
-/* Alone, it would have to ask a witness that its corosync does not know yet. Or the others have
- * quorum and have let it in, and by its own list it has no vote and the witness none either. */
+/* Alone, it would have to ask a witness that its corosync does not know yet. Or the others have let
+ * it in and count on its vote, and by its own list it has none: only its new list brings quorum. */
 bool hf_core_list_outdated(const struct hf_core *core)
 {
     uint64_t voters = hf_state_voters(&core->state);
@@ -51,7 +51,7 @@ bool hf_core_list_outdated(const struct hf_core *core)
     bool let_in = core->sync == HF_SYNC_REGIME && core->synced_self && !core->quorum.quorate &&
                   core->state.members & hf_bit(core->config.node) &&
                   hf_nodes_holding(core, core->vote_index) == hf_count_bits(voters);
-    return hf_state_has_witness(&core->state) && ((alone && hf_witness_unread(core)) || let_in);
+    return let_in || (hf_state_has_witness(&core->state) && alone && hf_witness_unread(core));
 }
 
 bool hf_core_witness_helps(const struct hf_core *core, uint64_t members)
