@@ -21,6 +21,7 @@
 #define NOTES "/run/holdfast/.paths"
 #define NOTE_MAX 192u
 #define HOLD_AGAIN_MS 1000u /* a multipathd that starts anew, or reloads, has forgotten it */
+#define SLOWEST_MS 3200u
 #define NEW_PATIENCE_MS 10000u
 
 /* ---- Notes ---- */
@@ -202,7 +203,7 @@ static int take_up(const struct taking_up *up)
 static void keep_one(struct hf_paths_keeper *keeper, dev_t map, const struct hf_path *path,
                      struct hf_kept_path *kept)
 {
-    struct taking_up up = {path, keeper->key, keeper->shared, HF_PATH_PATIENCE_MS};
+    struct taking_up up = {path, keeper->key, keeper->shared, kept->patience_ms};
     uint64_t now_ms = hf_monotonic_ms();
     kept->sure &= !path->down;
     if (kept->sure)
@@ -211,17 +212,22 @@ static void keep_one(struct hf_paths_keeper *keeper, dev_t map, const struct hf_
     kept->known = r == 0 || (r < 0 && kept->known);
     if (r == HF_PR_CONFLICT && hold(map, path))
         r = take_up(&up);
+    if (r == 0 && hf_path_is_held(path) && (r = still_ours(&up)) == 0)
+        let_go(map, path);
+    /* A dead one is waited for once: it gets no other command until that is back. */
+    if (r == HF_PATH_SILENT && hf_monotonic_ms() >= now_ms + up.patience_ms &&
+        up.patience_ms < SLOWEST_MS)
+        kept->patience_ms *= 2;
     if (r < 0 && !kept->known && (!path->failed || now_ms >= kept->held_ms + HOLD_AGAIN_MS)) {
         kept->held_ms = now_ms;
         (void)hold(map, path);
     }
-    if (r == 0 && hf_path_is_held(path) && still_ours(&up) == 0)
-        let_go(map, path);
     kept->sure = r == 0 && !hf_path_is_held(path);
     kept->known |= kept->sure;
 }
 
-/* The keeper's list becomes that of these paths. */
+/* The keeper's list becomes that of these paths. Of those that it begins with each was either
+ * registered or held by who took the disk: to be slow now is no reason to hold it. */
 static void follow(struct hf_paths_keeper *keeper, const struct hf_paths *paths, uint64_t key)
 {
     struct hf_paths_keeper before = *keeper;
@@ -230,7 +236,10 @@ static void follow(struct hf_paths_keeper *keeper, const struct hf_paths *paths,
     keeper->key = key;
     keeper->count = paths->count;
     for (unsigned p = 0; p < paths->count; p++) {
-        keeper->list[p] = (struct hf_kept_path){.number = paths->list[p].number};
+        keeper->list[p] =
+            (struct hf_kept_path){.number = paths->list[p].number,
+                                  .known = key != before.key && !hf_path_is_held(&paths->list[p]),
+                                  .patience_ms = HF_PATH_PATIENCE_MS};
         for (unsigned k = 0; k < before.count && key == before.key; k++)
             if (before.list[k].number == paths->list[p].number)
                 keeper->list[p] = before.list[k];

@@ -26,14 +26,16 @@ struct hf_paths_keeper {
     unsigned count;
     struct hf_kept_path {
         dev_t number;
-        bool known;       /* it was registered with the key when it answered last */
-        bool sure;        /* and has not been away since */
-        uint64_t held_ms; /* when multipathd was told last */
+        bool known;           /* it was registered with the key when it answered last */
+        bool sure;            /* and has not been away since */
+        uint32_t patience_ms; /* for a command on it: it grows for a path that is slow */
+        uint64_t held_ms;     /* when multipathd was told last */
     } list[HF_PATHS_MAX];
 };
 
 /* To be called again and again while this node has the disk with that key. Costs no command while
- * all paths are well, and waits for none of them for long. Nothing without multipath. */
+ * all paths are well, and waits for one only as long as it has been seen to need. Nothing without
+ * multipath. */
 void hf_paths_keep(struct hf_paths_keeper *keeper, int fd, uint64_t key);
 
 /* The key has just been registered on these paths: results as hf_paths_send_all gives them. */

@@ -77,14 +77,26 @@ static int tell(int fd, enum hf_pr_action action, uint64_t key, uint64_t other)
                   &answer);
 }
 
-int hf_pr_register(int fd, uint64_t key, struct hf_paths_keeper *keeper)
+static int register_all(int fd, struct hf_pr_command command, struct hf_paths_keeper *keeper)
 {
     struct hf_pr_paths done;
-    HF_ASSERT(key); /* 0 takes a registration away */
-    int r = on_all(fd, (struct hf_pr_command){.action = HF_PR_REGISTER, .other = key}, &done);
+    HF_ASSERT(command.other); /* 0 takes a registration away */
+    int r = on_all(fd, command, &done);
     if (r == 0 && done.paths.map)
-        hf_paths_registered(keeper, &done.paths, done.results, key);
+        hf_paths_registered(keeper, &done.paths, done.results, command.other);
     return r;
+}
+
+int hf_pr_register(int fd, uint64_t key, struct hf_paths_keeper *keeper)
+{
+    return register_all(fd, (struct hf_pr_command){.action = HF_PR_REGISTER, .other = key}, keeper);
+}
+
+int hf_pr_renew(int fd, uint64_t from, uint64_t to, struct hf_paths_keeper *keeper)
+{
+    HF_ASSERT(from);
+    return register_all(
+        fd, (struct hf_pr_command){.action = HF_PR_CHANGE, .key = from, .other = to}, keeper);
 }
 
 static bool is_listed(int fd, uint64_t key)
@@ -120,14 +132,6 @@ int hf_pr_change(int fd, uint64_t from, uint64_t to)
     if (r == 0 && done.paths.map && from && from != to)
         drop_rest(fd, from, to);
     return r;
-}
-
-int hf_pr_renew(int fd, uint64_t from, uint64_t to)
-{
-    struct hf_pr_paths done;
-    HF_ASSERT(from && to);
-    return on_all(fd, (struct hf_pr_command){.action = HF_PR_CHANGE, .key = from, .other = to},
-                  &done);
 }
 
 int hf_pr_unregister(int fd, uint64_t key)

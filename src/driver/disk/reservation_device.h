@@ -27,7 +27,7 @@ int hf_pr_change(int fd, uint64_t from, uint64_t to);
 
 /* The same, but a path that is dead keeps `from`. Linux's own target refuses the writes of who does
  * not hold the reservation as soon as one of his registrations on that target port is gone. */
-int hf_pr_renew(int fd, uint64_t from, uint64_t to);
+int hf_pr_renew(int fd, uint64_t from, uint64_t to, struct hf_paths_keeper *keeper);
 
 /* Whether registrations outlive a power cut of the array, as it says itself: 1, 0, or a negative
  * errno. */

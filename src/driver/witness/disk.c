@@ -235,7 +235,7 @@ int hf_witness_disk_do(struct hf_witness_disk *disk, const struct hf_witness_mov
         r = hf_pr_register(disk->fd, hf_key_make(disk->tag, node, move->seq), &disk->paths);
         break;
     case HF_WITNESS_RENEW:
-        r = hf_pr_renew(disk->fd, disk->key, hf_key_make(disk->tag, node, move->seq));
+        r = hf_pr_renew(disk->fd, disk->key, hf_key_make(disk->tag, node, move->seq), &disk->paths);
         break;
     case HF_WITNESS_PREEMPT:
         r = hf_pr_preempt(disk->fd, disk->key,

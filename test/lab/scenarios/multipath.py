@@ -147,6 +147,24 @@ def test_assumption_06_array_changes_its_controller(world):
         expect(_life(world) == before, "nothing has moved, nor started anew")
 
 
+def test_paths_of_a_slow_array(world):
+    """Every command takes a third of a second. No path is given up for that, and one that is back is taken up."""
+    _whole(world)
+    delay = "for net in storage0 second0; do tc qdisc {} dev $net root netem delay 330ms; done"
+    world.lab.cut("db3", "second")
+    world.cluster.run("db2", "move", "msgbox", "db3", "--yes")
+    _wait_paths(world, "db3", "AF")
+    before = _life(world)
+    world.in_node("db3", delay.format("add"))
+    try:
+        world.in_node("db3", "systemctl restart holdfastd")
+        world.lab.heal("db3", "second")
+        wait_until(lambda: len(_keys(world)) == 2 and _paths(world, "db3") == "AA", SOON_S, "both are registered")
+        expect(_life(world) == before, "nothing has moved")
+    finally:
+        world.in_node("db3", delay.format("del"))
+
+
 def test_paths_all_dead_is_a_lost_disk(world):
     """A node that was thrown out does not get back in by a path that it had not registered."""
     _whole(world)
