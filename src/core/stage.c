@@ -234,6 +234,21 @@ static uint8_t misses_witness(const struct hf_core *core, const struct hf_spec *
     return (uint8_t)__builtin_ctzll(away);
 }
 
+struct hf_reason hf_spec_against_running(const struct hf_state *state, const struct hf_spec *to)
+{
+    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *from = &state->spec.instances[i];
+        if (!from->name[0] || state->instances[i].owner == HF_NODE_NONE)
+            continue;
+        if (!needs_offline(from, &to->instances[i]) && !other_reserving(&state->spec, to, i))
+            continue;
+        struct hf_reason reason = hf_reason_make(HF_REASON_CONFIG_RUNNING);
+        reason.instance = i;
+        return reason;
+    }
+    return hf_reason_make(HF_REASON_CONFIGURED);
+}
+
 struct hf_reason hf_stage_check(const struct hf_core *core, uint8_t origin, uint64_t id)
 {
     const struct hf_stage *stage = &core->stage;
@@ -248,16 +263,5 @@ struct hf_reason hf_stage_check(const struct hf_core *core, uint8_t origin, uint
     uint8_t away = misses_witness(core, &stage->spec);
     if (away != HF_NODE_NONE)
         return hf_reason_node(HF_REASON_WITNESS_NEEDS_ALL, away);
-    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
-        const struct hf_instance_spec *from = &core->state.spec.instances[i];
-        if (!from->name[0] || core->state.instances[i].owner == HF_NODE_NONE)
-            continue;
-        if (!needs_offline(from, &stage->spec.instances[i]) &&
-            !other_reserving(&core->state.spec, &stage->spec, i))
-            continue;
-        struct hf_reason reason = hf_reason_make(HF_REASON_CONFIG_RUNNING);
-        reason.instance = i;
-        return reason;
-    }
-    return hf_reason_make(HF_REASON_CONFIGURED);
+    return hf_spec_against_running(&core->state, &stage->spec);
 }

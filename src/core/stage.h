@@ -13,5 +13,7 @@ void hf_stage_drop(struct hf_core *core);
 void hf_stage_decided(struct hf_core *core, uint8_t origin, uint64_t id);
 void hf_stage_send_more(struct hf_core *core);
 struct hf_reason hf_stage_check(const struct hf_core *core, uint8_t origin, uint64_t id);
+/* HF_REASON_CONFIG_RUNNING, of the first instance that must be offline for it; else CONFIGURED. */
+struct hf_reason hf_spec_against_running(const struct hf_state *state, const struct hf_spec *to);
 
 #endif

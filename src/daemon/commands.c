@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "config/config.h"
+#include "core/stage.h"
 #include "daemon/apply.h"
 #include "daemon/daemon.h"
 #include "daemon/status/status.h"
@@ -205,7 +206,10 @@ static void command_apply(struct hf_daemon *daemon, uint64_t connection,
     }
     bool nothing = json_array_size(apply.changes) == 0;
     struct hf_command *command = NULL;
-    if (request->dry_run || nothing)
+    struct hf_reason against = hf_spec_against_running(state, apply.spec);
+    if (request->dry_run && against.code != HF_REASON_CONFIGURED)
+        answer(daemon, connection, hf_control_refusal(&against, &state->spec, HF_INSTANCE_NONE));
+    else if (request->dry_run || nothing)
         answer(daemon, connection, hf_control_ok(json_pack("{s:O}", "changes", apply.changes)));
     else
         command = new_command(daemon, connection);

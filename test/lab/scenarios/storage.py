@@ -168,3 +168,9 @@ def test_one_disk_of_two_instances(world):
     world.cluster.wait_phase("twin", "offline")
     world.cluster.run("db1", "online", "msgbox")
     world.cluster.wait_online("msgbox")
+
+
+def test_dry_run_refuses_other_fencing_while_it_runs(world):
+    world.node("db1").put(world.yaml + "fencing: [watchdog]\n", "/root/other.yaml")
+    dry, real = (world.cluster.attempt("db1", "apply", how, "/root/other.yaml") for how in ("--dry-run", "--yes"))
+    expect(dry.rc == real.rc == 1 and "must be offline" in dry.err, f"as apply does: {dry} {real}")
