@@ -188,7 +188,7 @@ static uint64_t inspect_disk(const struct hf_driver_request *request, const char
         if ((hf_disk_status(r) == HF_DRV_IO || r == -ENXIO || r == -ENODEV) &&
             (reply->inspect.mounted || reply->inspect.engine_running))
             reply->status = HF_DRV_IO;
-        (void)snprintf(reply->text, sizeof(reply->text), "%s: %s", device, strerror(-r));
+        (void)snprintf(reply->text, sizeof(reply->text), "%s: %s", device, hf_disk_error_text(r));
         return 0;
     }
     uint64_t key = own_key(request, &state);

@@ -10,9 +10,11 @@
 #ifndef HF_DRIVER_DISK_H
 #define HF_DRIVER_DISK_H
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/types.h>
 
 #include "driver/reply.h"
@@ -49,6 +51,12 @@ int hf_disk_flush(int fd);
 void hf_disk_read_begin(int fd);
 void hf_disk_alone(int fd);
 void hf_disk_turn_end(int fd);
+
+/* A negative errno of a disk operation, for people. */
+static inline const char *hf_disk_error_text(int error)
+{
+    return error == -ENOLINK ? "no path to it works (multipath -ll)" : strerror(-error);
+}
 
 /* The status that a negative errno of a disk operation means. */
 enum hf_driver_status hf_disk_status(int error);

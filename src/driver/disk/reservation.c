@@ -128,7 +128,8 @@ static void command_failed(const struct taking *disk, const char *command, int e
         return;
     }
     hf_reply_fail(
-        reply, status, error, "%s: %s failed: %s%s", disk->device, command, strerror(-error),
+        reply, status, error, "%s: %s failed: %s%s", disk->device, command,
+        hf_disk_error_text(error),
         status == HF_DRV_UNSUPPORTED
             ? "; the disk must do persistent reservations with APTPL and PREEMPT AND ABORT"
             : "");
@@ -174,7 +175,7 @@ static void undo(struct taking *disk, struct hf_driver_reply *reply)
     size_t used = strlen(reply->text);
     if (r < 0 && r != -EOPNOTSUPP) /* who does not know the command has registered nothing */
         (void)snprintf(reply->text + used, sizeof(reply->text) - used,
-                       "; our key may be left on %s: %s", disk->device, strerror(-r));
+                       "; our key may be left on %s: %s", disk->device, hf_disk_error_text(r));
 }
 
 /* Reads, decides and does until the disk is ours or must not be. */
@@ -278,7 +279,7 @@ static bool take_without(struct taking *disk, struct hf_driver_reply *reply)
         return refuse_taken(disk, &other, reply);
     int r = hf_disk_in_use(disk->device, &in_use);
     if (r < 0)
-        hf_reply_fail(reply, hf_disk_status(r), r, "%s: %s", disk->device, strerror(-r));
+        hf_reply_fail(reply, hf_disk_status(r), r, "%s: %s", disk->device, hf_disk_error_text(r));
     else if (in_use)
         refuse_used(disk, reply);
     if (r < 0 || in_use)
@@ -299,7 +300,7 @@ static bool open_disk(struct taking *disk, bool reserve, struct hf_driver_reply 
     HF_ASSERT(disk->fd < 0 && disk->ours);
     int r = hf_disk_open(disk->device, &disk->fd);
     if (r < 0) {
-        hf_reply_fail(reply, hf_disk_status(r), r, "%s: %s", disk->device, strerror(-r));
+        hf_reply_fail(reply, hf_disk_status(r), r, "%s: %s", disk->device, hf_disk_error_text(r));
         return false;
     }
     bool known = hf_disk_number(disk->device, &number) == 0;
@@ -433,6 +434,6 @@ void hf_reservation_release(const struct hf_driver_request *request, struct hf_d
         int r = release_disk(request, device);
         if (r < 0)
             hf_reply_fail(reply, hf_disk_status(r), r, "%s: release failed: %s", device,
-                          strerror(-r));
+                          hf_disk_error_text(r));
     }
 }

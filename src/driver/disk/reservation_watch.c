@@ -101,7 +101,7 @@ static void look_at_all(struct watch *watch, struct hf_driver_reply *reply)
             return;
         }
         if (r < 0) {
-            hf_reply_fail(reply, HF_DRV_IO, r, "%s: %s", disk->device, strerror(-r));
+            hf_reply_fail(reply, HF_DRV_IO, r, "%s: %s", disk->device, hf_disk_error_text(r));
             give_up(disk);
         }
         dev_t number;
