@@ -122,6 +122,23 @@ def test_assumption_05_path_that_is_new(world):
         expect(_life(world) == before, "nothing has moved")
 
 
+def test_paths_let_no_fenced_node_back_in(world):
+    """A new path comes to a node that was thrown out, and has not noticed: its note of the key is still there."""
+    _whole(world)
+    world.in_node("db3", f"systemctl stop lab-storage; iscsiadm -m node -p {SECOND} --logout")
+    try:
+        _wait_paths(world, "db3", "A")
+        world.cluster.run("db2", "move", "msgbox", "db3", "--yes")
+        world.in_node("db3", "mkdir -p /run/was && cp /run/holdfast/.paths/key-*0001 /run/was")
+        world.cluster.run("db2", "move", "msgbox", "db1", "--yes")
+        before = _keys(world)
+        world.in_node("db3", "mv /run/was/* /run/holdfast/.paths")
+    finally:
+        world.in_node("db3", "systemctl start lab-storage")
+    _wait_paths(world, "db3", "AA")
+    expect(_keys(world) == before, f"it has not registered: {before} {_keys(world)}")
+
+
 def test_paths_that_are_gone_are_told_of(world):
     _whole(world)
     world.in_node("db3", f"systemctl stop lab-storage; iscsiadm -m node -p {SECOND} --logout")
