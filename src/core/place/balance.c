@@ -61,6 +61,22 @@ static void bisect(struct hf_place_workspace *ws, struct hf_place_util *low, uin
     }
 }
 
+/* Strictly below the best by local search, as long as that helps. */
+static void walk_down(struct hf_place_workspace *ws, uint64_t stop)
+{
+    hf_place_limits_init(ws);
+    hf_place_walk_begin(ws);
+    while (ws->steps < stop && ws->values.maxutil.used > 0) {
+        struct hf_place_util best = ws->values.maxutil;
+        ws->limits.moves = hf_place_moves_of(&ws->values);
+        ws->limits.cost = hf_place_cost_of(ws);
+        hf_place_limits_util(ws, &best, true);
+        if (!hf_place_walk(ws, stop - ws->steps) || !hf_place_adopt(ws, ws->found)) {
+            return;
+        }
+    }
+}
+
 /* A few changes at a time, as long as that helps. */
 static void improve(struct hf_place_workspace *ws, uint64_t stop)
 {
@@ -105,6 +121,9 @@ void hf_place_level_balance(struct hf_place_workspace *ws, struct hf_place_resul
         proved = try_util(ws, &best, true, left / 4) == HF_PLACE_NO;
     }
     if (!proved) {
+        if (!hf_place_is_small(ws)) {
+            walk_down(ws, ws->steps + hf_place_steps_left(ws) / 3);
+        }
         improve(ws, ws->steps + hf_place_steps_left(ws) / 3);
         bisect(ws, &low, ws->steps + hf_place_steps_left(ws) / 2);
         proved = finish(ws);

@@ -103,26 +103,64 @@ static void improve(struct hf_place_workspace *ws, struct count_level *level, ui
     }
 }
 
+/* One below the best by local search, until that takes longer than `patience`. */
+static void walk_down(struct hf_place_workspace *ws, struct count_level *level, uint64_t patience,
+                      uint64_t stop)
+{
+    if (level->low >= level->high || ws->steps >= stop) {
+        return;
+    }
+    set_limit(ws, level->goal, level->high);
+    hf_place_walk_begin(ws);
+    while (level->low < level->high && ws->steps < stop) {
+        uint64_t left = stop - ws->steps;
+        set_limit(ws, level->goal, level->high - 1);
+        if (!hf_place_walk(ws, patience < left ? patience : left) ||
+            !hf_place_adopt(ws, ws->found)) {
+            return;
+        }
+        level->high = value_of(ws, level->goal);
+    }
+}
+
+/* Has the complete search a chance? Each move more that it must rule out is a level of its tree. */
+static bool is_near(const struct count_level *level)
+{
+    return level->goal != HF_PLACE_GOAL_MOVE || level->high - level->low <= 2;
+}
+
 static uint64_t solve(struct hf_place_workspace *ws, enum hf_place_goal goal, uint64_t steps)
 {
     struct count_level level = {goal, 0, value_of(ws, goal)};
+    bool moves = goal == HF_PLACE_GOAL_MOVE;
+    bool walk_first = !hf_place_is_small(ws);
     uint64_t stop = ws->steps + steps;
     uint64_t slice = 500 + 2 * (uint64_t)ws->model.n_instances * ws->model.n_nodes;
 
     if (level.high == 0) {
         return 0;
     }
+    if (walk_first) {
+        walk_down(ws, &level, 8 * slice, ws->steps + steps / 2);
+    }
     bound_from_prices(ws, &level);
-    climb(ws, &level, ws->steps + (goal == HF_PLACE_GOAL_MOVE ? steps / 2 : steps / 16));
-    improve(ws, &level, slice, ws->steps + steps / 4);
-    descend(ws, &level, stop);
-    improve(ws, &level, 4 * slice, stop);
+    climb(ws, &level, ws->steps + steps / (moves ? 8 : 16));
+    improve(ws, &level, slice, ws->steps + steps / (moves ? 32 : 4));
+    if (walk_first) {
+        walk_down(ws, &level, steps / 8, stop);
+    }
+    if (is_near(&level) && ws->steps < stop) {
+        descend(ws, &level, stop - (stop - ws->steps) / (moves ? 2 : 4));
+    }
+    while (level.low < level.high && ws->steps < stop) {
+        walk_down(ws, &level, steps / 8, stop);
+    }
     return level.low;
 }
 
 void hf_place_level_moves(struct hf_place_workspace *ws, struct hf_place_result *result)
 {
-    uint64_t low = solve(ws, HF_PLACE_GOAL_MOVE, hf_place_steps_left(ws) / 8 * 5);
+    uint64_t low = solve(ws, HF_PLACE_GOAL_MOVE, hf_place_steps_left(ws) / 4 * 3);
 
     result->bound[HF_PLACE_MOVES] = (uint32_t)low;
     result->proved[HF_PLACE_MOVES] = low == hf_place_moves_of(&ws->values);
@@ -130,7 +168,7 @@ void hf_place_level_moves(struct hf_place_workspace *ws, struct hf_place_result 
 
 void hf_place_level_cost(struct hf_place_workspace *ws, struct hf_place_result *result)
 {
-    uint64_t low = solve(ws, HF_PLACE_GOAL_COST, hf_place_steps_left(ws) / 16 * 13);
+    uint64_t low = solve(ws, HF_PLACE_GOAL_COST, hf_place_steps_left(ws) / 2);
     uint32_t passive = (uint32_t)(low / ws->model.passive_weight);
     bool sure = passive == ws->values.passive;
 

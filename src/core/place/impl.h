@@ -87,18 +87,27 @@ void hf_place_greedy_class(struct hf_place_workspace *ws, unsigned cls);
 
 /*
  * improve.c: a better placement a few changes away from the best one.
- * SERVE: one more of the last class. LOAD: as many, but a smaller load. MOVES, COST: less of it.
+ * SERVE: one more of the last class. MOVES, COST: less of it.
  * UTIL: a lower maximum utilisation at the same moves and cost.
  */
 enum hf_place_aim {
     HF_PLACE_AIM_SERVE,
-    HF_PLACE_AIM_LOAD,
     HF_PLACE_AIM_MOVES,
     HF_PLACE_AIM_COST,
     HF_PLACE_AIM_UTIL,
 };
 bool hf_place_improve(struct hf_place_workspace *ws, enum hf_place_aim aim, unsigned n_classes,
                       uint64_t slice);
+
+/*
+ * walk.c: a placement within ws->limits by local search, into ws->found. It proves nothing. It
+ * begins at the best placement, and goes on from where it was when the limits have changed.
+ */
+void hf_place_walk_begin(struct hf_place_workspace *ws);
+bool hf_place_walk(struct hf_place_workspace *ws, uint64_t steps);
+
+/* volume.c: the least of a class that is left out, by sums of demands */
+unsigned hf_place_least_by_volume(struct hf_place_workspace *ws, unsigned cls);
 
 /* serve.c, count.c, balance.c: the levels */
 void hf_place_level_serve(struct hf_place_workspace *ws, struct hf_place_result *result);
@@ -151,6 +160,12 @@ static inline int64_t hf_place_fullness(const struct hf_place_workspace *ws, con
         most = full > most ? full : most;
     }
     return most;
+}
+
+/* So small that the complete search is done before a local one has got far. */
+static inline bool hf_place_is_small(const struct hf_place_workspace *ws)
+{
+    return ws->model.n_nodes * ws->model.n_instances <= 128;
 }
 
 static inline uint64_t hf_place_steps_left(const struct hf_place_workspace *ws)

@@ -19,45 +19,6 @@ static void rebase(struct hf_place_workspace *ws)
     hf_place_model_order_homes(m);
 }
 
-/* How scarce a resource is, in 1/64 of what there is. */
-static int64_t scarcity(const struct hf_place_workspace *ws, unsigned r)
-{
-    const struct hf_place_model *m = &ws->model;
-    int64_t need = 0;
-    int64_t cap = 1;
-
-    for (unsigned i = 0; i < m->n_instances; i++) {
-        need += m->need[i][r];
-    }
-    for (uint64_t left = m->up; left; left &= left - 1) {
-        cap += m->problem->nodes[hf_place_first(left)].cap[r];
-    }
-    int64_t share = need / (cap / 64 + 1);
-    return share > 128 ? 128 : share;
-}
-
-/* Cost is load: of two choices whom to leave out, the larger one is better left out. */
-static void cost_of_load(struct hf_place_workspace *ws)
-{
-    struct hf_place_model *m = &ws->model;
-    int64_t weight[HF_PLACE_R];
-
-    for (unsigned r = 0; r < m->n_resources; r++) {
-        int64_t share = scarcity(ws, r);
-        weight[r] = share * share;
-    }
-    for (unsigned i = 0; i < m->n_instances; i++) {
-        int64_t size = 0;
-        for (unsigned r = 0; r < m->n_resources; r++) {
-            size += m->norm[i][r] * weight[r];
-        }
-        for (unsigned n = 0; n < m->n_nodes; n++) {
-            m->cost[i][n] = (uint32_t)(size >> 22);
-        }
-        m->cost[i][m->n_nodes] = 0;
-    }
-}
-
 /* Above any sum of passive nodes and ranks, as long as that fits; the order is by moves anyhow. */
 static uint32_t order_weight(const struct hf_place_model *m)
 {
@@ -113,9 +74,7 @@ static bool set_aim(struct hf_place_workspace *ws, enum hf_place_aim aim, unsign
         hf_place_limits_util(ws, &best, true);
         step = 0;
     }
-    if (aim == HF_PLACE_AIM_LOAD) {
-        step += cost / 1024;
-    } else if (aim == HF_PLACE_AIM_MOVES) {
+    if (aim == HF_PLACE_AIM_MOVES) {
         step += cost % order_weight(&ws->model);
     }
     if (cost < step) {
@@ -149,14 +108,11 @@ static bool search_near(struct hf_place_workspace *ws, uint64_t slice)
 bool hf_place_improve(struct hf_place_workspace *ws, enum hf_place_aim aim, unsigned n_classes,
                       uint64_t slice)
 {
-    const struct hf_place_problem *problem = ws->model.problem;
     bool costs = aim != HF_PLACE_AIM_SERVE;
 
     ws->steps += ws->model.n_instances;
     rebase(ws);
-    if (aim == HF_PLACE_AIM_LOAD) {
-        cost_of_load(ws);
-    } else if (aim != HF_PLACE_AIM_SERVE) {
+    if (costs) {
         cost_of_order(ws);
     }
     bool found = set_aim(ws, aim, n_classes) && search_near(ws, slice);
@@ -164,13 +120,5 @@ bool hf_place_improve(struct hf_place_workspace *ws, enum hf_place_aim aim, unsi
         ws->steps += (uint64_t)ws->model.n_instances * ws->model.n_nodes / 16;
     }
     hf_place_model_restore(&ws->model, costs);
-    if (!found) {
-        return false;
-    }
-    if (aim != HF_PLACE_AIM_LOAD) {
-        return hf_place_adopt(ws, ws->found);
-    }
-    memcpy(ws->best, ws->found, sizeof(ws->best[0]) * ws->model.n_instances);
-    hf_place_evaluate(problem, ws->best, &ws->values);
-    return true;
+    return found && hf_place_adopt(ws, ws->found);
 }

@@ -17,4 +17,8 @@ place_sources = files(
   'solve.c',
   'state.c',
   'value.c',
+  'volume.c',
+  'walk.c',
+  'walk_change.c',
+  'walk_state.c',
 )

@@ -123,7 +123,7 @@ struct hf_place_workspace; /* core/place/workspace.h; a few MiB, contents need n
 /* What is wrong with a problem; *ret_index is the node or instance, where that applies. */
 enum hf_place_fault hf_place_check(const struct hf_place_problem *problem, unsigned *ret_index);
 
-/* A budget that suits the size: used up, under a second on one core, and 50 to 70 ms for 16 x 100.
+/* A budget that suits the size: used up, under a second on one core, and under 50 ms for 16 x 100.
  */
 uint64_t hf_place_default_steps(const struct hf_place_problem *problem);
 

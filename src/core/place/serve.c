@@ -1,47 +1,11 @@
 /*
- * Level 1: serve as many as possible, class by class. First the hope that everything fits, with few
- * moves; then a class at a time, each with the number that those before it can not do without.
+ * Level 1: serve as many as possible, class by class. First the hope that everything fits; then a
+ * class at a time, each with the number that those before it can not do without.
  */
 
 #include <string.h>
 
 #include "core/place/impl.h"
-
-/* One budget of moves after the other: solutions with few moves are found soonest. */
-static enum hf_place_answer ladder(struct hf_place_workspace *ws, unsigned goal_class,
-                                   uint64_t steps)
-{
-    uint32_t any = ws->model.n_instances;
-    uint64_t stop = ws->steps + steps;
-    enum hf_place_answer answer;
-
-    ws->limits.moves = any;
-    answer = hf_place_decide(ws, HF_PLACE_GOAL_SERVE, goal_class, steps / 16);
-    if (answer == HF_PLACE_NO) {
-        return answer;
-    }
-    if (answer == HF_PLACE_FOUND) {
-        (void)hf_place_adopt(ws, ws->found);
-        return answer;
-    }
-    for (uint32_t moves = 1; moves < any && ws->steps < stop; moves += (moves + 1) / 2) {
-        ws->limits.moves = moves;
-        answer = hf_place_decide(ws, HF_PLACE_GOAL_MOVE, 0, (stop - ws->steps) / 6);
-        if (answer == HF_PLACE_FOUND) {
-            (void)hf_place_adopt(ws, ws->found);
-            return answer;
-        }
-    }
-    if (ws->steps >= stop) {
-        return HF_PLACE_UNKNOWN;
-    }
-    ws->limits.moves = any;
-    answer = hf_place_decide(ws, HF_PLACE_GOAL_SERVE, goal_class, stop - ws->steps);
-    if (answer == HF_PLACE_FOUND) {
-        (void)hf_place_adopt(ws, ws->found);
-    }
-    return answer;
-}
 
 static unsigned left_out(const struct hf_place_workspace *ws, unsigned c)
 {
@@ -62,12 +26,12 @@ static enum hf_place_answer one_more(struct hf_place_workspace *ws, unsigned c, 
 }
 
 /* The least that the relaxation leaves out of class c: what is below is impossible. */
-static unsigned least_left_out(struct hf_place_workspace *ws, unsigned c)
+static unsigned least_left_out(struct hf_place_workspace *ws, unsigned c, unsigned low,
+                               uint64_t stop)
 {
-    unsigned low = 0;
-    unsigned high = left_out(ws, c);
+    unsigned high = left_out(ws, c) - 1; /* one_more() asks about this */
 
-    while (low < high && hf_place_steps_left(ws) > 0) {
+    while (low < high && ws->steps < stop) {
         unsigned middle = low + (high - low) / 2;
         hf_place_limits_init(ws);
         ws->limits.n_classes = c + 1;
@@ -81,6 +45,25 @@ static unsigned least_left_out(struct hf_place_workspace *ws, unsigned c)
     return low;
 }
 
+/* One more and one more by local search, until that takes longer than `patience`. */
+static void walk_up(struct hf_place_workspace *ws, unsigned c, unsigned least, uint64_t patience,
+                    uint64_t stop)
+{
+    hf_place_limits_init(ws);
+    ws->limits.n_classes = c + 1;
+    hf_place_walk_begin(ws);
+    while (left_out(ws, c) > least && ws->steps < stop) {
+        uint64_t left = stop - ws->steps;
+        hf_place_limits_init(ws);
+        ws->limits.n_classes = c + 1;
+        ws->limits.left_out[c]--;
+        if (!hf_place_walk(ws, patience < left ? patience : left) ||
+            !hf_place_adopt(ws, ws->found)) {
+            return;
+        }
+    }
+}
+
 /* Serve as many of class c as can be found. Returns the proved least number left out. */
 static unsigned serve_class(struct hf_place_workspace *ws, unsigned c, uint64_t steps)
 {
@@ -88,17 +71,27 @@ static unsigned serve_class(struct hf_place_workspace *ws, unsigned c, uint64_t 
     uint64_t slice = 500 + 4 * (uint64_t)ws->model.n_instances * ws->model.n_nodes;
 
     hf_place_greedy_class(ws, c);
-    unsigned least = least_left_out(ws, c);
-    while (left_out(ws, c) > least && ws->steps < stop) {
-        enum hf_place_answer answer = one_more(ws, c, slice);
+    if (left_out(ws, c) == 0 || hf_place_steps_left(ws) == 0) {
+        return 0;
+    }
+    unsigned least = hf_place_least_by_volume(ws, c);
+    for (unsigned round = 0; left_out(ws, c) > least && ws->steps < stop;) {
+        if (round > 0 || !hf_place_is_small(ws)) {
+            walk_up(ws, c, least, 8 * (slice << round), stop);
+        }
+        if (left_out(ws, c) == least || ws->steps >= stop) {
+            break;
+        }
+        enum hf_place_answer answer = one_more(ws, c, 3 * (slice << round));
         if (answer == HF_PLACE_NO) {
             return left_out(ws, c);
         }
-        if (answer == HF_PLACE_FOUND || hf_place_improve(ws, HF_PLACE_AIM_SERVE, c + 1, slice) ||
-            hf_place_improve(ws, HF_PLACE_AIM_LOAD, c + 1, slice)) {
+        if (answer == HF_PLACE_FOUND || hf_place_improve(ws, HF_PLACE_AIM_SERVE, c + 1, slice)) {
             continue;
         }
-        slice += slice / 2;
+        if (round++ == 1) {
+            least = least_left_out(ws, c, least, stop);
+        }
     }
     return least;
 }
@@ -106,9 +99,13 @@ static unsigned serve_class(struct hf_place_workspace *ws, unsigned c, uint64_t 
 /* Does everything fit? Most often it does, and a few moves are enough. */
 static bool serve_all(struct hf_place_workspace *ws, uint64_t steps)
 {
+    uint64_t slice = 200 + 8 * (uint64_t)ws->model.n_instances * ws->model.n_nodes;
+
     hf_place_limits_init(ws);
     memset(ws->limits.left_out, 0, sizeof(ws->limits.left_out));
-    return ladder(ws, ws->model.n_classes - 1, steps) == HF_PLACE_FOUND;
+    hf_place_filter_clear(ws);
+    return hf_place_search(ws, slice < steps ? slice : steps) == HF_PLACE_FOUND &&
+           hf_place_adopt(ws, ws->found);
 }
 
 static void prove(struct hf_place_workspace *ws, struct hf_place_result *result, unsigned c,

@@ -8,7 +8,7 @@ uint64_t hf_place_default_steps(const struct hf_place_problem *problem)
 {
     uint64_t pairs = (uint64_t)problem->n_nodes * problem->n_instances;
 
-    return 4000000 + 700 * pairs;
+    return pairs > 3800 ? 1100 * pairs : 4180000;
 }
 
 static void init(struct hf_place_workspace *ws, const struct hf_place_problem *problem,

@@ -92,6 +92,34 @@ struct hf_place_frame {
     uint32_t mark;
 };
 
+/* A local search that may break limits, each at a weight. Node n_nodes holds what is left out. */
+struct hf_place_walk {
+    int8_t at[HF_PLACE_I]; /* none: of a class that is not looked at */
+    int16_t first[HF_PLACE_N + 1];
+    int16_t next[HF_PLACE_I];
+    int16_t need[HF_PLACE_I][2 * HF_PLACE_R]; /* coarse; then the same, negated */
+    int32_t bulk[HF_PLACE_I];                 /* how much it takes of what is scarce */
+    int64_t unit[HF_PLACE_R];                 /* of what is coarse */
+    int64_t load[HF_PLACE_N][HF_PLACE_R];
+    int16_t over[HF_PLACE_N + 1][HF_PLACE_R]; /* coarse; above zero exactly when the load is */
+    uint64_t overloaded;
+    uint16_t left_out[HF_PLACE_I];
+    uint32_t moves;
+    uint64_t cost;
+
+    int16_t weight[HF_PLACE_N + 1][HF_PLACE_R];
+    int32_t class_weight[HF_PLACE_I];
+    int32_t moves_weight;
+    int32_t cost_weight;
+    uint32_t raised; /* times since the weights last faded */
+
+    uint32_t turn;
+    uint32_t looks; /* in this turn: changes that were weighed, and what takes as long */
+    uint32_t
+        barred_until[HF_PLACE_I]; /* the turn from which it may go back to where it came from */
+    int8_t came_from[HF_PLACE_I];
+};
+
 struct hf_place_workspace {
     struct hf_place_model model;
     struct hf_place_limits limits;
@@ -142,6 +170,8 @@ struct hf_place_workspace {
     uint32_t weight[HF_PLACE_I]; /* how often an instance was without a node */
     uint64_t random;
     bool noisy;
+
+    struct hf_place_walk walk;
 
     uint64_t steps;
     uint64_t steps_max;
