@@ -190,10 +190,36 @@ static int next_line(struct client *client, json_t **ret)
     return HF_CLIENT_BROKEN;
 }
 
+/* Under holdfast-web it asks for a person. *ret_refusal: the session is not good, else NULL. */
+static int show_session(struct client *client, json_t **ret_refusal)
+{
+    const char *session = getenv("HOLDFAST_SESSION");
+    json_t *line = NULL;
+    if (!session)
+        return 0;
+    json_t *request = json_pack("{s:s, s:s}", "verb", "session", "token", session);
+    int r = request ? send_request(client, request) : -EINVAL;
+    json_decref(request);
+    if (r == 0)
+        r = next_line(client, &line);
+    if (r == 0 && json_is_true(json_object_get(line, "ok")))
+        json_decref(line);
+    else if (r == 0)
+        *ret_refusal = line;
+    return r;
+}
+
 static int converse(struct client *client, const json_t *request, hf_client_line on_line,
                     void *user, json_t **ret_reply)
 {
+    json_t *refusal = NULL;
     int r = open_socket(client);
+    if (r == 0)
+        r = show_session(client, &refusal);
+    if (refusal) {
+        *ret_reply = refusal;
+        return 0;
+    }
     if (r == 0)
         r = send_request(client, request);
     while (r == 0) {

@@ -270,6 +270,13 @@ static void answer_status(struct hf_daemon *daemon, uint64_t connection)
     answer(daemon, connection, reply);
 }
 
+static void answer_serving(struct hf_daemon *daemon, uint64_t connection)
+{
+    struct hf_status_input input;
+    hf_daemon_status_input(daemon, &input);
+    answer(daemon, connection, hf_control_ok(hf_status_serving_json(&input)));
+}
+
 /* Those who look on leave room for those who act. */
 static void subscribe(struct hf_daemon *daemon, uint64_t connection)
 {
@@ -373,6 +380,16 @@ static void carry_out(struct hf_daemon *daemon, uint64_t connection, const json_
         return;
     case HF_CONTROL_VERSIONS:
         answer(daemon, connection, hf_versions_answer(hf_core_state(daemon->core), request.count));
+        return;
+    case HF_CONTROL_SERVING:
+        answer_serving(daemon, connection);
+        return;
+    case HF_CONTROL_WEB_LINK:
+    case HF_CONTROL_WEB_TOKEN:
+    case HF_CONTROL_LOGIN:
+    case HF_CONTROL_SESSION:
+    case HF_CONTROL_LOGOUT:
+        hf_sessions_answer(daemon->sessions, connection, &request);
         return;
     case HF_CONTROL_VERBS:
         break;

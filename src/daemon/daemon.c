@@ -195,6 +195,7 @@ static void group_membership(void *user, const struct hf_group_members *members)
     hf_names_members(daemon->names, members->members);
     hf_notes_members(daemon->notes, members->members);
     hf_asked_members(daemon->asked, members->members);
+    hf_sessions_members(daemon->sessions, members->members);
     struct hf_event event = {.type = HF_EVENT_MEMBERSHIP};
     event.membership = (struct hf_event_membership){
         .members = members->members,
@@ -231,6 +232,7 @@ static void group_message(void *user, uint32_t node, const void *data, size_t le
         hf_afresh_message(daemon->afresh, node - 1, data, length) ||
         hf_renew_message(daemon->renew, node - 1, data, length) ||
         hf_asked_message(daemon->asked, data, length) ||
+        hf_sessions_message(daemon->sessions, data, length) ||
         hf_rehearse_message(daemon->rehearse, node - 1, data, length))
         return;
     struct hf_event event = {.type = HF_EVENT_MESSAGE};
@@ -311,6 +313,7 @@ static void feed(uv_timer_t *timer)
     hf_afresh_follow(daemon->afresh);
     hf_asked_follow(daemon->asked);
     hf_renew_follow(daemon->renew);
+    hf_sessions_follow(daemon->sessions);
     hf_roles_watch_follow(daemon->roles);
     hf_orderly_follow(daemon->orderly);
     hf_rehearse_follow(daemon->rehearse);
@@ -464,6 +467,7 @@ static void close_all(struct hf_daemon *daemon)
     hf_asked_free(daemon->asked);
     hf_orderly_free(daemon->orderly);
     hf_renew_free(daemon->renew);
+    hf_sessions_free(daemon->sessions);
     hf_roles_watch_free(daemon->roles);
     hf_rehearse_free(daemon->rehearse);
     hf_last_end_free(daemon->last_end);
@@ -504,6 +508,8 @@ static int load(struct hf_daemon *daemon, const char *state_dir, const char *nod
     if (rc == 0)
         hf_demand_load(daemon, state_dir);
     if (rc == 0 && !(daemon->asked = hf_asked_new(daemon, state_dir)))
+        rc = -ENOMEM;
+    if (rc == 0 && !(daemon->sessions = hf_sessions_new(daemon, state_dir)))
         rc = -ENOMEM;
     return rc;
 }

@@ -31,6 +31,7 @@
 #include "daemon/rehearse.h"
 #include "daemon/renew.h"
 #include "daemon/roles_watch.h"
+#include "daemon/sessions.h"
 #include "daemon/status/status.h"
 #include "daemon/timings.h"
 #include "driver/measure/meter.h"
@@ -174,6 +175,7 @@ struct hf_daemon {
     struct hf_last_end *last_end;
     struct hf_afresh *afresh;
     struct hf_renew *renew;
+    struct hf_sessions *sessions;
     struct hf_roles_watch *roles;
     uint64_t ring_nodes; /* computers in corosync's ring, with a daemon or without */
     uint64_t members;    /* nodes whose daemons are in the group now; bit = corosync's id - 1 */

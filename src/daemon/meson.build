@@ -7,6 +7,7 @@ subdir('journal')
 subdir('events')
 subdir('gather')
 subdir('key')
+subdir('session')
 
 daemon_sources = files(
   'addresses.c',
@@ -44,6 +45,7 @@ daemon_sources = files(
   'rehearse.c',
   'renew.c',
   'roles_watch.c',
+  'sessions.c',
   'sizes.c',
   'standing.c',
   'steps.c',
@@ -59,7 +61,8 @@ daemon_sources = files(
   'witness_host.c',
   'witness_state.c',
 )
-daemon_dependencies = [core, config, group, group_conf, driver, join_server, control, journal, events, gather, cluster_key]
+daemon_dependencies = [core, config, group, group_conf, driver, join_server, control, journal, events, gather, cluster_key,
+  session]
 daemon_lib = static_library('holdfast-daemon', daemon_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: daemon_dependencies)
 

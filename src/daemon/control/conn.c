@@ -1,5 +1,6 @@
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -165,7 +166,8 @@ static void handle_line(struct hf_conn *conn, const char *line, size_t length)
 {
     json_error_t fault;
     HF_ASSERT(!conn->busy && conn->state == HF_CONN_OPEN);
-    if (conn->uid != 0 && conn->roles_stamp != hf_roles_stamp(conn->control->roles)) {
+    if ((conn->uid != 0 || conn->by_session) &&
+        conn->roles_stamp != hf_roles_stamp(conn->control->roles)) {
         hf_conn_refuse(conn, "not-permitted",
                        "the roles have changed since this connection was made", "Connect again.");
         return;
@@ -295,6 +297,7 @@ static void admit_root(struct hf_conn *conn, struct hf_peer *peer)
     hf_peer_name_root(peer);
     conn->role = HF_ROLE_ADMINISTER;
     memcpy(conn->user, peer->name, sizeof(conn->user));
+    (void)snprintf(conn->account, sizeof(conn->account), "root");
     hf_conn_admit(conn);
 }
 
@@ -400,6 +403,34 @@ const char *hf_control_user(const struct hf_control *control, uint64_t connectio
 {
     const struct hf_conn *conn = hf_conn_find(control, connection);
     return conn ? conn->user : "";
+}
+
+const char *hf_control_account(const struct hf_control *control, uint64_t connection)
+{
+    const struct hf_conn *conn = hf_conn_find(control, connection);
+    return conn && !conn->by_session ? conn->account : "";
+}
+
+void hf_control_become(struct hf_control *control, uint64_t connection, const char *account,
+                       const char *name, enum hf_user_role most)
+{
+    struct hf_conn *conn = hf_conn_find(control, connection);
+    if (!conn || conn->state != HF_CONN_OPEN)
+        return;
+    HF_ASSERT(conn->busy); /* so nothing is done in its name before the look-up has ended */
+    (void)snprintf(conn->account, sizeof(conn->account), "%s", account);
+    (void)snprintf(conn->user, sizeof(conn->user), "%s", name);
+    conn->role = most;
+    conn->by_session = conn->becoming = true;
+    hf_check_next(control);
+}
+
+void hf_control_refuse(struct hf_control *control, uint64_t connection, const char *code,
+                       const char *text, const char *hint)
+{
+    struct hf_conn *conn = hf_conn_find(control, connection);
+    if (conn && conn->state == HF_CONN_OPEN)
+        hf_conn_refuse(conn, code, text, hint);
 }
 
 enum hf_user_role hf_control_role(const struct hf_control *control, uint64_t connection)

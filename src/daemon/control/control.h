@@ -74,6 +74,18 @@ bool hf_control_peer(const struct hf_control *control, uint64_t connection, uid_
 /* The name of that user; "" when the connection has gone. Valid while it lasts. */
 const char *hf_control_user(const struct hf_control *control, uint64_t connection);
 
+/* Its name in the user database; "" when it has none, is a session's, or has gone. */
+const char *hf_control_account(const struct hf_control *control, uint64_t connection);
+
+/* Answers the request in hand, now or later: from then on the connection is that person's, with the
+ * role that the account has on this node, and not more than most. Without any it is closed. */
+void hf_control_become(struct hf_control *control, uint64_t connection, const char *account,
+                       const char *name, enum hf_user_role most);
+
+/* Answers the request in hand with an error, and takes no other. */
+void hf_control_refuse(struct hf_control *control, uint64_t connection, const char *code,
+                       const char *text, const char *hint);
+
 /* What it may; HF_ROLE_NONE when the connection has gone. */
 enum hf_user_role hf_control_role(const struct hf_control *control, uint64_t connection);
 

@@ -253,6 +253,12 @@ json_t *hf_control_follow_end(const struct hf_control_follow *follow,
     case HF_CONTROL_TOKEN:
     case HF_CONTROL_CONFIRM_FENCED:
     case HF_CONTROL_RENEW_KEY:
+    case HF_CONTROL_SERVING:
+    case HF_CONTROL_WEB_LINK:
+    case HF_CONTROL_WEB_TOKEN:
+    case HF_CONTROL_LOGIN:
+    case HF_CONTROL_SESSION:
+    case HF_CONTROL_LOGOUT:
     case HF_CONTROL_VERBS:
         break;
     }

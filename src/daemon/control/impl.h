@@ -14,6 +14,7 @@
 #define HF_CONTROL_TICK_MS 500u
 #define HF_CONTROL_ROOT_EXTRA 16u
 #define HF_PEER_GROUPS_MAX 256
+#define HF_PEER_ACCOUNT_MAX 128u
 
 struct hf_peer {
     uid_t uid;
@@ -24,6 +25,7 @@ struct hf_peer {
     uid_t login;            /* the user who logged in and became uid; (uid_t)-1 = not known */
     char caller[24];        /* for whom root says that it asks; "" = for nobody */
     char name[HF_NAME_MAX]; /* for people */
+    char account[HF_PEER_ACCOUNT_MAX]; /* in the user database; "" = it has none */
 };
 
 enum hf_conn_state {
@@ -42,6 +44,9 @@ struct hf_conn {
     enum hf_conn_state state;
     uid_t uid;
     char user[HF_NAME_MAX];
+    char account[HF_PEER_ACCOUNT_MAX];
+    bool by_session; /* user and account are a session's */
+    bool becoming;   /* its role is being looked up; role is the most that it gets */
     enum hf_user_role role;
     uint64_t roles_stamp; /* of the file that gave it */
     bool busy;            /* a request is being handled */
@@ -57,6 +62,7 @@ struct hf_conn {
 struct hf_check {
     uv_work_t work;
     bool running;
+    bool of_account; /* of peer only the account is known */
     uint64_t connection;
     struct hf_peer peer;
     struct hf_roles roles;

@@ -1,6 +1,7 @@
-# The command line reads the file of roles as well.
+# The command line reads the file of roles as well, and holdfast-web the table of verbs.
 roles_sources = files(
   'roles.c',
+  'verbs.c',
 )
 roles_lib = static_library('holdfast-roles', roles_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: base)

@@ -6,81 +6,20 @@
 #include "base/assert.h"
 #include "base/strbuf.h"
 
-enum field {
-    FIELD_VERB,
-    FIELD_INSTANCE,
-    FIELD_NODE,
-    FIELD_FORCE,
-    FIELD_FOLLOW,
-    FIELD_OVERRIDE_SURVIVE,
-    FIELD_DRY_RUN,
-    FIELD_TTL_S,
-    FIELD_COUNT,
-    FIELD_FILE_NAME,
-    FIELD_TEXT,
-    FIELD_PER,
-    FIELD_VERSION,
-    FIELD_FOR_NOW,
-    FIELD_PUBLIC,
-    FIELDS
-};
-
-static const char *const field_words[FIELDS] = {
-    "verb",  "instance",  "node", "force", "follow",  "override_survive", "dry_run", "ttl_s",
-    "count", "file_name", "text", "per",   "version", "for_now",          "public",
-};
-
 #define BIT(field) (1u << (field))
-#define WAITING (BIT(FIELD_FORCE) | BIT(FIELD_FOLLOW))
-#define ADMITTED (WAITING | BIT(FIELD_OVERRIDE_SURVIVE)) /* cli/plan/admit.h */
-
-struct row {
-    const char *word;
-    enum hf_user_role role; /* the least that may */
-    unsigned must;          /* fields that have to be there; the verb itself is understood */
-    unsigned may;
-};
-
-static const struct row rows[HF_CONTROL_VERBS] = {
-    [HF_CONTROL_STATUS] = {"status", HF_ROLE_VIEW, 0, 0},
-    [HF_CONTROL_SUBSCRIBE] = {"subscribe", HF_ROLE_VIEW, 0, BIT(FIELD_INSTANCE)},
-    [HF_CONTROL_WHY] = {"why", HF_ROLE_VIEW, BIT(FIELD_INSTANCE), 0},
-    [HF_CONTROL_HISTORY] = {"history", HF_ROLE_VIEW, 0, BIT(FIELD_INSTANCE) | BIT(FIELD_COUNT)},
-    [HF_CONTROL_DEMAND] = {"demand", HF_ROLE_VIEW, 0,
-                           BIT(FIELD_INSTANCE) | BIT(FIELD_COUNT) | BIT(FIELD_PER)},
-    [HF_CONTROL_EXPORT] = {"export", HF_ROLE_VIEW, 0,
-                           BIT(FIELD_VERSION) | BIT(FIELD_FOR_NOW) | BIT(FIELD_NODE)},
-    [HF_CONTROL_VERSIONS] = {"versions", HF_ROLE_VIEW, 0, BIT(FIELD_COUNT)},
-    [HF_CONTROL_APPLY] = {"apply", HF_ROLE_ADMINISTER, BIT(FIELD_TEXT),
-                          BIT(FIELD_FILE_NAME) | BIT(FIELD_DRY_RUN) | BIT(FIELD_FORCE) |
-                              BIT(FIELD_OVERRIDE_SURVIVE)},
-    [HF_CONTROL_TOKEN] = {"token", HF_ROLE_ADMINISTER, 0,
-                          BIT(FIELD_NODE) | BIT(FIELD_TTL_S) | BIT(FIELD_PUBLIC)},
-    [HF_CONTROL_RENEW_KEY] = {"renew-key", HF_ROLE_ADMINISTER, 0, 0},
-    [HF_CONTROL_MOVE] = {"move", HF_ROLE_OPERATE, BIT(FIELD_INSTANCE), BIT(FIELD_NODE) | ADMITTED},
-    [HF_CONTROL_ONLINE] = {"online", HF_ROLE_OPERATE, BIT(FIELD_INSTANCE), ADMITTED},
-    [HF_CONTROL_OFFLINE] = {"offline", HF_ROLE_OPERATE, BIT(FIELD_INSTANCE), ADMITTED},
-    [HF_CONTROL_DRAIN] = {"drain", HF_ROLE_OPERATE, BIT(FIELD_NODE), ADMITTED},
-    [HF_CONTROL_RESUME] = {"resume", HF_ROLE_OPERATE, BIT(FIELD_NODE), WAITING},
-    [HF_CONTROL_FACTS] = {"facts", HF_ROLE_OPERATE, 0, BIT(FIELD_TEXT)},
-    [HF_CONTROL_TRIAL] = {"trial", HF_ROLE_ADMINISTER, BIT(FIELD_INSTANCE), 0},
-    [HF_CONTROL_REMOVE] = {"remove", HF_ROLE_ADMINISTER, BIT(FIELD_NODE),
-                           BIT(FIELD_FORCE) | BIT(FIELD_OVERRIDE_SURVIVE)},
-    [HF_CONTROL_CONFIRM_FENCED] = {"confirm-fenced", HF_ROLE_ADMINISTER, BIT(FIELD_NODE),
-                                   BIT(FIELD_FORCE)},
-};
 
 const char *hf_control_verb_word(enum hf_control_verb verb)
 {
     HF_ASSERT(verb < HF_CONTROL_VERBS);
-    return rows[verb].word;
+    return hf_control_verbs[verb].word;
 }
 
 /* The nodes try a file by running what it names. */
 enum hf_user_role hf_control_needs(const struct hf_control_request *request)
 {
-    HF_ASSERT(request->verb < HF_CONTROL_VERBS && rows[request->verb].role != HF_ROLE_NONE);
-    return request->text ? HF_ROLE_ADMINISTER : rows[request->verb].role;
+    HF_ASSERT(request->verb < HF_CONTROL_VERBS &&
+              hf_control_verbs[request->verb].role != HF_ROLE_NONE);
+    return request->text ? HF_ROLE_ADMINISTER : hf_control_verbs[request->verb].role;
 }
 
 static int refuse_verb(const char *given, struct hf_error *error)
@@ -88,7 +27,7 @@ static int refuse_verb(const char *given, struct hf_error *error)
     struct hf_strbuf HF_STRBUF_CLEANUP list;
     hf_strbuf_init(&list);
     for (int i = 0; i < HF_CONTROL_VERBS; i++)
-        hf_strbuf_addf(&list, "%s%s", i ? ", " : "", rows[i].word);
+        hf_strbuf_addf(&list, "%s%s", i ? ", " : "", hf_control_verbs[i].word);
     if (given)
         hf_error_set(error, "there is no verb '%.64s'; there are %s", given, list.data);
     else
@@ -100,7 +39,7 @@ static int find_verb(const json_t *json, enum hf_control_verb *ret, struct hf_er
 {
     const char *word = json_string_value(json_object_get(json, "verb"));
     for (int i = 0; word && i < HF_CONTROL_VERBS; i++) {
-        if (strcmp(word, rows[i].word) == 0) {
+        if (strcmp(word, hf_control_verbs[i].word) == 0) {
             *ret = (enum hf_control_verb)i;
             return 0;
         }
@@ -180,65 +119,96 @@ static int take_level(const json_t *value, enum hf_measure_level *ret, struct hf
     return -EINVAL;
 }
 
-static int take_field(enum field field, const json_t *value, struct hf_control_request *ret,
-                      struct hf_error *error)
+static int take_token(const json_t *value, const char **ret, struct hf_error *error)
 {
-    const char *word = field_words[field];
-    switch (field) {
-    case FIELD_VERB:
+    *ret = json_string_value(value);
+    if (*ret)
         return 0;
-    case FIELD_INSTANCE:
+    hf_error_set(error, "the field 'token' must be a text");
+    return -EINVAL;
+}
+
+static int take_role(const json_t *value, enum hf_user_role *ret, struct hf_error *error)
+{
+    *ret = hf_role_find(json_is_string(value) ? json_string_value(value) : "");
+    if (*ret != HF_ROLE_NONE)
+        return 0;
+    hf_error_set(error, "the field 'role' must be view, operate or administer");
+    return -EINVAL;
+}
+
+static int take_field(enum hf_control_field field, const json_t *value,
+                      struct hf_control_request *ret, struct hf_error *error)
+{
+    const char *word = hf_control_fields[field].word;
+    uint32_t max = hf_control_fields[field].max;
+    switch (field) {
+    case HF_GIVEN_VERB:
+        return 0;
+    case HF_GIVEN_INSTANCE:
         return take_name(value, word, ret->instance, error);
-    case FIELD_NODE:
+    case HF_GIVEN_NODE:
         return take_name(value, word, ret->node, error);
-    case FIELD_FORCE:
+    case HF_GIVEN_FORCE:
         return take_flag(value, word, &ret->force, error);
-    case FIELD_FOLLOW:
+    case HF_GIVEN_FOLLOW:
         return take_flag(value, word, &ret->follow, error);
-    case FIELD_OVERRIDE_SURVIVE:
+    case HF_GIVEN_OVERRIDE_SURVIVE:
         return take_flag(value, word, &ret->override_survive, error);
-    case FIELD_DRY_RUN:
+    case HF_GIVEN_DRY_RUN:
         return take_flag(value, word, &ret->dry_run, error);
-    case FIELD_TTL_S:
-        return take_number(value, word, 86400, &ret->ttl_s, error);
-    case FIELD_COUNT:
-        return take_number(value, word, HF_HISTORY_MAX, &ret->count, error);
-    case FIELD_VERSION:
-        return take_number(value, word, INT32_MAX, &ret->version, error);
-    case FIELD_FOR_NOW:
+    case HF_GIVEN_TTL_S:
+        return take_number(value, word, max, &ret->ttl_s, error);
+    case HF_GIVEN_COUNT:
+        return take_number(value, word, max, &ret->count, error);
+    case HF_GIVEN_VERSION:
+        return take_number(value, word, max, &ret->version, error);
+    case HF_GIVEN_FOR_NOW:
         return take_flag(value, word, &ret->for_now, error);
-    case FIELD_PUBLIC:
+    case HF_GIVEN_PUBLIC:
         return take_flag(value, word, &ret->also_public, error);
-    case FIELD_FILE_NAME:
+    case HF_GIVEN_FILE_NAME:
         return take_file_name(value, ret->file_name, error);
-    case FIELD_TEXT:
+    case HF_GIVEN_TEXT:
         return take_text(value, ret, error);
-    case FIELD_PER:
+    case HF_GIVEN_PER:
         return take_level(value, &ret->per, error);
-    case FIELDS:
+    case HF_GIVEN_TOKEN:
+        return take_token(value, &ret->token, error);
+    case HF_GIVEN_LASTS_S:
+        return take_number(value, word, max, &ret->lasts_s, error);
+    case HF_GIVEN_ROLE:
+        return take_role(value, &ret->role, error);
+    case HF_GIVEN_USER:
+        return take_name(value, word, ret->user, error);
+    case HF_GIVEN_ALL:
+        return take_flag(value, word, &ret->all, error);
+    case HF_CONTROL_FIELDS:
         break;
     }
     return -EINVAL;
 }
 
-static int refuse_field(const struct row *row, const char *key, struct hf_error *error)
+static int refuse_field(const struct hf_control_verb_row *row, const char *key,
+                        struct hf_error *error)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP list;
     hf_strbuf_init(&list);
-    for (unsigned i = 0; i < FIELDS; i++)
+    for (unsigned i = 0; i < HF_CONTROL_FIELDS; i++)
         if ((row->must | row->may) & BIT(i))
-            hf_strbuf_addf(&list, "%s%s", list.length ? ", " : "", field_words[i]);
+            hf_strbuf_addf(&list, "%s%s", list.length ? ", " : "", hf_control_fields[i].word);
     hf_error_set(error, "'%s' has no field '%.64s'; it has %s", row->word, key,
                  list.length ? list.data : "none besides 'verb'");
     return -EINVAL;
 }
 
-static int refuse_missing(const struct row *row, unsigned missing, struct hf_error *error)
+static int refuse_missing(const struct hf_control_verb_row *row, unsigned missing,
+                          struct hf_error *error)
 {
     unsigned i = 0;
     while (!(missing & BIT(i)))
         i++;
-    hf_error_set(error, "'%s' needs the field '%s'", row->word, field_words[i]);
+    hf_error_set(error, "'%s' needs the field '%s'", row->word, hf_control_fields[i].word);
     return -EINVAL;
 }
 
@@ -246,23 +216,24 @@ int hf_control_parse(const json_t *json, struct hf_control_request *ret, struct 
 {
     struct hf_control_request request = {.ttl_s = HF_CONTROL_TOKEN_TTL_S,
                                          .count = HF_CONTROL_HISTORY_COUNT,
+                                         .lasts_s = HF_CONTROL_SESSION_S,
                                          .per = HF_MEASURE_HOUR,
                                          .file_name = "cluster.yaml"};
     int r = find_verb(json, &request.verb, error);
     if (r < 0)
         return r;
-    const struct row *row = &rows[request.verb];
+    const struct hf_control_verb_row *row = &hf_control_verbs[request.verb];
     unsigned seen = 0;
     const char *key = NULL;
     json_t *value = NULL;
     json_object_foreach((json_t *)(uintptr_t)json, key, value)
     {
         unsigned i = 0;
-        while (i < FIELDS && strcmp(key, field_words[i]) != 0)
+        while (i < HF_CONTROL_FIELDS && strcmp(key, hf_control_fields[i].word) != 0)
             i++;
-        if (i == FIELDS || !((row->must | row->may | BIT(FIELD_VERB)) & BIT(i)))
+        if (i == HF_CONTROL_FIELDS || !((row->must | row->may | BIT(HF_GIVEN_VERB)) & BIT(i)))
             return refuse_field(row, key, error);
-        r = take_field((enum field)i, value, &request, error);
+        r = take_field((enum hf_control_field)i, value, &request, error);
         if (r < 0)
             return r;
         seen |= BIT(i);

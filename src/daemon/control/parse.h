@@ -15,33 +15,11 @@
 
 #include "base/error.h"
 #include "core/limits.h"
-#include "daemon/control/roles.h"
+#include "daemon/control/verbs.h"
 #include "daemon/measure/measure.h"
 
-enum hf_control_verb {
-    HF_CONTROL_STATUS,
-    HF_CONTROL_SUBSCRIBE,
-    HF_CONTROL_WHY,
-    HF_CONTROL_HISTORY,
-    HF_CONTROL_DEMAND,
-    HF_CONTROL_EXPORT,
-    HF_CONTROL_APPLY,
-    HF_CONTROL_TOKEN,
-    HF_CONTROL_MOVE,
-    HF_CONTROL_ONLINE,
-    HF_CONTROL_OFFLINE,
-    HF_CONTROL_DRAIN,
-    HF_CONTROL_RESUME,
-    HF_CONTROL_CONFIRM_FENCED,
-    HF_CONTROL_FACTS,
-    HF_CONTROL_TRIAL,
-    HF_CONTROL_VERSIONS,
-    HF_CONTROL_REMOVE,
-    HF_CONTROL_RENEW_KEY,
-    HF_CONTROL_VERBS
-};
-
 #define HF_CONTROL_TOKEN_TTL_S 600u
+#define HF_CONTROL_SESSION_S 43200u
 #define HF_CONTROL_HISTORY_COUNT 50u
 #define HF_CONTROL_FILE_NAME_MAX 256u
 
@@ -62,6 +40,11 @@ struct hf_control_request {
     char file_name[HF_CONTROL_FILE_NAME_MAX];
     const char *text; /* apply, facts: the file; borrowed from the JSON value, NUL-terminated */
     size_t text_length;
+    const char *token; /* of a link or a session; borrowed likewise, NULL = not given */
+    uint32_t lasts_s;
+    enum hf_user_role role; /* HF_ROLE_NONE = not given */
+    char user[HF_NAME_MAX]; /* "" = not given */
+    bool all;
 };
 
 /* The word of the verb in requests, for logs. */

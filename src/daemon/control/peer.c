@@ -10,6 +10,7 @@
 
 #include "base/assert.h"
 #include "daemon/control/impl.h"
+#include "daemon/words/reply.h"
 
 #define LOOKUP_ROOM 65536
 #define GROUP_ROOM_MAX (16u << 20)
@@ -55,7 +56,7 @@ int hf_peer_read(int fd, struct hf_peer *ret)
     ret->uid = credentials.uid;
     ret->gid = credentials.gid;
     ret->group_count = 0;
-    ret->caller[0] = '\0';
+    ret->caller[0] = ret->account[0] = '\0';
     if (ret->uid == 0)
         read_caller(fd, ret->caller, sizeof(ret->caller));
     read_login(credentials.pid, ret);
@@ -172,12 +173,42 @@ void hf_peer_name(struct hf_peer *peer)
     (void)snprintf(peer->name, sizeof(peer->name), "%s as %s", login, name);
 }
 
+static void find_account(struct hf_peer *peer)
+{
+    struct passwd entry;
+    struct passwd *found = NULL;
+    char text[LOOKUP_ROOM];
+    if (getpwuid_r(peer->uid, &entry, text, sizeof(text), &found) == 0 && found &&
+        strlen(entry.pw_name) < sizeof(peer->account))
+        (void)snprintf(peer->account, sizeof(peer->account), "%s", entry.pw_name);
+}
+
+/* Of a session: no process is there to ask. */
+static enum hf_user_role role_of_account(struct hf_peer *peer, const struct hf_roles *roles)
+{
+    struct passwd entry;
+    struct passwd *found = NULL;
+    char text[LOOKUP_ROOM];
+    if (getpwnam_r(peer->account, &entry, text, sizeof(text), &found) != 0 || !found)
+        return HF_ROLE_NONE;
+    peer->uid = entry.pw_uid;
+    peer->gid = entry.pw_gid;
+    return hf_peer_role(peer, roles);
+}
+
 /* In a thread of the pool. */
 static void run_check(uv_work_t *work)
 {
     struct hf_check *check = work->data;
+    if (check->of_account) {
+        check->role = role_of_account(&check->peer, &check->roles);
+        return;
+    }
     hf_peer_name(&check->peer);
-    check->role = hf_peer_role(&check->peer, &check->roles);
+    find_account(&check->peer);
+    check->role = strcmp(check->peer.account, HF_ROLES_WEB_USER) == 0
+                      ? HF_ROLE_VIEW
+                      : hf_peer_role(&check->peer, &check->roles);
 }
 
 static void refuse(struct hf_conn *conn, const struct hf_roles *roles)
@@ -200,6 +231,21 @@ static struct hf_control *control_of(struct hf_check *check)
     return (struct hf_control *)(void *)((char *)check - offsetof(struct hf_control, check));
 }
 
+static void become(struct hf_conn *conn, const struct hf_check *check, enum hf_user_role role)
+{
+    conn->becoming = false;
+    conn->role = role < conn->role ? role : conn->role;
+    conn->roles_stamp = check->roles_stamp;
+    if (conn->role == HF_ROLE_NONE)
+        refuse(conn, &check->roles);
+    else
+        (void)hf_control_reply(
+            conn->control, conn->id,
+            hf_control_ok(json_pack("{s:o, s:s}", "name", hf_control_text(conn->user), "role",
+                                    hf_role_word(conn->role))),
+            true);
+}
+
 static void after_check(uv_work_t *work, int status)
 {
     struct hf_check *check = work->data;
@@ -211,7 +257,10 @@ static void after_check(uv_work_t *work, int status)
         return;
     }
     struct hf_conn *conn = hf_conn_find(control, check->connection);
-    if (conn && conn->state == HF_CONN_CHECKING) {
+    if (conn && conn->state == HF_CONN_OPEN && check->of_account) {
+        become(conn, check, status == 0 ? check->role : HF_ROLE_NONE);
+    } else if (conn && conn->state == HF_CONN_CHECKING) {
+        memcpy(conn->account, check->peer.account, sizeof(conn->account));
         memcpy(conn->user, check->peer.name, sizeof(conn->user));
         conn->role = status == 0 ? check->role : HF_ROLE_NONE;
         conn->roles_stamp = check->roles_stamp;
@@ -228,7 +277,7 @@ static struct hf_conn *oldest_unchecked(const struct hf_control *control)
 {
     struct hf_conn *oldest = NULL;
     for (struct hf_conn *conn = control->connections; conn; conn = conn->next)
-        if (conn->state == HF_CONN_CHECKING)
+        if (conn->state == HF_CONN_CHECKING || (conn->state == HF_CONN_OPEN && conn->becoming))
             oldest = conn;
     return oldest;
 }
@@ -240,7 +289,12 @@ void hf_check_next(struct hf_control *control)
     if (check->running || !conn)
         return;
     uv_os_fd_t fd;
-    if (uv_fileno((uv_handle_t *)&conn->pipe, &fd) < 0 || hf_peer_read(fd, &check->peer) < 0) {
+    check->of_account = conn->becoming;
+    if (check->of_account) {
+        check->peer = (struct hf_peer){0};
+        memcpy(check->peer.account, conn->account, sizeof(conn->account));
+    } else if (uv_fileno((uv_handle_t *)&conn->pipe, &fd) < 0 ||
+               hf_peer_read(fd, &check->peer) < 0) {
         hf_conn_close(conn);
         return;
     }

@@ -221,3 +221,11 @@ uint64_t hf_roles_stamp(const char *path)
     return ((uint64_t)found.st_ctim.tv_sec * 1000000000u + (uint64_t)found.st_ctim.tv_nsec) ^
            found.st_ino << 32 ^ (uint64_t)found.st_size << 16;
 }
+
+enum hf_user_role hf_role_find(const char *word)
+{
+    for (enum hf_user_role role = HF_ROLE_VIEW; role < HF_ROLES; role++)
+        if (strcmp(word, hf_role_word(role)) == 0)
+            return role;
+    return HF_ROLE_NONE;
+}

@@ -21,6 +21,7 @@
 
 #define HF_ROLES_PATH "/etc/holdfast/roles"
 #define HF_ROLES_GROUP "holdfast"
+#define HF_ROLES_WEB_USER "holdfast-web" /* may view, whatever the file says */
 #define HF_ROLES_GROUPS_MAX 64u
 #define HF_ROLES_FILE_MAX 16384u
 
@@ -37,6 +38,7 @@ struct hf_roles {
 };
 
 const char *hf_role_word(enum hf_user_role role);
+enum hf_user_role hf_role_find(const char *word); /* HF_ROLE_NONE: there is no such */
 
 /* path: for the text of a fault. group: who administers unless the text says otherwise. */
 void hf_roles_parse(const char *text, const char *path, const char *group, struct hf_roles *ret);

@@ -10,6 +10,7 @@ status_sources = files(
   'not_served.c',
   'notes.c',
   'roles.c',
+  'serving.c',
   'size.c',
   'status.c',
   'takeover.c',

@@ -95,6 +95,9 @@ const char *hf_status_network(unsigned network);
 /* The whole reply: {"ok":true,"self":{"name","state"},"data":{...}}. */
 json_t *hf_status_reply(const struct hf_status_input *input);
 
+/* The data of the answer to serving. */
+json_t *hf_status_serving_json(const struct hf_status_input *input);
+
 /* Its parts. */
 json_t *hf_status_self_json(const struct hf_status_input *input);
 json_t *hf_status_json(const struct hf_status_input *input);

@@ -1,0 +1,363 @@
+/*
+ * sessions.c - people who ask through holdfast-web.
+ *
+ * Happy path: somebody with a role asks on the socket for a link; this node keeps it in memory, and
+ * gives a session (session/ticket.h) to whoever brings it first. A connection that shows a session
+ * is that person's from then on. A session that is ended is told to all nodes, and to each that
+ * comes later; each writes it down. Failure modes: a restart forgets the links; a node that was
+ * away takes an ended session until it has heard the others; one that cannot write hears it again
+ * after a restart.
+ */
+#include "daemon/sessions.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <sodium.h>
+
+#include "base/clock.h"
+#include "daemon/daemon.h"
+#include "daemon/gather/said.h"
+#include "daemon/session/ended.h"
+#include "daemon/words/reply.h"
+#include "group/corosync_conf.h"
+#include "group/durable_file.h"
+
+#define LINKS 64u
+#define LINKS_EACH 8u
+#define LINK_MS 600000u
+#define SETTLE_S 2u /* after a change of the membership there are more urgent messages */
+#define KEY_MAX 4096u
+#define AGAIN "On a node: holdfast web login"
+
+static const char magic[4] = {'H', 'F', 'W', 'E'};
+
+struct link {
+    struct hf_ticket ticket; /* its id is the link's; no times yet */
+    uint32_t lasts_s;
+    uint64_t until_ms; /* boottime; 0 = free */
+};
+
+/* Outlives the sessions while its thread runs. */
+struct writing {
+    uv_work_t work;
+    struct hf_sessions *sessions;
+    char path[PATH_MAX];
+    char *text;
+    int result;
+};
+
+struct hf_sessions {
+    struct hf_daemon *daemon;
+    struct link *links; /* LINKS of them, from the first on */
+    json_t *ended;
+    char *path;
+    struct writing *writing;
+    bool unwritten;
+    uint64_t members;
+    unsigned tell_in_s;
+};
+
+struct key {
+    uint8_t bytes[KEY_MAX];
+    ssize_t length;
+};
+
+static void answer(struct hf_sessions *sessions, uint64_t connection, json_t *message)
+{
+    (void)hf_control_reply(sessions->daemon->control, connection, message, true);
+}
+
+static void forget_key(struct key *key)
+{
+    sodium_memzero(key, sizeof(*key));
+}
+
+#define KEY_CLEANUP __attribute__((cleanup(forget_key)))
+
+static bool read_key(struct key *ret)
+{
+    int fd = open(HF_COROSYNC_KEY_PATH, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    ret->length = fd < 0 ? -1 : read(fd, ret->bytes, sizeof(ret->bytes));
+    if (fd >= 0)
+        (void)close(fd);
+    return ret->length >= 32;
+}
+
+/* ---- Those that were ended ---- */
+
+static void write_in_thread(uv_work_t *work)
+{
+    struct writing *writing = work->data;
+    writing->result =
+        hf_durable_file_write(writing->path, writing->text, strlen(writing->text), 0600);
+}
+
+static void write_down(struct hf_sessions *sessions);
+
+static void written(uv_work_t *work, int status)
+{
+    struct writing *writing = work->data;
+    struct hf_sessions *sessions = writing->sessions;
+    if (status == 0 && writing->result < 0)
+        hf_log("cannot write %s: %s; after a restart other nodes tell which sessions were ended",
+               writing->path, strerror(-writing->result));
+    free(writing->text);
+    free(writing);
+    if (!sessions)
+        return;
+    sessions->writing = NULL;
+    if (sessions->unwritten)
+        write_down(sessions);
+}
+
+static void write_down(struct hf_sessions *sessions)
+{
+    sessions->unwritten = true;
+    struct writing *writing = sessions->writing ? NULL : calloc(1, sizeof(*writing));
+    if (!writing)
+        return;
+    writing->work.data = writing;
+    writing->sessions = sessions;
+    writing->text = json_dumps(sessions->ended, JSON_COMPACT);
+    (void)snprintf(writing->path, sizeof(writing->path), "%s", sessions->path);
+    if (writing->text &&
+        uv_queue_work(&sessions->daemon->loop, &writing->work, write_in_thread, written) == 0) {
+        sessions->writing = writing;
+        sessions->unwritten = false;
+        return;
+    }
+    free(writing->text);
+    free(writing);
+}
+
+static void tell(struct hf_sessions *sessions, const json_t *list)
+{
+    char *data = malloc(HF_SAID_MAX);
+    size_t length = data ? hf_said_write(magic, list, data) : 0;
+    if (length > 0)
+        (void)hf_group_send(sessions->daemon->group, data, length);
+    free(data);
+}
+
+static void keep(struct hf_sessions *sessions, const json_t *list)
+{
+    if (hf_ended_add(sessions->ended, list, hf_wall_ms()))
+        write_down(sessions);
+}
+
+void hf_sessions_members(struct hf_sessions *sessions, uint64_t members)
+{
+    if (members & ~sessions->members)
+        sessions->tell_in_s = SETTLE_S;
+    sessions->members = members;
+}
+
+void hf_sessions_follow(struct hf_sessions *sessions)
+{
+    if (sessions->tell_in_s && --sessions->tell_in_s == 0 && json_array_size(sessions->ended) > 0)
+        tell(sessions, sessions->ended);
+}
+
+bool hf_sessions_message(struct hf_sessions *sessions, const void *data, size_t length)
+{
+    json_t *list;
+    if (!hf_said_read(magic, data, length, &list))
+        return false;
+    keep(sessions, list);
+    json_decref(list);
+    return true;
+}
+
+/* ---- Making one ---- */
+
+/* For who is at the other end; else the refusal. */
+static json_t *describe(struct hf_sessions *sessions, uint64_t connection,
+                        const struct hf_control_request *request, struct hf_ticket *ret)
+{
+    const struct hf_control *control = sessions->daemon->control;
+    const char *account = hf_control_account(control, connection);
+    const char *name = hf_control_user(control, connection);
+    enum hf_user_role has = hf_control_role(control, connection);
+    if (!account[0])
+        return hf_control_error("not-permitted", "Log in on a node, as a user that `id` knows.",
+                                "a session is made by a user of the node, not by another session");
+    if (request->role > has)
+        return hf_control_errorf("not-permitted", NULL,
+                                 "%s has the role %s on %s, and no session has more", name,
+                                 hf_role_word(has), sessions->daemon->node.name);
+    *ret = (struct hf_ticket){0};
+    (void)snprintf(ret->account, sizeof(ret->account), "%s", account);
+    (void)snprintf(ret->name, sizeof(ret->name), "%s", name);
+    (void)snprintf(ret->role, sizeof(ret->role), "%s",
+                   hf_role_word(request->role ? request->role : has));
+    return hf_ticket_draw(ret->id) ? NULL : hf_control_error("token", "no random bytes", NULL);
+}
+
+static json_t *begin(struct hf_ticket *ticket, uint32_t lasts_s)
+{
+    struct key KEY_CLEANUP key;
+    char text[HF_TICKET_TEXT_MAX];
+    ticket->begun_ms = hf_wall_ms();
+    ticket->until_ms = ticket->begun_ms + (uint64_t)lasts_s * 1000;
+    if (!read_key(&key) || !hf_ticket_draw(ticket->id) ||
+        !hf_ticket_write(ticket, key.bytes, (size_t)key.length, text))
+        return hf_control_error("token", "no session could be made",
+                                "Is " HF_COROSYNC_KEY_PATH " there? holdfast validate");
+    hf_log("%s has a session with the role %s, for %u s", ticket->name, ticket->role, lasts_s);
+    return hf_control_ok(json_pack("{s:s, s:s, s:s, s:I}", "session", text, "name", ticket->name,
+                                   "role", ticket->role, "expires_ms",
+                                   (json_int_t)ticket->until_ms));
+}
+
+/* Who has many gives up her own oldest, so that nobody pushes out the links of others. */
+static struct link *room_for(struct link *links, const char *account)
+{
+    struct link *oldest = links, *own = NULL;
+    unsigned has = 0;
+    for (struct link *link = links; link < links + LINKS; link++) {
+        if (link->until_ms < oldest->until_ms)
+            oldest = link;
+        if (!link->until_ms || strcmp(link->ticket.account, account) != 0)
+            continue;
+        has++;
+        own = own && own->until_ms <= link->until_ms ? own : link;
+    }
+    return has >= LINKS_EACH ? own : oldest;
+}
+
+static json_t *make_link(struct hf_sessions *sessions, const struct hf_ticket *ticket,
+                         uint32_t lasts_s)
+{
+    if (!sessions->links && !(sessions->links = calloc(LINKS, sizeof(struct link))))
+        return NULL;
+    *room_for(sessions->links, ticket->account) =
+        (struct link){*ticket, lasts_s, hf_boottime_ms() + LINK_MS};
+    return hf_control_ok(json_pack("{s:s, s:i, s:o, s:s, s:i}", "token", ticket->id, "ttl_s",
+                                   LINK_MS / 1000, "name", hf_control_text(ticket->name), "role",
+                                   ticket->role, "lasts_s", (int)lasts_s));
+}
+
+static json_t *use_link(struct hf_sessions *sessions, const char *token)
+{
+    bool fits = sessions->links && strlen(token) == HF_TICKET_ID_TEXT - 1;
+    for (unsigned l = 0; fits && l < LINKS; l++) {
+        struct link link = sessions->links[l];
+        if (link.until_ms <= hf_boottime_ms() ||
+            sodium_memcmp(link.ticket.id, token, HF_TICKET_ID_TEXT) != 0)
+            continue;
+        sessions->links[l] = (struct link){0};
+        return begin(&link.ticket, link.lasts_s);
+    }
+    return hf_control_errorf("no-session", AGAIN,
+                             "this link was used already, is older than ten minutes, or was made "
+                             "on another node than %s",
+                             sessions->daemon->node.name);
+}
+
+/* ---- Using one, and its end ---- */
+
+/* NULL: it is good. */
+static const char *judge(const struct hf_sessions *sessions, const char *text,
+                         struct hf_ticket *ret)
+{
+    struct key KEY_CLEANUP key;
+    if (!read_key(&key) || !hf_ticket_read(text, key.bytes, (size_t)key.length, ret))
+        return "this is no session of this cluster, or its key was renewed since";
+    if (ret->until_ms <= hf_wall_ms())
+        return "this session has expired";
+    return hf_ended_has(sessions->ended, ret) ? "this session was ended" : NULL;
+}
+
+/* What follows on a connection that showed a bad one must not be done in another's name. */
+static void show(struct hf_sessions *sessions, uint64_t connection, const char *text)
+{
+    struct hf_ticket ticket;
+    const char *fault = judge(sessions, text, &ticket);
+    if (fault)
+        hf_control_refuse(sessions->daemon->control, connection, "no-session", fault, AGAIN);
+    else
+        hf_control_become(sessions->daemon->control, connection, ticket.account, ticket.name,
+                          hf_role_find(ticket.role));
+}
+
+static json_t *end(struct hf_sessions *sessions, uint64_t connection,
+                   const struct hf_control_request *request)
+{
+    const struct hf_control *control = sessions->daemon->control;
+    const char *asker = hf_control_user(control, connection);
+    const char *name = request->all ? "" : request->user[0] ? request->user : asker;
+    struct hf_ticket ticket;
+    const char *fault = request->token ? judge(sessions, request->token, &ticket) : NULL;
+    if (fault)
+        return hf_control_error("no-session", fault, NULL);
+    if (!request->token && strcmp(name, asker) != 0 &&
+        hf_control_role(control, connection) != HF_ROLE_ADMINISTER)
+        return hf_control_error("not-permitted", "Use sudo.",
+                                "to end the sessions of others takes the role administer");
+    json_t *list =
+        json_pack("[o]", request->token ? hf_ended_one(&ticket)
+                                        : hf_ended_all(name, hf_wall_ms(),
+                                                       HF_CONTROL_SESSION_MAX_S * UINT64_C(1000)));
+    keep(sessions, list);
+    tell(sessions, list);
+    json_decref(list);
+    hf_log("%s ends %s of %s", asker, request->token ? "a session" : "all sessions",
+           request->token ? ticket.name
+           : name[0]      ? name
+                          : "everybody");
+    return hf_control_ok(json_pack("{s:o}", "name",
+                                   hf_control_text(request->token ? ticket.name
+                                                   : name[0]      ? name
+                                                                  : NULL)));
+}
+
+void hf_sessions_answer(struct hf_sessions *sessions, uint64_t connection,
+                        const struct hf_control_request *request)
+{
+    struct hf_ticket ticket;
+    json_t *refusal;
+    if (request->verb == HF_CONTROL_SESSION)
+        show(sessions, connection, request->token);
+    else if (request->verb == HF_CONTROL_LOGIN)
+        answer(sessions, connection, use_link(sessions, request->token));
+    else if (request->verb == HF_CONTROL_LOGOUT)
+        answer(sessions, connection, end(sessions, connection, request));
+    else if ((refusal = describe(sessions, connection, request, &ticket)))
+        answer(sessions, connection, refusal);
+    else if (request->verb == HF_CONTROL_WEB_LINK)
+        answer(sessions, connection, make_link(sessions, &ticket, request->lasts_s));
+    else
+        answer(sessions, connection, begin(&ticket, request->lasts_s));
+}
+
+struct hf_sessions *hf_sessions_new(struct hf_daemon *daemon, const char *state_dir)
+{
+    struct hf_sessions *sessions = calloc(1, sizeof(*sessions));
+    if (!sessions || asprintf(&sessions->path, "%s/ended-sessions.json", state_dir) < 0) {
+        free(sessions);
+        return NULL;
+    }
+    sessions->daemon = daemon;
+    sessions->ended = json_array();
+    json_t *stored = json_load_file(sessions->path, 0, NULL);
+    (void)hf_ended_add(sessions->ended, stored, hf_wall_ms());
+    json_decref(stored);
+    return sessions;
+}
+
+void hf_sessions_free(struct hf_sessions *sessions)
+{
+    if (!sessions)
+        return;
+    if (sessions->writing)
+        sessions->writing->sessions = NULL;
+    json_decref(sessions->ended);
+    free(sessions->links);
+    free(sessions->path);
+    free(sessions);
+}

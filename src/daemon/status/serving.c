@@ -1,0 +1,37 @@
+/* serving.c - the little of status that balancers ask for many times a second. */
+#include "daemon/status/status.h"
+#include "daemon/words/json.h"
+#include "daemon/words/reply.h"
+
+/* The cluster says so, and this node itself does. */
+static bool serves(const struct hf_status_input *input, uint16_t i)
+{
+    const struct hf_instance_state *now = &input->state->instances[i];
+    struct hf_local_view here;
+    if (!hf_status_current(input) || now->owner != input->self || hf_phase_of(now) != HF_ONLINE ||
+        !input->local)
+        return false;
+    input->local(input->local_user, i, &here);
+    return here.inspected && here.phase == HF_ONLINE && here.generation == now->generation;
+}
+
+json_t *hf_status_serving_json(const struct hf_status_input *input)
+{
+    const struct hf_state *state = input->state;
+    json_t *nodes = json_object(), *instances = json_object();
+    for (uint8_t n = 0; n < HF_NODES_MAX; n++)
+        if (state->spec.nodes[n].name[0])
+            (void)json_object_set_new(nodes, state->spec.nodes[n].name,
+                                      hf_control_text(state->spec.nodes[n].public_address));
+    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_state *now = &state->instances[i];
+        if (state->spec.instances[i].name[0])
+            (void)json_object_set_new(instances, state->spec.instances[i].name,
+                                      json_pack("{s:s, s:o, s:b, s:b}", "phase",
+                                                hf_status_phase(input, i), "owner",
+                                                hf_json_node(&state->spec, now->owner), "wanted",
+                                                now->wanted, "here", serves(input, i)));
+    }
+    return json_pack("{s:o, s:o, s:o}", "self", hf_status_self_json(input), "nodes", nodes,
+                     "instances", instances);
+}
