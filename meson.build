@@ -41,6 +41,8 @@ mariadb = dependency('libmariadb')
 mnl = dependency('libmnl')
 blkid = dependency('blkid')
 xml = dependency('libxml-2.0')
+event = [dependency('libevent_core'), dependency('libevent_extra'), dependency('libevent_openssl')]
+openssl = dependency('openssl')
 corosync = [dependency('libcpg'), dependency('libquorum'), dependency('libvotequorum'),
   dependency('libcfg'), dependency('libcmap')]
 
@@ -51,6 +53,11 @@ endif
 configure_file(input: 'systemd/holdfastd.service', output: 'holdfastd.service',
   configuration: {'sbindir': get_option('prefix') / get_option('sbindir')},
   install: true, install_dir: units)
+configure_file(input: 'systemd/holdfast-web.service', output: 'holdfast-web.service',
+  configuration: {'sbindir': get_option('prefix') / get_option('sbindir')},
+  install: true, install_dir: units)
+install_data('systemd/sysusers.conf', rename: 'holdfast.conf',
+  install_dir: get_option('prefix') / 'lib/sysusers.d')
 configure_file(input: 'systemd/59-holdfast.rules', output: '59-holdfast.rules',
   configuration: {'sbindir': get_option('prefix') / get_option('sbindir')},
   install: true, install_dir: units / '../../udev/rules.d')

@@ -12,9 +12,11 @@ import json
 import re
 import sys
 from pathlib import Path
+from typing import Any
 
 ALL = "holdfast"
 DAEMON = "holdfastd"
+WEB = "holdfast-web"
 FILE = "cluster.yaml"
 LICENCE = "Copyright 2026 Holdfast developers. Licensed under the Apache License, version 2.0."
 
@@ -143,7 +145,7 @@ def page_of_all(tables, prose):
     add_exits(page, tables)
     add_environment(page)
     page.see([(f"holdfast-{verb['name']}", 1) for verb in tables["verbs"]]
-             + [(DAEMON, 8), (FILE, 5), ("corosync_overview", 7)])
+             + [(DAEMON, 8), (WEB, 8), (FILE, 5), ("corosync_overview", 7)])
     return page
 
 
@@ -161,6 +163,21 @@ def page_of_daemon(tables, prose):
     page.item(f"{bold('--help')}, {bold('--version')}", "say so, and end.")
     page.prose("## " + rest)
     page.see([(ALL, 1), (FILE, 5), ("corosync", 8), ("corosync.conf", 5)])
+    return page
+
+
+def page_of_web(tables: dict[str, Any], prose: str) -> Page:
+    page = Page(WEB, 8, "metrics, health addresses, HTTP API and console of a Holdfast cluster", tables)
+    page.head("SYNOPSIS")
+    page.lines.append(f"{bold(WEB)} [\\fIOPTIONS\\fR]")
+    page.head("DESCRIPTION")
+    page.prose(prose)
+    page.head("OPTIONS")
+    for row in tables["web"]:
+        page.item(f"{bold(row['name'])} \\fI{row['value']}\\fR", f"{row['text']}; {row['default']} unless stated.")
+    page.item(bold("--openapi"), "print the description of the API, and end.")
+    page.item(f"{bold('--help')}, {bold('--version')}", "say so, and end.")
+    page.see([(WEB, 1), (ALL, 1), (DAEMON, 8)])
     return page
 
 
@@ -204,6 +221,7 @@ def pages(tables, prose_folder, guide):
     for verb in tables["verbs"]:
         yield page_of_verb(tables, verb, prose(verb["name"]))
     yield page_of_daemon(tables, prose(DAEMON))
+    yield page_of_web(tables, prose(WEB))
     yield page_of_file(tables, prose(FILE), guide)
 
 

@@ -6,18 +6,18 @@ tables = custom_target('tables', output: 'tables.json', capture: true,
   command: tables_program)
 
 verbs = ['status', 'why', 'history', 'demand', 'move', 'online', 'offline', 'drain', 'resume', 'apply', 'export', 'sample',
-  'config', 'import', 'databases', 'disks', 'setup', 'init', 'node', 'token', 'key', 'join', 'confirm-fenced', 'upgrade-check', 'drill', 'replay', 'inspect', 'validate', 'plan', 'place',
+  'config', 'import', 'databases', 'disks', 'setup', 'init', 'node', 'token', 'key', 'web', 'join', 'confirm-fenced', 'upgrade-check', 'drill', 'replay', 'inspect', 'validate', 'plan', 'place',
   'help', 'version']
 pages = ['holdfast.1']
 folders = ['man1']
-prose = files('prose/holdfast.txt', 'prose/holdfastd.txt', 'prose/cluster.yaml.txt')
+prose = files('prose/holdfast.txt', 'prose/holdfastd.txt', 'prose/holdfast-web.txt', 'prose/cluster.yaml.txt')
 foreach verb : verbs
   pages += 'holdfast-@0@.1'.format(verb)
   folders += 'man1'
   prose += files('prose' / verb + '.txt')
 endforeach
-pages += ['holdfastd.8', 'cluster.yaml.5']
-folders += ['man8', 'man5']
+pages += ['holdfastd.8', 'holdfast-web.8', 'cluster.yaml.5']
+folders += ['man8', 'man8', 'man5']
 man_folders = []
 foreach folder : folders
   man_folders += get_option('mandir') / folder

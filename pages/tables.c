@@ -10,6 +10,7 @@
 #include "cli/verbs.h"
 #include "config/config.h"
 #include "daemon/arguments.h"
+#include "web/arguments.h"
 
 static void append(json_t *list, json_t *one)
 {
@@ -58,14 +59,21 @@ static json_t *exits_json(void)
     return list;
 }
 
-static json_t *daemon_json(void)
-{
-    json_t *list = json_array();
 #define ARGUMENT(letter, name, value, text, fallback)                                              \
     append(list, json_pack("{s:s, s:s, s:s, s:s}", "name", "--" name, "value", value, "text",      \
                            text, "default", fallback));
+
+static json_t *daemon_json(void)
+{
+    json_t *list = json_array();
     HF_DAEMON_ARGUMENTS(ARGUMENT)
-#undef ARGUMENT
+    return list;
+}
+
+static json_t *web_json(void)
+{
+    json_t *list = json_array();
+    HF_WEB_ARGUMENTS(ARGUMENT)
     return list;
 }
 
@@ -87,8 +95,9 @@ int main(void)
     json_t *all = json_pack("{s:s, s:o, s:o, s:o, s:o, s:s}", "version", HF_VERSION, "verbs",
                             verbs_json(), "exits", exits_json(), "daemon", daemon_json(), "keys",
                             keys, "settings", settings.data);
-    bool written = known && all && json_dumpf(all, stdout, JSON_INDENT(1)) == 0 &&
-                   printf("\n") > 0 && fflush(stdout) == 0;
+    bool written = known && json_object_set_new(all, "web", web_json()) == 0 &&
+                   json_dumpf(all, stdout, JSON_INDENT(1)) == 0 && printf("\n") > 0 &&
+                   fflush(stdout) == 0;
     json_decref(all);
     if (!written)
         (void)fputs("tables: the tables could not be written\n", stderr);

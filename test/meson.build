@@ -170,7 +170,7 @@ endforeach
 
 # Stands in for the verbs of other rooms.
 cli_only = executable('test_cli_verbs', 'unit/test_cli_verbs.c', cli_verbs_sources,
-  include_directories: includes, c_args: '-Wno-conversion', dependencies: [roles, core, jansson, cmocka])
+  include_directories: includes, c_args: '-Wno-conversion', dependencies: [roles, web_address, core, jansson, cmocka])
 test('test_cli_verbs', cli_only, workdir: meson.project_source_root())
 
 # Logs of a failover in the simulated world, replayed, cut off, damaged.

@@ -65,6 +65,7 @@ static void define_services(const struct identity *self)
     define_service("corosync-qdevice", "exec /usr/sbin/corosync-qdevice -f\nafter corosync\n",
                    false);
     define_service("holdfastd", "exec /usr/local/sbin/holdfastd\nafter corosync\n", false);
+    define_service("holdfast-web", "exec /usr/local/sbin/holdfast-web\n", false);
 }
 
 static void write_hosts(const struct identity *self)

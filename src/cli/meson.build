@@ -16,7 +16,8 @@ subdir('endpoint')
 subdir('drill')
 subdir('verbs')
 
-cli_dependencies = [core, config, plan, group_conf, join_common, replay, words, validate, importer, driver, roles, pq]
+cli_dependencies = [core, config, plan, group_conf, join_common, replay, words, validate, importer, driver, roles, pq,
+  web_address]
 cli_lib = static_library('holdfast-cli', cli_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: cli_dependencies)
 cli = declare_dependency(link_with: cli_lib, dependencies: [cli_dependencies, blkid])
@@ -73,5 +74,6 @@ cli_verbs_sources = files(
   'verbs/online.c',
   'verbs/status.c',
   'verbs/token.c',
+  'verbs/web.c',
   'verbs/why.c',
 )

@@ -51,6 +51,7 @@ int verb_plan(int argc, char **argv);
 int verb_validate(int argc, char **argv);
 int verb_node(int argc, char **argv);
 int verb_key(int argc, char **argv);
+int verb_web(int argc, char **argv);
 int verb_token(int argc, char **argv);
 int verb_apply(int argc, char **argv);
 int verb_export(int argc, char **argv);

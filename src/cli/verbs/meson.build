@@ -32,5 +32,6 @@ cli_sources += files(
   'token.c',
   'upgrade_check.c',
   'validate.c',
+  'web.c',
   'why.c',
 )

@@ -1,0 +1,216 @@
+/* holdfast web login, token, logout: sessions for console and API. */
+#include <fcntl.h>
+#include <getopt.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "cli/answer.h"
+#include "cli/json_get.h"
+#include "cli/output/time_text.h"
+#include "cli/verbs.h"
+#include "daemon/control/verbs.h"
+#include "web/address.h"
+
+#define VERB "web"
+#define TOKEN_S (90 * 86400)
+
+struct wish {
+    json_t *request;
+    bool json;
+};
+
+/* 0: it is none, or has no unit. */
+static json_int_t seconds_of(const char *text)
+{
+    static const struct {
+        const char *words;
+        double seconds;
+    } units[] = {{" s sec second seconds ", 1}, {" m min minute minutes ", 60},
+                 {" h hour hours ", 3600},      {" d day days ", 86400},
+                 {" w week weeks ", 604800},    {" y year years ", 365 * 86400}};
+    char *unit = NULL, word[16];
+    double number = strtod(text, &unit);
+    (void)snprintf(word, sizeof(word), " %s ", unit + strspn(unit, " "));
+    for (size_t u = 0; unit[0] && u < sizeof(units) / sizeof(units[0]); u++) {
+        double seconds = number * units[u].seconds;
+        if (strcasestr(units[u].words, word) && strcmp(unit, "M") != 0 && seconds >= 1 &&
+            seconds <= HF_CONTROL_SESSION_MAX_S)
+            return (json_int_t)seconds;
+    }
+    return 0;
+}
+
+static int take_option(int option, char **argv, struct wish *wish)
+{
+    if (option == 'j')
+        wish->json = true;
+    else if (option == 'a')
+        (void)json_object_set_new(wish->request, "all", json_true());
+    else if (option == 'r' && hf_role_find(optarg) == HF_ROLE_NONE)
+        return hf_answer_usage(VERB, "--role takes view, operate or administer");
+    else if (option == 'r')
+        (void)json_object_set_new(wish->request, "role", json_string(optarg));
+    else if (option == 'f' && seconds_of(optarg) == 0)
+        return hf_answer_usage(VERB,
+                               "--for takes a time with its unit, up to a year: 90min, 12h, 30d");
+    else if (option == 'f')
+        (void)json_object_set_new(wish->request, "lasts_s", json_integer(seconds_of(optarg)));
+    else
+        return hf_answer_usage(VERB, option == ':' ? "%s needs a value" : "there is no option %s",
+                               argv[optind - 1]);
+    return HF_EXIT_OK;
+}
+
+/* What a running holdfast-web says of itself; NULL: none runs. */
+static json_t *announced(void)
+{
+    const char *folder = getenv("HOLDFAST_WEB_RUN");
+    char path[4096];
+    (void)snprintf(path, sizeof(path), "%s/" HF_WEB_ANNOUNCED, folder ? folder : HF_WEB_RUN);
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOFOLLOW);
+    if (fd < 0)
+        return NULL;
+    json_t *json = flock(fd, LOCK_SH | LOCK_NB) < 0 ? json_loadfd(fd, 0, NULL) : NULL;
+    (void)close(fd);
+    return json;
+}
+
+static int find_url(const json_t *web, struct hf_web_url *ret)
+{
+    json_t *reply = NULL;
+    int code = hf_answer_get(json_pack("{s:s}", "verb", "serving"), &reply);
+    const json_t *data = json_object_get(reply, "data");
+    const char *node = hf_json_str(json_object_get(data, "self"), "name");
+    const char *address = hf_json_str(json_object_get(data, "nodes"), node);
+    *ret = hf_web_url(web, node, address[0] ? address : node);
+    if (code == HF_EXIT_OK && !web)
+        (void)fputs("holdfast web: holdfast-web does not run on this node.\n"
+                    "  On every node: systemctl enable --now holdfast-web\n"
+                    "  If it is enabled: journalctl -u holdfast-web -n 20\n",
+                    stderr);
+    else if (code == HF_EXIT_OK && hf_json_int(web, "port") == 0)
+        (void)fputs(
+            "holdfast web: this node has no console: /etc/holdfast/web.yaml says port: off\n",
+            stderr);
+    json_decref(reply);
+    return code == HF_EXIT_OK && hf_json_int(web, "port") == 0 ? HF_EXIT_REFUSED : code;
+}
+
+/* The one thing that a script wants goes to standard output. */
+static int print(const char *text)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    hf_strbuf_init(&out);
+    hf_strbuf_addf(&out, "%s\n", text);
+    return hf_answer_print(&out);
+}
+
+static int tell_link(const struct wish *wish, const json_t *web, const char *url, json_t *reply)
+{
+    json_t *data = json_object_get(reply, "data");
+    const char *print_of = hf_json_str(web, "fingerprint");
+    (void)json_object_set_new(data, "link",
+                              json_sprintf("%s/#login=%s", url, hf_json_str(data, "token")));
+    if (wish->json)
+        return hf_answer_print_json(reply);
+    (void)fprintf(
+        stderr,
+        "Open this in a browser, once, within %s. It logs in %s with the role %s, for %s.\n",
+        hf_time_period(hf_json_int(data, "ttl_s") * 1000).text, hf_json_str(data, "name"),
+        hf_json_str(data, "role"), hf_time_period(hf_json_int(data, "lasts_s") * 1000).text);
+    if (print_of[0] && strspn(print_of, "0123456789ABCDEF:") == strlen(print_of))
+        (void)fprintf(
+            stderr,
+            "The browser warns of this node's own certificate. Its SHA-256 fingerprint is\n  %s\n",
+            print_of);
+    return print(hf_json_str(data, "link"));
+}
+
+static int login(const struct wish *wish)
+{
+    struct hf_web_url url;
+    json_t *reply = NULL, *web = announced();
+    int code = find_url(web, &url);
+    if (code == HF_EXIT_OK)
+        code = hf_answer_get(json_incref(wish->request), &reply);
+    if (code == HF_EXIT_OK)
+        code = tell_link(wish, web, url.text, reply);
+    json_decref(reply);
+    json_decref(web);
+    return code;
+}
+
+static int token(const struct wish *wish)
+{
+    json_t *reply = NULL;
+    (void)json_object_update_missing_new(wish->request, json_pack("{s:i}", "lasts_s", TOKEN_S));
+    int code = hf_answer_get(json_incref(wish->request), &reply);
+    const json_t *data = json_object_get(reply, "data");
+    if (code == HF_EXIT_OK && !wish->json)
+        (void)fprintf(
+            stderr,
+            "For the header `Authorization: Bearer ...`, on any node, for %s. Whoever has "
+            "it acts as %s with the role %s.\n",
+            hf_time_period(hf_json_int(wish->request, "lasts_s") * 1000).text,
+            hf_json_str(data, "name"), hf_json_str(data, "role"));
+    if (code == HF_EXIT_OK)
+        code = wish->json ? hf_answer_print_json(reply) : print(hf_json_str(data, "session"));
+    json_decref(reply);
+    return code;
+}
+
+static void show_ended(const json_t *data, const struct hf_terminal *terminal,
+                       struct hf_strbuf *out)
+{
+    const char *name = hf_json_str(data, "name");
+    (void)terminal;
+    hf_strbuf_addf(out, "Whatever sessions and tokens %s had are ended.\n",
+                   name[0] ? name : "anybody");
+}
+
+static int carry_out(int argc, char **argv, struct wish *wish)
+{
+    const char *what = optind < argc ? argv[optind++] : "";
+    bool out = strcmp(what, "logout") == 0, in = strcmp(what, "login") == 0;
+    bool all = json_object_get(wish->request, "all") != NULL;
+    if (!out && !in && strcmp(what, "token") != 0)
+        return hf_answer_usage(VERB, "say what to do: login, token or logout");
+    if (out ? json_object_size(wish->request) > all : all)
+        return hf_answer_usage(VERB, "%s does not take %s", what,
+                               out ? "--for or --role" : "--all");
+    if (out && !all && optind < argc &&
+        json_object_set_new(wish->request, "user", json_string(argv[optind++])) < 0)
+        return hf_answer_usage(VERB, "the name is not UTF-8");
+    if (optind < argc)
+        return hf_answer_usage(VERB, "'%s' is one argument too many", argv[optind]);
+    (void)json_object_set_new(wish->request, "verb",
+                              json_string(out  ? "logout"
+                                          : in ? "web-link"
+                                               : "web-token"));
+    return out  ? hf_answer_list(json_incref(wish->request), wish->json, show_ended)
+           : in ? login(wish)
+                : token(wish);
+}
+
+int verb_web(int argc, char **argv)
+{
+    static const struct option options[] = {{"for", required_argument, NULL, 'f'},
+                                            {"role", required_argument, NULL, 'r'},
+                                            {"all", no_argument, NULL, 'a'},
+                                            {"json", no_argument, NULL, 'j'},
+                                            {NULL, 0, NULL, 0}};
+    struct wish wish = {.request = json_object()};
+    int option, code = HF_EXIT_OK;
+    optind = 0;
+    opterr = 0;
+    while (code == HF_EXIT_OK && (option = getopt_long(argc, argv, ":", options, NULL)) != -1)
+        code = take_option(option, argv, &wish);
+    if (code == HF_EXIT_OK)
+        code = carry_out(argc, argv, &wish);
+    json_decref(wish.request);
+    return code;
+}

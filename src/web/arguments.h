@@ -1,0 +1,25 @@
+/*
+ * arguments.h - what holdfast-web takes on its command line: one table for its parser, its help and
+ * its man page.
+ */
+#ifndef HF_WEB_ARGUMENTS_H
+#define HF_WEB_ARGUMENTS_H
+
+#include "web/address.h"
+#include "web/settings.h"
+
+#define HF_WEB_STATE "/var/lib/holdfast-web"
+#define HF_WEB_SOCKET_PATH "/run/holdfast/control.sock"
+#define HF_WEB_PROGRAM "bin/holdfast"
+#define HF_WEB_CONSOLE "share/holdfast/console"
+
+/* X(letter, "name", "VALUE", "what it is", "default") */
+#define HF_WEB_ARGUMENTS(X)                                                                        \
+    X('f', "settings", "PATH", "its settings", HF_WEB_SETTINGS)                                    \
+    X('s', "state", "DIR", "where it keeps its own certificate", HF_WEB_STATE)                     \
+    X('r', "run", "DIR", "where it says that it runs", HF_WEB_RUN)                                 \
+    X('c', "socket", "PATH", "holdfastd's control socket", HF_WEB_SOCKET_PATH)                     \
+    X('p', "program", "PATH", "the command line", "PREFIX/" HF_WEB_PROGRAM)                        \
+    X('d', "console", "DIR", "the console's files", "PREFIX/" HF_WEB_CONSOLE)
+
+#endif

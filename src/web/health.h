@@ -1,0 +1,11 @@
+/* health.h - the answers for balancers and monitors. Pure. */
+#ifndef HF_WEB_HEALTH_H
+#define HF_WEB_HEALTH_H
+
+#include "web/route.h"
+
+/* serving: the data of that verb; NULL = holdfastd does not answer. Returns the HTTP status;
+ * *ret_body is the caller's. */
+int hf_web_health(const struct hf_web_route *route, const json_t *serving, json_t **ret_body);
+
+#endif

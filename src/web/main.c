@@ -1,0 +1,168 @@
+/* holdfast-web - metrics, health addresses, API and console of a node. See docs/WATCHING.md. */
+#include <fcntl.h>
+#include <getopt.h>
+#include <grp.h>
+#include <pwd.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "web/address.h"
+#include "web/arguments.h"
+#include "web/certificate.h"
+#include "web/openapi.h"
+#include "web/operations.h"
+#include "web/serve.h"
+
+#define EXIT_SETTINGS 78 /* a restart does not help */
+
+struct places {
+    const char *settings, *state, *run;
+};
+
+static void print_usage(FILE *out)
+{
+    (void)fputs(
+        "usage: holdfast-web [OPTIONS]\n"
+        "Metrics, health addresses, HTTP API and console; started by systemd, one a node.\n",
+        out);
+#define USAGE_LINE(letter, name, value, text, fallback)                                            \
+    (void)fprintf(out, "  %-16s %s (%s)\n", "--" name " " value, text, fallback);
+    HF_WEB_ARGUMENTS(USAGE_LINE)
+#undef USAGE_LINE
+    (void)fputs("  --openapi        print the description of the API\n  --help, --version\n", out);
+}
+
+/* Its unit starts it as its own user. Who starts it as root gets the same, before it reads
+ * anything.
+ */
+static bool leave_root(const struct places *places)
+{
+    const char *folders[] = {places->state, places->run};
+    if (geteuid() != 0)
+        return true;
+    const struct passwd *user = getpwnam(HF_ROLES_WEB_USER);
+    if (!user || user->pw_uid == 0) {
+        hf_web_log("there is no user " HF_ROLES_WEB_USER ", and it does not run as root: "
+                   "systemd-sysusers makes it");
+        return false;
+    }
+    for (size_t f = 0; f < 2; f++)
+        if (mkdir(folders[f], 0755) == 0)
+            (void)!lchown(folders[f], user->pw_uid, user->pw_gid);
+    if (initgroups(user->pw_name, user->pw_gid) == 0 && setgid(user->pw_gid) == 0 &&
+        setuid(user->pw_uid) == 0 && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0)
+        return true;
+    hf_web_log("cannot become " HF_ROLES_WEB_USER ": %s", strerror(errno));
+    return false;
+}
+
+/* Where it is installed, as seen from sbin/. */
+static char *beside(const char *place)
+{
+    char own[PATH_MAX] = "", *path = NULL;
+    if (readlink("/proc/self/exe", own, sizeof(own) - 1) > 0)
+        *strrchr(own, '/') = '\0';
+    return asprintf(&path, "%s/../%s", own, place) < 0 ? NULL : path;
+}
+
+/* For `holdfast web login`. The file stays open, and locked, as long as this process lives. */
+static void announce(struct hf_web *web, const char *run)
+{
+    char path[PATH_MAX];
+    struct hf_strbuf HF_STRBUF_CLEANUP fingerprint;
+    hf_strbuf_init(&fingerprint);
+    if (web->tls && !web->settings.certificate[0])
+        hf_web_fingerprint(web->tls, &fingerprint);
+    web->announced = json_pack("{s:i, s:O?, s:s}", "port", web->settings.port, "name",
+                               web->settings.name, "fingerprint", fingerprint.data);
+    (void)snprintf(path, sizeof(path), "%s/" HF_WEB_ANNOUNCED, run);
+    (void)unlink(path);
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    if (fd < 0 || fchmod(fd, 0644) < 0 || json_dumpfd(web->announced, fd, JSON_COMPACT) < 0 ||
+        flock(fd, LOCK_EX) < 0)
+        hf_web_log("cannot write %s: %s; `holdfast web login` will not find it", path,
+                   strerror(errno));
+}
+
+static int run(struct hf_web *web, const struct places *places)
+{
+    struct hf_error error = {""};
+    struct rlimit files;
+    const struct hf_web_settings *settings = &web->settings;
+    (void)signal(SIGPIPE, SIG_IGN);
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0)
+        (void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
+    if (hf_web_settings_read(places->settings, &web->settings, &error) < 0 ||
+        (settings->port && !(web->tls = hf_web_tls(settings, places->state, &error)))) {
+        hf_web_log("%s", error.text);
+        return EXIT_SETTINGS;
+    }
+    if (error.text[0])
+        hf_web_log("%s", error.text);
+    if (!(web->loop = event_base_new()) ||
+        (settings->port && hf_web_listen(web, settings->port, true, &error) < 0) ||
+        (settings->plain_port && hf_web_listen(web, settings->plain_port, false, &error) < 0)) {
+        hf_web_log("%s", error.text);
+        return 1;
+    }
+    announce(web, places->run);
+    hf_web_log("started on %s: port %u with TLS, port %u without (0 = off)",
+               settings->listen[0] ? settings->listen : "every address", settings->port,
+               settings->plain_port);
+    return event_base_dispatch(web->loop) < 0;
+}
+
+static int print_openapi(void)
+{
+    json_t *json = hf_web_openapi();
+    bool whole =
+        json_dumpf(json, stdout, JSON_INDENT(1)) == 0 && puts("") >= 0 && fflush(stdout) == 0;
+    json_decref(json);
+    return !whole;
+}
+
+int main(int argc, char **argv)
+{
+    static const struct option options[] = {
+#define OPTION(letter, name, value, text, fallback) {name, required_argument, NULL, letter},
+        HF_WEB_ARGUMENTS(OPTION)
+#undef OPTION
+            {"openapi", no_argument, NULL, 'o'},
+        {"help", no_argument, NULL, 'h'},
+        {"version", no_argument, NULL, 'v'},
+        {NULL, 0, NULL, 0},
+    };
+    static struct hf_web web = {.socket = HF_WEB_SOCKET_PATH};
+    struct places places = {HF_WEB_SETTINGS, HF_WEB_STATE, HF_WEB_RUN};
+    int option;
+    while ((option = getopt_long(argc, argv, "hv", options, NULL)) != -1) {
+        const char **places_of[128] = {
+            ['f'] = &places.settings, ['s'] = &places.state, ['r'] = &places.run,
+            ['c'] = &web.socket,      ['p'] = &web.program,  ['d'] = &web.console};
+        if (places_of[option]) {
+            *places_of[option] = optarg;
+        } else if (option == 'o') {
+            return print_openapi();
+        } else if (option == 'v') {
+            return puts("holdfast-web " HF_VERSION) < 0;
+        } else {
+            print_usage(option == 'h' ? stdout : stderr);
+            return option == 'h' ? 0 : 2;
+        }
+    }
+    if (optind != argc) {
+        print_usage(stderr);
+        return 2;
+    }
+    web.program = web.program ? web.program : beside(HF_WEB_PROGRAM);
+    web.console = web.console ? web.console : beside(HF_WEB_CONSOLE);
+    if (!web.program || !web.console)
+        return 1;
+    return leave_root(&places) ? run(&web, &places) : EXIT_SETTINGS;
+}

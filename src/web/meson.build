@@ -1,0 +1,42 @@
+# The command line prints a node's address, too.
+web_address_sources = files(
+  'address.c',
+)
+web_address_lib = static_library('holdfast-web-address', web_address_sources, include_directories: includes,
+  implicit_include_directories: false, dependencies: [base, jansson])
+web_address = declare_dependency(link_with: web_address_lib, dependencies: [base, jansson])
+
+web_sources = files(
+  'api.c',
+  'ask.c',
+  'certificate.c',
+  'files.c',
+  'health.c',
+  'known.c',
+  'metrics.c',
+  'openapi.c',
+  'operations.c',
+  'reply.c',
+  'route.c',
+  'scrape.c',
+  'serve.c',
+  'settings.c',
+  'stream.c',
+  'visit.c',
+)
+web_dependencies = [web_address, roles, yaml, event, openssl]
+web_lib = static_library('holdfast-web', web_sources, include_directories: includes,
+  implicit_include_directories: false, dependencies: web_dependencies)
+web = declare_dependency(link_with: web_lib, dependencies: web_dependencies)
+
+web_main = files(
+  'main.c',
+)
+holdfast_web = executable('holdfast-web', web_main, include_directories: includes,
+  implicit_include_directories: false, dependencies: web,
+  install: true, install_dir: get_option('sbindir'))
+
+if not get_option('fuzzers')
+  openapi = custom_target('openapi', output: 'openapi.json', capture: true, command: [holdfast_web, '--openapi'],
+    install: true, install_dir: get_option('datadir') / 'holdfast')
+endif

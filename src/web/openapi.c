@@ -1,0 +1,136 @@
+#include "web/openapi.h"
+
+#include <stdio.h>
+
+#include "web/operations.h"
+
+static json_t *schema_of(const struct hf_control_field_row *field)
+{
+    switch (field->value) {
+    case HF_VALUE_FLAG:
+        return json_pack("{s:s}", "type", "boolean");
+    case HF_VALUE_NUMBER:
+        return json_pack("{s:s, s:i, s:I}", "type", "integer", "minimum", 1, "maximum",
+                         (json_int_t)field->max);
+    case HF_VALUE_NAMES:
+        return json_pack("{s:s, s:{s:s}}", "type", "array", "items", "type", "string");
+    case HF_VALUE_TEXT:
+        break;
+    }
+    return json_pack("{s:s}", "type", "string");
+}
+
+static json_t *parameters(const struct hf_web_operation *operation)
+{
+    json_t *list = json_array();
+    for (unsigned f = 0; f < operation->count; f++) {
+        const struct hf_control_field_row *field = operation->fields[f];
+        (void)json_array_append_new(
+            list, json_pack("{s:s, s:s, s:s, s:b, s:b, s:o}", "name", field->word, "in", "query",
+                            "description", field->text, "required", f < operation->required,
+                            "explode", 0, "schema", schema_of(field)));
+    }
+    return list;
+}
+
+static json_t *body(const struct hf_web_operation *operation)
+{
+    json_t *properties = json_object(), *required = operation->required ? json_array() : NULL;
+    for (unsigned f = 0; f < operation->count; f++) {
+        json_t *schema = schema_of(operation->fields[f]);
+        (void)json_object_set_new(schema, "description", json_string(operation->fields[f]->text));
+        (void)json_object_set_new(properties, operation->fields[f]->word, schema);
+        if (f < operation->required)
+            (void)json_array_append_new(required, json_string(operation->fields[f]->word));
+    }
+    return json_pack("{s:b, s:{s:{s:{s:s, s:b, s:o, s:o*}}}}", "required", operation->required > 0,
+                     "content", "application/json", "schema", "type", "object",
+                     "additionalProperties", 0, "properties", properties, "required", required);
+}
+
+static json_t *response(const char *text, const char *type, json_t *schema)
+{
+    return json_pack("{s:s, s:{s:{s:o}}}", "description", text, "content", type, "schema", schema);
+}
+
+static json_t *named(const char *kind, const char *name)
+{
+    return json_pack("{s:o}", "$ref", json_sprintf("#/components/%s/%s", kind, name));
+}
+
+/* Takes over good. */
+static json_t *describe(const char *id, const char *text, enum hf_user_role role, json_t *good)
+{
+    return json_pack("{s:s, s:s, s:o, s:o*, s:{s:o, s:o, s:o}}", "operationId", id, "summary", text,
+                     "description",
+                     role ? json_sprintf("Takes the role %s.", hf_role_word(role))
+                          : json_string("Takes no session."),
+                     "security", role ? NULL : json_array(), "responses", "200", good, "4XX",
+                     named("responses", "refused"), "5XX", named("responses", "refused"));
+}
+
+static json_t *path_of(const struct hf_web_operation *operation)
+{
+    char id[80];
+    json_t *post =
+        describe(operation->word, operation->text, operation->role, named("responses", "done"));
+    (void)json_object_set_new(post, "requestBody", body(operation));
+    if (!operation->reads)
+        return json_pack("{s:o}", "post", post);
+    (void)snprintf(id, sizeof(id), "get-%s", operation->word);
+    json_t *get = describe(id, operation->text, operation->role, named("responses", "done"));
+    (void)json_object_set_new(get, "parameters", parameters(operation));
+    return json_pack("{s:o, s:o}", "get", get, "post", post);
+}
+
+static json_t *paths(void)
+{
+    struct hf_web_operation operation;
+    char path[80];
+    json_t *events = response("One JSON object in each `data:`, as the control socket has them",
+                              "text/event-stream", json_pack("{s:s}", "type", "string"));
+    json_t *all = json_pack(
+        "{s:{s:o}, s:{s:o}}", "/events", "get",
+        describe("events", hf_control_verbs[HF_CONTROL_SUBSCRIBE].text, HF_ROLE_VIEW, events),
+        "/peers", "get",
+        describe("peers", "The addresses of all nodes", HF_ROLE_VIEW, named("responses", "done")));
+    for (unsigned at = 0; hf_web_operation_next(&at, &operation);) {
+        (void)snprintf(path, sizeof(path), "/%s", operation.word);
+        (void)json_object_set_new(all, path, path_of(&operation));
+    }
+    return all;
+}
+
+static json_t *responses(void)
+{
+    json_t *done =
+        json_pack("{s:s, s:[s, s], s:{s:{s:s}, s:{s:s}, s:{s:s, s:{s:s}}}}", "type", "object",
+                  "required", "ok", "data", "properties", "ok", "type", "boolean", "data", "type",
+                  "object", "events", "type", "array", "items", "type", "object");
+    json_t *error =
+        json_pack("{s:s, s:[s, s], s:{s:{s:s}, s:{s:s}, s:{s:s, s:b}}}", "type", "object",
+                  "required", "code", "text", "properties", "code", "type", "string", "text",
+                  "type", "string", "hint", "type", "string", "nullable", 1);
+    json_t *refused =
+        json_pack("{s:s, s:[s, s], s:{s:{s:s}, s:o}}", "type", "object", "required", "ok", "error",
+                  "properties", "ok", "type", "boolean", "error", error);
+    return json_pack(
+        "{s:o, s:o}", "done",
+        response("`data` as docs/CONTROL.md has it for the verb; `events`: what came before",
+                 "application/json", done),
+        "refused",
+        response("400 a slip in the request, 401 no session, 403 role or origin, 404 no such name, "
+                 "409 the cluster refuses, 429 too many bad sessions, 503 and 504 no answer now",
+                 "application/json", refused));
+}
+
+json_t *hf_web_openapi(void)
+{
+    return json_pack(
+        "{s:s, s:{s:s, s:s, s:s}, s:[{s:s}], s:[{s:[]}], s:o, s:{s:o, s:{s:{s:s, s:s, s:s}}}}",
+        "openapi", "3.0.3", "info", "title", "Holdfast", "version", HF_VERSION, "description",
+        "Any node answers for the whole cluster.", "servers", "url", "/api/v1", "security",
+        "session", "paths", paths(), "components", "responses", responses(), "securitySchemes",
+        "session", "type", "http", "scheme", "bearer", "description",
+        "What `holdfast web token` prints.");
+}

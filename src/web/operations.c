@@ -1,0 +1,71 @@
+#include "web/operations.h"
+
+#include <string.h>
+
+#include "base/assert.h"
+
+static const struct hf_control_field_row yes = {
+    "yes", HF_VALUE_FLAG, 0, "although a failure would be carried worse afterwards"};
+static const struct hf_control_field_row edits = {
+    "edits", HF_VALUE_NUMBER, INT32_MAX, "refuse it unless this version is still in force"};
+static const struct hf_control_field_row of_plan[] = {
+    {"singles", HF_VALUE_FLAG, 0, "only normal times and the loss of each node"},
+    {"brief", HF_VALUE_FLAG, 0, "without utilisation, and without the moves of pairs"},
+    {"lost", HF_VALUE_NAMES, 0, "only the loss of these nodes, one or two"},
+};
+
+static const struct hf_web_operation plan = {
+    "plan", "What each loss of nodes would do",     HF_ROLE_VIEW, true, HF_WEB_PLANS, 3,
+    0,      {&of_plan[0], &of_plan[1], &of_plan[2]}};
+
+static void add(struct hf_web_operation *operation, const struct hf_control_field_row *field)
+{
+    HF_ASSERT(operation->count < HF_WEB_FIELDS_MAX);
+    operation->fields[operation->count++] = field;
+}
+
+static void add_set(struct hf_web_operation *operation, unsigned set)
+{
+    for (unsigned f = 0; f < HF_CONTROL_FIELDS; f++)
+        if (set & 1u << f)
+            add(operation, &hf_control_fields[f]);
+}
+
+static struct hf_web_operation of_verb(enum hf_control_verb verb)
+{
+    const struct hf_control_verb_row *row = &hf_control_verbs[verb];
+    bool judged = row->may & HF_GIVEN(OVERRIDE_SURVIVE) || verb == HF_CONTROL_RESUME;
+    struct hf_web_operation operation = {.word = row->word,
+                                         .text = row->text,
+                                         .role =
+                                             verb == HF_CONTROL_LOGIN ? HF_ROLE_NONE : row->role,
+                                         .reads = row->effect == HF_VERB_READS,
+                                         .way = judged ? HF_WEB_JUDGES : HF_WEB_SOCKET};
+    add_set(&operation, row->must);
+    operation.required = operation.count;
+    add_set(&operation, row->may | (judged ? HF_GIVEN(DRY_RUN) : 0));
+    if (judged)
+        add(&operation, &yes);
+    if (verb == HF_CONTROL_APPLY)
+        add(&operation, &edits);
+    return operation;
+}
+
+bool hf_web_operation_next(unsigned *at, struct hf_web_operation *ret)
+{
+    while (*at < HF_CONTROL_VERBS && hf_control_verbs[*at].effect == HF_VERB_OF_SOCKET)
+        ++*at;
+    if (*at > HF_CONTROL_VERBS)
+        return false;
+    *ret = *at == HF_CONTROL_VERBS ? plan : of_verb((enum hf_control_verb) * at);
+    ++*at;
+    return true;
+}
+
+bool hf_web_operation_find(const char *word, struct hf_web_operation *ret)
+{
+    for (unsigned at = 0; hf_web_operation_next(&at, ret);)
+        if (strcmp(ret->word, word) == 0)
+            return true;
+    return false;
+}

@@ -1,0 +1,292 @@
+#include "web/route.h"
+
+#include <ctype.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include <event2/http.h>
+
+#include "base/encoding.h"
+
+#define PATH_ROOM 256u
+#define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+#define DESCRIBED HF_WEB_API "openapi.json describes the API."
+
+json_t *hf_web_error(const char *code, const char *hint, const char *format, ...)
+{
+    struct hf_error error;
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(error.text, sizeof(error.text), format, arguments);
+    va_end(arguments);
+    hf_encoding_clean(error.text);
+    return json_pack("{s:b, s:{s:s, s:s, s:s*}}", "ok", 0, "error", "code", code, "text",
+                     error.text, "hint", hint);
+}
+
+int hf_web_status(const json_t *answer)
+{
+    static const struct {
+        const char *code;
+        int status;
+    } statuses[] = {
+        {"bad-request", 400},
+        {"bad-file", 400},
+        {"no-session", 401},
+        {"not-permitted", 403},
+        {"foreign-origin", 403},
+        {"not-found", 404},
+        {"unknown-node", 404},
+        {"unknown-instance", 404},
+        {"unknown-version", 404},
+        {"wrong-method", 405},
+        {"request-too-large", 413},
+        {"too-many-tries", 429},
+        {"internal", 500},
+        {"out-of-memory", 500},
+        {"busy", 503},
+        {"no-daemon", 503},
+        {"too-many-connections", 503},
+        {"timed-out", 504},
+    };
+    const char *code = json_string_value(json_object_get(json_object_get(answer, "error"), "code"));
+    if (json_is_true(json_object_get(answer, "ok")))
+        return 200;
+    for (size_t s = 0; code && s < sizeof(statuses) / sizeof(statuses[0]); s++)
+        if (strcmp(code, statuses[s].code) == 0)
+            return statuses[s].status;
+    return code ? 409 : 500;
+}
+
+static void refuse(struct hf_web_route *route, json_t *answer)
+{
+    json_decref(route->json);
+    route->kind = HF_WEB_REFUSED;
+    route->json = answer;
+}
+
+/* The caller frees it; NULL: it would hold a NUL. */
+static char *decode(const char *text, size_t length, bool query)
+{
+    size_t size = 0;
+    char *part = strndup(text, length);
+    char *plain = part ? evhttp_uridecode(part, query, &size) : NULL;
+    free(part);
+    if (plain && strlen(plain) == size)
+        return plain;
+    free(plain);
+    return NULL;
+}
+
+/* ---- The fields of a call ---- */
+
+static json_t *flag_of(const char *text)
+{
+    static const char *const words[] = {"false", "true", "no", "yes", "0", "1", "off", ""};
+    for (unsigned w = 0; w < sizeof(words) / sizeof(words[0]); w++)
+        if (strcasecmp(text, words[w]) == 0)
+            return json_boolean(w % 2);
+    return json_string(text);
+}
+
+static json_t *names_of(const char *text)
+{
+    json_t *list = json_array();
+    for (; *text; text += strspn(text, ", ")) {
+        size_t length = strcspn(text, ", ");
+        if (length > 0 && json_array_append_new(list, json_stringn(text, length)) < 0) {
+            json_decref(list);
+            return NULL;
+        }
+        text += length;
+    }
+    return list;
+}
+
+/* What does not fit its field stays a text, so that the daemon says what is wanted. */
+static json_t *value_of(const struct hf_web_operation *operation, const char *key, const char *text)
+{
+    enum hf_control_value value = HF_VALUE_TEXT;
+    for (unsigned f = 0; f < operation->count; f++)
+        if (strcmp(operation->fields[f]->word, key) == 0)
+            value = operation->fields[f]->value;
+    if (value == HF_VALUE_FLAG)
+        return flag_of(text);
+    if (value == HF_VALUE_NAMES)
+        return names_of(text);
+    if (value == HF_VALUE_NUMBER && text[0] && strspn(text, "0123456789") == strlen(text))
+        return json_integer(strtoll(text, NULL, 10));
+    return json_string(text);
+}
+
+static json_t *take_pair(struct hf_web_route *route, const char *pair, size_t length)
+{
+    const char *equal = memchr(pair, '=', length), *end = pair + length;
+    char *key = decode(pair, (size_t)((equal ? equal : end) - pair), true);
+    char *text = decode(equal ? equal + 1 : end, equal ? (size_t)(end - equal - 1) : 0, true);
+    json_t *fault = NULL;
+    if (key && json_object_get(route->json, key))
+        fault = hf_web_error("bad-request", NULL, "the field '%.64s' is given twice", key);
+    else if (!key || !text ||
+             json_object_set_new(route->json, key, value_of(&route->operation, key, text)) < 0)
+        fault = hf_web_error("bad-request", NULL, "the query is not text in UTF-8");
+    free(key);
+    free(text);
+    return fault;
+}
+
+static json_t *take_body(struct hf_web_route *route, const struct hf_web_request *request)
+{
+    json_error_t fault = {.text = "it is another JSON value"};
+    size_t mark = request->length ? hf_encoding_mark(request->body, request->length) : 0;
+    bool empty = request->length == mark;
+    json_t *json = empty ? json_object()
+                         : json_loadb(request->body + mark, request->length - mark,
+                                      JSON_REJECT_DUPLICATES, &fault);
+    route->json = json;
+    return json_is_object(json) ? NULL
+                                : hf_web_error("bad-request", DESCRIBED,
+                                               "the body is not a JSON object in UTF-8: %s",
+                                               json ? "it is a list" : fault.text);
+}
+
+static void route_call(const struct hf_web_request *request, const char *query,
+                       struct hf_web_route *route)
+{
+    json_t *fault = take_body(route, request);
+    for (; !fault && *query; query += strspn(query, "&")) {
+        size_t length = strcspn(query, "&");
+        fault = length ? take_pair(route, query, length) : NULL;
+        query += length;
+    }
+    const json_t *verb = json_object_get(route->json, "verb");
+    if (!fault && verb &&
+        (!json_is_string(verb) || strcmp(json_string_value(verb), route->operation.word) != 0))
+        fault = hf_web_error("bad-request", NULL, "the address says %s, the field 'verb' does not",
+                             route->operation.word);
+    if (fault) {
+        refuse(route, fault);
+        return;
+    }
+    route->kind = HF_WEB_CALL;
+    (void)json_object_set_new(route->json, "verb", json_string(route->operation.word));
+}
+
+/* ---- Paths ---- */
+
+static void only_read(const struct hf_web_request *request, enum hf_web_kind kind,
+                      struct hf_web_route *route)
+{
+    route->kind = kind;
+    if (request->method > HF_WEB_OPTIONS)
+        refuse(route, hf_web_error("wrong-method", NULL, "this address takes GET"));
+}
+
+static void route_api(const struct hf_web_request *request, const char *word, const char *query,
+                      struct hf_web_route *route)
+{
+    if (request->method == HF_WEB_OPTIONS)
+        route->kind = HF_WEB_PREFLIGHT;
+    else if (strcmp(word, "openapi.json") == 0)
+        only_read(request, HF_WEB_OPENAPI, route);
+    else if (strcmp(word, "peers") == 0)
+        only_read(request, HF_WEB_PEERS, route);
+    else if (strcmp(word, "events") == 0 && request->method == HF_WEB_GET)
+        route->kind = HF_WEB_EVENTS;
+    else if (strcmp(word, "events") == 0)
+        refuse(route, hf_web_error("wrong-method", NULL, "this address takes GET"));
+    else if (!hf_web_operation_find(word, &route->operation))
+        refuse(route, hf_web_error("not-found", DESCRIBED, "the API has no '%.64s'", word));
+    else if (request->method == HF_WEB_POST ||
+             (route->operation.reads && request->method != HF_WEB_OTHER))
+        route_call(request, query, route);
+    else
+        refuse(route, hf_web_error("wrong-method", DESCRIBED, "%s takes %s", word,
+                                   route->operation.reads ? "GET or POST" : "POST"));
+}
+
+/* HF_WEB_REFUSED: it is none of those that every port has. */
+static enum hf_web_kind find_open(const char *path, struct hf_web_route *route)
+{
+    static const struct {
+        const char *path;
+        enum hf_web_kind kind;
+        bool of_instance;
+    } open[] = {{"/liveness", HF_WEB_LIVENESS, false}, {"/readiness", HF_WEB_READINESS, false},
+                {"/metrics", HF_WEB_METRICS, false},   {"/health", HF_WEB_HEALTH, true},
+                {"/primary", HF_WEB_PRIMARY, true},    {"/read-write", HF_WEB_PRIMARY, true}};
+    static const char prefix[] = "/instances/";
+    const char *name = strncmp(path, prefix, strlen(prefix)) == 0 ? path + strlen(prefix) : "";
+    size_t length = strcspn(name, "/");
+    for (size_t o = 0; length < sizeof(route->name) && o < sizeof(open) / sizeof(open[0]); o++) {
+        if (strcmp(length ? name + length : path, open[o].path) != 0 ||
+            (length && !open[o].of_instance))
+            continue;
+        (void)snprintf(route->name, sizeof(route->name), "%.*s", (int)length, name);
+        return open[o].kind;
+    }
+    return HF_WEB_REFUSED;
+}
+
+/* No part begins with a dot, so none leads out of the folder. */
+static bool is_file(const char *path, size_t room)
+{
+    return path[0] == '/' && strspn(path, LETTERS "._-/") == strlen(path) && strlen(path) <= room &&
+           !strstr(path, "/.") && !strstr(path, "//");
+}
+
+static void route_path(const struct hf_web_request *request, char *path, const char *query,
+                       struct hf_web_route *route)
+{
+    size_t length = strlen(path);
+    if (length > 1 && path[length - 1] == '/')
+        path[length - 1] = '\0';
+    enum hf_web_kind kind = find_open(path, route);
+    if (kind != HF_WEB_REFUSED) {
+        only_read(request, kind, route);
+    } else if (!request->tls) {
+        refuse(route, hf_web_error("not-found",
+                                   "Console and API are on the port with TLS; `holdfast web "
+                                   "login` prints the address.",
+                                   "this port has /metrics, /health, /readiness, /liveness and "
+                                   "/instances/NAME/primary"));
+    } else if (strncmp(path, HF_WEB_API, strlen(HF_WEB_API)) == 0) {
+        route_api(request, path + strlen(HF_WEB_API), query, route);
+    } else if (is_file(path, sizeof(route->name))) {
+        (void)snprintf(route->name, sizeof(route->name), "%s", path[1] ? path + 1 : "index.html");
+        only_read(request, HF_WEB_FILE, route);
+    } else {
+        refuse(route, hf_web_error("not-found", NULL, "there is no such address"));
+    }
+}
+
+static const char *session_of(const char *header)
+{
+    if (!header || strncasecmp(header, "Bearer ", 7) != 0)
+        return NULL;
+    const char *text = header + 7 + strspn(header + 7, " ");
+    size_t length = strlen(text);
+    return length > 0 && length < HF_WEB_SESSION_MAX && strspn(text, LETTERS "._-") == length
+               ? text
+               : NULL;
+}
+
+void hf_web_route(const struct hf_web_request *request, struct hf_web_route *ret)
+{
+    const char *target = request->target;
+    *ret = (struct hf_web_route){.session = session_of(request->authorization)};
+    const char *host =
+        target[0] == '/' ? NULL : strstr(target, "://"); /* as it is sent to a proxy */
+    if (host)
+        target = host + 3 + strcspn(host + 3, "/?");
+    size_t length = strcspn(target, "?");
+    char *path = length < PATH_ROOM * 3 ? decode(target, length, false) : NULL;
+    if (path)
+        route_path(request, path, target + length + (target[length] == '?'), ret);
+    else
+        refuse(ret, hf_web_error("not-found", NULL, "there is no such address"));
+    free(path);
+}

@@ -1,0 +1,159 @@
+#include "web/stream.h"
+
+#include <string.h>
+
+#include <event2/buffer.h>
+
+#include "base/assert.h"
+#include "base/clock.h"
+#include "web/ask.h"
+#include "web/reply.h"
+
+#define STREAMS_MAX 100u
+#define BEHIND_MAX (2u << 20)
+#define ALIVE_MS 2000u
+#define CHECK_EVERY 5u /* of those: a session is looked at again */
+#define CHECK_MS 10000u
+
+static struct {
+    struct hf_ask *ask;
+    bool subscribed;
+    struct event *timer;
+    unsigned ticks;
+    json_t *failure; /* while those who waited are told */
+} source;
+
+static void send_text(struct hf_visit *visit, const char *field, struct hf_line line)
+{
+    struct evbuffer *chunk = visit->state == HF_VISIT_ENDS ? NULL : evbuffer_new();
+    if (!chunk || hf_visit_behind(visit) > BEHIND_MAX) {
+        hf_visit_end(visit);
+    } else {
+        (void)evbuffer_add_printf(chunk, "%s: %.*s\n\n", field, (int)line.length, line.text);
+        evhttp_send_reply_chunk(visit->request, chunk);
+    }
+    if (chunk)
+        evbuffer_free(chunk);
+}
+
+static void end_stream(struct hf_visit *visit)
+{
+    struct evhttp_request *request = visit->request;
+    hf_visit_answered(visit, hf_visit_behind(visit));
+    evhttp_send_reply_end(request); /* may close it, and free the visit */
+}
+
+static void begin_stream(struct hf_visit *visit)
+{
+    char text[80];
+    if (!source.subscribed) {
+        hf_reply_answer(visit, json_incref(source.failure));
+        return;
+    }
+    hf_reply_headers(visit, "text/event-stream");
+    hf_reply_header(visit, "X-Accel-Buffering", "no"); /* for nginx in front */
+    evhttp_send_reply_start(visit->request, 200, NULL);
+    visit->streams = true;
+    int length = snprintf(text, sizeof(text), "{\"event\":\"subscribed\",\"time_ms\":%llu}",
+                          (unsigned long long)hf_wall_ms());
+    send_text(visit, "data", (struct hf_line){text, (size_t)length});
+}
+
+static void on_event(void *user, struct hf_line line)
+{
+    (void)user;
+    if (!source.subscribed) {
+        source.subscribed = true;
+        hf_visits_wake(&source);
+        return;
+    }
+    for (struct hf_visit *one = hf_visits_first(); one; one = one->next)
+        if (one->streams)
+            send_text(one, "data", line);
+}
+
+static void on_end(void *user, struct hf_line line)
+{
+    (void)user;
+    source.ask = NULL;
+    source.subscribed = false;
+    source.failure = json_loadb(line.text, line.length, 0, NULL);
+    hf_visits_wake(&source);
+    json_decref(source.failure);
+    source.failure = NULL;
+    for (struct hf_visit *one = hf_visits_first(), *next; one; one = next) {
+        next = one->next;
+        if (one->streams)
+            end_stream(one);
+    }
+}
+
+/* A daemon that hangs ends it, too: signs of life would pass for news that nothing has changed. */
+static void on_checked(void *user, struct hf_line line)
+{
+    struct hf_visit *visit = user;
+    visit->ask = NULL;
+    if (hf_line_status(line) != 200)
+        end_stream(visit);
+}
+
+static unsigned listeners(void)
+{
+    unsigned count = 0;
+    for (const struct hf_visit *one = hf_visits_first(); one; one = one->next)
+        count += one->streams || one->waits_for == &source;
+    return count;
+}
+
+static void on_timer(evutil_socket_t fd, short what, void *user)
+{
+    unsigned turn = ++source.ticks;
+    (void)fd, (void)what, (void)user;
+    if (listeners() == 0) {
+        hf_ask_cancel(source.ask);
+        source.ask = NULL;
+        source.subscribed = false;
+        return;
+    }
+    hf_web_after(source.timer, ALIVE_MS);
+    for (struct hf_visit *one = hf_visits_first(); one; one = one->next) {
+        if (one->waits_for == &source && hf_left_ms(one->since_ms + CHECK_MS) == 0)
+            hf_reply_answer(one, hf_web_error("timed-out", NULL, "holdfastd does not answer"));
+        if (!one->streams)
+            continue;
+        send_text(one, "", (struct hf_line){"alive", 5});
+        if (turn % CHECK_EVERY == 0 && !one->ask)
+            one->ask = hf_ask(one->web, &(struct hf_question){.lane = HF_LANE_SOCKET,
+                                                              .session = one->route.session,
+                                                              .within_ms = CHECK_MS,
+                                                              .answer = on_checked,
+                                                              .user = one});
+    }
+}
+
+void hf_web_stream(struct hf_visit *visit)
+{
+    if (listeners() >= STREAMS_MAX) {
+        hf_reply_answer(visit, hf_web_error("busy", "Ask another node.",
+                                            "%u listen to this node already", STREAMS_MAX));
+        return;
+    }
+    if (!source.timer)
+        source.timer = evtimer_new(visit->web->loop, on_timer, NULL);
+    HF_ASSERT(source.timer);
+    if (!evtimer_pending(source.timer, NULL))
+        hf_web_after(source.timer, ALIVE_MS);
+    if (source.subscribed) {
+        begin_stream(visit);
+        return;
+    }
+    hf_visit_wait(visit, &source, begin_stream);
+    if (source.ask)
+        return;
+    json_t *request = json_pack("{s:s}", "verb", "subscribe");
+    source.ask =
+        hf_ask(visit->web,
+               &(struct hf_question){
+                   .lane = HF_LANE_OWN, .request = request, .event = on_event, .answer = on_end});
+    json_decref(request);
+}
