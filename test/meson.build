@@ -249,6 +249,9 @@ test('admit_lacks', python, args: [files('plan/test_admit_lacks.py'), holdfast.f
 test('admit_witness', python, args: [files('plan/test_admit_witness.py'), holdfast.full_path()],
   depends: holdfast, timeout: 300)
 
+test('api', python, args: [files('plan/test_api.py'), holdfast.full_path()], depends: holdfast,
+  timeout: 300)
+
 test('drill', python, args: [files('drill/test_drill.py'), holdfast.full_path()], depends: holdfast,
   timeout: 60)
 

@@ -14,9 +14,11 @@ subdir('validate')
 subdir('setup')
 subdir('endpoint')
 subdir('drill')
+subdir('api')
 subdir('verbs')
 
 cli_dependencies = [core, config, plan, group_conf, join_common, replay, words, validate, importer, driver, roles, pq]
+cli_dependencies += control # for what a request may have
 cli_lib = static_library('holdfast-cli', cli_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: cli_dependencies)
 cli = declare_dependency(link_with: cli_lib, dependencies: [cli_dependencies, blkid])

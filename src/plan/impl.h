@@ -39,15 +39,9 @@ void hf_plan_solver_set(struct hf_plan_solver *solver, const struct hf_plan_inpu
 unsigned hf_plan_solve(struct hf_plan_solver *solver, const struct hf_plan_input *input,
                        uint64_t lost, const int8_t *from, uint64_t steps, int8_t *place);
 
-/* The input with what is stated alone. False: nothing in it was measured. */
-bool hf_plan_input_stated(const struct hf_plan_input *input, struct hf_plan_input *ret);
-
 /* By the coordinator's simple rule, into the node of each row. False: it leaves out what a node
  * could have; else no placement serves more. */
 bool hf_plan_place_simply(const struct hf_place_problem *problem, int8_t *node);
-
-/* Capacity that instances may use. */
-int64_t hf_plan_usable(const struct hf_plan_input *input, int64_t capacity);
 
 /* What an instance needs of a node that it shares. */
 static inline int64_t hf_plan_need(const struct hf_plan_instance *instance, unsigned r)

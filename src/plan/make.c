@@ -87,16 +87,32 @@ static void add_pairs(struct hf_plan *plan)
     }
 }
 
-static int list_losses(struct hf_plan *plan, bool no_pairs)
+static void add_only(struct hf_plan *plan, uint64_t lost)
+{
+    const struct hf_plan_node *nodes = plan->input->nodes;
+    int first = __builtin_ctzll(lost), last = 63 - __builtin_clzll(lost);
+    add_case(plan, first == last ? HF_PLAN_NODE : HF_PLAN_PAIR, lost);
+    (void)snprintf(plan->cases[plan->n_cases - 1].name, sizeof(plan->cases->name), "%s%s%s",
+                   nodes[first].name, first == last ? "" : "+",
+                   first == last ? "" : nodes[last].name);
+}
+
+static int list_losses(struct hf_plan *plan, const struct hf_plan_options *options)
 {
     unsigned n = plan->input->n_nodes;
     plan->cases = calloc(1 + 2 * n + n * n / 2, sizeof(*plan->cases));
     if (!plan->cases)
         return -ENOMEM;
     add_case(plan, HF_PLAN_NORMAL, 0);
+    if (options->only) {
+        if (options->lost)
+            add_only(plan, options->lost);
+        return 0;
+    }
     add_nodes(plan);
-    add_sites(plan);
-    if (!no_pairs)
+    if (!options->no_sites)
+        add_sites(plan);
+    if (!options->no_pairs)
         add_pairs(plan);
     return 0;
 }
@@ -240,7 +256,7 @@ int hf_plan_make(const struct hf_plan_input *input, const struct hf_plan_options
     if (m.plan && m.plan->input && m.solver) {
         *m.plan->input = *input;
         m.plan->votes = hf_plan_votes(input, &m.plan->needed);
-        r = list_losses(m.plan, m.options->no_pairs);
+        r = list_losses(m.plan, m.options);
     }
     if (r == 0)
         r = set_stated(&m);

@@ -57,6 +57,7 @@ struct hf_plan_input {
     char cluster[HF_NAME_MAX];
     bool standard;        /* edition standard: at most two possible owners an instance */
     bool witness;         /* a witness disk adds a vote */
+    bool witness_lost;    /* but does not give it now */
     uint8_t survive;      /* policy.survive; 0 = not stated */
     int reserve;          /* percent of each capacity that is kept for the system */
     bool measured_counts; /* for placement, too: policy.measured */
@@ -73,6 +74,12 @@ void hf_plan_input_demand(struct hf_plan_instance *instance, const int64_t full[
 
 /* That possible owner could not run it now: it does not count. */
 void hf_plan_input_unable(struct hf_plan_instance *instance, unsigned node);
+
+/* The input with what is stated alone. False: nothing in it was measured. */
+bool hf_plan_input_stated(const struct hf_plan_input *input, struct hf_plan_input *ret);
+
+/* Capacity that instances may use. */
+int64_t hf_plan_usable(const struct hf_plan_input *input, int64_t capacity);
 
 /* ---- The plan ---- */
 
@@ -124,7 +131,9 @@ struct hf_plan {
 
 struct hf_plan_options {
     uint64_t steps; /* of the optimiser for all losses together; 0 = a default by size */
-    bool no_pairs;
+    bool no_pairs, no_sites;
+    bool only;     /* nothing but normal times and the loss of: */
+    uint64_t lost; /* one or two nodes; 0 = none */
     /* Called before each loss; may be NULL. False: no more time, make no plan. */
     bool (*progress)(void *user, unsigned done, unsigned total);
     void *user;

@@ -11,7 +11,7 @@ unsigned hf_plan_votes(const struct hf_plan_input *input, unsigned *ret_needed)
 
 unsigned hf_plan_votes_left(const struct hf_plan_input *input, uint64_t lost)
 {
-    unsigned left = input->witness;
+    unsigned left = input->witness && !input->witness_lost;
     for (unsigned n = 0; n < input->n_nodes; n++)
         left += input->nodes[n].up && !(lost & hf_plan_bit(n)) && !(lost && input->nodes[n].frail);
     return left;

@@ -28,6 +28,13 @@ int verb_init(int argc, char **argv)
     return 0;
 }
 
+int verb_api(int argc, char **argv)
+{
+    (void)argc;
+    (void)argv;
+    return 0;
+}
+
 int verb_join(int argc, char **argv)
 {
     (void)argc;

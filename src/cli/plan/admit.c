@@ -68,16 +68,16 @@ static int permission(const struct hf_admit_action *action, const struct hf_admi
 {
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
-    bool rule = plans->compared.breaks_rule;
-    if (rule && !action->options->override) {
+    int leave = hf_admit_leave(action->options, plans);
+    if (leave == HF_EXIT_RULE) {
         say_rule(action, plans, &out);
         (void)fputs(out.data, stderr);
         return HF_EXIT_RULE;
     }
-    if (rule)
+    if (plans->compared.breaks_rule)
         (void)fprintf(stderr, "policy.survive is %u; overridden.\n",
                       (unsigned)plans->after->input->survive);
-    if (action->options->yes || action->options->override)
+    if (leave == HF_EXIT_OK)
         return HF_EXIT_OK;
     return may_ask(action->options) ? ask() : not_asked(action);
 }
@@ -150,15 +150,19 @@ int hf_admit(const char *verb, const struct hf_options *options)
     return code;
 }
 
+int hf_admit_works(const char *verb, const char *name, const char *text, size_t length, bool force)
+{
+    int code = hf_admit_timings(verb, name, text, length);
+    return code == HF_EXIT_OK ? hf_admit_installed(verb, name, text, length, force) : code;
+}
+
 int hf_admit_file(const char *verb, const char *name, const struct hf_options *options,
                   const char *text, size_t length, json_t **ret_json)
 {
     struct hf_admit_action action = {
         .verb = verb, .options = options, .name = name, .text = text, .length = length};
     *ret_json = NULL;
-    int code = hf_admit_timings(verb, name, text, length);
-    if (code == HF_EXIT_OK)
-        code = hf_admit_installed(verb, name, text, length, options->force);
+    int code = hf_admit_works(verb, name, text, length, options->force);
     return code == HF_EXIT_OK ? admit(&action, ret_json) : code;
 }
 

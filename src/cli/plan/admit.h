@@ -29,6 +29,10 @@ int hf_admit(const char *verb, const struct hf_options *options);
 int hf_admit_file(const char *verb, const char *name, const struct hf_options *options,
                   const char *text, size_t length, json_t **ret_json);
 
+/* The first half of that: whether corosync and the nodes can do what the file says. An exit code;
+ * what there is to tell has been told on standard error. */
+int hf_admit_works(const char *verb, const char *name, const char *text, size_t length, bool force);
+
 /* The verdict of the file alone, where no cluster runs: told as above. HF_EXIT_OK, HF_EXIT_FILE or
  * HF_EXIT_REFUSED. */
 int hf_admit_file_alone(const struct hf_options *options, const char *text, size_t length,

@@ -91,6 +91,15 @@ static enum hf_admit_result act_drain(struct work *work, const struct hf_admit_a
     return HF_ADMIT_PLANNED;
 }
 
+static enum hf_admit_result act_resume(struct work *work, const struct hf_admit_action *action)
+{
+    int n = hf_plan_find_node(work->now, action->options->arguments[0]);
+    if (n < 0 || work->now->nodes[n].in_service)
+        return HF_ADMIT_NOTHING;
+    work->then->nodes[n].in_service = work->then->nodes[n].up;
+    return HF_ADMIT_PLANNED;
+}
+
 /* node remove */
 static enum hf_admit_result act_remove(struct work *work, const struct hf_admit_action *action)
 {
@@ -130,19 +139,28 @@ static enum hf_admit_result act_apply(struct work *work, const json_t *status,
     return HF_ADMIT_PLANNED;
 }
 
-static enum hf_admit_result act(struct work *work, const json_t *status,
-                                const struct hf_admit_action *action)
+static enum hf_admit_result act_by_verb(struct work *work, const json_t *status,
+                                        const struct hf_admit_action *action)
 {
-    *work->then = *work->now;
     if (strcmp(action->verb, "move") == 0)
         return act_move(work, status, action);
     if (strcmp(action->verb, "drain") == 0)
         return act_drain(work, action);
+    if (strcmp(action->verb, "resume") == 0)
+        return act_resume(work, action);
     if (strcmp(action->verb, "node") == 0)
         return act_remove(work, action);
     if (action->text)
         return act_apply(work, status, action);
     return act_wanted(work, action, strcmp(action->verb, "online") == 0);
+}
+
+static enum hf_admit_result act(struct work *work, const json_t *status,
+                                const struct hf_admit_action *action)
+{
+    *work->then = *work->now;
+    enum hf_admit_result result = act_by_verb(work, status, action);
+    return result == HF_ADMIT_NOTHING && action->always ? HF_ADMIT_PLANNED : result;
 }
 
 /* What a new cluster has of a configuration is too little for a file. Nothing is served by it that
@@ -227,8 +245,11 @@ enum hf_admit_result hf_admit_plan(const struct hf_admit_action *action, struct 
     enum hf_admit_result result = HF_ADMIT_FAILED;
     if (work.now && work.then)
         result = gather(&work, action);
-    if (result == HF_ADMIT_PLANNED)
-        result = make(&work, ret);
+    if (result == HF_ADMIT_PLANNED) {
+        ret->now = work.now;
+        ret->then = work.then;
+        return make(&work, ret);
+    }
     free(work.now);
     free(work.then);
     return result;
@@ -259,8 +280,18 @@ enum hf_admit_result hf_admit_plan_alone(const struct hf_admit_action *action,
     return result;
 }
 
+int hf_admit_leave(const struct hf_options *options, const struct hf_admit_plans *plans)
+{
+    if (plans->compared.breaks_rule && !options->override)
+        return HF_EXIT_RULE;
+    bool confirmed = options->yes || options->override;
+    return plans->compared.n_worse && !confirmed ? HF_EXIT_NOT_CONFIRMED : HF_EXIT_OK;
+}
+
 void hf_admit_plans_free(struct hf_admit_plans *plans)
 {
     hf_plan_free(plans->before);
     hf_plan_free(plans->after);
+    free(plans->now);
+    free(plans->then);
 }

@@ -19,6 +19,7 @@ struct hf_admit_action {
     const char *name; /* apply: of the new file, for what is wrong with it; NULL otherwise */
     const char *text;
     size_t length;
+    bool always; /* also where it changes nothing there are plans */
 };
 
 enum hf_admit_result {
@@ -32,6 +33,7 @@ struct hf_admit_plans {
     struct hf_plan *before, *after;
     struct hf_plan_comparison compared;
     int budget_ms;
+    struct hf_plan_input *now, *then; /* what they are made from, also when it is late; or NULL */
 };
 
 /* Fills *ret; release it with hf_admit_plans_free, whatever comes back. */
@@ -42,6 +44,9 @@ enum hf_admit_result hf_admit_plan(const struct hf_admit_action *action,
  * HF_ADMIT_NOTHING: the file has errors, which have been told. */
 enum hf_admit_result hf_admit_plan_alone(const struct hf_admit_action *action,
                                          struct hf_admit_plans *ret);
+
+/* Whether it may be done with these options: HF_EXIT_OK, HF_EXIT_NOT_CONFIRMED or HF_EXIT_RULE. */
+int hf_admit_leave(const struct hf_options *options, const struct hf_admit_plans *plans);
 
 void hf_admit_plans_free(struct hf_admit_plans *plans);
 

@@ -129,17 +129,23 @@ static json_t *names_json(const struct hf_plan_input *input, uint64_t nodes)
     return list;
 }
 
-json_t *hf_plan_case_json(const struct hf_plan *plan, const struct hf_plan_case *c)
+static json_t *case_json(const struct hf_plan *plan, const struct hf_plan_case *c, bool brief)
 {
     int64_t ms = 0;
     bool known = hf_plan_recovery(plan, c, &ms);
-    return json_pack("{s:s, s:s, s:o, s:b, s:b, s:b, s:b, s:b, s:i, s:o, s:o, s:o, s:o}", "kind",
-                     hf_plan_kind_word(c->kind), "name", c->name, "lost",
-                     names_json(plan->input, c->lost), "carried", hf_plan_carried(c), "slowly",
-                     c->crowded, "quorum", c->quorum, "optimal", c->optimal, "proved", c->proved,
-                     "moved_or_stopped", (int)c->n_moved, "moves", moves_json(plan, c), "left_out",
-                     left_out_json(plan, c), "utilisation", utilisation_json(plan, c),
-                     "recovery_ms", known ? json_integer(ms) : json_null());
+    json_t *moves = brief && c->kind == HF_PLAN_PAIR ? NULL : moves_json(plan, c);
+    return json_pack(
+        "{s:s, s:s, s:o, s:b, s:b, s:b, s:b, s:b, s:i, s:o*, s:o, s:o*, s:o}", "kind",
+        hf_plan_kind_word(c->kind), "name", c->name, "lost", names_json(plan->input, c->lost),
+        "carried", hf_plan_carried(c), "slowly", c->crowded, "quorum", c->quorum, "optimal",
+        c->optimal, "proved", c->proved, "moved_or_stopped", (int)c->n_moved, "moves", moves,
+        "left_out", left_out_json(plan, c), "utilisation", brief ? NULL : utilisation_json(plan, c),
+        "recovery_ms", known ? json_integer(ms) : json_null());
+}
+
+json_t *hf_plan_case_json(const struct hf_plan *plan, const struct hf_plan_case *c)
+{
+    return case_json(plan, c, false);
 }
 
 json_t *hf_plan_verdict_json(const struct hf_plan *plan, const struct hf_plan_verdict *v)
@@ -213,7 +219,7 @@ json_t *hf_plan_json(const struct hf_plan_report *report)
     json_t *cases = json_array();
     json_t *topologies = json_array();
     for (unsigned k = 0; k < plan->n_cases; k++)
-        (void)json_array_append_new(cases, hf_plan_case_json(plan, &plan->cases[k]));
+        (void)json_array_append_new(cases, case_json(plan, &plan->cases[k], report->brief));
     for (unsigned k = 0; k < report->n_topologies; k++)
         (void)json_array_append_new(topologies, topology_json(&report->topologies[k]));
     return json_pack(

@@ -17,8 +17,9 @@ struct hf_plan_report {
     const struct hf_plan *plan;
     struct hf_plan_verdict verdict;
     struct hf_plan_heal heal;
-    bool live; /* from where the cluster is now; otherwise from a file alone */
-    bool all;  /* also the pairs that are carried */
+    bool live;  /* from where the cluster is now; otherwise from a file alone */
+    bool all;   /* also the pairs that are carried */
+    bool brief; /* JSON: no utilisation, and no moves of pairs */
     unsigned n_topologies;
     struct hf_plan_topology topologies[HF_PLAN_SHAPES_MAX];
 };

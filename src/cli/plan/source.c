@@ -130,8 +130,18 @@ bool hf_plan_is_tie(const json_t *warning)
     return strcmp(code, "would-not-start") == 0 || strcmp(code, "data-elsewhere") == 0;
 }
 
-/* For the verdict alone: a move or a drain is the daemon's to refuse, which looks anew. */
-static void take_ties(const json_t *data, struct hf_plan_input *input)
+/* Whether all votes that are there are those of nodes. */
+static bool only_nodes_vote(const json_t *data)
+{
+    size_t k = 0;
+    const json_t *node = NULL;
+    int64_t up = 0;
+    json_array_foreach(json_object_get(data, "nodes"), k, node) up +=
+        strcmp(hf_json_str(node, "state"), "up") == 0;
+    return hf_json_int(json_object_get(data, "cluster"), "votes") <= up;
+}
+
+void hf_plan_take_ties(const json_t *data, struct hf_plan_input *input)
 {
     size_t k = 0;
     const json_t *warning = NULL;
@@ -141,6 +151,8 @@ static void take_ties(const json_t *data, struct hf_plan_input *input)
         int node = hf_plan_find_node(input, hf_json_str(warning, "node"));
         if (node >= 0 && strcmp(hf_json_str(warning, "code"), "node-read-only") == 0)
             input->nodes[node].frail = true;
+        if (strcmp(hf_json_str(warning, "code"), "witness-lost") == 0)
+            input->witness_lost = only_nodes_vote(data);
         for (unsigned n = 0; i >= 0 && hf_plan_is_tie(warning) && n < input->n_nodes; n++)
             if ((int)n != input->instances[i].now)
                 hf_plan_input_unable(&input->instances[i], n);
@@ -169,7 +181,7 @@ int hf_plan_from_cluster(struct hf_plan_input *input)
     if (code == HF_EXIT_OK)
         code = hf_plan_from_replies(configuration, status, input);
     if (code == HF_EXIT_OK)
-        take_ties(json_object_get(status, "data"), input);
+        hf_plan_take_ties(json_object_get(status, "data"), input);
     json_decref(status);
     json_decref(configuration);
     return code;

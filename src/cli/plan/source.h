@@ -27,6 +27,10 @@ int hf_plan_find_instance(const struct hf_plan_input *input, const char *name);
 /* Where instances are and which nodes are there, from the data of a reply to status. */
 void hf_plan_take_status(const json_t *data, struct hf_plan_input *input);
 
+/* What its warnings say a failure would meet. For the verdict alone: a move or a drain is the
+ * daemon's to refuse, which looks anew. */
+void hf_plan_take_ties(const json_t *data, struct hf_plan_input *input);
+
 /* Whether that warning of status says that no other node could serve its instance, all of it. */
 bool hf_plan_is_tie(const json_t *warning);
 

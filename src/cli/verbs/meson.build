@@ -1,4 +1,5 @@
 cli_sources += files(
+  'api.c',
   'apply.c',
   'apply_text.c',
   'config.c',

@@ -1,0 +1,93 @@
+/* The verb apply, by the steps of verbs/apply_text.c. The daemon is asked first: nothing of a text
+ * is tried for somebody who may not apply it. */
+#include "cli/api/api.h"
+#include "cli/exits.h"
+#include "cli/json_get.h"
+#include "cli/plan/admit.h"
+#include "cli/validate/settings.h"
+#include "daemon/words/reply.h"
+
+static json_t *refuse_other_version(const struct hf_api_command *command)
+{
+    if (!command->edits)
+        return NULL;
+    json_t *status = hf_api_ask(json_pack("{s:s}", "verb", "status"));
+    if (!hf_json_true(status, "ok"))
+        return status ? status : hf_api_no_memory();
+    long long present =
+        hf_json_int(json_object_get(json_object_get(status, "data"), "cluster"), "config_version");
+    json_decref(status);
+    if (present == command->edits)
+        return NULL;
+    return hf_control_errorf("changed-meanwhile", "Make the change again, on the present version.",
+                             "the text was made from version %lld of the configuration, and %lld "
+                             "is in force; nothing was changed",
+                             (long long)command->edits, present);
+}
+
+static json_t *ask_changes(const struct hf_api_command *command)
+{
+    json_t *request = json_copy(command->request);
+    (void)json_object_del(request, "override_survive"); /* it would be logged */
+    if (json_object_set_new(request, "dry_run", json_true()) == 0)
+        return hf_api_ask(request);
+    json_decref(request);
+    return hf_api_no_memory();
+}
+
+static json_t *refuse_unworkable(struct hf_api_command *command)
+{
+    const struct hf_admit_action *file = &command->action;
+    struct hf_api_told told = hf_api_told_begin();
+    int code = hf_settings_try(file->verb, file->text, file->length);
+    if (code == HF_EXIT_OK)
+        code = hf_admit_works(file->verb, file->name, file->text, file->length,
+                              command->options.force);
+    hf_api_told_end(&told, &command->notes);
+    if (code == HF_EXIT_OK)
+        return NULL;
+    return hf_control_error(code == HF_EXIT_FILE ? "bad-file" : "would-not-work",
+                            command->notes.length ? command->notes.data
+                                                  : "`holdfast apply --dry-run` tells why not",
+                            NULL);
+}
+
+static json_t *dry_run(struct hf_api_command *command, json_t *would)
+{
+    struct hf_api_cluster cluster;
+    json_t *line = hf_api_cluster_get(&cluster);
+    if (!line)
+        line = hf_api_foretell(command, &cluster, json_incref(would));
+    hf_api_cluster_release(&cluster);
+    return line;
+}
+
+/* The checks take their time: the version is looked at once more. */
+static json_t *make_changes(struct hf_api_command *command)
+{
+    json_t *admission = NULL;
+    json_t *refusal = hf_api_admit(command, &admission);
+    if (!refusal)
+        refusal = refuse_other_version(command);
+    if (!refusal)
+        return hf_api_give(command, admission);
+    json_decref(admission);
+    return refusal;
+}
+
+json_t *hf_api_apply(struct hf_api_command *command)
+{
+    json_t *line = refuse_other_version(command);
+    if (line)
+        return line;
+    json_t *would = ask_changes(command);
+    json_t *data = json_object_get(would, "data");
+    bool nothing = json_array_size(json_object_get(data, "changes")) == 0;
+    if (!hf_json_true(would, "ok") || (nothing && !command->options.dry_run))
+        return would;
+    line = refuse_unworkable(command);
+    if (!line)
+        line = command->options.dry_run ? dry_run(command, data) : make_changes(command);
+    json_decref(would);
+    return line;
+}

@@ -1,0 +1,285 @@
+/*
+ * What the daemon would refuse, for a dry run: from `status` and `why`, in the words of the core's
+ * reasons. It only spares the way: the command itself is always the daemon's to decide.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/answer.h"
+#include "cli/api/api.h"
+#include "cli/json_get.h"
+#include "cli/plan/source.h"
+#include "cli/spec_text.h"
+#include "config/config.h"
+#include "daemon/words/reply.h"
+
+/* A configuration that was read from a text has no gaps: its slots are the numbers of the input. */
+struct sight {
+    const struct hf_control_request *request;
+    const json_t *status;
+    const struct hf_spec *spec;
+    const struct hf_plan_input *input;
+    uint16_t instance; /* that the request names, or HF_INSTANCE_NONE */
+    uint8_t node;      /* likewise */
+};
+
+static bool is(const json_t *object, const char *key, const char *word)
+{
+    return strcmp(hf_json_str(object, key), word) == 0;
+}
+
+static json_t *refuse(const struct sight *sight, enum hf_reason_code code, uint8_t node)
+{
+    struct hf_reason reason = hf_reason_node(code, node);
+    return hf_control_refusal(&reason, sight->spec, sight->instance);
+}
+
+/* ---- Room ---- */
+
+static bool goes_along(const struct hf_plan_input *input, unsigned other, unsigned with)
+{
+    const struct hf_plan_instance *a = &input->instances[other], *b = &input->instances[with];
+    return other == with || (b->together && a->together == b->together && a->now >= 0);
+}
+
+static bool names_apart(const struct hf_plan_instance *instance, unsigned other)
+{
+    for (unsigned k = 0; k < instance->n_apart; k++)
+        if (instance->apart[k] == other)
+            return true;
+    return false;
+}
+
+static struct hf_reason against_one(const struct hf_plan_input *input, unsigned i, unsigned node)
+{
+    struct hf_reason reason = hf_reason_node(HF_REASON_NONE, (uint8_t)node);
+    for (unsigned j = 0; j < input->n_instances && reason.code == HF_REASON_NONE; j++) {
+        bool apart = names_apart(&input->instances[i], j) || names_apart(&input->instances[j], i);
+        if (apart && input->instances[j].now == (int)node)
+            reason.code = HF_REASON_KEPT_APART;
+        reason.instance = (uint16_t)j;
+    }
+    return reason;
+}
+
+struct hf_reason hf_api_no_place(const struct hf_plan_input *input, unsigned instance,
+                                 unsigned node)
+{
+    struct hf_reason reason = hf_reason_node(HF_REASON_NONE, (uint8_t)node);
+    int64_t load[HF_RESOURCES] = {0}, more[HF_RESOURCES] = {0};
+    for (unsigned i = 0; i < input->n_instances && reason.code == HF_REASON_NONE; i++) {
+        const struct hf_plan_instance *one = &input->instances[i];
+        bool goes = goes_along(input, i, instance);
+        for (unsigned r = 0; r < HF_RESOURCES && (goes || one->now == (int)node); r++)
+            (goes ? more : load)[r] += one->degraded[r];
+        if (goes)
+            reason = against_one(input, i, node);
+        if (goes && i != instance && !((one->owners | one->unable) >> node & 1)) {
+            reason.code = HF_REASON_MATE_CANNOT;
+            reason.instance = (uint16_t)i;
+        }
+    }
+    for (unsigned r = 0; r < HF_RESOURCES && reason.code == HF_REASON_NONE; r++) {
+        int64_t capacity = input->nodes[node].capacity[r];
+        if (more[r] && capacity && load[r] + more[r] > hf_plan_usable(input, capacity)) {
+            reason.code = HF_REASON_NO_CAPACITY;
+            reason.number = (uint64_t)((load[r] + more[r]) * 100 / capacity);
+        }
+    }
+    return reason;
+}
+
+/* ---- move, drain ---- */
+
+/* The warning that keeps an instance on its owner. name: "" = any that runs there. */
+static json_t *refuse_tied(const struct sight *sight, const char *name, const char *owner)
+{
+    size_t k = 0;
+    const json_t *warning = NULL;
+    json_array_foreach(json_object_get(sight->status, "warnings"), k, warning)
+    {
+        const char *tied = hf_json_str(warning, "instance");
+        bool ties = hf_plan_is_tie(warning) || is(warning, "code", "disk-in-use");
+        if (!ties || sight->request->force || !is(warning, "node", owner) ||
+            (name[0] && strcmp(tied, name) != 0))
+            continue;
+        if (is(hf_json_named(json_object_get(sight->status, "instances"), tied), "owner", owner))
+            return hf_control_error(hf_json_str(warning, "code"), hf_json_str(warning, "text"),
+                                    hf_json_str(warning, "hint"));
+    }
+    return NULL;
+}
+
+/* What the daemon has against that node for this instance. */
+static json_t *refuse_target(const struct sight *sight, const char *target)
+{
+    const char *name = sight->request->instance;
+    json_t *why = hf_api_ask(json_pack("{s:s, s:s}", "verb", "why", "instance", name));
+    json_t *refusal = NULL;
+    size_t k = 0;
+    const json_t *one = NULL;
+    if (!hf_json_true(why, "ok"))
+        return why;
+    json_array_foreach(json_object_get(json_object_get(why, "data"), "nodes"), k, one)
+    {
+        const json_t *reason = json_object_get(one, "reason");
+        bool forced = sight->request->force &&
+                      (is(reason, "code", "node-unfit") || is(reason, "code", "disk-in-use"));
+        if (!refusal && is(one, "node", target) && is(one, "role", "not") && !forced)
+            refusal = hf_control_errorf(hf_json_str(reason, "code"), hf_json_str(one, "hint"),
+                                        "%s: %s", name, hf_json_str(reason, "text"));
+    }
+    json_decref(why);
+    return refusal;
+}
+
+static json_t *refuse_unserved(const struct sight *sight, const json_t *instance)
+{
+    const json_t *reason = json_object_get(instance, "reason");
+    if (hf_json_str(instance, "owner")[0])
+        return refuse(sight, HF_REASON_IN_TRANSITION, HF_NODE_NONE);
+    if (!hf_json_true(instance, "wanted") || !hf_json_str(reason, "code")[0])
+        return refuse(sight, HF_REASON_IS_OFFLINE, HF_NODE_NONE);
+    return hf_control_errorf(hf_json_str(reason, "code"), "It starts as soon as a node can run it.",
+                             "%s: it is %s, so there is nothing to move: %s",
+                             sight->request->instance, hf_json_str(instance, "phase"),
+                             hf_json_str(reason, "text"));
+}
+
+static json_t *refuse_move(const struct sight *sight)
+{
+    const struct hf_control_request *request = sight->request;
+    const json_t *instance =
+        hf_json_named(json_object_get(sight->status, "instances"), request->instance);
+    const char *target = request->node[0] ? request->node : hf_json_str(instance, "next");
+    uint8_t node = target[0] ? hf_spec_find_node(sight->spec, target) : HF_NODE_NONE;
+    if (!is(instance, "phase", "online"))
+        return refuse_unserved(sight, instance);
+    if (node == HF_NODE_NONE)
+        return refuse(sight, HF_REASON_NO_OWNER_LEFT, node);
+    if (is(instance, "owner", target))
+        return refuse(sight, HF_REASON_ALREADY_THERE, node);
+    json_t *refusal = refuse_tied(sight, request->instance, hf_json_str(instance, "owner"));
+    if (!refusal)
+        refusal = refuse_target(sight, target);
+    struct hf_reason reason = hf_api_no_place(sight->input, sight->instance, node);
+    if (!refusal && reason.code != HF_REASON_NONE)
+        refusal = hf_control_refusal(&reason, sight->spec, sight->instance);
+    return refusal;
+}
+
+/* ---- remove ---- */
+
+static struct hf_reason needed_by(const struct sight *sight)
+{
+    struct hf_reason reason = hf_reason_node(HF_REASON_NONE, sight->node);
+    size_t k = 0;
+    const json_t *one = NULL;
+    json_array_foreach(json_object_get(sight->status, "instances"), k, one)
+    {
+        reason.instance = hf_spec_find_instance(sight->spec, hf_json_str(one, "name"));
+        if (reason.instance == HF_INSTANCE_NONE)
+            continue;
+        if (is(one, "owner", sight->request->node) || is(one, "target", sight->request->node))
+            reason.code = HF_REASON_REMOVE_RUNS;
+        else if (sight->spec->instances[reason.instance].possible == UINT64_C(1) << sight->node)
+            reason.code = HF_REASON_REMOVE_ONLY_OWNER;
+        if (reason.code != HF_REASON_NONE)
+            break;
+    }
+    return reason;
+}
+
+static struct hf_reason vote_needed(const struct sight *sight)
+{
+    const struct hf_plan_input *input = sight->input;
+    struct hf_reason reason = hf_reason_node(HF_REASON_NONE, sight->node);
+    unsigned rest = input->n_nodes - 1;
+    for (unsigned n = 0; n < input->n_nodes; n++)
+        reason.number |= n != sight->node && !input->nodes[n].up ? UINT64_C(1) << n : 0;
+    if (input->witness && rest == 1 && input->nodes[sight->node].up)
+        reason.code = HF_REASON_REMOVE_WITNESS;
+    else if (2 * (rest - (unsigned)__builtin_popcountll(reason.number)) <= rest)
+        reason.code = HF_REASON_REMOVE_NO_QUORUM;
+    else if (reason.number && !sight->request->force)
+        reason.code = HF_REASON_REMOVE_NEEDS_ALL;
+    return reason;
+}
+
+static json_t *refuse_remove(const struct sight *sight)
+{
+    if (sight->input->n_nodes == 1)
+        return refuse(sight, HF_REASON_REMOVE_LAST, sight->node);
+    if (is(json_object_get(sight->status, "self"), "name", sight->request->node))
+        return refuse(sight, HF_REASON_REMOVE_ELSEWHERE, sight->node);
+    struct hf_reason reason = needed_by(sight);
+    if (reason.code == HF_REASON_NONE)
+        reason = vote_needed(sight);
+    return reason.code == HF_REASON_NONE
+               ? NULL
+               : hf_control_refusal(&reason, sight->spec, HF_INSTANCE_NONE);
+}
+
+/* ---- All of them ---- */
+
+static json_t *refuse_unknown(const struct hf_spec *spec, bool node, const char *name)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP hint;
+    hf_strbuf_init(&hint);
+    hf_config_name_hint(spec, node, name, &hint);
+    return hf_control_errorf(node ? "unknown-node" : "unknown-instance", hint.data,
+                             "there is no %s %s", node ? "node" : "instance", name);
+}
+
+static json_t *refuse_by_sight(struct sight *sight)
+{
+    const struct hf_control_request *request = sight->request;
+    const json_t *cluster = json_object_get(sight->status, "cluster");
+    if (request->instance[0] && (sight->instance = hf_spec_find_instance(
+                                     sight->spec, request->instance)) == HF_INSTANCE_NONE)
+        return refuse_unknown(sight->spec, false, request->instance);
+    if (request->node[0] &&
+        (sight->node = hf_spec_find_node(sight->spec, request->node)) == HF_NODE_NONE)
+        return refuse_unknown(sight->spec, true, request->node);
+    if (!hf_json_true(cluster, "current"))
+        return refuse(sight,
+                      hf_json_true(cluster, "quorate") ? HF_REASON_NOT_SYNCED : HF_REASON_NO_QUORUM,
+                      HF_NODE_NONE);
+    if (request->verb == HF_CONTROL_MOVE)
+        return refuse_move(sight);
+    if (request->verb == HF_CONTROL_DRAIN)
+        return refuse_tied(sight, "", request->node);
+    return request->verb == HF_CONTROL_REMOVE ? refuse_remove(sight) : NULL;
+}
+
+static json_t *refuse_role(const struct hf_control_request *request, const json_t *status)
+{
+    const json_t *you = json_object_get(status, "you");
+    if (!hf_answer_lacks(status, hf_control_needs(request)))
+        return NULL;
+    return hf_control_errorf("not-permitted",
+                             "Root gives it to one of your groups in " HF_ROLES_PATH ".",
+                             "%s has the role %s; that takes the role %s", hf_json_str(you, "name"),
+                             hf_json_str(you, "role"), hf_role_word(hf_control_needs(request)));
+}
+
+/* Of a configuration that cannot be read nothing is foreseen; what follows says so. */
+json_t *hf_api_foresee(const struct hf_api_command *command, const struct hf_api_cluster *cluster)
+{
+    const char *text = hf_json_str(json_object_get(cluster->configuration, "data"), "text");
+    struct hf_plan_input *inputs = malloc(2 * sizeof(*inputs));
+    struct hf_spec *spec = NULL;
+    json_t *refusal = inputs ? refuse_role(&command->parsed, cluster->data) : hf_api_no_memory();
+    if (!refusal && inputs &&
+        hf_spec_of_text("api", "the cluster's configuration", text, strlen(text), &spec) ==
+            HF_EXIT_OK) {
+        hf_plan_input_from_spec(spec, &inputs[0]);
+        hf_plan_take_status(cluster->data, &inputs[0]);
+        (void)hf_plan_input_stated(&inputs[0], &inputs[1]);
+        refusal = refuse_by_sight(&(struct sight){&command->parsed, cluster->data, spec, &inputs[1],
+                                                  HF_INSTANCE_NONE, HF_NODE_NONE});
+    }
+    free(spec);
+    free(inputs);
+    return refusal;
+}

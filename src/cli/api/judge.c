@@ -1,0 +1,115 @@
+/* What an action does to the verdict (plan/admit.h), as an answer instead of a question. */
+#include "cli/api/api.h"
+#include "cli/exits.h"
+#include "cli/json_get.h"
+#include "cli/plan/admit_words.h"
+#include "daemon/words/reply.h"
+
+static enum hf_admit_result plan(struct hf_api_command *command, struct hf_admit_plans *ret)
+{
+    struct hf_api_told told = hf_api_told_begin();
+    enum hf_admit_result result = hf_admit_plan(&command->action, ret);
+    hf_api_told_end(&told, &command->notes);
+    if (result == HF_ADMIT_LATE || result == HF_ADMIT_FAILED)
+        hf_strbuf_addf(&command->notes,
+                       "what failures would do afterwards could not be checked%s.\n",
+                       result == HF_ADMIT_LATE ? " in time" : "");
+    return result;
+}
+
+static void add_text(json_t *object, const char *key, struct hf_strbuf *text)
+{
+    while (text->length && text->data[text->length - 1] == '\n')
+        text->data[--text->length] = '\0';
+    (void)json_object_set_new(object, key, hf_control_text(text->data));
+}
+
+static void say_admission(const struct hf_api_command *command, const struct hf_admit_plans *plans,
+                          struct hf_strbuf *out)
+{
+    const struct hf_plan_comparison *compared = &plans->compared;
+    hf_admit_say_verdict("afterwards", plans, out);
+    if (compared->n_worse)
+        hf_admit_say_worse(&command->action, plans, out);
+    else if (compared->was.holds || !compared->will.holds) /* else it is the verdict again */
+        hf_admit_say_good(plans, out);
+    if (compared->breaks_rule)
+        hf_strbuf_addf(out, "policy.survive is %u, and forbids this.\n",
+                       (unsigned)plans->after->input->survive);
+}
+
+json_t *hf_api_foretell(struct hf_api_command *command, const struct hf_api_cluster *cluster,
+                        json_t *data)
+{
+    struct hf_admit_plans plans;
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    bool planned = plan(command, &plans) == HF_ADMIT_PLANNED;
+    if (command->parsed.verb == HF_CONTROL_RESUME) { /* a node more is never asked about */
+        plans.compared.n_worse = 0;
+        plans.compared.breaks_rule = false;
+    }
+    if (planned)
+        say_admission(command, &plans, &text);
+    json_t *clients = hf_api_clients(command, cluster, &plans, &command->notes);
+    json_t *admission = hf_admit_json(planned ? &plans : NULL);
+    hf_admit_plans_free(&plans);
+    hf_strbuf_add(&text, command->notes.data);
+    add_text(data, "text", &text);
+    (void)json_object_set_new(data, "admission", admission);
+    if (json_object_set_new(data, "clients", clients) == 0)
+        return hf_control_ok(data);
+    json_decref(data);
+    return hf_control_error("internal", "what it would do could not be worked out",
+                            command->notes.data);
+}
+
+static json_t *refusal_for(int leave, const struct hf_api_command *command,
+                           const struct hf_admit_plans *plans)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    hf_admit_say_worse(&command->action, plans, &text);
+    if (leave == HF_EXIT_RULE)
+        hf_strbuf_addf(&text, "policy.survive is %u, and forbids this.\n",
+                       (unsigned)plans->after->input->survive);
+    hf_strbuf_add(&text, "Nothing was changed.");
+    json_t *refusal =
+        leave == HF_EXIT_RULE
+            ? hf_control_error("breaks-rule", text.data,
+                               "The plan tells what would make room. In an emergency, to do it all "
+                               "the same: override_survive")
+            : hf_control_error("makes-worse", text.data, "To do it all the same: yes");
+    (void)json_object_set_new(json_object_get(refusal, "error"), "admission", hf_admit_json(plans));
+    return refusal;
+}
+
+json_t *hf_api_admit(struct hf_api_command *command, json_t **ret_admission)
+{
+    struct hf_admit_plans plans;
+    json_t *refusal = NULL;
+    *ret_admission = NULL;
+    if (command->parsed.verb == HF_CONTROL_RESUME)
+        return NULL;
+    enum hf_admit_result result = plan(command, &plans);
+    int leave = result == HF_ADMIT_PLANNED ? hf_admit_leave(&command->options, &plans) : HF_EXIT_OK;
+    if (leave != HF_EXIT_OK) {
+        refusal = refusal_for(leave, command, &plans);
+        refusal = refusal ? refusal : json_null(); /* without memory, too, it is not given */
+    } else if (result != HF_ADMIT_NOTHING) {
+        *ret_admission = hf_admit_json(result == HF_ADMIT_PLANNED ? &plans : NULL);
+    }
+    hf_admit_plans_free(&plans);
+    return refusal;
+}
+
+json_t *hf_api_give(struct hf_api_command *command, json_t *admission)
+{
+    json_t *line = hf_api_pass(command->request);
+    json_t *data = json_object_get(line, "data");
+    if (admission)
+        (void)json_object_set_new(data, "admission", admission);
+    if (command->notes.length)
+        add_text(data, "notes", &command->notes);
+    return line;
+}

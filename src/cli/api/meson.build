@@ -1,0 +1,10 @@
+cli_sources += files(
+  'action.c',
+  'api.c',
+  'apply.c',
+  'clients.c',
+  'foresee.c',
+  'judge.c',
+  'plan.c',
+  'told.c',
+)
