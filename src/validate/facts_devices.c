@@ -65,8 +65,8 @@ static void one_disk(void *user, const char *name)
     add_name(devices, json_object_get(devices->all, name), path);
 }
 
-/* What `disks` lists is not told twice. */
-static bool is_listed(const json_t *device, const char *path)
+/* What `disks` lists is not told twice; it has no loop devices. */
+static bool is_listed(const json_t *device, const char *kernel_name, const char *path)
 {
     size_t i = 0;
     json_t *name = NULL;
@@ -75,7 +75,8 @@ static bool is_listed(const json_t *device, const char *path)
         if (strcmp(json_string_value(name), path) == 0)
             return true;
     }
-    return !json_object_get(device, "on") && strncmp(path, "/dev/disk/by-id/", 16) == 0;
+    return !json_object_get(device, "on") && strncmp(kernel_name, "loop", 4) != 0 &&
+           strncmp(path, "/dev/disk/by-id/", 16) == 0;
 }
 
 /* A link may lead to the name of a mapped device, which is a link itself. */
@@ -89,7 +90,7 @@ static void one_link(struct devices *devices, const char *path)
     (void)snprintf(mapped, sizeof(mapped), "/dev/mapper/%s", target);
     if (!device && hf_facts_link(devices->source, mapped, target, sizeof(target)))
         device = json_object_get(devices->all, target);
-    if (device && !is_listed(device, path))
+    if (device && !is_listed(device, target, path))
         add_name(devices, device, path);
 }
 
