@@ -93,6 +93,7 @@ unit_tests = {
   'test_rehearse': [control, gather, pr],
   'test_place': [core],
   'test_place_samples': [cli],
+  'test_session': [session],
   'test_setup_journal': [cli],
   'test_plan': [plan],
   'test_plan_compare': [plan],
@@ -263,7 +264,10 @@ test('systemd', python, args: [files('systemd/test_systemd.py'), holdfastd.full_
 
 test('guards', python, args: [files('guards/test_guards.py'), holdfast.full_path(), holdfastd.full_path(),
     driver_tool.full_path(), meson.project_build_root() / 'holdfastd.service'],
-  depends: [holdfast, holdfastd, driver_tool], timeout: 300, suite: 'host', is_parallel: false)
+  depends: [holdfast, holdfastd, holdfast_web, driver_tool], timeout: 300, suite: 'host', is_parallel: false)
+
+test('web', python, args: [files('web/test_web.py'), holdfast_web.full_path()], depends: holdfast_web,
+  timeout: 600, priority: 5)
 
 test('soak', python, args: files('drill/test_soak.py'), timeout: 60)
 

@@ -50,7 +50,8 @@ static void check_bounds(const struct hf_control_request *request)
     HF_ASSERT(request->per < HF_MEASURE_LEVELS);
     HF_ASSERT(request->file_name[0] &&
               memchr(request->file_name, '\0', sizeof(request->file_name)));
-    HF_ASSERT((request->verb == HF_CONTROL_APPLY) == (request->text != NULL));
+    HF_ASSERT(request->verb == HF_CONTROL_FACTS ||
+              (request->verb == HF_CONTROL_APPLY) == (request->text != NULL));
     HF_ASSERT(!request->text || strlen(request->text) == request->text_length);
 }
 
@@ -77,6 +78,15 @@ static json_t *write_again(const json_t *asked, const struct hf_control_request 
     set(object, asked, "count", json_integer(request->count));
     set(object, asked, "per", json_string(hf_measure_level_word(request->per)));
     set(object, asked, "file_name", json_string(request->file_name));
+    set(object, asked, "version", json_integer(request->version));
+    set(object, asked, "for_now", json_boolean(request->for_now));
+    set(object, asked, "public", json_boolean(request->also_public));
+    set(object, asked, "lasts_s", json_integer(request->lasts_s));
+    set(object, asked, "role", json_string(hf_role_word(request->role)));
+    set(object, asked, "user", json_string(request->user));
+    set(object, asked, "all", json_boolean(request->all));
+    if (request->token)
+        set(object, asked, "token", json_string(request->token));
     if (request->text)
         set(object, asked, "text", json_stringn(request->text, request->text_length));
     return object;

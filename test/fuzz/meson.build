@@ -22,6 +22,7 @@ fuzz_targets = {
   'said': {'uses': [control, gather]},
   'snapshot': {'uses': [control], 'with': files('check_state.c', 'wire.c'),
     'mutator': files('mutate_series.c', 'mutate_wire.c')},
+  'web': {'uses': [web, control, session]},
 }
 
 foreach name, target : fuzz_targets

@@ -29,7 +29,7 @@ SOURCE = Path(__file__).resolve().parent.parent.parent
 INSIDE = "HF_TEST_GUARDS_INSIDE"
 SKIP = 77
 DEADLINE_S = 60
-EXPOSURE = 7.2          # of systemd-analyze security: a ratchet, it may only go down
+EXPOSURE = {"holdfastd": 7.2, "holdfast-web": 1.6}      # of systemd-analyze security: a ratchet, it may only go down
 ROLES = Path("/etc/holdfast/roles")
 ENGINE = pwd.getpwnam("nobody")
 INSTANCE = f"guards-{os.getpid()}"
@@ -341,7 +341,8 @@ class Scripted(InFolder):
 class Build(unittest.TestCase):
     def test_programs_are_hardened(self):
         everything = Path(HOLDFAST).with_name("holdfast-all")
-        for program in (HOLDFAST, HOLDFASTD, *([everything] if everything.exists() else [])):
+        web = Path(HOLDFASTD).parent.parent / "web/holdfast-web"
+        for program in (HOLDFAST, HOLDFASTD, web, *([everything] if everything.exists() else [])):
             with self.subTest(program):
                 head = run("readelf", "-W", "--file-header", "--segments", "--dynamic", "--dyn-syms", program).stdout
                 for sign in (r"Type: +DYN", "GNU_RELRO", "BIND_NOW", r"GNU_STACK .* RW +0x", "__stack_chk_fail"):
@@ -350,9 +351,10 @@ class Build(unittest.TestCase):
                     self.assertIn("printf_chk", head)
 
     def test_the_sandbox_gets_no_wider(self):
-        said = run("systemd-analyze", "security", "--offline=true", UNIT).stdout
-        exposure = float(re.search(r"Overall exposure level for \S+ ([\d.]+)", said)[1])
-        self.assertEqual(exposure, EXPOSURE, "if it is less now, say so here and in docs/SECURITY.md")
+        for name, stated in EXPOSURE.items():
+            said = run("systemd-analyze", "security", "--offline=true", Path(UNIT).with_stem(name)).stdout
+            exposure = float(re.search(r"Overall exposure level for \S+ ([\d.]+)", said)[1])
+            self.assertEqual(exposure, stated, "if it is less now, say so here and in docs/SECURITY.md")
 
 
 def come_inside():

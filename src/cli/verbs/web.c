@@ -56,7 +56,7 @@ static int take_option(int option, char **argv, struct wish *wish)
         (void)json_object_set_new(wish->request, "role", json_string(optarg));
     else if (option == 'f' && seconds_of(optarg) == 0)
         return hf_answer_usage(VERB,
-                               "--for takes a time with its unit, up to a year: 90min, 12h, 30d");
+                               "--lasts takes a time with its unit, up to a year: 90min, 12h, 30d");
     else if (option == 'f')
         (void)json_object_set_new(wish->request, "lasts_s", json_integer(seconds_of(optarg)));
     else
@@ -181,7 +181,7 @@ static int carry_out(int argc, char **argv, struct wish *wish)
         return hf_answer_usage(VERB, "say what to do: login, token or logout");
     if (out ? json_object_size(wish->request) > all : all)
         return hf_answer_usage(VERB, "%s does not take %s", what,
-                               out ? "--for or --role" : "--all");
+                               out ? "--lasts or --role" : "--all");
     if (out && !all && optind < argc &&
         json_object_set_new(wish->request, "user", json_string(argv[optind++])) < 0)
         return hf_answer_usage(VERB, "the name is not UTF-8");
@@ -198,7 +198,7 @@ static int carry_out(int argc, char **argv, struct wish *wish)
 
 int verb_web(int argc, char **argv)
 {
-    static const struct option options[] = {{"for", required_argument, NULL, 'f'},
+    static const struct option options[] = {{"lasts", required_argument, NULL, 'f'},
                                             {"role", required_argument, NULL, 'r'},
                                             {"all", no_argument, NULL, 'a'},
                                             {"json", no_argument, NULL, 'j'},

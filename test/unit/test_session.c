@@ -1,0 +1,125 @@
+/* Sessions: what a ticket proves, and that one which was ended stays so. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "daemon/gather/said.h"
+#include "daemon/session/ended.h"
+
+#define LONGEST_MS 1000000u
+
+static const uint8_t key[128] = {1}, other_key[128] = {2};
+
+static struct hf_ticket ticket_of(const char *name, uint64_t begun_ms, uint64_t lasts_ms)
+{
+    struct hf_ticket ticket = {
+        .role = "view", .begun_ms = begun_ms, .until_ms = begun_ms + lasts_ms};
+    assert_true(hf_ticket_draw(ticket.id));
+    (void)snprintf(ticket.name, sizeof(ticket.name), "%s", name);
+    (void)snprintf(ticket.account, sizeof(ticket.account), "CORP\\%s", name);
+    return ticket;
+}
+
+/* Takes over entry. */
+static bool add(json_t *list, json_t *entry, uint64_t now_ms)
+{
+    json_t *more = json_pack("[o]", entry);
+    bool news = hf_ended_add(list, more, now_ms);
+    json_decref(more);
+    return news;
+}
+
+static void test_only_what_was_written_is_read(void **state)
+{
+    struct hf_ticket ticket = ticket_of("\xc3\xa4nna \"a\" as root", 5, 7), read;
+    char text[HF_TICKET_TEXT_MAX];
+    (void)state;
+    assert_true(hf_ticket_write(&ticket, key, sizeof(key), text));
+    assert_true(hf_ticket_read(text, key, sizeof(key), &read));
+    assert_memory_equal(&ticket, &read, offsetof(struct hf_ticket, role) + sizeof(read.role));
+    assert_true(read.begun_ms == 5 && read.until_ms == 12);
+    assert_false(hf_ticket_read(text, other_key, sizeof(other_key), &read));
+    for (size_t at = 0; text[at]; at++) {
+        char was = text[at];
+        for (unsigned other = 0; other < 128; other++) {
+            text[at] = (char)other;
+            assert_int_equal(hf_ticket_read(text, key, sizeof(key), &read), text[at] == was);
+        }
+        text[at] = was;
+    }
+}
+
+static void test_a_person_is_known_also_under_sudo(void **state)
+{
+    static const struct {
+        const char *name;
+        uint64_t begun_ms;
+        bool ended;
+    } cases[] = {{"anna", 100, true},  {"anna as root", 1, true}, {"bob as anna", 1, true},
+                 {"anna", 101, false}, {"annabel", 1, false},     {"hanna as root", 1, false}};
+    json_t *list = json_array();
+    (void)state;
+    assert_true(add(list, hf_ended_all("anna", 100, LONGEST_MS), 100));
+    assert_false(add(list, hf_ended_all("anna", 90, LONGEST_MS), 100));
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        struct hf_ticket ticket = ticket_of(cases[c].name, cases[c].begun_ms, 1000);
+        assert_int_equal(hf_ended_has(list, &ticket), cases[c].ended);
+    }
+    assert_false(add(list, json_pack("{s:i}", "name", 1), 101 + LONGEST_MS));
+    assert_int_equal(json_array_size(list), 0);
+    json_decref(list);
+}
+
+static void test_one_who_ends_many_ends_nobody_elses(void **state)
+{
+    struct hf_ticket others = ticket_of("bob", 0, LONGEST_MS);
+    json_t *list = json_array();
+    (void)state;
+    for (unsigned n = 1; n < 4 * HF_ENDED_MAX; n++) {
+        struct hf_ticket ticket = ticket_of("anna", n, LONGEST_MS);
+        assert_false(hf_ended_has(list, &ticket));
+        assert_true(add(list, hf_ended_one(&ticket), n));
+        assert_true(json_array_size(list) <= HF_ENDED_EACH_MAX);
+    }
+    assert_false(hf_ended_has(list, &others));
+    json_decref(list);
+}
+
+/* Two nodes hear of different ones, and then of each other's. */
+static void test_the_list_is_bounded_and_forgets_none(void **state)
+{
+    static struct hf_ticket tickets[1500];
+    json_t *lists[2] = {json_array(), json_array()};
+    unsigned seed = 1, count = sizeof(tickets) / sizeof(tickets[0]);
+    char name[64];
+    (void)state;
+    for (unsigned n = 0; n < count; n++) {
+        (void)snprintf(name, sizeof(name), "%063d", rand_r(&seed) % 200);
+        tickets[n] = ticket_of(name, n - rand_r(&seed) % (n / 10 + 1), rand_r(&seed) % 4000);
+        (void)add(lists[n % 2], hf_ended_one(&tickets[n]), n);
+        assert_true(json_array_size(lists[n % 2]) <= HF_ENDED_MAX);
+        assert_true(n % 50 ||
+                    json_dumpb(lists[n % 2], NULL, 0, JSON_COMPACT) < HF_SAID_MAX * 3 / 4);
+    }
+    (void)hf_ended_add(lists[0], lists[1], count);
+    for (unsigned n = 0; n < count; n++)
+        assert_true(tickets[n].until_ms < count || hf_ended_has(lists[0], &tickets[n]));
+    json_decref(lists[0]);
+    json_decref(lists[1]);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_only_what_was_written_is_read),
+        cmocka_unit_test(test_a_person_is_known_also_under_sudo),
+        cmocka_unit_test(test_one_who_ends_many_ends_nobody_elses),
+        cmocka_unit_test(test_the_list_is_bounded_and_forgets_none),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

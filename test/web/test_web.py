@@ -1,0 +1,366 @@
+#!/usr/bin/python3
+"""test_web.py HOLDFAST-WEB [TEST...]: health addresses, API, settings and limits, as clients meet them.
+
+Skips (77) without root: it runs in a network of its own. With a real cluster: test/lab/scenarios/web.py.
+"""
+
+import json
+import os
+import random
+import re
+import select
+import socket
+import ssl
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+import jsonschema
+
+sys.dont_write_bytecode = True
+from double import SESSION, Daemon, WebTest, refusal, wait_until  # noqa: E402
+
+INSIDE = "HF_TEST_WEB_INSIDE"
+SKIP = 77
+SCHEMA = Path("/usr/share/openapi-specification/schemas/v3.0/schema.json")
+REPOSITORY = Path(__file__).resolve().parents[2]
+
+
+def closed(peers):
+    looks = select.poll()
+    for peer in peers:
+        looks.register(peer, select.POLLRDHUP)
+    return len(looks.poll(0))
+
+
+class Health(WebTest):
+    PATHS = ("/instances/msgbox/primary", "/instances/main/primary", "/instances/main/health", "/health",
+             "/readiness", "/liveness")
+
+    def becomes(self, *statuses):
+        wait_until(lambda: tuple(map(self.health, self.PATHS)) == statuses, statuses)
+
+    def test_follows_the_daemon(self):
+        self.start()
+        self.becomes(200, 503, 200, 200, 200, 200)
+        self.daemon.serve(msgbox=("recovering", "db1", False), main=("offline", None, False))
+        self.becomes(503, 503, 503, 503, 200, 200)
+        self.assertEqual(self.ask("/health").json["such_as"], ["msgbox"], "what is off on purpose is no trouble")
+        self.daemon.serve("no quorum")
+        self.becomes(503, 503, 503, 503, 503, 200)
+
+    def test_a_daemon_that_hangs_or_goes_serves_nothing(self):
+        self.start()
+        self.becomes(200, 503, 200, 200, 200, 200)
+        self.daemon.awake.clear()
+        self.becomes(*[503] * 6)
+        self.daemon.awake.set()
+        self.becomes(200, 503, 200, 200, 200, 200)
+        self.daemon.end()
+        self.becomes(*[503] * 6)
+        self.assertEqual(self.ask("/api/v1/status").json["error"]["code"], "no-daemon")
+        self.daemon = Daemon(self.at / "control.sock")
+        self.becomes(200, 503, 200, 200, 200, 200)
+
+    def test_methods_and_names(self):
+        self.start()
+        self.becomes(200, 503, 200, 200, 200, 200)
+        peer = self.connect(tls=False)
+        peer.sendall(b"HEAD /liveness HTTP/1.1\r\n\r\nOPTIONS /instances/msgbox/read-write/ HTTP/1.0\r\n\r\n")
+        head, second, body = peer.makefile("rb").read().split(b"\r\n\r\n")
+        self.assertTrue(head.startswith(b"HTTP/1.1 200") and second.startswith(b"HTTP/1.0 200"), "HEAD has no body")
+        self.assertEqual(json.loads(body)["owner"], "db1")
+        self.assertEqual([self.health(p) for p in ("/instances/msgbx/primary", "/primary", "/", "/api/v1/status")],
+                         [404] * 4)
+        self.assertEqual(self.ask("/health", "POST").status, 405)
+        self.daemon.serve(only=("online", "db1", True))
+        wait_until(lambda: self.health("/primary") == 200, "the only instance needs no name")
+
+    def test_many_requests_are_few_questions(self):
+        self.start()
+        self.assertEqual(self.daemon.asked, [], "at rest it asks nothing")
+        peer = self.connect(tls=False)
+        peer.sendall(b"GET /liveness HTTP/1.1\r\n\r\n" * 999 + b"GET /liveness HTTP/1.0\r\n\r\n")
+        self.assertEqual(peer.makefile("rb").read().count(b"HTTP/1."), 1000)
+        self.assertLess(self.daemon.count("serving"), 500)
+
+
+class Api(WebTest):
+    def test_fields_arrive_as_their_types(self):
+        self.start()
+        for path, method, body, got in (
+                ("history?count=7&instance=a%26b", "GET", None, {"count": 7, "instance": "a&b"}),
+                ("export?for_now=TRUE&node=007", "GET", None, {"for_now": True, "node": "007"}),
+                ("history?count=many", "GET", None, {"count": "many"}),
+                ("token?ttl_s=5", "POST", b'\xef\xbb\xbf{"node": "db4"}', {"node": "db4", "ttl_s": 5}),
+                ("status/", "POST", None, {}),
+                ("logout", "POST", {}, {"token": SESSION})):
+            answer = self.ask("/api/v1/" + path, method, body)
+            self.assertEqual(answer.json["data"]["got"], {"verb": re.split("[?/]", path)[0], **got})
+            self.assertEqual(self.daemon.asked[-1][0], SESSION, "in the person's name")
+
+    def test_actions_and_plans_are_judged_by_the_command_line(self):
+        self.start()
+        for verb in ("move", "online", "offline", "drain", "resume", "remove", "apply", "plan"):
+            self.assertEqual(self.ask(f"/api/v1/{verb}", "POST", {"x": "$(y) 'z'"}).json["data"],
+                             {"by": "program", "session": SESSION, "got": {"verb": verb, "x": "$(y) 'z'"}})
+        self.assertEqual(self.ask("/api/v1/plan?lost=a,b").json["data"]["got"]["lost"], ["a", "b"])
+        self.assertEqual(self.ask("/api/v1/move", "POST", {}, session="other").status, 401)
+
+    def test_what_is_refused(self):
+        self.start()
+        for status, path, method, body in (
+                (405, "move?instance=a", "GET", None), (405, "status", "DELETE", None), (404, "session", "POST", {}),
+                (404, "web-token", "POST", {}), (404, "subscribe", "POST", {}), (400, "status", "POST", "{"),
+                (400, "status", "POST", []), (400, "status", "POST", {"verb": "renew-key"}),
+                (400, "status?verb=renew-key", "GET", None), (400, "why?instance=a%00b", "GET", None),
+                (400, "why?instance=%ff", "GET", None), (400, "why?instance=a", "POST", {"instance": "b"})):
+            self.assertEqual(self.ask("/api/v1/" + path, method, body).status, status, path)
+        for path in ("status", "events", "peers", "plan"):
+            for session in (None, 'a"b'):
+                self.assertEqual(self.ask("/api/v1/" + path, session=session).status, 401, path)
+        self.assertEqual(self.daemon.asked, [], "none of it reached the daemon")
+        self.assertEqual(self.ask("/api/v1/status", session="other").status, 401)
+        self.assertEqual(self.daemon.count("status"), 0)
+        self.assertEqual(self.ask("/api/v1/login", "POST", {"token": "t"}, session=None).status, 200)
+
+    def test_answers_keep_their_code_and_events(self):
+        self.start()
+        for code, status in (("not-permitted", 403), ("unknown-instance", 404), ("no-quorum", 409), ("busy", 503)):
+            self.daemon.answers["why"] = [refusal(code)]
+            answer = self.ask("/api/v1/why")
+            self.assertEqual((answer.status, answer.json), (status, refusal(code)))
+        events = [{"event": "facts", "facts": "x" * 3000000}, {"event": "facts"}]
+        self.daemon.answers["facts"] = [*events, {"ok": True, "data": {"heard": 2}}]
+        self.assertEqual(self.ask("/api/v1/facts", "POST").json, {"events": events, "ok": True, "data": {"heard": 2}})
+
+    def test_only_pages_of_nodes_may_ask(self):
+        self.start('name: "{node}.Example.com"')
+        for origin in ("https://db2.example.com:5412", "https://10.0.0.12:5412", "https://db2:5412"):
+            wait_until(lambda o=origin: self.ask("/api/v1/token", "OPTIONS", session=None, Origin=o).status == 200,
+                       origin)
+            self.assertEqual(self.ask("/api/v1/token", "POST", Origin=origin).headers["Access-Control-Allow-Origin"],
+                             origin)
+        self.assertEqual(self.ask("/api/v1/token", "POST", Origin="https://127.0.0.1:5412").status, 200, "its own")
+        before = self.daemon.count("token")
+        for origin in ("https://db2.example.com.other.test:5412", "http://10.0.0.12:5412", "https://10.0.0.12",
+                       "null", ""):
+            answer = self.ask("/api/v1/token", "POST", Origin=origin)
+            self.assertEqual((answer.status, answer.headers["Access-Control-Allow-Origin"]), (403, None), origin)
+        self.assertEqual(self.daemon.count("token"), before)
+
+    def test_files_and_their_policy(self):
+        self.start('name: {db2: "https://two.example.com:443/"}')
+        wait_until(lambda: self.health("/liveness") == 200, "it has heard of the nodes")
+        page = self.ask("/", session=None)
+        policy = page.headers["Content-Security-Policy"]
+        self.assertEqual(page.body, b"<title>console</title>")
+        self.assertTrue(policy.endswith("connect-src 'self' https://10.0.0.11:5412 https://two.example.com"), policy)
+        self.assertNotIn("unsafe", policy)
+        self.assertEqual([(p["name"], p["self"]) for p in self.ask("/api/v1/peers").json["data"]["peers"]],
+                         [("db1", True), ("db2", False)])
+        for path in ("/../secret.json", "/%2e%2e/secret.json", "/a/..%2f..%2fsecret.json", f"/{self.at}/secret.json",
+                     "/index.html%00.js", "/<b>.html"):
+            answer = self.ask(path)
+            self.assertEqual((answer.status, answer.headers["Content-Type"]), (404, "application/json"), path)
+
+    def test_the_description_is_valid_and_whole(self):
+        self.start()
+        described = self.ask("/api/v1/openapi.json", session=None).json
+        jsonschema.Draft4Validator(json.loads(SCHEMA.read_text())).validate(described)
+        table = (REPOSITORY / "src/daemon/control/verbs.c").read_text()
+        verbs = set(re.findall(r'\{"([a-z-]+)",\s+HF_ROLE_\w+,\s+HF_VERB_(?:READS|ACTS)', table))
+        self.assertEqual({path[1:] for path in described["paths"]}, verbs | {"plan", "events", "peers"})
+        for path, methods in described["paths"].items():
+            for method in ("get", "post"):
+                self.assertEqual(self.send("/api/v1" + path, method.upper()).status, 200 if method in methods else 405)
+
+    def test_events_reach_all_until_their_session_ends(self):
+        self.start()
+        self.daemon.sessions.add("other")
+        streams = [self.send("/api/v1/events", session=session) for session in (SESSION, "other")]
+        self.assertEqual(len(self.daemon.subscribers), 1)
+        self.daemon.subscribers[0].say({"event": "node", "name": "a\nb"})
+        for stream in streams:
+            self.assertEqual(stream.headers["Content-Type"], "text/event-stream")
+            lines = (line for line in stream if line.startswith(b"data: "))
+            self.assertEqual([json.loads(next(lines)[6:]).get("name") for _ in range(2)], [None, "a\nb"])
+        self.daemon.sessions.remove("other")
+        self.assertIn(b": alive\n", streams[1].read())
+        self.assertFalse(streams[0].isclosed())
+        self.daemon.hang_up()
+        streams[0].read()
+
+    def test_metrics_may_take_a_session(self):
+        self.start()
+        self.assertEqual(self.health("/metrics"), 200)
+        self.start("metrics: login")
+        self.assertEqual([self.health("/metrics"), self.ask("/metrics", session=None).status,
+                          self.ask("/metrics").status], [403, 401, 200])
+
+
+class Settings(WebTest):
+    def certificate(self):
+        return self.connect().getpeercert(binary_form=True)
+
+    def test_slips_are_named(self):
+        for text, said in (("\nprot: 1", "web.yaml:2: there is no key 'prot'"), ("port: 70000", ":1: port must be"),
+                           ("port: 1\nport: 2", ":2: port is stated twice"), ("port: 5411", "the same"),
+                           ("name: {node}.example.com", "needs quotes"), ("name: a b", ":1: name must be"),
+                           ("listen: db1", "one IP address"), ("port=5412", ":1: lines as in"),
+                           ("key: /k", "no certificate"), ("certificate: /none", "/none: No such file"),
+                           ("certificate: /etc/passwd", "no certificate in PEM"),
+                           ("certificate: /etc/shadow", "chgrp holdfast-web")):
+            self.assertIn(said, self.refuses(text))
+
+    def test_files_as_people_save_them(self):
+        for encoding in ("utf-8-sig", "utf-16"):
+            self.start("# ours\r\n\r\nplain_port: Off\r\nlisten: '127.0.0.1'\r\n".encode(encoding))
+            self.assertEqual(self.ask("/api/v1/status").status, 200)
+            self.assertRaises(ConnectionRefusedError, self.connect, tls=False)
+
+    def test_its_own_certificate_is_kept_and_can_be_trusted(self):
+        self.start()
+        first = self.certificate()
+        trusting = ssl.create_default_context(cafile=self.at / "certificate.pem")
+        with socket.create_connection(("127.0.0.1", 5412)) as peer:
+            trusting.wrap_socket(peer, server_hostname="127.0.0.1").close()
+        self.assertEqual((self.at / "key.pem").stat().st_mode & 0o777, 0o600)
+        self.start()
+        self.assertEqual(self.certificate(), first)
+        (self.at / "key.pem").write_text("")            # a power cut, a full disk
+        self.start()
+        self.assertNotEqual(self.certificate(), first)
+
+    def test_the_administrators_certificate(self):
+        for name in "ab":
+            subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+                            "-subj", "/CN=db1", "-keyout", f"{name}.key", "-out", f"{name}.crt"], cwd=self.at,
+                           check=True, capture_output=True)
+            (self.at / f"{name}.key").chmod(0o644)
+        self.assertIn("is not the key of", self.refuses(f"certificate: {self.at}/a.crt\nkey: {self.at}/b.key"))
+        self.start(f"certificate: {self.at}/a.crt\nkey: {self.at}/a.key")
+        self.assertEqual(self.certificate(), ssl.PEM_cert_to_DER_cert((self.at / "a.crt").read_text()))
+
+
+class Limits(WebTest):
+    def test_a_thousand_connections_keep_nobody_out(self):
+        self.start()
+        balancer = self.connect(tls=False, source="127.0.0.2")
+        crowd = [self.connect(tls=False) for _ in range(1000)]
+        self.assertIn(self.health("/liveness"), (200, 503))
+        self.assertLess(self.descriptors(), 160)
+        wait_until(lambda: closed(crowd) >= 1000 - 128, "those too many are closed")
+        balancer.close()
+        for last in range(3, 9):
+            crowd += [self.connect(tls=False, source=f"127.0.0.{last}") for _ in range(120)]
+        self.assertEqual(self.ask("/api/v1/status", source="127.0.0.2").status, 200)
+        self.assertLess(self.descriptors(), 540)
+
+    def test_a_body_of_100_mb_is_refused_by_its_length(self):
+        self.start()
+        peer = self.connect()
+        peer.sendall(b"POST /api/v1/apply HTTP/1.1\r\nContent-Length: 100000000\r\n\r\n")
+        self.assertIn(b" 413 ", peer.recv(100))
+        for head, piece in ((b"POST /api/v1/apply HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n",
+                             b"10000\r\n" + b"x" * 0x10000 + b"\r\n"), (b"GET /", b"x" * 0x10000),
+                            (b"GET /api/v1/events HTTP/1.1\r\nAuthorization: Bearer " + SESSION.encode() + b"\r\n\r\n",
+                             b"x" * 0x10000)):
+            peer = self.connect()
+            with self.assertRaises(OSError, msg=head):
+                peer.sendall(head)
+                for _ in range(1600):
+                    peer.sendall(piece)
+
+    def test_many_large_bodies_do_not_add_up(self):
+        self.start()
+        peers = [self.connect() for _ in range(24)]
+        for peer in peers:
+            try:
+                peer.sendall(b"POST /api/v1/apply HTTP/1.1\r\nContent-Length: 4000001\r\n\r\n" + b" " * 4000000)
+            except OSError:
+                pass
+        wait_until(lambda: closed(peers) >= 24 - 16, "64 MiB are held at most")
+
+    def test_who_sends_or_reads_slowly_is_closed(self):
+        self.start()
+        silent, dripping = self.connect(), self.connect(tls=False)
+        dripping.sendall(b"GET /health HTTP/1.1\r\nX: ")
+        reader, quick = self.send("/api/v1/events"), self.send("/api/v1/events")
+        lines = (line for line in quick if line.startswith(b"data: "))
+        for number in range(400):
+            self.daemon.subscribers[0].say({"event": "node", "name": number, "text": "x" * 100000})
+            self.assertEqual(next(e["name"] for e in (json.loads(line[6:]) for line in lines) if "name" in e), number)
+        with self.assertRaises(Exception):
+            reader.read()
+
+        def drip():
+            try:
+                dripping.send(b"x")
+            except OSError:
+                return True
+            return False
+        wait_until(drip, "a request that never ends")
+        wait_until(lambda: closed([silent]), "one that never begins")
+
+    def test_who_goes_leaves_nothing(self):
+        self.start()
+        before = self.descriptors()
+        self.daemon.awake.clear()
+        peers = [self.connect() for _ in range(30)]
+        for peer in peers:
+            peer.sendall(f"GET /api/v1/status HTTP/1.1\r\nAuthorization: Bearer {SESSION}\r\n\r\n".encode())
+        wait_until(lambda: self.daemon.peers, "the daemon is asked")
+        self.assertLessEqual(len(self.daemon.peers), 9, "the others wait their turn")
+        for peer in peers:
+            peer.close()
+        self.daemon.awake.set()
+        wait_until(lambda: self.descriptors() == before, "all are closed")
+
+    def test_guessing_is_slowed(self):
+        self.start()
+        peer = self.connect()
+        peer.sendall(b"GET /api/v1/status HTTP/1.1\r\nAuthorization: Bearer guess\r\n\r\n" * 2000 +
+                     b"GET / HTTP/1.0\r\n\r\n")
+        self.assertIn(b" 429 ", peer.makefile("rb").read())
+        self.assertEqual(self.ask("/api/v1/status", source="127.0.0.2").status, 200)
+
+    def test_damaged_requests(self):
+        """Through libevent as well; test/fuzz has what follows it, guided by coverage."""
+        self.start()
+        draw = random.Random(1)
+        bearer = f"Authorization: Bearer {SESSION}\r\n".encode()
+        sound = [b"GET /instances/msgbox/primary?x=%41 HTTP/1.1\r\nHost: a\r\nOrigin: https://db2:5412\r\n\r\n",
+                 b"POST /api/v1/why?count=1 HTTP/1.1\r\n" + bearer + b'Content-Length: 16\r\n\r\n{"instance":"a"}',
+                 b"POST /api/v1/token HTTP/1.1\r\n" + bearer + b"Expect: 100-continue\r\nTransfer-Encoding: chunked\r\n"
+                 b"\r\n2\r\n{}\r\n0\r\n\r\n", b"GET /api/v1/events HTTP/1.0\r\n" + bearer + b"\r\n",
+                 b"HEAD http://a/index.html HTTP/1.1\r\nConnection: close\r\n\r\n", b"GET /metrics HTTP/1.1\r\n\r\n"]
+        for number in range(1500):
+            request = bytearray(b"".join(draw.choices(sound, k=draw.randint(1, 3))))
+            for _ in range(draw.randint(0, 3)):
+                at = draw.randrange(len(request))
+                piece = draw.choice([b"\0", b"%", b"\r\n", b"\xff", b" ", b"-1", b"/" * 900])
+                request[at:at + draw.randint(0, 3)] = piece
+            with self.connect(tls=number % 3 > 0) as peer:
+                try:
+                    peer.sendall(request)
+                    select.select([peer], [], [], draw.choice([0, 0.002]))
+                except OSError:
+                    pass
+        wait_until(lambda: self.ask("/api/v1/status").status == 200, "it serves on")
+
+
+def main():
+    if os.geteuid() != 0:
+        print("root is needed")
+        return SKIP
+    if INSIDE not in os.environ:
+        return subprocess.run(["unshare", "--net", "sh", "-c", 'ip link set lo up; ulimit -n 4096; exec "$@"', "sh",
+                               sys.executable, *sys.argv], env={**os.environ, INSIDE: "1"}, check=False).returncode
+    WebTest.program = sys.argv[1]
+    return not unittest.main(argv=sys.argv[:1] + sys.argv[2:], exit=False).result.wasSuccessful()
+
+
+if __name__ == "__main__":
+    sys.exit(main())
