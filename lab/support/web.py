@@ -6,7 +6,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
 
-from holdfast_lab import Lab, wait_until
+from holdfast_lab import Lab, network, wait_until
+from holdfast_lab.door import open_doors
 
 PORT, PLAIN_PORT = 5412, 5411
 START_S = 60
@@ -45,6 +46,15 @@ def start_web(lab: Lab, nodes: Iterable[str] = ()) -> None:
                       "systemctl enable --now holdfast-web && sync", check=True, timeout=START_S)
     for name in names:
         wait_until(lambda n=name: fetch(lab, n, "/liveness").status, START_S, f"holdfast-web answers on {name}")
+
+
+def open_to_this_machine(lab: Lab) -> None:
+    """Before start_web: links and pages then name ports of this machine's loopback, which lead to the nodes."""
+    names = [node.name for node in lab.nodes]
+    ports = open_doors(network.client_argv(lab.name, []), str(lab.folder), list(map(address, names)), PORT)
+    hosts = json.dumps({name: f"127.0.0.1:{port}" for name, port in zip(names, ports)})
+    for node in lab.nodes:
+        node.put(f"name: {hosts}\n", "/etc/holdfast/web.yaml")
 
 
 def stop_web(lab: Lab) -> None:
