@@ -15,7 +15,7 @@ BUILD ?= build
 STAGE = $(CURDIR)/$(BUILD)/stage
 LAB_INSTALL = $(STAGE)/usr/local
 
-.PHONY: all build deps stage lab demo drill soak guide deb check bench bench-compare bench-multipath sim swarm fuzz clean format
+.PHONY: all build deps stage lab demo drill soak guide deb check bench bench-compare bench-multipath bench-web sim swarm fuzz clean format
 
 all: build
 
@@ -59,6 +59,9 @@ bench: lab
 
 bench-multipath: lab
 	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/multipath $(ARGS)
+
+bench-web: lab
+	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/web $(ARGS)
 
 bench-compare: stage
 	@had=$$(dpkg-query -W -f '$${db:Status-Status}' pacemaker 2>/dev/null); tools/install-packages bench/packages; \

@@ -45,6 +45,8 @@ ALIKE = {
     "holdfast validate --storage --instance msgbox": (LAB + "storage.py", '"validate", "--storage"'),
     "holdfast online msgbox": (LAB + "storage.py", '"online", "msgbox"'),
     "holdfast key renew": (LAB + "keys.py", '"key", "renew"'),
+    "systemctl enable --now holdfast-web": ("lab/support/web.py", "systemctl enable --now holdfast-web"),
+    "holdfast web token --role view > token": (LAB + "web.py", '"--role", "view"'),
     "holdfast drain db3": ("test/plan/test_admit.py", '"drain"'),
     "holdfast drill --live msgbox": (LAB + "drill.py", '"--live"'),
     "holdfast drill --report drill.json": ("test/drill/test_drill.py", '"--report"'),
