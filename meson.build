@@ -73,6 +73,7 @@ if get_option('fuzzers')
 else
   subdir('src')
   subdir('pages')
+  subdir('monitoring')
   if get_option('tests')
     subdir('sim')
     subdir('test')

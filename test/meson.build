@@ -252,6 +252,12 @@ test('admit_witness', python, args: [files('plan/test_admit_witness.py'), holdfa
 test('api', python, args: [files('plan/test_api.py'), holdfast.full_path()], depends: holdfast,
   timeout: 300)
 
+metrics_world = executable('metrics_world', 'metrics/world.c', 'unit/test_control_world.c',
+  include_directories: [includes, include_directories('unit')], c_args: '-Wno-conversion',
+  dependencies: [web, control, cmocka])
+test('metrics', python, args: [files('metrics/test_metrics.py'), metrics_world.full_path(), holdfast.full_path()],
+  depends: [metrics_world, holdfast], timeout: 300)
+
 test('drill', python, args: [files('drill/test_drill.py'), holdfast.full_path()], depends: holdfast,
   timeout: 60)
 

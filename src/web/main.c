@@ -12,9 +12,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "web/address.h"
 #include "web/arguments.h"
 #include "web/certificate.h"
+#include "web/metrics.h"
 #include "web/openapi.h"
 #include "web/operations.h"
 #include "web/serve.h"
@@ -111,6 +113,7 @@ static int run(struct hf_web *web, const struct places *places)
         hf_web_log("%s", error.text);
         return 1;
     }
+    web->tally = hf_web_tally_new(hf_wall_ms());
     announce(web, places->run);
     hf_web_log("started on %s: port %u with TLS, port %u without (0 = off)",
                settings->listen[0] ? settings->listen : "every address", settings->port,

@@ -44,7 +44,8 @@ static void finish(void)
     hf_strbuf_init(&scrape.text);
     hf_web_metrics(&(struct hf_web_picture){.status = scrape.status,
                                             .history = scrape.history,
-                                            .plan = scrape.status ? plan.data : NULL},
+                                            .plan = scrape.status ? plan.data : NULL,
+                                            .tally = scrape.web->tally},
                    &scrape.text);
     json_decref(scrape.status);
     json_decref(scrape.history);

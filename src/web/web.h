@@ -11,6 +11,7 @@ struct hf_web {
     struct event_base *loop;
     struct hf_web_settings settings;
     json_t *announced;   /* address.h */
+    json_t *tally;       /* metrics.h */
     SSL_CTX *tls;        /* NULL: that port is off */
     const char *socket;  /* holdfastd's */
     const char *program; /* holdfast */

@@ -1,0 +1,2 @@
+# What Prometheus and Grafana are given: docs/METRICS.md.
+install_data('alerts.yml', 'grafana.json', install_dir: get_option('datadir') / 'holdfast')

@@ -1,0 +1,211 @@
+/*
+ * What happened, by history. That keeps only its newest records, so a count of them would fall: the
+ * tally adds each decision once, when it is first seen.
+ *
+ * The tally: {"since_ms", "index": the newest decision that was counted, and for each counter
+ * {instance: {reason: count}}}.
+ */
+#include "web/metrics_text.h"
+
+static json_int_t number(const json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
+static const char *reason_of(const json_t *record)
+{
+    return hf_metrics_text(json_object_get(record, "reason"), "code");
+}
+
+/* Another node gets it, and nobody wished that. Not what moves for another instance's sake, and not
+ * the start of the whole cluster. */
+static bool is_failover(const json_t *record)
+{
+    const json_t *reason = json_object_get(record, "reason");
+    const char *from = hf_metrics_text(record, "from");
+    return hf_metrics_is(record, "kind", "assign") &&
+           json_is_false(json_object_get(record, "planned")) && from[0] &&
+           !hf_metrics_is(record, "node", from) && !hf_metrics_is(reason, "code", "cold-start") &&
+           !hf_metrics_is(reason, "code", "moves-along") &&
+           !hf_metrics_is(reason, "code", "makes-room");
+}
+
+static bool is_restart(const json_t *record)
+{
+    return hf_metrics_is(record, "kind", "restart");
+}
+
+static bool ends_outage(const json_t *record)
+{
+    return number(record, "outage_ms") > 0;
+}
+
+/* ---- Counters ---- */
+
+static const struct counter {
+    const char *metric, *help;
+    bool (*counts)(const json_t *record);
+    const char *label; /* of the reason; NULL: it is always the same */
+} counters[] = {
+    {"instance_failovers_total",
+     "Failovers of the instance to another node, as the observer's holdfast-web has read them in "
+     "history since it started.",
+     is_failover, "reason"},
+    {"instance_restarts_total", "The same of restarts of its engine in place.", is_restart, NULL},
+};
+#define COUNTERS (sizeof(counters) / sizeof(counters[0]))
+
+json_t *hf_web_tally_new(uint64_t wall_ms)
+{
+    return json_pack("{s:I, s:I}", "since_ms", (json_int_t)wall_ms, "index", (json_int_t)0);
+}
+
+static json_t *object_in(json_t *parent, const char *key)
+{
+    if (!json_object_get(parent, key))
+        (void)json_object_set_new(parent, key, json_object());
+    return json_object_get(parent, key);
+}
+
+static void count_record(json_t *tally, const json_t *record)
+{
+    for (size_t c = 0; c < COUNTERS; c++) {
+        if (!counters[c].counts(record))
+            continue;
+        json_t *reasons =
+            object_in(object_in(tally, counters[c].metric), hf_metrics_text(record, "instance"));
+        const char *reason = counters[c].label ? reason_of(record) : "";
+        (void)json_object_set_new(reasons, reason, json_integer(number(reasons, reason) + 1));
+    }
+}
+
+/* The index may fall: in a cluster that was made anew. */
+static void count_new(json_t *tally, const json_t *history)
+{
+    json_int_t counted = number(tally, "index"), newest = 0;
+    const json_t *record = NULL;
+    HF_METRICS_EACH(record, json_object_get(history, "records"))
+    {
+        json_int_t index = number(record, "index");
+        if (index > counted && number(record, "time_ms") >= number(tally, "since_ms"))
+            count_record(tally, record);
+        newest = index > newest ? index : newest;
+    }
+    if (newest)
+        (void)json_integer_set(json_object_get(tally, "index"), newest);
+}
+
+void hf_metrics_counters(struct hf_metrics *m)
+{
+    json_t *tally = m->picture->tally, *count = NULL;
+    const json_t *one = NULL;
+    const char *reason = NULL;
+    if (!tally)
+        return;
+    if (json_is_true(json_object_get(json_object_get(m->picture->status, "cluster"), "current")))
+        count_new(tally, m->picture->history);
+    for (size_t c = 0; c < COUNTERS; c++) {
+        hf_metrics_family(m, counters[c].metric, counters[c].help);
+        HF_METRICS_EACH(one, m->instances)
+        {
+            const char *name = hf_metrics_text(one, "name");
+            json_t *reasons = json_object_get(json_object_get(tally, counters[c].metric), name);
+            json_object_foreach(reasons, reason, count)
+            {
+                hf_metrics_known(m, count, 1, "observer", m->self, "name", name, counters[c].label,
+                                 reason, NULL);
+            }
+        }
+    }
+}
+
+/* ---- The newest of each instance ---- */
+
+/* A list, in the order of the instances that there are now. */
+static json_t *newest_of(const struct hf_metrics *m, bool (*is_one)(const json_t *record))
+{
+    json_t *by_name = json_object(), *list = json_array(), *one = NULL;
+    HF_METRICS_EACH(one, json_object_get(m->picture->history, "records"))
+    {
+        if (is_one(one))
+            (void)json_object_set(by_name, hf_metrics_text(one, "instance"), one);
+    }
+    HF_METRICS_EACH(one, m->instances)
+    {
+        json_t *record = json_object_get(by_name, hf_metrics_text(one, "name"));
+        if (record)
+            (void)json_array_append(list, record);
+    }
+    json_decref(by_name);
+    return list;
+}
+
+static void put_failovers(struct hf_metrics *m, const json_t *records)
+{
+    const json_t *one = NULL;
+    hf_metrics_family(m, "instance_last_failover_timestamp_seconds",
+                      "When the instance last failed over, and why; while history has it.");
+    HF_METRICS_EACH(one, records)
+    {
+        hf_metrics_known(m, json_object_get(one, "time_ms"), 1000, "name",
+                         hf_metrics_text(one, "instance"), "reason", reason_of(one), "from",
+                         hf_metrics_text(one, "from"), "to", hf_metrics_text(one, "node"), NULL);
+    }
+}
+
+static void put_outages(struct hf_metrics *m, const json_t *records, const char *key)
+{
+    const json_t *one = NULL;
+    HF_METRICS_EACH(one, records)
+    {
+        hf_metrics_known(m, json_object_get(one, key), 1000, "name",
+                         hf_metrics_text(one, "instance"), "planned",
+                         json_is_true(json_object_get(one, "planned")) ? "true" : "false", NULL);
+    }
+}
+
+/* The time before the decision is no step in history, unless a stop filled it. */
+static void put_phases(struct hf_metrics *m, const json_t *record)
+{
+    static const char *const words[][2] = {{"stopped", "stop"},
+                                           {"reservation taken", "reservation"},
+                                           {"mounted", "mount"},
+                                           {"address up", "address"},
+                                           {"recovered", "recovery"}};
+    const char *name = hf_metrics_text(record, "instance");
+    const json_t *phase = NULL;
+    json_int_t stop_ms = 0;
+    HF_METRICS_EACH(phase, json_object_get(record, "phases"))
+    {
+        if (hf_metrics_is(phase, "name", "stopped"))
+            stop_ms = number(phase, "took_ms");
+        if (hf_metrics_is(phase, "name", "decided"))
+            hf_metrics_put(m, (double)(number(phase, "at_ms") - stop_ms) / 1000, "name", name,
+                           "phase", "decision", NULL);
+        for (size_t w = 0; w < sizeof(words) / sizeof(words[0]); w++)
+            if (hf_metrics_is(phase, "name", words[w][0]))
+                hf_metrics_known(m, json_object_get(phase, "took_ms"), 1000, "name", name, "phase",
+                                 words[w][1], NULL);
+    }
+}
+
+void hf_metrics_newest(struct hf_metrics *m)
+{
+    json_t *failovers = newest_of(m, is_failover), *outages = newest_of(m, ends_outage);
+    const json_t *one = NULL;
+    put_failovers(m, failovers);
+    hf_metrics_family(m, "instance_last_outage_seconds",
+                      "How long the instance last did not serve, from when that was noticed or its "
+                      "start was asked for; while history has it.");
+    put_outages(m, outages, "outage_ms");
+    hf_metrics_family(m, "instance_last_outage_end_timestamp_seconds", "When that outage ended.");
+    put_outages(m, outages, "time_ms");
+    hf_metrics_family(m, "instance_last_outage_phase_seconds",
+                      "What each step of that outage took; mount and address run side by side.");
+    HF_METRICS_EACH(one, outages)
+    {
+        put_phases(m, one);
+    }
+    json_decref(failovers);
+    json_decref(outages);
+}
