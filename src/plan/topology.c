@@ -77,6 +77,7 @@ static void lay_out(const struct hf_plan_input *from, unsigned active, unsigned 
     to->n_nodes = nodes;
     to->standard = false;
     to->witness = nodes % 2 == 0; /* an even number of nodes needs one vote more */
+    to->witness_lost = false;
     for (unsigned n = 0; n < nodes; n++) {
         struct hf_plan_node *node = &to->nodes[n];
         *node = from->nodes[0];

@@ -21,6 +21,7 @@ import test_admit_tried
 from test_admit import NODES, NOT_CONFIRMED, OK, RULE, SURVIVE, cluster_yaml
 
 ROOMY = cluster_yaml(capacity=200)
+WINDOW = '{window: "02:00-04:00"}'
 
 
 def status_of(role="administer", current=True, warnings=(), **where):
@@ -98,7 +99,8 @@ class Requests(Case):
                          {"ok": False, "error": {"code": "node-is-up", "text": "wrong"}})
 
     def test_no_request(self):
-        for text in (b"", b"\n", b"[]\n", b"{", b'{"verb":"\xff"}', b'{"verb":"offline","dry_run":true,"dry_run":false}'):
+        for text in (b"", b"\n", b"[]\n", b"{", b'{"verb":"\xff"}',
+                     b'{"verb":"offline","dry_run":true,"dry_run":false}'):
             self.assertEqual(lines_of("/nonexistent", text)[0]["error"]["code"], "bad-request", text)
         self.assertEqual(lines_of("/nonexistent", b" " * (4 << 20) + b"{}")[0]["error"]["code"], "request-too-large")
 
@@ -216,16 +218,29 @@ class DryRun(Case):
                              (effect, [("msgbox", "moves", "db1")]))
             self.assertEqual("more harm" in data["text"], effect != "none")
 
+    def test_drain_goes_to_the_next_in_line(self):
+        for node in ("db2", "db3"):
+            status = status_of()
+            status["instances"][0]["next"] = node
+            self.dry("drain", {"node": "db1"}, text=ROOMY, status=status)
+            self.assertEqual(self.clients, [("msgbox", "moves", "db1", node)])
+
+    def test_the_first_configuration(self):
+        self.dry("apply", {"text": ROOMY}, text="cluster: prod\n", status={**status_of(), "instances": []})
+        self.assertEqual([one[1] for one in self.clients], ["starts"] * 3)
+
     def test_what_no_other_node_takes_stays(self):
         text = ROOMY.replace("  msgbox:\n", "  msgbox:\n    owners: {possible: [db1]}\n")
         self.assertIn("msgbox stays on db1", self.dry("drain", {"node": "db1"}, text=text)["text"])
         self.assertEqual(self.clients, [])
 
     def test_resume(self):
-        for failback, clients in (("never", []), ("immediate", [("main", "moves", "db2", "db3")])):
-            text = ROOMY.replace("  main:\n", f"  main:\n    owners: {{preferred: [db3, db2]}}\n    failback: {failback}\n")
-            self.dry("resume", {"node": "db3"}, text=text, status=status_of(drained=("db3",)))
-            self.assertEqual(self.clients, clients)
+        for failback, clients in (("never", []), ("immediate", [("main", "moves", "db2", "db3")]), (WINDOW, [])):
+            more = f"    owners: {{preferred: [db3, db2]}}\n    failback: {failback}\n"
+            data = self.dry("resume", {"node": "db3"}, text=ROOMY.replace("  main:\n", "  main:\n" + more),
+                            status=status_of(drained=("db3",)))
+            self.assertEqual((self.clients, "main moves back to db3 in its window" in data["text"]),
+                             (clients, failback == WINDOW))
 
     def test_remove(self):
         self.assertEqual(self.dry("remove", {"node": "db3"})["admission"]["effect"], "worse")
@@ -253,6 +268,7 @@ class DryRun(Case):
                 ("node-unfit", move, {"against": {"db3": "node-unfit"}}),
                 ("is-offline", move, {"status": status_of(stopped=("msgbox",))}),
                 ("no-quorum", move, {"status": status_of(current=False)}),
+                ("no-quorum", {"verb": "apply", "text": ROOMY}, {"status": status_of(current=False)}),
                 ("not-permitted", move, {"status": status_of(role="view")}),
                 ("would-not-start", move, {"status": slip}),
                 ("would-not-start", {"verb": "drain", "node": "db1"}, {"status": slip}),

@@ -78,7 +78,7 @@ json_t *hf_api_admit(struct hf_api_command *command, json_t **ret_admission);
 json_t *hf_api_give(struct hf_api_command *command, json_t *admission);
 
 /* foresee.c: the refusal that the daemon would answer with, as far as can be seen from outside;
- * NULL: none. Not for apply, which the daemon tries itself. */
+ * NULL: none. The text of an apply is not looked at. */
 json_t *hf_api_foresee(const struct hf_api_command *command, const struct hf_api_cluster *cluster);
 
 /* Why node could not take instance and those that go with it, by room and by who is kept apart;

@@ -57,6 +57,8 @@ static json_t *dry_run(struct hf_api_command *command, json_t *would)
     struct hf_api_cluster cluster;
     json_t *line = hf_api_cluster_get(&cluster);
     if (!line)
+        line = hf_api_foresee(command, &cluster);
+    if (!line)
         line = hf_api_foretell(command, &cluster, json_incref(would));
     hf_api_cluster_release(&cluster);
     return line;

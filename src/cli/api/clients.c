@@ -29,23 +29,47 @@ static unsigned rank(const struct hf_plan_instance *instance, int node)
     return p;
 }
 
-/* Those that go back to a resumed node at once. */
-static void fail_back(const struct hf_api_cluster *cluster, int node, struct hf_plan_input *input)
+/* Those that go back to a resumed node at once. The time of day that counts is the coordinator's:
+ * of those with a window it is only told. */
+static void fail_back(struct outlook *outlook, const struct hf_api_cluster *cluster, unsigned node,
+                      struct hf_plan_input *input)
 {
     const char *text = hf_json_str(json_object_get(cluster->configuration, "data"), "text");
     struct hf_spec *spec = NULL;
-    if (node < 0 || !input->nodes[node].in_service ||
+    if (!input->nodes[node].in_service ||
         hf_spec_of_text("api", "", text, strlen(text), &spec) != HF_EXIT_OK)
         return;
     for (unsigned i = 0; i < input->n_instances; i++) {
         const struct hf_plan_instance *one = &input->instances[i];
         uint16_t slot = hf_spec_find_instance(spec, one->name);
-        if (slot != HF_INSTANCE_NONE && spec->instances[slot].failback == HF_FAILBACK_IMMEDIATE &&
-            one->now >= 0 && rank(one, node) < rank(one, one->now) &&
-            hf_api_no_place(input, i, (unsigned)node).code == HF_REASON_NONE)
-            hf_plan_act_move(input, i, (unsigned)node);
+        if (slot == HF_INSTANCE_NONE || one->now < 0 ||
+            rank(one, (int)node) >= rank(one, one->now) ||
+            hf_api_no_place(input, i, node).code != HF_REASON_NONE)
+            continue;
+        if (spec->instances[slot].failback == HF_FAILBACK_IMMEDIATE)
+            hf_plan_act_move(input, i, node);
+        else if (spec->instances[slot].failback == HF_FAILBACK_WINDOW)
+            hf_strbuf_addf(
+                outlook->text,
+                "%s moves back to %s in its window for failback, at once if that is open.\n",
+                one->name, input->nodes[node].name);
     }
     free(spec);
+}
+
+/* The coordinator tries the next in line first; the planner places what is left. */
+static void send_to_next(const struct hf_api_cluster *cluster, int node,
+                         struct hf_plan_input *input)
+{
+    const json_t *instances = json_object_get(cluster->data, "instances");
+    for (unsigned i = 0; i < input->n_instances; i++) {
+        if (input->instances[i].now != node)
+            continue;
+        const json_t *status = hf_json_named(instances, input->instances[i].name);
+        int next = hf_plan_find_node(input, hf_json_str(status, "next"));
+        if (next >= 0 && hf_api_no_place(input, i, (unsigned)next).code == HF_REASON_NONE)
+            hf_plan_act_move(input, i, (unsigned)next);
+    }
 }
 
 /* By what counts for the coordinator. */
@@ -62,7 +86,9 @@ static bool place(struct outlook *outlook, const struct hf_api_cluster *cluster,
     int node = hf_plan_find_node(plans->now, outlook->request->node);
     if (outlook->request->verb == HF_CONTROL_RESUME && node >= 0 &&
         !plans->now->nodes[node].in_service)
-        fail_back(cluster, node, input);
+        fail_back(outlook, cluster, (unsigned)node, input);
+    if (outlook->request->verb == HF_CONTROL_DRAIN && node >= 0)
+        send_to_next(cluster, node, input);
     if (r == 0)
         r = hf_plan_make(input, &normal, &outlook->with);
     free(input);
@@ -141,7 +167,7 @@ static json_t *client_json(struct outlook *outlook, const struct hf_plan_instanc
         ms = say_wait(outlook, instance, &text);
     } else if (from) {
         hf_strbuf_addf(&text, "%s stops on %s, and serves nobody until %s", instance->name, from,
-                       instance->wanted ? "a node has room for it" : "it is put online again");
+                       instance->wanted ? "a node can run it" : "it is put online again");
     } else {
         hf_strbuf_addf(&text, "%s starts on %s", instance->name, to);
     }

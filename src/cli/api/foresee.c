@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/pages.h"
 #include "cli/answer.h"
 #include "cli/api/api.h"
 #include "cli/json_get.h"
 #include "cli/plan/source.h"
-#include "cli/spec_text.h"
 #include "config/config.h"
 #include "daemon/words/reply.h"
 
@@ -263,16 +263,26 @@ static json_t *refuse_role(const struct hf_control_request *request, const json_
                              hf_json_str(you, "role"), hf_role_word(hf_control_needs(request)));
 }
 
-/* Of a configuration that cannot be read nothing is foreseen; what follows says so. */
-json_t *hf_api_foresee(const struct hf_api_command *command, const struct hf_api_cluster *cluster)
+/* NULL, without a word: a new cluster has no whole configuration, and nothing of it is foreseen. */
+static struct hf_spec *in_force(const struct hf_api_cluster *cluster)
 {
     const char *text = hf_json_str(json_object_get(cluster->configuration, "data"), "text");
+    struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
+    struct hf_config_errors *errors = calloc(1, sizeof(*errors));
+    if (!spec || !errors || hf_config_parse("", text, strlen(text), NULL, spec, errors) != 0) {
+        free(spec);
+        spec = NULL;
+    }
+    free(errors);
+    return spec;
+}
+
+json_t *hf_api_foresee(const struct hf_api_command *command, const struct hf_api_cluster *cluster)
+{
     struct hf_plan_input *inputs = malloc(2 * sizeof(*inputs));
-    struct hf_spec *spec = NULL;
+    struct hf_spec *spec = in_force(cluster);
     json_t *refusal = inputs ? refuse_role(&command->parsed, cluster->data) : hf_api_no_memory();
-    if (!refusal && inputs &&
-        hf_spec_of_text("api", "the cluster's configuration", text, strlen(text), &spec) ==
-            HF_EXIT_OK) {
+    if (!refusal && inputs && spec) {
         hf_plan_input_from_spec(spec, &inputs[0]);
         hf_plan_take_status(cluster->data, &inputs[0]);
         (void)hf_plan_input_stated(&inputs[0], &inputs[1]);
