@@ -79,6 +79,10 @@ class Texts(unittest.TestCase):
         self.assertEqual(m.by("instance_last_outage_phase_seconds", "phase"),
                          {"decision": 0.02, "reservation": 0.008, "mount": 0.068, "address": 0.004, "recovery": 0.7})
 
+    def test_a_stop_is_no_part_of_the_decision(self):
+        phases = scrape("move").by("instance_last_outage_phase_seconds", "phase")
+        self.assertEqual((phases["stop"], phases["decision"]), (0.015, 0.005))
+
     def test_what_is_no_failover(self):
         m = scrape("no-failovers restart")
         self.assertEqual([name for name in m.names if "failover" in name], [])
@@ -104,7 +108,8 @@ class Texts(unittest.TestCase):
     def test_survives_one_failure(self):
         self.assertEqual(scrape("plan").value("survives_one_failure"), 1)
         m = scrape("plan", plan_of(drained=("db3",)))
-        self.assertEqual((m.value("survives_one_failure"), m.by("node_loss_carried", "node")), (0, {"db1": 0, "db2": 0}))
+        self.assertEqual(m.value("survives_one_failure"), 0)
+        self.assertEqual(m.by("node_loss_carried", "node"), {"db1": 0, "db2": 0})
         for m in (scrape(""), scrape("plan", plan_of(current=False))):
             self.assertEqual(m.names & {"holdfast_survives_one_failure", "holdfast_node_loss_carried"}, set())
 
@@ -150,7 +155,8 @@ class Shipped(unittest.TestCase):
     def check(self, m, changed, expected):
         """expected: [(minute, alert, its further labels or None when it is silent)]"""
         def query(minute, alert, labels):
-            expr = f'count without (severity, alertstate, alertname) (ALERTS{{alertname="{alert}",alertstate="firing"}})'
+            firing = f'ALERTS{{alertname="{alert}",alertstate="firing"}}'
+            expr = f"count without (severity, alertstate, alertname) ({firing})"
             return {"expr": expr, "eval_time": f"{minute}m", "exp_samples": [] if labels is None else [
                 {"labels": f'{{cluster="bts-prod",{labels}}}', "value": 1}]}
         self.promtool([{"interval": "1m", "input_series": self.series(m, changed),
@@ -192,7 +198,8 @@ class Shipped(unittest.TestCase):
             self.assertEqual(set(re.findall(r"holdfast_\w+", file.read_text())) - every, set(), file)
 
     def test_every_query_of_the_dashboard_has_an_answer(self):
-        self.promtool([{"interval": "1m", "input_series": self.series(scrape(EVERYTHING), minutes=1), "promql_expr_test": [
+        series = self.series(scrape(EVERYTHING), minutes=1)
+        self.promtool([{"interval": "1m", "input_series": series, "promql_expr_test": [
             {"expr": f"count({query.replace('$cluster', 'bts-prod')}) > bool 0", "eval_time": "1m",
              "exp_samples": [{"labels": "{}", "value": 1}]} for query in QUERIES]}])
 

@@ -62,6 +62,13 @@ static void no_failovers(void)
     to_the_other(HF_REASON_REQUESTED_MOVE);
 }
 
+static void move(void)
+{
+    state->instances[MSGBOX].takeover.to = HF_NODE_NONE; /* it was stopped */
+    state->instances[MSGBOX].takeover.timings[HF_TIMING_STOP] = 15;
+    to_the_other(HF_REASON_REQUESTED_MOVE);
+}
+
 static void restart(void)
 {
     decide((struct hf_change){.type = HF_CHANGE_RESTART,
@@ -190,6 +197,7 @@ static const struct {
 } steps[] = {
     {"failover", failover},
     {"no-failovers", no_failovers},
+    {"move", move},
     {"restart", restart},
     {"forget", forget},
     {"measured", measured},
