@@ -51,6 +51,8 @@ def test_pair_witness_lost(world):
             wait_until(lambda n=node: "witness-lost" in pair.codes(world, n), 30, f"{node} warns")
         for client in clients.values():
             client.wait_rows(100)
+        wait_until(lambda: "costs quorum" in world.cluster.attempt("db2", "plan").out, 30,
+                   "plan does not count the witness's vote")
         expect({n: world.cluster.postmaster(n) for n in INSTANCES} == before, "nothing moved")
         world.lab.power_off("db1")
         pair.nothing_on(world, "db2")
