@@ -139,6 +139,8 @@ void sim_check_serving(struct sim_world *world)
         if (view.condition != HF_CORE_MEMBER || own->hash != state->hash)
             sim_violation(world, "I4: %s is not in the regime (condition %u)",
                           sim_node_name(world, n), view.condition);
+        if (world->node[n].unfed_us) /* it is about to be reset, however well all looks */
+            sim_violation(world, "I4: the watchdog of %s is not fed", sim_node_name(world, n));
         for (uint16_t i = 0; i < SIM_INSTANCES; i++) {
             if (state->spec.instances[i].name[0])
                 check_clean(world, i, n);
