@@ -21,68 +21,29 @@
 #include "cli/verbs.h"
 
 /* Verbs of other files; the table refers to them. */
-int verb_init(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
-}
-
-int verb_api(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
-}
-
-int verb_join(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
-}
-
-int verb_databases(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
-}
-
-int verb_import(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
-}
-
-int verb_config(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
-}
-
-int verb_disks(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
-}
-
-int verb_plan(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
-}
-
-int verb_validate(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
-}
+#define VERB(name)                                                                                 \
+    int name(int argc, char **argv)                                                                \
+    {                                                                                              \
+        (void)argc;                                                                                \
+        (void)argv;                                                                                \
+        return 0;                                                                                  \
+    }                                                                                              \
+    struct stand_in
+VERB(verb_api);
+VERB(verb_config);
+VERB(verb_databases);
+VERB(verb_disks);
+VERB(verb_drill);
+VERB(verb_import);
+VERB(verb_init);
+VERB(verb_join);
+VERB(verb_place);
+VERB(verb_plan);
+VERB(verb_replay);
+VERB(verb_sample);
+VERB(verb_setup);
+VERB(verb_upgrade_check);
+VERB(verb_validate);
 
 #define INSPECTS(name)                                                                             \
     int name(const char *what)                                                                     \
@@ -95,48 +56,6 @@ INSPECTS(hf_inspect_facts);
 INSPECTS(hf_inspect_settings);
 INSPECTS(hf_inspect_trial);
 INSPECTS(hf_inspect_network_names);
-
-int verb_sample(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
-}
-
-int verb_setup(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
-}
-
-int verb_upgrade_check(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
-}
-
-int verb_drill(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
-}
-
-int verb_replay(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
-}
-
-int verb_place(int argc, char **argv)
-{
-    (void)argc;
-    (void)argv;
-    return 0;
-}
 
 int hf_admit(const char *verb, const struct hf_options *options)
 {
