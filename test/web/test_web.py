@@ -4,6 +4,7 @@
 Skips (77) without root: it runs in a network of its own. With a real cluster: test/lab/scenarios/web.py.
 """
 
+import http.client
 import json
 import os
 import random
@@ -292,8 +293,9 @@ class Limits(WebTest):
         for number in range(400):
             self.daemon.subscribers[0].say({"event": "node", "name": number, "text": "x" * 100000})
             self.assertEqual(next(e["name"] for e in (json.loads(line[6:]) for line in lines) if "name" in e), number)
-        with self.assertRaises(Exception):
-            reader.read()
+        with self.assertRaises(http.client.IncompleteRead):
+            for _ in range(400):
+                reader.read(100000)
 
         def drip():
             try:

@@ -60,7 +60,7 @@ static int take_option(int option, char **argv, struct wish *wish)
     else if (option == 'f')
         (void)json_object_set_new(wish->request, "lasts_s", json_integer(seconds_of(optarg)));
     else
-        return hf_answer_usage(VERB, option == ':' ? "%s needs a value" : "there is no option %s",
+        return hf_answer_usage(VERB, option == ':' ? "%s needs a value" : "it has no option '%s'",
                                argv[optind - 1]);
     return HF_EXIT_OK;
 }

@@ -20,10 +20,10 @@ sys.stdin.read()
 """
 GROUP = "/sys/fs/cgroup/own-systemd"
 SYSTEMD = f"""#!/bin/sh -e
-[ -n "$container" ] || {
+if [ -z "$container" ]; then
     echo $$ >{GROUP}/cgroup.procs
     container=lab exec unshare --mount --pid --fork --mount-proc --cgroup "$0"
-}
+fi
 mount -t tmpfs run /mnt
 mkdir /mnt/holdfast /mnt/units
 mount --bind /run/holdfast /mnt/holdfast
