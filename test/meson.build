@@ -93,6 +93,7 @@ unit_tests = {
   'test_rehearse': [control, gather, pr],
   'test_place': [core],
   'test_place_samples': [cli],
+  'test_session': [session],
   'test_setup_journal': [cli],
   'test_plan': [plan],
   'test_plan_compare': [plan],
@@ -170,7 +171,7 @@ endforeach
 
 # Stands in for the verbs of other rooms.
 cli_only = executable('test_cli_verbs', 'unit/test_cli_verbs.c', cli_verbs_sources,
-  include_directories: includes, c_args: '-Wno-conversion', dependencies: [roles, core, jansson, cmocka])
+  include_directories: includes, c_args: '-Wno-conversion', dependencies: [roles, web_address, core, jansson, cmocka])
 test('test_cli_verbs', cli_only, workdir: meson.project_source_root())
 
 # Logs of a failover in the simulated world, replayed, cut off, damaged.
@@ -249,6 +250,15 @@ test('admit_lacks', python, args: [files('plan/test_admit_lacks.py'), holdfast.f
 test('admit_witness', python, args: [files('plan/test_admit_witness.py'), holdfast.full_path()],
   depends: holdfast, timeout: 300)
 
+test('api', python, args: [files('plan/test_api.py'), holdfast.full_path()], depends: holdfast,
+  timeout: 300)
+
+metrics_world = executable('metrics_world', 'metrics/world.c', 'unit/test_control_world.c',
+  include_directories: [includes, include_directories('unit')], c_args: '-Wno-conversion',
+  dependencies: [web, control, cmocka])
+test('metrics', python, args: [files('metrics/test_metrics.py'), metrics_world.full_path(), holdfast.full_path()],
+  depends: [metrics_world, holdfast], timeout: 300)
+
 test('drill', python, args: [files('drill/test_drill.py'), holdfast.full_path()], depends: holdfast,
   timeout: 60)
 
@@ -260,7 +270,10 @@ test('systemd', python, args: [files('systemd/test_systemd.py'), holdfastd.full_
 
 test('guards', python, args: [files('guards/test_guards.py'), holdfast.full_path(), holdfastd.full_path(),
     driver_tool.full_path(), meson.project_build_root() / 'holdfastd.service'],
-  depends: [holdfast, holdfastd, driver_tool], timeout: 300, suite: 'host', is_parallel: false)
+  depends: [holdfast, holdfastd, holdfast_web, driver_tool], timeout: 300, suite: 'host', is_parallel: false)
+
+test('web', python, args: [files('web/test_web.py'), holdfast_web.full_path()], depends: holdfast_web,
+  timeout: 600, priority: 5)
 
 test('soak', python, args: files('drill/test_soak.py'), timeout: 60)
 

@@ -40,6 +40,7 @@ const struct hf_verb *hf_verbs_nearest(const char *name);
 /* Appends what `holdfast help VERB` says. */
 void hf_verb_help(const struct hf_verb *verb, struct hf_strbuf *out);
 
+int verb_api(int argc, char **argv);
 int verb_config(int argc, char **argv);
 int verb_databases(int argc, char **argv);
 int verb_disks(int argc, char **argv);
@@ -51,6 +52,7 @@ int verb_plan(int argc, char **argv);
 int verb_validate(int argc, char **argv);
 int verb_node(int argc, char **argv);
 int verb_key(int argc, char **argv);
+int verb_web(int argc, char **argv);
 int verb_token(int argc, char **argv);
 int verb_apply(int argc, char **argv);
 int verb_export(int argc, char **argv);

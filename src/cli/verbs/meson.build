@@ -1,4 +1,5 @@
 cli_sources += files(
+  'api.c',
   'apply.c',
   'apply_text.c',
   'config.c',
@@ -32,5 +33,6 @@ cli_sources += files(
   'token.c',
   'upgrade_check.c',
   'validate.c',
+  'web.c',
   'why.c',
 )
