@@ -3,9 +3,11 @@
  * whole plans: every single and double failure, and what would heal it.
  *
  *     planner [--json FILE] [--problems N] [--seed S] [--steps N] [--reference N] [--size NxI]
+ *             [--tight]
  *
  * Quality is against the bound that the optimiser states, which needs no trust in its search; with
- * --reference it is also against a run of N steps.
+ * --reference it is also against a run of N steps. --tight: only tight problems, against the
+ * optimum that they are made from.
  */
 
 #include <getopt.h>
@@ -17,6 +19,7 @@
 #include "core/place/workspace.h"
 #include "planner_gen.h"
 #include "planner_plan.h"
+#include "planner_tight.h"
 
 #define SAMPLES_MAX 1000
 
@@ -45,6 +48,7 @@ struct options {
     uint64_t steps; /* 0: the default of the optimiser */
     uint64_t reference;
     unsigned n_nodes, n_instances; /* 0: all sizes */
+    bool tight;
 };
 
 static const struct size sizes[] = {{2, 4, 200, 0},     {3, 8, 200, 0},    {4, 16, 100, 0},
@@ -216,15 +220,40 @@ static int run_plans(const struct options *o, FILE *json)
     return 0;
 }
 
+static void run_tight(const struct options *o)
+{
+    static const struct size tight[] = {{8, 40, 100, 0}, {16, 100, 100, 50}, {64, 1000, 12, 1000}};
+    static struct hf_planner_optimum optimum;
+    static struct row row;
+
+    (void)printf("%-11s %8s   %14s %9s   %9s %8s\n", "tight", "problems", "optimal: served",
+                 "and moves", "median ms", "max");
+    for (const struct size *s = tight; s < tight + sizeof(tight) / sizeof(tight[0]); s++) {
+        unsigned reached[3] = {0};
+        if (o->n_nodes && (o->n_nodes != s->n_nodes || o->n_instances != s->n_instances)) {
+            continue;
+        }
+        row.problems = o->problems ? o->problems : s->problems;
+        row.problems = row.problems < SAMPLES_MAX ? row.problems : SAMPLES_MAX;
+        for (unsigned k = 0; k < row.problems; k++) {
+            hf_planner_tight(o->seed + k, s->n_nodes, s->n_instances, &problem, &optimum);
+            row.ms[k] = solve(o, &result);
+            reached[hf_planner_reached(&optimum, &result.values)]++;
+        }
+        qsort(row.ms, row.problems, sizeof(row.ms[0]), compare_double);
+        (void)printf("%3u x %-5u %8u   %15u %9u   %9.1f %8.1f\n", s->n_nodes, s->n_instances,
+                     row.problems, reached[1] + reached[2], reached[2], percentile(&row, 50),
+                     percentile(&row, 100));
+    }
+}
+
 static int parse(int argc, char **argv, struct options *o)
 {
-    static const struct option table[] = {{"json", required_argument, NULL, 'j'},
-                                          {"problems", required_argument, NULL, 'p'},
-                                          {"seed", required_argument, NULL, 'd'},
-                                          {"steps", required_argument, NULL, 's'},
-                                          {"size", required_argument, NULL, 'z'},
-                                          {"reference", required_argument, NULL, 'r'},
-                                          {NULL, 0, NULL, 0}};
+    static const struct option table[] = {
+        {"json", required_argument, NULL, 'j'}, {"problems", required_argument, NULL, 'p'},
+        {"seed", required_argument, NULL, 'd'}, {"steps", required_argument, NULL, 's'},
+        {"size", required_argument, NULL, 'z'}, {"reference", required_argument, NULL, 'r'},
+        {"tight", no_argument, NULL, 't'},      {NULL, 0, NULL, 0}};
     int option;
 
     while ((option = getopt_long(argc, argv, "", table, NULL)) != -1) {
@@ -238,6 +267,8 @@ static int parse(int argc, char **argv, struct options *o)
             o->steps = strtoull(optarg, NULL, 10);
         } else if (option == 'r') {
             o->reference = strtoull(optarg, NULL, 10);
+        } else if (option == 't') {
+            o->tight = true;
         } else if (option != 'z' || sscanf(optarg, "%ux%u", &o->n_nodes, &o->n_instances) != 2) {
             return 2;
         }
@@ -276,8 +307,12 @@ int main(int argc, char **argv)
 
     if (parse(argc, argv, &o)) {
         (void)fprintf(stderr, "usage: planner [--json FILE] [--problems N] [--seed S] [--steps N] "
-                              "[--reference N] [--size NxI]\n");
+                              "[--reference N] [--size NxI] [--tight]\n");
         return 2;
+    }
+    if (o.tight) {
+        run_tight(&o);
+        return 0;
     }
     if (o.json && !(json = fopen(o.json, "w"))) {
         perror(o.json);

@@ -93,6 +93,7 @@ unit_tests = {
   'test_rehearse': [control, gather, pr],
   'test_place': [core],
   'test_place_samples': [cli],
+  'test_place_tight': [core],
   'test_session': [session],
   'test_setup_journal': [cli],
   'test_plan': [plan],
@@ -157,6 +158,7 @@ helpers = {
   'test_watchdog_rounds': files('../src/driver/power/watchdog.c'),
   'test_watchdog_note': files('../src/daemon/watchdog_note.c'),
   'test_place': files('unit/test_place_brute.c', '../bench/planner_gen.c'),
+  'test_place_tight': files('../bench/planner_gen.c', '../bench/planner_tight.c'),
 }
 
 # Those of the suite host run servers, mounts or networks of this computer: one at a time.
@@ -335,7 +337,7 @@ executable('floor_node', files('../bench/floor_node.c', '../bench/floor_address.
     '../bench/floor_disk.c', '../bench/floor_engine.c', '../bench/floor_group.c'),
   include_directories: [includes, include_directories('../bench')], dependencies: [group, driver])
 executable('planner', files('../bench/planner.c', '../bench/planner_gen.c',
-    '../bench/planner_plan.c'),
+    '../bench/planner_plan.c', '../bench/planner_tight.c'),
   include_directories: [includes, include_directories('../bench')],
   c_args: '-Wno-conversion', dependencies: plan)
 
