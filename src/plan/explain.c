@@ -14,16 +14,14 @@ struct shortage {
 };
 
 /* What a node is short of for this instance beside what is there; all degraded where they can. */
-static struct shortage shortage_on(const struct hf_plan_input *input, const int8_t *place,
-                                   unsigned instance, unsigned n)
+static struct shortage shortage_on(const struct hf_plan_input *input,
+                                   int64_t (*shared)[HF_RESOURCES], unsigned instance, unsigned n)
 {
     struct shortage worst = {.node = (int8_t)n};
     for (unsigned r = 0; r < HF_RESOURCES; r++) {
         int64_t capacity = input->nodes[n].capacity[r];
         int64_t need = hf_plan_need(&input->instances[instance], r);
-        int64_t load = need;
-        for (unsigned i = 0; place && i < input->n_instances; i++)
-            load += place[i] == (int8_t)n ? hf_plan_need(&input->instances[i], r) : 0;
+        int64_t load = need + (shared ? shared[n][r] : 0);
         int64_t by = load - hf_plan_usable(input, capacity);
         if (!capacity || by <= 0 || (worst.any && by * 1000 / capacity <= worst.relative))
             continue;
@@ -32,15 +30,15 @@ static struct shortage shortage_on(const struct hf_plan_input *input, const int8
     return worst;
 }
 
-/* The node with the least shortage; place NULL: of empty nodes. False: some node has room. */
-static bool least_shortage(const struct hf_plan_input *input, uint64_t owners, const int8_t *place,
-                           unsigned instance, struct shortage *ret)
+/* The node with the least shortage; shared NULL: of empty nodes. False: some node has room. */
+static bool least_shortage(const struct hf_plan_input *input, uint64_t owners,
+                           int64_t (*shared)[HF_RESOURCES], unsigned instance, struct shortage *ret)
 {
     ret->relative = INT64_MAX;
     for (unsigned n = 0; n < input->n_nodes; n++) {
         if (!(owners & hf_plan_bit(n)))
             continue;
-        struct shortage found = shortage_on(input, place, instance, n);
+        struct shortage found = shortage_on(input, shared, instance, n);
         if (!found.any)
             return false;
         if (found.relative < ret->relative)
@@ -74,7 +72,8 @@ static int partner(const struct hf_plan_input *input, unsigned instance)
 }
 
 struct hf_plan_left_out hf_plan_explain(const struct hf_plan_input *input, uint64_t left,
-                                        const int8_t *place, unsigned instance)
+                                        const int8_t *place, int64_t (*shared)[HF_RESOURCES],
+                                        unsigned instance)
 {
     struct hf_plan_left_out out = {.instance = (uint16_t)instance, .node = HF_PLAN_NOWHERE};
     uint64_t owners = input->instances[instance].owners & left;
@@ -85,7 +84,7 @@ struct hf_plan_left_out hf_plan_explain(const struct hf_plan_input *input, uint6
         out.why = HF_PLAN_NO_OWNER;
         out.node = HF_PLAN_NOWHERE;
     } else if (too_big || ((owners & ~apart) &&
-                           least_shortage(input, owners & ~apart, place, instance, &shortage))) {
+                           least_shortage(input, owners & ~apart, shared, instance, &shortage))) {
         out.why = too_big ? HF_PLAN_TOO_BIG : HF_PLAN_NO_ROOM;
         out.node = shortage.node;
         out.resource = shortage.resource;

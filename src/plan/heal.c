@@ -13,6 +13,11 @@
 #include "plan/impl.h"
 
 #define STEPS_TOTAL 250000000u /* two seconds, and some more for the plans with the proposals */
+/* Of a large cluster, where the plan itself takes seconds: in all, and for one try. */
+#define LARGE 20000u /* pairs of node and instance */
+#define STEPS_TOTAL_LARGE 80000000u
+#define STEPS_TRY_LARGE 500000u
+#define TARGETS_LARGE 4u /* the worst losses stand for the others until a proposal is planned */
 #define STEPS_PLAN 20000000u
 #define QUICKER 32u   /* a first look takes so many times fewer */
 #define MORE_TRIES 4u /* when the whole plan finds no place in so little room */
@@ -27,6 +32,7 @@ struct healing {
     struct hf_plan_heal *heal;
     uint64_t *targets; /* losses that must be carried; the last that failed first */
     unsigned n_targets;
+    uint64_t ever_lost; /* nodes that some such loss is of */
     /* What no node that is left could have even alone: 0, 1, or more; and the one. A change of
      * another instance's owners heals nothing then, and more room nothing without an owner. */
     unsigned n_hopeless;
@@ -34,6 +40,9 @@ struct healing {
     bool ownerless;
     uint64_t steps; /* of one try */
     uint64_t left;  /* of all */
+    uint64_t kept;  /* of those, for the kinds of change that are still to come */
+    bool large;
+    bool spent; /* this kind of change has used up its steps */
 };
 
 /* More is wanted than the nodes that are left have, all together: no search is needed. */
@@ -56,6 +65,18 @@ static bool exceeds(const struct hf_plan_input *input, uint64_t lost)
     return false;
 }
 
+static void spend(struct healing *h, uint64_t steps)
+{
+    h->left -= steps < h->left ? steps : h->left;
+}
+
+static bool has_steps(struct healing *h)
+{
+    h->spent = h->left < h->kept + h->steps;
+    h->heal->cut_short |= h->spent;
+    return !h->spent;
+}
+
 /* A place for everything is mostly found at once; the search for a better one ends with its steps.
  */
 static unsigned left_out(struct healing *h, uint64_t lost)
@@ -66,8 +87,8 @@ static unsigned left_out(struct healing *h, uint64_t lost)
     for (uint64_t steps = h->steps / QUICKER; count && !h->solver->proved && steps <= h->steps;
          steps *= QUICKER) {
         count = hf_plan_solve(h->solver, h->input, lost, from, steps, h->place);
-        uint64_t used = h->solver->result.steps;
-        h->left -= used < h->left ? used : h->left;
+        bool searched = h->solver->result.steps > h->solver->n_wanted;
+        spend(h, h->solver->result.steps + (searched ? hf_plan_overhead(&h->solver->problem) : 0));
     }
     return count;
 }
@@ -75,15 +96,16 @@ static unsigned left_out(struct healing *h, uint64_t lost)
 /* Is every target carried with the change? It is tried from where the plan has the instances. */
 static bool carries(struct healing *h, const struct hf_plan_change *change)
 {
+    if (h->n_targets && !has_steps(h))
+        return false;
+    spend(h, 30 * (uint64_t)h->plan->input->n_instances);
     *h->input = *h->plan->input;
     if (!hf_plan_change_apply(h->input, change))
         return false;
     hf_plan_solver_set(h->solver, h->input);
     for (unsigned k = 0; k < h->n_targets; k++) {
-        if (h->left < h->steps) {
-            h->heal->cut_short = true;
+        if (!has_steps(h))
             return false;
-        }
         uint64_t lost = h->targets[k];
         if (left_out(h, lost) == 0)
             continue;
@@ -103,12 +125,18 @@ static bool is_target(const struct hf_plan_heal *heal, const struct hf_plan_case
     return counts && (c->n_left_out || c->crowded);
 }
 
+static bool ends_at_target(void *heal, const struct hf_plan_case *c)
+{
+    return is_target(heal, c);
+}
+
 /* The whole plan again. Nothing that is asked for may leave anything out. */
-static int verified(const struct healing *h, const struct hf_plan_change *change, bool *ret)
+static int verified(struct healing *h, const struct hf_plan_change *change, bool *ret)
 {
     struct hf_plan_options options = {.steps = STEPS_PLAN,
-                                      .no_pairs = h->heal->goal == HF_PLAN_NODE};
-    struct hf_plan_verdict verdict;
+                                      .no_pairs = h->heal->goal == HF_PLAN_NODE,
+                                      .enough = ends_at_target,
+                                      .user = h->heal};
     struct hf_plan *plan = NULL;
     *ret = false;
     *h->input = *h->plan->input;
@@ -117,10 +145,11 @@ static int verified(const struct healing *h, const struct hf_plan_change *change
     int r = hf_plan_make(h->input, &options, &plan);
     if (r < 0)
         return r;
-    hf_plan_judge(plan, &verdict);
-    *ret = true;
-    for (unsigned k = 0; k < plan->n_cases; k++)
-        *ret &= !is_target(h->heal, &plan->cases[k]);
+    const struct hf_plan_case *last = &plan->cases[plan->n_cases - 1];
+    *ret = !is_target(h->heal, last);
+    spend(h, h->large ? plan->steps : 0);
+    if (h->large && !*ret && h->n_targets < h->plan->n_cases)
+        h->targets[h->n_targets++] = last->lost;
     hf_plan_free(plan);
     return 0;
 }
@@ -170,6 +199,17 @@ static bool add_some(const struct healing *h, struct hf_plan_change *change)
     return more;
 }
 
+/* Of a large cluster: twice, and until the loss that its plan ended with is carried, too. */
+static bool add_enough(struct healing *h, struct hf_plan_change *change)
+{
+    if (!add_some(h, change))
+        return false;
+    while (h->large && add_some(h, change) && !carries(h, change))
+        if (h->spent)
+            return false;
+    return true;
+}
+
 static int propose(struct healing *h, const struct hf_plan_change *wanted)
 {
     struct hf_plan_change change = *wanted;
@@ -182,7 +222,7 @@ static int propose(struct healing *h, const struct hf_plan_change *wanted)
             return 0;
     }
     int r = verified(h, &change, &good);
-    for (unsigned k = 0; r == 0 && !good && k < MORE_TRIES && add_some(h, &change); k++)
+    for (unsigned k = 0; r == 0 && !good && k < MORE_TRIES && add_enough(h, &change); k++)
         r = verified(h, &change, &good);
     if (r == 0 && good)
         h->heal->changes[h->heal->n_changes++] = change;
@@ -215,7 +255,7 @@ static void bring_down(struct healing *h, struct hf_plan_change *change, unsigne
         }
         low = next + 1;
     }
-    while (low < high && !h->heal->cut_short) {
+    while (low < high && !h->spent) {
         int64_t middle = low + (high - low) / 2;
         change->amount[r] = middle * unit;
         if (carries(h, change))
@@ -238,9 +278,9 @@ static bool least_amount(struct healing *h, struct hf_plan_change *change)
     }
     if (!carries(h, change))
         return false;
-    for (unsigned k = 0; k < HF_RESOURCES && !h->heal->cut_short; k++)
+    for (unsigned k = 0; k < HF_RESOURCES && !h->spent; k++)
         bring_down(h, change, order[k], most[order[k]]);
-    return !h->heal->cut_short; /* an amount that is not the least misleads */
+    return !h->spent; /* an amount that is not the least misleads */
 }
 
 /* How much it is: in thousandths of what everything demands, over the resources. */
@@ -292,10 +332,7 @@ static int try_owners(struct healing *h)
 /* A node helps alone only where it is left in every target. */
 static bool always_left(const struct healing *h, unsigned n)
 {
-    for (unsigned k = 0; k < h->n_targets; k++)
-        if (h->targets[k] & hf_plan_bit(n))
-            return false;
-    return h->plan->input->nodes[n].in_service;
+    return !(h->ever_lost & hf_plan_bit(n)) && h->plan->input->nodes[n].in_service;
 }
 
 static int compare_weight(const void *a, const void *b)
@@ -387,12 +424,16 @@ static int try_all(struct healing *h)
     r = try_witness(h);
     if (h->n_targets == 0)
         return r;
+    h->kept = h->large ? h->left / 16 * 15 : 0;
     if (r == 0)
         r = try_owners(h);
+    h->kept = h->large ? h->left / 16 * 15 : 0;
     if (r == 0 && !h->ownerless)
         r = try_nodes(h);
+    h->kept = h->large ? h->left / 3 : 0;
     if (r == 0 && !h->ownerless)
         r = try_amount(h, HF_PLAN_GROW_ALL);
+    h->kept = 0;
     return r == 0 ? try_amount(h, HF_PLAN_ADD_NODE) : r;
 }
 
@@ -405,13 +446,32 @@ static void note_hopeless(struct healing *h, const struct hf_plan_left_out *one)
     h->hopeless = one->instance;
 }
 
+/* Of a large cluster only the worst are kept, the worst first. */
+static void add_target(struct healing *h, const struct hf_plan_case *c, unsigned *left_out)
+{
+    if (!h->large) {
+        h->targets[h->n_targets++] = c->lost;
+        return;
+    }
+    unsigned k = h->n_targets;
+    for (; k > 0 && left_out[k - 1] < c->n_left_out; k--) {
+        h->targets[k] = h->targets[k - 1];
+        left_out[k] = left_out[k - 1];
+    }
+    h->targets[k] = c->lost;
+    left_out[k] = c->n_left_out;
+    h->n_targets += h->n_targets < TARGETS_LARGE;
+}
+
 static void set_targets(struct healing *h)
 {
+    unsigned left_out[TARGETS_LARGE + 1];
     for (unsigned k = 0; k < h->plan->n_cases; k++) {
         const struct hf_plan_case *c = &h->plan->cases[k];
         if (!is_target(h->heal, c))
             continue;
-        h->targets[h->n_targets++] = c->lost;
+        h->ever_lost |= c->lost;
+        add_target(h, c, left_out);
         for (unsigned j = 0; j < c->n_left_out; j++)
             note_hopeless(h, &c->left_out[j]);
     }
@@ -435,6 +495,7 @@ int hf_plan_make_heal(const struct hf_plan *plan, uint64_t steps, struct hf_plan
 {
     const struct hf_plan_input *input = plan->input;
     uint64_t size = (uint64_t)(input->n_nodes + 1) * (input->n_instances + 1);
+    bool large = size >= LARGE;
     *ret = (struct hf_plan_heal){0};
     if (!set_goal(plan, ret))
         return 0;
@@ -444,8 +505,11 @@ int hf_plan_make_heal(const struct hf_plan *plan, uint64_t steps, struct hf_plan
                         .place = malloc(input->n_instances + 1u),
                         .heal = ret,
                         .targets = calloc(plan->n_cases, sizeof(*h.targets)),
-                        .steps = 100000 + 100 * size,
-                        .left = steps ? steps : STEPS_TOTAL};
+                        .large = large,
+                        .steps = large ? STEPS_TRY_LARGE : 100000 + 100 * size,
+                        .left = steps   ? steps
+                                : large ? STEPS_TOTAL_LARGE
+                                        : STEPS_TOTAL};
     int r = -ENOMEM;
     if (h.solver && h.input && h.place && h.targets) {
         h.solver->simply = true;

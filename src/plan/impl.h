@@ -9,12 +9,33 @@ _Static_assert(HF_NODES_MAX == HF_PLACE_NODES_MAX, "a plan's nodes are the optim
 _Static_assert(HF_INSTANCES_MAX <= HF_PLACE_INSTANCES_MAX, "a plan's instances fit the optimiser");
 _Static_assert(HF_RESOURCES == HF_PLACE_RESOURCES_MAX, "the resources are the same");
 
+/* The answer that served most, of the losses so far of as many nodes. */
+struct hf_plan_pattern {
+    uint64_t lost; /* 0: there is none */
+    int8_t node[HF_INSTANCES_MAX];
+    struct hf_place_values values;
+    unsigned losses;
+    int lead; /* times in a row that to begin from it was better; negative: worse */
+};
+
+/* What one of many losses may take. */
+struct hf_plan_effort {
+    uint64_t steps;  /* of a short search */
+    bool whole;      /* in which everything may move, however large the cluster */
+    uint64_t longer; /* of a second look at what is left out without proof */
+    uint64_t again;  /* left for second looks */
+};
+
 /* A placement problem and what it takes to solve it. */
 struct hf_plan_solver {
     unsigned n_wanted;
     uint16_t wanted[HF_INSTANCES_MAX]; /* instance of each row of the problem */
 
+    uint16_t least_first[HF_INSTANCES_MAX]; /* the rows by priority */
+
     struct hf_place_problem problem;
+    struct hf_place_problem part; /* of near.c */
+    struct hf_plan_pattern pattern;
     struct hf_place_workspace ws;
     struct hf_place_result result;
     struct hf_place_values values; /* of simple */
@@ -38,6 +59,31 @@ void hf_plan_solver_set(struct hf_plan_solver *solver, const struct hf_plan_inpu
  */
 unsigned hf_plan_solve(struct hf_plan_solver *solver, const struct hf_plan_input *input,
                        uint64_t lost, const int8_t *from, uint64_t steps, int8_t *place);
+
+/* The same for one of many losses: quicker, and with more moves than needed where it is tight. */
+unsigned hf_plan_solve_one_of_many(struct hf_plan_solver *solver, const struct hf_plan_input *input,
+                                   uint64_t lost, const int8_t *from, struct hf_plan_effort *how,
+                                   int8_t *place);
+/* Of that: solver->problem into the nodes and steps of solver->result. */
+void hf_plan_place_one_of_many(struct hf_plan_solver *solver, uint64_t lost,
+                               struct hf_plan_effort *how);
+
+/*
+ * node, one for each row, keeps the relations; it becomes a placement of solver->problem that is
+ * near it. Returns the steps used. With no steps, what cannot stay is left out.
+ */
+uint64_t hf_plan_place_near(struct hf_plan_solver *solver, uint64_t steps, int8_t *node);
+
+/* What the optimiser takes besides its steps, to prepare and to check, as steps. */
+static inline uint64_t hf_plan_overhead(const struct hf_place_problem *problem)
+{
+    return (uint64_t)problem->n_instances * (2 * problem->n_nodes + problem->n_instances / 8);
+}
+
+static inline int64_t hf_plan_row_need(const struct hf_place_instance *row, unsigned r)
+{
+    return row->has_degraded ? row->degraded[r] : row->demand[r];
+}
 
 /* By the coordinator's simple rule, into the node of each row. False: it leaves out what a node
  * could have; else no placement serves more. */
@@ -64,9 +110,10 @@ bool hf_plan_is_apart(const struct hf_plan_input *input, unsigned a, unsigned b)
 void hf_plan_load(const struct hf_plan_input *input, const int8_t *place,
                   int64_t (*load)[HF_RESOURCES]);
 
-/* Why instance is left out of a placement. */
+/* Why instance is left out of a placement; shared: what each node carries, all degraded. */
 struct hf_plan_left_out hf_plan_explain(const struct hf_plan_input *input, uint64_t left,
-                                        const int8_t *place, unsigned instance);
+                                        const int8_t *place, int64_t (*shared)[HF_RESOURCES],
+                                        unsigned instance);
 
 /* Votes of the cluster, how many are needed, and whether those that are left have them. */
 unsigned hf_plan_votes(const struct hf_plan_input *input, unsigned *ret_needed);

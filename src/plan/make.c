@@ -12,10 +12,16 @@
 #define STEPS_TOTAL 100000000u
 #define STEPS_LEAST_TIMES 20u
 #define STEPS_MOST 4000000u
-#define PAIR_PART 8u /* of the least, for each of many pairs */
 /* A loss that leaves something out without proof is looked at again, this many times longer, while
  * there is something left of as many steps again. */
 #define AGAIN_TIMES 8u
+/* Where losses are too many for that, parts of the budget: for normal times; for the single
+ * failures; for a second look, and for all of them at single failures, and at pairs. */
+#define NORMAL_PART 8u
+#define SINGLES_PART 4u
+#define LONGER_PART 20u
+#define AGAIN_PART 6u
+#define PAIR_LEAST 20000u
 
 struct making {
     struct hf_plan *plan;
@@ -24,11 +30,11 @@ struct making {
     struct hf_plan_input *stated;
     struct hf_plan_solver *stated_solver;
     const struct hf_plan_options *options;
-    uint64_t normal; /* steps for normal times, which all losses begin with */
-    uint64_t steps;  /* of each loss */
-    uint64_t pair;   /* of each pair, where they are many */
-    bool many;       /* losses, too many for the best placement after each */
-    uint64_t again;  /* left for second looks */
+    uint64_t normal;                    /* steps for normal times, which all losses begin with */
+    uint64_t steps;                     /* of each loss */
+    bool many;                          /* losses, too many for the best placement after each */
+    uint64_t again;                     /* left for second looks */
+    struct hf_plan_effort single, pair; /* where they are many */
 };
 
 static void add_case(struct hf_plan *plan, enum hf_plan_kind kind, uint64_t lost)
@@ -124,10 +130,14 @@ static int explain(const struct hf_plan_input *input, struct hf_plan_case *c, un
     c->left_out = calloc(left_out, sizeof(*c->left_out));
     if (!c->left_out)
         return -ENOMEM;
+    int64_t shared[HF_NODES_MAX][HF_RESOURCES] = {0};
+    for (unsigned i = 0; i < input->n_instances; i++)
+        for (unsigned r = 0; c->place[i] >= 0 && r < HF_RESOURCES; r++)
+            shared[c->place[i]][r] += hf_plan_need(&input->instances[i], r);
     for (unsigned i = 0; i < input->n_instances; i++)
         if (input->instances[i].wanted && c->place[i] < 0)
             c->left_out[c->n_left_out++] =
-                hf_plan_explain(input, hf_plan_left(input, c), c->place, i);
+                hf_plan_explain(input, hf_plan_left(input, c), c->place, shared, i);
     return 0;
 }
 
@@ -142,19 +152,31 @@ static void count_moves(const struct hf_plan_input *input, struct hf_plan_case *
     }
 }
 
-static unsigned place(struct making *m, struct hf_plan_solver *solver,
-                      const struct hf_plan_input *input, const int8_t *from, struct hf_plan_case *c)
+static unsigned place_at_length(struct making *m, struct hf_plan_solver *solver,
+                                const struct hf_plan_input *input, const int8_t *from,
+                                struct hf_plan_case *c)
 {
-    uint64_t steps = c->kind == HF_PLAN_NORMAL ? m->normal
-                     : c->kind == HF_PLAN_PAIR ? m->pair
-                                               : m->steps;
-    solver->simply = m->many && c->kind != HF_PLAN_NORMAL;
+    uint64_t steps = c->kind == HF_PLAN_NORMAL ? m->normal : m->steps;
     unsigned left_out = hf_plan_solve(solver, input, c->lost, from, steps, c->place);
     m->plan->steps += solver->result.steps;
-    if (!solver->proved && m->again >= m->steps * AGAIN_TIMES) {
+    if (!solver->proved && !m->many && m->again >= m->steps * AGAIN_TIMES) {
         m->again -= m->steps * AGAIN_TIMES;
         left_out = hf_plan_solve(solver, input, c->lost, from, m->steps * AGAIN_TIMES, c->place);
         m->plan->steps += solver->result.steps;
+    }
+    return left_out;
+}
+
+static unsigned place(struct making *m, struct hf_plan_solver *solver,
+                      const struct hf_plan_input *input, const int8_t *from, struct hf_plan_case *c)
+{
+    unsigned left_out;
+    if (m->many && c->kind != HF_PLAN_NORMAL) {
+        struct hf_plan_effort *how = c->kind == HF_PLAN_PAIR ? &m->pair : &m->single;
+        left_out = hf_plan_solve_one_of_many(solver, input, c->lost, from, how, c->place);
+        m->plan->steps += solver->result.steps;
+    } else {
+        left_out = place_at_length(m, solver, input, from, c);
     }
     c->optimal = solver->optimal;
     c->proved = solver->proved;
@@ -204,11 +226,18 @@ static void share_steps(struct making *m)
     uint64_t most = least > STEPS_MOST ? least : STEPS_MOST;
     uint64_t suits = hf_place_default_steps(&m->solver->problem);
     m->many = each < least;
-    m->steps = m->many ? least : each > most ? most : each;
-    m->pair = !m->many ? m->steps : each > least / PAIR_PART ? each : least / PAIR_PART;
-    suits = suits < total / 2 ? suits : total / 2;
-    m->normal = suits > m->steps ? suits : m->steps;
+    m->steps = each > most ? most : each;
+    uint64_t part = total / (m->many ? NORMAL_PART : 2);
+    suits = suits < part ? suits : part;
+    m->normal = suits > m->steps && suits > least ? suits : m->many ? least : m->steps;
     m->again = total;
+    m->single = (struct hf_plan_effort){.steps = total / SINGLES_PART / (plan->input->n_nodes + 1),
+                                        .whole = true,
+                                        .longer = total / LONGER_PART,
+                                        .again = total / AGAIN_PART};
+    m->pair = m->single;
+    m->pair.whole = false;
+    m->pair.steps = each / 2 > PAIR_LEAST ? each / 2 : PAIR_LEAST;
 }
 
 /* Without memory for it there is no plan. */
@@ -239,6 +268,8 @@ static int make_all(struct making *m)
         int r = make_case(m, &plan->cases[k]);
         if (r < 0)
             return r;
+        if (m->options->enough && m->options->enough(m->options->user, &plan->cases[k]))
+            plan->n_cases = k + 1;
     }
     return 0;
 }

@@ -5,6 +5,8 @@ plan_sources = files(
   'heal.c',
   'input.c',
   'make.c',
+  'many.c',
+  'near.c',
   'problem.c',
   'simple.c',
   'topology.c',

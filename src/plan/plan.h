@@ -136,6 +136,8 @@ struct hf_plan_options {
     uint64_t lost; /* one or two nodes; 0 = none */
     /* Called before each loss; may be NULL. False: no more time, make no plan. */
     bool (*progress)(void *user, unsigned done, unsigned total);
+    /* Called after each loss; may be NULL. True: the plan ends with this one. */
+    bool (*enough)(void *user, const struct hf_plan_case *c);
     void *user;
 };
 

@@ -119,6 +119,17 @@ static void set_apart(struct hf_plan_solver *s, const struct hf_plan_input *inpu
     }
 }
 
+static void set_least_first(struct hf_plan_solver *s)
+{
+    const struct hf_place_instance *rows = s->problem.instances;
+    for (unsigned row = 0; row < s->n_wanted; row++) {
+        unsigned k = row;
+        for (; k > 0 && rows[s->least_first[k - 1]].priority > rows[row].priority; k--)
+            s->least_first[k] = s->least_first[k - 1];
+        s->least_first[k] = (uint16_t)row;
+    }
+}
+
 void hf_plan_solver_set(struct hf_plan_solver *s, const struct hf_plan_input *input)
 {
     s->n_wanted = 0;
@@ -132,6 +143,8 @@ void hf_plan_solver_set(struct hf_plan_solver *s, const struct hf_plan_input *in
     set_nodes(s, input);
     set_together(s, input);
     set_apart(s, input);
+    set_least_first(s);
+    s->pattern = (struct hf_plan_pattern){0};
 }
 
 /*
@@ -139,7 +152,7 @@ void hf_plan_solver_set(struct hf_plan_solver *s, const struct hf_plan_input *in
  * down the list from where it was, wrapping; then passive nodes. What is left counts alike.
  */
 static void set_order(const struct hf_plan_input *input, const struct hf_plan_instance *from,
-                      int home, bool by_number, struct hf_place_instance *to)
+                      int home, uint64_t passive, bool by_number, struct hf_place_instance *to)
 {
     unsigned count = 0;
     unsigned start = 0;
@@ -154,9 +167,8 @@ static void set_order(const struct hf_plan_input *input, const struct hf_plan_in
             to->preferred[count++] = (uint8_t)n;
         listed |= hf_plan_bit(n);
     }
-    for (unsigned n = 0; n < input->n_nodes; n++)
-        if (input->nodes[n].passive && (from->owners & ~listed & hf_plan_bit(n)))
-            to->preferred[count++] = (uint8_t)n;
+    for (uint64_t left = passive & from->owners & ~listed; left; left &= left - 1)
+        to->preferred[count++] = (uint8_t)__builtin_ctzll(left);
     for (unsigned n = 0; by_number && n < input->n_nodes; n++)
         if (!input->nodes[n].passive && (from->owners & ~listed & hf_plan_bit(n)))
             to->preferred[count++] = (uint8_t)n;
@@ -173,7 +185,9 @@ static void set_loss(struct hf_plan_solver *s, const struct hf_plan_input *input
                      const int8_t *from)
 {
     bool normal = !lost && all_in_service(input);
+    uint64_t passive = 0;
     for (unsigned n = 0; n < input->n_nodes; n++) {
+        passive |= input->nodes[n].passive ? hf_plan_bit(n) : 0;
         s->problem.nodes[n].up = input->nodes[n].in_service && !(lost & hf_plan_bit(n));
         s->problem.nodes[n].passive = normal && input->nodes[n].passive;
     }
@@ -187,7 +201,7 @@ static void set_loss(struct hf_plan_solver *s, const struct hf_plan_input *input
             to->n_preferred = input->instances[i].n_preferred;
             memcpy(to->preferred, input->instances[i].preferred, sizeof(to->preferred));
         } else {
-            set_order(input, &input->instances[i], at, s->by_number, to);
+            set_order(input, &input->instances[i], at, passive, s->by_number, to);
         }
     }
 }
@@ -238,14 +252,18 @@ static void try_from_home(struct hf_plan_solver *s, uint64_t steps)
     s->result.values = s->values;
 }
 
-static void solve(struct hf_plan_solver *s, uint64_t steps, bool normal)
+static bool place_simply(struct hf_plan_solver *s)
 {
     s->optimal = false;
     s->proved = true;
-    if (s->simply && hf_plan_place_simply(&s->problem, s->result.node)) {
-        s->result.steps = s->n_wanted;
+    s->result.steps = s->n_wanted;
+    return hf_plan_place_simply(&s->problem, s->result.node);
+}
+
+static void solve(struct hf_plan_solver *s, uint64_t steps, bool normal)
+{
+    if (s->simply && place_simply(s))
         return;
-    }
     hf_place_solve(&s->problem, &s->ws, steps, &s->result);
     s->optimal = s->result.status == HF_PLACE_OPTIMAL;
     s->proved = s->result.n_classes_proved == s->result.values.n_classes;
@@ -255,12 +273,11 @@ static void solve(struct hf_plan_solver *s, uint64_t steps, bool normal)
         take_simple(s);
 }
 
-unsigned hf_plan_solve(struct hf_plan_solver *s, const struct hf_plan_input *input, uint64_t lost,
-                       const int8_t *from, uint64_t steps, int8_t *place)
+/* Returns how many that are wanted are not served. */
+static unsigned take_result(struct hf_plan_solver *s, const struct hf_plan_input *input,
+                            int8_t *place)
 {
     unsigned left_out = 0;
-    set_loss(s, input, lost, from);
-    solve(s, steps, !lost && !from);
     memset(place, HF_PLAN_NOWHERE, input->n_instances * sizeof(*place));
     for (unsigned row = 0; row < s->n_wanted; row++) {
         place[s->wanted[row]] = s->result.node[row];
@@ -268,6 +285,24 @@ unsigned hf_plan_solve(struct hf_plan_solver *s, const struct hf_plan_input *inp
     }
     s->proved |= left_out == 0;
     return left_out;
+}
+
+unsigned hf_plan_solve(struct hf_plan_solver *s, const struct hf_plan_input *input, uint64_t lost,
+                       const int8_t *from, uint64_t steps, int8_t *place)
+{
+    set_loss(s, input, lost, from);
+    solve(s, steps, !lost && !from);
+    return take_result(s, input, place);
+}
+
+unsigned hf_plan_solve_one_of_many(struct hf_plan_solver *s, const struct hf_plan_input *input,
+                                   uint64_t lost, const int8_t *from, struct hf_plan_effort *how,
+                                   int8_t *place)
+{
+    set_loss(s, input, lost, from);
+    if (!place_simply(s))
+        hf_plan_place_one_of_many(s, lost, how);
+    return take_result(s, input, place);
 }
 
 /* Full demand for what has a node of its own with room for it, else what it does with. */

@@ -17,18 +17,13 @@ struct placing {
     int64_t load[HF_NODES_MAX][HF_RESOURCES];
 };
 
-static int64_t need(const struct hf_place_instance *instance, unsigned r)
-{
-    return instance->has_degraded ? instance->degraded[r] : instance->demand[r];
-}
-
 /* False: the node has more than its capacity now. */
 static bool put(struct placing *p, unsigned row, int n)
 {
     bool fits = true;
     p->node[row] = (int8_t)n;
     for (unsigned r = 0; r < HF_RESOURCES; r++) {
-        p->load[n][r] += need(&p->problem->instances[row], r);
+        p->load[n][r] += hf_plan_row_need(&p->problem->instances[row], r);
         fits &= p->load[n][r] <= p->problem->nodes[n].cap[r];
     }
     return fits;
@@ -50,7 +45,7 @@ static bool has_hope(const struct hf_place_problem *problem, unsigned row)
         const struct hf_place_node *node = &problem->nodes[__builtin_ctzll(left)];
         bool fits = true;
         for (unsigned r = 0; r < HF_RESOURCES; r++)
-            fits &= need(instance, r) <= node->cap[r];
+            fits &= hf_plan_row_need(instance, r) <= node->cap[r];
         if (fits)
             return true;
     }
@@ -116,13 +111,15 @@ static bool take_place(struct placing *p, unsigned row)
     unsigned count = 0;
     int64_t wanted[HF_RESOURCES] = {0};
     uint64_t left = UINT64_MAX;
-    for (unsigned mate = 0; mate < p->problem->n_instances; mate++) {
+    bool alone = !p->whole || !p->problem->instances[row].together_with;
+    unsigned end = alone ? row + 1 : p->problem->n_instances;
+    for (unsigned mate = alone ? row : 0; mate < end; mate++) {
         if (!comes_along(p, row, mate) || !has_hope(p->problem, mate))
             continue;
         coming[count++] = mate;
         left &= allowed(p, mate);
         for (unsigned r = 0; r < HF_RESOURCES; r++)
-            wanted[r] += need(&p->problem->instances[mate], r);
+            wanted[r] += hf_plan_row_need(&p->problem->instances[mate], r);
     }
     int n = choose(p, &p->problem->instances[row], left, wanted);
     for (unsigned k = 0; n >= 0 && k < count; k++)
@@ -170,5 +167,10 @@ static bool place_all(const struct hf_place_problem *problem, bool whole, int8_t
 
 bool hf_plan_place_simply(const struct hf_place_problem *problem, int8_t *node)
 {
-    return place_all(problem, false, node) || place_all(problem, true, node);
+    if (place_all(problem, false, node))
+        return true;
+    for (unsigned row = 0; row < problem->n_instances; row++)
+        if (problem->instances[row].together_with)
+            return place_all(problem, true, node);
+    return false;
 }

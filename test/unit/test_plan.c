@@ -112,6 +112,76 @@ static void test_no_search_for_nothing(void **state)
     hf_plan_free(plan);
 }
 
+/* 64 x 1,000 with three priorities; memory is demanded to so many thousandths of what two
+ * failures leave. */
+static void fleet_of(int64_t permille)
+{
+    int64_t total = 0;
+    ring_of(64, 1000, 0);
+    for (unsigned i = 0; i < input.n_instances; i++) {
+        struct hf_plan_instance *instance = &input.instances[i];
+        instance->priority = (int32_t)(i % 3);
+        instance->demand[HF_MEMORY] = instance->degraded[HF_MEMORY] = 1000 + i * i * 31 % 7919;
+        total += instance->demand[HF_MEMORY];
+        if (i % 10 == 1)
+            instance->apart[instance->n_apart++] = (uint16_t)(i - 1);
+        if (i % 50 == 5)
+            instance->together = input.instances[i - 1].together = (uint16_t)i;
+    }
+    for (unsigned n = 0; n < input.n_nodes; n++)
+        input.nodes[n].capacity[HF_MEMORY] = total * 1000 / permille * 10 / 9 / 62;
+}
+
+static void assert_rules_kept(const struct hf_plan_case *c)
+{
+    for (unsigned n = 0; n < input.n_nodes; n++)
+        assert_in_range(
+            c->load[n][HF_MEMORY], 0,
+            c->lost >> n & 1 ? 0 : hf_plan_usable(&input, input.nodes[n].capacity[HF_MEMORY]));
+    for (unsigned i = 1; i < input.n_instances; i++) {
+        if (c->place[i] < 0)
+            continue;
+        assert_true(input.instances[i].owners >> c->place[i] & 1);
+        assert_true(!input.instances[i].n_apart || c->place[i] != c->place[i - 1]);
+        assert_true(i % 50 != 5 || c->place[i - 1] < 0 || c->place[i] == c->place[i - 1]);
+    }
+}
+
+/* No pair has the steps for a search of its own; all are carried, within the steps of two seconds.
+ */
+static void test_all_pairs_of_a_tight_fleet(void **state)
+{
+    (void)state;
+    fleet_of(997);
+    struct hf_plan *plan = make();
+    for (unsigned k = 0; k < plan->n_cases; k++) {
+        assert_rules_kept(&plan->cases[k]);
+        assert_true(hf_plan_carried(&plan->cases[k]));
+    }
+    assert_in_range(plan->steps, 1, 200000000);
+    hf_plan_free(plan);
+}
+
+/* Pairs lack 1 %: six of the largest are enough by sums, and only the least important go. */
+static void test_all_pairs_of_an_overfull_fleet(void **state)
+{
+    (void)state;
+    fleet_of(1010);
+    for (unsigned i = 7; i < input.n_instances; i += 100)
+        input.instances[i].owners = UINT64_C(15) << (i % 64 < 60 ? i % 64 : 60);
+    struct hf_plan *plan = make();
+    for (unsigned k = 0; k < plan->n_cases; k++) {
+        const struct hf_plan_case *c = &plan->cases[k];
+        assert_rules_kept(c);
+        assert_in_range(c->n_left_out, c->kind == HF_PLAN_PAIR, c->kind == HF_PLAN_PAIR ? 20 : 0);
+        assert_true(!c->proved || c->n_left_out <= 6);
+        for (unsigned j = 0; j < c->n_left_out; j++)
+            assert_int_equal(input.instances[c->left_out[j].instance].priority, 0);
+    }
+    assert_in_range(plan->steps, 1, 350000000);
+    hf_plan_free(plan);
+}
+
 /* ---- Reasons ---- */
 
 static void assert_why(const struct hf_plan *plan, const char *loss, unsigned instance,
@@ -390,13 +460,22 @@ static void test_from_spec(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_first_preferred), cmocka_unit_test(test_tight_and_large),
-        cmocka_unit_test(test_nearly_full),     cmocka_unit_test(test_no_search_for_nothing),
-        cmocka_unit_test(test_no_owner),        cmocka_unit_test(test_no_room),
-        cmocka_unit_test(test_apart),           cmocka_unit_test(test_not_wanted),
-        cmocka_unit_test(test_quorum),          cmocka_unit_test(test_drained_votes),
-        cmocka_unit_test(test_sites),           cmocka_unit_test(test_from_now),
-        cmocka_unit_test(test_shapes),          cmocka_unit_test(test_topologies),
+        cmocka_unit_test(test_all_pairs_of_a_tight_fleet),
+        cmocka_unit_test(test_all_pairs_of_an_overfull_fleet),
+        cmocka_unit_test(test_first_preferred),
+        cmocka_unit_test(test_tight_and_large),
+        cmocka_unit_test(test_nearly_full),
+        cmocka_unit_test(test_no_search_for_nothing),
+        cmocka_unit_test(test_no_owner),
+        cmocka_unit_test(test_no_room),
+        cmocka_unit_test(test_apart),
+        cmocka_unit_test(test_not_wanted),
+        cmocka_unit_test(test_quorum),
+        cmocka_unit_test(test_drained_votes),
+        cmocka_unit_test(test_sites),
+        cmocka_unit_test(test_from_now),
+        cmocka_unit_test(test_shapes),
+        cmocka_unit_test(test_topologies),
         cmocka_unit_test(test_from_spec),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
