@@ -74,9 +74,9 @@ static void test_16_by_100(void **state)
 static void test_64_by_1000(void **state)
 {
     (void)state;
-    struct tally tally = solve_some(64, 1000, 3, 0);
-    assert_int_equal(tally.served, 3);
-    assert_in_range(tally.moves, 2, 3);
+    struct tally tally = solve_some(64, 1000, 8, 0);
+    assert_int_equal(tally.served, 8);
+    assert_in_range(tally.moves, 6, 8);
 }
 
 static void test_with_the_steps_of_a_decision(void **state)
