@@ -98,6 +98,7 @@ unsigned sim_coverage_print(const struct sim_coverage *coverage)
     printf("takeovers begun before they were decided: %llu\n", (unsigned long long)coverage->early);
     printf("nodes switched off before that was decided: %llu\n",
            (unsigned long long)coverage->shots);
+    printf("pauses that moved nothing: %llu\n", (unsigned long long)coverage->pauses);
     printf("replayed: %llu events, identical; %llu logs began with a checkpoint\n",
            (unsigned long long)coverage->replayed, (unsigned long long)coverage->checkpoints);
     printf("never reached: %u with an explanation, %u without\n", found.explained,

@@ -235,6 +235,27 @@ static void draw_hosts(struct sim_plan *plan)
     }
 }
 
+/* In a fifth of the clusters machines are virtual or have stood still before, and do: for about as
+ * long as they may, often with more in that time. None of regressions.txt is among these. */
+static void draw_pauses(struct sim_plan *plan)
+{
+    struct sim_rng rng = {plan->root * 0xc2b2ae3d27d4eb4full + 17934};
+    uint64_t at = 0;
+    plan->pauses = sim_chance(&rng, 200);
+    part(&rng, plan);
+    unsigned pauses = plan->pauses ? (unsigned)sim_between(&rng, 1, 3) : 0;
+    for (unsigned p = 0; p < pauses && plan->faults + 5 < SIM_FAULTS_MAX; p++) {
+        struct sim_fault *fault = &plan->fault[plan->faults];
+        if (sim_chance(&rng, 500))
+            draw_second(plan, &rng, &at);
+        else
+            draw_fault(plan, &rng, 1u << SIM_F_FREEZE, &at);
+        fault->lasts = sim_between(&rng, 100, sim_chance(&rng, 500) ? 1500 : 6000) * SIM_MS;
+        if (fault->at + fault->lasts > plan->ends)
+            plan->ends = fault->at + fault->lasts;
+    }
+}
+
 static int by_time(const void *a, const void *b)
 {
     const struct sim_fault *one = a, *other = b;
@@ -364,8 +385,10 @@ static void draw(struct sim_plan *plan, uint64_t seed)
     if (plan->fencing_count && plan->fencing[0] != HF_FENCING_RESERVATION)
         plan->hosted = false; /* refused by the file's checks */
     draw_removals(plan);
-    if (!plan->alone)
+    if (!plan->alone) {
         draw_hosts(plan);
+        draw_pauses(plan);
+    }
     if (plan->whole && plan->alone)
         return;
     draw_blind(plan);

@@ -25,6 +25,7 @@ struct sim_plan {
     uint16_t speaks[SIM_NODES];
     bool tight;   /* demand is about what there is room for */
     bool windows; /* see sim_world */
+    bool pauses;  /* owners ask for patience */
     bool sick;    /* what runs is not always well, at all levels of health */
     uint8_t fencing_count, fencing[HF_FENCING_MAX]; /* 0 = the default levels */
     int32_t utc_offset_s;

@@ -8,7 +8,7 @@
 #include "base/planted.h"
 #include "core/early.h"
 #include "core/node_set.h"
-#include "world.h"
+#include "patience.h"
 
 #define PLACE 4096u
 #define REACHED_US (350 * SIM_MS) /* whoever could be reached for so long has answered */
@@ -235,6 +235,7 @@ static void watch(struct sim_world *world, uint8_t n, uint16_t i)
 /* Each 100 ms, like the clients. */
 void sim_heartbeats(struct sim_world *world)
 {
+    sim_patience_tell(world);
     for (uint8_t n = 0; n < world->nodes; n++) {
         for (uint64_t left = world->node[n].beats; left; left &= left - 1)
             beat(world, n, (uint16_t)__builtin_ctzll(left));

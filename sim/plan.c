@@ -2,7 +2,7 @@
  * plan.c - the run of what a seed drew: a cluster is made, mistreated, healed, and must then be
  * whole again within a stated time.
  */
-#include "world.h"
+#include "patience.h"
 
 #include <string.h>
 
@@ -134,6 +134,8 @@ static void setup(struct sim_world *world, const struct sim_plan *plan)
     }
     for (uint8_t n = 0; n < SIM_NODES; n++)
         world->node[n].config.speaks = plan->speaks[n];
+    if (plan->pauses)
+        sim_patience_draw(world, plan->root);
     world->versions = plan->versions;
     world->windows = plan->windows;
     world->utc_offset_s = plan->utc_offset_s;
@@ -353,6 +355,8 @@ void sim_plan_run(struct sim_world *world, const struct sim_plan *plan, uint64_t
     sim_run(world, from + plan->ends + SIM_S);
     if (!world->violation[0])
         finish(world, plan);
+    if (!world->violation[0] && plan->pauses)
+        sim_check_pause(world);
     if (!world->violation[0])
         sim_record_check(world);
 }

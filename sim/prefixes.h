@@ -50,6 +50,11 @@ unsigned sim_unseen(struct sim_world *world);
 /* pauses.c, in planted only: an owner stands still for a moment, again and again; then it dies. */
 unsigned sim_pauses(struct sim_world *world);
 
+/* trades.c, in planted only: drawn pauses and deaths against the best possible waiting; and seeds
+ * of the swarm that end with a pause. */
+unsigned sim_trades(struct sim_world *world);
+unsigned sim_swarm_pauses(struct sim_world *world);
+
 /* fences.c, in planted only: an agent that shuts paths; PREEMPT alone; a watchdog that is slow. */
 unsigned sim_assumption_02_fabric(struct sim_world *world);
 unsigned sim_assumption_12_preempt(struct sim_world *world);

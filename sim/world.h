@@ -173,6 +173,7 @@ struct sim_node {
     bool watchdog;
     bool taken_for_off; /* a switch said so, and meant another computer */
     bool is_virtual;    /* a virtual machine */
+    uint32_t seen_ms;   /* it has stood still for so long before */
     bool port_shut;     /* a fence agent has shut its path to the disks */
     uint8_t watchdog_s; /* its watchdog cannot be quicker; 0 = it does what is stated */
     uint64_t silent_from_us,
@@ -253,6 +254,7 @@ struct sim_coverage {
     uint64_t statuses[HF_STEP_STATUSES];
     uint64_t replayed, checkpoints; /* events that were replayed, logs that began in between */
     uint64_t early, shots;          /* takeovers begun, nodes switched off before it was decided */
+    uint64_t pauses;                /* that had to move nothing */
     uint64_t left_out[2];           /* looked at for I5: not to the end, to the end */
 };
 

@@ -84,6 +84,11 @@
     X(STALL_IS_DEATH, 1000, "an owner whose disk stalls is taken for dead although it answers")    \
     X(CUT_OFF_IS_DEATH, 1000, "an owner that is cut off is taken for dead although it writes")     \
     X(PAUSE_IS_DEATH, 0, "a virtual machine that stands still for a moment is taken for dead")     \
+    X(HEIR_IMPATIENT, 0, "the next in line begins before the owner's patience is over")            \
+    X(RING_LOSS_IS_DEATH, 0, "a pause that corosync does not bear is taken for a death")           \
+    X(RECOVERY_IGNORED, 0, "a long recovery is begun as readily as a short one")                   \
+    X(PAUSES_FORGOTTEN, 0, "a machine that stood still before is taken for dead again")            \
+    X(EVERY_PAUSE_AWAITED, 0, "a pause is waited for that costs more than a takeover")             \
     X(EARLY_NEVER_ENDS, 1000, "what was begun early goes on, whatever is decided")                 \
     X(SILENCE_IS_NO_PATH, 1000,                                                                    \
       "an owner whose heartbeat has ended is taken for one without its disk")                      \

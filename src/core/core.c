@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "core/actions.h"
+#include "core/await.h"
 #include "core/decide.h"
 #include "core/decide_format.h"
 #include "core/decision.h"
@@ -213,6 +214,9 @@ static void take(struct hf_core *core, const struct hf_event *event)
     case HF_EVENT_LACKS:
         hf_lacks_event(core, &event->lacks);
         return;
+    case HF_EVENT_PATIENCE:
+        hf_await_event(core, &event->patience);
+        return;
     case HF_EVENT_TYPES:
         return;
     }
@@ -285,6 +289,7 @@ static void tell_of_removal(struct hf_core *core)
 static void act(struct hf_core *core)
 {
     hf_membership_tick(core);
+    hf_await_run(core);
     hf_network_watch(core);
     hf_power_run(core);
     hf_shots_run(core);
@@ -381,6 +386,7 @@ void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf
         .address_up = local->address_up,
         .engine_up = local->engine_up,
         .unclean = local->unclean,
+        .patience_ms = local->patience_ms,
     };
 }
 

@@ -115,10 +115,15 @@ struct hf_local_view {
     bool unseen;       /* it never was known: all is taken to be here, and is being removed */
     uint64_t asked_ms; /* when the daemon began to look */
     bool acquired, mounted, address_up, engine_up;
-    bool unclean; /* something could not be removed yet */
+    bool unclean;         /* something could not be removed yet */
+    uint16_t patience_ms; /* as HF_EVENT_PATIENCE said last */
 };
 
 void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf_local_view *ret);
+
+/* A node has left the ring and may only stand still: for how long in all it is not lost. 0 = it is
+ * not waited for. */
+uint32_t hf_core_awaits_ms(const struct hf_core *core, uint8_t node);
 
 /* What a member promises with each feeding of the watchdog: to be a member still at that time, or
  * to serve nothing. It outlives the daemon. 0: this node is no member now. */

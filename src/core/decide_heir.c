@@ -10,6 +10,7 @@
  */
 #include "base/assert.h"
 #include "base/planted.h"
+#include "core/await.h"
 #include "core/case.h"
 #include "core/decision.h"
 #include "core/heir.h"
@@ -63,7 +64,7 @@ static uint8_t wanted(const struct hf_core *core, uint16_t i)
     const struct hf_cluster_spec *cluster = &core->state.spec.cluster;
     uint8_t owner = state->owner, heir = core->heir[i];
     bool runs = state->wanted && state->goal == HF_GOAL_RUN && state->phase == HF_ONLINE &&
-                owner != HF_NODE_NONE && hf_up_nodes(core) & hf_bit(owner);
+                hf_owner_stands(core, owner);
     if (!runs || !cluster->heartbeat_ms || hf_spec_reserves(&core->state.spec, i) ||
         !core->state.spec.instances[i].disk_count || heir == HF_NODE_NONE || heir == owner ||
         !(hf_up_nodes(core) & hf_bit(heir)))

@@ -12,6 +12,7 @@
 #include "core/early.h"
 #include "base/assert.h"
 #include "base/planted.h"
+#include "core/await.h"
 #include "core/case.h"
 #include "core/heir.h"
 #include "core/inside.h"
@@ -62,7 +63,7 @@ bool hf_early_may_begin(struct hf_core *core, uint16_t i)
     return hf_may_act(core) && idle && same && !comes_after(core, i) && state->phase == HF_ONLINE &&
            local->early.tried != state->generation + 1 && hf_early_settled(core, i) &&
            is_open(state, state->owner, state->generation + 1) &&
-           hf_up_nodes(core) & hf_bit(state->owner) && hf_heir_now(core, i) == core->config.node;
+           hf_owner_stands(core, state->owner) && hf_heir_now(core, i) == core->config.node;
 }
 
 void hf_early_begin(struct hf_core *core, uint16_t i, uint32_t silent_ms)

@@ -35,6 +35,7 @@ enum hf_event_type {
     HF_EVENT_MEASURED,  /* what this node has, or what an instance that runs here needs */
     HF_EVENT_WITNESS,   /* of the state on the witness disk */
     HF_EVENT_LACKS,     /* what an instance would need on this node, and is not there */
+    HF_EVENT_PATIENCE,  /* how long this node may stand still with an instance (patience.h) */
     HF_EVENT_TYPES
 };
 
@@ -155,6 +156,10 @@ struct hf_event_lacks {
     uint8_t what; /* set of HF_LACKS_* */
 };
 
+struct hf_event_patience {
+    uint16_t instance, ms;
+};
+
 enum hf_news {
     HF_NEWS_FOUND,  /* bytes: the next message of the newest state that stands there */
     HF_NEWS_READ,   /* that was all; nothing, when none stands there */
@@ -192,6 +197,7 @@ struct hf_event {
         struct hf_event_measured measured;
         struct hf_event_witness witness;
         struct hf_event_lacks lacks;
+        struct hf_event_patience patience;
     };
 };
 

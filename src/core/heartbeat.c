@@ -10,6 +10,7 @@
 #include "core/heartbeat.h"
 #include "base/assert.h"
 #include "core/actions.h"
+#include "core/await.h"
 #include "core/early.h"
 #include "core/inside.h"
 #include "core/membership.h"
@@ -71,11 +72,11 @@ static uint64_t place_to_watch(const struct hf_core *core, uint16_t i)
     /* Who would switch the owner off looks at all that it runs. */
     bool heir = hf_spec_reserves(&core->state.spec, i) ? core->heir[i] == core->config.node
                                                        : core->inherits & hf_bit(state->owner);
-    bool next = heir && state->owner != core->config.node && state->owner < HF_NODES_MAX &&
-                hf_up_nodes(core) & hf_bit(state->owner);
+    bool next = heir && state->owner != core->config.node && hf_owner_stands(core, state->owner);
+    bool told = next && (core->report_node[i] == state->owner || hf_awaited(core, state->owner));
     bool runs = state->phase == HF_ONLINE && state->goal == HF_GOAL_RUN &&
-                core->report_node[i] == state->owner && report->generation == state->generation;
-    return next && runs && core->synced_self ? report->place : 0;
+                report->generation == state->generation;
+    return told && runs && core->synced_self ? report->place : 0;
 }
 
 void hf_heir_watch(struct hf_core *core, uint16_t i)
@@ -113,7 +114,7 @@ void hf_heir_said(struct hf_core *core, uint16_t i, const struct hf_event_step *
     }
     if (step->status == HF_STEP_SLOW && step->silent_ms)
         hf_early_without_path(core, i, (uint32_t)step->silent_ms);
-    if (step->status != HF_STEP_NO_ANSWER)
+    if (step->status != HF_STEP_NO_ANSWER || hf_await_bears(core, i, step->silent_ms))
         return;
     if (hf_spec_reserves(&core->state.spec, i))
         hf_early_begin(core, i, (uint32_t)step->silent_ms);

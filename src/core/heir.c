@@ -28,7 +28,7 @@ static bool arrange_without(struct hf_core *core, uint8_t node)
     struct hf_away away = core->away[node];
     core->synced &= ~hf_bit(node);
     core->membership.members &= ~hf_bit(node);
-    core->away[node] = (struct hf_away){true, true, core->now_ms, core->wall_ms};
+    core->away[node] = (struct hf_away){true, true, core->now_ms, core->wall_ms, 0};
     hf_order_instances(core);
     bool all = hf_arrange_simply(core);
     core->synced = synced;

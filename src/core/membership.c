@@ -17,6 +17,7 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "core/actions.h"
+#include "core/await.h"
 #include "core/decide_format.h"
 #include "core/inside.h"
 #include "core/membership.h"
@@ -326,7 +327,8 @@ void hf_synced_message(struct hf_core *core, uint8_t node, const struct hf_head 
 static void node_left(struct hf_core *core, uint8_t node, bool down)
 {
     HF_ASSERT(!(core->membership.members & hf_bit(node))); /* the new membership is in force */
-    core->away[node] = (struct hf_away){true, down, core->now_ms, core->wall_ms};
+    core->away[node] = (struct hf_away){true, down, core->now_ms, core->wall_ms,
+                                        down ? hf_await_ms(core, node) : 0};
     core->hellos[node].heard = false;
     core->hellos[node].speaks = 0;
     core->synced &= ~hf_bit(node);
@@ -451,8 +453,9 @@ void hf_membership_tick(struct hf_core *core)
 }
 
 /*
- * A node that is not up is lost at once when its computer left the ring; when only its daemon went
- * away, or nobody here ever saw it, it has some time to come back.
+ * A node that is not up is lost when its computer left the ring, at once unless it has asked for
+ * patience; when only its daemon went away, or nobody here ever saw it, it has some time to come
+ * back.
  */
 bool hf_node_lost(struct hf_core *core, uint8_t node)
 {
@@ -461,7 +464,11 @@ bool hf_node_lost(struct hf_core *core, uint8_t node)
         return false;
     struct hf_away *away = &core->away[node];
     if (!away->away)
-        *away = (struct hf_away){true, false, core->now_ms, core->wall_ms};
+        *away = (struct hf_away){true, false, core->now_ms, core->wall_ms, 0};
+    if (hf_awaited(core, node)) {
+        hf_wake_at(core, away->since_ms + away->await_ms);
+        return false;
+    }
     if (away->down && !(core->membership.members & hf_bit(node)))
         return true;
     uint64_t until = away->since_ms + core->state.spec.cluster.daemon_grace_ms;

@@ -49,6 +49,7 @@ static const struct hf_field report_rows[] = {
     HF_U64(R, 61, noticed_ms),
     HF_U32(R, 62, silent_ms),
     HF_U64(R, 63, yields),
+    HF_U16(R, 64, patience_ms),
 };
 HF_TABLE(hf_table_report, R, report_rows);
 #undef R

@@ -117,6 +117,7 @@ struct hf_report {
     uint64_t noticed_ms;        /* EARLY: wall clock, when its last owner was found dead, */
     uint32_t silent_ms;         /* after so long a silence */
     uint64_t yields;            /* it holds nothing by this permission (heir_order), 0 = none */
+    uint16_t patience_ms;       /* so long its owner may stand still */
 };
 
 /* The first record of a snapshot. */

@@ -118,6 +118,7 @@ struct hf_local {
     uint64_t beat_retry_ms;    /* it ended by itself: not before then */
     uint64_t place;            /* of the heartbeat on the disks, 0 = none is written */
     bool no_path;              /* the disk has not answered this node for a while */
+    uint16_t patience_ms;      /* as the daemon said last */
     struct hf_heir_watch heir; /* another node runs it, and this one is next */
     struct hf_early early;
     uint64_t resize_id;        /* the engine is being told its size */
@@ -198,6 +199,7 @@ struct hf_hello {
 struct hf_away {
     bool away, down;
     uint64_t since_ms, wall_ms;
+    uint32_t await_ms; /* it may only stand still: not lost for so long (await.c) */
 };
 
 /* A command that was delivered and waits for the coordinator. */

@@ -45,6 +45,19 @@ void hf_reports_renew(struct hf_core *core)
     }
 }
 
+/* A patience follows the log of a busy database, and changes nobody's place: who is next in line
+ * must not be put off by it again and again. */
+static bool only_patience_differs(const struct hf_core *core, uint8_t node,
+                                  const struct hf_report *report)
+{
+    const struct hf_report *before = &core->reports[report->instance];
+    struct hf_report same;
+    memcpy(&same, report, sizeof(same));
+    same.patience_ms = before->patience_ms;
+    return core->report_node[report->instance] == node && report->patience_ms != same.patience_ms &&
+           memcmp(&same, before, sizeof(same)) == 0;
+}
+
 static void take_in(struct hf_core *core, uint8_t node, const struct hf_report *report)
 {
     uint16_t i = report->instance;
@@ -58,7 +71,7 @@ static void take_in(struct hf_core *core, uint8_t node, const struct hf_report *
     hf_lacks_told(core, node, report);
     if (node == core->state.instances[i].heir)
         core->yields[i] = report->yields;
-    core->heirs_stale = true;
+    core->heirs_stale |= !only_patience_differs(core, node, report);
     bool early = report->flags & HF_REPORT_EARLY && core->state.instances[i].owner != node;
     if (report->flags & HF_REPORT_CLEAN || early)
         core->unclean[i] &= ~hf_bit(node);
@@ -66,7 +79,7 @@ static void take_in(struct hf_core *core, uint8_t node, const struct hf_report *
         core->unclean[i] |= hf_bit(node);
     if (core->state.instances[i].owner != node)
         return;
-    core->reports[i] = *report;
+    memcpy(&core->reports[i], report, sizeof(*report));
     core->report_node[i] = node;
 }
 
@@ -138,6 +151,7 @@ static struct hf_report make_report(const struct hf_core *core, uint16_t i)
         .companions_failing = local->companions_failing,
         .place = local->place,
         .yields = hf_heir_yields(core, i),
+        .patience_ms = local->phase == HF_ONLINE ? local->patience_ms : 0,
     };
     if (report.flags & HF_REPORT_EARLY) {
         report.noticed_ms = local->early.noticed_ms;

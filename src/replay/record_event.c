@@ -153,6 +153,10 @@ static void put_body(struct hf_writer_buf *out, const struct hf_event *event)
         hf_put_varint(out, event->lacks.instance);
         hf_write_u8(out, event->lacks.what);
         return;
+    case HF_EVENT_PATIENCE:
+        hf_put_varint(out, event->patience.instance);
+        hf_put_varint(out, event->patience.ms);
+        return;
     case HF_EVENT_WITNESS:
         hf_write_u8(out, event->witness.news);
         hf_put_varint(out, event->witness.mark);
@@ -223,6 +227,10 @@ static bool get_body(struct hf_reader_buf *in, struct hf_event *event)
     case HF_EVENT_LACKS:
         event->lacks.instance = (uint16_t)hf_get_varint(in);
         event->lacks.what = hf_read_u8(in);
+        return true;
+    case HF_EVENT_PATIENCE:
+        event->patience.instance = (uint16_t)hf_get_varint(in);
+        event->patience.ms = (uint16_t)hf_get_varint(in);
         return true;
     case HF_EVENT_WITNESS:
         return get_witness(in, &event->witness);

@@ -208,6 +208,10 @@ static bool add_event(struct hf_strbuf *out, const struct hf_event *event,
                        event->lacks.what & HF_LACKS_OTHER ? " a start would most likely fail;"
                                                           : "");
         return true;
+    case HF_EVENT_PATIENCE:
+        hf_strbuf_addf(out, "%s: this node may stand still for %u ms",
+                       instance_name(spec, event->patience.instance), event->patience.ms);
+        return true;
     case HF_EVENT_WITNESS:
         return add_witness(out, &event->witness);
     case HF_EVENT_PERSISTED:
@@ -238,6 +242,8 @@ uint16_t hf_event_instance(const struct hf_event *event)
         return event->exited.instance;
     if (event->type == HF_EVENT_MEASURED)
         return event->measured.instance;
+    if (event->type == HF_EVENT_PATIENCE)
+        return event->patience.instance;
     if (event->type == HF_EVENT_LACKS)
         return event->lacks.instance;
     return event->type == HF_EVENT_REQUEST ? event->request.instance : HF_INSTANCE_NONE;

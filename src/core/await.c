@@ -1,0 +1,90 @@
+/*
+ * await.c - a pause is no death (I11).
+ *
+ * Happy path: an owner tells all what patience each of its instances needs (patience.h). The next
+ * in line begins only when that is over. A longer pause than corosync bears takes the owner out of
+ * the ring: it is not lost for that, the next in line goes on watching, and when it is back in time
+ * nothing has happened but two regimes.
+ * Failure modes: nobody is next in line, or the owner writes and is only cut off - it is lost when
+ * the longest patience of what it runs has passed once more, counted from when it left: a node
+ * needs about as long to come back into the ring as to drop out of it. An older version neither
+ * asks for patience nor grants it.
+ */
+#include "core/await.h"
+#include "base/planted.h"
+#include "core/inside.h"
+#include "core/membership.h"
+#include "core/node_set.h"
+#include "core/patience.h"
+
+void hf_await_event(struct hf_core *core, const struct hf_event_patience *patience)
+{
+    if (patience->instance >= HF_INSTANCES_MAX)
+        return;
+    struct hf_local *local = &core->local[patience->instance];
+    local->report |= local->phase == HF_ONLINE && local->patience_ms != patience->ms;
+    local->patience_ms = patience->ms;
+}
+
+/* The silence that is borne, by its owner's last report; 0 = no patience. Only what serves has
+ * clients who would rather wait. */
+static uint32_t borne_ms(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_instance_state *state = &core->state.instances[i];
+    const struct hf_report *report = &core->reports[i];
+    bool serves = state->wanted && state->goal == HF_GOAL_RUN && report->phase == HF_ONLINE &&
+                  report->generation == state->generation;
+    if (!serves || !report->patience_ms)
+        return 0;
+    uint32_t ms =
+        report->patience_ms < HF_PATIENCE_MAX_MS ? report->patience_ms : HF_PATIENCE_MAX_MS;
+    return ms + HF_PATIENCE_INTERVALS * core->state.spec.cluster.heartbeat_ms;
+}
+
+bool hf_await_bears(const struct hf_core *core, uint16_t i, uint64_t silent_ms)
+{
+    return silent_ms < borne_ms(core, i) && !HF_PLANTED(HEIR_IMPATIENT);
+}
+
+uint32_t hf_await_ms(const struct hf_core *core, uint8_t node)
+{
+    const struct hf_cut *cut = &core->cut[node];
+    bool off = cut->said && (cut->status == HF_STEP_OK || cut->status == HF_STEP_OFF_ALREADY);
+    uint32_t longest_ms = 0;
+    if (off || !core->state.nodes[node].up || HF_PLANTED(RING_LOSS_IS_DEATH))
+        return 0;
+    for (uint16_t i = 0; i < core->state.instance_end; i++) {
+        if (core->state.instances[i].owner != node || !core->state.spec.instances[i].name[0])
+            continue;
+        uint32_t ms = borne_ms(core, i);
+        longest_ms = ms > longest_ms ? ms : longest_ms;
+    }
+    return longest_ms;
+}
+
+void hf_await_run(struct hf_core *core)
+{
+    for (uint8_t n = 0; n < core->state.node_end; n++) {
+        if (!hf_awaited(core, n))
+            continue;
+        uint32_t ms = hf_await_ms(core, n);
+        if (ms < core->away[n].await_ms)
+            core->away[n].await_ms = ms;
+    }
+}
+
+bool hf_awaited(const struct hf_core *core, uint8_t node)
+{
+    const struct hf_away *away = &core->away[node];
+    return away->await_ms && away->away && core->now_ms < away->since_ms + away->await_ms;
+}
+
+bool hf_owner_stands(const struct hf_core *core, uint8_t node)
+{
+    return node < HF_NODES_MAX && (hf_up_nodes(core) & hf_bit(node) || hf_awaited(core, node));
+}
+
+uint32_t hf_core_awaits_ms(const struct hf_core *core, uint8_t node)
+{
+    return node < HF_NODES_MAX && hf_awaited(core, node) ? core->away[node].await_ms : 0;
+}
