@@ -37,11 +37,6 @@ void hf_check_timings(struct hf_reader *r)
         hf_fault(r, hf_check_at(timings, "heartbeat"),
                  "timings.heartbeat is shorter than a disk can be relied on to answer.\n"
                  "  Give it 20ms or more, or 0s for none.");
-    if (cluster->patience_ms > cluster->token_ms)
-        hf_fault(r, hf_check_at(timings, "patience"),
-                 "timings.patience is longer than timings.token.\n"
-                 "  Corosync may give up a node that stands still for so long: raise the token to "
-                 "as much.");
     if (cluster->disk_silence_ms && cluster->disk_silence_ms < DISK_SILENCE_MS_MIN)
         hf_fault(r, hf_check_at(timings, "disk_silence"),
                  "timings.disk_silence is too short to tell a lost path from a busy disk.\n"

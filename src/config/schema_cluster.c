@@ -186,10 +186,10 @@ static const struct hf_key timing_keys[] = {
      CLUSTER(patience_ms),
      .stated_offset = offsetof(struct hf_cluster_spec, patience_stated),
      .min = 0,
-     .max = 5 * SECOND,
+     .max = 10 * SECOND,
      .example = "500ms",
-     .doc = "so long an owner may stand still, at most the token; auto: 500ms for a virtual "
-            "machine, else 0s"},
+     .doc = "so long an owner may stand still; auto: by its machine, its pauses and each "
+            "instance's expected recovery"},
     {.name = "disk_silence",
      .kind = HF_KIND_DURATION,
      CLUSTER(disk_silence_ms),

@@ -32,6 +32,8 @@ struct hf_patience hf_patience_of(const struct hf_patience_case *of)
     /* A pause begins up to one interval after the last heartbeat: so much less is sure. */
     uint64_t signs_ms = (HF_PATIENCE_INTERVALS - 1ull) * of->heartbeat_ms;
     uint64_t cost_ms = of->cost_ms < UINT32_MAX ? of->cost_ms : UINT32_MAX;
+    if (!of->is_virtual && cost_ms <= signs_ms)
+        return (struct hf_patience){0, HF_PATIENCE_CHEAP};
     if (cost_ms < HF_PATIENCE_COST_MS || HF_PLANTED(RECOVERY_IGNORED))
         cost_ms = HF_PATIENCE_COST_MS;
     uint64_t least_ms = cost_ms > signs_ms ? cost_ms - signs_ms : 0;

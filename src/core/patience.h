@@ -9,7 +9,8 @@
  *     cost - signs <= patience <= cost + signs
  *
  * So the patience is the least of this band, or as much of it as bears the pauses that were seen.
- * A physical machine that never stood still gets none: its silence is its death.
+ * A physical machine that never stood still gets none: its silence is its death. Nor does one
+ * whose takeover costs so little that none is within the band.
  */
 #ifndef HF_CORE_PATIENCE_H
 #define HF_CORE_PATIENCE_H
@@ -32,13 +33,14 @@ struct hf_patience_case {
     uint32_t seen_ms[HF_PATIENCE_SEEN]; /* pauses of this machine, in any order; 0 = none */
 };
 
-/* What decided it. */
+/* What decided it. The numbers travel: new ones go to the end. */
 enum hf_patience_ground {
     HF_PATIENCE_STATED,
     HF_PATIENCE_STEADY, /* a physical machine that never stood still */
     HF_PATIENCE_VIRTUAL,
     HF_PATIENCE_PAUSES,
     HF_PATIENCE_RECOVERY,
+    HF_PATIENCE_CHEAP, /* a physical one that did: a takeover costs less than the signs */
 };
 
 struct hf_patience {

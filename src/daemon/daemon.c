@@ -160,8 +160,10 @@ void hf_daemon_status_input(struct hf_daemon *daemon, struct hf_status_input *re
     };
     hf_core_view(daemon->core, &ret->view);
     ret->view.votes += daemon->witness.status.votes; /* corosync counts the nodes' */
-    for (uint8_t n = 0; n < ret->state->node_end; n++)
+    for (uint8_t n = 0; n < ret->state->node_end; n++) {
         ret->stopped |= (uint64_t)hf_asked_stopped(daemon->asked, n) << n;
+        ret->awaited |= (uint64_t)(hf_core_awaits_ms(daemon->core, n) > 0) << n;
+    }
 }
 
 /* The callbacks of the group communication. Its node sets have bit (id - 1), like the core's. */

@@ -40,6 +40,7 @@ daemon_sources = files(
   'orderly_jobs.c',
   'orderly_note.c',
   'owned.c',
+  'patience.c',
   'permit.c',
   'recovery.c',
   'rehearse.c',

@@ -22,6 +22,7 @@
 #include "daemon/gather/said.h"
 #include "daemon/journal/ballast.h"
 #include "daemon/looks.h"
+#include "daemon/patience.h"
 #include "daemon/uses.h"
 #include "daemon/words/reply.h"
 
@@ -74,6 +75,7 @@ struct hf_notes {
     struct hf_uses_seen *uses;
     struct hf_examined *examined;
     struct hf_looks *looks;
+    struct hf_patient *patient;
     struct noted noted[HF_INSTANCES_MAX];
     json_t *told[HF_NODES_MAX];
     uint64_t members;
@@ -312,6 +314,7 @@ static void tell(struct hf_notes *notes)
         json_t *json = notes_json(notes, brief);
         (void)json_object_set_new(json, "addresses", hf_addresses_json(notes->daemon->addresses));
         (void)json_object_set_new(json, "patience_ms", json_integer(notes->pause_ms));
+        (void)json_object_set_new(json, "patience", hf_patient_json(notes->patient, brief > 1));
         if (notes->daemon->watchdog.fd >= 0)
             (void)json_object_set_new(json, "watchdog_s",
                                       json_integer(notes->daemon->watchdog.timeout_s));
@@ -455,7 +458,7 @@ uint16_t hf_notes_data_version(const struct hf_notes *notes, uint16_t instance)
 static void look_at_patience(struct hf_notes *notes)
 {
     uint16_t pause_ms = hf_daemon_pause_ms(notes->daemon);
-    if (pause_ms != notes->pause_ms)
+    if (hf_patient_follow(notes->patient) || pause_ms != notes->pause_ms)
         is_news(notes, SETTLE_S);
     notes->pause_ms = pause_ms;
 }
@@ -555,7 +558,8 @@ struct hf_notes *hf_notes_new(struct hf_daemon *daemon, const char *state_dir)
     notes->uses = hf_uses_new(daemon);
     notes->examined = hf_examined_new(daemon);
     notes->looks = hf_looks_new(daemon);
-    if (!notes->uses || !notes->examined || !notes->looks) {
+    notes->patient = hf_patient_new(daemon, state_dir);
+    if (!notes->uses || !notes->examined || !notes->looks || !notes->patient) {
         hf_notes_free(notes);
         return NULL;
     }
@@ -576,6 +580,7 @@ void hf_notes_free(struct hf_notes *notes)
     hf_uses_free(notes->uses);
     hf_examined_free(notes->examined);
     hf_looks_free(notes->looks);
+    hf_patient_free(notes->patient);
     json_decref(notes->unseen);
     free(notes);
 }

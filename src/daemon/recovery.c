@@ -118,6 +118,7 @@ static uint64_t detect_ms(const struct hf_spec *spec, uint16_t instance, uint16_
     uint32_t ring_ms = hf_corosync_detect_ms(spec->cluster.token_ms, spec->cluster.consensus_ms);
     uint32_t interval_ms = spec->cluster.heartbeat_ms;
     uint64_t disk_ms = hf_heartbeat_patience_ms(interval_ms, pause_ms, 0);
+    ring_ms += pause_ms ? (uint32_t)disk_ms : 0; /* core/await.c */
     return interval_ms && disk_ms < ring_ms && hf_spec_reserves(spec, instance) ? disk_ms : ring_ms;
 }
 
@@ -132,6 +133,6 @@ bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
     if (here.phase != HF_ONLINE || log_bytes == HF_RECOVERY_UNKNOWN)
         return false;
     hf_recovery_expect(all->samples, all->count, state->spec.instances[instance].name, log_bytes,
-                       detect_ms(&state->spec, instance, hf_daemon_pause_ms(daemon)), ret);
+                       detect_ms(&state->spec, instance, here.patience_ms), ret);
     return true;
 }

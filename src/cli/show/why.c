@@ -3,6 +3,7 @@
 
 #include "cli/json_get.h"
 #include "cli/output/time_text.h"
+#include "cli/show/patience.h"
 #include "cli/show/room.h"
 #include "cli/show/show.h"
 
@@ -156,20 +157,6 @@ static void show_size(const json_t *data, const struct hf_terminal *terminal, st
     hf_terminal_wrap(terminal, out, 10, 10, text);
 }
 
-static void show_patience(const json_t *data, const struct hf_terminal *terminal,
-                          struct hf_strbuf *out)
-{
-    int64_t patience_ms = hf_json_int(data, "patience_ms");
-    char text[600];
-    if (patience_ms <= 0)
-        return;
-    (void)snprintf(text, sizeof(text),
-                   "%s may stand still for %s, as virtual machines do (timings.patience)",
-                   hf_json_str(data, "owner"), hf_time_took(patience_ms).text);
-    hf_strbuf_add(out, "\npatience: ");
-    hf_terminal_wrap(terminal, out, 10, 10, text);
-}
-
 static void candidate_text(const json_t *candidate, char *text, size_t room)
 {
     const char *role = hf_json_str(candidate, "role");
@@ -236,7 +223,7 @@ void hf_show_why(const json_t *data, const struct hf_terminal *terminal, struct 
     show_attempts(data, terminal, out);
     show_failures(data, terminal, out);
     show_size(data, terminal, out);
-    show_patience(data, terminal, out);
+    hf_show_patience(data, terminal, out);
     show_candidates(data, terminal, out);
     show_outlook(data, terminal, out);
 }

@@ -3,6 +3,7 @@ measure_sources = files(
   'measure.c',
   'measures.c',
   'measures_json.c',
+  'pauses.c',
   'recovery_model.c',
 )
 measure_lib = static_library('holdfast-measure', measure_sources, include_directories: includes,

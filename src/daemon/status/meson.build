@@ -15,6 +15,7 @@ status_sources = files(
   'status.c',
   'takeover.c',
   'paths.c',
+  'patience.c',
   'unseen.c',
   'use.c',
   'votes.c',

@@ -50,13 +50,6 @@ json_t *hf_status_recovery_ms(const struct hf_status_input *input, uint16_t inst
     return ms > 0 && hf_status_current(input) ? json_integer((json_int_t)ms) : json_null();
 }
 
-json_t *hf_status_patience_ms(const struct hf_status_input *input, uint16_t instance)
-{
-    const json_t *notes = hf_status_notes_of(input, input->state->instances[instance].owner);
-    json_t *ms = json_object_get(notes, "patience_ms");
-    return json_is_integer(ms) && hf_status_current(input) ? json_copy(ms) : json_null();
-}
-
 /* ---- Room ---- */
 
 static bool is_room(const json_t *room)

@@ -86,6 +86,7 @@ struct hf_status_input {
     json_t *const *names; /* by node: network names it cannot keep; NULL = not looked at */
     json_t *const *notes; /* by node: what it told of itself (daemon/notes.c); NULL = nothing */
     uint64_t stopped;     /* nodes that are drained only because they were stopped in order */
+    uint64_t awaited;     /* nodes that have left the ring, and may only stand still */
     void *local_user;     /* of local, recovery, next and lacks */
 };
 
@@ -142,6 +143,7 @@ uint64_t hf_status_up_since(const struct hf_status_input *input, uint8_t node);
 json_t *hf_status_recovery_ms(const struct hf_status_input *input, uint16_t instance);
 /* So long its owner may stand still, as that told; null: not known. */
 json_t *hf_status_patience_ms(const struct hf_status_input *input, uint16_t instance);
+json_t *hf_status_patience_json(const struct hf_status_input *input, uint16_t instance); /* why */
 
 /* [{"mount","size_bytes","free_bytes"}] of what an instance has mounted; {"path",...} or null:
  * where a node keeps the state. free_bytes: for others than root. */

@@ -359,6 +359,7 @@ json_t *hf_status_warnings_json(const struct hf_status_input *input)
             warn_node(input, list, n);
     for (uint8_t n = 0; current && n < HF_NODES_MAX; n++)
         if (spec->nodes[n].name[0]) {
+            hf_warn_awaited(input, list, n);
             hf_warn_fences(input, list, n);
             hf_warn_node_notes(input, list, n);
             hf_warn_paths(input, list, n);

@@ -31,6 +31,9 @@ void hf_warn_lacks(const struct hf_status_input *input, json_t *list, uint8_t no
 /* paths.c */
 void hf_warn_paths(const struct hf_status_input *input, json_t *list, uint8_t node);
 
+/* patience.c */
+void hf_warn_awaited(const struct hf_status_input *input, json_t *list, uint8_t node);
+
 /* condition.c */
 void hf_warn_condition(const struct hf_status_input *input, json_t *list, uint16_t instance);
 

@@ -1,0 +1,186 @@
+/*
+ * patience.c - feeds the rule of core/patience.h, and tells the core what comes of it.
+ *
+ * Happy path: the clock is looked at four times a second, and on a virtual machine the steal time
+ * once; a pause is kept in the file `pauses`. Each second the patience of what runs here follows
+ * these and its expected recovery. Only time in which the daemon slept counts: its own work, or a
+ * call that hangs, is no pause of the computer.
+ * Failure modes: the file cannot be read or written, or is not synced before a power cut - pauses
+ * are learned anew.
+ */
+#include "daemon/patience.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "core/patience.h"
+#include "daemon/daemon.h"
+#include "daemon/measure/pauses.h"
+#include "driver/heartbeat/rules.h"
+
+_Static_assert(HF_PAUSES_KEPT == HF_PATIENCE_SEEN, "the rule hears of all");
+_Static_assert(HF_PATIENCE_VIRTUAL_MS == HF_HEARTBEAT_VIRTUAL_PAUSE_MS &&
+                   HF_PATIENCE_INTERVALS == HF_HEARTBEAT_INTERVALS,
+               "the next in line is no more patient than the rule");
+
+struct hf_patient {
+    uv_timer_t look; /* first: it is freed by its address */
+    struct hf_daemon *daemon;
+    int fd;
+    uint64_t slept_ms; /* by the last look */
+    struct hf_steal steal;
+    struct hf_pauses pauses;
+    struct hf_pause longest;
+    uint8_t grounds[HF_INSTANCES_MAX]; /* as they were told */
+};
+
+static void note(struct hf_patient *patient, uint32_t ms, const char *sign)
+{
+    char text[HF_PAUSES_TEXT];
+    if (!hf_pauses_add(&patient->pauses, hf_wall_ms(), ms))
+        return;
+    hf_log("this computer stood still for up to %u ms, by %s", ms, sign);
+    hf_pauses_write(&patient->pauses, text);
+    if (patient->fd >= 0 && pwrite(patient->fd, text, sizeof(text) - 1, 0) < 0)
+        hf_log("that could not be written down: it is forgotten when holdfastd ends");
+}
+
+/* In the loop, or suspended with its computer. */
+static uint64_t slept_ms(struct hf_daemon *daemon)
+{
+    uint64_t awake_ms = hf_monotonic_ms();
+    return uv_metrics_idle_time(&daemon->loop) / 1000000 + hf_boottime_ms() - awake_ms;
+}
+
+static void look_at_clock(uv_timer_t *timer)
+{
+    struct hf_patient *patient = (struct hf_patient *)timer;
+    uint64_t before_ms = patient->slept_ms;
+    patient->slept_ms = slept_ms(patient->daemon);
+    if (patient->slept_ms > before_ms)
+        note(patient, hf_pause_of_sleep(patient->slept_ms - before_ms), "its clock");
+}
+
+static void look_at_steal(struct hf_patient *patient)
+{
+    static char stat[HF_PAUSES_CPUS * 96];
+    if (patient->daemon->is_virtual && hf_file_text("/proc/stat", stat, sizeof(stat)) > 0)
+        note(patient, hf_pause_of_steal(&patient->steal, stat, sysconf(_SC_CLK_TCK)), "steal time");
+}
+
+/* What clients would wait for once a takeover has begun. Of a database only what was measured
+ * counts: the model's defaults would make an idle one look dear. Of others: their last start. */
+static uint64_t cost_ms(const struct hf_daemon *daemon, uint16_t i)
+{
+    const struct hf_state *state = hf_core_state(daemon->core);
+    struct hf_recovery_estimate expected;
+    if (!(hf_engine(state->spec.instances[i].engine.type)->is & HF_IS_DATABASE))
+        return state->instances[i].takeover.timings[HF_TIMING_ENGINE];
+    if (!hf_recovery_now(daemon, i, &expected))
+        return 0;
+    return expected.total_ms - expected.detect_ms -
+           (expected.takeover_samples ? 0 : expected.takeover_ms) -
+           (expected.start_samples ? 0 : expected.start_ms);
+}
+
+/* False: it does not serve here. */
+static bool case_of(const struct hf_patient *patient, uint16_t i, struct hf_patience_case *ret)
+{
+    const struct hf_daemon *daemon = patient->daemon;
+    const struct hf_cluster_spec *cluster = &hf_core_state(daemon->core)->spec.cluster;
+    struct hf_local_view here;
+    hf_core_local_view(daemon->core, i, &here);
+    *ret = (struct hf_patience_case){.stated = cluster->patience_stated,
+                                     .stated_ms = cluster->patience_ms,
+                                     .is_virtual = daemon->is_virtual,
+                                     .heartbeat_ms = cluster->heartbeat_ms};
+    for (unsigned k = 0; k < HF_PAUSES_KEPT; k++)
+        ret->seen_ms[k] = patient->pauses.kept[k].ms;
+    if (here.phase == HF_ONLINE)
+        ret->cost_ms = cost_ms(daemon, i);
+    return here.phase == HF_ONLINE;
+}
+
+/* Also of what is starting here: its first report has a patience then. */
+static bool follow(struct hf_patient *patient, uint16_t i)
+{
+    struct hf_patience_case of;
+    struct hf_local_view here;
+    bool serves = case_of(patient, i, &of);
+    struct hf_patience now = hf_patience_of(&of);
+    hf_core_local_view(patient->daemon->core, i, &here);
+    uint8_t ground = serves ? (uint8_t)(now.ground + 1) : 0;
+    bool news = ground != patient->grounds[i] || (serves && now.ms != here.patience_ms);
+    patient->grounds[i] = ground;
+    struct hf_event event = {.type = HF_EVENT_PATIENCE, .patience = {i, now.ms}};
+    if (now.ms != here.patience_ms && (serves || here.acquired || here.engine_up))
+        hf_daemon_step(patient->daemon, &event);
+    return news;
+}
+
+bool hf_patient_follow(struct hf_patient *patient)
+{
+    const struct hf_state *state = hf_core_state(patient->daemon->core);
+    uint64_t before_ms = patient->longest.wall_ms;
+    look_at_steal(patient);
+    patient->longest = hf_pauses_recent(&patient->pauses, hf_wall_ms());
+    bool news = patient->longest.wall_ms != before_ms;
+    for (uint16_t i = 0; i < state->instance_end; i++)
+        if (state->spec.instances[i].name[0])
+            news |= follow(patient, i);
+    return news;
+}
+
+json_t *hf_patient_json(const struct hf_patient *patient, bool brief)
+{
+    const struct hf_state *state = hf_core_state(patient->daemon->core);
+    json_t *all = json_object();
+    for (uint16_t i = 0; i < state->instance_end && !brief; i++) {
+        struct hf_patience_case of;
+        if (!state->spec.instances[i].name[0] || !case_of(patient, i, &of))
+            continue;
+        struct hf_patience now = hf_patience_of(&of);
+        (void)json_object_set_new(
+            all, state->spec.instances[i].name,
+            json_pack("[i, i, I]", (int)now.ms, (int)now.ground, (json_int_t)of.cost_ms));
+    }
+    return json_pack("{s:b, s:I, s:I, s:o}", "virtual", patient->daemon->is_virtual, "pause_ms",
+                     (json_int_t)patient->longest.ms, "pause_time_ms",
+                     (json_int_t)patient->longest.wall_ms, "of", all);
+}
+
+struct hf_patient *hf_patient_new(struct hf_daemon *daemon, const char *state_dir)
+{
+    char path[HF_PATH_MAX + 8], text[HF_PAUSES_TEXT];
+    struct hf_patient *patient = calloc(1, sizeof(*patient));
+    if (!patient)
+        return NULL;
+    patient->daemon = daemon;
+    (void)snprintf(path, sizeof(path), "%s/pauses", state_dir);
+    (void)hf_file_text(path, text, sizeof(text));
+    hf_pauses_read(&patient->pauses, text);
+    patient->fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    (void)uv_loop_configure(&daemon->loop, UV_METRICS_IDLE_TIME);
+    patient->slept_ms = slept_ms(daemon);
+    (void)uv_timer_init(&daemon->loop, &patient->look);
+    (void)uv_timer_start(&patient->look, look_at_clock, HF_PAUSES_LOOK_MS, HF_PAUSES_LOOK_MS);
+    return patient;
+}
+
+static void closed(uv_handle_t *handle)
+{
+    free(handle);
+}
+
+void hf_patient_free(struct hf_patient *patient)
+{
+    if (!patient)
+        return;
+    if (patient->fd >= 0)
+        (void)close(patient->fd);
+    uv_close((uv_handle_t *)&patient->look, closed);
+}

@@ -1,0 +1,67 @@
+/* patience.c - how long an owner may stand still, and why, as it told (daemon/patience.h). */
+#include "core/patience.h"
+#include "daemon/status/warning.h"
+#include "daemon/words/json.h"
+
+static const char *const grounds[] = {
+    [HF_PATIENCE_STATED] = "stated",     [HF_PATIENCE_STEADY] = "steady",
+    [HF_PATIENCE_VIRTUAL] = "virtual",   [HF_PATIENCE_PAUSES] = "pauses",
+    [HF_PATIENCE_RECOVERY] = "recovery", [HF_PATIENCE_CHEAP] = "cheap",
+};
+
+static const json_t *owners_notes(const struct hf_status_input *input, uint16_t instance)
+{
+    uint8_t owner = input->state->instances[instance].owner;
+    return hf_status_current(input) ? hf_status_notes_of(input, owner) : NULL;
+}
+
+/* A place of the instance's row; NULL = it has none. */
+static json_t *told(const struct hf_status_input *input, uint16_t instance, size_t place)
+{
+    const json_t *of =
+        json_object_get(json_object_get(owners_notes(input, instance), "patience"), "of");
+    json_t *value =
+        json_array_get(json_object_get(of, input->state->spec.instances[instance].name), place);
+    return json_is_integer(value) && json_integer_value(value) >= 0 ? value : NULL;
+}
+
+/* Until its owner has told of the instance: the least, that of the node. */
+json_t *hf_status_patience_ms(const struct hf_status_input *input, uint16_t instance)
+{
+    json_t *ms = told(input, instance, 0);
+    if (!ms)
+        ms = json_object_get(owners_notes(input, instance), "patience_ms");
+    return json_is_integer(ms) ? json_copy(ms) : json_null();
+}
+
+static json_t *positive(const json_t *number)
+{
+    json_int_t value = json_integer_value(number);
+    return value > 0 ? json_integer(value) : json_null();
+}
+
+json_t *hf_status_patience_json(const struct hf_status_input *input, uint16_t instance)
+{
+    const json_t *node = json_object_get(owners_notes(input, instance), "patience");
+    const json_t *ground = told(input, instance, 1);
+    size_t which = (size_t)json_integer_value(ground);
+    if (!ground || which >= sizeof(grounds) / sizeof(grounds[0]))
+        return json_null();
+    return json_pack("{s:s, s:b, s:o, s:o, s:o}", "ground", grounds[which], "virtual",
+                     json_is_true(json_object_get(node, "virtual")), "takeover_ms",
+                     positive(told(input, instance, 2)), "pause_ms",
+                     positive(json_object_get(node, "pause_ms")), "pause_time_ms",
+                     positive(json_object_get(node, "pause_time_ms")));
+}
+
+void hf_warn_awaited(const struct hf_status_input *input, json_t *list, uint8_t node)
+{
+    if (!(input->awaited >> node & 1))
+        return;
+    json_t *warning = hf_warning(list, "node-awaited",
+                                 "%s is silent, and may only stand still: what it runs is taken "
+                                 "over when its patience is over",
+                                 input->state->spec.nodes[node].name);
+    (void)json_object_set_new(warning, "node", hf_json_node(&input->state->spec, node));
+    hf_warning_hint(warning, "Nothing: that takes seconds. timings.patience sets it.");
+}
