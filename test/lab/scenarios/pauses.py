@@ -3,17 +3,21 @@
 import re
 import time
 
+from support.machines import be_itself, overloaded, pretend
 from support.world import expect, wait_until
 
-from .early import SOON_S, wait_watched
+from .early import SOON_S, membership_changed, wait_watched
 
-ALONE = ("pause_is_no_death",)   # a busy machine makes pauses longer; see test/lab/run
+# A busy machine makes pauses longer, and the last one makes it busy; see test/lab/run.
+ALONE = ("pause_is_no_death", "dead_physical_owner_is_not_waited_for", "overloaded_host_moves_nothing")
 PAUSE_MS = 500
 DEAD_MS = 800           # and three heartbeats
 LATE_MS = 100           # a freeze that lasts longer by more than this may be taken for a death
 PAUSES = 3
 STARVED = 3             # so often a thawed node may go on standing still, for want of a processor
 ALL_S = 300
+LONG = "timings: {patience: 10s}\n"
+LOG = "SELECT count(pg_logical_emit_message(true, 'log', repeat('x', 1 << 20))) FROM generate_series(1, 48)"
 
 
 def _stand_still(world):
@@ -34,11 +38,15 @@ def _looks(world):
     return (world.cluster.instance("msgbox")["generation"], world.cluster.postmaster("msgbox")), lost
 
 
+def _silence_ms(because):
+    return int(re.search(r"for (\d+) ms", because["text"])[1])
+
+
 def _expect_patience(world):
     """However long it really stood still: the next in line says how long it has waited."""
     because = world.cluster.why("msgbox")["because"]
     if because["code"] == "heartbeat-stopped":
-        expect(int(re.search(r"for (\d+) ms", because["text"])[1]) >= DEAD_MS, f"db3 has waited: {because}")
+        expect(_silence_ms(because) >= DEAD_MS, f"db3 has waited: {because}")
 
 
 def test_pause_is_no_death(world):
@@ -60,8 +68,108 @@ def test_pause_is_no_death(world):
         wait_watched(world)
         return False
 
-    wait_until(lambda: world.cluster.why("msgbox")["patience_ms"] == PAUSE_MS, SOON_S, "db1 knows what it is")
+    wait_until(lambda: (world.cluster.why("msgbox")["patience_ms"] or 0) >= PAUSE_MS, SOON_S, "db1 knows what it is")
     wait_watched(world)
     with world.rows("msgbox") as clients:
         wait_until(once_more, ALL_S, f"{PAUSES} pauses of which nothing came")
     print(f"  pauses in ms, borne: {borne}; not borne: {not_borne}", flush=True)
+
+
+def _patience(world, ground=None):
+    """As db1 has told it to db2."""
+    def told():
+        why = world.cluster.ask("db2", "why", "msgbox")
+        return why["patience"] and ground in (None, why["patience"]["ground"]) and why
+    return wait_until(told, SOON_S, f"db1 tells its patience: {ground}")
+
+
+def _awaited(world):
+    status = world.cluster.status("db2")
+    return status and any(w["code"] == "node-awaited" and w["node"] == "db1" for w in status["warnings"])
+
+
+def test_long_pause_outlasts_the_ring(world):
+    """Corosync gives the owner up, and Holdfast does not: it comes back, and knows that it stood still."""
+    world.in_node("db1", "rm -f /var/lib/holdfast/pauses && systemctl restart holdfastd")
+    world.cluster.wait_members(3)
+    world.cluster.apply(world.yaml + LONG)
+    expect(_patience(world, "stated")["patience_ms"] == 10000, "it is as stated")
+    before = _looks(world)
+    with world.rows("msgbox") as clients:
+        world.lab.freeze("db1")
+        try:
+            wait_until(lambda: _awaited(world), SOON_S, "status tells that db1 has left the ring, and is waited for")
+        finally:
+            world.lab.thaw("db1")
+        clients["msgbox"].wait_rows(10, SOON_S)
+        expect(_looks(world) == before, "the same server runs, and nobody was lost")
+    wait_until(lambda: (_patience(world)["patience"]["pause_ms"] or 0) >= PAUSE_MS, SOON_S, "db1 has seen its pause")
+    seen = _patience(world)["patience"]["pause_ms"]
+    world.in_node("db1", "systemctl restart holdfastd")
+    world.cluster.wait_members(3)
+    expect((_patience(world)["patience"]["pause_ms"] or 0) >= seen, "and its next daemon knows of it")
+    text = " ".join(world.cluster.run("db2", "why", "msgbox").split())
+    expect("db1 may stand still for 10" in text and "Its longest pause" in text, f"why says so: {text}")
+
+
+def test_patience_follows_the_recovery(world):
+    """The more log there is to replay, the longer a silent owner is waited for; and a dead one no longer."""
+    def dear():
+        why = _patience(world)
+        if why["patience"]["ground"] == "recovery" and why["patience_ms"] >= 2 * PAUSE_MS:
+            return why
+        if time.monotonic() > written[-1] + 12:     # a probe has seen it, and it was not enough
+            world.sql("msgbox", LOG)
+            written.append(time.monotonic())
+        return None
+
+    written = [-ALL_S]
+    wait_watched(world)
+    why = wait_until(dear, ALL_S, "a takeover would take more than a second")
+    expect(abs(why["patience_ms"] - why["patience"]["takeover_ms"]) <= 200, f"it waits as long as that: {why}")
+    expect("\npatience: " in world.cluster.run("db2", "status"), "status shows it")
+    with world.rows("msgbox"):
+        least_ms = min(why["patience_ms"], _patience(world)["patience_ms"])
+        world.lab.power_off("db1")
+        world.cluster.wait_online("msgbox", "db3", SOON_S)
+    because = world.cluster.why("msgbox")["because"]
+    if because["code"] == "heartbeat-stopped":      # else db3 was held up, and the coordinator was first
+        expect(_silence_ms(because) >= least_ms, f"db3 has waited for {least_ms} ms: {because}")
+
+
+def test_dead_physical_owner_is_not_waited_for(world):
+    """Nothing is stated, and db1 takes itself for a physical machine that never stood still."""
+    def steady():
+        if _patience(world)["patience"]["ground"] == "steady":
+            return True
+        be_itself(world.node("db1"))
+        pretend(world.node("db1"), virtual=False)
+        world.cluster.wait_members(3)
+        return False
+
+    try:
+        wait_until(steady, ALL_S, "db1 is physical")
+        expect(_patience(world)["patience_ms"] == 0, "it asks for no patience")
+        world.cluster.run("db2", "move", "msgbox", "db3")     # a new generation, of which the watch is logged
+        world.cluster.run("db2", "move", "msgbox", "db1")
+        wait_watched(world)
+        with world.rows("msgbox"):
+            asked = _patience(world)["patience_ms"]
+            world.lab.power_off("db1")
+            world.cluster.wait_online("msgbox", "db3", SOON_S)
+    finally:
+        world.lab.power_off("db1")
+    why = world.cluster.why("msgbox")
+    expect(why["because"]["code"] == "heartbeat-stopped", f"the next in line has begun: {why['because']}")
+    taken = next(e["time_ms"] for e in why["timeline"] if e["kind"] == "reservation")
+    expect(asked or taken < membership_changed(world), "before corosync had noticed")
+    print(f"  taken over after a silence of {_silence_ms(why['because'])} ms", flush=True)
+
+
+def test_overloaded_host_moves_nothing(world):
+    """Five times as much to do as it has processors; for ten minutes: bench/steady --overload 5."""
+    _patience(world)
+    before = _looks(world)
+    with world.rows("msgbox") as clients, overloaded(5):
+        clients["msgbox"].wait_rows(200, ALL_S)
+    expect(_looks(world) == before, "the same server runs, and nobody was lost")
