@@ -16,8 +16,8 @@
 
 struct sim_disk {
     uint8_t beat_node; /* who wrote the newest heartbeat, */
-    uint32_t cost_ms; /* of a takeover */
-    bool busy;        /* which is less after each checkpoint */
+    uint32_t cost_ms;  /* of a takeover */
+    bool busy;         /* which is less after each checkpoint */
     uint16_t beat_pause_ms;
     uint32_t beat_generation;
     uint64_t beat_counter, beat_us; /* and when */

@@ -34,9 +34,9 @@ static struct trade draw(uint64_t seed)
     if (!trade.is_virtual || sim_chance(&rng, 500))
         trade.seen_ms = (uint32_t)sim_between(&rng, 300, 2 * trade.cost_ms + 1000);
     /* The worst ones end just after the waiting does. */
-    trade.pause_ms =
-        (uint32_t)(sim_chance(&rng, 500) ? sim_between(&rng, trade.cost_ms - 200, trade.cost_ms + 700)
-                                         : sim_between(&rng, 50, 2 * trade.cost_ms + 1000));
+    trade.pause_ms = (uint32_t)(sim_chance(&rng, 500)
+                                    ? sim_between(&rng, trade.cost_ms - 200, trade.cost_ms + 700)
+                                    : sim_between(&rng, 50, 2 * trade.cost_ms + 1000));
     if (sim_chance(&rng, 250))
         trade.pause_ms = DEATH_MS;
     return trade;
@@ -122,8 +122,8 @@ unsigned sim_trades(struct sim_world *world)
         uint64_t ratio = run(world, runs, &trade);
         worst = ratio > worst ? ratio : worst;
         if (world->violation[0] && !bad++)
-            printf("run %u: %s, stood still for %u ms before and %u now, recovery %u ms: %s\n", runs,
-                   trade.is_virtual ? "virtual" : "physical", trade.seen_ms, trade.pause_ms,
+            printf("run %u: %s, stood still for %u ms before and %u now, recovery %u ms: %s\n",
+                   runs, trade.is_virtual ? "virtual" : "physical", trade.seen_ms, trade.pause_ms,
                    trade.cost_ms, world->violation);
     }
     printf("trades: %u runs, %u violations, at worst %llu %% of the best possible waiting\n", runs,

@@ -88,6 +88,7 @@ unit_tests = {
   'test_names_kept': [control],
   'test_one_disk': [control],
   'test_orderly': [group_conf, control],
+  'test_patience': [control],
   'test_pr_nvme': [pr],
   'test_recovery_model': [control],
   'test_rehearse': [control, gather, pr],

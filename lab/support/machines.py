@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from typing import Any
 
 UNDO = "umount /proc/cpuinfo 2>/dev/null"
+AS_NODES = ("nice", "-n", "-5")
 SPIN = "import os\nparent = os.getppid()\nwhile os.getppid() == parent:\n    sum(range(100000))"
 
 
@@ -31,7 +32,7 @@ def overloaded(times: int) -> Iterator[None]:
     running: list[subprocess.Popen[bytes]] = []
     try:
         for _ in range(times * len(os.sched_getaffinity(0))):
-            running.append(subprocess.Popen([sys.executable, "-c", SPIN], start_new_session=True))
+            running.append(subprocess.Popen([*AS_NODES, sys.executable, "-c", SPIN], start_new_session=True))
         yield
     finally:
         for process in running:

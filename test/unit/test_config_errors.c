@@ -116,7 +116,7 @@ static const struct bad values[] = {
     {TOP "timings: {token: 30}\n", "7:18: timings.token \"30\" is not a duration (a whole number with ms, s, min or h, such as 30s)."},
     {TOP "timings: {token: 10ms}\n", "7:18: timings.token 10ms is out of range."},
     {TOP "timings: {consensus: 60ms}\n", "7:22: timings.consensus is too short for an answer."},
-    {TOP "timings: {patience: 11s}\n", "7:21: timings.patience "},
+    {TOP "timings: {patience: 11s}\n", "7:21: timings.patience 11s is out of range."},
     {TOP "timings: {heartbeat: 1ms}\n", "7:22: timings.heartbeat is shorter than a disk can be relied on to answer."},
     {TOP "timings: {watchdog: 0s}\n", "7:21: timings.watchdog is 0s, but fencing counts on the watchdog."},
     {TOP "timings: {watchdog: 5s, quorum_loss_stop: 1s}\n", "7:21: timings.watchdog must be longer than timings.daemon_grace."},

@@ -71,10 +71,11 @@ void hf_show_patience(const json_t *data, const struct hf_terminal *terminal, st
         (void)snprintf(
             pause, sizeof(pause), " Its longest pause lately was up to %s, %s.",
             hf_time_took(pause_ms).text,
-            hf_time_ago(hf_json_int(data, "time_ms") - hf_json_int(patience, "pause_time_ms")).text);
-    (void)snprintf(text, sizeof(text), "%s %s%s%s (timings.patience).%s%s",
-                   hf_json_str(data, "owner"), ms > 0 ? "may stand still for " : "is not waited for",
-                   ms > 0 ? hf_time_took(ms).text : "", because(hf_json_str(patience, "ground")),
-                   takeover, pause);
+            hf_time_ago(hf_json_int(data, "time_ms") - hf_json_int(patience, "pause_time_ms"))
+                .text);
+    (void)snprintf(
+        text, sizeof(text), "%s %s%s%s (timings.patience).%s%s", hf_json_str(data, "owner"),
+        ms > 0 ? "may stand still for " : "is not waited for", ms > 0 ? hf_time_took(ms).text : "",
+        because(hf_json_str(patience, "ground")), takeover, pause);
     add_line(text, terminal, out);
 }

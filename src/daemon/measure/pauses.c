@@ -61,7 +61,8 @@ struct hf_pause hf_pauses_recent(struct hf_pauses *pauses, uint64_t wall_ms)
     struct hf_pause longest = {0};
     for (unsigned k = 0; k < HF_PAUSES_KEPT; k++) {
         struct hf_pause *kept = &pauses->kept[k];
-        uint64_t apart = wall_ms > kept->wall_ms ? wall_ms - kept->wall_ms : kept->wall_ms - wall_ms;
+        uint64_t apart =
+            wall_ms > kept->wall_ms ? wall_ms - kept->wall_ms : kept->wall_ms - wall_ms;
         if (apart >= HF_PAUSES_KEPT * HF_PAUSES_SPAN_MS)
             *kept = (struct hf_pause){0};
         if (kept->ms > longest.ms)
