@@ -105,8 +105,17 @@ static void stand_still(struct sim_world *world, uint8_t n, uint64_t ms)
                       sim_node_name(world, n), (unsigned long long)ms);
 }
 
+/* A command that an earlier fault has left hanging fails in its own time, and moves something. */
+static bool is_at_rest(struct sim_world *world)
+{
+    sim_run(world, world->now + SIM_PATH_HANGS_US + SIM_S);
+    return !world->violation[0] && world->now >= world->changed_us + BACK_US && sim_whole(world);
+}
+
 void sim_check_pause(struct sim_world *world)
 {
+    if (!is_at_rest(world))
+        return;
     uint8_t first = (uint8_t)sim_between(&world->rng, 0, world->nodes - 1);
     for (uint8_t k = 0; k < world->nodes; k++) {
         uint8_t n = (uint8_t)((first + k) % world->nodes);
