@@ -458,7 +458,9 @@ uint16_t hf_notes_data_version(const struct hf_notes *notes, uint16_t instance)
 static void look_at_patience(struct hf_notes *notes)
 {
     uint16_t pause_ms = hf_daemon_pause_ms(notes->daemon);
-    if (hf_patient_follow(notes->patient) || pause_ms != notes->pause_ms)
+    if (hf_patient_follow(notes->patient))
+        is_news(notes, 1);
+    if (pause_ms != notes->pause_ms)
         is_news(notes, SETTLE_S);
     notes->pause_ms = pause_ms;
 }

@@ -113,13 +113,16 @@ uint16_t hf_daemon_pause_ms(const struct hf_daemon *daemon)
 }
 
 /* How long its death goes unnoticed: the next in line sees it first, where there can be one. */
-static uint64_t detect_ms(const struct hf_spec *spec, uint16_t instance, uint16_t pause_ms)
+static uint64_t detect_ms(const struct hf_state *state, uint16_t instance, uint16_t pause_ms)
 {
+    const struct hf_spec *spec = &state->spec;
+    bool early =
+        hf_spec_reserves(spec, instance) || state->instances[instance].heir != HF_NODE_NONE;
     uint32_t ring_ms = hf_corosync_detect_ms(spec->cluster.token_ms, spec->cluster.consensus_ms);
     uint32_t interval_ms = spec->cluster.heartbeat_ms;
     uint64_t disk_ms = hf_heartbeat_patience_ms(interval_ms, pause_ms, 0);
     ring_ms += pause_ms ? (uint32_t)disk_ms : 0; /* core/await.c */
-    return interval_ms && disk_ms < ring_ms && hf_spec_reserves(spec, instance) ? disk_ms : ring_ms;
+    return interval_ms && disk_ms < ring_ms && early ? disk_ms : ring_ms;
 }
 
 bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
@@ -133,6 +136,6 @@ bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
     if (here.phase != HF_ONLINE || log_bytes == HF_RECOVERY_UNKNOWN)
         return false;
     hf_recovery_expect(all->samples, all->count, state->spec.instances[instance].name, log_bytes,
-                       detect_ms(&state->spec, instance, here.patience_ms), ret);
+                       detect_ms(state, instance, here.patience_ms), ret);
     return true;
 }

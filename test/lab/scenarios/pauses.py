@@ -17,7 +17,7 @@ PAUSES = 3
 STARVED = 3             # so often a thawed node may go on standing still, for want of a processor
 ALL_S = 300
 LONG = "timings: {patience: 10s}\n"
-LOG = "SELECT count(pg_logical_emit_message(true, 'log', repeat('x', 1 << 20))) FROM generate_series(1, 48)"
+LOG = "SELECT count(pg_logical_emit_message(true, 'log', repeat('x', 1 << 20))) FROM generate_series(1, 64)"
 
 
 def _stand_still(world):
@@ -118,12 +118,13 @@ def test_patience_follows_the_recovery(world):
         why = _patience(world)
         if why["patience"]["ground"] == "recovery" and why["patience_ms"] >= 2 * PAUSE_MS:
             return why
-        if time.monotonic() > written[-1] + 12:     # a probe has seen it, and it was not enough
+        if time.monotonic() > written[-1] + 5:      # a probe has seen it, and it was not enough
             world.sql("msgbox", LOG)
             written.append(time.monotonic())
         return None
 
     written = [-ALL_S]
+    world.cluster.apply(world.yaml.replace("  msgbox:\n", "  msgbox:\n    health: {timeout: 9s}\n"))     # is probed often
     wait_watched(world)
     why = wait_until(dear, ALL_S, "a takeover would take more than a second")
     expect(abs(why["patience_ms"] - why["patience"]["takeover_ms"]) <= 200, f"it waits as long as that: {why}")
