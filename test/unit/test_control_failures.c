@@ -109,6 +109,29 @@ static void what_was_put_online_since_has_not_failed(void **unused)
     free(state);
 }
 
+/* Of the instance before that of the node; a ground of a later version is none. */
+static void patience_is_the_instances_own(void **unused)
+{
+    (void)unused;
+    struct hf_state *state = world_new();
+    struct hf_status_input input = world_input(state);
+    json_t *notes[HF_NODES_MAX] = {
+        [DB3] = told("{\"patience_ms\": 500, \"patience\": {\"pause_ms\": 900, \"of\": "
+                     "{\"msgbox\": [2800, 4, 3000]}}}"),
+        [DB2] = told("{\"patience\": {\"of\": {\"main\": [700, 99, 0]}}}")};
+    input.notes = notes;
+    json_t *why = hf_why_json(&input, MSGBOX), *patience = json_object_get(why, "patience");
+    assert_int_equal(json_integer_value(json_object_get(why, "patience_ms")), 2800);
+    assert_string_equal(json_string_value(json_object_get(patience, "ground")), "recovery");
+    assert_int_equal(json_integer_value(json_object_get(patience, "takeover_ms")), 3000);
+    assert_int_equal(json_integer_value(json_object_get(patience, "pause_ms")), 900);
+    assert_ptr_equal(hf_status_patience_json(&input, MAIN), json_null());
+    json_decref(why);
+    json_decref(notes[DB2]);
+    json_decref(notes[DB3]);
+    free(state);
+}
+
 /* Its owner's, which an older version does not tell. */
 static void patience_is_as_the_owner_told(void **unused)
 {
@@ -171,6 +194,7 @@ int main(void)
         cmocka_unit_test(what_failed_is_told_with_its_log),
         cmocka_unit_test(what_was_put_online_since_has_not_failed),
         cmocka_unit_test(an_engine_that_ends_again_and_again),
+        cmocka_unit_test(patience_is_the_instances_own),
         cmocka_unit_test(patience_is_as_the_owner_told),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

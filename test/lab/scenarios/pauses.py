@@ -124,7 +124,7 @@ def test_patience_follows_the_recovery(world):
         return None
 
     written = [-ALL_S]
-    world.cluster.apply(world.yaml.replace("  msgbox:\n", "  msgbox:\n    health: {timeout: 9s}\n"))     # is probed often
+    world.cluster.apply(world.yaml.replace("  msgbox:\n", "  msgbox:\n    health: {timeout: 9s}\n"))  # probed often
     wait_watched(world)
     why = wait_until(dear, ALL_S, "a takeover would take more than a second")
     expect(abs(why["patience_ms"] - why["patience"]["takeover_ms"]) <= 200, f"it waits as long as that: {why}")
