@@ -2,6 +2,7 @@
 # make check  installs what is needed, builds, and runs every test
 # make deb    a Debian package, into build/deb
 # make build  installs what is needed and builds
+# make bench-busy  the power cut of a database that is at work; ARGS=--quick
 # make bench-compare  Holdfast beside Pacemaker, ARGS="--runs 5"; installs Pacemaker; the machine must be quiet
 # make drill  every failure of the checklist on real kernels, and a report: JSON=FILE HTML=FILE
 # make soak   random faults on real kernels, unattended: FAULTS=200 SEED=N JSON=FILE
@@ -15,7 +16,7 @@ BUILD ?= build
 STAGE = $(CURDIR)/$(BUILD)/stage
 LAB_INSTALL = $(STAGE)/usr/local
 
-.PHONY: all build deps stage lab demo drill soak guide deb check bench bench-compare bench-multipath bench-web sim swarm fuzz clean format
+.PHONY: all build deps stage lab demo drill soak guide deb check bench bench-busy bench-compare bench-multipath bench-web sim swarm fuzz clean format
 
 all: build
 
@@ -56,6 +57,9 @@ check: lab
 
 bench: lab
 	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/failover $(ARGS)
+
+bench-busy: stage
+	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/busy $(ARGS)
 
 bench-multipath: lab
 	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/multipath $(ARGS)

@@ -23,6 +23,7 @@ instances:
     disks: [{{device: {device}, mount: {mount}, type: ext4}}]
     address: {address}
     failure: {{failovers: unlimited, restarts: unlimited}}
+    recovery: {{{recovery}}}
 """
 
 
@@ -33,9 +34,9 @@ POWER = f"[{{agent: fence_lab, options_file: {SWITCH}, after: leave}}]"
 class Holdfast(Contender):
     """One Holdfast cluster in a lab. Without reservations it fences by the lab's power switch."""
 
-    def __init__(self, lab, instance, timings="token: 500ms"):
+    def __init__(self, lab, instance, timings="token: 500ms", recovery="warm: true"):
         super().__init__(lab, instance)
-        self.timings = timings
+        self.timings, self.recovery = timings, recovery
         self.cluster = Cluster(lab, "compare")
 
     def set_up(self):
@@ -53,7 +54,7 @@ class Holdfast(Contender):
                           f"{n.address('private')}}}" for n in self.lab.nodes)
         fencing = POWER if self.lab.config()["native"] else "[reservation]"
         return YAML.format(nodes=nodes, fencing=fencing, timings=self.timings, name=i.name, data=i.data, mount=i.mount,
-                           device=self.lab.device(i.lun), address=i.address)
+                           device=self.lab.device(i.lun), address=i.address, recovery=self.recovery)
 
     def wait_whole(self):
         self.cluster.wait_members(len(self.lab.nodes), WHOLE_S)

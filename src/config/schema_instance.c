@@ -351,6 +351,26 @@ static const struct hf_key failure_keys[] = {
     {0},
 };
 
+static const struct hf_key recovery_keys[] = {
+    {.name = "within",
+     .kind = HF_KIND_DURATION,
+     INSTANCE(recovery.within_ms),
+     .min = SECOND,
+     .max = 24 * HOUR,
+     .unlimited = true,
+     .engines = HF_IS_DATABASE,
+     .unset = "3s, for 5 % of throughput at most",
+     .example = "5s",
+     .doc = "outage after a power cut, kept by checkpoints"},
+    {.name = "warm",
+     .kind = HF_KIND_SWITCH,
+     INSTANCE(recovery.warm),
+     .engines = HF_IS_DATABASE,
+     .example = "true",
+     .doc = "a start reads what was cached"},
+    {0},
+};
+
 const struct hf_key hf_instance_keys[] = {
     {.name = "engine",
      .kind = HF_KIND_MAP,
@@ -429,6 +449,11 @@ const struct hf_key hf_instance_keys[] = {
             "in local time"},
     {.name = "health", .kind = HF_KIND_MAP, .keys = health_keys, .doc = "when it counts as failed"},
     {.name = "failure", .kind = HF_KIND_MAP, .keys = failure_keys, .doc = "what follows a failure"},
+    {.name = "recovery",
+     .kind = HF_KIND_MAP,
+     .keys = recovery_keys,
+     .engines = HF_IS_DATABASE,
+     .doc = "how soon it is back"},
     {.name = "start_timeout",
      .kind = HF_KIND_DURATION,
      INSTANCE(start_timeout_ms),

@@ -45,6 +45,7 @@ void hf_instance_spec_init(struct hf_instance_spec *instance)
     instance->failure.failovers = 0;
     instance->failure.failover_period_ms = 6 * 60 * 60 * 1000;
     instance->failure.retry_ms = 60 * 60 * 1000;
+    instance->recovery.warm = true;
     instance->start_timeout_ms = 60 * 1000;
     instance->stop_timeout_ms = 60 * 1000;
 }

@@ -89,6 +89,13 @@ struct hf_failure_spec {
     uint32_t retry_ms; /* a failed instance is tried again after this time */
 };
 
+#define HF_WITHIN_UNLIMITED UINT32_MAX
+
+struct hf_recovery_spec {
+    uint32_t within_ms; /* the outage to expect at most; 0 = not stated; HF_WITHIN_UNLIMITED */
+    bool warm;          /* what the engine has in memory is read again after a start */
+};
+
 /* A service that runs where the instance runs. */
 struct hf_companion_spec {
     char unit[HF_PATH_MAX]; /* systemd unit */
@@ -120,6 +127,7 @@ struct hf_instance_spec {
     uint16_t failback_to_min;
     struct hf_health_spec health;
     struct hf_failure_spec failure;
+    struct hf_recovery_spec recovery;
     uint32_t start_timeout_ms; /* of each start step; a recovery that advances is not cut */
     uint32_t stop_timeout_ms;  /* of the whole stopping ladder */
     uint8_t after_count;

@@ -311,6 +311,8 @@ static void feed(uv_timer_t *timer)
     hf_addresses_follow(daemon->addresses);
     hf_dead_ends_follow(daemon);
     hf_afresh_follow(daemon->afresh);
+    hf_targets_follow(daemon->targets);
+    hf_warmth_follow(daemon->warmth);
     hf_asked_follow(daemon->asked);
     hf_renew_follow(daemon->renew);
     hf_sessions_follow(daemon->sessions);
@@ -436,6 +438,7 @@ static int open_all(struct hf_daemon *daemon, const char *state_dir, const char 
          !(daemon->notes = hf_notes_new(daemon, state_dir)) ||
          !(daemon->addresses = hf_addresses_new(daemon)) ||
          !(daemon->afresh = hf_afresh_new(daemon, hf_daemon_command)) ||
+         !(daemon->targets = hf_targets_new(daemon)) || !(daemon->warmth = hf_warmth_new(daemon)) ||
          !(daemon->orderly = hf_orderly_new(daemon, state_dir)) ||
          !(daemon->renew = hf_renew_new(daemon)) || !(daemon->rehearse = hf_rehearse_new(daemon)) ||
          !(daemon->roles = hf_roles_watch_new(daemon)) ||
@@ -464,6 +467,8 @@ static void close_all(struct hf_daemon *daemon)
     hf_notes_free(daemon->notes);
     hf_addresses_free(daemon->addresses);
     hf_afresh_free(daemon->afresh);
+    hf_targets_free(daemon->targets);
+    hf_warmth_free(daemon->warmth);
     hf_asked_free(daemon->asked);
     hf_orderly_free(daemon->orderly);
     hf_renew_free(daemon->renew);

@@ -33,7 +33,9 @@
 #include "daemon/roles_watch.h"
 #include "daemon/sessions.h"
 #include "daemon/status/status.h"
+#include "daemon/targets.h"
 #include "daemon/timings.h"
+#include "daemon/warmth.h"
 #include "driver/measure/meter.h"
 #include "driver/power/watchdog.h"
 #include "driver/witness/witness.h"
@@ -174,6 +176,8 @@ struct hf_daemon {
     struct hf_rehearse *rehearse;
     struct hf_last_end *last_end;
     struct hf_afresh *afresh;
+    struct hf_targets *targets;
+    struct hf_warmth *warmth;
     struct hf_renew *renew;
     struct hf_sessions *sessions;
     struct hf_roles_watch *roles;
@@ -279,7 +283,9 @@ void hf_lacks_forgive(struct hf_daemon *daemon, uint16_t instance);
 /* Numbers of requests to the drivers that the core did not ask for: above all that it gives, one
  * bit for each who asks; the instance stands below. */
 enum hf_asker {
-    HF_ASKER_AFRESH = 57,
+    HF_ASKER_TARGETS = 55,
+    HF_ASKER_WARMTH,
+    HF_ASKER_AFRESH,
     HF_ASKER_ADDRESSES,
     HF_ASKER_LOOKS,
     HF_ASKER_EXAMINED,

@@ -65,8 +65,11 @@ static void start_step(struct hf_daemon *daemon, const struct hf_action *action)
     hf_daemon_request(daemon, action, &request);
     if (action->step == HF_STEP_ENGINE_START)
         hf_notes_needs(daemon->notes, action->instance, request.needs, sizeof(request.needs));
-    if (action->step == HF_STEP_ENGINE_STOP || action->step == HF_STEP_ENGINE_KILL)
+    if (action->step == HF_STEP_ENGINE_STOP || action->step == HF_STEP_ENGINE_KILL) {
         hf_engine_watch_stop(daemon, action->instance);
+        hf_targets_end(daemon->targets, action->instance);
+        hf_warmth_end(daemon->warmth, action->instance);
+    }
     hf_pool_submit(daemon->pool, &request);
 }
 

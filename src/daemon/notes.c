@@ -316,6 +316,8 @@ static void tell(struct hf_notes *notes)
             (void)json_object_set_new(json, "watchdog_s",
                                       json_integer(notes->daemon->watchdog.timeout_s));
         (void)json_object_set_new(json, "conditions", conditions_json(notes, brief));
+        (void)json_object_set_new(json, "targets",
+                                  hf_targets_json(notes->daemon->targets, brief > 0));
         (void)json_object_set_new(json, "roles", hf_roles_watch_json(notes->daemon->roles));
         (void)json_object_set(json, "unseen", notes->unseen);
         (void)json_object_set(json, "paths", notes->paths.lacking);

@@ -26,7 +26,7 @@ void hf_notes_free(struct hf_notes *notes);
 /* Once a second. */
 void hf_notes_follow(struct hf_notes *notes);
 
-/* What hf_addresses_json says is another thing than before. */
+/* What hf_addresses_json or hf_targets_json says is another thing than before. */
 void hf_notes_news(struct hf_notes *notes);
 
 /* Takes over what hf_status_unseen_json says now. */

@@ -286,6 +286,7 @@ void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *a
     ret->prefix = spec->prefix;
     ret->pause_ms = hf_daemon_pause_ms(daemon);
     fill_engine(&spec->engine, &ret->engine);
+    ret->engine.paced = spec->recovery.within_ms != HF_WITHIN_UNLIMITED;
     fill_degraded(spec, action->degraded, ret);
     fill_health(&spec->health, ret);
     fill_companions(spec, ret);
@@ -417,6 +418,8 @@ void hf_daemon_replied(void *user, const struct hf_driver_reply *reply)
     uint16_t instance = (uint16_t)(reply->id & 0xffff);
     if (hf_afresh_replied(daemon->afresh, reply) || hf_clients_replied(daemon, reply) ||
         hf_addresses_replied(daemon->addresses, reply))
+        return;
+    if (hf_targets_replied(daemon->targets, reply) || hf_warmth_replied(daemon->warmth, reply))
         return;
     if (hf_notes_looked(daemon->notes, reply)) {
         if (reply->op == HF_OP_ENGINE_RECHECK) {

@@ -74,6 +74,12 @@ const char *hf_driver_op_name(enum hf_driver_op op)
         return "engine-recheck";
     case HF_OP_ENGINE_LOOK:
         return "engine-look";
+    case HF_OP_ENGINE_PACE:
+        return "engine-pace";
+    case HF_OP_ENGINE_REMEMBER:
+        return "engine-remember";
+    case HF_OP_ENGINE_WARM:
+        return "engine-warm";
     case HF_OP_INSPECT:
         return "inspect";
     case HF_OP_COMPANIONS:
@@ -124,8 +130,14 @@ static void run_engine(const struct hf_driver_request *request, struct hf_driver
         hf_reply_fail(reply, HF_DRV_NO_ENGINE, 0, "this version runs no %s", request->engine.type);
     else if (request->op == HF_OP_ENGINE_STOP)
         engine->stop(request, reply);
-    else if (engine->resize)
+    else if (request->op == HF_OP_ENGINE_RESIZE && engine->resize)
         engine->resize(request, reply);
+    else if (request->op == HF_OP_ENGINE_PACE && engine->pace)
+        engine->pace(request, reply);
+    else if (request->op == HF_OP_ENGINE_REMEMBER && engine->remember)
+        engine->remember(request, reply);
+    else if (request->op == HF_OP_ENGINE_WARM && engine->warm)
+        engine->warm(request, reply);
 }
 
 static void run_engine_stream(const struct hf_driver_request *request, struct stamp *stamp)
@@ -211,6 +223,9 @@ static bool run_single(const struct hf_driver_request *request, struct hf_driver
         return true;
     case HF_OP_ENGINE_STOP:
     case HF_OP_ENGINE_RESIZE:
+    case HF_OP_ENGINE_PACE:
+    case HF_OP_ENGINE_REMEMBER:
+    case HF_OP_ENGINE_WARM:
         run_engine(request, reply);
         return true;
     case HF_OP_POWER_OFF:

@@ -55,8 +55,11 @@ enum hf_driver_op {
     HF_OP_USES, /* who has its disks in hand that would keep this node from giving, or taking them?
                  */
     HF_OP_WRITERS, /* of what runs nowhere: whose work would be lost if its disks were taken? */
-    HF_OP_ENGINE_RECHECK, /* would the engine that runs here start again as its files are now? */
-    HF_OP_ENGINE_LOOK,    /* what of a database would a failover lose, or end at? many replies */
+    HF_OP_ENGINE_RECHECK,  /* would the engine that runs here start again as its files are now? */
+    HF_OP_ENGINE_LOOK,     /* what of a database would a failover lose, or end at? many replies */
+    HF_OP_ENGINE_PACE,     /* a running database keeps its log below a limit, or no longer */
+    HF_OP_ENGINE_REMEMBER, /* notes on its disk what of a running database is in memory */
+    HF_OP_ENGINE_WARM,     /* reads that again */
 };
 
 /* The instance an operation is for: everything a driver needs, resolved by the daemon. */
@@ -76,6 +79,14 @@ struct hf_driver_engine {
     char unit[HF_DRIVER_PATH_MAX];         /* service: its unit; ocf: provider/type */
     char settings[HF_DRIVER_SETTINGS_MAX]; /* "key = value" lines */
     char degraded[HF_DRIVER_SETTINGS_MAX]; /* the same: while it shares a node; "" = none */
+    bool paced; /* it is started so that HF_OP_ENGINE_PACE can reach it */
+};
+
+/* Bytes of the engine's log. */
+struct hf_driver_pace {
+    uint64_t limit; /* that a recovery may have to replay; 0 = its own settings hold again */
+    uint64_t rate;  /* that it writes a second; the next request comes within seconds */
+    bool insist;    /* also where the administrator has fixed the setting */
 };
 
 /* A question to the engine; its first value must be the expected one, if one is stated. */
@@ -126,8 +137,9 @@ struct hf_driver_request {
     char peers[HF_DRIVER_PEERS_MAX][HF_DRIVER_ADDRESS_MAX];
     uint32_t companion_count;
     char companions[HF_DRIVER_COMPANIONS_MAX][HF_DRIVER_PATH_MAX]; /* systemd units */
-    uint32_t stop_mode;                                            /* enum hf_stop_mode */
-    bool degraded;     /* engine start, resize: with the settings of its degraded profile */
+    struct hf_driver_pace pace;
+    uint32_t stop_mode; /* enum hf_stop_mode */
+    bool degraded;      /* engine start, resize: with the settings of its degraded profile */
     uint16_t owner;    /* heartbeat watch: whose, a corosync node id; its addresses are the peers */
     uint64_t place;    /* and where it stands (heartbeat/block.h) */
     uint64_t print;    /* engine recheck: what the last one answered; 0 = look at all of it */

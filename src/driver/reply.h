@@ -65,6 +65,14 @@ enum hf_look_about {
     HF_LOOK_LACKS,     /* this node does not have that for it */
 };
 
+/* By what the log of an engine is limited. */
+enum hf_pace_means {
+    HF_PACE_OWN,      /* its own settings: they are tight enough, or no limit was asked for */
+    HF_PACE_SETTINGS, /* ours, in their place; the text names them */
+    HF_PACE_COMMANDS, /* checkpoints that are asked for; the text says why no setting does it */
+    HF_PACE_FIXED,    /* nothing: the administrator has fixed the setting; the text says where */
+};
+
 struct hf_driver_reply {
     uint64_t id;
     uint32_t op;      /* enum hf_driver_op */
@@ -126,6 +134,16 @@ struct hf_driver_reply {
             bool stays;     /* text: what a move would leave behind; nothing else was asked */
             bool in_part;   /* text: it would start again, and serves only in part */
         } recheck;
+        struct hf_driver_paced { /* the counters only grow while the engine runs */
+            uint32_t means;      /* enum hf_pace_means */
+            uint64_t position;   /* in its log, bytes */
+            uint64_t written;    /* bytes of pages, for its checkpoints */
+            uint64_t waited_ms;  /* by those for the disk; 0 = it does not say */
+            uint64_t own_limit;  /* bytes of log that its own settings allow */
+        } pace;
+        struct {
+            uint64_t bytes; /* noted, or read */
+        } warm;
         struct {
             uint32_t doubts; /* a print of settings that are worth a recheck; 0 = none is */
             bool recovers;   /* the text is about a recovery, whether it advances or not */

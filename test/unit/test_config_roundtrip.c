@@ -246,6 +246,11 @@ static void make_policies(struct hf_instance_spec *instance)
     instance->failure.failovers = up_to_unlimited(HF_FAILOVERS_KEPT);
     instance->failure.failover_period_ms = duration(1000, 7 * 24 * 3600000);
     instance->failure.retry_ms = duration(1000, 7 * 24 * 3600000);
+    if (hf_engine(instance->engine.type)->is & HF_IS_DATABASE) {
+        uint32_t other = chance(50) ? HF_WITHIN_UNLIMITED : 0;
+        instance->recovery.within_ms = chance(50) ? duration(1000, 24 * 3600000) : other;
+        instance->recovery.warm = chance(50);
+    }
     instance->start_timeout_ms = duration(1000, 24 * 3600000);
     instance->stop_timeout_ms = duration(1000, 24 * 3600000);
 }

@@ -103,6 +103,25 @@ static void released_test(void **state)
     }
 }
 
+static void released_recovery_test(void **state)
+{
+    (void)state;
+    static struct hf_instance_spec spec, released;
+    static const uint8_t recovery[] = {53, 2, 0, 5000 & 255, 5000 >> 8, 54, 1, 0, 0};
+    hf_instance_spec_init(&spec);
+    spec.companion_count = 1;
+    released = spec;
+    released.ext_len = sizeof(recovery);
+    memcpy(released.ext, recovery, sizeof(recovery));
+    spec.recovery = (struct hf_recovery_spec){.within_ms = 5000, .warm = false};
+    struct hf_writer_buf out = {bytes, ROOM, 0, false, HF_FORMAT_FIRST};
+    struct hf_writer_buf out2 = {again, ROOM, 0, false, HF_FORMAT_FIRST};
+    hf_encode(&out, &hf_table_instance_spec, &spec);
+    hf_encode(&out2, &hf_table_instance_spec, &released);
+    assert_int_equal(out2.length, out.length);
+    assert_memory_equal(bytes, again, out.length);
+}
+
 /* Fields may come in any order, with unknown ones between them; none more often than it fits. */
 static void order_test(void **state)
 {
@@ -181,9 +200,13 @@ static void checksum_test(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(round_trip_test), cmocka_unit_test(tags_test),
-        cmocka_unit_test(unknown_test),    cmocka_unit_test(released_test),
-        cmocka_unit_test(order_test),      cmocka_unit_test(damage_test),
+        cmocka_unit_test(round_trip_test),
+        cmocka_unit_test(tags_test),
+        cmocka_unit_test(unknown_test),
+        cmocka_unit_test(released_test),
+        cmocka_unit_test(released_recovery_test),
+        cmocka_unit_test(order_test),
+        cmocka_unit_test(damage_test),
         cmocka_unit_test(checksum_test),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

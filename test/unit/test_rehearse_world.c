@@ -228,6 +228,13 @@ json_t *hf_roles_watch_json(const struct hf_roles_watch *watch)
     return json_object();
 }
 
+json_t *hf_targets_json(const struct hf_targets *targets, bool brief)
+{
+    (void)targets;
+    (void)brief;
+    return json_object();
+}
+
 json_t *hf_addresses_json(const struct hf_addresses *addresses)
 {
     (void)addresses;

@@ -185,6 +185,27 @@ static void show_instances(const json_t *data, const struct hf_terminal *termina
     hf_table_free(table);
 }
 
+/* The default is not spoken of while it does nothing; a stated one that is missed is a warning. */
+static void show_targets(const json_t *data, const struct hf_terminal *terminal,
+                         struct hf_strbuf *out)
+{
+    const char *before = "\n";
+    size_t i = 0;
+    json_t *instance = NULL;
+    json_array_foreach(json_object_get(data, "instances"), i, instance)
+    {
+        const json_t *target = json_object_get(instance, "recovery_target");
+        const char *name = hf_json_str(instance, "name"), *miss = hf_json_str(target, "why_not");
+        bool acts = hf_json_str(target, "by")[0] || (miss[0] && strcmp(miss, "version") != 0);
+        if (hf_json_true(target, "stated") ? miss[0] != '\0' : !acts)
+            continue;
+        hf_strbuf_addf(out, "%s%s: ", before, name);
+        hf_terminal_wrap(terminal, out, hf_terminal_columns(name) + 2, 2,
+                         hf_json_str(target, "text"));
+        before = "";
+    }
+}
+
 static void show_line(const struct hf_terminal *terminal, struct hf_strbuf *out, const char *label,
                       const char *text)
 {
@@ -272,6 +293,7 @@ void hf_show_status(const json_t *data, const struct hf_terminal *terminal, stru
     hf_strbuf_add(out, "\n");
     show_nodes(data, terminal, out);
     show_instances(data, terminal, out);
+    show_targets(data, terminal, out);
     hf_show_use(data, terminal, out);
     hf_show_room(data, terminal, out);
     if (json_array_size(json_object_get(data, "instances")) == 0)

@@ -4,6 +4,7 @@ measure_sources = files(
   'measures.c',
   'measures_json.c',
   'recovery_model.c',
+  'recovery_target.c',
 )
 measure_lib = static_library('holdfast-measure', measure_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: [base, jansson, sqlite])

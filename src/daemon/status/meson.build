@@ -14,6 +14,7 @@ status_sources = files(
   'size.c',
   'status.c',
   'takeover.c',
+  'target.c',
   'paths.c',
   'unseen.c',
   'use.c',

@@ -400,6 +400,7 @@ void hf_warn_instance_notes(const struct hf_status_input *input, json_t *list, u
 {
     hf_warn_condition(input, list, instance);
     warn_rooms(input, list, instance);
+    hf_warn_target(input, list, instance);
     hf_warn_in_use(input, list, instance);
     hf_warn_examined(input, list, instance);
     hf_warn_engine(input, list, instance);

@@ -193,6 +193,7 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t i)
                   "restarts", (int)now->restart_count, "failovers", (int)now->failover_count,
                   "retry_ms", (json_int_t)now->retry_ms, "priority_stated", spec->priority_stated,
                   "demand", hf_status_demand_json(input, i));
+    (void)json_object_set_new(more, "recovery_target", hf_status_target_json(input, i));
     json_t *size = hf_status_size_json(input, i);
     if (json && more)
         (void)json_object_update(json, more);

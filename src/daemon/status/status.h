@@ -111,6 +111,9 @@ json_t *hf_status_last_json(const struct hf_state *state);
 /* Why instance (which exists) is where it is. */
 json_t *hf_why_json(const struct hf_status_input *input, uint16_t instance);
 
+/* target.c: recovery.within, and how it is kept; null: it has none. */
+json_t *hf_status_target_json(const struct hf_status_input *input, uint16_t instance);
+
 /* Whether this node holds the cluster's current state. */
 bool hf_status_current(const struct hf_status_input *input);
 

@@ -34,6 +34,9 @@ void hf_warn_paths(const struct hf_status_input *input, json_t *list, uint8_t no
 /* condition.c */
 void hf_warn_condition(const struct hf_status_input *input, json_t *list, uint16_t instance);
 
+/* target.c */
+void hf_warn_target(const struct hf_status_input *input, json_t *list, uint16_t instance);
+
 /* engines.c */
 void hf_warn_engine(const struct hf_status_input *input, json_t *list, uint16_t instance);
 

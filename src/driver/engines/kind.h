@@ -9,6 +9,8 @@
  * examine: as hf_engine_examine; NULL = nothing can be. is_installed: whether its program is on
  * this node, without running it; NULL = nobody can tell. data_version: the major version whose
  * program alone takes the data, which is mounted here; 0 = it cannot be read, NULL = any takes it.
+ * pace: answers with log_bytes and pace, and leaves nothing that outlives the server; remember and
+ * warm: answer with warm; each NULL = there is nothing to do.
  */
 #ifndef HF_DRIVER_ENGINE_KIND_H
 #define HF_DRIVER_ENGINE_KIND_H
@@ -21,6 +23,9 @@ struct hf_engine_driver {
     void (*stop)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
     void (*probe)(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
     void (*resize)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+    void (*pace)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+    void (*remember)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+    void (*warm)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
     void (*inspect)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
     int (*examine)(const struct hf_driver_request *request, enum hf_examination what,
                    uint64_t until_ms, struct hf_strbuf *out);

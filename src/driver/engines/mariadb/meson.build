@@ -4,6 +4,7 @@ driver_sources += files(
   'examine.c',
   'log.c',
   'mariadb.c',
+  'pace.c',
   'places.c',
   'probe.c',
   'resize.c',

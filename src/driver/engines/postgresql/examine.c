@@ -65,6 +65,7 @@ static int try_settings(const struct hf_driver_request *request, unsigned versio
     struct hf_error error;
     char text[8192];
     asked.engine.degraded[0] = '\0';
+    asked.engine.paced = false;
     (void)snprintf(asked.engine.settings, sizeof(asked.engine.settings), "%s", settings);
     hf_secrets_without(asked.engine.settings);
     if (hf_postgresql_command(&asked, version, &command, &error) < 0 ||

@@ -6,6 +6,7 @@ driver_sources += files(
   'inspect.c',
   'log.c',
   'memory.c',
+  'pace.c',
   'places.c',
   'postgresql.c',
   'probe.c',
@@ -17,4 +18,5 @@ driver_sources += files(
   'start.c',
   'stop.c',
   'tablespaces.c',
+  'warm.c',
 )

@@ -30,6 +30,9 @@ void hf_postgresql_stop(const struct hf_driver_request *request, struct hf_drive
 void hf_postgresql_probe(const struct hf_driver_request *request, hf_driver_reply_fn send,
                          void *user);
 void hf_postgresql_resize(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+void hf_postgresql_pace(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+void hf_postgresql_remember(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+void hf_postgresql_warm(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_postgresql_inspect(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 bool hf_postgresql_is_installed(const struct hf_driver_request *request);
 uint16_t hf_postgresql_data_version(const struct hf_driver_request *request);

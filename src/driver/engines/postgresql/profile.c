@@ -1,5 +1,6 @@
 /*
- * profile.c - the configuration file of an instance that has a degraded profile, or secrets.
+ * profile.c - the configuration file of an instance that has a degraded profile, secrets, or a
+ * limit for its log (pace.c).
  *
  * It includes the server's own postgresql.conf and then states what the profile is about: the
  * profile's values while the instance shares a node, else those of the instance's settings. The
@@ -18,7 +19,9 @@
 #include <unistd.h>
 
 #include "base/secret.h"
+#include "base/theirs.h"
 #include "driver/engines/postgresql/postgresql.h"
+#include "driver/engines/server/pace.h"
 
 #define NAME "postgresql.conf"
 
@@ -35,7 +38,7 @@ int hf_postgresql_profile_path(const char *instance, char *ret, size_t size)
 
 bool hf_postgresql_has_profile(const struct hf_driver_engine *engine)
 {
-    return engine->degraded[0] || hf_secrets_in(engine->settings);
+    return engine->paced || engine->degraded[0] || hf_secrets_in(engine->settings);
 }
 
 bool hf_postgresql_is_in_profile(const struct hf_driver_engine *engine,
@@ -97,6 +100,24 @@ static int add_lines(const struct hf_driver_engine *engine, const char *settings
     return r;
 }
 
+static bool has_signal(const struct hf_driver_engine *engine, const char *kind)
+{
+    char path[HF_DRIVER_PATH_MAX + 32];
+    (void)snprintf(path, sizeof(path), "%s/%s.signal", engine->data, kind);
+    return hf_theirs_access(engine->user, path, F_OK) == 0;
+}
+
+/* Before the server's own file, which wins. After a crash the log has each page whole before its
+ * first change: there is nothing to fetch, and looking for it takes a quarter of the replay. Not so
+ * for a standby. */
+static void add_defaults(const struct hf_driver_engine *engine, struct hf_strbuf *out)
+{
+    unsigned version = 0;
+    if (engine->paced && hf_postgresql_read_version(engine, &version) == 0 && version >= 15 &&
+        !has_signal(engine, "standby") && !has_signal(engine, "recovery"))
+        hf_strbuf_add(out, "recovery_prefetch = off\n");
+}
+
 int hf_postgresql_profile_render(const struct hf_driver_request *request, struct hf_strbuf *out,
                                  struct hf_error *error)
 {
@@ -107,12 +128,15 @@ int hf_postgresql_profile_render(const struct hf_driver_request *request, struct
                    request->instance,
                    request->degraded ? "it shares a node, so its degraded profile holds"
                                      : "its full size");
+    add_defaults(engine, out);
     int r = add_include(engine, out, error);
     if (r == 0)
         r = add_lines(engine, engine->settings, true, out, error);
     if (r == 0)
         r = add_lines(engine, request->degraded ? engine->degraded : engine->settings, false, out,
                       error);
+    if (r == 0 && engine->paced)
+        hf_strbuf_add(out, "include_if_exists '" HF_PACE_FILE "'\n");
     if (r == 0 && !hf_strbuf_ok(out)) {
         hf_error_set(error, "out of memory");
         r = -ENOMEM;

@@ -19,6 +19,7 @@
 
 #include "base/theirs.h"
 #include "driver/engines/postgresql/postgresql.h"
+#include "driver/engines/server/pace.h"
 #include "driver/engines/server/start.h"
 
 /* As the last server left it. */
@@ -120,6 +121,8 @@ static enum hf_driver_status prepare(struct hf_server_start *start)
     int r = hf_postgresql_profile_write(start->request, &start->user, &start->error);
     if (r < 0)
         return hf_server_fail(start, r);
+    if (start->request->engine.paced) /* without it the log is limited by commands */
+        (void)hf_pace_write(start->request, "");
     hf_postgresql_make_temporary(start->request, &start->user);
     hf_postgresql_find_collected(&start->request->engine, &control->collected);
     /* For what recoveries take (daemon/recovery.h): without it that is not measured, no more. */

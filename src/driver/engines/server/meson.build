@@ -2,6 +2,7 @@ driver_sources += files(
   'examine.c',
   'memory.c',
   'needs.c',
+  'pace.c',
   'places.c',
   'port.c',
   'probe.c',

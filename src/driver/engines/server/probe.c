@@ -15,6 +15,7 @@
 #define LOG_INTERVAL_MS 8000u /* less than the usual interval, so that each one looks */
 #define LOG_PAUSE 6u          /* intervals, after a question about the log that was not answered */
 #define LOG_WAIT_MS 1000u
+#define LOG_MUCH (UINT64_C(4) << 20)
 
 struct probe {
     const struct hf_driver_request *request;
@@ -223,6 +224,18 @@ static void look_at_doubts(struct probe *probe)
         probe->doubts = probe->doubts * 31 + (unsigned char)*at;
 }
 
+/* What has moved much does not wait for the next turn: its limit may depend on it. */
+static int tell_log(const struct probe *probe, struct hf_driver_reply *reply,
+                    hf_driver_reply_fn send, void *user)
+{
+    uint64_t told = reply->log_bytes, now = probe->log_bytes;
+    if (!probe->log_known || (now > told ? now - told : told - now) < LOG_MUCH)
+        return 0;
+    reply->log_known = true;
+    reply->log_bytes = now;
+    return send(user, reply);
+}
+
 void hf_server_probe(const struct hf_driver_request *request, const struct hf_probe_kind *kind,
                      const struct hf_probe_connection connections[2], hf_driver_reply_fn send,
                      void *user)
@@ -241,6 +254,7 @@ void hf_server_probe(const struct hf_driver_request *request, const struct hf_pr
         if (r == 0 && reply.status == HF_DRV_OK) {
             look_at_log(&probe);
             look_at_doubts(&probe);
+            r = tell_log(&probe, &reply, send, user);
         }
         kind->rest(probe.main.of, probe.turn_ms);
     } while (r == 0);

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/theirs.h"
 #include "driver/disk/ballast.h"
+#include "driver/engines/server/pace.h"
 #include "driver/process/cgroup.h"
 
 #define DEADLINE_DEFAULT_MS 60000u
@@ -112,6 +113,7 @@ static enum hf_driver_status begin(struct hf_server_start *start, const struct h
     if (status == HF_DRV_OK)
         status = clear_cgroup(start);
     if (status == HF_DRV_OK) {
+        hf_pace_forget(start->request->instance);
         trim_ballast(start->request, start->user.uid);
         status = kind->prepare(start);
     }

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "driver/engines/server/pace.h"
 #include "driver/process/cgroup.h"
 
 #define KILL_MIN_MS 100
@@ -53,6 +54,8 @@ void hf_server_stop(const struct hf_driver_request *request, pid_t pid, hf_serve
     if (pid > 0)
         stop.pidfd = hf_process_pidfd(pid);
     empty_cgroup(&stop, pid > 0 ? descend(&stop, rungs) : "it was not running", reply);
+    if (reply->status == HF_DRV_OK)
+        hf_pace_forget(request->instance);
     if (stop.pidfd >= 0)
         (void)close(stop.pidfd);
     reply->took_ms = (uint32_t)(hf_monotonic_ms() - stop.began_ms);

@@ -1,0 +1,132 @@
+#include "daemon/measure/recovery_target.h"
+
+#define SECOND_MS 1000u
+#define US_PER_KIB 2.5 /* pgbench under max_wal_size = 64MB, beside 1GB: 20 us a page of 8 KiB */
+#define OVER_LOOKS 3   /* of the newest 16 */
+#define HUGE_BYTES (UINT64_C(1) << 30)
+
+/* The estimate is rough, so it gives way early. */
+#define DEAR_PERMILLE (HF_TARGET_COST_PERMILLE * 8 / 10)
+#define CHEAP_PERMILLE (HF_TARGET_COST_PERMILLE / 2)
+
+static uint64_t most(uint64_t a, uint64_t b)
+{
+    return a > b ? a : b;
+}
+
+static uint64_t before_replay_ms(const struct hf_target_ask *ask)
+{
+    return ask->expected.detect_ms + ask->expected.takeover_ms + ask->expected.start_ms;
+}
+
+static uint64_t left_ms(const struct hf_target_ask *ask)
+{
+    uint64_t gone_ms = before_replay_ms(ask);
+    return gone_ms < ask->within_ms ? ask->within_ms - gone_ms : 0;
+}
+
+static uint64_t replayed_in(const struct hf_target_ask *ask, uint64_t ms)
+{
+    return ask->expected.rate / SECOND_MS * ms;
+}
+
+uint64_t hf_target_budget(const struct hf_target_ask *ask)
+{
+    return most(replayed_in(ask, most(left_ms(ask), ask->within_ms / 3)), HF_RECOVERY_LITTLE);
+}
+
+static uint64_t limit_of(const struct hf_target *target, const struct hf_target_ask *ask)
+{
+    return most(hf_target_budget(ask), ask->stated ? 0 : target->affordable);
+}
+
+/* By default a server that is found with very much log is brought down in steps. */
+uint64_t hf_target_limit(struct hf_target *target, const struct hf_target_ask *ask, uint64_t now_ms)
+{
+    uint64_t log = ask->expected.log_bytes, budget = hf_target_budget(ask);
+    if (target->holds && target->busy.at_ms && now_ms >= target->busy.at_ms + HF_TARGET_QUIET_MS &&
+        log <= budget)
+        *target = (struct hf_target){.rest_bytes = log};
+    if (target->holds)
+        return limit_of(target, ask);
+    if (log < target->rest_bytes)
+        target->rest_bytes = log;
+    if (log <= budget && log <= target->rest_bytes + budget / 4)
+        return 0;
+    *target = (struct hf_target){
+        .holds = true, .since_ms = now_ms, .affordable = log > HUGE_BYTES ? log / 2 : 0};
+    return limit_of(target, ask);
+}
+
+static uint32_t cost_of(const struct hf_target_look *from, const struct hf_target_look *to,
+                        uint64_t limit, unsigned processors)
+{
+    if (!to->ours || limit >= to->own_limit)
+        return 0;
+    double work_ms = (double)(to->written - from->written) / 1024 * US_PER_KIB / 1000;
+    double lost_ms =
+        work_ms / (double)most(processors, 1) + (double)(to->waited_ms - from->waited_ms);
+    double share = lost_ms / (double)(to->at_ms - from->at_ms);
+    return (uint32_t)(1000 * (share < 1 ? share : 1) * (1 - (double)limit / (double)to->own_limit) +
+                      0.5);
+}
+
+static void weigh(struct hf_target *target, const struct hf_target_ask *ask,
+                  const struct hf_target_look *look)
+{
+    uint64_t limit = limit_of(target, ask);
+    uint32_t cost = cost_of(&target->window, look, limit, ask->processors);
+    target->cost_permille = target->cost_known ? (target->cost_permille + cost) / 2 : cost;
+    target->cost_known = true;
+    target->window = *look;
+    if (ask->stated)
+        target->affordable = 0;
+    else if (cost > DEAR_PERMILLE && target->cost_permille > DEAR_PERMILLE)
+        target->affordable = limit + limit / 2;
+    else if (target->cost_permille < CHEAP_PERMILLE)
+        target->affordable -= target->affordable / 4;
+}
+
+static bool follows(const struct hf_target_look *from, const struct hf_target_look *to)
+{
+    return from->at_ms && to->at_ms > from->at_ms && to->position >= from->position &&
+           to->written >= from->written && to->waited_ms >= from->waited_ms;
+}
+
+void hf_target_looked(struct hf_target *target, const struct hf_target_ask *ask,
+                      const struct hf_target_look *look)
+{
+    const struct hf_target_look *last = &target->last;
+    if (!follows(last, look)) {
+        target->last = target->window = target->busy = *look;
+        target->rate = look->log_bytes / (HF_TARGET_WINDOW_MS / SECOND_MS); /* between two probes */
+        return;
+    }
+    target->rate = (look->position - last->position) * SECOND_MS / (look->at_ms - last->at_ms);
+    if (look->position - target->busy.position >= hf_target_budget(ask) / 4)
+        target->busy = *look;
+    if (look->at_ms >= target->since_ms + HF_TARGET_SETTLE_MS)
+        target->over =
+            (uint16_t)(target->over << 1 | (look->log_bytes > replayed_in(ask, left_ms(ask))));
+    if (look->at_ms >= target->window.at_ms + HF_TARGET_WINDOW_MS)
+        weigh(target, ask, look);
+    target->last = *look;
+    if (hf_target_rests(target, ask) && look->log_bytes <= replayed_in(ask, left_ms(ask)))
+        target->over = 0;
+}
+
+bool hf_target_rests(const struct hf_target *target, const struct hf_target_ask *ask)
+{
+    uint64_t budget = hf_target_budget(ask), log = ask->expected.log_bytes;
+    return target->cost_known && target->cost_permille == 0 && target->rate < budget / 1000 &&
+           log <= budget && log <= target->last.log_bytes + budget / 16;
+}
+
+enum hf_target_miss hf_target_miss(const struct hf_target *target, const struct hf_target_ask *ask)
+{
+    if (left_ms(ask) > 0 && __builtin_popcount(target->over) < OVER_LOOKS)
+        return HF_TARGET_KEPT;
+    if (left_ms(ask) < ask->within_ms / 3)
+        return HF_TARGET_SHORT;
+    return limit_of(target, ask) > hf_target_budget(ask) ? HF_TARGET_COSTLY : HF_TARGET_DISK;
+}

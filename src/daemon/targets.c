@@ -1,0 +1,302 @@
+/*
+ * targets.c - recovery.within, by the rule of measure/recovery_target.h.
+ *
+ * Happy path: the probe tells how much log an engine has. While that is little, nothing runs here.
+ * Else a worker gives the engine its limit, and comes again every few seconds for its counters,
+ * until the log rests; at last it gives the engine's own settings back.
+ * Failure modes: the worker fails -> said once, shown by status, tried again. An engine that was
+ * started before this daemon may have a limit from the last one: it is looked at once.
+ */
+#include "daemon/targets.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "daemon/daemon.h"
+#include "daemon/measure/recovery_target.h"
+#include "daemon/words/reply.h"
+
+#define OURS HF_ASKED_BY(HF_ASKER_TARGETS)
+#define DEADLINE_MS 20000u
+#define SELDOM_MS 10000u
+#define PROBES_A_TIMEOUT 3u
+
+/* Of an engine that is online here. */
+struct kept {
+    struct hf_target target;
+    uint64_t id; /* of the request under way, 0 = none */
+    uint64_t asked_ms, due_ms;
+    uint64_t limit; /* that was asked for last */
+    bool may_have;  /* settings of ours */
+    bool failed;    /* how says why */
+    uint32_t means; /* enum hf_pace_means */
+    uint32_t told_permille;
+    const char *miss; /* NULL = it is kept */
+    char how[HF_DRIVER_TEXT_MAX];
+};
+
+struct hf_targets {
+    struct hf_daemon *daemon;
+    uint64_t last_id;
+    unsigned processors;
+    struct kept *kept[HF_INSTANCES_MAX];
+    uint16_t end; /* none from here on */
+};
+
+static const struct hf_instance_spec *spec_of(const struct hf_targets *targets, uint16_t i)
+{
+    return &hf_core_state(targets->daemon->core)->spec.instances[i];
+}
+
+/* False: its log is not known. */
+static bool ask_of(const struct hf_targets *targets, uint16_t i, struct hf_target_ask *ret)
+{
+    uint32_t within_ms = spec_of(targets, i)->recovery.within_ms;
+    *ret = (struct hf_target_ask){.within_ms = within_ms ? within_ms : HF_TARGET_DEFAULT_MS,
+                                  .stated = within_ms != 0,
+                                  .processors = targets->processors};
+    return hf_recovery_now(targets->daemon, i, &ret->expected);
+}
+
+static uint32_t interval_ms(const struct kept *kept)
+{
+    if (kept->failed || !kept->limit)
+        return SELDOM_MS;
+    switch ((enum hf_pace_means)kept->means) {
+    case HF_PACE_SETTINGS:
+        return 2000;
+    case HF_PACE_COMMANDS:
+        return 1000;
+    case HF_PACE_OWN:
+    case HF_PACE_FIXED:
+        break;
+    }
+    return SELDOM_MS;
+}
+
+static void submit(struct hf_targets *targets, uint16_t i, uint64_t limit, bool insist)
+{
+    struct kept *kept = targets->kept[i];
+    const struct hf_action action = {.step = HF_STEP_PROBE,
+                                     .instance = i,
+                                     .node = HF_NODE_NONE,
+                                     .deadline_ms = DEADLINE_MS,
+                                     .id = OURS | ++targets->last_id << 16 | i};
+    struct hf_driver_request request;
+    hf_daemon_request(targets->daemon, &action, &request);
+    request.op = HF_OP_ENGINE_PACE;
+    uint64_t rate = kept->target.last.at_ms ? kept->target.rate : limit / 10;
+    request.pace = (struct hf_driver_pace){.limit = limit, .rate = rate, .insist = insist};
+    kept->id = action.id;
+    kept->limit = limit;
+    kept->may_have |= limit > 0;
+    kept->asked_ms = hf_boottime_ms();
+    hf_pool_submit(targets->daemon->pool, &request);
+}
+
+static const char *miss_of(const struct kept *kept, const struct hf_target_ask *ask)
+{
+    switch (hf_target_miss(&kept->target, ask)) {
+    case HF_TARGET_KEPT:
+        return kept->failed && kept->target.holds ? "failed" : NULL;
+    case HF_TARGET_SHORT:
+        return "short";
+    case HF_TARGET_COSTLY:
+        return "costly";
+    case HF_TARGET_DISK:
+        break;
+    }
+    return kept->failed ? "failed" : kept->means == HF_PACE_FIXED ? "fixed" : "disk";
+}
+
+/* A stated target does not wait for a probe that comes seldom: it has its limit all the time. */
+static bool looks_itself(struct hf_targets *targets, uint16_t i, uint64_t now_ms)
+{
+    const struct hf_instance_spec *spec = spec_of(targets, i);
+    struct hf_target *target = &targets->kept[i]->target;
+    uint64_t *log_bytes = &targets->daemon->recoveries.now[i].log_bytes;
+    if (!spec->recovery.within_ms || spec->health.timeout_ms / PROBES_A_TIMEOUT <= SELDOM_MS)
+        return false;
+    target->holds = true;
+    target->busy.at_ms = now_ms;
+    if (*log_bytes == HF_RECOVERY_UNKNOWN)
+        *log_bytes = 0;
+    return now_ms >= targets->kept[i]->asked_ms + SELDOM_MS;
+}
+
+static void follow(struct hf_targets *targets, uint16_t i, uint64_t now_ms)
+{
+    struct kept *kept = targets->kept[i];
+    struct hf_target_ask ask = {0};
+    bool unlimited = spec_of(targets, i)->recovery.within_ms == HF_WITHIN_UNLIMITED;
+    bool looks = !unlimited && looks_itself(targets, i, now_ms);
+    if (kept->id || (!unlimited && !ask_of(targets, i, &ask)))
+        return;
+    if (unlimited)
+        kept->target = (struct hf_target){0};
+    uint64_t limit = unlimited ? 0 : hf_target_limit(&kept->target, &ask, now_ms);
+    const char *miss = unlimited ? NULL : miss_of(kept, &ask);
+    if (miss != kept->miss || limit != kept->limit)
+        hf_notes_news(targets->daemon->notes);
+    kept->miss = miss;
+    bool again = limit ? kept->failed || !hf_target_rests(&kept->target, &ask) : kept->may_have;
+    if (limit != kept->limit || looks || (again && now_ms >= kept->due_ms))
+        submit(targets, i, limit, ask.stated);
+}
+
+void hf_targets_follow(struct hf_targets *targets)
+{
+    uint64_t now_ms = hf_boottime_ms();
+    for (uint16_t i = 0; i < targets->end; i++) {
+        struct hf_local_view here;
+        if (!targets->kept[i])
+            continue;
+        hf_core_local_view(targets->daemon->core, i, &here);
+        if (here.phase == HF_ONLINE)
+            follow(targets, i, now_ms);
+        else if (here.phase != HF_RECOVERING)
+            hf_targets_end(targets, i);
+    }
+}
+
+void hf_targets_end(struct hf_targets *targets, uint16_t instance)
+{
+    struct kept *kept = targets->kept[instance];
+    if (!kept)
+        return;
+    if (kept->id)
+        hf_pool_cancel(targets->daemon->pool, kept->id);
+    if (kept->limit || kept->miss)
+        hf_notes_news(targets->daemon->notes);
+    free(kept);
+    targets->kept[instance] = NULL;
+}
+
+/* Without memory it is tried again at the next probe. */
+static void begin(struct hf_targets *targets, uint16_t i, bool adopted)
+{
+    if (targets->kept[i] || !(hf_engine(spec_of(targets, i)->engine.type)->is & HF_IS_DATABASE))
+        return;
+    targets->kept[i] = calloc(1, sizeof(struct kept));
+    if (targets->kept[i])
+        targets->kept[i]->may_have = adopted;
+    if (i >= targets->end)
+        targets->end = (uint16_t)(i + 1);
+}
+
+static void tell(struct hf_targets *targets, uint16_t i, const struct hf_driver_reply *reply)
+{
+    struct kept *kept = targets->kept[i];
+    bool failed = reply->status != HF_DRV_OK;
+    uint32_t means = failed ? kept->means : reply->pace.means;
+    const char *how = failed && !reply->text[0]
+                          ? hf_driver_status_text((enum hf_driver_status)reply->status)
+                          : reply->text;
+    bool other = failed != kept->failed || means != kept->means;
+    uint32_t cost = kept->target.cost_permille, told = kept->told_permille;
+    if (other)
+        hf_log("%s: recovery time: %s%s", spec_of(targets, i)->name,
+               failed                      ? "its log cannot be limited: "
+               : means == HF_PACE_OWN      ? "its own settings hold again"
+               : means == HF_PACE_SETTINGS ? "kept by "
+               : means == HF_PACE_COMMANDS ? "kept by CHECKPOINT, as "
+                                           : "left alone, as ",
+               how);
+    if (other || cost != told)
+        hf_notes_news(targets->daemon->notes);
+    kept->failed = failed;
+    kept->means = means;
+    kept->told_permille = cost;
+    (void)snprintf(kept->how, sizeof(kept->how), "%s", how);
+}
+
+static void paced(struct hf_targets *targets, uint16_t i, const struct hf_driver_reply *reply)
+{
+    struct kept *kept = targets->kept[i];
+    const struct hf_driver_paced *said = &reply->pace;
+    struct hf_target_ask ask;
+    kept->id = 0;
+    if (reply->status == HF_DRV_OK && !kept->limit)
+        kept->may_have = said->means == HF_PACE_SETTINGS;
+    if (reply->status == HF_DRV_OK && reply->log_known)
+        targets->daemon->recoveries.now[i].log_bytes = reply->log_bytes;
+    if (reply->status == HF_DRV_OK && kept->limit && ask_of(targets, i, &ask)) {
+        const struct hf_target_look look = {.at_ms = kept->asked_ms,
+                                            .log_bytes = reply->log_bytes,
+                                            .position = said->position,
+                                            .written = said->written,
+                                            .waited_ms = said->waited_ms,
+                                            .own_limit = said->own_limit,
+                                            .ours = said->means == HF_PACE_SETTINGS ||
+                                                    said->means == HF_PACE_COMMANDS};
+        hf_target_looked(&kept->target, &ask, &look);
+    }
+    tell(targets, i, reply);
+    kept->due_ms = kept->asked_ms + interval_ms(kept) - 100; /* the turns are not exact */
+}
+
+bool hf_targets_replied(struct hf_targets *targets, const struct hf_driver_reply *reply)
+{
+    uint16_t i = (uint16_t)(reply->id & 0xffff);
+    if (i >= HF_INSTANCES_MAX)
+        return false;
+    if (reply->op == HF_OP_ENGINE_START) {
+        hf_targets_end(targets, i);
+        begin(targets, i, false);
+    } else if (reply->op == HF_OP_ENGINE_PROBE) {
+        begin(targets, i, true);
+    }
+    if (!(reply->id & OURS))
+        return false;
+    if (targets->kept[i] && targets->kept[i]->id == reply->id)
+        paced(targets, i, reply);
+    return true;
+}
+
+static json_t *kept_json(const struct kept *kept)
+{
+    static const char *const words[] = {[HF_PACE_OWN] = NULL,
+                                        [HF_PACE_SETTINGS] = "settings",
+                                        [HF_PACE_COMMANDS] = "checkpoints",
+                                        [HF_PACE_FIXED] = NULL};
+    const char *by = kept->limit && !kept->failed ? words[kept->means] : NULL;
+    json_t *json = json_pack("{s:s*, s:s*, s:o}", "by", by, "miss", kept->miss, "how",
+                             hf_control_text(kept->how));
+    if (by)
+        (void)json_object_set_new(json, "limit_bytes", json_integer((json_int_t)kept->limit));
+    if (by && kept->target.cost_known)
+        (void)json_object_set_new(json, "cost_permille", json_integer(kept->target.cost_permille));
+    return json;
+}
+
+json_t *hf_targets_json(const struct hf_targets *targets, bool brief)
+{
+    json_t *all = json_object();
+    for (uint16_t i = 0; i < targets->end; i++) {
+        const struct kept *kept = targets->kept[i];
+        if (kept && (kept->miss || (kept->limit && !brief)))
+            (void)json_object_set_new(all, spec_of(targets, i)->name, kept_json(kept));
+    }
+    return all;
+}
+
+struct hf_targets *hf_targets_new(struct hf_daemon *daemon)
+{
+    struct hf_targets *targets = calloc(1, sizeof(*targets));
+    long processors = sysconf(_SC_NPROCESSORS_ONLN);
+    if (!targets)
+        return NULL;
+    targets->daemon = daemon;
+    targets->processors = processors > 0 ? (unsigned)processors : 1;
+    return targets;
+}
+
+void hf_targets_free(struct hf_targets *targets)
+{
+    for (uint16_t i = 0; targets && i < targets->end; i++)
+        free(targets->kept[i]);
+    free(targets);
+}

@@ -1,0 +1,187 @@
+/*
+ * pace.c - a running server keeps the log that a recovery would replay below a limit, and notes
+ * what its buffer pool has.
+ *
+ * Happy path: InnoDB is told (SET GLOBAL, which ends with the server) to write changed pages all
+ * the time, the oldest first, and so many a second that each is written before half of the limit
+ * has gone by; its checkpoint follows. It is never told to write less than by its own settings, nor
+ * more than its innodb_io_capacity_max unless the request insists. Those settings are noted first,
+ * to be given back; a value that is not the one we set is somebody's new own one.
+ * Failure modes: no connection, no answer, no file -> HF_DRV_FAILED; what held before holds on.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/server/pace.h"
+
+#define ALWAYS 1000u       /* millionths of a per cent of changed pages from which it writes */
+#define CATCH_UP_S 4.0     /* for what is beyond half of the limit already */
+#define PAGES_MOST 200000u /* a second */
+
+#define STATUS(name)                                                                               \
+    "(SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='" name "')"
+#define AMONG(name) "MAX(IF(VARIABLE_NAME='INNODB_" name "', VARIABLE_VALUE, NULL))"
+
+/* In the order in which they can be raised. */
+enum { CAPACITY_MAX, CAPACITY, LOW_WATER, SETTINGS };
+enum { POSITION = SETTINGS, LOG, OWN_LIMIT, DIRTY, WRITTEN, PAGE, FACTS };
+
+/* clang-format off */
+static const char facts_question[] =
+    "SELECT CONCAT_WS(' ', @@GLOBAL.innodb_io_capacity_max, @@GLOBAL.innodb_io_capacity, "
+    "CAST(@@GLOBAL.innodb_max_dirty_pages_pct_lwm * 1000000 AS UNSIGNED), "
+    AMONG("LSN_CURRENT") ", " AMONG("CHECKPOINT_AGE") ", " AMONG("CHECKPOINT_MAX_AGE") ", "
+    AMONG("BUFFER_POOL_PAGES_DIRTY") ", " AMONG("BUFFER_POOL_PAGES_FLUSHED") ", "
+    "@@GLOBAL.innodb_page_size) FROM information_schema.GLOBAL_STATUS";
+/* clang-format on */
+
+/* In the file, for each setting. A worker may be given up between noting and setting. */
+enum { OWN, BEFORE, OURS, NOTED };
+
+struct pace {
+    const struct hf_driver_request *request;
+    struct hf_driver_reply *reply;
+    struct hf_mariadb connection;
+    uint64_t until_ms;
+    uint64_t facts[FACTS];
+    uint64_t own[SETTINGS];
+};
+
+static bool answered(struct pace *pace, enum hf_answer answer)
+{
+    if (answer != HF_ANSWER_YES)
+        hf_reply_fail(pace->reply, HF_DRV_FAILED, 0, "%s",
+                      answer == HF_ANSWER_ERROR ? pace->connection.text : "no answer in time");
+    return answer == HF_ANSWER_YES;
+}
+
+static bool ask(struct pace *pace, const char *statement)
+{
+    return answered(pace, hf_mariadb_ask(&pace->connection, statement, pace->until_ms));
+}
+
+static bool connect_to(struct pace *pace)
+{
+    pace->until_ms = hf_driver_eighths(pace->request, hf_monotonic_ms(), 7);
+    hf_mariadb_init(&pace->connection);
+    return answered(pace,
+                    hf_mariadb_open(&pace->connection, pace->request->instance, pace->until_ms));
+}
+
+static bool look(struct pace *pace, const char *file)
+{
+    uint64_t noted[SETTINGS * NOTED];
+    bool known = hf_pace_numbers(file, noted, SETTINGS * NOTED);
+    if (!ask(pace, facts_question))
+        return false;
+    if (!hf_pace_numbers(pace->connection.value, pace->facts, FACTS)) {
+        hf_reply_fail(pace->reply, HF_DRV_FAILED, 0, "it does not tell of InnoDB's checkpoint");
+        return false;
+    }
+    for (size_t s = 0; s < SETTINGS; s++) {
+        const uint64_t *one = noted + s * NOTED;
+        uint64_t now = pace->facts[s];
+        pace->own[s] = known && (now == one[OURS] || now == one[BEFORE]) ? one[OWN] : now;
+    }
+    pace->reply->log_known = true;
+    pace->reply->log_bytes = pace->facts[LOG];
+    pace->reply->pace =
+        (struct hf_driver_paced){.position = pace->facts[POSITION],
+                                 .written = pace->facts[WRITTEN] * pace->facts[PAGE],
+                                 .own_limit = pace->facts[OWN_LIMIT]};
+    return true;
+}
+
+static bool note(struct pace *pace, const uint64_t *before, const uint64_t *ours)
+{
+    char text[HF_PACE_TEXT_MAX];
+    size_t used = 0;
+    for (size_t s = 0; s < SETTINGS; s++)
+        used +=
+            (size_t)snprintf(text + used, sizeof(text) - used, "%s%" PRIu64 " %" PRIu64 " %" PRIu64,
+                             s ? " " : "", pace->own[s], before[s], ours[s]);
+    int r = hf_pace_write(pace->request, text);
+    if (r < 0)
+        hf_reply_fail(pace->reply, HF_DRV_FAILED, -r, "%s/%s/" HF_PACE_FILE ": %s", HF_SERVER_RUN,
+                      pace->request->instance, strerror(-r));
+    return r == 0;
+}
+
+/* The server lowers innodb_io_capacity with its maximum, where it must. */
+static bool set(struct pace *pace, const uint64_t to[SETTINGS])
+{
+    char statement[256];
+    if (memcmp(to, pace->facts, SETTINGS * sizeof(*to)) == 0)
+        return true;
+    (void)snprintf(statement, sizeof(statement),
+                   "SET GLOBAL innodb_io_capacity_max = %" PRIu64
+                   ", GLOBAL innodb_io_capacity = %" PRIu64
+                   ", GLOBAL innodb_max_dirty_pages_pct_lwm = %" PRIu64 "e-6",
+                   to[CAPACITY_MAX], to[CAPACITY], to[LOW_WATER]);
+    return note(pace, pace->facts, to) && ask(pace, statement) && note(pace, to, to);
+}
+
+static uint64_t pages_needed(const struct pace *pace)
+{
+    const struct hf_driver_pace *asked = &pace->request->pace;
+    double half = (double)asked->limit / 2, log = (double)pace->facts[LOG];
+    double rounds = (double)asked->rate / half; /* through all changed pages, a second */
+    if (log > half)
+        rounds += (log - half) / log / CATCH_UP_S;
+    double pages = rounds * (double)pace->facts[DIRTY];
+    return pages < PAGES_MOST ? (uint64_t)pages : PAGES_MOST;
+}
+
+static void keep(struct pace *pace)
+{
+    uint64_t to[SETTINGS], pages = pages_needed(pace);
+    memcpy(to, pace->own, sizeof(to));
+    bool bounded = pages > to[CAPACITY_MAX] && !pace->request->pace.insist;
+    if (bounded)
+        pages = to[CAPACITY_MAX];
+    if (pages > to[CAPACITY_MAX])
+        to[CAPACITY_MAX] = pages;
+    if (pages > to[CAPACITY])
+        to[CAPACITY] = pages;
+    if (to[LOW_WATER] == 0 || to[LOW_WATER] > ALWAYS) /* 0 is never */
+        to[LOW_WATER] = ALWAYS;
+    if (!set(pace, to))
+        return;
+    pace->reply->pace.means = HF_PACE_SETTINGS;
+    (void)snprintf(pace->reply->text, sizeof(pace->reply->text),
+                   "innodb_io_capacity = %" PRIu64 "%s", to[CAPACITY],
+                   bounded ? ", all that innodb_io_capacity_max allows" : "");
+}
+
+void hf_mariadb_pace(const struct hf_driver_request *request, struct hf_driver_reply *reply)
+{
+    struct pace pace = {.request = request, .reply = reply};
+    char file[HF_PACE_TEXT_MAX];
+    memset(reply, 0, sizeof(*reply));
+    (void)hf_pace_read(request, file);
+    if (!request->pace.limit && !file[0])
+        return;
+    if (connect_to(&pace) && look(&pace, file)) {
+        if (request->pace.limit && request->pace.limit < pace.facts[OWN_LIMIT])
+            keep(&pace);
+        else if (set(&pace, pace.own))
+            hf_pace_forget(request->instance);
+    }
+    hf_mariadb_close(&pace.connection);
+}
+
+/* By itself it writes the list only when it is stopped, and reads it at each start. */
+void hf_mariadb_remember(const struct hf_driver_request *request, struct hf_driver_reply *reply)
+{
+    static const char is_of_use[] =
+        "SELECT @@GLOBAL.innodb_buffer_pool_load_at_startup AND " STATUS(
+            "INNODB_BUFFER_POOL_LOAD_STATUS") " NOT LIKE 'Load%'";
+    struct pace pace = {.request = request, .reply = reply};
+    memset(reply, 0, sizeof(*reply));
+    if (connect_to(&pace) && ask(&pace, is_of_use) && strcmp(pace.connection.value, "1") == 0)
+        (void)ask(&pace, "SET GLOBAL innodb_buffer_pool_dump_now = ON");
+    hf_mariadb_close(&pace.connection);
+}

@@ -1,0 +1,221 @@
+/*
+ * The rule of recovery.within, against a server that is played here; and what status says of it.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "daemon/measure/recovery_target.h"
+#include "test_control_world.h"
+
+#define MB UINT64_C(1000000)
+#define TURN_S 2u
+
+struct played {
+    struct hf_target target;
+    struct hf_target_ask ask;
+    struct hf_target_look look;
+    uint64_t limit;
+    uint64_t rate;  /* of log, a second */
+    uint64_t hot;   /* written by each checkpoint */
+    uint64_t least; /* the disk lets the log become no less */
+};
+
+/* 1 s passes before the replay, which takes 50 MB a second. */
+static struct played begin(uint32_t within_ms, bool stated)
+{
+    return (struct played){.ask = {.within_ms = within_ms,
+                                   .stated = stated,
+                                   .processors = 2,
+                                   .expected = {.rate = 50 * MB,
+                                                .detect_ms = 500,
+                                                .takeover_ms = 300,
+                                                .start_ms = 200}},
+                           .look = {.at_ms = 1000, .own_limit = 1000 * MB, .ours = true}};
+}
+
+static void play(struct played *p, unsigned seconds)
+{
+    for (unsigned s = 0; s < seconds; s += TURN_S) {
+        uint64_t grown = p->rate * TURN_S, most = p->limit > p->least ? p->limit : p->least;
+        p->look.at_ms += TURN_S * 1000;
+        p->look.position += grown;
+        p->look.log_bytes += grown;
+        if (p->limit && p->look.log_bytes > most)
+            p->look.log_bytes = most;
+        if (p->limit)
+            p->look.written += p->hot * grown / p->limit;
+        p->ask.expected.log_bytes = p->look.log_bytes;
+        p->limit = hf_target_limit(&p->target, &p->ask, p->look.at_ms);
+        if (p->limit)
+            hf_target_looked(&p->target, &p->ask, &p->look);
+    }
+}
+
+static enum hf_target_miss miss(const struct played *p)
+{
+    return hf_target_miss(&p->target, &p->ask);
+}
+
+static void held_under_load_and_given_back(void **unused)
+{
+    (void)unused;
+    struct played p = begin(3000, false);
+    p.rate = 1000;
+    play(&p, 3600);
+    assert_int_equal(p.limit, 0);
+    p.rate = 10 * MB;
+    p.hot = 100 * MB;
+    play(&p, 600);
+    assert_int_equal(p.limit, 100 * MB);
+    assert_int_equal(miss(&p), HF_TARGET_KEPT);
+    assert_int_equal(p.target.cost_permille, 11); /* 10 MB/s: 24 ms of two processors, less 10 % */
+    assert_false(hf_target_rests(&p.target, &p.ask));
+    p.rate = 0;
+    play(&p, 120);
+    assert_int_equal(p.limit, 100 * MB);
+    assert_true(hf_target_rests(&p.target, &p.ask));
+    play(&p, 200);
+    assert_int_equal(p.limit, 0);
+    play(&p, 20); /* the log that was left is no reason */
+    assert_int_equal(p.limit, 0);
+    p.rate = 10 * MB;
+    play(&p, 2);
+    assert_int_equal(p.limit, 100 * MB);
+}
+
+static void only_the_default_gives_way(void **unused)
+{
+    (void)unused;
+    struct played by_default = begin(3000, false), stated = begin(3000, true);
+    by_default.rate = stated.rate = 20 * MB;
+    by_default.hot = stated.hot = 600 * MB;
+    play(&by_default, 300);
+    play(&stated, 300);
+    assert_in_range(by_default.target.cost_permille, 20, HF_TARGET_COST_PERMILLE);
+    assert_in_range(by_default.limit, 200 * MB, 400 * MB);
+    assert_int_equal(miss(&by_default), HF_TARGET_COSTLY);
+    assert_true(stated.target.cost_permille > 100);
+    assert_int_equal(stated.limit, 100 * MB);
+    assert_int_equal(miss(&stated), HF_TARGET_KEPT);
+    by_default.hot = 50 * MB;
+    play(&by_default, 300);
+    assert_int_equal(by_default.limit, 100 * MB);
+    assert_int_equal(miss(&by_default), HF_TARGET_KEPT);
+}
+
+static void a_disk_that_does_not_keep_up(void **unused)
+{
+    (void)unused;
+    struct played p = begin(3000, true);
+    p.rate = 100 * MB;
+    p.least = 300 * MB;
+    play(&p, 18);
+    assert_int_equal(miss(&p), HF_TARGET_KEPT); /* it has its time */
+    play(&p, 12);
+    assert_int_equal(miss(&p), HF_TARGET_DISK);
+    p.least = 0;
+    play(&p, 32);
+    assert_int_equal(miss(&p), HF_TARGET_KEPT);
+}
+
+static void a_target_that_no_checkpoint_reaches(void **unused)
+{
+    (void)unused;
+    struct played p = begin(1000, true);
+    assert_int_equal(miss(&p), HF_TARGET_SHORT);
+    assert_int_equal(hf_target_budget(&p.ask), 333 * 50000);
+}
+
+static void very_much_log_goes_in_steps(void **unused)
+{
+    (void)unused;
+    struct played p = begin(3000, false);
+    p.look.own_limit = 64000 * MB;
+    p.look.log_bytes = 40000 * MB;
+    p.rate = 10 * MB;
+    play(&p, 2);
+    assert_true(p.limit >= 20000 * MB);
+    play(&p, 300);
+    assert_int_equal(p.limit, 100 * MB);
+}
+
+static void counters_that_were_reset(void **unused)
+{
+    (void)unused;
+    struct played p = begin(3000, false);
+    p.rate = 10 * MB;
+    p.hot = 100 * MB;
+    play(&p, 60);
+    p.look.written = 0;
+    play(&p, 12);
+    assert_int_equal(p.target.cost_permille, 11);
+}
+
+/* notes: of the owner. why_not, text, warning: "(null)" = none. */
+static void expect_status(uint32_t within_ms, const char *notes, const char *why_not,
+                          const char *text, bool warns)
+{
+    struct hf_state *state = world_new();
+    struct hf_status_input input = world_input(state);
+    json_t *told[HF_NODES_MAX] = {[DB3] = json_loads(notes, 0, NULL)};
+    assert_non_null(told[DB3]);
+    input.notes = told;
+    state->spec.instances[MSGBOX].recovery.within_ms = within_ms;
+    json_t *status = hf_status_json(&input);
+    const json_t *target = json_object_get(
+        by(json_object_get(status, "instances"), "name", "msgbox"), "recovery_target");
+    assert_string_equal(str(target, "why_not"), why_not);
+    assert_string_equal(str(target, "text"), text);
+    char *warnings = json_dumps(json_object_get(status, "warnings"), 0);
+    assert_int_equal(strstr(warnings, "recovery-not-kept") != NULL, warns);
+    free(warnings);
+    json_decref(status);
+    json_decref(told[DB3]);
+    free(state);
+}
+
+static void status_says_it(void **unused)
+{
+    static const char slow[] = "{\"targets\":{\"msgbox\":{\"miss\":\"disk\"}}}";
+    (void)unused;
+    expect_status(5000,
+                  "{\"targets\":{\"msgbox\":{\"by\":\"settings\",\"how\":\"max_wal_size = 96MB\","
+                  "\"cost_permille\":23}}}",
+                  "(null)",
+                  "recovery within 5 s is kept; by max_wal_size = 96MB, for about 2.3 % of "
+                  "throughput",
+                  false);
+    expect_status(5000, "{\"targets\":{},\"recovery\":{\"msgbox\":900}}", "(null)",
+                  "recovery within 5 s is kept at no cost", false);
+    expect_status(1500, "{\"targets\":{}}", "(null)", "recovery within 1.5 s", false);
+    expect_status(5000, slow, "disk",
+                  "recovery within 5 s is not kept: checkpoints do not keep up with its log", true);
+    expect_status(0, slow, "disk",
+                  "recovery within 3 s (the default) is not kept: checkpoints do not keep up with "
+                  "its log",
+                  false);
+    expect_status(5000, "{}", "version",
+                  "recovery within 5 s is not kept: its owner runs an older Holdfast", true);
+    expect_status(5000, "{\"targets\":{\"msgbox\":{\"miss\":\"new\",\"by\":7,\"how\":[]}}}", "new",
+                  "recovery within 5 s is not kept: new", true);
+    expect_status(HF_WITHIN_UNLIMITED, slow, "(null)", "(null)", false);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(held_under_load_and_given_back),
+        cmocka_unit_test(only_the_default_gives_way),
+        cmocka_unit_test(a_disk_that_does_not_keep_up),
+        cmocka_unit_test(a_target_that_no_checkpoint_reaches),
+        cmocka_unit_test(very_much_log_goes_in_steps),
+        cmocka_unit_test(counters_that_were_reset),
+        cmocka_unit_test(status_says_it),
+    };
+    return cmocka_run_group_tests_name("recovery_target", tests, NULL, NULL);
+}
