@@ -187,7 +187,7 @@ static void status_says_it(void **unused)
                   "{\"targets\":{\"msgbox\":{\"by\":\"settings\",\"how\":\"max_wal_size = 96MB\","
                   "\"cost_permille\":23}}}",
                   "(null)",
-                  "recovery within 5 s is kept; by max_wal_size = 96MB, for about 2.3 % of "
+                  "recovery within 5 s is kept; its log is limited by max_wal_size = 96MB, for about 2.3 % of "
                   "throughput",
                   false);
     expect_status(5000, "{\"targets\":{},\"recovery\":{\"msgbox\":900}}", "(null)",

@@ -18,9 +18,9 @@ static const struct miss {
     {"short", "most of that passes before any log is replayed",
      "No checkpoint shortens noticing, takeover and start (`recovery` in holdfast status --json on "
      "its owner): state a longer recovery.within."},
-    {"costly", "that would cost too much throughput; a stated recovery.within is kept at any cost",
+    {"costly", "that would cost too much (a stated one is kept at any cost)",
      NULL},
-    {"fixed", "a stated recovery.within would be kept all the same", NULL},
+    {"fixed", "its own setting is left alone (a stated one is kept all the same)", NULL},
     {"failed", "its log cannot be limited",
      "Holdfast asks over the engine's Unix socket, as its "
      "administrator (docs/INSTANCES.md), and tries again."},
@@ -74,7 +74,7 @@ static void add_means(const struct target *target, struct hf_strbuf *out)
         hf_strbuf_addf(out, "%s%s", how[0] ? "; " : "", how);
         return;
     }
-    hf_strbuf_addf(out, "; by %s%s",
+    hf_strbuf_addf(out, "; its log is limited by %s%s",
                    strcmp(target->by, "checkpoints") == 0 ? "CHECKPOINT, as " : "", how);
     if (json_is_integer(target->cost))
         hf_strbuf_addf(out, ", for about %.1f %% of throughput",

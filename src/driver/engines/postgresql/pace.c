@@ -160,7 +160,8 @@ static bool may_reload(struct pace *pace, enum hf_pace_means otherwise)
         return false;
     if (!pace->connection.value[0])
         return true;
-    (void)snprintf(text, sizeof(text), "%.200s was edited, and is not reloaded yet",
+    (void)snprintf(text, sizeof(text), "%s%.180s was edited and is not reloaded yet",
+                   otherwise == HF_PACE_SETTINGS ? "an earlier max_wal_size, as " : "",
                    pace->connection.value);
     say(pace, otherwise, text);
     return false;
