@@ -184,6 +184,12 @@ replay_test = executable('test_replay', 'unit/test_replay.c', core_identity,
   dependencies: [base, cmocka], override_options: fast)
 test('test_replay', replay_test, timeout: 300)
 
+# With a clock of its own.
+targets_test = executable('test_targets', 'unit/test_targets.c', 'unit/test_control_world.c', '../src/daemon/targets.c',
+  '../src/daemon/warmth.c', include_directories: includes, c_args: '-Wno-conversion',
+  link_args: '-Wl,--wrap=hf_boottime_ms', dependencies: [control, gather, cmocka])
+test('test_targets', targets_test)
+
 # Who is next in line, in the simulated world.
 next_test = executable('test_next', 'unit/test_next.c',
   include_directories: sim_includes, c_args: small + '-Wno-conversion', link_with: sim_lib,

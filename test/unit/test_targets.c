@@ -1,0 +1,239 @@
+/*
+ * When the daemon sends a worker for recovery.within and recovery.warm, and when it does not. The
+ * core, the workers and the clock are played here.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "daemon/daemon.h"
+#include "test_control_world.h"
+
+#define MB UINT64_C(1000000)
+
+static struct {
+    struct hf_daemon *daemon;
+    struct hf_state *state;
+    uint64_t now_ms;
+    enum hf_phase phase;
+    uint64_t log_bytes, position;
+    bool refuses, hangs;
+    struct hf_driver_request open[2]; /* id 0 = none */
+    unsigned paces, reads, notes, cancels;
+    uint64_t limit;
+} w;
+
+uint64_t __wrap_hf_boottime_ms(void);
+uint64_t __wrap_hf_boottime_ms(void)
+{
+    return w.now_ms;
+}
+
+const struct hf_state *hf_core_state(const struct hf_core *core)
+{
+    (void)core;
+    return w.state;
+}
+
+void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf_local_view *ret)
+{
+    (void)core, (void)instance;
+    *ret = (struct hf_local_view){.phase = w.phase};
+}
+
+bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t i, struct hf_recovery_estimate *ret)
+{
+    *ret = (struct hf_recovery_estimate){
+        .log_bytes = daemon->recoveries.now[i].log_bytes, .rate = 50 * MB, .detect_ms = 1000};
+    return true;
+}
+
+void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *action,
+                       struct hf_driver_request *ret)
+{
+    (void)daemon;
+    *ret = (struct hf_driver_request){.id = action->id};
+}
+
+void hf_pool_submit(struct hf_pool *pool, const struct hf_driver_request *request)
+{
+    bool paces = request->op == HF_OP_ENGINE_PACE;
+    (void)pool;
+    assert_int_equal(w.open[paces].id, 0);
+    w.open[paces] = *request;
+    w.paces += paces;
+    w.reads += request->op == HF_OP_ENGINE_WARM;
+    w.notes += request->op == HF_OP_ENGINE_REMEMBER;
+    w.limit = paces ? request->pace.limit : w.limit;
+}
+
+void hf_pool_cancel(struct hf_pool *pool, uint64_t id)
+{
+    (void)pool;
+    w.cancels += id == w.open[0].id || id == w.open[1].id;
+}
+
+void hf_notes_news(struct hf_notes *notes)
+{
+    (void)notes;
+}
+
+void hf_log(const char *format, ...)
+{
+    (void)format;
+}
+
+const char *hf_driver_status_text(enum hf_driver_status status)
+{
+    (void)status;
+    return "failed";
+}
+
+static void answer(struct hf_driver_reply reply)
+{
+    (void)(hf_targets_replied(w.daemon->targets, &reply) ||
+           hf_warmth_replied(w.daemon->warmth, &reply));
+}
+
+static void pass(unsigned seconds, uint64_t rate)
+{
+    while (seconds-- > 0) {
+        w.now_ms += 1000;
+        w.position += rate;
+        w.log_bytes = w.limit && w.log_bytes + rate > w.limit ? w.limit / 2 : w.log_bytes + rate;
+        w.daemon->demand.uses[MSGBOX].used =
+            (struct hf_status_used){.known = 1, .amount = {rate ? 900 : 3}};
+        if (w.now_ms % 10000 == 0) {
+            w.daemon->recoveries.now[MSGBOX].log_bytes = w.log_bytes;
+            answer((struct hf_driver_reply){.id = MSGBOX, .op = HF_OP_ENGINE_PROBE, .more = true});
+        }
+        hf_targets_follow(w.daemon->targets);
+        hf_warmth_follow(w.daemon->warmth);
+        for (int o = 0; o < 2 && !w.hangs; o++) {
+            struct hf_driver_reply reply = {.id = w.open[o].id,
+                                            .op = w.open[o].op,
+                                            .status = w.refuses ? HF_DRV_FAILED : HF_DRV_OK,
+                                            .log_known = true,
+                                            .log_bytes = w.log_bytes};
+            if (o)
+                reply.pace = (struct hf_driver_paced){
+                    .means = w.limit ? HF_PACE_SETTINGS : HF_PACE_OWN, .position = w.position};
+            w.open[o].id = 0;
+            if (reply.id)
+                answer(reply);
+        }
+    }
+}
+
+static void start(void)
+{
+    answer((struct hf_driver_reply){.id = MSGBOX, .op = HF_OP_ENGINE_START, .more = true});
+    answer((struct hf_driver_reply){.id = MSGBOX, .op = HF_OP_ENGINE_START});
+}
+
+static int begin(void **unused)
+{
+    (void)unused;
+    memset(&w, 0, sizeof(w));
+    w.daemon = calloc(1, sizeof(*w.daemon));
+    w.daemon->targets = hf_targets_new(w.daemon);
+    w.daemon->warmth = hf_warmth_new(w.daemon);
+    w.state = world_new();
+    w.state->spec.instances[MSGBOX].recovery.warm = true;
+    w.phase = HF_ONLINE;
+    return 0;
+}
+
+static int end(void **unused)
+{
+    (void)unused;
+    hf_targets_free(w.daemon->targets);
+    hf_warmth_free(w.daemon->warmth);
+    free(w.daemon);
+    free(w.state);
+    return 0;
+}
+
+static void nothing_runs_at_rest(void **unused)
+{
+    (void)unused;
+    start();
+    pass(3600, 0);
+    assert_int_equal(w.reads, 1);
+    assert_int_equal(w.paces + w.notes, 0);
+    pass(60, 10 * MB);
+    assert_int_equal(w.limit, 100 * MB);
+    assert_in_range(w.notes, 2, 3);
+    pass(30, 0);
+    w.paces = w.notes = 0;
+    pass(3600, 0);
+    assert_int_equal(w.limit, 0);
+    assert_int_equal(w.paces + w.notes, 1);
+}
+
+static void an_adopted_engine_is_looked_at_once(void **unused)
+{
+    (void)unused;
+    w.refuses = true;
+    pass(15, 0);
+    w.refuses = false;
+    pass(600, 0);
+    assert_int_equal(w.paces, 2);
+    assert_int_equal(w.limit + w.reads, 0);
+}
+
+static void a_change_of_the_file_counts_at_once(void **unused)
+{
+    struct hf_recovery_spec *spec = &w.state->spec.instances[MSGBOX].recovery;
+    (void)unused;
+    start();
+    pass(20, 10 * MB);
+    spec->within_ms = 5000;
+    pass(1, 10 * MB);
+    assert_int_equal(w.limit, 200 * MB);
+    *spec = (struct hf_recovery_spec){.within_ms = HF_WITHIN_UNLIMITED};
+    w.paces = w.notes = 0;
+    pass(600, 10 * MB);
+    assert_int_equal(w.limit + w.notes, 0);
+    assert_int_equal(w.paces, 1);
+}
+
+static void a_failure_is_told(void **unused)
+{
+    (void)unused;
+    start();
+    w.refuses = true;
+    pass(20, 10 * MB);
+    json_t *told = hf_targets_json(w.daemon->targets, true);
+    assert_string_equal(str(json_object_get(told, "msgbox"), "miss"), "failed");
+    json_decref(told);
+}
+
+static void no_worker_outlives_the_engine(void **unused)
+{
+    (void)unused;
+    start();
+    w.hangs = true;
+    pass(60, 10 * MB);
+    w.phase = HF_STOPPING;
+    pass(1, 0);
+    assert_int_equal(w.cancels, 2);
+}
+
+#define PLAYED(test) cmocka_unit_test_setup_teardown(test, begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        PLAYED(nothing_runs_at_rest),
+        PLAYED(an_adopted_engine_is_looked_at_once),
+        PLAYED(a_change_of_the_file_counts_at_once),
+        PLAYED(a_failure_is_told),
+        PLAYED(no_worker_outlives_the_engine),
+    };
+    return cmocka_run_group_tests_name("targets", tests, NULL, NULL);
+}
