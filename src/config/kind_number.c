@@ -62,7 +62,8 @@ static void unit_fault(struct hf_reader *r, const struct hf_key *key, const stru
     struct hf_strbuf HF_STRBUF_CLEANUP advice;
     hf_strbuf_init(&advice);
     if (!hf_unit_advise(key->kind, yaml->text, &advice))
-        hf_strbuf_addf(&advice, "Write it like `%s: %s`.", key->name, key->example);
+        hf_strbuf_addf(&advice, "Write it like `%s: %s`%s.", key->name, key->example,
+                       key->unlimited ? ", or " UNLIMITED : "");
     hf_fault(r, yaml, "%s \"%.60s\" is not %s.\n  %s", r->path, yaml->text, hf_unit_text(key->kind),
              advice.data);
 }

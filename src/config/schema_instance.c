@@ -366,6 +366,7 @@ static const struct hf_key recovery_keys[] = {
      .kind = HF_KIND_SWITCH,
      INSTANCE(recovery.warm),
      .engines = HF_IS_DATABASE,
+     .unset = "true",
      .example = "true",
      .doc = "a start reads what was cached"},
     {0},

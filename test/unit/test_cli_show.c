@@ -287,6 +287,30 @@ static void failures_are_shown_with_their_logs(void **unused)
     expect(hf_show_why, failed_json, 0, failed_why);
 }
 
+static void a_recovery_time_is_shown_where_it_counts(void **unused)
+{
+    static const struct {
+        const char *why_not, *by;
+        bool stated, shown;
+    } cases[] = {
+        {NULL, NULL, false, false},    {NULL, "settings", false, true},
+        {"costly", NULL, false, true}, {"version", NULL, false, false},
+        {NULL, NULL, true, true},      {"disk", "settings", true, false}, /* a warning */
+    };
+    (void)unused;
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        struct hf_terminal terminal = {0};
+        struct hf_strbuf HF_STRBUF_CLEANUP out;
+        hf_strbuf_init(&out);
+        json_t *data = json_pack("{s:[{s:s, s:{s:b, s:s?, s:s?, s:s}}]}", "instances", "name", "a",
+                                 "recovery_target", "stated", cases[c].stated, "why_not",
+                                 cases[c].why_not, "by", cases[c].by, "text", "in time");
+        hf_show_status(data, &terminal, &out);
+        assert_int_equal(strstr(out.data, "\na: in time\n") != NULL, cases[c].shown);
+        json_decref(data);
+    }
+}
+
 static void nothing_wraps_at_80(void **unused)
 {
     (void)unused;
@@ -393,6 +417,7 @@ int main(void)
     setenv("TZ", "UTC", 1);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(failures_are_shown_with_their_logs),
+        cmocka_unit_test(a_recovery_time_is_shown_where_it_counts),
         cmocka_unit_test(pages_are_golden),
         cmocka_unit_test(nothing_wraps_at_80),
         cmocka_unit_test(survives_strange_replies),

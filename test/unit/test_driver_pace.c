@@ -3,6 +3,8 @@
  * are warm after a start.
  */
 #include <fcntl.h>
+#include <linux/fiemap.h>
+#include <linux/fs.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <time.h>
@@ -240,6 +243,23 @@ static void what_was_in_memory_is_read_again(void **state)
 static const char three[] = "SELECT CONCAT_WS(' ', @@innodb_io_capacity, @@innodb_io_capacity_max, "
                             "@@innodb_max_dirty_pages_pct_lwm)";
 
+/* A file system that cannot tell is believed. */
+static bool is_on_disk(const char *name)
+{
+    union {
+        struct fiemap map;
+        char room[sizeof(struct fiemap) + sizeof(struct fiemap_extent)];
+    } found = {.map = {.fm_length = FIEMAP_MAX_OFFSET, .fm_extent_count = 1}};
+    char path[256];
+    (void)snprintf(path, sizeof(path), "%s/%s", request.engine.data, name);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    assert_true(fd >= 0);
+    int r = ioctl(fd, FS_IOC_FIEMAP, &found.map);
+    (void)close(fd);
+    return r < 0 || (found.map.fm_mapped_extents > 0 &&
+                     !(found.map.fm_extents[0].fe_flags & FIEMAP_EXTENT_DELALLOC));
+}
+
 static void innodb_writes_ahead(void **state)
 {
     struct hf_driver_reply reply;
@@ -273,7 +293,7 @@ static void innodb_writes_ahead(void **state)
     server_remove(&request, "ib_buffer_pool");
     hf_mariadb_remember(&request, &reply);
     assert_int_equal(reply.status, HF_DRV_OK);
-    UNTIL(server_has(&request, "ib_buffer_pool"));
+    assert_true(is_on_disk("ib_buffer_pool"));
 }
 
 #define SERVER(test) cmocka_unit_test_teardown(test, end_server)

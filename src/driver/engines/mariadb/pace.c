@@ -9,16 +9,21 @@
  * to be given back; a value that is not the one we set is somebody's new own one.
  * Failure modes: no connection, no answer, no file -> HF_DRV_FAILED; what held before holds on.
  */
+#include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
+#include "base/theirs.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/server/pace.h"
 
-#define ALWAYS 1000u       /* millionths of a per cent of changed pages from which it writes */
-#define CATCH_UP_S 4.0     /* for what is beyond half of the limit already */
+#define ALWAYS 1000u   /* millionths of a per cent of changed pages from which it writes */
+#define CATCH_UP_S 4.0 /* for what is beyond half of the limit already */
+#define LOOK_MS 20u
 #define PAGES_MOST 200000u /* a second */
 
 #define STATUS(name)                                                                               \
@@ -36,6 +41,13 @@ static const char facts_question[] =
     AMONG("LSN_CURRENT") ", " AMONG("CHECKPOINT_AGE") ", " AMONG("CHECKPOINT_MAX_AGE") ", "
     AMONG("BUFFER_POOL_PAGES_DIRTY") ", " AMONG("BUFFER_POOL_PAGES_FLUSHED") ", "
     "@@GLOBAL.innodb_page_size) FROM information_schema.GLOBAL_STATUS";
+
+/* Its file; "" = it is not read at a start, or is being read now. */
+static const char list_question[] =
+    "SELECT IF(@@GLOBAL.innodb_buffer_pool_load_at_startup AND "
+    STATUS("INNODB_BUFFER_POOL_LOAD_STATUS") " NOT LIKE 'Load%', "
+    "CONCAT_WS('/', NULLIF(@@GLOBAL.innodb_data_home_dir, ''), "
+    "@@GLOBAL.innodb_buffer_pool_filename), '')";
 /* clang-format on */
 
 /* In the file, for each setting. A worker may be given up between noting and setting. */
@@ -173,15 +185,45 @@ void hf_mariadb_pace(const struct hf_driver_request *request, struct hf_driver_r
     hf_mariadb_close(&pace.connection);
 }
 
+static bool is_another(const struct stat *was, const struct stat *is)
+{
+    return was->st_ino != is->st_ino || memcmp(&was->st_mtim, &is->st_mtim, sizeof(is->st_mtim));
+}
+
+/* The server does not sync its list: a power cut would leave an empty one. Nothing tells when it is
+ * written. */
+static void dump(struct pace *pace, const char *path)
+{
+    const char *user = pace->request->engine.user;
+    struct stat was = {0}, is;
+    (void)hf_theirs_stat(user, path, &was);
+    if (!ask(pace, "SET GLOBAL innodb_buffer_pool_dump_now = ON"))
+        return;
+    while (hf_theirs_stat(user, path, &is) < 0 || !is_another(&was, &is)) {
+        if (hf_monotonic_ms() >= pace->until_ms) {
+            hf_reply_fail(pace->reply, HF_DRV_FAILED, 0, "it has not written %.200s", path);
+            return;
+        }
+        hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
+    }
+    int fd = hf_theirs_open(user, path, O_RDONLY, 0);
+    if (fd < 0 || fsync(fd) < 0)
+        hf_reply_fail(pace->reply, HF_DRV_FAILED, errno, "%.180s: %s", path, strerror(errno));
+    if (fd >= 0)
+        (void)close(fd);
+}
+
 /* By itself it writes the list only when it is stopped, and reads it at each start. */
 void hf_mariadb_remember(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
-    static const char is_of_use[] =
-        "SELECT @@GLOBAL.innodb_buffer_pool_load_at_startup AND " STATUS(
-            "INNODB_BUFFER_POOL_LOAD_STATUS") " NOT LIKE 'Load%'";
     struct pace pace = {.request = request, .reply = reply};
+    char name[sizeof(pace.connection.value)], path[sizeof(name) + HF_DRIVER_PATH_MAX];
     memset(reply, 0, sizeof(*reply));
-    if (connect_to(&pace) && ask(&pace, is_of_use) && strcmp(pace.connection.value, "1") == 0)
-        (void)ask(&pace, "SET GLOBAL innodb_buffer_pool_dump_now = ON");
+    if (connect_to(&pace) && ask(&pace, list_question) && pace.connection.value[0]) {
+        memcpy(name, pace.connection.value, sizeof(name));
+        (void)snprintf(path, sizeof(path), "%s/%s", name[0] == '/' ? "" : request->engine.data,
+                       name);
+        dump(&pace, path);
+    }
     hf_mariadb_close(&pace.connection);
 }
