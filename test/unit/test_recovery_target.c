@@ -121,6 +121,11 @@ static void a_disk_that_does_not_keep_up(void **unused)
     p.least = 0;
     play(&p, 32);
     assert_int_equal(miss(&p), HF_TARGET_KEPT);
+    p.least = 300 * MB;
+    play(&p, 12);
+    p.least = p.rate = 0;
+    play(&p, 2);
+    assert_int_equal(miss(&p), HF_TARGET_KEPT); /* as soon as the load is over */
 }
 
 static void a_target_that_no_checkpoint_reaches(void **unused)
@@ -187,7 +192,8 @@ static void status_says_it(void **unused)
                   "{\"targets\":{\"msgbox\":{\"by\":\"settings\",\"how\":\"max_wal_size = 96MB\","
                   "\"cost_permille\":23}}}",
                   "(null)",
-                  "recovery within 5 s is kept; its log is limited by max_wal_size = 96MB, for about 2.3 % of "
+                  "recovery within 5 s is kept; its log is limited by max_wal_size = 96MB, for "
+                  "about 2.3 % of "
                   "throughput",
                   false);
     expect_status(5000, "{\"targets\":{},\"recovery\":{\"msgbox\":900}}", "(null)",

@@ -93,6 +93,11 @@ static bool follows(const struct hf_target_look *from, const struct hf_target_lo
            to->written >= from->written && to->waited_ms >= from->waited_ms;
 }
 
+static bool is_still(const struct hf_target *target, const struct hf_target_ask *ask)
+{
+    return target->rate < hf_target_budget(ask) / 1000;
+}
+
 void hf_target_looked(struct hf_target *target, const struct hf_target_ask *ask,
                       const struct hf_target_look *look)
 {
@@ -111,14 +116,14 @@ void hf_target_looked(struct hf_target *target, const struct hf_target_ask *ask,
     if (look->at_ms >= target->window.at_ms + HF_TARGET_WINDOW_MS)
         weigh(target, ask, look);
     target->last = *look;
-    if (hf_target_rests(target, ask) && look->log_bytes <= replayed_in(ask, left_ms(ask)))
+    if (is_still(target, ask) && look->log_bytes <= replayed_in(ask, left_ms(ask)))
         target->over = 0;
 }
 
 bool hf_target_rests(const struct hf_target *target, const struct hf_target_ask *ask)
 {
     uint64_t budget = hf_target_budget(ask), log = ask->expected.log_bytes;
-    return target->cost_known && target->cost_permille == 0 && target->rate < budget / 1000 &&
+    return target->cost_known && target->cost_permille == 0 && is_still(target, ask) &&
            log <= budget && log <= target->last.log_bytes + budget / 16;
 }
 
