@@ -51,6 +51,7 @@ unit_tests = {
   'test_driver_fit': [driver],
   'test_driver_owned': [driver],
   'test_driver_mariadb_places': [driver],
+  'test_driver_pace': [driver],
   'test_driver_places': [driver],
   'test_driver_postgresql_files': [driver],
   'test_driver_postgresql': [driver],
@@ -91,6 +92,7 @@ unit_tests = {
   'test_patience': [control],
   'test_pr_nvme': [pr],
   'test_recovery_model': [control],
+  'test_recovery_target': [control],
   'test_rehearse': [control, gather, pr],
   'test_place': [core],
   'test_place_samples': [cli],
@@ -132,6 +134,7 @@ helpers = {
   'test_driver_mariadb': files('unit/test_driver_mariadb_server.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_mariadb_files': files('unit/test_driver_mariadb_server.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_mariadb_places': files('unit/test_driver_places_disk.c', 'unit/test_driver_postgresql_server.c'),
+  'test_driver_pace': files('unit/test_driver_mariadb_server.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_places': files('unit/test_driver_places_disk.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_postgresql': files('unit/test_driver_postgresql_server.c'),
   'test_driver_postgresql_files': files('unit/test_driver_postgresql_server.c'),
@@ -152,6 +155,7 @@ helpers = {
   'test_looks': files('../src/daemon/looks.c'),
   'test_rehearse': files('unit/test_control_world.c', 'unit/test_rehearse_world.c', '../src/daemon/examined.c',
     '../src/daemon/disk_paths.c', '../src/daemon/notes.c', '../src/daemon/rehearse.c', '../src/daemon/stopped.c'),
+  'test_recovery_target': files('unit/test_control_world.c'),
   'test_subnets': files('../src/daemon/subnets.c'),
   'test_names_kept': files('../src/daemon/gather/said.c', '../src/daemon/names.c'),
   'test_versions': files('../src/daemon/subnets.c', '../src/daemon/versions.c'),
@@ -180,6 +184,12 @@ replay_test = executable('test_replay', 'unit/test_replay.c', core_identity,
   include_directories: sim_includes, c_args: small + '-Wno-conversion', link_with: sim_lib,
   dependencies: [base, cmocka], override_options: fast)
 test('test_replay', replay_test, timeout: 300)
+
+# With a clock of its own.
+targets_test = executable('test_targets', 'unit/test_targets.c', 'unit/test_control_world.c', '../src/daemon/targets.c',
+  '../src/daemon/warmth.c', include_directories: includes, c_args: '-Wno-conversion',
+  link_args: '-Wl,--wrap=hf_boottime_ms', dependencies: [control, gather, cmocka])
+test('test_targets', targets_test)
 
 # Who is next in line, in the simulated world.
 next_test = executable('test_next', 'unit/test_next.c',

@@ -5,6 +5,7 @@ measure_sources = files(
   'measures_json.c',
   'pauses.c',
   'recovery_model.c',
+  'recovery_target.c',
 )
 measure_lib = static_library('holdfast-measure', measure_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: [base, jansson, sqlite])

@@ -37,6 +37,9 @@ void hf_warn_awaited(const struct hf_status_input *input, json_t *list, uint8_t 
 /* condition.c */
 void hf_warn_condition(const struct hf_status_input *input, json_t *list, uint16_t instance);
 
+/* target.c */
+void hf_warn_target(const struct hf_status_input *input, json_t *list, uint16_t instance);
+
 /* engines.c */
 void hf_warn_engine(const struct hf_status_input *input, json_t *list, uint16_t instance);
 
