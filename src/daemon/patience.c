@@ -135,6 +135,19 @@ bool hf_patient_follow(struct hf_patient *patient)
     return news;
 }
 
+uint64_t hf_patient_detect_ms(const struct hf_daemon *daemon, uint16_t instance, uint32_t within_ms,
+                              uint64_t detect_ms)
+{
+    const struct hf_cluster_spec *cluster = &hf_core_state(daemon->core)->spec.cluster;
+    struct hf_local_view here;
+    hf_core_local_view(daemon->core, instance, &here);
+    if (cluster->patience_stated || !here.patience_ms || detect_ms < here.patience_ms)
+        return detect_ms;
+    const struct hf_patience_case of = {
+        .is_virtual = true, .heartbeat_ms = cluster->heartbeat_ms, .cost_ms = within_ms / 2};
+    return detect_ms - here.patience_ms + hf_patience_of(&of).ms;
+}
+
 json_t *hf_patient_json(const struct hf_patient *patient, bool brief)
 {
     const struct hf_state *state = hf_core_state(patient->daemon->core);

@@ -3,6 +3,7 @@
 #define HF_DAEMON_PATIENCE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include <jansson.h>
 
@@ -15,6 +16,11 @@ void hf_patient_free(struct hf_patient *patient);
 
 /* Each second. True: the others are to be told. */
 bool hf_patient_follow(struct hf_patient *patient);
+
+/* How long a death would go unnoticed if the instance's whole outage were within_ms; detect_ms: how
+ * long it does now. They differ where the patience follows the recovery: each gets about half. */
+uint64_t hf_patient_detect_ms(const struct hf_daemon *daemon, uint16_t instance, uint32_t within_ms,
+                              uint64_t detect_ms);
 
 /* For its notes: "virtual", "pause_ms" and "pause_time_ms" of the longest pause, and in "of", by
  * instance, [patience in ms, enum hf_patience_ground, cost in ms]. brief: without that. */

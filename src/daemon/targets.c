@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "daemon/daemon.h"
 #include "daemon/measure/recovery_target.h"
+#include "daemon/patience.h"
 #include "daemon/words/reply.h"
 
 #define OURS HF_ASKED_BY(HF_ASKER_TARGETS)
@@ -58,7 +59,12 @@ static bool ask_of(const struct hf_targets *targets, uint16_t i, struct hf_targe
     *ret = (struct hf_target_ask){.within_ms = within_ms ? within_ms : HF_TARGET_DEFAULT_MS,
                                   .stated = within_ms != 0,
                                   .processors = targets->processors};
-    return hf_recovery_now(targets->daemon, i, &ret->expected);
+    if (!hf_recovery_now(targets->daemon, i, &ret->expected))
+        return false;
+    /* Else the budget would shrink as the log grows, and grow with each checkpoint. */
+    ret->expected.detect_ms =
+        hf_patient_detect_ms(targets->daemon, i, ret->within_ms, ret->expected.detect_ms);
+    return true;
 }
 
 static uint32_t interval_ms(const struct kept *kept)

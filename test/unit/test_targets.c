@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "daemon/daemon.h"
+#include "daemon/patience.h"
 #include "test_control_world.h"
 
 #define MB UINT64_C(1000000)
@@ -50,6 +51,13 @@ bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t i, struct hf_recov
     *ret = (struct hf_recovery_estimate){
         .log_bytes = daemon->recoveries.now[i].log_bytes, .rate = 50 * MB, .detect_ms = 1000};
     return true;
+}
+
+uint64_t hf_patient_detect_ms(const struct hf_daemon *daemon, uint16_t instance, uint32_t within_ms,
+                              uint64_t detect_ms)
+{
+    (void)daemon, (void)instance, (void)within_ms;
+    return detect_ms;
 }
 
 void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *action,
