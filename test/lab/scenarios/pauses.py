@@ -17,6 +17,7 @@ PAUSES = 3
 STARVED = 3             # so often a thawed node may go on standing still, for want of a processor
 ALL_S = 300
 LONG = "timings: {patience: 10s}\n"
+KEEPS_LOG = "    recovery: {within: unlimited}\n    health: {timeout: 9s}\n"      # and is probed often
 LOG = "SELECT count(pg_logical_emit_message(true, 'log', repeat('x', 1 << 20))) FROM generate_series(1, 64)"
 
 
@@ -124,7 +125,7 @@ def test_patience_follows_the_recovery(world):
         return None
 
     written = [-ALL_S]
-    world.cluster.apply(world.yaml.replace("  msgbox:\n", "  msgbox:\n    health: {timeout: 9s}\n"))  # probed often
+    world.cluster.apply(world.yaml.replace("  msgbox:\n", "  msgbox:\n" + KEEPS_LOG))
     wait_watched(world)
     why = wait_until(dear, ALL_S, "a takeover would take more than a second")
     expect(abs(why["patience_ms"] - why["patience"]["takeover_ms"]) <= 200, f"it waits as long as that: {why}")
