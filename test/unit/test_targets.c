@@ -74,7 +74,7 @@ void hf_pool_submit(struct hf_pool *pool, const struct hf_driver_request *reques
 void hf_pool_cancel(struct hf_pool *pool, uint64_t id)
 {
     (void)pool;
-    w.cancels += id == w.open[0].id || id == w.open[1].id;
+    w.cancels += id && (id == w.open[0].id || id == w.open[1].id);
 }
 
 void hf_notes_news(struct hf_notes *notes)
