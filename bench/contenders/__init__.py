@@ -57,6 +57,9 @@ class Contender:
     def wait_serves(self):
         wait_until(self.serves, SERVES_S, f"{self.instance.name} serves")
 
+    def set_up(self):
+        raise NotImplementedError
+
     def wait_whole(self):
         raise NotImplementedError
 

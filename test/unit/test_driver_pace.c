@@ -20,6 +20,8 @@
 
 #include <cmocka.h>
 
+#include <libpq-fe.h>
+
 #include "base/clock.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/server/pace.h"
@@ -89,6 +91,15 @@ static void write_log(unsigned segments)
         (void)value("SELECT pg_logical_emit_message(true, 'x', 'x'); SELECT pg_switch_wal()");
 }
 
+/* One without a slot. */
+static PGconn *connect_standby(void)
+{
+    PGconn *standby =
+        PQconnectdb("host=127.0.0.2 user=" SERVER_USER " dbname=postgres replication=database");
+    assert_int_equal(PQstatus(standby), CONNECTION_OK);
+    return standby;
+}
+
 /* The server tells the time of a file in whole seconds. */
 static void edit(const char *own)
 {
@@ -106,12 +117,17 @@ static void a_limit_comes_and_goes(void **state)
     assert_int_equal(reply.pace.means, HF_PACE_SETTINGS);
     assert_int_equal(reply.pace.own_limit, 2048 * MIB);
     wait_value("SHOW max_wal_size", "64MB");
-    assert_string_equal(value("SHOW wal_keep_size"), "1GB");
+    assert_string_equal(value("SHOW wal_keep_size"), "0");
+    PGconn *standby = connect_standby();
+    (void)pace(70 * MIB, 10 * MIB, false);
+    PQfinish(standby);
+    wait_value("SHOW wal_keep_size", "1GB");
     write_log(6);
     UNTIL(pace(70 * MIB, 10 * MIB, false).log_bytes <= 70 * MIB);
     assert_true(pace(70 * MIB, 10 * MIB, false).pace.position >= reply.pace.position + 80 * MIB);
     (void)pace(1, MIB, true);
     wait_value("SHOW max_wal_size", "32MB");
+    assert_string_equal(value("SHOW wal_keep_size"), "1GB");
     assert_int_equal(pace(0, 0, false).pace.means, HF_PACE_OWN);
     wait_value("SHOW max_wal_size", "2GB");
     assert_string_equal(value("SHOW wal_keep_size"), "0");
@@ -132,7 +148,9 @@ static void what_people_state_wins(void **state)
     start("max_wal_size = 48\nwal_keep_size = 3GB\nrecovery_prefetch = try\n", "", true);
     assert_string_equal(value("SHOW recovery_prefetch"), "try");
     assert_int_equal(pace(70 * MIB, MIB, true).pace.means, HF_PACE_OWN);
+    PGconn *standby = connect_standby();
     assert_int_equal(pace(32 * MIB, MIB, true).pace.means, HF_PACE_SETTINGS);
+    PQfinish(standby);
     wait_value("SHOW max_wal_size", "32MB");
     assert_string_equal(value("SHOW wal_keep_size"), "3GB");
     assert_int_equal(pace(70 * MIB, MIB, true).pace.means, HF_PACE_OWN);

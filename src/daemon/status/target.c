@@ -18,8 +18,7 @@ static const struct miss {
     {"short", "most of that passes before any log is replayed",
      "No checkpoint shortens noticing, takeover and start (`recovery` in holdfast status --json on "
      "its owner): state a longer recovery.within."},
-    {"costly", "that would cost too much (a stated one is kept at any cost)",
-     NULL},
+    {"costly", "that would cost too much (a stated one is kept at any cost)", NULL},
     {"fixed", "its own setting is left alone (a stated one is kept all the same)", NULL},
     {"failed", "its log cannot be limited",
      "Holdfast asks over the engine's Unix socket, as its "

@@ -2,9 +2,9 @@
  * pace.c - a running server keeps the log that a recovery would replay below a limit.
  *
  * Happy path: max_wal_size is lowered in a file that its configuration includes (profile.c), and
- * the server reloads: it then spreads its checkpoints over that much log by itself. Old log is kept
- * as long as before (wal_keep_size), for standbys and backups without a slot. To give the settings
- * back, the file is emptied.
+ * the server reloads: it then spreads its checkpoints over that much log by itself. For a standby
+ * without a slot old log is kept as long as before (wal_keep_size). To give the settings back, the
+ * file is emptied.
  * Other ways: its own setting is as tight -> nothing is done. It was started without that file, or
  * a reload would put edits into force that nobody has asked for yet -> CHECKPOINT before the limit
  * is reached. The setting is fixed (engine.settings, ALTER SYSTEM) -> the same if the request
@@ -32,14 +32,27 @@
     "'%/" HF_PACE_FILE "' ORDER BY seqno DESC LIMIT 1), (SELECT boot_val::bigint << 20 FROM "      \
     "pg_settings WHERE name = '" name "'), 0)"
 
-enum { POSITION, LOG, SEGMENT, IN_FORCE, OWN_LIMIT, OWN_KEPT, ON_COMMAND_LINE, ALTERED, FACTS };
+enum {
+    POSITION,
+    LOG,
+    SEGMENT,
+    IN_FORCE,
+    OWN_LIMIT,
+    OWN_KEPT,
+    ON_COMMAND_LINE,
+    ALTERED,
+    NO_SLOT,
+    FACTS
+};
 
 /* clang-format off */
 static const char facts_question[] =
     "SELECT concat_ws(' ', pg_current_wal_insert_lsn() - '0/0', pg_current_wal_insert_lsn() - "
     "redo_lsn, pg_size_bytes(current_setting('wal_segment_size')), setting::bigint << 20, "
     OWN("max_wal_size") ", " OWN("wal_keep_size") ", (source = 'command line')::int, "
-    "coalesce(sourcefile LIKE '%/postgresql.auto.conf', false)::int) "
+    "coalesce(sourcefile LIKE '%/postgresql.auto.conf', false)::int, "
+    "(SELECT count(*) FROM pg_stat_replication r WHERE NOT EXISTS "
+    "(SELECT FROM pg_replication_slots WHERE active_pid = r.pid))) "
     "FROM pg_control_checkpoint(), pg_settings WHERE name = 'max_wal_size'";
 /* clang-format on */
 
@@ -174,15 +187,17 @@ static bool give_back(struct pace *pace)
                               ask(pace, "SELECT pg_reload_conf()") && write_file(pace, ""));
 }
 
-/* Under load its own settings leave it half of max_wal_size at least. */
+/* Under load its own settings leave it half of max_wal_size of old log. A standby that was seen may
+ * come back; where there is none, nobody's disk is filled for it. */
 static void render(const struct pace *pace, uint64_t limit, char ret[HF_PACE_TEXT_MAX])
 {
-    uint64_t kept = pace->facts[OWN_LIMIT] / 2;
+    uint64_t own = pace->facts[OWN_LIMIT], kept = limit < own / 2 ? own / 2 : own - limit;
+    bool needed = pace->facts[NO_SLOT] || strstr(pace->file, "wal_keep_size");
     int used = snprintf(ret, HF_PACE_TEXT_MAX,
                         "# Written by Holdfast, for recovery.within, while there is need.\n"
                         "max_wal_size = %" PRIu64 "MB\ncheckpoint_warning = 0\n",
                         limit >> MIB_SHIFT);
-    if (PQserverVersion(pace->connection.pg) >= 130000 && kept > pace->facts[OWN_KEPT])
+    if (needed && PQserverVersion(pace->connection.pg) >= 130000 && kept > pace->facts[OWN_KEPT])
         (void)snprintf(ret + used, HF_PACE_TEXT_MAX - (size_t)used,
                        "wal_keep_size = %" PRIu64 "MB\n", kept >> MIB_SHIFT);
 }
