@@ -158,6 +158,9 @@ void hf_daemon_status_input(struct hf_daemon *daemon, struct hf_status_input *re
         .names = hf_names_told(daemon->names),
         .notes = hf_notes_told(daemon->notes),
     };
+    for (unsigned n = 0; n < HF_NODES_MAX; n++)
+        if (daemon->members >> n & 1 && !hf_notes_may_have(daemon->notes, n, "targets"))
+            ret->untargeted |= UINT64_C(1) << n;
     hf_core_view(daemon->core, &ret->view);
     ret->view.votes += daemon->witness.status.votes; /* corosync counts the nodes' */
     for (uint8_t n = 0; n < ret->state->node_end; n++)

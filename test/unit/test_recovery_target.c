@@ -170,6 +170,7 @@ static void expect_status(uint32_t within_ms, const char *notes, const char *why
     json_t *told[HF_NODES_MAX] = {[DB3] = json_loads(notes, 0, NULL)};
     assert_non_null(told[DB3]);
     input.notes = told;
+    input.untargeted = json_object_get(told[DB3], "targets") ? 0 : 1u << DB3;
     state->spec.instances[MSGBOX].recovery.within_ms = within_ms;
     json_t *status = hf_status_json(&input);
     const json_t *target = json_object_get(

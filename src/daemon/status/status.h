@@ -86,6 +86,7 @@ struct hf_status_input {
     json_t *const *names; /* by node: network names it cannot keep; NULL = not looked at */
     json_t *const *notes; /* by node: what it told of itself (daemon/notes.c); NULL = nothing */
     uint64_t stopped;     /* nodes that are drained only because they were stopped in order */
+    uint64_t untargeted;  /* nodes of a version that does not keep recovery.within */
     void *local_user;     /* of local, recovery, next and lacks */
 };
 

@@ -50,12 +50,13 @@ static bool find(const struct hf_status_input *input, uint16_t i, struct target 
         return false;
     bool serves = hf_status_current(input) && now->phase == HF_ONLINE;
     const json_t *notes = serves ? hf_status_notes_of(input, now->owner) : NULL;
+    bool older = serves && now->owner < HF_NODES_MAX && input->untargeted >> now->owner & 1;
     const json_t *all = json_object_get(notes, "targets"), *told = json_object_get(all, spec->name);
     *ret = (struct target){.within_ms = within_ms ? within_ms : HF_TARGET_DEFAULT_MS,
                            .stated = within_ms != 0,
                            .by = text_of(told, "by"),
                            .how = text_of(told, "how"),
-                           .word = notes && !all ? "version" : text_of(told, "miss"),
+                           .word = older ? "version" : text_of(told, "miss"),
                            .limit = json_object_get(told, "limit_bytes"),
                            .cost = json_object_get(told, "cost_permille")};
     ret->known = ret->word || ret->by ||
