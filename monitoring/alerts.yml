@@ -32,16 +32,20 @@ groups:
           summary: "{{ $labels.cluster }} would not carry the failure of one more node"
           description: "Which one, and what would heal it: holdfast plan"
 
-      # A node that was drained is away on purpose.
+      # Also when it is up and says nothing: a balancer then takes it for down. One that was drained is away on purpose.
       - alert: HoldfastNodeDown
         expr: |
-          max by (cluster, node) (holdfast_node_up) == 0
-            unless max by (cluster, node) (holdfast_node_drained) == 1
+          (
+            max by (cluster, node) (holdfast_node_up) == 0
+            or max by (cluster, node) (holdfast_node_up) and on (cluster, node) label_replace(
+              count by (cluster, observer) (last_over_time(holdfast_quorate[1d]))
+                unless count by (cluster, observer) (holdfast_quorate), "node", "$1", "observer", "(.*)")
+          ) unless max by (cluster, node) (holdfast_node_drained) == 1
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.node }} of {{ $labels.cluster }} is down"
-          description: "Start it. Since when, and why: holdfast status"
+          summary: "{{ $labels.node }} of {{ $labels.cluster }} is down, or its holdfast-web does not answer"
+          description: "On any node: holdfast status. If that has it up, there: systemctl status holdfast-web"
 
       - alert: HoldfastFailover
         expr: time() - max by (cluster, name, reason, from, to) (holdfast_instance_last_failover_timestamp_seconds) < 600

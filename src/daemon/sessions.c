@@ -37,7 +37,7 @@
 static const char magic[4] = {'H', 'F', 'W', 'E'};
 
 struct link {
-    struct hf_ticket ticket; /* its id is the link's; no times yet */
+    struct hf_ticket ticket; /* its id is the link's; no end yet */
     uint32_t lasts_s;
     uint64_t until_ms; /* boottime; 0 = free */
 };
@@ -190,7 +190,7 @@ static json_t *describe(struct hf_sessions *sessions, uint64_t connection,
         return hf_control_errorf("not-permitted", NULL,
                                  "%s has the role %s on %s, and no session has more", name,
                                  hf_role_word(has), sessions->daemon->node.name);
-    *ret = (struct hf_ticket){0};
+    *ret = (struct hf_ticket){.round = hf_ended_round(sessions->ended)};
     (void)snprintf(ret->account, sizeof(ret->account), "%s", account);
     (void)snprintf(ret->name, sizeof(ret->name), "%s", name);
     (void)snprintf(ret->role, sizeof(ret->role), "%s",
@@ -202,8 +202,7 @@ static json_t *begin(struct hf_ticket *ticket, uint32_t lasts_s)
 {
     struct key KEY_CLEANUP key;
     char text[HF_TICKET_TEXT_MAX];
-    ticket->begun_ms = hf_wall_ms();
-    ticket->until_ms = ticket->begun_ms + (uint64_t)lasts_s * 1000;
+    ticket->until_ms = hf_wall_ms() + (uint64_t)lasts_s * 1000;
     if (!read_key(&key) || !hf_ticket_draw(ticket->id) ||
         !hf_ticket_write(ticket, key.bytes, (size_t)key.length, text))
         return hf_control_error("token", "no session could be made",
@@ -251,6 +250,8 @@ static json_t *use_link(struct hf_sessions *sessions, const char *token)
             sodium_memcmp(link.ticket.id, token, HF_TICKET_ID_TEXT) != 0)
             continue;
         sessions->links[l] = (struct link){0};
+        if (hf_ended_has(sessions->ended, &link.ticket))
+            return hf_control_error("no-session", "this link was ended by a logout", AGAIN);
         return begin(&link.ticket, link.lasts_s);
     }
     return hf_control_errorf("no-session", AGAIN,
@@ -269,7 +270,7 @@ static const char *judge(const struct hf_sessions *sessions, const char *text,
     if (!read_key(&key) || !hf_ticket_read(text, key.bytes, (size_t)key.length, ret))
         return "this is no session of this cluster, or its key was renewed since";
     if (ret->until_ms <= hf_wall_ms())
-        return "this session has expired";
+        return "this session has expired, by this node's clock";
     return hf_ended_has(sessions->ended, ret) ? "this session was ended" : NULL;
 }
 
@@ -285,35 +286,50 @@ static void show(struct hf_sessions *sessions, uint64_t connection, const char *
                           hf_role_find(ticket.role));
 }
 
-static json_t *end(struct hf_sessions *sessions, uint64_t connection,
-                   const struct hf_control_request *request)
+/* They hear of it when they are back. */
+static json_t *not_told(const struct hf_sessions *sessions)
+{
+    const struct hf_spec *spec = &hf_core_state(sessions->daemon->core)->spec;
+    json_t *names = json_array();
+    for (unsigned n = 0; n < HF_NODES_MAX; n++)
+        if (spec->nodes[n].name[0] && !(sessions->daemon->members >> n & 1) &&
+            n + 1 != sessions->daemon->node.id)
+            (void)json_array_append_new(names, hf_control_text(spec->nodes[n].name));
+    return names;
+}
+
+/* Takes over entry. name: "" = everybody. All are told the whole list: it may have been bounded. */
+static json_t *end(struct hf_sessions *sessions, json_t *entry, const char *name)
+{
+    json_t *list = json_pack("[o]", entry);
+    keep(sessions, list);
+    tell(sessions, sessions->ended);
+    json_decref(list);
+    return hf_control_ok(json_pack("{s:o, s:o}", "name", hf_control_text(name[0] ? name : NULL),
+                                   "not_told", not_told(sessions)));
+}
+
+static json_t *end_one(struct hf_sessions *sessions, const char *text)
+{
+    struct hf_ticket ticket;
+    const char *fault = judge(sessions, text, &ticket);
+    if (fault)
+        return hf_control_error("no-session", fault, NULL);
+    hf_log("a session of %s is ended", ticket.name);
+    return end(sessions, hf_ended_one(&ticket), ticket.name);
+}
+
+static json_t *end_all(struct hf_sessions *sessions, uint64_t connection,
+                       const struct hf_control_request *request)
 {
     const struct hf_control *control = sessions->daemon->control;
     const char *asker = hf_control_user(control, connection);
     const char *name = request->all ? "" : request->user[0] ? request->user : asker;
-    struct hf_ticket ticket;
-    const char *fault = request->token ? judge(sessions, request->token, &ticket) : NULL;
-    if (fault)
-        return hf_control_error("no-session", fault, NULL);
-    if (!request->token && strcmp(name, asker) != 0 &&
-        hf_control_role(control, connection) != HF_ROLE_ADMINISTER)
-        return hf_control_error("not-permitted", "Use sudo.",
-                                "to end the sessions of others takes the role administer");
-    json_t *list =
-        json_pack("[o]", request->token ? hf_ended_one(&ticket)
-                                        : hf_ended_all(name, hf_wall_ms(),
-                                                       HF_CONTROL_SESSION_MAX_S * UINT64_C(1000)));
-    keep(sessions, list);
-    tell(sessions, list);
-    json_decref(list);
-    hf_log("%s ends %s of %s", asker, request->token ? "a session" : "all sessions",
-           request->token ? ticket.name
-           : name[0]      ? name
-                          : "everybody");
-    return hf_control_ok(json_pack("{s:o}", "name",
-                                   hf_control_text(request->token ? ticket.name
-                                                   : name[0]      ? name
-                                                                  : NULL)));
+    if (strcmp(name, asker) != 0 && hf_control_role(control, connection) != HF_ROLE_ADMINISTER)
+        return hf_control_error("not-permitted",
+                                "to end the sessions of others takes the role administer", NULL);
+    hf_log("%s ends all sessions of %s", asker, name[0] ? name : "everybody");
+    return end(sessions, hf_ended_all(sessions->ended, name, hf_wall_ms()), name);
 }
 
 void hf_sessions_answer(struct hf_sessions *sessions, uint64_t connection,
@@ -326,7 +342,9 @@ void hf_sessions_answer(struct hf_sessions *sessions, uint64_t connection,
     else if (request->verb == HF_CONTROL_LOGIN)
         answer(sessions, connection, use_link(sessions, request->token));
     else if (request->verb == HF_CONTROL_LOGOUT)
-        answer(sessions, connection, end(sessions, connection, request));
+        answer(sessions, connection,
+               request->token ? end_one(sessions, request->token)
+                              : end_all(sessions, connection, request));
     else if ((refusal = describe(sessions, connection, request, &ticket)))
         answer(sessions, connection, refusal);
     else if (request->verb == HF_CONTROL_WEB_LINK)

@@ -3,7 +3,7 @@
  *
  * While it runs, holdfast-web holds a lock on the file HF_WEB_ANNOUNCED in its folder of /run:
  *
- *     {"port":5412,"name":null | "{node}.example.com" |
+ *     {"listen":"","port":5412,"name":null | "{node}.example.com" |
  * {"db1":"one.example.com"},"fingerprint":"AB:..."}
  */
 #ifndef HF_WEB_ADDRESS_H

@@ -43,7 +43,11 @@ static bool turned_away(struct hf_visit *visit, bool needs_session)
                         hf_web_error("no-session",
                                      "On a node, `holdfast web login` prints a link for a browser, "
                                      "`holdfast web token` a session for a program.",
-                                     "this takes the header Authorization: Bearer SESSION"));
+                                     "%s",
+                                     hf_visit_header(visit, "Authorization")
+                                         ? "the header Authorization is not Bearer and a session, "
+                                           "without quotes or blanks in it"
+                                         : "this takes the header Authorization: Bearer SESSION"));
     else if (trier_of(visit)->count >= TRIES)
         hf_reply_answer(visit, hf_web_error("too-many-tries", "Try again in a second.",
                                             "too many bad sessions came from your address"));

@@ -10,9 +10,11 @@
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
+#include "base/file.h"
 #include "daemon/control/verbs.h"
 #include "web/address.h"
 
+#define NODE_FILE "/etc/holdfast/node"
 #define DAY_S 86400L
 #define LASTS_S (825 * DAY_S) /* the most that all browsers take */
 #define RENEW_S (60 * DAY_S)
@@ -38,26 +40,58 @@ static bool can_read(const char *path, struct hf_error *error)
     return false;
 }
 
-static bool load(SSL_CTX *tls, const char *certificate, const char *key, struct hf_error *error)
+/* Nobody is there to type one. */
+static int no_passphrase(char *room, int size, int writing, void *asked)
 {
-    if (!can_read(certificate, error) || !can_read(key, error))
-        return false;
-    if (SSL_CTX_use_certificate_chain_file(tls, certificate) != 1)
-        hf_error_set(error, "%s is no certificate in PEM form (%s); `openssl x509` converts one",
-                     certificate, openssl_says());
-    else if (SSL_CTX_use_PrivateKey_file(tls, key, SSL_FILETYPE_PEM) != 1 ||
-             SSL_CTX_check_private_key(tls) != 1)
-        hf_error_set(error, "%s is not the key of %s, in PEM form and without a passphrase (%s)",
-                     key, certificate, openssl_says());
-    else
-        return true;
-    return false;
+    (void)room, (void)size, (void)writing;
+    *(bool *)asked = true;
+    return -1;
 }
 
-static bool ends_within(const SSL_CTX *tls, long seconds)
+static EVP_PKEY *read_key(const char *path, bool stated, struct hf_error *error)
 {
+    bool locked = false;
+    FILE *file = fopen(path, "re");
+    EVP_PKEY *key = file ? PEM_read_PrivateKey(file, NULL, no_passphrase, &locked) : NULL;
+    if (file)
+        (void)fclose(file);
+    if (!key)
+        hf_error_set(error, "%s %s", path,
+                     locked   ? "has a passphrase; `openssl pkey` writes it without"
+                     : stated ? "is no key in PEM form; `openssl pkey` converts one"
+                              : "holds no key: state that file as key in " HF_WEB_SETTINGS);
+    return key;
+}
+
+static bool load(SSL_CTX *tls, const char *certificate, const char *key_path,
+                 struct hf_error *error)
+{
+    if (!can_read(certificate, error) || !can_read(key_path, error))
+        return false;
+    if (SSL_CTX_use_certificate_chain_file(tls, certificate) != 1) {
+        hf_error_set(error, "%s is no certificate in PEM form (%s); `openssl x509` converts one",
+                     certificate, openssl_says());
+        return false;
+    }
+    EVP_PKEY *key = read_key(key_path, key_path != certificate, error);
+    bool fits = key && SSL_CTX_use_PrivateKey(tls, key) == 1 && SSL_CTX_check_private_key(tls) == 1;
+    if (key && !fits)
+        hf_error_set(error,
+                     "%s is not the key of the first certificate in %s; this node's own comes "
+                     "before its issuers'",
+                     key_path, certificate);
+    EVP_PKEY_free(key);
+    ERR_clear_error();
+    return fits;
+}
+
+/* From now on, for so long. */
+static bool is_valid(const SSL_CTX *tls, long seconds)
+{
+    const X509 *certificate = SSL_CTX_get0_certificate(tls);
     time_t then = time(NULL) + seconds;
-    return X509_cmp_time(X509_get0_notAfter(SSL_CTX_get0_certificate(tls)), &then) < 0;
+    return X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0 &&
+           X509_cmp_time(X509_get0_notAfter(certificate), &then) > 0;
 }
 
 /* ---- Its own ---- */
@@ -70,15 +104,36 @@ static void add_name(const char *host, struct hf_strbuf *names)
                        (int)length, host);
 }
 
-static void add_stated(const json_t *name, const char *own, struct hf_strbuf *names)
+/* Before it has a cluster, a node goes by its host name. */
+static void find_node(char *ret, size_t room)
 {
-    char node[HOST_NAME_MAX + 1];
-    (void)snprintf(node, sizeof(node), "%.*s", (int)strcspn(own, "."), own);
+    char text[1024] = "\n";
+    (void)hf_file_text(NODE_FILE, text + 1, sizeof(text) - 1);
+    const char *name = strstr(text, "\nname: ");
+    if (name)
+        (void)snprintf(ret, room, "%.*s", (int)strcspn(name + 7, "\n"), name + 7);
+    else if (gethostname(ret, room - 1) == 0)
+        ret[strcspn(ret, ".")] = '\0';
+}
+
+/* The host that the settings name for this node; "" = none. */
+static struct hf_web_url stated_host(const json_t *name)
+{
+    char node[HOST_NAME_MAX + 1] = "";
+    struct hf_web_url host = {""};
+    find_node(node, sizeof(node));
     json_t *announced = json_pack("{s:O?}", "name", name);
     struct hf_web_url url = hf_web_url(announced, node, "");
     json_decref(announced);
-    if (url.text[0])
-        add_name(url.text + strlen("https://"), names);
+    (void)sscanf(url.text, "https://%255[^:[]", host.text);
+    return host;
+}
+
+static bool is_for(const SSL_CTX *tls, const char *host)
+{
+    X509 *certificate = SSL_CTX_get0_certificate(tls);
+    return !host[0] || X509_check_host(certificate, host, 0, 0, NULL) == 1 ||
+           X509_check_ip_asc(certificate, host, 0) == 1;
 }
 
 static void add_addresses(struct hf_strbuf *names)
@@ -115,7 +170,7 @@ static bool fill(X509 *certificate, EVP_PKEY *key, const json_t *name)
         (void)snprintf(own, sizeof(own), "localhost");
     hf_strbuf_add(&names, "DNS:localhost");
     add_name(own, &names);
-    add_stated(name, own, &names);
+    add_name(stated_host(name).text, &names);
     add_addresses(&names);
     X509_NAME *subject = X509_get_subject_name(certificate);
     BIGNUM *serial = BN_new();
@@ -156,7 +211,8 @@ static bool use_own(SSL_CTX *tls, const json_t *name, const char *state, struct 
     char path[PATH_MAX], key_path[PATH_MAX];
     (void)snprintf(path, sizeof(path), "%s/certificate.pem", state);
     (void)snprintf(key_path, sizeof(key_path), "%s/key.pem", state);
-    if (load(tls, path, key_path, NULL) && !ends_within(tls, RENEW_S))
+    if (load(tls, path, key_path, NULL) && is_valid(tls, RENEW_S) &&
+        is_for(tls, stated_host(name).text))
         return true;
     EVP_PKEY *key = EVP_EC_gen("P-256");
     X509 *certificate = X509_new();
@@ -167,16 +223,11 @@ static bool use_own(SSL_CTX *tls, const json_t *name, const char *state, struct 
     else if (!store(key_path, NULL, key) || !store(path, certificate, NULL))
         hf_error_set(error, "cannot keep its certificate in %s: %s; the next start makes another",
                      state, strerror(errno));
+    else
+        hf_error_set(error, "it has a new certificate of its own: %s", path);
     X509_free(certificate);
     EVP_PKEY_free(key);
     return made;
-}
-
-/* Nobody is there to type one. */
-static int no_passphrase(char *room, int size, int writing, void *user)
-{
-    (void)room, (void)size, (void)writing, (void)user;
-    return -1;
 }
 
 SSL_CTX *hf_web_tls(const struct hf_web_settings *settings, const char *state,
@@ -192,14 +243,16 @@ SSL_CTX *hf_web_tls(const struct hf_web_settings *settings, const char *state,
     (void)SSL_CTX_set_options(tls, SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
     (void)SSL_CTX_set_mode(tls, SSL_MODE_RELEASE_BUFFERS);
     (void)SSL_CTX_set_session_cache_mode(tls, SSL_SESS_CACHE_OFF);
-    SSL_CTX_set_default_passwd_cb(tls, no_passphrase);
     if (stated[0] ? !load(tls, stated, settings->key[0] ? settings->key : stated, error)
                   : !use_own(tls, settings->name, state, error)) {
         SSL_CTX_free(tls);
         return NULL;
     }
-    if (stated[0] && ends_within(tls, 0))
-        hf_error_set(error, "%s has expired: browsers will refuse it", stated);
+    if (stated[0] && !is_valid(tls, 0))
+        hf_error_set(error, "%s has expired, or is not valid yet: browsers will refuse it", stated);
+    else if (stated[0] && !is_for(tls, stated_host(settings->name).text))
+        hf_error_set(error, "%s is not for %s: browsers will refuse it", stated,
+                     stated_host(settings->name).text);
     return tls;
 }
 
@@ -210,4 +263,11 @@ void hf_web_fingerprint(const SSL_CTX *tls, struct hf_strbuf *out)
     (void)X509_digest(SSL_CTX_get0_certificate(tls), EVP_sha256(), digest, &length);
     for (unsigned i = 0; i < length; i++)
         hf_strbuf_addf(out, "%s%02X", i ? ":" : "", digest[i]);
+}
+
+int64_t hf_web_certificate_ends(const SSL_CTX *tls)
+{
+    struct tm end = {0};
+    (void)ASN1_TIME_to_tm(X509_get0_notAfter(SSL_CTX_get0_certificate(tls)), &end);
+    return timegm(&end);
 }

@@ -17,4 +17,7 @@ SSL_CTX *hf_web_tls(const struct hf_web_settings *settings, const char *state,
 /* SHA-256, as browsers show it. */
 void hf_web_fingerprint(const SSL_CTX *tls, struct hf_strbuf *out);
 
+/* In seconds since 1970. */
+int64_t hf_web_certificate_ends(const SSL_CTX *tls);
+
 #endif

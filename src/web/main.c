@@ -81,8 +81,9 @@ static void announce(struct hf_web *web, const char *run)
     hf_strbuf_init(&fingerprint);
     if (web->tls && !web->settings.certificate[0])
         hf_web_fingerprint(web->tls, &fingerprint);
-    web->announced = json_pack("{s:i, s:O?, s:s}", "port", web->settings.port, "name",
-                               web->settings.name, "fingerprint", fingerprint.data);
+    web->announced =
+        json_pack("{s:s, s:i, s:O?, s:s}", "listen", web->settings.listen, "port",
+                  web->settings.port, "name", web->settings.name, "fingerprint", fingerprint.data);
     (void)snprintf(path, sizeof(path), "%s/" HF_WEB_ANNOUNCED, run);
     (void)unlink(path);
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);

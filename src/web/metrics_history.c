@@ -46,12 +46,20 @@ static const struct counter {
     const char *metric, *help;
     bool (*counts)(const json_t *record);
     const char *label; /* of the reason; NULL: it is always the same */
+    /* Reasons that have a series from the start: increase() misses what begins at 1. */
+    const char *usual[3];
 } counters[] = {
     {"instance_failovers_total",
      "Failovers of the instance to another node, as the observer's holdfast-web has read them in "
      "history since it started.",
-     is_failover, "reason"},
-    {"instance_restarts_total", "The same of restarts of its engine in place.", is_restart, NULL},
+     is_failover,
+     "reason",
+     {"node-lost", "heartbeat-stopped"}},
+    {"instance_restarts_total",
+     "The same of restarts of its engine in place.",
+     is_restart,
+     NULL,
+     {""}},
 };
 #define COUNTERS (sizeof(counters) / sizeof(counters[0]))
 
@@ -109,7 +117,10 @@ void hf_metrics_counters(struct hf_metrics *m)
         HF_METRICS_EACH(one, m->instances)
         {
             const char *name = hf_metrics_text(one, "name");
-            json_t *reasons = json_object_get(json_object_get(tally, counters[c].metric), name);
+            json_t *reasons = object_in(object_in(tally, counters[c].metric), name);
+            for (const char *const *usual = counters[c].usual; *usual; usual++)
+                if (!json_object_get(reasons, *usual))
+                    (void)json_object_set_new(reasons, *usual, json_integer(0));
             json_object_foreach(reasons, reason, count)
             {
                 hf_metrics_known(m, count, 1, "observer", m->self, "name", name, counters[c].label,

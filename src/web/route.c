@@ -147,16 +147,34 @@ static json_t *take_body(struct hf_web_route *route, const struct hf_web_request
                          : json_loadb(request->body + mark, request->length - mark,
                                       JSON_REJECT_DUPLICATES, &fault);
     route->json = json;
-    return json_is_object(json) ? NULL
-                                : hf_web_error("bad-request", DESCRIBED,
-                                               "the body is not a JSON object in UTF-8: %s",
-                                               json ? "it is a list" : fault.text);
+    return json_is_object(json)
+               ? NULL
+               : hf_web_error("bad-request",
+                              "A file goes into the field text: jq -Rs '{text: .}' cluster.yaml",
+                              "the body is not a JSON object in UTF-8: %s",
+                              json ? "it is a list" : fault.text);
+}
+
+/* A line break at the end of a token ends the headers early, and the body is lost: what is left
+ * must not be carried out as if it were all, without its dry_run. */
+static json_t *judge_post(const struct hf_web_request *request, const char *query)
+{
+    if (!request->has_body)
+        return hf_web_error(
+            "bad-request",
+            "If one was sent: does a header, such as the token, end with a line break?",
+            "no body came; POST takes a JSON object, {} at least");
+    return query[0] ? hf_web_error("bad-request", DESCRIBED,
+                                   "POST takes its fields in the body, not as a query")
+                    : NULL;
 }
 
 static void route_call(const struct hf_web_request *request, const char *query,
                        struct hf_web_route *route)
 {
-    json_t *fault = take_body(route, request);
+    json_t *fault = request->method == HF_WEB_POST ? judge_post(request, query) : NULL;
+    if (!fault)
+        fault = take_body(route, request);
     for (; !fault && *query; query += strspn(query, "&")) {
         size_t length = strcspn(query, "&");
         fault = length ? take_pair(route, query, length) : NULL;
@@ -194,6 +212,8 @@ static void route_api(const struct hf_web_request *request, const char *word, co
         only_read(request, HF_WEB_OPENAPI, route);
     else if (strcmp(word, "peers") == 0)
         only_read(request, HF_WEB_PEERS, route);
+    else if (strcmp(word, "events") == 0 && query[0])
+        refuse(route, hf_web_error("bad-request", NULL, "events takes no fields: all come to all"));
     else if (strcmp(word, "events") == 0 && request->method == HF_WEB_GET)
         route->kind = HF_WEB_EVENTS;
     else if (strcmp(word, "events") == 0)

@@ -19,6 +19,7 @@ struct hf_web_request {
     bool tls;
     const char *target;        /* path and query, as they were sent */
     const char *authorization; /* the header; NULL = none */
+    bool has_body;             /* a header says how long it is, if only 0 */
     const char *body;
     size_t length;
 };

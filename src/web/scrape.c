@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "web/ask.h"
+#include "web/certificate.h"
 #include "web/metrics.h"
 #include "web/reply.h"
 
@@ -16,6 +17,7 @@
 #define PLAN_MS 120000u
 #define PLAN_KEPT_MS 60000u /* what is measured changes by itself */
 #define RECORDS 512
+#define EXPIRY "holdfast_web_certificate_expiry_timestamp_seconds"
 
 static struct {
     struct hf_web *web;
@@ -47,6 +49,12 @@ static void finish(void)
                                             .plan = scrape.status ? plan.data : NULL,
                                             .tally = scrape.web->tally},
                    &scrape.text);
+    if (scrape.web->tls)
+        hf_strbuf_addf(&scrape.text,
+                       "# HELP " EXPIRY
+                       " When the certificate of this holdfast-web expires.\n# TYPE " EXPIRY
+                       " gauge\n" EXPIRY " %lld\n",
+                       (long long)hf_web_certificate_ends(scrape.web->tls));
     json_decref(scrape.status);
     json_decref(scrape.history);
     scrape.status = scrape.history = NULL;

@@ -141,6 +141,8 @@ static void on_request(struct evhttp_request *request, void *user)
                                           .tls = visit->tls,
                                           .target = evhttp_request_get_uri(request),
                                           .authorization = hf_visit_header(visit, "Authorization"),
+                                          .has_body = hf_visit_header(visit, "Content-Length") ||
+                                                      hf_visit_header(visit, "Transfer-Encoding"),
                                           .body = (const char *)evbuffer_pullup(body, -1),
                                           .length = evbuffer_get_length(body)},
                  &visit->route);
@@ -158,7 +160,6 @@ static void set(int fd, int level, int option, int value)
     (void)setsockopt(fd, level, option, &value, sizeof(value));
 }
 
-/* An address that is stated may come up later than this process. */
 static int open_port(const char *address, uint16_t port)
 {
     struct sockaddr_in four = {.sin_family = AF_INET, .sin_port = htons(port)};
@@ -169,7 +170,6 @@ static int open_port(const char *address, uint16_t port)
     if (fd < 0)
         return -errno;
     set(fd, SOL_SOCKET, SO_REUSEADDR, 1);
-    set(fd, IPPROTO_IP, IP_FREEBIND, 1);
     set(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0);
     set(fd, IPPROTO_TCP, TCP_NODELAY, 1);
     set(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, UNANSWERED_MS);
@@ -192,7 +192,9 @@ int hf_web_listen(struct hf_web *web, uint16_t port, bool tls, struct hf_error *
     if (!server || evhttp_accept_socket(server, fd) < 0) {
         int r = fd < 0 ? fd : -ENOMEM;
         hf_error_set(error, "cannot listen on port %u: %s. %s", port, strerror(-r),
-                     r == -EACCES
+                     r == -EADDRNOTAVAIL ? "This node does not have, or not yet, the address that "
+                                           "listen states in " HF_WEB_SETTINGS
+                     : r == -EACCES
                          ? "Below 1024 it takes AmbientCapabilities=CAP_NET_BIND_SERVICE: "
                            "man holdfast-web"
                          : "See who has it (ss -ltnp), or state another in " HF_WEB_SETTINGS);

@@ -64,7 +64,7 @@ static json_t *host_of(const yaml_node_t *value)
 static bool take_name(struct reading *reading, const yaml_node_t *value)
 {
     if (value->type != YAML_MAPPING_NODE)
-        return (reading->settings->name = host_of(value)) != NULL;
+        return (reading->settings->name = host_of(value)) && strstr(text_of(value), "{node}");
     reading->settings->name = json_object();
     for (const yaml_node_pair_t *pair = value->data.mapping.pairs.start;
          pair < value->data.mapping.pairs.top; pair++) {
@@ -106,8 +106,8 @@ static const struct {
     {"port", take_port, "a number up to 65535, or off"},
     {"plain_port", take_plain_port, "a number up to 65535, or off"},
     {"name", take_name,
-     "a host name in quotes, as in \"{node}.example.com\", or one for each node, as in "
-     "{db1: one.example.com, db2: two.example.com}"},
+     "how every node is found: in quotes with {node} in it, as in \"{node}.example.com\", or node "
+     "by node, as in {db1: one.example.com, db2: two.example.com}"},
     {"certificate", take_certificate, "the whole path of a PEM file"},
     {"key", take_key, "the whole path of a PEM file"},
     {"metrics", take_metrics, "open or login"},
@@ -159,8 +159,12 @@ static int parse(FILE *file, const char *path, struct hf_web_settings *ret, stru
         r = take_all(&(struct reading){&document, ret}, path, error);
         yaml_document_delete(&document);
     } else {
-        hf_error_set(error, "%s:%zu: not YAML: %s. A value that begins with { needs quotes", path,
-                     parser.problem_mark.line + 1, parser.problem ? parser.problem : "unreadable");
+        hf_error_set(error, "%s:%zu: not YAML: %s. %s", path, parser.problem_mark.line + 1,
+                     parser.problem ? parser.problem : "unreadable",
+                     parser.error == YAML_READER_ERROR ? "Save it as UTF-8"
+                     : parser.error == YAML_SCANNER_ERROR
+                         ? "Lines are `key: value`, without tabs"
+                         : "A value that begins with {node} needs quotes");
     }
     yaml_parser_delete(&parser);
     return r;
@@ -186,6 +190,8 @@ int hf_web_settings_read(const char *path, struct hf_web_settings *ret, struct h
     if (ret->port == ret->plain_port)
         hf_error_set(error, "%s: port and plain_port are %s", path,
                      ret->port ? "the same; each needs its own" : "both off");
+    else if (!ret->port && !ret->metrics_open)
+        hf_error_set(error, "%s: metrics: login takes the port with TLS, which is off", path);
     else if (ret->key[0] && !ret->certificate[0])
         hf_error_set(error, "%s: a key is stated, and no certificate", path);
     return error->text[0] ? -EINVAL : 0;

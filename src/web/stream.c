@@ -1,5 +1,6 @@
 #include "web/stream.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include <event2/buffer.h>
@@ -36,9 +37,19 @@ static void send_text(struct hf_visit *visit, const char *field, struct hf_line 
         evbuffer_free(chunk);
 }
 
-static void end_stream(struct hf_visit *visit)
+/* why: a refusal. */
+static void end_stream(struct hf_visit *visit, struct hf_line why)
 {
     struct evhttp_request *request = visit->request;
+    json_t *last = json_loadb(why.text, why.length, 0, NULL);
+    json_t *event =
+        json_pack("{s:s, s:O?}", "event", "ended", "error", json_object_get(last, "error"));
+    char *text = json_dumps(event, JSON_COMPACT);
+    if (text)
+        send_text(visit, "data", (struct hf_line){text, strlen(text)});
+    free(text);
+    json_decref(event);
+    json_decref(last);
     hf_visit_answered(visit, hf_visit_behind(visit));
     evhttp_send_reply_end(request); /* may close it, and free the visit */
 }
@@ -84,7 +95,7 @@ static void on_end(void *user, struct hf_line line)
     for (struct hf_visit *one = hf_visits_first(), *next; one; one = next) {
         next = one->next;
         if (one->streams)
-            end_stream(one);
+            end_stream(one, line);
     }
 }
 
@@ -94,7 +105,7 @@ static void on_checked(void *user, struct hf_line line)
     struct hf_visit *visit = user;
     visit->ask = NULL;
     if (hf_line_status(line) != 200)
-        end_stream(visit);
+        end_stream(visit, line);
 }
 
 static unsigned listeners(void)

@@ -3,10 +3,12 @@
 #include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
 #include <event2/bufferevent_ssl.h>
+#include <openssl/err.h>
 
 #include "base/assert.h"
 #include "base/clock.h"
@@ -163,11 +165,30 @@ static void release(struct hf_visit *visit)
         (void)malloc_trim(0);
 }
 
+/* Who has typed http:// is told so in words. What it has sent is read first, or the close would
+ * reset the connection. */
+static void tell_if_plain(struct hf_visit *visit)
+{
+    static const char text[] = "HTTP/1.0 400 Bad Request\r\nContent-Type: text/plain\r\n\r\n"
+                               "This port speaks TLS: begin the address with https://\n";
+    char rest[HF_WEB_HEADERS_MAX];
+    int fd = bufferevent_getfd(visit->buffers);
+    unsigned long error;
+    while ((error = bufferevent_get_openssl_error(visit->buffers)) != 0) {
+        if (ERR_GET_REASON(error) != SSL_R_HTTP_REQUEST)
+            continue;
+        (void)recv(fd, rest, sizeof(rest), MSG_DONTWAIT);
+        (void)send(fd, text, sizeof(text) - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+    }
+}
+
 /* A request that libevent has taken off its connection is ours to free. */
 static void on_close(struct evhttp_connection *connection, void *user)
 {
     struct hf_visit *visit = user;
     (void)connection;
+    if (visit->tls)
+        tell_if_plain(visit);
     if (visit->request && !evhttp_request_get_connection(visit->request))
         evhttp_request_free(visit->request);
     forget_request(visit);

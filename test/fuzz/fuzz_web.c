@@ -78,6 +78,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     request.target = strsep(&rest, "\n");
     request.authorization = strsep(&rest, "\n");
     request.body = rest;
+    request.has_body = rest != NULL;
     request.length = rest ? (size_t)(text + size - 1 - rest) : 0;
     hf_web_route(&request, &route);
     check(&request, &route);

@@ -85,21 +85,21 @@ class Texts(unittest.TestCase):
 
     def test_what_is_no_failover(self):
         m = scrape("no-failovers restart")
-        self.assertEqual([name for name in m.names if "failover" in name], [])
+        self.assertEqual({value for name, _, value in m.samples if "failover" in name}, {0})
         self.assertEqual(m.value("instance_last_outage_seconds", planned="true"), 0.82)
-        self.assertEqual(m.by("instance_restarts_total", "name"), {"msgbox": 1})
+        self.assertEqual([m.value("instance_restarts_total", name=name) for name in ("msgbox", "main")], [1, 0])
 
     def test_counters_never_fall(self):
         every = scrapes("failover scrape scrape failover scrape-no-history scrape forget scrape failover scrape "
                         "no-quorum scrape")
-        self.assertEqual([m.value("instance_failovers_total", reason="node-lost", observer="db3") for m in every],
-                         [1, 1, 1, 2, 2, 3, 3])
+        self.assertEqual([m.value("instance_failovers_total", name="msgbox", reason="node-lost", observer="db3")
+                          for m in every], [1, 1, 1, 2, 2, 3, 3])
 
     def test_counters_begin_at_nothing(self):
         """Prometheus would take what a new process finds in history for failovers since its last scrape."""
         before, after = scrapes("failover failover web-starts scrape failover scrape")
-        self.assertEqual((before.by("instance_failovers_total", "name"), after.value("instance_failovers_total")),
-                         ({}, 1))
+        self.assertEqual([m.value("instance_failovers_total", name="msgbox", reason="node-lost")
+                          for m in (before, after)], [0, 1])
 
     def test_the_same_on_all_nodes_or_says_whose(self):
         one, other = scrapes(EVERYTHING + " scrape on-db2 web-starts scrape")
@@ -191,6 +191,17 @@ class Shipped(unittest.TestCase):
     def test_a_drained_node_may_be_down(self):
         self.check(scrape(""), {'node_drained{cluster="bts-prod",node="db1"': "1+0x5 0+0x5"},
                    [(5, "HoldfastNodeDown", None), (9, "HoldfastNodeDown", 'node="db1"')])
+
+    def test_a_node_that_is_up_and_says_nothing(self):
+        series = [{"series": f'holdfast_{name}{{cluster="c",{label}="{node}"}}', "values": values}
+                  for name, label, node, values in (("quorate", "observer", "db1", "1 1 stale _ _ _ 1"),
+                                                    ("quorate", "observer", "db2", "1+0x6"),
+                                                    ("node_up", "node", "db1", "1+0x6"),
+                                                    ("node_up", "node", "db2", "1+0x6"))]
+        self.promtool([{"interval": "1m", "input_series": series, "promql_expr_test": [
+            {"expr": 'count by (node) (ALERTS{alertname="HoldfastNodeDown",alertstate="firing"})',
+             "eval_time": f"{minute}m", "exp_samples": [{"labels": '{node="db1"}', "value": 1}] * (minute == 5)}
+            for minute in (3, 5, 6)]}])
 
     def test_every_name_is_put_out(self):
         every = scrape(EVERYTHING).names

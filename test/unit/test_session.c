@@ -15,10 +15,9 @@
 
 static const uint8_t key[128] = {1}, other_key[128] = {2};
 
-static struct hf_ticket ticket_of(const char *name, uint64_t begun_ms, uint64_t lasts_ms)
+static struct hf_ticket ticket_of(const char *name, uint64_t round, uint64_t until_ms)
 {
-    struct hf_ticket ticket = {
-        .role = "view", .begun_ms = begun_ms, .until_ms = begun_ms + lasts_ms};
+    struct hf_ticket ticket = {.role = "view", .round = round, .until_ms = until_ms};
     assert_true(hf_ticket_draw(ticket.id));
     (void)snprintf(ticket.name, sizeof(ticket.name), "%s", name);
     (void)snprintf(ticket.account, sizeof(ticket.account), "CORP\\%s", name);
@@ -42,7 +41,7 @@ static void test_only_what_was_written_is_read(void **state)
     assert_true(hf_ticket_write(&ticket, key, sizeof(key), text));
     assert_true(hf_ticket_read(text, key, sizeof(key), &read));
     assert_memory_equal(&ticket, &read, offsetof(struct hf_ticket, role) + sizeof(read.role));
-    assert_true(read.begun_ms == 5 && read.until_ms == 12);
+    assert_true(read.round == 5 && read.until_ms == 7);
     assert_false(hf_ticket_read(text, other_key, sizeof(other_key), &read));
     for (size_t at = 0; text[at]; at++) {
         char was = text[at];
@@ -58,20 +57,37 @@ static void test_a_person_is_known_also_under_sudo(void **state)
 {
     static const struct {
         const char *name;
-        uint64_t begun_ms;
         bool ended;
-    } cases[] = {{"anna", 100, true},  {"anna as root", 1, true}, {"bob as anna", 1, true},
-                 {"anna", 101, false}, {"annabel", 1, false},     {"hanna as root", 1, false}};
+    } cases[] = {{"anna", true},
+                 {"Anna as root", true},
+                 {"bob as anna", true},
+                 {"annabel", false},
+                 {"ann", false},
+                 {"hanna as root", false},
+                 {"bartholomew.long@corp.e as root", true}};
     json_t *list = json_array();
     (void)state;
-    assert_true(add(list, hf_ended_all("anna", 100, LONGEST_MS), 100));
-    assert_false(add(list, hf_ended_all("anna", 90, LONGEST_MS), 100));
+    assert_true(add(list, hf_ended_all(list, "anna", 100), 100));
+    assert_true(add(list, hf_ended_all(list, "bartholomew.long@corp.example.com", 100), 100));
+    assert_false(add(list, json_pack("{s:i}", "name", 1), 100));
     for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
-        struct hf_ticket ticket = ticket_of(cases[c].name, cases[c].begun_ms, 1000);
+        struct hf_ticket ticket = ticket_of(cases[c].name, 0, 1000);
         assert_int_equal(hf_ended_has(list, &ticket), cases[c].ended);
     }
-    assert_false(add(list, json_pack("{s:i}", "name", 1), 101 + LONGEST_MS));
-    assert_int_equal(json_array_size(list), 0);
+    json_decref(list);
+}
+
+static void test_a_logout_ends_what_was_before_it_whatever_clocks_say(void **state)
+{
+    static const uint64_t clocks_ms[] = {5000, 90000000, 5001, 5001, 1};
+    json_t *list = json_array();
+    (void)state;
+    for (size_t c = 0; c < sizeof(clocks_ms) / sizeof(clocks_ms[0]); c++) {
+        struct hf_ticket ticket = ticket_of("anna", hf_ended_round(list), LONGEST_MS);
+        assert_false(hf_ended_has(list, &ticket));
+        assert_true(add(list, hf_ended_all(list, c % 2 ? "" : "anna", clocks_ms[c]), clocks_ms[c]));
+        assert_true(hf_ended_has(list, &ticket));
+    }
     json_decref(list);
 }
 
@@ -81,12 +97,25 @@ static void test_one_who_ends_many_ends_nobody_elses(void **state)
     json_t *list = json_array();
     (void)state;
     for (unsigned n = 1; n < 4 * HF_ENDED_MAX; n++) {
-        struct hf_ticket ticket = ticket_of("anna", n, LONGEST_MS);
+        struct hf_ticket ticket = ticket_of("anna as root", hf_ended_round(list), LONGEST_MS);
         assert_false(hf_ended_has(list, &ticket));
         assert_true(add(list, hf_ended_one(&ticket), n));
         assert_true(json_array_size(list) <= HF_ENDED_EACH_MAX);
     }
     assert_false(hf_ended_has(list, &others));
+    json_decref(list);
+}
+
+static void test_what_has_expired_makes_room(void **state)
+{
+    struct hf_ticket lasting = ticket_of("anna", 0, LONGEST_MS);
+    json_t *list = json_array();
+    (void)state;
+    for (unsigned n = 1; n < 4 * HF_ENDED_EACH_MAX; n++) {
+        struct hf_ticket ticket = ticket_of("anna", 0, n + 3);
+        assert_true(add(list, hf_ended_one(&ticket), n));
+    }
+    assert_false(hf_ended_has(list, &lasting));
     json_decref(list);
 }
 
@@ -99,8 +128,8 @@ static void test_the_list_is_bounded_and_forgets_none(void **state)
     char name[64];
     (void)state;
     for (unsigned n = 0; n < count; n++) {
-        (void)snprintf(name, sizeof(name), "%063d", rand_r(&seed) % 200);
-        tickets[n] = ticket_of(name, n - rand_r(&seed) % (n / 10 + 1), rand_r(&seed) % 4000);
+        (void)snprintf(name, sizeof(name), "%-63d", rand_r(&seed) % 200);
+        tickets[n] = ticket_of(name, hf_ended_round(lists[n % 2]), n + rand_r(&seed) % 4000);
         (void)add(lists[n % 2], hf_ended_one(&tickets[n]), n);
         assert_true(json_array_size(lists[n % 2]) <= HF_ENDED_MAX);
         assert_true(n % 50 ||
@@ -118,6 +147,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_what_was_written_is_read),
         cmocka_unit_test(test_a_person_is_known_also_under_sudo),
+        cmocka_unit_test(test_a_logout_ends_what_was_before_it_whatever_clocks_say),
+        cmocka_unit_test(test_what_has_expired_makes_room),
         cmocka_unit_test(test_one_who_ends_many_ends_nobody_elses),
         cmocka_unit_test(test_the_list_is_bounded_and_forgets_none),
     };

@@ -94,7 +94,7 @@ class Api(WebTest):
                 ("history?count=7&instance=a%26b", "GET", None, {"count": 7, "instance": "a&b"}),
                 ("export?for_now=TRUE&node=007", "GET", None, {"for_now": True, "node": "007"}),
                 ("history?count=many", "GET", None, {"count": "many"}),
-                ("token?ttl_s=5", "POST", b'\xef\xbb\xbf{"node": "db4"}', {"node": "db4", "ttl_s": 5}),
+                ("token", "POST", b'\xef\xbb\xbf{"node": "db4"}', {"node": "db4"}),
                 ("status/", "POST", None, {}),
                 ("logout", "POST", {}, {"token": SESSION})):
             answer = self.ask("/api/v1/" + path, method, body)
@@ -116,7 +116,8 @@ class Api(WebTest):
                 (404, "web-token", "POST", {}), (404, "subscribe", "POST", {}), (400, "status", "POST", "{"),
                 (400, "status", "POST", []), (400, "status", "POST", {"verb": "renew-key"}),
                 (400, "status?verb=renew-key", "GET", None), (400, "why?instance=a%00b", "GET", None),
-                (400, "why?instance=%ff", "GET", None), (400, "why?instance=a", "POST", {"instance": "b"})):
+                (400, "why?instance=%ff", "GET", None), (400, "why?instance=a&instance=b", "GET", None),
+                (400, "offline?instance=a", "POST", {}), (400, "events?instance=a", "GET", None)):
             self.assertEqual(self.ask("/api/v1/" + path, method, body).status, status, path)
         for path in ("status", "events", "peers", "plan"):
             for session in (None, 'a"b'):
@@ -125,6 +126,21 @@ class Api(WebTest):
         self.assertEqual(self.ask("/api/v1/status", session="other").status, 401)
         self.assertEqual(self.daemon.count("status"), 0)
         self.assertEqual(self.ask("/api/v1/login", "POST", {"token": "t"}, session=None).status, 200)
+
+    def test_a_line_break_behind_the_token_does_nothing(self):
+        self.start()
+        peer = self.connect()
+        peer.sendall(f"POST /api/v1/logout HTTP/1.0\r\nAuthorization: Bearer {SESSION}\n\r\n"
+                     'Content-Length: 14\r\n\r\n{"user":"bob"}'.encode())
+        self.assertIn(b"line break", peer.makefile("rb").read())
+        self.assertEqual(self.daemon.asked, [])
+        self.assertIn("quotes", self.ask("/api/v1/status", session=f'"{SESSION}"').json["error"]["text"])
+
+    def test_plain_words_to_the_port_with_tls(self):
+        self.start()
+        with socket.create_connection(("127.0.0.1", 5412)) as peer:
+            peer.sendall(b"GET /health HTTP/1.1\r\nHost: db1\r\n\r\n")
+            self.assertIn(b"https://", peer.makefile("rb").read())
 
     def test_answers_keep_their_code_and_events(self):
         self.start()
@@ -188,7 +204,7 @@ class Api(WebTest):
             lines = (line for line in stream if line.startswith(b"data: "))
             self.assertEqual([json.loads(next(lines)[6:]).get("name") for _ in range(2)], [None, "a\nb"])
         self.daemon.sessions.remove("other")
-        self.assertIn(b": alive\n", streams[1].read())
+        self.assertRegex(streams[1].read(), rb'(?s): alive\n.*data: {"event":"ended","error":{"code":"no-session"')
         self.assertFalse(streams[0].isclosed())
         self.daemon.hang_up()
         streams[0].read()
@@ -208,7 +224,9 @@ class Settings(WebTest):
     def test_slips_are_named(self):
         for text, said in (("\nprot: 1", "web.yaml:2: there is no key 'prot'"), ("port: 70000", ":1: port must be"),
                            ("port: 1\nport: 2", ":2: port is stated twice"), ("port: 5411", "the same"),
-                           ("name: {node}.example.com", "needs quotes"), ("name: a b", ":1: name must be"),
+                           ("name: {node}.example.com", "needs quotes"), ("name: db1.example.com", ":1: name must be"),
+                           ("\tport: 1", "without tabs"), (b"# K\xf6ln\n", "UTF-8"),
+                           ("port: off\nmetrics: login", "which is off"),
                            ("listen: db1", "one IP address"), ("port=5412", ":1: lines as in"),
                            ("key: /k", "no certificate"), ("certificate: /none", "/none: No such file"),
                            ("certificate: /etc/passwd", "no certificate in PEM"),
@@ -233,6 +251,16 @@ class Settings(WebTest):
         (self.at / "key.pem").write_text("")            # a power cut, a full disk
         self.start()
         self.assertNotEqual(self.certificate(), first)
+        self.start('name: "{node}.example.com"')
+        self.assertIn(b".example.com", named := self.certificate())
+        self.start('name: "{node}.example.com"')
+        self.assertEqual(self.certificate(), named)
+
+    def test_the_address_of_another_node(self):
+        self.launch("listen: 10.0.0.12")
+        web, self.web = self.web, None
+        self.assertIn("does not have", self.log())
+        self.assertEqual(web.wait(), 1, "it may come yet: so it is started again")
 
     def test_the_administrators_certificate(self):
         for name in "ab":
@@ -241,6 +269,7 @@ class Settings(WebTest):
                            check=True, capture_output=True)
             (self.at / f"{name}.key").chmod(0o644)
         self.assertIn("is not the key of", self.refuses(f"certificate: {self.at}/a.crt\nkey: {self.at}/b.key"))
+        self.assertIn("holds no key", self.refuses(f"certificate: {self.at}/a.crt"))
         self.start(f"certificate: {self.at}/a.crt\nkey: {self.at}/a.key")
         self.assertEqual(self.certificate(), ssl.PEM_cert_to_DER_cert((self.at / "a.crt").read_text()))
 

@@ -1,6 +1,7 @@
 /* holdfast web login, token, logout: sessions for console and API. */
 #include <fcntl.h>
 #include <getopt.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -86,7 +87,17 @@ static int find_url(const json_t *web, struct hf_web_url *ret)
     const json_t *data = json_object_get(reply, "data");
     const char *node = hf_json_str(json_object_get(data, "self"), "name");
     const char *address = hf_json_str(json_object_get(data, "nodes"), node);
-    *ret = hf_web_url(web, node, address[0] ? address : node);
+    const char *only = hf_json_str(web, "listen");
+    const char *stated;
+    json_t *host;
+    *ret = hf_web_url(web, node, only[strspn(only, "0.:")] ? only : address[0] ? address : node);
+    json_object_foreach(json_object_get(web, "name"), stated, host)
+    {
+        if (data && hf_web_is_host(stated) &&
+            !json_object_get(json_object_get(data, "nodes"), stated))
+            (void)fprintf(stderr, "/etc/holdfast/web.yaml has a name for %s, which is no node.\n",
+                          stated);
+    }
     if (code == HF_EXIT_OK && !web)
         (void)fputs("holdfast web: holdfast-web does not run on this node.\n"
                     "  On every node: systemctl enable --now holdfast-web\n"
@@ -167,9 +178,30 @@ static void show_ended(const json_t *data, const struct hf_terminal *terminal,
                        struct hf_strbuf *out)
 {
     const char *name = hf_json_str(data, "name");
+    const json_t *away = json_object_get(data, "not_told");
     (void)terminal;
     hf_strbuf_addf(out, "Whatever sessions and tokens %s had are ended.\n",
                    name[0] ? name : "anybody");
+    for (size_t n = 0; n < json_array_size(away); n++)
+        hf_strbuf_addf(out,
+                       "%s is not reached: there they are good until it has heard from this node "
+                       "or another.\n",
+                       json_is_string(json_array_get(away, n))
+                           ? json_string_value(json_array_get(away, n))
+                           : "?");
+}
+
+/* Who has been deleted may still have what she made with sudo: so it is done all the same. */
+static int logout(const struct wish *wish)
+{
+    const char *name = hf_json_str(wish->request, "user");
+    int code = hf_answer_list(json_incref(wish->request), wish->json, show_ended);
+    if (code != HF_EXIT_OK || !name[0] || getpwnam(name))
+        return code;
+    (void)fprintf(stderr, "holdfast web: but this node has no user of that name. If it is a slip, "
+                          "nothing was ended.\n"
+                          "  Who got sessions here: journalctl -u holdfastd -g 'has a session'\n");
+    return HF_EXIT_REFUSED;
 }
 
 static int carry_out(int argc, char **argv, struct wish *wish)
@@ -191,9 +223,7 @@ static int carry_out(int argc, char **argv, struct wish *wish)
                               json_string(out  ? "logout"
                                           : in ? "web-link"
                                                : "web-token"));
-    return out  ? hf_answer_list(json_incref(wish->request), wish->json, show_ended)
-           : in ? login(wish)
-                : token(wish);
+    return out ? logout(wish) : in ? login(wish) : token(wish);
 }
 
 int verb_web(int argc, char **argv)

@@ -41,9 +41,8 @@ bool hf_ticket_write(const struct hf_ticket *ticket, const uint8_t *key, size_t 
                      char ret[HF_TICKET_TEXT_MAX])
 {
     char body[BODY_MAX];
-    json_t *json =
-        json_pack("[s, s, s, s, I, I]", ticket->id, ticket->account, ticket->name, ticket->role,
-                  (json_int_t)ticket->begun_ms, (json_int_t)ticket->until_ms);
+    json_t *json = json_pack("[s, s, s, s, I, I]", ticket->id, ticket->account, ticket->name,
+                             ticket->role, (json_int_t)ticket->round, (json_int_t)ticket->until_ms);
     size_t length = json ? json_dumpb(json, body, sizeof(body), JSON_COMPACT) : 0;
     json_decref(json);
     if (length == 0 || length > sizeof(body) || sodium_init() < 0)
@@ -61,14 +60,14 @@ static bool take_body(const char *text, size_t length, struct hf_ticket *ret)
 {
     uint8_t body[BODY_MAX];
     const char *id, *account, *name, *role;
-    json_int_t begun_ms, until_ms;
+    json_int_t round, until_ms;
     if (sodium_base642bin(body, sizeof(body), text, length, NULL, &length, NULL, BASE64) != 0)
         return false;
     json_t *json = json_loadb((const char *)body, length, 0, NULL);
-    bool whole = json_unpack(json, "[s, s, s, s, I, I]", &id, &account, &name, &role, &begun_ms,
+    bool whole = json_unpack(json, "[s, s, s, s, I, I]", &id, &account, &name, &role, &round,
                              &until_ms) == 0;
     if (whole) {
-        *ret = (struct hf_ticket){.begun_ms = (uint64_t)begun_ms, .until_ms = (uint64_t)until_ms};
+        *ret = (struct hf_ticket){.round = (uint64_t)round, .until_ms = (uint64_t)until_ms};
         (void)snprintf(ret->id, sizeof(ret->id), "%s", id);
         (void)snprintf(ret->account, sizeof(ret->account), "%s", account);
         (void)snprintf(ret->name, sizeof(ret->name), "%s", name);

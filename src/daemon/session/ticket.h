@@ -17,10 +17,11 @@
 
 struct hf_ticket {
     char id[HF_TICKET_ID_TEXT];
-    char account[128];           /* in the user database, which decides the role each time */
-    char name[64];               /* for history: "anna as root" */
-    char role[16];               /* the most that it gives */
-    uint64_t begun_ms, until_ms; /* wall clock */
+    char account[128]; /* in the user database, which decides the role each time */
+    char name[64];     /* for history: "anna as root" */
+    char role[16];     /* the most that it gives */
+    uint64_t round;    /* among the logouts: ended.h */
+    uint64_t until_ms; /* wall clock */
 };
 
 /* 128 bits that nobody can guess, in hex. */

@@ -42,7 +42,8 @@ def test_metrics_through_a_power_cut(world):
     with web(world), world.rows("msgbox") as clients:
         m = metrics_when(world, "db2", survives(1), "one failure is carried")
         expect(m.by("instance_owner", "node", name="msgbox") == {"db1": 1}, "db1 owns msgbox")
-        expect(not m.by("instance_failovers_total", "name"), "no failover is counted yet")
+        expect(set(m.by("instance_failovers_total", "reason", name="msgbox").values()) == {0},
+               "no failover is counted yet")
         metrics_when(world, "db1", lambda m: m.value("instance_used_memory_bytes", name="msgbox") and
                      m.value("node_used_memory_bytes", node="db1") and
                      m.value("instance_recovery_expected_seconds", name="msgbox"), "use, and the expected recovery")
@@ -56,7 +57,7 @@ def test_metrics_through_a_power_cut(world):
                              m.value("instance_phase", name="msgbox", phase="online"), "db1 is down, msgbox online")
             expect(m.by("instance_owner", "node", name="msgbox") == {"db3": 1}, "db3 owns msgbox")
             reasons = m.by("instance_failovers_total", "reason", name="msgbox")
-            expect(list(reasons.items()) in ([("node-lost", 1)], [("heartbeat-stopped", 1)]),
+            expect(reasons.keys() == {"node-lost", "heartbeat-stopped"} and sum(reasons.values()) == 1,
                    f"one failover, for the loss of db1: {reasons}")
             expect(m.value("instance_last_failover_timestamp_seconds", name="msgbox", to="db3", **{"from": "db1"}),
                    "it is told from where to where")
