@@ -144,6 +144,17 @@ struct hf_agent_spec {
     bool leave_off;    /* else it is switched on again */
 };
 
+/* The ways by which people are told of trouble; "" = not stated. The core only carries them. */
+struct hf_alerts_spec {
+    char webhook[512]; /* its address; this and its header may hold secrets */
+    char header[512];  /* "Name: value" */
+    char ca_file[HF_PATH_MAX];
+    char mail[256]; /* addresses, with ", " between them */
+    char from[HF_PATH_MAX];
+    char command[HF_PATH_MAX];
+    char user[HF_NAME_MAX]; /* who runs sendmail and the command; "" = nobody */
+};
+
 /* Where corosync-qnetd listens. */
 #define HF_WITNESS_PORT 5403u
 
@@ -180,6 +191,7 @@ struct hf_cluster_spec {
     uint32_t disk_silence_ms; /* so long the disk may answer others, and not it; 0 = for ever */
     bool patience_stated;     /* else each owner goes by what machine it is */
     uint16_t patience_ms;     /* so long an owner may stand still */
+    struct hf_alerts_spec alerts;
     uint8_t ext[HF_EXT_MAX];
     uint16_t ext_len;
 };

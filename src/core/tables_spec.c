@@ -43,6 +43,13 @@ static const struct hf_field cluster_rows[] = {
     HF_BOOL(C, 76, patience_stated),
     HF_U16(C, 77, patience_ms),
     HF_BOOL(C, 78, preempt),
+    HF_TEXT(C, 79, alerts.webhook),
+    HF_TEXT(C, 80, alerts.header),
+    HF_TEXT(C, 81, alerts.ca_file),
+    HF_TEXT(C, 82, alerts.mail),
+    HF_TEXT(C, 83, alerts.from),
+    HF_TEXT(C, 84, alerts.command),
+    HF_TEXT(C, 85, alerts.user),
 };
 HF_TABLE_EXT(hf_table_cluster_spec, C, cluster_rows);
 #undef C
