@@ -7,7 +7,7 @@ tables = custom_target('tables', output: 'tables.json', capture: true,
 
 verbs = ['status', 'why', 'history', 'demand', 'move', 'online', 'offline', 'drain', 'resume', 'apply', 'export', 'sample',
   'config', 'import', 'databases', 'disks', 'setup', 'init', 'node', 'token', 'key', 'web', 'join', 'confirm-fenced', 'upgrade-check', 'drill', 'replay', 'inspect', 'validate', 'plan', 'place',
-  'api', 'help', 'version']
+  'alerts', 'api', 'help', 'version']
 pages = ['holdfast.1']
 folders = ['man1']
 prose = files('prose/holdfast.txt', 'prose/holdfastd.txt', 'prose/holdfast-web.txt', 'prose/cluster.yaml.txt')

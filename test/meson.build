@@ -169,6 +169,12 @@ foreach name, libraries : unit_tests
     suite: name.startswith('test_driver') ? 'host' : [], is_parallel: not name.startswith('test_driver'))
 endforeach
 
+# Who says what when, in drawn worlds; the rule is built once more, with its planted faults.
+alerts_world_test = executable('test_alerts_world', 'unit/test_alerts_world.c', 'unit/test_alerts_net.c',
+  alerts_rule_sources, include_directories: includes, c_args: ['-Wno-conversion', '-DHF_ALERT_PLANTS'],
+  dependencies: [base, jansson, cmocka])
+test('test_alerts_world', alerts_world_test, timeout: 300)
+
 # Stands in for the verbs of other rooms.
 cli_only = executable('test_cli_verbs', 'unit/test_cli_verbs.c', cli_verbs_sources,
   include_directories: includes, c_args: '-Wno-conversion', dependencies: [roles, web_address, core, jansson, cmocka])

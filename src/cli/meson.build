@@ -16,6 +16,7 @@ subdir('endpoint')
 subdir('drill')
 subdir('api')
 subdir('verbs')
+subdir('alert')
 
 cli_dependencies = [core, config, plan, group_conf, join_common, replay, words, validate, importer, driver, roles, pq,
   web_address]
@@ -35,6 +36,11 @@ holdfast_sources = files(
 holdfast = executable('holdfast', holdfast_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: cli,
   link_depends: holdfast_all, install: true)
+
+# What the daemon runs to send an alert; only this has libcurl.
+holdfast_alert = executable('holdfast-alert', alert_sources, include_directories: includes,
+  implicit_include_directories: false, dependencies: [cli, dependency('libcurl', version: '>= 7.87')],
+  install: true, install_dir: get_option('prefix') / 'libexec' / 'holdfast')
 
 # The command line without the verbs that set a node up or place: for its own test.
 cli_verbs_sources = files(
@@ -59,6 +65,7 @@ cli_verbs_sources = files(
   'show/use.c',
   'show/why.c',
   'verbs.c',
+  'verbs/alerts.c',
   'verbs/apply.c',
   'verbs/key.c',
   'verbs/roles.c',

@@ -41,6 +41,7 @@ const struct hf_verb *hf_verbs_nearest(const char *name);
 void hf_verb_help(const struct hf_verb *verb, struct hf_strbuf *out);
 
 int verb_api(int argc, char **argv);
+int verb_alerts(int argc, char **argv);
 int verb_config(int argc, char **argv);
 int verb_databases(int argc, char **argv);
 int verb_disks(int argc, char **argv);

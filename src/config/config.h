@@ -150,8 +150,10 @@ typedef void hf_config_change_fn(const struct hf_config_change *change, void *us
 int hf_config_diff(const struct hf_spec *from, const struct hf_spec *to, hf_config_change_fn *fn,
                    void *userdata);
 
-/* Of all settings (base/secret.h). Returns whether there was one. */
+/* Of all settings (base/secret.h), and of alerts. Returns whether there was one. */
 bool hf_config_hide_secrets(struct hf_spec *spec);
+/* Of a webhook all but its host, of its header the value. */
+bool hf_config_hide_alerts(struct hf_alerts_spec *alerts);
 
 /* For programs: "cluster", "node", "instance"; "none", "next-start", ... */
 const char *hf_config_entity_word(enum hf_config_entity entity);

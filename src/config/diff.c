@@ -43,7 +43,7 @@ static bool hide_secrets(struct hf_instance_spec *instance)
 
 bool hf_config_hide_secrets(struct hf_spec *spec)
 {
-    bool any = false;
+    bool any = hf_config_hide_alerts(&spec->cluster.alerts);
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
         any |= spec->instances[i].name[0] && hide_secrets(&spec->instances[i]);
     return any;
@@ -57,6 +57,16 @@ static void hidden_text(const struct hf_spec *spec, const struct hf_key *key, co
     (void)hide_secrets(&hidden);
     hf_strbuf_release(out);
     value_text(spec, key, &hidden, engine_is, out);
+}
+
+/* The same of a webhook. Returns whether something was hidden. */
+static bool hidden_way(const struct hf_spec *spec, const struct hf_key *key, struct hf_strbuf *out)
+{
+    struct hf_cluster_spec hidden = spec->cluster;
+    (void)hf_config_hide_alerts(&hidden.alerts);
+    hf_strbuf_release(out);
+    value_text(spec, key, &hidden, 0, out);
+    return strstr(out->data, HF_SECRET_HIDDEN) != NULL;
 }
 
 static void diff_value(struct pair *pair, const struct hf_key *key, const char *path)
@@ -79,6 +89,11 @@ static void diff_value(struct pair *pair, const struct hf_key *key, const char *
         change.secret = strcmp(from.data, to.data) == 0 ||
                         hf_secrets_changed(hf_kind_const_field(key, pair->from),
                                            hf_kind_const_field(key, pair->to));
+    } else if (key->kind == HF_KIND_URL || key->kind == HF_KIND_HEADER) {
+        bool had = hidden_way(pair->from_spec, key, &from);
+        bool has = hidden_way(pair->to_spec, key, &to);
+        pair->failed |= !hf_strbuf_ok(&from) || !hf_strbuf_ok(&to);
+        change.secret = had && has && strcmp(from.data, to.data) == 0;
     }
     change.key = path;
     change.from = from.data;

@@ -1,5 +1,6 @@
 config_sources = files(
   'address.c',
+  'alerts.c',
   'check_address.c',
   'check_degraded.c',
   'check_disk.c',

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/pages.h"
+#include "config/alerts.h"
 #include "config/check.h"
 #include "config/config.h"
 
@@ -18,6 +19,7 @@ static void read_and_check(struct hf_reader *r)
     hf_check_degraded(r);
     hf_check_witness(r);
     hf_check_timings(r);
+    hf_check_alerts(r);
 }
 
 int hf_config_parse(const char *file_name, const char *text, size_t length,

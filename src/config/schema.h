@@ -30,6 +30,9 @@ enum hf_kind {
     HF_KIND_AGENT,   /* an OCF agent: provider/type */
     HF_KIND_ADDRESS, /* IPv4 or IPv6 */
     HF_KIND_SUBNET,  /* address/prefix */
+    HF_KIND_URL,     /* http or https; may hold a secret */
+    HF_KIND_HEADER,  /* of HTTP; its value is a secret */
+    HF_KIND_MAIL,    /* up to max addresses, stored with ", " between them */
     HF_KIND_NUMBER,
     HF_KIND_DURATION,  /* stored in ms */
     HF_KIND_CPU,       /* millicores */

@@ -1,4 +1,5 @@
 /* The keys of the cluster and of a node. */
+#include "config/alerts.h"
 #include "config/schema.h"
 
 #define CLUSTER(field) HF_FIELD(hf_cluster_spec, field)
@@ -290,6 +291,10 @@ const struct hf_key hf_cluster_keys[] = {
      .kind = HF_KIND_MAP,
      .keys = timing_keys,
      .doc = "when silence counts; the defaults suit most clusters"},
+    {.name = "alerts",
+     .kind = HF_KIND_MAP,
+     .keys = hf_alerts_keys,
+     .doc = "who is told of trouble"},
     {.name = "instances",
      .kind = HF_KIND_INSTANCES,
      .max = HF_INSTANCES_MAX,

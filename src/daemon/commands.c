@@ -200,8 +200,12 @@ static void command_apply(struct hf_daemon *daemon, uint64_t connection,
     const struct hf_state *state = hf_core_state(daemon->core);
     struct hf_apply apply;
     json_t *refused = hf_apply_prepare(state, request, &apply);
+    if (!refused)
+        refused = hf_alerting_refuse(&state->spec, apply.spec, hf_core_self(daemon->core),
+                                     hf_notes_told(daemon->notes));
     if (refused) {
         answer(daemon, connection, refused);
+        hf_apply_release(&apply);
         return;
     }
     bool nothing = json_array_size(apply.changes) == 0;
@@ -267,6 +271,7 @@ static void answer_status(struct hf_daemon *daemon, uint64_t connection)
     json_t *reply = hf_status_reply(&input), *status = json_object_get(reply, "data");
     hf_permit_status(daemon, connection, status);
     hf_renew_warn(daemon->renew, json_object_get(status, "warnings"));
+    hf_alerting_warn(daemon->alerting, json_object_get(status, "warnings"));
     answer(daemon, connection, reply);
 }
 
@@ -390,6 +395,12 @@ static void carry_out(struct hf_daemon *daemon, uint64_t connection, const json_
     case HF_CONTROL_SESSION:
     case HF_CONTROL_LOGOUT:
         hf_sessions_answer(daemon->sessions, connection, &request);
+        return;
+    case HF_CONTROL_ALERTS:
+        answer(daemon, connection, hf_alerting_answer(daemon));
+        return;
+    case HF_CONTROL_TEST_ALERTS:
+        hf_alerting_test(daemon, connection);
         return;
     case HF_CONTROL_VERBS:
         break;

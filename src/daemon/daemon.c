@@ -182,6 +182,7 @@ static void group_down(void *user, const char *why)
     hf_log("corosync: %s", why);
     daemon->members = 0;
     hf_gather_members(daemon->gather, 0);
+    hf_alerting_members(daemon->alerting);
     struct hf_event event = {.type = HF_EVENT_GROUP_DOWN};
     hf_daemon_step(daemon, &event);
 }
@@ -205,6 +206,7 @@ static void group_membership(void *user, const struct hf_group_members *members)
         .settled = members->ring_settled,
     };
     hf_daemon_step(daemon, &event);
+    hf_alerting_members(daemon->alerting); /* behind what the core has to say */
 }
 
 static void group_quorum(void *user, const struct hf_group_quorum *quorum)
@@ -231,6 +233,7 @@ static void group_message(void *user, uint32_t node, const void *data, size_t le
         hf_notes_message(daemon->notes, node - 1, data, length) ||
         hf_afresh_message(daemon->afresh, node - 1, data, length) ||
         hf_renew_message(daemon->renew, node - 1, data, length) ||
+        hf_alerting_message(daemon->alerting, node - 1, data, length) ||
         hf_asked_message(daemon->asked, data, length) ||
         hf_sessions_message(daemon->sessions, data, length) ||
         hf_rehearse_message(daemon->rehearse, node - 1, data, length))
@@ -318,6 +321,7 @@ static void feed(uv_timer_t *timer)
     hf_orderly_follow(daemon->orderly);
     hf_rehearse_follow(daemon->rehearse);
     hf_last_end_follow(daemon->last_end);
+    hf_alerting_follow(daemon);
     const char *unrecorded = hf_events_check(daemon->events);
     if (unrecorded)
         hf_log("%s", unrecorded);
@@ -466,6 +470,7 @@ static void close_all(struct hf_daemon *daemon)
     hf_afresh_free(daemon->afresh);
     hf_asked_free(daemon->asked);
     hf_orderly_free(daemon->orderly);
+    hf_alerting_free(daemon->alerting);
     hf_renew_free(daemon->renew);
     hf_sessions_free(daemon->sessions);
     hf_roles_watch_free(daemon->roles);
@@ -522,6 +527,8 @@ int hf_daemon_run(const char *state_dir, const char *socket_path, const char *no
     struct hf_daemon *daemon = calloc(1, sizeof(*daemon));
     if (!daemon)
         return -ENOMEM;
+    daemon->state_dir = state_dir;
+    daemon->socket_path = socket_path;
     (void)signal(SIGPIPE, SIG_IGN);
     (void)mkdir("/run/holdfast", 0755);
     hf_daemon_watchdog_open(daemon, watchdog_path);

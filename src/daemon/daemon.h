@@ -15,6 +15,7 @@
 #include "core/core.h"
 #include "daemon/addresses.h"
 #include "daemon/afresh.h"
+#include "daemon/alerting.h"
 #include "daemon/asked.h"
 #include "daemon/control/control.h"
 #include "daemon/control/events.h"
@@ -176,6 +177,8 @@ struct hf_daemon {
     struct hf_afresh *afresh;
     struct hf_renew *renew;
     struct hf_sessions *sessions;
+    struct hf_alerting *alerting; /* NULL = the configuration has none */
+    const char *state_dir, *socket_path;
     struct hf_roles_watch *roles;
     uint64_t ring_nodes; /* computers in corosync's ring, with a daemon or without */
     uint64_t members;    /* nodes whose daemons are in the group now; bit = corosync's id - 1 */
@@ -362,6 +365,7 @@ json_t *hf_standing_refuse(const struct hf_state *state, uint8_t self, pid_t giv
 json_t *hf_permit_refuse(const struct hf_daemon *daemon, uint64_t connection,
                          const struct hf_control_request *request);
 void hf_permit_status(const struct hf_daemon *daemon, uint64_t connection, json_t *status);
+void hf_permit_warn(const struct hf_daemon *daemon, json_t *warnings);
 
 /* commands_join.c */
 void hf_command_token(struct hf_daemon *daemon, uint64_t connection,

@@ -3,6 +3,7 @@ subdir('words')
 subdir('measure')
 subdir('status')
 subdir('control')
+subdir('alerts')
 subdir('journal')
 subdir('events')
 subdir('gather')
@@ -12,6 +13,10 @@ subdir('session')
 daemon_sources = files(
   'addresses.c',
   'afresh.c',
+  'alerting.c',
+  'alerting_ask.c',
+  'alerting_jobs.c',
+  'alerting_refuse.c',
   'apply.c',
   'asked.c',
   'clients.c',
@@ -62,7 +67,7 @@ daemon_sources = files(
   'witness_state.c',
 )
 daemon_dependencies = [core, config, group, group_conf, driver, join_server, control, journal, events, gather, cluster_key,
-  session]
+  session, alerts]
 daemon_lib = static_library('holdfast-daemon', daemon_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: daemon_dependencies)
 

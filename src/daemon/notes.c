@@ -317,6 +317,7 @@ static void tell(struct hf_notes *notes)
                                       json_integer(notes->daemon->watchdog.timeout_s));
         (void)json_object_set_new(json, "conditions", conditions_json(notes, brief));
         (void)json_object_set_new(json, "roles", hf_roles_watch_json(notes->daemon->roles));
+        (void)json_object_set_new(json, "alerts", json_true()); /* this version knows them */
         (void)json_object_set(json, "unseen", notes->unseen);
         (void)json_object_set(json, "paths", notes->paths.lacking);
         (void)json_object_set_new(json, "paths_most", json_integer(notes->paths.highest));

@@ -27,12 +27,11 @@ json_t *hf_permit_refuse(const struct hf_daemon *daemon, uint64_t connection,
 }
 
 /* This node's own note is taken as it is now: without a group it does not come back. */
-static void warn(const struct hf_daemon *daemon, json_t *warnings)
+void hf_permit_warn(const struct hf_daemon *daemon, json_t *warnings)
 {
     const struct hf_spec *spec = &hf_core_state(daemon->core)->spec;
     const char *names[HF_NODES_MAX];
     const json_t *notes[HF_NODES_MAX];
-    hf_roles_watch_follow_file(daemon->roles);
     json_t *own = hf_roles_watch_json(daemon->roles);
     for (unsigned n = 0; n < HF_NODES_MAX; n++) {
         bool self = n + 1 == daemon->node.id;
@@ -52,5 +51,6 @@ void hf_permit_status(const struct hf_daemon *daemon, uint64_t connection, json_
         json_pack("{s:o, s:s}", "name",
                   hf_control_text(hf_control_user(daemon->control, connection)), "role",
                   hf_role_word(hf_control_role(daemon->control, connection))));
-    warn(daemon, json_object_get(status, "warnings"));
+    hf_roles_watch_follow_file(daemon->roles);
+    hf_permit_warn(daemon, json_object_get(status, "warnings"));
 }

@@ -14,7 +14,7 @@
 
 static const char *const judged[] = {"move",   "online", "offline", "drain",
                                      "resume", "remove", "apply",   NULL};
-static const char *const slow[] = {"facts", "trial", "renew-key", "remove", NULL};
+static const char *const slow[] = {"facts", "trial", "renew-key", "remove", "test-alerts", NULL};
 
 static bool is_one_of(const json_t *request, const char *const *verbs)
 {

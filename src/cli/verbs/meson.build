@@ -1,5 +1,6 @@
 cli_sources += files(
   'api.c',
+  'alerts.c',
   'apply.c',
   'apply_text.c',
   'config.c',

@@ -259,6 +259,8 @@ json_t *hf_control_follow_end(const struct hf_control_follow *follow,
     case HF_CONTROL_LOGIN:
     case HF_CONTROL_SESSION:
     case HF_CONTROL_LOGOUT:
+    case HF_CONTROL_ALERTS:
+    case HF_CONTROL_TEST_ALERTS:
     case HF_CONTROL_VERBS:
         break;
     }

@@ -89,4 +89,8 @@ const struct hf_control_verb_row hf_control_verbs[HF_CONTROL_VERBS] = {
     [HF_CONTROL_LOGOUT] = {"logout", HF_ROLE_VIEW, HF_VERB_ACTS, 0,
                            HF_GIVEN(TOKEN) | HF_GIVEN(USER) | HF_GIVEN(ALL),
                            "End a session, on all nodes"},
+    [HF_CONTROL_ALERTS] = {"alerts", HF_ROLE_VIEW, HF_VERB_READS, 0, 0,
+                           "Open troubles, and the alerts that wait to be sent"},
+    [HF_CONTROL_TEST_ALERTS] = {"test-alerts", HF_ROLE_OPERATE, HF_VERB_ACTS, 0, 0,
+                                "Send a message by each way of alerts, from this node"},
 };

@@ -132,10 +132,20 @@ def _move(world, name, node):
     world.cluster.wait_online(name, node)
 
 
+def _alerts(world):
+    """db1 has them. The others keep a short text without knowing it, and are spared a long one."""
+    world.cluster.apply("alerts: {command: /usr/bin/true}\n" + _stated(world))
+    expect("true took it" in world.cluster.run("db1", "alerts", "test"), "they work beside released nodes")
+    long = f"alerts: {{webhook: 'http://127.0.0.1:9/{'a' * 200}'}}\n" + _stated(world)
+    done = world.cluster.attempt("db1", "apply", "-", "--yes", stdin=long)
+    expect(done.rc == 7 and "all nodes are up and upgraded" in done.err, f"more is refused: {done}")
+
+
 def _upgrade(world, released, today):
     """Each version leads the other, adopts the other's engines, and takes over from it."""
     rolling.turn(world, "db1", lambda node: _read_alone(world, node, today))
     _runs(world, "db1", today)
+    _alerts(world)
     _works(world, "db2")
     _move(world, "msgbox", "db1")
     _in_place(world, "db1", released)

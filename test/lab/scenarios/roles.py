@@ -22,10 +22,11 @@ SECRET = "s3same"
 ROWS = (
     ("`status`, `why`, `history`, `demand`", ("status", "why main", "history", "demand")),
     ("`export`, `config history`, `config show`", ("export", "config history", "config show VERSION")),
-    ("`plan`, `databases`, `upgrade-check`", ("plan", "databases", "upgrade-check db3")),
+    ("`plan`, `databases`, `upgrade-check`, `alerts`", ("plan", "databases", "upgrade-check db3", "alerts")),
     ("`move`", ("move main db3 --yes", "move main db2 --yes")),
     ("`offline`, `online`", ("offline main --yes", "online main --yes")),
     ("`drain`, `resume`", ("drain db3 --yes", "resume db3")),
+    ("`alerts test`", ("alerts test",)),
     ("`validate`, `disks`, of all nodes", ("validate --only storage.mount-owner", "disks")),
     ("`validate FILE`, of all nodes", (f"validate {OPEN} --only storage.mount-owner",)),
     ("`apply`, `config rollback`", (f"apply {OPEN} --yes", "config rollback VERSION --dry-run")),
@@ -35,7 +36,7 @@ ROWS = (
 )
 # Of who may, and is told something else than "done".
 ENDS = {"plan": (0, 8), "upgrade-check": (0, 14), "node remove": (1,), "confirm-fenced": (1,),
-        "config rollback": (0, 7)}
+        "config rollback": (0, 7), "alerts test": (1,)}
 # What programs ask on the socket and no row above has: the least who may.
 REQUESTS = {'{"verb":"trial","instance":"none"}': "administer", '{"verb":"facts","text":""}': "administer",
             '{"verb":"apply","text":"","dry_run":true}': "administer", '{"verb":"versions"}': "view"}
@@ -142,6 +143,7 @@ def test_secrets_among_the_settings(world):
     _people(world)
     data = f"data: {INSTANCES['msgbox']['data']}"
     stated = world.yaml.replace(data, f"{data}, settings: {{primary_conninfo: 'host=a password={SECRET}'}}")
+    stated += f"alerts: {{webhook: 'http://127.0.0.1:9/{SECRET}', header: 'Key: {SECRET}'}}\n"
     world.cluster.apply(stated)
     world.cluster.run("db1", "offline", "msgbox", "--yes")
     world.cluster.run("db1", "online", "msgbox", "--yes")
@@ -151,7 +153,7 @@ def test_secrets_among_the_settings(world):
                                "cat /proc/[0-9]*/cmdline /run/holdfast/msgbox/*.conf", check=False).out
     expect("cluster_name=msgbox" in seen and SECRET not in seen, "nobody else on its node reads it")
     world.cluster.apply(stated.replace(SECRET, SECRET + "2"))
-    for command in ("export", "config history", "history", "status --json", "why msgbox --json"):
+    for command in ("export", "config history", "history", "status --json", "why msgbox --json", "alerts --json"):
         done = _as(world, "otto", "holdfast", *command.split())
         expect(done.rc == 0 and SECRET not in done.out, f"{command} does not tell an operator: {done}")
     expect("a secret was changed" in _as(world, "vera", "holdfast", "config", "history").out, "but that it changed")

@@ -1,0 +1,173 @@
+/*
+ * run.c - sendmail, and the administrator's command: no shell, and not as root unless so stated.
+ *
+ * Happy path: it ends with status 0. What it leaves running lives on, as sendmail's delivery does.
+ * Failure modes: others than root could change it, and it is not run; another status, told with the
+ * last line that it wrote; no end in time: it is killed with all that it started.
+ */
+#include <ctype.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <poll.h>
+#include <pwd.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/child.h"
+#include "base/roots.h"
+#include "cli/alert/alert.h"
+#include "cli/json_get.h"
+
+#define OUTPUT_MAX (1 << 20) /* what it writes beyond fails */
+#define LINE_BYTES 160
+
+int hf_alert_wait_ms(const json_t *order)
+{
+    int64_t ms = hf_json_int(order, "wait_ms");
+    return ms > 0 && ms < HF_ALERT_WAIT_MS ? (int)ms : HF_ALERT_WAIT_MS;
+}
+
+/* The daemon is the last to be killed for want of memory; this is not. */
+static void be_ordinary(void)
+{
+    int fd = open("/proc/self/oom_score_adj", O_WRONLY | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    (void)!write(fd, "0", 1);
+    (void)close(fd);
+}
+
+bool hf_alert_become(const char *user, struct hf_error *said)
+{
+    const char *name = user[0] ? user : "nobody";
+    if (geteuid() != 0)
+        return true;
+    be_ordinary();
+    const struct passwd *entry = getpwnam(name);
+    if (!entry) {
+        hf_error_set(said, "there is no user %s on this node", name);
+        return false;
+    }
+    uid_t uid = entry->pw_uid;
+    gid_t gid = entry->pw_gid;
+    if (setenv("HOME", entry->pw_dir, 1) == 0 && setenv("USER", name, 1) == 0 &&
+        setenv("LOGNAME", name, 1) == 0 && chdir("/") == 0 && initgroups(name, gid) == 0 &&
+        setresgid(gid, gid, gid) == 0 && setresuid(uid, uid, uid) == 0)
+        return true;
+    hf_error_set(said, "cannot become %s: %s", name, strerror(errno));
+    return false;
+}
+
+static void execute(const char *const argv[], int in, int out)
+{
+    hf_child_signals();
+    if (setpgid(0, 0) == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
+        dup2(in, STDIN_FILENO) >= 0 && dup2(out, STDOUT_FILENO) >= 0 &&
+        dup2(out, STDERR_FILENO) >= 0)
+        (void)execv(argv[0], (char *const *)(uintptr_t)argv);
+    (void)dprintf(out, "it cannot be run: %s\n", strerror(errno));
+    _exit(127);
+}
+
+/* Its status as waitpid has it; -1: it did not end in time. */
+static int wait_for(pid_t pid, int wait_ms)
+{
+    struct pollfd end = {.fd = (int)syscall(SYS_pidfd_open, pid, 0), .events = POLLIN};
+    int status = -1;
+    if (end.fd >= 0 && poll(&end, 1, wait_ms) == 1)
+        (void)waitpid(pid, &status, 0);
+    else
+        (void)kill(-pid, SIGKILL);
+    if (end.fd >= 0)
+        (void)close(end.fd);
+    return status;
+}
+
+static const char *last_line(int out, char text[LINE_BYTES])
+{
+    off_t end = lseek(out, 0, SEEK_CUR);
+    off_t from = end >= LINE_BYTES ? end - LINE_BYTES + 1 : 0;
+    ssize_t length = end > 0 ? pread(out, text, (size_t)(end - from), from) : 0;
+    while (length > 0 && (isspace((unsigned char)text[length - 1]) || !text[length - 1]))
+        length--;
+    text[length > 0 ? length : 0] = '\0';
+    return strrchr(text, '\n') ? strrchr(text, '\n') + 1 : text;
+}
+
+static void tell(const char *program, int status, int out, struct hf_error *said)
+{
+    char text[LINE_BYTES];
+    const char *line = last_line(out, text), *name = strrchr(program, '/') + 1;
+    const char *user = getenv("USER") ? getenv("USER") : "this user";
+    if (status == 0)
+        hf_error_set(said, "%s took it", name);
+    else if (status < 0)
+        hf_error_set(said, "%s did not end in time, and was killed", name);
+    else
+        hf_error_set(said, "%s, run as %s, ended %s %d%s%s", name, user,
+                     WIFEXITED(status) ? "with status" : "by signal",
+                     WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status),
+                     line[0] ? ": " : "", line);
+}
+
+static bool may_run(const char *program, struct hf_error *said)
+{
+    struct hf_error error = {""};
+    int rc = program[0] == '/' ? hf_roots_alone(program, &error) : -ENOENT;
+    if (rc == -EPERM)
+        hf_error_set(said, "not run, for others than root could change it: %s", error.text);
+    else if (rc < 0)
+        hf_error_set(said, "%s: %s", program, strerror(-rc));
+    return rc == 0;
+}
+
+bool hf_alert_run(const json_t *order, const char *const argv[], const char *input,
+                  struct hf_error *said)
+{
+    if (!may_run(argv[0], said) || !hf_alert_become(hf_json_str(order, "user"), said))
+        return false;
+    int in = memfd_create("alert", MFD_CLOEXEC);
+    int out = memfd_create("output", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+    bool ready = pwrite(in, input, strlen(input), 0) == (ssize_t)strlen(input) &&
+                 ftruncate(out, OUTPUT_MAX) == 0 && fcntl(out, F_ADD_SEALS, F_SEAL_GROW) == 0;
+    pid_t pid = ready ? fork() : -1;
+    int status = -1;
+    if (pid == 0)
+        execute(argv, in, out);
+    if (pid < 0) {
+        hf_error_set(said, "%s cannot be started: %s", argv[0], strerror(errno));
+    } else {
+        (void)setpgid(pid, pid);
+        status = wait_for(pid, hf_alert_wait_ms(order));
+        tell(argv[0], status, out, said);
+    }
+    (void)close(in);
+    (void)close(out);
+    return status == 0;
+}
+
+bool hf_alert_command(const json_t *order, const json_t *letter, struct hf_error *said)
+{
+    static const char *const variables[][2] = {
+        {"HOLDFAST_ALERT_ID", "id"},           {"HOLDFAST_ALERT_TROUBLE", "trouble"},
+        {"HOLDFAST_ALERT_KIND", "kind"},       {"HOLDFAST_ALERT_SEVERITY", "severity"},
+        {"HOLDFAST_ALERT_CLUSTER", "cluster"}, {"HOLDFAST_ALERT_CODE", "code"},
+        {"HOLDFAST_ALERT_SUBJECT", "subject"}, {"HOLDFAST_ALERT_TEXT", "text"},
+    };
+    const char *argv[] = {hf_json_str(order, "program"), NULL};
+    char *json = json_dumps(letter, JSON_COMPACT), *input = NULL;
+    bool ready = json && asprintf(&input, "%s\n", json) > 0 && setenv("LC_ALL", "C.UTF-8", 1) == 0;
+    for (size_t v = 0; ready && v < sizeof(variables) / sizeof(variables[0]); v++)
+        ready = setenv(variables[v][0], hf_json_str(letter, variables[v][1]), 1) == 0;
+    hf_error_set(said, "there is no memory left");
+    bool taken = ready && hf_alert_run(order, argv, input, said);
+    free(input);
+    free(json);
+    return taken;
+}

@@ -1,0 +1,87 @@
+/* text.c - a letter for people. */
+#include <stdio.h>
+#include <time.h>
+
+#include "base/encoding.h"
+#include "cli/alert/alert.h"
+#include "cli/json_get.h"
+#include "cli/output/time_text.h"
+
+#define SUBJECT_BYTES 200u
+
+static const char *label_of(const json_t *letter)
+{
+    const char *kind = hf_json_str(letter, "kind");
+    return strcmp(kind, "over") == 0                                  ? "over: "
+           : strcmp(kind, "eased") == 0                               ? "served again, after: "
+           : strcmp(kind, "past") == 0                                ? "over already: "
+           : strcmp(kind, "test") == 0                                ? "test: "
+           : strcmp(hf_json_str(letter, "severity"), "critical") == 0 ? "CRITICAL: "
+                                                                      : "";
+}
+
+static void write_subject(const json_t *letter, char ret[SUBJECT_BYTES + 4])
+{
+    size_t cut = SUBJECT_BYTES;
+    int length = snprintf(ret, SUBJECT_BYTES + 2, "[%s] %s%s", hf_json_str(letter, "cluster"),
+                          label_of(letter), hf_json_str(letter, "title"));
+    while (length > (int)SUBJECT_BYTES && cut && (ret[cut] & 0xc0) == 0x80)
+        cut--;
+    if (length > (int)SUBJECT_BYTES)
+        memcpy(ret + cut, "...", 4);
+    for (char *c = ret; (c = strpbrk(c, "\r\n")) != NULL;)
+        *c = ' ';
+    hf_encoding_clean(ret);
+}
+
+static void add_time(struct hf_strbuf *out, int64_t wall_ms)
+{
+    time_t seconds = (time_t)(wall_ms / 1000);
+    struct tm local;
+    char text[64];
+    if (localtime_r(&seconds, &local) && strftime(text, sizeof(text), "%F %T %Z", &local))
+        hf_strbuf_add(out, text);
+}
+
+static void add_part(struct hf_strbuf *out, const char *title, const json_t *lines)
+{
+    if (json_array_size(lines))
+        hf_strbuf_addf(out, "\n%s\n", title);
+    for (size_t at = 0; at < json_array_size(lines); at++)
+        if (json_is_string(json_array_get(lines, at)))
+            hf_strbuf_addf(out, "  %s\n", json_string_value(json_array_get(lines, at)));
+}
+
+static void write_text(const json_t *letter, const char *subject, struct hf_strbuf *out)
+{
+    int64_t since_ms = hf_json_int(letter, "since_ms"), time_ms = hf_json_int(letter, "time_ms");
+    hf_strbuf_addf(out, "%s\n", subject);
+    add_part(out, "What happened", json_object_get(letter, "what"));
+    hf_strbuf_add(out, "\nSince when\n  ");
+    add_time(out, since_ms);
+    if (time_ms >= since_ms + 1000)
+        hf_strbuf_addf(out, ", %s before this was written",
+                       hf_time_period(time_ms - since_ms).text);
+    hf_strbuf_add(out, "\n");
+    add_part(out, "What was done", json_object_get(letter, "done"));
+    add_part(out, "What to do", json_object_get(letter, "todo"));
+    if (hf_json_int(letter, "dropped") > 0)
+        hf_strbuf_addf(out,
+                       "\n%lld messages before this one could not be sent, and were not kept.\n",
+                       (long long)hf_json_int(letter, "dropped"));
+    hf_strbuf_addf(out, "\nHoldfast on %s, ", hf_json_str(letter, "node"));
+    add_time(out, time_ms);
+    hf_strbuf_addf(out, "; %s\n", hf_json_str(letter, "id"));
+}
+
+bool hf_alert_add_words(json_t *letter)
+{
+    char subject[SUBJECT_BYTES + 4];
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    write_subject(letter, subject);
+    write_text(letter, subject, &text);
+    return hf_strbuf_ok(&text) &&
+           json_object_set_new(letter, "subject", json_string(subject)) == 0 &&
+           json_object_set_new(letter, "text", json_string(text.data)) == 0;
+}

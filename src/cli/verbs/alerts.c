@@ -1,0 +1,122 @@
+/* holdfast alerts [test]: open troubles and what waits to be sent; a message by each way. */
+#include <string.h>
+
+#include "cli/answer.h"
+#include "cli/json_get.h"
+#include "cli/options.h"
+#include "cli/output/time_text.h"
+#include "cli/verbs.h"
+
+#define WAY_COLUMNS 11 /* "  webhook  " */
+
+static void add_line(const struct hf_terminal *terminal, struct hf_strbuf *out, const char *begin,
+                     const char *text)
+{
+    hf_strbuf_add(out, begin);
+    hf_terminal_wrap(terminal, out, hf_terminal_columns(begin), 4, text);
+}
+
+static void show_way(const json_t *way, const struct hf_terminal *terminal, struct hf_strbuf *out)
+{
+    const json_t *failure = json_object_get(way, "failure");
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    hf_strbuf_addf(out, "  %-9s%s\n", hf_json_str(way, "way"), hf_json_str(way, "to"));
+    if (!json_is_object(failure))
+        return;
+    hf_strbuf_addf(&text, "fails on %s: %s", hf_json_str(failure, "node"),
+                   hf_json_str(failure, "text"));
+    if (hf_json_int(way, "dropped"))
+        hf_strbuf_addf(&text, "; %lld messages had to make room",
+                       (long long)hf_json_int(way, "dropped"));
+    hf_strbuf_addf(out, "%*s", WAY_COLUMNS, "");
+    hf_terminal_wrap(terminal, out, WAY_COLUMNS, WAY_COLUMNS, text.data);
+}
+
+static void show_one(const json_t *one, const char *time_key, int64_t now_ms,
+                     const struct hf_terminal *terminal, struct hf_strbuf *out)
+{
+    const json_t *ways = json_object_get(one, "ways");
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    hf_strbuf_addf(&text, "%s, %s: %s", hf_time_ago(now_ms - hf_json_int(one, time_key)).text,
+                   hf_json_str(one, ways ? "kind" : "severity"), hf_json_str(one, "title"));
+    for (size_t w = 0; w < json_array_size(ways); w++) {
+        const char *way = json_string_value(json_array_get(ways, w));
+        hf_strbuf_addf(&text, "%s%s%s", w ? ", " : " (for ", way ? way : "",
+                       w + 1 == json_array_size(ways) ? ")" : "");
+    }
+    add_line(terminal, out, "  ", text.data);
+}
+
+static void show(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out)
+{
+    const json_t *ways = json_object_get(data, "ways"),
+                 *troubles = json_object_get(data, "troubles");
+    const json_t *waiting = json_object_get(data, "waiting");
+    int64_t now_ms = hf_json_int(data, "time_ms");
+    if (!json_array_size(ways)) {
+        add_line(
+            terminal, out, "",
+            "Nobody is told of trouble: cluster.yaml has no `alerts:`. See man holdfast-alerts.");
+        return;
+    }
+    if (!hf_json_true(data, "current"))
+        add_line(terminal, out, "", "This node is no member now: this is what it knew last.");
+    hf_strbuf_add(out, "Alerts go to\n");
+    for (size_t at = 0; at < json_array_size(ways); at++)
+        show_way(json_array_get(ways, at), terminal, out);
+    hf_strbuf_add(out, json_array_size(troubles) ? "Open troubles\n" : "No trouble is open.\n");
+    for (size_t at = 0; at < json_array_size(troubles); at++)
+        show_one(json_array_get(troubles, at), "since_ms", now_ms, terminal, out);
+    hf_strbuf_add(out, json_array_size(waiting) ? "Waiting to be sent\n" : "Nothing waits.\n");
+    for (size_t at = 0; at < json_array_size(waiting); at++)
+        show_one(json_array_get(waiting, at), "time_ms", now_ms, terminal, out);
+}
+
+static int show_test(const json_t *data)
+{
+    const json_t *ways = json_object_get(data, "ways");
+    struct hf_terminal terminal = hf_terminal_get();
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    hf_strbuf_init(&out);
+    hf_strbuf_addf(&out, "A test message from %s:\n", hf_json_str(data, "node"));
+    for (size_t at = 0; at < json_array_size(ways); at++) {
+        const json_t *way = json_array_get(ways, at);
+        bool ok = hf_json_true(way, "ok");
+        hf_strbuf_addf(&out, "  %-9s%s\n%*s", hf_json_str(way, "way"), hf_json_str(way, "to"),
+                       WAY_COLUMNS, "");
+        hf_terminal_add(&terminal, &out, ok ? HF_GREEN : HF_RED, ok ? "sent: " : "FAILED: ");
+        hf_terminal_wrap(&terminal, &out, WAY_COLUMNS + 8, WAY_COLUMNS, hf_json_str(way, "text"));
+    }
+    hf_strbuf_add(&out, "Any node may have to send: try it on each.\n");
+    return hf_answer_print(&out);
+}
+
+static int test(bool json)
+{
+    json_t *reply = NULL;
+    int code = hf_answer_get(json_pack("{s:s}", "verb", "test-alerts"), &reply);
+    if (code != HF_EXIT_OK)
+        return code;
+    const json_t *data = json_object_get(reply, "data"), *ways = json_object_get(data, "ways");
+    code = json ? hf_answer_print_json(reply) : show_test(data);
+    for (size_t at = 0; code == HF_EXIT_OK && at < json_array_size(ways); at++)
+        if (!hf_json_true(json_array_get(ways, at), "ok"))
+            code = HF_EXIT_REFUSED;
+    json_decref(reply);
+    return code;
+}
+
+int verb_alerts(int argc, char **argv)
+{
+    struct hf_options options;
+    int code = hf_options_parse(argc, argv, HF_OPTION_JSON, 0, 1, "", &options);
+    if (code != HF_EXIT_OK)
+        return code;
+    if (!options.argument_count)
+        return hf_answer_list(json_pack("{s:s}", "verb", "alerts"), options.json, show);
+    if (strcmp(options.arguments[0], "test") != 0)
+        return hf_answer_usage(argv[0], "there is no '%s'; there is test", options.arguments[0]);
+    return test(options.json);
+}

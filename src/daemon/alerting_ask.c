@@ -1,0 +1,212 @@
+/* alerting_ask.c - what people ask of alerts: what is open and what waits, and a test. */
+#include <stdio.h>
+#include <string.h>
+
+#include "config/config.h"
+#include "daemon/alerting_impl.h"
+#include "daemon/status/warning.h"
+#include "daemon/words/json.h"
+#include "daemon/words/reply.h"
+
+/* How a way is doing. */
+struct backlog {
+    unsigned count;
+    uint64_t since_ms, dropped;
+    unsigned node; /* that has failed most; HF_NODE_NONE = none has */
+    const char *why;
+};
+
+static struct backlog backlog_of(const struct hf_alerting *alerting, unsigned way)
+{
+    struct backlog backlog = {.node = HF_NODE_NONE};
+    uint64_t most = 0;
+    for (enum hf_book_kind b = 0; alerting && b < HF_BOOKS; b++) {
+        const struct hf_book *book = hf_voice_book(alerting->voice, b);
+        for (const struct hf_letter *l = book->letters; l < book->letters + book->letter_count;
+             l++) {
+            uint64_t at_ms = (uint64_t)json_integer_value(json_object_get(l->body, "time_ms"));
+            if (!(hf_voice_waits(alerting->voice, b, l) >> way & 1))
+                continue;
+            if (!backlog.count++ || at_ms < backlog.since_ms)
+                backlog.since_ms = at_ms;
+            backlog.dropped += l->dropped;
+        }
+    }
+    for (unsigned n = 0; backlog.count && n < HF_NODES_MAX; n++) {
+        const struct hf_word *word = hf_voice_word(alerting->voice, n);
+        if (!word || word->ways[way].failures <= most)
+            continue;
+        most = word->ways[way].failures;
+        backlog.node = n;
+        backlog.why = word->ways[way].why;
+    }
+    return backlog;
+}
+
+/* Without secrets, whoever asks. */
+static json_t *where_json(const struct hf_daemon *daemon, unsigned way)
+{
+    struct hf_alerts_spec shown = hf_core_state(daemon->core)->spec.cluster.alerts;
+    (void)hf_config_hide_alerts(&shown);
+    return hf_control_text(way == HF_WAY_WEBHOOK ? shown.webhook
+                           : way == HF_WAY_MAIL  ? shown.mail
+                                                 : shown.command);
+}
+
+static json_t *way_json(const struct hf_daemon *daemon, unsigned way)
+{
+    struct backlog backlog = backlog_of(daemon->alerting, way);
+    json_t *failure =
+        backlog.why
+            ? json_pack("{s:o, s:o}", "node",
+                        hf_json_node(&hf_core_state(daemon->core)->spec, (uint8_t)backlog.node),
+                        "text", hf_control_text(backlog.why))
+            : json_null();
+    return json_pack("{s:s, s:o, s:i, s:I, s:o}", "way", hf_way_word(way), "to",
+                     where_json(daemon, way), "waiting", (int)backlog.count, "dropped",
+                     (json_int_t)backlog.dropped, "failure", failure);
+}
+
+static void add_troubles(const struct hf_book *book, json_t *list)
+{
+    for (const struct hf_trouble *t = book->troubles; t < book->troubles + book->trouble_count;
+         t++) {
+        json_t *one = json_copy(t->head);
+        (void)json_object_set_new(one, "severity", json_string(t->grave ? "critical" : "warning"));
+        (void)json_array_append_new(list, one);
+    }
+}
+
+static void add_waiting(const struct hf_voice *voice, enum hf_book_kind kind, json_t *list)
+{
+    const struct hf_book *book = hf_voice_book(voice, kind);
+    for (const struct hf_letter *l = book->letters; l < book->letters + book->letter_count; l++) {
+        unsigned waits = hf_voice_waits(voice, kind, l);
+        json_int_t at_ms = json_integer_value(json_object_get(l->body, "time_ms"));
+        size_t at = json_array_size(list);
+        if (!waits)
+            continue;
+        json_t *one = json_copy(l->body), *ways = json_array();
+        for (unsigned way = 0; way < HF_WAYS; way++)
+            if (waits >> way & 1)
+                (void)json_array_append_new(ways, json_string(hf_way_word(way)));
+        (void)json_object_set_new(one, "ways", ways);
+        while (kind != HF_BOOK_CLUSTER && at &&
+               json_integer_value(json_object_get(json_array_get(list, at - 1), "time_ms")) > at_ms)
+            at--;
+        (void)json_array_insert_new(list, at, one);
+    }
+}
+
+json_t *hf_alerting_answer(struct hf_daemon *daemon)
+{
+    struct hf_status_input input;
+    json_t *ways = json_array(), *troubles = json_array(), *waiting = json_array();
+    hf_daemon_status_input(daemon, &input);
+    hf_alerting_begin(daemon);
+    for (unsigned way = 0; way < HF_WAYS; way++)
+        if (hf_alerting_ways(daemon) >> way & 1)
+            (void)json_array_append_new(ways, way_json(daemon, way));
+    for (enum hf_book_kind b = 0; daemon->alerting && b < HF_BOOKS; b++) {
+        add_troubles(hf_voice_book(daemon->alerting->voice, b), troubles);
+        add_waiting(daemon->alerting->voice, b, waiting);
+    }
+    return hf_control_ok(json_pack("{s:I, s:b, s:o, s:o, s:o}", "time_ms",
+                                   (json_int_t)input.wall_ms, "current", hf_status_current(&input),
+                                   "ways", ways, "troubles", troubles, "waiting", waiting));
+}
+
+/* ---- Warnings ---- */
+
+static void warn_way(const struct hf_alerting *alerting, const struct hf_spec *spec, unsigned way,
+                     json_t *warnings)
+{
+    struct backlog backlog = backlog_of(alerting, way);
+    char dropped[64] = "";
+    if (!backlog.why)
+        return;
+    if (backlog.dropped)
+        (void)snprintf(dropped, sizeof(dropped), ", and %llu older ones had to make room",
+                       (unsigned long long)backlog.dropped);
+    json_t *warning =
+        hf_warning(warnings, "alerts-wait", "%u alert%s for the %s%s: on %s: %s", backlog.count,
+                   backlog.count == 1 ? " waits" : "s wait", hf_way_word(way), dropped,
+                   hf_name_node(spec, (uint8_t)backlog.node), backlog.why);
+    hf_warning_hint(warning, "Each node tries in turn, and they are sent in order once it works. "
+                             "holdfast alerts; holdfast alerts test");
+    (void)json_object_set_new(warning, "since_ms", json_integer((json_int_t)backlog.since_ms));
+}
+
+void hf_alerting_warn(const struct hf_alerting *alerting, json_t *warnings)
+{
+    if (!alerting)
+        return;
+    const struct hf_spec *spec = &hf_core_state(alerting->daemon->core)->spec;
+    for (unsigned way = 0; way < HF_WAYS; way++)
+        warn_way(alerting, spec, way, warnings);
+    for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
+        const struct hf_word *word = hf_voice_word(alerting->voice, n);
+        if (!word || !word->unkept[0])
+            continue;
+        json_t *warning = hf_warning(warnings, "alerts-not-kept", "%s cannot write %s: %s",
+                                     hf_name_node(spec, n), alerting->path, word->unkept);
+        hf_warning_hint(warning,
+                        "Alerts are sent all the same, and the other nodes keep them. Make "
+                        "room there, or repair that file system.");
+        (void)json_object_set_new(warning, "node", hf_json_node(spec, n));
+    }
+}
+
+/* ---- A test ---- */
+
+static void tested(struct hf_alerting *alerting, unsigned way, bool ok, const char *text)
+{
+    struct hf_daemon *daemon = alerting->daemon;
+    struct hf_alert_test *test = &alerting->test;
+    (void)json_object_update_new(json_object_get(test->results, hf_way_word(way)),
+                                 json_pack("{s:b, s:o}", "ok", ok, "text", hf_control_text(text)));
+    if (--test->left)
+        return;
+    json_t *ways = json_array();
+    uint64_t connection = test->connection;
+    for (unsigned w = 0; w < HF_WAYS; w++)
+        (void)json_array_append(ways, json_object_get(test->results, hf_way_word(w)));
+    json_decref(test->results);
+    *test = (struct hf_alert_test){0};
+    (void)hf_control_reply(
+        daemon->control, connection,
+        hf_control_ok(json_pack("{s:s, s:o}", "node", daemon->node.name, "ways", ways)), true);
+}
+
+/* From this node, now, and beside what waits: it is not kept. */
+void hf_alerting_test(struct hf_daemon *daemon, uint64_t connection)
+{
+    hf_alerting_begin(daemon);
+    struct hf_alerting *alerting = daemon->alerting;
+    unsigned ways = hf_alerting_ways(daemon);
+    struct hf_desk desk;
+    if (!alerting || !ways || alerting->test.connection) {
+        (void)hf_control_reply(
+            daemon->control, connection,
+            ways ? hf_control_error("busy", "a test of alerts is under way on this node",
+                                    "It takes 20 s at most; try again then.")
+                 : hf_control_error("no-alerts", "the configuration names no way for alerts",
+                                    "Add to cluster.yaml, then apply it: alerts: {mail: "
+                                    "dba@example.org}. See man holdfast-alerts."),
+            true);
+        return;
+    }
+    hf_alerting_desk(daemon, &desk);
+    json_t *letter = hf_letter_test(&desk, hf_control_user(daemon->control, connection));
+    alerting->test =
+        (struct hf_alert_test){connection, (unsigned)__builtin_popcount(ways), json_object()};
+    for (unsigned way = 0; way < HF_WAYS; way++) {
+        if (!(ways >> way & 1))
+            continue;
+        (void)json_object_set_new(
+            alerting->test.results, hf_way_word(way),
+            json_pack("{s:s, s:o}", "way", hf_way_word(way), "to", where_json(daemon, way)));
+        hf_alert_job_carry(alerting, way, letter, tested);
+    }
+    json_decref(letter);
+}

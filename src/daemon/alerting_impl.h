@@ -1,0 +1,62 @@
+/* alerting_impl.h - what the files of alerting.h share. */
+#ifndef HF_DAEMON_ALERTING_IMPL_H
+#define HF_DAEMON_ALERTING_IMPL_H
+
+#include "daemon/alerts/letter.h"
+#include "daemon/alerts/voice.h"
+#include "daemon/daemon.h"
+
+struct hf_alert_job;
+
+/* Whether one more failure is carried, as the node that writes has it worked out. */
+struct hf_alert_verdict {
+    json_t *warning;       /* NULL = it is, or that is not known */
+    uint64_t of, asked_of; /* the circumstances, as a hash: now, and when it was asked last */
+    uint64_t since_ms;     /* they have been so */
+    uint64_t asked_ms, ended_ms;
+    bool running;
+};
+
+struct hf_alert_test {
+    uint64_t connection; /* 0 = none is under way */
+    unsigned left;       /* ways */
+    json_t *results;     /* by way */
+};
+
+struct hf_alerting {
+    struct hf_daemon *daemon;
+    struct hf_voice *voice;
+    struct hf_desk desks[HF_BOOKS];
+    struct hf_sight sight;
+    char path[1100];
+    struct hf_strbuf begun[HF_NODES_MAX];
+    json_t *looped; /* what it said while there is no group: it hears that itself */
+    uint64_t looked_ms, looked_index;
+    struct hf_alert_job *jobs;
+    struct hf_group_child *keeper;
+    char *keeping;         /* the text that it writes */
+    uint64_t keep_by_ms;   /* the voice is told by then; 0 = it does not wait */
+    int keep_failed;       /* it could not begin: a negative errno */
+    bool failing[HF_WAYS]; /* as logged */
+    struct hf_alert_verdict verdict;
+    struct hf_alert_test test;
+};
+
+/* alerting.c */
+unsigned hf_alerting_ways(const struct hf_daemon *daemon);
+void hf_alerting_begin(struct hf_daemon *daemon); /* if there are ways, and it has not */
+void hf_alerting_desk(struct hf_daemon *daemon, struct hf_desk *ret);
+
+/* alerting_jobs.c: runs of holdfast-alert. text is for people; valid during the call. */
+typedef void (*hf_alert_job_fn)(struct hf_alerting *alerting, unsigned tag, bool ok,
+                                const char *text);
+/* done is called once, and never from inside these. */
+void hf_alert_job_carry(struct hf_alerting *alerting, unsigned way, const json_t *letter,
+                        hf_alert_job_fn done);
+/* ok: it is known; text: "" when one more failure is carried. */
+void hf_alert_job_plan(struct hf_alerting *alerting, hf_alert_job_fn done);
+/* Once a second. */
+void hf_alert_jobs_follow(struct hf_alerting *alerting);
+void hf_alert_jobs_cancel(struct hf_alerting *alerting);
+
+#endif

@@ -1,0 +1,370 @@
+#include "daemon/alerts/rule.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "daemon/alerts/planted.h"
+
+static unsigned place_of(const struct hf_sign *signs, unsigned count, const char *code)
+{
+    unsigned at = 0;
+    while (at < count && strcmp(signs[at].code, code) != 0)
+        at++;
+    return at;
+}
+
+void hf_scene_add(struct hf_scene *scene, const char *code, unsigned traits, unsigned subject)
+{
+    unsigned at = place_of(scene->signs, scene->count, code);
+    if (at == HF_SIGNS_MAX || strlen(code) >= HF_CODE_MAX || subject > HF_SUBJECT_CLUSTER)
+        return;
+    if (at == scene->count) {
+        scene->signs[scene->count++] = (struct hf_sign){.traits = traits};
+        (void)snprintf(scene->signs[at].code, HF_CODE_MAX, "%s", code);
+    }
+    hf_subjects_add(&scene->signs[at].of, subject);
+}
+
+/* Those that all holds of a trouble have between them. */
+static unsigned traits_of(const struct hf_book *book, uint64_t trouble)
+{
+    unsigned traits = 0;
+    for (unsigned h = 0; h < book->hold_count; h++)
+        traits |= book->holds[h].trouble == trouble ? book->holds[h].sign.traits : 0;
+    return traits;
+}
+
+/* ---- What is fresh ---- */
+
+/* That what was not served is started somewhere is no news of its own. */
+static void take_held(const struct hf_book *book, struct hf_sign *sign)
+{
+    for (unsigned h = 0; h < book->hold_count; h++) {
+        const struct hf_sign *held = &book->holds[h].sign;
+        if (strcmp(held->code, sign->code) == 0 ||
+            (sign->traits & HF_SIGN_EVENT && held->traits & HF_SIGN_GRAVE))
+            hf_subjects_take(&sign->of, &held->of);
+    }
+}
+
+static bool has_grown(const struct hf_watch *watch, const struct hf_sign *sign)
+{
+    struct hf_subjects more = sign->of;
+    unsigned at = place_of(watch->fresh, watch->fresh_count, sign->code);
+    if (at < watch->fresh_count)
+        hf_subjects_take(&more, &watch->fresh[at].of);
+    return hf_subjects_count(&more) > 0;
+}
+
+static void find_fresh(struct hf_watch *watch, const struct hf_book *book,
+                       const struct hf_scene *scene, struct hf_mood mood, uint64_t now_ms)
+{
+    struct hf_sign fresh[HF_SIGNS_MAX];
+    unsigned count = 0;
+    for (unsigned s = 0; s < scene->count; s++) {
+        fresh[count] = scene->signs[s];
+        take_held(book, &fresh[count]);
+        if (!hf_subjects_count(&fresh[count].of) ||
+            (mood.hushed && fresh[count].traits & HF_SIGN_AFTER_STOP))
+            continue;
+        if (has_grown(watch, &fresh[count++]))
+            watch->grown_ms = now_ms;
+    }
+    if (!watch->fresh_count) {
+        watch->first_ms = now_ms;
+        watch->first_wall_ms = scene->wall_ms;
+    }
+    memcpy(watch->fresh, fresh, count * sizeof(*fresh));
+    watch->fresh_count = count;
+}
+
+static bool is_within(uint64_t wall_ms, uint64_t since_ms, uint64_t period_ms)
+{
+    return wall_ms < since_ms + period_ms && since_ms < wall_ms + period_ms;
+}
+
+/* The young trouble from which all that is fresh follows; 0 = none. */
+static uint64_t find_cause(const struct hf_watch *watch, const struct hf_book *book)
+{
+    for (unsigned s = 0; s < watch->fresh_count; s++)
+        if (!(watch->fresh[s].traits & HF_SIGN_FOLLOWS) || HF_ALERT_PLANTED(FOLLOWERS_ALONE))
+            return 0;
+    for (unsigned t = book->trouble_count; watch->fresh_count && t-- > 0;) {
+        uint64_t number = book->troubles[t].number;
+        if (traits_of(book, number) & HF_SIGN_EXPLAINS &&
+            is_within(watch->first_wall_ms, number, HF_RULE_FOLLOW_MS))
+            return number;
+    }
+    return 0;
+}
+
+/* Disks of a thousand instances fill one after the other. */
+static bool is_more_of_the_same(const struct hf_watch *watch, const struct hf_book *book,
+                                uint64_t wall_ms)
+{
+    for (unsigned s = 0; s < watch->fresh_count; s++) {
+        bool told = false;
+        if (watch->fresh[s].traits & (HF_SIGN_GRAVE | HF_SIGN_EXPLAINS | HF_SIGN_EVENT))
+            return false;
+        for (unsigned h = 0; h < book->hold_count; h++)
+            told |= strcmp(book->holds[h].sign.code, watch->fresh[s].code) == 0 &&
+                    is_within(wall_ms, book->holds[h].trouble, HF_RULE_AGAIN_MS);
+        if (!told)
+            return false;
+    }
+    return true;
+}
+
+static bool has_settled(const struct hf_watch *watch, const struct hf_scene *scene, uint64_t now_ms)
+{
+    return (!scene->busy && now_ms >= watch->grown_ms + HF_RULE_SETTLE_MS) ||
+           now_ms >= watch->first_ms + HF_RULE_LONGEST_MS || HF_ALERT_PLANTED(NO_SETTLING);
+}
+
+/* ---- What has gone ---- */
+
+static uint64_t gone_after_ms(unsigned traits)
+{
+    return traits & HF_SIGN_QUICK  ? HF_RULE_QUICK_GONE_MS
+           : traits & HF_SIGN_SEEN ? HF_RULE_SEEN_GONE_MS
+                                   : HF_RULE_GONE_MS;
+}
+
+/* What follows from a trouble goes with it, and not before. */
+static struct hf_subjects find_away(const struct hf_book *book, const struct hf_scene *scene,
+                                    const char *code)
+{
+    struct hf_subjects away = {{0}};
+    unsigned at = place_of(scene->signs, scene->count, code);
+    for (unsigned h = 0; h < book->hold_count; h++) {
+        const struct hf_sign *held = &book->holds[h].sign;
+        if (strcmp(held->code, code) == 0 && !(held->traits & HF_SIGN_FOLLOWS))
+            hf_subjects_join(&away, &held->of);
+    }
+    if (at < scene->count)
+        hf_subjects_take(&away, &scene->signs[at].of);
+    if (!HF_ALERT_PLANTED(UNSURE_IS_OVER))
+        hf_subjects_take(&away, &scene->unsure);
+    return away;
+}
+
+static const struct hf_fading *fading_of(const struct hf_fading *all, unsigned count,
+                                         const char *code)
+{
+    for (unsigned f = 0; f < count; f++)
+        if (strcmp(all[f].code, code) == 0)
+            return &all[f];
+    return NULL;
+}
+
+/* Those that were away before keep their time; others wait for the next round. */
+static void go_on_fading(const struct hf_fading *before, struct hf_fading *now)
+{
+    struct hf_subjects still = before->of;
+    hf_subjects_keep(&still, &now->of);
+    if (!hf_subjects_count(&still))
+        return;
+    now->of = still;
+    now->since_ms = before->since_ms;
+}
+
+static bool find_fading(struct hf_watch *watch, const struct hf_book *book,
+                        const struct hf_scene *scene, struct hf_mood mood, uint64_t now_ms)
+{
+    struct hf_fading fading[HF_SIGNS_MAX];
+    unsigned count = 0;
+    bool any = false;
+    for (unsigned h = 0; h < book->hold_count && count < HF_SIGNS_MAX; h++) {
+        const struct hf_sign *held = &book->holds[h].sign;
+        const struct hf_fading *before = fading_of(watch->fading, watch->fading_count, held->code);
+        struct hf_fading now = {.of = find_away(book, scene, held->code), .since_ms = now_ms};
+        if (!hf_subjects_count(&now.of) || fading_of(fading, count, held->code))
+            continue;
+        memcpy(now.code, held->code, sizeof(now.code));
+        if (before)
+            go_on_fading(before, &now);
+        bool doubt =
+            mood.shaken && held->traits & HF_SIGN_SEEN && !HF_ALERT_PLANTED(FORGOTTEN_IS_OVER);
+        now.gone = !doubt && now_ms >= now.since_ms + gone_after_ms(held->traits);
+        any |= now.gone;
+        fading[count++] = now;
+    }
+    memcpy(watch->fading, fading, count * sizeof(*fading));
+    watch->fading_count = count;
+    return any;
+}
+
+/* Of events that need no letter; and of a book that is new, or of an earlier cluster. */
+static bool wants_mark(const struct hf_watch *watch, const struct hf_book *book,
+                       const struct hf_scene *scene)
+{
+    bool events = false;
+    for (unsigned s = 0; s < watch->fresh_count; s++)
+        if (watch->fresh[s].traits & HF_SIGN_EVENT)
+            return false;
+    for (unsigned s = 0; s < scene->count; s++)
+        events |= (scene->signs[s].traits & HF_SIGN_EVENT) != 0;
+    return events || (scene->mark && (!book->mark || book->mark > scene->mark));
+}
+
+bool hf_rule_watch(struct hf_watch *watch, const struct hf_book *book, const struct hf_scene *scene,
+                   struct hf_mood mood, uint64_t now_ms)
+{
+    find_fresh(watch, book, scene, mood, now_ms);
+    bool gone = find_fading(watch, book, scene, mood, now_ms);
+    bool settled = watch->fresh_count && has_settled(watch, scene, now_ms);
+    watch->joins = settled ? find_cause(watch, book) : 0;
+    watch->opens = settled && !watch->joins && !is_more_of_the_same(watch, book, scene->wall_ms);
+    return gone || watch->joins || watch->opens || wants_mark(watch, book, scene);
+}
+
+/* ---- Writing ---- */
+
+static uint64_t next_number(struct hf_book *book, const struct hf_pen *pen, uint64_t wall_ms)
+{
+    uint64_t used = book->last > pen->above ? book->last : pen->above;
+    return book->last = wall_ms > used ? wall_ms : used + 1;
+}
+
+/* The newest letters say how things are: the oldest makes room. */
+static bool add_letter(struct hf_book *book, const struct hf_pen *pen, uint64_t number,
+                       json_t *body)
+{
+    if (!body)
+        return false;
+    if (book->letter_count == HF_LETTERS_MAX) {
+        book->letters[1].dropped += book->letters[0].dropped + 1;
+        hf_book_drop_letter(book, 0);
+    }
+    book->letters[book->letter_count++] =
+        (struct hf_letter){.number = number, .ways = pen->ways, .body = body};
+    return true;
+}
+
+static struct hf_hold *hold_of(struct hf_book *book, uint64_t trouble, const char *code)
+{
+    for (unsigned h = 0; h < book->hold_count; h++)
+        if (book->holds[h].trouble == trouble && strcmp(book->holds[h].sign.code, code) == 0)
+            return &book->holds[h];
+    return NULL;
+}
+
+/* In a book that is full the two oldest troubles become one: no sign is told again for that. */
+static void make_room(struct hf_book *book, unsigned holds)
+{
+    while (book->trouble_count > 1 &&
+           (book->trouble_count == HF_TROUBLES_MAX || book->hold_count + holds > HF_HOLDS_MAX)) {
+        for (unsigned h = 0; h < book->hold_count; h++) {
+            struct hf_hold *hold = &book->holds[h];
+            struct hf_hold *same = hold_of(book, book->troubles[0].number, hold->sign.code);
+            if (hold->trouble == book->troubles[1].number && same)
+                hf_subjects_join(&same->sign.of, &hold->sign.of);
+            else if (hold->trouble == book->troubles[1].number)
+                hold->trouble = book->troubles[0].number;
+        }
+        book->troubles[0].grave |= book->troubles[1].grave;
+        hf_book_drop_trouble(book, 1);
+    }
+}
+
+/* An event is held only until its instance is served. */
+static void hold_fresh(const struct hf_watch *watch, struct hf_book *book,
+                       const struct hf_scene *scene, uint64_t trouble)
+{
+    unsigned traits = traits_of(book, trouble);
+    for (unsigned s = 0; s < watch->fresh_count; s++)
+        traits |= watch->fresh[s].traits;
+    for (unsigned s = 0; s < watch->fresh_count; s++) {
+        struct hf_sign sign = watch->fresh[s];
+        struct hf_hold *same = hold_of(book, trouble, sign.code);
+        if (sign.traits & HF_SIGN_EVENT)
+            hf_subjects_keep(&sign.of, &scene->unsure);
+        if (!(traits & HF_SIGN_EXPLAINS))
+            sign.traits &= ~(unsigned)HF_SIGN_FOLLOWS;
+        if (same)
+            hf_subjects_join(&same->sign.of, &sign.of);
+        else if (hf_subjects_count(&sign.of) && book->hold_count < HF_HOLDS_MAX)
+            book->holds[book->hold_count++] = (struct hf_hold){trouble, sign};
+    }
+}
+
+static bool holds_any(const struct hf_book *book, uint64_t trouble)
+{
+    for (unsigned h = 0; h < book->hold_count; h++)
+        if (book->holds[h].trouble == trouble)
+            return true;
+    return false;
+}
+
+static bool open_trouble(const struct hf_watch *watch, struct hf_book *book,
+                         const struct hf_scene *scene, const struct hf_pen *pen)
+{
+    uint64_t number = next_number(book, pen, scene->wall_ms);
+    json_t *head = pen->head(pen->user, watch, number);
+    if (!head)
+        return false;
+    make_room(book, watch->fresh_count);
+    hold_fresh(watch, book, scene, number);
+    struct hf_trouble *trouble = &book->troubles[book->trouble_count++];
+    *trouble =
+        (struct hf_trouble){number, traits_of(book, number) & HF_SIGN_GRAVE, pen->node, head};
+    bool lasts = holds_any(book, number);
+    json_t *body =
+        pen->body(pen->user, lasts ? HF_LETTER_TROUBLE : HF_LETTER_PAST, trouble, watch, book);
+    if (!lasts)
+        hf_book_drop_trouble(book, book->trouble_count - 1);
+    return add_letter(book, pen, number, body);
+}
+
+/* What followed from a node that is back, and is still there, is fresh again. */
+static void release(const struct hf_watch *watch, struct hf_book *book)
+{
+    for (unsigned h = book->hold_count; h-- > 0;) {
+        struct hf_sign *held = &book->holds[h].sign;
+        const struct hf_fading *fading = fading_of(watch->fading, watch->fading_count, held->code);
+        if (fading && fading->gone)
+            hf_subjects_take(&held->of, &fading->of);
+        if (!hf_subjects_count(&held->of))
+            hf_book_drop_hold(book, h);
+    }
+    for (unsigned h = book->hold_count; h-- > 0;)
+        if (book->holds[h].sign.traits & HF_SIGN_FOLLOWS &&
+            !(traits_of(book, book->holds[h].trouble) & HF_SIGN_EXPLAINS))
+            hf_book_drop_hold(book, h);
+}
+
+static bool tell_ends(const struct hf_watch *watch, struct hf_book *book,
+                      const struct hf_scene *scene, const struct hf_pen *pen)
+{
+    for (unsigned t = 0; t < book->trouble_count;) {
+        struct hf_trouble *trouble = &book->troubles[t];
+        bool over = !holds_any(book, trouble->number);
+        bool eased = trouble->grave && !(traits_of(book, trouble->number) & HF_SIGN_GRAVE);
+        trouble->grave &= !eased;
+        if ((over || eased) && !(over && HF_ALERT_PLANTED(NEVER_OVER)) &&
+            !add_letter(book, pen, next_number(book, pen, scene->wall_ms),
+                        pen->body(pen->user, over ? HF_LETTER_OVER : HF_LETTER_EASED, trouble,
+                                  watch, book)))
+            return false;
+        if (over)
+            hf_book_drop_trouble(book, t);
+        else
+            t++;
+    }
+    return true;
+}
+
+bool hf_rule_write(const struct hf_watch *watch, struct hf_book *book, const struct hf_scene *scene,
+                   const struct hf_pen *pen)
+{
+    if ((watch->opens || wants_mark(watch, book, scene)) &&
+        !(book->mark && HF_ALERT_PLANTED(MARK_STAYS))) {
+        book->mark = scene->mark;
+        book->mark_ms = scene->wall_ms;
+    }
+    if (watch->joins)
+        hold_fresh(watch, book, scene, watch->joins);
+    release(watch, book);
+    return tell_ends(watch, book, scene, pen) &&
+           (!watch->opens || open_trouble(watch, book, scene, pen));
+}

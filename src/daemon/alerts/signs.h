@@ -1,0 +1,33 @@
+/* signs.h - the scene (rule.h) as the warnings of `status` and the cluster's state have it. Pure.
+ */
+#ifndef HF_DAEMON_ALERTS_SIGNS_H
+#define HF_DAEMON_ALERTS_SIGNS_H
+
+#include "core/state.h"
+#include "daemon/alerts/rule.h"
+
+#define HF_SIGN_FAILOVER "failover"
+#define HF_SIGN_NOT_CARRIED "not-carried"
+
+struct hf_sight {
+    struct hf_scene scene;
+    /* What there is to say of each subject of each sign: warnings, with "sign", "subject", and
+     * perhaps "done". */
+    json_t *items;
+};
+
+/* Takes out of a node's warnings those that no other node has, and returns them; the caller's. */
+json_t *hf_signs_own(json_t *warnings);
+
+/* Begins with what the state says; events are those since the mark of the book. */
+void hf_sight_begin(struct hf_sight *sight, const struct hf_state *state,
+                    const struct hf_book *book, uint64_t wall_ms);
+
+/* Adds warnings. Those that name nobody are about the node that told of them, or, with
+ * HF_NODE_NONE, about the cluster. */
+void hf_sight_add(struct hf_sight *sight, const struct hf_state *state, const json_t *warnings,
+                  uint8_t node);
+
+void hf_sight_end(struct hf_sight *sight);
+
+#endif

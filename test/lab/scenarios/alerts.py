@@ -1,0 +1,178 @@
+"""Alerts: a receiver on the machine, and in each node a sendmail and a command that keep what they get."""
+
+import email
+import email.policy
+import json
+import sys
+import tempfile
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+from support import REPOSITORY
+from support.cluster import YAML
+from support.world import DeadlineMissed, expect, wait_until
+
+MACHINE = "10.77.9.1"
+NODES = ("db1", "db2", "db3")
+SECRET = "s3same"
+KEPT = "/var/tmp/alerts"
+COMMAND = "/usr/sbin/page-dba"
+SOON_S = 120
+KEEP = f"""#!/bin/sh
+file=$(mktemp {KEPT}/WAY.$(id -un).XXXXXX) && cat > "$file" && sync "$file" {KEPT}
+"""
+STATED = f"""alerts:
+  webhook: http://{MACHINE}:PORT/hooks/{SECRET}
+  header: "Authorization: Bearer {SECRET}"
+  mail: [dba@example.org, on-call@example.org]
+  command: {COMMAND}
+"""
+
+
+class Told:
+    """What came, but for what was amiss before the scenario began."""
+
+    def __init__(self, world, folder):
+        self.world, self.folder, self.before = world, folder, set()
+
+    def answer(self, status):
+        (self.folder / "next").write_text(status, encoding="utf-8")
+        (self.folder / "next").rename(self.folder / "answer")
+
+    def hooks(self):
+        lines = (self.folder / "taken").read_text(encoding="utf-8").split("\n")[:-1]
+        return [body for body in (json.loads(line)["body"] for line in lines) if body["trouble"] not in self.before]
+
+    def wait(self, code, kind):
+        return wait_until(lambda: next((m for m in self.hooks() if (m["code"], m["kind"]) == (code, kind)), None),
+                          SOON_S, f"the webhook is told: {code}, {kind}")
+
+    def _kept(self, way):
+        script = f'for f in {KEPT}/{way}.nobody.*; do [ ! -e "$f" ] || {{ cat "$f"; printf "\\f"; }}; done'
+        return [text for node in NODES for text in self.world.in_node(node, script).out.split("\f")[:-1]]
+
+    def expect_the_same_by_each_way(self):
+        """Once nothing waits."""
+        wait_until(lambda: not self.world.cluster.ask("db1", "alerts")["waiting"], SOON_S, "nothing waits")
+        ids = sorted(m["id"] for m in self.hooks())
+        mails = [email.message_from_string(text, policy=email.policy.default) for text in self._kept("mail")]
+        for way, got in (("mail", [m["Message-ID"].strip("<>").split("@")[0] for m in mails]),
+                         ("command", [json.loads(text)["id"] for text in self._kept("command")])):
+            got = sorted(one for one in got if one.rsplit("-", 1)[0] not in self.before)
+            expect(got == ids and len(set(ids)) == len(ids), f"each once, by {way} as by webhook: {got}, {ids}")
+
+
+def _apply(world, text):
+    """So long a text is taken when the nodes have told of their versions."""
+    world.node("db1").put(text, YAML)
+    wait_until(lambda: "its version is not known" not in world.cluster.attempt("db1", "apply", YAML).err, SOON_S,
+               "all nodes are known to have alerts")
+    wait_until(lambda: all(world.in_node(node, "test -e /var/lib/holdfast/alerts.json", check=False).rc == 0
+                           for node in NODES), SOON_S, "all nodes keep the book")
+
+
+def _leave_aside(world, told):
+    """What earlier scenarios have left is a trouble of its own."""
+    status = world.cluster.status("db1")
+    if status["warnings"] or any(i["restarts"] for i in status["instances"]):
+        with suppress(DeadlineMissed):
+            wait_until(lambda: world.cluster.ask("db1", "alerts")["troubles"], 30, "it is told")
+    told.before = {t["trouble"] for t in world.cluster.ask("db1", "alerts")["troubles"]}
+
+
+@contextmanager
+def _alerts(world):
+    with tempfile.TemporaryDirectory(dir=world.folder) as name:
+        folder = Path(name)
+        (folder / "taken").touch()
+        receiver = world.lab.client_popen([sys.executable, "-IS", REPOSITORY / "test/alerts/receiver.py", MACHINE, "0",
+                                           folder])
+        try:
+            for node in world.lab.nodes:
+                node.put(KEEP.replace("WAY", "mail"), "/usr/sbin/sendmail", 0o755)
+                node.put(KEEP.replace("WAY", "command"), COMMAND, 0o755)
+                node.run(f"rm -rf {KEPT} && mkdir -p -m 1777 {KEPT} && sync")
+            wait_until((folder / "port").exists, SOON_S, "the receiver listens")
+            _apply(world, STATED.replace("PORT", (folder / "port").read_text(encoding="utf-8")) + world.yaml)
+            told = Told(world, folder)
+            _leave_aside(world, told)
+            yield told
+            world.cluster.apply(world.yaml)
+            wait_until(lambda: all(world.in_node(node, "test -e /var/lib/holdfast/alerts.json", check=False).rc
+                                   for node in NODES), SOON_S, "without alerts nothing of them is left")
+        finally:
+            receiver.kill()
+            receiver.wait()
+
+
+def _waits(world, node):
+    status = world.cluster.status(node)
+    return next((w["text"] for w in status["warnings"] if w["code"] == "alerts-wait"), None) if status else None
+
+
+def _restart(world, node):
+    world.in_node(node, ["systemctl", "restart", "holdfastd"], timeout=60)
+    wait_until(lambda: world.cluster.status(node), SOON_S, f"holdfastd answers on {node}")
+
+
+def _test_says_what_came_of_it(world, told):
+    told.answer("503")
+    done = world.cluster.attempt("db2", "alerts", "test")
+    expect(done.rc == 1 and "FAILED: the receiver answered 503" in done.out and "sendmail took it" in done.out and
+           "page-dba took it" in done.out and SECRET not in done.out, f"each way is told of: {done}")
+    told.before.add(json.loads(world.in_node("db2", f"grep -h '\"kind\":\"test\"' {KEPT}/command.*").out)["trouble"])
+    told.answer("200")
+    look = "grep -c libcurl /proc/$(systemctl pid holdfastd)/maps"
+    expect(world.in_node("db2", look, check=False).out.strip() == "0", "the daemon has no library for HTTP")
+
+
+def test_alerts_tell_a_power_cut_once(world):
+    """Of the coordinator, which runs msgbox; then the node that has told it gets a new daemon."""
+    if world.cluster.status("db1")["cluster"]["coordinator"] != "db1":
+        for node in NODES[1:]:
+            _restart(world, node)
+            world.cluster.wait_members(3)
+    with _alerts(world) as told:
+        _test_says_what_came_of_it(world, told)
+        world.lab.power_off("db1")
+        first = told.wait("node-down", "trouble")
+        print("    " + first["text"].replace("\n", "\n    "), flush=True)
+        expect(first["nodes"] == ["db1"] and "msgbox" in first["instances"] and first["todo"] and
+               first["since_ms"] < first["time_ms"] and "msgbox failed over db1 -> db3" in first["done"][0] and
+               "would not be carried" in str(first["what"]), f"it says all of it: {first}")
+        wait_until(lambda: not world.cluster.ask("db3", "alerts")["waiting"], SOON_S, "all ways have it")
+        expect(first["title"] in world.cluster.run("db3", "alerts"), "it is shown as open")
+        world.lab.power_on("db1")
+        world.cluster.wait_members(3)
+        _restart(world, "db2")
+        over = told.wait("node-down", "over")
+        expect(over["trouble"] == first["trouble"] and over["node"] == "db1", f"another node tells its end: {over}")
+        told.expect_the_same_by_each_way()
+        expect(len(told.hooks()) == 2, f"and that is all: {[m['subject'] for m in told.hooks()]}")
+
+
+def test_alerts_wait_while_the_way_is_down(world):
+    """Quorum is lost and comes back meanwhile, and the one node that knows gets a new daemon."""
+    with _alerts(world) as told:
+        told.answer("500")
+        for node in NODES[1:]:
+            world.lab.power_off(node)
+        wait_until(lambda: any(m["code"] == "no-quorum" for m in world.cluster.ask("db1", "alerts")["waiting"]) and
+                   _waits(world, "db1"), SOON_S, "db1 warns that it could not tell it")
+        wait_until(lambda: all(m["ways"] == ["webhook"] for m in world.cluster.ask("db1", "alerts")["waiting"]
+                               if m["code"] == "no-quorum"), SOON_S, "the other ways go on")
+        expect("answered 500" in _waits(world, "db1") and SECRET not in _waits(world, "db1"), "and says why")
+        _restart(world, "db1")
+        for node in NODES[1:]:
+            world.lab.power_on(node, wait=False)
+        world.cluster.wait_members(3, SOON_S)
+        wait_until(lambda: any(m["kind"] == "over" for m in world.cluster.ask("db3", "alerts")["waiting"]) and
+                   _waits(world, "db3"), SOON_S, "its end waits too, as every node knows")
+        print("    " + world.cluster.run("db3", "alerts").replace("\n", "\n    "), flush=True)
+        told.answer("200")
+        told.wait("no-quorum", "over")
+        got = [(m["kind"], m["severity"]) for m in told.hooks() if m["code"] == "no-quorum"]
+        expect(got == [("trouble", "critical"), ("over", "ok")], f"both come, in order: {got}")
+        told.expect_the_same_by_each_way()
+        print(f"    {[m['subject'] for m in told.hooks()]}", flush=True)
+        expect(not _waits(world, "db2"), "status warns no more")
