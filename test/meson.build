@@ -65,6 +65,8 @@ unit_tests = {
   'test_driver_witness': [driver],
   'test_driver_worker': [driver],
   'test_addresses': [driver, control, gather],
+  'test_alerts': [alerts],
+  'test_alerts_config': [config, words],
   'test_apply': [config, control, agent],
   'test_clock': [base],
   'test_encoding': [base],
@@ -112,6 +114,8 @@ unit_tests = {
 }
 helpers = {
   'test_addresses': files('../src/daemon/addresses.c', '../src/daemon/asked.c'),
+  'test_alerts': files('unit/test_control_world.c'),
+  'test_alerts_config': files('../src/daemon/alerting_refuse.c'),
   'test_apply': files('../src/daemon/apply.c', '../src/daemon/facts.c', '../src/daemon/fence_files.c'),
   'test_control_status': files('unit/test_control_world.c'),
   'test_control_address': files('unit/test_control_world.c'),
@@ -303,6 +307,9 @@ test('neighbours', python, args: [files('validate/test_neighbours.py'), holdfast
 
 test('power', python, args: [files('validate/test_power.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)
+
+test('alert', python, args: [files('alerts/test_alert.py'), holdfast_alert.full_path()],
+  depends: holdfast_alert, timeout: 300)
 
 test('names', python, args: [files('names/test_names.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)

@@ -327,6 +327,17 @@ static void end(struct hf_alerting *alerting)
     free(alerting);
 }
 
+bool hf_alerting_leave(struct hf_alerting *alerting)
+{
+    if (!alerting || hf_voice_leave(alerting->voice))
+        return true;
+    if (!alerting->leave_by_ms) {
+        alerting->leave_by_ms = hf_boottime_ms() + HF_VOICE_CARRY_MS;
+        hf_log("the end waits for an alert that is on its way");
+    }
+    return hf_boottime_ms() >= alerting->leave_by_ms;
+}
+
 /* The loop has ended: nothing waits for this write. */
 void hf_alerting_free(struct hf_alerting *alerting)
 {

@@ -22,6 +22,10 @@ struct hf_spec;
 void hf_alerting_follow(struct hf_daemon *daemon);
 void hf_alerting_free(struct hf_alerting *alerting);
 
+/* The daemon wants to end. False: not yet, for a letter is on its way, which would be sent again;
+ * ask again each second. True after HF_VOICE_CARRY_MS at the latest. */
+bool hf_alerting_leave(struct hf_alerting *alerting);
+
 /* daemon->members has changed. A message of the group: false when it is none of ours. */
 void hf_alerting_members(struct hf_alerting *alerting);
 bool hf_alerting_message(struct hf_alerting *alerting, unsigned node, const void *data,

@@ -32,6 +32,7 @@ struct hf_alerting {
     struct hf_strbuf begun[HF_NODES_MAX];
     json_t *looped; /* what it said while there is no group: it hears that itself */
     uint64_t looked_ms, looked_index;
+    uint64_t leave_by_ms; /* 0 = the daemon goes on */
     struct hf_alert_job *jobs;
     struct hf_group_child *keeper;
     char *keeping;         /* the text that it writes */

@@ -47,6 +47,7 @@ struct hf_orderly {
     bool told, stops, down; /* a signal came; for good; with the computer */
     bool busy, refused;     /* a request is under way; one was refused since the last second */
     bool ever_refused;
+    bool ends; /* as soon as no alert is on its way */
     bool waits_logged;
     unsigned seconds, still_s, away_s, rest_s, unclean_s;
     uint64_t carried[HF_INSTANCES_MAX / 64]; /* what ran here when it began */
@@ -146,6 +147,13 @@ static void end(struct hf_orderly *orderly)
                uv_strerror(closed), daemon->watchdog.timeout_s);
     daemon->stopping = true;
     uv_stop(&daemon->loop);
+}
+
+static void end_soon(struct hf_orderly *orderly)
+{
+    orderly->ends = true;
+    if (hf_alerting_leave(orderly->daemon->alerting))
+        end(orderly);
 }
 
 /* ---- Handing over ---- */
@@ -281,7 +289,7 @@ static void hand_over(struct hf_orderly *orderly)
         !(idle && orderly->ever_refused))
         drain(orderly);
     else if ((!member || !put_off_any(orderly)) && has_ended(orderly))
-        end(orderly);
+        end_soon(orderly);
 }
 
 /* The newest drain is not the one of the stop: somebody asked for it meanwhile. */
@@ -357,6 +365,8 @@ void hf_orderly_news(struct hf_orderly *orderly)
 void hf_orderly_follow(struct hf_orderly *orderly)
 {
     orderly->refused = false;
+    if (orderly->ends && !orderly->daemon->stopping)
+        end_soon(orderly);
     if (orderly->stops) {
         enum held here = held(orderly);
         bool moves = false;
@@ -400,7 +410,7 @@ static void heard(void *user, const struct hf_strbuf *out, const char *why)
     if (stop)
         begin(orderly, what);
     else
-        end(orderly);
+        end_soon(orderly);
 }
 
 static void question_gone(void *user)
@@ -420,7 +430,7 @@ void hf_orderly_told(struct hf_orderly *orderly)
     int rc = hf_gather_program_start(&orderly->daemon->loop, jobs, "", ASK_MS, heard, question_gone,
                                      orderly, &orderly->question);
     if (rc < 0)
-        end(orderly); /* there is no systemd */
+        end_soon(orderly); /* there is no systemd */
 }
 
 struct hf_orderly *hf_orderly_new(struct hf_daemon *daemon, const char *state_dir)

@@ -1,13 +1,13 @@
 """receiver.py ADDRESS PORT FOLDER [CERTIFICATE KEY]: a webhook's receiver.
 
-Each request that it takes is a line of FOLDER/taken. It answers as FOLDER/answer says: a status, or `hang`; 200
-without that file. FOLDER/port is there when it listens.
+Each request that it takes is a line of FOLDER/taken. It answers as FOLDER/answer says: a status; `hold`:
+it takes the request, and answers when the file says something else; 200 without that file. FOLDER/port is there when it listens.
 """
 
 import json
 import ssl
 import sys
-import threading
+import time
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from socketserver import TCPServer, ThreadingMixIn
@@ -15,15 +15,20 @@ from socketserver import TCPServer, ThreadingMixIn
 FOLDER = Path(sys.argv[3])
 
 
+def wanted():
+    return (FOLDER / "answer").read_text(encoding="utf-8") if (FOLDER / "answer").exists() else "200"
+
+
 class Receiver(BaseHTTPRequestHandler):
     def do_POST(self):
         body = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        answer = (FOLDER / "answer").read_text(encoding="utf-8") if (FOLDER / "answer").exists() else "200"
-        if answer == "hang":
-            threading.Event().wait()
-        if answer.startswith("2"):
+        answer = wanted()
+        if answer.startswith("2") or answer == "hold":
             with open(FOLDER / "taken", "a", encoding="utf-8") as taken:
                 taken.write(json.dumps({"path": self.path, "headers": dict(self.headers), "body": body}) + "\n")
+        while answer == "hold":
+            time.sleep(0.05)
+            answer = wanted()
         self.send_response(int(answer))
         self.send_header("Location", "/elsewhere")
         self.send_header("Content-Length", str(len(self.path)))

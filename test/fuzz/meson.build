@@ -6,6 +6,7 @@ executable('fuzz_seeds', 'seeds.c', 'check_state.c', 'wire.c', 'world.c', includ
   c_args: '-Wno-conversion', dependencies: control, build_by_default: false)
 
 fuzz_targets = {
+  'alerts': {'uses': [alerts]},
   'clients': {'uses': [gather]},
   'config': {'uses': [config]},
   'control': {'uses': [control]},

@@ -91,6 +91,12 @@ static void make_cluster(struct hf_cluster_spec *cluster)
     hf_cluster_spec_init(cluster);
     SET(cluster->name, "c%u", pick(1000));
     SET(cluster->public_subnet, "10.77.0.0/16");
+    if (chance(30)) {
+        SET(cluster->alerts.webhook, "https://a:b@[fd00::1]:8443/x,y?z={%u}#'", pick(9));
+        SET(cluster->alerts.header, "Key: \"%u\" # \xd0\xb6, {}", pick(9));
+        SET(cluster->alerts.mail, "o'neil@example.org, root");
+        SET(cluster->alerts.command, "/usr/local/sbin/page");
+    }
     if (chance(50))
         SET(cluster->private_subnet, "fd00:77::/64");
     if (chance(50)) {

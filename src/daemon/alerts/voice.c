@@ -302,7 +302,7 @@ static bool is_free(const struct hf_voice *voice, unsigned way)
 static void claim(struct hf_voice *voice, unsigned way, uint64_t now_ms)
 {
     struct hf_errand *errand = &voice->errands[way];
-    if (voice->own.ways[way].busy || now_ms < errand->retry_ms)
+    if (voice->leaves || voice->own.ways[way].busy || now_ms < errand->retry_ms)
         return;
     const struct hf_letter *letter = next_letter(voice, way, &errand->book);
     if (!letter || !is_free(voice, way) || !has_failed_least(voice, way))
@@ -445,6 +445,16 @@ void hf_voice_carried(struct hf_voice *voice, unsigned way, const char *why, uin
     voice->news = true;
     hf_voice_say_word(voice); /* before all else: until the others hear it, it could come twice */
     go_on(voice, now_ms);
+}
+
+bool hf_voice_leave(struct hf_voice *voice)
+{
+    const struct hf_word *heard = voice->words[voice->self];
+    voice->leaves = true;
+    for (unsigned way = 0; way < HF_WAYS; way++)
+        if (voice->own.ways[way].busy || (heard && heard->ways[way].busy))
+            return false;
+    return true;
 }
 
 const struct hf_book *hf_voice_book(const struct hf_voice *voice, enum hf_book_kind kind)

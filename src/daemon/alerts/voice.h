@@ -68,6 +68,9 @@ void hf_voice_heard(struct hf_voice *voice, unsigned node, const json_t *message
 void hf_voice_kept(struct hf_voice *voice, const char *why, uint64_t now_ms);
 void hf_voice_carried(struct hf_voice *voice, unsigned way, const char *why, uint64_t now_ms);
 
+/* It begins to carry nothing more. True: the others have heard all that it has carried. */
+bool hf_voice_leave(struct hf_voice *voice);
+
 /* Warnings that only this node sees, for its word; takes them over. */
 void hf_voice_sees(struct hf_voice *voice, json_t *warnings);
 

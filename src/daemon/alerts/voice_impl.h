@@ -29,6 +29,7 @@ struct hf_voice {
     uint64_t members, heard;
     uint64_t said, echoed; /* counts of own messages */
     bool news;             /* own is not what was said last */
+    bool leaves;           /* its daemon is about to end */
     bool is_new;           /* the others have not said theirs to this one */
     bool stirred;          /* something was heard since the last scene */
     bool due[HF_BOOKS];    /* something is to be written */

@@ -115,6 +115,18 @@ def _restart(world, node):
     wait_until(lambda: world.cluster.status(node), SOON_S, f"holdfastd answers on {node}")
 
 
+def _restart_while_it_carries(world, told, node):
+    """The receiver has the message, and has not said so."""
+    old = world.pid(node, "holdfastd")
+    count = "grep -ac -e 'the end waits for an alert' -e 'told to stop' /var/log/holdfastd.log"
+    before = world.in_node(node, count, check=False).out
+    world.in_node(node, f"kill {old}")
+    wait_until(lambda: world.in_node(node, count, check=False).out != before, SOON_S, "it knows that it is to end")
+    told.answer("200")
+    wait_until(lambda: world.pid(node, "holdfastd") not in (0, old), SOON_S, f"{node} has a new daemon")
+    world.cluster.wait_members(2)
+
+
 def _test_says_what_came_of_it(world, told):
     told.answer("503")
     done = world.cluster.attempt("db2", "alerts", "test")
@@ -127,15 +139,17 @@ def _test_says_what_came_of_it(world, told):
 
 
 def test_alerts_tell_a_power_cut_once(world):
-    """Of the coordinator, which runs msgbox; then the node that has told it gets a new daemon."""
+    """Of the coordinator, which runs msgbox; the node that tells it gets a new daemon meanwhile."""
     if world.cluster.status("db1")["cluster"]["coordinator"] != "db1":
         for node in NODES[1:]:
             _restart(world, node)
             world.cluster.wait_members(3)
     with _alerts(world) as told:
         _test_says_what_came_of_it(world, told)
+        told.answer("hold")
         world.lab.power_off("db1")
         first = told.wait("node-down", "trouble")
+        _restart_while_it_carries(world, told, "db2")
         print("    " + first["text"].replace("\n", "\n    "), flush=True)
         expect(first["nodes"] == ["db1"] and "msgbox" in first["instances"] and first["todo"] and
                first["since_ms"] < first["time_ms"] and "msgbox failed over db1 -> db3" in first["done"][0] and
@@ -144,7 +158,6 @@ def test_alerts_tell_a_power_cut_once(world):
         expect(first["title"] in world.cluster.run("db3", "alerts"), "it is shown as open")
         world.lab.power_on("db1")
         world.cluster.wait_members(3)
-        _restart(world, "db2")
         over = told.wait("node-down", "over")
         expect(over["trouble"] == first["trouble"] and over["node"] == "db1", f"another node tells its end: {over}")
         told.expect_the_same_by_each_way()
