@@ -1,7 +1,8 @@
 """receiver.py ADDRESS PORT FOLDER [CERTIFICATE KEY]: a webhook's receiver.
 
-Each request that it takes is a line of FOLDER/taken. It answers as FOLDER/answer says: a status; `hold`:
-it takes the request, and answers when the file says something else; 200 without that file. FOLDER/port is there when it listens.
+Each request that it takes is a line of FOLDER/taken. It answers the status in FOLDER/answer, 200 without that file;
+with `hold` there it takes the request, and answers when the file says something else. FOLDER/port is there when it
+listens.
 """
 
 import json
