@@ -1,6 +1,5 @@
 config_sources = files(
   'address.c',
-  'alerts.c',
   'check_address.c',
   'check_degraded.c',
   'check_disk.c',
@@ -31,6 +30,7 @@ config_sources = files(
   'reference.c',
   'sample.c',
   'schema.c',
+  'schema_alerts.c',
   'schema_cluster.c',
   'schema_instance.c',
   'text.c',

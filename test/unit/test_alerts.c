@@ -147,6 +147,14 @@ static void a_failover_is_told_and_a_move_is_not(void **unused)
     assert_true(says(0, "kind", "past") && says(0, "what", "lost its path to the disk"));
 }
 
+static void a_start_after_a_full_stop_is_told_without_a_time(void **unused)
+{
+    (void)unused;
+    take_over(MAIN, HF_REASON_COLD_START);
+    pass(8);
+    assert_true(says(0, "code", "cold-start") && says(0, "done", "on db3, and is served\""));
+}
+
 static void service_that_is_back_is_told_before_the_node_is(void **unused)
 {
     (void)unused;
@@ -273,6 +281,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_thousand_failovers_are_one_short_letter),
         TEST(a_failover_is_told_and_a_move_is_not),
+        TEST(a_start_after_a_full_stop_is_told_without_a_time),
         TEST(service_that_is_back_is_told_before_the_node_is),
         TEST(restarts_one_after_the_other_are_one_trouble),
         TEST(what_is_brief_is_not_told_and_more_of_the_same_is_gathered),

@@ -139,6 +139,9 @@ def _alerts(world):
     long = f"alerts: {{webhook: 'http://127.0.0.1:9/{'a' * 200}'}}\n" + _stated(world)
     done = world.cluster.attempt("db1", "apply", "-", "--yes", stdin=long)
     expect(done.rc == 7 and "all nodes are up and upgraded" in done.err, f"more is refused: {done}")
+    _works(world, "db2")
+    expect("/usr/bin/true" in world.cluster.run("db1", "export"), "what db2 applies leaves them as they are")
+    world.cluster.apply(_stated(world))
 
 
 def _upgrade(world, released, today):
@@ -146,7 +149,6 @@ def _upgrade(world, released, today):
     rolling.turn(world, "db1", lambda node: _read_alone(world, node, today))
     _runs(world, "db1", today)
     _alerts(world)
-    _works(world, "db2")
     _move(world, "msgbox", "db1")
     _in_place(world, "db1", released)
     _in_place(world, "db3", today)
