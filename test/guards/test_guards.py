@@ -340,9 +340,9 @@ class Scripted(InFolder):
 
 class Build(unittest.TestCase):
     def test_programs_are_hardened(self):
-        everything = Path(HOLDFAST).with_name("holdfast-all")
+        beside = [Path(HOLDFAST).with_name(name) for name in ("holdfast-all", "holdfast-alert")]
         web = Path(HOLDFASTD).parent.parent / "web/holdfast-web"
-        for program in (HOLDFAST, HOLDFASTD, web, *([everything] if everything.exists() else [])):
+        for program in (HOLDFAST, HOLDFASTD, web, *filter(Path.exists, beside)):
             with self.subTest(program):
                 head = run("readelf", "-W", "--file-header", "--segments", "--dynamic", "--dyn-syms", program).stdout
                 for sign in (r"Type: +DYN", "GNU_RELRO", "BIND_NOW", r"GNU_STACK .* RW +0x", "__stack_chk_fail"):

@@ -74,7 +74,8 @@ static void find_fresh(struct hf_watch *watch, const struct hf_book *book,
         watch->first_ms = now_ms;
         watch->first_wall_ms = scene->wall_ms;
     }
-    memcpy(watch->fresh, fresh, count * sizeof(*fresh));
+    for (unsigned s = 0; s < count; s++)
+        watch->fresh[s] = fresh[s];
     watch->fresh_count = count;
 }
 
@@ -189,7 +190,8 @@ static bool find_fading(struct hf_watch *watch, const struct hf_book *book,
         any |= now.gone;
         fading[count++] = now;
     }
-    memcpy(watch->fading, fading, count * sizeof(*fading));
+    for (unsigned f = 0; f < count; f++)
+        watch->fading[f] = fading[f];
     watch->fading_count = count;
     return any;
 }
