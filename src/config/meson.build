@@ -30,6 +30,7 @@ config_sources = files(
   'reference.c',
   'sample.c',
   'schema.c',
+  'schema_alerts.c',
   'schema_cluster.c',
   'schema_instance.c',
   'text.c',

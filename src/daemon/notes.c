@@ -319,6 +319,7 @@ static void tell(struct hf_notes *notes)
         (void)json_object_set_new(json, "targets",
                                   hf_targets_json(notes->daemon->targets, brief > 0));
         (void)json_object_set_new(json, "roles", hf_roles_watch_json(notes->daemon->roles));
+        (void)json_object_set_new(json, "alerts", json_true()); /* this version knows them */
         (void)json_object_set(json, "unseen", notes->unseen);
         (void)json_object_set(json, "paths", notes->paths.lacking);
         (void)json_object_set_new(json, "paths_most", json_integer(notes->paths.highest));
