@@ -468,6 +468,7 @@ static void close_all(struct hf_daemon *daemon)
     hf_daemon_witness_close(daemon);
     hf_daemon_witness_host_close(daemon);
     hf_control_free(daemon->control);
+    hf_daemon_watchdog_leave(daemon);
     hf_gather_free(daemon->gather);
     hf_timings_end(&daemon->timings);
     hf_names_free(daemon->names);

@@ -245,9 +245,10 @@ void hf_daemon_status_input(struct hf_daemon *daemon, struct hf_status_input *re
 
 /* watchdog.c */
 void hf_daemon_watchdog_open(struct hf_daemon *daemon, const char *path);
-void hf_daemon_watchdog_starting(struct hf_daemon *daemon); /* between two steps of the start */
-void hf_daemon_watchdog_feed(struct hf_daemon *daemon);     /* once a second */
-int hf_daemon_watchdog_close(struct hf_daemon *daemon);     /* as hf_watchdog_disarm */
+void hf_daemon_watchdog_starting(struct hf_daemon *daemon);    /* between two steps of the start */
+void hf_daemon_watchdog_feed(struct hf_daemon *daemon);        /* once a second */
+int hf_daemon_watchdog_close(struct hf_daemon *daemon);        /* as hf_watchdog_disarm */
+void hf_daemon_watchdog_leave(const struct hf_daemon *daemon); /* when the socket has gone */
 
 /* format_check.c: false, and said why, when this node's journal is in a newer format. */
 bool hf_daemon_can_read(const char *state_dir);

@@ -5,6 +5,8 @@
  * promises the others: a member still after quorum_loss_stop, or serving nothing, or reset after
  * the watchdog's time more. That outlives the daemon, in a file that goes with the computer's
  * memory. Opening a watchdog feeds it, so the next daemon sets it to the time that is left.
+ * A daemon of the first release feeds it and keeps no such file: so who ends in order leaves a link
+ * to nowhere in the place of the socket, and a promise is void when that link has been removed.
  * Failure modes: no such file, or a watchdog that cannot do that time -> the whole time anew.
  */
 #include <fcntl.h>
@@ -20,34 +22,63 @@
 #define PROMISE "/run/holdfast/.promise"
 #define LATE_MS 2000u /* a watchdog that was to fire has by then */
 
-/* Returns when the watchdog is to have reset this node; 0 = nothing was promised. */
-static uint64_t read_promise(uint64_t *ret_promised_ms)
+struct promise {
+    uint64_t promised_ms, reset_ms; /* when the watchdog is to have reset this node; 0 = none */
+    unsigned linked;
+};
+
+static struct promise read_promise(void)
 {
     char text[64];
-    uint64_t promised_ms, reset_ms;
+    struct promise promise = {0};
     if (hf_file_text(PROMISE, text, sizeof(text)) <= 0 ||
-        sscanf(text, "%" SCNu64 " %" SCNu64, &promised_ms, &reset_ms) != 2)
-        return 0;
-    *ret_promised_ms = promised_ms;
-    return reset_ms;
+        sscanf(text, "%" SCNu64 " %" SCNu64 " %u", &promise.promised_ms, &promise.reset_ms,
+               &promise.linked) < 2)
+        return (struct promise){0};
+    return promise;
 }
 
 /* Always of one length, so that it is written in place. */
-static void write_promise(uint64_t promised_ms, uint64_t reset_ms)
+static void write_promise(uint64_t promised_ms, uint64_t reset_ms, bool linked)
 {
     int fd = open(PROMISE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0)
         return;
-    if (dprintf(fd, "%020" PRIu64 " %020" PRIu64 "\n", promised_ms, reset_ms) < 0)
+    if (dprintf(fd, "%020" PRIu64 " %020" PRIu64 " %d\n", promised_ms, reset_ms, linked) < 0)
         (void)unlink(PROMISE);
     (void)close(fd);
+}
+
+/* This daemon will remove the link, too. */
+static struct promise take_over_promise(const char *socket_path)
+{
+    struct promise promise = read_promise();
+    char target[2];
+    if (!promise.linked)
+        return promise;
+    if (readlink(socket_path, target, sizeof(target)) < 0) {
+        hf_log("another version has fed the watchdog meanwhile: it has its whole time");
+        (void)unlink(PROMISE);
+        return (struct promise){0};
+    }
+    write_promise(promise.promised_ms, promise.reset_ms, false);
+    return promise;
+}
+
+void hf_daemon_watchdog_leave(const struct hf_daemon *daemon)
+{
+    struct promise promise = daemon->watchdog.fd < 0 ? (struct promise){0} : read_promise();
+    if (promise.reset_ms && symlink(".no-daemon", daemon->socket_path) == 0)
+        write_promise(promise.promised_ms, promise.reset_ms, true);
 }
 
 void hf_daemon_watchdog_open(struct hf_daemon *daemon, const char *path)
 {
     daemon->watchdog = HF_WATCHDOG_NONE;
     daemon->watchdog_asked_s = UINT_MAX;
-    uint64_t reset_ms = *path ? read_promise(&daemon->promised_ms) : 0, now_ms = hf_boottime_ms();
+    struct promise promise = *path ? take_over_promise(daemon->socket_path) : (struct promise){0};
+    uint64_t reset_ms = promise.reset_ms, now_ms = hf_boottime_ms();
+    daemon->promised_ms = promise.promised_ms;
     uint64_t left_s = reset_ms > now_ms ? (reset_ms - now_ms) / 1000 : 0;
     if (reset_ms && !left_s && now_ms < reset_ms + LATE_MS)
         hf_process_sleep(hf_monotonic_ms() + reset_ms + LATE_MS - now_ms);
@@ -90,14 +121,14 @@ static void follow(struct hf_daemon *daemon, const struct hf_cluster_spec *clust
     hf_notes_news(daemon->notes);
 }
 
-static void promise(struct hf_daemon *daemon, const struct hf_cluster_spec *cluster,
-                    uint64_t now_ms)
+static void renew_promise(struct hf_daemon *daemon, const struct hf_cluster_spec *cluster,
+                          uint64_t now_ms)
 {
     uint64_t promise_ms = hf_core_promise_ms(daemon->core, now_ms);
     if (daemon->watchdog.fd < 0 || !cluster->public_subnet[0])
         return;
     if (promise_ms)
-        write_promise(promise_ms, promise_ms + daemon->watchdog.timeout_s * UINT64_C(1000));
+        write_promise(promise_ms, promise_ms + daemon->watchdog.timeout_s * UINT64_C(1000), false);
     else if (!hf_daemon_holds_anything(daemon))
         (void)unlink(PROMISE);
 }
@@ -109,7 +140,7 @@ void hf_daemon_watchdog_feed(struct hf_daemon *daemon)
     if (hf_core_may_feed_watchdog(daemon->core, now_ms, daemon->promised_ms)) {
         follow(daemon, cluster);
         (void)hf_watchdog_pet(&daemon->watchdog);
-        promise(daemon, cluster, now_ms);
+        renew_promise(daemon, cluster, now_ms);
         hf_last_end_fed(daemon->last_end);
     } else if (hf_core_may_feed_watchdog(daemon->core, now_ms, 0)) {
         hf_log("holdfastd was away for long: the watchdog is fed again when this node is a member, "

@@ -156,6 +156,10 @@ def _upgrade(world, released, today):
     _power_cut(world, "db2", mariadb.INSTANCE, released)
     _move(world, mariadb.INSTANCE, "db2")
     _in_place(world, "db1", today)
+    void = "grep -c 'another version has fed the watchdog' /var/log/holdfastd.log"
+    expect(world.in_node("db1", void, check=False).out == "1\n", "what it promised before it went back is void")
+    rolling.restart(world, "db1")
+    expect(world.in_node("db1", void).out == "1\n", "what it promises to its own next start holds")
     _works(world, "db2")
     _in_place(world, "db2", today)
 
