@@ -66,6 +66,8 @@ unit_tests = {
   'test_driver_witness': [driver],
   'test_driver_worker': [driver],
   'test_addresses': [driver, control, gather],
+  'test_alerts': [alerts],
+  'test_alerts_config': [config, words],
   'test_apply': [config, control, agent],
   'test_clock': [base],
   'test_encoding': [base],
@@ -115,6 +117,8 @@ unit_tests = {
 }
 helpers = {
   'test_addresses': files('../src/daemon/addresses.c', '../src/daemon/asked.c'),
+  'test_alerts': files('unit/test_control_world.c'),
+  'test_alerts_config': files('../src/daemon/alerting_refuse.c'),
   'test_apply': files('../src/daemon/apply.c', '../src/daemon/facts.c', '../src/daemon/fence_files.c'),
   'test_control_status': files('unit/test_control_world.c'),
   'test_control_address': files('unit/test_control_world.c'),
@@ -173,6 +177,12 @@ foreach name, libraries : unit_tests
   test(name, program, timeout: 300, workdir: meson.project_source_root(),
     suite: name.startswith('test_driver') ? 'host' : [], is_parallel: not name.startswith('test_driver'))
 endforeach
+
+# Who says what when, in drawn worlds; the rule is built once more, with its planted faults.
+alerts_world_test = executable('test_alerts_world', 'unit/test_alerts_world.c', 'unit/test_alerts_net.c',
+  alerts_rule_sources, include_directories: includes, c_args: ['-Wno-conversion', '-DHF_ALERT_PLANTS'],
+  dependencies: [base, jansson, cmocka])
+test('test_alerts_world', alerts_world_test, timeout: 300)
 
 # Stands in for the verbs of other rooms.
 cli_only = executable('test_cli_verbs', 'unit/test_cli_verbs.c', cli_verbs_sources,
@@ -308,6 +318,9 @@ test('neighbours', python, args: [files('validate/test_neighbours.py'), holdfast
 
 test('power', python, args: [files('validate/test_power.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)
+
+test('alert', python, args: [files('alerts/test_alert.py'), holdfast_alert.full_path()],
+  depends: holdfast_alert, timeout: 300)
 
 test('names', python, args: [files('names/test_names.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)

@@ -132,11 +132,23 @@ def _move(world, name, node):
     world.cluster.wait_online(name, node)
 
 
+def _alerts(world):
+    """db1 has them. The others keep a short text without knowing it, and are spared a long one."""
+    world.cluster.apply("alerts: {command: /usr/bin/true}\n" + _stated(world))
+    expect("true took it" in world.cluster.run("db1", "alerts", "test"), "they work beside released nodes")
+    long = f"alerts: {{webhook: 'http://127.0.0.1:9/{'a' * 200}'}}\n" + _stated(world)
+    done = world.cluster.attempt("db1", "apply", "-", "--yes", stdin=long)
+    expect(done.rc == 7 and "all nodes are up and upgraded" in done.err, f"more is refused: {done}")
+    _works(world, "db2")
+    expect("/usr/bin/true" in world.cluster.run("db1", "export"), "what db2 applies leaves them as they are")
+    world.cluster.apply(_stated(world))
+
+
 def _upgrade(world, released, today):
     """Each version leads the other, adopts the other's engines, and takes over from it."""
     rolling.turn(world, "db1", lambda node: _read_alone(world, node, today))
     _runs(world, "db1", today)
-    _works(world, "db2")
+    _alerts(world)
     _move(world, "msgbox", "db1")
     _in_place(world, "db1", released)
     _in_place(world, "db3", today)
@@ -144,6 +156,10 @@ def _upgrade(world, released, today):
     _power_cut(world, "db2", mariadb.INSTANCE, released)
     _move(world, mariadb.INSTANCE, "db2")
     _in_place(world, "db1", today)
+    void = "grep -c 'another version has fed the watchdog' /var/log/holdfastd.log"
+    expect(world.in_node("db1", void, check=False).out == "1\n", "what it promised before it went back is void")
+    rolling.restart(world, "db1")
+    expect(world.in_node("db1", void).out == "1\n", "what it promises to its own next start holds")
     _works(world, "db2")
     _in_place(world, "db2", today)
 
