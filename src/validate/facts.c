@@ -18,16 +18,41 @@ static void put(json_t *facts, const char *name, json_t *section)
         (void)json_object_set_new(facts, name, section);
 }
 
-static void put_network(json_t *facts, const struct hf_facts_source *source,
+static void put_peers(json_t *facts, const struct hf_facts_source *source,
+                      const struct hf_spec *spec)
+{
+    json_t *interfaces = hf_facts_interfaces(source);
+    put(facts, "peers", hf_facts_peers(source, spec, interfaces));
+    json_decref(interfaces);
+}
+
+static void put_virtual(json_t *facts, const struct hf_facts_source *source,
                         const struct hf_spec *spec)
 {
     json_t *interfaces = hf_facts_interfaces(source);
-    if (spec) {
+    put(facts, "virtual", hf_facts_virtual(source, spec, interfaces));
+    json_decref(interfaces);
+}
+
+static void put_fencing(json_t *facts, const struct hf_facts_source *source,
+                        const struct hf_spec *spec)
+{
+    put(facts, "fencing", hf_facts_fencing(source, spec));
+    hf_facts_outlets(source, spec, json_object_get(facts, "fencing"));
+}
+
+static void put_examined(json_t *facts, const struct hf_facts_source *source,
+                         const struct hf_spec *spec)
+{
+    put(facts, "examined", hf_facts_examined(source, spec));
+}
+
+static void put_network(json_t *facts, const struct hf_facts_source *source,
+                        const struct hf_spec *spec)
+{
+    if (spec)
         put(facts, "names", hf_facts_names(source, spec));
-        put(facts, "peers", hf_facts_peers(source, spec, interfaces));
-        put(facts, "virtual", hf_facts_virtual(source, spec, interfaces));
-    }
-    put(facts, "interfaces", interfaces);
+    put(facts, "interfaces", hf_facts_interfaces(source));
     put(facts, "firewall", hf_facts_firewall(source));
 }
 
@@ -54,13 +79,25 @@ static void put_neighbours(json_t *facts, const struct hf_facts_source *source,
 
 static json_t *collect(const struct hf_facts_source *source, const struct hf_spec *spec)
 {
+    struct hf_facts_aside asides[] = {
+        {.put = put_virtual}, {.put = put_peers}, {.put = put_fencing}, {.put = put_examined}};
+    size_t aside_count = spec ? sizeof(asides) / sizeof(asides[0]) : 0;
     json_t *aliases = NULL;
     json_t *facts = json_pack("{s:i, s:s, s:b}", "format", HF_FACTS_FORMAT, "holdfast", HF_VERSION,
                               "root", geteuid() == 0);
     if (!facts)
         return NULL;
+    for (size_t a = 0; a < aside_count; a++) {
+        asides[a].source = source;
+        asides[a].spec = spec;
+    }
+    if (spec)
+        hf_facts_aside_begin(&asides[0]);
     put(facts, "node", hf_facts_node(source, spec));
-    put(facts, "system", hf_facts_system(source));
+    put(facts, "system",
+        hf_facts_system(source)); /* measures delays: the others would add theirs */
+    for (size_t a = 1; a < aside_count; a++)
+        hf_facts_aside_begin(&asides[a]);
     put(facts, "sysctl", hf_facts_sysctl(source));
     put(facts, "users", hf_facts_users(source, spec));
     put(facts, "asked_users", hf_facts_asked_users(spec));
@@ -86,15 +123,11 @@ static json_t *collect(const struct hf_facts_source *source, const struct hf_spe
         put(facts, "data", hf_facts_data(source, spec));
     if (spec)
         put(facts, "tops", hf_facts_tops(source, spec));
-    if (spec)
-        put(facts, "fencing", hf_facts_fencing(source, spec));
     put(facts, "fence_agents", hf_facts_fence_agents(source));
     if (spec)
         put(facts, "mount_options", hf_facts_mount_options(source, spec));
-    if (spec)
-        put(facts, "examined", hf_facts_examined(source, spec));
-    if (spec)
-        hf_facts_outlets(source, spec, json_object_get(facts, "fencing"));
+    for (size_t a = 0; a < aside_count; a++)
+        hf_facts_aside_end(&asides[a], facts);
     put(facts, "clock", hf_facts_clock(source)); /* last: its time is compared with the asker's */
     return facts;
 }

@@ -85,8 +85,8 @@ struct hf_facts_source {
 };
 
 /* Facts of this node. spec: whom to look for (engines' users, disks, the other nodes); NULL: less
- * is looked for. The caller owns the result; NULL when memory ran out. Takes some seconds; programs
- * that hang are ended one by one, and all together after 15 s. */
+ * is looked for. The caller owns the result; NULL when memory ran out. Takes most of a second;
+ * programs that hang are ended one by one, and all together after 15 s. */
 json_t *hf_facts_collect(const struct hf_facts_source *source, const struct hf_spec *spec);
 
 /* A disk of those facts, by a path that the node knows it by; NULL: it is not there. Borrowed. */

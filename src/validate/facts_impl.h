@@ -116,4 +116,15 @@ json_t *hf_facts_witness(const struct hf_facts_source *source, const struct hf_s
 json_t *hf_facts_watchdogs(const struct hf_facts_source *source);
 json_t *hf_facts_state_dir(const struct hf_facts_source *source);
 
+/* facts_aside.c: put adds sections to the facts; it is begun now, and they are there after the end.
+ */
+struct hf_facts_aside {
+    void (*put)(json_t *facts, const struct hf_facts_source *source, const struct hf_spec *spec);
+    const struct hf_facts_source *source;
+    const struct hf_spec *spec;
+    struct hf_program program;
+};
+void hf_facts_aside_begin(struct hf_facts_aside *aside);
+void hf_facts_aside_end(struct hf_facts_aside *aside, json_t *facts);
+
 #endif

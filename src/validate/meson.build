@@ -2,6 +2,7 @@ validate_sources = files(
   'check.c',
   'device_names.c',
   'facts.c',
+  'facts_aside.c',
   'facts_clients.c',
   'facts_corosync.c',
   'facts_devices.c',
