@@ -19,6 +19,7 @@
 
 #define GROUPS_MAX 256
 #define KNOWN_MS 1000u /* one operation asks the user database once */
+#define GLANCE_MS 60000u
 #define STACK_BYTES (2u << 20)
 
 static struct ids {
@@ -29,12 +30,20 @@ static struct ids {
     int group_count;
 } known;
 
+static bool glances;
+
+void hf_theirs_glance(bool on)
+{
+    glances = on;
+}
+
 static int look_up(const char *user)
 {
     struct passwd entry, *found = NULL;
     char room[4096];
     uint64_t now_ms = hf_monotonic_ms();
-    if (user[0] && strcmp(known.name, user) == 0 && now_ms < known.since_ms + KNOWN_MS)
+    if (user[0] && strcmp(known.name, user) == 0 &&
+        now_ms < known.since_ms + (glances ? GLANCE_MS : KNOWN_MS))
         return 0;
     known.name[0] = '\0';
     if (getpwnam_r(user, &entry, room, sizeof(room), &found) != 0 || !found)

@@ -15,6 +15,7 @@
 #define HF_BASE_THEIRS_H
 
 #include <dirent.h>
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/stat.h>
 #include <sys/types.h>
@@ -39,5 +40,9 @@ int hf_theirs_mkdir(const char *user, const char *path, mode_t mode);
 /* As hf_file_text and hf_file_room, with a negative errno; -EIO: it is no plain file. */
 int hf_theirs_text(const char *user, const char *path, char *ret, size_t size);
 int hf_theirs_room(const char *user, const char *path, struct hf_file_room *ret);
+
+/* While on, ids and groups that were looked up within a minute will do: for looks that come every
+ * second, and cost less than asking the user database. */
+void hf_theirs_glance(bool on);
 
 #endif

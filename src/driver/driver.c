@@ -12,6 +12,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/theirs.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/owned.h"
 #include "driver/disk/paths_keep.h"
@@ -158,8 +159,10 @@ static void look_at_uses(const struct hf_driver_request *request, struct hf_driv
 {
     const struct hf_engine_driver *engine = hf_engine_driver_find(request->engine.type);
     hf_disk_uses(request, reply);
+    hf_theirs_glance(true);
     if (request->here && engine && engine->data_version)
         reply->uses.data_version = engine->data_version(request);
+    hf_theirs_glance(false);
     reply->uses.written = !request->here && reply->text[0] && hf_disk_is_written(request);
 }
 

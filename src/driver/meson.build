@@ -4,6 +4,8 @@ driver_sources = files(
   'inspect.c',
   'look.c',
   'reply.c',
+  'shared.c',
+  'shared_child.c',
   'worker.c',
   'worker_child.c',
 )

@@ -14,18 +14,28 @@
 #include "base/assert.h"
 #include "driver/disk/owned.h"
 #include "driver/network/guard.h"
+#include "driver/shared.h"
 #include "driver/worker_child.h"
 
 #define REFILL_DELAY_MS 2000 /* after the last submit: the failover goes first */
 #define FREE_WAIT_MS 200     /* for killed workers to end, all together */
+#define LINGER_MS 2000       /* a shared worker without streams: after an apply they come again */
+#define AGAIN_MS 5000u       /* a stream that loses two workers in this time may be why */
 
 /*
  * WARMING -> FREE with its first word, FREE -> BUSY with a submit, BUSY -> FREE with its last
  * reply. One that is forked for a request begins as FREE. LOST: killed, or ended by itself; it is
  * only waited for. A worker in FAILED has no process: it carries the bad news of a fork that failed
- * to the loop.
+ * to the loop. FREE -> SHARED for good, with the first stream of a kind.
  */
-enum worker_state { WORKER_WARMING, WORKER_FREE, WORKER_BUSY, WORKER_LOST, WORKER_FAILED };
+enum worker_state {
+    WORKER_WARMING,
+    WORKER_FREE,
+    WORKER_BUSY,
+    WORKER_SHARED,
+    WORKER_LOST,
+    WORKER_FAILED
+};
 
 struct worker {
     struct hf_pool *pool;
@@ -35,9 +45,10 @@ struct worker {
     int pidfd;
     int socket;
     uint64_t id; /* of the request it works on */
-    uint32_t op;
+    uint32_t op; /* SHARED: the kind */
+    struct hf_shared *streams;
     uint32_t deadline_ms;
-    int error;        /* FAILED: errno */
+    int error;        /* FAILED: errno; 0 = its stream has lost two shared workers */
     uv_poll_t io;     /* replies, end of the socket */
     uv_poll_t end;    /* end of the process */
     uv_timer_t timer; /* deadline */
@@ -72,6 +83,8 @@ static void on_closed(uv_handle_t *handle)
         (void)close(worker->socket);
     if (worker->pidfd >= 0)
         (void)close(worker->pidfd);
+    while (worker->streams)
+        hf_shared_remove(&worker->streams, worker->streams);
     free(worker);
 }
 
@@ -100,10 +113,15 @@ static void drop(struct worker *worker)
 static void lose(struct worker *worker)
 {
     HF_ASSERT(worker->state != WORKER_FAILED && worker->pid > 0);
+    bool shared = worker->state == WORKER_SHARED;
+    if (worker->state == WORKER_LOST)
+        return;
     worker->state = WORKER_LOST;
     (void)uv_timer_stop(&worker->timer);
     (void)uv_poll_stop(&worker->io);
-    (void)pidfd_send_signal(worker->pidfd, SIGKILL, NULL, 0);
+    if (shared) /* it closes the files of all disks first */
+        (void)shutdown(worker->socket, SHUT_RDWR);
+    (void)pidfd_send_signal(worker->pidfd, shared ? SIGCONT : SIGKILL, NULL, 0);
 }
 
 static void answer_for(struct worker *worker, enum hf_driver_status status, int error,
@@ -124,9 +142,10 @@ static void on_deadline(uv_timer_t *timer)
     struct worker *worker = timer->data;
     char text[HF_DRIVER_TEXT_MAX];
     if (worker->state == WORKER_FAILED) {
-        (void)snprintf(text, sizeof(text), "no worker: %s", strerror(worker->error));
+        (void)snprintf(text, sizeof(text), "no worker: %s",
+                       worker->error ? strerror(worker->error) : "it ends again and again");
         drop(worker);
-        answer_for(worker, HF_DRV_FAILED, worker->error, text);
+        answer_for(worker, worker->error ? HF_DRV_FAILED : HF_DRV_CRASHED, worker->error, text);
         return;
     }
     HF_ASSERT(worker->state == WORKER_BUSY); /* nobody else has a deadline */
@@ -145,11 +164,45 @@ static unsigned count_spare(const struct hf_pool *pool)
     return count;
 }
 
+static void on_readable(uv_poll_t *io, int status, int events);
+
+static void on_unused(uv_timer_t *timer)
+{
+    lose(timer->data);
+}
+
+/* After each change of a shared worker's streams, and when its socket has room again. */
+static void tell_shared(struct worker *worker)
+{
+    bool told = hf_shared_send(&worker->streams, worker->socket);
+    (void)uv_poll_start(&worker->io, told ? UV_READABLE : UV_READABLE | UV_WRITABLE, on_readable);
+    if (worker->streams)
+        (void)uv_timer_stop(&worker->timer);
+    else
+        (void)uv_timer_start(&worker->timer, on_unused, LINGER_MS, 0);
+}
+
+static void take_shared_reply(struct worker *worker, const struct hf_driver_reply *reply)
+{
+    struct hf_shared *stream = hf_shared_find(worker->streams, reply->id);
+    if (!stream)
+        return;
+    if (!reply->more) {
+        hf_shared_remove(&worker->streams, stream);
+        tell_shared(worker);
+    }
+    worker->pool->reply(worker->pool->user, reply);
+}
+
 /* One reply has come: the last one frees the worker, or ends it when there are enough spare ones.
  */
 static void take_reply(struct worker *worker, const struct hf_driver_reply *reply)
 {
     struct hf_pool *pool = worker->pool;
+    if (worker->state == WORKER_SHARED) {
+        take_shared_reply(worker, reply);
+        return;
+    }
     if (worker->state == WORKER_WARMING)
         worker->state = WORKER_FREE;
     if (worker->state != WORKER_BUSY || reply->id != worker->id)
@@ -183,9 +236,11 @@ static bool receive(struct worker *worker)
 
 static void on_readable(uv_poll_t *io, int status, int events)
 {
+    struct worker *worker = io->data;
     (void)status;
-    (void)events;
-    (void)receive(io->data);
+    if (events & UV_WRITABLE && worker->state == WORKER_SHARED)
+        tell_shared(worker);
+    (void)receive(worker);
 }
 
 /* The exit status for people. */
@@ -199,6 +254,8 @@ static void describe_end(const struct worker *worker, char *ret, size_t size)
         (void)snprintf(ret, size, "worker of %s: exit status %d", name, WEXITSTATUS(status));
 }
 
+static void move_streams(struct worker *worker);
+
 static void on_end(uv_poll_t *end, int status, int events)
 {
     struct worker *worker = end->data;
@@ -206,7 +263,7 @@ static void on_end(uv_poll_t *end, int status, int events)
     (void)status;
     (void)events;
     /* Its last replies may still wait. A callback may end the whole pool: look again each time. */
-    while (worker->state == WORKER_BUSY && receive(worker)) {
+    while ((worker->state == WORKER_BUSY || worker->state == WORKER_SHARED) && receive(worker)) {
     }
     if (uv_is_closing((uv_handle_t *)end))
         return;
@@ -215,6 +272,8 @@ static void on_end(uv_poll_t *end, int status, int events)
     drop(worker);
     if (busy)
         answer_for(worker, HF_DRV_CRASHED, 0, text);
+    else if (worker->state == WORKER_SHARED)
+        move_streams(worker);
 }
 
 /* Forks. In the child it does not return. */
@@ -327,12 +386,11 @@ static struct worker *find_free(const struct hf_pool *pool)
     return worker;
 }
 
-/* Hands the request to a worker. A spare one that has died meanwhile is lost. */
-static bool hand_over(struct worker *worker, const struct hf_driver_request *request)
+/* A spare worker that has died meanwhile is lost. */
+static bool hand_over(struct worker *worker, const void *message, size_t length)
 {
     HF_ASSERT(worker->state == WORKER_FREE);
-    ssize_t n = send(worker->socket, request, sizeof(*request), MSG_NOSIGNAL | MSG_DONTWAIT);
-    if (n == (ssize_t)sizeof(*request)) {
+    if (send(worker->socket, message, length, MSG_NOSIGNAL | MSG_DONTWAIT) == (ssize_t)length) {
         worker->state = WORKER_BUSY;
         return true;
     }
@@ -340,11 +398,74 @@ static bool hand_over(struct worker *worker, const struct hf_driver_request *req
     return false;
 }
 
+/* A worker that has got the message, or one in FAILED. */
+static struct worker *employ(struct hf_pool *pool, const void *message, size_t length)
+{
+    struct worker *worker = find_free(pool);
+    while (worker && !hand_over(worker, message, length))
+        worker = find_free(pool);
+    if (!worker) {
+        worker = fork_worker(pool, false);
+        if (worker->state == WORKER_FREE && !hand_over(worker, message, length))
+            worker = new_failed(pool, EPIPE);
+    }
+    HF_ASSERT(worker->state == WORKER_BUSY || worker->state == WORKER_FAILED);
+    (void)uv_timer_start(&pool->refill, on_refill, REFILL_DELAY_MS, 0);
+    return worker;
+}
+
+static void begin(struct worker *worker, const struct hf_driver_request *request)
+{
+    worker->id = request->id;
+    worker->op = request->op;
+    worker->deadline_ms = request->deadline_ms;
+    uv_update_time(worker->pool->loop);
+    if (worker->state == WORKER_FAILED)
+        (void)uv_timer_start(&worker->timer, on_deadline, 0, 0);
+    else if (request->deadline_ms > 0)
+        (void)uv_timer_start(&worker->timer, on_deadline, request->deadline_ms, 0);
+}
+
+static void share(struct hf_pool *pool, uint32_t kind, const struct hf_driver_request *request,
+                  uint64_t moved_ms)
+{
+    struct worker *worker = pool->workers;
+    while (worker && !(worker->state == WORKER_SHARED && worker->op == kind))
+        worker = worker->next;
+    if (!worker)
+        worker = employ(pool, &kind, sizeof(kind));
+    if (worker->state == WORKER_FAILED) {
+        begin(worker, request);
+        return;
+    }
+    worker->state = WORKER_SHARED;
+    worker->id = 0;
+    worker->op = kind;
+    hf_shared_add(&worker->streams, request, moved_ms);
+    tell_shared(worker);
+}
+
+/* Of a shared worker that has died: the end of one process is not to be that of all instances. */
+static void move_streams(struct worker *worker)
+{
+    struct hf_pool *pool = worker->pool;
+    uint64_t now_ms = uv_now(pool->loop);
+    for (const struct hf_shared *stream = worker->streams; stream; stream = stream->next) {
+        if (stream->ended)
+            continue;
+        if (stream->moved_ms && now_ms < stream->moved_ms + AGAIN_MS)
+            begin(new_failed(pool, 0), &stream->request);
+        else
+            share(pool, worker->op, &stream->request, now_ms);
+    }
+}
+
 /* Replies and cancelling go by the id. */
 static bool is_under_way(const struct hf_pool *pool, uint64_t id)
 {
     for (const struct worker *worker = pool->workers; worker; worker = worker->next) {
-        if (worker->state == WORKER_BUSY && worker->id == id)
+        if ((worker->state == WORKER_BUSY && worker->id == id) ||
+            (worker->state == WORKER_SHARED && hf_shared_find(worker->streams, id)))
             return true;
     }
     return false;
@@ -352,32 +473,26 @@ static bool is_under_way(const struct hf_pool *pool, uint64_t id)
 
 void hf_pool_submit(struct hf_pool *pool, const struct hf_driver_request *request)
 {
+    enum hf_driver_op kind;
     HF_ASSERT(!is_under_way(pool, request->id));
-    struct worker *worker = find_free(pool);
-    while (worker && !hand_over(worker, request))
-        worker = find_free(pool);
-    if (!worker) {
-        worker = fork_worker(pool, false);
-        if (worker->state == WORKER_FREE && !hand_over(worker, request))
-            worker = new_failed(pool, EPIPE);
-    }
-    HF_ASSERT(worker->state == WORKER_BUSY || worker->state == WORKER_FAILED);
-    worker->id = request->id;
-    worker->op = request->op;
-    worker->deadline_ms = request->deadline_ms;
     uv_update_time(pool->loop);
-    if (worker->state == WORKER_FAILED)
-        (void)uv_timer_start(&worker->timer, on_deadline, 0, 0);
-    else if (request->deadline_ms > 0)
-        (void)uv_timer_start(&worker->timer, on_deadline, request->deadline_ms, 0);
-    (void)uv_timer_start(&pool->refill, on_refill, REFILL_DELAY_MS, 0);
+    if (hf_shared_kind(request, &kind))
+        share(pool, kind, request, 0);
+    else
+        begin(employ(pool, request, sizeof(*request)), request);
 }
 
 void hf_pool_cancel(struct hf_pool *pool, uint64_t id)
 {
     struct worker *next;
     for (struct worker *worker = pool->workers; worker; worker = next) {
+        struct hf_shared *stream =
+            worker->state == WORKER_SHARED ? hf_shared_find(worker->streams, id) : NULL;
         next = worker->next;
+        if (stream) {
+            stream->ended = true;
+            tell_shared(worker);
+        }
         if (worker->id != id)
             continue;
         if (worker->state == WORKER_BUSY)

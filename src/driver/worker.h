@@ -12,6 +12,10 @@
  * anything; a crash -> HF_DRV_CRASHED; no worker can be
  * forked -> HF_DRV_FAILED with the errno.
  *
+ * Heartbeats and their watches, key watches, disk checks and looks at clients have one worker for
+ * each of these four kinds, with threads (shared.h). When that one dies its streams begin anew in
+ * another; HF_DRV_CRASHED only if it happens again at once.
+ *
  * The pool lives on the daemon's libuv loop and never blocks it.
  */
 #ifndef HF_DRIVER_WORKER_H

@@ -4,12 +4,14 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/child.h"
+#include "driver/shared.h"
 
 /* The worker dies with the daemon. What it forks itself does not: the kernel clears that. */
 static void die_with(pid_t daemon)
@@ -47,6 +49,14 @@ static int send_reply(void *user, const struct hf_driver_reply *reply)
     return 0;
 }
 
+static _Noreturn void share(const void *message, hf_pool_runner_fn runner)
+{
+    uint32_t kind;
+    memcpy(&kind, message, sizeof(kind));
+    set_name(hf_driver_op_name((enum hf_driver_op)kind));
+    hf_shared_main((enum hf_driver_op)kind, runner);
+}
+
 _Noreturn void hf_worker_main(int socket, pid_t daemon, hf_pool_runner_fn runner,
                               hf_pool_warm_fn warm)
 {
@@ -63,6 +73,8 @@ _Noreturn void hf_worker_main(int socket, pid_t daemon, hf_pool_runner_fn runner
         ssize_t n = recv(HF_CHILD_FD, &request, sizeof(request), 0);
         if (n < 0 && errno == EINTR)
             continue;
+        if (n == (ssize_t)sizeof(uint32_t))
+            share(&request, runner);
         if (n != (ssize_t)sizeof(request))
             _exit(0);
         set_name(hf_driver_op_name((enum hf_driver_op)request.op));

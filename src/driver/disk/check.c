@@ -1,14 +1,14 @@
 /*
  * check.c - can the file systems of an instance be written?
  *
- * Happy path: every interval, and first when the clients of a new engine are back, a process of its
+ * Happy path: every interval, and first when the clients of a new engine are back, a thread of its
  * own makes a file without a name (O_TMPFILE: nothing is left behind, whatever happens) in the data
  * directory and on every other mount, as the engine's user, gives it room, writes a block past the
  * cache and waits until the disk has it: HF_DRV_OK. Failure modes: no room -> HF_DRV_DISK_FULL, or
  * HF_DRV_DISK_CRAMMED where starting the engine again would find none either (ballast.h); the file
- * system refuses -> HF_DRV_READ_ONLY; an error of the disk -> HF_DRV_IO; the process does not
+ * system refuses -> HF_DRV_READ_ONLY; an error of the disk -> HF_DRV_IO; the thread does not
  * come back: while requests of the disk come to their end it is slow, HF_DRV_SLOW, and else nothing
- * is said, and the daemon judges the silence. Only the process that writes can hang, and no second
+ * is said, and the daemon judges the silence. Only the thread that writes can hang, and no second
  * one is made before it has ended. A file system without nameless files cannot be checked:
  * HF_DRV_OK, with a text.
  *
@@ -16,24 +16,20 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/clock.h"
 #include "base/file.h"
-#include "base/theirs.h"
 #include "driver/disk/ballast.h"
 #include "driver/disk/disk.h"
 #include "driver/driver.h"
 #include "driver/process/process.h"
+#include "driver/process/turns.h"
 
 #define INTERVAL_DEFAULT_MS 10000u
 #define BLOCK 4096
@@ -51,6 +47,7 @@ struct check {
     const struct hf_driver_request *request;
     struct hf_process_user user;
     uint64_t done; /* requests of the disks that had come to their end at the last look */
+    struct hf_driver_reply found; /* by the thread that writes */
 };
 
 static bool below(const char *path, const char *mount)
@@ -100,19 +97,6 @@ static int write_block(const char *folder)
     return r;
 }
 
-/* The process that writes: its exit status is the errno, its place stands before it. */
-static _Noreturn void write_all(const struct check *check, pid_t parent)
-{
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    (void)prctl(PR_SET_NAME, "hf:disk-write");
-    if (getppid() != parent || hf_process_become(&check->user) < 0)
-        _exit(EPERM);
-    int r = 0;
-    for (unsigned p = 0; p < check->count && r == 0; p++)
-        r = write_block(check->places[p].path);
-    _exit(r);
-}
-
 static enum hf_driver_status status_of(int error)
 {
     switch (error) {
@@ -158,8 +142,22 @@ static void look_at_room(const struct check *check, struct hf_driver_reply *repl
 {
     struct hf_file_room room;
     for (unsigned p = 0; p < check->count; p++)
-        if (hf_theirs_room(check->user.name, check->places[p].path, &room) == 0)
+        if (hf_file_room(check->places[p].path, &room) == 0)
             reply->room[check->places[p].disk] = room_of(&room, room.free);
+}
+
+/* The thread that writes. */
+static void *write_all(void *argument)
+{
+    struct check *check = argument;
+    bool theirs = hf_process_thread_become(&check->user) == 0;
+    int r = theirs ? 0 : EPERM;
+    for (unsigned p = 0; p < check->count && r == 0; p++)
+        r = write_block(check->places[p].path);
+    fill(r, &check->found);
+    if (theirs && (check->found.status == HF_DRV_OK || check->found.status == HF_DRV_DISK_FULL))
+        look_at_room(check, &check->found);
+    return NULL;
 }
 
 void hf_disk_room(const struct hf_driver_request *request, struct hf_driver_reply *reply)
@@ -178,56 +176,40 @@ static bool admits_start(const struct hf_driver_request *request)
     return all;
 }
 
-/* Waits until the writer has ended; while the disk works, and only then, its time is prolonged. */
-static int await(struct check *check, pid_t pid, int pidfd, uint32_t interval_ms,
-                 hf_driver_reply_fn send, void *user)
+static bool ends_within(pthread_t writer, uint32_t ms)
 {
-    struct hf_driver_reply reply;
-    int status;
-    check->done = all_done(check);
-    while (hf_process_wait(pidfd, hf_monotonic_ms() + interval_ms) == -ETIMEDOUT) {
-        uint64_t done = all_done(check);
-        memset(&reply, 0, sizeof(reply));
-        reply.more = true;
-        reply.status = HF_DRV_SLOW;
-        (void)snprintf(reply.text, sizeof(reply.text), "a test write takes its time");
-        if (done != check->done && send(user, &reply) < 0)
-            return -EPIPE;
-        check->done = done;
-    }
-    if (waitpid(pid, &status, 0) != pid)
-        return -errno;
-    fill(WIFEXITED(status) ? WEXITSTATUS(status) : EINTR, &reply);
-    if (reply.status == HF_DRV_OK || reply.status == HF_DRV_DISK_FULL)
-        look_at_room(check, &reply);
-    if (reply.status == HF_DRV_DISK_FULL && !admits_start(check->request))
-        reply.status = HF_DRV_DISK_CRAMMED;
-    return send(user, &reply);
+    uint64_t until_ms = hf_monotonic_ms() + ms;
+    struct timespec until = {(time_t)(until_ms / 1000), (long)(until_ms % 1000) * 1000000};
+    return pthread_clockjoin_np(writer, NULL, CLOCK_MONOTONIC, &until) == 0;
 }
 
+/* Waits until the writer has ended; while the disk works, and only then, its time is prolonged. */
 static int turn(struct check *check, uint32_t interval_ms, hf_driver_reply_fn send, void *user)
 {
-    pid_t self = getpid();
-    pid_t pid = fork();
-    if (pid == 0)
-        write_all(check, self);
-    if (pid < 0)
-        return 0; /* no memory for a process: no sign of the disk */
-    int pidfd = hf_process_pidfd(pid);
-    if (pidfd < 0) {
-        (void)waitpid(pid, NULL, 0);
-        return 0;
+    struct hf_driver_reply slow = {
+        .more = true, .status = HF_DRV_SLOW, .text = "a test write takes its time"};
+    pthread_t writer;
+    int r = 0;
+    if (hf_turns_thread(write_all, check, &writer) < 0)
+        return 0; /* no memory for it: no sign of the disk */
+    check->done = all_done(check);
+    while (!ends_within(writer, interval_ms)) {
+        uint64_t done = all_done(check);
+        if (done != check->done && r == 0)
+            r = send(user, &slow);
+        check->done = done;
     }
-    int r = await(check, pid, pidfd, interval_ms, send, user);
-    (void)close(pidfd);
-    return r;
+    if (check->found.status == HF_DRV_DISK_FULL && !admits_start(check->request))
+        check->found.status = HF_DRV_DISK_CRAMMED;
+    return r == 0 ? send(user, &check->found) : r;
 }
 
 void hf_disk_check(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
     struct check check = {.request = request};
     uint32_t interval_ms = request->interval_ms ? request->interval_ms : INTERVAL_DEFAULT_MS;
-    hf_process_sleep(hf_monotonic_ms() + hf_process_first_ms(interval_ms));
+    if (!hf_turns_sleep(hf_monotonic_ms() + hf_process_first_ms(interval_ms)))
+        return;
     int r = hf_process_find_user(request->engine.user, &check.user);
     find_places(request, &check);
     if (r < 0) {
@@ -237,10 +219,8 @@ void hf_disk_check(const struct hf_driver_request *request, hf_driver_reply_fn s
         (void)send(user, &reply);
         return;
     }
-    while (r == 0) {
-        uint64_t next = hf_monotonic_ms() + interval_ms;
-        r = turn(&check, interval_ms, send, user);
-        if (r == 0)
-            hf_process_sleep(next);
-    }
+    uint64_t next_ms;
+    do
+        next_ms = hf_monotonic_ms() + interval_ms;
+    while (turn(&check, interval_ms, send, user) == 0 && hf_turns_sleep(next_ms));
 }

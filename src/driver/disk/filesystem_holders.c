@@ -73,10 +73,29 @@ static bool has_mapping_on(int process, dev_t number)
     return found;
 }
 
+/* A worker of the same daemon that writes to the disks of all instances (driver/shared.h). It was
+ * told to let go of this one, and does when the disk lets it: to kill it would only harm the
+ * others.
+ */
+static bool is_shared_worker(int process)
+{
+    char text[128];
+    int parent = 0, fd = openat(process, "stat", O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    ssize_t n = read(fd, text, sizeof(text) - 1);
+    (void)close(fd);
+    text[n > 0 ? n : 0] = '\0';
+    return (sscanf(text, "%*d (hf:heartbeat) %*c %d", &parent) == 1 ||
+            sscanf(text, "%*d (hf:disk-check) %*c %d", &parent) == 1) &&
+           parent == getppid();
+}
+
 static bool holds(int process, uint64_t number)
 {
     return link_is_on(process, "cwd", number) || link_is_on(process, "root", number) ||
-           link_is_on(process, "exe", number) || has_file(process, link_is_on, number) ||
+           link_is_on(process, "exe", number) ||
+           (has_file(process, link_is_on, number) && !is_shared_worker(process)) ||
            has_mapping_on(process, number);
 }
 

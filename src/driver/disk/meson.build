@@ -19,6 +19,7 @@ pr_sources = files(
 driver_sources += files(
   'ballast.c',
   'check.c',
+  'direct.c',
   'filesystem.c',
   'filesystem_check.c',
   'filesystem_holders.c',

@@ -118,7 +118,7 @@ static int step_down(dev_t *number)
     return 0;
 }
 
-static bool is_mapped(dev_t number)
+bool hf_paths_is_mapped(dev_t number)
 {
     char file[96];
     sys_path(number, "/dm", file, sizeof(file));
@@ -142,7 +142,7 @@ static int take_map(dev_t map, const char *status, struct hf_paths *ret)
 int hf_paths_read(dev_t number, struct hf_paths *ret)
 {
     *ret = (struct hf_paths){0};
-    for (int layer = 0; is_mapped(number); layer++) {
+    for (int layer = 0; hf_paths_is_mapped(number); layer++) {
         struct request request;
         const char *status = NULL;
         int r = layer < LAYERS_MAX ? multipath_line(number, 0, &request, &status) : -ELOOP;
@@ -159,7 +159,7 @@ int hf_paths_read(dev_t number, struct hf_paths *ret)
 bool hf_paths_is_claimed(dev_t number)
 {
     char file[64], record[8192];
-    if (is_mapped(number))
+    if (hf_paths_is_mapped(number))
         return false;
     (void)snprintf(file, sizeof(file), "/run/udev/data/b%u:%u", major(number), minor(number));
     int r = hf_file_text(file, record, sizeof(record));

@@ -33,6 +33,9 @@ struct hf_paths {
 int hf_paths_read(dev_t number, struct hf_paths *ret);
 int hf_paths_of(int fd, struct hf_paths *ret);
 
+/* Whether it is a device of the device mapper; asks no device. */
+bool hf_paths_is_mapped(dev_t number);
+
 /* Whether it is one path that multipath claims, or may yet. At boot the disk's name leads to such
  * a one for a moment; mounted then, multipath could never have it. */
 bool hf_paths_is_claimed(dev_t number);

@@ -5,7 +5,7 @@
  * works; HF_DRV_OK goes out on the first look and then twice a second.
  * Failure modes: our key is gone, or another key holds the reservation -> HF_DRV_KEY_LOST at once,
  * and again twice a second while that lasts; a disk answers with errors or is gone -> HF_DRV_IO,
- * and the watch goes on. A disk that does not answer at all keeps this worker waiting: the signs of
+ * and the watch goes on. A disk that does not answer at all keeps this stream waiting: the signs of
  * life stop, and the daemon judges their absence. Where disks are not taken by reservation, a block
  * is read past the cache in place of the keys. Of several paths one is enough; those that come back
  * are registered from here (paths_keep.h).
@@ -13,18 +13,19 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
-#include <sys/timerfd.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "driver/disk/direct.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/reservation_device.h"
 #include "driver/disk/reservation_rules.h"
 #include "driver/driver.h"
+#include "driver/process/turns.h"
 
-#define SIGN_OF_LIFE_MS 500
+#define BLOCK 4096u
+#define SIGN_OF_LIFE_MS 500u
 #define INTERVAL_MS_DEFAULT 250u
 
 struct watched {
@@ -33,6 +34,7 @@ struct watched {
     bool confirmed;
     uint32_t changes; /* of the last time the reservation was confirmed */
     struct hf_paths_keeper paths;
+    struct hf_direct read; /* of a disk without keys */
 };
 
 struct watch {
@@ -44,6 +46,12 @@ struct watch {
     enum hf_driver_status sent;
     uint64_t sent_ms;
     bool ever_sent;
+    uint32_t interval_ms;
+    uint64_t looked_ms;
+    enum { BEGINS, LOOKS, TELLS } next; /* what the next turn does */
+    void *block;                        /* what is read goes there; nobody looks at it */
+    hf_driver_reply_fn send;
+    void *user;
 };
 
 /* Reads one disk: 0, HF_PR_CONFLICT when it is not ours, or a negative errno. */
@@ -70,12 +78,15 @@ static int look(struct watched *disk, uint64_t ours)
 }
 
 /* Reads one block of a disk without keys: 0 or a negative errno. */
-static int read_block(struct watched *disk)
+static int read_block(struct watched *disk, void *block)
 {
-    static _Alignas(4096) char block[4096];
+    if (disk->read.under_way) {
+        ssize_t n = hf_direct_end(&disk->read, true);
+        return n < 0 ? (int)n : 0;
+    }
     if (disk->fd < 0)
         disk->fd = open(disk->device, O_RDONLY | O_DIRECT | O_CLOEXEC);
-    if (disk->fd < 0 || pread(disk->fd, block, sizeof(block), 0) < 0)
+    if (disk->fd < 0 || pread(disk->fd, block, BLOCK, 0) < 0)
         return -errno;
     return 0;
 }
@@ -95,7 +106,7 @@ static void look_at_all(struct watch *watch, struct hf_driver_reply *reply)
     reply->status = HF_DRV_OK;
     for (uint32_t i = 0; i < watch->count; i++) {
         struct watched *disk = &watch->disks[i];
-        int r = watch->reserve ? look(disk, watch->ours) : read_block(disk);
+        int r = watch->reserve ? look(disk, watch->ours) : read_block(disk, watch->block);
         if (r == HF_PR_CONFLICT) {
             hf_reply_fail(reply, HF_DRV_KEY_LOST, 0, "%s: our key is gone", disk->device);
             return;
@@ -110,35 +121,57 @@ static void look_at_all(struct watch *watch, struct hf_driver_reply *reply)
     }
 }
 
-/* Sends what changed at once, what stays the same twice a second. */
-static int report(struct watch *watch, const struct hf_driver_reply *reply, hf_driver_reply_fn send,
-                  void *user)
+static int tell(struct watch *watch, const struct hf_driver_reply *reply)
 {
-    uint64_t now = hf_monotonic_ms();
-    HF_ASSERT(reply->more && now >= watch->sent_ms); /* a watch has no last answer */
-    bool same = watch->ever_sent && watch->sent == reply->status;
-    if (same && now - watch->sent_ms < SIGN_OF_LIFE_MS)
-        return 0;
+    HF_ASSERT(reply->more); /* a watch has no last answer */
     watch->ever_sent = true;
     watch->sent = reply->status;
-    watch->sent_ms = now;
-    return send(user, reply);
+    watch->sent_ms = watch->looked_ms;
+    return watch->send(watch->user, reply);
 }
 
-static int timer_start(uint32_t interval_ms)
+/* Whether any is under way. */
+static bool begin_reads(struct watch *watch)
 {
-    HF_ASSERT(interval_ms); /* 0 would be a timer that never ends, and a watch that never looks */
-    int fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
-    if (fd < 0)
-        return -errno;
-    struct timespec every = {.tv_sec = interval_ms / 1000,
-                             .tv_nsec = (long)(interval_ms % 1000) * 1000000};
-    struct itimerspec timer = {.it_interval = every, .it_value = every};
-    if (timerfd_settime(fd, 0, &timer, NULL) == 0)
-        return fd;
-    int r = -errno;
-    (void)close(fd);
-    return r;
+    bool any = false;
+    for (uint32_t i = 0; i < watch->count && !watch->reserve; i++) {
+        struct watched *disk = &watch->disks[i];
+        any |= disk->fd >= 0 && hf_direct_read(&disk->read, disk->fd, watch->block, BLOCK, 0);
+    }
+    return any;
+}
+
+static uint64_t end_look(struct watch *watch, const struct hf_driver_reply *reply, bool told)
+{
+    watch->next = BEGINS;
+    if (told && tell(watch, reply) != 0)
+        return HF_TURNS_OVER;
+    for (uint32_t i = 0; i < watch->count && watch->reserve && reply->status == HF_DRV_OK; i++)
+        hf_paths_keep(&watch->disks[i].paths, watch->disks[i].fd, watch->ours);
+    return hf_turns_next(watch->looked_ms, watch->interval_ms);
+}
+
+/* What changed is sent at once, what stays the same twice a second. The other watches come between
+ * the steps: all reads are waited for together, and the daemon hears at once that all are well. */
+static uint64_t turn(void *argument)
+{
+    struct watch *watch = argument;
+    struct hf_driver_reply reply = {.more = true};
+    if (watch->next == TELLS)
+        return end_look(watch, &reply, true);
+    if (watch->next == BEGINS) {
+        watch->looked_ms = hf_monotonic_ms();
+        watch->next = LOOKS;
+        if (begin_reads(watch))
+            return 0;
+    }
+    look_at_all(watch, &reply);
+    bool same = watch->ever_sent && watch->sent == reply.status;
+    bool due = watch->looked_ms >= hf_turns_next(watch->sent_ms, SIGN_OF_LIFE_MS);
+    if (!same || !due || reply.status != HF_DRV_OK)
+        return end_look(watch, &reply, !same || due);
+    watch->next = TELLS;
+    return 0;
 }
 
 static void watch_init(struct watch *watch, const struct hf_driver_request *request)
@@ -156,28 +189,17 @@ static void watch_init(struct watch *watch, const struct hf_driver_request *requ
 void hf_reservation_watch(const struct hf_driver_request *request, hf_driver_reply_fn send,
                           void *user)
 {
+    _Alignas(BLOCK) char block[BLOCK];
     struct watch watch;
-    uint64_t ticks;
-    uint32_t interval = request->interval_ms ? request->interval_ms : INTERVAL_MS_DEFAULT;
-    int r = 0;
+    uint32_t interval_ms = request->interval_ms ? request->interval_ms : INTERVAL_MS_DEFAULT;
     watch_init(&watch, request);
-    int timer = timer_start(interval < SIGN_OF_LIFE_MS ? interval : SIGN_OF_LIFE_MS);
-    if (timer < 0) {
-        struct hf_driver_reply reply = {0};
-        hf_reply_fail(&reply, HF_DRV_FAILED, timer, "timer: %s", strerror(-timer));
-        (void)send(user, &reply);
-        return;
-    }
-    while (r == 0) {
-        struct hf_driver_reply reply = {.more = true};
-        look_at_all(&watch, &reply);
-        r = report(&watch, &reply, send, user);
-        for (uint32_t i = 0; i < watch.count && watch.reserve && reply.status == HF_DRV_OK; i++)
-            hf_paths_keep(&watch.disks[i].paths, watch.disks[i].fd, watch.ours);
-        if (r == 0 && read(timer, &ticks, sizeof(ticks)) < 0 && errno != EINTR)
-            r = -errno;
-    }
+    watch.interval_ms = interval_ms < SIGN_OF_LIFE_MS ? interval_ms : SIGN_OF_LIFE_MS;
+    watch.block = block;
+    watch.send = send;
+    watch.user = user;
+    hf_turns_take(turn, &watch, 0);
     for (uint32_t i = 0; i < watch.count; i++)
         give_up(&watch.disks[i]);
-    (void)close(timer);
+    for (uint32_t i = 0; i < watch.count; i++)
+        hf_direct_close(&watch.disks[i].read);
 }

@@ -160,7 +160,9 @@ void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver
 {
     static const enum hf_examination order[] = {HF_EXAMINE_SETTINGS, HF_EXAMINE_DURABLE,
                                                 HF_EXAMINE_SERVES};
+    hf_theirs_glance(request->print != 0);
     uint64_t began_ms = hf_monotonic_ms(), print = print_of(&request->engine);
+    hf_theirs_glance(false);
     struct hf_strbuf HF_STRBUF_CLEANUP found;
     hf_strbuf_init(&found);
     if (request->here)
@@ -179,7 +181,7 @@ void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver
         reply->recheck.loses = found.length && order[i] == HF_EXAMINE_DURABLE;
         reply->recheck.in_part = found.length && order[i] == HF_EXAMINE_SERVES;
     }
-    if (print_of(&request->engine) != print) {
+    if (!reply->recheck.same && print_of(&request->engine) != print) {
         reply->recheck.print = 0;
         reply->recheck.starts = false;
         hf_strbuf_clear(&found);

@@ -5,12 +5,14 @@
  * says where on the disk it lies; HF_DRV_OK goes out with that place; then the block is written in
  * place each interval, past every cache, with the next number.
  * The block may move: at the write after a copy that shares it (cp --reflink), by defragmentation,
- * when the file is emptied. So its place is asked for after each write, and a new one goes out as
- * the first did. A file that is removed or replaced keeps its block for as long as it is open here.
- * Failure modes: no file system, a file that cannot be made, a place that cannot be told (an
- * encrypted or compressed file) or is another one at every write, a write that fails ->
- * HF_DRV_FAILED, and the stream ends: without a heartbeat nobody takes over early. A write that
- * hangs keeps this worker waiting, and the heartbeat stands still.
+ * when the file is emptied. So its place is asked for after every few writes, and a new one goes
+ * out as the first did. Nobody waits for a write (disk/direct.h): its end is looked at when the
+ * next one is due, and only while one is late are the others waited for. A file that is removed or
+ * replaced keeps its block for as long as it is open here. Failure modes: no file system, a file
+ * that cannot be made, a place that cannot be told (an encrypted or compressed file) or is another
+ * one at every write, a write that fails -> HF_DRV_FAILED, and the stream ends: without a heartbeat
+ * nobody takes over early. A write that hangs keeps this stream waiting, and the heartbeat stands
+ * still.
  */
 #include "driver/heartbeat/heartbeat.h"
 
@@ -24,14 +26,17 @@
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/clock.h"
+#include "driver/disk/direct.h"
 #include "driver/driver.h"
 #include "driver/heartbeat/block.h"
+#include "driver/process/turns.h"
 
 #define INTERVAL_DEFAULT_MS 100u
+#define ASK_WRITES 4u /* the place is asked for after so many; after each while it is restless */
 #define RESTLESS_MAX 10u
 
 /* Where such an extent lies is not known, or not where the bytes can be read from the disk. */
@@ -40,10 +45,13 @@
      FIEMAP_EXTENT_DATA_ENCRYPTED | FIEMAP_EXTENT_NOT_ALIGNED | FIEMAP_EXTENT_DATA_INLINE |        \
      FIEMAP_EXTENT_DATA_TAIL | FIEMAP_EXTENT_UNWRITTEN)
 
+static atomic_uint hurried; /* threads; memory is locked for all or none */
+
 void hf_heartbeat_hurry(void)
 {
     const struct sched_param first = {.sched_priority = 1};
     (void)sched_setscheduler(0, SCHED_RR, &first);
+    hurried++;
     (void)mlockall(MCL_CURRENT | MCL_ONFAULT);
 }
 
@@ -51,7 +59,8 @@ void hf_heartbeat_rest(void)
 {
     const struct sched_param usual = {.sched_priority = 0};
     (void)sched_setscheduler(0, SCHED_OTHER, &usual);
-    (void)munlockall();
+    if (--hurried == 0)
+        (void)munlockall();
 }
 
 struct beat {
@@ -61,8 +70,13 @@ struct beat {
     struct hf_heartbeat next;
     uint64_t place;    /* as it was told */
     unsigned restless; /* writes in a row after which it was elsewhere, or nowhere */
+    unsigned unasked;  /* writes since it was asked for */
     hf_driver_reply_fn send;
     void *user;
+    uint32_t interval_ms;
+    struct hf_direct write; /* that nobody waits for, */
+    uint8_t *block;         /* and its bytes */
+    int result;
 };
 
 static bool find_path(const struct hf_driver_request *request, struct beat *beat)
@@ -101,7 +115,7 @@ static int open_file(struct beat *beat)
 
 static int write_next(struct beat *beat)
 {
-    static _Alignas(HF_HEARTBEAT_BLOCK) uint8_t block[HF_HEARTBEAT_BLOCK];
+    _Alignas(HF_HEARTBEAT_BLOCK) uint8_t block[HF_HEARTBEAT_BLOCK] = {0};
     HF_ASSERT(beat->fd >= 0);
     beat->next.counter++;
     hf_heartbeat_put(&beat->next, block);
@@ -149,6 +163,9 @@ static int tell(struct beat *beat, uint64_t place)
 static int follow(struct beat *beat)
 {
     uint64_t place = 0;
+    if (!beat->restless && ++beat->unasked < ASK_WRITES)
+        return 0;
+    beat->unasked = 0;
     int r = find_place(beat, &place);
     beat->restless = r == 0 && place == beat->place ? 0 : beat->restless + 1;
     if (beat->restless >= RESTLESS_MAX)
@@ -156,34 +173,54 @@ static int follow(struct beat *beat)
     return r == 0 && place != beat->place ? tell(beat, place) : 0;
 }
 
-static int write_all(struct beat *beat, uint32_t interval_ms)
+/* Whether the kernel has taken the next write. */
+static bool begin_next(struct beat *beat)
 {
-    const struct timespec every = {.tv_sec = interval_ms / 1000,
-                                   .tv_nsec = (long)(interval_ms % 1000) * 1000000};
-    const struct itimerspec timer = {.it_interval = every, .it_value = every};
-    uint64_t ticks;
-    int r = 0, fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC);
-    if (fd < 0 || timerfd_settime(fd, 0, &timer, NULL) < 0)
-        r = -errno;
-    while (r == 0) {
-        if (read(fd, &ticks, sizeof(ticks)) < 0 && errno != EINTR)
-            r = -errno;
-        else
-            r = write_next(beat);
-        if (r == 0)
-            r = follow(beat);
-    }
-    if (fd >= 0)
-        (void)close(fd);
-    return r;
+    if (beat->write.under_way)
+        return false;
+    beat->next.counter++;
+    hf_heartbeat_put(&beat->next, beat->block);
+    return hf_direct_write(&beat->write, beat->fd, beat->block, HF_HEARTBEAT_BLOCK, 0);
+}
+
+/* 0, also while it has not ended. */
+static int end_last(struct beat *beat)
+{
+    if (!beat->write.under_way)
+        return 0;
+    ssize_t n = hf_direct_end(&beat->write, false);
+    if (beat->write.under_way)
+        return 0;
+    return n == HF_HEARTBEAT_BLOCK ? follow(beat) : n < 0 ? (int)n : -ENOSPC;
+}
+
+static uint64_t turn(void *argument)
+{
+    struct beat *beat = argument;
+    uint64_t began_ms = hf_monotonic_ms();
+    int r = end_last(beat);
+    if (r == 0 && !begin_next(beat) && (r = write_next(beat)) == 0)
+        r = follow(beat);
+    beat->result = r;
+    return r == 0 ? hf_turns_next(began_ms, beat->interval_ms) : HF_TURNS_OVER;
+}
+
+static int write_all(struct beat *beat)
+{
+    hf_turns_take(turn, beat, hf_turns_next(hf_monotonic_ms(), beat->interval_ms));
+    return beat->result;
 }
 
 void hf_heartbeat_write(const struct hf_driver_request *request, hf_driver_reply_fn send,
                         void *user)
 {
     struct hf_driver_reply reply = {0};
+    _Alignas(HF_HEARTBEAT_BLOCK) uint8_t block[HF_HEARTBEAT_BLOCK] = {0};
     uint64_t place = 0;
     struct beat beat = {.fd = -1,
+                        .block = block,
+                        .interval_ms =
+                            request->interval_ms ? request->interval_ms : INTERVAL_DEFAULT_MS,
                         .send = send,
                         .user = user,
                         .next = {.cluster_tag = request->cluster_tag,
@@ -198,7 +235,7 @@ void hf_heartbeat_write(const struct hf_driver_request *request, hf_driver_reply
     hf_heartbeat_hurry();
     int r = prepare(&beat, &place);
     if (r == 0 && tell(&beat, place) == 0)
-        r = write_all(&beat, request->interval_ms ? request->interval_ms : INTERVAL_DEFAULT_MS);
+        r = write_all(&beat);
     hf_heartbeat_rest();
     if (beat.fd >= 0)
         (void)close(beat.fd);
@@ -206,4 +243,5 @@ void hf_heartbeat_write(const struct hf_driver_request *request, hf_driver_reply
                   beat.restless >= RESTLESS_MAX ? "its block does not stay in one place"
                                                 : strerror(-r));
     (void)send(user, &reply);
+    hf_direct_close(&beat.write);
 }

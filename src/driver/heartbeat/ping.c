@@ -1,10 +1,12 @@
 #include "driver/heartbeat/ping.h"
 
 #include <errno.h>
+#include <linux/filter.h>
 #include <linux/icmp.h>
 #include <netinet/icmp6.h>
 #include <netinet/in.h>
 #include <poll.h>
+#include <stdatomic.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -45,14 +47,33 @@ static int open6(void)
     return fd < 0 ? -errno : fd;
 }
 
+/* A raw socket gets the answers to everybody's questions; those of many watches would crowd out
+ * its own. What it gets of IPv4 begins with the header of the packet. */
+static void keep_own(int fd, bool header, uint16_t id)
+{
+    struct sock_filter code[] = {
+        BPF_STMT((uint16_t)(header ? BPF_LDX | BPF_B | BPF_MSH : BPF_LDX | BPF_IMM), 0),
+        BPF_STMT(BPF_LD | BPF_H | BPF_IND, 4),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ntohs(id), 0, 1),
+        BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+        BPF_STMT(BPF_RET | BPF_K, 0),
+    };
+    const struct sock_fprog program = {sizeof(code) / sizeof(code[0]), code};
+    if (fd >= 0)
+        (void)setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program));
+}
+
 int hf_ping_open(struct hf_ping *ping)
 {
+    static atomic_uint opened;
     ping->fd4 = ping->fd6 = -1;
-    ping->id = (uint16_t)getpid();
+    ping->id = (uint16_t)((unsigned)getpid() + 251u * opened++);
     if (has_family(ping, AF_INET))
         ping->fd4 = open4();
     if (has_family(ping, AF_INET6))
         ping->fd6 = open6();
+    keep_own(ping->fd4, true, ping->id);
+    keep_own(ping->fd6, false, ping->id);
     if (ping->fd4 < -1)
         return ping->fd4;
     return ping->fd6 < -1 ? ping->fd6 : 0;

@@ -12,20 +12,20 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "driver/disk/direct.h"
 #include "driver/disk/disk.h"
 #include "driver/driver.h"
 #include "driver/heartbeat/block.h"
 #include "driver/heartbeat/heartbeat.h"
 #include "driver/heartbeat/ping.h"
 #include "driver/heartbeat/rules.h"
-#include "driver/process/process.h"
+#include "driver/process/turns.h"
 
 #define INTERVAL_DEFAULT_MS 100u
 #define PATIENCE_MS 10000u
@@ -41,24 +41,59 @@ struct watch {
     uint64_t begun_ms;
     uint64_t still_ms;        /* when it was told last that nothing is written; 0 = something is */
     bool found, missed, dead; /* what was told */
+    uint64_t listens_ms;      /* since the end of the last look; 0 = there was none */
+    uint64_t began_ms;        /* the look under way */
+    struct hf_direct read;    /* of the owner's block, */
+    uint8_t *block;           /* into this */
+    hf_driver_reply_fn send;
+    void *user;
 };
 
-/* The heartbeat at a place; a disk that fails is opened anew next time. */
-static bool read_place(const char *device, uint64_t place, int *fd, struct hf_heartbeat *ret)
+static bool is_open(const char *device, int *fd)
 {
-    static _Alignas(HF_HEARTBEAT_BLOCK) uint8_t block[HF_HEARTBEAT_BLOCK];
     if (*fd < 0)
         *fd = open(device, O_RDONLY | O_DIRECT | O_CLOEXEC);
-    if (*fd < 0)
-        return false;
-    hf_disk_read_begin(*fd);
-    ssize_t n = pread(*fd, block, sizeof(block), (off_t)hf_heartbeat_offset(place));
+    return *fd >= 0;
+}
+
+/* A read has ended with n; a disk that fails is opened anew next time. */
+static bool take_read(int *fd, ssize_t n, const uint8_t *block, struct hf_heartbeat *ret)
+{
     hf_disk_turn_end(*fd);
-    if (n == (ssize_t)sizeof(block))
+    if (n == HF_HEARTBEAT_BLOCK)
         return hf_heartbeat_get(block, ret);
     (void)close(*fd);
     *fd = -1;
     return false;
+}
+
+/* The heartbeat at a place. */
+static bool read_place(const char *device, uint64_t place, int *fd, struct hf_heartbeat *ret)
+{
+    _Alignas(HF_HEARTBEAT_BLOCK) uint8_t block[HF_HEARTBEAT_BLOCK];
+    if (!is_open(device, fd))
+        return false;
+    hf_disk_read_begin(*fd);
+    ssize_t n = pread(*fd, block, sizeof(block), (off_t)hf_heartbeat_offset(place));
+    return take_read(fd, n, block, ret);
+}
+
+/* Whether a read of the owner's block is under way now. The first look opens the disk. */
+static bool begin_read(struct watch *watch)
+{
+    watch->began_ms = hf_monotonic_ms();
+    if (watch->fd < 0)
+        return false;
+    hf_disk_read_begin(watch->fd);
+    return hf_direct_read(&watch->read, watch->fd, watch->block, HF_HEARTBEAT_BLOCK,
+                          hf_heartbeat_offset(watch->request->place));
+}
+
+static bool end_read(struct watch *watch, const char *device, struct hf_heartbeat *ret)
+{
+    if (!watch->read.under_way)
+        return read_place(device, watch->request->place, &watch->fd, ret);
+    return take_read(&watch->fd, hf_direct_end(&watch->read, true), watch->block, ret);
 }
 
 /* Whether the owner's block is there. */
@@ -68,7 +103,7 @@ static bool read_block(struct watch *watch, uint64_t *ret_counter)
     struct hf_heartbeat heartbeat;
     unsigned disk = hf_heartbeat_disk(request->place);
     if (disk >= request->disk_count || disk >= HF_DRIVER_DISKS_MAX ||
-        !read_place(request->disks[disk].device, request->place, &watch->fd, &heartbeat) ||
+        !end_read(watch, request->disks[disk].device, &heartbeat) ||
         heartbeat.cluster_tag != request->cluster_tag || heartbeat.node != request->owner ||
         heartbeat.generation != request->generation)
         return false;
@@ -90,26 +125,26 @@ static void look_beside(struct watch *watch)
     hf_heartbeat_look_beside(&watch->judge, hf_monotonic_ms(), ours ? heartbeat.counter : 0);
 }
 
-/* Waits for the next look, and hears meanwhile whether the owner answers, and who else does. */
-static void listen_until(struct watch *watch, uint64_t until_ms)
+/* Whether the owner has answered since the last look, and who else has. When is not known: the
+ * earliest time is taken, for an old answer is less of a reason to act than a new one. */
+static void hear(struct watch *watch)
 {
-    while (hf_monotonic_ms() < until_ms) {
-        int from = hf_ping_hear(&watch->ping, until_ms);
+    for (int from; (from = hf_ping_hear(&watch->ping, 0)) >= 0;) {
         HF_ASSERT(from < (int)watch->ping.count);
         if (from >= (int)watch->owners)
             hf_heartbeat_heard(&watch->judge, watch->other[from]);
-        else if (from >= 0)
-            hf_heartbeat_answered(&watch->judge, hf_monotonic_ms());
+        else
+            hf_heartbeat_answered(&watch->judge, watch->listens_ms);
     }
 }
 
-static void look(struct watch *watch)
+/* Returns when the next one is due. */
+static uint64_t look(struct watch *watch)
 {
     uint64_t counter = 0, interval_ms = watch->judge.interval_ms;
-    uint64_t asked_ms = hf_monotonic_ms();
     bool found = read_block(watch, &counter);
     uint64_t now_ms = hf_monotonic_ms();
-    hf_heartbeat_waited(&watch->judge, now_ms, now_ms - asked_ms);
+    hf_heartbeat_waited(&watch->judge, now_ms, now_ms - watch->began_ms);
     hf_heartbeat_look(&watch->judge, now_ms, found, counter);
     bool late = hf_heartbeat_is_late(&watch->judge, now_ms);
     if (late)
@@ -118,8 +153,11 @@ static void look(struct watch *watch)
         hf_ping_ask(&watch->ping, late ? watch->ping.count : watch->owners);
         hf_heartbeat_asked(&watch->judge, now_ms);
     }
-    uint64_t pause_ms = late ? interval_ms / 8 : interval_ms / 2;
-    listen_until(watch, now_ms + (pause_ms > PAUSE_LATE_MS ? pause_ms : PAUSE_LATE_MS));
+    uint32_t pause_ms = (uint32_t)(late ? interval_ms / 8 : interval_ms / 2);
+    pause_ms = pause_ms > PAUSE_LATE_MS ? pause_ms : PAUSE_LATE_MS;
+    watch->listens_ms = now_ms;
+    /* With the other watches, and between the writes of an owner that has the same clock. */
+    return late ? now_ms + pause_ms : hf_turns_next(now_ms + pause_ms / 2, pause_ms) - pause_ms / 2;
 }
 
 /* Says what is new; that the owner is dead, each time. */
@@ -161,6 +199,19 @@ static int tell(struct watch *watch, hf_driver_reply_fn send, void *user)
     return news ? send(user, &reply) : 0;
 }
 
+static uint64_t turn(void *argument)
+{
+    struct watch *watch = argument;
+    if (watch->read.under_way)
+        return look(watch);
+    if (watch->listens_ms) {
+        hear(watch);
+        if (tell(watch, watch->send, watch->user) != 0)
+            return HF_TURNS_OVER;
+    }
+    return begin_read(watch) ? 0 : look(watch); /* first the other watches begin theirs */
+}
+
 static void add_target(struct watch *watch, const char *address, unsigned other)
 {
     unsigned at = watch->ping.count;
@@ -190,8 +241,14 @@ static int begin(struct watch *watch)
 void hf_heartbeat_watch(const struct hf_driver_request *request, hf_driver_reply_fn send,
                         void *user)
 {
-    struct watch watch = {
-        .request = request, .fd = -1, .beside_fd = -1, .ping = {.fd4 = -1, .fd6 = -1}};
+    _Alignas(HF_HEARTBEAT_BLOCK) uint8_t block[HF_HEARTBEAT_BLOCK];
+    struct watch watch = {.request = request,
+                          .fd = -1,
+                          .beside_fd = -1,
+                          .ping = {.fd4 = -1, .fd6 = -1},
+                          .block = block,
+                          .send = send,
+                          .user = user};
     int r = begin(&watch);
     hf_heartbeat_hurry();
     if (r < 0) {
@@ -200,14 +257,15 @@ void hf_heartbeat_watch(const struct hf_driver_request *request, hf_driver_reply
                       request->owner, strerror(-r));
         (void)send(user, &reply);
     }
-    while (r == 0) {
-        look(&watch);
-        r = tell(&watch, send, user);
-    }
+    if (r == 0)
+        hf_turns_take(turn, &watch, 0);
+    if (watch.read.under_way) /* a preempt of this node waits for it */
+        (void)hf_direct_end(&watch.read, true);
     hf_heartbeat_rest();
     hf_ping_close(&watch.ping);
     if (watch.fd >= 0)
         (void)close(watch.fd);
     if (watch.beside_fd >= 0)
         (void)close(watch.beside_fd);
+    hf_direct_close(&watch.read);
 }

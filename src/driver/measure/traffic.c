@@ -165,8 +165,7 @@ static int take_connection(const struct nlmsghdr *header, void *user)
     const struct inet_diag_msg *message = mnl_nlmsg_get_payload(header);
     const struct nlattr *attribute = NULL;
     struct tcp_info info = {0};
-    if (header->nlmsg_type != SOCK_DIAG_BY_FAMILY ||
-        mnl_nlmsg_get_payload_len(header) < sizeof(*message))
+    if (mnl_nlmsg_get_payload_len(header) < sizeof(*message))
         return MNL_CB_OK;
     struct hf_traffic_address *address = find_address(traffic, message);
     if (!address || mnl_attr_parse(header, sizeof(*message), keep_info, &attribute) < 0 ||
@@ -211,20 +210,6 @@ static void take_news(struct hf_traffic *traffic)
     }
 }
 
-static int list_family(struct hf_traffic *traffic, int family)
-{
-    char room[256];
-    struct nlmsghdr *request = mnl_nlmsg_put_header(room);
-    request->nlmsg_type = SOCK_DIAG_BY_FAMILY;
-    request->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
-    struct inet_diag_req_v2 *wanted = mnl_nlmsg_put_extra_header(request, sizeof(*wanted));
-    wanted->sdiag_family = (uint8_t)family;
-    wanted->sdiag_protocol = IPPROTO_TCP;
-    wanted->idiag_ext = 1u << (INET_DIAG_INFO - 1);
-    wanted->idiag_states = STATES;
-    return hf_netlink_ask(NETLINK_SOCK_DIAG, request, take_connection, traffic);
-}
-
 int hf_traffic_look(struct hf_traffic *traffic, struct hf_traffic_address *addresses,
                     unsigned count)
 {
@@ -234,9 +219,7 @@ int hf_traffic_look(struct hf_traffic *traffic, struct hf_traffic_address *addre
     traffic->taking_news = true;
     take_news(traffic);
     traffic->taking_news = false;
-    int r = list_family(traffic, AF_INET);
-    if (r == 0)
-        r = list_family(traffic, AF_INET6);
+    int r = hf_netlink_connections(STATES, 0, 1u << (INET_DIAG_INFO - 1), take_connection, traffic);
     for (unsigned a = 0; a < count && r == 0; a++)
         addresses[a].seen = true;
     if (r == 0)

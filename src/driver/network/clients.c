@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/inet_diag.h>
-#include <linux/sock_diag.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,11 +17,6 @@
 /* An instance's name begins with a letter: its own folder beside this one is another. */
 #define FOLDER "/run/holdfast/.clients"
 #define ESTABLISHED (1u << 1)
-
-struct look {
-    struct hf_address own;
-    struct hf_clients *clients;
-};
 
 /* An address of the kernel's answer; an IPv4 connection of a socket for both has it mapped. */
 static bool take_address(const struct inet_diag_msg *message, const __be32 *from, int family,
@@ -38,38 +32,26 @@ static bool take_address(const struct inet_diag_msg *message, const __be32 *from
     return found == family;
 }
 
-static int take_connection(const struct nlmsghdr *header, void *user)
+static void offer(const struct inet_diag_msg *message, const struct hf_clients_wanted *wanted)
 {
-    struct look *look = user;
-    struct hf_clients *clients = look->clients;
-    const struct inet_diag_msg *message = mnl_nlmsg_get_payload(header);
+    struct hf_clients *clients = wanted->clients;
     uint8_t own[16];
-    if (header->nlmsg_type != SOCK_DIAG_BY_FAMILY ||
-        mnl_nlmsg_get_payload_len(header) < sizeof(*message) || clients->count == HF_CLIENTS_MAX)
-        return MNL_CB_OK;
-    if (ntohs(message->id.idiag_sport) != clients->port ||
-        !take_address(message, message->id.idiag_src, look->own.family, own) ||
-        memcmp(own, look->own.bytes, look->own.length) != 0)
-        return MNL_CB_OK;
+    if (ntohs(message->id.idiag_sport) != wanted->port || clients->count == HF_CLIENTS_MAX ||
+        !take_address(message, message->id.idiag_src, wanted->address.family, own) ||
+        memcmp(own, wanted->address.bytes, wanted->address.length) != 0)
+        return;
     struct hf_client *client = &clients->list[clients->count++];
-    (void)take_address(message, message->id.idiag_dst, look->own.family, client->bytes);
+    (void)take_address(message, message->id.idiag_dst, wanted->address.family, client->bytes);
     client->port = ntohs(message->id.idiag_dport);
-    return MNL_CB_OK;
 }
 
-static int list_family(struct look *look, int family)
+static int take_connection(const struct nlmsghdr *header, void *user)
 {
-    char room[256];
-    struct nlmsghdr *request = mnl_nlmsg_put_header(room);
-    request->nlmsg_type = SOCK_DIAG_BY_FAMILY;
-    request->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
-    struct inet_diag_req_v2 *wanted = mnl_nlmsg_put_extra_header(request, sizeof(*wanted));
-    memset(wanted, 0, sizeof(*wanted));
-    wanted->sdiag_family = (uint8_t)family;
-    wanted->sdiag_protocol = IPPROTO_TCP;
-    wanted->idiag_states = ESTABLISHED;
-    wanted->id.idiag_sport = htons(look->clients->port);
-    return hf_netlink_ask(NETLINK_SOCK_DIAG, request, take_connection, look);
+    if (mnl_nlmsg_get_payload_len(header) < sizeof(struct inet_diag_msg))
+        return MNL_CB_OK;
+    for (const struct hf_clients_wanted *wanted = user; wanted; wanted = wanted->next)
+        offer(mnl_nlmsg_get_payload(header), wanted);
+    return MNL_CB_OK;
 }
 
 static int by_place(const void *a, const void *b)
@@ -79,24 +61,30 @@ static int by_place(const void *a, const void *b)
     return order ? order : (int)x->port - (int)y->port;
 }
 
-int hf_clients_look(const char *address, uint16_t port, struct hf_clients *ret)
+int hf_clients_look_all(struct hf_clients_wanted *list)
 {
-    struct look look = {.clients = ret};
-    memset(ret, 0, sizeof(*ret));
-    int r = hf_address_parse(address, &look.own);
-    if (r < 0)
-        return r;
-    ret->family = (uint8_t)look.own.family;
-    ret->port = port;
-    if (look.own.family == AF_INET)
-        r = list_family(&look, AF_INET);
-    if (r == 0)
-        r = list_family(&look, AF_INET6);
-    qsort(ret->list, ret->count, sizeof(ret->list[0]), by_place);
+    uint16_t port = list->port; /* of all; 0 = they differ */
+    for (const struct hf_clients_wanted *wanted = list; wanted; wanted = wanted->next) {
+        memset(wanted->clients, 0, offsetof(struct hf_clients, list));
+        wanted->clients->family = (uint8_t)wanted->address.family;
+        wanted->clients->port = wanted->port;
+        port = wanted->port == port ? port : 0;
+    }
+    int r = hf_netlink_connections(ESTABLISHED, port, 0, take_connection, list);
+    for (const struct hf_clients_wanted *wanted = list; wanted; wanted = wanted->next)
+        qsort(wanted->clients->list, wanted->clients->count, sizeof(struct hf_client), by_place);
     return r;
 }
 
-static size_t bytes_of(const struct hf_clients *clients)
+int hf_clients_look(const char *address, uint16_t port, struct hf_clients *ret)
+{
+    struct hf_clients_wanted wanted = {.port = port, .clients = ret};
+    memset(ret, 0, sizeof(*ret));
+    int r = hf_address_parse(address, &wanted.address);
+    return r < 0 ? r : hf_clients_look_all(&wanted);
+}
+
+size_t hf_clients_bytes(const struct hf_clients *clients)
 {
     return offsetof(struct hf_clients, list) + clients->count * sizeof(clients->list[0]);
 }
@@ -126,8 +114,8 @@ int hf_clients_save(const char *instance, const struct hf_clients *clients)
     int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)
         return -errno;
-    ssize_t done = write(fd, clients, bytes_of(clients));
-    if (done != (ssize_t)bytes_of(clients))
+    ssize_t done = write(fd, clients, hf_clients_bytes(clients));
+    if (done != (ssize_t)hf_clients_bytes(clients))
         r = done < 0 ? -errno : -EIO;
     (void)close(fd);
     if (r == 0 && rename(fresh, path) < 0)
@@ -146,6 +134,6 @@ int hf_clients_load(const char *instance, struct hf_clients *ret)
     ssize_t n = read(fd, ret, sizeof(*ret));
     (void)close(fd);
     bool whole = n >= (ssize_t)offsetof(struct hf_clients, list) && ret->count <= HF_CLIENTS_MAX &&
-                 n == (ssize_t)bytes_of(ret);
+                 n == (ssize_t)hf_clients_bytes(ret);
     return whole ? 0 : -EBADMSG;
 }

@@ -1,8 +1,8 @@
 /*
  * clients.h - who is connected to an instance, and how they are told at once that it went away.
  *
- * The owner looks at the TCP connections at the instance's address and port (sock_diag) once a
- * second and when there is a new one (clients_watch.c), and keeps the list in a file below /run.
+ * The owner looks at the TCP connections at the instance's address and port (sock_diag) when some
+ * have come or gone (clients_watch.c), and keeps the list in a file below /run.
  * The daemon shares it with the other nodes (daemon/clients.c), whose daemons keep it in such a
  * file of theirs, marked as another node's. A new owner sends each client on a list from elsewhere
  * one packet when the address comes up, the "tickle" of CTDB: an acknowledgement that makes no
@@ -42,6 +42,17 @@ struct hf_clients {
 /* The clients connected to that address and port of this node. */
 int hf_clients_look(const char *address, uint16_t port, struct hf_clients *ret);
 
+/* The same for each of a list, at one look. Of a list of clients only what it holds is written. */
+struct hf_clients_wanted {
+    struct hf_clients_wanted *next;
+    struct hf_address address;
+    uint16_t port;
+    struct hf_clients *clients;
+};
+int hf_clients_look_all(struct hf_clients_wanted *list);
+
+/* So many at its beginning are in use. */
+size_t hf_clients_bytes(const struct hf_clients *clients);
 bool hf_clients_same(const struct hf_clients *a, const struct hf_clients *b);
 
 /* The file of an instance: written whole or not at all. -ENOENT: there is none. */

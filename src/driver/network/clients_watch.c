@@ -1,106 +1,193 @@
 /*
- * clients_watch.c - the owner's list of clients, kept up to date.
+ * clients_watch.c - the owner's lists of clients, kept up to date.
  *
- * Happy path: the connections are looked at once an interval, for those that ended, and within
- * NEWS_MS of a new one: a client that connects and then waits for its first answer has nobody else
- * who could tell it of a takeover. The kernel tells nobody of a new connection, but counts them
- * (tcpPassiveOpens of RFC 4022), and to read that number costs next to nothing.
- * Failure modes: the number cannot be read: the interval remains; the look fails: said, and the
+ * Happy path: to list connections the kernel walks its whole table, however few there are. So that
+ * is done once for all instances, and only when its counters (RFC 4022) have moved, which cost next
+ * to nothing: within NEWS_MS of a new connection, for a client that connects and then waits for its
+ * first answer has nobody else who could tell it of a takeover; within an interval of an end.
+ * While they come without a break, half as often.
+ * Failure modes: the counters cannot be read: a look each interval; the look fails: said, and the
  * end.
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/pages.h"
 #include "driver/network/clients.h"
-#include "driver/process/process.h"
+#include "driver/process/turns.h"
 
 #define INTERVAL_DEFAULT_MS 1000u
 #define NEWS_MS 100u
-#define SHARE 20u /* looks take at most one part in so many of a processor */
+#define STEADY 10u /* readings in a row that found new ones */
+#define SHARE 20u  /* looks take at most one part in so many of a processor */
 
-/* Connections that this node's servers have accepted since it started, of all its networks. */
-struct opens {
-    int fd;
-    uint64_t newest, before; /* at the last reading, and at the one before it */
+struct watch {
+    struct hf_clients_wanted wanted;
+    const struct hf_driver_request *request;
+    hf_driver_reply_fn send;
+    void *user;
+    uint32_t interval_ms;
+    uint64_t joined;  /* number of the last look before it was there */
+    uint64_t told_ms; /* 0 = nothing was */
+    struct hf_clients *told;
 };
 
-static uint64_t read_opens(int fd)
+/* Of all networks of this node. */
+struct counters {
+    uint64_t accepted, made, established;
+};
+
+static struct {
+    pthread_mutex_t lock; /* also of the lists that looks fill */
+    struct hf_clients_wanted *wanted;
+    int fd;
+    uint64_t read_ms; /* when the counters are to be read next */
+    struct counters newest, looked;
+    unsigned came; /* at so many readings in a row */
+    uint64_t looks, looked_ms;
+    int result;
+} census = {.lock = PTHREAD_MUTEX_INITIALIZER, .fd = -1};
+
+/* A line of names, then one of numbers. */
+static bool find_counter(const char *text, const char *word, uint64_t *ret)
 {
-    char text[4096];
-    ssize_t n = fd < 0 ? -1 : pread(fd, text, sizeof(text) - 1, 0);
-    if (n <= 0)
-        return 0;
-    text[n] = '\0';
     const char *name = strstr(text, "\nTcp: ");
     const char *value = name ? strstr(name + 1, "\nTcp: ") : NULL;
-    const char *wanted = name ? strstr(name, " PassiveOpens ") : NULL;
+    const char *wanted = name ? strstr(name, word) : NULL;
     while (name && value && name != wanted) {
         name = strchr(name + 1, ' ');
         value = strchr(value + 1, ' ');
     }
-    return name && value ? strtoull(value, NULL, 10) : 0;
+    *ret = name && value ? strtoull(value, NULL, 10) : 0;
+    return name && value;
 }
 
-/* Also the time after a change: a connection is counted before it is listed. */
-static bool somebody_came(struct opens *opens)
+static bool read_counters(struct counters *ret)
 {
-    uint64_t now = read_opens(opens->fd);
-    bool changed = now != opens->before;
-    opens->before = opens->newest;
-    opens->newest = now;
-    return changed;
+    char text[4096];
+    if (census.fd < 0)
+        census.fd = open("/proc/net/snmp", O_RDONLY | O_CLOEXEC);
+    ssize_t n = census.fd < 0 ? 0 : pread(census.fd, text, sizeof(text) - 1, 0);
+    text[n > 0 ? n : 0] = '\0';
+    return find_counter(text, " PassiveOpens ", &ret->accepted) &&
+           find_counter(text, " ActiveOpens ", &ret->made) &&
+           find_counter(text, " CurrEstab ", &ret->established);
 }
 
-static void wait_for_news(struct opens *opens, uint64_t began_ms, uint64_t next_ms)
+/* Also the time after one came: a connection is counted before it is listed. */
+static bool is_due(uint64_t now_ms, uint32_t interval_ms)
 {
+    struct counters now = {0};
+    bool known = read_counters(&now), came_before = census.came;
+    bool moved = !known || memcmp(&now, &census.looked, sizeof(now)) != 0;
+    census.came = now.accepted != census.newest.accepted ? census.came + 1 : 0;
+    census.newest = now;
+    census.read_ms = hf_turns_next(now_ms, NEWS_MS);
+    if (census.came > STEADY && census.came % 2)
+        return false;
+    return census.came || came_before || (moved && now_ms >= census.looked_ms + interval_ms);
+}
+
+static void look(uint64_t now_ms)
+{
+    census.result = hf_clients_look_all(census.wanted);
+    census.looked = census.newest;
+    census.looked_ms = now_ms;
+    census.looks++;
+    census.read_ms = hf_turns_next(now_ms + (hf_monotonic_ms() - now_ms) * SHARE, NEWS_MS);
+}
+
+/* Both are in order. */
+static bool has_newcomer(const struct hf_clients *now, const struct hf_clients *before)
+{
+    unsigned found = 0;
+    for (unsigned b = 0; b < before->count && found < now->count; b++)
+        found += memcmp(&before->list[b], &now->list[found], sizeof(now->list[0])) == 0;
+    return found < now->count;
+}
+
+/* Who has gone does no harm on a list: that is told once an interval. */
+static bool is_news(const struct watch *watch, uint64_t now_ms)
+{
+    const struct hf_clients *now = watch->wanted.clients;
+    return !watch->told_ms || has_newcomer(now, watch->told) ||
+           (now_ms >= watch->told_ms + watch->interval_ms && !hf_clients_same(now, watch->told));
+}
+
+static void fail(const struct watch *watch, int r)
+{
+    struct hf_driver_reply reply = {0};
+    hf_reply_fail(&reply, HF_DRV_FAILED, r, "clients of %s: %s", watch->request->instance,
+                  strerror(-r));
+    (void)watch->send(watch->user, &reply);
+}
+
+static uint64_t turn(void *argument)
+{
+    struct watch *watch = argument;
+    pthread_mutex_lock(&census.lock);
     uint64_t now_ms = hf_monotonic_ms();
-    uint64_t pause_ms = (now_ms - began_ms) * SHARE;
-    do {
-        uint64_t until_ms = now_ms + (pause_ms > NEWS_MS ? pause_ms : NEWS_MS);
-        if (until_ms > next_ms)
-            until_ms = next_ms;
-        while (hf_monotonic_ms() < until_ms)
-            (void)poll(NULL, 0, hf_left_ms(until_ms));
-        now_ms = hf_monotonic_ms();
-    } while (!somebody_came(opens) && now_ms < next_ms);
+    if ((now_ms >= census.read_ms && is_due(now_ms, watch->interval_ms)) ||
+        census.looks == watch->joined)
+        look(now_ms);
+    int r = census.result;
+    bool news = r == 0 && is_news(watch, now_ms);
+    if (news)
+        memcpy(watch->told, watch->wanted.clients, hf_clients_bytes(watch->wanted.clients));
+    uint64_t next_ms = census.read_ms;
+    pthread_mutex_unlock(&census.lock);
+    if (news) {
+        watch->told_ms = now_ms;
+        r = hf_clients_save(watch->request->instance, watch->told);
+    }
+    if (r < 0)
+        fail(watch, r);
+    else if (news)
+        r = watch->send(watch->user, &(struct hf_driver_reply){.more = true});
+    return r == 0 ? next_ms : HF_TURNS_OVER;
 }
 
-/* 0 = another list than before, and saved; 1 = the same; or a negative errno. */
-static int look(const struct hf_driver_request *request, bool first)
+static void join(struct watch *watch)
 {
-    static struct hf_clients now, before;
-    int r = hf_clients_look(request->address, request->engine.port, &now);
-    if (r == 0 && !first && hf_clients_same(&now, &before))
-        return 1;
-    if (r == 0)
-        r = hf_clients_save(request->instance, &now);
-    before = now;
-    return r;
+    pthread_mutex_lock(&census.lock);
+    watch->joined = census.looks;
+    watch->wanted.next = census.wanted;
+    census.wanted = &watch->wanted;
+    pthread_mutex_unlock(&census.lock);
+}
+
+static void leave(const struct watch *watch)
+{
+    pthread_mutex_lock(&census.lock);
+    struct hf_clients_wanted **link = &census.wanted;
+    while (*link != &watch->wanted)
+        link = &(*link)->next;
+    *link = watch->wanted.next;
+    pthread_mutex_unlock(&census.lock);
 }
 
 void hf_clients_watch(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
-    uint32_t interval_ms = request->interval_ms ? request->interval_ms : INTERVAL_DEFAULT_MS;
-    struct opens opens = {.fd = open("/proc/net/snmp", O_RDONLY | O_CLOEXEC)};
-    opens.newest = opens.before = read_opens(opens.fd);
-    int looked = 0, r = 0;
-    for (bool first = true; r == 0 && looked >= 0; first = false) {
-        uint64_t began_ms = hf_monotonic_ms();
-        struct hf_driver_reply reply = {.more = true};
-        looked = look(request, first);
-        if (looked < 0)
-            hf_reply_fail(&reply, HF_DRV_FAILED, looked, "clients of %s: %s", request->instance,
-                          strerror(-looked));
-        if (looked <= 0)
-            r = send(user, &reply);
-        if (looked >= 0 && r == 0)
-            wait_for_news(&opens, began_ms, began_ms + interval_ms);
+    struct hf_clients *lists = hf_pages_new(2 * sizeof(*lists));
+    struct watch watch = {
+        .wanted = {.port = request->engine.port, .clients = lists},
+        .request = request,
+        .send = send,
+        .user = user,
+        .interval_ms = request->interval_ms ? request->interval_ms : INTERVAL_DEFAULT_MS,
+        .told = lists ? lists + 1 : NULL,
+    };
+    int r = lists ? hf_address_parse(request->address, &watch.wanted.address) : -ENOMEM;
+    if (r < 0) {
+        fail(&watch, r);
+    } else {
+        join(&watch);
+        hf_turns_take(turn, &watch, 0);
+        leave(&watch);
     }
-    if (opens.fd >= 0)
-        (void)close(opens.fd);
+    hf_pages_free(lists, 2 * sizeof(*lists));
 }

@@ -1,21 +1,21 @@
 /*
  * neighbours.c - is the public network there: a link, and somebody on it?
  *
- * Happy path: every interval the interface that has the node's public address is looked at, and the
- * gateways of that interface and the other nodes are asked for their hardware addresses (ARP,
- * neighbour solicitation); who answers is there. A change is told at once, and the first look.
- * Failure modes:
- *   no interface has the address, or it has no carrier, two looks long -> HF_DRV_NO_INTERFACE
- *   nobody answered, three looks long                                  -> HF_DRV_NO_ANSWER
- *   all is well again: three looks long                                -> HF_DRV_OK
- *   the kernel refuses the sockets                                     -> HF_DRV_FAILED, and the
- * end With nobody to ask a link is enough.
+ * Happy path: the interface that has the node's public address is looked at when the kernel has
+ * told of a change, and while something is wrong. Every interval the gateways of that interface and
+ * the other nodes are asked for their hardware addresses (ARP, neighbour solicitation); who answers
+ * is there. A change is told at once, and the first look. Failure modes: no interface has the
+ * address, or it has no carrier, two looks long -> HF_DRV_NO_INTERFACE nobody answered, three looks
+ * long                                  -> HF_DRV_NO_ANSWER all is well again: three looks long ->
+ * HF_DRV_OK the kernel refuses the sockets                                     -> HF_DRV_FAILED,
+ * and the end With nobody to ask a link is enough.
  */
 #include <errno.h>
 #include <linux/rtnetlink.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -29,6 +29,7 @@
 #define GONE_LOOKS 2u
 #define SILENT_LOOKS 3u
 #define WELL_LOOKS 3u
+#define SURE_LOOKS 30u /* what is known without news of a change is believed so long */
 #define TARGETS_MAX (HF_DRIVER_PEERS_MAX + 4u)
 
 struct watch {
@@ -41,7 +42,9 @@ struct watch {
     unsigned count;
     int fd; /* where questions go out and answers come in, -1 = none */
     uint32_t fd_index;
-    bool heard; /* at the last look somebody answered in time */
+    int news_fd;    /* of links, addresses and routes; -1 = there are none */
+    unsigned known; /* for so many more looks, link and targets are */
+    bool heard;     /* at the last look somebody answered in time */
     bool told;
     enum hf_driver_status said, seen; /* what was told; what the last looks saw */
     unsigned looks;                   /* so many in a row saw it */
@@ -181,15 +184,48 @@ static bool hear_late(struct watch *watch)
     return answered && !watch->heard;
 }
 
-static enum hf_driver_status look(struct watch *watch, uint64_t until_ms)
+static int open_news(void)
+{
+    struct sockaddr_nl groups = {.nl_family = AF_NETLINK,
+                                 .nl_groups = RTMGRP_LINK | RTMGRP_IPV4_IFADDR |
+                                              RTMGRP_IPV6_IFADDR | RTMGRP_IPV4_ROUTE |
+                                              RTMGRP_IPV6_ROUTE};
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC | SOCK_NONBLOCK, NETLINK_ROUTE);
+    if (fd < 0 || bind(fd, (const struct sockaddr *)&groups, sizeof(groups)) == 0)
+        return fd;
+    (void)close(fd);
+    return -1;
+}
+
+/* What they say does not matter; that some were lost is news as well. */
+static bool has_news(const struct watch *watch)
+{
+    bool some = false;
+    while (recv(watch->news_fd, NULL, 0, MSG_TRUNC) >= 0 || errno == ENOBUFS)
+        some = true;
+    return some || errno != EAGAIN;
+}
+
+static enum hf_driver_status look_at_interface(struct watch *watch)
 {
     watch->found = false;
+    watch->known = 0;
     if (hf_address_list(watch->own.family, find_own, watch) < 0)
         return HF_DRV_FAILED;
     if (!watch->found || hf_address_link(watch->index, &watch->link) < 0 ||
         !hf_address_link_carries(&watch->link))
         return HF_DRV_NO_INTERFACE;
     find_targets(watch);
+    watch->known = SURE_LOOKS;
+    return HF_DRV_OK;
+}
+
+static enum hf_driver_status look(struct watch *watch, uint64_t until_ms)
+{
+    bool same = !has_news(watch) && watch->heard && watch->known && --watch->known;
+    enum hf_driver_status status = same ? HF_DRV_OK : look_at_interface(watch);
+    if (status != HF_DRV_OK)
+        return status;
     if (!watch->count || !watch->link.has_hardware)
         return HF_DRV_OK;
     if (be_connected(watch) < 0)
@@ -238,6 +274,7 @@ void hf_neighbours_watch(const struct hf_driver_request *request, hf_driver_repl
         (void)send(user, &reply);
         return;
     }
+    watch.news_fd = open_news();
     while (r == 0) {
         uint64_t next_ms = hf_monotonic_ms() + interval_ms;
         r = tell(&watch, look(&watch, next_ms), send, user);
@@ -247,4 +284,6 @@ void hf_neighbours_watch(const struct hf_driver_request *request, hf_driver_repl
             (void)poll(NULL, 0, hf_left_ms(next_ms));
     }
     hang_up(&watch);
+    if (watch.news_fd >= 0)
+        (void)close(watch.news_fd);
 }

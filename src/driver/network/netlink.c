@@ -1,6 +1,8 @@
 #include "driver/network/netlink.h"
 
 #include <errno.h>
+#include <linux/inet_diag.h>
+#include <netinet/in.h>
 
 /* Big enough for the longest dump message the kernel makes. */
 #define ROOM 32768
@@ -35,4 +37,18 @@ int hf_netlink_ask(int bus, struct nlmsghdr *request, mnl_cb_t callback, void *u
                 : ask(socket, request, callback, user);
     (void)mnl_socket_close(socket);
     return r;
+}
+
+/* The newer request (SOCK_DIAG_BY_FAMILY) has the kernel walk its table once for each family. */
+int hf_netlink_connections(uint32_t states, uint16_t port, uint8_t attributes, mnl_cb_t callback,
+                           void *user)
+{
+    char room[256];
+    struct nlmsghdr *request = mnl_nlmsg_put_header(room);
+    request->nlmsg_type = TCPDIAG_GETSOCK;
+    request->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
+    struct inet_diag_req *wanted = mnl_nlmsg_put_extra_header(request, sizeof(*wanted));
+    *wanted = (struct inet_diag_req){
+        .idiag_ext = attributes, .id.idiag_sport = htons(port), .idiag_states = states};
+    return hf_netlink_ask(NETLINK_SOCK_DIAG, request, callback, user);
 }

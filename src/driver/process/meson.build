@@ -2,4 +2,5 @@ driver_sources += files(
   'cgroup.c',
   'command.c',
   'process.c',
+  'turns.c',
 )

@@ -424,3 +424,14 @@ int hf_process_become(const struct hf_process_user *user)
     (void)prctl(PR_SET_PDEATHSIG, on_parent_death);
     return 0;
 }
+
+/* The kernel is asked directly: the C library would tell the other threads to change as well. */
+int hf_process_thread_become(const struct hf_process_user *user)
+{
+    if (geteuid() != 0)
+        return geteuid() == user->uid ? 0 : -EPERM;
+    bool taken = syscall(SYS_setgroups, user->group_count, user->groups) == 0 &&
+                 syscall(SYS_setresgid, -1, user->gid, -1) == 0 &&
+                 syscall(SYS_setresuid, -1, user->uid, -1) == 0;
+    return taken ? 0 : -errno;
+}

@@ -76,4 +76,8 @@ int hf_process_borrow(const struct hf_process_user *user);
 void hf_process_give_back(void);
 int hf_process_become(const struct hf_process_user *user);
 
+/* For good, and the calling thread alone. Its real id stays, so that the user can neither signal
+ * nor trace it. */
+int hf_process_thread_become(const struct hf_process_user *user);
+
 #endif
