@@ -1,22 +1,61 @@
 #include "base/pages.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
+#define PIECE 1024u
+
 void *hf_pages_new(size_t size)
 {
     void *pages = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (pages == MAP_FAILED)
         return NULL;
-    (void)madvise(pages, size, MADV_DONTFORK); /* costs time where it cannot be had, no more */
-    /* MAP_POPULATE does nothing where memory is locked as it is used. Before Linux 5.14: by hand.
-     */
-    if (madvise(pages, size, MADV_POPULATE_WRITE))
-        memset(pages, 0, size);
+    (void)madvise(pages, size, MADV_DONTFORK);   /* costs time where it cannot be had, no more */
+    (void)madvise(pages, size, MADV_NOHUGEPAGE); /* else one byte would take 2 MiB */
     return pages;
+}
+
+static bool is_empty(const uint8_t *page, size_t size)
+{
+    return page[0] == 0 && memcmp(page, page + 1, size - 1) == 0;
+}
+
+/* Locked memory needs the first, of Linux 5.18; before, it has to be unlocked for a moment. */
+static void drop(uint8_t *from, size_t size)
+{
+    if (madvise(from, size, MADV_DONTNEED_LOCKED) == 0 || madvise(from, size, MADV_DONTNEED) == 0)
+        return;
+    (void)munlock(from, size);
+    (void)madvise(from, size, MADV_DONTNEED);
+    (void)mlock2(from, size, MLOCK_ONFAULT);
+}
+
+/* Of at most PIECE pages. One that is not there is not read: that would be a fault. */
+static void trim_piece(uint8_t *from, size_t count, size_t page)
+{
+    unsigned char there[PIECE];
+    size_t empty = 0; /* in a row, before this one */
+    if (mincore(from, count * page, there) < 0)
+        return;
+    for (size_t p = 0; p <= count; p++) {
+        if (p < count && there[p] & 1 && is_empty(from + p * page, page)) {
+            empty++;
+        } else if (empty) {
+            drop(from + (p - empty) * page, empty * page);
+            empty = 0;
+        }
+    }
+}
+
+void hf_pages_trim(void *pages, size_t size)
+{
+    size_t page = (size_t)sysconf(_SC_PAGESIZE), count = (size + page - 1) / page;
+    for (size_t p = 0; p < count; p += PIECE)
+        trim_piece((uint8_t *)pages + p * page, count - p < PIECE ? count - p : PIECE, page);
 }
 
 void hf_pages_free(void *pages, size_t size)

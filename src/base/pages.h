@@ -4,8 +4,7 @@
  * A fork copies the page tables of all that the parent uses. The daemon forks while an instance
  * waits for its engine, and no child of it needs the cluster's state.
  *
- * They are there from the start: a node short of memory that takes over has not to find any first,
- * and a process that grows later has a leak.
+ * A page takes memory from when it is written.
  */
 #ifndef HF_BASE_PAGES_H
 #define HF_BASE_PAGES_H
@@ -15,6 +14,9 @@
 /* size bytes, all zero; in a child made by fork there is nothing at that address. NULL when there
  * is no memory. The caller owns them: hf_pages_free with the same size. */
 void *hf_pages_new(size_t size);
+
+/* Those of them that hold only zeros take no memory any more. Nothing else changes. */
+void hf_pages_trim(void *pages, size_t size);
 
 /* NULL is fine. */
 void hf_pages_free(void *pages, size_t size);

@@ -43,7 +43,7 @@ static void watch(struct hf_daemon *daemon, uint16_t i)
 void hf_clients_follow(struct hf_daemon *daemon)
 {
     const struct hf_state *state = hf_core_state(daemon->core);
-    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
+    for (uint16_t i = 0; i < state->instance_end; i++) {
         struct hf_local_view here;
         hf_core_local_view(daemon->core, i, &here);
         bool wanted = here.phase == HF_ONLINE && here.address_up &&

@@ -16,6 +16,7 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/pages.h"
+#include "daemon/memory.h"
 #include "daemon/status/status.h"
 #include "driver/measure/machine.h"
 
@@ -332,6 +333,7 @@ static void feed(uv_timer_t *timer)
         hf_log("%s", unrecorded);
     log_condition(daemon); /* here, so that what lasts milliseconds is not told */
     hf_daemon_watchdog_feed(daemon);
+    hf_memory_follow(daemon);
 }
 
 static void told_to_stop(uv_signal_t *signal, int number)

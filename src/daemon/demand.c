@@ -183,7 +183,7 @@ static void follow(struct hf_daemon *daemon, uint16_t i)
 
 void hf_demand_follow(struct hf_daemon *daemon)
 {
-    for (uint16_t i = 0; daemon->demand.meter && i < HF_INSTANCES_MAX; i++)
+    for (uint16_t i = 0; daemon->demand.meter && i < hf_core_state(daemon->core)->instance_end; i++)
         follow(daemon, i);
 }
 

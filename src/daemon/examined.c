@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "daemon/daemon.h"
+#include "daemon/round.h"
 #include "daemon/words/reply.h"
 
 #define ROUND_S 15u
@@ -195,8 +196,7 @@ void hf_examined_follow(struct hf_examined *examined)
         (void)one_of(examined, i);
         count += runs_here(examined, i);
     }
-    unsigned every_s = count && count < ROUND_S ? ROUND_S / count : 1;
-    if (!count || ++examined->seconds % every_s)
+    if (!count || !hf_round_has_turn(++examined->seconds, count, ROUND_S))
         return;
     do
         examined->next = (uint16_t)((examined->next + 1) % state->instance_end);

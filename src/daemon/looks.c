@@ -92,7 +92,7 @@ static json_t *told_needs(const struct hf_looks *looks, uint16_t i, json_t *cons
  * has all that it needs. */
 static void remember_needs(struct hf_looks *looks, json_t *const *told)
 {
-    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
+    for (uint16_t i = 0; i < hf_core_state(looks->daemon->core)->instance_end; i++) {
         if (!spec_of(looks)->instances[i].name[0])
             continue;
         struct seen *seen = seen_of(looks, i);
@@ -123,8 +123,9 @@ static uint16_t choose(struct hf_looks *looks, bool *ret_due, unsigned *ret_coun
     uint16_t found = HF_INSTANCE_NONE;
     *ret_count = 0;
     *ret_due = false;
-    for (unsigned k = 1; k <= HF_INSTANCES_MAX && !*ret_due; k++) {
-        uint16_t i = (uint16_t)((looks->next + k) % HF_INSTANCES_MAX);
+    unsigned end = hf_core_state(looks->daemon->core)->instance_end;
+    for (unsigned k = 1; k <= end && !*ret_due; k++) {
+        uint16_t i = (uint16_t)((looks->next + k) % end);
         const struct hf_instance_spec *instance = &spec->instances[i];
         if (!instance->name[0] ||
             !(runs_here(looks, i) ? keeps_data(instance)
@@ -189,8 +190,9 @@ static void look_again(struct hf_looks *looks)
 {
     const struct hf_spec *spec = spec_of(looks);
     uint8_t self = hf_core_self(looks->daemon->core);
-    for (unsigned k = 1; k <= HF_INSTANCES_MAX; k++) {
-        uint16_t i = (uint16_t)((looks->again + k) % HF_INSTANCES_MAX);
+    unsigned end = hf_core_state(looks->daemon->core)->instance_end;
+    for (unsigned k = 1; k <= end; k++) {
+        uint16_t i = (uint16_t)((looks->again + k) % end);
         if (!hf_looks_unfit(looks, i) ||
             !(hf_spec_possible(spec, &spec->instances[i]) >> self & 1) ||
             hf_pool_hangs(looks->daemon->pool, LOOK_BIT | i))
@@ -207,8 +209,9 @@ static void look_as_standby(struct hf_looks *looks)
     uint8_t self = hf_core_self(looks->daemon->core);
     uint16_t next = HF_INSTANCE_NONE;
     unsigned count = 0;
-    for (unsigned k = 1; k <= HF_INSTANCES_MAX; k++) {
-        uint16_t i = (uint16_t)((looks->standby + k) % HF_INSTANCES_MAX);
+    unsigned end = hf_core_state(looks->daemon->core)->instance_end;
+    for (unsigned k = 1; k <= end; k++) {
+        uint16_t i = (uint16_t)((looks->standby + k) % end);
         if (!spec->instances[i].name[0] || runs_here(looks, i) || hf_looks_unfit(looks, i) ||
             !(hf_spec_possible(spec, &spec->instances[i]) >> self & 1) ||
             hf_pool_hangs(looks->daemon->pool, LOOK_BIT | i))

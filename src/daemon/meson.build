@@ -36,6 +36,7 @@ daemon_sources = files(
   'last_end.c',
   'leave.c',
   'looks.c',
+  'memory.c',
   'log.c',
   'names.c',
   'networks.c',

@@ -224,7 +224,7 @@ static void forget(struct hf_names *names, struct kept *kept)
 /* An instance that has left this node, or lost its name, is nobody's failure here. */
 static bool follow_dns(struct hf_names *names)
 {
-    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
+    for (uint16_t i = 0; i < hf_core_state(names->daemon->core)->instance_end; i++) {
         struct kept *kept = &names->dns[i];
         kept->wanted = wanted_in_dns(names, i);
         if (kept->wanted && is_due(names, kept)) {

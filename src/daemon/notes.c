@@ -125,7 +125,7 @@ static void note_room(struct hf_notes *notes, struct hf_driver_room *told,
 /* What a failover of what runs here would take, which only this node can tell. */
 static void look_at_recoveries(struct hf_notes *notes)
 {
-    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
+    for (uint16_t i = 0; i < hf_core_state(notes->daemon->core)->instance_end; i++) {
         struct hf_recovery_estimate expected = {0};
         bool known = hf_recovery_now(notes->daemon, i, &expected);
         uint64_t *told = &noted_of(notes, i)->recovery_ms;

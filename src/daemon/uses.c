@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "daemon/daemon.h"
+#include "daemon/round.h"
 #include "daemon/words/reply.h"
 
 #define ROUND_S 18u
@@ -80,8 +81,9 @@ static bool cannot_wait(const struct hf_uses_seen *seen, uint16_t i)
 static uint16_t choose(struct hf_uses_seen *seen, bool urgent)
 {
     uint16_t *last = urgent ? &seen->again : &seen->next;
-    for (unsigned k = 1; k <= HF_INSTANCES_MAX; k++) {
-        uint16_t i = (uint16_t)((*last + k) % HF_INSTANCES_MAX);
+    unsigned end = hf_core_state(seen->daemon->core)->instance_end;
+    for (unsigned k = 1; k <= end; k++) {
+        uint16_t i = (uint16_t)((*last + k) % end);
         const struct hf_instance_spec *spec = &spec_of(seen)->instances[i];
         if (spec->name[0] && spec->disk_count && (!urgent || cannot_wait(seen, i)))
             return *last = i;
@@ -97,13 +99,12 @@ static bool is_wanted(const struct hf_uses_seen *seen, uint16_t i)
 void hf_uses_follow(struct hf_uses_seen *seen)
 {
     unsigned count = 0;
-    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
+    for (uint16_t i = 0; i < hf_core_state(seen->daemon->core)->instance_end; i++) {
         count += spec_of(seen)->instances[i].name[0] != '\0';
         if (!is_wanted(seen, i)) /* while it is offline its data may be made that of another one */
             seen->of[i].version = 0;
     }
-    unsigned every_s = count && count < ROUND_S ? ROUND_S / count : 1;
-    bool turn = ++seen->seconds % every_s == 0;
+    bool turn = hf_round_has_turn(++seen->seconds, count, ROUND_S);
     bool again = seen->seconds % AGAIN_S == 1; /* not at every turn of the round */
     uint16_t i = again ? choose(seen, true) : HF_INSTANCE_NONE;
     if (i == HF_INSTANCE_NONE && turn)

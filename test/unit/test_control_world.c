@@ -24,6 +24,7 @@ static void add_node(struct hf_state *state, uint8_t slot, const char *name, boo
 static void add_instance(struct hf_state *state, uint16_t slot, const char *name)
 {
     struct hf_instance_spec *spec = &state->spec.instances[slot];
+    hf_state_used(state, slot);
     hf_instance_spec_init(spec);
     (void)snprintf(spec->name, sizeof(spec->name), "%s", name);
     (void)snprintf(spec->address, sizeof(spec->address), "10.77.0.10%u", slot + 1u);

@@ -77,6 +77,7 @@ static struct hf_looks *begin(uint64_t possible, json_t **told, const char *text
     (void)strcpy(state.spec.nodes[0].name, "db1");
     (void)strcpy(state.spec.nodes[1].name, "db2");
     (void)strcpy(state.spec.instances[0].name, "msgbox");
+    state.instance_end = 1;
     state.spec.instances[0].engine.type = HF_ENGINE_POSTGRESQL;
     state.spec.instances[0].possible = possible;
     state.instances[0].owner = 1;

@@ -90,6 +90,7 @@ static const char *follow(struct hf_names *names, const char *answer)
 static void out_and_back(char *key, const char *value)
 {
     struct hf_names *names = hf_names_new(&node);
+    state.instance_end = 1;
     strcpy(state.spec.instances[0].name, "a");
     strcpy(state.spec.instances[0].network_name, "a.test");
     strcpy(state.spec.instances[0].address, "10.0.0.9");

@@ -28,20 +28,36 @@ static void are_zero_and_ones_own(void **unused)
     hf_pages_free(NULL, SIZE);
 }
 
-static void are_there_before_they_are_used(void **unused)
+static size_t count_there(unsigned char *pages)
 {
-    (void)unused;
-    size_t page = (size_t)sysconf(_SC_PAGESIZE), count = (SIZE + page - 1) / page;
+    size_t page = (size_t)sysconf(_SC_PAGESIZE), count = 0;
     unsigned char there[SIZE / 4096 + 1];
-    unsigned char *pages = hf_pages_new(SIZE);
-    assert_non_null(pages);
     assert_int_equal(mincore(pages, SIZE, there), 0);
-    for (size_t i = 0; i < count; i++)
-        assert_true(there[i] & 1);
-    hf_pages_free(pages, SIZE);
+    for (size_t i = 0; i < (SIZE + page - 1) / page; i++)
+        count += there[i] & 1;
+    return count;
 }
 
-/* The kernel says so itself: what is written from there cannot be read. */
+static void take_memory_only_for_what_they_hold(void **unused)
+{
+    (void)unused;
+    static unsigned char same[SIZE];
+    size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    for (int locked = 0; locked < 2; locked++) {
+        unsigned char *pages = hf_pages_new(SIZE);
+        assert_non_null(pages);
+        if (locked)
+            (void)mlock2(pages, SIZE, MLOCK_ONFAULT);
+        assert_int_equal(count_there(pages), 0);
+        same[0] = same[3 * page - 1] = same[SIZE - 1] = 7;
+        memcpy(pages, same, SIZE);
+        hf_pages_trim(pages, SIZE);
+        assert_int_equal(count_there(pages), 3);
+        assert_memory_equal(pages, same, SIZE);
+        hf_pages_free(pages, SIZE);
+    }
+}
+
 static void are_not_there_in_a_child(void **unused)
 {
     (void)unused;
@@ -84,7 +100,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(are_zero_and_ones_own),
-        cmocka_unit_test(are_there_before_they_are_used),
+        cmocka_unit_test(take_memory_only_for_what_they_hold),
         cmocka_unit_test(are_not_there_in_a_child),
         cmocka_unit_test(of_the_heap_are_zero_each_time),
         cmocka_unit_test(too_many_are_refused),

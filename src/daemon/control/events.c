@@ -159,6 +159,6 @@ void hf_control_events_step(struct hf_control_events *events, const struct hf_st
     step_cluster(events, input, sink, user);
     for (uint8_t n = 0; n < HF_NODES_MAX; n++)
         step_node(events, input, n, sink, user);
-    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
+    for (uint16_t i = 0; i < input->state->instance_end; i++)
         step_instance(events, input, i, sink, user);
 }

@@ -1,0 +1,45 @@
+"""What holdfastd keeps goes by what is there; what all instances share may die."""
+
+from support.world import INSTANCES, YAML, expect, wait_until
+
+BACK_S = 60
+BASE_KIB, INSTANCE_KIB = 6 * 1024, 40
+SHARED = ("hf:heartbeat", "hf:key-watch", "hf:disk-check", "hf:clients")
+OFFLINE = "  idle-{0}:\n    engine: {{type: service, unit: idle-{0}.service}}\n    online: false\n"
+
+
+def _own_kib(world, node):
+    return int(world.in_node(node, f"awk '/RssAnon/ {{print $2}}' /proc/{world.pid(node, 'holdfastd')}/status").out)
+
+
+def _workers(world, name):
+    return world.in_node("db1", ["pgrep", "-x", "-P", str(world.pid("db1", "holdfastd")), name], check=False).out.split()
+
+
+def test_state_is_sized_by_what_is_there(world):
+    """On the node that was given the file, and on one that was told."""
+    text = YAML.read_text(encoding="utf-8")
+    try:
+        for count in (1, 10, 100):
+            world.cluster.apply(text + "".join(map(OFFLINE.format, range(count))), "db1", "--force")
+            most = BASE_KIB + count * INSTANCE_KIB
+            wait_until(lambda m=most: max(_own_kib(world, n) for n in ("db1", "db3")) <= m, BACK_S,
+                       f"with {count} more instances holdfastd has at most {most} KiB of its own")
+            print(f"  {count} more: {_own_kib(world, 'db1')} KiB", flush=True)
+    finally:
+        world.cluster.apply(text, "db1", "--force")
+
+
+def test_shared_workers_killed(world):
+    """One of each for two instances; others go on with their work, and nothing moves."""
+    with world.rows() as clients:
+        world.cluster.run("db2", "move", "main", "db1", "--yes")
+        before = {n: world.cluster.wait_online(n, "db1")["generation"] for n in INSTANCES}
+        wait_until(lambda: all(len(_workers(world, n)) == 1 for n in SHARED), BACK_S, f"one of each: {SHARED}")
+        killed = [pid for name in SHARED for pid in _workers(world, name)]
+        world.in_node("db1", ["kill", "-9", *killed])
+        wait_until(lambda: all(set(_workers(world, n)) - set(killed) for n in SHARED), BACK_S, "others are there")
+        for name in INSTANCES:
+            clients[name].wait_rows(100)
+        after = {n: world.cluster.wait_online(n, "db1")["generation"] for n in INSTANCES}
+        expect(after == before, f"nothing has moved: {before}, now {after}")
