@@ -4,6 +4,7 @@
 # make build  installs what is needed and builds
 # make bench-busy  the power cut of a database that is at work; ARGS=--quick
 # make bench-compare  Holdfast beside Pacemaker, ARGS="--runs 5"; installs Pacemaker; the machine must be quiet
+# make bench-rest     what both cost while nothing happens
 # make drill  every failure of the checklist on real kernels, and a report: JSON=FILE HTML=FILE
 # make soak   random faults on real kernels, unattended: FAULTS=200 SEED=N JSON=FILE
 # make guide  three bare machines become a cluster, by the commands of docs/GUIDE.md; it is left running
@@ -16,7 +17,7 @@ BUILD ?= build
 STAGE = $(CURDIR)/$(BUILD)/stage
 LAB_INSTALL = $(STAGE)/usr/local
 
-.PHONY: all build deps stage lab demo drill soak guide deb check bench bench-busy bench-compare bench-multipath bench-web sim swarm fuzz clean format
+.PHONY: all build deps stage lab demo drill soak guide deb check bench bench-busy bench-compare bench-rest bench-multipath bench-web sim swarm fuzz clean format
 
 all: build
 
@@ -67,10 +68,10 @@ bench-multipath: lab
 bench-web: lab
 	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/web $(ARGS)
 
-bench-compare: stage
+bench-compare bench-rest: stage
 	@had=$$(dpkg-query -W -f '$${db:Status-Status}' pacemaker 2>/dev/null); tools/install-packages bench/packages; \
 		[ "$$had" = installed ] || systemctl --quiet disable pacemaker	# it is for the bench's nodes only
-	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/compare $(ARGS)
+	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/$(@:bench-%=%) $(ARGS)
 
 sim: build
 	@$(BUILD)/sim/sim --seeds $(or $(SEEDS),100000) --first $(or $(FIRST),1) --jobs $$(nproc) --progress -

@@ -4,6 +4,7 @@ It is done once, in one node, before the cluster knows the instance. The databas
 same initdb that takes ten times as long in a node.
 """
 
+import functools
 import shutil
 import subprocess
 import tempfile
@@ -27,6 +28,7 @@ umount {mount}
 """
 
 
+@functools.cache
 def _empty_database(subnet: str, settings: str) -> bytes:
     """The folder `data`, as tar packs it."""
     with tempfile.TemporaryDirectory(prefix="holdfast-initdb-") as folder:
