@@ -221,6 +221,7 @@ static void a_standby_looks_thrice_a_minute(void **unused)
     state.spec.instances[0].engine.type = HF_ENGINE_SERVICE;
     for (unsigned i = 1; i < 10; i++)
         state.spec.instances[i] = state.spec.instances[0];
+    state.instance_end = 10;
     for (unsigned s = 1; s <= 180; s++) {
         hf_looks_follow(looks, told);
         for (unsigned i = 0; i < 10; i++)
