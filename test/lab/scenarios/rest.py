@@ -5,7 +5,8 @@ from support.world import INSTANCES, YAML, expect, wait_until
 BACK_S = 60
 BASE_KIB, INSTANCE_KIB = 6 * 1024, 40
 SHARED = ("hf:heartbeat", "hf:key-watch", "hf:disk-check", "hf:clients")
-OFFLINE = "  idle-{0}:\n    engine: {{type: service, unit: idle-{0}.service}}\n    online: false\n"
+TEMPLATE = "/etc/systemd/system/idle@.service"
+OFFLINE = "  idle-{0}:\n    engine: {{type: service, unit: idle@{0}.service}}\n    online: false\n"
 
 
 def _own_kib(world, node):
@@ -13,21 +14,26 @@ def _own_kib(world, node):
 
 
 def _workers(world, name):
-    return world.in_node("db1", ["pgrep", "-x", "-P", str(world.pid("db1", "holdfastd")), name], check=False).out.split()
+    daemon = world.pid("db1", "holdfastd")
+    return world.in_node("db1", ["pgrep", "-x", "-P", str(daemon), name], check=False).out.split()
 
 
 def test_state_is_sized_by_what_is_there(world):
     """On the node that was given the file, and on one that was told."""
     text = YAML.read_text(encoding="utf-8")
+    for node in world.lab.nodes:
+        node.put("[Service]\nExecStart=/usr/bin/sleep infinity\n", TEMPLATE)
     try:
         for count in (1, 10, 100):
-            world.cluster.apply(text + "".join(map(OFFLINE.format, range(count))), "db1", "--force")
+            world.cluster.apply(text + "".join(map(OFFLINE.format, range(count))))
             most = BASE_KIB + count * INSTANCE_KIB
             wait_until(lambda m=most: max(_own_kib(world, n) for n in ("db1", "db3")) <= m, BACK_S,
                        f"with {count} more instances holdfastd has at most {most} KiB of its own")
             print(f"  {count} more: {_own_kib(world, 'db1')} KiB", flush=True)
     finally:
-        world.cluster.apply(text, "db1", "--force")
+        world.cluster.apply(text)
+        for node in world.lab.nodes:
+            node.run(["rm", TEMPLATE])
 
 
 def test_shared_workers_killed(world):
