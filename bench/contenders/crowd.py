@@ -63,9 +63,9 @@ def _group(i: Instance, device: str) -> str:
     address = _primitive(f"{i.name}-address", ("ocf", "heartbeat", "IPaddr2"), {
         "ip": i.address, "cidr_netmask": 24, "nic": "public0"}, timing.address_s, 20)
     engine = _primitive(f"{i.name}-engine", ("ocf", "heartbeat", "pgsql"), {
-        "pgctl": f"{BIN}/pg_ctl", "psql": "/usr/bin/psql", "pgdata": i.data, "socketdir": f"{i.mount}/data",
-        "pghost": f"{i.mount}/data", "start_opt": f"-c listen_addresses={i.address}",
-        "logfile": f"{i.data}/engine.log"}, timing.engine_s, 120)
+        "pgctl": f"{BIN}/pg_ctl", "psql": "/usr/bin/psql", "pgdata": i.data, "pghost": i.data,
+        "start_opt": f"-c listen_addresses={i.address} -k {i.data}", "logfile": f"{i.data}/engine.log"},
+        timing.engine_s, 120)
     return f'<group id="{i.name}">{disk}{address}{engine}</group>'
 
 
@@ -90,9 +90,9 @@ def pacemaker(lab: Lab, instances: list[Instance]) -> None:
     corosync.start(lab.nodes, TIMINGS["default"].token_ms)
     for node in lab.nodes:
         node.run(["systemctl", "enable", "--now", "pacemaker"])
-    wait_until(lambda: first.run(["cibadmin", "--query"], check=False).rc == 0, SERVES_S, "Pacemaker answers")
     for kind, name, value in (("crm_config", "dc-deadtime", "2s"), *SETTINGS):
-        first.run(["crm_attribute", "--type", kind, "--name", name, "--update", value])
+        argv = ["crm_attribute", "--type", kind, "--name", name, "--update", value]
+        wait_until(lambda a=argv: first.run(a, check=False).rc == 0, SERVES_S, f"Pacemaker takes {name}")
     places = "".join(f'<rsc_location id="{i.name}-on" rsc="{i.name}" node="db1" score="INFINITY"/>' for i in instances)
     power = _primitive("power", ("stonith", None, "fence_lab"), {
         "pcmk_host_list": " ".join(n.name for n in lab.nodes), "pcmk_host_check": "static-list"}, 60, 60)
