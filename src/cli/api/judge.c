@@ -56,6 +56,8 @@ json_t *hf_api_foretell(struct hf_api_command *command, const struct hf_api_clus
     hf_admit_plans_free(&plans);
     hf_strbuf_add(&text, command->notes.data);
     add_text(data, "text", &text);
+    if (command->notes.length)
+        add_text(data, "notes", &command->notes);
     (void)json_object_set_new(data, "admission", admission);
     if (json_object_set_new(data, "clients", clients) == 0)
         return hf_control_ok(data);
