@@ -10,7 +10,7 @@ import unittest
 from pathlib import Path
 
 LINT = Path(__file__).resolve().parents[2] / "tools" / "lint"
-JAVASCRIPT = all(Path("/usr/bin", program).exists() for program in ("eslint", "tsc"))
+MODULES = LINT.parents[1] / "node_modules"
 NO_PYTHON = ["python_lint: no new file to look at", "python_types: no new file to look at"]
 NO_JAVASCRIPT = ["javascript_lint: no new file to look at", "javascript_types: no new file to look at"]
 
@@ -48,7 +48,8 @@ class Lint(unittest.TestCase):
         self.tree = Path(folder.name)
         self.write("old/before.py", OLD)
         self.write("tools/lint-before", "# old\nold/before.py\ntools/lint\n")
-        self.write("tools/install-packages", '#!/bin/sh\necho "$@" >>asked\n').chmod(0o755)
+        install = f"#!/bin/sh\ntouch asked; ln -sfn '{MODULES}' node_modules\n"
+        self.write("tools/install-javascript", install).chmod(0o755)
         shutil.copy(LINT, self.tree / "tools")
         self.git("init", "--quiet")
         self.git("add", ".")
@@ -139,18 +140,19 @@ class Lint(unittest.TestCase):
         self.assert_says("before: ok", "python_lint: wrong", r"  new/a\.py:1: F401",
                          "python_types: ok", *NO_JAVASCRIPT)
 
-    @unittest.skipUnless(JAVASCRIPT, "needs eslint and tsc: tools/install-packages tools/javascript-packages")
+    @unittest.skipUnless(MODULES.exists(), "needs eslint and tsc: tools/install-javascript")
     def test_javascript(self):
         self.write("new/good.js", GREETING_JS)
         nothing = ["before: ok", *NO_PYTHON]
         self.assert_says(*nothing, "javascript_lint: ok", "javascript_types: ok")
-        self.assertEqual((self.tree / "asked").read_text(), "tools/javascript-packages\n")
+        self.assertTrue((self.tree / "asked").exists())
         self.write("new/a.js", 'import { greet } from "./good.js";\n\nconst a = greet(3);\n')
-        self.write("new/b.js", "export function f(a) { return a; }\n")
+        self.write("new/b.js", "export function f(a) { return a.innerHTML; }\n")
         self.write("test/a.js", "let a = ;\n")
         self.assert_says(*nothing,
                          "javascript_lint: wrong",
                          r"  new/a\.js:3: no-unused-vars 'a' is assigned",
+                         r"  new/b\.js:1: no-restricted-properties 'innerHTML'",
                          r"  test/a\.js:1: syntax Parsing error",
                          "javascript_types: wrong",
                          r"  new/a\.js:3: TS2345 Argument of type",
