@@ -74,6 +74,7 @@ else
   subdir('src')
   subdir('pages')
   subdir('monitoring')
+  subdir('console')
   if get_option('tests')
     subdir('sim')
     subdir('test')

@@ -1,0 +1,57 @@
+// What the console reads of the cluster's answers: docs/CONTROL.md, holdfast-plan(1), holdfast-api(1).
+
+/**
+ * @typedef {{code: string, text: string}} Reason
+ * @typedef {{node: string, code: string, text: string, detail?: string}} Rejected
+ * @typedef {{node: string, path: string}} Log
+ * @typedef {{cpu_milli: number?, memory_bytes: number?}} Amounts
+ * @typedef {"view" | "operate" | "administer"} Role
+ *
+ * @typedef {{name: string, state: string, role: string, site: string?, public: string, drained: boolean,
+ *     quarantined: boolean, since_ms: number, links: Record<string, boolean?>, capacity?: {counts: Amounts?}}} Node
+ * @typedef {{name: string, phase: string, owner: string?, target: string?, next: string?, wanted: boolean,
+ *     could_not?: {node: string, reason: Reason}[], generation: number, since_ms: number, reason: Reason?,
+ *     engine: string, address: string?, network_name: string?, recovery_ms: number?, degraded: boolean,
+ *     demand?: {counts: Amounts?}}} Instance
+ * @typedef {{code: string, text: string, hint?: string, node?: string, instance?: string, since_ms?: number,
+ *     retry_ms?: number, detail?: string, log?: Log, rejected?: Rejected[]}} Warning
+ * @typedef {{answers: boolean, text: string}} Witness
+ * @typedef {{name: string, quorate: boolean, current: boolean, decided_ms: number, votes: number, expected: number,
+ *     witness_disk: Witness?, witness_host: Witness?, coordinator: string?, config_version: number}} Cluster
+ * @typedef {{time_ms: number, instance: string, text: string, planned: boolean, outage_ms: number}} Last
+ * @typedef {{self: {name: string, state: string}, you?: {name: string, role: Role}, time_ms: number, cluster: Cluster,
+ *     nodes: Node[], instances: Instance[], last: Last?, warnings: Warning[]}} Status
+ *
+ * @typedef {{time_ms: number, kind: string, text: string, took_ms?: number, rejected?: Rejected[]}} Step
+ * @typedef {{instance: string, what: string, because: Reason?, timeline: Step[], outage_ms: number, planned: boolean,
+ *     fenced: {node: string, by: string}?, fence_attempts?: {time_ms: number, text: string}[], condition?: string,
+ *     failures?: {node: string, time_ms: number, what: string, text: string, log: string?}[], hint: string?,
+ *     nodes: {node: string, role: string, reason: Reason?, hint?: string}[], detail: string?, log?: Log,
+ *     retry_ms: number, size_waits: string?}} Why
+ *
+ * @typedef {{name: string, at_ms: number, took_ms?: number}} Phase
+ * @typedef {{index: number, time_ms: number, kind: string, instance: string?, node: string?, from: string?,
+ *     text: string, reason: Reason?, choice: Reason?, by?: string, planned?: boolean, outage_ms?: number,
+ *     phases?: Phase[]}} Entry
+ * @typedef {{cluster: string, kept: number, ever: number, records: Entry[]}} History
+ *
+ * @typedef {{version: number, time_ms: number, what: string, node: string?, who: string?, source: string?,
+ *     changes: string[]?}} Version
+ * @typedef {{version: number, oldest: number, versions: Version[]}} Versions
+ * @typedef {{text: string, version: number, present: number, hidden?: boolean}} Export
+ *
+ * @typedef {{losses: number, carried: number, slowly: number}} Tally
+ * @typedef {{holds: boolean, required: number, normal: boolean, text: string, node: Tally, site: Tally, pair: Tally,
+ *     unknown_demands: number, unknown_capacities: number}} Verdict
+ * @typedef {{kind: string, name: string, lost: string[], carried: boolean, slowly: boolean, quorum: boolean,
+ *     moves?: {instance: string, from: string?, to: string}[], left_out: {instance: string, text: string}[],
+ *     utilisation?: Record<string, Record<string, number?>>, recovery_ms: number?}} Loss
+ * @typedef {{verdict: Verdict, survives_one_failure: boolean?, votes: number, votes_needed: number, losses: Loss[],
+ *     nodes: {name: string, in_service: boolean}[], heal?: {goal: string, changes: {text: string}[]}?}} Plan
+ *
+ * @typedef {{checked: boolean, effect?: string?, before?: Verdict?, after?: Verdict, worse?: Loss[]}} Admission
+ * @typedef {{admission: Admission, notes?: string, changes?: string[],
+ *     clients: {instance: string, what: string, outage_ms: number?, text: string}[]}} Preview
+ */
+
+export {};

@@ -1,0 +1,120 @@
+// How the cluster is, in one sentence and one colour. Green is said here and nowhere else.
+
+import { count, listed, moment, verb } from "../lib/words.js";
+import { Question } from "./question.js";
+import { isLive, isSure, state } from "./state.js";
+
+/** @import { Instance, Loss, Plan, Status } from "./documents.js" */
+/** @typedef {"good" | "warn" | "bad" | "busy" | "none"} Tone */
+/** @typedef {{tone: Tone, word: string, title: string, lines: string[]}} Headline */
+
+const LINES_MOST = 4;
+const UNDER_WAY = ["acquiring", "mounting", "recovering", "stopping"];
+
+/** @type {Question<Plan>} */
+const singles = new Question("plan", 60_000);
+/** @type {Question<Plan>} */
+const whole = new Question("plan", 300_000);
+const NOTHING = { data: null, failure: null, fresh: false };
+
+/** What the loss of each node would do. */
+export function singleLosses() {
+    return isSure() ? singles.get({ singles: true, brief: true }) : NOTHING;
+}
+
+/** Of sites and pairs too, and what would help. A large cluster takes seconds for it. */
+export function allLosses() {
+    return isSure() ? whole.get({ brief: true }) : NOTHING;
+}
+
+/** @param {Instance} instance @returns {Tone} */
+export function toneOf({ phase, wanted }) {
+    if (!isSure() || phase === "unknown")
+        return "none";
+    return phase === "online" ? "good" : UNDER_WAY.includes(phase) ? "busy" : wanted ? "bad" : "none";
+}
+
+/** @param {Loss} loss @returns {Tone} */
+export function toneOfLoss(loss) {
+    return !loss.quorum ? "bad" : !loss.carried || loss.slowly ? "warn" : "good";
+}
+
+/** "If db1 fails, ..." @param {Loss} loss */
+export function sayLoss(loss) {
+    const out = loss.left_out.map(one => one.instance);
+    const cause = loss.kind === "normal" ? "Even without a failure" : loss.kind === "site" ? `If ${loss.name} is lost`
+        : `If ${listed(loss.lost)} ${verb(loss.lost, "fails", "fail")}`;
+    const effect = !loss.quorum ? "quorum is lost and everything stops"
+        : out.length ? `${listed(out)} ${verb(out, "has", "have")} no place`
+            : `everything is served${loss.slowly ? ", but slowly" : ""}`;
+    return `${cause}, ${effect}.`;
+}
+
+/** Those that cost quorum in one line. @param {Loss[]} losses */
+export function sayLosses(losses) {
+    const fatal = losses.filter(loss => !loss.quorum && loss.kind === "node");
+    const names = listed(fatal.map(loss => loss.lost[0])).replace(" and ", " or ");
+    return [...fatal.length ? [`If ${names} fails, quorum is lost and everything stops.`] : [],
+        ...losses.filter(loss => !fatal.includes(loss)).map(sayLoss)];
+}
+
+/** @param {string[]} lines */
+export function fewOf(lines, most = LINES_MOST) {
+    return lines.length > most ? [...lines.slice(0, most - 1), `And ${lines.length - most + 1} more.`] : lines;
+}
+
+/** @param {Tone} tone @param {string} word @param {string} title @param {string[]} lines @returns {Headline} */
+function said(tone, word, title, lines = []) {
+    return { tone, word, title, lines: fewOf(lines) };
+}
+
+/** @param {Status} status */
+function ofUnsure({ self, cluster }) {
+    if (!isLive())
+        return said("none", "Not known", "How the cluster is now is not known",
+            [`What you see is how it was at ${moment(state.heardMs)}.`]);
+    const what = self.state === "joining" ? "is still joining" : `has ${self.state}`;
+    return said(self.state === "joining" ? "none" : "bad", self.state === "joining" ? "Joining" : "No quorum",
+        `${self.name} ${what}`, [`It has ${cluster.votes} of ${count(cluster.expected, "vote")}. It may serve ` +
+            "nothing, and does not know how the others are."]);
+}
+
+/** @param {Status} status */
+function ofUnserved({ instances }) {
+    const down = instances.filter(one => toneOf(one) === "bad");
+    const some = down.length ? down : instances.filter(one => toneOf(one) === "busy");
+    const names = `${listed(some.map(one => one.name), 3)} ${verb(some, "is", "are")}`;
+    const lines = some.map(({ name, phase, owner, reason }) =>
+        `${name} is ${phase}${owner && !down.length ? ` on ${owner}` : ""}${reason ? `: ${reason.text}` : ""}.`);
+    return down.length ? said("bad", "Not served", `${names} not served`, lines)
+        : some.length ? said("busy", "Changing", `${names} on the way`, lines) : null;
+}
+
+/** @param {Status} status */
+function ofNextFailure({ instances }) {
+    const { data, fresh, failure } = singleLosses();
+    const off = instances.filter(one => !one.wanted).map(one => one.name);
+    const served = off.length ? "All that is wanted is served" : "Everything is served";
+    if (!instances.length)
+        return said("none", "Empty", "The cluster has no instance yet", ["Add one under Configuration."]);
+    if (failure)
+        return said("warn", "Not known", `${served}; whether a failure is carried is not known`, [failure.message]);
+    if (!data || !fresh)
+        return said("none", "Checking", `${served}; working out what a failure would do`);
+    const lines = sayLosses(data.losses.filter(loss => toneOfLoss(loss) !== "good"));
+    const alone = instances.filter(one => one.phase === "online" && !one.next).map(one => one.name);
+    if (!lines.length && alone.length)
+        lines.push(`${listed(alone)} ${verb(alone, "has", "have")} no node to go to.`);
+    if (lines.length || data.survives_one_failure !== true)
+        return said("warn", "At risk", `${served}, but one more failure is not carried`,
+            lines.length ? lines : [data.verdict.text]);
+    if (off.length === instances.length)
+        return said("none", "Offline", "Every instance is offline on purpose");
+    return said("good", "Protected", `${served}, and any one node may fail`,
+        off.length ? [`${listed(off)} ${verb(off, "is", "are")} offline on purpose.`] : []);
+}
+
+/** @param {Status} status @returns {Headline} */
+export function headline(status) {
+    return isSure() ? ofUnserved(status) ?? ofNextFailure(status) : ofUnsure(status);
+}

@@ -1,0 +1,184 @@
+// Every action goes through this dialog: first what it would do to clients and to the verdict, then the command.
+
+import { draw, h } from "../lib/dom.js";
+import { Failure, failureOf, within } from "../link/link.js";
+import { refresh } from "../model/follow.js";
+import { Question } from "../model/question.js";
+import { change, isSure, may, redraw, state } from "../model/state.js";
+import { fewOf, sayLosses } from "../model/verdict.js";
+import { button, choice, icon, note, quiet, refusal, scroller } from "./bits.js";
+
+/** @import { Preview, Role, Verdict } from "../model/documents.js" */
+
+/**
+ * @typedef {object} Action
+ * @property {string} title
+ * @property {string} word on the button
+ * @property {string} verb
+ * @property {Record<string, unknown>} fields
+ * @property {Role} role that it takes
+ * @property {string[][]} [nodes] to choose `fields.node` from: name, text
+ * @property {() => import("../lib/dom.js").Content} [shows] below what it would do
+ * @property {() => void} [done]
+ */
+
+const COMMAND_MS = 900_000;
+const LISTED_MOST = 200;
+const dialog = /** @type {HTMLDialogElement} */ (document.getElementById("action"));
+
+class Deed {
+    /** @type {Question<Preview>} */
+    preview;
+    override = false;
+    /** @type {"asks" | "runs" | "done" | "failed"} */
+    stage = "asks";
+    /** Counts how often the cluster turned out to have changed after the preview. */
+    round = 0;
+    outcome = "";
+    /** @type {Failure?} */
+    failure = null;
+
+    /** @param {Action} action */
+    constructor(action) {
+        this.action = action;
+        this.preview = new Question(action.verb, Infinity);
+    }
+}
+
+/** @type {Deed?} */
+let deed = null;
+
+/** @param {Action} action */
+export function openAction(action) {
+    deed = new Deed(action);
+    redraw();
+}
+
+export function closeAction() {
+    deed = null;
+    redraw();
+}
+
+dialog.addEventListener("close", () => dialog.open || closeAction());
+
+/**
+ * What the role does not allow is marked, and says so when it is pressed.
+ * @param {string} text @param {string} label in full @param {Role} role @param {() => unknown} click
+ */
+export function actionButton(text, label, role, click, primary = false) {
+    const locked = !may(role);
+    return h("button", { type: "button", key: text, "aria-label": locked ? `${label}: takes the role ${role}` : label,
+        class: locked ? "locked" : primary && "primary", title: locked && `Takes the role ${role}`,
+        disabled: !isSure(), on: { click } }, locked && icon("lock"), text);
+}
+
+/** Sent once, and never again through another node. @param {Deed} now @param {Preview} seen */
+async function carryOut(now, { admission }) {
+    const { verb, fields, done } = now.action;
+    const leave = { ...admission.effect !== "none" && admission.checked && { yes: true },
+        ...now.override && { override_survive: true }, ...verb !== "apply" && { follow: true } };
+    change(now, { stage: "runs" });
+    try {
+        const data = await state.link?.ask(verb, { ...fields, ...leave }, within(COMMAND_MS, state.signal));
+        done?.();
+        const outcome = [data.text ?? "It is in force.", data.notes].filter(Boolean).join("\n");
+        change(now, { stage: "done", outcome });
+    } catch (error) {
+        const failure = failureOf(error);
+        if (failure.code === "makes-worse" || failure.code === "breaks-rule")
+            change(now, { stage: "asks", override: false, round: now.round + 1 });
+        else
+            change(now, { stage: "failed", failure });
+    }
+    refresh();
+}
+
+/** @param {string} label @param {string[]} lines */
+function list(label, lines) {
+    const items = h("ul.plain", null, fewOf(lines, LISTED_MOST).map(line => h("li", null, line)));
+    return lines.length > 8 ? scroller(label, items) : items;
+}
+
+/** @param {string} when @param {Verdict?} [verdict] */
+function verdictAt(when, verdict) {
+    const tone = verdict?.holds ? "good" : "warn";
+    return verdict && h(`div.verdict.${tone}`, null,
+        h("b", null, icon(tone), `${when}: ${verdict.holds ? "holds" : "does not hold"}`), h("p", null, verdict.text));
+}
+
+/** @param {Preview} preview */
+function foretold({ admission, clients, changes, notes }) {
+    const { checked, before, after, effect, worse = [] } = admission;
+    return [
+        changes && h("section", { key: "changes" }, h("h3", null, "What changes"),
+            changes.length ? list("Changes", changes) : quiet("Nothing: it means the same as what is in force.")),
+        h("section.clients", { key: "clients" }, h("h3", null, "What clients will notice"),
+            clients.length ? list("Clients", clients.map(one => `${one.text}.`))
+                : h("p", null, "Nothing: no instance stops, starts or moves."),
+            notes && note("warn", h("p.lines", null, notes))),
+        h("section", { key: "verdict" }, h("h3", null, "What it does to the verdict"),
+            checked ? h("div.verdicts", null, verdictAt("Now", before), verdictAt("Afterwards", after))
+                : note("warn", "It could not be worked out."),
+            worse.length > 0 && note(effect === "breaks-rule" ? "bad" : "warn",
+                h("b", null, "This makes a failure worse than it is now",
+                    effect === "breaks-rule" && ", and policy.survive forbids it"),
+                list("What gets worse", sayLosses(worse)),
+                fewOf([...new Set(worse.flatMap(loss => loss.quorum ? loss.left_out.map(one => one.text) : []))])
+                    .map(quiet))),
+    ];
+}
+
+/** @param {Deed} now */
+function asking(now) {
+    const { action, preview } = now, cancel = button("Cancel", closeAction), you = state.status?.you;
+    if (!may(action.role))
+        return [h("div.body", null, note("none", `This takes the role ${action.role}. `, h("bdi", null, you?.name),
+            ` has the role ${you?.role}. Root gives roles in /etc/holdfast/roles.`)), h("footer", null, cancel)];
+    const { data, fresh, failure } = preview.get({ ...action.fields, dry_run: true }, `${now.round} ${state.shape}`);
+    const seen = isSure() && fresh ? data : null, effect = seen?.admission.effect;
+    const harms = effect === "worse" || effect === "breaks-rule";
+    const ready = seen && seen.changes?.length !== 0 && (effect !== "breaks-rule" || now.override);
+    const take = (/** @type {string} */ node) => change(action, { fields: { ...action.fields, node } });
+    return [
+        h("div.body", { tabindex: 0, role: "group", "aria-label": "What it would do" },
+            action.nodes && choice("To", String(action.fields.node), action.nodes, take),
+            now.round > 0 && note("warn", "Nothing was done: the cluster changed meanwhile. This is how it is now."),
+            h("div.foretold", { "aria-live": "polite" },
+                !isSure() ? note("bad", "No node can take a command now.") : failure ? refusal(failure)
+                    : seen ? foretold(seen) : quiet("Working out what it would do…")),
+            action.shows?.(),
+            effect === "breaks-rule" && h("label.check", null,
+                h("input", { type: "checkbox", checked: now.override,
+                    on: { change: () => change(now, { override: !now.override }) } }),
+                "Override policy.survive; this is logged")),
+        h("footer", null, cancel, button(harms ? `${action.word} all the same` : action.word,
+            () => seen && carryOut(now, seen), { key: "go", class: harms ? "danger" : "primary", disabled: !ready })),
+    ];
+}
+
+/** @param {Deed} now */
+function afterwards({ stage, outcome, failure }) {
+    const unknown = new Failure({ code: "no-answer", text: "The connection ended before the answer came.",
+        hint: "It may have been carried out all the same: look at Now and History before you give it again." });
+    return [h("div.body", { role: "status" },
+        stage === "runs" ? note("busy", "Under way. It goes on if you close this.")
+            : failure ? refusal(["no-answer", "no-daemon", "timed-out"].includes(failure.code) ? unknown : failure)
+                : note("good", h("b", null, "Done"), h("p.lines", null, outcome))),
+    h("footer", null, button("Close", closeAction, { class: stage !== "runs" && "primary" }))];
+}
+
+export function paintAction() {
+    if (!deed || !state.status) {
+        deed = null;
+        dialog.close();
+        draw(dialog);
+        return;
+    }
+    dialog.classList.toggle("wide", deed.action.verb === "apply");
+    draw(dialog, h("h2", { id: "action-title" }, deed.action.title),
+        deed.stage === "asks" ? asking(deed) : afterwards(deed));
+    if (!dialog.open)
+        dialog.showModal();
+    if (!dialog.contains(document.activeElement) || document.activeElement?.matches(":disabled"))
+        /** @type {HTMLElement?} */ (dialog.querySelector("footer button"))?.focus();
+}

@@ -1,0 +1,46 @@
+// What can be done to an instance and to a node.
+
+import { state } from "../model/state.js";
+import { actionButton, openAction } from "./action.js";
+
+/** @import { Instance, Node } from "../model/documents.js" */
+
+/** @param {Node} node */
+export function wordOfNode(node) {
+    return node.state !== "up" ? node.state : node.quarantined ? "quarantined" : node.drained ? "drained" : "up";
+}
+
+/** @param {Instance} instance @param {string} [to] else the next in line */
+export function askMove(instance, to) {
+    const others = state.status?.nodes.filter(node => node.name !== instance.owner) ?? [];
+    const nodes = others.map(node => [node.name, node.name === instance.next ? `${node.name} (next in line)`
+        : wordOfNode(node) === "up" ? node.name : `${node.name} (${wordOfNode(node)})`]);
+    openAction({ title: `Move ${instance.name}`, word: "Move", verb: "move", role: "operate", nodes,
+        fields: { instance: instance.name, node: to ?? instance.next ?? others[0]?.name } });
+}
+
+/** @param {string} word @param {string} title @param {string} verb @param {Record<string, string>} fields */
+function operate(word, title, verb, fields) {
+    return actionButton(word, `${word} ${fields.instance ?? fields.node}`, "operate",
+        () => openAction({ title, word, verb, fields, role: "operate" }));
+}
+
+/** Of what is wanted online already, it has every node tried again. @param {Instance} instance */
+export function onlineButton({ name, wanted }) {
+    return wanted ? operate("Try again", `Try again to start ${name}`, "online", { instance: name })
+        : operate("Bring online", `Bring ${name} online`, "online", { instance: name });
+}
+
+/** @param {Instance} instance */
+export function instanceButtons(instance) {
+    const { name, wanted, owner, phase } = instance;
+    const runs = wanted && owner && phase !== "failed" && phase !== "stranded";
+    return [runs ? actionButton("Move", `Move ${name}`, "operate", () => askMove(instance)) : onlineButton(instance),
+        wanted && operate("Take offline", `Take ${name} offline`, "offline", { instance: name })];
+}
+
+/** @param {Node} node */
+export function nodeButton({ name, drained, quarantined }) {
+    return drained || quarantined ? operate("Resume", `Resume ${name}`, "resume", { node: name })
+        : operate("Drain", `Drain ${name}`, "drain", { node: name });
+}

@@ -1,0 +1,103 @@
+// What surrounds every screen: where to go, how the cluster is, and through whom the page knows.
+
+import { h } from "../lib/dom.js";
+import { count, listed, moment, verb } from "../lib/words.js";
+import { inCockpit } from "../link/cockpit.js";
+import { explore, refresh } from "../model/follow.js";
+import { change, isLive, isSure, state } from "../model/state.js";
+import { headline } from "../model/verdict.js";
+import { configuration } from "../screens/configuration.js";
+import { history } from "../screens/history.js";
+import { now } from "../screens/now.js";
+import { plan } from "../screens/plan.js";
+import { trouble, troubleCount } from "../screens/trouble.js";
+import { why } from "../screens/why.js";
+import { badge, button, note } from "./bits.js";
+
+/** @import { Status } from "../model/documents.js" */
+
+const SCREENS = [
+    { path: "now", name: "Now", show: now },
+    { path: "why", name: "Why", show: why },
+    { path: "plan", name: "Plan", show: plan },
+    { path: "trouble", name: "Trouble", show: trouble },
+    { path: "history", name: "History", show: history },
+    { path: "configuration", name: "Configuration", show: configuration },
+];
+const LINKS_MOST = 4;
+
+function present() {
+    return SCREENS.find(screen => screen.path === state.route[0]) ?? SCREENS[0];
+}
+
+export function title() {
+    const { status } = state;
+    return status ? `${headline(status).word} · ${status.cluster.name} · ${present().name} · Holdfast` : "Holdfast";
+}
+
+/** @param {Status} status */
+function connection({ self, cluster, nodes }) {
+    const { failure, home } = state;
+    const others = inCockpit && ` Cockpit on another node (${listed(nodes.map(node => node.name)
+        .filter(name => name !== self.name))}) may know more.`;
+    if (!isLive())
+        return note("bad", h("b", null, failure?.code === "no-daemon" ? "holdfastd does not answer. "
+            : "The connection is lost. "), `This is how it was at ${moment(state.heardMs)}, and may be wrong by now. `,
+        "The page keeps trying.", others);
+    if (!cluster.current)
+        return note("bad", h("b", null, `${self.name} is not part of the cluster now (${self.state}). `),
+            "It shows what it knew last", cluster.decided_ms ? `, at ${moment(cluster.decided_ms)}.` : ".",
+            others || " No node that this browser reaches knows more.");
+    return home.trouble && note("busy", h("b", null, `${home.name} ${home.trouble}. `),
+        `This page goes on through ${self.name}. Do not reload it: it came from ${home.name}.`);
+}
+
+/** Said before it is needed. @param {Status} status */
+function wayOut({ self, nodes }) {
+    const up = new Set(nodes.filter(node => node.state === "up" && node.name !== self.name).map(node => node.name));
+    const peers = state.peers.filter(peer => up.has(peer.name)), shut = peers.filter(peer => peer.reached === false);
+    if (!isSure() || !shut.length || peers.some(peer => peer.reached) || state.home.trouble)
+        return null;
+    return note("warn", h("b", null, `If ${self.name} fails, this page cannot go on. `),
+        `The browser does not reach ${listed(shut.map(peer => peer.name))}. Mostly it does not trust `,
+        `${verb(shut, "its certificate", "their certificates")} yet: open `,
+        shut.slice(0, LINKS_MOST).map(({ name, url }, n) => [n > 0 && " or ",
+            h("a", { href: `${url}/liveness`, target: "_blank", rel: "noopener" }, name)]),
+        " and accept it. Else holdfast-web does not run there, or a firewall is between. ",
+        button("Try again", explore));
+}
+
+async function logout() {
+    if (state.link)
+        await state.way?.logout?.(state.link).catch(() => {});
+    change(state, { status: null });
+    refresh();
+}
+
+/** @param {Status} status */
+function top(status) {
+    const { tone, word } = headline(status), troubles = troubleCount(status);
+    return h("header.top", null,
+        h("div.brand", null, h("span.mark", null), h("b", null, status.cluster.name),
+            h("span.state", { role: "status" }, badge(tone, word))),
+        h("nav", { "aria-label": "Screens" }, SCREENS.map(screen =>
+            h("a", { href: `#/${screen.path}`, "aria-current": screen === present() && "page" }, screen.name,
+                screen.path === "trouble" && troubles > 0
+                    && h("span.count", { title: count(troubles, "warning") }, troubles)))),
+        h("div.who", null, h("span.through", null, isLive() ? `live through ${status.self.name}` : "not live"),
+            status.you && h("span.you", null, h("bdi", null, status.you.name), ` (${status.you.role})`),
+            state.way?.logout && button("Log out", logout, { class: "flat", disabled: !state.link })));
+}
+
+/** @param {Status} status */
+export function frame(status) {
+    const screen = present();
+    return [
+        button("Skip to the content", () => document.querySelector("main")?.focus(), { class: "skip" }),
+        top(status),
+        h("main", { tabindex: -1, class: [`on-${screen.path}`, !isSure() && "stale"].filter(Boolean).join(" ") },
+            h("h1.unseen", null, screen.name),
+            h("div.connection", { role: "alert" }, connection(status), wayOut(status)),
+            h("div.screen", { key: screen.path }, screen.show(status))),
+    ];
+}

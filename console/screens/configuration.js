@@ -1,0 +1,123 @@
+// Configuration: cluster.yaml and its versions; an edit or a way back, with the difference before it is applied.
+
+import { download, h, valueOf } from "../lib/dom.js";
+import { moment } from "../lib/words.js";
+import { Question } from "../model/question.js";
+import { change, isLive, may, state } from "../model/state.js";
+import { fewOf } from "../model/verdict.js";
+import { actionButton, openAction } from "../parts/action.js";
+import { awaited, badge, button, card, note, quiet, scroller } from "../parts/bits.js";
+import { difference, file, lineNumbers } from "../parts/difference.js";
+
+/** @import { Export, Status, Version, Versions } from "../model/documents.js" */
+/** @typedef {{text: string, base: Export, source: string}} Draft what is being edited, and what it was made from */
+
+/** A draft outlives a change of the screen, of the node and of the session. */
+const view = { draft: /** @type {Draft?} */ (null), whole: false };
+/** @type {Question<Versions>} */
+const versions = new Question("versions", Infinity);
+/** @type {Question<Export>[]} */
+const [inForce, asItWas, forNow] = [0, 1, 2].map(() => new Question("export", Infinity));
+
+addEventListener("beforeunload", event => view.draft && view.draft.text !== view.draft.base.text
+    && event.preventDefault());
+
+/** @param {string} title @param {string} word @param {Draft} draft @param {() => void} [done] */
+function askApply(title, word, { text, base, source }, done) {
+    openAction({ title, word, verb: "apply", role: "administer", done,
+        fields: { text, file_name: source, edits: base.version },
+        shows: () => h("section", null, h("h3", null, `The difference to version ${base.version}`),
+            difference(base.text, text)) });
+}
+
+/** @param {Draft} draft */
+function review(draft) {
+    askApply("Apply the configuration", "Apply", draft, () => view.draft = null);
+}
+
+/** @param {Event} event @param {Draft} draft */
+async function load(event, draft) {
+    const field = /** @type {HTMLInputElement} */ (event.target), chosen = field.files?.[0];
+    if (!chosen)
+        return;
+    const bytes = new Uint8Array(await chosen.arrayBuffer());
+    const encoding = bytes[0] === 0xff ? "utf-16le" : bytes[0] === 0xfe ? "utf-16be" : "utf-8";  // as Windows saves
+    field.value = "";
+    change(draft, { text: new TextDecoder(encoding).decode(bytes).replace(/\r\n?/g, "\n"), source: chosen.name });
+}
+
+/** @param {Draft} draft @param {Export} present */
+function editor(draft, present) {
+    const lines = draft.text.split("\n"), longest = lines.reduce((most, line) => Math.max(most, line.length), 0);
+    return card(`Editing version ${draft.base.version}`, [
+        h("label.button", null, "Open a file",
+            h("input.unseen", { type: "file", on: { change: event => load(event, draft) } })),
+        button("Discard", () => change(view, { draft: null })),
+        actionButton("Review", "Review the change", "administer", () => review(draft), true)],
+    present.version !== draft.base.version && [
+        note("warn", h("b", null, `Version ${present.version} was made while you were editing. `),
+            "Your text would undo what is shown below. Take into it what is to stay, then: ",
+            button(`Go on from version ${present.version}`, () => change(draft, { base: present }))),
+        difference(draft.base.text, present.text)],
+    h("div.scroller", { key: "editor" }, h("div.file", null, lineNumbers(`${draft.text}\n`),
+        h("textarea.text", { "aria-label": "cluster.yaml", value: draft.text, rows: lines.length + 1, cols: longest + 2,
+            wrap: "off", spellcheck: "false", autocapitalize: "off", autocomplete: "off",
+            on: { input: event => change(draft, { text: valueOf(event) }) } }))),
+    quiet("Nothing is changed before you have seen what it does. The cluster keeps values, not comments."));
+}
+
+/** @param {Export} shown */
+function saveButton({ text, version }) {
+    return button("Download", () => download(`cluster-${version}.yaml`, "application/yaml", text));
+}
+
+/** @param {Export} present */
+function ofPresent(present) {
+    const draft = { text: present.text, base: present, source: "console" };
+    const edit = () => may("administer") ? change(view, { draft }) : review(draft);
+    return card(`Version ${present.version}, in force`,
+        [saveButton(present), actionButton("Edit", "Edit the configuration", "administer", edit, true)],
+        present.hidden && quiet("Secrets are hidden from your role."), file("cluster.yaml", present.text));
+}
+
+/** @param {number} version @param {Export} present @param {string} shape */
+function ofEarlier(version, present, shape) {
+    const answer = asItWas.get({ version }, shape), { data } = answer;
+    const back = forNow.get({ version, for_now: true }, shape), text = back.fresh && back.data?.text;
+    const rollBack = () => askApply(`Roll back to version ${version}`, "Roll back",
+        { text: text || "", base: present, source: `version ${version}` });
+    return card(`Version ${version}`, data && [
+        button(view.whole ? "Show the difference" : "Show the file", () => change(view, { whole: !view.whole }),
+            { key: "whole" }), saveButton(data),
+        text && actionButton("Roll back", `Roll back to version ${version}`, "administer", rollBack, true)],
+    !data ? awaited(answer, isLive()) : [back.failure && awaited(back, true),
+        view.whole ? file(`Version ${version}`, data.text)
+            : [quiet(`From version ${present.version}, which is in force, to this one:`),
+                difference(present.text, data.text)]]);
+}
+
+/** @param {Version} one @param {Versions} all @param {number} shown */
+function entry({ version, time_ms, what, node, who, source, changes }, all, shown) {
+    const href = version === all.version ? "#/configuration" : `#/configuration/${version}`;
+    return h("li", { key: version, class: version === shown && "chosen" },
+        h("div.head", null, version < all.oldest ? h("b", null, `Version ${version}`)
+            : h("a", { href, "aria-current": version === shown && "true" }, `Version ${version}`),
+        version === all.version && badge("busy", "in force")),
+        h("p.quiet", null, moment(time_ms), what === "applied" && node && ` on ${node}`,
+            who && [" by ", h("bdi", null, who)], source && [" from ", h("bdi", null, source)]),
+        fewOf(changes ?? [], 3).map(line => h("p.change", null, line)));
+}
+
+/** @param {Status} status */
+export function configuration({ cluster, you }) {
+    const shape = `${cluster.config_version} ${you?.role}`;
+    const answer = inForce.get({}, shape), present = answer.data, all = versions.get({ count: 50 }, shape).data;
+    if (!present)
+        return awaited(answer, isLive());
+    const shown = Number(state.route[1]) || present.version;
+    return h("div.beside", null, h("div.stack", null, answer.failure && awaited(answer, true),
+        shown !== present.version ? ofEarlier(shown, present, shape)
+            : view.draft ? editor(view.draft, present) : ofPresent(present)),
+    card("Versions", null, all && scroller("List of versions",
+        h("ol.versions", null, [...all.versions].reverse().map(one => entry(one, all, shown))))));
+}

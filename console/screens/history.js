@@ -1,0 +1,86 @@
+// History: what the cluster decided and who asked for it; searched, filtered, and handed out as a file.
+
+import { csv } from "../lib/csv.js";
+import { download, h } from "../lib/dom.js";
+import { clock, count, day, duration, matches, moment } from "../lib/words.js";
+import { Question } from "../model/question.js";
+import { change, isLive } from "../model/state.js";
+import { awaited, button, card, choice, more, quiet, searchField, whyLink } from "../parts/bits.js";
+
+/** @import { Entry, History, Status } from "../model/documents.js" */
+
+const HOUR_MS = 3_600_000;
+const PERIODS = [["", "any time"], ["1", "the last hour"], ["24", "the last day"], ["168", "the last week"]];
+const FAILURES = new Set(["node-lost", "exclude", "power"]);
+/** @type {Record<string, (record: Entry) => boolean>} */
+const KINDS = {
+    "everything": () => true,
+    "failures": record => record.planned === false || FAILURES.has(record.kind)
+        || /^(failed|stranded)$/.test(record.text),
+    "takeovers": record => record.planned !== undefined,
+    "commands": record => Boolean(record.by),
+    "nodes": record => /^(node-|regime|power)/.test(record.kind),
+    "configuration": record => record.kind === "config",
+};
+
+const view = { search: "", kind: "everything", instance: "", node: "", hours: "", most: 100 };
+/** @type {Question<History>} */
+const records = new Question("history", 10_000);
+
+/** The newest first. @param {Entry[]} all @param {number} nowMs */
+function chosen(all, nowMs) {
+    return all.filter(one => KINDS[view.kind](one) && (!view.instance || one.instance === view.instance)
+        && (!view.node || one.node === view.node || one.from === view.node)
+        && (!view.hours || nowMs - one.time_ms <= Number(view.hours) * HOUR_MS)
+        && matches(view.search, [moment(one.time_ms), one.instance, one.node, one.text, one.reason?.text,
+            one.choice?.text, one.by])).reverse();
+}
+
+/** @param {Entry[]} found */
+function asCsv(found) {
+    return csv([["time", "kind", "instance", "node", "from", "what", "reason", "choice", "by", "planned", "outage_ms"],
+        ...found.map(one => [new Date(one.time_ms).toISOString(), one.kind, one.instance, one.node, one.from, one.text,
+            one.reason?.text, one.choice?.text, one.by, one.planned, one.outage_ms])]);
+}
+
+/** @param {Entry} record @param {number} n @param {Entry[]} all */
+function row(record, n, all) {
+    const { time_ms, instance, text, reason, choice, by, outage_ms } = record;
+    const why = [reason?.text, choice?.text].filter(one => one && one !== text).join("; ");
+    return [(n === 0 || day(all[n - 1].time_ms) !== day(time_ms))
+        && h("tr.day", { key: day(time_ms) }, h("th", { colspan: 4, scope: "colgroup" }, day(time_ms))),
+    h("tr.record", { class: KINDS.failures(record) && "failure" },
+        h("td.time", null, h("time", { datetime: new Date(time_ms).toISOString() }, clock(time_ms))),
+        h("td.of", null, instance && whyLink(instance)),
+        h("td.what", null, text, outage_ms ? h("b", null, ` after ${duration(outage_ms)}`) : null, why && quiet(why)),
+        h("td.by", null, by && h("bdi", null, by)))];
+}
+
+/** @param {Status} status */
+function filters({ instances, nodes }) {
+    return h("div.tools.filters", null,
+        searchField("Search the history", view.search, search => change(view, { search })),
+        choice("Show", view.kind, Object.keys(KINDS), kind => change(view, { kind })),
+        choice("Instance", view.instance, [["", "all"], ...instances.map(one => one.name)],
+            instance => change(view, { instance })),
+        choice("Node", view.node, [["", "all"], ...nodes.map(one => one.name)], node => change(view, { node })),
+        choice("In", view.hours, PERIODS, hours => change(view, { hours })));
+}
+
+/** @param {Status} status */
+export function history(status) {
+    const answer = records.get({ count: 512 }), { data } = answer;
+    if (!data)
+        return awaited(answer, isLive());
+    const found = chosen(data.records, status.time_ms), name = `${status.cluster.name}-history-${day(status.time_ms)}`;
+    return card("History", [button("Export CSV", () => download(`${name}.csv`, "text/csv", asCsv(found))),
+        button("Export JSON", () => download(`${name}.json`, "application/json", JSON.stringify(found, null, 1)))],
+    filters(status), answer.failure && awaited(answer, true),
+    h("p.quiet", { role: "status" }, `${found.length} of ${count(data.records.length, "record")}`,
+        data.ever > data.kept && `; the cluster keeps the newest ${data.kept} of ${data.ever}`,
+        `. Times are those of ${Intl.DateTimeFormat().resolvedOptions().timeZone}.`),
+    found.length > 0 && h("table.records", null,
+        h("thead", null, h("tr", null, ["Time", "Instance", "What happened", "By"].map(text =>
+            h("th", { scope: "col" }, text)))),
+        h("tbody", null, found.slice(0, view.most).map(row))), more(view, found.length));
+}

@@ -1,0 +1,141 @@
+// Now: how the cluster is, who runs what, and the way each instance would go if its node failed.
+
+import { h } from "../lib/dom.js";
+import { ago, count, duration, matches } from "../lib/words.js";
+import { change, isSure } from "../model/state.js";
+import { headline, singleLosses, toneOf } from "../model/verdict.js";
+import { badge, button, card, icon, meter, more, quiet, searchField, whyLink } from "../parts/bits.js";
+import { instanceButtons, nodeButton, wordOfNode } from "../parts/commands.js";
+
+/** @import { Instance, Loss, Node, Status } from "../model/documents.js" */
+
+const MANY_NODES = 12;
+const SEARCH_FROM = 10;
+/** In rem: what the table needs beside its columns of nodes, and each of those. */
+const BESIDE = 36, COLUMN = 8.5;
+const RANK = { bad: 0, busy: 1, warn: 2, good: 2, none: 2 };
+
+const view = { search: "", node: "", most: 50 };
+
+/** @param {Status} status */
+function summary(status) {
+    const { tone, title, lines } = headline(status), { cluster, nodes, instances, last, warnings } = status;
+    const witness = cluster.witness_disk ?? cluster.witness_host;
+    /** @param {string} name @param {import("../lib/dom.js").Content} value */
+    const fact = (name, value) => h("div", { key: name }, h("dt", null, name), h("dd", null, value));
+    return h(`section.headline.${tone}`, { "aria-label": "How the cluster is" }, icon(tone),
+        h("div.words", null, h("h2", null, title), lines.map(line => h("p", null, line)),
+            isSure() && (tone === "warn" || tone === "bad" || warnings.length > 0) && h("p", null,
+                h("a", { href: "#/trouble" }, tone === "good" ? count(warnings.length, "warning") : "What to do")),
+            isSure() && last && h("p.last", null, whyLink(last.instance, last.text),
+                ` ${ago(last.time_ms, status.time_ms)}`,
+                last.outage_ms > 0 && (last.planned ? `; not served for ${duration(last.outage_ms)}`
+                    : `; served again ${duration(last.outage_ms)} after the cluster noticed`))),
+        isSure() && h("dl.facts", null,
+            fact("Served", `${instances.filter(one => one.phase === "online").length} of ${instances.length}`),
+            fact("Nodes up", `${nodes.filter(node => node.state === "up").length} of ${nodes.length}`),
+            fact("Votes", `${cluster.votes} of ${cluster.expected}`),
+            witness && fact("Witness", witness.answers ? "answers" : "lost")));
+}
+
+/** What its instances count for, of what it has. @param {Node} node @param {Instance[]} own */
+function meters(node, own) {
+    return /** @type {const} */ ([["CPU", "cpu_milli"], ["Memory", "memory_bytes"]]).map(([label, field]) => {
+        const has = node.capacity?.counts?.[field], needs = own.map(one => one.demand?.counts?.[field] ?? 0);
+        const known = has && (!own.length || needs.some(Boolean));
+        return known ? meter(label, 100 * needs.reduce((sum, one) => sum + one, 0) / has) : null;
+    });
+}
+
+/** @param {Node} node @param {Status} status */
+function tile(node, { instances, cluster, nodes }) {
+    const word = wordOfNode(node), own = instances.filter(one => one.owner === node.name);
+    const cut = Object.keys(node.links ?? {}).filter(network => word === "up" && node.links[network] === false);
+    const tone = !isSure() ? "none" : word === "up" ? (cut.length ? "warn" : "good") : word === "down" ? "bad" : "warn";
+    const facts = [node.role === "passive" && "passive", node.site, cluster.coordinator === node.name && "coordinator"];
+    const brief = nodes.length > MANY_NODES, chosen = view.node === node.name;
+    return h("li.tile", { key: node.name, "data-node": node.name, class: chosen && "chosen" },
+        h("div.head", null, button(node.name, () => change(view, { node: chosen ? "" : node.name }),
+            { class: "name", "aria-pressed": String(chosen), title: "Show only its instances" }), badge(tone, word)),
+        h("p.quiet", null, [count(own.length, "instance"), ...brief ? [] : facts].filter(Boolean).join(" · ")),
+        cut.map(network => h("p.cut", null, `${network} network down`)),
+        !brief && h("div.meters", null, node.state === "up" && meters(node, own)),
+        (!brief || chosen) && h("div.tools", null, nodeButton(node)));
+}
+
+/**
+ * Where it is on its way to, or would go; or why it would not.
+ * @param {Instance} instance @param {Map<string, Loss>} losses @returns {{to: string?, text: string}}
+ */
+function wayOf({ name, owner, target, next, phase, recovery_ms }, losses) {
+    const loss = losses.get(owner ?? "");
+    if (isSure() && target)
+        return { to: target, text: "moves here" };
+    if (!isSure() || phase !== "online")
+        return { to: null, text: "" };
+    if (loss && !loss.quorum)
+        return { to: null, text: "would stop: no quorum" };
+    if (!next || loss?.left_out.some(one => one.instance === name))
+        return { to: null, text: "would have no place" };
+    return { to: next, text: recovery_ms ? `next · ${duration(recovery_ms)}` : "next" };
+}
+
+/** One cell a node, and an arrow across them. @param {Instance} instance @param {ReturnType<wayOf>} way
+ * @param {Node[]} nodes */
+function acrossNodes(instance, way, nodes) {
+    const from = nodes.findIndex(node => node.name === instance.owner);
+    const to = nodes.findIndex(node => node.name === way.to), low = Math.min(from, to), high = Math.max(from, to);
+    const state = [badge(toneOf(instance), instance.phase), !way.to && way.text && h("span.stuck", null, way.text)];
+    if (from < 0)
+        return h("td.nowhere", { colspan: nodes.length }, state, h("span.quiet", null, instance.reason?.text));
+    return nodes.map((node, n) => h("td.cell", { key: node.name, "data-on": node.name }, h("div", null,
+        h("span.line", { class: low >= 0 && n > low && n <= high && (n === to ? "drawn ends" : "drawn") }),
+        n === from ? h("span.owner", null, state) : n === to && h("span.next", null, way.text),
+        h("span.line", { class: low >= 0 && n >= low && n < high && (n === to ? "drawn ends" : "drawn") }))));
+}
+
+/** Where the nodes are too many for that, or the screen too small. @param {Instance} instance
+ * @param {ReturnType<wayOf>} way */
+function inWords(instance, way) {
+    return [h("td", { "data-on": instance.owner }, h("span.owner", null, badge(toneOf(instance), instance.phase)),
+        instance.owner && h("b.on", null, instance.owner)),
+    h("td", { "data-on": way.to }, way.to ? h("span.goes", null, icon("arrow"), h("b", null, way.to),
+        h("span.next", null, way.text)) : way.text ? h("span.stuck", null, way.text)
+        : !instance.owner && h("span.quiet", null, instance.reason?.text))];
+}
+
+/** @param {Status} status */
+function table({ nodes, instances }) {
+    const rem = parseFloat(getComputedStyle(document.documentElement).fontSize);
+    const wide = Math.min(innerWidth / rem, 110) >= BESIDE + COLUMN * nodes.length;
+    const losses = new Map(singleLosses().data?.losses.map(loss => [loss.lost[0], loss]));
+    const found = instances.filter(one => (!view.node || one.owner === view.node)
+        && matches(view.search, [one.name, one.owner, one.phase, one.engine, one.address, one.network_name]));
+    if (instances.length > view.most)   // what needs an eye must not be among those that are not shown
+        found.sort((a, b) => RANK[toneOf(a)] - RANK[toneOf(b)]);
+    const row = (/** @type {Instance} */ one) => h("tr", { key: one.name, "data-instance": one.name },
+        h("th", { scope: "row" }, whyLink(one.name), h("span.quiet", null,
+            [one.engine, one.network_name || one.address, one.degraded && "degraded"].filter(Boolean).join(" · "))),
+        wide ? acrossNodes(one, wayOf(one, losses), nodes) : inWords(one, wayOf(one, losses)),
+        h("td.acts", { key: "acts" }, h("div.tools", null, instanceButtons(one))));
+    if (!found.length)
+        return quiet(instances.length ? "No instance fits." : "There is none.");
+    return [h("table.instances", { class: wide ? "matrix" : "worded" },
+        h("thead", null, h("tr", null, h("th", { scope: "col" }, "Instance"),
+            (wide ? nodes.map(node => node.name) : ["Runs on", "If that node fails"])
+                .map(name => h("th.place", { scope: "col" }, name)),
+            h("th.acts", { scope: "col" }, h("span.unseen", null, "Actions")))),
+        h("tbody", null, found.slice(0, view.most).map(row))), more(view, found.length),
+    wide && isSure() && h("p.legend", null, "An arrow is the way that an instance would go if its node failed; ",
+        "the time is how long clients are expected to wait.")];
+}
+
+/** @param {Status} status */
+export function now(status) {
+    const many = status.nodes.length > MANY_NODES;
+    return [summary(status),
+        h("ul.tiles", { "aria-label": "Nodes", class: many && "brief" }, status.nodes.map(node => tile(node, status))),
+        card("Instances", [view.node && button(`Only on ${view.node} ✕`, () => change(view, { node: "" })),
+            (status.instances.length >= SEARCH_FROM || view.search)
+                && searchField("Search instances", view.search, search => change(view, { search }))], table(status))];
+}

@@ -1,0 +1,88 @@
+// Trouble: all that wants a person's eye, the worst first, each with the step that ends it.
+
+import { h } from "../lib/dom.js";
+import { ago, matches, moment } from "../lib/words.js";
+import { change, isSure } from "../model/state.js";
+import { allLosses, fewOf, headline, sayLosses, singleLosses, toneOfLoss } from "../model/verdict.js";
+import { icon, more, note, passedOver, quiet, said, searchField, whyLink } from "../parts/bits.js";
+import { nodeButton, onlineButton } from "../parts/commands.js";
+
+/** @import { Status, Warning } from "../model/documents.js" */
+
+const GRAVE = new Set(["no-quorum", "no-corosync", "stranded", "failed", "offline", "node-down"]);
+const TRIED_AGAIN = new Set(["stranded", "failed", "offline", "start-failed"]);
+const RESUMED = /drained|quarantined/;
+
+const view = { search: "", most: 50 };
+
+function notCarried() {
+    return singleLosses().data?.losses.filter(loss => toneOfLoss(loss) !== "good") ?? [];
+}
+
+/** @param {Status} status */
+export function troubleCount(status) {
+    return status.warnings.length + (notCarried().length ? 1 : 0);
+}
+
+/** For the few warnings that come without a step. @param {Warning} warning */
+function stepFor({ code, instance, node }) {
+    if (code.startsWith("witness"))
+        return "Start the other nodes, or mend the way to the witness; holdfast validate says what is wrong with it.";
+    return instance ? `Its page under Why says what each node lacks; on a node: holdfast why ${instance}`
+        : `On ${node ?? "a node"}: holdfast validate; journalctl -u holdfastd -n 50`;
+}
+
+/** @param {string} key @param {"bad" | "warn"} tone @param {string} title
+ * @param {import("../lib/dom.js").Content[]} content */
+function item(key, tone, title, ...content) {
+    return h(`li.card.warning.${tone}`, { key }, icon(tone), h("div", null, h("h2", null, title), ...content));
+}
+
+/** @param {string} text */
+function remedy(text) {
+    return h("p.remedy", null, h("b", null, "What to do "), text);
+}
+
+/** @param {Warning} warning @param {Status} status */
+function ofWarning(warning, status) {
+    const { code, text, hint, since_ms, retry_ms } = warning;
+    const instance = status.instances.find(one => one.name === warning.instance);
+    const node = RESUMED.test(code) && status.nodes.find(one => one.name === warning.node);
+    return item([code, warning.node, warning.instance].join(), GRAVE.has(code) ? "bad" : "warn", text,
+        since_ms ? quiet(`Since ${moment(since_ms)} (${ago(since_ms, status.time_ms)})`
+            + (retry_ms ? `; tried again at ${moment(retry_ms)}.` : ".")) : null,
+        said(warning), passedOver(warning.rejected), remedy(hint ?? stepFor(warning)),
+        (instance || node) && h("div.tools", null, node && nodeButton(node),
+            instance && [TRIED_AGAIN.has(code) && onlineButton(instance),
+                whyLink(instance.name, `Why: ${instance.name}`)]));
+}
+
+/** @param {Status} status */
+function ofPlan({ nodes }) {
+    const losses = notCarried();
+    if (!losses.length)
+        return null;
+    const { data, fresh, failure } = allLosses();
+    const away = nodes.some(node => node.state !== "up" || node.drained || node.quarantined);
+    const changes = fresh ? data?.heal?.changes.map(one => one.text) ?? [] : [];
+    return item("plan", "warn", "One more failure is not carried",
+        fewOf(sayLosses(losses), 6).map(line => h("p", null, line)),
+        remedy([away && "Bring back the nodes that are down or drained", ...changes].filter(Boolean).join("; or: ")
+            || (fresh || failure ? "See under Plan what is short, and add it." : "It is being worked out…")),
+        h("div.tools", null, h("a", { href: "#/plan" }, "See the plan")));
+}
+
+/** @param {Status} status */
+export function trouble(status) {
+    const { tone, title } = headline(status);
+    if (!troubleCount(status))
+        return note(tone, h("b", null, isSure() ? "There is no warning. " : "No warning is known. "), title, ".");
+    const found = status.warnings.filter(one => matches(view.search, [one.text, one.code]))
+        .sort((a, b) => Number(GRAVE.has(b.code)) - Number(GRAVE.has(a.code)));
+    const items = found.slice(0, view.most).map(one => ofWarning(one, status));
+    const grave = found.filter(one => GRAVE.has(one.code)).length;
+    return [(status.warnings.length >= 10 || view.search) && h("div.tools", null,
+        searchField("Search warnings", view.search, search => change(view, { search }))),
+    h("ul.stack", null, items.slice(0, grave), !view.search && ofPlan(status), items.slice(grave)),
+    more(view, found.length)];
+}

@@ -1,0 +1,113 @@
+// Why: an instance's last takeover as a time line, the nodes that were passed over, and the takeovers before it.
+
+import { h } from "../lib/dom.js";
+import { ago, duration, moment } from "../lib/words.js";
+import { Question } from "../model/question.js";
+import { isLive, state } from "../model/state.js";
+import { toneOf } from "../model/verdict.js";
+import { awaited, badge, card, choice, note, passedOver, quiet, said, scroller } from "../parts/bits.js";
+import { instanceButtons } from "../parts/commands.js";
+
+/** @import { Entry, History, Instance, Status, Step, Why } from "../model/documents.js" */
+
+const EARLIER_MOST = 10;
+const ROLES = new Map([["owner", "runs it"], ["next", "is next in line"], ["could", "could run it"]]);
+/** History names the steps otherwise than why does. */
+const KINDS = new Map([["reservation taken", "reservation"], ["address up", "address"]]);
+
+/** @type {Question<Why>} */
+const explanation = new Question("why", 10_000);
+/** @type {Question<History>} */
+const records = new Question("history", 60_000);
+
+/** @param {number} fromMs @param {number} ms @param {number} wholeMs @param {string} kind */
+function bar(fromMs, ms, wholeMs, kind, title = "") {
+    return h("span.bar", { "data-kind": kind, class: !ms && "point", title: title || null,
+        vars: { from: `${100 * fromMs / wholeMs}%`, share: `${100 * ms / wholeMs}%` } });
+}
+
+/** @param {Why} why */
+function timeline({ timeline: steps, outage_ms, planned, fenced, fence_attempts = [] }) {
+    if (!steps.length)
+        return null;
+    const beginMs = steps[0].time_ms, wholeMs = Math.max(1, ...steps.map(step => step.time_ms - beginMs));
+    const row = (/** @type {Step} */ { time_ms, kind, text, took_ms = 0 }) => {
+        const atMs = Math.max(0, time_ms - beginMs), ms = kind === "online" ? 0 : Math.min(took_ms, atMs);
+        return h("li", null, h("span.at", null, `+${duration(atMs)}`), h("span.what", null, text),
+            h("span.lane", null, bar(atMs - ms, ms, wholeMs, kind)), h("span.took", null, ms > 0 && duration(ms)));
+    };
+    return card("Time line", h("span.quiet", null, moment(beginMs)),
+        outage_ms > 0 && h("p.outage", null, h("b", null, duration(outage_ms)),
+            planned ? " until it was served, on request" : " without service, from when the cluster noticed"),
+        h("ol.timeline", null, steps.map(row)),
+        fence_attempts.map(({ time_ms, text }) => quiet(`Fencing, ${moment(time_ms)}: ${text}.`)),
+        fenced && quiet(`${fenced.node} can no longer write its disks: fenced by ${fenced.by}.`));
+}
+
+/** @param {Why} why */
+function choices({ timeline: steps, nodes }) {
+    const decided = steps.find(step => step.kind === "decided");
+    const list = h("ul.reasons", null, nodes.map(({ node, role, reason, hint }) => h("li", { key: node },
+        h("b", null, node), h("span", null, ROLES.get(role) ?? reason?.text, hint && quiet(hint)))));
+    return h("div.columns", null,
+        decided && card("Passed over", null, h("p", null, decided.text, "."),
+            passedOver(decided.rejected) ?? quiet("No node was turned down for a reason.")),
+        nodes.length > 0 && card("The nodes now", null, nodes.length > 10 ? scroller("Nodes", list) : list));
+}
+
+/** @param {Why} why */
+function failures({ failures = [] }) {
+    return failures.length > 0 && card("What went wrong", null, h("ul.reasons", null,
+        failures.map(({ node, time_ms, what, text, log }) => h("li", null, h("b", null, node),
+            h("span", null, `${moment(time_ms)}: ${what}`,
+                said({ detail: text, log: log ? { node, path: log } : undefined }))))));
+}
+
+/** @param {string} instance */
+function earlier(instance) {
+    /** @type {{start: Entry?, end: Entry}[]} */
+    const takeovers = [];
+    /** @type {Entry?} */
+    let start = null;
+    for (const record of records.get({ instance, count: 512 }).data?.records ?? [])
+        if (record.kind === "assign" || record.kind === "restart")
+            start = record;
+        else if (record.outage_ms)
+            takeovers.unshift({ start, end: record });
+    const shown = takeovers.slice(0, EARLIER_MOST), longest = Math.max(...shown.map(one => one.end.outage_ms ?? 0));
+    return shown.length > 1 && card("Its takeovers, side by side", null, h("ol.timeline.earlier", null,
+        shown.map(({ start, end }) => h("li", null, h("span.at", null, moment(end.time_ms)),
+            h("span.what", null, start?.text ?? end.text, start?.reason && quiet(start.reason.text)),
+            h("span.lane", null, bar(0, end.outage_ms ?? 0, longest, "whole"),
+                end.phases?.map(({ name, at_ms, took_ms }) => took_ms ? bar(at_ms - took_ms, took_ms, longest,
+                    KINDS.get(name) ?? name, `${name}: ${duration(took_ms)}`) : null)),
+            h("span.took", null, duration(end.outage_ms ?? 0))))));
+}
+
+/** @param {Why} why @param {Instance} instance @param {Status} status */
+function lead(why, instance, status) {
+    return h("section.card.lead", { "aria-label": instance.name },
+        h("header", null, h("h2", null, why.what), badge(toneOf(instance), instance.phase),
+            h("div.tools", null, instanceButtons(instance))),
+        why.because && h("p", null, h("b", null, "Because: "), why.because.text, "."),
+        instance.since_ms > 0 && quiet(`Since ${moment(instance.since_ms)} (${ago(instance.since_ms, status.time_ms)})`
+            + `, generation ${instance.generation}.`),
+        why.condition && note("warn", why.condition), why.size_waits && note("warn", why.size_waits), said(why),
+        why.retry_ms > 0 && quiet(`It is tried again at ${moment(why.retry_ms)}.`),
+        why.hint && h("p.remedy", null, h("b", null, "What to do "), why.hint));
+}
+
+/** Without a name in the address: what is not served, else what changed hands last. @param {Status} status */
+export function why(status) {
+    const { instances, last } = status;
+    const name = state.route[1] || (instances.find(one => toneOf(one) === "bad")?.name ?? last?.instance
+        ?? instances[0]?.name);
+    const instance = instances.find(one => one.name === name);
+    const picker = h("div.tools", null, choice("Instance", name ?? "", instances.map(one => one.name),
+        chosen => location.hash = `#/why/${chosen}`));
+    if (!instance)
+        return [picker, note("none", name ? `There is no instance ${name}.` : "There is no instance yet.")];
+    const answer = explanation.get({ instance: name }), { data } = answer;
+    return [picker, !data || answer.failure ? awaited(answer, isLive())
+        : [lead(data, instance, status), timeline(data), choices(data), failures(data), earlier(name)]];
+}
