@@ -16,7 +16,7 @@ BUILD ?= build
 STAGE = $(CURDIR)/$(BUILD)/stage
 LAB_INSTALL = $(STAGE)/usr/local
 
-.PHONY: all build deps stage lab demo drill soak guide deb check bench bench-busy bench-compare bench-multipath bench-web sim swarm fuzz clean format
+.PHONY: all build deps browser stage lab demo drill soak guide deb check bench bench-busy bench-compare bench-multipath bench-web sim swarm fuzz clean format
 
 all: build
 
@@ -52,7 +52,14 @@ soak: lab
 guide: lab
 	@LAB=$(or $(LAB),holdfast) HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) test/guide/run --keep $(ARGS)
 
-check: lab
+# Cockpit is for the lab's nodes only.
+browser: deps
+	@had=$$(dpkg-query -W -f '$${db:Status-Status}' cockpit-ws 2>/dev/null); \
+		tools/install-packages test/console/packages && \
+		{ [ "$$had" = installed ] || systemctl --quiet disable cockpit.socket; }
+	@tools/install-javascript
+
+check: lab browser
 	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) tools/check $(CHECK)
 
 bench: lab

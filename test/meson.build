@@ -226,6 +226,8 @@ executable('holdfastd_next', speaking_sources, include_directories: includes,
   dependencies: daemon_dependencies)
 group_peer = executable('group_peer', 'tool/group_peer.c', include_directories: includes,
   dependencies: group)
+executable('hf_large_cluster', 'console/large_cluster.c', include_directories: includes,
+  dependencies: [control, config])
 render_conf = executable('render_conf', 'tool/render_conf.c', include_directories: includes,
   dependencies: group_conf)
 setup_cluster = executable('setup_cluster', 'tool/setup_cluster.c', include_directories: includes,

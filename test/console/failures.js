@@ -1,0 +1,116 @@
+// When things fail, the page goes on through another node or says that it cannot; it is never green by mistake.
+
+import assert from "node:assert/strict";
+import { createHash, X509Certificate } from "node:crypto";
+import { confirm, go, green, LAPTOP, PHONE, press, runsOn, says, sees, wouldGoTo } from "./browser.js";
+import { api, apply, ask, instance, NODES, run, YAML } from "./lab.js";
+
+const BOTH = { sizes: [PHONE, LAPTOP], schemes: ["light", "dark"] };
+
+async function keyOf(node) {
+    const { publicKey } = new X509Certificate(await run(node, "cat /var/lib/holdfast-web/certificate.pem"));
+    return createHash("sha256").update(publicKey.export({ type: "spki", format: "der" })).digest("base64");
+}
+
+/** Logged in through db1, and it has found the others. */
+async function ready(browser) {
+    const page = await browser.login("otto");
+    await says(page, "Protected");
+    await page.waitForFunction(() => performance.getEntriesByName("https://10.77.0.12:5412/api/v1/peers").length);
+    return page;
+}
+
+async function expectNothingGreen(page) {
+    assert.deepEqual(await green(page), []);
+    assert(!(await page.title()).includes("Protected"));
+    assert.equal(await page.locator(".acts button:enabled").count(), 0, "no action is offered");
+}
+
+export default {
+    async certificates_that_are_not_trusted(browser) {
+        const page = await browser.login("otto", "db1", { trusts: await keyOf("db1") });
+        await sees(page, "If db1 fails, this page cannot go on");
+        assert.equal(await page.getByRole("alert").getByRole("link", { name: "db3" }).getAttribute("href"),
+            "https://10.77.0.13:5412/liveness");
+        await says(page, "Protected");
+        await browser.examine(page, "untrusted", BOTH);
+        await run("db1", "systemctl stop holdfast-web");
+        await sees(page, "The connection is lost");
+        await expectNothingGreen(page);
+        await browser.examine(page, "lost", BOTH);
+        await run("db1", "systemctl start holdfast-web");
+        await says(page, "Protected");
+    },
+
+    async daemon_gone_or_hanging(browser) {
+        const page = await ready(browser);
+        assert.equal(await page.getByRole("alert").textContent(), "");
+        await run("db1", "systemctl stop holdfastd");
+        await sees(page, /db1 has no answer from its holdfastd\. This page goes on through db[23]/);
+        await run("db1", "systemctl start holdfastd");
+        await sees(page, "live through db1");
+        await says(page, "Protected");
+
+        const hang = signal => run("db1", `kill -${signal} $(systemctl pid holdfast-web)`);
+        await hang("STOP");
+        try {
+            await sees(page, /db1 does not answer\. This page goes on through db[23]/);
+        } finally {
+            await hang("CONT");
+        }
+    },
+
+    /** It has nothing to lose, so nobody switches it off. */
+    async own_node_outside_of_the_cluster(browser) {
+        const page = await browser.login("otto", "db3");
+        await page.waitForFunction(() => performance.getEntriesByName("https://10.77.0.12:5412/api/v1/peers").length);
+        await run("db3", "systemctl stop corosync");
+        await sees(page, /db3 is not part of the cluster now\. This page goes on through db[12]/);
+        await says(page, "At risk");
+    },
+
+    async power_cut_of_the_node_that_serves_the_page(browser) {
+        await apply(YAML.replace("preferred: [db1, db3]", "preferred: [db1, db2, db3]"));   // db2 has no room for it
+        const page = await ready(browser);
+        await wouldGoTo(page, "msgbox", "db3");
+        await ask("off", "db1");
+        await sees(page, /db1 does not answer\. This page goes on through db[23]/);
+        await runsOn(page, "msgbox", "db3");
+        await runsOn(page, "jobs", "db2");
+        await sees(page.locator("[data-node=db1]"), "down");
+        await sees(page.locator(".headline.warn"), "If db2 or db3 fails, quorum is lost");
+        await browser.examine(page, "failed-over", BOTH);
+
+        await page.getByRole("link", { name: "msgbox", exact: true }).click();
+        const { because, timeline } = await api({ verb: "why", instance: "msgbox" });
+        await sees(page, because.text);
+        const { rejected } = timeline.find(step => step.kind === "decided");
+        assert(rejected.length);
+        for (const { text } of rejected)
+            await sees(page.getByRole("region", { name: "Passed over" }), text);
+        await sees(page, "without service");
+        await browser.examine(page, "failed-over-why");
+
+        await go(page, "Now");
+        await press(page, "Take offline reports");
+        await confirm(page, "Take offline");
+        assert.equal((await instance("reports")).phase, "offline", "commands go through the other node, too");
+        await ask("on", "db1");
+        await sees(page, "live through db1");
+    },
+
+    async no_quorum(browser) {
+        const page = await ready(browser);
+        for (const node of NODES.slice(1))
+            await ask("off", node);
+        await says(page, "No quorum");
+        await sees(page.getByRole("alert"), "db1 is not part of the cluster now (no quorum)");
+        await expectNothingGreen(page);
+        await browser.examine(page, "no-quorum", { schemes: ["light", "dark"] });
+        await go(page, "Trouble");
+        await sees(page, "Start more nodes");
+        await go(page, "Plan");
+        await sees(page, "No node can tell this now");
+        await expectNothingGreen(page);
+    },
+};

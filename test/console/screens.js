@@ -1,0 +1,135 @@
+// Each screen tells what the command line tells; in every size, in light and dark, and by the keyboard alone.
+
+import assert from "node:assert/strict";
+import { downloaded, go, green, LAPTOP, PHONE, press, runsOn, says, sees, tabTo, WALL, wouldGoTo } from "./browser.js";
+import { api, apply, HOME, instance, status, YAML } from "./lab.js";
+
+const EVERY_WAY = { sizes: [PHONE, LAPTOP, WALL], schemes: ["light", "dark"] };
+const PICTURE_BYTES_MOST = 200_000;
+
+export default {
+    async now(browser) {
+        const page = await browser.login();
+        const foreign = [];
+        page.on("request", request => /^https:\/\/10\.77\.0\.1[123]:5412\//.test(request.url())
+            || foreign.push(request.url()));
+        await page.reload();
+        await says(page, "Protected");
+        for (const size of [PHONE, LAPTOP]) {
+            await page.setViewportSize(size);
+            for (const { name, next } of (await status()).instances) {
+                await runsOn(page, name, HOME[name]);
+                await wouldGoTo(page, name, next);
+            }
+        }
+        assert.notDeepEqual(await green(page), []);
+        assert.deepEqual(foreign, [], "nothing is loaded from elsewhere");
+        await browser.examine(page, "now", EVERY_WAY);
+
+        await api({ verb: "move", instance: "main", node: "db3", follow: true });
+        await runsOn(page, "main", "db3");
+        await press(page, "db3");
+        assert.deepEqual(await page.locator("[data-instance] th a").allTextContents(), ["main"]);
+    },
+
+    /** With --pictures it is readme.png there, which is docs/console.png. */
+    async picture_for_the_readme(browser) {
+        if (browser.pictures)   // the waits that it shows are then those of the default timings
+            await apply(YAML.replace(/^timings:.*/m, "timings: {patience: 0s}"));
+        const page = await browser.login("anna", "db1", { viewport: { width: 1240, height: 680 } });
+        await says(page, "Protected");
+        if (browser.pictures)
+            await page.getByText(/^next · (\d+.ms|[01]\.\d.s)/).nth(1).waitFor();
+        const picture = await page.screenshot(browser.pictures ? { path: `${browser.pictures}/readme.png` } : {});
+        assert(picture.length < PICTURE_BYTES_MOST, `${picture.length} bytes`);
+    },
+
+    async plan_and_amber(browser) {
+        const page = await browser.login();
+        await go(page, "Plan");
+        await sees(page, "The verdict holds");
+        const detail = page.getByRole("region", { name: "What it would do" });
+        await press(page, "db1 and db2: no quorum");
+        await sees(detail, "If db1 and db2 fail, quorum is lost");
+        await press(page, "db1: carried");
+        await detail.getByRole("listitem").filter({ hasText: /msgbox.*db1.*db3/ }).waitFor();
+        await sees(detail, "How full the nodes are then");
+        assert.equal(await page.locator(".losses button").count(), 6, "three nodes, three pairs");
+        await browser.examine(page, "plan", EVERY_WAY);
+
+        await apply(YAML.replace("memory: 64GiB}, role: passive", "memory: 16GiB}, role: passive")
+            .replace("cpu: 8, memory: 32GiB", "cpu: 8, memory: 48GiB"));
+        await says(page, "At risk");
+        await sees(page, "The verdict does not hold");
+        await sees(page, "What would help");
+        const { losses } = await api({ verb: "plan", singles: true });
+        const failing = losses.filter(loss => !loss.carried);
+        assert(failing.length);
+        await go(page, "Now");
+        for (const { lost, left_out } of failing)
+            await sees(page.locator(".headline.warn"), new RegExp(`If ${lost[0]} fails, .*${left_out[0].instance}`));
+        await sees(page.locator(`[data-instance=${failing[0].left_out[0].instance}]`), "would have no place");
+        await browser.examine(page, "amber", { schemes: ["light", "dark"] });
+    },
+
+    async why_and_history(browser) {
+        await api({ verb: "move", instance: "msgbox", node: "db3", follow: true });
+        const page = await browser.login();
+        await page.getByRole("link", { name: "msgbox", exact: true }).click();
+        await sees(page, "msgbox runs on db3");
+        const { timeline } = await api({ verb: "why", instance: "msgbox" });
+        assert(timeline.length > 4);
+        assert.deepEqual(await page.getByRole("region", { name: "Time line" }).locator(".what").allTextContents(),
+            timeline.map(step => step.text));
+        await browser.examine(page, "why", EVERY_WAY);
+        await page.getByLabel("Instance").selectOption("jobs");
+        await sees(page.getByRole("region", { name: "The nodes now" }),
+            (await api({ verb: "why", instance: "jobs" })).nodes[2].reason.text);
+
+        await go(page, "History");
+        await sees(page, "db3 takes over from db1");
+        await browser.examine(page, "history", EVERY_WAY);
+        const { records } = await api({ verb: "history", count: 512 });
+        const exported = async () => JSON.parse(await downloaded(page, "Export JSON")).reverse();
+        await page.getByRole("combobox", { name: "Instance" }).selectOption("msgbox");
+        assert.deepEqual(await exported(), records.filter(one => one.instance === "msgbox"));
+        await page.getByRole("combobox", { name: "Show" }).selectOption("commands");
+        assert.deepEqual(await exported(), records.filter(one => one.instance === "msgbox" && one.by));
+        await page.getByRole("combobox", { name: "Show" }).selectOption("everything");
+        await page.getByRole("searchbox").fill("STOPPING msgbox");
+        const found = records.filter(one => one.instance === "msgbox" && one.text.includes("stopping"));
+        assert.equal(await page.locator(".record").count(), found.length);
+        assert.equal((await downloaded(page, "Export CSV")).trimEnd().split("\r\n").length, 1 + found.length);
+    },
+
+    async keyboard_alone(browser) {
+        const page = await browser.login("otto"), { keyboard } = page, dialog = page.getByRole("dialog");
+        const focused = () => page.evaluate(() => document.activeElement.ariaLabel);
+        await says(page, "Protected");
+        await tabTo(page, "Plan");
+        await keyboard.press("Enter");
+        await sees(page, "The verdict holds");
+        await tabTo(page, "db1: carried");
+        await keyboard.press("ArrowDown");
+        await sees(page, "If db1 and db2 fail");
+        await tabTo(page, "Move main");
+        await keyboard.press("ArrowRight");
+        await keyboard.press("Enter");
+        await sees(dialog, "reports moves from db2 to db3");
+        await keyboard.press("Escape");
+        await dialog.waitFor({ state: "hidden" });
+        assert.equal(await focused(), "Move reports", "the focus is back where it was");
+
+        await keyboard.press("Space");
+        await sees(dialog, "reports moves from db2 to db3");
+        await dialog.getByRole("combobox").focus();
+        await keyboard.press("ArrowUp");
+        await sees(dialog, "reports moves from db2 to db1");
+        await tabTo(page, "Move");
+        await keyboard.press("Enter");
+        await sees(dialog, "Done");
+        await keyboard.press("Enter");
+        await dialog.waitFor({ state: "hidden" });
+        assert.equal((await instance("reports")).owner, "db1");
+    },
+};
