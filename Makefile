@@ -2,7 +2,9 @@
 # make check  installs what is needed, builds, and runs every test
 # make deb    a Debian package, into build/deb
 # make build  installs what is needed and builds
+# make bench-busy  the power cut of a database that is at work; ARGS=--quick
 # make bench-compare  Holdfast beside Pacemaker, ARGS="--runs 5"; installs Pacemaker; the machine must be quiet
+# make bench-rest     what both cost while nothing happens
 # make drill  every failure of the checklist on real kernels, and a report: JSON=FILE HTML=FILE
 # make soak   random faults on real kernels, unattended: FAULTS=200 SEED=N JSON=FILE
 # make guide  three bare machines become a cluster, by the commands of docs/GUIDE.md; it is left running
@@ -15,7 +17,7 @@ BUILD ?= build
 STAGE = $(CURDIR)/$(BUILD)/stage
 LAB_INSTALL = $(STAGE)/usr/local
 
-.PHONY: all build deps stage lab demo drill soak guide deb check bench bench-compare bench-multipath bench-web sim swarm fuzz clean format
+.PHONY: all build deps browser stage lab demo drill soak guide deb check bench bench-busy bench-compare bench-rest bench-multipath bench-web sim swarm fuzz clean format
 
 all: build
 
@@ -51,11 +53,21 @@ soak: lab
 guide: lab
 	@LAB=$(or $(LAB),holdfast) HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) test/guide/run --keep $(ARGS)
 
-check: lab
+# Cockpit is for the lab's nodes only.
+browser: deps
+	@had=$$(dpkg-query -W -f '$${db:Status-Status}' cockpit-ws 2>/dev/null); \
+		tools/install-packages test/console/packages && \
+		{ [ "$$had" = installed ] || systemctl --quiet disable cockpit.socket; }
+	@tools/install-javascript
+
+check: lab browser
 	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) tools/check $(CHECK)
 
 bench: lab
 	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/failover $(ARGS)
+
+bench-busy: stage
+	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/busy $(ARGS)
 
 bench-multipath: lab
 	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/multipath $(ARGS)
@@ -63,10 +75,10 @@ bench-multipath: lab
 bench-web: lab
 	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/web $(ARGS)
 
-bench-compare: stage
+bench-compare bench-rest: stage
 	@had=$$(dpkg-query -W -f '$${db:Status-Status}' pacemaker 2>/dev/null); tools/install-packages bench/packages; \
 		[ "$$had" = installed ] || systemctl --quiet disable pacemaker	# it is for the bench's nodes only
-	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/compare $(ARGS)
+	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/$(@:bench-%=%) $(ARGS)
 
 sim: build
 	@$(BUILD)/sim/sim --seeds $(or $(SEEDS),100000) --first $(or $(FIRST),1) --jobs $$(nproc) --progress -

@@ -51,6 +51,7 @@ unit_tests = {
   'test_driver_fit': [driver],
   'test_driver_owned': [driver],
   'test_driver_mariadb_places': [driver],
+  'test_driver_pace': [driver],
   'test_driver_places': [driver],
   'test_driver_postgresql_files': [driver],
   'test_driver_postgresql': [driver],
@@ -59,12 +60,15 @@ unit_tests = {
   'test_driver_postgresql_profile': [driver],
   'test_driver_postgresql_recovery': [driver],
   'test_driver_reservation': [driver],
+  'test_driver_shared': [driver],
   'test_driver_trial': [pr],
   'test_driver_usage': [driver],
   'test_driver_watchdog': [driver],
   'test_driver_witness': [driver],
   'test_driver_worker': [driver],
   'test_addresses': [driver, control, gather],
+  'test_alerts': [alerts],
+  'test_alerts_config': [config, words],
   'test_apply': [config, control, agent],
   'test_clock': [base],
   'test_encoding': [base],
@@ -88,8 +92,10 @@ unit_tests = {
   'test_names_kept': [control],
   'test_one_disk': [control],
   'test_orderly': [group_conf, control],
+  'test_patience': [control],
   'test_pr_nvme': [pr],
   'test_recovery_model': [control],
+  'test_recovery_target': [control],
   'test_rehearse': [control, gather, pr],
   'test_place': [core],
   'test_place_samples': [cli],
@@ -113,6 +119,8 @@ unit_tests = {
 }
 helpers = {
   'test_addresses': files('../src/daemon/addresses.c', '../src/daemon/asked.c'),
+  'test_alerts': files('unit/test_control_world.c'),
+  'test_alerts_config': files('../src/daemon/alerting_refuse.c'),
   'test_apply': files('../src/daemon/apply.c', '../src/daemon/facts.c', '../src/daemon/fence_files.c'),
   'test_control_status': files('unit/test_control_world.c'),
   'test_control_address': files('unit/test_control_world.c'),
@@ -125,6 +133,7 @@ helpers = {
   'test_driver_disk_check': files('unit/test_driver_loop.c'),
   'test_driver_heartbeat': files('unit/test_driver_loop.c'),
   'test_driver_heartbeat_place': files('unit/test_driver_loop.c'),
+  'test_driver_shared': files('unit/test_driver_loop.c'),
   'test_driver_filesystem': files('unit/test_driver_loop.c'),
   'test_driver_free': files('unit/test_driver_loop.c'),
   'test_journal_store': files('unit/test_driver_loop.c'),
@@ -132,6 +141,7 @@ helpers = {
   'test_driver_mariadb': files('unit/test_driver_mariadb_server.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_mariadb_files': files('unit/test_driver_mariadb_server.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_mariadb_places': files('unit/test_driver_places_disk.c', 'unit/test_driver_postgresql_server.c'),
+  'test_driver_pace': files('unit/test_driver_mariadb_server.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_places': files('unit/test_driver_places_disk.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_postgresql': files('unit/test_driver_postgresql_server.c'),
   'test_driver_postgresql_files': files('unit/test_driver_postgresql_server.c'),
@@ -152,6 +162,7 @@ helpers = {
   'test_looks': files('../src/daemon/looks.c'),
   'test_rehearse': files('unit/test_control_world.c', 'unit/test_rehearse_world.c', '../src/daemon/examined.c',
     '../src/daemon/disk_paths.c', '../src/daemon/notes.c', '../src/daemon/rehearse.c', '../src/daemon/stopped.c'),
+  'test_recovery_target': files('unit/test_control_world.c'),
   'test_subnets': files('../src/daemon/subnets.c'),
   'test_names_kept': files('../src/daemon/gather/said.c', '../src/daemon/names.c'),
   'test_versions': files('../src/daemon/subnets.c', '../src/daemon/versions.c'),
@@ -171,6 +182,12 @@ foreach name, libraries : unit_tests
     suite: name.startswith('test_driver') ? 'host' : [], is_parallel: not name.startswith('test_driver'))
 endforeach
 
+# Who says what when, in drawn worlds; the rule is built once more, with its planted faults.
+alerts_world_test = executable('test_alerts_world', 'unit/test_alerts_world.c', 'unit/test_alerts_net.c',
+  alerts_rule_sources, include_directories: includes, c_args: ['-Wno-conversion', '-DHF_ALERT_PLANTS'],
+  dependencies: [base, jansson, cmocka])
+test('test_alerts_world', alerts_world_test, timeout: 300)
+
 # Stands in for the verbs of other rooms.
 cli_only = executable('test_cli_verbs', 'unit/test_cli_verbs.c', cli_verbs_sources,
   include_directories: includes, c_args: '-Wno-conversion', dependencies: [roles, web_address, core, jansson, cmocka])
@@ -181,6 +198,12 @@ replay_test = executable('test_replay', 'unit/test_replay.c', core_identity,
   include_directories: sim_includes, c_args: small + '-Wno-conversion', link_with: sim_lib,
   dependencies: [base, cmocka], override_options: fast)
 test('test_replay', replay_test, timeout: 300)
+
+# With a clock of its own.
+targets_test = executable('test_targets', 'unit/test_targets.c', 'unit/test_control_world.c', '../src/daemon/targets.c',
+  '../src/daemon/warmth.c', include_directories: includes, c_args: '-Wno-conversion',
+  link_args: '-Wl,--wrap=hf_boottime_ms', dependencies: [control, gather, cmocka])
+test('test_targets', targets_test)
 
 # Who is next in line, in the simulated world.
 next_test = executable('test_next', 'unit/test_next.c',
@@ -218,6 +241,8 @@ executable('holdfastd_next', speaking_sources, include_directories: includes,
   dependencies: daemon_dependencies)
 group_peer = executable('group_peer', 'tool/group_peer.c', include_directories: includes,
   dependencies: group)
+executable('hf_large_cluster', 'console/large_cluster.c', include_directories: includes,
+  dependencies: [control, config])
 render_conf = executable('render_conf', 'tool/render_conf.c', include_directories: includes,
   dependencies: group_conf)
 setup_cluster = executable('setup_cluster', 'tool/setup_cluster.c', include_directories: includes,
@@ -299,6 +324,9 @@ test('neighbours', python, args: [files('validate/test_neighbours.py'), holdfast
 
 test('power', python, args: [files('validate/test_power.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)
+
+test('alert', python, args: [files('alerts/test_alert.py'), holdfast_alert.full_path()],
+  depends: holdfast_alert, timeout: 300)
 
 test('names', python, args: [files('names/test_names.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)

@@ -1,4 +1,5 @@
 /* The keys of the cluster and of a node. */
+#include "config/alerts.h"
 #include "config/schema.h"
 
 #define CLUSTER(field) HF_FIELD(hf_cluster_spec, field)
@@ -186,10 +187,10 @@ static const struct hf_key timing_keys[] = {
      CLUSTER(patience_ms),
      .stated_offset = offsetof(struct hf_cluster_spec, patience_stated),
      .min = 0,
-     .max = 5 * SECOND,
+     .max = 10 * SECOND,
      .example = "500ms",
-     .doc = "so long an owner may stand still, at most the token; auto: 500ms for a virtual "
-            "machine, else 0s"},
+     .doc = "so long an owner may stand still; auto: by its machine, its pauses and each "
+            "instance's expected recovery"},
     {.name = "disk_silence",
      .kind = HF_KIND_DURATION,
      CLUSTER(disk_silence_ms),
@@ -290,6 +291,10 @@ const struct hf_key hf_cluster_keys[] = {
      .kind = HF_KIND_MAP,
      .keys = timing_keys,
      .doc = "when silence counts; the defaults suit most clusters"},
+    {.name = "alerts",
+     .kind = HF_KIND_MAP,
+     .keys = hf_alerts_keys,
+     .doc = "who is told of trouble"},
     {.name = "instances",
      .kind = HF_KIND_INSTANCES,
      .max = HF_INSTANCES_MAX,

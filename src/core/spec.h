@@ -89,6 +89,13 @@ struct hf_failure_spec {
     uint32_t retry_ms; /* a failed instance is tried again after this time */
 };
 
+#define HF_WITHIN_UNLIMITED UINT32_MAX
+
+struct hf_recovery_spec {
+    uint32_t within_ms; /* the outage to expect at most; 0 = not stated; HF_WITHIN_UNLIMITED */
+    bool warm;          /* what the engine has in memory is read again after a start */
+};
+
 /* A service that runs where the instance runs. */
 struct hf_companion_spec {
     char unit[HF_PATH_MAX]; /* systemd unit */
@@ -120,6 +127,7 @@ struct hf_instance_spec {
     uint16_t failback_to_min;
     struct hf_health_spec health;
     struct hf_failure_spec failure;
+    struct hf_recovery_spec recovery;
     uint32_t start_timeout_ms; /* of each start step; a recovery that advances is not cut */
     uint32_t stop_timeout_ms;  /* of the whole stopping ladder */
     uint8_t after_count;
@@ -142,6 +150,17 @@ struct hf_agent_spec {
     uint32_t timeout_ms;            /* of one attempt */
     uint32_t delay_ms; /* before it; the node with the lower id of the two does not wait */
     bool leave_off;    /* else it is switched on again */
+};
+
+/* The ways by which people are told of trouble; "" = not stated. The core only carries them. */
+struct hf_alerts_spec {
+    char webhook[512]; /* its address; this and its header may hold secrets */
+    char header[512];  /* "Name: value" */
+    char ca_file[HF_PATH_MAX];
+    char mail[256]; /* addresses, with ", " between them */
+    char from[HF_PATH_MAX];
+    char command[HF_PATH_MAX];
+    char user[HF_NAME_MAX]; /* who runs sendmail and the command; "" = nobody */
 };
 
 /* Where corosync-qnetd listens. */
@@ -180,6 +199,7 @@ struct hf_cluster_spec {
     uint32_t disk_silence_ms; /* so long the disk may answer others, and not it; 0 = for ever */
     bool patience_stated;     /* else each owner goes by what machine it is */
     uint16_t patience_ms;     /* so long an owner may stand still */
+    struct hf_alerts_spec alerts;
     uint8_t ext[HF_EXT_MAX];
     uint16_t ext_len;
 };

@@ -43,6 +43,13 @@ static const struct hf_field cluster_rows[] = {
     HF_BOOL(C, 76, patience_stated),
     HF_U16(C, 77, patience_ms),
     HF_BOOL(C, 78, preempt),
+    HF_TEXT(C, 79, alerts.webhook),
+    HF_TEXT(C, 80, alerts.header),
+    HF_TEXT(C, 81, alerts.ca_file),
+    HF_TEXT(C, 82, alerts.mail),
+    HF_TEXT(C, 83, alerts.from),
+    HF_TEXT(C, 84, alerts.command),
+    HF_TEXT(C, 85, alerts.user),
 };
 HF_TABLE_EXT(hf_table_cluster_spec, C, cluster_rows);
 #undef C
@@ -152,6 +159,9 @@ static const struct hf_field instance_rows[] = {
     HF_LIST(I, 26, HF_FIELD_U16, together_with, together_count),
     HF_STRUCTS(I, 50, companions, companion_count, &companion_table),
     HF_TEXT_SINCE(2, I, 27, description),
+    /* Behind all that the first release knows, and left out unless stated. */
+    HF_U32(I, 53, recovery.within_ms),
+    HF_ROW(I, 54, HF_FIELD_BOOL, recovery.warm, 1, 1),
 };
 HF_TABLE_EXT(hf_table_instance_spec, I, instance_rows);
 #undef I

@@ -16,6 +16,7 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/pages.h"
+#include "daemon/memory.h"
 #include "daemon/status/status.h"
 #include "driver/measure/machine.h"
 
@@ -158,10 +159,15 @@ void hf_daemon_status_input(struct hf_daemon *daemon, struct hf_status_input *re
         .names = hf_names_told(daemon->names),
         .notes = hf_notes_told(daemon->notes),
     };
+    for (unsigned n = 0; n < HF_NODES_MAX; n++)
+        if (daemon->members >> n & 1 && !hf_notes_may_have(daemon->notes, n, "targets"))
+            ret->untargeted |= UINT64_C(1) << n;
     hf_core_view(daemon->core, &ret->view);
     ret->view.votes += daemon->witness.status.votes; /* corosync counts the nodes' */
-    for (uint8_t n = 0; n < ret->state->node_end; n++)
+    for (uint8_t n = 0; n < ret->state->node_end; n++) {
         ret->stopped |= (uint64_t)hf_asked_stopped(daemon->asked, n) << n;
+        ret->awaited |= (uint64_t)(hf_core_awaits_ms(daemon->core, n) > 0) << n;
+    }
 }
 
 /* The callbacks of the group communication. Its node sets have bit (id - 1), like the core's. */
@@ -182,6 +188,7 @@ static void group_down(void *user, const char *why)
     hf_log("corosync: %s", why);
     daemon->members = 0;
     hf_gather_members(daemon->gather, 0);
+    hf_alerting_members(daemon->alerting);
     struct hf_event event = {.type = HF_EVENT_GROUP_DOWN};
     hf_daemon_step(daemon, &event);
 }
@@ -205,6 +212,7 @@ static void group_membership(void *user, const struct hf_group_members *members)
         .settled = members->ring_settled,
     };
     hf_daemon_step(daemon, &event);
+    hf_alerting_members(daemon->alerting); /* behind what the core has to say */
 }
 
 static void group_quorum(void *user, const struct hf_group_quorum *quorum)
@@ -231,6 +239,7 @@ static void group_message(void *user, uint32_t node, const void *data, size_t le
         hf_notes_message(daemon->notes, node - 1, data, length) ||
         hf_afresh_message(daemon->afresh, node - 1, data, length) ||
         hf_renew_message(daemon->renew, node - 1, data, length) ||
+        hf_alerting_message(daemon->alerting, node - 1, data, length) ||
         hf_asked_message(daemon->asked, data, length) ||
         hf_sessions_message(daemon->sessions, data, length) ||
         hf_rehearse_message(daemon->rehearse, node - 1, data, length))
@@ -311,6 +320,8 @@ static void feed(uv_timer_t *timer)
     hf_addresses_follow(daemon->addresses);
     hf_dead_ends_follow(daemon);
     hf_afresh_follow(daemon->afresh);
+    hf_targets_follow(daemon->targets);
+    hf_warmth_follow(daemon->warmth);
     hf_asked_follow(daemon->asked);
     hf_renew_follow(daemon->renew);
     hf_sessions_follow(daemon->sessions);
@@ -318,11 +329,13 @@ static void feed(uv_timer_t *timer)
     hf_orderly_follow(daemon->orderly);
     hf_rehearse_follow(daemon->rehearse);
     hf_last_end_follow(daemon->last_end);
+    hf_alerting_follow(daemon);
     const char *unrecorded = hf_events_check(daemon->events);
     if (unrecorded)
         hf_log("%s", unrecorded);
     log_condition(daemon); /* here, so that what lasts milliseconds is not told */
     hf_daemon_watchdog_feed(daemon);
+    hf_memory_follow(daemon);
 }
 
 static void told_to_stop(uv_signal_t *signal, int number)
@@ -436,6 +449,7 @@ static int open_all(struct hf_daemon *daemon, const char *state_dir, const char 
          !(daemon->notes = hf_notes_new(daemon, state_dir)) ||
          !(daemon->addresses = hf_addresses_new(daemon)) ||
          !(daemon->afresh = hf_afresh_new(daemon, hf_daemon_command)) ||
+         !(daemon->targets = hf_targets_new(daemon)) || !(daemon->warmth = hf_warmth_new(daemon)) ||
          !(daemon->orderly = hf_orderly_new(daemon, state_dir)) ||
          !(daemon->renew = hf_renew_new(daemon)) || !(daemon->rehearse = hf_rehearse_new(daemon)) ||
          !(daemon->roles = hf_roles_watch_new(daemon)) ||
@@ -458,14 +472,18 @@ static void close_all(struct hf_daemon *daemon)
     hf_daemon_witness_close(daemon);
     hf_daemon_witness_host_close(daemon);
     hf_control_free(daemon->control);
+    hf_daemon_watchdog_leave(daemon);
     hf_gather_free(daemon->gather);
     hf_timings_end(&daemon->timings);
     hf_names_free(daemon->names);
     hf_notes_free(daemon->notes);
     hf_addresses_free(daemon->addresses);
     hf_afresh_free(daemon->afresh);
+    hf_targets_free(daemon->targets);
+    hf_warmth_free(daemon->warmth);
     hf_asked_free(daemon->asked);
     hf_orderly_free(daemon->orderly);
+    hf_alerting_free(daemon->alerting);
     hf_renew_free(daemon->renew);
     hf_sessions_free(daemon->sessions);
     hf_roles_watch_free(daemon->roles);
@@ -522,6 +540,8 @@ int hf_daemon_run(const char *state_dir, const char *socket_path, const char *no
     struct hf_daemon *daemon = calloc(1, sizeof(*daemon));
     if (!daemon)
         return -ENOMEM;
+    daemon->state_dir = state_dir;
+    daemon->socket_path = socket_path;
     (void)signal(SIGPIPE, SIG_IGN);
     (void)mkdir("/run/holdfast", 0755);
     hf_daemon_watchdog_open(daemon, watchdog_path);

@@ -3,6 +3,7 @@ subdir('words')
 subdir('measure')
 subdir('status')
 subdir('control')
+subdir('alerts')
 subdir('journal')
 subdir('events')
 subdir('gather')
@@ -12,6 +13,10 @@ subdir('session')
 daemon_sources = files(
   'addresses.c',
   'afresh.c',
+  'alerting.c',
+  'alerting_ask.c',
+  'alerting_jobs.c',
+  'alerting_refuse.c',
   'apply.c',
   'asked.c',
   'clients.c',
@@ -31,6 +36,7 @@ daemon_sources = files(
   'last_end.c',
   'leave.c',
   'looks.c',
+  'memory.c',
   'log.c',
   'names.c',
   'networks.c',
@@ -40,6 +46,7 @@ daemon_sources = files(
   'orderly_jobs.c',
   'orderly_note.c',
   'owned.c',
+  'patience.c',
   'permit.c',
   'recovery.c',
   'rehearse.c',
@@ -51,10 +58,12 @@ daemon_sources = files(
   'steps.c',
   'stopped.c',
   'subnets.c',
+  'targets.c',
   'timings.c',
   'trial.c',
   'uses.c',
   'versions.c',
+  'warmth.c',
   'watchdog.c',
   'watchdog_note.c',
   'witness.c',
@@ -62,7 +71,7 @@ daemon_sources = files(
   'witness_state.c',
 )
 daemon_dependencies = [core, config, group, group_conf, driver, join_server, control, journal, events, gather, cluster_key,
-  session]
+  session, alerts]
 daemon_lib = static_library('holdfast-daemon', daemon_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: daemon_dependencies)
 

@@ -22,6 +22,7 @@
 #include "daemon/gather/said.h"
 #include "daemon/journal/ballast.h"
 #include "daemon/looks.h"
+#include "daemon/patience.h"
 #include "daemon/uses.h"
 #include "daemon/words/reply.h"
 
@@ -74,6 +75,7 @@ struct hf_notes {
     struct hf_uses_seen *uses;
     struct hf_examined *examined;
     struct hf_looks *looks;
+    struct hf_patient *patient;
     struct noted noted[HF_INSTANCES_MAX];
     json_t *told[HF_NODES_MAX];
     uint64_t members;
@@ -125,7 +127,7 @@ static void note_room(struct hf_notes *notes, struct hf_driver_room *told,
 /* What a failover of what runs here would take, which only this node can tell. */
 static void look_at_recoveries(struct hf_notes *notes)
 {
-    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
+    for (uint16_t i = 0; i < hf_core_state(notes->daemon->core)->instance_end; i++) {
         struct hf_recovery_estimate expected = {0};
         bool known = hf_recovery_now(notes->daemon, i, &expected);
         uint64_t *told = &noted_of(notes, i)->recovery_ms;
@@ -312,11 +314,15 @@ static void tell(struct hf_notes *notes)
         json_t *json = notes_json(notes, brief);
         (void)json_object_set_new(json, "addresses", hf_addresses_json(notes->daemon->addresses));
         (void)json_object_set_new(json, "patience_ms", json_integer(notes->pause_ms));
+        (void)json_object_set_new(json, "patience", hf_patient_json(notes->patient, brief > 1));
         if (notes->daemon->watchdog.fd >= 0)
             (void)json_object_set_new(json, "watchdog_s",
                                       json_integer(notes->daemon->watchdog.timeout_s));
         (void)json_object_set_new(json, "conditions", conditions_json(notes, brief));
+        (void)json_object_set_new(json, "targets",
+                                  hf_targets_json(notes->daemon->targets, brief > 0));
         (void)json_object_set_new(json, "roles", hf_roles_watch_json(notes->daemon->roles));
+        (void)json_object_set_new(json, "alerts", json_true()); /* this version knows them */
         (void)json_object_set(json, "unseen", notes->unseen);
         (void)json_object_set(json, "paths", notes->paths.lacking);
         (void)json_object_set_new(json, "paths_most", json_integer(notes->paths.highest));
@@ -455,6 +461,8 @@ uint16_t hf_notes_data_version(const struct hf_notes *notes, uint16_t instance)
 static void look_at_patience(struct hf_notes *notes)
 {
     uint16_t pause_ms = hf_daemon_pause_ms(notes->daemon);
+    if (hf_patient_follow(notes->patient))
+        is_news(notes, 1);
     if (pause_ms != notes->pause_ms)
         is_news(notes, SETTLE_S);
     notes->pause_ms = pause_ms;
@@ -555,7 +563,8 @@ struct hf_notes *hf_notes_new(struct hf_daemon *daemon, const char *state_dir)
     notes->uses = hf_uses_new(daemon);
     notes->examined = hf_examined_new(daemon);
     notes->looks = hf_looks_new(daemon);
-    if (!notes->uses || !notes->examined || !notes->looks) {
+    notes->patient = hf_patient_new(daemon, state_dir);
+    if (!notes->uses || !notes->examined || !notes->looks || !notes->patient) {
         hf_notes_free(notes);
         return NULL;
     }
@@ -576,6 +585,7 @@ void hf_notes_free(struct hf_notes *notes)
     hf_uses_free(notes->uses);
     hf_examined_free(notes->examined);
     hf_looks_free(notes->looks);
+    hf_patient_free(notes->patient);
     json_decref(notes->unseen);
     free(notes);
 }

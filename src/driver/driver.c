@@ -12,6 +12,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/theirs.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/owned.h"
 #include "driver/disk/paths_keep.h"
@@ -74,6 +75,12 @@ const char *hf_driver_op_name(enum hf_driver_op op)
         return "engine-recheck";
     case HF_OP_ENGINE_LOOK:
         return "engine-look";
+    case HF_OP_ENGINE_PACE:
+        return "engine-pace";
+    case HF_OP_ENGINE_REMEMBER:
+        return "engine-remember";
+    case HF_OP_ENGINE_WARM:
+        return "engine-warm";
     case HF_OP_INSPECT:
         return "inspect";
     case HF_OP_COMPANIONS:
@@ -124,8 +131,14 @@ static void run_engine(const struct hf_driver_request *request, struct hf_driver
         hf_reply_fail(reply, HF_DRV_NO_ENGINE, 0, "this version runs no %s", request->engine.type);
     else if (request->op == HF_OP_ENGINE_STOP)
         engine->stop(request, reply);
-    else if (engine->resize)
+    else if (request->op == HF_OP_ENGINE_RESIZE && engine->resize)
         engine->resize(request, reply);
+    else if (request->op == HF_OP_ENGINE_PACE && engine->pace)
+        engine->pace(request, reply);
+    else if (request->op == HF_OP_ENGINE_REMEMBER && engine->remember)
+        engine->remember(request, reply);
+    else if (request->op == HF_OP_ENGINE_WARM && engine->warm)
+        engine->warm(request, reply);
 }
 
 static void run_engine_stream(const struct hf_driver_request *request, struct stamp *stamp)
@@ -146,8 +159,10 @@ static void look_at_uses(const struct hf_driver_request *request, struct hf_driv
 {
     const struct hf_engine_driver *engine = hf_engine_driver_find(request->engine.type);
     hf_disk_uses(request, reply);
+    hf_theirs_glance(true);
     if (request->here && engine && engine->data_version)
         reply->uses.data_version = engine->data_version(request);
+    hf_theirs_glance(false);
     reply->uses.written = !request->here && reply->text[0] && hf_disk_is_written(request);
 }
 
@@ -211,6 +226,9 @@ static bool run_single(const struct hf_driver_request *request, struct hf_driver
         return true;
     case HF_OP_ENGINE_STOP:
     case HF_OP_ENGINE_RESIZE:
+    case HF_OP_ENGINE_PACE:
+    case HF_OP_ENGINE_REMEMBER:
+    case HF_OP_ENGINE_WARM:
         run_engine(request, reply);
         return true;
     case HF_OP_POWER_OFF:

@@ -91,6 +91,12 @@ static void make_cluster(struct hf_cluster_spec *cluster)
     hf_cluster_spec_init(cluster);
     SET(cluster->name, "c%u", pick(1000));
     SET(cluster->public_subnet, "10.77.0.0/16");
+    if (chance(30)) {
+        SET(cluster->alerts.webhook, "https://a:b@[fd00::1]:8443/x,y?z={%u}#'", pick(9));
+        SET(cluster->alerts.header, "Key: \"%u\" # \xd0\xb6, {}", pick(9));
+        SET(cluster->alerts.mail, "o'neil@example.org, root");
+        SET(cluster->alerts.command, "/usr/local/sbin/page");
+    }
     if (chance(50))
         SET(cluster->private_subnet, "fd00:77::/64");
     if (chance(50)) {
@@ -246,6 +252,11 @@ static void make_policies(struct hf_instance_spec *instance)
     instance->failure.failovers = up_to_unlimited(HF_FAILOVERS_KEPT);
     instance->failure.failover_period_ms = duration(1000, 7 * 24 * 3600000);
     instance->failure.retry_ms = duration(1000, 7 * 24 * 3600000);
+    if (hf_engine(instance->engine.type)->is & HF_IS_DATABASE) {
+        uint32_t other = chance(50) ? HF_WITHIN_UNLIMITED : 0;
+        instance->recovery.within_ms = chance(50) ? duration(1000, 24 * 3600000) : other;
+        instance->recovery.warm = chance(50);
+    }
     instance->start_timeout_ms = duration(1000, 24 * 3600000);
     instance->stop_timeout_ms = duration(1000, 24 * 3600000);
 }

@@ -3,7 +3,9 @@ measure_sources = files(
   'measure.c',
   'measures.c',
   'measures_json.c',
+  'pauses.c',
   'recovery_model.c',
+  'recovery_target.c',
 )
 measure_lib = static_library('holdfast-measure', measure_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: [base, jansson, sqlite])

@@ -86,6 +86,8 @@ struct hf_status_input {
     json_t *const *names; /* by node: network names it cannot keep; NULL = not looked at */
     json_t *const *notes; /* by node: what it told of itself (daemon/notes.c); NULL = nothing */
     uint64_t stopped;     /* nodes that are drained only because they were stopped in order */
+    uint64_t untargeted;  /* nodes of a version that does not keep recovery.within */
+    uint64_t awaited;     /* nodes that have left the ring, and may only stand still */
     void *local_user;     /* of local, recovery, next and lacks */
 };
 
@@ -110,6 +112,9 @@ json_t *hf_status_last_json(const struct hf_state *state);
 
 /* Why instance (which exists) is where it is. */
 json_t *hf_why_json(const struct hf_status_input *input, uint16_t instance);
+
+/* target.c: recovery.within, and how it is kept; null: it has none. */
+json_t *hf_status_target_json(const struct hf_status_input *input, uint16_t instance);
 
 /* Whether this node holds the cluster's current state. */
 bool hf_status_current(const struct hf_status_input *input);
@@ -142,6 +147,7 @@ uint64_t hf_status_up_since(const struct hf_status_input *input, uint8_t node);
 json_t *hf_status_recovery_ms(const struct hf_status_input *input, uint16_t instance);
 /* So long its owner may stand still, as that told; null: not known. */
 json_t *hf_status_patience_ms(const struct hf_status_input *input, uint16_t instance);
+json_t *hf_status_patience_json(const struct hf_status_input *input, uint16_t instance); /* why */
 
 /* [{"mount","size_bytes","free_bytes"}] of what an instance has mounted; {"path",...} or null:
  * where a node keeps the state. free_bytes: for others than root. */
