@@ -60,6 +60,7 @@ cli_verbs_sources = files(
   'show/history.c',
   'show/history_html.c',
   'show/lifecycle.c',
+  'show/patience.c',
   'show/status.c',
   'show/room.c',
   'show/use.c',

@@ -48,7 +48,7 @@ static void lose(uint8_t node)
 {
     core->synced &= ~hf_bit(node);
     core->membership.members &= ~hf_bit(node);
-    core->away[node] = (struct hf_away){true, true, 900, 900};
+    core->away[node] = (struct hf_away){true, true, 900, 900, 0};
 }
 
 static struct hf_instance_spec *add(uint16_t i, int32_t priority, uint64_t memory)

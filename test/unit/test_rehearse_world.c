@@ -9,6 +9,7 @@
 
 #include "daemon/addresses.h"
 #include "daemon/looks.h"
+#include "daemon/patience.h"
 #include "daemon/uses.h"
 #include "test_rehearse_world.h"
 
@@ -225,6 +226,30 @@ void hf_asked_deed(struct hf_asked *asked, const char *deed, const char *instanc
 json_t *hf_roles_watch_json(const struct hf_roles_watch *watch)
 {
     (void)watch;
+    return json_object();
+}
+
+struct hf_patient *hf_patient_new(struct hf_daemon *daemon, const char *state_dir)
+{
+    (void)state_dir;
+    return (struct hf_patient *)daemon;
+}
+
+void hf_patient_free(struct hf_patient *patient)
+{
+    (void)patient;
+}
+
+bool hf_patient_follow(struct hf_patient *patient)
+{
+    (void)patient;
+    return false;
+}
+
+json_t *hf_patient_json(const struct hf_patient *patient, bool brief)
+{
+    (void)patient;
+    (void)brief;
     return json_object();
 }
 
