@@ -174,6 +174,13 @@ static void read_text(struct hf_reader *r, const struct hf_key *key, const struc
     char path[HF_PATH_MAX * 2];
     if (!text)
         return;
+    if (key->kind == HF_KIND_PATH && strcmp(key->name, "command") == 0 && strchr(text, ' ')) {
+        hf_fault(r, yaml,
+                 "%s takes no arguments, and no shell runs it.\n"
+                 "  Put that line into a script, and write the script's absolute path here.",
+                 r->path);
+        return;
+    }
     if (key->kind == HF_KIND_OPTIONS && strlen(text) < sizeof(path)) {
         tidy_options(text, path);
         text = path;

@@ -14,6 +14,7 @@
 #include "core/codec.h"
 #include "daemon/alerting_impl.h"
 #include "daemon/alerts/parts.h"
+#include "daemon/asked.h"
 #include "daemon/status/warning.h"
 #include "group/durable_file.h"
 
@@ -195,6 +196,29 @@ static void drop_verdict(struct hf_alerting *alerting)
 
 /* ---- Looking ---- */
 
+/* Who asked is not in the state. */
+static void sign_drains(const struct hf_daemon *daemon, const struct hf_state *state,
+                        json_t *warnings)
+{
+    for (size_t at = 0; at < json_array_size(warnings); at++) {
+        json_t *warning = json_array_get(warnings, at);
+        const char *name = json_string_value(json_object_get(warning, "node"));
+        uint8_t n = name ? hf_spec_find_node(&state->spec, name) : HF_NODE_NONE;
+        const struct hf_history_record *drain =
+            n != HF_NODE_NONE && state->nodes[n].drained ? hf_signs_drain(state, n) : NULL;
+        if (!drain)
+            continue;
+        json_t *history = json_pack("{s:[{s:I, s:I, s:{s:s}}]}", "records", "index",
+                                    (json_int_t)drain->index, "time_ms", (json_int_t)drain->wall_ms,
+                                    "reason", "code", hf_reason_word(drain->reason.code));
+        hf_asked_sign(daemon->asked, history);
+        json_t *by = json_object_get(json_array_get(json_object_get(history, "records"), 0), "by");
+        if (by)
+            (void)json_object_set(warning, "by", by);
+        json_decref(history);
+    }
+}
+
 static json_t *look(struct hf_alerting *alerting, const struct hf_status_input *input)
 {
     struct hf_sight *sight = &alerting->sight;
@@ -202,9 +226,13 @@ static json_t *look(struct hf_alerting *alerting, const struct hf_status_input *
     hf_permit_warn(alerting->daemon, warnings);
     hf_renew_warn(alerting->daemon->renew, warnings);
     json_t *own = hf_signs_own(warnings);
+    hf_alerting_signs(alerting, warnings);
+    sign_drains(alerting->daemon, input->state, warnings);
     drop_verdict(alerting);
-    if (hf_status_current(input))
+    if (hf_status_current(input)) {
         (void)json_array_append(own, alerting->verdict.warning);
+        hf_alert_ways_own(alerting, own);
+    }
     hf_voice_sees(alerting->voice, json_incref(own));
     hf_sight_begin(sight, input->state, hf_voice_book(alerting->voice, HF_BOOK_CLUSTER),
                    input->wall_ms);
@@ -212,6 +240,7 @@ static json_t *look(struct hf_alerting *alerting, const struct hf_status_input *
     for (uint8_t n = 0; n < input->state->node_end; n++)
         if (hf_voice_word(alerting->voice, n))
             hf_sight_add(sight, input->state, hf_voice_word(alerting->voice, n)->sees, n);
+    hf_sight_close(sight, input->state, hf_voice_book(alerting->voice, HF_BOOK_CLUSTER));
     json_decref(warnings);
     bool planning = follow_verdict(alerting, input->state, input->now_ms);
     sight->scene.busy |= planning;
@@ -237,8 +266,14 @@ static void tick(struct hf_alerting *alerting, unsigned ways)
     alerting->desks[HF_BOOK_CLUSTER].items = alerting->sight.items;
     alerting->desks[HF_BOOK_QUORUM].items = own;
     hf_voice_tick(alerting->voice, &standing, input.now_ms);
+    if (standing.scene) {
+        json_decref(alerting->untold);
+        alerting->untold =
+            hf_letter_untold(&alerting->desks[HF_BOOK_CLUSTER], hf_voice_watch(alerting->voice));
+    }
     hf_sight_end(&alerting->sight);
     json_decref(own);
+    hf_alert_ways_follow(alerting, ways, input.now_ms);
     hf_alert_jobs_follow(alerting);
     if (alerting->keep_by_ms && input.now_ms >= alerting->keep_by_ms)
         end_keeping(alerting, alerting->keep_failed ? alerting->keep_failed : -ETIMEDOUT);
@@ -322,6 +357,7 @@ static void end(struct hf_alerting *alerting)
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         hf_strbuf_release(&alerting->begun[n]);
     json_decref(alerting->looped);
+    json_decref(alerting->untold);
     json_decref(alerting->verdict.warning);
     json_decref(alerting->test.results);
     free(alerting);

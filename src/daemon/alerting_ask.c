@@ -8,6 +8,8 @@
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
+#define FAILS_MS 30000u /* so long a way has failed before the others tell of it */
+
 /* How a way is doing. */
 struct backlog {
     unsigned count;
@@ -71,8 +73,14 @@ static void add_troubles(const struct hf_book *book, json_t *list)
 {
     for (const struct hf_trouble *t = book->troubles; t < book->troubles + book->trouble_count;
          t++) {
-        json_t *one = json_copy(t->head);
-        (void)json_object_set_new(one, "severity", json_string(t->grave ? "critical" : "warning"));
+        json_t *one = hf_letter_shown(t->head);
+        (void)json_object_set_new(one, "severity",
+                                  json_string(t->quiet   ? "planned"
+                                              : t->grave ? "critical"
+                                                         : "warning"));
+        if (t->quiet)
+            (void)json_object_set_new(one, "tell_ms",
+                                      json_integer((json_int_t)(t->number + HF_RULE_PLANNED_MS)));
         (void)json_array_append_new(list, one);
     }
 }
@@ -111,9 +119,11 @@ json_t *hf_alerting_answer(struct hf_daemon *daemon)
         add_troubles(hf_voice_book(daemon->alerting->voice, b), troubles);
         add_waiting(daemon->alerting->voice, b, waiting);
     }
-    return hf_control_ok(json_pack("{s:I, s:b, s:o, s:o, s:o}", "time_ms",
+    json_t *untold = daemon->alerting ? json_incref(daemon->alerting->untold) : NULL;
+    return hf_control_ok(json_pack("{s:I, s:b, s:o, s:o, s:o, s:o}", "time_ms",
                                    (json_int_t)input.wall_ms, "current", hf_status_current(&input),
-                                   "ways", ways, "troubles", troubles, "waiting", waiting));
+                                   "ways", ways, "troubles", troubles, "waiting", waiting, "untold",
+                                   untold ? untold : json_array()));
 }
 
 /* ---- Warnings ---- */
@@ -135,15 +145,12 @@ static void warn_way(const struct hf_alerting *alerting, const struct hf_spec *s
     hf_warning_hint(warning, "Each node tries in turn, and they are sent in order once it works. "
                              "holdfast alerts; holdfast alerts test");
     (void)json_object_set_new(warning, "since_ms", json_integer((json_int_t)backlog.since_ms));
+    (void)json_object_set_new(warning, "way", json_string(hf_way_word(way)));
 }
 
-void hf_alerting_warn(const struct hf_alerting *alerting, json_t *warnings)
+static void warn_unkept(const struct hf_alerting *alerting, const struct hf_spec *spec,
+                        json_t *warnings)
 {
-    if (!alerting)
-        return;
-    const struct hf_spec *spec = &hf_core_state(alerting->daemon->core)->spec;
-    for (unsigned way = 0; way < HF_WAYS; way++)
-        warn_way(alerting, spec, way, warnings);
     for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
         const struct hf_word *word = hf_voice_word(alerting->voice, n);
         if (!word || !word->unkept[0])
@@ -157,6 +164,29 @@ void hf_alerting_warn(const struct hf_alerting *alerting, json_t *warnings)
     }
 }
 
+void hf_alerting_warn(const struct hf_alerting *alerting, json_t *warnings)
+{
+    if (!alerting)
+        return;
+    const struct hf_spec *spec = &hf_core_state(alerting->daemon->core)->spec;
+    for (unsigned way = 0; way < HF_WAYS; way++)
+        warn_way(alerting, spec, way, warnings);
+    warn_unkept(alerting, spec, warnings);
+    hf_alert_ways_warn(alerting, warnings);
+}
+
+/* Of the only way nobody can be told. */
+void hf_alerting_signs(const struct hf_alerting *alerting, json_t *warnings)
+{
+    const struct hf_spec *spec = &hf_core_state(alerting->daemon->core)->spec;
+    unsigned ways = hf_alerting_ways(alerting->daemon);
+    for (unsigned way = 0; way < HF_WAYS; way++)
+        if (ways & ~(1u << way) &&
+            backlog_of(alerting, way).since_ms + FAILS_MS <= hf_daemon_wall_ms(alerting->daemon))
+            warn_way(alerting, spec, way, warnings);
+    warn_unkept(alerting, spec, warnings);
+}
+
 /* ---- A test ---- */
 
 static void tested(struct hf_alerting *alerting, unsigned way, bool ok, const char *text)
@@ -165,6 +195,7 @@ static void tested(struct hf_alerting *alerting, unsigned way, bool ok, const ch
     struct hf_alert_test *test = &alerting->test;
     (void)json_object_update_new(json_object_get(test->results, hf_way_word(way)),
                                  json_pack("{s:b, s:o}", "ok", ok, "text", hf_control_text(text)));
+    alerting->looks[way].again_ms = 0;
     if (--test->left)
         return;
     json_t *ways = json_array();

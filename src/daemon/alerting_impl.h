@@ -23,6 +23,14 @@ struct hf_alert_test {
     json_t *results;     /* by way */
 };
 
+/* What this node has found of a way without using it. */
+struct hf_alert_look {
+    char fault[256]; /* "" = none */
+    uint64_t of;     /* the configuration, as a hash */
+    uint64_t again_ms;
+    bool running;
+};
+
 struct hf_alerting {
     struct hf_daemon *daemon;
     struct hf_voice *voice;
@@ -41,6 +49,8 @@ struct hf_alerting {
     bool failing[HF_WAYS]; /* as logged */
     struct hf_alert_verdict verdict;
     struct hf_alert_test test;
+    struct hf_alert_look looks[HF_WAYS];
+    json_t *untold; /* as of the last scene: hf_letter_untold */
 };
 
 /* alerting.c */
@@ -48,10 +58,20 @@ unsigned hf_alerting_ways(const struct hf_daemon *daemon);
 void hf_alerting_begin(struct hf_daemon *daemon); /* if there are ways, and it has not */
 void hf_alerting_desk(struct hf_daemon *daemon, struct hf_desk *ret);
 
+/* alerting_ask.c: adds those of hf_alerting_warn that are signs, but for what nodes say themselves.
+ */
+void hf_alerting_signs(const struct hf_alerting *alerting, json_t *warnings);
+
+/* alerting_ways.c: once a second; this node's warnings of its ways; those of all nodes. */
+#define HF_ALERT_WAY_CODE "alerts-way"
+void hf_alert_ways_follow(struct hf_alerting *alerting, unsigned ways, uint64_t now_ms);
+void hf_alert_ways_own(const struct hf_alerting *alerting, json_t *warnings);
+void hf_alert_ways_warn(const struct hf_alerting *alerting, json_t *warnings);
+
 /* alerting_jobs.c: runs of holdfast-alert. text is for people; valid during the call. */
 typedef void (*hf_alert_job_fn)(struct hf_alerting *alerting, unsigned tag, bool ok,
                                 const char *text);
-/* done is called once, and never from inside these. */
+/* done is called once, and never from inside these. Without a letter the way is only looked at. */
 void hf_alert_job_carry(struct hf_alerting *alerting, unsigned way, const json_t *letter,
                         hf_alert_job_fn done);
 /* ok: it is known; text: "" when one more failure is carried. */

@@ -86,7 +86,8 @@ void hf_alert_job_carry(struct hf_alerting *alerting, unsigned way, const json_t
         : way == HF_WAY_MAIL
             ? json_pack("{s:s, s:s, s:s}", "to", spec->mail, "from", spec->from, "user", spec->user)
             : json_pack("{s:s, s:s}", "program", spec->command, "user", spec->user);
-    (void)json_object_set(order, "letter", (json_t *)(uintptr_t)letter);
+    (void)json_object_set(order, letter ? "letter" : "look",
+                          letter ? (json_t *)(uintptr_t)letter : json_true());
     start(alerting, hf_way_word(way), order, HF_VOICE_CARRY_MS, way, done);
 }
 

@@ -17,6 +17,7 @@ daemon_sources = files(
   'alerting_ask.c',
   'alerting_jobs.c',
   'alerting_refuse.c',
+  'alerting_ways.c',
   'apply.c',
   'asked.c',
   'clients.c',

@@ -84,6 +84,21 @@ class Webhook(Case):
             closed.bind(("127.0.0.1", 0))
             self.fails("onnect", "webhook", url=f"http://me:{SECRET}@127.0.0.1:{closed.getsockname()[1]}/{SECRET}")
 
+    def test_a_look_finds_what_is_wrong_with_ca_file(self):
+        path = self.at / "ca.pem"
+        self.fails("No such file", "webhook", look=True, ca_file=str(path))
+        path.write_text("text\n")
+        path.chmod(0o644)
+        self.fails("holds no certificate", "webhook", look=True, ca_file=str(path))
+        path.write_text("-----BEGIN CERTIFICATE-----\n")
+        self.assertTrue(self.carry("webhook", look=True, ca_file=str(path), url=self.listen())[0])
+        self.assertFalse((self.at / "taken").exists() and self.taken())
+
+    def test_what_stays_offline_is_not_called_over(self):
+        letter = {**LETTER, "severity": "warning", "offline": ["a"], "title": "a is still not served: offline"}
+        self.assertTrue(self.carry("webhook", url=self.listen(), letter=letter)[0])
+        self.assertEqual(self.taken()[0]["body"]["subject"], "[demo] a is still not served: offline")
+
     def test_a_certificate_must_be_signed_and_the_hosts(self):
         cert, key = str(self.at / "cert"), self.at / "key"
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
@@ -147,6 +162,18 @@ class Programs(Case):
         self.fails("page, run as nobody, ended with status 3: no ? signal", "command", program=program)
         self.fails("there is no user nemo", "command", program=program, user="nemo")
         self.fails("No such file", "command", program=program + "r")
+
+    def test_a_look_runs_nothing_and_finds_what_would_fail(self):
+        self.fails("install one", "mail", look=True, to="root")
+        program = self.program("sendmail", "touch ran")
+        for way in ("command", "mail"):
+            self.assertTrue(self.carry(way, look=True, program=program, to="root")[0])
+            self.fails("there is no user nemo", way, look=True, program=program, user="nemo")
+        self.fails("No such file", "command", look=True, program=program + "r")
+        self.fails("may execute", "command", look=True, program=str(self.at))
+        os.chmod(program, 0o744)
+        self.fails("nobody may execute", "command", look=True, program=program)
+        self.assertEqual(os.listdir(self.at / "out"), [])
 
     def test_what_others_could_change_is_not_run(self):
         program = self.program("page", "touch ran")

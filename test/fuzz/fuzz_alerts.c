@@ -47,6 +47,7 @@ static void second(struct hf_voice *voice, struct hf_desk *desk, uint64_t now_ms
     const struct hf_word *word = hf_voice_word(voice, 1);
     hf_sight_begin(&sight, desk->state, hf_voice_book(voice, HF_BOOK_CLUSTER), desk->wall_ms);
     hf_sight_add(&sight, desk->state, word ? word->sees : NULL, 1);
+    hf_sight_close(&sight, desk->state, hf_voice_book(voice, HF_BOOK_CLUSTER));
     desk->items = sight.items;
     hf_voice_tick(voice, &(struct hf_standing){true, 7, 1, desk->wall_ms, &sight.scene}, now_ms);
     hf_sight_end(&sight);

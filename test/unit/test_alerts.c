@@ -15,8 +15,11 @@
 static struct hf_state *state;
 static struct hf_book *book;
 static struct hf_watch watch;
-static json_t *seen; /* warnings beside those of the state */
-static uint64_t now_ms;
+static json_t *seen;           /* warnings beside those of the state */
+static json_t *links[DB3 + 1]; /* what each node says of them */
+static json_t *untold;
+static struct hf_mood mood;
+static uint64_t now_ms, stopped;
 
 static void pass(unsigned seconds)
 {
@@ -25,14 +28,20 @@ static void pass(unsigned seconds)
         struct hf_status_input input = world_input(state);
         input.view.votes = input.view.expected - !state->nodes[DB1].up;
         input.wall_ms += now_ms += 1000;
+        input.stopped = stopped;
         json_t *warnings = hf_status_warnings_json(&input);
         hf_sight_begin(&sight, state, book, input.wall_ms);
         hf_sight_add(&sight, state, warnings, HF_NODE_NONE);
         hf_sight_add(&sight, state, seen, DB3);
+        for (uint8_t n = DB1; n <= DB3; n++)
+            hf_sight_add(&sight, state, links[n], n);
+        hf_sight_close(&sight, state, book);
         struct hf_desk desk = {state, "demo", "db3", input.wall_ms, sight.items};
         struct hf_pen pen = {DB3, 1, 0, hf_letter_head, hf_letter_body, &desk};
-        if (hf_rule_watch(&watch, book, &sight.scene, (struct hf_mood){0}, now_ms))
+        if (hf_rule_watch(&watch, book, &sight.scene, mood, now_ms))
             assert_true(hf_rule_write(&watch, book, &sight.scene, &pen));
+        json_decref(untold);
+        untold = hf_letter_untold(&desk, &watch);
         hf_sight_end(&sight);
         json_decref(warnings);
     }
@@ -94,7 +103,10 @@ static int set_up(void **unused)
     book = hf_book_new();
     memset(&watch, 0, sizeof(watch));
     seen = json_array();
-    now_ms = 0;
+    for (uint8_t n = DB1; n <= DB3; n++)
+        links[n] = json_array();
+    mood = (struct hf_mood){0};
+    now_ms = stopped = 0;
     serve(MAIN, DB2);
     take_over(MSGBOX, HF_REASON_NODE_LOST);
     pass(30);
@@ -106,6 +118,8 @@ static int tear_down(void **unused)
     (void)unused;
     hf_book_free(book);
     json_decref(seen);
+    for (uint8_t n = DB1; n <= DB3; n++)
+        json_decref(links[n]);
     free(state);
     return 0;
 }
@@ -131,6 +145,7 @@ static void a_thousand_failovers_are_one_short_letter(void **unused)
     pass(12);
     assert_int_equal(book->letter_count, 2);
     assert_string_equal(str(letter(1), "kind"), "over");
+    assert_string_equal(str(letter(1), "title"), "db1 is back");
     assert_string_equal(str(letter(1), "trouble"), str(letter(0), "trouble"));
 }
 
@@ -169,28 +184,38 @@ static void service_that_is_back_is_told_before_the_node_is(void **unused)
     assert_true(says(1, "done", "main runs on db3"));
 }
 
-static void restarts_one_after_the_other_are_one_trouble(void **unused)
+static json_t *see(const char *code, const char *text, const char *instance)
+{
+    json_t *warning = hf_warning(seen, code, "%s", text);
+    if (instance)
+        json_object_set_new(warning, "instance", json_string(instance));
+    return warning;
+}
+
+static void restarts_are_one_trouble_with_their_count_and_log(void **unused)
 {
     (void)unused;
     struct hf_instance_state *main_ = &state->instances[MAIN];
     main_->takeover.cause = hf_reason_node(HF_REASON_ENGINE_EXITED, DB2);
+    json_object_set_new(see("engine-ended", "ended", "main"), "log",
+                        json_pack("{s:s, s:s}", "node", "db2", "path", "/var/log/main.log"));
     for (unsigned restart = 0; restart < 5; restart++) {
         main_->restarts[main_->restart_count++] = WORLD_NOW_MS + now_ms;
         main_->attempt++;
-        pass(120);
+        pass(20);
     }
-    assert_int_equal(book->letter_count, 1);
-    assert_true(says(0, "what", "ended unexpectedly"));
-    pass(600);
-    assert_true(says(1, "kind", "over"));
+    json_array_clear(seen);
+    pass(620);
+    assert_int_equal(book->letter_count, 3);
+    assert_true(says(0, "what", "ended unexpectedly") && says(1, "kind", "worse"));
+    assert_true(says(1, "title", "3 restarts") && says(2, "kind", "over"));
+    assert_true(says(2, "done", "restarted 5 times"));
+    for (unsigned at = 0; at < 3; at++)
+        assert_true(says(at, "todo", "on db2: /var/log/main.log") &&
+                    says(at, "trouble", str(letter(0), "trouble")));
 }
 
-static void see(const char *code, const char *text, const char *instance)
-{
-    json_object_set_new(hf_warning(seen, code, "%s", text), "instance", json_string(instance));
-}
-
-static void what_is_brief_is_not_told_and_more_of_the_same_is_gathered(void **unused)
+static void what_is_brief_is_not_told_and_the_next_disk_is_at_once(void **unused)
 {
     (void)unused;
     see("disk-fills", "first", "msgbox");
@@ -198,16 +223,187 @@ static void what_is_brief_is_not_told_and_more_of_the_same_is_gathered(void **un
     json_array_clear(seen);
     pass(60);
     assert_int_equal(book->letter_count, 0);
-    see("disk-fills", "first", "msgbox");
-    pass(30);
+    see("disk-fills", "the root disk", NULL);
+    pass(60);
     see("disk-fills", "second", "main");
-    pass(30);
-    see("disk-fills", "third", "sso");
-    pass(30);
-    assert_int_equal(book->letter_count, 1);
-    pass(300);
+    pass(2);
+    assert_non_null(by(untold, "title", "second"));
+    pass(5);
     assert_int_equal(book->letter_count, 2);
-    assert_true(says(1, "title", "second (and 1 more)"));
+    assert_true(says(1, "title", "second"));
+}
+
+static void a_flood_is_gathered_in_sight_and_holds_nothing_else_up(void **unused)
+{
+    (void)unused;
+    for (uint16_t i = SSO + 1; i <= SSO + 13; i++) {
+        snprintf(state->spec.instances[i].name, HF_NAME_MAX, "i%u", i);
+        state->instance_end = i + 1;
+        see("disk-fills", "full", state->spec.instances[i].name);
+        pass(8);
+    }
+    assert_int_equal(book->letter_count, 10);
+    assert_string_equal(str(by(untold, "why", "gathered"), "title"), "full (and 2 more)");
+    see("not-durable", "other", "main");
+    pass(3);
+    assert_int_equal(book->letter_count, 10);
+    pass(4);
+    assert_true(says(10, "title", "\"other\""));
+    pass(60);
+    assert_true(says(11, "title", "full (and 2 more)"));
+}
+
+/* ends: as JSON; NULL = that node misses no link. */
+static void miss(uint8_t node, const char *network, const char *ends)
+{
+    json_array_clear(links[node]);
+    if (ends)
+        json_object_update_new(
+            hf_warning(links[node], "link-down", "db%d misses %s", node + 1, network),
+            json_pack("{s:s, s:o}", "network", network, "nodes", json_loads(ends, 0, NULL)));
+}
+
+static void cut_db2(const char *network, bool cut)
+{
+    miss(DB1, network, cut ? "[\"db2\"]" : NULL);
+    miss(DB2, network, cut ? "[\"db1\", \"db3\"]" : NULL);
+    miss(DB3, network, cut ? "[\"db2\"]" : NULL);
+}
+
+static void a_cable_is_one_trouble_whoever_comes_and_goes(void **unused)
+{
+    (void)unused;
+    mood.shaken = true;
+    for (unsigned round = 0; round < 2; round++) {
+        cut_db2("private", true);
+        pass(8);
+        assert_string_equal(str(letter(2 * round), "title"), "db2 misses private");
+        assert_true(says(2 * round, "what", "db3 misses") &&
+                    says(2 * round, "code", "\"link-down\""));
+        miss(DB3, "private", NULL); /* its daemon is away */
+        miss(DB2, "private", "[\"db1\"]");
+        pass(60);
+        assert_int_equal(book->letter_count, 2 * round + 1);
+        cut_db2("private", false);
+        pass(12);
+        assert_true(says(2 * round + 1, "title", "db2 is on the private network again"));
+        assert_int_equal(book->trouble_count, 0);
+    }
+    cut_db2("private", true);
+    pass(8);
+    cut_db2("public", true);
+    pass(8);
+    assert_true(says(5, "title", "db2 misses public"));
+}
+
+static void an_end_waits_neither_for_another_one_nor_for_other_daemons(void **unused)
+{
+    (void)unused;
+    see("disk-fills", "db3 is full", NULL);
+    pass(8);
+    see("disk-fills", "main is full", "main");
+    pass(8);
+    json_array_remove(seen, 1);
+    mood = (struct hf_mood){.shaken = true, .steady = 1 << DB3};
+    pass(10);
+    json_array_clear(seen);
+    pass(32);
+    assert_int_equal(book->letter_count, 3);
+    assert_true(says(2, "title", "db3 is no longer short of disk space"));
+}
+
+static void drain_db1(void)
+{
+    struct hf_history_record record = {.type = HF_CHANGE_NODE_FLAGS,
+                                       .node = DB1,
+                                       .instance = HF_INSTANCE_NONE,
+                                       .wall_ms = WORLD_NOW_MS + now_ms,
+                                       .reason = hf_reason_node(HF_REASON_DRAINED, DB1)};
+    state->nodes[DB1].drained = true;
+    world_remember(state, &record);
+    record.type = HF_CHANGE_ASSIGN;
+    record.instance = MAIN;
+    record.node = DB3;
+    record.node2 = DB1;
+    world_remember(state, &record);
+}
+
+static void planned_work_wakes_nobody(void **unused)
+{
+    (void)unused;
+    for (stopped = 0; stopped < 2; stopped++) { /* drained by hand; by a stop in order */
+        drain_db1();
+        pass(200);
+        lose_db1();
+        pass(600);
+        assert_int_equal(book->trouble_count, 1);
+        state->nodes[DB1].up = true;
+        pass(20);
+        state->nodes[DB1].drained = false;
+        pass(60);
+        assert_int_equal(book->letter_count + book->trouble_count, 0);
+    }
+}
+
+static void a_node_left_drained_is_told_and_hides_no_failure(void **unused)
+{
+    (void)unused;
+    drain_db1();
+    take_over(MSGBOX, HF_REASON_DISK_LOST);
+    pass(1700);
+    assert_int_equal(book->letter_count, 1);
+    assert_true(says(0, "code", "failover"));
+    json_t *kept = hf_book_json(book);
+    hf_book_free(book);
+    book = hf_book_of(kept);
+    json_decref(kept);
+    pass(200);
+    assert_int_equal(book->letter_count, 2);
+    assert_true(says(1, "title", "db1 is drained") && says(1, "done", "1 instance moved away"));
+    state->nodes[DB1].drained = false;
+    pass(12);
+    assert_true(says(2, "title", "db1 is back in service") &&
+                says(2, "trouble", str(letter(1), "trouble")));
+}
+
+static void what_is_taken_offline_is_still_not_served(void **unused)
+{
+    (void)unused;
+    take_over(MAIN, HF_REASON_ENGINE_EXITED);
+    state->instances[MAIN].phase = HF_STRANDED;
+    pass(30);
+    assert_null(strstr(str(letter(0), "title"), "failed over"));
+    state->instances[MAIN].phase = HF_OFFLINE;
+    state->instances[MAIN].wanted = false;
+    pass(30);
+    assert_int_equal(book->letter_count, 2);
+    assert_string_equal(str(letter(1), "title"), "main is still not served: offline");
+    assert_true(says(1, "severity", "warning") && says(1, "todo", "holdfast online main"));
+}
+
+static void a_full_stop_is_called_so_and_a_full_disk_stands_apart(void **unused)
+{
+    (void)unused;
+    take_over(MAIN, HF_REASON_COLD_START);
+    take_over(MSGBOX, HF_REASON_COLD_START);
+    see("disk-fills", "db3 is full", NULL);
+    pass(8);
+    assert_string_equal(str(letter(0), "title"), "the whole cluster was down, and is back");
+    assert_true(says(0, "kind", "past") && says(1, "title", "\"db3 is full\""));
+}
+
+static void what_is_told_together_is_in_the_title_and_the_end(void **unused)
+{
+    (void)unused;
+    lose_db1();
+    see("witness-lost", "no witness", NULL);
+    pass(8);
+    assert_true(says(0, "title", "db1 is down") && says(0, "title", "; no witness"));
+    state->nodes[DB1].up = true;
+    json_array_clear(seen);
+    pass(40);
+    assert_true(says(1, "title", "db1 is back; the warning witness-lost has gone from db3"));
+    assert_null(json_object_get(letter(1), "parts"));
 }
 
 static void any_text_is_one_line_of_whole_characters(void **unused)
@@ -283,8 +479,16 @@ int main(void)
         TEST(a_failover_is_told_and_a_move_is_not),
         TEST(a_start_after_a_full_stop_is_told_without_a_time),
         TEST(service_that_is_back_is_told_before_the_node_is),
-        TEST(restarts_one_after_the_other_are_one_trouble),
-        TEST(what_is_brief_is_not_told_and_more_of_the_same_is_gathered),
+        TEST(restarts_are_one_trouble_with_their_count_and_log),
+        TEST(what_is_brief_is_not_told_and_the_next_disk_is_at_once),
+        TEST(a_flood_is_gathered_in_sight_and_holds_nothing_else_up),
+        TEST(a_cable_is_one_trouble_whoever_comes_and_goes),
+        TEST(an_end_waits_neither_for_another_one_nor_for_other_daemons),
+        TEST(planned_work_wakes_nobody),
+        TEST(a_node_left_drained_is_told_and_hides_no_failure),
+        TEST(what_is_taken_offline_is_still_not_served),
+        TEST(a_full_stop_is_called_so_and_a_full_disk_stands_apart),
+        TEST(what_is_told_together_is_in_the_title_and_the_end),
         TEST(any_text_is_one_line_of_whole_characters),
         TEST(a_book_is_bounded_and_tells_nothing_twice),
         TEST(a_node_passes_on_what_only_it_sees),

@@ -50,7 +50,8 @@ static void slips_are_told_and_quote_no_secret(void **unused)
         {"{mail: ''}", "not an address of mail"},
         {"{mail: a, from: 'b, c'}", "at most 1"},
         {"{from: a}", "is for alerts.mail"},
-        {"{command: 'page --now'}", "not an absolute path"},
+        {"{command: page}", "not an absolute path"},
+        {"{command: '/opt/page --urgent'}", "takes no arguments"},
         {"{webhok: 'http://a'}", "Did you mean `webhook`"},
     };
     for (size_t s = 0; s < sizeof(slips) / sizeof(slips[0]); s++)

@@ -16,6 +16,11 @@ bool hf_alert_webhook(const json_t *order, const json_t *letter, struct hf_error
 bool hf_alert_mail(const json_t *order, const json_t *letter, struct hf_error *said);
 bool hf_alert_command(const json_t *order, const json_t *letter, struct hf_error *said);
 
+/* Whether a way could be used, as far as this node alone can see. Nothing is run or sent. */
+bool hf_alert_look_webhook(const json_t *order, struct hf_error *said);
+bool hf_alert_look_mail(const json_t *order, struct hf_error *said);
+bool hf_alert_look_program(const json_t *order, const char *program, struct hf_error *said);
+
 /* Whether it is known; said: "" when one more failure is carried. */
 bool hf_alert_verdict(const json_t *order, struct hf_error *said);
 

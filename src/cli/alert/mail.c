@@ -62,7 +62,7 @@ static void write_mail(const json_t *order, const json_t *letter, struct hf_strb
     if (localtime_r(&seconds, &local) && strftime(date, sizeof(date), "%a, %d %b %Y %T %z", &local))
         hf_strbuf_addf(out, "Date: %s\n", date);
     add_id(out, "Message-ID", hf_json_str(letter, "id"), "");
-    if (strcmp(kind, "over") == 0 || strcmp(kind, "eased") == 0)
+    if (strcmp(kind, "over") == 0 || strcmp(kind, "eased") == 0 || strcmp(kind, "worse") == 0)
         add_id(out, "In-Reply-To", hf_json_str(letter, "trouble"), "-trouble");
     hf_strbuf_addf(out,
                    "Auto-Submitted: auto-generated\nMIME-Version: 1.0\n"
@@ -70,7 +70,7 @@ static void write_mail(const json_t *order, const json_t *letter, struct hf_strb
                    hf_json_str(letter, "text"));
 }
 
-static bool find_sendmail(char *ret, size_t size)
+static bool find_sendmail(char *ret, size_t size, struct hf_error *said)
 {
     for (const char *at = getenv("PATH"); at && *at; at += *at == ':') {
         int length = (int)strcspn(at, ":");
@@ -79,7 +79,15 @@ static bool find_sendmail(char *ret, size_t size)
             return true;
         at += length;
     }
+    hf_error_set(said, "there is no /usr/sbin/sendmail: install one, as of postfix or msmtp-mta");
     return false;
+}
+
+bool hf_alert_look_mail(const json_t *order, struct hf_error *said)
+{
+    char program[512];
+    return find_sendmail(program, sizeof(program), said) &&
+           hf_alert_look_program(order, program, said);
 }
 
 bool hf_alert_mail(const json_t *order, const json_t *letter, struct hf_error *said)
@@ -89,11 +97,8 @@ bool hf_alert_mail(const json_t *order, const json_t *letter, struct hf_error *s
     unsigned count = 2;
     struct hf_strbuf HF_STRBUF_CLEANUP mail;
     hf_strbuf_init(&mail);
-    if (!find_sendmail(program, sizeof(program))) {
-        hf_error_set(said,
-                     "there is no /usr/sbin/sendmail: install one, as of postfix or msmtp-mta");
+    if (!find_sendmail(program, sizeof(program), said))
         return false;
-    }
     if (hf_json_str(order, "from")[0]) {
         argv[count++] = "-f";
         argv[count++] = hf_json_str(order, "from");

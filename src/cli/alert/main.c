@@ -9,12 +9,23 @@
 #include "base/encoding.h"
 #include "cli/alert/alert.h"
 #include "cli/exits.h"
+#include "cli/json_get.h"
+
+static bool look_at(const char *what, const json_t *order, struct hf_error *said)
+{
+    return strcmp(what, "webhook") == 0 ? hf_alert_look_webhook(order, said)
+           : strcmp(what, "mail") == 0
+               ? hf_alert_look_mail(order, said)
+               : hf_alert_look_program(order, hf_json_str(order, "program"), said);
+}
 
 static bool carry_out(const char *what, const json_t *order, struct hf_error *said)
 {
     json_t *letter = json_object_get(order, "letter");
     if (strcmp(what, "plan") == 0)
         return hf_alert_verdict(order, said);
+    if (hf_json_true(order, "look"))
+        return look_at(what, order, said);
     hf_error_set(said, "holdfast-alert is run by holdfastd; try: holdfast alerts test");
     if (!json_is_object(letter) || !hf_alert_add_words(letter))
         return false;

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -125,6 +126,18 @@ static bool may_run(const char *program, struct hf_error *said)
     else if (rc < 0)
         hf_error_set(said, "%s: %s", program, strerror(-rc));
     return rc == 0;
+}
+
+bool hf_alert_look_program(const json_t *order, const char *program, struct hf_error *said)
+{
+    struct stat file;
+    if (!may_run(program, said) || !hf_alert_become(hf_json_str(order, "user"), said))
+        return false;
+    if (stat(program, &file) == 0 && S_ISREG(file.st_mode) && access(program, X_OK) == 0)
+        return true;
+    hf_error_set(said, "%s is not a program that %s may execute: see ls -l", program,
+                 getenv("USER") ? getenv("USER") : "this user");
+    return false;
 }
 
 bool hf_alert_run(const json_t *order, const char *const argv[], const char *input,

@@ -12,6 +12,8 @@
 static const char *label_of(const json_t *letter)
 {
     const char *kind = hf_json_str(letter, "kind");
+    if (json_object_get(letter, "offline"))
+        return "";
     return strcmp(kind, "over") == 0                                  ? "over: "
            : strcmp(kind, "eased") == 0                               ? "served again, after: "
            : strcmp(kind, "past") == 0                                ? "over already: "

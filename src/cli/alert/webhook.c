@@ -77,6 +77,29 @@ static bool judge(CURL *curl, CURLcode code, const char *why, struct hf_error *s
     return status / 100 == 2;
 }
 
+bool hf_alert_look_webhook(const json_t *order, struct hf_error *said)
+{
+    const char *ca_file = hf_json_str(order, "ca_file");
+    char line[256];
+    bool found = false;
+    if (!hf_alert_become("", said))
+        return false;
+    if (!ca_file[0])
+        return true;
+    FILE *file = fopen(ca_file, "re");
+    if (!file) {
+        hf_error_set(said, "ca_file %s, which everybody must be able to read: %s", ca_file,
+                     strerror(errno));
+        return false;
+    }
+    while (!found && fgets(line, sizeof(line), file))
+        found = strstr(line, "-----BEGIN ") && strstr(line, "CERTIFICATE-----");
+    (void)fclose(file);
+    if (!found)
+        hf_error_set(said, "ca_file %s holds no certificate in PEM", ca_file);
+    return found;
+}
+
 bool hf_alert_webhook(const json_t *order, const json_t *letter, struct hf_error *said)
 {
     char why[CURL_ERROR_SIZE] = "";

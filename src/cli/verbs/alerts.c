@@ -46,7 +46,23 @@ static void show_one(const json_t *one, const char *time_key, int64_t now_ms,
         hf_strbuf_addf(&text, "%s%s%s", w ? ", " : " (for ", way ? way : "",
                        w + 1 == json_array_size(ways) ? ")" : "");
     }
+    if (json_object_get(one, "tell_ms") && hf_json_int(one, "tell_ms") > now_ms)
+        hf_strbuf_addf(&text, " (not told unless it lasts another %s)",
+                       hf_time_period(hf_json_int(one, "tell_ms") - now_ms).text);
     add_line(terminal, out, "  ", text.data);
+}
+
+static void show_untold(const json_t *untold, const struct hf_terminal *terminal,
+                        struct hf_strbuf *out)
+{
+    if (json_array_size(untold))
+        hf_strbuf_add(out, "Seen, and not told yet\n");
+    for (size_t at = 0; at < json_array_size(untold); at++) {
+        const json_t *one = json_array_get(untold, at);
+        bool gathered = strcmp(hf_json_str(one, "why"), "gathered") == 0;
+        add_line(terminal, out, gathered ? "  gathered for a minute: " : "  just now: ",
+                 hf_json_str(one, "title"));
+    }
 }
 
 static void show(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out)
@@ -69,7 +85,11 @@ static void show(const json_t *data, const struct hf_terminal *terminal, struct 
     hf_strbuf_add(out, json_array_size(troubles) ? "Open troubles\n" : "No trouble is open.\n");
     for (size_t at = 0; at < json_array_size(troubles); at++)
         show_one(json_array_get(troubles, at), "since_ms", now_ms, terminal, out);
-    hf_strbuf_add(out, json_array_size(waiting) ? "Waiting to be sent\n" : "Nothing waits.\n");
+    show_untold(json_object_get(data, "untold"), terminal, out);
+    if (json_array_size(waiting))
+        hf_strbuf_add(out, "Waiting to be sent\n");
+    else if (!json_array_size(json_object_get(data, "untold")))
+        hf_strbuf_add(out, "Nothing waits.\n");
     for (size_t at = 0; at < json_array_size(waiting); at++)
         show_one(json_array_get(waiting, at), "time_ms", now_ms, terminal, out);
 }

@@ -1,6 +1,7 @@
 #include "cli/verbs/apply_text.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "cli/answer.h"
 #include "cli/json_get.h"
@@ -22,6 +23,17 @@ static json_t *make_request(const struct hf_apply_text *what, bool dry_run)
     return request;
 }
 
+static bool changes_alerts(const json_t *changes)
+{
+    for (size_t at = 0; at < json_array_size(changes); at++) {
+        const char *change = json_string_value(json_array_get(changes, at));
+        if (change && strstr(change, "cluster ") == change && strstr(change, ": alerts.") &&
+            !strstr(change, "-> none"))
+            return true;
+    }
+    return false;
+}
+
 static int tell(const json_t *reply, bool dry_run)
 {
     const json_t *data = json_object_get(reply, "data");
@@ -40,6 +52,8 @@ static int tell(const json_t *reply, bool dry_run)
     else
         hf_strbuf_addf(&out, "%zu change%s %s.\n", i, i == 1 ? "" : "s",
                        dry_run ? "would be made; nothing was changed" : "made");
+    if (!dry_run && changes_alerts(changes))
+        hf_strbuf_add(&out, "Any node may have to send alerts. On each: holdfast alerts test\n");
     return hf_answer_print(&out);
 }
 

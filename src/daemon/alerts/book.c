@@ -75,8 +75,9 @@ json_t *hf_book_json(const struct hf_book *book)
                                                          h->sign.code, (int)h->sign.traits,
                                                          subjects_json(&h->sign.of)));
     for (const struct hf_trouble *t = book->troubles; t < book->troubles + book->trouble_count; t++)
-        failed |= json_array_append_new(
-            troubles, json_pack("[I, i, i, O]", (json_int_t)t->number, t->grave, t->by, t->head));
+        failed |=
+            json_array_append_new(troubles, json_pack("[I, i, i, O, i]", (json_int_t)t->number,
+                                                      t->grave, t->by, t->head, t->quiet));
     for (const struct hf_letter *l = book->letters; l < book->letters + book->letter_count; l++)
         failed |= json_array_append_new(letters,
                                         json_pack("[I, i, I, O]", (json_int_t)l->number,
@@ -99,6 +100,7 @@ static bool read_trouble(struct hf_book *book, const json_t *row)
         (struct hf_trouble){.number = hf_alert_number(row, 0),
                             .grave = hf_alert_number(row, 1) != 0,
                             .by = (uint8_t)(hf_alert_number(row, 2) % HF_NODES_MAX),
+                            .quiet = hf_alert_number(row, 4) != 0,
                             .head = json_incref(json_array_get(row, 3))};
     return true;
 }

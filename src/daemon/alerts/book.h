@@ -30,8 +30,12 @@ enum hf_sign_trait {
     HF_SIGN_SEEN = 16,       /* known by looking: a new daemon needs a while to see it again */
     HF_SIGN_QUICK = 32,      /* over soon after it has gone */
     HF_SIGN_AFTER_STOP = 64, /* no news when the loss of quorum was told */
+    HF_SIGN_PLANNED = 128,   /* somebody's work: told only when it lasts */
+    HF_SIGN_APART = 256,     /* has nothing to do with what comes at the same time */
+    HF_SIGN_WORSE = 512,     /* of the sign of the same stem: told within its trouble */
 };
 
+/* A code is a stem, which letters show, and perhaps ":" and which one of its kind. */
 struct hf_sign {
     char code[HF_CODE_MAX];
     unsigned traits;
@@ -47,6 +51,7 @@ struct hf_trouble {
     uint64_t number; /* of the letter that told it */
     bool grave;      /* as told last */
     uint8_t by;      /* the node that wrote that letter */
+    bool quiet;      /* planned, and not told yet */
     json_t *head;    /* what each of its letters says: letter.h */
 };
 

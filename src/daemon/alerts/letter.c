@@ -13,6 +13,7 @@
 #define LINES_MAX 10u /* of what happened; of the other parts half as many */
 #define EACH_MAX 3u   /* subjects of a sign that get a line */
 #define NAMES_MAX 16u
+#define PARTS "parts" /* of a head, for its end: {code, name, count, log} of each sign */
 #define SINCE_MAX_MS (UINT64_C(366) * 24 * 3600 * 1000)
 
 static const char *text_of(const json_t *object, const char *key)
@@ -65,11 +66,11 @@ static void put_text(json_t *body, const char *part, json_t *one)
 
 static unsigned rank_of(const struct hf_sign *sign)
 {
-    return sign->traits & HF_SIGN_GRAVE      ? 0
-           : sign->traits & HF_SIGN_EXPLAINS ? 1
-           : sign->traits & HF_SIGN_EVENT    ? 2
-           : sign->traits & HF_SIGN_FOLLOWS  ? 4
-                                             : 3;
+    return sign->traits & HF_SIGN_GRAVE                     ? 0
+           : sign->traits & HF_SIGN_EXPLAINS                ? 1
+           : sign->traits & (HF_SIGN_EVENT | HF_SIGN_WORSE) ? 2
+           : sign->traits & HF_SIGN_FOLLOWS                 ? 4
+                                                            : 3;
 }
 
 /* The weightiest first. */
@@ -94,24 +95,95 @@ static const json_t *item_of(const struct hf_desk *desk, const struct hf_sign *s
     return NULL;
 }
 
+static const json_t *first_item(const struct hf_desk *desk, const struct hf_sign *sign)
+{
+    size_t at = 0;
+    return item_of(desk, sign, &at);
+}
+
+static json_t *stem_of(const struct hf_sign *sign)
+{
+    return line("%.*s", (int)strcspn(sign->code, ":"), sign->code);
+}
+
+static json_t *headline_of(const struct hf_desk *desk, const struct hf_sign *sign)
+{
+    const json_t *first = first_item(desk, sign);
+    unsigned count = hf_subjects_count(&sign->of);
+    return json_object_get(first, "headline") ? line("%s", text_of(first, "headline"))
+           : count > 1 ? line("%s (and %u more)", text_of(first, "text"), count - 1)
+                       : line("%s", text_of(first, "text"));
+}
+
+/* Only what is served elsewhere has failed over. NULL = nothing is. */
+static json_t *failed_over(const struct hf_desk *desk, const struct hf_sign *sign)
+{
+    unsigned count = 0, one = 0;
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
+        if (hf_subjects_has(&sign->of, i) && desk->state->instances[i].phase == HF_ONLINE) {
+            count++;
+            one = i;
+        }
+    return count > 1 ? line("%u instances failed over", count)
+           : count   ? line("%s failed over", desk->state->spec.instances[one].name)
+                     : NULL;
+}
+
+/* Takes over both; either may be NULL. */
+static json_t *both(json_t *one, json_t *other)
+{
+    if (!one || !other)
+        return one ? one : other;
+    json_t *joined = line("%s; %s", json_string_value(one), json_string_value(other));
+    json_decref(one);
+    json_decref(other);
+    return joined;
+}
+
+/* Whether it is about something that the weightiest sign is not about. */
+static bool is_beside(const struct hf_sign *sign, const struct hf_sign *first)
+{
+    struct hf_subjects others = sign->of;
+    hf_subjects_take(&others, &first->of);
+    return !(sign->traits & (HF_SIGN_FOLLOWS | HF_SIGN_EVENT)) && hf_subjects_count(&others);
+}
+
 static json_t *title_of(const struct hf_desk *desk, const struct hf_sign *const *signs,
                         unsigned count)
 {
-    char more[32] = "", moved[HF_NAME_MAX + 32] = "";
-    size_t at = 0;
-    const json_t *first = item_of(desk, signs[0], &at);
-    if (hf_subjects_count(&signs[0]->of) > 1)
-        (void)snprintf(more, sizeof(more), " (and %u more)", hf_subjects_count(&signs[0]->of) - 1);
-    for (unsigned s = 1; s < count; s++) {
-        unsigned instances = hf_subjects_count(&signs[s]->of);
-        at = 0;
-        if (strcmp(signs[s]->code, HF_SIGN_FAILOVER) == 0 && instances > 1)
-            (void)snprintf(moved, sizeof(moved), "; %u instances failed over", instances);
-        else if (strcmp(signs[s]->code, HF_SIGN_FAILOVER) == 0)
-            (void)snprintf(moved, sizeof(moved), "; %.63s failed over",
-                           text_of(item_of(desk, signs[s], &at), "instance"));
+    json_t *title = headline_of(desk, signs[0]);
+    for (unsigned s = 1; s < count; s++)
+        if (strcmp(signs[s]->code, HF_SIGN_FAILOVER) == 0)
+            title = both(title, failed_over(desk, signs[s]));
+        else if (is_beside(signs[s], signs[0]) ||
+                 json_object_get(first_item(desk, signs[s]), "headline"))
+            title = both(title, headline_of(desk, signs[s]));
+    return title;
+}
+
+/* Where the engine of that subject has written why; NULL = not known. */
+static json_t *log_of(const struct hf_desk *desk, uint64_t subject)
+{
+    for (size_t at = 0; at < json_array_size(desk->items); at++) {
+        const json_t *item = json_array_get(desk->items, at), *log = json_object_get(item, "log");
+        if (number_of(item, "subject") == subject && text_of(log, "path")[0])
+            return line("The log of %s, on %s: %s", text_of(item, "instance"), text_of(log, "node"),
+                        text_of(log, "path"));
     }
-    return line("%s%s%s", text_of(first, "text"), more, moved);
+    return NULL;
+}
+
+static json_t *part_json(const struct hf_desk *desk, const struct hf_sign *sign)
+{
+    const struct hf_spec *spec = &desk->state->spec;
+    const json_t *first = first_item(desk, sign);
+    uint64_t subject = first ? number_of(first, "subject") : HF_SUBJECT_CLUSTER;
+    const char *name = subject < HF_INSTANCES_MAX     ? spec->instances[subject].name
+                       : subject < HF_SUBJECT_CLUSTER ? spec->nodes[subject - HF_INSTANCES_MAX].name
+                                                      : "";
+    return json_pack("{s:o, s:o, s:i, s:o*}", "code", hf_control_text(sign->code), "name",
+                     hf_control_text(name), "count", (int)hf_subjects_count(&sign->of), "log",
+                     log_of(desk, subject));
 }
 
 static json_t *head_json(const struct hf_desk *desk, json_t *id, const char *code, json_t *title,
@@ -146,12 +218,39 @@ json_t *hf_letter_head(void *user, const struct hf_watch *watch, uint64_t number
     const struct hf_desk *desk = user;
     const struct hf_sign *signs[HF_SIGNS_MAX] = {watch->fresh};
     sort_signs(watch, signs);
-    json_t *head = head_json(desk, line("%s-%" PRIu64, desk->cluster, number), signs[0]->code,
+    json_t *head = head_json(desk, line("%s-%" PRIu64, desk->cluster, number), "",
                              title_of(desk, signs, watch->fresh_count), watch->first_wall_ms);
-    for (unsigned s = 0; s < watch->fresh_count; s++)
+    json_t *parts = json_array();
+    for (unsigned s = 0; s < watch->fresh_count; s++) {
         if (!s || !(signs[s]->traits & HF_SIGN_FOLLOWS))
             add_subjects(desk, signs[s], head);
+        if (!s || is_beside(signs[s], signs[0]))
+            (void)json_array_append_new(parts, part_json(desk, signs[s]));
+    }
+    (void)json_object_set_new(head, "code", stem_of(signs[0]));
+    (void)json_object_set_new(head, PARTS, parts);
     return head;
+}
+
+json_t *hf_letter_shown(const json_t *head)
+{
+    json_t *shown = json_copy((json_t *)(uintptr_t)head);
+    (void)json_object_del(shown, PARTS);
+    return shown;
+}
+
+json_t *hf_letter_untold(const struct hf_desk *desk, const struct hf_watch *watch)
+{
+    json_t *list = json_array();
+    for (unsigned s = 0; s < watch->fresh_count + watch->gathered_count; s++) {
+        bool fresh = s < watch->fresh_count;
+        const struct hf_sign *sign =
+            fresh ? &watch->fresh[s] : &watch->gathered[s - watch->fresh_count];
+        (void)json_array_append_new(list, json_pack("{s:o, s:o, s:s}", "code", stem_of(sign),
+                                                    "title", headline_of(desk, sign), "why",
+                                                    fresh ? "settles" : "gathered"));
+    }
+    return list;
 }
 
 /* ---- Letters ---- */
@@ -164,6 +263,7 @@ static json_t *body_json(const struct hf_desk *desk, const json_t *head, const c
                              "severity", severity, "node", hf_control_text(desk->node), "time_ms",
                              (json_int_t)desk->wall_ms, "what", "done", "todo");
     (void)json_object_update_missing(body, (json_t *)(uintptr_t)head);
+    (void)json_object_del(body, PARTS);
     return body;
 }
 
@@ -188,16 +288,21 @@ static void add_sign(const struct hf_desk *desk, const struct hf_sign *sign, jso
         const char *detail = text_of(item, "detail");
         if (hf_subjects_count(&told) == EACH_MAX)
             break;
-        if (!hf_subjects_count(&told))
+        if (!hf_subjects_count(&told)) {
             put_text(body, "todo", line("%s", text_of(item, "hint")));
+            put_text(body, "todo", log_of(desk, number_of(item, "subject")));
+        }
+        put_text(body, "what", line("%s", text_of(item, "headline")));
         hf_subjects_add(&told, (unsigned)number_of(item, "subject"));
         put_text(body, "what",
                  line("%s%s%s", text_of(item, "text"), detail[0] ? ": " : "", detail));
         add_done(desk, item, body);
     }
     unsigned rest = hf_subjects_count(&sign->of) - hf_subjects_count(&told);
-    if (rest)
-        put_text(body, "what", line("and the like of %u more (%s)", rest, sign->code));
+    if (rest && hf_subjects_count(&told))
+        put_text(body, "what",
+                 line("and the like of %u more (%.*s)", rest, (int)strcspn(sign->code, ":"),
+                      sign->code));
 }
 
 static void add_fresh(const struct hf_desk *desk, const struct hf_watch *watch, json_t *body)
@@ -211,6 +316,8 @@ static void add_fresh(const struct hf_desk *desk, const struct hf_watch *watch, 
     put_text(body, "todo", line("All of it, and how it is now: holdfast status"));
 }
 
+/* ---- Ends ---- */
+
 static void add_places(const struct hf_desk *desk, const json_t *head, json_t *body)
 {
     const struct hf_state *state = desk->state;
@@ -218,34 +325,127 @@ static void add_places(const struct hf_desk *desk, const json_t *head, json_t *b
     for (size_t at = 0; at < json_array_size(instances); at++) {
         const char *name = json_string_value(json_array_get(instances, at));
         uint16_t i = name ? hf_spec_find_instance(&state->spec, name) : HF_INSTANCE_NONE;
-        if (i != HF_INSTANCE_NONE && state->instances[i].phase == HF_ONLINE)
+        if (i == HF_INSTANCE_NONE)
+            continue;
+        unsigned restarts =
+            hf_signs_restarts(state, i, number_of(head, "since_ms") - HF_RULE_SETTLE_MS);
+        if (restarts)
+            put_text(body, "done",
+                     line("%s was restarted %u time%s in all", name, restarts,
+                          restarts == 1 ? "" : "s"));
+        if (state->instances[i].phase == HF_ONLINE)
             put_text(
                 body, "done",
                 line("%s runs on %s", name, hf_name_node(&state->spec, state->instances[i].owner)));
-        else if (i != HF_INSTANCE_NONE && !state->instances[i].wanted)
+        else if (!state->instances[i].wanted)
             put_text(body, "done", line("%s was taken offline", name));
     }
+}
+
+/* Its warnings go when an instance is taken offline, but its clients have nothing of that. Returns
+ * the title for it; NULL = none is. */
+static json_t *add_offline(const struct hf_desk *desk, const json_t *head, json_t *body)
+{
+    const json_t *instances = json_object_get(head, "instances");
+    json_t *offline = json_array(), *title = NULL;
+    for (size_t at = 0; at < json_array_size(instances); at++) {
+        const char *name = json_string_value(json_array_get(instances, at));
+        uint16_t i = name ? hf_spec_find_instance(&desk->state->spec, name) : HF_INSTANCE_NONE;
+        if (i == HF_INSTANCE_NONE || desk->state->instances[i].wanted)
+            continue;
+        (void)json_array_append(offline, json_array_get(instances, at));
+        title = both(title, line("%s is still not served: offline", name));
+        put_text(body, "todo", line("When it is mended: holdfast online %s", name));
+    }
+    if (title)
+        (void)json_object_update_new(
+            body, json_pack("{s:O, s:s}", "offline", offline, "severity", "warning"));
+    json_decref(offline);
+    return title;
+}
+
+/* How things are when a sign has gone. */
+static json_t *end_of(const struct hf_desk *desk, const json_t *part)
+{
+    static const char *const ends[][2] = {
+        {HF_SIGN_NODE_DOWN, "back"},
+        {HF_SIGN_DRAINED, "back in service"},
+        {"node-quarantined", "out of quarantine"},
+        {HF_SIGN_NOT_SERVED, "served again"},
+        {HF_SIGN_FAILOVER, "served again"},
+        {"cold-start", "served again"},
+        {HF_SIGN_RESTARTED, "running without further restarts"},
+        {HF_SIGN_RESTARTED ":often", "running without further restarts"},
+        {"disk-fills", "no longer short of disk space"},
+        {"link-down:public", "on the public network again"},
+        {"link-down:private", "on the private network again"},
+    };
+    const struct hf_spec *spec = &desk->state->spec;
+    const char *code = text_of(part, "code"), *name = text_of(part, "name");
+    char more[32] = "";
+    if (!name[0])
+        return line("the warning %s has gone", code);
+    if (number_of(part, "count") > 1)
+        (void)snprintf(more, sizeof(more), " and %u more", (unsigned)number_of(part, "count") - 1);
+    else if (hf_spec_find_node(spec, name) == HF_NODE_NONE &&
+             hf_spec_find_instance(spec, name) == HF_INSTANCE_NONE)
+        return line("%s was removed", name);
+    for (size_t e = 0; e < sizeof(ends) / sizeof(ends[0]); e++)
+        if (strcmp(ends[e][0], code) == 0)
+            return line("%s%s %s %s", name, more, more[0] ? "are" : "is", ends[e][1]);
+    return line("the warning %s has gone from %s%s", code, name, more);
+}
+
+/* Takes over title. */
+static void retitle(json_t *body, json_t *title)
+{
+    json_t *before = line("It began as: \"%s\"", text_of(body, "title"));
+    put_text(body, "what", json_incref(title));
+    put_text(body, "what", before);
+    if (title)
+        (void)json_object_set_new(body, "title", title);
 }
 
 static void add_end(const struct hf_desk *desk, bool over, const struct hf_trouble *trouble,
                     const struct hf_book *book, json_t *body)
 {
-    const char *title = text_of(trouble->head, "title");
-    bool others = false;
-    put_text(body, "what",
-             over ? line("It is over: %s", title)
-                  : line("Nothing that is wanted is without service any more. It was: %s", title));
-    add_places(desk, trouble->head, body);
-    for (unsigned h = 0; h < book->hold_count; h++) {
-        const struct hf_hold *hold = &book->holds[h];
-        others |= hold->trouble != trouble->number;
-        if (hold->trouble == trouble->number)
-            add_sign(desk, &hold->sign, body);
+    const json_t *parts = json_object_get(trouble->head, PARTS);
+    json_t *title = add_offline(desk, trouble->head, body);
+    bool others = false, offline = title != NULL;
+    for (size_t at = 0; over && at < json_array_size(parts); at++) {
+        const json_t *part = json_array_get(parts, at);
+        if (!offline ||
+            hf_spec_find_node(&desk->state->spec, text_of(part, "name")) != HF_NODE_NONE)
+            title = both(title, end_of(desk, part));
+        put_text(body, "todo", line("%s", text_of(part, "log")));
     }
+    if (!over && !offline)
+        put_text(body, "what", line("Nothing that is wanted is without service any more."));
+    retitle(body, title);
+    add_places(desk, trouble->head, body);
+    for (unsigned h = 0; h < book->hold_count; h++)
+        if (book->holds[h].trouble == trouble->number)
+            add_sign(desk, &book->holds[h].sign, body);
+    for (const struct hf_trouble *t = book->troubles; t < book->troubles + book->trouble_count; t++)
+        for (unsigned h = 0; t != trouble && !t->quiet && h < book->hold_count; h++)
+            others |= book->holds[h].trouble == t->number;
+    bool nothing = !json_array_size(json_object_get(body, "todo"));
     put_text(body, "todo",
-             !over    ? line("The rest is not over: holdfast status")
-             : others ? line("Nothing for this. Other troubles are open: holdfast alerts")
-                      : line("Nothing."));
+             !over     ? line("The rest is not over: holdfast status")
+             : others  ? line("%sOther troubles are open: holdfast alerts",
+                             nothing ? "Nothing for this. " : "")
+             : nothing ? line("Nothing.")
+                       : NULL);
+}
+
+/* It may get worse more than once. */
+static void add_worse(const struct hf_desk *desk, const struct hf_watch *watch,
+                      const struct hf_book *book, const json_t *head, json_t *body)
+{
+    (void)json_object_set_new(body, "id", line("%s-%" PRIu64, text_of(body, "id"), book->last));
+    retitle(body, headline_of(desk, watch->fresh));
+    add_places(desk, head, body);
+    add_fresh(desk, watch, body);
 }
 
 static json_t *begin_body(const struct hf_desk *desk, enum hf_letter_kind kind,
@@ -254,7 +454,8 @@ static json_t *begin_body(const struct hf_desk *desk, enum hf_letter_kind kind,
     static const char *const words[] = {[HF_LETTER_TROUBLE] = "trouble",
                                         [HF_LETTER_PAST] = "past",
                                         [HF_LETTER_EASED] = "eased",
-                                        [HF_LETTER_OVER] = "over"};
+                                        [HF_LETTER_OVER] = "over",
+                                        [HF_LETTER_WORSE] = "worse"};
     return body_json(desk, trouble->head, words[kind],
                      kind == HF_LETTER_OVER ? "ok"
                      : trouble->grave       ? "critical"
@@ -267,6 +468,8 @@ json_t *hf_letter_body(void *user, enum hf_letter_kind kind, const struct hf_tro
     json_t *body = begin_body(user, kind, trouble);
     if (kind == HF_LETTER_TROUBLE || kind == HF_LETTER_PAST)
         add_fresh(user, watch, body);
+    else if (kind == HF_LETTER_WORSE)
+        add_worse(user, watch, book, trouble->head, body);
     else
         add_end(user, kind == HF_LETTER_OVER, trouble, book, body);
     return body;
@@ -295,8 +498,8 @@ json_t *hf_letter_quorum_body(void *user, enum hf_letter_kind kind,
     (void)watch;
     (void)book;
     if (kind != HF_LETTER_TROUBLE) {
-        put_text(body, "what", line("It is over: %s", text_of(trouble->head, "title")));
-        put_text(body, "done", line("There is quorum again, and what is wanted is started."));
+        retitle(body, line("there is quorum again"));
+        put_text(body, "done", line("What is wanted is started."));
         put_text(body, "todo", line("Nothing for this. What is still amiss is told by itself."));
         return body;
     }

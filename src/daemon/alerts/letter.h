@@ -24,6 +24,10 @@ json_t *hf_letter_quorum_body(void *desk, enum hf_letter_kind kind,
                               const struct hf_trouble *trouble, const struct hf_watch *watch,
                               const struct hf_book *book);
 
+/* What people are shown of a head; and of each sign that is not told yet, a list. The caller's. */
+json_t *hf_letter_shown(const json_t *head);
+json_t *hf_letter_untold(const struct hf_desk *desk, const struct hf_watch *watch);
+
 /* That of `holdfast alerts test`, which this person gave. */
 json_t *hf_letter_test(const struct hf_desk *desk, const char *who);
 

@@ -3,8 +3,9 @@
  * book. Pure; every node watches, so that any of them can write.
  *
  * A sign that no trouble holds is fresh. Fresh signs are waited out until no more come, and are
- * then one trouble, with one letter. A trouble is over, with one more, when all of its signs have
- * stayed away for a while. In between a letter is written only when clients are served again.
+ * then one trouble, with one letter; but for what is planned, and what stands apart. A trouble is
+ * over, with one more, when all of its signs have stayed away for a while. In between a letter is
+ * written only when it gets worse, or clients are served again.
  *
  * now_ms is of a clock that never goes back.
  */
@@ -13,12 +14,13 @@
 
 #include "daemon/alerts/book.h"
 
-#define HF_RULE_SETTLE_MS 5000u   /* without another fresh sign */
-#define HF_RULE_LONGEST_MS 20000u /* from the first one, whatever goes on */
-#define HF_RULE_FOLLOW_MS 60000u  /* so long what follows from a trouble joins it, untold */
-#define HF_RULE_AGAIN_MS                                                                           \
-    300000u /* between two letters for more of the same, unless it is grave                        \
-             */
+#define HF_RULE_SETTLE_MS 5000u     /* without another fresh sign */
+#define HF_RULE_LONGEST_MS 20000u   /* from the first one, whatever goes on */
+#define HF_RULE_FOLLOW_MS 60000u    /* so long what follows from a trouble joins it, untold */
+#define HF_RULE_FLOOD 10u           /* troubles of one code ... */
+#define HF_RULE_FLOOD_MS 600000u    /* ... within this time: more of them are gathered ... */
+#define HF_RULE_GATHER_MS 60000u    /* ... for so long */
+#define HF_RULE_PLANNED_MS 1800000u /* so long planned work is not told */
 #define HF_RULE_GONE_MS 10000u
 #define HF_RULE_QUICK_GONE_MS 3000u
 #define HF_RULE_SEEN_GONE_MS 30000u
@@ -38,25 +40,26 @@ void hf_scene_add(struct hf_scene *scene, const char *code, unsigned traits, uns
 
 /* What counts beside the scene. */
 struct hf_mood {
-    bool shaken; /* a daemon has come or gone, and may not have seen all there is */
-    bool hushed; /* a loss of quorum was told just now */
+    bool shaken;     /* a daemon has come or gone, and may not have seen all there is */
+    bool hushed;     /* a loss of quorum was told just now */
+    uint64_t steady; /* nodes whose daemons have seen all there is of them, shaken or not */
 };
 
 struct hf_fading {
     char code[HF_CODE_MAX];
     struct hf_subjects of; /* held, and away without a break */
     uint64_t since_ms;
-    bool gone; /* for long enough */
+    struct hf_subjects gone; /* those of them that are so for long enough */
 };
 
 /* All zero at first. */
 struct hf_watch {
-    unsigned fresh_count, fading_count;
+    unsigned fresh_count, gathered_count, fading_count;
     struct hf_sign fresh[HF_SIGNS_MAX];
+    struct hf_sign gathered[HF_SIGNS_MAX]; /* would be fresh, but for a flood */
     struct hf_fading fading[HF_SIGNS_MAX];
     uint64_t first_ms, grown_ms, first_wall_ms; /* of what is fresh */
-    uint64_t joins; /* the trouble that what is fresh follows from, 0 = none */
-    bool opens;     /* what is fresh has settled */
+    bool settled;                               /* what is fresh has */
 };
 
 /* Takes in the scene. Returns whether there is something to write. */
@@ -68,6 +71,7 @@ enum hf_letter_kind {
     HF_LETTER_PAST, /* it has happened, and is over already */
     HF_LETTER_EASED,
     HF_LETTER_OVER,
+    HF_LETTER_WORSE,
 };
 
 /* Who writes. head and body return what is the caller's, or NULL. */

@@ -9,9 +9,13 @@
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
-#define OWN_MAX 32u /* warnings in a node's word */
-#define NOT_SERVED "not-served"
-#define RESTARTED "restarted"
+#define OWN_MAX 32u    /* warnings in a node's word */
+#define OFTEN 3u       /* restarts */
+#define TELLERS_MAX 3u /* of one cable */
+#define NOT_SERVED HF_SIGN_NOT_SERVED
+#define RESTARTED HF_SIGN_RESTARTED
+#define LINK_DOWN "link-down"
+#define STANDS_APART (HF_SIGN_APART | HF_SIGN_SEEN)
 
 /* A code that is not here is a sign of its own name, which a node has seen. */
 static const struct row {
@@ -24,9 +28,9 @@ static const struct row {
     {"offline", NOT_SERVED, HF_SIGN_GRAVE | HF_SIGN_EXPLAINS},
     {"address-lost", NULL, HF_SIGN_GRAVE | HF_SIGN_SEEN},
     {"node-down", HF_SIGN_NODE_DOWN, HF_SIGN_EXPLAINS},
-    {"node-stops", HF_SIGN_NODE_DOWN, HF_SIGN_EXPLAINS},
+    {"node-stops", HF_SIGN_DRAINED, HF_SIGN_EXPLAINS | HF_SIGN_PLANNED},
     {"not-synced", HF_SIGN_NODE_DOWN, HF_SIGN_EXPLAINS},
-    {"node-drained", NULL, HF_SIGN_EXPLAINS},
+    {HF_SIGN_DRAINED, NULL, HF_SIGN_EXPLAINS | HF_SIGN_PLANNED},
     {"node-quarantined", NULL, HF_SIGN_EXPLAINS},
     {"no-disk", NULL, HF_SIGN_EXPLAINS | HF_SIGN_SEEN},
     {"no-server", NULL, HF_SIGN_EXPLAINS | HF_SIGN_SEEN},
@@ -38,6 +42,20 @@ static const struct row {
     {"companion-down", NULL, 0},
     {"engine-ended", RESTARTED, 0},
     {RESTARTED, NULL, 0},
+    {RESTARTED ":often", NULL, HF_SIGN_WORSE},
+    {LINK_DOWN, NULL, 0},
+    {"disk-fills", NULL, STANDS_APART},
+    {"data-elsewhere", NULL, STANDS_APART},
+    {"not-durable", NULL, STANDS_APART},
+    {"would-not-start", NULL, STANDS_APART},
+    {"fence-options", NULL, STANDS_APART},
+    {"timings-refused", NULL, STANDS_APART},
+    {"roles-file", NULL, STANDS_APART},
+    {"roles-group", NULL, STANDS_APART},
+    {"roles-differ", NULL, STANDS_APART},
+    {"alerts-way", NULL, STANDS_APART},
+    {"alerts-wait", NULL, HF_SIGN_APART},
+    {"alerts-not-kept", NULL, HF_SIGN_APART},
     {HF_SIGN_FAILOVER, NULL, HF_SIGN_EVENT},
     {"cold-start", NULL, HF_SIGN_EVENT | HF_SIGN_AFTER_STOP},
 };
@@ -73,20 +91,177 @@ json_t *hf_signs_own(json_t *warnings)
     return own;
 }
 
-static void add(struct hf_sight *sight, json_t *warning, unsigned subject)
+static struct row row_of(const char *code)
 {
-    struct row row = {text_of(warning, "code"), NULL, HF_SIGN_SEEN};
     for (size_t r = 0; r < sizeof(rows) / sizeof(rows[0]); r++)
-        if (strcmp(rows[r].code, row.code) == 0)
-            row = rows[r];
-    const char *sign = row.sign ? row.sign : row.code;
-    json_t *item = sign[0] ? json_copy(warning) : NULL;
+        if (strcmp(rows[r].code, code) == 0)
+            return rows[r];
+    return (struct row){code, NULL, HF_SIGN_SEEN};
+}
+
+/* Each network, and each way for alerts, is a sign of its own. */
+static void name_sign(struct row row, const json_t *warning, char ret[HF_CODE_MAX])
+{
+    const char *which = text_of(warning, json_object_get(warning, "way") ? "way" : "network");
+    (void)snprintf(ret, HF_CODE_MAX, "%s%s%s", row.sign ? row.sign : row.code, which[0] ? ":" : "",
+                   which);
+}
+
+/* Returns the item, borrowed, or NULL. */
+static json_t *add_as(struct hf_sight *sight, struct row row, json_t *warning, unsigned subject)
+{
+    char sign[HF_CODE_MAX];
+    name_sign(row, warning, sign);
+    json_t *item = row.code[0] ? json_copy(warning) : NULL;
     if (!item)
-        return;
+        return NULL;
     hf_scene_add(&sight->scene, sign, row.traits, subject);
     (void)json_object_update_new(item, json_pack("{s:s, s:i}", "sign", sign, "subject", subject));
-    (void)json_array_append_new(sight->items, item);
+    return json_array_append_new(sight->items, item) == 0 ? item : NULL;
 }
+
+static void add(struct hf_sight *sight, json_t *warning, unsigned subject)
+{
+    (void)add_as(sight, row_of(text_of(warning, "code")), warning, subject);
+}
+
+/* The n-th newest, from 0; NULL = history has it no more. */
+static const struct hf_history_record *record_of(const struct hf_state *state, uint64_t n)
+{
+    return n < state->history_count && n < HF_HISTORY_MAX
+               ? &state->history[(state->history_count - 1 - n) % HF_HISTORY_MAX]
+               : NULL;
+}
+
+/* ---- Planned work ---- */
+
+const struct hf_history_record *hf_signs_drain(const struct hf_state *state, uint8_t node)
+{
+    const struct hf_history_record *record;
+    for (uint64_t n = 0; (record = record_of(state, n)) != NULL; n++)
+        if (record->type == HF_CHANGE_NODE_FLAGS && record->node == node &&
+            record->reason.code == HF_REASON_DRAINED)
+            break;
+    return record;
+}
+
+/* That a drained node goes down, and comes back, is what it was drained for. */
+static bool is_planned(const struct hf_state *state, const char *code, uint8_t node)
+{
+    struct row row = row_of(code);
+    return row.traits & HF_SIGN_PLANNED ||
+           (state->nodes[node].drained && (strcmp(code, "node-awaited") == 0 ||
+                                           (row.sign && strcmp(row.sign, HF_SIGN_NODE_DOWN) == 0)));
+}
+
+static void add_planned(struct hf_sight *sight, const struct hf_state *state, json_t *warning,
+                        uint8_t node)
+{
+    json_t *item = add_as(sight, row_of(HF_SIGN_DRAINED), warning, HF_SUBJECT_NODE(node));
+    const struct hf_history_record *drain = hf_signs_drain(state, node), *record;
+    const char *by = text_of(warning, "by");
+    char done[HF_ERROR_TEXT_MAX], moved[64] = "";
+    unsigned count = 0;
+    for (uint64_t n = 0; (record = record_of(state, n)) != drain; n++)
+        count += record->type == HF_CHANGE_ASSIGN && record->node2 == node &&
+                 record->reason.code == HF_REASON_DRAINED;
+    if (count)
+        (void)snprintf(moved, sizeof(moved), "; %s%u instance%s moved away",
+                       drain ? "" : "at least ", count, count == 1 ? "" : "s");
+    (void)snprintf(done, sizeof(done), "%s was drained%s%s%s", state->spec.nodes[node].name,
+                   by[0] ? " by " : "", by, moved);
+    if (state->nodes[node].drained)
+        (void)json_object_set_new(item, "done", hf_control_text(done));
+}
+
+/* ---- Cables ---- */
+
+/* The other ends of the links that a warning tells of. */
+static uint64_t ends_of(const struct hf_state *state, const json_t *warning)
+{
+    const json_t *nodes = json_object_get(warning, "nodes");
+    uint64_t ends = 0;
+    for (size_t at = 0; at < json_array_size(nodes); at++) {
+        const char *name = json_string_value(json_array_get(nodes, at));
+        uint8_t n = name && name[0] ? hf_spec_find_node(&state->spec, name) : HF_NODE_NONE;
+        ends |= n != HF_NODE_NONE ? UINT64_C(1) << n : 0;
+    }
+    return ends;
+}
+
+static unsigned teller_of(const json_t *warning)
+{
+    return (unsigned)json_integer_value(json_object_get(warning, "teller"));
+}
+
+/* What that node says itself comes first. */
+static void add_cable(struct hf_sight *sight, const struct hf_state *state, const char *network,
+                      unsigned node)
+{
+    unsigned added = 0;
+    for (unsigned others = 0; others < 2; others++)
+        for (size_t at = 0; at < json_array_size(sight->links) && added < TELLERS_MAX; at++) {
+            json_t *warning = json_array_get(sight->links, at);
+            if (strcmp(text_of(warning, "network"), network) != 0 ||
+                !(others ? ends_of(state, warning) >> node & 1 : teller_of(warning) == node))
+                continue;
+            add(sight, warning, HF_SUBJECT_NODE(node));
+            added++;
+        }
+}
+
+static uint64_t held_nodes(const struct hf_book *book, const char *sign)
+{
+    uint64_t nodes = 0;
+    for (const struct hf_hold *hold = book->holds; hold < book->holds + book->hold_count; hold++)
+        for (unsigned n = 0; n < HF_NODES_MAX && strcmp(hold->sign.code, sign) == 0; n++)
+            nodes |= (uint64_t)hf_subjects_has(&hold->sign.of, HF_SUBJECT_NODE(n)) << n;
+    return nodes;
+}
+
+/* A link is down for the sake of an end that was told already, else of the one with more of them.
+ */
+static void add_cables(struct hf_sight *sight, const struct hf_state *state,
+                       const struct hf_book *book, const char *network)
+{
+    char sign[HF_CODE_MAX];
+    (void)snprintf(sign, sizeof(sign), LINK_DOWN ":%s", network);
+    uint64_t down[HF_NODES_MAX] = {0}, held = held_nodes(book, sign), taken = 0;
+    unsigned up = 0;
+    for (size_t at = 0; at < json_array_size(sight->links); at++) {
+        const json_t *warning = json_array_get(sight->links, at);
+        uint64_t ends = strcmp(text_of(warning, "network"), network) ? 0 : ends_of(state, warning);
+        down[teller_of(warning)] |= ends;
+        for (; ends; ends &= ends - 1)
+            down[__builtin_ctzll(ends)] |= UINT64_C(1) << teller_of(warning);
+    }
+    for (;;) {
+        unsigned best = 0, most = 0;
+        for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+            unsigned links = taken >> n & 1 ? 0 : (unsigned)__builtin_popcountll(down[n] & ~taken);
+            links += links && held >> n & 1 ? HF_NODES_MAX : 0;
+            best = links >= most ? n : best;
+            most = links >= most ? links : most;
+        }
+        if (!most)
+            break;
+        taken |= UINT64_C(1) << best;
+        add_cable(sight, state, network, best);
+    }
+    for (unsigned n = 0; n < state->node_end; n++)
+        up += state->nodes[n].up;
+    for (; up < 2 && held; held &= held - 1) /* a node that is alone cannot know */
+        hf_scene_add(&sight->scene, sign, 0, HF_SUBJECT_NODE(__builtin_ctzll(held)));
+}
+
+void hf_sight_close(struct hf_sight *sight, const struct hf_state *state,
+                    const struct hf_book *book)
+{
+    for (unsigned network = 0; network < HF_STATUS_NETWORKS; network++)
+        add_cables(sight, state, book, hf_status_network(network));
+}
+
+/* ---- Warnings ---- */
 
 /* What a node without the state says of quorum is for the other book. */
 static bool is_of_quorum(const json_t *warning)
@@ -106,7 +281,14 @@ void hf_sight_add(struct hf_sight *sight, const struct hf_state *state, const js
         uint8_t n = named[0] ? hf_spec_find_node(&state->spec, named) : node;
         if (strcmp(text_of(warning, "code"), HF_SIGN_NOT_CARRIED) == 0)
             n = HF_NODE_NONE; /* whoever has worked it out */
-        if (!is_of_quorum(warning))
+        bool of_node = i == HF_INSTANCE_NONE && n != HF_NODE_NONE;
+        if (of_node && strcmp(text_of(warning, "code"), LINK_DOWN) == 0) {
+            json_t *link = json_copy(warning);
+            (void)json_object_set_new(link, "teller", json_integer(n));
+            (void)json_array_append_new(sight->links, link);
+        } else if (of_node && is_planned(state, text_of(warning, "code"), n))
+            add_planned(sight, state, warning, n);
+        else if (!is_of_quorum(warning))
             add(sight, warning,
                 i != HF_INSTANCE_NONE ? i
                 : n != HF_NODE_NONE   ? HF_SUBJECT_NODE(n)
@@ -161,6 +343,9 @@ static void add_takeover(struct hf_sight *sight, const struct hf_state *state, u
     (void)json_object_update_new(warning,
                                  json_pack("{s:s, s:I, s:o*}", "instance", name, "since_ms",
                                            (json_int_t)since_ms, "done", done_json(state, i)));
+    if (cause->code == HF_REASON_COLD_START && strcmp(code, RESTARTED) != 0)
+        (void)json_object_set_new(warning, "headline",
+                                  json_string("the whole cluster was down, and is back"));
     add(sight, warning, i);
     json_decref(list);
 }
@@ -201,7 +386,22 @@ static void add_events(struct hf_sight *sight, const struct hf_state *state,
     }
 }
 
-/* For as long as `status` tells of an engine that ended: one that does so again is no news. */
+/* History may have lost them, and the instance keeps only its latest. */
+unsigned hf_signs_restarts(const struct hf_state *state, uint16_t instance, uint64_t since_ms)
+{
+    const struct hf_instance_state *now = &state->instances[instance];
+    const struct hf_history_record *record;
+    unsigned kept = 0, recorded = 0;
+    for (unsigned r = 0; r < now->restart_count; r++)
+        kept += now->restarts[r] >= since_ms;
+    for (uint64_t n = 0; (record = record_of(state, n)) && record->wall_ms >= since_ms; n++)
+        recorded += record->type == HF_CHANGE_RESTART && record->instance == instance &&
+                    !hf_reason_planned(record->reason.code);
+    return kept > recorded ? kept : recorded;
+}
+
+/* For as long as `status` tells of an engine that ended; that it does so often is news once more.
+ */
 static void add_restart(struct hf_sight *sight, const struct hf_state *state, uint16_t i)
 {
     const struct hf_instance_state *now = &state->instances[i];
@@ -209,6 +409,15 @@ static void add_restart(struct hf_sight *sight, const struct hf_state *state, ui
     if (!now->attempt || !at_ms || sight->scene.wall_ms >= at_ms + HF_STATUS_ENDED_MS)
         return;
     add_takeover(sight, state, i, RESTARTED, &now->takeover.cause, at_ms);
+    unsigned times = hf_signs_restarts(state, i, sight->scene.wall_ms - HF_STATUS_ENDED_MS);
+    if (times < OFTEN)
+        return;
+    json_t *list = json_array();
+    add(sight,
+        hf_warning(list, RESTARTED ":often", "%s keeps failing: %u restarts within %u minutes",
+                   state->spec.instances[i].name, times, (unsigned)(HF_STATUS_ENDED_MS / 60000)),
+        i);
+    json_decref(list);
 }
 
 void hf_sight_begin(struct hf_sight *sight, const struct hf_state *state,
@@ -221,6 +430,7 @@ void hf_sight_begin(struct hf_sight *sight, const struct hf_state *state,
     scene->mark = state->history_count;
     scene->wall_ms = wall_ms;
     sight->items = json_array();
+    sight->links = json_array();
     for (unsigned n = 0; n < state->node_end; n++)
         if (state->spec.nodes[n].name[0] && !state->nodes[n].up)
             hf_subjects_add(&scene->unsure, HF_SUBJECT_NODE(n));
@@ -237,5 +447,6 @@ void hf_sight_begin(struct hf_sight *sight, const struct hf_state *state,
 void hf_sight_end(struct hf_sight *sight)
 {
     json_decref(sight->items);
-    sight->items = NULL;
+    json_decref(sight->links);
+    sight->items = sight->links = NULL;
 }

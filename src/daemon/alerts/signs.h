@@ -8,12 +8,16 @@
 
 #define HF_SIGN_FAILOVER "failover"
 #define HF_SIGN_NOT_CARRIED "not-carried"
+#define HF_SIGN_NOT_SERVED "not-served"
+#define HF_SIGN_RESTARTED "restarted"
+#define HF_SIGN_DRAINED "node-drained"
 
 struct hf_sight {
     struct hf_scene scene;
     /* What there is to say of each subject of each sign: warnings, with "sign", "subject", and
-     * perhaps "done". */
+     * perhaps "done", and a "headline" for all subjects. */
     json_t *items;
+    json_t *links; /* warnings of links, with the "teller", until it is known whose cable it is */
 };
 
 /* Takes out of a node's warnings those that no other node has, and returns them; the caller's. */
@@ -27,6 +31,16 @@ void hf_sight_begin(struct hf_sight *sight, const struct hf_state *state,
  * HF_NODE_NONE, about the cluster. */
 void hf_sight_add(struct hf_sight *sight, const struct hf_state *state, const json_t *warnings,
                   uint8_t node);
+
+/* All warnings are added: the scene is whole after this. */
+void hf_sight_close(struct hf_sight *sight, const struct hf_state *state,
+                    const struct hf_book *book);
+
+/* The record of history by which the node was drained last; NULL = history has none. */
+const struct hf_history_record *hf_signs_drain(const struct hf_state *state, uint8_t node);
+
+/* How often an instance was started again in place since then. */
+unsigned hf_signs_restarts(const struct hf_state *state, uint16_t instance, uint64_t since_ms);
 
 void hf_sight_end(struct hf_sight *sight);
 

@@ -225,6 +225,8 @@ static void judge(struct hf_voice *voice, enum hf_book_kind kind, const struct h
         .shaken = now_ms < voice->called_ms + HF_VOICE_SHAKEN_MS,
         .hushed = quorum->trouble_count || scene->wall_ms < quorum->last + HUSH_MS,
     };
+    for (unsigned n = 0; n < HF_NODES_MAX; n++)
+        mood.steady |= (uint64_t)(voice->words[n] && voice->words[n]->steady) << n;
     voice->due[kind] =
         hf_rule_watch(&voice->watches[kind], voice->books[kind], scene, mood, now_ms);
     if (voice->due[kind] && is_abreast(voice, now_ms) && is_agreed(voice) && may_write(voice, kind))
@@ -367,6 +369,10 @@ void hf_voice_tick(struct hf_voice *voice, const struct hf_standing *standing, u
 {
     voice->news |= standing->fit != voice->own.fit || now_ms >= voice->tick_ms + STALE_MS;
     voice->tick_ms = now_ms;
+    if (!standing->fit || !voice->own.fit)
+        voice->steady_from_ms = now_ms + HF_VOICE_SHAKEN_MS;
+    voice->news |= voice->own.steady != (now_ms >= voice->steady_from_ms);
+    voice->own.steady = now_ms >= voice->steady_from_ms;
     voice->own.fit = standing->fit;
     voice->standing = *standing;
     voice->standing.scene = NULL;
@@ -380,6 +386,7 @@ void hf_voice_tick(struct hf_voice *voice, const struct hf_standing *standing, u
     judge_quorum(voice, now_ms);
     if (!standing->fit) {
         voice->watches[HF_BOOK_CLUSTER].fresh_count = 0;
+        voice->watches[HF_BOOK_CLUSTER].gathered_count = 0;
         voice->watches[HF_BOOK_CLUSTER].fading_count = 0;
         voice->due[HF_BOOK_CLUSTER] = false;
     } else if (standing->scene) {
@@ -460,6 +467,11 @@ bool hf_voice_leave(struct hf_voice *voice)
 const struct hf_book *hf_voice_book(const struct hf_voice *voice, enum hf_book_kind kind)
 {
     return voice->books[kind];
+}
+
+const struct hf_watch *hf_voice_watch(const struct hf_voice *voice)
+{
+    return &voice->watches[HF_BOOK_CLUSTER];
 }
 
 bool hf_voice_watchful(const struct hf_voice *voice)

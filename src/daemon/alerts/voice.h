@@ -87,6 +87,7 @@ struct hf_way_word {
 
 struct hf_word {
     bool fit;
+    bool steady; /* fit for HF_VOICE_SHAKEN_MS */
     struct hf_edition_mark kept[HF_BOOKS];
     struct hf_way_word ways[HF_WAYS];
     char unkept[128]; /* why its disk did not take the books */
@@ -96,6 +97,7 @@ struct hf_word {
 /* NULL: the node has said none. */
 const struct hf_word *hf_voice_word(const struct hf_voice *voice, unsigned node);
 const struct hf_book *hf_voice_book(const struct hf_voice *voice, enum hf_book_kind kind);
+const struct hf_watch *hf_voice_watch(const struct hf_voice *voice); /* of the cluster's book */
 /* The ways that have yet to take a letter of that book. */
 unsigned hf_voice_waits(const struct hf_voice *voice, enum hf_book_kind kind,
                         const struct hf_letter *letter);

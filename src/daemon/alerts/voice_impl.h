@@ -39,7 +39,7 @@ struct hf_voice {
     uint64_t keep_again_ms; /* after a failure; 0 = none */
     uint64_t called_ms;     /* all had to say their words anew */
     uint64_t quiet_ms;      /* nothing was heard since, or nothing was wanted */
-    uint64_t tick_ms, lone_from_ms;
+    uint64_t tick_ms, lone_from_ms, steady_from_ms;
 };
 
 /* voice_word.c */

@@ -57,9 +57,10 @@ void hf_voice_say_word(struct hf_voice *voice)
         (void)json_array_append_new(ways, json_pack("[I, I, s]", (json_int_t)way->busy,
                                                     (json_int_t)way->failures, way->why));
     if (hf_voice_say(voice, "word",
-                     json_pack("{s:b, s:b, s:o, s:o, s:o, s:s, s:O*}", "fit", own->fit, "new",
-                               voice->is_new, "kept", kept, "sent", sent_json(voice), "ways", ways,
-                               "unkept", own->unkept, "sees", own->sees)))
+                     json_pack("{s:b, s:b, s:b, s:o, s:o, s:o, s:s, s:O*}", "fit", own->fit,
+                               "steady", own->steady, "new", voice->is_new, "kept", kept, "sent",
+                               sent_json(voice), "ways", ways, "unkept", own->unkept, "sees",
+                               own->sees)))
         voice->news = voice->is_new = false;
 }
 
@@ -87,6 +88,7 @@ void hf_voice_take_word(struct hf_voice *voice, unsigned node, const json_t *jso
     struct hf_word *word = voice->words[node];
     voice->heard |= UINT64_C(1) << node;
     word->fit = json_is_true(json_object_get(json, "fit"));
+    word->steady = json_is_true(json_object_get(json, "steady"));
     copy_text(word->unkept, sizeof(word->unkept), json_object_get(json, "unkept"));
     json_decref(word->sees);
     word->sees = json_incref(json_object_get(json, "sees"));
@@ -120,15 +122,23 @@ void hf_voice_forget_words(struct hf_voice *voice)
     voice->heard = 0;
 }
 
+/* Numbers in a text change all the time, and are no news. */
+static bool is_same_warning(const json_t *now, const json_t *was)
+{
+    static const char *const keys[] = {"code", "instance", "network", "nodes", "way", "fault"};
+    for (size_t k = 0; k < sizeof(keys) / sizeof(keys[0]); k++) {
+        const json_t *one = json_object_get(now, keys[k]), *other = json_object_get(was, keys[k]);
+        if ((one || other) && !json_equal(one, other))
+            return false;
+    }
+    return true;
+}
+
 void hf_voice_sees(struct hf_voice *voice, json_t *warnings)
 {
     bool same = json_array_size(warnings) == json_array_size(voice->own.sees);
-    for (size_t at = 0; same && at < json_array_size(warnings); at++) {
-        json_t *now = json_array_get(warnings, at), *was = json_array_get(voice->own.sees, at);
-        json_t *instance = json_object_get(now, "instance");
-        same = json_equal(json_object_get(now, "code"), json_object_get(was, "code")) &&
-               (!instance || json_equal(instance, json_object_get(was, "instance")));
-    }
+    for (size_t at = 0; same && at < json_array_size(warnings); at++)
+        same = is_same_warning(json_array_get(warnings, at), json_array_get(voice->own.sees, at));
     json_decref(voice->own.sees);
     voice->own.sees = warnings;
     voice->news |= !same;

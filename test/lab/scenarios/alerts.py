@@ -52,8 +52,12 @@ class Told:
         return [text for node in NODES for text in self.world.in_node(node, script).out.split("\f")[:-1]]
 
     def expect_the_same_by_each_way(self):
-        """Once nothing waits."""
-        wait_until(lambda: not self.world.cluster.ask("db1", "alerts")["waiting"], SOON_S, "nothing waits")
+        """Once nothing waits, and nothing is left to tell of the ways themselves."""
+        def calm():
+            now = self.world.cluster.ask("db1", "alerts")
+            codes = [t["code"] for t in now["troubles"] + now["untold"]]
+            return not now["waiting"] and "alerts-wait" not in codes
+        wait_until(calm, SOON_S, "nothing waits")
         ids = sorted(m["id"] for m in self.hooks())
         mails = [email.message_from_string(text, policy=email.policy.default) for text in self._kept("mail")]
         for way, got in (("mail", [m["Message-ID"].strip("<>").split("@")[0] for m in mails]),
@@ -162,6 +166,42 @@ def test_alerts_tell_a_power_cut_once(world):
         expect(over["trouble"] == first["trouble"] and over["node"] == "db1", f"another node tells its end: {over}")
         told.expect_the_same_by_each_way()
         expect(len(told.hooks()) == 2, f"and that is all: {[m['subject'] for m in told.hooks()]}")
+
+
+def _warned(world, node, code):
+    return [w for w in world.cluster.status(node)["warnings"] if w["code"] == code]
+
+
+def test_alerts_tell_a_cable_and_a_broken_way_but_no_drain(world):
+    with _alerts(world) as told:
+        world.in_node("db3", f"chmod 644 {COMMAND}")
+        done = world.cluster.attempt("db1", "apply", _with_sender(world))
+        expect(done.rc == 0 and "holdfast alerts test" in done.out, f"apply points to the test: {done}")
+        warned = wait_until(lambda: _warned(world, "db1", "alerts-way"), SOON_S, "db1 warns of db3's command")
+        expect([w["node"] for w in warned] == ["db3"], f"and of no other: {warned}")
+        expect("db3 cannot send alerts by command" in told.wait("alerts-way", "trouble")["title"], "it is told")
+        world.in_node("db3", f"chmod 755 {COMMAND}")
+        world.cluster.run("db1", "drain", "db3")
+        wait_until(lambda: any(t["severity"] == "planned" for t in world.cluster.ask("db2", "alerts")["troubles"]),
+                   SOON_S, "the drain is shown as planned")
+        print("    " + world.cluster.run("db2", "alerts").replace("\n", "\n    "), flush=True)
+        world.cluster.run("db1", "resume", "db3")
+        world.lab.cut("db2", "private")
+        try:
+            cut = told.wait("link-down", "trouble")
+        finally:
+            world.lab.heal("db2", "private")
+        expect(cut["nodes"] == ["db2"], f"it is db2's cable: {cut}")
+        told.wait("link-down", "over")
+        told.wait("alerts-way", "over")
+        print(f"    {[m['subject'] for m in told.hooks()]}", flush=True)
+        expect(len(told.hooks()) == 4, "and that is all")
+
+
+def _with_sender(world):
+    """Another configuration of the same ways: each node looks at them anew."""
+    world.in_node("db1", f"sed -i 's/^alerts:$/&\\n  from: holdfast@example.org/' {YAML}")
+    return YAML
 
 
 def test_alerts_wait_while_the_way_is_down(world):
