@@ -8,6 +8,7 @@
 #include "base/encoding.h"
 #include "core/reason.h"
 #include "daemon/daemon.h"
+#include "daemon/words/history.h"
 
 void hf_log(const char *format, ...)
 {
@@ -42,7 +43,7 @@ static void log_record(const struct hf_state *state, const struct hf_history_rec
 {
     char reason[512], choice[512];
     (void)hf_reason_text(&record->reason, &state->spec, reason, sizeof(reason));
-    (void)hf_reason_text(&record->choice, &state->spec, choice, sizeof(choice));
+    hf_choice_text(&record->choice, &record->reason, &state->spec, choice, sizeof(choice));
     const char *what = hf_change_word((enum hf_change_type)record->type);
     if (record->type == HF_CHANGE_PHASE)
         what = hf_phase_word((enum hf_phase)record->phase);

@@ -37,7 +37,15 @@ static bool is_restart(const json_t *record)
 
 static bool ends_outage(const json_t *record)
 {
-    return number(record, "outage_ms") > 0;
+    return json_is_integer(json_object_get(record, "outage_ms"));
+}
+
+/* One whose length is not known has no series, and no older one stands for it. */
+static void drop_unknown(json_t *outages)
+{
+    for (size_t k = json_array_size(outages); k-- > 0;)
+        if (number(json_array_get(outages, k), "outage_ms") == 0)
+            (void)json_array_remove(outages, k);
 }
 
 /* ---- Counters ---- */
@@ -203,6 +211,7 @@ static void put_phases(struct hf_metrics *m, const json_t *record)
 void hf_metrics_newest(struct hf_metrics *m)
 {
     json_t *failovers = newest_of(m, is_failover), *outages = newest_of(m, ends_outage);
+    drop_unknown(outages);
     const json_t *one = NULL;
     put_failovers(m, failovers);
     hf_metrics_family(m, "instance_last_outage_seconds",

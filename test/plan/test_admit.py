@@ -287,8 +287,7 @@ class Worse(Case):
         with self.daemon(status=status) as daemon:
             code, _, err = holdfast(daemon.path, "drain", "db3")
             self.assertEqual(code, NOT_CONFIRMED)
-            self.assertIn("even without a failure: this leaves out everything: no node is left",
-                          err)
+            self.assertIn("main goes on running on a node that is out of service", err)
 
 
 class Measured(Case):

@@ -234,6 +234,28 @@ class DryRun(Case):
         self.assertIn("msgbox stays on db1", self.dry("drain", {"node": "db1"}, text=text)["text"])
         self.assertEqual(self.clients, [])
 
+    def test_draining_the_last_node_stops_nothing(self):
+        status = status_of(drained=("db2", "db3"), homes={"main": "db1", "archive": "db1"})
+        text = self.dry("drain", {"node": "db1"}, text=ROOMY, status=status)["text"]
+        self.assertIn("afterwards: msgbox, main, archive go on running", text)
+        self.assertIn("It is not stopped", text)
+        self.assertNotIn("without a failure", text)
+        self.assertEqual(self.clients, [])
+
+    def test_what_nodes_lack_counts_for_the_old_definition_only(self):
+        slips = {"data": ("msgbox/data", "msgbox/dta"), "disk": ("ce0001", "ce0009"),
+                 "version": ("15, data: /srv/msgbox", "14, data: /srv/msgbox"), "other": ("ity: 99", "ity: 50")}
+        for code, mends in (("node-unfit", "data disk version"), ("node-no-disk", "disk"),
+                            ("node-no-server", "version")):
+            status = status_of(homes={"msgbox": None})
+            status["instances"][0]["could_not"] = [{"node": node, "reason": {"code": code}} for node in NODES]
+            for slip, (right, wrong) in slips.items():
+                with self.subTest(code=code, slip=slip):
+                    data = self.dry("apply", {"text": ROOMY}, text=ROOMY.replace(right, wrong), status=status,
+                                    errors={"facts": "busy"})
+                    self.assertEqual([one[:2] for one in self.clients], [("msgbox", "starts")] * (slip in mends))
+                    self.assertEqual("no place for msgbox" in data["text"], slip not in mends)
+
     def test_resume(self):
         for failback, clients in (("never", []), ("immediate", [("main", "moves", "db2", "db3")]), (WINDOW, [])):
             more = f"    owners: {{preferred: [db3, db2]}}\n    failback: {failback}\n"

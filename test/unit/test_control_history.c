@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -98,7 +99,9 @@ static void what_is_tried_again(void **unused)
         expect_newest(state, &assign, "started on db3 (generation 18)");
     }
     wanted.reason.code = HF_REASON_REQUESTED_ONLINE;
-    expect_newest(state, &wanted, "an administrator changed whether it is to be online");
+    expect_newest(state, &wanted, "wanted online");
+    wanted.reason.code = HF_REASON_REQUESTED_OFFLINE;
+    expect_newest(state, &wanted, "wanted offline");
     free(state);
 }
 
@@ -122,8 +125,117 @@ static void time_offline_is_no_part_of_a_start(void **unused)
         state->instances[MSGBOX].takeover.online_ms = 27000;
         assert_int_equal(hf_last_outage(state, MSGBOX).ms, 1300);
         assert_int_equal(hf_takeover_outage(state, MSGBOX).ms, 1300);
+        json_t *last = hf_status_last_json(state);
+        assert_string_equal(str(last, "instance"), "msgbox");
+        assert_int_equal(json_integer_value(json_object_get(last, "outage_ms")), 0);
+        json_decref(last);
         free(state);
     }
+}
+
+static void remember(struct hf_state *state, enum hf_change_type type, uint16_t instance,
+                     enum hf_reason_code code, uint64_t wall_ms)
+{
+    struct hf_history_record record = {
+        .type = (uint8_t)type, .instance = instance, .wall_ms = wall_ms};
+    record.reason = hf_reason_node(code, DB1);
+    record.phase = HF_ONLINE;
+    record.number = type == HF_CHANGE_PHASE ? 2000 : 0;
+    world_remember(state, &record);
+}
+
+/* msgbox was served; a regime begins at 59 s; at 69 s it is started, and serves 2 s later. main,
+ * cleared: why each was found stopped at 59 s; HF_REASON_NONE = it was not. */
+static struct hf_state *served_again(enum hf_reason_code main, enum hf_reason_code cleared,
+                                     enum hf_reason_code cause)
+{
+    struct hf_state *state = world_new();
+    remember(state, HF_CHANGE_PHASE, MSGBOX, HF_REASON_NONE, 1000);
+    remember(state, HF_CHANGE_REGIME, HF_INSTANCE_NONE, HF_REASON_NEW_REGIME, 59000);
+    remember(state, HF_CHANGE_NODE_LOST, HF_INSTANCE_NONE, HF_REASON_NODE_LOST, 59000);
+    if (cleared != HF_REASON_NONE)
+        remember(state, HF_CHANGE_CLEARED, MSGBOX, cleared, 59000);
+    if (main != HF_REASON_NONE)
+        remember(state, HF_CHANGE_CLEARED, MAIN, main, 59000);
+    remember(state, HF_CHANGE_ASSIGN, MSGBOX, cause, 69000);
+    remember(state, HF_CHANGE_PHASE, MSGBOX, HF_REASON_NONE, 71000);
+    state->instances[MSGBOX].takeover.cause = hf_reason_node(cause, DB1);
+    state->instances[MSGBOX].takeover.noticed_ms = 69000;
+    state->instances[MSGBOX].takeover.online_ms = 71000;
+    return state;
+}
+
+/* By history, why and status alike. Frees state. */
+static void expect_outage(struct hf_state *state, int ms)
+{
+    struct hf_status_input input = world_input(state);
+    json_t *history = hf_history_json(state, MSGBOX, 1), *why = hf_why_json(&input, MSGBOX);
+    json_t *last = hf_status_last_json(state);
+    const json_t *online = json_array_get(json_object_get(history, "records"), 0);
+    const json_t *noticed = by(json_object_get(why, "timeline"), "kind", "noticed");
+    assert_int_equal(json_integer_value(json_object_get(online, "outage_ms")), ms);
+    assert_int_equal(json_integer_value(json_object_get(why, "outage_ms")), ms);
+    assert_int_equal(json_integer_value(json_object_get(last, "outage_ms")), ms);
+    assert_int_equal(strstr(str(online, "text"), "not known") != NULL, ms == 0);
+    assert_int_equal(strstr(str(noticed, "text"), "not known") != NULL, ms == 0);
+    json_decref(history);
+    json_decref(why);
+    json_decref(last);
+    free(state);
+}
+
+static void no_outage_is_too_short(void **unused)
+{
+    static const enum hf_reason_code undated[] = {HF_REASON_QUORUM_LOST, HF_REASON_COLD_START,
+                                                  HF_REASON_STOPPED_ON_OWNER,
+                                                  HF_REASON_DAEMON_LOST};
+    const enum hf_reason_code none = HF_REASON_NONE, lost = HF_REASON_NODE_LOST;
+    (void)unused;
+    for (unsigned k = 0; k < sizeof(undated) / sizeof(undated[0]); k++) {
+        expect_outage(served_again(none, none, undated[k]), 0);
+        expect_outage(served_again(none, undated[k], HF_REASON_WAITS_FOR), 0);
+    }
+    expect_outage(served_again(none, lost, HF_REASON_WAITS_FOR), 12000);
+    expect_outage(served_again(HF_REASON_QUORUM_LOST, lost, HF_REASON_WAITS_FOR), 0);
+    expect_outage(served_again(HF_REASON_QUORUM_LOST, none, lost), 2000);
+    struct hf_state *four = served_again(HF_REASON_QUORUM_LOST, none, lost);
+    strcpy(four->spec.nodes[3].name, "db4");
+    expect_outage(four, 0);
+}
+
+static void what_was_decided_late_says_so(void **unused)
+{
+    (void)unused;
+    for (unsigned late = 0; late < 2; late++) {
+        enum hf_reason_code why = late ? HF_REASON_QUORUM_LOST : HF_REASON_NODE_LOST;
+        struct hf_state *state = served_again(HF_REASON_NONE, why, why);
+        json_t *history = hf_history_json(state, HF_INSTANCE_NONE, 4);
+        for (size_t r = 0; r < 2; r++) {
+            const json_t *record = json_array_get(json_object_get(history, "records"), r);
+            assert_int_equal(strstr(str(record, "text"), "that was earlier") != NULL, late);
+        }
+        json_decref(history);
+        free(state);
+    }
+}
+
+static void no_order_chose_the_target_of_a_move(void **unused)
+{
+    (void)unused;
+    struct hf_state *state = world_new();
+    struct hf_history_record assign = {.type = HF_CHANGE_ASSIGN, .instance = MSGBOX, .node = DB3};
+    assign.choice = hf_reason_node(HF_REASON_TAKES_OVER_NEXT, DB3);
+    for (uint8_t asked = DB2; asked <= DB3; asked++) {
+        assign.reason = hf_reason_node(HF_REASON_REQUESTED_MOVE, asked);
+        world_remember(state, &assign);
+        json_t *history = hf_history_json(state, MSGBOX, 1);
+        const json_t *choice =
+            json_object_get(json_array_get(json_object_get(history, "records"), 0), "choice");
+        assert_string_equal(str(choice, "code"), "takes-over-next");
+        assert_int_equal(strstr(str(choice, "text"), "target of the move") != NULL, asked == DB3);
+        json_decref(history);
+    }
+    free(state);
 }
 
 /* Every record of every kind has a text, also with slots that are empty or out of range. */
@@ -203,9 +315,14 @@ static void why_tells_what_was_done_to_fence(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(history_is_filtered_and_counted),    cmocka_unit_test(what_is_tried_again),
-        cmocka_unit_test(time_offline_is_no_part_of_a_start), cmocka_unit_test(history_of_anything),
+        cmocka_unit_test(history_is_filtered_and_counted),
+        cmocka_unit_test(what_is_tried_again),
+        cmocka_unit_test(time_offline_is_no_part_of_a_start),
+        cmocka_unit_test(history_of_anything),
         cmocka_unit_test(why_tells_what_was_done_to_fence),
+        cmocka_unit_test(no_outage_is_too_short),
+        cmocka_unit_test(what_was_decided_late_says_so),
+        cmocka_unit_test(no_order_chose_the_target_of_a_move),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

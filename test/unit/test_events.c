@@ -476,14 +476,14 @@ static void command_test(void **unused)
     assert_non_null(strstr(out, "db1, holdfastd "));
     assert_non_null(strstr(out, "a start of the daemon"));
     assert_non_null(strstr(out, "seen: corosync: quorate, 1 of 1 votes"));
-    assert_non_null(strstr(out, "1 nodes form the cluster, db1 coordinates"));
+    assert_non_null(strstr(out, "1 node forms the cluster, db1 coordinates"));
     assert_non_null(strstr(out, "decisions: identical\n"));
     assert_null(strstr(out, "cut off"));
 
     assert_int_equal(run(out, sizeof(out), names[0], "--from", "2037-01-01 00:00"), HF_EXIT_OK);
-    assert_null(strstr(out, "1 nodes form the cluster, db1 coordinates"));
+    assert_null(strstr(out, "1 node forms the cluster, db1 coordinates"));
     assert_int_equal(run(out, sizeof(out), names[0], "--instance", "msgbox"), HF_EXIT_OK);
-    assert_null(strstr(out, "1 nodes form the cluster, db1 coordinates"));
+    assert_null(strstr(out, "1 node forms the cluster, db1 coordinates"));
     assert_int_equal(run(out, sizeof(out), names[0], "--from", "noon"), HF_EXIT_USAGE);
     assert_int_equal(run(out, sizeof(out), names[0], "more", NULL), HF_EXIT_USAGE);
 

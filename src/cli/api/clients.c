@@ -193,7 +193,9 @@ static json_t *look_at(struct outlook *outlook, unsigned i)
         to = node_name(with, instance->now); /* a move makes no room */
     bool drained = outlook->request->verb == HF_CONTROL_DRAIN && same(from, outlook->request->node);
     if (!to && drained)
-        hf_strbuf_addf(outlook->text, "%s stays on %s: no other node can take it now.\n",
+        hf_strbuf_addf(outlook->text,
+                       "%s stays on %s: no other node can take it now. It is not stopped, and goes "
+                       "on serving there.\n",
                        instance->name, from);
     else if (!to && !from && instance->wanted && (named || was < 0))
         hf_strbuf_addf(outlook->text, "%s does not start: no node can run it now.\n",

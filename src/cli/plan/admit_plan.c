@@ -8,6 +8,7 @@
 #include "cli/answer.h"
 #include "cli/control_client.h"
 #include "cli/json_get.h"
+#include "cli/plan/admit_lacks.h"
 #include "cli/plan/source.h"
 #include "cli/progress.h"
 #include "cli/spec_text.h"
@@ -21,6 +22,7 @@ struct work {
     struct hf_progress progress;
     const char *doing;
     struct hf_plan_input *now, *then;
+    const char *in_force; /* the configuration's text, while it is gathered; NULL: there is none */
 };
 
 /* ---- What the cluster is like ---- */
@@ -131,9 +133,11 @@ static bool brings_witness(const json_t *cluster, const struct hf_admit_action *
 static enum hf_admit_result act_apply(struct work *work, const json_t *status,
                                       const struct hf_admit_action *action)
 {
-    const json_t *data = json_object_get(status, "data");
+    json_t *data = json_object_get(status, "data");
     if (hf_plan_from_text(action->name, action->text, action->length, work->then) != HF_EXIT_OK)
         return HF_ADMIT_FAILED;
+    if (work->in_force)
+        hf_admit_forget_lacks(work->in_force, action, data);
     hf_plan_take_status(data, work->then);
     work->then->witness |= brings_witness(json_object_get(data, "cluster"), action);
     return HF_ADMIT_PLANNED;
@@ -155,9 +159,10 @@ static enum hf_admit_result act_by_verb(struct work *work, const json_t *status,
     return act_wanted(work, action, strcmp(action->verb, "online") == 0);
 }
 
-static enum hf_admit_result act(struct work *work, const json_t *status,
-                                const struct hf_admit_action *action)
+static enum hf_admit_result act(struct work *work, const json_t *configuration,
+                                const json_t *status, const struct hf_admit_action *action)
 {
+    work->in_force = hf_json_str(json_object_get(configuration, "data"), "text");
     *work->then = *work->now;
     enum hf_admit_result result = act_by_verb(work, status, action);
     return result == HF_ADMIT_NOTHING && action->always ? HF_ADMIT_PLANNED : result;
@@ -199,7 +204,7 @@ static enum hf_admit_result gather(struct work *work, const struct hf_admit_acti
              hf_plan_from_replies(configuration, status, work->now) != HF_EXIT_OK)
         result = HF_ADMIT_FAILED;
     else if (result == HF_ADMIT_PLANNED)
-        result = act(work, status, action);
+        result = act(work, configuration, status, action);
     json_decref(configuration);
     json_decref(status);
     return result;

@@ -58,11 +58,16 @@ static void say_loss(const struct hf_plan *plan, const struct hf_plan_worse *wor
     const struct hf_plan_case *c = &plan->cases[worse->number];
     const char *how =
         worse->was_carried ? "is carried now, and then leaves out " : "leaves out more than now: ";
+    hf_strbuf_add(out, "  ");
+    if (hf_plan_say_stays(plan, c, NAMES_BYTES, out)) {
+        hf_strbuf_add(out, "\n");
+        return;
+    }
     if (c->kind == HF_PLAN_NORMAL)
-        hf_strbuf_addf(out, "  even without a failure: %s",
+        hf_strbuf_addf(out, "even without a failure: %s",
                        worse->was_carried ? "this leaves out " : how);
     else
-        hf_strbuf_addf(out, "  the loss of %s %s", c->name, how);
+        hf_strbuf_addf(out, "the loss of %s %s", c->name, how);
     say_consequence(plan, c, out);
 }
 

@@ -3,6 +3,7 @@ cli_sources += files(
   'admit_disks.c',
   'admit_installed.c',
   'admit_json.c',
+  'admit_lacks.c',
   'admit_plan.c',
   'admit_timings.c',
   'admit_tried.c',

@@ -66,17 +66,18 @@ static void say_alike(const struct hf_plan *plan, unsigned first, struct hf_strb
     const struct hf_plan_case *c = &plan->cases[first];
     unsigned named = 0;
     unsigned more = 0;
+    hf_strbuf_add(out, "losing ");
     for (unsigned k = first; k < plan->n_cases; k++) {
         if (!leaves_out(&plan->cases[k], c->kind) || !same_left_out(c, &plan->cases[k]))
             continue;
         if (named == CASES_NAMED)
             more++;
         else
-            hf_strbuf_addf(out, "%s%s", named++ ? ", " : "", plan->cases[k].name);
+            hf_strbuf_addf(out, "%s%s", named++ ? " or " : "", plan->cases[k].name);
     }
     if (more)
-        hf_strbuf_addf(out, " and %u more", more);
-    hf_strbuf_add(out, named > 1 ? " leave out " : " leaves out ");
+        hf_strbuf_addf(out, " or any of %u more", more);
+    hf_strbuf_add(out, " leaves out ");
     say_names(plan, c, out);
 }
 
@@ -152,7 +153,7 @@ static void say_normal(const struct hf_plan *plan, const struct hf_plan_verdict 
     const struct hf_plan_case *c = &plan->cases[0];
     if (v->crowded[HF_PLAN_NORMAL])
         hf_strbuf_add(out, "without a failure everything is served, slowly");
-    if (v->normal)
+    if (v->normal || hf_plan_say_stays(plan, c, NAMES_BYTES, out))
         return;
     if (!c->quorum)
         hf_strbuf_addf(out, "there is no quorum now (%u of %u votes are needed)", plan->needed,

@@ -150,6 +150,27 @@ void hf_plan_say_left_out(const struct hf_plan *plan, const struct hf_plan_case 
         hf_strbuf_add(out, "nothing, but slowly");
 }
 
+/* A drain stops nothing that has no other place. */
+static bool stays(const struct hf_plan_input *input, unsigned i)
+{
+    int node = input->instances[i].now;
+    return node >= 0 && input->nodes[node].up && !input->nodes[node].in_service;
+}
+
+bool hf_plan_say_stays(const struct hf_plan *plan, const struct hf_plan_case *c, size_t most,
+                       struct hf_strbuf *out)
+{
+    bool all = c->kind == HF_PLAN_NORMAL && c->quorum && c->n_left_out;
+    for (unsigned k = 0; all && k < c->n_left_out; k++)
+        all = stays(plan->input, c->left_out[k].instance);
+    if (!all)
+        return false;
+    hf_plan_say_left_out(plan, c, most, out);
+    hf_strbuf_addf(out, " go%s on running on a node that is out of service: no other has a place",
+                   c->n_left_out == 1 ? "es" : "");
+    return true;
+}
+
 void hf_plan_say_no_quorum(const struct hf_plan *plan, const struct hf_plan_case *c,
                            struct hf_strbuf *out)
 {

@@ -23,7 +23,7 @@ void hf_plan_say_amount(unsigned resource, int64_t amount, struct hf_strbuf *out
 /* "61 %", or "?" where the capacity is not known. */
 void hf_plan_say_permille(int permille, struct hf_strbuf *out);
 
-/* "any one failure is carried; of two at once, db1+db2 leaves out bam_archive". */
+/* "any one failure is carried; of two at once, losing db1+db2 leaves out bam_archive". */
 void hf_plan_say_verdict(const struct hf_plan *plan, const struct hf_plan_verdict *verdict,
                          struct hf_strbuf *out);
 
@@ -44,6 +44,11 @@ void hf_plan_say_moves(const struct hf_plan *plan, const struct hf_plan_case *c,
 /* The names of what is left out; "nothing, but slowly". */
 void hf_plan_say_left_out(const struct hf_plan *plan, const struct hf_plan_case *c, size_t most,
                           struct hf_strbuf *out);
+
+/* "msgbox, main go on running on a node that is out of service: no other has a place". False, and
+ * nothing added: c is a loss, leaves nothing out, or leaves out something that does not run so. */
+bool hf_plan_say_stays(const struct hf_plan *plan, const struct hf_plan_case *c, size_t most,
+                       struct hf_strbuf *out);
 
 /* "everything: no quorum (1 of 3 votes left, 2 needed)". */
 void hf_plan_say_no_quorum(const struct hf_plan *plan, const struct hf_plan_case *c,

@@ -37,7 +37,9 @@ static bool find(const json_t *records, size_t online, struct interruption *ret)
 {
     const json_t *record = json_array_get(records, online);
     const char *instance = hf_json_str(record, "instance");
-    if (json_array_size(json_object_get(record, "phases")) == 0)
+    const json_t *outage = json_object_get(record, "outage_ms");
+    bool not_known = json_is_integer(outage) && json_integer_value(outage) == 0;
+    if (json_array_size(json_object_get(record, "phases")) == 0 && !not_known)
         return false;
     for (size_t i = online; i-- > 0;) {
         const json_t *earlier = json_array_get(records, i);
@@ -85,8 +87,9 @@ static void row(const struct interruption *one, size_t number, struct hf_strbuf 
     what_text(one, out);
     hf_strbuf_add(out, "</td><td>");
     hf_html_text(why(one), out);
+    int64_t outage_ms = hf_json_int(one->online, "outage_ms");
     hf_strbuf_addf(out, "</td><td>%s</td></tr>\n",
-                   hf_time_took(hf_json_int(one->online, "outage_ms")).text);
+                   outage_ms ? hf_time_took(outage_ms).text : "not known");
 }
 
 static void section(const struct interruption *one, size_t number, struct hf_strbuf *out)
@@ -103,8 +106,9 @@ static void section(const struct interruption *one, size_t number, struct hf_str
         hf_strbuf_add(out, "; ");
     hf_html_text(choice, out);
     hf_strbuf_add(out, "</p>\n");
-    hf_timeline_phases(json_object_get(one->online, "phases"), "until it was online", outage_ms,
-                       outage_ms, why(one), out);
+    if (outage_ms)
+        hf_timeline_phases(json_object_get(one->online, "phases"), "until it was online", outage_ms,
+                           outage_ms, why(one), out);
 }
 
 static void records_table(const json_t *records, struct hf_strbuf *out)

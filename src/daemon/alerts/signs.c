@@ -130,10 +130,7 @@ static bool is_news(uint16_t cause)
 static json_t *done_json(const struct hf_state *state, uint16_t i)
 {
     char what[HF_NAME_MAX * 4], text[HF_ERROR_TEXT_MAX];
-    /* Nobody has measured how long all stood still. */
-    uint64_t outage_ms = is_after_stop(state->instances[i].takeover.cause.code)
-                             ? 0
-                             : hf_takeover_outage(state, i).ms;
+    uint64_t outage_ms = hf_takeover_outage(state, i).ms;
     hf_takeover_text(state, i, what, sizeof(what));
     if (state->instances[i].takeover.to == HF_NODE_NONE)
         return NULL;

@@ -17,7 +17,10 @@ struct hf_outage hf_takeover_outage(const struct hf_state *state, uint16_t insta
     if (takeover->online_ms == 0 || takeover->noticed_ms == 0 || takeover->from == HF_NODE_NONE)
         return (struct hf_outage){0}; /* a first start interrupts nobody */
     struct hf_outage outage = hf_last_outage(state, instance);
-    if (!outage.failed && !outage.wanted_ms)
+    outage.undated |= hf_reason_undated(takeover->cause.code); /* history may have lost it */
+    if (outage.undated)
+        outage.ms = 0;
+    else if (!outage.failed && !outage.wanted_ms)
         outage.ms = takeover->online_ms > takeover->noticed_ms
                         ? takeover->online_ms - takeover->noticed_ms
                         : 0;
@@ -61,6 +64,8 @@ json_t *hf_status_last_json(const struct hf_state *state)
     const struct hf_takeover *takeover = &state->instances[newest].takeover;
     char text[HF_ERROR_TEXT_MAX];
     struct hf_outage outage = hf_takeover_outage(state, newest);
+    if (outage.wanted_ms) /* it was not served for longer than its start took */
+        outage.ms = 0;
     hf_takeover_text(state, newest, text, sizeof(text));
     return json_pack(
         "{s:I, s:o, s:o, s:b, s:I, s:o}", "time_ms", (json_int_t)takeover->online_ms, "instance",

@@ -140,12 +140,15 @@ static void tell_cause(const struct hf_state *state, uint16_t i, json_t *list)
     const struct hf_takeover *takeover = &state->instances[i].takeover;
     char text[HF_ERROR_TEXT_MAX];
     hf_cause_text(&takeover->cause, &state->spec, text, sizeof(text));
-    uint64_t wanted_ms = hf_takeover_outage(state, i).wanted_ms;
+    struct hf_outage outage = hf_takeover_outage(state, i);
+    uint64_t wanted_ms = outage.wanted_ms;
+    bool undated = outage.undated || hf_reason_undated(takeover->cause.code);
     bool was_offline = wanted_ms > takeover->noticed_ms; /* that stop is no part of this start */
     if (takeover->noticed_ms && text[0])
-        (void)entry(list, was_offline ? wanted_ms : takeover->noticed_ms, "noticed", "%s", text);
+        (void)entry(list, was_offline ? wanted_ms : takeover->noticed_ms, "noticed", "%s%s", text,
+                    undated ? " (found only now: since when it was not served is not known)" : "");
     uint32_t stop_ms = takeover->timings[HF_TIMING_STOP];
-    if (stop_ms && !was_offline)
+    if (stop_ms && !was_offline && !undated)
         took(entry(list, takeover->decided_ms, "stopped", "stopped on %s, nothing of it left there",
                    hf_name_node(&state->spec, takeover->from)),
              stop_ms);
@@ -155,7 +158,7 @@ static void tell_choice(const struct hf_state *state, uint16_t i, json_t *list)
 {
     const struct hf_takeover *takeover = &state->instances[i].takeover;
     char text[HF_ERROR_TEXT_MAX];
-    (void)hf_reason_text(&takeover->choice, &state->spec, text, sizeof(text));
+    hf_choice_text(&takeover->choice, &takeover->cause, &state->spec, text, sizeof(text));
     if (!text[0])
         (void)snprintf(text, sizeof(text), "%s is chosen",
                        hf_name_node(&state->spec, takeover->to));

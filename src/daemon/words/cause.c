@@ -87,3 +87,18 @@ json_t *hf_json_cause(const struct hf_reason *cause, const struct hf_spec *spec)
     return json_pack("{s:s, s:o}", "code", hf_reason_word(cause->code), "text",
                      hf_control_text(text));
 }
+
+void hf_choice_text(const struct hf_reason *choice, const struct hf_reason *cause,
+                    const struct hf_spec *spec, char *text, size_t room)
+{
+    const char *node = hf_name_node(spec, choice->node);
+    bool by_order =
+        choice->code == HF_REASON_TAKES_OVER_NEXT || choice->code == HF_REASON_TAKES_OVER_POSSIBLE;
+    if (by_order && cause->code == HF_REASON_REQUESTED_MOVE && cause->node == choice->node)
+        (void)snprintf(text, room, "%s takes over: it is the target of the move", node);
+    else if (by_order && cause->code == HF_REASON_MOVES_ALONG)
+        (void)snprintf(text, room, "%s takes over: %s goes there", node,
+                       hf_name_instance(spec, cause->instance));
+    else
+        (void)hf_reason_text(choice, spec, text, room);
+}

@@ -61,6 +61,18 @@ static void power_text(const char *node, const struct hf_history_record *record,
         (void)snprintf(text, room, "the power of %s is left as it is", node);
 }
 
+static const char *wanted_text(uint16_t code)
+{
+    switch (code) {
+    case HF_REASON_REQUESTED_ONLINE:
+        return "wanted online";
+    case HF_REASON_REQUESTED_OFFLINE:
+        return "wanted offline";
+    default:
+        return "tried again";
+    }
+}
+
 static void text_of(const struct hf_state *state, const struct hf_history_record *record,
                     char *text, size_t room)
 {
@@ -68,8 +80,9 @@ static void text_of(const struct hf_state *state, const struct hf_history_record
     const char *node = hf_name_node(spec, record->node);
     switch ((enum hf_change_type)record->type) {
     case HF_CHANGE_REGIME:
-        (void)snprintf(text, room, "%d nodes form the cluster, %s coordinates",
-                       __builtin_popcountll(record->number), node);
+        (void)snprintf(
+            text, room, "%d %s the cluster, %s coordinates", __builtin_popcountll(record->number),
+            __builtin_popcountll(record->number) == 1 ? "node forms" : "nodes form", node);
         return;
     case HF_CHANGE_CLUSTER:
         (void)snprintf(text, room, "the cluster was made");
@@ -110,11 +123,7 @@ static void text_of(const struct hf_state *state, const struct hf_history_record
         (void)snprintf(text, room, "not tried on %s any more", node);
         return;
     case HF_CHANGE_WANTED:
-        (void)snprintf(text, room, "%s",
-                       record->reason.code == HF_REASON_RETRY ||
-                               record->reason.code == HF_REASON_MENDED
-                           ? "tried again"
-                           : "an administrator changed whether it is to be online");
+        (void)snprintf(text, room, "%s", wanted_text(record->reason.code));
         return;
     case HF_CHANGE_CONFIG:
         (void)snprintf(text, room, "the configuration was changed");
@@ -168,12 +177,39 @@ static void add_outage(const struct hf_state *state, uint64_t n, uint64_t oldest
     (void)json_object_set_new(json, "planned", json_boolean(planned));
 }
 
+/* What the time of the n-th record does not say. */
+static const char *time_text(const struct hf_state *state, uint64_t n)
+{
+    const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
+    bool online = record->type == HF_CHANGE_PHASE && record->phase == HF_ONLINE;
+    if (hf_history_late(state, n))
+        return " (that was earlier, between the last decision before the cluster stood still and "
+               "this one)";
+    if (record->type == HF_CHANGE_CLEARED && hf_history_undated(state, n))
+        return " (when is not known)";
+    if (online && hf_history_outage(state, n).undated)
+        return "; how long it was not served is not known";
+    return "";
+}
+
+static json_t *choice_json(const struct hf_history_record *record, const struct hf_spec *spec)
+{
+    char text[HF_ERROR_TEXT_MAX];
+    json_t *json = hf_json_reason(&record->choice, spec);
+    hf_choice_text(&record->choice, &record->reason, spec, text, sizeof(text));
+    if (json_is_object(json))
+        (void)json_object_set_new(json, "text", hf_control_text(text));
+    return json;
+}
+
 static json_t *record_json(const struct hf_state *state, uint64_t n, uint64_t oldest)
 {
     const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
     const struct hf_spec *spec = &state->spec;
     char text[HF_ERROR_TEXT_MAX];
     text_of(state, record, text, sizeof(text));
+    size_t used = strlen(text);
+    (void)snprintf(text + used, sizeof(text) - used, "%s", time_text(state, n));
     bool online = record->type == HF_CHANGE_PHASE && record->phase == HF_ONLINE;
     json_t *json = json_pack(
         "{s:I, s:I, s:s, s:o, s:o, s:o, s:I, s:o, s:o, s:o}", "index", (json_int_t)record->index,
@@ -184,7 +220,7 @@ static json_t *record_json(const struct hf_state *state, uint64_t n, uint64_t ol
         hf_control_text(text), "reason",
         record->type == HF_CHANGE_ASSIGN ? hf_json_cause(&record->reason, spec)
                                          : hf_json_reason(&record->reason, spec),
-        "choice", hf_json_reason(&record->choice, spec));
+        "choice", choice_json(record, spec));
     if (json && online)
         add_outage(state, n, oldest, json);
     if (json && (record->type == HF_CHANGE_ASSIGN || record->type == HF_CHANGE_RESTART))

@@ -26,12 +26,24 @@ json_t *hf_phases_json(const uint32_t timings[HF_TIMINGS], uint64_t outage_ms);
 struct hf_outage {
     uint64_t ms;
     bool failed;
+    bool undated;       /* it began at a time that nobody has kept: ms is 0 */
     uint64_t wanted_ms; /* wall clock: it was to be offline until then; 0 = it was not */
 };
 
 /* The outage that ended with the n-th record of history, and the newest one of an instance. */
 struct hf_outage hf_history_outage(const struct hf_state *state, uint64_t n);
 struct hf_outage hf_last_outage(const struct hf_state *state, uint16_t instance);
+
+/* Whether the n-th record tells what happened while nothing could be decided. */
+bool hf_history_late(const struct hf_state *state, uint64_t n);
+
+/* Whether service ended at a time that is not known: by a cause, by the n-th record. */
+bool hf_reason_undated(uint16_t code);
+bool hf_history_undated(const struct hf_state *state, uint64_t n);
+
+/* Why that node; as hf_reason_text. No order has chosen the target of a move. */
+void hf_choice_text(const struct hf_reason *choice, const struct hf_reason *cause,
+                    const struct hf_spec *spec, char *text, size_t room);
 
 /* Whether the cause is a wish of people, not a failure. */
 bool hf_reason_planned(uint16_t code);

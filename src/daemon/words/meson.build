@@ -4,6 +4,7 @@ words_sources = files(
   'hint.c',
   'history.c',
   'json.c',
+  'late.c',
   'outage.c',
   'phases.c',
   'reply.c',

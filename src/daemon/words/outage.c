@@ -3,12 +3,15 @@
  *
  * Happy path: one takeover made good for it, and its own time is the answer. Otherwise one that
  * failed, or nobody who could begin one, came before it: then it counts from the first loss. While
- * people want it to be offline nobody waits for it.
+ * people want it to be offline nobody waits for it. Where its beginning is not known (late.c) none
+ * is stated: it would be too short.
  */
 #include "daemon/words/history.h"
 
 struct past {
     uint64_t lost_ms, wanted_ms; /* wall clock; wanted_ms 0 = it was all the time */
+    uint64_t undated_ms;         /* the newest decision on a stop whose time is not known */
+    bool undated;
     unsigned starts;
     bool offline;         /* people wanted that, until wanted_ms */
     bool gave_up, served; /* served: before that */
@@ -38,6 +41,9 @@ static bool look_back(const struct hf_history_record *record, struct past *past)
     past->starts += is_start(record);
     past->gave_up |= phase && (record->phase == HF_STRANDED ||
                                record->reason.code == HF_REASON_TOO_MANY_FAILOVERS);
+    /* The start that follows counts from itself. */
+    past->gave_up |=
+        record->type == HF_CHANGE_CLEARED && record->reason.code == HF_REASON_NODE_LOST;
     if (phase || is_start(record) || record->type == HF_CHANGE_GOAL_STOP ||
         record->type == HF_CHANGE_CLEARED)
         past->lost_ms = record->wall_ms;
@@ -53,7 +59,13 @@ struct hf_outage hf_history_outage(const struct hf_state *state, uint64_t n)
     bool more = online->number > 0;
     while (more && n-- > oldest) {
         const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
-        more = record->instance != online->instance || look_back(record, &past);
+        if (record->instance != online->instance)
+            continue;
+        more = look_back(record, &past);
+        if (!past.undated && hf_history_undated(state, n)) {
+            past.undated = true;
+            past.undated_ms = record->wall_ms;
+        }
     }
     uint64_t since_ms = online->wall_ms > past.lost_ms ? online->wall_ms - past.lost_ms : 0;
     struct hf_outage outage = {.ms = online->number,
@@ -65,6 +77,9 @@ struct hf_outage hf_history_outage(const struct hf_state *state, uint64_t n)
         outage.wanted_ms = past.wanted_ms;
         outage.ms = waited_ms < outage.ms ? waited_ms : outage.ms;
     }
+    outage.undated = past.undated && past.undated_ms >= outage.wanted_ms;
+    if (outage.undated)
+        outage.ms = 0;
     return outage;
 }
 
