@@ -57,6 +57,11 @@ class Pages(unittest.TestCase):
             self.assertEqual((done.returncode, done.stderr), (code, ""))
             return Page(name.read_text(encoding="utf-8")), done.stdout
 
+    def test_an_interruption_of_unknown_length_counts(self):
+        page, _ = self.page(MOVE + [FAILOVER[0], {**online(outage_ms=0), "phases": []}])
+        self.assertIn("1 failure survived, 1 planned change; the longest interruption of known length was", page.text)
+        self.assertIn("not known", page.text)
+
     def test_every_interruption_has_its_picture(self):
         page, out = self.page(FIRST + FAILOVER + MOVE + RESTART)
         self.assertEqual(page.count["svg"], 3)

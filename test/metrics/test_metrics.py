@@ -79,6 +79,9 @@ class Texts(unittest.TestCase):
         self.assertEqual(m.by("instance_last_outage_phase_seconds", "phase"),
                          {"decision": 0.02, "reservation": 0.008, "mount": 0.068, "address": 0.004, "recovery": 0.7})
 
+    def test_an_outage_that_is_not_known_has_no_series(self):
+        self.assertEqual([name for name, _, _ in scrape("failover quorum-back").samples if "last_outage" in name], [])
+
     def test_a_stop_is_no_part_of_the_decision(self):
         phases = scrape("move").by("instance_last_outage_phase_seconds", "phase")
         self.assertEqual((phases["stop"], phases["decision"]), (0.015, 0.005))

@@ -53,6 +53,11 @@ static void failover(void)
     to_the_other(HF_REASON_NODE_LOST);
 }
 
+static void quorum_back(void)
+{
+    take_over(MSGBOX, state->instances[MSGBOX].owner, HF_REASON_QUORUM_LOST);
+}
+
 static void no_failovers(void)
 {
     take_over(MSGBOX, state->instances[MSGBOX].owner, HF_REASON_RETRY);
@@ -197,6 +202,7 @@ static const struct {
 } steps[] = {
     {"failover", failover},
     {"no-failovers", no_failovers},
+    {"quorum-back", quorum_back},
     {"move", move},
     {"restart", restart},
     {"forget", forget},

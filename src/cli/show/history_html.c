@@ -136,6 +136,7 @@ static void records_table(const json_t *records, struct hf_strbuf *out)
 struct totals {
     size_t failures, planned;
     int64_t longest_ms;
+    bool not_known; /* the length of some */
 };
 
 static struct totals count(const json_t *records)
@@ -147,6 +148,7 @@ static struct totals count(const json_t *records)
             continue;
         int64_t outage_ms = hf_json_int(one.online, "outage_ms");
         bool planned = hf_json_true(one.cause, "planned");
+        sum.not_known |= outage_ms == 0;
         sum.planned += planned;
         sum.failures += !planned;
         sum.longest_ms = outage_ms > sum.longest_ms ? outage_ms : sum.longest_ms;
@@ -170,7 +172,8 @@ static void heading(const json_t *records, struct hf_strbuf *out)
                    sum.failures, sum.failures == 1 ? "" : "s", sum.planned,
                    sum.planned == 1 ? "" : "s");
     if (sum.longest_ms)
-        hf_strbuf_addf(out, "; the longest interruption was %s", hf_time_took(sum.longest_ms).text);
+        hf_strbuf_addf(out, "; the longest interruption %swas %s",
+                       sum.not_known ? "of known length " : "", hf_time_took(sum.longest_ms).text);
     hf_strbuf_add(out, ".</p>\n");
 }
 

@@ -36,6 +36,7 @@ def test_two_of_three_lost(world):
         world.lab.power_off("db2")
         world.lab.power_off("db3")
         world.wait_gone("db1", "msgbox", STOP_S)
+        gone_ms = wall_ms()
         said = world.cluster.run("db1", "status")
         expect("quorum" in said, f"status says why nothing is served:\n{said}")
         refused = world.cluster.attempt("db1", "move", "msgbox", "db1")
@@ -44,6 +45,12 @@ def test_two_of_three_lost(world):
         world.cluster.wait_members(3)
         for name in INSTANCES:
             world.cluster.wait_online(name, None, BACK_S)
+        for name in INSTANCES:
+            why = world.cluster.why(name)
+            began_ms = why["timeline"][-1]["time_ms"] - why["outage_ms"]
+            expect(not why["outage_ms"] or began_ms <= gone_ms, f"no outage is stated too short: {why}")
+        told = world.cluster.run("db1", "history")
+        expect("that was earlier" in " ".join(told.split()), f"history says what was decided late:\n{told}")
 
 
 def _links_down(world, node):
