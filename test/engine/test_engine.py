@@ -15,7 +15,7 @@ from pathlib import Path
 
 HERE = Path(__file__).resolve().parent
 SOURCE = HERE.parents[1]
-COPIED = ("src", "docs", "pages", "sim", "systemd", "bench", "test", "tools", "meson.build",
+COPIED = ("src", "docs", "pages", "sim", "systemd", "bench", "test", "tools", "console", "monitoring", "meson.build",
           "meson_options.txt")
 TABLE = "src/base/engines.def"
 DEADLINE_S = 60
