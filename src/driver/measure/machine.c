@@ -102,7 +102,7 @@ bool hf_machine_parse_disks(const char *diskstats, hf_usage_device_fn counts,
             sscanf(line, " %u %u %*s %" SCNu64 " %*u %" SCNu64 " %*u %" SCNu64 " %*u %" SCNu64,
                    &major, &minor, &reads, &read_sectors, &writes, &written_sectors) != 6)
             return false;
-        if (!counts || counts(major, minor)) {
+        if (reads + writes > 0 && (!counts || counts(major, minor))) {
             usage->io_count += reads + writes;
             usage->io_bytes += (read_sectors + written_sectors) * 512;
         }
