@@ -342,6 +342,16 @@ static void add_places(const struct hf_desk *desk, const json_t *head, json_t *b
     }
 }
 
+static bool is_of_service(const json_t *head)
+{
+    static const char *const codes[] = {HF_SIGN_NOT_SERVED, HF_SIGN_FAILOVER, HF_SIGN_RESTARTED,
+                                        "cold-start", "address-lost"};
+    for (size_t c = 0; c < sizeof(codes) / sizeof(codes[0]); c++)
+        if (strcmp(text_of(head, "code"), codes[c]) == 0)
+            return true;
+    return false;
+}
+
 /* Its warnings go when an instance is taken offline, but its clients have nothing of that. Returns
  * the title for it; NULL = none is. */
 static json_t *add_offline(const struct hf_desk *desk, const json_t *head, json_t *body)
@@ -410,7 +420,7 @@ static void add_end(const struct hf_desk *desk, bool over, const struct hf_troub
                     const struct hf_book *book, json_t *body)
 {
     const json_t *parts = json_object_get(trouble->head, PARTS);
-    json_t *title = add_offline(desk, trouble->head, body);
+    json_t *title = is_of_service(trouble->head) ? add_offline(desk, trouble->head, body) : NULL;
     bool others = false, offline = title != NULL;
     for (size_t at = 0; over && at < json_array_size(parts); at++) {
         const json_t *part = json_array_get(parts, at);

@@ -172,6 +172,9 @@ static void add_planned(struct hf_sight *sight, const struct hf_state *state, js
                    by[0] ? " by " : "", by, moved);
     if (state->nodes[node].drained)
         (void)json_object_set_new(item, "done", hf_control_text(done));
+    if (by[0] && strcmp(text_of(warning, "code"), HF_SIGN_DRAINED) == 0)
+        (void)json_object_set_new(item, "text",
+                                  json_sprintf("%s (asked by %s)", text_of(warning, "text"), by));
 }
 
 /* ---- Cables ---- */

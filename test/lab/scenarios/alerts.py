@@ -17,6 +17,7 @@ NODES = ("db1", "db2", "db3")
 SECRET = "s3same"
 KEPT = "/var/tmp/alerts"
 COMMAND = "/usr/sbin/page-dba"
+BOOK = "/var/lib/holdfast/alerts.json"
 SOON_S = 120
 KEEP = f"""#!/bin/sh
 file=$(mktemp {KEPT}/WAY.$(id -un).XXXXXX) && cat > "$file" && sync "$file" {KEPT}
@@ -182,20 +183,25 @@ def test_alerts_tell_a_cable_and_a_broken_way_but_no_drain(world):
         expect("db3 cannot send alerts by command" in told.wait("alerts-way", "trouble")["title"], "it is told")
         world.in_node("db3", f"chmod 755 {COMMAND}")
         world.cluster.run("db1", "drain", "db3")
-        wait_until(lambda: any(t["severity"] == "planned" for t in world.cluster.ask("db2", "alerts")["troubles"]),
-                   SOON_S, "the drain is shown as planned")
+        wait_until(lambda: any(t["severity"] == "planned" and "asked by root" in t["title"]
+                               for t in world.cluster.ask("db2", "alerts")["troubles"]),
+                   SOON_S, "the drain is shown as planned, and whose it is")
         print("    " + world.cluster.run("db2", "alerts").replace("\n", "\n    "), flush=True)
         world.cluster.run("db1", "resume", "db3")
+        world.in_node("db3", f"rm {BOOK} && mkdir {BOOK}")
         world.lab.cut("db2", "private")
         try:
             cut = told.wait("link-down", "trouble")
+            expect(told.wait("alerts-not-kept", "trouble")["nodes"] == ["db3"], "that db3 keeps nothing is told")
         finally:
+            world.in_node("db3", f"rmdir {BOOK}")
             world.lab.heal("db2", "private")
         expect(cut["nodes"] == ["db2"], f"it is db2's cable: {cut}")
         told.wait("link-down", "over")
         told.wait("alerts-way", "over")
+        told.wait("alerts-not-kept", "over")
         print(f"    {[m['subject'] for m in told.hooks()]}", flush=True)
-        expect(len(told.hooks()) == 4, "and that is all")
+        expect(len(told.hooks()) == 6, "and that is all")
 
 
 def _with_sender(world):
@@ -221,6 +227,9 @@ def test_alerts_wait_while_the_way_is_down(world):
         world.cluster.wait_members(3, SOON_S)
         wait_until(lambda: any(m["kind"] == "over" for m in world.cluster.ask("db3", "alerts")["waiting"]) and
                    _waits(world, "db3"), SOON_S, "its end waits too, as every node knows")
+        wait_until(lambda: any(m["code"] == "alerts-wait" and m["ways"] == ["webhook"]
+                               for m in world.cluster.ask("db3", "alerts")["waiting"]),
+                   SOON_S, "the other ways have told that the webhook fails")
         print("    " + world.cluster.run("db3", "alerts").replace("\n", "\n    "), flush=True)
         told.answer("200")
         told.wait("no-quorum", "over")
