@@ -170,9 +170,9 @@ class Programs(Case):
             self.assertTrue(self.carry(way, look=True, program=program, to="root")[0])
             self.fails("there is no user nemo", way, look=True, program=program, user="nemo")
         self.fails("No such file", "command", look=True, program=program + "r")
-        self.fails("may execute", "command", look=True, program=str(self.at))
+        self.fails("not executable", "command", look=True, program=str(self.at))
         os.chmod(program, 0o744)
-        self.fails("nobody may execute", "command", look=True, program=program)
+        self.fails("not executable for the user nobody", "command", look=True, program=program)
         self.assertEqual(os.listdir(self.at / "out"), [])
 
     def test_what_others_could_change_is_not_run(self):

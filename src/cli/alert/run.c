@@ -135,8 +135,8 @@ bool hf_alert_look_program(const json_t *order, const char *program, struct hf_e
         return false;
     if (stat(program, &file) == 0 && S_ISREG(file.st_mode) && access(program, X_OK) == 0)
         return true;
-    hf_error_set(said, "%s is not a program that %s may execute: see ls -l", program,
-                 getenv("USER") ? getenv("USER") : "this user");
+    hf_error_set(said, "%s is not executable for the user %s: see ls -l", program,
+                 getenv("USER") ? getenv("USER") : "who runs this");
     return false;
 }
 

@@ -387,6 +387,10 @@ static json_t *end_of(const struct hf_desk *desk, const json_t *part)
         {HF_SIGN_RESTARTED, "running without further restarts"},
         {HF_SIGN_RESTARTED ":often", "running without further restarts"},
         {"disk-fills", "no longer short of disk space"},
+        {"alerts-not-kept", "keeping alerts again"},
+        {"alerts-way:webhook", "able to send by webhook again"},
+        {"alerts-way:mail", "able to send by mail again"},
+        {"alerts-way:command", "able to send by command again"},
         {"link-down:public", "on the public network again"},
         {"link-down:private", "on the private network again"},
     };

@@ -198,10 +198,10 @@ def test_alerts_tell_a_cable_and_a_broken_way_but_no_drain(world):
             world.lab.heal("db2", "private")
         expect(cut["nodes"] == ["db2"], f"it is db2's cable: {cut}")
         told.wait("link-down", "over")
-        told.wait("alerts-way", "over")
-        told.wait("alerts-not-kept", "over")
+        wait_until(lambda: not _warned(world, "db1", "alerts-way"), SOON_S, "what is mended is warned of no more")
         print(f"    {[m['subject'] for m in told.hooks()]}", flush=True)
-        expect(len(told.hooks()) == 6, "and that is all")
+        codes = sorted(m["code"] for m in told.hooks() if m["kind"] != "over")
+        expect(codes == ["alerts-not-kept", "alerts-way", "link-down"], f"and that is all: {codes}")
 
 
 def _with_sender(world):
