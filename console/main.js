@@ -4,9 +4,11 @@ import { draw } from "./lib/dom.js";
 import { cockpitWay, inCockpit } from "./link/cockpit.js";
 import { HttpWay } from "./link/http.js";
 import { failureOf } from "./link/link.js";
+import { editing } from "./model/draft.js";
 import { follow, refresh } from "./model/follow.js";
 import { change, isLive, paintWith, redraw, state } from "./model/state.js";
 import { closeAction, paintAction } from "./parts/action.js";
+import { keepingFocus } from "./parts/focus.js";
 import { frame, title } from "./parts/frame.js";
 import { entrance } from "./screens/entrance.js";
 
@@ -17,8 +19,12 @@ let refusedLink = "";
 function paint() {
     if (state.status)
         refusedLink = "";
-    draw(page, state.status ? frame(state.status) : entrance(refusedLink));
-    paintAction();
+    else
+        editing.orphan = true;
+    keepingFocus(page, () => {
+        draw(page, state.status ? frame(state.status) : entrance(refusedLink));
+        paintAction();
+    });
     document.title = title();
 }
 
@@ -28,6 +34,9 @@ async function takeAddress() {
         await way.login(token).catch(error => refusedLink = failureOf(error).message);
         refresh();
     }
+    const carried = location.hash.match(/^#carried\/(.*)/);
+    if (carried && way instanceof HttpWay)
+        await way.arrive(carried[1]).catch(error => refusedLink = failureOf(error).message);
     const before = state.route[0], route = location.hash.replace(/^#\/?/, "").split("/");
     closeAction();
     change(state, { route });
@@ -37,6 +46,7 @@ async function takeAddress() {
 
 paintWith(paint);
 addEventListener("hashchange", takeAddress);
+addEventListener("storage", refresh);   // a login in another tab
 addEventListener("resize", redraw);
 document.addEventListener("visibilitychange", () => {
     refresh();

@@ -37,23 +37,36 @@ function script(a, b) {
     if (!rounds)
         return [...Array(a.length).fill("removed"), ...Array(b.length).fill("added")];
     /** @type {Line["kind"][]} */
-    const steps = [];
+    const back = [];
     let x = a.length, k = a.length - b.length;
     for (let d = rounds.length - 1; d > 0; d--) {
         const added = fromAbove(rounds[d - 1], k, d);
         k += added ? 1 : -1;
         const from = rounds[d - 1][k + d - 1];
         for (; x > from + (added ? 0 : 1); x--)
-            steps.push("same");
-        steps.push(added ? "added" : "removed");
+            back.push("same");
+        back.push(added ? "added" : "removed");
         x = from;
     }
-    return [...Array(x).fill("same"), ...steps.reverse()];
+    return [...Array(x).fill("same"), ...back.reverse()];
 }
 
 /** @param {string} text */
 export function linesOf(text) {
     return text ? text.replace(/\r?\n$/, "").split(/\r?\n/) : [];
+}
+
+/** What becomes of each line on the way from a to b. @param {string[]} a @param {string[]} b
+ * @returns {Line["kind"][]} */
+export function steps(a, b) {
+    const shorter = Math.min(a.length, b.length);
+    let head = 0, tail = 0;
+    while (head < shorter && a[head] === b[head])
+        head++;
+    while (head + tail < shorter && a.at(-1 - tail) === b.at(-1 - tail))
+        tail++;
+    const middle = script(a.slice(head, a.length - tail), b.slice(head, b.length - tail));
+    return [...Array(head).fill("same"), ...middle, ...Array(tail).fill("same")];
 }
 
 /**
@@ -62,21 +75,14 @@ export function linesOf(text) {
  * @param {string} before @param {string} after @returns {Line[]}
  */
 export function diff(before, after) {
-    const a = linesOf(before), b = linesOf(after), shorter = Math.min(a.length, b.length);
-    let head = 0, tail = 0, x = 0, y = 0;
-    while (head < shorter && a[head] === b[head])
-        head++;
-    while (head + tail < shorter && a.at(-1 - tail) === b.at(-1 - tail))
-        tail++;
-    const middle = script(a.slice(head, a.length - tail), b.slice(head, b.length - tail));
-    /** @type {Line["kind"][]} */
-    const steps = [...Array(head).fill("same"), ...middle, ...Array(tail).fill("same")];
+    const a = linesOf(before), b = linesOf(after);
+    let x = 0, y = 0;
     /** @type {Line[]} */
     const lines = [];
-    steps.forEach((kind, n) => {
+    steps(a, b).forEach((kind, n, all) => {
         x += kind === "added" ? 0 : 1;
         y += kind === "removed" ? 0 : 1;
-        if (steps.slice(Math.max(0, n - CONTEXT), n + CONTEXT + 1).some(step => step !== "same"))
+        if (all.slice(Math.max(0, n - CONTEXT), n + CONTEXT + 1).some(step => step !== "same"))
             lines.push(kind === "removed" ? { kind, text: a[x - 1], line: x } : { kind, text: b[y - 1], line: y });
         else if (lines.at(-1)?.kind !== "gap")
             lines.push({ kind: "gap", text: "", line: y });

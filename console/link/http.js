@@ -6,6 +6,9 @@ import { byLines, dataOf, Failure, failureOf, within } from "./link.js";
 
 const SESSION = "holdfast-session";
 const SILENCE_MS = 6000;    // three signs of life
+const DUE_MS = 2200;        // the next one
+const GRACE_MS = 200;       // a page that was busy reads first what has come meanwhile
+const CARRY_MS = 10_000;
 const PROBE_MS = 8000;
 const PROBED_MOST = 8;      // nobody accepts 63 certificates; a few ways out are enough
 
@@ -54,15 +57,27 @@ class HttpLink {
         }
     }
 
+    /** The session is handed to that tab alone, and stands in no address. @param {string} route */
+    visit(route) {
+        const { origin } = new URL(this.url), tab = open(`${origin}/#carried/${route}`), given = new AbortController();
+        addEventListener("message", event => {
+            if (!tab || event.source !== tab || event.origin !== origin)
+                return;
+            tab.postMessage({ session: session() }, origin);
+            given.abort();
+        }, { signal: given.signal });
+    }
+
     /** A browser has six connections to a node for all its tabs: hidden ones go without. @type {Link["listen"]} */
-    async listen(changed, signal) {
+    async listen(changed, signal, late) {
         while (!signal.aborted) {
+            late(false);
             const turn = new AbortController(), end = () => turn.abort();
             document.addEventListener("visibilitychange", end, { signal: turn.signal });
             signal.addEventListener("abort", end, { signal: turn.signal });
             try {
                 await (document.hidden ? new Promise(resolve => turn.signal.addEventListener("abort", resolve))
-                    : this.#stream(changed, turn.signal));
+                    : this.#stream(changed, turn.signal, late));
                 if (!turn.signal.aborted)
                     return;
             } catch (error) {
@@ -75,10 +90,10 @@ class HttpLink {
     }
 
     /** A node without power closes nothing: only its silence tells. @type {Link["listen"]} */
-    async #stream(changed, signal) {
+    async #stream(changed, signal, late) {
         const own = new AbortController(), end = () => own.abort();
         const take = byLines(line => line.startsWith("data:") && changed());
-        let silence = setTimeout(end, 2 * SILENCE_MS);
+        let silence = setTimeout(end, 2 * SILENCE_MS), due = 0;
         signal.addEventListener("abort", end);
         try {
             const answer = await call(`${this.url}/api/v1/events`, { signal: own.signal });
@@ -88,10 +103,14 @@ class HttpLink {
             for (let piece = await reader?.read(); piece?.value; piece = await reader?.read()) {
                 clearTimeout(silence);
                 silence = setTimeout(end, SILENCE_MS);
+                clearTimeout(due);
+                due = setTimeout(() => due = setTimeout(late, GRACE_MS, true), DUE_MS);
+                late(false);
                 take(piece.value);
             }
         } finally {
             clearTimeout(silence);
+            clearTimeout(due);
         }
     }
 }
@@ -106,6 +125,24 @@ export class HttpWay {
     async login(token) {
         history.replaceState(null, "", "#/now");
         keep((await this.#home.ask("login", { token }, within(30_000))).session);
+    }
+
+    /** The other end of `visit`. Only a session that this node accepts replaces the one that is kept.
+     * @param {string} route */
+    async arrive(route) {
+        history.replaceState(null, "", `#/${route}`);
+        const from = window.opener, signal = within(CARRY_MS);
+        if (!from)
+            return;
+        const token = await new Promise(resolve => {
+            addEventListener("message", event => event.source === from && resolve(event.data?.session), { signal });
+            signal.addEventListener("abort", () => resolve(""));
+            from.postMessage("session?", "*");
+        });
+        window.opener = null;
+        const options = { headers: { Authorization: `Bearer ${token}` }, signal: within(CARRY_MS) };
+        if (token && (await fetch("/api/v1/peers", { ...options, cache: "no-store" })).ok)
+            keep(token);
     }
 
     /** @param {Link} link */

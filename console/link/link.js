@@ -4,8 +4,9 @@
  * @typedef {object} Link the way to one node
  * @property {string} name of the node; "" until it has answered
  * @property {(verb: string, fields?: object, signal?: AbortSignal) => Promise<any>} ask the answer's data, or a Failure
- * @property {(changed: () => void, signal: AbortSignal) => Promise<void>} listen tells of every event, the first being
- *     `subscribed`; ends when no more can come
+ * @property {(changed: () => void, signal: AbortSignal, late: (is: boolean) => void) => Promise<void>} listen tells of
+ *     every event, the first being `subscribed`, and whether a sign of life is overdue; ends when no more can come
+ * @property {(route: string) => void} [visit] opens that node's own console in a new tab, logged in
  *
  * @typedef {{name: string, url: string, reached: boolean?}} Peer another node; reached: by this browser
  *

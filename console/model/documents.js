@@ -12,13 +12,14 @@
  * @typedef {{name: string, phase: string, owner: string?, target: string?, next: string?, wanted: boolean,
  *     could_not?: {node: string, reason: Reason}[], generation: number, since_ms: number, reason: Reason?,
  *     engine: string, address: string?, network_name: string?, recovery_ms: number?, degraded: boolean,
- *     demand?: {counts: Amounts?}}} Instance
+ *     demand?: {counts: Amounts?}, last_owner?: string?}} Instance
  * @typedef {{code: string, text: string, hint?: string, node?: string, instance?: string, since_ms?: number,
  *     retry_ms?: number, detail?: string, log?: Log, rejected?: Rejected[]}} Warning
  * @typedef {{answers: boolean, text: string}} Witness
  * @typedef {{name: string, quorate: boolean, current: boolean, decided_ms: number, votes: number, expected: number,
  *     witness_disk: Witness?, witness_host: Witness?, coordinator: string?, config_version: number}} Cluster
- * @typedef {{time_ms: number, instance: string, text: string, planned: boolean, outage_ms: number}} Last
+ * @typedef {{time_ms: number, instance: string, text: string, planned: boolean, outage_ms: number,
+ *     reason?: Reason?}} Last
  * @typedef {{self: {name: string, state: string}, you?: {name: string, role: Role}, time_ms: number, cluster: Cluster,
  *     nodes: Node[], instances: Instance[], last: Last?, warnings: Warning[]}} Status
  *
@@ -32,7 +33,7 @@
  * @typedef {{name: string, at_ms: number, took_ms?: number}} Phase
  * @typedef {{index: number, time_ms: number, kind: string, instance: string?, node: string?, from: string?,
  *     text: string, reason: Reason?, choice: Reason?, by?: string, planned?: boolean, outage_ms?: number,
- *     phases?: Phase[]}} Entry
+ *     phases?: Phase[], how?: string, version?: Version}} Entry
  * @typedef {{cluster: string, kept: number, ever: number, records: Entry[]}} History
  *
  * @typedef {{version: number, time_ms: number, what: string, node: string?, who: string?, source: string?,

@@ -42,6 +42,7 @@ function take({ link, status }) {
     link.name = status.self.name;
     const home = state.way?.links()[0];
     state.home = { name: home?.name ?? "", trouble: link === home ? "" : state.home.trouble };
+    state.overdue &&= link === state.link;
     change(state, { link, status, shape: shapeOf(status), heardMs: Date.now(), failure: null });
 }
 
@@ -119,7 +120,8 @@ async function stayWith(way, answer) {
     let news = false, looking = false, nodes = "";
     state.signal = commands.signal;
     own.signal.addEventListener("abort", () => wake());
-    link.listen(() => own.signal.aborted || wake(), own.signal).catch(error => found.error = error)
+    const late = (/** @type {boolean} */ overdue) => overdue !== state.overdue && change(state, { overdue });
+    link.listen(() => own.signal.aborted || wake(), own.signal, late).catch(error => found.error = error)
         .then(() => own.abort());
     offer = other => {
         if (other.link !== link && other.status.cluster.current && !own.signal.aborted) {

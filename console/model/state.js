@@ -16,6 +16,8 @@ export const state = {
     status: /** @type {Status?} */ (null),
     /** When that was, by the browser's clock. */
     heardMs: 0,
+    /** That node's sign of life has not come in time: it may be gone. */
+    overdue: false,
     /** Differs whenever something has happened on which plans and explanations depend. */
     shape: "",
     /** Why no node answers. */

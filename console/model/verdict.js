@@ -34,6 +34,13 @@ export function toneOf({ phase, wanted }) {
     return phase === "online" ? "good" : UNDER_WAY.includes(phase) ? "busy" : wanted ? "bad" : "none";
 }
 
+/** Why it would not go on elsewhere if its node failed; "" if it would. @param {Instance} instance */
+export function hindrance({ name, owner, next }) {
+    const loss = singleLosses().data?.losses.find(one => one.lost[0] === owner);
+    return loss && !loss.quorum ? "would stop: no quorum"
+        : !next || loss?.left_out.some(one => one.instance === name) ? "would have no place" : "";
+}
+
 /** @param {Loss} loss @returns {Tone} */
 export function toneOfLoss(loss) {
     return !loss.quorum ? "bad" : !loss.carried || loss.slowly ? "warn" : "good";
@@ -116,5 +123,8 @@ function ofNextFailure({ instances }) {
 
 /** @param {Status} status @returns {Headline} */
 export function headline(status) {
+    if (isSure() && state.overdue)
+        return said("none", "Not known", `${status.self.name} has fallen silent`,
+            ["Its sign of life is overdue. What you see may be wrong by now."]);
     return isSure() ? ofUnserved(status) ?? ofNextFailure(status) : ofUnsure(status);
 }

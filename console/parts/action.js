@@ -20,6 +20,9 @@ import { button, choice, icon, note, quiet, refusal, scroller } from "./bits.js"
  * @property {string[][]} [nodes] to choose `fields.node` from: name, text
  * @property {() => import("../lib/dom.js").Content} [shows] below what it would do
  * @property {() => void} [done]
+ * @property {(failure: Failure) => Failure} [explain] a refusal in the words of the screen
+ *
+ * @typedef {{title: string, text: string, word: string, yes: () => unknown}} Query
  */
 
 const COMMAND_MS = 900_000;
@@ -47,6 +50,8 @@ class Deed {
 
 /** @type {Deed?} */
 let deed = null;
+/** @type {Query?} */
+let query = null;
 
 /** @param {Action} action */
 export function openAction(action) {
@@ -54,8 +59,14 @@ export function openAction(action) {
     redraw();
 }
 
+/** Before something is lost that only this page has. @param {Query} asked */
+export function askFirst(asked) {
+    query = asked;
+    redraw();
+}
+
 export function closeAction() {
-    deed = null;
+    deed = query = null;
     redraw();
 }
 
@@ -72,6 +83,19 @@ export function actionButton(text, label, role, click, primary = false) {
         disabled: !isSure(), on: { click } }, locked && icon("lock"), text);
 }
 
+/** "console:19:4:" names a file that nobody has. @param {Action} action @param {string} text */
+function byLine({ fields }, text) {
+    const name = `${fields.file_name}:`;
+    return text.split("\n").map(line => !line.startsWith(name) ? line : line.slice(name.length)
+        .replace(/^(\d+):(\d+):/, "line $1, column $2:").replace(/^(\d+):/, "line $1:").trimStart()).join("\n");
+}
+
+/** @param {Action} action @param {Failure} failure */
+function refused(action, failure) {
+    const plain = new Failure({ ...failure, text: byLine(action, failure.message) });
+    return refusal(action.explain?.(plain) ?? plain);
+}
+
 /** Sent once, and never again through another node. @param {Deed} now @param {Preview} seen */
 async function carryOut(now, { admission }) {
     const { verb, fields, done } = now.action;
@@ -82,7 +106,7 @@ async function carryOut(now, { admission }) {
         const data = await state.link?.ask(verb, { ...fields, ...leave }, within(COMMAND_MS, state.signal));
         done?.();
         const outcome = [data.text ?? "It is in force.", data.notes].filter(Boolean).join("\n");
-        change(now, { stage: "done", outcome });
+        change(now, { stage: "done", outcome: byLine(now.action, outcome) });
     } catch (error) {
         const failure = failureOf(error);
         if (failure.code === "makes-worse" || failure.code === "breaks-rule")
@@ -106,8 +130,8 @@ function verdictAt(when, verdict) {
         h("b", null, icon(tone), `${when}: ${verdict.holds ? "holds" : "does not hold"}`), h("p", null, verdict.text));
 }
 
-/** @param {Preview} preview */
-function foretold({ admission, clients, changes, notes }) {
+/** @param {Preview} preview @param {Action} action */
+function foretold({ admission, clients, changes, notes }, action) {
     const { checked, before, after, effect, worse = [] } = admission;
     return [
         changes && h("section", { key: "changes" }, h("h3", null, "What changes"),
@@ -115,7 +139,7 @@ function foretold({ admission, clients, changes, notes }) {
         h("section.clients", { key: "clients" }, h("h3", null, "What clients will notice"),
             clients.length ? list("Clients", clients.map(one => `${one.text}.`))
                 : h("p", null, "Nothing: no instance stops, starts or moves."),
-            notes && note("warn", h("p.lines", null, notes))),
+            notes && note("warn", h("p.lines", null, byLine(action, notes)))),
         h("section", { key: "verdict" }, h("h3", null, "What it does to the verdict"),
             checked ? h("div.verdicts", null, verdictAt("Now", before), verdictAt("Afterwards", after))
                 : note("warn", "It could not be worked out."),
@@ -144,8 +168,8 @@ function asking(now) {
             action.nodes && choice("To", String(action.fields.node), action.nodes, take),
             now.round > 0 && note("warn", "Nothing was done: the cluster changed meanwhile. This is how it is now."),
             h("div.foretold", { "aria-live": "polite" },
-                !isSure() ? note("bad", "No node can take a command now.") : failure ? refusal(failure)
-                    : seen ? foretold(seen) : quiet("Working out what it would do…")),
+                !isSure() ? note("bad", "No node can take a command now.") : failure ? refused(action, failure)
+                    : seen ? foretold(seen, action) : quiet("Working out what it would do…")),
             action.shows?.(),
             effect === "breaks-rule" && h("label.check", null,
                 h("input", { type: "checkbox", checked: now.override,
@@ -157,26 +181,36 @@ function asking(now) {
 }
 
 /** @param {Deed} now */
-function afterwards({ stage, outcome, failure }) {
+function afterwards({ action, stage, outcome, failure }) {
     const unknown = new Failure({ code: "no-answer", text: "The connection ended before the answer came.",
         hint: "It may have been carried out all the same: look at Now and History before you give it again." });
     return [h("div.body", { role: "status" },
         stage === "runs" ? note("busy", "Under way. It goes on if you close this.")
-            : failure ? refusal(["no-answer", "no-daemon", "timed-out"].includes(failure.code) ? unknown : failure)
+            : failure ? refused(action, /^(no-answer|no-daemon|timed-out)$/.test(failure.code) ? unknown : failure)
                 : note("good", h("b", null, "Done"), h("p.lines", null, outcome))),
     h("footer", null, button("Close", closeAction, { class: stage !== "runs" && "primary" }))];
 }
 
+/** @param {Query} asked */
+function querying({ text, word, yes }) {
+    const agree = () => {
+        closeAction();
+        yes();
+    };
+    return [h("div.body", null, h("p", null, text)),
+        h("footer", null, button("Cancel", closeAction), button(word, agree, { class: "danger" }))];
+}
+
 export function paintAction() {
-    if (!deed || !state.status) {
-        deed = null;
+    if (!(deed || query) || !state.status) {
+        deed = query = null;
         dialog.close();
         draw(dialog);
         return;
     }
-    dialog.classList.toggle("wide", deed.action.verb === "apply");
-    draw(dialog, h("h2", { id: "action-title" }, deed.action.title),
-        deed.stage === "asks" ? asking(deed) : afterwards(deed));
+    dialog.classList.toggle("wide", deed?.action.verb === "apply");
+    draw(dialog, h("h2", { id: "action-title" }, (query ?? deed?.action)?.title),
+        query ? querying(query) : deed && (deed.stage === "asks" ? asking(deed) : afterwards(deed)));
     if (!dialog.open)
         dialog.showModal();
     if (!dialog.contains(document.activeElement) || document.activeElement?.matches(":disabled"))

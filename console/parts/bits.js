@@ -47,6 +47,16 @@ export function quiet(text) {
     return h("p.quiet", null, text);
 }
 
+/** @param {Content[]} content */
+export function remedy(...content) {
+    return h("p.remedy", null, h("b", null, "What to do "), ...content);
+}
+
+/** @param {number} version of the configuration */
+export function versionLink(version, text = `Version ${version}`) {
+    return h("a", { href: `#/configuration/${version}` }, text);
+}
+
 /** @param {string} text @param {() => unknown} click @param {import("../lib/dom.js").Props} [props] */
 export function button(text, click, props) {
     return h("button", { type: "button", key: text, ...props, on: { click } }, text);

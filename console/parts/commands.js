@@ -5,9 +5,15 @@ import { actionButton, openAction } from "./action.js";
 
 /** @import { Instance, Node } from "../model/documents.js" */
 
+/** All that holds of it. @param {Node} node */
+export function wordsOfNode({ state, quarantined, drained }) {
+    const words = [state !== "up" ? state : "", quarantined ? "quarantined" : "", drained ? "drained" : ""];
+    return words.some(Boolean) ? words.filter(Boolean) : ["up"];
+}
+
 /** @param {Node} node */
 export function wordOfNode(node) {
-    return node.state !== "up" ? node.state : node.quarantined ? "quarantined" : node.drained ? "drained" : "up";
+    return wordsOfNode(node).join(", ");
 }
 
 /** @param {Instance} instance @param {string} [to] else the next in line */

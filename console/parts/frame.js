@@ -3,6 +3,7 @@
 import { h } from "../lib/dom.js";
 import { count, listed, moment, verb } from "../lib/words.js";
 import { inCockpit } from "../link/cockpit.js";
+import { endDraft, unsaved } from "../model/draft.js";
 import { explore, refresh } from "../model/follow.js";
 import { change, isLive, isSure, state } from "../model/state.js";
 import { headline } from "../model/verdict.js";
@@ -12,7 +13,8 @@ import { now } from "../screens/now.js";
 import { plan } from "../screens/plan.js";
 import { trouble, troubleCount } from "../screens/trouble.js";
 import { why } from "../screens/why.js";
-import { badge, button, note } from "./bits.js";
+import { askFirst } from "./action.js";
+import { badge, button, note, remedy } from "./bits.js";
 
 /** @import { Status } from "../model/documents.js" */
 
@@ -36,20 +38,29 @@ export function title() {
 }
 
 /** @param {Status} status */
-function connection({ self, cluster, nodes }) {
-    const { failure, home } = state;
+function connection({ self, cluster, nodes, warnings }) {
+    const { failure } = state;
     const others = inCockpit && ` Cockpit on another node (${listed(nodes.map(node => node.name)
         .filter(name => name !== self.name))}) may know more.`;
     if (!isLive())
         return note("bad", h("b", null, failure?.code === "no-daemon" ? "holdfastd does not answer. "
             : "The connection is lost. "), `This is how it was at ${moment(state.heardMs)}, and may be wrong by now. `,
-        "The page keeps trying.", others);
-    if (!cluster.current)
-        return note("bad", h("b", null, `${self.name} is not part of the cluster now (${self.state}). `),
+        "The page keeps trying", others ? [".", others] : ": do not reload it.");
+    const hint = warnings.find(one => one.code === "no-quorum" || one.code === "no-corosync")?.hint;
+    return !cluster.current && note("bad",
+        h("p", null, h("b", null, `${self.name} is not part of the cluster now (${self.state}). `),
             "It shows what it knew last", cluster.decided_ms ? `, at ${moment(cluster.decided_ms)}.` : ".",
-            others || " No node that this browser reaches knows more.");
-    return home.trouble && note("busy", h("b", null, `${home.name} ${home.trouble}. `),
-        `This page goes on through ${self.name}. Do not reload it: it came from ${home.name}.`);
+            others || " No node that this browser reaches knows more."),
+        remedy(hint ?? `If it stays so, on ${self.name}: holdfast status; journalctl -u holdfastd -n 50`));
+}
+
+/** For as long as another node answers, whatever else is wrong. @param {Status} status */
+function detour({ self }) {
+    const { home, link } = state;
+    return isLive() && home.trouble && home.name !== self.name && note("busy",
+        h("b", null, `${home.name} ${home.trouble}. `),
+        `This page goes on through ${self.name}. Do not reload it: it came from ${home.name}. `,
+        link?.visit && button(`Open the console of ${self.name}`, () => link.visit?.(state.route.join("/"))));
 }
 
 /** Said before it is needed. @param {Status} status */
@@ -68,10 +79,16 @@ function wayOut({ self, nodes }) {
 }
 
 async function logout() {
+    endDraft();
     if (state.link)
         await state.way?.logout?.(state.link).catch(() => {});
     change(state, { status: null });
     refresh();
+}
+
+function askLogout() {
+    return !unsaved() ? logout() : askFirst({ title: "Log out?", word: "Discard and log out", yes: logout,
+        text: "Your changes of the configuration are not applied, and would be lost." });
 }
 
 /** @param {Status} status */
@@ -84,20 +101,21 @@ function top(status) {
             h("a", { href: `#/${screen.path}`, "aria-current": screen === present() && "page" }, screen.name,
                 screen.path === "trouble" && troubles > 0
                     && h("span.count", { title: count(troubles, "warning") }, troubles)))),
-        h("div.who", null, h("span.through", null, isLive() ? `live through ${status.self.name}` : "not live"),
+        h("div.who", null, h("span.through", null, !isLive() ? "not live"
+            : state.overdue ? `waiting for ${status.self.name}` : `live through ${status.self.name}`),
             status.you && h("span.you", null, h("bdi", null, status.you.name), ` (${status.you.role})`),
-            state.way?.logout && button("Log out", logout, { class: "flat", disabled: !state.link })));
+            state.way?.logout && button("Log out", askLogout, { class: "flat", disabled: !state.link })));
 }
 
 /** @param {Status} status */
 export function frame(status) {
-    const screen = present();
+    const screen = present(), stale = !isSure() || state.overdue;
     return [
         button("Skip to the content", () => document.querySelector("main")?.focus(), { class: "skip" }),
         top(status),
-        h("main", { tabindex: -1, class: [`on-${screen.path}`, !isSure() && "stale"].filter(Boolean).join(" ") },
+        h("main", { tabindex: -1, class: `on-${screen.path}${stale ? " stale" : ""}` },
             h("h1.unseen", null, screen.name),
-            h("div.connection", { role: "alert" }, connection(status), wayOut(status)),
+            h("div.connection", { role: "alert" }, connection(status), detour(status), wayOut(status)),
             h("div.screen", { key: screen.path }, screen.show(status))),
     ];
 }

@@ -1,38 +1,57 @@
 // Configuration: cluster.yaml and its versions; an edit or a way back, with the difference before it is applied.
 
 import { download, h, valueOf } from "../lib/dom.js";
+import { merge } from "../lib/merge.js";
 import { moment } from "../lib/words.js";
+import { Failure } from "../link/link.js";
+import { beginDraft, editing, endDraft, seekDraft, unsaved } from "../model/draft.js";
+import { keptVersions } from "../model/past.js";
 import { Question } from "../model/question.js";
 import { change, isLive, may, state } from "../model/state.js";
 import { fewOf } from "../model/verdict.js";
-import { actionButton, openAction } from "../parts/action.js";
+import { actionButton, askFirst, openAction } from "../parts/action.js";
 import { awaited, badge, button, card, note, quiet, scroller } from "../parts/bits.js";
 import { difference, file, lineNumbers } from "../parts/difference.js";
 
 /** @import { Export, Status, Version, Versions } from "../model/documents.js" */
-/** @typedef {{text: string, base: Export, source: string}} Draft what is being edited, and what it was made from */
+/** @import { Draft } from "../model/draft.js" */
 
-/** A draft outlives a change of the screen, of the node and of the session. */
-const view = { draft: /** @type {Draft?} */ (null), whole: false };
-/** @type {Question<Versions>} */
-const versions = new Question("versions", Infinity);
+const view = { whole: false };
 /** @type {Question<Export>[]} */
 const [inForce, asItWas, forNow] = [0, 1, 2].map(() => new Question("export", Infinity));
 
-addEventListener("beforeunload", event => view.draft && view.draft.text !== view.draft.base.text
-    && event.preventDefault());
-
-/** @param {string} title @param {string} word @param {Draft} draft @param {() => void} [done] */
-function askApply(title, word, { text, base, source }, done) {
-    openAction({ title, word, verb: "apply", role: "administer", done,
+/** @param {string} title @param {string} word @param {Draft} draft @param {(failure: Failure) => Failure} explain
+ * @param {() => void} [done] */
+function askApply(title, word, { text, base, source }, explain, done) {
+    openAction({ title, word, verb: "apply", role: "administer", done, explain,
         fields: { text, file_name: source, edits: base.version },
         shows: () => h("section", null, h("h3", null, `The difference to version ${base.version}`),
             difference(base.text, text)) });
 }
 
+/** @param {string} hint */
+function overtaken(hint) {
+    return new Failure({ code: "changed-meanwhile", hint,
+        text: "Somebody else made a new version meanwhile; nothing was changed." });
+}
+
 /** @param {Draft} draft */
 function review(draft) {
-    askApply("Apply the configuration", "Apply", draft, () => view.draft = null);
+    askApply("Apply the configuration", "Apply", draft, failure => failure.code !== "changed-meanwhile" ? failure
+        : overtaken("Your draft is still there. Close this, and go on from the new version."), endDraft);
+}
+
+/** @param {Failure} failure */
+function ofRollback(failure) {
+    const text = `This version cannot be rolled back to:\n${failure.message.replace(/^line [^:]*: /gm, "")}`;
+    return failure.code === "changed-meanwhile" ? overtaken("Close this, and look at the difference again.")
+        : failure.code !== "bad-file" ? failure
+            : new Failure({ code: "cannot", text, hint: "Download it, mend it, and open it in the editor." });
+}
+
+/** @param {string} title @param {string} word @param {() => void} yes */
+function beforeLoss(title, word, yes) {
+    return unsaved() ? askFirst({ title, word, yes, text: "Your changes are not applied, and would be lost." }) : yes();
 }
 
 /** @param {Event} event @param {Draft} draft */
@@ -43,7 +62,19 @@ async function load(event, draft) {
     const bytes = new Uint8Array(await chosen.arrayBuffer());
     const encoding = bytes[0] === 0xff ? "utf-16le" : bytes[0] === 0xfe ? "utf-16be" : "utf-8";  // as Windows saves
     field.value = "";
-    change(draft, { text: new TextDecoder(encoding).decode(bytes).replace(/\r\n?/g, "\n"), source: chosen.name });
+    const text = new TextDecoder(encoding).decode(bytes).replace(/\r\n?/g, "\n");
+    beforeLoss("Replace the draft by this file?", "Replace", () => change(draft, { text, source: chosen.name }));
+}
+
+/** @param {Draft} draft @param {Export} present */
+function meanwhile(draft, present) {
+    const { text, overruled } = merge(draft.base.text, draft.text, present.text);
+    return [note("warn", h("p", null, h("b", null, `Version ${present.version} was made while you were editing. `),
+        "Going on takes its changes, shown below, into your text", overruled.length
+            ? "; but not these lines, which you changed too. There yours stay, and would undo them:" : "."),
+    overruled.length > 0 && h("pre.said", null, fewOf(overruled, 10).join("\n")),
+    h("p", null, button(`Go on from version ${present.version}`, () => change(draft, { text, base: present })))),
+    difference(draft.base.text, present.text)];
 }
 
 /** @param {Draft} draft @param {Export} present */
@@ -52,13 +83,9 @@ function editor(draft, present) {
     return card(`Editing version ${draft.base.version}`, [
         h("label.button", null, "Open a file",
             h("input.unseen", { type: "file", on: { change: event => load(event, draft) } })),
-        button("Discard", () => change(view, { draft: null })),
+        button("Discard", () => beforeLoss("Discard the draft?", "Discard", endDraft)),
         actionButton("Review", "Review the change", "administer", () => review(draft), true)],
-    present.version !== draft.base.version && [
-        note("warn", h("b", null, `Version ${present.version} was made while you were editing. `),
-            "Your text would undo what is shown below. Take into it what is to stay, then: ",
-            button(`Go on from version ${present.version}`, () => change(draft, { base: present }))),
-        difference(draft.base.text, present.text)],
+    present.version !== draft.base.version && meanwhile(draft, present),
     h("div.scroller", { key: "editor" }, h("div.file", null, lineNumbers(`${draft.text}\n`),
         h("textarea.text", { "aria-label": "cluster.yaml", value: draft.text, rows: lines.length + 1, cols: longest + 2,
             wrap: "off", spellcheck: "false", autocapitalize: "off", autocomplete: "off",
@@ -74,7 +101,7 @@ function saveButton({ text, version }) {
 /** @param {Export} present */
 function ofPresent(present) {
     const draft = { text: present.text, base: present, source: "console" };
-    const edit = () => may("administer") ? change(view, { draft }) : review(draft);
+    const edit = () => may("administer") ? beginDraft(draft) : review(draft);
     return card(`Version ${present.version}, in force`,
         [saveButton(present), actionButton("Edit", "Edit the configuration", "administer", edit, true)],
         present.hidden && quiet("Secrets are hidden from your role."), file("cluster.yaml", present.text));
@@ -83,14 +110,17 @@ function ofPresent(present) {
 /** @param {number} version @param {Export} present @param {string} shape */
 function ofEarlier(version, present, shape) {
     const answer = asItWas.get({ version }, shape), { data } = answer;
-    const back = forNow.get({ version, for_now: true }, shape), text = back.fresh && back.data?.text;
+    const back = forNow.get({ version, for_now: true }, shape), kept = back.fresh && back.data?.text;
+    const bare = kept && !/^networks:/m.test(kept), text = !bare && kept;   // only apply brings networks
     const rollBack = () => askApply(`Roll back to version ${version}`, "Roll back",
-        { text: text || "", base: present, source: `version ${version}` });
+        { text: text || "", base: present, source: `version ${version}` }, ofRollback);
     return card(`Version ${version}`, data && [
         button(view.whole ? "Show the difference" : "Show the file", () => change(view, { whole: !view.whole }),
             { key: "whole" }), saveButton(data),
         text && actionButton("Roll back", `Roll back to version ${version}`, "administer", rollBack, true)],
     !data ? awaited(answer, isLive()) : [back.failure && awaited(back, true),
+        bare && note("none", h("b", null, "This version cannot be rolled back to. "),
+            "It was made while the cluster was set up, before any file was applied."),
         view.whole ? file(`Version ${version}`, data.text)
             : [quiet(`From version ${present.version}, which is in force, to this one:`),
                 difference(present.text, data.text)]]);
@@ -111,13 +141,14 @@ function entry({ version, time_ms, what, node, who, source, changes }, all, show
 /** @param {Status} status */
 export function configuration({ cluster, you }) {
     const shape = `${cluster.config_version} ${you?.role}`;
-    const answer = inForce.get({}, shape), present = answer.data, all = versions.get({ count: 50 }, shape).data;
+    const answer = inForce.get({}, shape), present = answer.data, all = keptVersions();
+    seekDraft();
     if (!present)
         return awaited(answer, isLive());
     const shown = Number(state.route[1]) || present.version;
     return h("div.beside", null, h("div.stack", null, answer.failure && awaited(answer, true),
         shown !== present.version ? ofEarlier(shown, present, shape)
-            : view.draft ? editor(view.draft, present) : ofPresent(present)),
+            : editing.draft ? editor(editing.draft, present) : ofPresent(present)),
     card("Versions", null, all && scroller("List of versions",
         h("ol.versions", null, [...all.versions].reverse().map(one => entry(one, all, shown))))));
 }

@@ -1,13 +1,14 @@
 // Now: how the cluster is, who runs what, and the way each instance would go if its node failed.
 
 import { h } from "../lib/dom.js";
-import { ago, count, duration, matches } from "../lib/words.js";
-import { change, isSure } from "../model/state.js";
-import { headline, singleLosses, toneOf } from "../model/verdict.js";
+import { count, duration, matches } from "../lib/words.js";
+import { change, isLive, isSure } from "../model/state.js";
+import { headline, hindrance, toneOf } from "../model/verdict.js";
 import { badge, button, card, icon, meter, more, quiet, searchField, whyLink } from "../parts/bits.js";
-import { instanceButtons, nodeButton, wordOfNode } from "../parts/commands.js";
+import { instanceButtons, nodeButton, wordsOfNode } from "../parts/commands.js";
+import { latest } from "../parts/latest.js";
 
-/** @import { Instance, Loss, Node, Status } from "../model/documents.js" */
+/** @import { Instance, Node, Status } from "../model/documents.js" */
 
 const MANY_NODES = 12;
 const SEARCH_FROM = 10;
@@ -19,18 +20,15 @@ const view = { search: "", node: "", most: 50 };
 
 /** @param {Status} status */
 function summary(status) {
-    const { tone, title, lines } = headline(status), { cluster, nodes, instances, last, warnings } = status;
+    const { tone, title, lines } = headline(status), { cluster, nodes, instances, warnings } = status;
     const witness = cluster.witness_disk ?? cluster.witness_host;
     /** @param {string} name @param {import("../lib/dom.js").Content} value */
     const fact = (name, value) => h("div", { key: name }, h("dt", null, name), h("dd", null, value));
     return h(`section.headline.${tone}`, { "aria-label": "How the cluster is" }, icon(tone),
         h("div.words", null, h("h2", null, title), lines.map(line => h("p", null, line)),
-            isSure() && (tone === "warn" || tone === "bad" || warnings.length > 0) && h("p", null,
+            isLive() && (tone === "warn" || tone === "bad" || warnings.length > 0) && h("p", null,
                 h("a", { href: "#/trouble" }, tone === "good" ? count(warnings.length, "warning") : "What to do")),
-            isSure() && last && h("p.last", null, whyLink(last.instance, last.text),
-                ` ${ago(last.time_ms, status.time_ms)}`,
-                last.outage_ms > 0 && (last.planned ? `; not served for ${duration(last.outage_ms)}`
-                    : `; served again ${duration(last.outage_ms)} after the cluster noticed`))),
+            isSure() && latest(status)),
         isSure() && h("dl.facts", null,
             fact("Served", `${instances.filter(one => one.phase === "online").length} of ${instances.length}`),
             fact("Nodes up", `${nodes.filter(node => node.state === "up").length} of ${nodes.length}`),
@@ -43,20 +41,22 @@ function meters(node, own) {
     return /** @type {const} */ ([["CPU", "cpu_milli"], ["Memory", "memory_bytes"]]).map(([label, field]) => {
         const has = node.capacity?.counts?.[field], needs = own.map(one => one.demand?.counts?.[field] ?? 0);
         const known = has && (!own.length || needs.some(Boolean));
-        return known ? meter(label, 100 * needs.reduce((sum, one) => sum + one, 0) / has) : null;
+        return known ? meter(label, 100 * needs.reduce((sum, one) => sum + one, 0) / has)
+            : quiet(`${label}: ${has ? "use" : "capacity"} not measured yet`);
     });
 }
 
 /** @param {Node} node @param {Status} status */
 function tile(node, { instances, cluster, nodes }) {
-    const word = wordOfNode(node), own = instances.filter(one => one.owner === node.name);
+    const words = wordsOfNode(node), [word] = words, own = instances.filter(one => one.owner === node.name);
     const cut = Object.keys(node.links ?? {}).filter(network => word === "up" && node.links[network] === false);
     const tone = !isSure() ? "none" : word === "up" ? (cut.length ? "warn" : "good") : word === "down" ? "bad" : "warn";
     const facts = [node.role === "passive" && "passive", node.site, cluster.coordinator === node.name && "coordinator"];
     const brief = nodes.length > MANY_NODES, chosen = view.node === node.name;
     return h("li.tile", { key: node.name, "data-node": node.name, class: chosen && "chosen" },
         h("div.head", null, button(node.name, () => change(view, { node: chosen ? "" : node.name }),
-            { class: "name", "aria-pressed": String(chosen), title: "Show only its instances" }), badge(tone, word)),
+            { class: "name", "aria-pressed": String(chosen), title: "Show only its instances" }),
+        words.map((one, n) => badge(n && isSure() ? "warn" : tone, one))),
         h("p.quiet", null, [count(own.length, "instance"), ...brief ? [] : facts].filter(Boolean).join(" · ")),
         cut.map(network => h("p.cut", null, `${network} network down`)),
         !brief && h("div.meters", null, node.state === "up" && meters(node, own)),
@@ -65,33 +65,32 @@ function tile(node, { instances, cluster, nodes }) {
 
 /**
  * Where it is on its way to, or would go; or why it would not.
- * @param {Instance} instance @param {Map<string, Loss>} losses @returns {{to: string?, text: string}}
+ * @param {Instance} instance @returns {{to: string?, text: string}}
  */
-function wayOf({ name, owner, target, next, phase, recovery_ms }, losses) {
-    const loss = losses.get(owner ?? "");
+function wayOf(instance) {
+    const { target, next, phase, recovery_ms } = instance;
     if (isSure() && target)
         return { to: target, text: "moves here" };
     if (!isSure() || phase !== "online")
         return { to: null, text: "" };
-    if (loss && !loss.quorum)
-        return { to: null, text: "would stop: no quorum" };
-    if (!next || loss?.left_out.some(one => one.instance === name))
-        return { to: null, text: "would have no place" };
-    return { to: next, text: recovery_ms ? `next · ${duration(recovery_ms)}` : "next" };
+    const text = hindrance(instance);
+    return text ? { to: null, text } : { to: next, text: recovery_ms ? `next · ${duration(recovery_ms)}` : "next" };
 }
 
 /** One cell a node, and an arrow across them. @param {Instance} instance @param {ReturnType<wayOf>} way
  * @param {Node[]} nodes */
 function acrossNodes(instance, way, nodes) {
-    const from = nodes.findIndex(node => node.name === instance.owner);
+    const from = nodes.findIndex(node => node.name === (instance.owner ?? instance.last_owner));
     const to = nodes.findIndex(node => node.name === way.to), low = Math.min(from, to), high = Math.max(from, to);
     const state = [badge(toneOf(instance), instance.phase), !way.to && way.text && h("span.stuck", null, way.text)];
     if (from < 0)
-        return h("td.nowhere", { colspan: nodes.length }, state, h("span.quiet", null, instance.reason?.text));
+        return h("td.nowhere", { colspan: nodes.length }, "On no node: ", state,
+            h("span.quiet", null, instance.reason?.text));
     return nodes.map((node, n) => h("td.cell", { key: node.name, "data-on": node.name }, h("div", null,
         h("span.line", { class: low >= 0 && n > low && n <= high && (n === to ? "drawn ends" : "drawn") }),
         n === from ? h("span.owner", null, state) : n === to && h("span.next", null, way.text),
-        h("span.line", { class: low >= 0 && n >= low && n < high && (n === to ? "drawn ends" : "drawn") }))));
+        h("span.line", { class: low >= 0 && n >= low && n < high && (n === to ? "drawn ends" : "drawn") })),
+    n === from && !instance.owner && quiet(`was here last${instance.reason ? `; ${instance.reason.text}` : ""}`)));
 }
 
 /** Where the nodes are too many for that, or the screen too small. @param {Instance} instance
@@ -108,7 +107,6 @@ function inWords(instance, way) {
 function table({ nodes, instances }) {
     const rem = parseFloat(getComputedStyle(document.documentElement).fontSize);
     const wide = Math.min(innerWidth / rem, 110) >= BESIDE + COLUMN * nodes.length;
-    const losses = new Map(singleLosses().data?.losses.map(loss => [loss.lost[0], loss]));
     const found = instances.filter(one => (!view.node || one.owner === view.node)
         && matches(view.search, [one.name, one.owner, one.phase, one.engine, one.address, one.network_name]));
     if (instances.length > view.most)   // what needs an eye must not be among those that are not shown
@@ -116,7 +114,7 @@ function table({ nodes, instances }) {
     const row = (/** @type {Instance} */ one) => h("tr", { key: one.name, "data-instance": one.name },
         h("th", { scope: "row" }, whyLink(one.name), h("span.quiet", null,
             [one.engine, one.network_name || one.address, one.degraded && "degraded"].filter(Boolean).join(" · "))),
-        wide ? acrossNodes(one, wayOf(one, losses), nodes) : inWords(one, wayOf(one, losses)),
+        wide ? acrossNodes(one, wayOf(one), nodes) : inWords(one, wayOf(one)),
         h("td.acts", { key: "acts" }, h("div.tools", null, instanceButtons(one))));
     if (!found.length)
         return quiet(instances.length ? "No instance fits." : "There is none.");

@@ -2,16 +2,19 @@
 
 import { h } from "../lib/dom.js";
 import { ago, matches, moment } from "../lib/words.js";
+import { isRollback, keptVersions } from "../model/past.js";
 import { change, isSure } from "../model/state.js";
 import { allLosses, fewOf, headline, sayLosses, singleLosses, toneOfLoss } from "../model/verdict.js";
-import { icon, more, note, passedOver, quiet, said, searchField, whyLink } from "../parts/bits.js";
+import { icon, more, note, passedOver, quiet, remedy, said, searchField, versionLink, whyLink } from "../parts/bits.js";
 import { nodeButton, onlineButton } from "../parts/commands.js";
 
-/** @import { Status, Warning } from "../model/documents.js" */
+/** @import { Instance, Status, Warning } from "../model/documents.js" */
 
 const GRAVE = new Set(["no-quorum", "no-corosync", "stranded", "failed", "offline", "node-down"]);
 const TRIED_AGAIN = new Set(["stranded", "failed", "offline", "start-failed"]);
 const RESUMED = /drained|quarantined/;
+const BEFORE_MS = 900_000;  // so long before a trouble a change is worth a look
+const SAME_MS = 1000;
 
 const view = { search: "", most: 50 };
 
@@ -38,9 +41,20 @@ function item(key, tone, title, ...content) {
     return h(`li.card.warning.${tone}`, { key }, icon(tone), h("div", null, h("h2", null, title), ...content));
 }
 
-/** @param {string} text */
-function remedy(text) {
-    return h("p.remedy", null, h("b", null, "What to do "), text);
+/** The newest change that names the instance, else the newest. @param {Instance} instance @param {number} sinceMs */
+function changedBefore({ name }, sinceMs) {
+    const kept = keptVersions(), names = (/** @type {string} */ line) => line.split(/[\s:,]+/).includes(name);
+    const near = kept?.versions.filter(({ what, time_ms }) => what === "applied" && time_ms < sinceMs + SAME_MS
+        && time_ms > sinceMs - BEFORE_MS).reverse() ?? [];
+    const one = near.find(({ changes }) => changes?.some(names)) ?? near[0];
+    if (!kept || !one)
+        return null;
+    const changes = [...one.changes ?? []].sort((a, b) => Number(names(b)) - Number(names(a)));
+    return note("none", h("p", null,
+        h("b", null, `The configuration was ${isRollback(one) ? "rolled back" : "changed"} just before: `),
+        versionLink(one.version), `, ${moment(one.time_ms)}`, one.who && [", by ", h("bdi", null, one.who)], ". ",
+        one.version > kept.oldest && versionLink(one.version - 1, "See the version before it")),
+    fewOf(changes).map(line => h("p.change", null, line)));
 }
 
 /** @param {Warning} warning @param {Status} status */
@@ -51,7 +65,9 @@ function ofWarning(warning, status) {
     return item([code, warning.node, warning.instance].join(), GRAVE.has(code) ? "bad" : "warn", text,
         since_ms ? quiet(`Since ${moment(since_ms)} (${ago(since_ms, status.time_ms)})`
             + (retry_ms ? `; tried again at ${moment(retry_ms)}.` : ".")) : null,
-        said(warning), passedOver(warning.rejected), remedy(hint ?? stepFor(warning)),
+        said(warning), passedOver(warning.rejected),
+        instance && TRIED_AGAIN.has(code) && changedBefore(instance, since_ms || instance.since_ms),
+        remedy(hint ?? stepFor(warning)),
         (instance || node) && h("div.tools", null, node && nodeButton(node),
             instance && [TRIED_AGAIN.has(code) && onlineButton(instance),
                 whyLink(instance.name, `Why: ${instance.name}`)]));

@@ -2,13 +2,14 @@
 
 import { h } from "../lib/dom.js";
 import { ago, duration, moment } from "../lib/words.js";
+import { takeoversOf } from "../model/past.js";
 import { Question } from "../model/question.js";
 import { isLive, state } from "../model/state.js";
-import { toneOf } from "../model/verdict.js";
-import { awaited, badge, card, choice, note, passedOver, quiet, said, scroller } from "../parts/bits.js";
+import { hindrance, toneOf } from "../model/verdict.js";
+import { awaited, badge, card, choice, note, passedOver, quiet, remedy, said, scroller } from "../parts/bits.js";
 import { instanceButtons } from "../parts/commands.js";
 
-/** @import { Entry, History, Instance, Status, Step, Why } from "../model/documents.js" */
+/** @import { History, Instance, Status, Step, Why } from "../model/documents.js" */
 
 const EARLIER_MOST = 10;
 const ROLES = new Map([["owner", "runs it"], ["next", "is next in line"], ["could", "could run it"]]);
@@ -44,11 +45,14 @@ function timeline({ timeline: steps, outage_ms, planned, fenced, fence_attempts 
         fenced && quiet(`${fenced.node} can no longer write its disks: fenced by ${fenced.by}.`));
 }
 
-/** @param {Why} why */
-function choices({ timeline: steps, nodes }) {
+/** @param {Why} why @param {Instance} instance */
+function choices({ timeline: steps, nodes }, instance) {
+    const hindered = instance.phase === "online" && instance.next && hindrance(instance);
+    const but = hindered && ` for a move; if ${instance.owner} failed, ${instance.name} ${hindered}`;
     const decided = steps.find(step => step.kind === "decided");
     const list = h("ul.reasons", null, nodes.map(({ node, role, reason, hint }) => h("li", { key: node },
-        h("b", null, node), h("span", null, ROLES.get(role) ?? reason?.text, hint && quiet(hint)))));
+        h("b", null, node), h("span", null, ROLES.get(role) ?? reason?.text, role === "next" && but,
+            hint && quiet(hint)))));
     return h("div.columns", null,
         decided && card("Passed over", null, h("p", null, decided.text, "."),
             passedOver(decided.rejected) ?? quiet("No node was turned down for a reason.")),
@@ -65,15 +69,8 @@ function failures({ failures = [] }) {
 
 /** @param {string} instance */
 function earlier(instance) {
-    /** @type {{start: Entry?, end: Entry}[]} */
-    const takeovers = [];
-    /** @type {Entry?} */
-    let start = null;
-    for (const record of records.get({ instance, count: 512 }).data?.records ?? [])
-        if (record.kind === "assign" || record.kind === "restart")
-            start = record;
-        else if (record.outage_ms)
-            takeovers.unshift({ start, end: record });
+    const takeovers = takeoversOf(records.get({ instance, count: 512 }).data?.records ?? [])
+        .filter(one => one.end.outage_ms);
     const shown = takeovers.slice(0, EARLIER_MOST), longest = Math.max(...shown.map(one => one.end.outage_ms ?? 0));
     return shown.length > 1 && card("Its takeovers, side by side", null, h("ol.timeline.earlier", null,
         shown.map(({ start, end }) => h("li", null, h("span.at", null, moment(end.time_ms)),
@@ -94,7 +91,7 @@ function lead(why, instance, status) {
             + `, generation ${instance.generation}.`),
         why.condition && note("warn", why.condition), why.size_waits && note("warn", why.size_waits), said(why),
         why.retry_ms > 0 && quiet(`It is tried again at ${moment(why.retry_ms)}.`),
-        why.hint && h("p.remedy", null, h("b", null, "What to do "), why.hint));
+        why.hint && remedy(why.hint));
 }
 
 /** Without a name in the address: what is not served, else what changed hands last. @param {Status} status */
@@ -109,5 +106,5 @@ export function why(status) {
         return [picker, note("none", name ? `There is no instance ${name}.` : "There is no instance yet.")];
     const answer = explanation.get({ instance: name }), { data } = answer;
     return [picker, !data || answer.failure ? awaited(answer, isLive())
-        : [lead(data, instance, status), timeline(data), choices(data), failures(data), earlier(name)]];
+        : [lead(data, instance, status), timeline(data), choices(data, instance), failures(data), earlier(name)]];
 }

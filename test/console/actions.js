@@ -1,8 +1,9 @@
 // Each action: first what it will do to clients and to the verdict, while nothing is done; then the deed.
 
 import assert from "node:assert/strict";
-import { confirm, downloaded, go, LAPTOP, PHONE, press, runsOn, says, sees, WALL } from "./browser.js";
-import { api, apply, instance, ownWarnings, status, YAML } from "./lab.js";
+import { duration } from "../../console/lib/words.js";
+import { confirm, downloaded, focusIsOn, go, LAPTOP, PHONE, press, runsOn, says, sees, WALL } from "./browser.js";
+import { api, apply, instance, loginLink, ownWarnings, run, status, YAML } from "./lab.js";
 
 const BOTH = { sizes: [PHONE, LAPTOP], schemes: ["light", "dark"] };
 
@@ -52,11 +53,17 @@ export default {
         await confirm(page, "Take offline");
         assert.equal((await instance("main")).phase, "offline");
         await sees(page, "main is offline on purpose");
+        await focusIsOn(page, "Bring online main");
+        await sees(page.locator("[data-instance=main] [data-on=db2]"), "offline");
         await press(page, "Bring online main");
         await foretells(page, "main starts on db2", "holds");
         await confirm(page, "Bring online");
         assert.equal((await instance("main")).phase, "online");
         await runsOn(page, "main", "db2");
+        const { records } = await api({ verb: "history", instance: "main", count: 512 });
+        const ms = records.findLast(one => one.text === "online").time_ms
+            - records.findLast(one => one.reason?.code === "requested-offline" && one.kind === "wanted").time_ms;
+        await sees(page.locator(".last"), `not served for ${duration(ms)}, since it was taken offline`);
     },
 
     async drain_trouble_and_resume(browser) {
@@ -117,7 +124,7 @@ export default {
         await press(page, "Edit the configuration");
         await edit(page, "memory: 12GiB", "memroy: 12GiB");
         await press(page, "Review the change");
-        await sees(dialog, /console:\d+:\d+: .*memroy/);
+        await sees(dialog, /^line \d+, column \d+: .*memroy/);
         assert(await dialog.getByRole("button", { name: "Apply" }).isDisabled());
         await press(dialog, "Cancel");
 
@@ -143,6 +150,24 @@ export default {
         assert.match(await dialog.locator("ins").textContent(), /12GiB/);
         await confirm(page, "Roll back");
         assert.equal(await inForce(), before);
+
+        await go(page, "History");
+        await page.getByRole("searchbox").fill("rollback");
+        const record = page.locator(".record",
+            { hasText: `Version ${version + 2}: rolled back to version ${version}` });
+        await sees(record, /reports.*13GiB/);
+        await record.getByRole("link").click();
+        await page.getByRole("link", { name: `Version ${version + 1}`, exact: true }).click();
+        await press(page, `Roll back to version ${version + 1}`);
+        await apply(YAML.replace("memory: 4GiB", "memory: 5GiB"));
+        await sees(dialog, "look at the difference again");
+        await press(dialog, "Cancel");
+
+        const { versions } = await api({ verb: "versions", count: 50 });
+        await page.evaluate(joined => location.hash = `#/configuration/${joined}`,
+            versions.findLast(one => one.what === "node-added").version);
+        await sees(page, "This version cannot be rolled back to");
+        assert.equal(await page.getByRole("button", { name: "Roll back" }).count(), 0);
     },
 
     async edit_beside_somebody_else(browser) {
@@ -154,12 +179,38 @@ export default {
         await sees(page, "was made while you were editing");
         await sees(page.locator("ins"), "5GiB");
         await press(page, "Review the change");
-        await sees(dialog, "nothing was changed");
+        await sees(dialog, "Your draft is still there");
         await press(dialog, "Cancel");
-        await edit(page, "memory: 4GiB", "memory: 5GiB");
         await page.getByRole("button", { name: "Go on from version" }).click();
         await press(page, "Review the change");
         await confirm(page, "Apply");
         assert.match(await inForce(), /memory: 5GiB[^]*memory: 13GiB/);
+    },
+
+    async draft_is_not_lost(browser) {
+        const page = await browser.login(), dialog = page.getByRole("dialog");
+        await go(page, "Configuration");
+        await press(page, "Edit the configuration");
+        await edit(page, "memory: 12GiB", "memory: 13GiB");
+        for (const word of ["Discard", "Log out"]) {
+            await press(page, word);
+            await sees(dialog, "would be lost");
+            await press(dialog, "Cancel");
+        }
+        await run("db1", ["holdfast", "web", "logout", "anna"]);
+        await api({ verb: "move", instance: "reports", node: "db3" });  // an event: the page asks at once
+        await sees(page, "Your session has ended");
+        assert.match(await page.getByRole("textbox", { name: "Your draft" }).inputValue(), /13GiB/);
+        assert.match(await downloaded(page, "Download the draft"), /13GiB/);
+        await browser.examine(page, "draft", { sizes: [PHONE] });
+
+        const tab = await page.context().newPage();
+        await tab.goto(await loginLink("anna", "db1"));
+        await go(tab, "Configuration");
+        assert.match(await tab.getByRole("textbox", { name: "cluster.yaml" }).inputValue(), /13GiB/);
+        await press(tab, "Discard");
+        await press(tab.getByRole("dialog"), "Discard");
+        for (const one of [tab, page])
+            await one.getByRole("button", { name: "Edit the configuration" }).waitFor();
     },
 };

@@ -151,6 +151,10 @@ export async function confirm(page, word) {
     await press(dialog, "Close");
 }
 
+export function focusIsOn(page, name) {
+    return page.waitForFunction(name => document.activeElement.ariaLabel === name, name);
+}
+
 /** The tab key, until the focus is on what has this name. */
 export async function tabTo(page, name) {
     for (let n = 0; n < 60; n++) {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { createHash, X509Certificate } from "node:crypto";
 import { confirm, go, green, LAPTOP, PHONE, press, runsOn, says, sees, wouldGoTo } from "./browser.js";
-import { api, apply, ask, instance, NODES, run, YAML } from "./lab.js";
+import { api, apply, ask, instance, run, YAML } from "./lab.js";
 
 const BOTH = { sizes: [PHONE, LAPTOP], schemes: ["light", "dark"] };
 
@@ -52,9 +52,15 @@ export default {
         await says(page, "Protected");
 
         const hang = signal => run("db1", `kill -${signal} $(systemctl pid holdfast-web)`);
+        await page.evaluate(() => new MutationObserver(() => {
+            if (document.querySelector(".stale")
+                && document.querySelector(".through").textContent === "waiting for db1")
+                globalThis.overdue = document.title;
+        }).observe(document.body, { subtree: true, characterData: true }));
         await hang("STOP");
         try {
             await sees(page, /db1 does not answer\. This page goes on through db[23]/);
+            assert.match(await page.evaluate(() => globalThis.overdue), /^Not known/, "said before it is given up");
         } finally {
             await hang("CONT");
         }
@@ -79,7 +85,14 @@ export default {
         await runsOn(page, "jobs", "db2");
         await sees(page.locator("[data-node=db1]"), "down");
         await sees(page.locator(".headline.warn"), "If db2 or db3 fails, quorum is lost");
+        for (const text of ["msgbox failed over db1 -> db3", "jobs failed over db1 -> db2"])
+            await sees(page.locator(".last"), text);
         await browser.examine(page, "failed-over", BOTH);
+
+        const [tab] = await Promise.all([page.waitForEvent("popup"), page.getByText("Open the console of").click()]);
+        await sees(tab, "otto (operate)");
+        assert.match(tab.url(), /^https:\/\/10\.77\.0\.1[23]:5412\/#\/now$/);
+        await tab.close();
 
         await page.getByRole("link", { name: "msgbox", exact: true }).click();
         const { because, timeline } = await api({ verb: "why", instance: "msgbox" });
@@ -89,6 +102,8 @@ export default {
         for (const { text } of rejected)
             await sees(page.getByRole("region", { name: "Passed over" }), text);
         await sees(page, "without service");
+        await sees(page.getByRole("region", { name: "The nodes now" }), "if db3 failed, msgbox would stop: no quorum");
+        await sees(page.getByRole("region", { name: "Time line" }), "Fencing, ");
         await browser.examine(page, "failed-over-why");
 
         await go(page, "Now");
@@ -97,14 +112,24 @@ export default {
         assert.equal((await instance("reports")).phase, "offline", "commands go through the other node, too");
         await ask("on", "db1");
         await sees(page, "live through db1");
+
+        await go(page, "History");
+        await page.getByRole("searchbox").fill("failed over");
+        await sees(page.locator(".record"), "db3 takes over from db1");
+        await page.getByRole("searchbox").fill("db1 is up");
+        await sees(page.locator(".record .what"), "db1 is up");
+        await page.getByRole("combobox", { name: "Show" }).selectOption("commands");
+        assert.equal(await page.locator(".record", { hasText: "db1 is up" }).count(), 0);
     },
 
     async no_quorum(browser) {
-        const page = await ready(browser);
-        for (const node of NODES.slice(1))
+        const page = await ready(browser), alert = page.getByRole("alert");
+        for (const node of ["db1", "db3"])
             await ask("off", node);
         await says(page, "No quorum");
-        await sees(page.getByRole("alert"), "db1 is not part of the cluster now (no quorum)");
+        await sees(alert, "db2 is not part of the cluster now (no quorum)");
+        await sees(alert, "db1 does not answer. This page goes on through db2. Do not reload");
+        await sees(alert.locator(".remedy"), "Start more nodes");
         await expectNothingGreen(page);
         await browser.examine(page, "no-quorum", { schemes: ["light", "dark"] });
         await go(page, "Trouble");
@@ -112,5 +137,10 @@ export default {
         await go(page, "Plan");
         await sees(page, "No node can tell this now");
         await expectNothingGreen(page);
+
+        await ask("on", "db1");
+        await go(page, "History");
+        await page.getByRole("combobox", { name: "Show" }).selectOption("failures");
+        await sees(page.locator(".record", { hasText: "stopped on db2" }), "db2 lost quorum");
     },
 };

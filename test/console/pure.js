@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { csv } from "../../console/lib/csv.js";
 import { diff } from "../../console/lib/diff.js";
+import { merge } from "../../console/lib/merge.js";
 
 /** Every text of up to so many lines of a, b or c. */
 function texts(length) {
@@ -36,6 +37,18 @@ export default {
         const many = word => Array.from({ length: 3000 }, (_, n) => `${word}${n}`);
         assert.equal(expectLeadsThere(many("a"), many("b")), 0);
         assert.deepEqual(diff("a\r\nb\r\n", "a\nb"), []);
+    },
+
+    changes_of_different_lines_are_merged() {
+        const text = letters => [...letters].map(line => `${line}\n`).join("");
+        for (const [mine, theirs, merged, overruled = []] of [["aXcd", "abYd", "aXYd"], ["acd", "abcdY", "acdY"],
+            ["abcdX", "abcdY", "abcdYX"], ["aXcd", "YaXcd", "YaXcd"], ["aXcd", "abYcd", "aXYcd"],
+            ["aXcd", "aYZd", "aXZd", ["Y"]], ["aXcd", "acd", "aXcd", ["(removed) b"]], ["ad", "abYcd", "ad", ["Y"]]])
+            assert.deepEqual(merge(text("abcd"), text(mine), text(theirs)), { text: text(merged), overruled });
+        for (const a of texts(3).map(text))
+            for (const b of texts(3).map(text))
+                for (const [mine, theirs] of [[a, b], [b, a], [b, b]])
+                    assert.deepEqual(merge(a, mine, theirs), { text: b, overruled: [] });
     },
 
     csv_has_no_formula() {

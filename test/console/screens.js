@@ -1,7 +1,8 @@
 // Each screen tells what the command line tells; in every size, in light and dark, and by the keyboard alone.
 
 import assert from "node:assert/strict";
-import { downloaded, go, green, LAPTOP, PHONE, press, runsOn, says, sees, tabTo, WALL, wouldGoTo } from "./browser.js";
+import { downloaded, focusIsOn, go, green, LAPTOP, PHONE, press, runsOn, says, sees, tabTo, WALL, wouldGoTo }
+    from "./browser.js";
 import { api, apply, HOME, instance, status, YAML } from "./lab.js";
 
 const EVERY_WAY = { sizes: [PHONE, LAPTOP, WALL], schemes: ["light", "dark"] };
@@ -44,6 +45,22 @@ export default {
         assert(picture.length < PICTURE_BYTES_MOST, `${picture.length} bytes`);
     },
 
+    /** States that take long to bring about, put into the node's answer. */
+    async tiles_tell_all(browser) {
+        const page = await browser.login();
+        await page.route("**/api/v1/status", async route => {
+            const json = { ok: true, data: await status("db1") }, { nodes, instances } = json.data;
+            Object.assign(nodes[2], { state: "down", quarantined: true });
+            instances.forEach(one => one.demand = { counts: null });
+            await route.fulfill({ json: { ...json, self: { name: "db1", state: "member" } } });
+        });
+        await page.reload();
+        await sees(page.locator("[data-node=db3]"), "quarantined");
+        await sees(page.locator("[data-node=db3]"), "down");
+        await sees(page.locator("[data-node=db1]"), "CPU: use not measured yet");
+        await page.unrouteAll({ behavior: "wait" });
+    },
+
     async plan_and_amber(browser) {
         const page = await browser.login();
         await go(page, "Plan");
@@ -81,6 +98,8 @@ export default {
         assert(timeline.length > 4);
         assert.deepEqual(await page.getByRole("region", { name: "Time line" }).locator(".what").allTextContents(),
             timeline.map(step => step.text));
+        assert(await page.evaluate(() => [...document.querySelectorAll("#page *")]
+            .every(one => getComputedStyle(one).fontVariantLigatures === "none")), "0x6001 is drawn as it is");
         await browser.examine(page, "why", EVERY_WAY);
         await page.getByLabel("Instance").selectOption("jobs");
         await sees(page.getByRole("region", { name: "The nodes now" }),
@@ -131,5 +150,7 @@ export default {
         await keyboard.press("Enter");
         await dialog.waitFor({ state: "hidden" });
         assert.equal((await instance("reports")).owner, "db1");
+        await page.getByRole("group", { name: "On db1" }).getByText("reports").waitFor();
+        await focusIsOn(page, "Move reports");
     },
 };

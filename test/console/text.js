@@ -49,6 +49,7 @@ export default {
         const name = `<blink>"a" 数据.yaml`;
         await page.getByLabel("Open a file").setInputFiles({ name, mimeType: "text/plain",
             buffer: Buffer.from(`\ufeff${YAML}${RUDE}`.replaceAll("\n", "\r\n"), "utf16le") });
+        await press(dialog, "Replace");
         await page.waitForFunction(() => document.querySelector("textarea").value.includes("rude"));
         await press(page, "Review the change");
         await staysText(page, dialog.locator("ins"), "<blink>");
@@ -60,6 +61,7 @@ export default {
         await says(page, "Not served");
         await go(page, "Trouble");
         await staysText(page, page.locator(".warning"), MARKUP);
+        await staysText(page, page.locator(".warning .note", { hasText: "was changed just before" }), USER);
         await browser.examine(page, "not-served-trouble", { sizes: [PHONE] });
         await go(page, "Why");
         await staysText(page, page.getByRole("region", { name: "What went wrong" }), MARKUP);
