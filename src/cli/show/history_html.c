@@ -37,7 +37,9 @@ static bool find(const json_t *records, size_t online, struct interruption *ret)
 {
     const json_t *record = json_array_get(records, online);
     const char *instance = hf_json_str(record, "instance");
-    if (json_array_size(json_object_get(record, "phases")) == 0)
+    const json_t *outage = json_object_get(record, "outage_ms");
+    bool not_known = json_is_integer(outage) && json_integer_value(outage) == 0;
+    if (json_array_size(json_object_get(record, "phases")) == 0 && !not_known)
         return false;
     for (size_t i = online; i-- > 0;) {
         const json_t *earlier = json_array_get(records, i);
@@ -85,8 +87,9 @@ static void row(const struct interruption *one, size_t number, struct hf_strbuf 
     what_text(one, out);
     hf_strbuf_add(out, "</td><td>");
     hf_html_text(why(one), out);
+    int64_t outage_ms = hf_json_int(one->online, "outage_ms");
     hf_strbuf_addf(out, "</td><td>%s</td></tr>\n",
-                   hf_time_took(hf_json_int(one->online, "outage_ms")).text);
+                   outage_ms ? hf_time_took(outage_ms).text : "not known");
 }
 
 static void section(const struct interruption *one, size_t number, struct hf_strbuf *out)
@@ -103,8 +106,9 @@ static void section(const struct interruption *one, size_t number, struct hf_str
         hf_strbuf_add(out, "; ");
     hf_html_text(choice, out);
     hf_strbuf_add(out, "</p>\n");
-    hf_timeline_phases(json_object_get(one->online, "phases"), "until it was online", outage_ms,
-                       outage_ms, why(one), out);
+    if (outage_ms)
+        hf_timeline_phases(json_object_get(one->online, "phases"), "until it was online", outage_ms,
+                           outage_ms, why(one), out);
 }
 
 static void records_table(const json_t *records, struct hf_strbuf *out)
@@ -132,6 +136,7 @@ static void records_table(const json_t *records, struct hf_strbuf *out)
 struct totals {
     size_t failures, planned;
     int64_t longest_ms;
+    bool not_known; /* the length of some */
 };
 
 static struct totals count(const json_t *records)
@@ -143,6 +148,7 @@ static struct totals count(const json_t *records)
             continue;
         int64_t outage_ms = hf_json_int(one.online, "outage_ms");
         bool planned = hf_json_true(one.cause, "planned");
+        sum.not_known |= outage_ms == 0;
         sum.planned += planned;
         sum.failures += !planned;
         sum.longest_ms = outage_ms > sum.longest_ms ? outage_ms : sum.longest_ms;
@@ -166,7 +172,8 @@ static void heading(const json_t *records, struct hf_strbuf *out)
                    sum.failures, sum.failures == 1 ? "" : "s", sum.planned,
                    sum.planned == 1 ? "" : "s");
     if (sum.longest_ms)
-        hf_strbuf_addf(out, "; the longest interruption was %s", hf_time_took(sum.longest_ms).text);
+        hf_strbuf_addf(out, "; the longest interruption %swas %s",
+                       sum.not_known ? "of known length " : "", hf_time_took(sum.longest_ms).text);
     hf_strbuf_add(out, ".</p>\n");
 }
 
