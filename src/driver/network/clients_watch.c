@@ -5,7 +5,7 @@
  * is done once for all instances, and only when its counters (RFC 4022) have moved, which cost next
  * to nothing: within NEWS_MS of a new connection, for a client that connects and then waits for its
  * first answer has nobody else who could tell it of a takeover; within an interval of an end.
- * While they come without a break, half as often.
+ * While they come without a break, half as often; after ten seconds without one, within CALM_MS.
  * Failure modes: the counters cannot be read: a look each interval; the look fails: said, and the
  * end.
  */
@@ -22,6 +22,8 @@
 
 #define INTERVAL_DEFAULT_MS 1000u
 #define NEWS_MS 100u
+#define CALM_MS 500u
+#define CALM 100u  /* readings in a row that found none */
 #define STEADY 10u /* readings in a row that found new ones */
 #define SHARE 20u  /* looks take at most one part in so many of a processor */
 
@@ -47,7 +49,7 @@ static struct {
     int fd;
     uint64_t read_ms; /* when the counters are to be read next */
     struct counters newest, looked;
-    unsigned came; /* at so many readings in a row */
+    unsigned came, calm; /* at so many readings in a row */
     uint64_t looks, looked_ms;
     int result;
 } census = {.lock = PTHREAD_MUTEX_INITIALIZER, .fd = -1};
@@ -86,7 +88,8 @@ static bool is_due(uint64_t now_ms, uint32_t interval_ms)
     bool moved = !known || memcmp(&now, &census.looked, sizeof(now)) != 0;
     census.came = now.accepted != census.newest.accepted ? census.came + 1 : 0;
     census.newest = now;
-    census.read_ms = hf_turns_next(now_ms, NEWS_MS);
+    census.calm = census.came ? 0 : census.calm + (census.calm < CALM);
+    census.read_ms = hf_turns_next(now_ms, census.calm < CALM ? NEWS_MS : CALM_MS);
     if (census.came > STEADY && census.came % 2)
         return false;
     return census.came || came_before || (moved && now_ms >= census.looked_ms + interval_ms);
