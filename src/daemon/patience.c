@@ -35,7 +35,8 @@ struct hf_patient {
     struct hf_steal steal;
     struct hf_pauses pauses;
     struct hf_pause longest;
-    uint8_t grounds[HF_INSTANCES_MAX]; /* as they were told */
+    uint8_t grounds[HF_INSTANCES_MAX];   /* as they were told */
+    uint32_t costs_ms[HF_INSTANCES_MAX]; /* the newest, while it serves here */
 };
 
 static void note(struct hf_patient *patient, uint32_t ms, const char *sign)
@@ -73,15 +74,17 @@ static void look_at_steal(struct hf_patient *patient)
 }
 
 /* What clients would wait for once a takeover has begun. Of a database only what was measured
- * counts: the model's defaults would make an idle one look dear. Of others: their last start. */
-static uint64_t cost_ms(const struct hf_daemon *daemon, uint16_t i)
+ * counts: the model's defaults would make an idle one look dear. Of others: their last start.
+ * While a probe cannot tell the log, what was known last counts. */
+static uint64_t cost_ms(const struct hf_patient *patient, uint16_t i)
 {
+    const struct hf_daemon *daemon = patient->daemon;
     const struct hf_state *state = hf_core_state(daemon->core);
     struct hf_recovery_estimate expected;
     if (!(hf_engine(state->spec.instances[i].engine.type)->is & HF_IS_DATABASE))
         return state->instances[i].takeover.timings[HF_TIMING_ENGINE];
     if (!hf_recovery_now(daemon, i, &expected))
-        return 0;
+        return patient->costs_ms[i];
     return expected.total_ms - expected.detect_ms -
            (expected.takeover_samples ? 0 : expected.takeover_ms) -
            (expected.start_samples ? 0 : expected.start_ms);
@@ -101,7 +104,7 @@ static bool case_of(const struct hf_patient *patient, uint16_t i, struct hf_pati
     for (unsigned k = 0; k < HF_PAUSES_KEPT; k++)
         ret->seen_ms[k] = patient->pauses.kept[k].ms;
     if (here.phase == HF_ONLINE)
-        ret->cost_ms = cost_ms(daemon, i);
+        ret->cost_ms = cost_ms(patient, i);
     return here.phase == HF_ONLINE;
 }
 
@@ -116,6 +119,7 @@ static bool follow(struct hf_patient *patient, uint16_t i)
     uint8_t ground = serves ? (uint8_t)(now.ground + 1) : 0;
     bool news = ground != patient->grounds[i] || (serves && now.ms != here.patience_ms);
     patient->grounds[i] = ground;
+    patient->costs_ms[i] = of.cost_ms < UINT32_MAX ? (uint32_t)of.cost_ms : UINT32_MAX;
     struct hf_event event = {.type = HF_EVENT_PATIENCE, .patience = {i, now.ms}};
     if (now.ms != here.patience_ms && (serves || here.acquired || here.engine_up))
         hf_daemon_step(patient->daemon, &event);

@@ -84,6 +84,10 @@ def _patience(world, ground=None):
     return wait_until(told, SOON_S, f"db1 tells its patience: {ground}")
 
 
+def _on_db1(world):
+    return next(i for i in world.cluster.status("db1")["instances"] if i["name"] == "msgbox")
+
+
 def _awaited(world):
     status = world.cluster.status("db2")
     return status and any(w["code"] == "node-awaited" and w["node"] == "db1" for w in status["warnings"])
@@ -130,6 +134,14 @@ def test_patience_follows_the_recovery(world):
     why = wait_until(dear, ALL_S, "a takeover would take more than a second")
     expect(abs(why["patience_ms"] - why["patience"]["takeover_ms"]) <= 200, f"it waits as long as that: {why}")
     expect("\npatience: " in world.cluster.run("db2", "status"), "status shows it")
+    world.sql("msgbox", "ALTER FUNCTION pg_control_checkpoint RENAME TO not_now")
+    try:
+        wait_until(lambda: not _on_db1(world)["recovery"], ALL_S, "the probe cannot tell the log")
+        since_ms = world.cluster.status("db1")["time_ms"]
+        wait_until(lambda: world.cluster.status("db1")["time_ms"] > since_ms + 2000, ALL_S, "db1 has reckoned anew")
+        expect(_on_db1(world)["patience_ms"] >= 2 * PAUSE_MS, "what was known last counts meanwhile")
+    finally:
+        world.sql("msgbox", "ALTER FUNCTION not_now RENAME TO pg_control_checkpoint")
     with world.rows("msgbox"):
         least_ms = min(why["patience_ms"], _patience(world)["patience_ms"])
         world.lab.power_off("db1")
