@@ -59,7 +59,7 @@ def test_a_node_that_cannot_write(world):
     world.in_node("db3", folders.format("mount --bind $f $f && mount -o remount,bind,ro $f"))
     try:
         wait_until(lambda: {"node-read-only", "file-missing"} <= codes(), SOON_S, "status warns of both")
-        expect(world.cluster.instance("msgbox", "db2")["next"] == "db2", "another node is next")
+        wait_until(lambda: world.cluster.instance("msgbox", "db2")["next"] == "db2", SOON_S, "another node is next")
         done = world.cluster.attempt("db2", "plan")
         expect(done.rc != 0 and "no quorum" in done.out, f"plan says what the loss of another node would be: {done}")
     finally:
