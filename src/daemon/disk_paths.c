@@ -9,7 +9,7 @@
 #include "driver/disk/paths.h"
 
 #define REST_S 60u
-#define AT_ONCE 8u   /* instances; one, as long as no disk has had several paths */
+#define AT_ONCE 8u   /* instances */
 #define TOLD_MAX 32u /* disks: one cable is enough for all of them */
 
 /* One that has been dead for long is taken out of the table: what the disk once had counts. */
@@ -98,8 +98,7 @@ bool hf_disk_paths_follow(struct hf_disk_paths *paths, const struct hf_spec *spe
     bool news = forget_others(paths, spec);
     if (spec->cluster.witness_disk[0])
         news |= look(paths, "", spec->cluster.witness_disk);
-    for (unsigned k = 0, done = 0; k < HF_INSTANCES_MAX && done < (paths->highest ? AT_ONCE : 1);
-         k++) {
+    for (unsigned k = 0, done = 0; k < HF_INSTANCES_MAX && done < AT_ONCE; k++) {
         const struct hf_instance_spec *instance = &spec->instances[paths->next];
         paths->next = (paths->next + 1) % HF_INSTANCES_MAX;
         done += instance->name[0] && instance->disk_count;

@@ -7,7 +7,7 @@
  * and again twice a second while that lasts; a disk answers with errors or is gone -> HF_DRV_IO,
  * and the watch goes on. A disk that does not answer at all keeps this stream waiting: the signs of
  * life stop, and the daemon judges their absence. Where disks are not taken by reservation, a block
- * is read past the cache in place of the keys, twice a second. Of several paths one is enough;
+ * is read past the cache in place of the keys. Of several paths one is enough;
  * those that come back are registered from here (paths_keep.h).
  */
 #include <errno.h>
@@ -193,8 +193,7 @@ void hf_reservation_watch(const struct hf_driver_request *request, hf_driver_rep
     struct watch watch;
     uint32_t interval_ms = request->interval_ms ? request->interval_ms : INTERVAL_MS_DEFAULT;
     watch_init(&watch, request);
-    watch.interval_ms =
-        watch.reserve && interval_ms < SIGN_OF_LIFE_MS ? interval_ms : SIGN_OF_LIFE_MS;
+    watch.interval_ms = interval_ms < SIGN_OF_LIFE_MS ? interval_ms : SIGN_OF_LIFE_MS;
     watch.block = block;
     watch.send = send;
     watch.user = user;
