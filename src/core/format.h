@@ -6,7 +6,7 @@
  * carries the format in use, and all of it is written, sent and hashed as that format says. So an
  * older member never meets a field that it does not know, and all members hash the same bytes. The
  * format in use is raised by a decision, once every node has said that it speaks the newer one,
- * and never lowered. docs/PROTOCOL.md, "Versions".
+ * and never lowered. src/core/PROTOCOL.md, "Versions".
  */
 #ifndef HF_CORE_FORMAT_H
 #define HF_CORE_FORMAT_H
@@ -17,9 +17,10 @@
 
 #define HF_FORMAT_ALL 0u     /* of a reader or writer: every field that the tables have */
 #define HF_FORMAT_FIRST 1u   /* a node that does not say what it speaks speaks this one */
-#define HF_FORMAT_PLANNED 2u /* the newest one that the tables have fields of */
+#define HF_FORMAT_SECOND 2u  /* of all that the first release cannot carry */
+#define HF_FORMAT_PLANNED 3u /* the newest one that the tables have fields of */
 #ifndef HF_FORMAT_NEWEST
-#define HF_FORMAT_NEWEST 1u /* what this build speaks; the build option format_newest sets it */
+#define HF_FORMAT_NEWEST 2u /* what this build speaks; the build option format_newest sets it */
 #endif
 
 _Static_assert(HF_FORMAT_NEWEST >= HF_FORMAT_FIRST && HF_FORMAT_NEWEST <= HF_FORMAT_PLANNED,

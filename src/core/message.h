@@ -3,7 +3,7 @@
  *
  * A message: magic (4 bytes), version (2), type (1), reserved (1), CRC-32C of the rest (4); then a
  * head and any number of items, each with its length (2 bytes) before it. Heads and items are field
- * lists (codec.h), so a reader of another version skips what it does not know. docs/PROTOCOL.md
+ * lists (codec.h), so a reader of another version skips what it does not know. src/core/PROTOCOL.md
  * has the whole exchange.
  */
 #ifndef HF_CORE_MESSAGE_H

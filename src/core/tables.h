@@ -1,8 +1,8 @@
 /*
  * tables.h - the field tables of everything that travels or is written to disk.
  *
- * A tag is never reused: a field that goes away leaves its number unused. docs/PROTOCOL.md lists
- * them.
+ * A tag is never reused: a field that goes away leaves its number unused. src/core/PROTOCOL.md
+ * lists them.
  */
 #ifndef HF_CORE_TABLES_H
 #define HF_CORE_TABLES_H
@@ -38,21 +38,29 @@ extern const struct hf_table hf_table_version;
 #define HF_BOOL(T, tag, m) HF_ROW(T, tag, HF_FIELD_BOOL, m, 1, 0)
 #define HF_TEXT(T, tag, m) HF_ROW(T, tag, HF_FIELD_TEXT, m, sizeof(((T *)0)->m), 0)
 /* The same of fields that came with a later format. */
+#define HF_BOOL_SINCE(format, T, tag, m) HF_ROW_SINCE(format, T, tag, HF_FIELD_BOOL, m, 1, 0)
+#define HF_U8_SINCE(format, T, tag, m) HF_ROW_SINCE(format, T, tag, HF_FIELD_U8, m, 1, 0)
+#define HF_U16_SINCE(format, T, tag, m) HF_ROW_SINCE(format, T, tag, HF_FIELD_U16, m, 2, 0)
+#define HF_U64_SINCE(format, T, tag, m) HF_ROW_SINCE(format, T, tag, HF_FIELD_U64, m, 8, 0)
 #define HF_U32_SINCE(format, T, tag, m) HF_ROW_SINCE(format, T, tag, HF_FIELD_U32, m, 4, 0)
 #define HF_TEXT_SINCE(format, T, tag, m)                                                           \
     HF_ROW_SINCE(format, T, tag, HF_FIELD_TEXT, m, sizeof(((T *)0)->m), 0)
-#define HF_ARRAY_(T, tag_, kind_, m, count_offset_, table_)                                        \
+#define HF_ARRAY_(format_, T, tag_, kind_, m, count_offset_, table_)                               \
     {                                                                                              \
         .tag = (tag_), .kind = (kind_), .offset = (uint16_t)offsetof(T, m),                        \
         .size = (uint16_t)sizeof(((T *)0)->m[0]),                                                  \
         .count = (uint16_t)(sizeof(((T *)0)->m) / sizeof(((T *)0)->m[0])),                         \
-        .count_offset = (count_offset_), .table = (table_)                                         \
+        .count_offset = (count_offset_), .table = (table_), .since = (format_)                     \
     }
 /* Fixed arrays, and arrays whose used length stands in a uint8_t member n. */
-#define HF_FIXED(T, tag, kind, m) HF_ARRAY_(T, tag, kind, m, HF_NO_COUNT, NULL)
-#define HF_LIST(T, tag, kind, m, n) HF_ARRAY_(T, tag, kind, m, (uint16_t)offsetof(T, n), NULL)
+#define HF_FIXED(T, tag, kind, m) HF_ARRAY_(HF_FORMAT_FIRST, T, tag, kind, m, HF_NO_COUNT, NULL)
+#define HF_LIST(T, tag, kind, m, n)                                                                \
+    HF_ARRAY_(HF_FORMAT_FIRST, T, tag, kind, m, (uint16_t)offsetof(T, n), NULL)
 #define HF_STRUCTS(T, tag, m, n, table)                                                            \
-    HF_ARRAY_(T, tag, HF_FIELD_STRUCT, m, (uint16_t)offsetof(T, n), table)
+    HF_ARRAY_(HF_FORMAT_FIRST, T, tag, HF_FIELD_STRUCT, m, (uint16_t)offsetof(T, n), table)
+#define HF_STRUCTS_SINCE(format, T, tag, m, n, table)                                              \
+    HF_ARRAY_(format, T, tag, HF_FIELD_STRUCT, m, (uint16_t)offsetof(T, n), table)
+/* Always written: what a later format brings has a row for each member, or is a list. */
 #define HF_STRUCT(T, tag_, m, table_)                                                              \
     {                                                                                              \
         .tag = (tag_), .kind = HF_FIELD_STRUCT, .offset = (uint16_t)offsetof(T, m),                \

@@ -21,7 +21,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 HOLDFAST = None
 HERE, LAB = "test/docs/test_commands.py", "test/lab/scenarios/"
-NOT_FOR_THEM = "ARCHITECTURE CONTROL DEPENDENCIES LAB PERFORMANCE PLACEMENT PROTOCOL VERIFICATION".split()
+NOT_FOR_THEM = "ARCHITECTURE CONTROL DEPENDENCIES LAB PERFORMANCE PLACEMENT VERIFICATION".split()
 PROMPT = re.compile(r"[a-z0-9]*[#$] (.*)")
 BARE = re.compile(r"(?:holdfast|make|git|cd|sudo|systemctl|apt\S*|corosync-\S+|sg_\w+|(?:lab|drill)/\w+)(?: |$)")
 

@@ -1,7 +1,7 @@
 /*
  * clients_wire.h - the nodes share who is connected to what they run (driver/network/clients.h).
  *
- * A side message (docs/PROTOCOL.md): nothing is decided by it, and the core never sees it.
+ * A side message (src/core/PROTOCOL.md): nothing is decided by it, and the core never sees it.
  *
  *   magic "HFSC" (4)  version (1) = 1  family (1): 4, 6  port (2)  count (2)
  *   length of the name (1)  name  then each client: address (4, 16)  port (2)

@@ -1,4 +1,4 @@
-# The cluster of the scenarios with SQL Server, each of which adds its instances. Native nodes have no reservations:
+# The cluster of the scenarios on native nodes, each of which adds its instances. These have no reservations:
 # the lab's power switch fences.
 cluster: demo
 networks:
