@@ -25,16 +25,19 @@ static bool stands_back(const struct sim_world *world, uint8_t n)
 void sim_check_quorate(struct sim_world *world)
 {
     uint32_t found = 0;
+    uint16_t key = 0;
     for (uint8_t n = 0; n < SIM_NODES; n++) {
         uint32_t r = world->node[n].corosync ? world->node[n].ring : 0;
         if (!r || r == found || world->node[n].live.host || !sim_quorate(world, n) ||
             stands_back(world, n))
             continue;
-        if (found)
+        /* Corosync of an old majority has one until its daemons have looked: sim/forced.c. */
+        if (found && key == world->node[n].live.key)
             sim_violation(world, "quorum: rings %llx and %llx both have it",
                           (unsigned long long)world->ring[found].members,
                           (unsigned long long)world->ring[r].members);
         found = r;
+        key = world->node[n].live.key;
     }
 }
 

@@ -15,7 +15,7 @@
 
 static struct sim_conf render(const struct hf_state *state)
 {
-    struct sim_conf conf = {0};
+    struct sim_conf conf = {.key = state->forced};
     for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
         if (!state->spec.nodes[n].name[0])
             continue;

@@ -1,10 +1,10 @@
 /* disk.c - what an array does with registrations, reservations and writes. */
 #include "disk.h"
 
+#include "base/mark.h"
 #include "driver/disk/reservation_rules.h"
 #include "driver/driver.h"
 
-#define TAG 0x4846u
 #define REGISTRANTS_ONLY 3u /* PR_WRITE_EXCLUSIVE_REG_ONLY */
 
 static struct hf_reservation_state look(const struct sim_disk *disk)
@@ -32,10 +32,11 @@ static uint64_t drop_key(struct sim_disk *disk, uint64_t key)
     return fenced;
 }
 
-enum sim_take sim_disk_acquire(struct sim_disk *disk, uint8_t node, uint32_t generation,
-                               uint32_t *ret_generation, uint64_t *ret_key, uint64_t *ret_fenced)
+enum sim_take sim_disk_acquire(struct sim_disk *disk, uint8_t node, uint16_t mark,
+                               uint32_t generation, uint32_t *ret_generation, uint64_t *ret_key,
+                               uint64_t *ret_fenced)
 {
-    uint64_t ours = hf_key_make(TAG, (uint16_t)(node + 1), generation);
+    uint64_t ours = hf_key_make(hf_mark_tag(SIM_TAG, mark), (uint16_t)(node + 1), generation);
     bool registered = false;
     for (;;) {
         struct hf_reservation_state state = look(disk);

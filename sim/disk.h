@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #define SIM_NODES 9u
+#define SIM_TAG 0x4846u
 
 struct sim_disk {
     uint8_t beat_node; /* who wrote the newest heartbeat, */
@@ -36,8 +37,9 @@ enum sim_take { SIM_TAKE_OK, SIM_TAKE_NEWER, SIM_TAKE_FOREIGN };
 
 /* A whole acquire; what it found is returned, ret_generation on NEWER, ret_key the key preempted.
  * fenced is the set of nodes whose registration went away. */
-enum sim_take sim_disk_acquire(struct sim_disk *disk, uint8_t node, uint32_t generation,
-                               uint32_t *ret_generation, uint64_t *ret_key, uint64_t *ret_fenced);
+enum sim_take sim_disk_acquire(struct sim_disk *disk, uint8_t node, uint16_t mark,
+                               uint32_t generation, uint32_t *ret_generation, uint64_t *ret_key,
+                               uint64_t *ret_fenced);
 /* Nobody holds it any more: it takes writes from everybody. */
 void sim_disk_clear(struct sim_disk *disk);
 void sim_disk_release(struct sim_disk *disk, uint8_t node);

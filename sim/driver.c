@@ -258,14 +258,16 @@ static void acquire(struct sim_world *world, struct sim_pending *pending)
         sim_take_unreserved(world, pending->instance, pending->generation);
         return;
     }
-    switch (sim_disk_acquire(&world->disk[pending->instance], pending->node, pending->generation,
-                             &pending->found, &pending->key, &fenced)) {
+    switch (sim_disk_acquire(&world->disk[pending->instance], pending->node,
+                             hf_core_state(world->node[pending->node].core)->forced,
+                             pending->generation, &pending->found, &pending->key, &fenced)) {
     case SIM_TAKE_OK:
         break;
     case SIM_TAKE_NEWER:
         pending->status = HF_STEP_NEWER;
         break;
     case SIM_TAKE_FOREIGN:
+        sim_force_seen(world, pending->node, pending->instance);
         pending->status = HF_STEP_FOREIGN;
         break;
     }

@@ -16,7 +16,7 @@
  *   break|mend INSTANCE on NODE: its engine does not start there; INSTANCE files: nowhere, once it
  *   stops; cut|heal NODE NODE, disk NODE, move INSTANCE NODE|away, online|offline INSTANCE,
  *   drain|resume NODE, confirm-fenced NODE, join NODE, clock NODE back SECONDS
- *   steps on|off: whether driver steps are printed; wait SECONDS
+ *   steps on|off: whether driver steps are printed; wait SECONDS; more in force.h
  *   expect INSTANCE PHASE [on NODE] within SECONDS, expect NODE up|down|alone within SECONDS
  * Usage: golden [--update] FILE...
  */
@@ -503,7 +503,7 @@ static void obey(struct story *story, char *line)
         sim_run(story->world, story->world->now + (uint64_t)(atof(word(story, 1)) * 1e6));
     else if (is(story, 0, "expect"))
         do_expect(story);
-    else
+    else if (!sim_force_story(story->world, story->words, story->count))
         do_command(story);
 }
 

@@ -28,7 +28,8 @@ static unsigned expected_votes(const struct sim_world *world, uint32_t r)
 bool sim_quorate(const struct sim_world *world, uint8_t n)
 {
     uint32_t r = world->node[n].ring;
-    return r && !world->ring[r].dead && votes_at(world, n) > expected_votes(world, r) / 2;
+    return r && !world->ring[r].dead && !hf_force_bars(world->node[n].forced.stage) &&
+           votes_at(world, n) > expected_votes(world, r) / 2;
 }
 
 void sim_tell_quorum(struct sim_world *world, uint8_t n, uint64_t delay)
@@ -51,7 +52,7 @@ void sim_group_quorum(struct sim_world *world, uint8_t n, const struct sim_event
     struct hf_event quorum = {.type = HF_EVENT_QUORUM};
     quorum.quorum.ring = world->ring[event->a].id;
     quorum.quorum.nodes = world->ring[event->a].members;
-    quorum.quorum.quorate = event->b & 1;
+    quorum.quorum.quorate = event->b & 1 && !hf_force_bars(node->forced.stage);
     quorum.quorum.votes = (uint32_t)(event->b >> 32);
     quorum.quorum.expected = (uint32_t)event->b >> 1;
     node->told_quorate = quorum.quorum.quorate;

@@ -46,11 +46,12 @@ void sim_inspect_kernel(const struct sim_world *world, const struct sim_pending 
     step->companions_up = real->companions;
 }
 
-void sim_inspect_disks(const struct sim_world *world, const struct sim_pending *pending,
+void sim_inspect_disks(struct sim_world *world, const struct sim_pending *pending,
                        struct hf_event_step *step)
 {
     step->generation = sim_disk_generation(&world->disk[pending->instance], pending->node);
     step->key_held = step->generation;
+    sim_force_seen(world, pending->node, pending->instance);
     if (!world->node[pending->node].disk_path && reserves(world, pending))
         step->status = HF_STEP_DISK_IO;
 }

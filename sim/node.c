@@ -217,6 +217,7 @@ void sim_daemon_start(struct sim_world *world, uint8_t n)
         node->armed = armed;
         node->unfed_us = unfed_us;
     }
+    sim_force_ask(world, n);
     struct hf_event tick = {.type = HF_EVENT_TICK};
     sim_step(world, n, &tick);
     sim_check_quorate(world); /* it knows now whether it has to ask the witness first */
@@ -396,6 +397,7 @@ void sim_watchdog(struct sim_world *world, const struct sim_event *event)
     }
     sim_check_i7(world);
     sim_check_sets(world, n);
+    sim_force_ask(world, n);
     sim_look_for_disks(world, n);
     sim_at(world, world->now + SIM_S, SIM_EV_WATCHDOG, n, node->life, 0, 0);
 }

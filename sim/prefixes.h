@@ -78,6 +78,9 @@ unsigned sim_turns(struct sim_world *world);
 /* replaced.c: a node is gone for ever, and another one takes its place. */
 unsigned sim_replaced(struct sim_world *world);
 
+/* forced.c, in planted only: the quorum is forced, and the lost nodes wake. */
+unsigned sim_forced(struct sim_world *world);
+
 /* halves.c: four nodes and a witness, two halves in turn. */
 unsigned sim_halves(struct sim_world *world);
 

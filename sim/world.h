@@ -17,6 +17,7 @@
 #include "disk.h"
 #include "draw.h"
 #include "fault.h"
+#include "force.h"
 #include "heartbeat.h"
 #include "rng.h"
 #include "sick.h"
@@ -118,6 +119,7 @@ struct sim_conf {
     uint64_t nodes, votes;
     bool witness; /* one vote more, */
     bool host;    /* that of a host */
+    uint16_t key; /* corosync's, beside it: the mark that it came with */
 };
 
 /* What really is on a node of an instance. */
@@ -210,6 +212,7 @@ struct sim_node {
     uint32_t inbox_head, inbox_count, inbox_room;
     struct sim_conf file, live; /* on the disk; as its corosync read it */
     struct sim_voter voter;
+    struct sim_forced forced;
     struct sim_beats paces;
     uint64_t conf_seen;    /* version of the nodes' list that its daemon wrote */
     uint64_t reload_by_us; /* then at the latest it asks all to read theirs again, 0 = it has */
@@ -579,7 +582,7 @@ bool sim_blind_hangs(const struct sim_world *world, const struct sim_pending *pe
 uint64_t sim_inspect_begin(struct sim_world *world, struct sim_pending *pending, uint32_t slot);
 void sim_inspect_kernel(const struct sim_world *world, const struct sim_pending *pending,
                         struct hf_event_step *step);
-void sim_inspect_disks(const struct sim_world *world, const struct sim_pending *pending,
+void sim_inspect_disks(struct sim_world *world, const struct sim_pending *pending,
                        struct hf_event_step *step);
 /* driver.c: a mount that was given up is still in the hands of the kernel. */
 bool sim_mounts_late(const struct sim_world *world, uint8_t node, uint16_t instance);

@@ -87,6 +87,8 @@ unit_tests = {
   'test_group_links': [group],
   'test_group_recount': [group],
   'test_join_text': [join_common],
+  'test_force': [core, forced_note],
+  'test_force_keys': [driver],
   'test_key': [cluster_key],
   'test_kinds': [control],
   'test_lacks': [control],

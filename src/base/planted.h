@@ -126,6 +126,11 @@
     X(STOP_NOT_RESUMED, 0, "a new daemon kills what the last one was stopping in order")           \
     X(SICKNESS_NOT_COUNTED, 0, "what answers and is not well is moved without a limit")            \
     X(AFTER_FORGOTTEN, 500, "what starts after others is taken over at once with them")            \
+    X(FORCE_KEEPS_TAG, 0, "the survivors of a forced quorum only have a higher generation")        \
+    X(FORCE_TAKES_WANTED, 0, "a forced quorum leaves the disks of what is offline")                \
+    X(FORCE_FROM_OLDER, 0, "a quorum is forced although another survivor has a newer state")       \
+    X(FORCE_FORGOTTEN, 0, "that the quorum was forced is not in the journal")                      \
+    X(FENCED_GOES_ON, 0, "a node that knows of a forced quorum goes on with the old majority")     \
     X(CLEAN_NOT_TOLD, 200, "a node does not say that it has removed what it found")
 
 #define HF_PLANT_NAME(name, within, what) HF_PLANT_##name,

@@ -53,6 +53,11 @@ int verb_drill(int argc, char **argv)
     return elsewhere(argc, argv);
 }
 
+int verb_force_quorum(int argc, char **argv)
+{
+    return elsewhere(argc, argv);
+}
+
 int verb_import(int argc, char **argv)
 {
     return elsewhere(argc, argv);

@@ -12,6 +12,7 @@ subdir('show')
 subdir('plan')
 subdir('validate')
 subdir('setup')
+subdir('force')
 subdir('endpoint')
 subdir('drill')
 subdir('api')
@@ -21,6 +22,7 @@ subdir('alert')
 cli_dependencies = [core, config, plan, group_conf, join_common, replay, words, validate, importer, driver, roles, pq,
   web_address]
 cli_dependencies += control # for what a request may have
+cli_dependencies += [journal, forced_note] # force-quorum works on this node's own files
 cli_lib = static_library('holdfast-cli', cli_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: cli_dependencies)
 cli = declare_dependency(link_with: cli_lib, dependencies: [cli_dependencies, blkid])

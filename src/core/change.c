@@ -25,6 +25,7 @@ static const char *const change_words[HF_CHANGE_TYPES] = {
     [HF_CHANGE_POWER] = "power",
     [HF_CHANGE_HEIR] = "heir",
     [HF_CHANGE_NODE_REMOVE] = "node-remove",
+    [HF_CHANGE_FORCE] = "force-quorum",
 };
 
 const char *hf_change_word(enum hf_change_type type)

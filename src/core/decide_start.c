@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/mark.h"
 #include "base/planted.h"
 #include "core/actions.h"
 #include "core/case.h"
@@ -376,7 +377,8 @@ void hf_case_start(const struct hf_case *v)
     struct hf_change change = hf_case_change(v, HF_CHANGE_ASSIGN, HF_REASON_NONE);
     struct hf_reason blocked;
     change.reason = v->state->reason;
-    if (change.reason.code == HF_REASON_CONFIGURED && !v->state->generation)
+    if (change.reason.code == HF_REASON_CONFIGURED &&
+        v->state->generation == hf_mark_generation(v->core->state.forced))
         change.reason = hf_reason_make(HF_REASON_FIRST_START);
     uint8_t last = v->state->last_owner;
     bool failed = by_failure(v->state->reason.code);

@@ -167,6 +167,7 @@ static void applied(struct hf_core *core, const struct hf_change *change)
     case HF_CHANGE_MEASURED:
     case HF_CHANGE_COMPANION:
     case HF_CHANGE_HEIR:
+    case HF_CHANGE_FORCE:
     case HF_CHANGE_TYPES:
         break;
     }

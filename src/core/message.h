@@ -125,7 +125,7 @@ struct hf_meta {
     uint64_t epoch, index, config_version, nodes_version, members, wall_ms, hash, history_count;
     uint64_t witness;
     uint8_t coordinator;
-    uint16_t format;
+    uint16_t format, forced;
 };
 
 /* A record inside SNAPSHOT and PART: its kind and slot, then the entity's own fields. */

@@ -220,7 +220,11 @@
       "mounted")                                                                                   \
     X(NODE_PATH_SHUT, "node-path-shut",                                                            \
       "the path of %n to the disks is shut until it has cleaned up")                               \
-    X(ENGINE_UNWELL, "engine-unwell", "the engine on %n reported an error of its own for %d ms")
+    X(ENGINE_UNWELL, "engine-unwell", "the engine on %n reported an error of its own for %d ms")   \
+    X(QUORUM_FORCED, "quorum-forced", "an administrator forced the quorum on %n, and gave up: %s") \
+    X(OWNERS_LOST, "owners-lost",                                                                  \
+      "all its possible owners were given up when the quorum was forced; any node may run it "     \
+      "once it is put online")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,

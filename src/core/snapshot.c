@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/mark.h"
 #include "base/planted.h"
 #include "core/actions.h"
 #include "core/decide_format.h"
@@ -53,6 +54,7 @@ static void write_meta(struct hf_writer_buf *out, const struct hf_state *state)
         .coordinator = state->coordinator,
         .format = state->format,
         .witness = state->witness,
+        .forced = HF_PLANTED(FORCE_FORGOTTEN) ? 0 : state->forced,
     };
     hf_message_record(out, HF_RECORD_META, 0, &hf_table_meta, &meta);
 }
@@ -173,7 +175,7 @@ static bool install_meta(struct hf_core *core, struct hf_reader_buf *item)
 {
     struct hf_meta meta;
     if (!hf_message_read(item, &hf_table_meta, &meta) || meta.format < HF_FORMAT_FIRST ||
-        meta.index >> HF_INDEX_BITS)
+        meta.index >> HF_INDEX_BITS || meta.forced > HF_MARK_MAX)
         return false;
     if (meta.format > core->config.speaks && !HF_PLANTED(TOO_OLD_GOES_ON)) {
         hf_format_halt(core, meta.format);
@@ -191,6 +193,7 @@ static bool install_meta(struct hf_core *core, struct hf_reader_buf *item)
     to->coordinator = meta.coordinator;
     to->format = meta.format;
     to->witness = meta.witness;
+    to->forced = meta.forced;
     core->incoming_hash = meta.hash;
     core->receiving = true;
     return true;

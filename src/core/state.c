@@ -8,13 +8,15 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/mark.h"
 #include "base/planted.h"
+#include "core/force.h"
 #include "core/hash.h"
 #include "core/message.h"
 #include "core/times.h"
 #include "core/valid.h"
 
-static void node_state_init(struct hf_node_state *node)
+void hf_node_state_init(struct hf_node_state *node)
 {
     memset(node, 0, sizeof(*node));
     node->reason = hf_reason_make(HF_REASON_NONE);
@@ -42,7 +44,7 @@ void hf_state_init(struct hf_state *state)
     state->format = HF_FORMAT_FIRST;
     hf_cluster_spec_init(&state->spec.cluster);
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
-        node_state_init(&state->nodes[n]);
+        hf_node_state_init(&state->nodes[n]);
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
         instance_state_init(&state->instances[i]);
 }
@@ -67,7 +69,7 @@ void hf_state_empty(struct hf_state *state, bool *made)
     hf_versions_clear(&state->versions);
     memset(state->spec.nodes, 0, state->node_end * sizeof(state->spec.nodes[0]));
     for (unsigned n = 0; n < state->node_end; n++)
-        node_state_init(&state->nodes[n]);
+        hf_node_state_init(&state->nodes[n]);
     memset(state->spec.instances, 0, state->instance_end * sizeof(state->spec.instances[0]));
     for (unsigned i = 0; i < state->instance_end; i++)
         instance_state_init(&state->instances[i]);
@@ -166,7 +168,7 @@ static bool apply_node_add(struct hf_state *state, const struct hf_change *chang
     memcpy(spec->name, change->text, HF_NAME_MAX - 1);
     memcpy(spec->public_address, change->address, HF_ADDRESS_MAX);
     memcpy(spec->private_address, change->address2, HF_ADDRESS_MAX);
-    node_state_init(&state->nodes[change->node]);
+    hf_node_state_init(&state->nodes[change->node]);
     state->nodes[change->node].since_ms = wall_ms;
     state->hash ^= hf_hash_node(state, change->node);
     state->config_version++;
@@ -184,7 +186,7 @@ static bool apply_node_remove(struct hf_state *state, const struct hf_change *ch
     hf_versions_begin(state, change, wall_ms);
     state->hash ^= hf_hash_node(state, change->node);
     hf_node_forget(state, change->node);
-    node_state_init(&state->nodes[change->node]);
+    hf_node_state_init(&state->nodes[change->node]);
     state->members &= ~(1ull << change->node);
     state->config_version++;
     state->nodes_version++;
@@ -288,6 +290,8 @@ static void switch_instance(struct hf_state *state, uint16_t i, const struct hf_
         struct hf_instance_state before = state->instances[i];
         instance_state_init(&state->instances[i]);
         state->instances[i].generation = before.generation;
+        if (before.generation < hf_mark_generation(state->forced))
+            state->instances[i].generation = hf_mark_generation(state->forced);
         state->instances[i].heir = before.heir;
         state->instances[i].heir_order = before.heir_order;
         hf_heir_ends(&state->instances[i]);
@@ -387,6 +391,8 @@ static bool apply(struct hf_state *state, const struct hf_change *change, uint64
         return of_node && apply_power(state, change, wall_ms);
     case HF_CHANGE_NODE_REMOVE:
         return of_node && apply_node_remove(state, change, wall_ms);
+    case HF_CHANGE_FORCE:
+        return of_node && hf_force_apply(state, change, wall_ms);
     case HF_CHANGE_ASSIGN:
     case HF_CHANGE_GOAL_STOP:
     case HF_CHANGE_CLEARED:

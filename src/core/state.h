@@ -129,6 +129,7 @@ enum hf_change_type {
                               key = who failed; noticed_ms = when again; flags: fenced; text */
     HF_CHANGE_HEIR,        /* instance; flags on: node is its heir, or nobody; off: no more */
     HF_CHANGE_NODE_REMOVE, /* node; text = who asked */
+    HF_CHANGE_FORCE, /* node; number = the lost nodes; generation = mark; text = who: force.h */
     HF_CHANGE_TYPES
 };
 
@@ -188,7 +189,9 @@ struct hf_state {
     uint64_t members;        /* set of nodes of the regime */
     uint64_t witness;        /* names the use of the witness disk: another one whenever it is set */
     uint8_t coordinator;
-    uint16_t format;        /* in use: what newer fields there are is empty (format.h) */
+    uint16_t format; /* in use: what newer fields there are is empty (format.h) */
+    uint16_t
+        forced; /* the mark of the last forced quorum (base/mark.h), 0 = none; since format 2 */
     uint64_t wall_ms;       /* time of the newest decision */
     uint64_t hash;          /* over all entities */
     uint64_t history_count; /* records ever written; the newest is at (count - 1) % max */
@@ -205,6 +208,7 @@ const char *hf_change_word(enum hf_change_type type);
 
 /* The empty state. */
 void hf_state_init(struct hf_state *state);
+void hf_node_state_init(struct hf_node_state *node);
 
 /* The same; when it was made before, at the cost of what is in use of it. Sets made. */
 void hf_state_empty(struct hf_state *state, bool *made);

@@ -277,6 +277,7 @@ static void answer_status(struct hf_daemon *daemon, uint64_t connection)
     hf_permit_status(daemon, connection, status);
     hf_renew_warn(daemon->renew, json_object_get(status, "warnings"));
     hf_alerting_warn(daemon->alerting, json_object_get(status, "warnings"));
+    hf_forced_tell(daemon->forced, status);
     answer(daemon, connection, reply);
 }
 

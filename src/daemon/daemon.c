@@ -240,6 +240,7 @@ static void group_quorum(void *user, const struct hf_group_quorum *quorum)
         .votes = quorum->votes,
         .expected = quorum->expected_votes,
     };
+    hf_forced_quorum(daemon->forced, &event.quorum);
     hf_daemon_step(daemon, &event);
 }
 
@@ -343,6 +344,7 @@ static void feed(uv_timer_t *timer)
     hf_warmth_follow(daemon->warmth);
     hf_asked_follow(daemon->asked);
     hf_renew_follow(daemon->renew);
+    hf_forced_follow(daemon->forced);
     hf_sessions_follow(daemon->sessions);
     hf_roles_watch_follow(daemon->roles);
     hf_orderly_follow(daemon->orderly);
@@ -472,6 +474,7 @@ static int open_all(struct hf_daemon *daemon, const char *state_dir, const char 
          !(daemon->orderly = hf_orderly_new(daemon, state_dir)) ||
          !(daemon->renew = hf_renew_new(daemon)) || !(daemon->rehearse = hf_rehearse_new(daemon)) ||
          !(daemon->roles = hf_roles_watch_new(daemon)) ||
+         !(daemon->forced = hf_forced_new(daemon)) ||
          !(daemon->last_end = hf_last_end_new(daemon, state_dir))))
         rc = -ENOMEM;
     if (rc == 0)
@@ -504,6 +507,7 @@ static void close_all(struct hf_daemon *daemon)
     hf_orderly_free(daemon->orderly);
     hf_alerting_free(daemon->alerting);
     hf_renew_free(daemon->renew);
+    hf_forced_free(daemon->forced);
     hf_sessions_free(daemon->sessions);
     hf_roles_watch_free(daemon->roles);
     hf_rehearse_free(daemon->rehearse);

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "core/core.h"
+#include "core/force.h"
 #include "daemon/addresses.h"
 #include "daemon/afresh.h"
 #include "daemon/alerting.h"
@@ -23,6 +24,7 @@
 #include "daemon/control/events.h"
 #include "daemon/control/follow.h"
 #include "daemon/events/events.h"
+#include "daemon/forced.h"
 #include "daemon/gather/gather.h"
 #include "daemon/join/join.h"
 #include "daemon/join/node_file.h"
@@ -188,6 +190,7 @@ struct hf_daemon {
     struct hf_targets *targets;
     struct hf_warmth *warmth;
     struct hf_renew *renew;
+    struct hf_forced *forced;
     struct hf_sessions *sessions;
     struct hf_alerting *alerting; /* NULL = the configuration has none */
     const char *state_dir, *socket_path;
@@ -315,9 +318,6 @@ _Static_assert(HF_ASKER_END <= 64, "each has a bit");
 void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *action,
                        struct hf_driver_request *ret);
 void hf_daemon_replied(void *user, const struct hf_driver_reply *reply);
-
-/* 16 bits of the cluster's name: keys of different clusters on one array differ. Never 0. */
-uint16_t hf_daemon_cluster_tag(const char *name);
 
 /* engines.c */
 void hf_engine_watch_start(struct hf_daemon *daemon, uint16_t instance, pid_t pid);

@@ -8,6 +8,7 @@ subdir('journal')
 subdir('events')
 subdir('gather')
 subdir('key')
+subdir('forced')
 subdir('session')
 
 daemon_sources = files(
@@ -35,6 +36,7 @@ daemon_sources = files(
   'execute.c',
   'facts.c',
   'fence_files.c',
+  'forced.c',
   'kinds.c',
   'lacks.c',
   'last_end.c',
@@ -75,7 +77,7 @@ daemon_sources = files(
   'witness_state.c',
 )
 daemon_dependencies = [core, config, group, group_conf, driver, join_server, control, journal, events, gather, cluster_key,
-  session, alerts]
+  forced_note, session, alerts]
 daemon_lib = static_library('holdfast-daemon', daemon_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: daemon_dependencies)
 

@@ -103,15 +103,6 @@ static enum hf_step_status status_of(enum hf_driver_status status)
     return HF_STEP_FAILED;
 }
 
-uint16_t hf_daemon_cluster_tag(const char *name)
-{
-    uint32_t hash = 2166136261u; /* FNV-1a */
-    for (; *name; name++)
-        hash = (hash ^ (uint8_t)*name) * 16777619u;
-    uint16_t tag = (uint16_t)(hash ^ (hash >> 16));
-    return tag ? tag : 1;
-}
-
 static void copy(char *to, size_t room, const char *from)
 {
     int length = snprintf(to, room, "%s", from);
@@ -275,7 +266,8 @@ void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *a
     ret->slot = action->instance;
     ret->generation = action->generation;
     ret->node = (uint16_t)(hf_core_self(daemon->core) + 1);
-    ret->cluster_tag = hf_daemon_cluster_tag(state->spec.cluster.name);
+    ret->cluster_tag = hf_state_tag(state);
+    ret->mark = state->forced;
     copy(ret->instance, sizeof(ret->instance), spec->name);
     /* Where the key is no fence, an unmount has to see that the kernel has let go of the disk. */
     ret->no_abort = !hf_spec_reserves(&state->spec, action->instance);
@@ -443,6 +435,7 @@ void hf_daemon_replied(void *user, const struct hf_driver_reply *reply)
         hf_log("%s did not stop in order (%s)",
                hf_core_state(daemon->core)->spec.instances[instance].name, reply->text);
     log_failure(daemon, instance, reply);
+    hf_forced_replied(daemon->forced, reply);
     hf_beats_replied(daemon, reply);
     hf_recovery_replied(daemon, instance, reply);
     hf_sizes_replied(daemon, instance, reply);

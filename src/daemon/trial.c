@@ -64,10 +64,9 @@ char *hf_daemon_trial(void *user, const char *instance, uint64_t members, unsign
     bool takes_part = nodes >> (daemon->node.id - 1) & 1;
     json_t *task = json_pack(
         "{s:o, s:i, s:i, s:i, s:I, s:o, s:o}", "instance", hf_control_text(spec->name),
-        "cluster_tag", (int)hf_daemon_cluster_tag(state->spec.cluster.name), "self",
-        (int)daemon->node.id, "round", (int)round, "generation",
-        (json_int_t)state->instances[i].generation, "nodes", nodes_of(&state->spec, nodes), "disks",
-        takes_part ? disks_of(spec) : json_array());
+        "cluster_tag", (int)hf_state_tag(state), "self", (int)daemon->node.id, "round", (int)round,
+        "generation", (json_int_t)state->instances[i].generation, "nodes",
+        nodes_of(&state->spec, nodes), "disks", takes_part ? disks_of(spec) : json_array());
     (void)json_object_set_new(
         task, "no_abort",
         json_boolean(hf_spec_keyed(&state->spec, i) && !hf_spec_reserves(&state->spec, i)));

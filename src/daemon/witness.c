@@ -145,7 +145,7 @@ static void start(struct hf_daemon *daemon, const char *device)
 {
     struct hf_daemon_witness *w = &daemon->witness;
     struct hf_witness_options options = {
-        .tag = hf_daemon_cluster_tag(hf_core_state(daemon->core)->spec.cluster.name),
+        .tag = hf_state_tag(hf_core_state(daemon->core)),
         .self = hf_core_self(daemon->core),
         .report = reported,
         .quiet = quiet,

@@ -112,6 +112,7 @@ struct hf_driver_request {
     uint32_t generation;  /* of the instance */
     uint16_t node;        /* this node: corosync node id, 1.. */
     uint16_t cluster_tag; /* 16-bit tag of the cluster, part of every key */
+    uint16_t mark;        /* of the forced quorum that is in that tag (base/mark.h), 0 = none */
     char instance[HF_DRIVER_NAME_MAX];
     uint16_t slot; /* its place in the daemon's tables */
     bool reserve;  /* its disks are taken by reservation; else another fence stands before that */

@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 #include "base/engine.h"
+#include "base/mark.h"
 #include "base/theirs.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/filesystem_mounts.h"
@@ -61,7 +62,8 @@ static void look_at_keys(const struct hf_driver_request *request, const char *de
     if (r == -EOPNOTSUPP)
         hf_strbuf_addf(out, "disk %s: it takes no reservations from this node\n", device);
     for (uint32_t k = 0; r == 0 && k < state.key_count; k++) {
-        if (!state.keys[k] || hf_key_cluster(state.keys[k]) == request->cluster_tag)
+        if (!state.keys[k] || hf_key_cluster(state.keys[k]) == request->cluster_tag ||
+            hf_mark_before(state.keys[k], request->cluster_tag, request->mark))
             continue;
         hf_strbuf_addf(out, "disk %s: reservation key 0x%016llx is not of this cluster\n", device,
                        (unsigned long long)state.keys[k]);

@@ -191,6 +191,11 @@ static uint64_t inspect_disk(const struct hf_driver_request *request, const char
         (void)snprintf(reply->text, sizeof(reply->text), "%s: %s", device, hf_disk_error_text(r));
         return 0;
     }
+    for (uint32_t i = 0; i < state.key_count; i++) {
+        if (hf_key_cluster(state.keys[i]) != request->cluster_tag &&
+            hf_key_generation(state.keys[i]) > hf_key_generation(reply->inspect.other_key))
+            reply->inspect.other_key = state.keys[i];
+    }
     uint64_t key = own_key(request, &state);
     *held = key && state.type != 0 && state.holder == key;
     return key;

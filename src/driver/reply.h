@@ -101,6 +101,8 @@ struct hf_driver_reply {
             bool key_on_all_disks;   /* registered, and reservation held by us, on every disk */
             int32_t engine_pid;      /* main process, 0 = none or unknown */
             uint32_t key_generation; /* generation in our registered key; 0 = not registered */
+            uint64_t
+                other_key; /* of those with another tag, one of the highest generation; 0 = none */
         } inspect;
         struct hf_driver_companions {
             uint8_t down;    /* a bit for each, by its place in the request */

@@ -36,6 +36,7 @@ READ = {
     "Changing the configuration": LAB + "words.py",
     "Reporting what went wrong": LAB + "words.py",
     "Replacing a node": "lab/support/replacing.py",
+    "A majority never returns": LAB + "forced.py",
     "Validation": HERE,
     "Which nodes": HERE,
 }

@@ -34,6 +34,7 @@ VERB(verb_config);
 VERB(verb_databases);
 VERB(verb_disks);
 VERB(verb_drill);
+VERB(verb_force_quorum);
 VERB(verb_import);
 VERB(verb_init);
 VERB(verb_join);

@@ -11,10 +11,12 @@
 #include <unistd.h>
 
 #include "cli/setup/setup.h"
+#include "daemon/forced/note.h"
 
 #define FORMER ".former"
 
-static const char *const files[] = {"journal.db", "journal.db-wal", "journal.db-shm", "stopped"};
+static const char *const files[] = {"journal.db", "journal.db-wal", "journal.db-shm", "stopped",
+                                    HF_FORCED_FILE};
 
 static void path_of(size_t file, const char *end, char *path, size_t room)
 {

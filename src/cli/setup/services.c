@@ -29,6 +29,26 @@ static int finish(pid_t pid)
     return WIFEXITED(code) ? WEXITSTATUS(code) : 128 + WTERMSIG(code);
 }
 
+static int run(char *const argv[], struct hf_error *error)
+{
+    int status = finish(start(argv, -1));
+    if (status == 0)
+        return 0;
+    if (status == 127)
+        hf_error_set(error, "systemctl is not there: Holdfast starts its services with systemd");
+    else
+        hf_error_set(error,
+                     "`systemctl %s %s` failed with status %d\n  `journalctl -u %s` says why.",
+                     argv[1], argv[2], status, argv[2]);
+    return -EIO;
+}
+
+int hf_setup_systemctl(const char *verb, const char *service, struct hf_error *error)
+{
+    char *const argv[] = {"systemctl", (char *)(uintptr_t)verb, (char *)(uintptr_t)service, NULL};
+    return run(argv, error);
+}
+
 /* The package may have started corosync with its own configuration: hence restart. */
 int hf_setup_services_start(struct hf_error *error)
 {
@@ -43,17 +63,8 @@ int hf_setup_services_start(struct hf_error *error)
     if (rc < 0)
         return rc;
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
-        int status = finish(start(steps[i], -1));
-        if (status == 0)
-            continue;
-        if (status == 127)
-            hf_error_set(error,
-                         "systemctl is not there: Holdfast starts its services with systemd");
-        else
-            hf_error_set(error,
-                         "`systemctl %s %s` failed with status %d\n  `journalctl -u %s` says why.",
-                         steps[i][1], steps[i][2], status, steps[i][2]);
-        return -EIO;
+        if ((rc = run(steps[i], error)) < 0)
+            return rc;
     }
     return 0;
 }

@@ -81,6 +81,7 @@ void hf_setup_journal_back(void);
  * without what it knew before; stop puts that back. */
 int hf_setup_services_start(struct hf_error *error);
 void hf_setup_services_stop(void);
+int hf_setup_systemctl(const char *verb, const char *service, struct hf_error *error);
 /* "3.1.7"; for the cluster, which may refuse a version. */
 int hf_setup_corosync_version(char *ret, size_t room, struct hf_error *error);
 

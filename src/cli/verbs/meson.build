@@ -14,6 +14,7 @@ cli_sources += files(
   'drill.c',
   'export.c',
   'follow.c',
+  'force_quorum.c',
   'help.c',
   'history.c',
   'import.c',

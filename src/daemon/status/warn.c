@@ -54,7 +54,8 @@ static void warn_self(const struct hf_status_input *input, json_t *list)
                        "%s has no quorum: it has %u of %u votes, so it serves nothing and "
                        "decides nothing",
                        name, input->view.votes, input->view.expected),
-            "Start more nodes, or mend the network between them. See: corosync-quorumtool -s");
+            "Start more nodes, or mend the network between them. See: corosync-quorumtool -s. If a "
+            "majority will never return: holdfast force-quorum --dry-run");
         break;
     case HF_CORE_JOINING:
         hf_warning_hint(

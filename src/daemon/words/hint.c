@@ -71,7 +71,8 @@ static const struct hint hints[] = {
     {HF_REASON_QUORUM_LOST,
      "Start more nodes, or mend the network between them. See: corosync-quorumtool -s"},
     {HF_REASON_NO_QUORUM,
-     "Start more nodes, or mend the network between them. See: corosync-quorumtool -s"},
+     "Start more nodes, or mend the network between them. See: corosync-quorumtool -s. If a "
+     "majority will never return: holdfast force-quorum --dry-run"},
     {HF_REASON_TOO_MANY_FAILOVERS,
      "Find out why it fails before you try it again: holdfast history --instance {instance}; the "
      "engine's own log. {checks}Then: holdfast online {instance}"},

@@ -93,6 +93,9 @@ static void text_of(const struct hf_state *state, const struct hf_history_record
     case HF_CHANGE_NODE_REMOVE:
         (void)snprintf(text, room, "%s left the cluster", node);
         return;
+    case HF_CHANGE_FORCE:
+        (void)snprintf(text, room, "the quorum was forced");
+        return;
     case HF_CHANGE_NODE_UP:
         (void)snprintf(text, room, "%s is up", node);
         return;

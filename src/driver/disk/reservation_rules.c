@@ -3,6 +3,7 @@
 #include <linux/pr.h>
 
 #include "base/assert.h"
+#include "base/mark.h"
 #include "driver/driver.h"
 
 bool hf_reservation_registered(const struct hf_reservation_state *state, uint64_t key)
@@ -23,7 +24,7 @@ static struct hf_reservation_move move(enum hf_reservation_step step, uint64_t k
 static enum hf_reservation_step judge(uint64_t key, uint64_t ours, bool tie)
 {
     HF_ASSERT(key != ours);
-    if (key == 0)
+    if (key == 0 || hf_mark_before(key, hf_key_cluster(ours), hf_mark_of_key(ours)))
         return HF_STEP_DONE;
     if (hf_key_cluster(key) != hf_key_cluster(ours))
         return HF_STEP_FOREIGN;

@@ -19,6 +19,7 @@
  *   otherwise                                                       -> DONE
  * Two nodes with the same generation that both registered: the one that gets the reservation wins.
  * The key 0, which only NVMe has, is no cluster's; its host can write, so it is preempted.
+ * So is one of this cluster from before its quorum was forced (base/mark.h).
  */
 #ifndef HF_DRIVER_RESERVATION_RULES_H
 #define HF_DRIVER_RESERVATION_RULES_H

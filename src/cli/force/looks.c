@@ -1,0 +1,342 @@
+/*
+ * looks.c - signs of life of the nodes that are called lost, and the reservations against them.
+ *
+ * Where a heartbeat stands was told by owners that are gone, and nothing may be mounted to find it:
+ * debugfs or xfs_db read that from the disk. Whatever touches a disk is a process of its own, for
+ * an array that is gone may keep it for ever; one that is late is left behind, and its disk is
+ * gone.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/bytes.h"
+#include "base/clock.h"
+#include "base/mark.h"
+#include "cli/exits.h"
+#include "cli/force/force.h"
+#include "cli/force/rival.h"
+#include "core/node_set.h"
+#include "driver/disk/disk.h"
+#include "driver/driver.h"
+#include "driver/heartbeat/block.h"
+#include "driver/heartbeat/heartbeat.h"
+#include "driver/heartbeat/ping.h"
+
+#define ECHOES 3u
+#define ECHO_MS 500u
+#define WATCH_MS 2000u    /* four times the rest of a heartbeat */
+#define WITNESS_MS 20000u /* a witness that works gives a node that is alone its vote by then */
+#define LATE_MS 30000u
+#define AT_ONCE 64u
+#define BLOCK HF_HEARTBEAT_BLOCK
+#define WITNESS_BEATS_AT (64u * 1024u)
+#define NO_TOOL UINT64_MAX
+
+/* One disk: of an instance, or the witness. */
+struct job {
+    struct hf_force *force;
+    const struct hf_disk_spec *disk; /* NULL = the witness */
+    uint16_t instance;
+    uint8_t *found;
+    pid_t pid;
+    int end; /* a pipe that the process holds open */
+};
+
+typedef enum hf_force_disk (*work_fn)(const struct job *job);
+
+/* ---- The networks ---- */
+
+/* Takes as many of them out of *nodes as can be asked at once. */
+static int echo(struct hf_force *force, uint64_t *nodes)
+{
+    const struct hf_node_spec *asked[HF_PING_TARGETS_MAX / 2] = {0};
+    struct hf_ping ping = {.fd4 = -1, .fd6 = -1};
+    int from = -1, rc = 0;
+    for (; rc == 0 && *nodes && ping.count + 2 <= HF_PING_TARGETS_MAX; *nodes &= *nodes - 1) {
+        const struct hf_node_spec *spec =
+            &hf_force_state(force)->spec.nodes[__builtin_ctzll(*nodes)];
+        asked[ping.count / 2] = spec;
+        rc = hf_address_parse(spec->private_address, &ping.targets[ping.count++]);
+        if (rc == 0)
+            rc = hf_address_parse(spec->public_address, &ping.targets[ping.count++]);
+    }
+    if (rc == 0)
+        rc = hf_ping_open(&ping);
+    for (unsigned k = 0; rc == 0 && from < 0 && k < ECHOES; k++) {
+        hf_ping_ask(&ping, ping.count);
+        from = hf_ping_hear(&ping, hf_monotonic_ms() + ECHO_MS);
+    }
+    hf_ping_close(&ping);
+    if (rc < 0)
+        return hf_force_refuse(force, "failed", "the lost nodes cannot be asked for an echo: %s",
+                               strerror(-rc));
+    if (from < 0)
+        return HF_EXIT_OK;
+    const struct hf_node_spec *spec = asked[from / 2];
+    return hf_force_refuse(force, "node-answers",
+                           "%s is not lost: %s answers on the %s network\n  Start its services, "
+                           "or switch off whatever has that address.",
+                           spec->name, from % 2 ? spec->public_address : spec->private_address,
+                           from % 2 ? "public" : "private");
+}
+
+/* ---- In a process of its own ---- */
+
+static bool read_block(int fd, uint64_t at, uint8_t ret[BLOCK])
+{
+    _Alignas(BLOCK) static uint8_t two[2 * BLOCK];
+    size_t into = at % BLOCK;
+    ssize_t length = into ? 2 * BLOCK : BLOCK;
+    if (pread(fd, two, (size_t)length, (off_t)(at - into)) != length)
+        return false;
+    memcpy(ret, two + into, BLOCK);
+    return true;
+}
+
+/* The number that a program prints last; 0 = none. */
+static uint64_t last_number(char *const argv[])
+{
+    char text[1024];
+    size_t length = 0;
+    int ends[2], status = 0;
+    pid_t pid = pipe2(ends, O_CLOEXEC) < 0 ? -1 : fork();
+    if (pid < 0)
+        return NO_TOOL;
+    if (pid == 0) {
+        (void)dup2(ends[1], STDOUT_FILENO);
+        (void)dup2(open("/dev/null", O_WRONLY), STDERR_FILENO);
+        (void)execvp(argv[0], argv);
+        _exit(127);
+    }
+    (void)close(ends[1]);
+    for (ssize_t got; (got = read(ends[0], text + length, sizeof(text) - 1 - length)) > 0;)
+        length += (size_t)got;
+    (void)close(ends[0]);
+    if (waitpid(pid, &status, 0) == pid && WIFEXITED(status) && WEXITSTATUS(status) == 127)
+        return NO_TOOL;
+    text[length] = '\0';
+    const char *last = strstr(text, "daddr is ");
+    return strtoull(last ? last + strlen("daddr is ") : text, NULL, 10);
+}
+
+/* Offset on the disk; 0 = it has none. first: its first block, with ext4's size of blocks. */
+static uint64_t find_heartbeat(const struct hf_disk_spec *disk, const uint8_t first[BLOCK])
+{
+    char *device = (char *)(uintptr_t)disk->device;
+    char *const ext4[] = {"debugfs", "-c", "-R", "bmap /" HF_HEARTBEAT_FILE " 0", device, NULL};
+    char *const xfs[] = {"xfs_db", "-r",   "-c", "path /" HF_HEARTBEAT_FILE, "-c", "dblock 0", "-c",
+                         "daddr",  device, NULL};
+    uint64_t unit = disk->type == HF_FS_XFS ? 512 : 1024u << (hf_little_get(first + 1048, 4) & 7);
+    uint64_t number = last_number(disk->type == HF_FS_XFS ? xfs : ext4);
+    return number == NO_TOOL ? NO_TOOL : number * unit;
+}
+
+/* Whether a lost node writes that block within so long. */
+static bool is_written(const struct job *job, int fd, uint64_t at, uint32_t watch_ms)
+{
+    uint8_t before[BLOCK], now[BLOCK];
+    struct hf_heartbeat beat;
+    if (!read_block(fd, at, before))
+        return false;
+    (void)poll(NULL, 0, (int)watch_ms); /* nothing tells of another computer's write */
+    if (!read_block(fd, at, now) || memcmp(before, now, BLOCK) == 0)
+        return false;
+    return !job->disk || !hf_heartbeat_get(now, &beat) ||
+           !(job->force->note.survivors & hf_bit((beat.node - 1u) % HF_NODES_MAX));
+}
+
+static uint16_t new_tag(const struct hf_force *force)
+{
+    const struct hf_state *state = hf_force_state(force);
+    return hf_mark_tag(hf_mark_tag(hf_state_tag(state), state->forced), force->note.mark);
+}
+
+static enum hf_force_disk look_at_witness(const struct job *job, int fd)
+{
+    const struct hf_force *force = job->force;
+    bool may_vote = hf_state_on_witness(hf_force_state(force)) && !force->follows;
+    for (uint64_t left = force->lost; left; left &= left - 1) {
+        uint64_t at = WITNESS_BEATS_AT + BLOCK * (uint64_t)__builtin_ctzll(left);
+        if (is_written(job, fd, at, may_vote ? WITNESS_MS : WATCH_MS / 2))
+            return HF_FORCE_DISK_WRITTEN;
+    }
+    return HF_FORCE_DISK_QUIET;
+}
+
+static enum hf_force_disk look(const struct job *job)
+{
+    const struct hf_spec *spec = &hf_force_state(job->force)->spec;
+    uint8_t first[BLOCK];
+    const char *device = job->disk ? job->disk->device : spec->cluster.witness_disk;
+    int fd = open(device, O_RDONLY | O_DIRECT | O_CLOEXEC);
+    if (fd < 0 || !read_block(fd, 0, first)) {
+        (void)fprintf(stderr, "%s cannot be read: %s\n", device, strerror(errno));
+        return HF_FORCE_DISK_GONE;
+    }
+    if (!job->disk)
+        return look_at_witness(job, fd);
+    if (hf_force_has_rival(fd, new_tag(job->force), job->force->note.mark))
+        return HF_FORCE_DISK_RIVAL;
+    if (!job->disk->mount[0] || !spec->cluster.heartbeat_ms)
+        return HF_FORCE_DISK_QUIET;
+    (void)hf_disk_flush(fd); /* the programs read through the cache */
+    uint64_t at = find_heartbeat(job->disk, first);
+    if (at == NO_TOOL)
+        return HF_FORCE_DISK_UNREAD;
+    return at && is_written(job, fd, at, WATCH_MS + 2 * spec->cluster.heartbeat_ms)
+               ? HF_FORCE_DISK_WRITTEN
+               : HF_FORCE_DISK_QUIET;
+}
+
+/* With the lowest generation of the new time, which displaces no survivor. */
+static enum hf_force_disk take(const struct job *job)
+{
+    static struct hf_driver_request request;
+    static struct hf_driver_reply reply;
+    const struct hf_force *force = job->force;
+    const struct hf_spec *spec = &hf_force_state(force)->spec;
+    request.op = HF_OP_ACQUIRE;
+    request.deadline_ms = LATE_MS;
+    request.cluster_tag = new_tag(force);
+    request.node = (uint16_t)force->node.id;
+    request.generation = hf_mark_generation(force->note.mark);
+    request.reserve = true;
+    request.no_abort = !hf_spec_reserves(spec, job->instance);
+    request.disk_count = 1;
+    (void)snprintf(request.instance, sizeof(request.instance), "%s",
+                   spec->instances[job->instance].name);
+    (void)snprintf(request.disks[0].device, sizeof(request.disks[0].device), "%s",
+                   job->disk->device);
+    hf_reservation_acquire(&request, &reply);
+    if (reply.status == HF_DRV_OK || reply.status == HF_DRV_NEWER)
+        return HF_FORCE_DISK_QUIET;
+    (void)fprintf(stderr, "%s: not reserved: %s\n", request.instance, reply.text);
+    return reply.status == HF_DRV_FOREIGN || reply.status == HF_DRV_UNSUPPORTED
+               ? HF_FORCE_DISK_FOREIGN
+               : HF_FORCE_DISK_FAILED;
+}
+
+/* ---- All disks ---- */
+
+static void start(struct job *job, work_fn work)
+{
+    int ends[2];
+    job->pid = -1;
+    if (pipe2(ends, O_CLOEXEC) < 0)
+        return;
+    job->pid = fork();
+    if (job->pid == 0) {
+        (void)close(STDOUT_FILENO); /* who reads that is not to wait for one that hangs */
+        (void)open("/dev/null", O_WRONLY);
+        _exit((int)work(job));
+    }
+    (void)close(ends[1]);
+    job->end = ends[0];
+    if (job->pid < 0)
+        (void)close(ends[0]);
+}
+
+static void finish(const struct job *job, uint64_t until_ms, enum hf_force_disk late)
+{
+    struct pollfd end = {.fd = job->end, .events = POLLIN};
+    int status = 0;
+    *job->found = HF_FORCE_DISK_FAILED;
+    if (job->pid < 0)
+        return;
+    if (poll(&end, 1, hf_left_ms(until_ms)) != 1) {
+        (void)kill(job->pid, SIGKILL);
+        *job->found = (uint8_t)late;
+    } else if (waitpid(job->pid, &status, 0) == job->pid && WIFEXITED(status)) {
+        *job->found = (uint8_t)WEXITSTATUS(status);
+    }
+    (void)close(job->end);
+}
+
+static void run_all(struct job *jobs, unsigned count, work_fn work)
+{
+    uint64_t until_ms = hf_monotonic_ms() + LATE_MS;
+    (void)fflush(NULL);
+    for (unsigned k = 0; k < count; k++)
+        start(&jobs[k], work);
+    for (unsigned k = 0; k < count; k++)
+        finish(&jobs[k], until_ms, work == look ? HF_FORCE_DISK_GONE : HF_FORCE_DISK_FAILED);
+}
+
+static void each_disk(struct hf_force *force, work_fn work)
+{
+    const struct hf_state *state = hf_force_state(force);
+    struct job jobs[AT_ONCE];
+    unsigned count = 0;
+    if (work == look && state->spec.cluster.witness_disk[0])
+        jobs[count++] = (struct job){.force = force, .found = &force->witness};
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        const struct hf_instance_spec *spec = &state->spec.instances[i];
+        for (unsigned d = 0; spec->name[0] && d < spec->disk_count; d++) {
+            if (work == take &&
+                (!hf_force_takes(state, i) || force->disks[i][d] == HF_FORCE_DISK_GONE))
+                continue;
+            jobs[count++] = (struct job){force, &spec->disks[d], i, &force->disks[i][d], -1, -1};
+            if (count < AT_ONCE)
+                continue;
+            run_all(jobs, count, work);
+            count = 0;
+        }
+    }
+    run_all(jobs, count, work);
+}
+
+static int judge_disk(struct hf_force *force, uint8_t found, const char *whose, const char *device)
+{
+    if (found == HF_FORCE_DISK_WRITTEN)
+        return hf_force_refuse(force, "node-writes",
+                               "a node that is called lost lives: it writes the heartbeat on the "
+                               "disk of %s, %s\n  Only the network to it is gone. Mend that, or "
+                               "switch it off.",
+                               whose, device);
+    if (found == HF_FORCE_DISK_RIVAL)
+        return hf_force_refuse(force, "fenced-for-good",
+                               "other nodes have forced the quorum: they have the disk of %s, "
+                               "%s\n  Let this node join them as new.",
+                               whose, device);
+    if (found == HF_FORCE_DISK_FAILED)
+        return hf_force_refuse(force, "disk-failed",
+                               "the disk of %s, %s, is there, and the work on it failed", whose,
+                               device);
+    return HF_EXIT_OK;
+}
+
+static int judge_disks(struct hf_force *force)
+{
+    const struct hf_spec *spec = &hf_force_state(force)->spec;
+    int code = judge_disk(force, force->witness, "the witness", spec->cluster.witness_disk);
+    for (uint16_t i = 0; i < hf_force_state(force)->instance_end; i++) {
+        const struct hf_instance_spec *one = &spec->instances[i];
+        for (unsigned d = 0; code == HF_EXIT_OK && one->name[0] && d < one->disk_count; d++)
+            code = judge_disk(force, force->disks[i][d], one->name, one->disks[d].device);
+    }
+    return code;
+}
+
+int hf_force_look(struct hf_force *force)
+{
+    for (uint64_t left = force->lost; left;) {
+        int code = echo(force, &left);
+        if (code != HF_EXIT_OK)
+            return code;
+    }
+    each_disk(force, look);
+    return judge_disks(force);
+}
+
+int hf_force_take_disks(struct hf_force *force)
+{
+    each_disk(force, take);
+    return judge_disks(force);
+}

@@ -1,0 +1,146 @@
+/* words.c - what forcing the quorum gives up, and what it leaves to a person. */
+#include <string.h>
+
+#include "cli/force/force.h"
+#include "cli/json_get.h"
+#include "cli/output/time_text.h"
+#include "core/node_set.h"
+#include "daemon/words/reply.h"
+
+static json_t *names_of(const struct hf_force *force, uint64_t nodes)
+{
+    json_t *names = json_array();
+    for (; nodes; nodes &= nodes - 1)
+        (void)json_array_append_new(
+            names, hf_control_text(hf_force_name(force, (uint8_t)__builtin_ctzll(nodes))));
+    return names;
+}
+
+static json_t *devices(const struct hf_force *force, uint16_t i, enum hf_force_disk found)
+{
+    const struct hf_instance_spec *spec = &hf_force_state(force)->spec.instances[i];
+    json_t *list = json_array();
+    for (unsigned d = 0; d < spec->disk_count; d++) {
+        if (force->disks[i][d] == found)
+            (void)json_array_append_new(list, hf_control_text(spec->disks[d].device));
+    }
+    return list;
+}
+
+static json_t *instance_json(const struct hf_force *force, uint16_t i)
+{
+    const struct hf_state *state = hf_force_state(force);
+    return json_pack(
+        "{s:o, s:b, s:b, s:b, s:o, s:o}", "name", hf_control_text(state->spec.instances[i].name),
+        "wanted", state->instances[i].wanted, "owners_lost",
+        hf_force_orphans(state, i, force->note.survivors), "reserved",
+        hf_spec_keyed(&state->spec, i), "disks_gone", devices(force, i, HF_FORCE_DISK_GONE),
+        "heartbeat_unread", devices(force, i, HF_FORCE_DISK_UNREAD));
+}
+
+json_t *hf_force_json(const struct hf_force *force)
+{
+    const struct hf_state *state = hf_force_state(force);
+    const struct hf_cluster_spec *cluster = &state->spec.cluster;
+    const char *witness = cluster->witness_disk[0] ? cluster->witness_disk : cluster->witness_host;
+    json_t *instances = json_array();
+    uint64_t idle = 0;
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        if (state->spec.instances[i].name[0])
+            (void)json_array_append_new(instances, instance_json(force, i));
+    }
+    for (uint8_t n = 0; n < state->node_end; n++)
+        idle |= state->nodes[n].drained || state->nodes[n].quarantined ? hf_bit(n) : 0;
+    return json_pack(
+        "{s:o, s:o, s:o, s:o, s:o, s:I, s:I, s:o, s:b, s:o}", "cluster",
+        hf_control_text(cluster->name), "node", hf_control_text(force->node.name), "survivors",
+        names_of(force, force->note.survivors), "lost", names_of(force, force->lost),
+        "out_of_service", names_of(force, idle & force->note.survivors), "state_ms",
+        (json_int_t)state->wall_ms, "config_version", (json_int_t)state->config_version, "witness",
+        hf_control_text(witness[0] ? witness : NULL), "power_switch", cluster->agent_count > 0,
+        "instances", instances);
+}
+
+/* Returns whether there was any. but: NULL, or one to leave out. */
+static bool add_list(struct hf_strbuf *out, const char *before, const json_t *list, const char *but)
+{
+    bool any = false;
+    for (size_t k = 0; k < json_array_size(list); k++) {
+        const char *text = json_string_value(json_array_get(list, k));
+        if (!text || (but && !strcmp(text, but)))
+            continue;
+        hf_strbuf_addf(out, "%s%s", any ? ", " : before, text);
+        any = true;
+    }
+    return any;
+}
+
+static void show_instance(const json_t *one, struct hf_strbuf *out)
+{
+    hf_strbuf_addf(out, "  %s: ", hf_json_str(one, "name"));
+    if (add_list(out, "NOT SERVED, and its data is lost unless this comes back: ",
+                 json_object_get(one, "disks_gone"), NULL))
+        hf_strbuf_add(out, "; it cannot be reserved against the lost nodes now");
+    else if (!hf_json_true(one, "owners_lost"))
+        hf_strbuf_add(out, hf_json_true(one, "wanted") ? "is started" : "stays offline");
+    else
+        hf_strbuf_add(out, "its disks stay as they are");
+    if (hf_json_true(one, "owners_lost"))
+        hf_strbuf_add(out, "; it is left OFFLINE, for only lost nodes may run it");
+    if (!hf_json_true(one, "reserved"))
+        hf_strbuf_add(out, "; NO RESERVATION protects it");
+    (void)add_list(out, "; without debugfs or xfs_db no heartbeat was looked for on ",
+                   json_object_get(one, "heartbeat_unread"), NULL);
+    hf_strbuf_add(out, "\n");
+}
+
+void hf_force_show(const json_t *plan, struct hf_strbuf *out)
+{
+    const json_t *instances = json_object_get(plan, "instances");
+    bool unreserved = false;
+    hf_strbuf_addf(out, "The cluster %s", hf_json_str(plan, "cluster"));
+    (void)add_list(out, " goes on with: ", json_object_get(plan, "survivors"), NULL);
+    (void)add_list(out, "\nGiven up for good: ", json_object_get(plan, "lost"), NULL);
+    if (hf_json_str(plan, "witness")[0])
+        hf_strbuf_addf(out, "\nTaken out of the configuration: the witness %s",
+                       hf_json_str(plan, "witness"));
+    hf_strbuf_addf(
+        out,
+        "\n\nWhat may be lost: whatever only those nodes knew. %s has version %lld of the "
+        "configuration,\nand its last decision is of %s. Any apply, online, offline "
+        "or drain after that is undone.\n",
+        hf_json_str(plan, "node"), (long long)hf_json_int(plan, "config_version"),
+        hf_time_stamp(hf_json_int(plan, "state_ms")).text);
+    for (size_t k = 0; k < json_array_size(instances); k++) {
+        show_instance(json_array_get(instances, k), out);
+        unreserved |= !hf_json_true(json_array_get(instances, k), "reserved");
+    }
+    if (add_list(out, "\nWhat must be OFF first: ", json_object_get(plan, "lost"), NULL))
+        hf_strbuf_add(out, ". They answer on no network and write no heartbeat,\nbut that is no "
+                           "proof: see that their power is off, or that they are destroyed.\n");
+    if (unreserved)
+        hf_strbuf_add(out,
+                      "Without a reservation, a lost node that runs or wakes, and cannot reach a "
+                      "survivor,\nstarts the instance a second time: THAT DESTROYS A "
+                      "DATABASE. Keep them off, or take their disks away.\n");
+    if (hf_json_true(plan, "power_switch"))
+        hf_strbuf_add(out, "They know the password of the power switch, and may switch a survivor "
+                           "off: change it.\n");
+}
+
+void hf_force_show_next(const json_t *plan, struct hf_strbuf *out)
+{
+    const char *self = hf_json_str(plan, "node");
+    hf_strbuf_addf(out, "The quorum is forced on %s%s.\n\nnext:\n", self,
+                   hf_json_true(plan, "up") ? ", and it is up" : "");
+    if (add_list(out, "  - the same command, where it was not given yet, on: ",
+                 json_object_get(plan, "survivors"), self))
+        hf_strbuf_add(out, "\n");
+    hf_strbuf_add(out, "  - holdfast status --watch\n");
+    if (add_list(out, "  - holdfast resume NODE, for these carry nothing: ",
+                 json_object_get(plan, "out_of_service"), NULL))
+        hf_strbuf_add(out, "\n");
+    hf_strbuf_add(out, "  - holdfast key renew, if somebody else may have the lost nodes' files\n"
+                       "  - holdfast node add NAME, for each new node, and for a lost one that is "
+                       "back\n");
+}
