@@ -41,10 +41,17 @@ static void put_fencing(json_t *facts, const struct hf_facts_source *source,
     hf_facts_outlets(source, spec, json_object_get(facts, "fencing"));
 }
 
+/* In two halves: while a server answers the one, the other starts a program. */
 static void put_examined(json_t *facts, const struct hf_facts_source *source,
                          const struct hf_spec *spec)
 {
-    put(facts, "examined", hf_facts_examined(source, spec));
+    put(facts, "examined", hf_facts_examined(source, spec, 0, 2));
+}
+
+static void put_examined_too(json_t *facts, const struct hf_facts_source *source,
+                             const struct hf_spec *spec)
+{
+    put(facts, "examined", hf_facts_examined(source, spec, 1, 2));
 }
 
 static void put_network(json_t *facts, const struct hf_facts_source *source,
@@ -79,8 +86,11 @@ static void put_neighbours(json_t *facts, const struct hf_facts_source *source,
 
 static json_t *collect(const struct hf_facts_source *source, const struct hf_spec *spec)
 {
-    struct hf_facts_aside asides[] = {
-        {.put = put_virtual}, {.put = put_peers}, {.put = put_fencing}, {.put = put_examined}};
+    struct hf_facts_aside asides[] = {{.put = put_virtual},
+                                      {.put = put_peers},
+                                      {.put = put_fencing},
+                                      {.put = put_examined},
+                                      {.put = put_examined_too}};
     size_t aside_count = spec ? sizeof(asides) / sizeof(asides[0]) : 0;
     json_t *aliases = NULL;
     json_t *facts = json_pack("{s:i, s:s, s:b}", "format", HF_FACTS_FORMAT, "holdfast", HF_VERSION,
@@ -112,7 +122,7 @@ static json_t *collect(const struct hf_facts_source *source, const struct hf_spe
     put_storage(facts, source, spec);
     put(facts, "units", hf_facts_units(source));
     put(facts, "pg_clusters", hf_facts_pg_clusters(source));
-    put(facts, "engines", hf_facts_engines(source));
+    put(facts, "engines", hf_facts_engines(source, spec));
     put(facts, "services", hf_facts_services(source, &aliases));
     put(facts, "aliases", aliases);
     put(facts, "agents", hf_facts_agents(source));

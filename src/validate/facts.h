@@ -83,6 +83,7 @@ struct hf_facts_source {
     bool (*reaches)(void *user, const char *host, unsigned port, int patience_ms);
     void *user;
     bool storage_only; /* no more is read than which node it is, and its disks */
+    bool is_virtual;   /* this machine */
     uint64_t until_ms; /* set by hf_facts_collect: when the last program is ended */
 };
 

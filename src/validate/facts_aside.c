@@ -41,9 +41,12 @@ void hf_facts_aside_begin(struct hf_facts_aside *aside)
 void hf_facts_aside_end(struct hf_facts_aside *aside, json_t *facts)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP out;
+    json_t *found = NULL;
     hf_strbuf_init(&out);
     if (aside->program.pid < 0)
-        aside->put(facts, aside->source, aside->spec);
+        aside->put(found = json_object(), aside->source, aside->spec);
     else if (hf_program_finish(&aside->program, aside->source->until_ms + LAST_WORDS_MS, &out) == 0)
-        (void)json_object_update_new(facts, json_loads(out.data, JSON_ALLOW_NUL, NULL));
+        found = json_loads(out.data, JSON_ALLOW_NUL, NULL);
+    (void)json_object_update_recursive(facts, found); /* two may have parts of one section */
+    json_decref(found);
 }

@@ -57,12 +57,23 @@ static void one_version(void *user, const char *name)
     one_program(walk, program, name);
 }
 
-json_t *hf_facts_engines(const struct hf_facts_source *source)
+static bool is_of_interest(const struct hf_spec *spec, unsigned kind)
+{
+    bool any = false;
+    for (unsigned i = 0; spec && i < HF_INSTANCES_MAX; i++) {
+        if (spec->instances[i].name[0] && spec->instances[i].engine.type == kind)
+            return true;
+        any |= spec->instances[i].name[0] != '\0';
+    }
+    return !any;
+}
+
+json_t *hf_facts_engines(const struct hf_facts_source *source, const struct hf_spec *spec)
 {
     json_t *engines = json_object();
     for (unsigned kind = 0; kind < HF_ENGINE_KINDS; kind++) {
         const struct hf_engine *engine = hf_engine(kind);
-        if (!(engine->is & HF_IS_DATABASE))
+        if (!(engine->is & HF_IS_DATABASE) || !is_of_interest(spec, kind))
             continue;
         struct walk walk = {source, json_array(), engine, ""};
         if (engine->versions)
@@ -159,8 +170,10 @@ json_t *hf_facts_mount_options(const struct hf_facts_source *source, const struc
     return all;
 }
 
-json_t *hf_facts_examined(const struct hf_facts_source *source, const struct hf_spec *spec)
+json_t *hf_facts_examined(const struct hf_facts_source *source, const struct hf_spec *spec,
+                          unsigned first, unsigned every)
 {
+    unsigned count = 0;
     if (!source->engine)
         return NULL;
     json_t *examined = json_object();
@@ -168,7 +181,7 @@ json_t *hf_facts_examined(const struct hf_facts_source *source, const struct hf_
         const struct hf_instance_spec *instance = &spec->instances[i];
         if (!instance->name[0] ||
             !(hf_engine(instance->engine.type)->is & (HF_IS_DATABASE | HF_IS_AGENT)) ||
-            !may_own(source, spec, instance))
+            !may_own(source, spec, instance) || count++ % every != first)
             continue;
         (void)json_object_set_new(examined, instance->name,
                                   source->engine(source->user, instance, source->until_ms));

@@ -94,14 +94,17 @@ json_t *hf_facts_mount_options(const struct hf_facts_source *source, const struc
 json_t *hf_facts_mount_units(const struct hf_facts_source *source);
 json_t *hf_facts_units(const struct hf_facts_source *source);
 json_t *hf_facts_pg_clusters(const struct hf_facts_source *source);
-json_t *hf_facts_engines(const struct hf_facts_source *source);
+/* The kinds that instances have; all, while there is no instance. */
+json_t *hf_facts_engines(const struct hf_facts_source *source, const struct hf_spec *spec);
 /* *ret_aliases: those that are another name of one, and of which. */
 json_t *hf_facts_services(const struct hf_facts_source *source, json_t **ret_aliases);
 json_t *hf_facts_agents(const struct hf_facts_source *source);
 json_t *hf_facts_tops(const struct hf_facts_source *source, const struct hf_spec *spec);
 json_t *hf_facts_data(const struct hf_facts_source *source, const struct hf_spec *spec);
 /* Of the databases that this node may own. */
-json_t *hf_facts_examined(const struct hf_facts_source *source, const struct hf_spec *spec);
+/* Of the instances that this node may own, every one in so many, from the first-th on. */
+json_t *hf_facts_examined(const struct hf_facts_source *source, const struct hf_spec *spec,
+                          unsigned first, unsigned every);
 json_t *hf_facts_locale(const struct hf_facts_source *source);
 json_t *hf_facts_tools(const struct hf_facts_source *source);
 json_t *hf_facts_corosync(const struct hf_facts_source *source);

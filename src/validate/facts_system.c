@@ -198,6 +198,7 @@ json_t *hf_facts_system(const struct hf_facts_source *source)
     if (uname(&about) == 0)
         put_text(system, "machine", about.machine);
     (void)json_object_set_new(system, "page_bytes", json_integer(sysconf(_SC_PAGESIZE)));
+    (void)json_object_set_new(system, "virtual", json_boolean(source->is_virtual));
     put_memory(source, system);
     put_release(source, system);
     put_zone(source, system);

@@ -101,6 +101,8 @@ const char *hf_engine_user(const struct hf_instance_spec *instance);
 unsigned hf_engine_port(const struct hf_instance_spec *instance);
 
 /* rules_fencing.c: rows of the table of quorum. */
+/* Warns, and returns true, where a virtual machine has to fence an instance by its watchdog. */
+bool hf_rule_watchdog_of_guest(struct hf_run *run, unsigned n, const json_t *facts);
 void hf_rule_fence_agents(struct hf_run *run);
 void hf_rule_fence_options(struct hf_run *run);
 void hf_rule_fence_switch(struct hf_run *run);

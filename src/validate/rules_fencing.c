@@ -54,6 +54,41 @@ void hf_rule_fabric_alone(struct hf_run *run, const struct hf_instance_spec *ins
                instance->name);
 }
 
+static bool has_watchdog_alone(const struct hf_run *run, uint16_t i)
+{
+    const struct hf_cluster_spec *cluster = &run->spec->cluster;
+    bool watchdog = false;
+    for (unsigned f = 0; f < cluster->fencing_count; f++) {
+        const struct hf_agent_spec *agent = hf_spec_agent(cluster, f);
+        if (agent && (run->spec->instances[i].disk_count || !shuts_paths(run, agent)))
+            return false;
+        watchdog |= cluster->fencing[f] == HF_FENCING_WATCHDOG;
+    }
+    return watchdog && !hf_spec_reserves(run->spec, i);
+}
+
+bool hf_rule_watchdog_of_guest(struct hf_run *run, unsigned n, const json_t *facts)
+{
+    const char *first = NULL;
+    unsigned count = 0;
+    if (!json_is_true(hf_fact(hf_fact(facts, "system"), "virtual")))
+        return false;
+    HF_EACH_INSTANCE(run, i, instance)
+    {
+        if (hf_owners(run, instance) >> n & 1 && has_watchdog_alone(run, (uint16_t)i) && !count++)
+            first = instance->name;
+    }
+    if (!first)
+        return false;
+    hf_saw(run, HF_RESULT_WARNING, hf_node_name(run, n),
+           "it is a virtual machine, and only its watchdog fences instance %s%s: that stands still "
+           "while the machine is paused, so it may go on beside the new owner",
+           first, count > 1 ? " and others" : "");
+    hf_advise(run, "State a fence agent of the hypervisor in `fencing`, or give the instance a "
+                   "shared disk with reservations.");
+    return true;
+}
+
 static void one_agent(struct hf_run *run, unsigned n, const json_t *facts)
 {
     static const char *const words[] = {[HF_RESULT_PASS] = "installed",

@@ -340,15 +340,23 @@ static void a_witness_host_is_looked_at(void **state)
     assert_int_equal(wrong, 0);
 }
 
-static void no_watchdog_is_a_failure_when_nothing_else_fences(void **state)
+static void a_watchdog_that_fences_alone_is_there_and_no_guests(void **state)
 {
     struct world world;
     (void)state;
     make_world(&world, yaml);
     world.spec->cluster.fencing_count = 1;
     world.spec->cluster.fencing[0] = HF_FENCING_WATCHDOG;
+    for (size_t n = 0; n < NODES; n++)
+        plant(json_array_get(json_object_get(world.root, "facts"), n), "system>virtual", "false");
     plant(json_array_get(json_object_get(world.root, "facts"), 1), "watchdogs", "[]");
     assert_int_equal(expect(&world, "system.watchdog", FAIL, "db2",
+                            "system.watchdog-time system.watchdog-armed storage.reservations "
+                            "quorum.fence-agents quorum.fence-options quorum.fence-switch"),
+                     0);
+    plant(json_array_get(json_object_get(world.root, "facts"), 1), "watchdogs", "[{}]");
+    plant(json_array_get(json_object_get(world.root, "facts"), 1), "system>virtual", "true");
+    assert_int_equal(expect(&world, "system.watchdog", WARN, "db2",
                             "system.watchdog-time system.watchdog-armed storage.reservations "
                             "quorum.fence-agents quorum.fence-options quorum.fence-switch"),
                      0);
@@ -574,7 +582,7 @@ int main(void)
         cmocka_unit_test(each_mistake_fails_its_check),
         cmocka_unit_test(the_changed_one_fails_its_check),
         cmocka_unit_test(a_witness_host_is_looked_at),
-        cmocka_unit_test(no_watchdog_is_a_failure_when_nothing_else_fences),
+        cmocka_unit_test(a_watchdog_that_fences_alone_is_there_and_no_guests),
         cmocka_unit_test(a_new_user_may_be_in_the_directory),
         cmocka_unit_test(a_new_fence_agent_is_looked_for),
         cmocka_unit_test(without_facts_nothing_of_a_node_passes),

@@ -429,8 +429,10 @@ static void engines_are_read(void **state)
     (void)state;
     plant("/usr/lib/postgresql/15/bin/postgres", "");
     expect(
-        hf_facts_engines(&source),
+        hf_facts_engines(&source, NULL),
         "{\"mariadb\":[],\"postgresql\":[{\"major\":15,\"version\":\"15.6\"}],\"sqlserver\":[]}");
+    expect(hf_facts_engines(&source, spec),
+           "{\"postgresql\":[{\"major\":15,\"version\":\"15.6\"}]}");
     plant("/srv/main/data/PG_VERSION", "14\n");
     expect(hf_facts_data(&source, spec), "{\"main\":\"14\"}");
     plant("/usr/lib/x86_64-linux-gnu/libicuuc.so.72.1", "");
@@ -461,11 +463,13 @@ static void databases_are_examined(void **state)
     struct hf_facts_source source = planted();
     struct hf_spec *spec = spec_of(yaml);
     (void)state;
-    json_t *none = hf_facts_examined(&source, spec);
+    json_t *none = hf_facts_examined(&source, spec, 0, 2);
     assert_null(none);
     source.engine = examine;
     source.until_ms = 7;
-    expect(hf_facts_examined(&source, spec), "{\"main\":{\"settings\":[\"/srv/main/data\"]}}");
+    expect(hf_facts_examined(&source, spec, 1, 2), "{}");
+    expect(hf_facts_examined(&source, spec, 0, 2),
+           "{\"main\":{\"settings\":[\"/srv/main/data\"]}}");
     free(spec);
 }
 

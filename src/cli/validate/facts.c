@@ -20,6 +20,7 @@
 #include "driver/disk/reservation_device.h"
 #include "driver/disk/scsi.h"
 #include "driver/engines/examine.h"
+#include "driver/measure/machine.h"
 #include "driver/power/fence_agent.h"
 #include "group/corosync_judge.h"
 #include "validate/facts.h"
@@ -217,6 +218,7 @@ json_t *hf_facts_here(const struct hf_spec *spec, const char *text)
                                      .timings = timings,
                                      .others = hf_others_here,
                                      .reaches = reaches,
+                                     .is_virtual = hf_machine_is_virtual(),
                                      .storage_only =
                                          text && strstr(text, HF_EXAMINE_STORAGE) == text,
                                      .user = (void *)(uintptr_t)text};

@@ -10,7 +10,8 @@
 #include "driver/network/arp.h"
 
 #define QUESTIONS 3u
-#define PATIENCE_MS 200u /* after each */
+#define APART_MS 100u
+#define PATIENCE_MS 200u /* after the last */
 
 /* Where an address is, or would be: the interface that has its closest network. */
 struct search {
@@ -94,7 +95,7 @@ static void ask(const struct round *round)
         for (unsigned k = 0; k < round->count; k++)
             if (is_meant(round, k))
                 (void)hf_arp_ask(round->fd, &round->nobody, &round->link, &round->list[k].address);
-        hear(round, hf_monotonic_ms() + PATIENCE_MS);
+        hear(round, hf_monotonic_ms() + (question + 1 < QUESTIONS ? APART_MS : PATIENCE_MS));
     }
 }
 

@@ -1,7 +1,7 @@
 /*
  * claimants.h - which other computers have an address?
  *
- * Happy path: all on the interface's network are asked three times within 0.6 s, as a computer does
+ * Happy path: all on the interface's network are asked three times within 0.4 s, as a computer does
  * before it takes an address (ARP from 0.0.0.0, neighbour solicitation), so nobody learns anything
  * wrong by the question and no router answers for others. Works for an address that this node has
  * itself: its own answers are left out.

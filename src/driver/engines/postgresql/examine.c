@@ -23,6 +23,8 @@
 #define VERSIONS "/usr/lib/postgresql"
 #define BLOCK_BYTES 8192
 #define NOWHERE "/nonexistent"
+#define TAKEN_MS 2000u /* about one round of examinations */
+#define TAKEN_MAX 4u
 
 /* 0 = none has that file; "" = any. */
 static unsigned newest_installed(const char *with)
@@ -81,6 +83,32 @@ static int try_settings(const struct hf_driver_request *request, unsigned versio
     return r < 0 ? r : 0;
 }
 
+/* Without data all depends on program, user and settings: those that were taken just now for
+ * another instance need no second process, which costs more than all else that is looked at. */
+static int try_once(const struct hf_driver_request *request, unsigned version, const char *settings,
+                    uint64_t until_ms, struct hf_strbuf *out)
+{
+    static struct taken {
+        char what[HF_DRIVER_SETTINGS_MAX + sizeof(request->engine.user) + 16];
+        uint64_t until_ms;
+    } taken[TAKEN_MAX];
+    static unsigned next;
+    struct taken now;
+    size_t before = out->length;
+    if (strcmp(request->engine.data, NOWHERE) != 0)
+        return try_settings(request, version, settings, until_ms, out);
+    (void)snprintf(now.what, sizeof(now.what), "%u %s\n%s", version, request->engine.user,
+                   settings);
+    for (unsigned t = 0; t < TAKEN_MAX; t++)
+        if (hf_monotonic_ms() < taken[t].until_ms && strcmp(taken[t].what, now.what) == 0)
+            return 0;
+    int r = try_settings(request, version, settings, until_ms, out);
+    now.until_ms = hf_monotonic_ms() + TAKEN_MS;
+    if (r == 0 && out->length == before)
+        taken[next++ % TAKEN_MAX] = now;
+    return r;
+}
+
 struct question {
     const char *text;
     struct hf_strbuf *rows; /* gets a line for each */
@@ -109,9 +137,9 @@ static int settings(const struct hf_driver_request *request, uint64_t until_ms,
         version = request->engine.version ? request->engine.version : newest_installed("");
         (void)snprintf(asked.engine.data, sizeof(asked.engine.data), NOWHERE);
     }
-    int r = try_settings(&asked, version, request->engine.settings, until_ms, out);
+    int r = try_once(&asked, version, request->engine.settings, until_ms, out);
     if (r == 0 && request->engine.degraded[0])
-        r = try_settings(&asked, version, request->engine.degraded, until_ms, out);
+        r = try_once(&asked, version, request->engine.degraded, until_ms, out);
     if (r < 0)
         return r;
     bool taken = out->length == before;
