@@ -164,10 +164,54 @@ static void a_start_under_way_begins_when_it_was_asked_for(void **unused)
     json_decref(why);
 }
 
+static void assign(uint8_t from, uint8_t to, enum hf_reason_code why)
+{
+    struct hf_takeover *takeover = &state->instances[MSGBOX].takeover;
+    takeover->cause = hf_reason_node(why, from);
+    takeover->from = from;
+    takeover->to = to;
+    world_remember(state, &(struct hf_history_record){.type = HF_CHANGE_ASSIGN,
+                                                      .instance = MSGBOX,
+                                                      .node = to,
+                                                      .node2 = from,
+                                                      .reason = takeover->cause});
+}
+
+static void expect_because(const char *code, const char *text)
+{
+    json_t *why = hf_why_json(&input, MSGBOX);
+    assert_string_equal(str(json_object_get(why, "because"), "code"), code);
+    assert_string_equal(str(json_object_get(why, "because"), "text"), text);
+    const json_t *first = json_array_get(json_object_get(why, "timeline"), 0);
+    assert_int_equal(strcmp(str(first, "kind"), "tried") == 0, strchr(text, ';') != NULL);
+    json_decref(why);
+}
+
+static void a_standby_that_failed_does_not_hide_a_death(void **unused)
+{
+    (void)unused;
+    decide(HF_CHANGE_PHASE, HF_ONLINE, HF_REASON_NONE);
+    assign(DB1, DB2, HF_REASON_NODE_LOST);
+    decide(HF_CHANGE_PHASE, HF_FAILED, HF_REASON_DISK_MISSING);
+    decide(HF_CHANGE_PHASE, HF_STRANDED, HF_REASON_NO_OWNER_LEFT);
+    state->instances[MSGBOX].reason = hf_reason_make(HF_REASON_NO_OWNER_LEFT);
+    expect_because("no-owner-left", "db1 stopped answering on all networks; db2 failed to take "
+                                    "over; no node may and can run it now");
+    assign(DB2, DB3, HF_REASON_DISK_MISSING);
+    decide(HF_CHANGE_PHASE, HF_ONLINE, HF_REASON_NONE);
+    expect_because("node-lost", "db1 stopped answering on all networks; db2 failed to take over; "
+                                "db2 does not see the disk");
+    assign(DB3, DB1, HF_REASON_NODE_LOST);
+    decide(HF_CHANGE_PHASE, HF_ONLINE, HF_REASON_NONE);
+    expect_because("node-lost", "db3 stopped answering on all networks");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_cause_outlasts_a_restart_and_a_failover, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_standby_that_failed_does_not_hide_a_death, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_forced_stop_is_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_start_under_way_begins_when_it_was_asked_for, set_up,

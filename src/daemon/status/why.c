@@ -253,10 +253,22 @@ static void tell_steps(const struct hf_state *state, uint16_t i, json_t *list)
              timings[HF_TIMING_TOTAL]);
 }
 
+static void tell_failed_takeover(const struct hf_state *state, uint16_t i, json_t *list)
+{
+    const struct hf_history_record *first = hf_history_failed_takeover(state, i);
+    char text[HF_ERROR_TEXT_MAX];
+    if (!first)
+        return;
+    hf_cause_text(&first->reason, &state->spec, text, sizeof(text));
+    (void)entry(list, first->wall_ms, "tried", "%s; %s was to take over", text,
+                hf_name_node(&state->spec, first->node));
+}
+
 static json_t *timeline_json(const struct hf_state *state, uint16_t i)
 {
     json_t *list = json_array();
     const struct hf_instance_state *now = &state->instances[i];
+    tell_failed_takeover(state, i, list);
     if (now->takeover.to == HF_NODE_NONE || now->takeover.decided_ms == 0)
         return list;
     tell_cause(state, i, list);
@@ -304,13 +316,25 @@ static json_t *what_json(const struct hf_status_input *input, uint16_t i)
 }
 
 /* Why it is so. Online, that is the cause of the last takeover; otherwise the reason of the phase.
- */
+ * Where the first one to take over failed, what it all began with comes first. */
 static json_t *because_json(const struct hf_state *state, uint16_t i)
 {
     const struct hf_instance_state *now = &state->instances[i];
     bool online = now->phase == HF_ONLINE && now->takeover.cause.code != HF_REASON_NONE;
-    return online ? hf_json_cause(&now->takeover.cause, &state->spec)
-                  : hf_json_reason(&now->reason, &state->spec);
+    json_t *last = online ? hf_json_cause(&now->takeover.cause, &state->spec)
+                          : hf_json_reason(&now->reason, &state->spec);
+    const struct hf_history_record *first = hf_history_failed_takeover(state, i);
+    const char *then = json_string_value(json_object_get(last, "text"));
+    char began[HF_ERROR_TEXT_MAX], text[2 * HF_ERROR_TEXT_MAX];
+    if (!first || !then)
+        return last;
+    hf_cause_text(&first->reason, &state->spec, began, sizeof(began));
+    (void)snprintf(text, sizeof(text), "%.400s; %.64s failed to take over; %.400s", began,
+                   hf_name_node(&state->spec, first->node), then);
+    (void)json_object_set_new(last, "text", hf_control_text(text));
+    if (online)
+        (void)json_object_set_new(last, "code", json_string(hf_reason_word(first->reason.code)));
+    return last;
 }
 
 /* Where a person can work on the disk of what is offline, and how it can be elsewhere. */

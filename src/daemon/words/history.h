@@ -34,6 +34,11 @@ struct hf_outage {
 struct hf_outage hf_history_outage(const struct hf_state *state, uint64_t n);
 struct hf_outage hf_last_outage(const struct hf_state *state, uint16_t instance);
 
+/* Of the newest outage of an instance, also one that lasts: the takeover with which it began, if
+ * that was none that people asked for, and its node could not serve it either. Else NULL. */
+const struct hf_history_record *hf_history_failed_takeover(const struct hf_state *state,
+                                                           uint16_t instance);
+
 /* Whether the n-th record tells what happened while nothing could be decided. */
 bool hf_history_late(const struct hf_state *state, uint64_t n);
 

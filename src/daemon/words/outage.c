@@ -94,3 +94,42 @@ struct hf_outage hf_last_outage(const struct hf_state *state, uint16_t instance)
     }
     return (struct hf_outage){0};
 }
+
+static bool is_online(const struct hf_history_record *record)
+{
+    return record->type == HF_CHANGE_PHASE && record->phase == HF_ONLINE;
+}
+
+static bool is_takeover(const struct hf_history_record *record)
+{
+    return record->type == HF_CHANGE_ASSIGN && record->node != record->node2 &&
+           !hf_reason_planned(record->reason.code) && !hf_reason_was_down(record->reason.code);
+}
+
+/* What people have asked for since is the newer reason. */
+const struct hf_history_record *hf_history_failed_takeover(const struct hf_state *state,
+                                                           uint16_t instance)
+{
+    const struct hf_history_record *first = NULL;
+    uint64_t kept = state->history_count < HF_HISTORY_MAX ? state->history_count : HF_HISTORY_MAX;
+    bool newest = state->instances[instance].phase == HF_ONLINE, failed = false,
+         first_failed = false;
+    for (uint64_t n = state->history_count; n > state->history_count - kept; n--) {
+        const struct hf_history_record *record = &state->history[(n - 1) % HF_HISTORY_MAX];
+        if (record->instance != instance || (record->type != HF_CHANGE_PHASE &&
+                                             record->type != HF_CHANGE_WANTED && !is_start(record)))
+            continue;
+        if (is_online(record) && !newest)
+            return first_failed && is_takeover(first) ? first : NULL;
+        if (record->type == HF_CHANGE_WANTED)
+            return NULL;
+        newest = false;
+        failed |= record->type == HF_CHANGE_PHASE && record->phase == HF_FAILED;
+        if (is_start(record)) {
+            first = record;
+            first_failed = failed;
+            failed = false;
+        }
+    }
+    return NULL;
+}
