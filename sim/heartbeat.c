@@ -30,7 +30,9 @@ static void begin(struct sim_world *world, uint8_t n, const struct hf_action *ac
     }
     real->beat_id = action->id;
     real->beat_generation = action->generation;
-    real->beat = (struct sim_beat){.pace.interval_ms = action->interval_ms};
+    bool reserves = hf_spec_reserves(&world->node[n].core->state.spec, action->instance);
+    real->beat =
+        (struct sim_beat){.pace = {.interval_ms = action->interval_ms, .rests_long = !reserves}};
     world->node[n].beats |= 1ull << action->instance;
     sim_at(world, world->now + 20 * SIM_MS, SIM_EV_STREAM, n, world->node[n].incarnation,
            action->id, 0);

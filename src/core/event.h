@@ -104,7 +104,7 @@ struct hf_event_step {
         uint64_t companions_bad; /* companions: the set of those that are down, and 8 bits further
                                     up of those that keep failing */
         uint64_t place;          /* heartbeat: where it stands on the disk */
-        uint64_t silent_ms;      /* heartbeat watch: see enum hf_step */
+        uint64_t silent_ms; /* heartbeat watch: see enum hf_step; key watch: it rests so long */
     };
     bool mounted, address_up, engine_running, key_held; /* inspect */
     const char *text;                                   /* what the driver said, or NULL */

@@ -206,11 +206,12 @@ static void side_ended(struct hf_core *core, uint16_t i, const struct hf_event_s
     }
 }
 
+/* A watch may say that it rests: its silence counts from then. */
 static void key_seen(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
 {
     struct hf_local *local = &core->local[i];
     if (step->status == HF_STEP_OK)
-        local->key_ok_ms = core->now_ms;
+        local->key_ok_ms = core->now_ms + step->silent_ms;
     else if (step->status == HF_STEP_KEY_LOST)
         fenced(core, i, step->text);
     else if (step->status == HF_STEP_DISK_IO && core->state.spec.instances[i].health.level >= 3)

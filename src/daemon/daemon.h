@@ -231,6 +231,8 @@ struct hf_daemon {
     uint8_t lacks[HF_INSTANCES_MAX];       /* as the core was told last */
     uint8_t lacks_looks[HF_INSTANCES_MAX]; /* that found something else than that */
     struct hf_failed_start failed_starts[HF_INSTANCES_MAX];
+    bool had_disks[HF_INSTANCES_MAX]; /* they were seen here, */
+    uint64_t had_version;             /* under this configuration */
     uint32_t lacks_ticks;
     bool lacks_any;
     uint64_t history_count;                /* records already logged */

@@ -5,9 +5,11 @@
  * nothing can hang; what might, workers have looked at (uses.c, looks.c). The core hears of each
  * change and tells all nodes (core/lacks.c); `status` warns of it while nothing has failed yet.
  * While a computer boots its disks may come after this daemon: only what is missing at several
- * looks is missing; what is back counts at once. Of what runs here the core hears whether it would
- * start again, from the looks of examined.c.
+ * looks is missing; a disk that was there and has gone, and what is back, count at once. Of what
+ * runs here the core hears whether it would start again, from the looks of examined.c.
  */
+#include <string.h>
+
 #include "core/hash.h"
 #include "core/node_set.h"
 #include "daemon/daemon.h"
@@ -50,7 +52,7 @@ static bool is_pathless(const struct hf_daemon *daemon, uint16_t i)
     return false;
 }
 
-static uint8_t lacking(const struct hf_daemon *daemon, uint16_t i)
+static uint8_t lacking(struct hf_daemon *daemon, uint16_t i)
 {
     const struct hf_spec *spec = &hf_core_state(daemon->core)->spec;
     const struct hf_instance_spec *instance = &spec->instances[i];
@@ -60,10 +62,13 @@ static uint8_t lacking(const struct hf_daemon *daemon, uint16_t i)
         return 0;
     for (unsigned d = 0; d < instance->disk_count; d++)
         seen &= hf_disk_is_seen(instance->disks[d].device);
+    bool there = seen;
     struct hf_driver_request request;
     const struct hf_action asked = {.step = HF_STEP_INSPECT, .instance = i};
     hf_daemon_request(daemon, &asked, &request);
     seen = seen && !is_another(daemon, i, &request);
+    if (there)
+        daemon->had_disks[i] = seen;
     if (!request.engine.version)
         request.engine.version = hf_notes_data_version(daemon->notes, i);
     const struct hf_engine_driver *engine = hf_engine_driver_find(request.engine.type);
@@ -106,6 +111,7 @@ void hf_lacks_replied(struct hf_daemon *daemon, uint16_t i, const struct hf_driv
     struct hf_failed_start *failed = &daemon->failed_starts[i];
     bool of_start = reply->op == HF_OP_ACQUIRE || reply->op == HF_OP_MOUNT ||
                     reply->op == HF_OP_ADDRESS_UP || reply->op == HF_OP_ENGINE_START;
+    daemon->lacks_any |= reply->op == HF_OP_HEARTBEAT_WATCH && reply->status == HF_DRV_IO;
     if (!of_start || reply->status == HF_DRV_OK || reply->status == HF_DRV_NEWER)
         return;
     failed->spec = hf_hash_instance_spec(hf_core_state(daemon->core), i);
@@ -150,7 +156,8 @@ static void follow(struct hf_daemon *daemon, uint16_t i)
         (uint8_t)(runs ? told & (HF_LACKS_RESTART | (online ? 0 : HF_LACKS_OTHER))
                        : missing | (daemon->failed_starts[i].counts ? HF_LACKS_OTHER : 0));
     daemon->lacks_any |= !runs && what != 0;
-    uint8_t at_once = AT_ONCE | (is_pathless(daemon, i) ? HF_LACKS_DISK : 0);
+    uint8_t at_once =
+        AT_ONCE | (daemon->had_disks[i] || is_pathless(daemon, i) ? HF_LACKS_DISK : 0);
     if (is_sure(daemon, i, what))
         tell(daemon, i, what);
     else if (what & ~told & at_once)
@@ -162,6 +169,9 @@ void hf_lacks_follow(struct hf_daemon *daemon)
     const struct hf_state *state = hf_core_state(daemon->core);
     bool all = daemon->lacks_any || daemon->lacks_ticks++ % EVERY_TICKS == 0;
     daemon->lacks_any = false;
+    if (daemon->had_version != state->config_version) /* it may name disks that are yet to come */
+        memset(daemon->had_disks, 0, sizeof(daemon->had_disks));
+    daemon->had_version = state->config_version;
     for (uint16_t i = 0; i < state->instance_end; i++)
         if (all || daemon->failed_starts[i].left_s || hf_notes_unfit(daemon->notes, i) ||
             hf_notes_disk_used(daemon->notes, i) || is_pathless(daemon, i))

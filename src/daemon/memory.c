@@ -9,6 +9,7 @@
 #include "daemon/daemon.h"
 
 #define GROWN_BYTES (512u << 10)
+#define LOOK_S 5u
 
 /* 0 = not known. */
 static size_t own_bytes(void)
@@ -28,7 +29,8 @@ static size_t own_bytes(void)
 void hf_memory_follow(struct hf_daemon *daemon)
 {
     static size_t kept_bytes;
-    if (own_bytes() < kept_bytes + GROWN_BYTES)
+    static unsigned seconds;
+    if (seconds++ % LOOK_S != 0 || own_bytes() < kept_bytes + GROWN_BYTES)
         return;
     hf_pages_trim(daemon->core, hf_core_size());
     (void)malloc_trim(0);

@@ -32,6 +32,7 @@ struct hf_patient {
     uv_timer_t look; /* first: it is freed by its address */
     struct hf_daemon *daemon;
     int fd;
+    int stat_fd;       /* -1 = no hypervisor steals from it, or that is not told */
     uint64_t slept_ms; /* by the last look */
     struct hf_steal steal;
     struct hf_pauses pauses;
@@ -71,8 +72,11 @@ static void look_at_clock(uv_timer_t *timer)
 static void look_at_steal(struct hf_patient *patient)
 {
     static char stat[HF_PAUSES_CPUS * 96];
-    if (patient->daemon->is_virtual && hf_file_text("/proc/stat", stat, sizeof(stat)) > 0)
-        note(patient, hf_pause_of_steal(&patient->steal, stat, sysconf(_SC_CLK_TCK)), "steal time");
+    ssize_t n = patient->stat_fd < 0 ? 0 : pread(patient->stat_fd, stat, sizeof(stat) - 1, 0);
+    if (n <= 0)
+        return;
+    stat[n] = '\0';
+    note(patient, hf_pause_of_steal(&patient->steal, stat, sysconf(_SC_CLK_TCK)), "steal time");
 }
 
 /* What clients would wait for once a takeover has begun. Of a database only what was measured
@@ -183,6 +187,7 @@ struct hf_patient *hf_patient_new(struct hf_daemon *daemon, const char *state_di
     (void)hf_file_text(path, text, sizeof(text));
     hf_pauses_read(&patient->pauses, text);
     patient->fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    patient->stat_fd = daemon->is_virtual ? open("/proc/stat", O_RDONLY | O_CLOEXEC) : -1;
     (void)uv_loop_configure(&daemon->loop, UV_METRICS_IDLE_TIME);
     patient->slept_ms = slept_ms(daemon);
     (void)uv_timer_init(&daemon->loop, &patient->look);
@@ -201,5 +206,7 @@ void hf_patient_free(struct hf_patient *patient)
         return;
     if (patient->fd >= 0)
         (void)close(patient->fd);
+    if (patient->stat_fd >= 0)
+        (void)close(patient->stat_fd);
     uv_close((uv_handle_t *)&patient->look, closed);
 }

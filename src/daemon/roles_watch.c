@@ -1,9 +1,10 @@
 /*
  * roles_watch.c - follows the file of roles.
  *
- * Happy path: it is read once a second; a change is logged and told to the other nodes. Whether its
- * groups exist is asked of a program (`holdfast inspect roles -`), for a directory service may
- * hang. Failure modes: that program does not answer -> no group is said to be missing.
+ * Happy path: it is read before a right is given, and every few seconds; a change is logged and
+ * told to the other nodes. Whether its groups exist is asked of a program (`holdfast inspect roles
+ * -`), for a directory service may hang. Failure modes: that program does not answer -> no group is
+ * said to be missing.
  */
 #include "daemon/roles_watch.h"
 
@@ -16,6 +17,7 @@
 #include "daemon/words/reply.h"
 
 #define PROGRAM_MS 15000u
+#define READ_S 5u
 #define MISSING_S 10u /* until groups are looked up again, while one is missing */
 #define FOUND_S 300u  /* and else */
 
@@ -24,6 +26,7 @@ struct hf_roles_watch {
     struct hf_roles roles;
     struct hf_gather_program *program;
     bool asking;
+    unsigned seconds;
     unsigned ask_in_s; /* 0 = at once */
     char missing[256]; /* groups */
 };
@@ -97,7 +100,8 @@ void hf_roles_watch_follow_file(struct hf_roles_watch *watch)
 
 void hf_roles_watch_follow(struct hf_roles_watch *watch)
 {
-    hf_roles_watch_follow_file(watch);
+    if (watch->seconds++ % READ_S == 0)
+        hf_roles_watch_follow_file(watch);
     if (watch->asking || watch->program)
         return;
     if (watch->ask_in_s)

@@ -398,6 +398,8 @@ static void fill_found(const struct hf_driver_reply *reply, bool address, struct
         ret->key_held = reply->inspect.key_on_all_disks;
     } else if (reply->op == HF_OP_COMPANIONS) {
         ret->companions_bad = reply->companions.down | (uint64_t)reply->companions.failing << 8;
+    } else if (reply->op == HF_OP_KEY_WATCH) {
+        ret->silent_ms = reply->key_watch.rest_ms;
     } else if (reply->op == HF_OP_HEARTBEAT) {
         ret->place = reply->heartbeat.place;
     } else if (reply->op == HF_OP_HEARTBEAT_WATCH) {

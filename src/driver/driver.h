@@ -116,12 +116,13 @@ struct hf_driver_request {
     char instance[HF_DRIVER_NAME_MAX];
     uint16_t slot; /* its place in the daemon's tables */
     bool reserve;  /* its disks are taken by reservation; else another fence stands before that */
-    bool no_abort; /* by PREEMPT alone: what aborts commands in flight stands before it */
-    bool wanted;   /* people want it served */
-    bool barred;   /* this node may not run it: what its disks are called may be others here */
-    bool glance;   /* engine look, uses: without what only another process can tell */
-    bool here;     /* uses, engine look: it runs on this node. Recheck: its places, too */
-    bool again;    /* address-keep: the neighbours are told also if they know */
+    bool
+        no_abort; /* no reservation fences; a key is taken by PREEMPT alone, behind another fence */
+    bool wanted;  /* people want it served */
+    bool barred;  /* this node may not run it: what its disks are called may be others here */
+    bool glance;  /* engine look, uses: without what only another process can tell */
+    bool here;    /* uses, engine look: it runs on this node. Recheck: its places, too */
+    bool again;   /* address-keep: the neighbours are told also if they know */
     uint32_t disk_count;
     struct hf_driver_disk disks[HF_DRIVER_DISKS_MAX];
     char address[HF_DRIVER_ADDRESS_MAX]; /* "" = none */

@@ -128,6 +128,9 @@ struct hf_driver_reply {
         struct {
             uint64_t place; /* where it stands on the disk (heartbeat/block.h) */
         } heartbeat;
+        struct {
+            uint32_t rest_ms; /* its next sign of life comes so much later than usual */
+        } key_watch;
         struct {            /* engine recheck: text = what speaks against it, "" = nothing */
             uint64_t print; /* of its files; 0 = not all could be asked */
             bool same;      /* as in the request: nothing was asked, the last answer holds */
@@ -145,6 +148,7 @@ struct hf_driver_reply {
             uint64_t waited_ms;  /* by those for the disk; 0 = it does not say */
             uint64_t records;    /* in its log; 0 = it does not say */
             uint64_t recorded;   /* bytes of those */
+            uint64_t pages;      /* bytes of the whole pages among them, were none compressed */
             uint64_t own_limit;  /* bytes of log that its own settings allow */
         } pace;
         struct {

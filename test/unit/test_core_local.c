@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "core/local.h"
+#include "core/local_health.h"
 #include "test_core_room.h"
 
 /* A node with quorum that is to run instance 0 in its second generation. */
@@ -83,10 +84,35 @@ static void test_address_in_doubt(void **state)
     assert_true(removes_address(*state, false, HF_STEP_TIMEOUT));
 }
 
+/* Whether it tells of a lost path so long after a sign of life. */
+static bool misses_path(struct room *room, uint64_t rest_ms, uint64_t after_ms)
+{
+    struct hf_core *core = room->core;
+    const struct hf_event_step sign = {
+        .id = core->local[0].watch_id, .more = true, .silent_ms = rest_ms};
+    hf_local_step_event(core, &sign);
+    core->now_ms += after_ms;
+    hf_local_health(core, 0);
+    return core->local[0].no_path;
+}
+
+static void test_a_key_watch_that_rests_is_not_silent(void **state)
+{
+    struct room *room = *state;
+    room->core->state.spec.cluster.disk_silence_ms = 1000;
+    room->core->local[0].phase = HF_ONLINE;
+    hf_local_watch(room->core, 0);
+    assert_false(misses_path(room, 0, 999));
+    assert_true(misses_path(room, 0, 1000));
+    assert_false(misses_path(room, 1500, 2499));
+    assert_true(misses_path(room, 1500, 2500));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_kept_address, make, room_drop),
+        cmocka_unit_test_setup_teardown(test_a_key_watch_that_rests_is_not_silent, make, room_drop),
         cmocka_unit_test_setup_teardown(test_no_address, make, room_drop),
         cmocka_unit_test_setup_teardown(test_address_in_doubt, make, room_drop),
     };

@@ -73,6 +73,25 @@ static void test_dead_is_who_is_silent_in_every_way(void **state)
     assert_int_equal(found_dead(&(struct world){LONG, LONG, 0, 0, 0}, LONG), 0);
 }
 
+/* Looks twice an interval; the owner's writes slip by a look now and then, and back. */
+static void test_a_punctual_heartbeat_is_read_less_and_seen_as_soon(void **state)
+{
+    struct hf_heartbeat_judge judge;
+    const struct hf_heartbeat_lead none = {0};
+    unsigned reads = 0, behind = 0, looks = 0;
+    (void)state;
+    hf_heartbeat_begin(&judge, INTERVAL);
+    for (uint64_t now = 10000; now < 30000; now += INTERVAL / 2, looks++) {
+        uint64_t counter = (now - (now / 5000 % 2 ? 0 : INTERVAL / 2)) / INTERVAL;
+        bool read = hf_heartbeat_follow(&judge, now, &none);
+        hf_heartbeat_look(&judge, now, true, read ? counter : judge.counter);
+        reads += read;
+        behind += judge.counter != counter;
+    }
+    assert_in_range(reads, looks / 2, looks * 5 / 8);
+    assert_in_range(behind, 0, 2 * 8);
+}
+
 static void test_one_sign_is_not_enough(void **state)
 {
     (void)state;
@@ -416,6 +435,7 @@ int main(void)
     const struct CMUnitTest rules[] = {
         cmocka_unit_test(test_dead_is_who_is_silent_in_every_way),
         cmocka_unit_test(assumption_06_the_owner_has_time_to_find_the_array_again),
+        cmocka_unit_test(test_a_punctual_heartbeat_is_read_less_and_seen_as_soon),
         cmocka_unit_test(test_one_sign_is_not_enough),
         cmocka_unit_test(test_an_owner_that_is_back_in_time_lives),
         cmocka_unit_test(test_what_is_stated_goes_before_the_machine),

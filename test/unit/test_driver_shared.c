@@ -59,6 +59,7 @@ static struct {
     unsigned count;
     struct hf_driver_reply last;
 } heard[HF_OP_ENGINE_LOOK + 1][MOST];
+static bool switched;      /* no reservation fences */
 static atomic_uint *walks; /* of the kernel's table of connections, by any worker */
 
 /* In place of the library's. */
@@ -96,6 +97,7 @@ static void begin(enum hf_driver_op op, unsigned i, unsigned disk)
                                         .slot = (uint16_t)i,
                                         .node = 1,
                                         .generation = 1,
+                                        .no_abort = switched,
                                         .disk_count = 1,
                                         .interval_ms = op == HF_OP_DISK_CHECK ? 500 : INTERVAL_MS,
                                         .engine = {.user = "root", .port = PORT},
@@ -368,7 +370,7 @@ static bool rests(void)
 {
     uint64_t before = counter_of(1, 1);
     await_rounds(0, 0);
-    return counter_of(1, 1) <= before + 1 && block_of(1, 1).rest_ms == 500;
+    return counter_of(1, 1) <= before + 1 && block_of(1, 1).rest_ms == (switched ? 1000 : 500);
 }
 
 static void begin_resting(void)
@@ -427,6 +429,17 @@ static void a_disk_is_read_for_a_sign_of_life_only_without_a_heartbeat(void **st
     assert_int_equal(freeze(1, false), 0);
 }
 
+static void all_rests_longer_where_no_reservation_fences(void **state)
+{
+    (void)state;
+    switched = true;
+    begin_resting();
+    begin(HF_OP_KEY_WATCH, 1, 1);
+    await_well(HF_OP_KEY_WATCH, 1);
+    assert_int_equal(heard[HF_OP_KEY_WATCH][1].last.key_watch.rest_ms, 1500);
+    AWAIT(reads_between_signs() == 0);
+}
+
 /* A rest is no silence; and it is told of when the writes do end. */
 static void a_watch_knows_a_rest(void **state)
 {
@@ -474,6 +487,7 @@ static int set_up(void **state)
 {
     (void)state;
     memset(heard, 0, sizeof(heard));
+    switched = false;
     for (unsigned d = 0; d < 2; d++) {
         loop_attach(&disks[d], 520); /* with blocks of 4 KiB */
         char *const make[] = {(char[]){"mkfs.ext4"}, (char[]){"-q"}, disks[d].device, NULL};
@@ -522,6 +536,7 @@ int main(void)
         TEST(an_unmount_does_not_kill_the_writer_of_all),
         TEST(none_rests_while_the_lead_hangs_or_when_it_ends),
         TEST(a_disk_is_read_for_a_sign_of_life_only_without_a_heartbeat),
+        TEST(all_rests_longer_where_no_reservation_fences),
         TEST(a_watch_knows_a_rest),
         TEST(streams_outlive_their_worker_but_not_each),
     };

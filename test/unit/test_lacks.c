@@ -30,6 +30,7 @@ static unsigned installed;             /* the only version on the other node */
 static int lacks;                      /* as its core was told */
 static const char *owner_has = "";     /* names of disks that may mean others, as it told */
 static const char *slip = "";          /* in the files of what runs */
+static bool gone;                      /* its disk, on the other node */
 static bool unfit;                     /* by the last look */
 
 /* ---- In the place of the daemon ---- */
@@ -132,7 +133,7 @@ bool hf_notes_pathless(const struct hf_notes *notes, const char *device)
 bool hf_disk_is_seen(const char *device)
 {
     (void)device;
-    return true;
+    return !gone;
 }
 
 static bool is_installed(const struct hf_driver_request *request)
@@ -270,6 +271,23 @@ static void disk_of_the_same_name(void **unused)
     owner_has = "";
 }
 
+static void a_disk_that_has_gone_is_not_waited_for(void **unused)
+{
+    const struct hf_driver_reply unread = {.op = HF_OP_HEARTBEAT_WATCH, .status = HF_DRV_IO};
+    (void)unused;
+    gone = true;
+    hf_lacks_follow(daemons[OTHER]);
+    assert_int_equal(lacks, 0); /* it may be yet to come */
+    assert_int_equal(lacks_with(15), HF_LACKS_DISK);
+    gone = false;
+    assert_int_equal(lacks_with(15), 0);
+    gone = true;
+    hf_lacks_replied(daemons[OTHER], 0, &unread);
+    hf_lacks_follow(daemons[OTHER]);
+    gone = false;
+    assert_int_equal(lacks, HF_LACKS_DISK);
+}
+
 /* An engine that is found running was not looked at yet; then a slip shows, and is corrected. */
 static void would_not_start_again(void **unused)
 {
@@ -378,6 +396,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(version_is_read_once_for_each_start, begin, end),
         cmocka_unit_test_setup_teardown(upgraded_while_offline, begin, end),
         cmocka_unit_test_setup_teardown(disk_of_the_same_name, begin, end),
+        cmocka_unit_test_setup_teardown(a_disk_that_has_gone_is_not_waited_for, begin, end),
         cmocka_unit_test_setup_teardown(would_not_start_again, begin, end),
         cmocka_unit_test_setup_teardown(what_a_look_found, begin, end),
         cmocka_unit_test_setup_teardown(a_repair_is_told_at_once, begin, end),

@@ -31,7 +31,7 @@
 
 #define ECHOES 3u
 #define ECHO_MS 500u
-#define WATCH_MS 2000u    /* four times the rest of a heartbeat */
+#define WATCH_MS 2000u    /* twice the longest rest of a heartbeat */
 #define WITNESS_MS 20000u /* a witness that works gives a node that is alone its vote by then */
 #define LATE_MS 30000u
 #define AT_ONCE 64u

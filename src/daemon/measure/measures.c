@@ -59,6 +59,7 @@ static int finish(sqlite3_stmt *statement)
 }
 
 #define WHOLE 1 /* the row is not to be written again: the clock went back to its time */
+#define NEW 2   /* there is none yet */
 
 /* What the row holds so far is added. A histogram that is nonsense begins anew. */
 static int merge_row(struct statements *all, unsigned level, const struct hf_measure_minute *minute,
@@ -84,7 +85,7 @@ static int merge_row(struct statements *all, unsigned level, const struct hf_mea
     (void)sqlite3_reset(statement);
     if (whole)
         return WHOLE;
-    return step == SQLITE_ROW || step == SQLITE_DONE ? 0 : -EIO;
+    return step == SQLITE_ROW ? 0 : step == SQLITE_DONE ? NEW : -EIO;
 }
 
 static int write_row(struct statements *all, unsigned level, const struct hf_measure_minute *minute,
@@ -140,6 +141,7 @@ static int add_level(struct statements *all, unsigned level, const struct hf_mea
 {
     static struct hf_histogram histogram; /* 3 KiB; the writer has one thread */
     uint64_t start_s = minute->start_s / levels[level].seconds * levels[level].seconds;
+    bool more = false; /* rows than before: only then others are to be closed or dropped */
     int rc = 0;
     for (unsigned m = 0; m < HF_MEASURES && rc >= 0; m++) {
         uint32_t count = minute->count[m];
@@ -150,11 +152,13 @@ static int add_level(struct statements *all, unsigned level, const struct hf_mea
         for (uint32_t s = 0; s < count && s < HF_MEASURE_SAMPLES; s++)
             hf_histogram_add(&histogram, minute->samples[m][s]);
         rc = merge_row(all, level, minute, start_s, m, &histogram);
-        if (rc == 0)
+        more |= rc != 0;
+        if (rc == 0 || rc == NEW)
             rc = write_row(all, level, minute, start_s, m, &histogram);
     }
-    if (rc >= 0)
-        rc = close_rows(all, level, minute->instance, start_s);
+    if (rc < 0 || !more)
+        return rc;
+    rc = close_rows(all, level, minute->instance, start_s);
     return rc ? rc : drop_rows(all, level, minute->instance, minute->start_s);
 }
 

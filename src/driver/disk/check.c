@@ -9,13 +9,14 @@
  * system refuses -> HF_DRV_READ_ONLY; an error of the disk -> HF_DRV_IO; the thread does not
  * come back: while requests of the disk come to their end it is slow, HF_DRV_SLOW, and else nothing
  * is said, and the daemon judges the silence. Only the thread that writes can hang, and no second
- * one is made before it has ended. A file system without nameless files cannot be checked:
+ * write begins before it has ended. A file system without nameless files cannot be checked:
  * HF_DRV_OK, with a text.
  *
  * Each answer of a file system that lives says how much room it has.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -47,7 +48,10 @@ struct check {
     const struct hf_driver_request *request;
     struct hf_process_user user;
     uint64_t done; /* requests of the disks that had come to their end at the last look */
-    struct hf_driver_reply found; /* by the thread that writes */
+    struct hf_driver_reply found; /* by the thread that writes, */
+    pthread_t writer;
+    bool writes; /* while there is one */
+    sem_t due, written;
 };
 
 static bool below(const char *path, const char *mount)
@@ -146,18 +150,29 @@ static void look_at_room(const struct check *check, struct hf_driver_reply *repl
             reply->room[check->places[p].disk] = room_of(&room, room.free);
 }
 
-/* The thread that writes. */
-static void *write_all(void *argument)
+static void write_all(struct check *check, bool theirs)
 {
-    struct check *check = argument;
-    bool theirs = hf_process_thread_become(&check->user) == 0;
     int r = theirs ? 0 : EPERM;
     for (unsigned p = 0; p < check->count && r == 0; p++)
         r = write_block(check->places[p].path);
     fill(r, &check->found);
     if (theirs && (check->found.status == HF_DRV_OK || check->found.status == HF_DRV_DISK_FULL))
         look_at_room(check, &check->found);
-    return NULL;
+}
+
+/* The thread that writes. It stays: to make one costs a fifth of a check. */
+static void *write_again(void *argument)
+{
+    struct check *check = argument;
+    bool theirs = hf_process_thread_become(&check->user) == 0;
+    for (;;) {
+        if (sem_wait(&check->due) < 0)
+            continue;
+        if (!check->writes)
+            return NULL;
+        write_all(check, theirs);
+        (void)sem_post(&check->written);
+    }
 }
 
 void hf_disk_room(const struct hf_driver_request *request, struct hf_driver_reply *reply)
@@ -176,24 +191,28 @@ static bool admits_start(const struct hf_driver_request *request)
     return all;
 }
 
-static bool ends_within(pthread_t writer, uint32_t ms)
+static bool ends_within(struct check *check, uint32_t ms)
 {
     uint64_t until_ms = hf_monotonic_ms() + ms;
     struct timespec until = {(time_t)(until_ms / 1000), (long)(until_ms % 1000) * 1000000};
-    return pthread_clockjoin_np(writer, NULL, CLOCK_MONOTONIC, &until) == 0;
+    return sem_clockwait(&check->written, CLOCK_MONOTONIC, &until) == 0;
 }
 
-/* Waits until the writer has ended; while the disk works, and only then, its time is prolonged. */
+/* Waits until the writer has done; while the disk works, and only then, its time is prolonged. */
 static int turn(struct check *check, uint32_t interval_ms, hf_driver_reply_fn send, void *user)
 {
     struct hf_driver_reply slow = {
         .more = true, .status = HF_DRV_SLOW, .text = "a test write takes its time"};
-    pthread_t writer;
+    uint32_t usual_ms = interval_ms / 16; /* until then the disk's counters need not be read */
     int r = 0;
-    if (hf_turns_thread(write_all, check, &writer) < 0)
+    if (!check->writes && hf_turns_thread(write_again, check, &check->writer) < 0)
         return 0; /* no memory for it: no sign of the disk */
-    check->done = all_done(check);
-    while (!ends_within(writer, interval_ms)) {
+    check->writes = true;
+    (void)sem_post(&check->due);
+    bool ended = ends_within(check, usual_ms);
+    check->done = ended ? 0 : all_done(check);
+    for (uint32_t ms = interval_ms - usual_ms; !ended && !ends_within(check, ms);
+         ms = interval_ms) {
         uint64_t done = all_done(check);
         if (done != check->done && r == 0)
             r = send(user, &slow);
@@ -220,7 +239,14 @@ void hf_disk_check(const struct hf_driver_request *request, hf_driver_reply_fn s
         return;
     }
     uint64_t next_ms;
+    (void)sem_init(&check.due, 0, 0);
+    (void)sem_init(&check.written, 0, 0);
     do
         next_ms = hf_turns_next(hf_monotonic_ms(), interval_ms);
     while (turn(&check, interval_ms, send, user) == 0 && hf_turns_sleep(next_ms));
+    if (!check.writes)
+        return;
+    check.writes = false;
+    (void)sem_post(&check.due);
+    (void)pthread_join(check.writer, NULL);
 }

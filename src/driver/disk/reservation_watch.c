@@ -2,7 +2,8 @@
  * reservation_watch.c - is our key still on the disks?
  *
  * Happy path: every interval the keys of each disk are read, which also is the sign that its path
- * works; HF_DRV_OK goes out on the first look and then twice a second.
+ * works; HF_DRV_OK goes out on the first look and then twice a second; every 2 s, and
+ * saying so, where no reservation fences: nobody acts on a short silence there.
  * Failure modes: our key is gone, or another key holds the reservation -> HF_DRV_KEY_LOST at once,
  * and again twice a second while that lasts; a disk answers with errors or is gone -> HF_DRV_IO,
  * and the watch goes on. A disk that does not answer at all keeps this stream waiting: the signs of
@@ -28,6 +29,7 @@
 #define BLOCK 4096u
 #define READ_MS 5u /* by then reads have ended: to wait for each is to be woken for each */
 #define SIGN_OF_LIFE_MS 500u
+#define SELDOM_SIGN_MS 2000u
 #define INTERVAL_MS_DEFAULT 250u
 
 struct watched {
@@ -50,6 +52,7 @@ struct watch {
     uint64_t sent_ms;
     bool ever_sent;
     uint32_t interval_ms;
+    uint32_t sign_ms; /* between two that all is well */
     uint64_t looked_ms;
     enum { BEGINS, LOOKS, TELLS } next; /* what the next turn does */
     void *block;                        /* what is read goes there; nobody looks at it */
@@ -128,16 +131,19 @@ static void look_at_all(struct watch *watch, struct hf_driver_reply *reply)
 
 static int tell(struct watch *watch, const struct hf_driver_reply *reply)
 {
+    struct hf_driver_reply sent = *reply;
     HF_ASSERT(reply->more); /* a watch has no last answer */
+    sent.key_watch.rest_ms = watch->sign_ms - SIGN_OF_LIFE_MS;
     watch->ever_sent = true;
     watch->sent = reply->status;
     watch->sent_ms = hf_monotonic_ms();
-    return watch->send(watch->user, reply);
+    return watch->send(watch->user, &sent);
 }
 
 static bool sign_is_due(const struct watch *watch)
 {
-    return hf_monotonic_ms() >= hf_turns_next(watch->sent_ms, SIGN_OF_LIFE_MS);
+    uint32_t every_ms = watch->sent == HF_DRV_OK ? watch->sign_ms : SIGN_OF_LIFE_MS;
+    return hf_monotonic_ms() >= hf_turns_next(watch->sent_ms, every_ms);
 }
 
 /* To take a path up needs six commands: of a slow array, more than the daemon bears in silence. */
@@ -181,7 +187,7 @@ static uint64_t end_look(struct watch *watch, const struct hf_driver_reply *repl
                          all_written(watch) ? SIGN_OF_LIFE_MS : watch->interval_ms);
 }
 
-/* What changed is sent at once, what stays the same twice a second. The other watches come between
+/* What changed is sent at once, what stays the same in its time. The other watches come between
  * the steps: all reads are waited for together, and the daemon hears at once that all are well. */
 static uint64_t turn(void *argument)
 {
@@ -209,6 +215,7 @@ static void watch_init(struct watch *watch, const struct hf_driver_request *requ
     *watch = (struct watch){
         .slot = request->slot,
         .reserve = request->reserve,
+        .sign_ms = request->no_abort ? SELDOM_SIGN_MS : SIGN_OF_LIFE_MS,
         .errors_count = request->health_level >= 3,
         .ours = hf_key_make(request->cluster_tag, request->node, request->generation)};
     watch->count =

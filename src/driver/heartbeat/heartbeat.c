@@ -48,7 +48,7 @@
      FIEMAP_EXTENT_DATA_ENCRYPTED | FIEMAP_EXTENT_NOT_ALIGNED | FIEMAP_EXTENT_DATA_INLINE |        \
      FIEMAP_EXTENT_DATA_TAIL | FIEMAP_EXTENT_UNWRITTEN)
 
-_Static_assert(HF_BOARD_FRESH_MS > HF_PACE_REST_MS + INTERVAL_DEFAULT_MS,
+_Static_assert(HF_BOARD_FRESH_MS > HF_PACE_LONG_REST_MS + INTERVAL_DEFAULT_MS,
                "an end is seen a round later");
 
 static atomic_uint hurried; /* threads; memory is locked for all or none */
@@ -299,6 +299,7 @@ void hf_heartbeat_write(const struct hf_driver_request *request, hf_driver_reply
                         .block = block,
                         .pace.interval_ms =
                             request->interval_ms ? request->interval_ms : INTERVAL_DEFAULT_MS,
+                        .pace.rests_long = request->no_abort,
                         .send = send,
                         .user = user,
                         .next = {.cluster_tag = request->cluster_tag,

@@ -25,10 +25,11 @@ uint64_t hf_pace_alarm(uint64_t now_ms)
 }
 
 /* So many whole intervals as fit; 0 = that would be no rest. */
-static uint16_t rest_ms(uint32_t interval_ms)
+static uint16_t rest_ms(const struct hf_pace *pace)
 {
-    uint32_t intervals = HF_PACE_REST_MS / interval_ms;
-    return intervals > 1 ? (uint16_t)(intervals * interval_ms) : 0;
+    uint32_t most_ms = pace->rests_long ? HF_PACE_LONG_REST_MS : HF_PACE_REST_MS;
+    uint32_t intervals = most_ms / pace->interval_ms;
+    return intervals > 1 ? (uint16_t)(intervals * pace->interval_ms) : 0;
 }
 
 /* A write that is still under way may arrive after this one, and take back what this announces. */
@@ -39,7 +40,7 @@ bool hf_pace_turn(struct hf_pace *pace, uint64_t now_ms, bool may_rest)
         now_ms < pace->began_ms || now_ms - pace->began_ms + pace->interval_ms / 2 >= pace->rest_ms;
     if (may_rest && !due)
         return false;
-    pace->rest_ms = may_rest && !pace->under_way ? rest_ms(pace->interval_ms) : 0;
+    pace->rest_ms = may_rest && !pace->under_way ? rest_ms(pace) : 0;
     pace->began_ms = now_ms;
     pace->under_way = true;
     return true;

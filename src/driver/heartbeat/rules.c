@@ -3,6 +3,8 @@
 #include "base/assert.h"
 #include "base/planted.h"
 
+#define PUNCTUAL_MAX 8u
+
 uint16_t hf_heartbeat_pause_ms(bool stated, uint16_t stated_ms, bool is_virtual)
 {
     if (stated)
@@ -117,6 +119,14 @@ void hf_heartbeat_waited(struct hf_heartbeat_judge *judge, uint64_t now_ms, uint
         judge->back_ms = now_ms;
 }
 
+static void count_punctual(struct hf_heartbeat_judge *judge, uint64_t now_ms)
+{
+    uint64_t due_ms = judge->moved_ms + judge->interval_ms;
+    uint64_t off_ms = now_ms > due_ms ? now_ms - due_ms : due_ms - now_ms;
+    bool punctual = off_ms < judge->interval_ms / 4;
+    judge->punctual = punctual ? (uint8_t)((judge->punctual + 1u) % PUNCTUAL_MAX) : 0;
+}
+
 void hf_heartbeat_look(struct hf_heartbeat_judge *judge, uint64_t now_ms, bool found,
                        uint64_t counter)
 {
@@ -130,6 +140,8 @@ void hf_heartbeat_look(struct hf_heartbeat_judge *judge, uint64_t now_ms, bool f
     bool moved = judge->seen && counter != judge->counter;
     if (moved && judge->beats && !away)
         remember_gap(judge, now_ms);
+    if (moved)
+        count_punctual(judge, now_ms);
     judge->beats |= moved;
     if (moved || !judge->seen || away)
         begin_anew(judge, now_ms, moved && !away);
@@ -144,16 +156,18 @@ bool hf_heartbeat_is_late(const struct hf_heartbeat_judge *judge, uint64_t now_m
 }
 
 /* The first read comes a look before the write is expected: so it is seen as soon as it is there,
- * however the two clocks drift. */
+ * however the two clocks drift. Of one that does not rest and is punctual, every few writes are
+ * enough for that. */
 bool hf_heartbeat_follow(struct hf_heartbeat_judge *judge, uint64_t now_ms,
                          const struct hf_heartbeat_lead *lead)
 {
     if (judge->rest_ms && lead->moved_ms > judge->lead.moved_ms)
         forget_questions(judge);
     judge->lead = *lead;
-    return !judge->beats || !judge->steady || !judge->rest_ms || was_away(judge, now_ms) ||
-           now_ms + judge->interval_ms * 3 / 4 >= judge->moved_ms + judge->rest_ms ||
-           hf_heartbeat_is_late(judge, now_ms);
+    uint32_t early_ms = judge->interval_ms * 3 / 4;
+    uint32_t quiet_ms = judge->rest_ms ? judge->rest_ms - early_ms : judge->punctual ? early_ms : 0;
+    return !judge->beats || !judge->steady || was_away(judge, now_ms) ||
+           now_ms >= judge->moved_ms + quiet_ms || hf_heartbeat_is_late(judge, now_ms);
 }
 
 void hf_heartbeat_lead(struct hf_heartbeat_judge *judge, uint16_t rest_ms, uint32_t name,

@@ -52,6 +52,7 @@ struct hf_heartbeat_judge {
     bool seen;                     /* a block of the owner was there, with this counter */
     bool beats;                    /* and it was seen to advance */
     bool steady;                   /* and since it did last, it was looked at all the time */
+    uint8_t punctual;              /* advances in a row that came an interval after the last */
     uint16_t rest_ms;              /* as that block says */
     struct hf_heartbeat_lead lead; /* as it was told last */
     uint64_t counter;

@@ -1,15 +1,15 @@
 /*
  * watch.c - is the owner of an instance dead? Asked by whoever is next in line.
  *
- * Happy path: the owner's block is read from the raw disk, twice an interval, or around its writes
- * while it rests; the owner is asked
- * now and then whether it answers at all, so that its silence will mean something. When the
- * heartbeat stands still, both are done many times an interval, and the rules (rules.h)
- * say when the owner is dead: HF_DRV_NO_ANSWER, again at each look while that lasts. One that may
- * live and writes nothing to a disk that answers here is told of each interval: HF_DRV_SLOW with
+ * Happy path: the owner's block is read from the raw disk when a write is expected; one watch asks
+ * the owner now and then whether it answers at all, so that its silence will mean something. When
+ * the heartbeat stands still, both are done many times an interval, and the rules (rules.h) say
+ * when the owner is dead: HF_DRV_NO_ANSWER, again at each look while that lasts. One that may live
+ * and writes nothing to a disk that answers here is told of each interval: HF_DRV_SLOW with
  * silent_ms. HF_DRV_OK says that the heartbeat was found. Failure modes: the disk
  * cannot be read, or has no such block there -> no verdict, told once after ten seconds
- * (HF_DRV_SLOW without silent_ms); no socket, no address -> HF_DRV_FAILED, and the stream ends.
+ * (HF_DRV_SLOW without silent_ms); reads fail where it was found -> HF_DRV_IO each second; no
+ * socket, no address -> HF_DRV_FAILED, and the stream ends.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -30,6 +30,7 @@
 
 #define INTERVAL_DEFAULT_MS 100u
 #define PATIENCE_MS 10000u
+#define FAILS_MS 1000u
 #define OWNERS 256u
 #define PAUSE_LATE_MS 10u /* at least, between two looks */
 
@@ -44,6 +45,7 @@ struct watch {
     uint64_t begun_ms;
     uint64_t still_ms;        /* when it was told last that nothing is written; 0 = something is */
     bool found, missed, dead; /* what was told */
+    uint64_t fails_ms;        /* when it was told last that reads fail */
     uint64_t listens_ms;      /* since the end of the last look; 0 = there was none */
     uint64_t began_ms;        /* the look under way */
     bool reads;               /* it does not go by the lead alone */
@@ -55,7 +57,15 @@ struct watch {
 
 /* For all watches of this process, by owner. */
 static pthread_mutex_t leads_lock = PTHREAD_MUTEX_INITIALIZER;
-static struct hf_heartbeat_lead leads[OWNERS];
+static struct owner {
+    struct hf_heartbeat_lead lead;
+    _Atomic uint64_t greeted_ms, answered_ms;
+} owners[OWNERS];
+
+static struct owner *owner_of(const struct watch *watch)
+{
+    return &owners[watch->request->owner % OWNERS];
+}
 
 static bool is_open(const char *device, int *fd)
 {
@@ -91,8 +101,7 @@ static bool begin_read(struct watch *watch)
 {
     watch->began_ms = hf_monotonic_ms();
     pthread_mutex_lock(&leads_lock);
-    watch->reads =
-        hf_heartbeat_follow(&watch->judge, watch->began_ms, &leads[watch->request->owner % OWNERS]);
+    watch->reads = hf_heartbeat_follow(&watch->judge, watch->began_ms, &owner_of(watch)->lead);
     pthread_mutex_unlock(&leads_lock);
     if (!watch->reads || watch->fd < 0)
         return false;
@@ -141,6 +150,9 @@ static void look_beside(struct watch *watch)
  * earliest time is taken, for an old answer is less of a reason to act than a new one. */
 static void hear(struct watch *watch)
 {
+    uint64_t answered_ms = owner_of(watch)->answered_ms; /* any watch */
+    if (answered_ms > watch->judge.answered_ms)
+        hf_heartbeat_answered(&watch->judge, answered_ms);
     if (!watch->owed)
         return;
     for (int from; (from = hf_ping_hear(&watch->ping, 0)) >= 0;) {
@@ -151,6 +163,8 @@ static void hear(struct watch *watch)
         else
             hf_heartbeat_answered(&watch->judge, watch->listens_ms);
     }
+    if (watch->judge.answered_ms > answered_ms)
+        owner_of(watch)->answered_ms = watch->judge.answered_ms;
 }
 
 /* What came twice, or very late, is dropped first: it is no answer to this question. */
@@ -173,9 +187,19 @@ static uint64_t look_at_disk(struct watch *watch)
     hf_heartbeat_look(&watch->judge, now_ms, found, heartbeat.counter);
     pthread_mutex_lock(&leads_lock);
     hf_heartbeat_lead(&watch->judge, heartbeat.rest_ms, watch->request->slot,
-                      &leads[watch->request->owner % OWNERS]);
+                      &owner_of(watch)->lead);
     pthread_mutex_unlock(&leads_lock);
     return now_ms;
+}
+
+/* One greeting is enough for all watches of an owner: they have each other's answers. */
+static bool greets(const struct watch *watch, uint64_t now_ms)
+{
+    struct owner *owner = owner_of(watch);
+    if (now_ms < hf_turns_next(owner->greeted_ms, HF_HEARTBEAT_GREETING_MS))
+        return false;
+    owner->greeted_ms = now_ms;
+    return true;
 }
 
 /* Returns when the next one is due. */
@@ -185,9 +209,7 @@ static uint64_t look(struct watch *watch)
     bool late = hf_heartbeat_is_late(&watch->judge, now_ms);
     if (late)
         look_beside(watch);
-    /* All watches greet in the same round. */
-    if (hf_heartbeat_to_ask(&watch->judge, now_ms) ||
-        now_ms >= hf_turns_next(watch->judge.asked_ms, HF_HEARTBEAT_GREETING_MS)) {
+    if (late || !watch->listens_ms || greets(watch, now_ms)) {
         ask(watch, late ? watch->ping.count : watch->owners);
         hf_heartbeat_asked(&watch->judge, now_ms);
     }
@@ -224,6 +246,10 @@ static int tell(struct watch *watch, hf_driver_reply_fn send, void *user)
     } else if (watch->judge.beats && !watch->found) {
         watch->found = news = true;
         reply.status = HF_DRV_OK;
+    } else if (watch->found && watch->fd < 0 && now_ms >= watch->fails_ms + FAILS_MS) {
+        watch->fails_ms = now_ms;
+        reply.status = HF_DRV_IO;
+        news = true;
     } else if (!watch->found && !watch->missed && now_ms > watch->begun_ms + PATIENCE_MS) {
         watch->missed = news = true;
         reply.status = HF_DRV_SLOW;

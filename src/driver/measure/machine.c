@@ -40,18 +40,34 @@ static void match(void *user, const struct hf_address_row *row)
         find->index = row->index;
 }
 
-/* A file of the interface that has the address; false when there is none. */
-static bool interface_number(const char *address, const char *file, uint64_t *ret)
+static bool find_interface(const char *address, struct hf_address_link *ret)
 {
     struct find find = {.index = 0};
-    struct hf_address_link link;
+    return hf_address_parse(address, &find.address) == 0 &&
+           hf_address_list(find.address.family, match, &find) == 0 && find.index &&
+           hf_address_link(find.index, ret) == 0;
+}
+
+/* A file of the interface that has the address; false when there is none. Which that is, is kept
+ * for a minute, or until it has gone. */
+static bool interface_number(const char *address, const char *file, uint64_t *ret)
+{
+    static struct hf_address_link link;
+    static char of[64];
+    static uint64_t until_ms;
     char path[128];
-    if (hf_address_parse(address, &find.address) < 0 ||
-        hf_address_list(find.address.family, match, &find) < 0 || !find.index ||
-        hf_address_link(find.index, &link) < 0)
+    uint64_t now_ms = hf_monotonic_ms();
+    if (now_ms >= until_ms || strcmp(of, address) != 0) {
+        until_ms = find_interface(address, &link) ? now_ms + KIND_MS : 0;
+        (void)snprintf(of, sizeof(of), "%s", address);
+    }
+    if (!until_ms)
         return false;
     (void)snprintf(path, sizeof(path), "/sys/class/net/%s/%s", link.name, file);
-    return read_number(path, ret);
+    if (read_number(path, ret))
+        return true;
+    until_ms = access(path, F_OK) == 0 ? until_ms : 0;
+    return false;
 }
 
 bool hf_machine_parse_cpu(const char *stat, long ticks_per_second, struct hf_usage *usage)

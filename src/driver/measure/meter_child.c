@@ -12,8 +12,11 @@
 #include "base/clock.h"
 #include "driver/measure/meter.h"
 #include "driver/measure/traffic.h"
+#include "driver/process/turns.h"
 
 #define TARGETS_MAX 1024u
+#define CAPACITY_LOOKS 6u /* what the computer has is read at one in so many */
+#define TOGETHER 32u      /* samples: the daemon is woken for each write */
 
 struct target {
     struct hf_meter_target told;
@@ -32,6 +35,10 @@ struct process {
     unsigned count;
     struct hf_traffic *traffic; /* NULL: cannot be had */
     bool traffic_known;         /* at this look */
+    unsigned looks;
+    struct hf_capacity capacity;
+    struct hf_meter_sample samples[TOGETHER]; /* still to be sent */
+    unsigned unsent;
 };
 
 static unsigned find(const struct process *p, const char *instance)
@@ -89,10 +96,11 @@ static bool hear(struct process *p, uint64_t until_us)
     }
 }
 
-static void send_sample(const struct hf_meter_sample *sample)
+static void send_samples(struct process *p)
 {
-    const char *at = (const char *)sample;
-    size_t left = sizeof(*sample);
+    const char *at = (const char *)p->samples;
+    size_t left = p->unsent * sizeof(p->samples[0]);
+    p->unsent = 0;
     while (left) {
         ssize_t done = send(HF_CHILD_FD, at, left, MSG_NOSIGNAL);
         if (done < 0 && errno == EINTR)
@@ -105,8 +113,8 @@ static void send_sample(const struct hf_meter_sample *sample)
 }
 
 /* What was used since the look before, if there was one. */
-static void tell(struct target *target, const struct hf_usage *usage, uint64_t at_us,
-                 const struct hf_capacity *capacity)
+static void tell(struct process *p, struct target *target, const struct hf_usage *usage,
+                 uint64_t at_us, const struct hf_capacity *capacity)
 {
     struct hf_meter_sample sample;
     uint64_t elapsed_us = target->last_us ? at_us - target->last_us : 0;
@@ -119,7 +127,9 @@ static void tell(struct target *target, const struct hf_usage *usage, uint64_t a
     target->last = *usage;
     target->last_us = at_us;
     if (elapsed_us)
-        send_sample(&sample);
+        memcpy(&p->samples[p->unsent++], &sample, sizeof(sample));
+    if (p->unsent == TOGETHER)
+        send_samples(p);
 }
 
 static void look_at_instance(struct process *p, unsigned t)
@@ -134,20 +144,21 @@ static void look_at_instance(struct process *p, unsigned t)
         usage.out_bytes = p->addresses[t].out_bytes;
         usage.known |= HF_USAGE_NETWORK;
     }
-    tell(&p->targets[t], &usage, hf_monotonic_us(), NULL);
+    tell(p, &p->targets[t], &usage, hf_monotonic_us(), NULL);
 }
 
 static void look(struct process *p)
 {
     struct hf_usage usage;
-    struct hf_capacity capacity;
     p->traffic_known =
         p->count && p->traffic && hf_traffic_look(p->traffic, p->addresses, p->count) == 0;
     for (unsigned t = 0; t < p->count; t++)
         look_at_instance(p, t);
     hf_machine_usage(p->public_address, &usage);
-    hf_machine_capacity(p->public_address, &capacity);
-    tell(&p->node, &usage, hf_monotonic_us(), &capacity);
+    if (p->looks++ % CAPACITY_LOOKS == 1) /* the first look tells nothing */
+        hf_machine_capacity(p->public_address, &p->capacity);
+    tell(p, &p->node, &usage, hf_monotonic_us(), &p->capacity);
+    send_samples(p);
 }
 
 _Noreturn void hf_meter_main(const char *public_address, uint32_t interval_ms)
@@ -160,7 +171,7 @@ _Noreturn void hf_meter_main(const char *public_address, uint32_t interval_ms)
     uint64_t next_us = hf_monotonic_us();
     for (;;) {
         look(&p);
-        next_us += (uint64_t)interval_ms * 1000;
+        next_us = hf_turns_again(next_us / 1000, interval_ms) * 1000;
         if (next_us < hf_monotonic_us()) /* the node stood still: no looks to make up for */
             next_us = hf_monotonic_us() + (uint64_t)interval_ms * 1000;
         if (!hear(&p, next_us))

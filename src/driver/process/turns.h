@@ -37,6 +37,14 @@ static inline uint64_t hf_turns_next(uint64_t after_ms, uint32_t interval_ms)
     return after_ms - after_ms % interval_ms + interval_ms;
 }
 
+/* When something that is seldom done comes next: an interval from then, or up to a second sooner,
+ * with all else that is due at a full second. */
+static inline uint64_t hf_turns_again(uint64_t after_ms, uint32_t interval_ms)
+{
+    uint64_t at_ms = after_ms + interval_ms;
+    return interval_ms < 4000 ? at_ms : at_ms - at_ms % 1000;
+}
+
 /* ---- For the process that has many streams ---- */
 
 /* Begins with zeros. */

@@ -21,15 +21,19 @@ static const char connections_question[] =
     "END FROM pg_catalog.pg_stat_get_activity(NULL) WHERE backend_type = 'client backend'";
 
 /* pg_control_checkpoint reads the file of pg_control.h; the insert position is in shared memory. */
-static const char log_question[] =
-    "SELECT pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_current_wal_insert_lsn(), redo_lsn) "
-    "FROM pg_catalog.pg_control_checkpoint()";
+#define LOG                                                                                        \
+    "SELECT pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_current_wal_insert_lsn(), redo_lsn) "         \
+    "FROM pg_catalog.pg_control_checkpoint()"
 
-static const char doubts_question[] =
-    "SELECT pg_catalog.concat(nullif(pg_catalog.current_setting('fsync'), 'on'), "
-    "nullif(pg_catalog.current_setting('full_page_writes'), 'on'), "
-    "nullif(pg_catalog.current_setting('synchronous_commit'), 'on'), (SELECT "
-    "pg_catalog.sum(pg_catalog.hashtext(setconfig::text)) FROM pg_catalog.pg_db_role_setting))";
+#define DOUBTS                                                                                     \
+    "SELECT pg_catalog.concat(nullif(pg_catalog.current_setting('fsync'), 'on'), "                 \
+    "nullif(pg_catalog.current_setting('full_page_writes'), 'on'), "                               \
+    "nullif(pg_catalog.current_setting('synchronous_commit'), 'on'), (SELECT "                     \
+    "pg_catalog.sum(pg_catalog.hashtext(setconfig::text)) FROM pg_catalog.pg_db_role_setting))"
+
+static const char log_question[] = LOG;
+static const char doubts_question[] = DOUBTS;
+static const char both_question[] = "SELECT pg_catalog.concat((" LOG "), ' ', (" DOUBTS "))";
 
 static enum hf_probe_state state(const void *of)
 {
@@ -144,7 +148,8 @@ static const struct hf_probe_kind kind = {.state = state,
                                           .main_process = main_process,
                                           .connections_question = connections_question,
                                           .log_question = log_question,
-                                          .doubts_question = doubts_question};
+                                          .doubts_question = doubts_question,
+                                          .both_question = both_question};
 
 void hf_postgresql_probe(const struct hf_driver_request *request, hf_driver_reply_fn send,
                          void *user)

@@ -10,6 +10,7 @@
 #include "base/cut.h"
 #include "driver/engines/server/checks.h"
 #include "driver/process/process.h"
+#include "driver/process/turns.h"
 
 #define INTERVAL_DEFAULT_MS 1000u
 #define FRESH_MS 3000u
@@ -218,6 +219,13 @@ static void look_at_log(struct probe *probe)
     probe->log_due_ms = now + (probe->log_known ? interval : LOG_PAUSE * interval);
 }
 
+static void note_doubts(struct probe *probe, const char *text)
+{
+    probe->doubts = 0;
+    for (; *text; text++)
+        probe->doubts = probe->doubts * 31 + (unsigned char)*text;
+}
+
 /* A statement changes these, and no file shows it. */
 static void look_at_doubts(struct probe *probe)
 {
@@ -229,9 +237,27 @@ static void look_at_doubts(struct probe *probe)
     bool some = ask_beside(probe, probe->kind->doubts_question, LOG_WAIT_MS);
     if (probe->kind->state(probe->main.of) != HF_PROBE_IDLE) /* no answer */
         return;
-    probe->doubts = 0;
-    for (const char *at = probe->main.value; some && *at; at++)
-        probe->doubts = probe->doubts * 31 + (unsigned char)*at;
+    note_doubts(probe, some ? probe->main.value : "");
+}
+
+/* While both are answered, one question is enough. */
+static void look_at_both(struct probe *probe)
+{
+    char bytes[24];
+    uint64_t now = hf_monotonic_ms();
+    uint32_t interval = probe->request->log_interval_ms;
+    if (!probe->kind->both_question || !probe->log_known || now < probe->log_due_ms ||
+        probe->kind->state(probe->main.of) != HF_PROBE_IDLE)
+        return;
+    const char *value = probe->main.value;
+    bool some = ask_beside(probe, probe->kind->both_question, LOG_WAIT_MS);
+    size_t length = strcspn(value, " ");
+    (void)snprintf(bytes, sizeof(bytes), "%.*s", (int)length, value);
+    probe->log_known = some && value[length] && parse_bytes(bytes, &probe->log_bytes);
+    if (!probe->log_known)
+        return;
+    note_doubts(probe, value + length + 1);
+    probe->log_due_ms = probe->doubts_due_ms = now + (interval ? interval : LOG_INTERVAL_MS);
 }
 
 /* What is new or has moved much does not wait for the next turn: its limit may depend on it. */
@@ -259,10 +285,11 @@ void hf_server_probe(const struct hf_driver_request *request, const struct hf_pr
     /* An engine that has just said that it is ready has its clients to serve first. */
     hf_process_sleep(hf_monotonic_ms() + hf_process_first_ms(probe.interval_ms));
     do {
-        probe.turn_ms = hf_monotonic_ms() + probe.interval_ms;
+        probe.turn_ms = hf_turns_again(hf_monotonic_ms(), probe.interval_ms);
         fill(&probe, ask(&probe), &reply);
         r = send(user, &reply);
         if (r == 0 && reply.status == HF_DRV_OK) {
+            look_at_both(&probe);
             look_at_log(&probe);
             look_at_doubts(&probe);
             r = tell_log(&probe, &reply, send, user);

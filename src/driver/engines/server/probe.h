@@ -56,6 +56,7 @@ struct hf_probe_kind {
     const char *connections_question; /* answer: "" or, when only the reserved are left, "N of M" */
     const char *log_question;         /* answer: bytes */
     const char *doubts_question; /* answer: changes when commits cease to be synced; mostly "" */
+    const char *both_question;   /* the answers to those two, a blank between them; NULL = none */
 };
 
 /* connections: the first for the questions, the second for the checks. */
