@@ -88,6 +88,7 @@ struct hf_recovery_now {
     uint64_t engine_ms;   /* that it took */
     uint64_t log_bytes;   /* a recovery would replay now; HF_RECOVERY_UNKNOWN */
     uint64_t likely_rate; /* of that replay, by what the log is made of; 0 = not known */
+    uint32_t swell;       /* of that log (recovery_model.h) */
 };
 
 struct hf_recoveries {

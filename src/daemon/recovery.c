@@ -57,8 +57,8 @@ void hf_recovery_replied(struct hf_daemon *daemon, uint16_t instance,
         return;
     struct hf_local_view here;
     hf_core_local_view(daemon->core, instance, &here);
-    *now = (struct hf_recovery_now){here.generation, known(reply), reply->took_ms,
-                                    HF_RECOVERY_UNKNOWN, 0};
+    *now = (struct hf_recovery_now){
+        here.generation, known(reply), reply->took_ms, HF_RECOVERY_UNKNOWN, 0, 0};
     hf_notes_news(daemon->notes);
 }
 
@@ -72,6 +72,15 @@ static uint64_t takeover_ms(const struct hf_takeover *takeover, uint64_t outage_
     return lost && outage_ms > engine_ms ? outage_ms - engine_ms : HF_RECOVERY_UNKNOWN;
 }
 
+/* As its last owner told it. */
+static uint32_t swell_of(const struct hf_daemon *daemon, uint16_t i)
+{
+    const struct hf_past_told *told = &daemon->past.told[i][0];
+    return strcmp(told->name, hf_core_state(daemon->core)->spec.instances[i].name) == 0
+               ? told->swell
+               : 0;
+}
+
 static void note(struct hf_daemon *daemon, const struct hf_history_record *record)
 {
     const struct hf_state *state = hf_core_state(daemon->core);
@@ -81,7 +90,8 @@ static void note(struct hf_daemon *daemon, const struct hf_history_record *recor
                 now->generation == record->generation;
     struct hf_recovery_sample sample = {
         .wall_ms = record->wall_ms,
-        .log_bytes = here ? now->replayed : HF_RECOVERY_UNKNOWN,
+        .log_bytes = here ? hf_recovery_swollen(now->replayed, swell_of(daemon, record->instance))
+                          : HF_RECOVERY_UNKNOWN,
         .engine_ms = here ? now->engine_ms : HF_RECOVERY_UNKNOWN,
         .takeover_ms = takeover_ms(&instance->takeover, record->number),
     };
@@ -144,5 +154,6 @@ bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
     hf_recovery_expect(all->samples, all->count, state->spec.instances[instance].name, log_bytes,
                        detect_ms(state, instance, here.patience_ms), ret);
     hf_recovery_assume(ret, all->now[instance].likely_rate);
+    hf_recovery_swells(ret, all->now[instance].swell);
     return true;
 }

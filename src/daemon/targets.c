@@ -157,6 +157,7 @@ static void follow(struct hf_targets *targets, uint16_t i, uint64_t now_ms)
         kept->target = (struct hf_target){0};
     uint64_t limit = unlimited ? 0 : hf_target_limit(&kept->target, &ask, now_ms);
     targets->daemon->recoveries.now[i].likely_rate = kept->target.likely_rate;
+    targets->daemon->recoveries.now[i].swell = kept->target.swell;
     const char *miss = unlimited ? NULL : miss_of(kept, &ask);
     if (miss != kept->miss || limit != kept->limit)
         hf_notes_news(targets->daemon->notes);
@@ -258,6 +259,7 @@ static void paced(struct hf_targets *targets, uint16_t i, const struct hf_driver
                                             .waited_ms = said->waited_ms,
                                             .records = said->records,
                                             .recorded = said->recorded,
+                                            .pages = said->pages,
                                             .own_limit = said->own_limit,
                                             .ours = said->means == HF_PACE_SETTINGS ||
                                                     said->means == HF_PACE_COMMANDS};
@@ -296,6 +298,8 @@ static json_t *kept_json(const struct kept *kept, bool assumed)
                              hf_control_text(kept->how));
     if (assumed)
         (void)json_object_set_new(json, "assumed", json_true());
+    if (kept->target.swell > 100)
+        (void)json_object_set_new(json, "swell", json_integer(kept->target.swell));
     if (kept->stays)
         (void)json_object_set_new(json, "stays", json_string(kept->failed ? "failed" : "edited"));
     if (kept->file_error)

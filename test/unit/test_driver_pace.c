@@ -119,7 +119,11 @@ static void a_limit_comes_and_goes(void **state)
     assert_int_equal(reply.pace.means, HF_PACE_SETTINGS);
     assert_int_equal(reply.pace.own_limit, 2048 * MIB);
     UNTIL(pace(70 * MIB, 10 * MIB, false).pace.records > 0);
-    wait_value("SHOW max_wal_size", "64MB");
+    wait_value("SHOW max_wal_size", "80MB");
+    assert_string_equal(value("SHOW checkpoint_completion_target"), "0.45"); /* of 48 MB */
+    assert_string_equal(value("SHOW wal_compression"), "lz4");
+    (void)value("CHECKPOINT; CREATE TABLE pages(); DROP TABLE pages");
+    UNTIL(pace(70 * MIB, 10 * MIB, false).pace.pages > reply.pace.pages);
     assert_string_equal(value("SHOW wal_keep_size"), "0");
     PGconn *standby = connect_standby();
     (void)pace(70 * MIB, 10 * MIB, false);
@@ -135,9 +139,11 @@ static void a_limit_comes_and_goes(void **state)
     wait_value("SHOW max_wal_size", "2GB");
     assert_string_equal(value("SHOW wal_keep_size"), "0");
     assert_string_equal(value("SHOW checkpoint_warning"), "30s");
+    assert_string_equal(value("SHOW checkpoint_completion_target"), "0.9");
+    assert_string_equal(value("SHOW wal_compression"), "off");
 
     (void)pace(70 * MIB, 10 * MIB, false);
-    wait_value("SHOW max_wal_size", "64MB");
+    wait_value("SHOW max_wal_size", "80MB");
     (void)server_must_start(&request); /* kills that one, as a power cut would */
     assert_string_equal(value("SHOW max_wal_size"), "2GB");
     (void)pace(70 * MIB, 10 * MIB, false);
@@ -171,6 +177,11 @@ static void what_people_state_wins(void **state)
     assert_int_equal(reply.pace.means, HF_PACE_COMMANDS);
     assert_true(reply.log_bytes < MIB);
 
+    start("WAL_compression = off\n", "checkpoint_completion_target = 0.8", true);
+    (void)pace(70 * MIB, MIB, false);
+    wait_value("SHOW max_wal_size", "64MB");
+    assert_string_equal(value("SHOW wal_compression"), "off");
+
     start("", "max_wal_size = 4GB", true);
     expect_part(pace(32 * MIB, MIB, false).text, "engine.settings");
 }
@@ -180,7 +191,7 @@ static void an_edit_is_not_put_into_force(void **state)
     (void)state;
     start("", "", true);
     (void)pace(70 * MIB, MIB, false);
-    wait_value("SHOW max_wal_size", "64MB");
+    wait_value("SHOW max_wal_size", "80MB");
     edit("work_mem = 7MB\n");
     struct hf_driver_reply reply = pace(100 * MIB, MIB, false);
     assert_int_equal(reply.pace.means, HF_PACE_COMMANDS);

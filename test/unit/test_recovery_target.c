@@ -23,6 +23,7 @@ struct played {
     uint64_t rate;   /* of log, a second */
     uint64_t hot;    /* written by each checkpoint */
     uint64_t record; /* bytes of one; 0 = it does not say */
+    double pages;    /* of 8 KiB, whole in the log, for each record */
     uint64_t least;  /* the disk lets the log become no less */
 };
 
@@ -48,6 +49,7 @@ static void play(struct played *p, unsigned seconds)
         p->look.log_bytes += grown;
         p->look.recorded += p->record ? grown : 0;
         p->look.records += p->record ? grown / p->record : 0;
+        p->look.pages += p->record ? (uint64_t)((double)(grown / p->record) * p->pages * 8192) : 0;
         if (p->limit && p->look.log_bytes > most)
             p->look.log_bytes = most;
         if (p->limit)
@@ -173,9 +175,45 @@ static void whole_pages_in_the_log_are_a_cost(void **unused)
     p.record = 70;
     play(&p, 60);
     assert_int_equal(p.target.cost_permille, 0);
-    p.record = 2000;
-    play(&p, 60);
-    assert_in_range(p.target.cost_permille, 5, 40);
+    /* bench/busy on two processors: 2,523 transactions a second, each 6.7 records in 5.4 KB with
+     * 0.6 pages, cost 6 % of throughput and 8 % more of one processor. */
+    p.ask.expected.rate = 200 * MB;
+    p.rate = 2523 * 5400;
+    p.record = 806;
+    p.pages = 0.09;
+    play(&p, 120);
+    assert_in_range(p.target.cost_permille, 40, HF_TARGET_COST_PERMILLE);
+    assert_int_equal(miss(&p), HF_TARGET_KEPT);
+}
+
+/* As PostgreSQL counted them, between two checkpoints of pgbench and half the way to the next:
+ * 558,714 records with 51,719 pages in 100.8 MB. */
+static void compressed_pages_are_replayed_no_faster(void **unused)
+{
+    (void)unused;
+    struct played p = begin(3000, false);
+    p.rate = 4 * 2600 * 1200;
+    p.record = 180;
+    p.pages = 0.0926;
+    play(&p, 24);
+    assert_true(p.limit >= 150 * MB);
+    p.rate /= 4; /* what a burst made it give up comes back */
+    play(&p, 120);
+    assert_int_equal(p.limit, 100 * MB);
+    assert_in_range(p.target.swell, 420, 480);
+    assert_in_range(p.target.cost_permille, 20, 40);
+    assert_int_equal(miss(&p), HF_TARGET_KEPT);
+    struct hf_recovery_estimate likely = {.log_bytes = 100 * MB}, measured;
+    hf_recovery_assume(&likely, p.target.likely_rate);
+    hf_recovery_swells(&likely, p.target.swell);
+    assert_in_range(likely.total_ms, 2300, 2700);
+    /* One that took a second tells the same of a log of either kind. */
+    const struct hf_recovery_sample sample = {"pg", 1, hf_recovery_swollen(100 * MB, 450),
+                                              HF_RECOVERY_START_MS + 1000, 0};
+    hf_recovery_expect(&sample, 1, "pg", 100 * MB, 0, &measured);
+    assert_int_equal(measured.rate, 450 * MB);
+    hf_recovery_swells(&measured, 450);
+    assert_int_equal(measured.total_ms, HF_RECOVERY_START_MS + 1000);
 }
 
 /* Whole pages are replayed faster than small records. */
@@ -188,7 +226,7 @@ static void the_guess_follows_what_the_log_is_made_of(void **unused)
     play(&p, 30);
     assert_int_equal(p.target.likely_rate, 4 * HF_RECOVERY_RATE);
     p.record = 70;
-    play(&p, 60);
+    play(&p, 120);
     assert_in_range(p.target.likely_rate, HF_RECOVERY_RATE, HF_RECOVERY_RATE * 8 / 7);
     p.ask.expected.log_bytes = 100 * MB;
     hf_recovery_assume(&p.ask.expected, 100 * MB);
@@ -264,6 +302,7 @@ int main(void)
         cmocka_unit_test(counters_that_were_reset),
         cmocka_unit_test(whole_pages_in_the_log_are_a_cost),
         cmocka_unit_test(the_guess_follows_what_the_log_is_made_of),
+        cmocka_unit_test(compressed_pages_are_replayed_no_faster),
         cmocka_unit_test(status_says_it),
     };
     return cmocka_run_group_tests_name("recovery_target", tests, NULL, NULL);

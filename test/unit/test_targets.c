@@ -25,6 +25,7 @@ static struct {
     uint64_t log_bytes, position;
     bool refuses, hangs, full, fixed, edited;
     uint64_t record;                  /* bytes of one */
+    uint64_t swell;                   /* its pages, whole, are so many times its bytes */
     struct hf_driver_request open[2]; /* id 0 = none */
     unsigned paces, reads, notes, cancels;
     uint64_t limit;
@@ -53,6 +54,7 @@ bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t i, struct hf_recov
     *ret = (struct hf_recovery_estimate){
         .log_bytes = daemon->recoveries.now[i].log_bytes, .rate = 50 * MB, .detect_ms = 1000};
     hf_recovery_assume(ret, daemon->recoveries.now[i].likely_rate);
+    hf_recovery_swells(ret, daemon->recoveries.now[i].swell);
     return true;
 }
 
@@ -136,6 +138,7 @@ static void pass(unsigned seconds, uint64_t rate)
                     .position = w.position,
                     .at_file = w.full,
                     .recorded = w.position,
+                    .pages = w.position * w.swell,
                     .records = w.record ? w.position / w.record : 0};
             if (o && w.fixed && !w.open[o].pace.insist)
                 reply.pace.means = HF_PACE_FIXED;
@@ -284,6 +287,9 @@ static void a_log_of_whole_pages_gets_more_room(void **unused)
     w.record = 2000;
     pass(20, 10 * MB);
     assert_in_range(w.limit, 400 * MB, 420 * MB);
+    w.swell = 4;
+    pass(100, 10 * MB);
+    assert_in_range(w.limit, 85 * MB, 120 * MB); /* compressed ones do not */
 }
 
 static void no_worker_outlives_the_engine(void **unused)

@@ -8,7 +8,7 @@
 
 /* About what the recoveries of bench/busy take. */
 #define COPIED_A_SECOND (320.0 * 1048576)
-#define SECONDS_A_RECORD 1.5e-6
+#define SECONDS_A_RECORD 2e-6
 #define LIKELY_MOST (4 * HF_RECOVERY_RATE)
 
 struct asked {
@@ -111,6 +111,19 @@ void hf_recovery_assume(struct hf_recovery_estimate *estimate, uint64_t rate)
         return;
     estimate->rate = rate;
     add_up(estimate);
+}
+
+void hf_recovery_swells(struct hf_recovery_estimate *estimate, uint32_t swell)
+{
+    if (swell <= 100)
+        return;
+    estimate->rate = estimate->rate * 100 / swell;
+    add_up(estimate);
+}
+
+uint64_t hf_recovery_swollen(uint64_t log_bytes, uint32_t swell)
+{
+    return swell > 100 && log_bytes != HF_RECOVERY_UNKNOWN ? log_bytes / 100 * swell : log_bytes;
 }
 
 bool hf_recovery_is_assumed(const struct hf_recovery_estimate *estimate)

@@ -12,6 +12,8 @@
  *           checkpoint's redo position and ends where the log ends (PostgreSQL 15 documentation,
  *           30.5 "WAL Configuration"), and is one process that reads it once.
  * rate      bytes of log replayed a second, beyond start. Median of recoveries with enough log.
+ *           A page that is compressed in the log is as much work as any: so measured and likely
+ *           rates are of a log with all pages whole, which is larger by its swell, in percent.
  *
  * Each median is over the newest HF_RECOVERY_NEWEST measurements of this instance; when there is
  * none, over those of all instances; before any, the default below stands in. Medians, since one
@@ -48,7 +50,7 @@
 struct hf_recovery_sample {
     char instance[HF_NAME_MAX];
     uint64_t wall_ms;     /* when it was online */
-    uint64_t log_bytes;   /* replayed; HF_RECOVERY_UNKNOWN: then engine_ms tells nothing */
+    uint64_t log_bytes;   /* replayed, swollen; HF_RECOVERY_UNKNOWN: then engine_ms tells nothing */
     uint64_t engine_ms;   /* from the engine's start until it served */
     uint64_t takeover_ms; /* as above; HF_RECOVERY_UNKNOWN: it was no takeover of that kind */
 };
@@ -69,6 +71,12 @@ void hf_recovery_expect(const struct hf_recovery_sample *samples, size_t count,
 
 /* Puts rate (0 = none) in the place of the default, unless one was measured. */
 void hf_recovery_assume(struct hf_recovery_estimate *estimate, uint64_t rate);
+
+/* Last: the log swells so much; 0 = not known. */
+void hf_recovery_swells(struct hf_recovery_estimate *estimate, uint32_t swell);
+
+/* So many bytes of such a log, which may be HF_RECOVERY_UNKNOWN, with all its pages whole. */
+uint64_t hf_recovery_swollen(uint64_t log_bytes, uint32_t swell);
 
 /* Whether it leans on a rate that was not measured, for log enough to matter. */
 bool hf_recovery_is_assumed(const struct hf_recovery_estimate *estimate);

@@ -3,13 +3,22 @@
 #define SECOND_MS 1000u
 #define US_PER_KIB 2.5 /* pgbench under max_wal_size = 64MB, beside 1GB: 20 us a page of 8 KiB */
 #define OVER_LOOKS 3   /* of the newest 16 */
-#define SAMPLE_BYTES 256e6 /* about a checkpoint's: whole pages come at its beginning */
-#define RECORD_BYTES 256u  /* few are longer without a whole page */
+#define SAMPLE_BYTES                                                                               \
+    512e6 /* swollen, of two checkpoints: whole pages come at the beginning of each */
+#define RECORD_BYTES 64u /* of a usual one without a whole page */
+#define SWELL_MOST 2000u
+
+/* Of whole pages in the log. bench/busy: 58 us of the server's for each of 8 KiB, and the kernel's.
+ * A part is for each byte that is logged, and less when they are compressed. */
+#define US_PER_PAGE_KIB 5.0
+#define US_PER_LOGGED_KIB 3.0
 #define HUGE_BYTES (UINT64_C(1) << 30)
 
-/* The estimate is rough, so it gives way early. */
+/* Where the engine does not count its pages the estimate is rough, so it gives way early. */
 #define DEAR_PERMILLE (HF_TARGET_COST_PERMILLE * 8 / 10)
 #define CHEAP_PERMILLE (HF_TARGET_COST_PERMILLE / 2)
+/* Where it does: a limit that is a quarter lower costs a third more at most. */
+#define BEARABLE_PERMILLE (HF_TARGET_COST_PERMILLE * 3 / 4)
 
 static uint64_t most(uint64_t a, uint64_t b)
 {
@@ -60,12 +69,28 @@ uint64_t hf_target_limit(struct hf_target *target, const struct hf_target_ask *a
     return limit_of(target, ask);
 }
 
-/* A page that backends write out before the checkpoint does has still gone whole into the log. */
-static uint64_t page_bytes(const struct hf_target_look *from, const struct hf_target_look *to)
+/* The log between two looks, in bytes. */
+struct parts {
+    double plain, packed; /* records without their pages, and those as they are logged */
+    double pages;         /* as they would be whole */
+};
+
+static struct parts parts_of(const struct hf_target_look *from, const struct hf_target_look *to)
 {
-    uint64_t plain = from->recorded + (to->records - from->records) * RECORD_BYTES;
-    bool whole = to->records >= from->records && to->recorded > plain;
-    return most(to->written - from->written, whole ? to->recorded - plain : 0);
+    if (to->recorded <= from->recorded || to->records <= from->records || to->pages < from->pages)
+        return (struct parts){0};
+    uint64_t all = to->recorded - from->recorded, pages = to->pages - from->pages;
+    uint64_t usual = (to->records - from->records) * RECORD_BYTES;
+    uint64_t plain = most(usual < all ? usual : all, all > pages ? all - pages : 0);
+    return (struct parts){(double)plain, (double)(all - plain), (double)pages};
+}
+
+/* The share of those pages that it would log under its own limit as well. Between two checkpoints
+ * each goes there once, so that limit has the same pages, and its other bytes for transactions. */
+static double own_share(const struct parts *log, uint64_t limit, uint64_t own_limit)
+{
+    double plain = (double)limit * log->plain / (log->plain + log->packed);
+    return plain / (plain + (double)(own_limit - limit));
 }
 
 static uint32_t cost_of(const struct hf_target_look *from, const struct hf_target_look *to,
@@ -73,12 +98,17 @@ static uint32_t cost_of(const struct hf_target_look *from, const struct hf_targe
 {
     if (!to->ours || limit >= to->own_limit)
         return 0;
-    double work_ms = (double)page_bytes(from, to) / 1024 * US_PER_KIB / 1000;
+    struct parts log = parts_of(from, to);
+    double work_us = (double)(to->written - from->written) / 1024 * US_PER_KIB;
+    double own = (double)limit / (double)to->own_limit;
+    if (log.pages > 0) { /* also those that backends write out before the checkpoint does */
+        work_us = (log.pages * US_PER_PAGE_KIB + log.packed * US_PER_LOGGED_KIB) / 1024;
+        own = own_share(&log, limit, to->own_limit);
+    }
     double lost_ms =
-        work_ms / (double)most(processors, 1) + (double)(to->waited_ms - from->waited_ms);
+        work_us / 1000 / (double)most(processors, 1) + (double)(to->waited_ms - from->waited_ms);
     double share = lost_ms / (double)(to->at_ms - from->at_ms);
-    return (uint32_t)(1000 * (share < 1 ? share : 1) * (1 - (double)limit / (double)to->own_limit) +
-                      0.5);
+    return (uint32_t)(1000 * (share < 1 ? share : 1) * (1 - own) + 0.5);
 }
 
 static void weigh(struct hf_target *target, const struct hf_target_ask *ask,
@@ -86,14 +116,15 @@ static void weigh(struct hf_target *target, const struct hf_target_ask *ask,
 {
     uint64_t limit = limit_of(target, ask);
     uint32_t cost = cost_of(&target->window, look, limit, ask->processors);
+    uint32_t dear = look->pages ? HF_TARGET_COST_PERMILLE : DEAR_PERMILLE;
     target->cost_permille = target->cost_known ? (target->cost_permille + cost) / 2 : cost;
     target->cost_known = true;
     target->window = *look;
     if (ask->stated)
         target->affordable = 0;
-    else if (cost > DEAR_PERMILLE && target->cost_permille > DEAR_PERMILLE)
+    else if (cost > dear && target->cost_permille > dear)
         target->affordable = limit + limit / 2;
-    else if (target->cost_permille < CHEAP_PERMILLE)
+    else if (target->cost_permille < (look->pages ? BEARABLE_PERMILLE : CHEAP_PERMILLE))
         target->affordable -= target->affordable / 4;
 }
 
@@ -108,21 +139,31 @@ static bool is_still(const struct hf_target *target, const struct hf_target_ask 
     return target->rate < hf_target_budget(ask) / 1000;
 }
 
+static bool has_moved(uint64_t was, uint64_t now)
+{
+    return now > was + was / 8 || now < was - was / 8;
+}
+
 /* In steps: each new rate is a new limit. */
 static void sample(struct hf_target *target, const struct hf_target_look *look)
 {
-    const struct hf_target_look *last = &target->last;
-    if (look->recorded <= last->recorded || look->records <= last->records)
+    struct parts log = parts_of(&target->last, look);
+    if (log.plain <= 0)
         return;
-    double bytes = (double)(look->recorded - last->recorded);
-    double fades = SAMPLE_BYTES / (SAMPLE_BYTES + bytes);
-    target->recorded = target->recorded * fades + bytes;
-    target->records = target->records * fades + (double)(look->records - last->records);
-    uint64_t rate = hf_recovery_likely_rate(target->recorded, target->records);
-    uint64_t was = target->likely_rate;
-    if (target->recorded >= (double)HF_RECOVERY_ENOUGH &&
-        (rate > was + was / 8 || rate < was - was / 8))
-        target->likely_rate = rate;
+    double fades = SAMPLE_BYTES / (SAMPLE_BYTES + log.plain + log.pages);
+    target->recorded = target->recorded * fades + log.plain + log.packed;
+    target->swollen = target->swollen * fades + log.plain + log.pages;
+    target->records = target->records * fades + (double)(look->records - target->last.records);
+    if (target->swollen < (double)HF_RECOVERY_ENOUGH)
+        return;
+    uint64_t rate = hf_recovery_likely_rate(target->swollen, target->records);
+    double swell = 100 * target->swollen / target->recorded + 0.5;
+    uint32_t percent = swell < SWELL_MOST ? (uint32_t)swell : SWELL_MOST;
+    if (target->swell && !has_moved(target->swell, percent) &&
+        !has_moved(target->likely_rate / target->swell, rate / percent))
+        return;
+    target->likely_rate = rate;
+    target->swell = percent;
 }
 
 void hf_target_looked(struct hf_target *target, const struct hf_target_ask *ask,

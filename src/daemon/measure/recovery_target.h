@@ -9,8 +9,8 @@
  *          has more while the budget would cost too much.
  * cost     an estimate, of a computer that is fully used: the processors' time for the pages that
  *          checkpoints write (each goes into the log, or InnoDB's doublewrite buffer, once more),
- *          and the time in which they wait for the disk; less the share that the engine's own limit
- *          would cause.
+ *          counted in the log where the engine does, and the time in which they wait for the disk;
+ * less the share that the engine's own limit would cause.
  *
  * Pure. Times in milliseconds, log in bytes.
  */
@@ -38,7 +38,8 @@ struct hf_target_look {
     uint64_t log_bytes;
     uint64_t position, written, waited_ms; /* counters */
     uint64_t records,
-        recorded; /* the same, of its log: how many, in how many bytes; 0 = not told */
+        recorded;   /* the same, of its log: how many, in how many bytes; 0 = not told */
+    uint64_t pages; /* the same: bytes of the whole pages in it, were none compressed */
     uint64_t own_limit;
     bool ours; /* the limit makes it write more than it would */
 };
@@ -51,7 +52,8 @@ struct hf_target {
     uint64_t since_ms;
     struct hf_target_look last, window, busy; /* at_ms 0 = none */
     uint64_t rate;                            /* bytes of log a second */
-    double records, recorded;                 /* of the newest log: what is older counts less */
+    double records, recorded, swollen;        /* of the newest log: what is older counts less */
+    uint32_t swell;                           /* by these (recovery_model.h); 0 = not known */
     uint64_t likely_rate;                     /* of a replay, by these; 0 = not known */
     bool cost_known;
     uint32_t cost_permille;

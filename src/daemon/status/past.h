@@ -17,6 +17,7 @@ struct hf_past_told {
     bool assumed;         /* the rate of replay behind expected_ms */
     bool stated;          /* the patience */
     uint32_t expected_ms; /* 0 = not told */
+    uint32_t swell;       /* of its log (measure/recovery_model.h); 0 = not told */
     uint32_t patience_ms;
     uint32_t within_ms; /* as in the specification */
 };

@@ -2,14 +2,15 @@
  * pace.c - a running server keeps the log that a recovery would replay below a limit.
  *
  * Happy path: max_wal_size is lowered in a file that its configuration includes (profile.c), and
- * the server reloads: it then spreads its checkpoints over that much log by itself. For a standby
- * without a slot old log is kept as long as before (wal_keep_size). To give the settings back, the
- * file is emptied.
- * Other ways: its own setting is as tight -> nothing is done. It was started without that file, or
- * a reload would put edits into force that nobody has asked for yet -> CHECKPOINT before the limit
- * is reached. The setting is fixed (engine.settings, ALTER SYSTEM) -> the same if the request
- * insists, else nothing.
- * Failure modes: no connection, no answer, no file -> HF_DRV_FAILED; what held before holds on.
+ * the server reloads: it then spreads its checkpoints over that much log by itself. Each has it log
+ * whole pages again: so, unless people have stated these two, pages are compressed
+ * (wal_compression), and checkpoints end sooner (checkpoint_completion_target), which lets them lie
+ * further apart. For a standby without a slot old log is kept as long as before (wal_keep_size). To
+ * give the settings back, the file is emptied. Other ways: its own setting is as tight -> nothing
+ * is done. It was started without that file, or a reload would put edits into force that nobody has
+ * asked for yet -> CHECKPOINT before the limit is reached. The setting is fixed (engine.settings,
+ * ALTER SYSTEM) -> the same if the request insists, else nothing. Failure modes: no connection, no
+ * answer, no file -> HF_DRV_FAILED; what held before holds on.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -22,6 +23,9 @@
 
 #define MIB_SHIFT 20
 #define LEAST_SEGMENTS 2u /* with less it would not come back from the crash of a backend */
+#define LEAST_PERCENT 30u
+#define MOST_PERCENT 90u
+#define STEP_PERCENT 5u
 #define NOT_REACHED "it takes a setting only from its next start on"
 #define GIVEN_BACK "# The server's own settings hold from its next reload on.\n"
 
@@ -31,6 +35,12 @@
     "'MB' END) FROM pg_file_settings WHERE lower(name) = '" name "' AND sourcefile NOT LIKE "      \
     "'%/" HF_PACE_FILE "' ORDER BY seqno DESC LIMIT 1), (SELECT boot_val::bigint << 20 FROM "      \
     "pg_settings WHERE name = '" name "'), 0)"
+
+/* Whether nobody but we has a word on it, and the server has that value, or any. */
+#define OPEN(name, has)                                                                            \
+    "(SELECT count(*) FROM pg_settings WHERE name = '" name "' AND " has " AND source IN "         \
+    "('default', 'configuration file') AND NOT EXISTS (SELECT FROM pg_file_settings f WHERE "      \
+    "lower(f.name) = '" name "' AND f.sourcefile NOT LIKE '%/" HF_PACE_FILE "'))"
 
 enum {
     POSITION,
@@ -42,6 +52,8 @@ enum {
     ON_COMMAND_LINE,
     ALTERED,
     NO_SLOT,
+    MAY_COMPRESS,
+    MAY_HASTEN,
     FACTS
 };
 
@@ -52,7 +64,9 @@ static const char facts_question[] =
     OWN("max_wal_size") ", " OWN("wal_keep_size") ", (source = 'command line')::int, "
     "coalesce(sourcefile LIKE '%/postgresql.auto.conf', false)::int, "
     "(SELECT count(*) FROM pg_stat_replication r WHERE NOT EXISTS "
-    "(SELECT FROM pg_replication_slots WHERE active_pid = r.pid))) "
+    "(SELECT FROM pg_replication_slots WHERE active_pid = r.pid)), "
+    OPEN("wal_compression", "'lz4' = ANY (enumvals)") ", "
+    OPEN("checkpoint_completion_target", "true") ") "
     "FROM pg_control_checkpoint(), pg_settings WHERE name = 'max_wal_size'";
 /* clang-format on */
 
@@ -61,7 +75,9 @@ static const char facts_question[] =
     "::bigint) FROM " view
 
 static const char records_question[] = /* from version 14 on */
-    "SELECT concat_ws(' ', wal_records, wal_bytes) FROM pg_stat_wal";
+    "SELECT concat_ws(' ', wal_records, wal_bytes, wal_fpi * "
+    "current_setting('block_size')::bigint) "
+    "FROM pg_stat_wal";
 
 static const char edited_question[] =
     "SELECT path FROM (SELECT sourcefile FROM pg_file_settings UNION SELECT setting FROM "
@@ -134,7 +150,7 @@ static bool connect_to(struct pace *pace)
 
 static bool look(struct pace *pace)
 {
-    uint64_t work[2], records[2] = {0};
+    uint64_t work[2], records[3] = {0};
     const char *question =
         PQserverVersion(pace->connection.pg) >= 170000
             ? WORK("buffers_written", "sync_time", "pg_stat_checkpointer")
@@ -142,7 +158,7 @@ static bool look(struct pace *pace)
     if (!ask_numbers(pace, facts_question, pace->facts, FACTS) ||
         !ask_numbers(pace, question, work, 2) ||
         (PQserverVersion(pace->connection.pg) >= 140000 &&
-         !ask_numbers(pace, records_question, records, 2)))
+         !ask_numbers(pace, records_question, records, 3)))
         return false;
     if (pace->facts[ON_COMMAND_LINE] || pace->facts[ALTERED])
         pace->facts[OWN_LIMIT] = pace->facts[IN_FORCE];
@@ -153,6 +169,7 @@ static bool look(struct pace *pace)
                                                  .waited_ms = work[1],
                                                  .records = records[0],
                                                  .recorded = records[1],
+                                                 .pages = records[2],
                                                  .own_limit = pace->facts[OWN_LIMIT]};
     return true;
 }
@@ -190,25 +207,57 @@ static bool give_back(struct pace *pace)
                               ask(pace, "SELECT pg_reload_conf()") && write_file(pace, ""));
 }
 
+/* What the server is told. */
+struct limit {
+    uint64_t bytes;
+    unsigned percent; /* checkpoint_completion_target; 0 = its own */
+};
+
+/*
+ * A checkpoint begins after max_wal_size / (1 + target), in whole segments, and at its end a
+ * recovery would replay (1 + target) times that. With a target of about a half, chosen so that this
+ * is what was asked for, the server logs whole pages more seldom than with its own 0.9.
+ */
+static struct limit limit_of(const struct pace *pace)
+{
+    uint64_t asked = pace->request->pace.limit;
+    uint64_t segment = pace->facts[SEGMENT] ? pace->facts[SEGMENT] : 1;
+    uint64_t segments = asked / segment, apart = (asked * 2 / 3 + segment / 2) / segment;
+    struct limit plain = {(segments > LEAST_SEGMENTS ? segments : LEAST_SEGMENTS) * segment, 0};
+    apart -= apart && asked * 100 < apart * segment * (100 + LEAST_PERCENT);
+    if (!pace->facts[MAY_HASTEN] || apart < LEAST_SEGMENTS)
+        return plain;
+    uint64_t percent = (asked * 100 / (apart * segment) - 100) / STEP_PERCENT * STEP_PERCENT;
+    percent = percent < MOST_PERCENT ? percent : MOST_PERCENT;
+    uint64_t bytes = (apart * (100 + percent) / 100 + 1) * segment; /* it rounds down */
+    return bytes < pace->facts[OWN_LIMIT] ? (struct limit){bytes, (unsigned)percent} : plain;
+}
+
 /* Under load its own settings leave it half of max_wal_size of old log. A standby that was seen may
  * come back; where there is none, nobody's disk is filled for it. */
-static void render(const struct pace *pace, uint64_t limit, char ret[HF_PACE_TEXT_MAX])
+static void render(const struct pace *pace, const struct limit *told, char ret[HF_PACE_TEXT_MAX])
 {
+    uint64_t limit = told->bytes;
     uint64_t own = pace->facts[OWN_LIMIT], kept = limit < own / 2 ? own / 2 : own - limit;
     bool needed = pace->facts[NO_SLOT] || strstr(pace->file, "wal_keep_size");
-    int used = snprintf(ret, HF_PACE_TEXT_MAX,
-                        "# Written by Holdfast, for recovery.within, while there is need.\n"
-                        "max_wal_size = %" PRIu64 "MB\ncheckpoint_warning = 0\n",
-                        limit >> MIB_SHIFT);
+    int used =
+        snprintf(ret, HF_PACE_TEXT_MAX,
+                 "# Written by Holdfast, for recovery.within, while there is need.\n"
+                 "max_wal_size = %" PRIu64 "MB\ncheckpoint_warning = 0\n%s",
+                 limit >> MIB_SHIFT, pace->facts[MAY_COMPRESS] ? "wal_compression = lz4\n" : "");
+    if (told->percent)
+        used += snprintf(ret + used, HF_PACE_TEXT_MAX - (size_t)used,
+                         "checkpoint_completion_target = 0.%02u\n", told->percent);
     if (needed && PQserverVersion(pace->connection.pg) >= 130000 && kept > pace->facts[OWN_KEPT])
         (void)snprintf(ret + used, HF_PACE_TEXT_MAX - (size_t)used,
                        "wal_keep_size = %" PRIu64 "MB\n", kept >> MIB_SHIFT);
 }
 
-static void set(struct pace *pace, uint64_t limit)
+static void set(struct pace *pace, const struct limit *told)
 {
     char text[HF_PACE_TEXT_MAX];
-    render(pace, limit, text);
+    uint64_t limit = told->bytes;
+    render(pace, told, text);
     if (strcmp(text, pace->file) != 0 || pace->facts[IN_FORCE] != limit) {
         if (!may_reload(pace, HF_PACE_COMMANDS) || !write_file(pace, text) ||
             !ask(pace, included_question))
@@ -228,11 +277,9 @@ static void set(struct pace *pace, uint64_t limit)
 static void choose(struct pace *pace)
 {
     const struct hf_driver_pace *asked = &pace->request->pace;
-    uint64_t segment = pace->facts[SEGMENT] ? pace->facts[SEGMENT] : 1;
-    uint64_t segments = asked->limit / segment;
-    uint64_t limit = (segments > LEAST_SEGMENTS ? segments : LEAST_SEGMENTS) * segment;
+    const struct limit limit = limit_of(pace);
     uint64_t own = pace->facts[OWN_LIMIT];
-    if (own <= limit || own <= asked->limit) {
+    if (own <= limit.bytes || own <= asked->limit) {
         (void)give_back(pace);
     } else if (pace->facts[ON_COMMAND_LINE] || pace->facts[ALTERED]) {
         if (give_back(pace))
@@ -242,7 +289,7 @@ static void choose(struct pace *pace)
     } else if (!pace->reached) {
         say(pace, HF_PACE_COMMANDS, NOT_REACHED);
     } else {
-        set(pace, limit);
+        set(pace, &limit);
     }
 }
 
