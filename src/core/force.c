@@ -108,12 +108,6 @@ bool hf_force_takes(const struct hf_state *state, uint16_t i)
            (state->instances[i].wanted || !HF_PLANTED(FORCE_TAKES_WANTED));
 }
 
-bool hf_force_orphans(const struct hf_state *state, uint16_t i, uint64_t survivors)
-{
-    const struct hf_instance_spec *spec = &state->spec.instances[i];
-    return spec->name[0] && spec->possible && !(spec->possible & survivors);
-}
-
 /* Every survivor has this version, and nobody else is left who could not read the second format. */
 void hf_core_force(struct hf_core *core, uint64_t survivors, uint16_t mark, const char *who,
                    uint64_t wall_ms)

@@ -14,6 +14,12 @@
 #include "core/message.h"
 #include "core/node_set.h"
 
+bool hf_force_orphans(const struct hf_state *state, uint16_t i, uint64_t survivors)
+{
+    const struct hf_instance_spec *spec = &state->spec.instances[i];
+    return spec->name[0] && spec->possible && !(spec->possible & survivors);
+}
+
 /* Whatever else of an instance is true only in the newest state is to be doubted here. */
 static void force_instance(struct hf_state *state, uint16_t i, const struct hf_change *change,
                            uint64_t wall_ms)
