@@ -186,8 +186,8 @@ static void expect_outage(struct hf_state *state, int ms)
 
 static void no_outage_is_too_short(void **unused)
 {
-    static const enum hf_reason_code undated[] = {HF_REASON_QUORUM_LOST, HF_REASON_COLD_START,
-                                                  HF_REASON_STOPPED_ON_OWNER,
+    static const enum hf_reason_code undated[] = {HF_REASON_QUORUM_FORCED, HF_REASON_QUORUM_LOST,
+                                                  HF_REASON_COLD_START, HF_REASON_STOPPED_ON_OWNER,
                                                   HF_REASON_DAEMON_LOST};
     const enum hf_reason_code none = HF_REASON_NONE, lost = HF_REASON_NODE_LOST;
     (void)unused;

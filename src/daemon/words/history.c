@@ -94,7 +94,7 @@ static void text_of(const struct hf_state *state, const struct hf_history_record
         (void)snprintf(text, room, "%s left the cluster", node);
         return;
     case HF_CHANGE_FORCE:
-        (void)snprintf(text, room, "the quorum was forced");
+        (void)snprintf(text, room, "the survivors go on alone");
         return;
     case HF_CHANGE_NODE_UP:
         (void)snprintf(text, room, "%s is up", node);

@@ -46,7 +46,8 @@ bool hf_history_late(const struct hf_state *state, uint64_t n)
 bool hf_reason_undated(uint16_t code)
 {
     return code == HF_REASON_QUORUM_LOST || code == HF_REASON_COLD_START ||
-           code == HF_REASON_STOPPED_ON_OWNER || code == HF_REASON_DAEMON_LOST;
+           code == HF_REASON_STOPPED_ON_OWNER || code == HF_REASON_DAEMON_LOST ||
+           code == HF_REASON_QUORUM_FORCED;
 }
 
 static unsigned count_nodes(const struct hf_spec *spec)
