@@ -54,6 +54,13 @@ configure_file(input: 'systemd/holdfastd.service', output: 'holdfastd.service',
 configure_file(input: 'systemd/holdfast-web.service', output: 'holdfast-web.service',
   configuration: {'sbindir': get_option('prefix') / get_option('sbindir')},
   install: true, install_dir: units)
+configure_file(input: 'systemd/holdfast-patch.service', output: 'holdfast-patch.service',
+  configuration: {'bindir': get_option('prefix') / get_option('bindir')},
+  install: true, install_dir: units)
+# needrestart and apt read /etc alone; who installs elsewhere than for the whole system gets these beside the rest.
+etc = get_option('prefix') in ['/usr', '/usr/local'] ? '/etc' : get_option('sysconfdir')
+install_data('debian/needrestart/holdfast.conf', install_dir: etc / 'needrestart/conf.d')
+install_data('debian/apt/51holdfast-cluster', install_dir: etc / 'apt/apt.conf.d')
 install_data('systemd/sysusers.conf', rename: 'holdfast.conf',
   install_dir: get_option('prefix') / 'lib/sysusers.d')
 configure_file(input: 'systemd/59-holdfast.rules', output: '59-holdfast.rules',

@@ -55,6 +55,8 @@ struct found {
 
 static const char *why_not(const char *what)
 {
+    if (strstr(what, " patch"))
+        return "no swarm has a patch run: patches.c, story patch_run";
     for (unsigned e = 0; e < sizeof(explained) / sizeof(explained[0]); e++) {
         if (!strcmp(explained[e].what, what))
             return explained[e].why;

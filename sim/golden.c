@@ -16,7 +16,7 @@
  *   break|mend INSTANCE on NODE: its engine does not start there; INSTANCE files: nowhere, once it
  *   stops; cut|heal NODE NODE, disk NODE, move INSTANCE NODE|away, online|offline INSTANCE,
  *   drain|resume NODE, confirm-fenced NODE, join NODE, clock NODE back SECONDS
- *   steps on|off: whether driver steps are printed; wait SECONDS; more in force.h
+ *   steps on|off: whether driver steps are printed; wait SECONDS; more in force.h, patch_work.h
  *   expect INSTANCE PHASE [on NODE] within SECONDS, expect NODE up|down|alone within SECONDS
  * Usage: golden [--update] FILE...
  */
@@ -24,7 +24,7 @@
 #include <string.h>
 
 #include "base/file.h"
-#include "world.h"
+#include "patch_work.h"
 
 #define WORDS 12
 
@@ -359,7 +359,8 @@ static void do_command(struct story *story)
         ask(story, verbs[v].verb, i, target);
         return;
     }
-    complain(story, "unknown command");
+    if (!sim_patch_story(story->world, story->words, story->count))
+        complain(story, "unknown command");
 }
 
 /* measured db1 1000, measured pg0 600: memory, as the daemon there tells its core. */

@@ -3,7 +3,7 @@
  * so many seeds.
  *
  * Usage: planted [NAME ...]    without a name: all, and the worlds made for some without a fault
- *        planted clean         only these worlds
+ *        planted clean [NAME]  only these worlds, or that of one fault
  *        planted update        all; writes down which seed finds each
  *
  * What was written down, KNOWN, is tried first: looking through all seeds before it takes minutes.
@@ -85,6 +85,17 @@ static const struct directed {
     {HF_PLANT_UNSEEN_WAITED_FOR, sim_unseen},
     {HF_PLANT_UNSEEN_FEEDS_WATCHDOG, sim_unseen},
     {HF_PLANT_RESTART_PUTS_OFF, sim_unseen},
+    {HF_PLANT_PATCH_BESIDE_LOSS, sim_patches},
+    {HF_PLANT_PATCH_UNDRAINED, sim_patches},
+    {HF_PLANT_PATCH_NOT_DURABLE, sim_patches},
+    {HF_PLANT_PATCH_TWICE, sim_patches},
+    {HF_PLANT_PATCH_CUT_UNNOTICED, sim_patches},
+    {HF_PLANT_PATCH_FAILURE_IGNORED, sim_patches},
+    {HF_PLANT_PATCH_NO_CANARY, sim_patches},
+    {HF_PLANT_PATCH_BROKEN_SERVES, sim_patches},
+    {HF_PLANT_PATCH_WAITS_FOR_EVER, sim_patches},
+    {HF_PLANT_PATCH_NOT_HOME, sim_patches},
+    {HF_PLANT_PATCH_RESUMED_EARLY, sim_patches},
     {HF_PLANT_DOUBT_IGNORED, sim_doubts},
     {HF_PLANT_CLOCK_BACK_PUTS_OFF, sim_clocks},
     {HF_PLANT_CLOCK_AHEAD_SHORTENS, sim_clocks},
@@ -94,7 +105,8 @@ static const struct directed {
 
 #define DIRECTED (sizeof(directed) / sizeof(directed[0]))
 
-static unsigned clean_worlds(struct sim_world *world)
+/* only: the world of this fault; HF_PLANT_NONE = all. */
+static unsigned clean_worlds(struct sim_world *world, enum hf_plant only)
 {
     unsigned bad = 0;
     hf_planted = HF_PLANT_NONE;
@@ -102,6 +114,7 @@ static unsigned clean_worlds(struct sim_world *world)
         bool again = false;
         for (unsigned e = 0; e < d; e++)
             again |= directed[e].world == directed[d].world;
+        again = only ? directed[d].fault != only : again;
         bad += again ? 0 : directed[d].world(world);
     }
     printf("%s without a fault: %u violations\n", bad ? "FAIL" : "ok  ", bad);
@@ -196,7 +209,8 @@ static bool all_named(int argc, char **argv)
 int main(int argc, char **argv)
 {
     static struct sim_coverage coverage;
-    bool clean = is(argc, argv, "clean"), update = is(argc, argv, "update");
+    const struct plant *only = argc == 3 && !strcmp(argv[1], "clean") ? named(argv[2]) : NULL;
+    bool clean = only || is(argc, argv, "clean"), update = is(argc, argv, "update");
     bool all = argc == 1 || update;
     if (!clean && !update && !all_named(argc, argv))
         return 2;
@@ -213,7 +227,7 @@ int main(int argc, char **argv)
         (void)fflush(stdout);
     }
     if (all || clean) {
-        passed += clean_worlds(world) == 0;
+        passed += clean_worlds(world, only ? only->fault : HF_PLANT_NONE) == 0;
         count++;
     }
     if (file && fclose(file) != 0)

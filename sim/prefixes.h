@@ -72,6 +72,9 @@ unsigned sim_assumption_15_watchdog(struct sim_world *world);
 /* doubts.c: drivers that answer late, wrongly or not at all. */
 unsigned sim_doubts(struct sim_world *world);
 
+/* patches.c: a patch run meets every fault at every step. */
+unsigned sim_patches(struct sim_world *world);
+
 /* turns.c: two nodes and a witness, each alone in its turn. */
 unsigned sim_turns(struct sim_world *world);
 

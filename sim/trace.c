@@ -126,6 +126,11 @@ static void trace_record(struct sim_world *world, const struct hf_spec *spec,
     (void)hf_reason_text(&record->choice, spec, choice, sizeof(choice));
     bool of_instance = record->instance != HF_INSTANCE_NONE;
     bool phase = record->type == HF_CHANGE_PHASE;
+    if (record->type == HF_CHANGE_PATCH && (record->number & 0xff) == HF_PATCH_OP_STEP) {
+        sim_trace(world, "decided: patch %s %s%s%s", sim_node_name(world, record->node),
+                  hf_patch_step_word((uint8_t)(record->number >> 8)), why[0] ? ": " : "", why);
+        return;
+    }
     sim_trace(world, "decided: %s %s%s%s%s%s: %s%s%s",
               hf_change_word((enum hf_change_type)record->type),
               of_instance ? instance_name(spec, record->instance) : "",

@@ -66,6 +66,8 @@ static void define_services(const struct identity *self)
                    false);
     define_service("holdfastd", "exec /usr/local/sbin/holdfastd\nafter corosync\n", false);
     define_service("holdfast-web", "exec /usr/local/sbin/holdfast-web\n", false);
+    define_service("holdfast-patch", "exec /usr/local/bin/holdfast patch work\nrestart no\n",
+                   false);
 }
 
 static void write_hosts(const struct identity *self)

@@ -131,6 +131,17 @@
     X(FORCE_FROM_OLDER, 0, "a quorum is forced although another survivor has a newer state")       \
     X(FORCE_FORGOTTEN, 0, "that the quorum was forced is not in the journal")                      \
     X(FENCED_GOES_ON, 0, "a node that knows of a forced quorum goes on with the old majority")     \
+    X(PATCH_BESIDE_LOSS, 0, "a node is patched while another one is down")                         \
+    X(PATCH_UNDRAINED, 0, "a node is updated before its instances have left")                      \
+    X(PATCH_NOT_DURABLE, 0, "an update begins before a majority holds its order")                  \
+    X(PATCH_TWICE, 0, "an update begins while an earlier one still runs")                          \
+    X(PATCH_CUT_UNNOTICED, 0, "an update that was cut off is begun again unasked")                 \
+    X(PATCH_FAILURE_IGNORED, 0, "a patch run goes on after a failed update")                       \
+    X(PATCH_NO_CANARY, 0, "the next node is patched before one has served")                        \
+    X(PATCH_BROKEN_SERVES, 0, "a node on which the canary failed stays in service")                \
+    X(PATCH_WAITS_FOR_EVER, 0, "a node that never returns is waited for without end")              \
+    X(PATCH_NOT_HOME, 0, "instances stay where a patch run left them")                             \
+    X(PATCH_RESUMED_EARLY, 0, "a node can be resumed amid its update")                             \
     X(CLEAN_NOT_TOLD, 200, "a node does not say that it has removed what it found")
 
 #define HF_PLANT_NAME(name, within, what) HF_PLANT_##name,

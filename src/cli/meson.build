@@ -16,6 +16,7 @@ subdir('force')
 subdir('endpoint')
 subdir('drill')
 subdir('api')
+subdir('patch')
 subdir('verbs')
 subdir('alert')
 
@@ -23,6 +24,7 @@ cli_dependencies = [core, config, plan, group_conf, join_common, replay, words, 
   web_address]
 cli_dependencies += control # for what a request may have
 cli_dependencies += [journal, forced_note] # force-quorum works on this node's own files
+cli_dependencies += patch_files
 cli_lib = static_library('holdfast-cli', cli_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: cli_dependencies)
 cli = declare_dependency(link_with: cli_lib, dependencies: [cli_dependencies, blkid])

@@ -48,6 +48,7 @@ int verb_disks(int argc, char **argv);
 int verb_import(int argc, char **argv);
 int verb_init(int argc, char **argv);
 int verb_join(int argc, char **argv);
+int verb_patch(int argc, char **argv);
 int verb_place(int argc, char **argv);
 int verb_plan(int argc, char **argv);
 int verb_validate(int argc, char **argv);

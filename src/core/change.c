@@ -26,6 +26,7 @@ static const char *const change_words[HF_CHANGE_TYPES] = {
     [HF_CHANGE_HEIR] = "heir",
     [HF_CHANGE_NODE_REMOVE] = "node-remove",
     [HF_CHANGE_FORCE] = "force-quorum",
+    [HF_CHANGE_PATCH] = "patch",
 };
 
 const char *hf_change_word(enum hf_change_type type)

@@ -13,6 +13,7 @@
 #include "core/arrange.h"
 #include "core/decide.h"
 #include "core/decide_format.h"
+#include "core/decide_patch.h"
 #include "core/decision.h"
 #include "core/heir.h"
 #include "core/inside.h"
@@ -296,6 +297,8 @@ static void propose_all(struct hf_core *core, struct hf_proposal *proposal)
         return;
     }
     propose_instances(core, proposal);
+    if (!proposal->count)
+        hf_propose_patch(core, proposal);
     if (!proposal->count)
         hf_propose_heirs(core, proposal);
     if (!proposal->count) /* what is decided with a demand has it in the state already */

@@ -13,6 +13,7 @@
 #include "core/actions.h"
 #include "core/case.h"
 #include "core/decide.h"
+#include "core/decide_patch.h"
 #include "core/decision.h"
 #include "core/early.h"
 #include "core/heir.h"
@@ -190,7 +191,8 @@ static void owner_up(const struct hf_case *v)
         return;
     progress(v, report);
     bool rests = report->phase == HF_ONLINE && v->state->phase == HF_ONLINE;
-    if (rests && !v->core->state.nodes[v->state->owner].drained && !hf_case_companions(v, report))
+    if (rests && !v->core->state.nodes[v->state->owner].drained && !hf_case_companions(v, report) &&
+        !hf_patch_moves_alone(&v->core->state))
         hf_case_fail_back(v);
 }
 

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "core/case.h"
+#include "core/decide_patch.h"
 #include "core/decision.h"
 #include "core/inside.h"
 #include "core/membership.h"
@@ -206,7 +207,8 @@ void hf_decide_request(struct hf_core *core, const struct hf_queued *queued,
     case HF_VERB_DRAIN:
     case HF_VERB_RESUME:
     case HF_VERB_CONFIRM_FENCED:
-        decide_on_node(core, head, &change);
+        if (!hf_patch_answers(&core->state, head, &change))
+            decide_on_node(core, head, &change);
         break;
     case HF_VERB_JOIN:
         decide_join(core, head, &change);
@@ -215,8 +217,14 @@ void hf_decide_request(struct hf_core *core, const struct hf_queued *queued,
         decide_apply(core, queued, proposal, &change);
         break;
     case HF_VERB_REMOVE:
-        hf_decide_remove(core, queued, proposal, &change);
+        if (!hf_patch_answers(&core->state, head, &change))
+            hf_decide_remove(core, queued, proposal, &change);
         break;
+    case HF_VERB_PATCH: /* in a decision of its own: it looks at what the others change */
+        if (!proposal->count)
+            hf_decide_patch(core, queued, proposal, &change);
+        proposal->full = true;
+        return;
     case HF_VERB_NONE:
     case HF_VERBS:
         break;

@@ -100,7 +100,8 @@ uint8_t hf_goes_back_to(const struct hf_instance_state *state)
 {
     const struct hf_takeover *takeover = &state->takeover;
     uint16_t cause = takeover->cause.code;
-    bool moved = cause == HF_REASON_REQUESTED_MOVE || cause == HF_REASON_FAILBACK;
+    bool moved = cause == HF_REASON_REQUESTED_MOVE || cause == HF_REASON_FAILBACK ||
+                 cause == HF_REASON_PATCH_TRIES || cause == HF_REASON_PATCH_HOME;
     bool failed = hf_reason_is_failure(state->reason.code);
     return moved && failed && !takeover->online_ms ? takeover->from : (uint8_t)HF_NODE_NONE;
 }

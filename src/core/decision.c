@@ -151,6 +151,10 @@ static void applied(struct hf_core *core, const struct hf_change *change)
     case HF_CHANGE_NODE_REMOVE:
         core->synced &= ~hf_bit(change->node);
         break;
+    case HF_CHANGE_PATCH: /* work on a node waits until a majority holds its order */
+        core->sync_now = true;
+        core->ack_wanted = core->state.index;
+        break;
     case HF_CHANGE_NONE:
     case HF_CHANGE_CLUSTER:
     case HF_CHANGE_NODE_ADD:

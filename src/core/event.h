@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "core/limits.h"
+#include "core/patch.h"
 #include "core/reason.h"
 #include "core/spec.h"
 
@@ -122,6 +123,7 @@ enum hf_verb {
     HF_VERB_APPLY,  /* spec: nodes and instances as wanted; version it is based on; text = who asks,
                        address2 = the name of what is applied */
     HF_VERB_REMOVE, /* node: it leaves the cluster for good; text = who asks */
+    HF_VERB_PATCH,  /* patch, words; text = who asks */
     HF_VERBS
 };
 
@@ -136,6 +138,8 @@ struct hf_event_request {
     char address2[HF_ADDRESS_MAX];
     uint64_t config_version; /* HF_VERB_APPLY */
     const struct hf_spec *spec;
+    struct hf_patch_wish patch;
+    const char *words; /* HF_VERB_PATCH; NULL = none */
 };
 
 /* In the units of spec.h, by enum hf_resource; 0 = not known. */

@@ -8,6 +8,7 @@
 enum {
     SEED_CLUSTER = 1,
     SEED_FORMAT = 2,
+    SEED_PATCH = 120,
     SEED_NODE = 0x100,
     SEED_SPEC = 0x10000,
     SEED_INSTANCE = 0x20000
@@ -37,6 +38,13 @@ uint64_t hf_hash_cluster(const struct hf_state *state)
     return hash_entity(state, SEED_CLUSTER, &hf_table_cluster_spec, &state->spec.cluster);
 }
 
+uint64_t hf_hash_patch(const struct hf_state *state)
+{
+    if (state->patch.state == HF_PATCH_NEVER)
+        return 0;
+    return hash_entity(state, SEED_PATCH, &hf_table_patch, &state->patch);
+}
+
 uint64_t hf_hash_node(const struct hf_state *state, uint8_t node)
 {
     if (!state->spec.nodes[node].name[0])
@@ -64,7 +72,7 @@ uint64_t hf_hash_instance(const struct hf_state *state, uint16_t instance)
 
 uint64_t hf_state_hash(const struct hf_state *state)
 {
-    uint64_t hash = hf_hash_cluster(state) ^ hf_hash_format(state);
+    uint64_t hash = hf_hash_cluster(state) ^ hf_hash_format(state) ^ hf_hash_patch(state);
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         hash ^= hf_hash_node(state, (uint8_t)n);
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {

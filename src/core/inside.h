@@ -115,6 +115,9 @@ struct hf_core {
     struct hf_waiting waiting[HF_REQUESTS_MAX];
     uint64_t incoming_hash;
 
+    struct hf_patch_asked patch_asked[HF_PATCH_ASKED_MAX]; /* the newest first */
+    uint64_t patch_order, patch_since_ms; /* this node, coordinating, knows that step since then */
+
     uint64_t stop_since_ms[HF_INSTANCES_MAX]; /* monotonic: when its stop was decided */
 
     struct hf_actions *out; /* of the step under way; NULL while restoring */

@@ -42,8 +42,9 @@ enum hf_record_kind {
     HF_RECORD_INSTANCE_STATE,
     HF_RECORD_HISTORY,
     HF_RECORD_END,
-    HF_RECORD_VERSION,  /* slot: the oldest kept is 0 */
-    HF_RECORD_REPLACED, /* slot: which part of all that versions replaced */
+    HF_RECORD_VERSION,     /* slot: the oldest kept is 0 */
+    HF_RECORD_REPLACED,    /* slot: which part of all that versions replaced */
+    HF_RECORD_PATCH = 120, /* the newest patch run, if there ever was one */
 };
 
 #define HF_HEAD_ACK_WANTED 1u /* DECISION: an administrator waits for it to be durable */

@@ -224,7 +224,36 @@
     X(QUORUM_FORCED, "quorum-forced", "an administrator forced the quorum on %n, and gave up: %s") \
     X(OWNERS_LOST, "owners-lost",                                                                  \
       "all its possible owners were given up when the quorum was forced; any node may run it "     \
-      "once it is put online")
+      "once it is put online")                                                                     \
+    X(PATCH_BEGUN, "patch-begun", "an administrator began a patch run")                            \
+    X(PATCH_PAUSED, "patch-paused",                                                                \
+      "an administrator paused the patch run: no further node is begun")                           \
+    X(PATCH_RESUMED, "patch-resumed", "an administrator let the patch run go on")                  \
+    X(PATCH_ABORTED, "patch-aborted", "an administrator ended the patch run")                      \
+    X(PATCH_DONE, "patch-done", "all nodes are patched")                                           \
+    X(PATCH_SAID, "patch-said", "work of the patch run has ended on its node")                     \
+    X(PATCH_OPEN, "patch-open",                                                                    \
+      "a patch run is not over: see 'holdfast patch status', then resume or abort it")             \
+    X(PATCH_NONE, "patch-none", "no patch run is under way")                                       \
+    X(PATCH_FORMAT, "patch-format",                                                                \
+      "a patch run needs this version of holdfast on all nodes; upgrade them first")               \
+    X(PATCH_HOLDS, "patch-holds",                                                                  \
+      "%n is being patched; wait, or end that with 'holdfast patch abort'")                        \
+    X(PATCH_KEPT, "patch-kept", "%n stays drained after its update: an administrator drained it")  \
+    X(PATCH_TRIES, "patch-tries", "the patch run tries it on %n, which was updated")               \
+    X(PATCH_HOME, "patch-home", "the patch run brings it home to %n")                              \
+    X(PATCH_UNTRIED, "patch-untried", "no instance could be moved onto %n to try it")              \
+    X(PATCH_QUORUM, "patch-quorum", "without %n the others would have no quorum")                  \
+    X(PATCH_NO_RESTART, "patch-no-restart", "%i might not start again if it were stopped on %n")   \
+    X(PATCH_STAYS, "patch-stays", "%i did not leave %n")                                           \
+    X(PATCH_VERDICT, "patch-verdict", "%n should not be taken out now")                            \
+    X(PATCH_UPDATE_FAILED, "patch-update-failed", "the update of %n failed")                       \
+    X(PATCH_CUT_OFF, "patch-cut-off",                                                              \
+      "the update of %n was cut off, by a loss of power or a kill: it may be half done")           \
+    X(PATCH_CHECK_FAILED, "patch-check-failed", "%n failed its check after the update")            \
+    X(PATCH_LATE, "patch-late", "%n did not end this step within %d s; it may still be at work")   \
+    X(PATCH_NOT_BACK, "patch-not-back", "%n did not come back within %d s")                        \
+    X(PATCH_NOT_SERVED, "patch-not-served", "%i did not serve on %n after the update")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,

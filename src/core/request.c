@@ -14,6 +14,7 @@
 #include "base/planted.h"
 #include "core/actions.h"
 #include "core/decide_format.h"
+#include "core/decide_patch.h"
 #include "core/inside.h"
 #include "core/membership.h"
 #include "core/node_set.h"
@@ -121,6 +122,10 @@ void hf_request_event(struct hf_core *core, const struct hf_event_request *reque
         waiting->durable = true;
     }
     struct hf_head head = head_of(request);
+    if (request->verb == HF_VERB_PATCH) {
+        hf_patch_send(core, &head, request);
+        return;
+    }
     if (request->verb != HF_VERB_APPLY) {
         hf_emit_plain(core, HF_MESSAGE_REQUEST, &head);
         return;

@@ -59,6 +59,13 @@ static void write_meta(struct hf_writer_buf *out, const struct hf_state *state)
     hf_message_record(out, HF_RECORD_META, 0, &hf_table_meta, &meta);
 }
 
+static void write_cluster(struct hf_writer_buf *out, const struct hf_state *state)
+{
+    hf_message_record(out, HF_RECORD_CLUSTER_SPEC, 0, &hf_table_cluster_spec, &state->spec.cluster);
+    if (state->patch.state != HF_PATCH_NEVER)
+        hf_message_record(out, HF_RECORD_PATCH, 0, &hf_table_patch, &state->patch);
+}
+
 static void write_node(struct hf_writer_buf *out, const struct hf_state *state, uint16_t n)
 {
     const struct hf_node_spec *spec = &state->spec.nodes[n];
@@ -102,8 +109,7 @@ static void write_position(struct hf_writer_buf *out, const struct hf_state *sta
     if (at == AT_META)
         write_meta(out, state);
     else if (at == AT_CLUSTER)
-        hf_message_record(out, HF_RECORD_CLUSTER_SPEC, 0, &hf_table_cluster_spec,
-                          &state->spec.cluster);
+        write_cluster(out, state);
     else if (at < AT_INSTANCES)
         write_node(out, state, (uint16_t)(at - AT_NODES));
     else if (at < AT_HISTORY)
@@ -279,6 +285,8 @@ static bool install_record(struct hf_core *core, const struct hf_record *record,
         return install_version(&to->versions, record, item);
     case HF_RECORD_REPLACED:
         return install_replaced(&to->versions, item);
+    case HF_RECORD_PATCH:
+        return hf_message_read(item, &hf_table_patch, &to->patch) && hf_patch_valid(&to->patch);
     case HF_RECORD_END:
         return install_end(core);
     }

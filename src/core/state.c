@@ -43,6 +43,7 @@ void hf_state_init(struct hf_state *state)
     state->coordinator = HF_NODE_NONE;
     state->format = HF_FORMAT_FIRST;
     hf_cluster_spec_init(&state->spec.cluster);
+    hf_patch_init(&state->patch);
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         hf_node_state_init(&state->nodes[n]);
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
@@ -77,6 +78,7 @@ void hf_state_empty(struct hf_state *state, bool *made)
     state->coordinator = HF_NODE_NONE;
     state->format = HF_FORMAT_FIRST;
     hf_cluster_spec_init(&state->spec.cluster);
+    hf_patch_init(&state->patch);
 }
 
 void hf_state_used(struct hf_state *state, uint16_t instance)
@@ -393,6 +395,8 @@ static bool apply(struct hf_state *state, const struct hf_change *change, uint64
         return of_node && apply_node_remove(state, change, wall_ms);
     case HF_CHANGE_FORCE:
         return of_node && hf_force_apply(state, change, wall_ms);
+    case HF_CHANGE_PATCH:
+        return hf_patch_apply(state, change, wall_ms);
     case HF_CHANGE_ASSIGN:
     case HF_CHANGE_GOAL_STOP:
     case HF_CHANGE_CLEARED:
@@ -434,6 +438,8 @@ bool hf_state_apply(struct hf_state *state, const struct hf_change *change, uint
                     const struct hf_spec *staged)
 {
     bool meant = apply(state, change, wall_ms, staged);
+    if (meant && hf_patch_is_open(&state->patch) && change->type != HF_CHANGE_PATCH)
+        hf_patch_follow(state, change);
     if (meant)
         check_applied(state, change);
     return meant;

@@ -15,6 +15,7 @@
 
 #include "core/format.h"
 #include "core/lifecycle.h"
+#include "core/patch.h"
 #include "core/reason.h"
 #include "core/spec.h"
 #include "core/versions.h"
@@ -71,7 +72,10 @@ struct hf_instance_state {
     uint8_t companions_down;         /* set of its companions that do not run where it is */
     uint8_t heir;   /* may take it over before that is decided, or HF_NODE_NONE (early_power.c) */
     bool heir_over; /* no more; but it has yet to say that it holds nothing of it */
-    uint64_t heir_order; /* names the permission: index of the decision that gave it */
+    uint64_t heir_order;    /* names the permission: index of the decision that gave it */
+    uint8_t patch_home;     /* where a patch run brings it back to: the node + 1, 0 = nowhere */
+    uint16_t patch_outages; /* in the newest patch run */
+    uint32_t patch_outage_ms, patch_longest_ms;
 };
 
 struct hf_node_state {
@@ -130,6 +134,7 @@ enum hf_change_type {
     HF_CHANGE_HEIR,        /* instance; flags on: node is its heir, or nobody; off: no more */
     HF_CHANGE_NODE_REMOVE, /* node; text = who asked */
     HF_CHANGE_FORCE, /* node; number = the lost nodes; generation = mark; text = who: force.h */
+    HF_CHANGE_PATCH, /* key = enum hf_patch_op, which says what else */
     HF_CHANGE_TYPES
 };
 
@@ -197,6 +202,7 @@ struct hf_state {
     uint64_t history_count; /* records ever written; the newest is at (count - 1) % max */
     uint16_t instance_end;  /* from here on no slot was ever used: loops of every step end here */
     uint8_t node_end;
+    struct hf_patch_run patch;
     struct hf_spec spec;
     struct hf_node_state nodes[HF_NODES_MAX];
     struct hf_instance_state instances[HF_INSTANCES_MAX];

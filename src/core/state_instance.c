@@ -207,6 +207,7 @@ bool hf_instance_apply(struct hf_state *state, const struct hf_change *change, u
     case HF_CHANGE_POWER:
     case HF_CHANGE_NODE_REMOVE:
     case HF_CHANGE_FORCE:
+    case HF_CHANGE_PATCH:
     case HF_CHANGE_TYPES:
         break;
     }

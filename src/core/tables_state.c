@@ -58,6 +58,10 @@ static const struct hf_field instance_rows[] = {
     HF_NODE(I, 55, heir),
     HF_BOOL(I, 56, heir_over),
     HF_U64(I, 57, heir_order),
+    HF_U8_SINCE(2, I, 120, patch_home),
+    HF_U16_SINCE(2, I, 121, patch_outages),
+    HF_U32_SINCE(2, I, 122, patch_outage_ms),
+    HF_U32_SINCE(2, I, 123, patch_longest_ms),
 };
 HF_TABLE(hf_table_instance_state, I, instance_rows);
 #undef I

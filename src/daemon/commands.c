@@ -45,7 +45,7 @@ static void say(struct hf_daemon *daemon, uint64_t connection, const char *event
         json_pack("{s:s, s:I}", "event", event, "time_ms", (json_int_t)input.wall_ms), false);
 }
 
-static struct hf_command *new_command(struct hf_daemon *daemon, uint64_t connection)
+struct hf_command *hf_command_new(struct hf_daemon *daemon, uint64_t connection)
 {
     struct hf_command *command = hf_command_find(daemon, 0);
     if (!command) {
@@ -134,7 +134,7 @@ static void command_on_instance(struct hf_daemon *daemon, uint64_t connection,
         return;
     if (refused(daemon, connection, request, i, node))
         return;
-    struct hf_command *command = new_command(daemon, connection);
+    struct hf_command *command = hf_command_new(daemon, connection);
     if (!command)
         return;
     command->follows = request->follow;
@@ -151,7 +151,7 @@ static void command_on_node(struct hf_daemon *daemon, uint64_t connection,
     uint8_t node = find_node(daemon, connection, request->node);
     if (node == HF_NODE_NONE || refused(daemon, connection, request, HF_INSTANCE_NONE, node))
         return;
-    struct hf_command *command = new_command(daemon, connection);
+    struct hf_command *command = hf_command_new(daemon, connection);
     if (!command)
         return;
     command->follows = request->follow;
@@ -185,7 +185,7 @@ static void command_remove(struct hf_daemon *daemon, uint64_t connection,
     if (node == HF_NODE_NONE ||
         hf_spec_find_node(&hf_core_state(daemon->core)->spec, request->node) != HF_NODE_NONE)
         node = find_node(daemon, connection, request->node);
-    struct hf_command *command = node == HF_NODE_NONE ? NULL : new_command(daemon, connection);
+    struct hf_command *command = node == HF_NODE_NONE ? NULL : hf_command_new(daemon, connection);
     if (!command)
         return;
     struct hf_event_request out = {.verb = HF_VERB_REMOVE,
@@ -221,7 +221,7 @@ static void command_apply(struct hf_daemon *daemon, uint64_t connection,
     else if (request->dry_run || nothing)
         answer(daemon, connection, hf_control_ok(hf_apply_json(apply.changes, apply.spec)));
     else
-        command = new_command(daemon, connection);
+        command = hf_command_new(daemon, connection);
     if (command) {
         struct hf_event_request out = {.verb = HF_VERB_APPLY,
                                        .force = request->force,
@@ -300,7 +300,7 @@ static void subscribe(struct hf_daemon *daemon, uint64_t connection)
                                 "End some 'holdfast status --watch'."));
         return;
     }
-    struct hf_command *command = new_command(daemon, connection);
+    struct hf_command *command = hf_command_new(daemon, connection);
     if (!command)
         return;
     command->subscribed = true;
@@ -408,6 +408,13 @@ static void carry_out(struct hf_daemon *daemon, uint64_t connection, const json_
         return;
     case HF_CONTROL_TEST_ALERTS:
         hf_alerting_test(daemon, connection);
+        return;
+    case HF_CONTROL_PATCH:
+    case HF_CONTROL_PATCH_START:
+    case HF_CONTROL_PATCH_PAUSE:
+    case HF_CONTROL_PATCH_RESUME:
+    case HF_CONTROL_PATCH_ABORT:
+        hf_command_patch(daemon, connection, &request);
         return;
     case HF_CONTROL_VERBS:
         break;

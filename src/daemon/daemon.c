@@ -258,6 +258,7 @@ static void group_message(void *user, uint32_t node, const void *data, size_t le
         hf_afresh_message(daemon->afresh, node - 1, data, length) ||
         hf_renew_message(daemon->renew, node - 1, data, length) ||
         hf_alerting_message(daemon->alerting, node - 1, data, length) ||
+        hf_patching_message(&daemon->patching, node - 1, data, length) ||
         hf_asked_message(daemon->asked, data, length) ||
         hf_sessions_message(daemon->sessions, data, length) ||
         hf_rehearse_message(daemon->rehearse, node - 1, data, length))
@@ -348,6 +349,7 @@ static void feed(uv_timer_t *timer)
     hf_sessions_follow(daemon->sessions);
     hf_roles_watch_follow(daemon->roles);
     hf_orderly_follow(daemon->orderly);
+    hf_patching_follow(daemon);
     hf_rehearse_follow(daemon->rehearse);
     hf_last_end_follow(daemon->last_end);
     hf_alerting_follow(daemon);
@@ -505,6 +507,7 @@ static void close_all(struct hf_daemon *daemon)
     hf_warmth_free(daemon->warmth);
     hf_asked_free(daemon->asked);
     hf_orderly_free(daemon->orderly);
+    hf_patching_end(&daemon->patching);
     hf_alerting_free(daemon->alerting);
     hf_renew_free(daemon->renew);
     hf_forced_free(daemon->forced);

@@ -34,6 +34,7 @@
 #include "daemon/names.h"
 #include "daemon/notes.h"
 #include "daemon/orderly.h"
+#include "daemon/patching.h"
 #include "daemon/rehearse.h"
 #include "daemon/renew.h"
 #include "daemon/roles_watch.h"
@@ -185,6 +186,7 @@ struct hf_daemon {
     struct hf_asked *asked;
     struct hf_addresses *addresses;
     struct hf_orderly *orderly;
+    struct hf_patching patching;
     struct hf_rehearse *rehearse;
     struct hf_last_end *last_end;
     struct hf_afresh *afresh;
@@ -371,6 +373,8 @@ void hf_daemon_go_on(struct hf_daemon *daemon, uint64_t connection, const json_t
 void hf_daemon_reply(struct hf_daemon *daemon, const struct hf_action *action);
 
 /* The command with this id, 0 = a free one; NULL = none. */
+/* NULL: there is no room, which the connection has been told. */
+struct hf_command *hf_command_new(struct hf_daemon *daemon, uint64_t connection);
 struct hf_command *hf_command_find(struct hf_daemon *daemon, uint64_t id);
 void hf_command_submit(struct hf_daemon *daemon, struct hf_command *command,
                        const struct hf_event_request *request);

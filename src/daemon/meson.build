@@ -10,6 +10,7 @@ subdir('gather')
 subdir('key')
 subdir('forced')
 subdir('session')
+subdir('patch')
 
 daemon_sources = files(
   'addresses.c',
@@ -27,6 +28,7 @@ daemon_sources = files(
   'commands.c',
   'commands_join.c',
   'commands_own.c',
+  'commands_patch.c',
   'dead_ends.c',
   'demand.c',
   'demand_ask.c',
@@ -52,6 +54,7 @@ daemon_sources = files(
   'orderly_jobs.c',
   'orderly_note.c',
   'owned.c',
+  'patching.c',
   'patience.c',
   'permit.c',
   'recovery.c',
@@ -77,7 +80,7 @@ daemon_sources = files(
   'witness_state.c',
 )
 daemon_dependencies = [core, config, group, group_conf, driver, join_server, control, journal, events, gather, cluster_key,
-  forced_note, session, alerts]
+  forced_note, session, alerts, patch_files]
 daemon_lib = static_library('holdfast-daemon', daemon_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: daemon_dependencies)
 

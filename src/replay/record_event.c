@@ -63,6 +63,37 @@ static bool get_step(struct hf_reader_buf *in, struct hf_event_step *step)
     return true;
 }
 
+static void put_patch(struct hf_writer_buf *out, const struct hf_event_request *request)
+{
+    const struct hf_patch_terms *terms = &request->patch.terms;
+    const char *words = request->words ? request->words : "";
+    const uint64_t numbers[] = {request->patch.op, request->patch.outcome, request->patch.order,
+                                terms->reboot,     terms->despite,         terms->from_min,
+                                terms->to_min,     terms->reboot_s,        terms->update_s,
+                                strlen(words) + 1};
+    for (size_t k = 0; k < sizeof(numbers) / sizeof(numbers[0]); k++)
+        hf_put_varint(out, numbers[k]);
+    hf_write_bytes(out, words, strlen(words) + 1);
+}
+
+static bool get_patch(struct hf_reader_buf *in, struct hf_event_request *request)
+{
+    struct hf_patch_terms *terms = &request->patch.terms;
+    request->patch.op = (uint8_t)hf_get_varint(in);
+    request->patch.outcome = (uint8_t)hf_get_varint(in);
+    request->patch.order = hf_get_varint(in);
+    terms->reboot = (uint8_t)hf_get_varint(in);
+    terms->despite = (uint8_t)hf_get_varint(in);
+    terms->from_min = (uint16_t)hf_get_varint(in);
+    terms->to_min = (uint16_t)hf_get_varint(in);
+    terms->reboot_s = (uint32_t)hf_get_varint(in);
+    terms->update_s = (uint32_t)hf_get_varint(in);
+    uint64_t length = hf_get_varint(in);
+    const uint8_t *words = length ? hf_read_bytes(in, length) : NULL;
+    request->words = (const char *)words;
+    return words && !words[length - 1];
+}
+
 static void put_request(struct hf_writer_buf *out, const struct hf_event_request *request)
 {
     hf_put_varint(out, request->id);
@@ -74,6 +105,8 @@ static void put_request(struct hf_writer_buf *out, const struct hf_event_request
     hf_put_text(out, request->address);
     hf_put_text(out, request->address2);
     hf_put_varint(out, request->config_version);
+    if (request->verb == HF_VERB_PATCH)
+        put_patch(out, request);
 }
 
 static bool get_request(struct hf_reader_buf *in, struct hf_event_request *request)
@@ -88,6 +121,8 @@ static bool get_request(struct hf_reader_buf *in, struct hf_event_request *reque
     hf_get_text(in, request->address, sizeof(request->address));
     hf_get_text(in, request->address2, sizeof(request->address2));
     request->config_version = hf_get_varint(in);
+    if (request->verb == HF_VERB_PATCH && !get_patch(in, request))
+        return false;
     return request->id != 0 && request->verb < HF_VERBS;
 }
 

@@ -69,6 +69,7 @@ static const char *const verbs[HF_VERBS] = {
     [HF_VERB_JOIN] = "join",
     [HF_VERB_REMOVE] = "remove",
     [HF_VERB_APPLY] = "apply",
+    [HF_VERB_PATCH] = "patch",
 };
 
 static const char *word(const char *const *list, unsigned count, unsigned number)

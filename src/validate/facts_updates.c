@@ -153,8 +153,30 @@ static bool packages_of(const struct hf_facts_source *source, const json_t *unit
     return status == 0 || status == 1;
 }
 
-/* {"upgrades": {package: a unit of it}}; {} when it cannot be told. */
-static json_t *unattended(const struct hf_facts_source *source, const json_t *units)
+/* A server that is replaced under its instance: on all nodes alike, and tried on none. */
+static void add_engines(const struct hf_spec *spec, const char *apt, json_t *upgrades)
+{
+    for (unsigned i = 0; spec && i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *instance = &spec->instances[i];
+        const struct hf_engine *engine = hf_engine(instance->engine.type);
+        const char *name = engine->package ? engine->package : engine->advice.package;
+        char package[128];
+        if (!instance->name[0] || !name)
+            continue;
+        const char *version = strstr(name, "VERSION");
+        (void)snprintf(package, sizeof(package), "%.100s", name);
+        if (version)
+            (void)snprintf(package, sizeof(package), "%.*s%u", (int)(version - name) % 100, name,
+                           (unsigned)instance->engine.version);
+        if (!is_blacklisted(apt, package) && (!version || instance->engine.version))
+            (void)json_object_set_new(upgrades, package,
+                                      json_sprintf("instance %s", instance->name));
+    }
+}
+
+/* {"upgrades": {package: a unit of it, or "instance NAME"}}; {} when it cannot be told. */
+static json_t *unattended(const struct hf_facts_source *source, const struct hf_spec *spec,
+                          const json_t *units)
 {
     static const char *const dump[] = {"apt-config", "dump", NULL};
     char line[HF_FACTS_LINE];
@@ -175,17 +197,32 @@ static json_t *unattended(const struct hf_facts_source *source, const json_t *un
         if (!is_blacklisted(apt.data, line))
             (void)json_object_set_new(upgrades, line, json_string(unit));
     }
+    if (upgrades_run(apt.data))
+        add_engines(spec, apt.data, upgrades);
     return json_pack("{s:o}", "upgrades", upgrades);
+}
+
+/* A server of an instance is in no unit: needrestart would start that of its package instead. */
+static void add_boot_units(const struct hf_spec *spec, json_t *units)
+{
+    for (unsigned kind = 0; spec && kind < HF_ENGINE_KINDS; kind++) {
+        bool used = false;
+        for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
+            used |= spec->instances[i].name[0] && spec->instances[i].engine.type == kind;
+        if (used && hf_engine(kind)->boot_unit)
+            (void)json_array_append_new(units, json_string(hf_engine(kind)->boot_unit));
+    }
 }
 
 json_t *hf_facts_updates(const struct hf_facts_source *source, const struct hf_spec *spec)
 {
     json_t *all = json_object();
     json_t *units = hf_facts_own_units(spec);
+    if (is_installed(source, "unattended-upgrade"))
+        (void)json_object_set_new(all, "unattended", unattended(source, spec, units));
+    add_boot_units(spec, units);
     if (is_installed(source, "needrestart"))
         (void)json_object_set_new(all, "needrestart", needrestart(source, units));
-    if (is_installed(source, "unattended-upgrade"))
-        (void)json_object_set_new(all, "unattended", unattended(source, units));
     json_decref(units);
     return all;
 }

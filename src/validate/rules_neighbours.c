@@ -56,11 +56,12 @@ void hf_rule_unattended(struct hf_run *run, unsigned n, const json_t *facts)
     json_object_foreach((json_t *)(uintptr_t)upgrades, package, unit)
     {
         char pattern[HF_VALUE_MAX];
+        const char *what = json_is_string(unit) ? json_string_value(unit) : "its service";
         quote(package, pattern);
         hf_saw(run, HF_RESULT_WARNING, node,
-               "unattended-upgrades may upgrade %s, which restarts %s; the line: "
+               "unattended-upgrades may upgrade %s, which %s %s; the line: "
                "Unattended-Upgrade::Package-Blacklist:: \"%s$\";",
-               package, json_is_string(unit) ? json_string_value(unit) : "its service", pattern);
+               package, strncmp(what, "instance ", 9) == 0 ? "serves" : "restarts", what, pattern);
     }
 }
 

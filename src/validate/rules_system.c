@@ -292,8 +292,7 @@ const struct hf_check hf_checks_system[] = {
      .node = hf_rule_needrestart, .section = "updates"},
     {"system.unattended-upgrades", "unattended-upgrades restarts nothing of the cluster",
      "A package restarts its service when it is upgraded, on all nodes in the same hour.",
-     "Put each line into /etc/apt/apt.conf.d/51holdfast; upgrade these by hand, after holdfast "
-     "drain.",
+     "Put each line into /etc/apt/apt.conf.d/51holdfast; holdfast patch upgrades these.",
      .node = hf_rule_unattended, .section = "updates"},
     {"system.pooler", "PgBouncer tries an instance again within a second",
      "Its clients go on waiting for so long after a takeover is over.",

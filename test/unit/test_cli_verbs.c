@@ -38,6 +38,7 @@ VERB(verb_force_quorum);
 VERB(verb_import);
 VERB(verb_init);
 VERB(verb_join);
+VERB(verb_patch);
 VERB(verb_place);
 VERB(verb_plan);
 VERB(verb_replay);

@@ -113,6 +113,28 @@ class Neighbours(unittest.TestCase):
         write("/etc/apt/apt.conf.d/51holdfast", "".join(s.split("the line: ")[1] + "\n" for s in said))
         self.seen("system.unattended-upgrades", "pass")
 
+    def test_what_is_installed_spares_corosync_and_the_engines(self):
+        text = configuration().split("instances:")[0] + "instances:\n" + "".join(
+            f"  {name}:\n    engine: {{{engine}, data: /srv/{name}/data}}\n    address: 10.77.0.10{k}\n"
+            f"    disks: [{{device: /dev/disk/by-id/wwn-{k}, mount: /srv/{name}, type: ext4}}]\n"
+            for k, (name, engine) in enumerate({"a": "type: postgresql, version: 15", "b": "type: mariadb"}.items()))
+        files = {"/etc/apt/apt.conf.d/20auto": 'APT::Periodic::Unattended-Upgrade "1";\n',
+                 "/etc/needrestart/needrestart.conf": NEEDRESTART}
+        for folder in ("/etc/apt/apt.conf.d", "/etc/needrestart/conf.d"):
+            shutil.rmtree(folder, ignore_errors=True)
+        for path, content in files.items():
+            write(path, content)
+        self.install("unattended-upgrade")
+        self.install("needrestart")
+        said = " ".join(self.seen("system.unattended-upgrades", "warning", text))
+        self.assertIn("upgrade postgresql-15, which serves instance a", said)
+        self.assertIn("upgrade mariadb-server, which serves instance b", said)
+        self.assertIn("restart mariadb.service", " ".join(self.seen("system.needrestart", "warning", text)))
+        write("/etc/apt/apt.conf.d/51holdfast-cluster", (DROP_IN.parents[1] / "apt/51holdfast-cluster").read_text())
+        write("/etc/needrestart/conf.d/holdfast.conf", DROP_IN.read_text())
+        self.seen("system.unattended-upgrades", "pass", text)
+        self.seen("system.needrestart", "pass", text)
+
     def test_assumption_25_pgbouncer_waits_before_it_tries_again(self):
         def pooler(host, more=""):
             write("/etc/pgbouncer/databases.ini", f"[databases]\napp = host={host} password=sesame\n")

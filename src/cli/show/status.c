@@ -314,6 +314,11 @@ void hf_show_status(const json_t *data, const struct hf_terminal *terminal, stru
     if (json_array_size(json_object_get(data, "instances")) == 0)
         hf_strbuf_add(out, "\nno instances yet: describe them in a file, then holdfast apply "
                            "cluster.yaml\n");
+    const json_t *patch = json_object_get(data, "patch");
+    if (strcmp(hf_json_str(patch, "state"), "running") == 0) { /* else it is a warning */
+        hf_strbuf_add(out, "\n");
+        hf_terminal_wrap(terminal, out, 0, 2, hf_json_str(patch, "text"));
+    }
     show_warnings(data, terminal, out);
     show_last(data, terminal, out);
 }

@@ -25,6 +25,7 @@ cli_sources += files(
   'move.c',
   'node.c',
   'online.c',
+  'patch.c',
   'place.c',
   'plan.c',
   'replay.c',

@@ -56,6 +56,7 @@ static const struct row {
     {"roles-group", NULL, STANDS_APART},
     {"roles-differ", NULL, STANDS_APART},
     {"alerts-way", NULL, STANDS_APART},
+    {"patch-failed", NULL, HF_SIGN_APART},
     {"alerts-wait", NULL, HF_SIGN_APART},
     {"alerts-not-kept", NULL, HF_SIGN_APART},
     {HF_SIGN_FAILOVER, NULL, HF_SIGN_EVENT},

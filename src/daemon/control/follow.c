@@ -261,6 +261,11 @@ static json_t *end_of(const struct hf_control_follow *follow, const struct hf_st
     case HF_CONTROL_LOGOUT:
     case HF_CONTROL_ALERTS:
     case HF_CONTROL_TEST_ALERTS:
+    case HF_CONTROL_PATCH:
+    case HF_CONTROL_PATCH_START:
+    case HF_CONTROL_PATCH_PAUSE:
+    case HF_CONTROL_PATCH_RESUME:
+    case HF_CONTROL_PATCH_ABORT:
     case HF_CONTROL_VERBS:
         break;
     }

@@ -119,12 +119,13 @@ static int take_level(const json_t *value, enum hf_measure_level *ret, struct hf
     return -EINVAL;
 }
 
-static int take_token(const json_t *value, const char **ret, struct hf_error *error)
+static int take_words(const json_t *value, const char *field, const char **ret,
+                      struct hf_error *error)
 {
     *ret = json_string_value(value);
     if (*ret)
         return 0;
-    hf_error_set(error, "the field 'token' must be a text");
+    hf_error_set(error, "the field '%s' must be a text", field);
     return -EINVAL;
 }
 
@@ -174,7 +175,7 @@ static int take_field(enum hf_control_field field, const json_t *value,
     case HF_GIVEN_PER:
         return take_level(value, &ret->per, error);
     case HF_GIVEN_TOKEN:
-        return take_token(value, &ret->token, error);
+        return take_words(value, word, &ret->token, error);
     case HF_GIVEN_LASTS_S:
         return take_number(value, word, max, &ret->lasts_s, error);
     case HF_GIVEN_ROLE:
@@ -185,6 +186,18 @@ static int take_field(enum hf_control_field field, const json_t *value,
         return take_flag(value, word, &ret->all, error);
     case HF_GIVEN_STORAGE_ONLY:
         return take_flag(value, word, &ret->storage_only, error);
+    case HF_GIVEN_COMMANDS:
+        return take_words(value, word, &ret->patch.commands, error);
+    case HF_GIVEN_REBOOT:
+        return take_words(value, word, &ret->patch.reboot, error);
+    case HF_GIVEN_WINDOW:
+        return take_words(value, word, &ret->patch.window, error);
+    case HF_GIVEN_DESPITE:
+        return take_words(value, word, &ret->patch.despite, error);
+    case HF_GIVEN_REBOOT_S:
+        return take_number(value, word, max, &ret->patch.reboot_s, error);
+    case HF_GIVEN_UPDATE_S:
+        return take_number(value, word, max, &ret->patch.update_s, error);
     case HF_CONTROL_FIELDS:
         break;
     }

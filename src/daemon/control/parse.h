@@ -23,6 +23,12 @@
 #define HF_CONTROL_HISTORY_COUNT 50u
 #define HF_CONTROL_FILE_NAME_MAX 256u
 
+/* Texts are borrowed from the JSON value; NULL, 0 = not given. */
+struct hf_control_patch {
+    const char *commands, *reboot, *window, *despite;
+    uint32_t reboot_s, update_s;
+};
+
 struct hf_control_request {
     enum hf_control_verb verb;
     char instance[HF_NAME_MAX]; /* "" = not given */
@@ -46,6 +52,7 @@ struct hf_control_request {
     char user[HF_NAME_MAX]; /* "" = not given */
     bool all;
     bool storage_only;
+    struct hf_control_patch patch;
 };
 
 /* The word of the verb in requests, for logs. */

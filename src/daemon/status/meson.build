@@ -18,6 +18,7 @@ status_sources = files(
   'takeover.c',
   'target.c',
   'past.c',
+  'patch.c',
   'paths.c',
   'patience.c',
   'unseen.c',

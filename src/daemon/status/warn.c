@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "base/strbuf.h"
+#include "daemon/status/patch.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
@@ -116,7 +117,11 @@ static void warn_node(const struct hf_status_input *input, json_t *list, uint8_t
     warning =
         hf_warning(list, hf_reason_word((uint16_t)code), "%s is %s: it takes no instances", name,
                    node->quarantined ? "quarantined after repeated failures" : "drained");
-    hf_warning_advise(warning, &reason, spec, HF_INSTANCE_NONE);
+    const struct hf_patch_run *run = &input->state->patch;
+    if (!node->quarantined && hf_patch_is_open(run) && run->node == n && run->drained)
+        hf_warning_hint(warning, "The patch run drained it: holdfast patch status");
+    else
+        hf_warning_advise(warning, &reason, spec, HF_INSTANCE_NONE);
     (void)json_object_set_new(warning, "node", hf_json_node(spec, n));
 }
 
@@ -355,6 +360,8 @@ json_t *hf_status_warnings_json(const struct hf_status_input *input)
             warn_names(input, list, n);
     warn_witness(input, list);
     hf_warn_votes(input, list);
+    if (current)
+        hf_warn_patch(input, list);
     for (uint8_t n = 0; current && n < HF_NODES_MAX; n++)
         if (spec->nodes[n].name[0])
             warn_node(input, list, n);

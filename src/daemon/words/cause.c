@@ -17,6 +17,8 @@ bool hf_reason_planned(uint16_t code)
     case HF_REASON_REQUESTED_MOVE:
     case HF_REASON_REQUESTED_ONLINE:
     case HF_REASON_DRAINED:
+    case HF_REASON_PATCH_TRIES:
+    case HF_REASON_PATCH_HOME:
     case HF_REASON_FAILBACK:
     case HF_REASON_CONFIGURED:
     case HF_REASON_FIRST_START:

@@ -61,6 +61,21 @@ static void power_text(const char *node, const struct hf_history_record *record,
         (void)snprintf(text, room, "the power of %s is left as it is", node);
 }
 
+static void patch_text(const char *node, uint64_t number, char *text, size_t room)
+{
+    static const char *const words[HF_PATCH_OPS] = {
+        [HF_PATCH_OP_START] = "begun",    [HF_PATCH_OP_PAUSE] = "paused",
+        [HF_PATCH_OP_RESUME] = "resumed", [HF_PATCH_OP_ABORT] = "aborted",
+        [HF_PATCH_OP_FAIL] = "stopped",   [HF_PATCH_OP_END] = "finished"};
+    uint8_t op = (uint8_t)number;
+    if (op < HF_PATCH_OPS && words[op])
+        (void)snprintf(text, room, "patch run %s", words[op]);
+    else
+        (void)snprintf(text, room, "patch run: %s %s", node,
+                       op == HF_PATCH_OP_STEP ? hf_patch_step_word((uint8_t)(number >> 8))
+                                              : "is kept drained");
+}
+
 static const char *wanted_text(uint16_t code)
 {
     switch (code) {
@@ -146,6 +161,9 @@ static void text_of(const struct hf_state *state, const struct hf_history_record
         return;
     case HF_CHANGE_POWER:
         power_text(node, record, text, room);
+        return;
+    case HF_CHANGE_PATCH:
+        patch_text(node, record->number, text, room);
         return;
     case HF_CHANGE_MEASURED: /* stand in no history */
     case HF_CHANGE_HEIR:

@@ -1,0 +1,7 @@
+cli_sources += files(
+  'packages.c',
+  'run.c',
+  'show.c',
+  'verdict.c',
+  'work.c',
+)

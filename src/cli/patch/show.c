@@ -1,0 +1,124 @@
+/* show.c - a patch run for people: how it stands, and what it did. */
+#include <stdio.h>
+
+#include "cli/json_get.h"
+#include "cli/output/table.h"
+#include "cli/output/time_text.h"
+#include "cli/patch/patch.h"
+
+static void add_line(const struct hf_terminal *terminal, struct hf_strbuf *out, const char *begin,
+                     const char *text)
+{
+    if (!text[0])
+        return;
+    hf_strbuf_add(out, begin);
+    hf_terminal_wrap(terminal, out, hf_terminal_columns(begin), 4, text);
+}
+
+static void show_nodes(const json_t *data, const struct hf_terminal *terminal,
+                       struct hf_strbuf *out)
+{
+    static const struct hf_table_column columns[] = {
+        {"NODE", 0}, {"STEP", 0}, {"PACKAGES", 1}, {"REBOOTED", 2}, {"TRIED WITH", 3}};
+    const json_t *nodes = json_object_get(data, "nodes");
+    struct hf_table *table = hf_table_new(columns, 5);
+    for (size_t k = 0; table && k < json_array_size(nodes); k++) {
+        const json_t *node = json_array_get(nodes, k),
+                     *packages = json_object_get(node, "packages");
+        bool failed = strcmp(hf_json_str(data, "state"), "failed") == 0 &&
+                      strcmp(hf_json_str(data, "node"), hf_json_str(node, "name")) == 0;
+        char step[64], count[32] = "";
+        (void)snprintf(step, sizeof(step), "%s%.20s%s", failed ? "FAILED " : "",
+                       hf_json_str(node, "step"), hf_json_true(node, "drained") ? ", drained" : "");
+        if (json_is_array(packages))
+            (void)snprintf(count, sizeof(count), "%lld",
+                           (long long)json_array_size(packages) +
+                               hf_json_int(node, "packages_left_out"));
+        hf_table_cell(table, HF_PLAIN, hf_json_str(node, "name"));
+        hf_table_cell(table, failed ? HF_RED : HF_PLAIN, step);
+        hf_table_cell(table, HF_PLAIN, count);
+        hf_table_cell(table, HF_PLAIN, hf_json_true(node, "rebooted") ? "yes" : "");
+        hf_table_cell(table, HF_PLAIN, hf_json_str(node, "served"));
+    }
+    hf_strbuf_add(out, "\n");
+    if (table)
+        hf_table_render(table, terminal, out);
+    hf_table_free(table);
+}
+
+void hf_patch_show_status(const json_t *data, const struct hf_terminal *terminal,
+                          struct hf_strbuf *out)
+{
+    const json_t *terms = json_object_get(data, "terms");
+    int64_t now_ms = hf_json_int(data, "time_ms");
+    if (!hf_json_true(data, "current"))
+        add_line(terminal, out, "", "This node is no member now: this is what it knew last.");
+    add_line(terminal, out, "", hf_json_str(data, "text"));
+    if (!terms)
+        return;
+    add_line(terminal, out, "  it said: ", hf_json_str(data, "detail"));
+    add_line(terminal, out, "  ", hf_json_str(data, "hint"));
+    hf_strbuf_addf(
+        out, "begun %s by %s; so for %s; reboot: %s\n",
+        hf_time_ago(now_ms - hf_json_int(data, "begun_ms")).text, hf_json_str(data, "by"),
+        hf_time_period(now_ms - hf_json_int(data, "since_ms")).text, hf_json_str(terms, "reboot"));
+    add_line(terminal, out, "window: ", hf_json_str(terms, "window"));
+    add_line(terminal, out, "before: ", hf_json_str(terms, "before"));
+    add_line(terminal, out, "command: ", hf_json_str(terms, "command"));
+    add_line(terminal, out, "after: ", hf_json_str(terms, "after"));
+    show_nodes(data, terminal, out);
+}
+
+static void show_packages(const json_t *node, struct hf_strbuf *out)
+{
+    const json_t *packages = json_object_get(node, "packages");
+    const char *name = hf_json_str(node, "name");
+    if (!json_is_array(packages) && strcmp(hf_json_str(node, "step"), "patched") == 0)
+        hf_strbuf_addf(
+            out, "\n%s has not told its packages: see /var/log/holdfast/patch.log there\n", name);
+    if (json_array_size(packages))
+        hf_strbuf_addf(out, "\npackages of %s\n", name);
+    for (size_t k = 0; k < json_array_size(packages); k++) {
+        const json_t *one = json_array_get(packages, k);
+        const char *before = hf_json_str(one, "before"), *after = hf_json_str(one, "after");
+        hf_strbuf_addf(out, "  %s %s -> %s\n", hf_json_str(one, "name"),
+                       before[0] ? before : "(none)", after[0] ? after : "(removed)");
+    }
+    if (hf_json_int(node, "packages_left_out"))
+        hf_strbuf_addf(out, "  and %lld more: see /var/log/holdfast/patch.log there\n",
+                       (long long)hf_json_int(node, "packages_left_out"));
+}
+
+static void show_instances(const json_t *instances, const struct hf_terminal *terminal,
+                           struct hf_strbuf *out)
+{
+    static const struct hf_table_column columns[] = {
+        {"INSTANCE", 0}, {"OUTAGES", 0}, {"IN ALL", 0}, {"LONGEST", 0}, {"HOME", 1}, {"NOW ON", 1}};
+    struct hf_table *table = hf_table_new(columns, 6);
+    for (size_t k = 0; table && k < json_array_size(instances); k++) {
+        const json_t *one = json_array_get(instances, k);
+        bool away = strcmp(hf_json_str(one, "home"), hf_json_str(one, "owner")) != 0;
+        char count[32];
+        (void)snprintf(count, sizeof(count), "%lld", (long long)hf_json_int(one, "outages"));
+        hf_table_cell(table, HF_PLAIN, hf_json_str(one, "name"));
+        hf_table_cell(table, HF_PLAIN, count);
+        hf_table_cell(table, HF_PLAIN, hf_time_seconds(hf_json_int(one, "outage_ms")).text);
+        hf_table_cell(table, HF_PLAIN, hf_time_seconds(hf_json_int(one, "longest_ms")).text);
+        hf_table_cell(table, HF_PLAIN, hf_json_str(one, "home"));
+        hf_table_cell(table, away ? HF_YELLOW : HF_PLAIN, hf_json_str(one, "owner"));
+    }
+    hf_strbuf_add(out, json_array_size(instances) ? "\n" : "");
+    if (table)
+        hf_table_render(table, terminal, out);
+    hf_table_free(table);
+}
+
+void hf_patch_show_report(const json_t *data, const struct hf_terminal *terminal,
+                          struct hf_strbuf *out)
+{
+    const json_t *nodes = json_object_get(data, "nodes");
+    hf_patch_show_status(data, terminal, out);
+    show_instances(json_object_get(data, "instances"), terminal, out);
+    for (size_t k = 0; k < json_array_size(nodes); k++)
+        show_packages(json_array_get(nodes, k), out);
+}

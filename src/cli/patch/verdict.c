@@ -1,0 +1,205 @@
+/*
+ * verdict.c - can a node be taken out for its update?
+ *
+ * The cluster is planned with that node drained: it carries nothing, and still votes. Every
+ * instance must have a place then, and `holdfast plan` must hold: one more failure is carried. For
+ * the minutes of a reboot its vote is gone as well: what that means is said, and stops a run only
+ * where the others have no quorum at all.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "cli/answer.h"
+#include "cli/json_get.h"
+#include "cli/patch/patch.h"
+#include "cli/plan/source.h"
+
+struct judging {
+    const struct hf_patch_terms *terms;
+    const json_t *data; /* of status */
+    const char *name;
+    const struct hf_plan *plan; /* with it drained */
+};
+
+static int64_t votes_to_spare(const struct judging *j)
+{
+    const json_t *cluster = json_object_get(j->data, "cluster");
+    return hf_json_int(cluster, "votes") - 1 - (hf_json_int(cluster, "expected") / 2 + 1);
+}
+
+static const char *node_down(const struct judging *j)
+{
+    const json_t *nodes = json_object_get(j->data, "nodes");
+    for (size_t k = 0; k < json_array_size(nodes); k++)
+        if (strcmp(hf_json_str(json_array_get(nodes, k), "state"), "up") != 0)
+            return hf_json_str(json_array_get(nodes, k), "name");
+    return NULL;
+}
+
+/* What no option overrules. */
+static bool is_impossible(const struct judging *j, struct hf_strbuf *out)
+{
+    const struct hf_plan_case *now = &j->plan->cases[0];
+    const json_t *warnings = json_object_get(j->data, "warnings");
+    int self = hf_plan_find_node(j->plan->input, j->name);
+    for (unsigned k = 0; k < now->n_left_out && !out->length; k++) {
+        const struct hf_plan_instance *left = &j->plan->input->instances[now->left_out[k].instance];
+        if (left->now >= 0)
+            hf_strbuf_addf(out, "%s has no place without %s: make room, or take it offline",
+                           left->name, j->name);
+    }
+    for (size_t k = 0; k < json_array_size(warnings) && !out->length; k++) {
+        const json_t *warning = json_array_get(warnings, k);
+        if (hf_plan_is_tie(warning) && strcmp(hf_json_str(warning, "node"), j->name) == 0)
+            hf_strbuf_add(out, hf_json_str(warning, "text"));
+    }
+    bool stays_up = j->terms->reboot == HF_REBOOT_NEVER && j->terms->despite;
+    if (!out->length && j->plan->input->nodes[self].up && votes_to_spare(j) < 0 && !stays_up)
+        hf_strbuf_addf(out,
+                       "without %s the others have no quorum, and all would stop; it takes more "
+                       "nodes or a witness, or --reboot never --yes",
+                       j->name);
+    return out->length > 0;
+}
+
+static void say_not_carried(const struct judging *j, struct hf_strbuf *out)
+{
+    const struct hf_plan *plan = j->plan;
+    for (size_t k = 1; k < plan->n_cases; k++) {
+        const struct hf_plan_case *c = &plan->cases[k];
+        if (hf_plan_fits(c))
+            continue;
+        hf_strbuf_addf(out, "while %s is drained, the loss of %s would ", j->name, c->name);
+        if (c->quorum && c->n_left_out)
+            hf_strbuf_addf(out, "leave %s out",
+                           plan->input->instances[c->left_out[0].instance].name);
+        else
+            hf_strbuf_add(out, c->quorum ? "crowd a node" : "cost the quorum");
+        return;
+    }
+    hf_strbuf_addf(out, "while %s is drained, not all is served as it needs", j->name);
+}
+
+static int judge(const struct judging *j, struct hf_strbuf *out)
+{
+    struct hf_plan_verdict verdict;
+    const char *down = node_down(j);
+    if (is_impossible(j, out))
+        return HF_EXIT_REFUSED;
+    hf_plan_judge(j->plan, &verdict);
+    if (verdict.holds && !down) {
+        hf_strbuf_addf(out, "while %s is drained, one more failure is carried", j->name);
+        return HF_EXIT_OK;
+    }
+    if (down)
+        hf_strbuf_addf(out, "%s is down", down);
+    else
+        say_not_carried(j, out);
+    if (!verdict.holds && j->plan->input->survive && j->terms->despite < HF_DESPITE_RULE) {
+        hf_strbuf_add(out, "; policy.survive forbids that, unless with --override-survive");
+        return HF_EXIT_RULE;
+    }
+    hf_strbuf_add(out, j->terms->despite ? "; accepted" : "; to go on all the same: --yes");
+    return j->terms->despite ? HF_EXIT_OK : HF_EXIT_NOT_CONFIRMED;
+}
+
+static json_t *reboot_json(const struct judging *j)
+{
+    const json_t *cluster = json_object_get(j->data, "cluster");
+    if (j->terms->reboot == HF_REBOOT_NEVER || votes_to_spare(j) != 0)
+        return json_null();
+    return json_sprintf("while a node reboots, %lld of %lld votes are left: the loss of one more "
+                        "stops every instance until one of the two is back",
+                        (long long)hf_json_int(cluster, "votes") - 1,
+                        (long long)hf_json_int(cluster, "expected"));
+}
+
+static json_t *moves_json(const struct hf_plan *plan, int node)
+{
+    json_t *moves = json_array();
+    for (unsigned i = 0; i < plan->input->n_instances; i++) {
+        int to = plan->cases[0].place[i];
+        if (plan->input->instances[i].now == node && to >= 0)
+            (void)json_array_append_new(moves, json_pack("{s:s, s:s}", "instance",
+                                                         plan->input->instances[i].name, "to",
+                                                         plan->input->nodes[to].name));
+    }
+    return moves;
+}
+
+static json_t *verdict_of(struct judging j, const struct hf_plan_input *now, unsigned node)
+{
+    struct hf_plan_options options = {.no_pairs = !hf_plan_wants_pairs(now)};
+    struct hf_plan_input *then = malloc(sizeof(*then));
+    struct hf_plan *plan = NULL;
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    json_t *verdict = NULL;
+    hf_strbuf_init(&text);
+    if (!then)
+        return NULL;
+    *then = *now;
+    hf_plan_act_drain(then, node);
+    if (hf_plan_make(then, &options, &plan) >= 0) {
+        j.name = now->nodes[node].name;
+        j.plan = plan;
+        int code = judge(&j, &text);
+        verdict =
+            json_pack("{s:s, s:i, s:s, s:o, s:o}", "node", j.name, "code", code, "text", text.data,
+                      "reboot", reboot_json(&j), "moves", moves_json(plan, (int)node));
+    }
+    hf_plan_free(plan);
+    free(then);
+    return verdict;
+}
+
+/* As the coordinator chooses: drained ones, then by how many instances they have. */
+static unsigned next_of(const struct hf_plan_input *input, uint64_t taken)
+{
+    unsigned best = 0, least = UINT32_MAX;
+    for (unsigned n = 0; n < input->n_nodes; n++) {
+        unsigned cost = input->nodes[n].up ? input->nodes[n].in_service : 2 * HF_INSTANCES_MAX;
+        for (unsigned i = 0; i < input->n_instances; i++)
+            cost += input->instances[i].now == (int)n;
+        if (!(taken >> n & 1) && cost < least) {
+            best = n;
+            least = cost;
+        }
+    }
+    return best;
+}
+
+json_t *hf_patch_verdicts(const char *node, const struct hf_patch_terms *terms, int *ret_code)
+{
+    json_t *status = NULL, *configuration = NULL, *list = json_array();
+    struct hf_plan_input *input = malloc(sizeof(*input));
+    int code =
+        input ? hf_answer_get(json_pack("{s:s}", "verb", "status"), &status) : HF_EXIT_REFUSED;
+    const json_t *data = json_object_get(status, "data");
+    if (code == HF_EXIT_OK && !hf_json_true(json_object_get(data, "cluster"), "quorate")) {
+        (void)fputs("holdfast patch: this node has no quorum; see holdfast status\n", stderr);
+        code = HF_EXIT_NO_QUORUM;
+    }
+    if (code == HF_EXIT_OK)
+        code = hf_answer_get(json_pack("{s:s}", "verb", "export"), &configuration);
+    if (code == HF_EXIT_OK)
+        code = hf_plan_from_replies(configuration, status, input);
+    uint64_t taken = 0;
+    for (unsigned k = 0; code == HF_EXIT_OK && k < input->n_nodes; k++) {
+        unsigned n = next_of(input, taken);
+        struct judging j = {.terms = terms, .data = data};
+        taken |= UINT64_C(1) << n;
+        if ((!node || strcmp(node, input->nodes[n].name) == 0) &&
+            json_array_append_new(list, verdict_of(j, input, n)) != 0) {
+            (void)fputs("holdfast patch: out of memory\n", stderr);
+            code = HF_EXIT_REFUSED;
+        }
+    }
+    free(input);
+    json_decref(status);
+    json_decref(configuration);
+    *ret_code = code;
+    if (code == HF_EXIT_OK)
+        return list;
+    json_decref(list);
+    return NULL;
+}

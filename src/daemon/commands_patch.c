@@ -1,0 +1,107 @@
+/* commands_patch.c - what people ask of a patch run: how it stands; start, pause, resume, abort. */
+#include <stdio.h>
+#include <string.h>
+
+#include "config/unit.h"
+#include "daemon/daemon.h"
+#include "daemon/status/patch.h"
+#include "daemon/words/reply.h"
+
+static void answer(struct hf_daemon *daemon, uint64_t connection, json_t *message)
+{
+    (void)hf_control_reply(daemon->control, connection, message, true);
+}
+
+static void answer_report(struct hf_daemon *daemon, uint64_t connection)
+{
+    struct hf_status_input input;
+    hf_daemon_status_input(daemon, &input);
+    bool administers = hf_control_role(daemon->control, connection) == HF_ROLE_ADMINISTER;
+    answer(daemon, connection,
+           hf_control_ok(hf_status_patch_report(&input, daemon->patching.packages, administers)));
+}
+
+/* At most three lines, each of which a terminal shows as it is. */
+static bool are_commands(const char *text)
+{
+    unsigned lines = 1, length = 0;
+    for (; *text; text++) {
+        lines += *text == '\n';
+        length = *text == '\n' ? 0 : length + 1;
+        if (lines > 3 || length > HF_PATCH_COMMAND_MAX || *text == 0x7f ||
+            ((unsigned char)*text < ' ' && *text != '\n'))
+            return false;
+    }
+    return true;
+}
+
+/* NULL, or what is wrong with them. */
+static const char *read_terms(const struct hf_control_patch *given, struct hf_patch_terms *ret)
+{
+    *ret =
+        (struct hf_patch_terms){.reboot_s = given->reboot_s ? given->reboot_s : HF_PATCH_REBOOT_S,
+                                .update_s = given->update_s ? given->update_s : HF_PATCH_UPDATE_S};
+    while (given->reboot && ret->reboot < HF_REBOOTS &&
+           strcmp(given->reboot, hf_patch_reboot_word(ret->reboot)) != 0)
+        ret->reboot++;
+    if (ret->reboot == HF_REBOOTS)
+        return "the field 'reboot' must be auto, never or always";
+    if (given->despite && strcmp(given->despite, "verdict") == 0)
+        ret->despite = HF_DESPITE_VERDICT;
+    else if (given->despite && strcmp(given->despite, "policy") == 0)
+        ret->despite = HF_DESPITE_RULE;
+    else if (given->despite)
+        return "the field 'despite' must be verdict or policy";
+    if (given->window && (!hf_window_parse(given->window, &ret->from_min, &ret->to_min) ||
+                          ret->from_min == ret->to_min || !hf_patch_terms_valid(ret)))
+        return "the field 'window' must be two different times of day, as in 01:00-04:00";
+    if (given->commands && !are_commands(given->commands))
+        return "the field 'commands' must be at most three lines of at most 250 bytes, without "
+               "control characters";
+    return NULL;
+}
+
+/* A session passes through holdfast-web, which must not get a shell of root's by it. */
+static json_t *refusal_of(const struct hf_daemon *daemon, uint64_t connection,
+                          const struct hf_control_patch *given, struct hf_patch_terms *ret)
+{
+    const char *wrong = read_terms(given, ret);
+    if (wrong)
+        return hf_control_error("bad-request", wrong, NULL);
+    if (given->commands && !hf_control_account(daemon->control, connection)[0])
+        return hf_control_error("not-permitted",
+                                "commands that root runs on all nodes are not taken from a session "
+                                "of the console or the API. Nothing was done",
+                                "Log in on a node, and give them to holdfast patch start.");
+    return NULL;
+}
+
+void hf_command_patch(struct hf_daemon *daemon, uint64_t connection,
+                      const struct hf_control_request *request)
+{
+    if (request->verb == HF_CONTROL_PATCH) {
+        answer_report(daemon, connection);
+        return;
+    }
+    struct hf_event_request out = {.verb = HF_VERB_PATCH,
+                                   .instance = HF_INSTANCE_NONE,
+                                   .node = HF_NODE_NONE,
+                                   .words = request->patch.commands};
+    out.patch.op = request->verb == HF_CONTROL_PATCH_START    ? HF_PATCH_OP_START
+                   : request->verb == HF_CONTROL_PATCH_PAUSE  ? HF_PATCH_OP_PAUSE
+                   : request->verb == HF_CONTROL_PATCH_RESUME ? HF_PATCH_OP_RESUME
+                                                              : HF_PATCH_OP_ABORT;
+    json_t *refusal = refusal_of(daemon, connection, &request->patch, &out.patch.terms);
+    if (refusal) {
+        answer(daemon, connection, refusal);
+        return;
+    }
+    struct hf_command *command = hf_command_new(daemon, connection);
+    if (!command)
+        return;
+    (void)snprintf(out.text, sizeof(out.text), "%.63s",
+                   hf_control_user(daemon->control, connection));
+    if (out.patch.terms.despite == HF_DESPITE_RULE)
+        hf_log("patch: %s overrides policy.survive", out.text);
+    hf_command_submit(daemon, command, &out);
+}
