@@ -1,6 +1,6 @@
 # make demo   installs what is needed, builds, and shows a failover on real kernels
 # make check  installs what is needed, builds, and runs every test
-# make deb    a Debian package, into build/deb
+# make deb    the Debian packages, into build/deb
 # make build  installs what is needed and builds
 # make bench-busy  the power cut of a database that is at work; ARGS=--quick
 # make bench-compare  Holdfast beside Pacemaker, ARGS="--runs 5"; installs Pacemaker; the machine must be quiet

@@ -61,6 +61,9 @@ configure_file(input: 'systemd/holdfast-patch.service', output: 'holdfast-patch.
 etc = get_option('prefix') in ['/usr', '/usr/local'] ? '/etc' : get_option('sysconfdir')
 install_data('debian/needrestart/holdfast.conf', install_dir: etc / 'needrestart/conf.d')
 install_data('debian/apt/51holdfast-cluster', install_dir: etc / 'apt/apt.conf.d')
+configure_file(input: 'systemd/holdfast-guard.service', output: 'holdfast-guard.service',
+  configuration: {'sbindir': get_option('prefix') / get_option('sbindir')},
+  install: true, install_dir: units)
 install_data('systemd/sysusers.conf', rename: 'holdfast.conf',
   install_dir: get_option('prefix') / 'lib/sysusers.d')
 configure_file(input: 'systemd/59-holdfast.rules', output: '59-holdfast.rules',

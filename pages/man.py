@@ -17,6 +17,7 @@ from typing import Any
 ALL = "holdfast"
 DAEMON = "holdfastd"
 WEB = "holdfast-web"
+GUARD = "holdfast-guard"
 FILE = "cluster.yaml"
 LICENCE = "Copyright 2026 Holdfast developers. Licensed under the Apache License, version 2.0."
 
@@ -181,6 +182,16 @@ def page_of_web(tables: dict[str, Any], prose: str) -> Page:
     return page
 
 
+def page_of_guard(tables: dict[str, Any], prose: str) -> Page:
+    page = Page(GUARD, 8, "pauses and restarts services while their clustered database moves", tables)
+    page.head("SYNOPSIS")
+    page.lines.append(f"{bold(GUARD)} {synopsis('status | check | run | release [OPTIONS]')}")
+    page.head("DESCRIPTION")
+    page.prose(prose)
+    page.see([(WEB, 8), (WEB, 1), ("systemctl", 1)])
+    return page
+
+
 def first_example(guide):
     found = re.search(r"^```yaml\n(.*?)^```$", guide, re.M | re.S)
     return "\n".join("    " + line for line in found[1].splitlines())
@@ -222,6 +233,7 @@ def pages(tables, prose_folder, guide):
         yield page_of_verb(tables, verb, prose(verb["name"]))
     yield page_of_daemon(tables, prose(DAEMON))
     yield page_of_web(tables, prose(WEB))
+    yield page_of_guard(tables, prose(GUARD))
     yield page_of_file(tables, prose(FILE), guide)
 
 

@@ -18,6 +18,9 @@ foreach verb : verbs
 endforeach
 pages += ['holdfastd.8', 'holdfast-web.8', 'cluster.yaml.5']
 folders += ['man8', 'man8', 'man5']
+pages += 'holdfast-guard.8'
+folders += 'man8'
+prose += files('prose/holdfast-guard.txt')
 man_folders = []
 foreach folder : folders
   man_folders += get_option('mandir') / folder

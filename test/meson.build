@@ -80,6 +80,8 @@ unit_tests = {
   'test_fence_agents': [agent],
   'test_fence_files': [config, control, agent],
   'test_file': [base],
+  'test_guard': [guard],
+  'test_guard_settings': [guard],
   'test_name': [base],
   'test_pages': [base],
   'test_group_conf': [group_conf, group],
@@ -312,6 +314,9 @@ test('systemd', python, args: [files('systemd/test_systemd.py'), holdfastd.full_
 test('guards', python, args: [files('guards/test_guards.py'), holdfast.full_path(), holdfastd.full_path(),
     driver_tool.full_path(), meson.project_build_root() / 'holdfastd.service'],
   depends: [holdfast, holdfastd, holdfast_web, driver_tool], timeout: 300, suite: 'host', is_parallel: false)
+
+test('guard', python, args: [files('guard/test_guard.py'), holdfast_guard.full_path()], depends: holdfast_guard,
+  timeout: 900, priority: 5)
 
 test('web', python, args: [files('web/test_web.py'), holdfast_web.full_path()], depends: holdfast_web,
   timeout: 600, priority: 5)

@@ -11,6 +11,7 @@
  * psqlODBC: https://odbc.postgresql.org/docs/config.html
  * MariaDB Connector/J, Connector/ODBC: https://mariadb.com/kb/en/about-mariadb-connector-j/,
  * https://mariadb.com/kb/en/about-mariadb-connector-odbc/
+ * node-postgres: https://node-postgres.com/apis/client
  * Npgsql: https://www.npgsql.org/doc/connection-string-parameters.html
  * MySqlConnector: https://mysqlconnector.net/connection-options/
  */

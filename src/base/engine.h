@@ -34,8 +34,8 @@ enum hf_engine_trait {
 /*
  * What a client's driver takes to connect. In text stands %a for host:port (of a URL), %h and %p
  * for each alone; for the name of the database %d as it is, %e as a URL has it, and, quoted where
- * it must be, %b in ODBC's braces and %q in the quotes of .NET. What is in [] is left out where no
- * database is listed.
+ * it must be, %b in ODBC's braces and %q in the quotes of .NET; %j as a text of JSON. What is in []
+ * is left out where no database is listed.
  */
 struct hf_engine_string {
     const char *text;  /* NULL = none */
@@ -177,7 +177,7 @@ struct hf_engine {
     struct hf_engine_memory memory;
     struct hf_engine_advice advice;
 
-    struct hf_engine_string libpq, jdbc, odbc, dotnet;
+    struct hf_engine_string libpq, jdbc, odbc, dotnet, javascript, libmariadb;
     bool all_strings; /* none of them is the usual one: all are shown unasked */
 
     struct hf_engine_agent replaces; /* for holdfast import */

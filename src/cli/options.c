@@ -34,6 +34,8 @@ static const struct option all_options[] = {
     {"jdbc", no_argument, NULL, HF_OPTION_JDBC},
     {"odbc", no_argument, NULL, HF_OPTION_ODBC},
     {"dotnet", no_argument, NULL, HF_OPTION_DOTNET},
+    {"javascript", no_argument, NULL, HF_OPTION_JAVASCRIPT},
+    {"libmariadb", no_argument, NULL, HF_OPTION_LIBMARIADB},
     {"per", required_argument, NULL, HF_OPTION_PER},
     {"answers", required_argument, NULL, HF_OPTION_ANSWERS},
     {"override-survive", no_argument, NULL, HF_OPTION_OVERRIDE},
@@ -74,6 +76,8 @@ static void take_flag(unsigned option, struct hf_options *ret)
     ret->env |= option == HF_OPTION_ENV;
     ret->libpq |= option == HF_OPTION_LIBPQ;
     ret->jdbc |= option == HF_OPTION_JDBC;
+    ret->javascript |= option == HF_OPTION_JAVASCRIPT;
+    ret->libmariadb |= option == HF_OPTION_LIBMARIADB;
     ret->odbc |= option == HF_OPTION_ODBC;
     ret->dotnet |= option == HF_OPTION_DOTNET;
 }

@@ -266,6 +266,28 @@ class DotNet(unittest.TestCase):
         self.assertEqual(run("set", "d", "--instance", "i", "--dotnet")[0], 2)
 
 
+class Others(unittest.TestCase):
+    def test_javascript_has_every_name(self):
+        for names in [*chunks(HOSTILE + ["[a]"]), []]:
+            code, out, _ = of_file(HEAD + instance("i", names, port=7777), "--javascript")
+            found = [json.loads(line) for line in out.splitlines()]
+            self.assertEqual((code, [one.get("database") for one in found]), (0, names or [None]))
+            self.assertEqual({(one["host"], one["port"]) for one in found}, {("127.0.0.1", 7777)})
+
+    def test_no_name_adds_an_option_for_libmariadb(self):
+        for names in chunks(HOSTILE):
+            for row in rows(HEAD + instance("m", names, engine="mariadb")):
+                self.assertEqual(row["libmariadb"], None if re.search("[;{}=]", row["database"]) else
+                                 f"host=127.0.0.1;port=3306;database={row['database']};connect_timeout=5")
+
+    def test_each_is_for_its_engine(self):
+        for engine, option in (("mariadb", "--javascript"), ("postgresql", "--libmariadb")):
+            code, out, err = of_file(HEAD + instance("i", [], engine=engine), option)
+            self.assertEqual((code, out), (1, ""))
+            self.assertIn("speaks to", err)
+        self.assertEqual(run("--javascript", "--libmariadb")[0], 2)
+
+
 def braced(text):
     """As Microsoft's drivers for ODBC and JDBC: a value is bare, or in braces of which a closing one is doubled."""
     pair = r"(\w+)=(?:\{((?:[^}]|\}\})*)\}|([^;{}\s=]+));"
@@ -336,7 +358,7 @@ class Shell(unittest.TestCase):
                 for row in rows(HEAD + instance("box-1", part)):
                     stem = next(k[:-5] for k, v in found.items()
                                 if k.endswith("_NAME") and v == row["database"])
-                    for field in ("libpq", "jdbc", "odbc", "dotnet", "host"):
+                    for field in ("libpq", "jdbc", "odbc", "dotnet", "javascript", "host"):
                         self.assertEqual(found.get(f"{stem}_{field.upper()}"), row[field])
                     self.assertEqual(found[f"{stem}_PORT"], "5432")
 

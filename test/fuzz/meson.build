@@ -13,6 +13,7 @@ fuzz_targets = {
   'core': {'uses': [control], 'with': files('check_state.c', 'wire.c', 'world.c'),
     'mutator': files('mutate_core.c', 'mutate_wire.c')},
   'gather': {'uses': [gather]},
+  'guard': {'uses': [guard]},
   'import': {'uses': [importer]},
   'join': {'uses': [join_common, group_conf], 'mutator': files('mutate_join.c')},
   'journal': {'uses': [control], 'with': files('check_state.c', 'wire.c'),

@@ -84,7 +84,7 @@ class Man(unittest.TestCase):
 
     def test_no_warning(self):
         every = sorted(PAGES.glob("*.[158]"))
-        self.assertEqual(len(every), len(TABLES["verbs"]) + 4)
+        self.assertEqual(len(every), len(TABLES["verbs"]) + 5)
         for page in every:
             for command in (["man", "--warnings", "-P", "cat", "-E", "UTF-8", "-l", str(page)],
                             ["groff", "-ww", "-Tutf8", "-man", "-z", str(page)]):

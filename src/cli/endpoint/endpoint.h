@@ -23,9 +23,17 @@ struct hf_endpoint {
     uint16_t port;                           /* 0 = not known for this kind of engine */
 };
 
-enum hf_driver { HF_DRIVER_LIBPQ, HF_DRIVER_JDBC, HF_DRIVER_ODBC, HF_DRIVER_DOTNET, HF_DRIVERS };
+enum hf_driver {
+    HF_DRIVER_LIBPQ,
+    HF_DRIVER_JDBC,
+    HF_DRIVER_ODBC,
+    HF_DRIVER_DOTNET,
+    HF_DRIVER_JAVASCRIPT,
+    HF_DRIVER_LIBMARIADB,
+    HF_DRIVERS
+};
 
-/* "libpq", "JDBC", "ODBC", ".NET" */
+/* "libpq", "JDBC", "ODBC", ".NET", ... */
 const char *hf_driver_word(enum hf_driver driver);
 
 /* The one whose string is shown when nobody asks for a certain one. */
@@ -37,8 +45,8 @@ enum hf_driver hf_driver_first(const struct hf_instance_spec *instance);
 struct hf_endpoint *hf_endpoints(const struct hf_spec *spec, const char *only, size_t *ret_count);
 
 /* Appends what the driver takes to connect: a URI of libpq (PostgreSQL's documentation, 34.1.1.2),
- * a JDBC URL, a connection string of ODBC or .NET. Returns NULL, or why there is none, with nothing
- * added. */
+ * a JDBC URL, a connection string of ODBC, .NET or libmariadb, the settings of node's pg as JSON.
+ * Returns NULL, or why there is none, with nothing added. */
 const char *hf_endpoint_string(const struct hf_endpoint *endpoint, enum hf_driver driver,
                                struct hf_strbuf *out);
 

@@ -92,7 +92,8 @@ static void add_assignment(struct hf_strbuf *out, const char *stem, const char *
 
 static void add_endpoint(const struct hf_endpoint *e, const char *stem, struct hf_strbuf *out)
 {
-    static const char *const fields[HF_DRIVERS] = {"LIBPQ", "JDBC", "ODBC", "DOTNET"};
+    static const char *const fields[HF_DRIVERS] = {"LIBPQ",  "JDBC",       "ODBC",
+                                                   "DOTNET", "JAVASCRIPT", "LIBMARIADB"};
     char port[8] = "";
     if (e->port)
         (void)snprintf(port, sizeof(port), "%u", e->port);

@@ -102,19 +102,21 @@ static json_t *string_of(const struct hf_endpoint *e, enum hf_driver driver)
 
 static json_t *endpoint_json(const struct hf_endpoint *e)
 {
-    return json_pack("{s:s, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", //
-                     "instance", e->instance->name,                                  //
-                     "database", text_or_null(e->database ? e->database->name : ""), //
-                     "engine", engine(e),                                            //
-                     "host", text_or_null(e->host),                                  //
-                     "port", e->port ? json_integer(e->port) : json_null(),          //
-                     "network_name", text_or_null(e->instance->network_name),        //
-                     "address", text_or_null(e->instance->address),                  //
-                     "written_by", text_or_null(writer(e)),                          //
-                     "libpq", string_of(e, HF_DRIVER_LIBPQ),                         //
-                     "jdbc", string_of(e, HF_DRIVER_JDBC),                           //
-                     "odbc", string_of(e, HF_DRIVER_ODBC),                           //
-                     "dotnet", string_of(e, HF_DRIVER_DOTNET));
+    return json_pack("{s:s, s:o, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", //
+                     "instance", e->instance->name,                                            //
+                     "database", text_or_null(e->database ? e->database->name : ""),           //
+                     "engine", engine(e),                                                      //
+                     "host", text_or_null(e->host),                                            //
+                     "port", e->port ? json_integer(e->port) : json_null(),                    //
+                     "network_name", text_or_null(e->instance->network_name),                  //
+                     "address", text_or_null(e->instance->address),                            //
+                     "written_by", text_or_null(writer(e)),                                    //
+                     "libpq", string_of(e, HF_DRIVER_LIBPQ),                                   //
+                     "jdbc", string_of(e, HF_DRIVER_JDBC),                                     //
+                     "odbc", string_of(e, HF_DRIVER_ODBC),                                     //
+                     "dotnet", string_of(e, HF_DRIVER_DOTNET),                                 //
+                     "javascript", string_of(e, HF_DRIVER_JAVASCRIPT),                         //
+                     "libmariadb", string_of(e, HF_DRIVER_LIBMARIADB));
 }
 
 void hf_endpoint_json(const struct hf_endpoint *list, size_t count, struct hf_strbuf *out)

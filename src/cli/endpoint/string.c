@@ -34,6 +34,18 @@ static void add_quoted(struct hf_strbuf *out, const char *text, const char marks
     hf_strbuf_add_bytes(out, &marks[1], !plain);
 }
 
+static void add_json(struct hf_strbuf *out, const char *text)
+{
+    hf_strbuf_add(out, "\"");
+    for (; *text; text++) {
+        if (*text == '"' || *text == '\\' || (unsigned char)*text < ' ')
+            hf_strbuf_addf(out, "\\u%04x", (unsigned)*text);
+        else
+            hf_strbuf_add_bytes(out, text, 1);
+    }
+    hf_strbuf_add(out, "\"");
+}
+
 /* An IPv6 address stands in brackets. */
 static void add_authority(const struct hf_endpoint *e, struct hf_strbuf *out)
 {
@@ -59,6 +71,8 @@ static void add_value(const struct hf_endpoint *e, char letter, struct hf_strbuf
         add_encoded(out, database(e));
     else if (letter == 'd')
         hf_strbuf_add(out, database(e));
+    else if (letter == 'j')
+        add_json(out, database(e));
     else if (letter == 'b')
         add_quoted(out, database(e), "{}");
     else if (letter == 'q')
@@ -81,14 +95,16 @@ static const struct hf_engine_string *string_of(const struct hf_instance_spec *i
                                                 enum hf_driver driver)
 {
     const struct hf_engine *engine = hf_engine(instance->engine.type);
-    const struct hf_engine_string *const strings[HF_DRIVERS] = {&engine->libpq, &engine->jdbc,
-                                                                &engine->odbc, &engine->dotnet};
+    const struct hf_engine_string *const strings[HF_DRIVERS] = {
+        &engine->libpq,  &engine->jdbc,       &engine->odbc,
+        &engine->dotnet, &engine->javascript, &engine->libmariadb};
     return strings[driver];
 }
 
 const char *hf_driver_word(enum hf_driver driver)
 {
-    static const char *const words[HF_DRIVERS] = {"libpq", "JDBC", "ODBC", ".NET"};
+    static const char *const words[HF_DRIVERS] = {"libpq", "JDBC",    "ODBC",
+                                                  ".NET",  "Node.js", "libmariadb"};
     return words[driver];
 }
 

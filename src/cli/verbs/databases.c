@@ -51,6 +51,10 @@ static void make(const struct hf_options *options, const struct hf_endpoint *lis
         hf_endpoint_lines(list, count, HF_DRIVER_ODBC, out, notes);
     else if (options->dotnet)
         hf_endpoint_lines(list, count, HF_DRIVER_DOTNET, out, notes);
+    else if (options->javascript)
+        hf_endpoint_lines(list, count, HF_DRIVER_JAVASCRIPT, out, notes);
+    else if (options->libmariadb)
+        hf_endpoint_lines(list, count, HF_DRIVER_LIBMARIADB, out, notes);
     else
         hf_endpoint_text(list, count, &terminal, out);
 }
@@ -58,7 +62,8 @@ static void make(const struct hf_options *options, const struct hf_endpoint *lis
 /* How many kinds of strings were asked for. */
 static int strings_wanted(const struct hf_options *options)
 {
-    return options->libpq + options->jdbc + options->odbc + options->dotnet;
+    return options->libpq + options->jdbc + options->odbc + options->dotnet + options->javascript +
+           options->libmariadb;
 }
 
 /* Whoever wanted one string and got none must notice. */
@@ -107,7 +112,7 @@ static int check_set(const struct hf_options *options)
     if (options->file || options->env || strings_wanted(options) > 0)
         return hf_answer_usage("databases",
                                "set changes the cluster that runs: --file, --env, --libpq, --jdbc, "
-                               "--odbc and --dotnet are for the list");
+                               "--odbc, --dotnet, --javascript and --libmariadb are for the list");
     return HF_EXIT_OK;
 }
 
@@ -118,7 +123,7 @@ static int check_list(const struct hf_options *options)
                                             "--override-survive are for set");
     if (options->json + options->env + strings_wanted(options) > 1)
         return hf_answer_usage("databases", "one form at a time: --json, --env, --libpq, --jdbc, "
-                                            "--odbc or --dotnet");
+                                            "--odbc, --dotnet, --javascript or --libmariadb");
     return HF_EXIT_OK;
 }
 

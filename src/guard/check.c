@@ -1,0 +1,190 @@
+/* check.c - `check`: the file, and whether this computer and the cluster are as it says. */
+#include <pwd.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/encoding.h"
+#include "cli/exits.h"
+#include "cli/json_get.h"
+#include "guard/guard.h"
+
+struct check {
+    struct hf_guard *guard;
+    json_t *findings;
+    bool failed;
+};
+
+static void add(struct check *c, bool fails, unsigned line, const char *text)
+{
+    c->failed |= fails;
+    (void)json_array_append_new(c->findings,
+                                json_pack("{s:i, s:s, s:s}", "line", (int)line, "level",
+                                          fails ? "error" : "warning", "text", text));
+}
+
+__attribute__((format(printf, 4, 5))) static void find(struct check *c, bool fails, unsigned line,
+                                                       const char *format, ...)
+{
+    char what[HF_ERROR_TEXT_MAX], text[2 * HF_ERROR_TEXT_MAX];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(what, sizeof(what), format, arguments);
+    va_end(arguments);
+    (void)snprintf(text, sizeof(text), "%.900s:%u: %s%s", c->guard->options->file, line,
+                   fails ? "" : "warning: ", what);
+    hf_encoding_clean(text);
+    add(c, fails, line, text);
+}
+
+/* The service is root without root's rights, and sees no home. */
+static bool check_file(struct check *c, const char *path, unsigned line, mode_t not_for_others)
+{
+    struct stat file;
+    if (stat(path, &file) < 0 || access(path, R_OK) < 0) {
+        find(c, true, line, "%s cannot be read: %s", path, strerror(errno));
+        return false;
+    }
+    if (file.st_uid != geteuid() && file.st_uid != 0)
+        find(c, true, line, "%s is another user's: chown root", path);
+    if (file.st_mode & not_for_others)
+        find(c, false, line, "%s is open to others: chmod %s", path,
+             not_for_others & S_IROTH ? "600" : "go-w");
+    if (strncmp(path, "/home/", 6) == 0 || strncmp(path, "/root/", 6) == 0)
+        find(c, false, line, "the service cannot see %s: put it into /etc/holdfast-guard", path);
+    return true;
+}
+
+static void check_command(struct check *c, const struct hf_guard_rule *rule, const json_t *words)
+{
+    const char *program = json_string_value(json_array_get(words, 0));
+    if (program && access(program, X_OK) < 0)
+        find(c, true, rule->line, "%s: %s cannot be run: %s", rule->unit, program, strerror(errno));
+}
+
+static void check_unit(struct check *c, unsigned u, uint64_t *order)
+{
+    const struct hf_guard *g = c->guard;
+    const struct hf_guard_rule *rule = &g->settings.rules[u];
+    const struct hf_guard_facts *facts = &g->shown[u].facts;
+    if (facts->state == HF_UNIT_MISSING)
+        find(c, true, rule->line, "systemd has no unit %s", rule->unit);
+    for (unsigned v = 0; v < u; v++)
+        if (strcmp(g->shown[v].id, g->shown[u].id) == 0)
+            find(c, true, rule->line, "%s is another name of %s; remove one", rule->unit,
+                 g->settings.rules[v].unit);
+    if (rule->pauses && !rule->pause && facts->watchdog)
+        find(c, true, rule->line,
+             "%s has WatchdogSec, which kills what is frozen: state commands for pause and resume, "
+             "or the rule recycle",
+             rule->unit);
+    if (!hf_guard_order_add(order, g->settings.count, u, facts->after))
+        find(c, false, rule->line, "%s: 'after' contradicts the order of systemd, and wins",
+             rule->unit);
+    check_command(c, rule, rule->pause);
+    check_command(c, rule, rule->resume);
+    if (rule->user[0] && strspn(rule->user, "0123456789") < strlen(rule->user) &&
+        !getpwnam(rule->user))
+        find(c, true, rule->line, "%s: there is no user %s", rule->unit, rule->user);
+}
+
+static void check_units(struct check *c)
+{
+    const struct hf_guard_settings *s = &c->guard->settings;
+    uint64_t order[HF_GUARD_UNITS_MAX] = {0};
+    struct hf_error fault;
+    if (!hf_guard_look(s, c->guard->shown, &fault)) {
+        find(c, true, s->rules[0].line, "systemd cannot be asked: %s", fault.text);
+        return;
+    }
+    for (unsigned u = 0; u < s->count; u++)
+        (void)hf_guard_order_add(order, s->count, u, s->rules[u].after);
+    for (unsigned u = 0; u < s->count; u++)
+        check_unit(c, u, order);
+}
+
+static void check_status(struct check *c, const json_t *status)
+{
+    const struct hf_guard_settings *s = &c->guard->settings;
+    const char *role = hf_json_str(json_object_get(status, "you"), "role");
+    const json_t *instance = NULL;
+    if (strcmp(role, "view") != 0)
+        find(c, false, s->token_line,
+             "the token may %s; make one that may only look: holdfast web token --role view", role);
+    if (s->node_count == 1 && json_array_size(json_object_get(status, "nodes")) > 1)
+        find(c, false, s->nodes_line, "with this one node the cluster is lost: state the others");
+    for (unsigned u = 0; u < s->count; u++)
+        for (unsigned n = 0; n < s->rules[u].need_count; n++)
+            if (hf_guard_serves(status, s->rules[u].needs[n], &instance) == HF_GUARD_UNKNOWN)
+                find(c, true, s->rules[u].line, "%s: the cluster has no instance %s",
+                     s->rules[u].unit, s->rules[u].needs[n]);
+}
+
+static void check_cluster(struct check *c)
+{
+    const struct hf_guard_settings *s = &c->guard->settings;
+    struct hf_guard_follow *f = &c->guard->follow;
+    f->settings = s;
+    hf_guard_follow_begin(f);
+    for (unsigned n = 0; n < s->node_count; n++) {
+        while (!f->nodes[n].answered)
+            hf_guard_follow_wait(f, -1, HF_GUARD_NEVER);
+        if (!f->nodes[n].trusted)
+            find(c, true, s->nodes_line, "%s is not trusted: %s", s->nodes[n],
+                 f->nodes[n].why_not.text);
+    }
+    if (f->status)
+        check_status(c, f->status);
+    hf_guard_follow_end(f);
+}
+
+static void check_world(struct check *c)
+{
+    const struct hf_guard_settings *s = &c->guard->settings;
+    char token[HF_GUARD_TOKEN_MAX];
+    struct hf_error fault;
+    (void)check_file(c, c->guard->options->file, 1, S_IWGRP | S_IWOTH);
+    bool may_ask = check_file(c, s->certificates, s->certificates_line, S_IWGRP | S_IWOTH);
+    bool has_token = hf_guard_token(s->token_file, token, &fault);
+    if (has_token)
+        (void)check_file(c, s->token_file, s->token_line, S_IRWXG | S_IRWXO);
+    else
+        find(c, true, s->token_line, "%s", fault.text);
+    if (may_ask && has_token)
+        check_cluster(c);
+    check_units(c);
+}
+
+static void show(const struct check *c)
+{
+    const struct hf_guard *g = c->guard;
+    if (g->options->json) {
+        json_t *all = json_pack("{s:b, s:O}", "ok", !c->failed, "findings", c->findings);
+        if (json_dumpf(all, stdout, JSON_INDENT(2)) == 0)
+            (void)putchar('\n');
+        json_decref(all);
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(c->findings); i++)
+        (void)printf("%s\n", hf_json_str(json_array_get(c->findings, i), "text"));
+    if (!c->failed)
+        (void)printf("%s is sound%s\n", g->options->file,
+                     g->options->file_only ? "" : ", and cluster and units are as it says");
+}
+
+int hf_guard_check(struct hf_guard *g)
+{
+    static struct hf_config_errors errors;
+    struct check c = {.guard = g, .findings = json_array()};
+    bool sound = hf_guard_settings_read(g->options->file, &g->settings, &errors);
+    for (unsigned e = 0; e < errors.count; e++)
+        add(&c, true, errors.items[e].line, errors.items[e].text);
+    if (errors.left_out)
+        find(&c, true, errors.items[errors.count - 1].line, "and %u more", errors.left_out);
+    if (sound && !g->options->file_only)
+        check_world(&c);
+    show(&c);
+    json_decref(c.findings);
+    return !sound ? HF_EXIT_FILE : c.failed ? HF_EXIT_CHECK_FAILED : HF_EXIT_OK;
+}

@@ -1,0 +1,24 @@
+guard_sources = files(
+  'check.c',
+  'decide.c',
+  'facts.c',
+  'follow.c',
+  'memory.c',
+  'order.c',
+  'report.c',
+  'run.c',
+  'settings.c',
+  'systemd.c',
+  'trust.c',
+)
+guard_dependencies = [config, group_conf, jansson, dependency('libcurl', version: '>= 7.87')]
+guard_lib = static_library('holdfast-guard', guard_sources, include_directories: includes,
+  implicit_include_directories: false, dependencies: guard_dependencies)
+guard = declare_dependency(link_with: guard_lib, dependencies: guard_dependencies)
+
+guard_main = files(
+  'main.c',
+)
+holdfast_guard = executable('holdfast-guard', guard_main, include_directories: includes,
+  implicit_include_directories: false, dependencies: guard,
+  install: true, install_dir: get_option('sbindir'))

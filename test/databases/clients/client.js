@@ -1,0 +1,21 @@
+// node client.js USER: pg, with the settings of `holdfast databases --javascript`.
+import { createInterface } from "node:readline";
+import pg from "pg";
+
+let client = null;
+for await (const line of createInterface({ input: process.stdin })) {
+  const text = line.slice(line.indexOf(" ") + 1);
+  try {
+    if (line.startsWith("connect ")) {
+      await client?.end();
+      client = new pg.Client({ ...JSON.parse(text), user: process.argv[2] });
+      client.on("error", () => {}); // of an idle connection; the next query tells
+      await client.connect();
+      console.log("ok");
+    } else {
+      console.log("ok", (await client.query({ text, rowMode: "array" })).rows[0][0]);
+    }
+  } catch (failure) {
+    console.log("error", failure.message);
+  }
+}
