@@ -44,7 +44,7 @@ static void choose(struct sim_world *world, uint8_t n)
 
 static bool is_able(const struct sim_world *world, uint8_t n, uint16_t i)
 {
-    return sim_path_works(world, n) && sim_disk_may_write(&world->disk[i], n) &&
+    return sim_disk_works(world, n, i) && sim_disk_may_write(&world->disk[i], n) &&
            world->node[n].real[i].sick != SIM_SICK_HANGS;
 }
 

@@ -34,7 +34,7 @@ void sim_check_fenced(struct sim_world *world, uint8_t n, uint16_t i)
     struct sim_real *real = &node->real[i];
     const struct hf_local *local = &node->core->local[i];
     bool awake = node->powered && !node->frozen && node->daemon && local->inspected;
-    bool lost = awake && sim_path_works(world, n) && real->engine && world->disk[i].holder &&
+    bool lost = awake && sim_disk_works(world, n, i) && real->engine && world->disk[i].holder &&
                 !sim_disk_generation(&world->disk[i], n) && reserves(world, n, i);
     bool moody = world->mood.hang || world->mood.fail || world->mood.slow;
     if (!lost || moody || local->main.id || local->unclean)
@@ -93,7 +93,7 @@ void sim_check_start(struct sim_world *world, uint8_t n, uint16_t i)
         /* PREEMPT alone leaves what is in flight. */
         bool lands = state->spec.cluster.preempt || sim_disk_may_write(&world->disk[i], m);
         /* Without a disk the switch's word is all there is: `validate --power` tries it. */
-        bool could_write = disks ? lands && other->disk_path : !other->taken_for_off;
+        bool could_write = disks ? lands && sim_disk_seen(world, m, i) : !other->taken_for_off;
         if (could_write)
             sim_violation(world, "I8: engine of %u starts on %s while %s may still write", i,
                           sim_node_name(world, n), sim_node_name(world, m));

@@ -79,7 +79,8 @@ static void check_after(struct sim_world *world, const struct hf_state *state, u
     const struct hf_instance_spec *spec = &state->spec.instances[i];
     bool lost = reason == HF_REASON_NODE_LOST || reason == HF_REASON_DAEMON_LOST;
     for (unsigned a = 0; a < spec->after_count && lost; a++) {
-        const struct hf_instance_state *first = &state->instances[spec->after[a]];
+        const struct hf_instance_state *first =
+            &state->instances[hf_copy_meant(state, spec->after[a])];
         bool starts = first->phase == HF_ACQUIRING || first->phase == HF_MOUNTING ||
                       first->phase == HF_RECOVERING;
         bool anew = first->attempt > 0; /* in place, perhaps by the same decision */

@@ -55,8 +55,8 @@ void sim_check_room(struct sim_world *world, uint8_t n, const struct hf_history_
 {
     const struct hf_state *state = hf_core_state(world->node[n].core);
     uint16_t i = record->instance;
-    if (i >= SIM_INSTANCES || !state->spec.instances[i].name[0])
-        return;
+    if (i >= SIM_INSTANCES || !state->spec.instances[i].name[0] || state->instances[0].copy.lead)
+        return; /* who was promoted weighs what another one states */
     const struct hf_instance_spec *spec = &state->spec.instances[i];
     uint16_t why = record->reason.code, whom = record->reason.instance;
     if (record->type == HF_CHANGE_GOAL_STOP && why == HF_REASON_STOPPED_FOR &&

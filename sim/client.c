@@ -5,7 +5,7 @@
  * client finds the node that announced the address last, commits a row there, and counts it when it
  * was acknowledged; a row written over an acknowledged one is a loss (I2).
  */
-#include "world.h"
+#include "family.h"
 
 bool sim_reachable(const struct sim_world *world, uint8_t n)
 {
@@ -26,9 +26,9 @@ static void engine_write(struct sim_world *world, const struct hf_state *state, 
     struct sim_real *real = &node->real[i];
     if (!real->engine || !sim_reachable(world, n) || !disked(state, i))
         return;
-    if (sim_path_hangs(world, n))
+    if (sim_disk_hangs(world, n, i))
         return;
-    if (!node->disk_path) {
+    if (!sim_disk_seen(world, n, i)) {
         sim_engine_exit(world, n, i); /* an engine that cannot write its log ends */
         return;
     }
@@ -103,7 +103,7 @@ static uint8_t holder(const struct sim_world *world, uint16_t i)
 static void commit(struct sim_world *world, const struct hf_state *state, uint16_t i)
 {
     uint8_t n = holder(world, i);
-    if (n == HF_NODE_NONE || !disked(state, i))
+    if (n == HF_NODE_NONE || !disked(state, i) || sim_is_member(world, i))
         return;
     struct sim_real *real = &world->node[n].real[i];
     struct sim_disk *disk = &world->disk[i];
@@ -135,6 +135,8 @@ void sim_client(struct sim_world *world)
     }
     for (; addresses; addresses &= addresses - 1)
         commit(world, state, (uint16_t)__builtin_ctzll(addresses));
+    if (world->family)
+        sim_family_tick(world);
     sim_heartbeats(world);
     if (!world->violation[0])
         sim_at(world, world->now + 100 * SIM_MS, SIM_EV_CLIENT, 0, 0, 0, 0);

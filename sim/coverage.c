@@ -39,6 +39,10 @@ static const struct {
     {"move stranded-acquiring", "a phase of the state, never of a node"},
     {"move stranded-offline", "a phase of the state, never of a node"},
     {"move offline-failed", "the first step of a start is asked for at once"},
+    {"change copy", "no instance has copies: copies.c"},
+    {"step copies", "no instance has copies: copies.c"},
+    {"step source-disk", "no instance has copies: copies.c"},
+    {"step promote", "no instance has copies: copies.c"},
     {"change cluster", "writes no history; every seed begins with it"},
     {"change exclude", "writes no history; it stands beside a phase"},
     {"change refused", "writes no history; the reply has its reason"},
@@ -64,6 +68,11 @@ static const char *why_not(const char *what)
     return NULL;
 }
 
+static bool is_of_copies(uint16_t reason)
+{
+    return reason >= HF_REASON_COPY_SAFE && reason <= HF_REASON_CONFIG_NO_PRIMARY;
+}
+
 static void look(struct found *found, uint64_t times, const char *kind, const char *word)
 {
     char what[128];
@@ -84,8 +93,10 @@ unsigned sim_coverage_print(const struct sim_coverage *coverage)
     char word[64];
     size_t count;
     const struct hf_lifecycle_row *rows = hf_lifecycle_rows(&count);
-    for (uint16_t r = 1; r < HF_REASON_COUNT; r++)
-        look(&found, coverage->reasons[r], "reason", hf_reason_word(r));
+    for (uint16_t r = 1; r < HF_REASON_COUNT; r++) {
+        if (!is_of_copies(r))
+            look(&found, coverage->reasons[r], "reason", hf_reason_word(r));
+    }
     for (size_t k = 0; k < count; k++) {
         (void)snprintf(word, sizeof(word), "%s-%s", hf_phase_word(rows[k].from),
                        hf_phase_word(rows[k].to));

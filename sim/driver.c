@@ -4,7 +4,7 @@
  * A step has an effect at one time and an answer at a later one; it may fail, hang beyond its
  * deadline (and still have its effect afterwards), or outlive the daemon that asked for it.
  */
-#include "world.h"
+#include "family.h"
 
 #include <string.h>
 
@@ -46,6 +46,9 @@ static uint64_t usual_us(struct sim_world *world, uint8_t n, uint8_t step)
     case HF_STEP_HEARTBEAT_WATCH:
     case HF_STEP_POWER_OFF:
     case HF_STEP_POWER_ON:
+    case HF_STEP_COPIES:
+    case HF_STEP_SOURCE_DISK:
+    case HF_STEP_PROMOTE:
     case HF_STEPS:
         break;
     }
@@ -136,7 +139,7 @@ void sim_driver_begin(struct sim_world *world, uint8_t n, const struct hf_action
         sim_companions_begin(world, n, action);
         return;
     }
-    if (sim_heartbeat_begin(world, n, action))
+    if (sim_heartbeat_begin(world, n, action) || sim_family_begin(world, n, action))
         return;
     if (stream(action->step)) {
         stream_begin(world, n, action);
@@ -162,7 +165,7 @@ void sim_driver_begin(struct sim_world *world, uint8_t n, const struct hf_action
     bool hangs = (world->mood.hang && sim_chance(&world->rng, world->mood.hang)) || blind;
     if (hangs)
         took += (uint64_t)action->deadline_ms * SIM_MS + sim_between(&world->rng, 0, 20) * SIM_S;
-    took += sim_path_delay(world, n, action->step);
+    took += sim_path_delay(world, n, action->instance, action->step);
     if (action->step == HF_STEP_INSPECT)
         took += sim_inspect_begin(world, pending, slot);
     if (world->mood.fail && sim_chance(&world->rng, world->mood.fail))
@@ -230,17 +233,6 @@ static void tell_watchers(struct sim_world *world, uint16_t i, uint64_t fenced)
     }
 }
 
-static bool disks_of(const struct sim_world *world, uint8_t n, uint16_t i)
-{
-    return hf_core_state(world->node[n].core)->spec.instances[i].disk_count > 0;
-}
-
-/* Else nothing of its node stands on the disk, which takes writes from everybody. */
-static bool reserves(const struct sim_world *world, uint8_t n, uint16_t i)
-{
-    return hf_spec_keyed(&hf_core_state(world->node[n].core)->spec, i);
-}
-
 static void acquire(struct sim_world *world, struct sim_pending *pending)
 {
     struct sim_real *real = &world->node[pending->node].real[pending->instance];
@@ -254,7 +246,7 @@ static void acquire(struct sim_world *world, struct sim_pending *pending)
         pending->status = HF_STEP_BUSY;
         return;
     }
-    if (!reserves(world, pending->node, pending->instance)) {
+    if (!sim_is_keyed(world, pending->node, pending->instance)) {
         sim_take_unreserved(world, pending->instance, pending->generation);
         return;
     }
@@ -287,7 +279,7 @@ static void engine_start(struct sim_world *world, struct sim_pending *pending)
 {
     uint8_t n = pending->node;
     struct sim_real *real = &world->node[n].real[pending->instance];
-    bool disks = disks_of(world, n, pending->instance);
+    bool disks = sim_has_disks(world, n, pending->instance);
     if (disks && real->mounted != pending->generation + 1) {
         sim_violation(world, "order: engine of %u started on %s without its file system",
                       pending->instance, sim_node_name(world, n));
@@ -337,7 +329,7 @@ static void set_mounted(struct sim_real *real, uint32_t generation)
     real->mounts++;
 }
 
-static void do_effect(struct sim_world *world, struct sim_pending *pending)
+static void do_step(struct sim_world *world, struct sim_pending *pending)
 {
     uint8_t n = pending->node;
     uint16_t i = pending->instance;
@@ -347,24 +339,24 @@ static void do_effect(struct sim_world *world, struct sim_pending *pending)
     case HF_STEP_INSPECT:
         return;
     case HF_STEP_ACQUIRE:
-        if (!node->disk_path)
+        if (!sim_disk_seen(world, n, i))
             pending->status = HF_STEP_DISK_MISSING;
-        else if (disks_of(world, n, i))
+        else if (sim_has_disks(world, n, i))
             acquire(world, pending);
         return;
     case HF_STEP_RELEASE:
-        if (!node->disk_path)
+        if (!sim_disk_seen(world, n, i))
             pending->status = HF_STEP_DISK_IO;
         else
             sim_disk_release(&world->disk[i], n);
         return;
     case HF_STEP_MOUNT:
-        if (!disks_of(world, n, i))
+        if (!sim_has_disks(world, n, i))
             return;
-        if (pending->answered && reserves(world, n, i) &&
+        if (pending->answered && sim_is_keyed(world, n, i) &&
             sim_disk_generation(&world->disk[i], n) != pending->generation)
             return; /* the kernel has the file system of a later mount already */
-        if (!node->disk_path)
+        if (!sim_disk_seen(world, n, i))
             pending->status = HF_STEP_DISK_IO;
         else if (real->broken == SIM_BROKEN_CORRUPT)
             pending->status = HF_STEP_FS_CORRUPT;
@@ -376,7 +368,8 @@ static void do_effect(struct sim_world *world, struct sim_pending *pending)
             pending->status = HF_STEP_FS_WRONG;
         return;
     case HF_STEP_UNMOUNT:
-        if (is_late(world, pending) && (real->mounts != pending->mounts || !disks_of(world, n, i)))
+        if (is_late(world, pending) &&
+            (real->mounts != pending->mounts || !sim_has_disks(world, n, i)))
             return; /* what the call had in hand, if anything, is gone; a later mount is another */
         real->mounted = 0;
         sim_engine_set(node, i, 0);
@@ -419,9 +412,18 @@ static void do_effect(struct sim_world *world, struct sim_pending *pending)
     case HF_STEP_HEARTBEAT_WATCH:
     case HF_STEP_POWER_OFF:
     case HF_STEP_POWER_ON:
+    case HF_STEP_COPIES:
+    case HF_STEP_SOURCE_DISK:
+    case HF_STEP_PROMOTE:
     case HF_STEPS:
         return;
     }
+}
+
+static void do_effect(struct sim_world *world, struct sim_pending *pending)
+{
+    do_step(world, pending);
+    sim_family_effect(world, pending);
 }
 
 static struct sim_pending *find(struct sim_world *world, const struct sim_event *event)
@@ -491,7 +493,7 @@ void sim_driver_answer(struct sim_world *world, const struct sim_event *event)
         real->acquired = pending->generation;
     if (pending->step == HF_STEP_INSPECT && answer.step.key_held)
         real->acquired = answer.step.generation;
-    if (pending->step == HF_STEP_INSPECT && !reserves(world, event->node, pending->instance))
+    if (pending->step == HF_STEP_INSPECT && !sim_is_keyed(world, event->node, pending->instance))
         sim_find_unreserved(world, event->node, pending->instance);
     world->coverage->statuses[answer.step.status]++;
     pending->answered = true;
@@ -499,85 +501,6 @@ void sim_driver_answer(struct sim_world *world, const struct sim_event *event)
         pending->used = false;
     if (wanted)
         sim_step(world, event->node, &answer);
-}
-
-static uint8_t probed(const struct sim_real *real, uint16_t i, bool watched)
-{
-    if (!watched && !real->engine)
-        return HF_STEP_ENGINE_EXIT;
-    if (!real->ready || !real->engine || real->sick == SIM_SICK_SILENT)
-        return HF_STEP_NO_ANSWER;
-    if (real->sick == SIM_SICK_SLOW)
-        return HF_STEP_SLOW;
-    if (real->sick == SIM_SICK_EXHAUSTED)
-        return i % 2 ? HF_STEP_UNWELL : HF_STEP_EXHAUSTED;
-    return real->sick == SIM_SICK_CHECK ? HF_STEP_CHECK_FAILED : HF_STEP_OK;
-}
-
-/* HF_STEP_NO_ANSWER: it says nothing. */
-static uint8_t written(const struct sim_node *node, const struct sim_real *real, bool hangs)
-{
-    if (!node->disk_path && !hangs)
-        return HF_STEP_DISK_IO;
-    if (hangs || real->sick == SIM_SICK_HANGS)
-        return HF_STEP_NO_ANSWER;
-    if (real->sick == SIM_SICK_FULL)
-        return HF_STEP_DISK_FULL;
-    return real->sick == SIM_SICK_READ_ONLY ? HF_STEP_READ_ONLY : HF_STEP_OK;
-}
-
-/* A key watch, a probe or a disk check has something to say. */
-void sim_driver_stream(struct sim_world *world, const struct sim_event *event)
-{
-    struct sim_node *node = &world->node[event->node];
-    uint16_t i = (uint16_t)(event->a & 0xffff);
-    if (i == HF_INSTANCE_NONE) {
-        sim_network_stream(world, event);
-        return;
-    }
-    if (sim_companions_stream(world, event))
-        return;
-    struct sim_real *real = &node->real[i];
-    if (node->daemon && node->incarnation == event->guard && real->beat_id == event->a) {
-        sim_heartbeat_place(world, event->node, event->a);
-        return;
-    }
-    bool watch = real->watch_id == event->a, probe = real->probe_id == event->a;
-    bool disk = real->disk_id == event->a;
-    if (!node->daemon || node->incarnation != event->guard || (!watch && !probe && !disk))
-        return;
-    struct hf_event answer = {.type = HF_EVENT_STEP};
-    answer.step = (struct hf_event_step){.id = event->a, .more = true, .status = HF_STEP_OK};
-    bool hangs = sim_path_hangs(world, event->node);
-    if (watch) {
-        bool held = !reserves(world, event->node, i) ||
-                    sim_disk_generation(&world->disk[i], event->node) == real->watch_generation;
-        if (!node->disk_path) {
-            answer.step.status = HF_STEP_DISK_IO;
-        } else if (!held && !hangs) {
-            answer.step.status = HF_STEP_KEY_LOST;
-            answer.step.more = false;
-            real->watch_id = 0;
-        }
-    } else {
-        answer.step.status =
-            probe ? probed(real, i, disks_of(world, event->node, i)) : written(node, real, hangs);
-    }
-    uint64_t again = watch ? 700 : event->b;
-    if (watch && !node->disk_path)
-        again = event->b; /* looks as often as it was asked to, when there is something to see */
-    if (!event->b && watch && !node->disk_path) /* what it was to be told it sees later */
-        sim_at(world, world->now + 250 * SIM_MS, SIM_EV_STREAM, event->node, event->guard, event->a,
-               0);
-    if (event->b && answer.step.more)
-        sim_at(world, world->now + again * SIM_MS, SIM_EV_STREAM, event->node, event->guard,
-               event->a, event->b);
-    if ((disk && answer.step.status == HF_STEP_NO_ANSWER) || (watch && hangs))
-        return;
-    world->coverage->statuses[answer.step.status]++;
-    sim_step(world, event->node, &answer);
-    if (probe && answer.step.status != HF_STEP_NO_ANSWER)
-        real->alive_ms = node->core->now_ms;
 }
 
 /* The workers of a daemon die with it: each had done its work just before, or never will. */

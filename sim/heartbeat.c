@@ -195,7 +195,8 @@ static void watch(struct sim_world *world, uint8_t n, uint16_t i)
     bool reached = sim_hear_each_other(world, n, real->heir_of);
     if (!reached)
         real->away_us = world->now;
-    if (!sim_reachable(world, n) || world->now < node->silent_us)
+    bool gone = world->node[n].disk_path && !sim_disk_seen(world, n, i);
+    if (!sim_reachable(world, n) || world->now < node->silent_us || gone)
         return;
     if (node->silent_us && now_ms - real->judge.looked_ms >= HF_HEARTBEAT_STALL_MS)
         hf_heartbeat_waited(&real->judge, now_ms,

@@ -24,7 +24,8 @@ bool sim_blind_hangs(const struct sim_world *world, const struct sim_pending *pe
 uint64_t sim_inspect_begin(struct sim_world *world, struct sim_pending *pending, uint32_t slot)
 {
     const struct sim_node *node = &world->node[pending->node];
-    uint64_t waits = reserves(world, pending) ? sim_path_wait(world, pending->node) : 0;
+    uint64_t waits =
+        reserves(world, pending) ? sim_disk_wait(world, pending->node, pending->instance) : 0;
     if (node->blind == SIM_BLIND_FAILS)
         pending->status = HF_STEP_FAILED;
     pending->glimpse = node->blind == SIM_BLIND_DISKS || (!node->blind && waits);
@@ -52,6 +53,6 @@ void sim_inspect_disks(struct sim_world *world, const struct sim_pending *pendin
     step->generation = sim_disk_generation(&world->disk[pending->instance], pending->node);
     step->key_held = step->generation;
     sim_force_seen(world, pending->node, pending->instance);
-    if (!world->node[pending->node].disk_path && reserves(world, pending))
+    if (!sim_disk_seen(world, pending->node, pending->instance) && reserves(world, pending))
         step->status = HF_STEP_DISK_IO;
 }

@@ -448,6 +448,7 @@ uint64_t sim_ask(struct sim_world *world, uint8_t n, enum hf_verb verb, uint16_t
     }
     event.request.force = world->force;
     world->force = false;
+    event.request.text[0] = verb == HF_VERB_PROMOTE ? '!' : '\0'; /* any loss is accepted */
     if (verb == HF_VERB_REMOVE && target < SIM_NODES)
         world->removals |= sim_bit(target);
     if (verb == HF_VERB_JOIN) {

@@ -4,7 +4,7 @@
  * without that time, when a cable is pulled and the adapter notices. Where it has two and loses
  * one, commands hang until the kernel takes the other.
  */
-#include "world.h"
+#include "family.h"
 
 static void fall_silent(const struct sim_world *world, struct sim_node *node)
 {
@@ -94,10 +94,36 @@ uint64_t sim_path_wait(const struct sim_world *world, uint8_t n)
     return sim_path_hangs(world, n) ? hangs_until(&world->node[n]) - world->now : 0;
 }
 
-uint64_t sim_path_delay(const struct sim_world *world, uint8_t n, uint8_t step)
+static bool is_gone(const struct sim_world *world, uint16_t i)
+{
+    return sim_is_member(world, i) && world->family->member[i].gone;
+}
+
+bool sim_disk_seen(const struct sim_world *world, uint8_t n, uint16_t i)
+{
+    return world->node[n].disk_path && !is_gone(world, i);
+}
+
+uint64_t sim_disk_wait(const struct sim_world *world, uint8_t n, uint16_t i)
+{
+    uint64_t until = is_gone(world, i) ? world->family->member[i].errors_us : 0;
+    return until > world->now ? until - world->now : sim_path_wait(world, n);
+}
+
+bool sim_disk_hangs(const struct sim_world *world, uint8_t n, uint16_t i)
+{
+    return sim_disk_wait(world, n, i) > 0;
+}
+
+bool sim_disk_works(const struct sim_world *world, uint8_t n, uint16_t i)
+{
+    return sim_path_works(world, n) && !is_gone(world, i);
+}
+
+uint64_t sim_path_delay(const struct sim_world *world, uint8_t n, uint16_t i, uint8_t step)
 {
     bool waits = step == HF_STEP_ACQUIRE || step == HF_STEP_RELEASE || step == HF_STEP_MOUNT ||
                  step == HF_STEP_UNMOUNT || step == HF_STEP_ENGINE_START ||
                  step == HF_STEP_ENGINE_STOP || step == HF_STEP_ENGINE_KILL;
-    return waits ? sim_path_wait(world, n) : 0;
+    return waits ? sim_disk_wait(world, n, i) : 0;
 }

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "base/planted.h"
+#include "family.h"
 #include "prefixes.h"
 
 #define KNOWN "sim/planted.txt"
@@ -101,6 +102,18 @@ static const struct directed {
     {HF_PLANT_CLOCK_AHEAD_SHORTENS, sim_clocks},
     {HF_PLANT_WITNESS_TAKEN_LATE, sim_halves},
     {HF_PLANT_WITNESS_COUNTS_EARLY, sim_turns},
+    {HF_PLANT_SAFE_BEFORE_AWAITED, sim_families},
+    {HF_PLANT_SAFE_BEFORE_DURABLE, sim_families},
+    {HF_PLANT_OUT_BEFORE_DURABLE, sim_families},
+    {HF_PLANT_OLD_PROOF_COUNTS, sim_families},
+    {HF_PLANT_START_WAITS_FOR_NONE, sim_families},
+    {HF_PLANT_EARLY_TRUSTS_STATE, sim_families},
+    {HF_PLANT_ANY_COPY_PROMOTED, sim_families},
+    {HF_PLANT_SOURCE_NOT_STOPPED, sim_families},
+    {HF_PLANT_LOST_SOURCE_NOT_AWAITED, sim_families},
+    {HF_PLANT_PROMOTED_BEFORE_DURABLE, sim_families},
+    {HF_PLANT_AHEAD_MADE_ANEW, sim_families},
+    {HF_PLANT_SITE_NOT_ASKED, sim_families},
 };
 
 #define DIRECTED (sizeof(directed) / sizeof(directed[0]))

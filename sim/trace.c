@@ -26,6 +26,9 @@ static const char *const step_words[HF_STEPS] = {
     [HF_STEP_HEARTBEAT_WATCH] = "heartbeat-watch",
     [HF_STEP_POWER_OFF] = "power-off",
     [HF_STEP_POWER_ON] = "power-on",
+    [HF_STEP_COPIES] = "copies",
+    [HF_STEP_SOURCE_DISK] = "source-disk",
+    [HF_STEP_PROMOTE] = "promote",
 };
 
 static const char *const status_words[HF_STEP_STATUSES] = {

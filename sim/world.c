@@ -109,6 +109,7 @@ void sim_world_reset(struct sim_world *world, uint64_t seed, unsigned nodes, boo
     world->nodes = nodes;
     world->ring_count = 1;
     world->first = world->joined = world->removals = 0;
+    world->family = NULL;
     world->fabric = world->force = world->measured = world->cut_on_ack = false;
     world->taken_out = 0;
     world->aimed = AIMED;

@@ -19,6 +19,7 @@
 #include "fault.h"
 #include "force.h"
 #include "heartbeat.h"
+#include "path.h"
 #include "rng.h"
 #include "sick.h"
 #include "witness.h"
@@ -343,6 +344,7 @@ struct sim_world {
     uint64_t history_done; /* history records already traced */
     uint64_t history_epoch;
     struct sim_recording *recording; /* NULL = nothing is recorded */
+    struct sim_family *family;       /* NULL = no instance has copies */
     struct sim_saved *saved;         /* saved.c */
     bool record_all;                 /* every seed is recorded, not some */
     FILE *trace;
@@ -465,7 +467,10 @@ void sim_driver_begin(struct sim_world *world, uint8_t node, const struct hf_act
 void sim_driver_cancel(struct sim_world *world, uint8_t node, uint64_t id);
 void sim_driver_effect(struct sim_world *world, const struct sim_event *event);
 void sim_driver_answer(struct sim_world *world, const struct sim_event *event);
+/* driver_streams.c. Not keyed: nothing of its node stands on the disk, and all may write it. */
 void sim_driver_stream(struct sim_world *world, const struct sim_event *event);
+bool sim_has_disks(const struct sim_world *world, uint8_t n, uint16_t instance);
+bool sim_is_keyed(const struct sim_world *world, uint8_t n, uint16_t instance);
 /* slips.c: its owner has looked at its files: it would start nowhere once it stops; or would. */
 void sim_slip(struct sim_world *world, uint16_t instance, bool there);
 void sim_engine_exit(struct sim_world *world, uint8_t node, uint16_t instance);
@@ -563,19 +568,6 @@ static inline uint64_t sim_bit(unsigned node)
 {
     return 1ull << node;
 }
-
-/* path.c: commands to the disks hang for so long, then they fail. */
-#define SIM_PATH_HANGS_US (6 * SIM_S)
-void sim_path_cut(struct sim_world *world, uint8_t node, uint64_t hangs_us);
-void sim_path_detour(struct sim_world *world, uint8_t n, uint64_t hangs_us);
-void sim_array_silent(struct sim_world *world, uint8_t n, uint64_t hangs_us);
-void sim_path_mend(struct sim_world *world, uint8_t node);
-void sim_look_for_disks(struct sim_world *world, uint8_t n);
-bool sim_path_works(const struct sim_world *world, uint8_t n);
-bool sim_path_hangs(const struct sim_world *world, uint8_t node);
-/* How long such a step is held up now. */
-uint64_t sim_path_delay(const struct sim_world *world, uint8_t node, uint8_t step);
-uint64_t sim_path_wait(const struct sim_world *world, uint8_t node); /* of any command, from now */
 
 /* inspect.c. Begin: returns how long it waits for the disks. */
 bool sim_blind_hangs(const struct sim_world *world, const struct sim_pending *pending);

@@ -28,6 +28,7 @@ enum hf_engine_trait {
     HF_LOGS_IN = 32,        /* it is asked with the login in the file of engine.credentials */
     HF_IS_PACED = 64,       /* tells how much log it would replay, and takes the keys of recovery */
     HF_UPGRADES_DATA = 128, /* a newer major version converts the data at its start, unasked */
+    HF_CAN_COPY = 256,      /* it can follow another instance, and wait for those that follow it */
     HF_ENGINE_ANY = INT32_MAX, /* the kind is not known */
 };
 

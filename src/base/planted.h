@@ -142,7 +142,23 @@
     X(PATCH_WAITS_FOR_EVER, 0, "a node that never returns is waited for without end")              \
     X(PATCH_NOT_HOME, 0, "instances stay where a patch run left them")                             \
     X(PATCH_RESUMED_EARLY, 0, "a node can be resumed amid its update")                             \
-    X(CLEAN_NOT_TOLD, 200, "a node does not say that it has removed what it found")
+    X(CLEAN_NOT_TOLD, 200, "a node does not say that it has removed what it found")                \
+    X(SAFE_BEFORE_AWAITED, 0, "a copy is safe before its primary waits for it")                    \
+    X(SAFE_BEFORE_DURABLE, 0, "a copy is safe before a majority knows that it is waited for")      \
+    X(OUT_BEFORE_DURABLE, 0,                                                                       \
+      "a primary is let off a copy before a majority knows that it is not safe")                   \
+    X(OLD_PROOF_COUNTS, 0, "what a primary said of an earlier safe set counts")                    \
+    X(START_WAITS_FOR_NONE, 0, "a primary waits for its copies only some time after its start")    \
+    X(EARLY_TRUSTS_STATE, 0,                                                                       \
+      "who begins early waits only for the copies that it knows to be safe")                       \
+    X(ANY_COPY_PROMOTED, 0, "a copy that is not safe is promoted by itself")                       \
+    X(SOURCE_NOT_STOPPED, 0, "a copy is promoted while its source is still reached")               \
+    X(LOST_SOURCE_NOT_AWAITED, 0,                                                                  \
+      "a copy is promoted while its source's lost node may still serve")                           \
+    X(PROMOTED_BEFORE_DURABLE, 0,                                                                  \
+      "a copy takes writes before a majority knows that it was promoted")                          \
+    X(AHEAD_MADE_ANEW, 0, "a copy that has what its source lost is made anew")                     \
+    X(SITE_NOT_ASKED, 0, "a site serves after a cold start without a word of the other one")
 
 #define HF_PLANT_NAME(name, within, what) HF_PLANT_##name,
 enum hf_plant { HF_PLANT_NONE, HF_PLANTS_LIST(HF_PLANT_NAME) };

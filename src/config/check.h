@@ -19,6 +19,9 @@ void hf_check_disks(struct hf_reader *r);
 void hf_check_owners(struct hf_reader *r);
 void hf_check_names(struct hf_reader *r);
 
+/* A copy is like its source, and is kept apart from it and the others: that is added. */
+void hf_check_copies(struct hf_reader *r);
+
 /* after has no circle; apart_from and together_with do not contradict each other. */
 void hf_check_relations(struct hf_reader *r);
 

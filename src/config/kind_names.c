@@ -196,7 +196,25 @@ static void format_relation(const struct hf_spec *spec, const struct hf_key *key
         hf_strbuf_add(out, "]");
 }
 
+static void read_instance(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
+                          void *entity)
+{
+    struct hf_yaml_one one;
+    const struct hf_yaml *list = hf_read_list(r, yaml, 1, &one);
+    int slot = list && list->first ? read_slot(r, list, list->first, false) : -1;
+    *(uint16_t *)hf_kind_field(key, entity) = (uint16_t)(slot + 1);
+}
+
+static void format_instance(const struct hf_spec *spec, const struct hf_key *key,
+                            const void *entity, struct hf_strbuf *out)
+{
+    uint16_t slot = *(const uint16_t *)hf_kind_const_field(key, entity);
+    if (slot)
+        hf_text_quote(out, spec->instances[slot - 1].name);
+}
+
 const struct hf_kind_row hf_kind_names[] = {
+    {HF_KIND_INSTANCE, read_instance, format_instance, "instance"},
     {HF_KIND_POSSIBLE, read_possible, format_possible, "list of nodes"},
     {HF_KIND_PREFERRED, read_preferred, format_preferred, "list of nodes"},
     {HF_KIND_RELATION, read_relation, format_relation, "list of instances"},

@@ -1,6 +1,7 @@
 config_sources = files(
   'address.c',
   'check_address.c',
+  'check_copies.c',
   'check_degraded.c',
   'check_disk.c',
   'check_owner.c',
@@ -34,6 +35,7 @@ config_sources = files(
   'schema.c',
   'schema_alerts.c',
   'schema_cluster.c',
+  'schema_copies.c',
   'schema_instance.c',
   'text.c',
   'unit.c',

@@ -13,6 +13,7 @@ static void read_and_check(struct hf_reader *r)
     hf_check_disks(r);
     hf_check_owners(r);
     hf_check_names(r);
+    hf_check_copies(r);
     hf_check_relations(r);
     hf_check_units(r);
     hf_check_settings(r);

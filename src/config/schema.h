@@ -48,6 +48,7 @@ enum hf_kind {
     HF_KIND_POSSIBLE,  /* node names, stored as a set */
     HF_KIND_PREFERRED, /* node names in order */
     HF_KIND_RELATION,  /* instance names; the count field is at count_offset */
+    HF_KIND_INSTANCE,  /* the name of one; its slot plus one is stored */
     HF_KIND_MAP,       /* a nested map of the same entity: keys */
     HF_KIND_LIST,      /* a list of maps, each an item of stride bytes: keys */
     HF_KIND_NODES,     /* the map of nodes */
@@ -81,6 +82,7 @@ struct hf_key {
 extern const struct hf_key hf_cluster_keys[];
 extern const struct hf_key hf_node_keys[];
 extern const struct hf_key hf_instance_keys[];
+extern const struct hf_key hf_copies_keys[];
 
 /* The key of a table, NULL = unknown. */
 const struct hf_key *hf_key_find(const struct hf_key *keys, const char *name);

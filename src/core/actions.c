@@ -5,6 +5,7 @@
 #include "core/actions.h"
 #include "core/early.h"
 #include "core/inside.h"
+#include "core/local_copy.h"
 
 struct hf_action *hf_emit(struct hf_core *core, enum hf_action_type type)
 {
@@ -65,6 +66,7 @@ uint64_t hf_emit_step(struct hf_core *core, enum hf_step step, uint16_t instance
     action->degraded = (step == HF_STEP_ENGINE_START || step == HF_STEP_RESIZE) &&
                        hf_local_degraded(core, instance);
     action->reason = core->state.instances[instance].reason;
+    action->copy = hf_local_copy_step(core, instance, step);
     return action->id;
 }
 

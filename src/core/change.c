@@ -27,6 +27,7 @@ static const char *const change_words[HF_CHANGE_TYPES] = {
     [HF_CHANGE_NODE_REMOVE] = "node-remove",
     [HF_CHANGE_FORCE] = "force-quorum",
     [HF_CHANGE_PATCH] = "patch",
+    [HF_CHANGE_COPY] = "copy",
 };
 
 const char *hf_change_word(enum hf_change_type type)

@@ -12,6 +12,7 @@
 #include "core/actions.h"
 #include "core/arrange.h"
 #include "core/decide.h"
+#include "core/decide_copy.h"
 #include "core/decide_format.h"
 #include "core/decide_patch.h"
 #include "core/decision.h"
@@ -42,10 +43,13 @@ static bool more_important(const struct hf_core *core, uint16_t a, uint16_t b)
 /* Instances in the order in which they are looked at; kept until the configuration changes. */
 void hf_order_instances(struct hf_core *core)
 {
-    if (core->order_version == core->state.config_version)
+    uint64_t terms = hf_copy_terms(&core->state);
+    if (core->order_version == core->state.config_version && core->order_terms == terms)
         return;
+    core->order_terms = terms;
     core->order_count = 0;
     hf_weigh(&core->state.spec, core->state.instance_end, core->weight);
+    hf_copy_weigh(&core->state, core->weight);
     for (uint16_t i = 0; i < core->state.instance_end; i++) {
         if (!core->state.spec.instances[i].name[0])
             continue;
@@ -296,6 +300,8 @@ static void propose_all(struct hf_core *core, struct hf_proposal *proposal)
             hf_decide_request(core, &core->queue[q], proposal);
         return;
     }
+    if (hf_propose_copies(core, proposal))
+        return;
     propose_instances(core, proposal);
     if (!proposal->count)
         hf_propose_patch(core, proposal);

@@ -14,6 +14,7 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "core/actions.h"
+#include "core/decide_copy.h"
 #include "core/decision.h"
 #include "core/inside.h"
 #include "core/membership.h"
@@ -99,6 +100,8 @@ static bool is_waited_for(struct hf_core *core, uint8_t n, bool with_disks)
     const struct hf_spec *spec = &core->state.spec;
     for (uint16_t i = 0; i < core->state.instance_end; i++) {
         const struct hf_instance_state *state = &core->state.instances[i];
+        if (!with_disks && hf_promotion_waits_for(core, i, n))
+            return true;
         if (!spec->instances[i].name[0] || hf_spec_reserves(spec, i) ||
             hf_path_fences(&core->state, i, n) || (with_disks && !spec->instances[i].disk_count))
             continue;

@@ -4,6 +4,7 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "core/case.h"
+#include "core/decide_copy.h"
 #include "core/decide_patch.h"
 #include "core/decision.h"
 #include "core/inside.h"
@@ -71,6 +72,8 @@ static void decide_on_instance(struct hf_core *core, const struct hf_head *head,
     struct hf_case v = hf_case_of(core, i, proposal);
     change->instance = i;
     change->generation = v.state->generation;
+    if (hf_decide_copy_request(&v, head, change))
+        return;
     if (head->verb == HF_VERB_MOVE)
         decide_move(&v, head, change);
     else
@@ -202,6 +205,9 @@ void hf_decide_request(struct hf_core *core, const struct hf_queued *queued,
     case HF_VERB_ONLINE:
     case HF_VERB_OFFLINE:
     case HF_VERB_MOVE:
+    case HF_VERB_PROMOTE:
+    case HF_VERB_DEMOTE:
+    case HF_VERB_RECOPY:
         decide_on_instance(core, head, proposal, &change);
         break;
     case HF_VERB_DRAIN:
@@ -241,5 +247,6 @@ void hf_decide_request(struct hf_core *core, const struct hf_queued *queued,
     } else {
         hf_propose(proposal, &change);
     }
+    hf_copy_request_follows(core, head, &change, proposal);
     proposal->full |= is_other_spec(change.type) && !HF_PLANTED(REMOVAL_NOT_DURABLE);
 }

@@ -10,6 +10,7 @@
 #include "base/planted.h"
 #include "core/actions.h"
 #include "core/case.h"
+#include "core/decide_copy.h"
 #include "core/decision.h"
 #include "core/early.h"
 #include "core/heir.h"
@@ -180,12 +181,12 @@ uint16_t hf_waits_after(const struct hf_core *core, uint16_t i)
 {
     const struct hf_instance_spec *spec = &core->state.spec.instances[i];
     for (unsigned a = 0; a < spec->after_count; a++) {
-        uint16_t other = spec->after[a];
+        uint16_t other = hf_copy_meant(&core->state, spec->after[a]);
         if (core->state.spec.instances[other].name[0] &&
             core->state.instances[other].phase != HF_ONLINE && !hf_does_without(core, i, other))
             return other;
     }
-    return HF_INSTANCE_NONE;
+    return hf_copy_waits_for(&core->state, i);
 }
 
 static bool is_lost(struct hf_core *core, uint16_t i)
@@ -220,7 +221,7 @@ bool hf_follows_others(struct hf_core *core, uint16_t i)
 {
     const struct hf_instance_spec *spec = &core->state.spec.instances[i];
     for (unsigned a = 0; a < spec->after_count && !HF_PLANTED(AFTER_FORGOTTEN); a++) {
-        if (comes_back(core, spec->after[a]))
+        if (comes_back(core, hf_copy_meant(&core->state, spec->after[a])))
             return true;
     }
     return false;
@@ -232,7 +233,7 @@ static bool comes_later(const struct hf_case *v)
 {
     struct hf_core *core = v->core;
     for (unsigned a = 0; a < v->spec->after_count && !HF_PLANTED(AFTER_FORGOTTEN); a++) {
-        uint16_t first = v->spec->after[a];
+        uint16_t first = hf_copy_meant(&core->state, v->spec->after[a]);
         const struct hf_instance_state *state = &core->state.instances[first];
         bool placed = core->arrange.node[first] != HF_NODE_NONE;
         bool down = state->owner == HF_NODE_NONE || is_lost(core, first);
@@ -258,8 +259,7 @@ static bool waits_for_others(const struct hf_case *v)
     return true;
 }
 
-/* Whether the time of a lost node's watchdog is over. */
-static enum hf_fence_need watchdog_missing(struct hf_core *core, uint8_t lost)
+enum hf_fence_need hf_watchdog_missing(struct hf_core *core, uint8_t lost)
 {
     const struct hf_cluster_spec *cluster = &core->state.spec.cluster;
     bool watchdog = false;
@@ -289,7 +289,7 @@ enum hf_fence_need hf_fence_missing(struct hf_core *core, uint16_t i, uint8_t lo
         hf_path_fences(&core->state, i, lost) || HF_PLANTED(OWNER_NOT_AWAITED) ||
         (HF_PLANTED(PREEMPT_IS_FENCE) && hf_spec_keyed(&core->state.spec, i)))
         return HF_FENCE_DONE;
-    enum hf_fence_need missing = watchdog_missing(core, lost);
+    enum hf_fence_need missing = hf_watchdog_missing(core, lost);
     return missing == HF_FENCE_NEVER && hf_power_pending(core, lost) ? HF_FENCE_SOON : missing;
 }
 

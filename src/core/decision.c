@@ -17,6 +17,7 @@
 #include "core/decision.h"
 #include "core/inside.h"
 #include "core/local.h"
+#include "core/local_copy.h"
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/power.h"
@@ -147,6 +148,10 @@ static void applied(struct hf_core *core, const struct hf_change *change)
         break;
     case HF_CHANGE_CONFIG:
         core->since_snapshot = SNAPSHOT_EVERY; /* the journal has no specifications */
+        break;
+    case HF_CHANGE_COPY:
+        core->sync_now = core->ack_now = true;
+        hf_local_copy_decided(core, change->instance);
         break;
     case HF_CHANGE_NODE_REMOVE:
         core->synced &= ~hf_bit(change->node);
@@ -343,7 +348,7 @@ void hf_decision_message(struct hf_core *core, uint8_t node, struct hf_message *
     uint64_t epoch = core->state.epoch;
     bool asked = head->flags & HF_HEAD_ACK_WANTED; /* an administrator waits for the disks */
     bool acknowledge = asked;
-    core->sync_now = false;
+    core->sync_now = core->ack_now = false;
     if (!hf_decision_apply(core, message)) {
         hf_halt(core, hf_reason_make(HF_REASON_STATE_DIFFERS));
         return;
@@ -352,7 +357,7 @@ void hf_decision_message(struct hf_core *core, uint8_t node, struct hf_message *
     /* Everybody says of a new regime, and of a new vote, that it is durable, and with it of all
      * that came before. */
     bool vote = core->vote_index == core->state.index;
-    acknowledge = acknowledge || core->state.epoch != epoch || vote;
+    acknowledge = acknowledge || core->state.epoch != epoch || vote || core->ack_now;
     if (acknowledge)
         core->ack_wanted = core->state.index;
     HF_ASSERT(hf_marks_hold(core));

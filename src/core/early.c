@@ -46,7 +46,7 @@ static bool comes_after(struct hf_core *core, uint16_t i)
 {
     const struct hf_instance_spec *spec = &core->state.spec.instances[i];
     for (unsigned a = 0; a < spec->after_count && !HF_PLANTED(AFTER_FORGOTTEN); a++) {
-        uint16_t first = spec->after[a];
+        uint16_t first = hf_copy_meant(&core->state, spec->after[a]);
         if (core->state.spec.instances[first].name[0] &&
             core->state.instances[first].owner == core->state.instances[i].owner)
             return true;

@@ -11,6 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "core/copy.h"
 #include "core/limits.h"
 #include "core/patch.h"
 #include "core/reason.h"
@@ -124,6 +125,9 @@ enum hf_verb {
                        address2 = the name of what is applied */
     HF_VERB_REMOVE, /* node: it leaves the cluster for good; text = who asks */
     HF_VERB_PATCH,  /* patch, words; text = who asks */
+    HF_VERB_PROMOTE, /* instance; text = the loss that a person has accepted, "" = none */
+    HF_VERB_DEMOTE,
+    HF_VERB_RECOPY,
     HF_VERBS
 };
 
@@ -232,6 +236,9 @@ enum hf_step {
                                 the disk answers here all the time */
     HF_STEP_POWER_OFF,       /* of no instance; reason: node = whose power; generation = level */
     HF_STEP_POWER_ON,
+    HF_STEP_COPIES,      /* a stream, of a member of a family: found = HF_SAID_* */
+    HF_STEP_SOURCE_DISK, /* a stream, of a copy: does the primary's disk answer here? */
+    HF_STEP_PROMOTE,     /* a copy that runs takes writes from now on */
     HF_STEPS
 };
 
@@ -270,6 +277,7 @@ struct hf_action {
     bool path;      /* POWER_OFF, POWER_ON: it is known that this shuts or opens a path */
     uint8_t node;   /* HEARTBEAT_WATCH: whose */
     uint64_t place; /* and where it stands */
+    struct hf_copy_step copy;
     struct hf_reason reason;
     uint32_t offset, length; /* bytes: in the arena of hf_actions */
 };

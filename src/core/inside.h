@@ -74,6 +74,7 @@ struct hf_core {
     uint64_t vote_index;     /* no vote was added since this decision; it must be durable first */
     uint32_t since_snapshot; /* decisions persisted since the last snapshot */
     bool sync_now;           /* the one that is being applied is to be synced at once */
+    bool ack_now;            /* and acknowledged: the next one waits for that */
 
     struct hf_measured own, own_of[HF_INSTANCES_MAX]; /* this node's daemon measured these */
     struct hf_measured heard[HF_NODES_MAX];           /* the nodes said so of themselves, */
@@ -100,6 +101,7 @@ struct hf_core {
     struct hf_power_said power_said[HF_NODES_MAX];
     struct hf_local local[HF_INSTANCES_MAX];
     struct hf_ahead ahead[HF_INSTANCES_MAX];
+    struct hf_gave_way gave_way[HF_INSTANCES_MAX];
     uint8_t heir[HF_INSTANCES_MAX];    /* who gets it when its owner is lost (heir.c) */
     bool heirs_stale;                  /* something has changed since they were worked out */
     uint64_t heirs_ms;                 /* when they are worked out again, 0 = nothing to do */
@@ -131,6 +133,7 @@ struct hf_core {
 
     /* From here on: worked out from the rest when it is needed, and no part of an image. */
     uint64_t order_version; /* configuration that the next four are for; 0 = none yet */
+    uint64_t order_terms;   /* and who leads each family */
     uint16_t order_count;
     uint16_t order[HF_INSTANCES_MAX]; /* instances, most important first */
     int32_t weight[HF_INSTANCES_MAX];

@@ -17,6 +17,7 @@
 #include "core/inside.h"
 #include "core/local.h"
 #include "core/local_companion.h"
+#include "core/local_copy.h"
 #include "core/local_health.h"
 #include "core/membership.h"
 #include "core/path.h"
@@ -148,6 +149,9 @@ static enum want want_of(struct hf_core *core, uint16_t i)
         return WANT_DUTY;
     if (!core->synced_self)
         return WANT_HOLD;
+    bool stops = state->owner == core->config.node && state->goal == HF_GOAL_STOP;
+    if (!stops && hf_local_copy_usurps(core, i))
+        return WANT_CLEAR;
     if (hf_early(core, i) && local->phase != HF_FAILED && local->phase != HF_STOPPING)
         return WANT_RUN;
     bool mine = state->owner == core->config.node;
@@ -220,7 +224,7 @@ static void mounting(struct hf_core *core, uint16_t i)
 {
     struct hf_local *local = &core->local[i];
     const struct hf_instance_spec *spec = &core->state.spec.instances[i];
-    if (!spec->address[0])
+    if (!hf_copy_has_address(&core->state, i))
         local->done |= HF_DONE_ADDRESS;
     HF_ASSERT(local->phase == HF_MOUNTING);
     HF_ASSERT(local->acquired); /* I8: the old owner is cut off */
@@ -313,7 +317,8 @@ static void run(struct hf_core *core, uint16_t i)
             mounting(core, i);
         return;
     case HF_ONLINE:
-        if (local->attempt != core->state.instances[i].attempt && !hf_early(core, i)) {
+        if (hf_local_copy_run(core, i) && local->attempt != core->state.instances[i].attempt &&
+            !hf_early(core, i)) {
             local->attempt = core->state.instances[i].attempt; /* adopted: it runs already */
             local->report = true;
         }

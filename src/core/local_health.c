@@ -19,6 +19,7 @@
 #include "core/inside.h"
 #include "core/local.h"
 #include "core/local_companion.h"
+#include "core/local_copy.h"
 #include "core/local_health.h"
 #include "core/times.h"
 
@@ -152,6 +153,8 @@ void hf_local_health(struct hf_core *core, uint16_t i)
     if (local->watched_version != core->state.config_version) {
         hf_local_unwatch(core, i);
         hf_local_watch(core, i);
+        if (local->copy.role != HF_COPY_NONE) /* its own streams */
+            hf_wake_at(core, core->now_ms);
     }
     hf_heartbeat_run(core, i);
     watch_path(core, i);
@@ -202,6 +205,7 @@ void hf_local_unwatch(struct hf_core *core, uint16_t i)
     hf_emit_cancel(core, &core->local[i].probe_id);
     hf_emit_cancel(core, &core->local[i].disk_id);
     hf_local_companions_leave(core, i);
+    hf_local_copy_unwatch(core, i);
     hf_heartbeat_end(core, i);
     core->local[i].no_path = false;
 }
@@ -270,6 +274,7 @@ void hf_local_tilted(struct hf_core *core)
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         struct hf_local *local = &core->local[i];
         local->key_ok_ms = local->probe_ok_ms = local->write_ok_ms = core->now_ms;
+        local->copy.source_ok_ms = core->now_ms;
         local->engine_sick.since_ms = local->disk_sick.since_ms = core->now_ms;
         if (local->slow_since_ms)
             local->slow_since_ms = core->now_ms;

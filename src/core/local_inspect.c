@@ -13,6 +13,7 @@
 #include "core/actions.h"
 #include "core/inside.h"
 #include "core/local.h"
+#include "core/local_copy.h"
 #include "core/local_health.h"
 
 #define INSPECT_MS 10000u
@@ -48,7 +49,8 @@ static void adopt_or_not(struct hf_core *core, uint16_t i, const struct hf_event
     if (local->mounted || local->engine_up)
         hf_local_watch(core, i);
     bool whole = step->engine_running && (step->mounted || !spec->disk_count) &&
-                 (step->key_held || !reserves) && (step->address_up || !spec->address[0]);
+                 (step->key_held || !reserves) &&
+                 (step->address_up || !hf_copy_has_address(&core->state, i));
     if (state->owner != core->config.node || (reserves && step->generation != state->generation))
         return;
     if (!whole || state->goal != HF_GOAL_RUN) {
@@ -62,6 +64,7 @@ static void adopt_or_not(struct hf_core *core, uint16_t i, const struct hf_event
     local->generation = local->ordered = state->generation;
     local->attempt = state->attempt;
     local->done = HF_DONE_ALL;
+    hf_local_copy_adopted(core, i);
     hf_local_move(core, i, HF_ADOPT);
     hf_local_watch(core, i);
 }

@@ -5,6 +5,7 @@
 #include "core/inside.h"
 #include "core/local.h"
 #include "core/local_companion.h"
+#include "core/local_copy.h"
 #include "core/local_health.h"
 #include "core/network.h"
 #include "core/power.h"
@@ -78,6 +79,7 @@ static void engine_started(struct hf_core *core, uint16_t i, const struct hf_eve
     HF_ASSERT(local->engine_up);
     HF_ASSERT(local->done & HF_DONE_MOUNT && local->done & HF_DONE_ADDRESS);
     local->timings[HF_TIMING_ENGINE] = step->took_ms;
+    hf_local_copy_started(core, i, step);
     if (step->status != HF_STEP_OK) {
         hf_local_fail(core, i, step->status, step->text);
         return;
@@ -151,6 +153,9 @@ static void main_ended(struct hf_core *core, uint16_t i, const struct hf_event_s
     case HF_STEP_ENGINE_START:
         engine_started(core, i, step);
         return;
+    case HF_STEP_PROMOTE:
+        hf_local_promoted(core, i, step);
+        return;
     case HF_STEP_ENGINE_STOP:
     case HF_STEP_ENGINE_KILL:
     case HF_STEP_UNMOUNT:
@@ -171,6 +176,8 @@ static void main_ended(struct hf_core *core, uint16_t i, const struct hf_event_s
     case HF_STEP_HEARTBEAT_WATCH:
     case HF_STEP_POWER_OFF:
     case HF_STEP_POWER_ON:
+    case HF_STEP_COPIES:
+    case HF_STEP_SOURCE_DISK:
     case HF_STEPS:
         return;
     }
@@ -251,6 +258,8 @@ void hf_local_step_event(struct hf_core *core, const struct hf_event_step *step)
         hf_heartbeat_said(core, i, step);
     } else if (step->id == local->heir.id) {
         hf_heir_said(core, i, step);
+    } else {
+        hf_local_copy_said(core, i, step);
     }
 }
 

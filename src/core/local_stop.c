@@ -16,6 +16,7 @@
 #include "core/inside.h"
 #include "core/local.h"
 #include "core/local_companion.h"
+#include "core/local_copy.h"
 #include "core/local_health.h"
 
 #define HANDOVER_MS 5000u /* the old owner keeps the address at most so long */
@@ -47,7 +48,7 @@ static void stop_begin(struct hf_core *core, uint16_t i)
 /* A start, or a stop that became too slow, is given up for what is more urgent. */
 static void give_up_slow_step(struct hf_core *core, struct hf_local *local)
 {
-    bool start = local->main.step == HF_STEP_ENGINE_START;
+    bool start = local->main.step == HF_STEP_ENGINE_START || local->main.step == HF_STEP_PROMOTE;
     bool slow = local->kill && (local->main.step == HF_STEP_ENGINE_STOP ||
                                 (local->main.step == HF_STEP_COMPANIONS_STOP && local->engine_up));
     if (local->main.id && (start || slow))
@@ -127,10 +128,12 @@ void hf_local_stop(struct hf_core *core, uint16_t i, bool keep_address, uint32_t
         return;
     if (local->phase != HF_STOPPING)
         stop_begin(core, i);
+    bool silenced = hf_local_copy_silenced(core, i);
+    local->kill |= silenced;
     give_up_slow_step(core, local);
     /* An engine that cannot be ended must at least not be reached any more; one that belongs to
      * another node now, not at all. */
-    bool hide = !local->engine_up || local->unclean || is_elsewhere(core, i);
+    bool hide = !local->engine_up || local->unclean || is_elsewhere(core, i) || silenced;
     if (hide && !keep_address && local->retry_ms <= core->now_ms)
         drop_address(core, i);
     if (local->retry_ms > core->now_ms) {
@@ -155,14 +158,16 @@ void hf_local_handover(struct hf_core *core, uint16_t i)
         hf_wake_at(core, local->retry_ms);
         return;
     }
-    bool mine = state->owner == core->config.node && local->ordered == state->generation;
+    bool mine = state->owner == core->config.node && local->ordered == state->generation &&
+                state->copy.turn != HF_TURN_GIVES_WAY;
     if (mine && core->synced_self)
         return;
     bool taken = core->report_node[i] != HF_NODE_NONE &&
                  core->report_node[i] != core->config.node &&
                  core->reports[i].generation > local->generation &&
                  core->reports[i].flags & HF_REPORT_ADDRESS;
-    bool going = state->owner != HF_NODE_NONE || state->target != HF_NODE_NONE;
+    bool going = (state->owner != HF_NODE_NONE || state->target != HF_NODE_NONE) &&
+                 state->copy.turn != HF_TURN_GIVES_WAY;
     if (going && !taken && core->now_ms < local->handover_ms) {
         hf_wake_at(core, local->handover_ms);
         return;

@@ -86,6 +86,21 @@ struct hf_early {
     bool no_path; /* not dead: it lost its path to the disk */
 };
 
+/* Of a member of a family (local_copy.c). */
+struct hf_local_copy {
+    uint8_t role, addressed; /* enum hf_copy_role: of its engine; by which it has its addresses */
+    uint32_t said;
+    uint64_t subject; /* what that is said of */
+    uint64_t id, source_id, retry_ms;
+    uint64_t source_ok_ms; /* the primary's disk answered */
+    bool source_fails, source_gone;
+};
+
+/* Who has said that nothing of a leader that gives way serves there. */
+struct hf_gave_way {
+    uint64_t order, nodes;
+};
+
 struct hf_local {
     uint8_t phase; /* enum hf_phase */
     uint32_t generation;
@@ -122,6 +137,7 @@ struct hf_local {
     uint16_t patience_ms;      /* as the daemon said last */
     struct hf_heir_watch heir; /* another node runs it, and this one is next */
     struct hf_early early;
+    struct hf_local_copy copy;
     uint64_t resize_id;        /* the engine is being told its size */
     uint64_t resize_ms;        /* not before then, 0 = at once */
     uint64_t size_hash;        /* the state for which size is right, 0 = not known */

@@ -253,7 +253,65 @@
     X(PATCH_CHECK_FAILED, "patch-check-failed", "%n failed its check after the update")            \
     X(PATCH_LATE, "patch-late", "%n did not end this step within %d s; it may still be at work")   \
     X(PATCH_NOT_BACK, "patch-not-back", "%n did not come back within %d s")                        \
-    X(PATCH_NOT_SERVED, "patch-not-served", "%i did not serve on %n after the update")
+    X(PATCH_NOT_SERVED, "patch-not-served", "%i did not serve on %n after the update")             \
+    X(COPY_SAFE, "copy-safe",                                                                      \
+      "it has every commit that %i acknowledged, and each further one waits for it")               \
+    X(COPY_SILENT, "copy-silent",                                                                  \
+      "it does not keep up with %i, which goes on without it: it is not safe any more")            \
+    X(COPY_OFFLINE, "copy-offline",                                                                \
+      "it is not to run, and %i goes on without it: it is not safe any more")                      \
+    X(COPY_SPARE, "copy-spare", "%i need not wait for it: it is not safe any more")                \
+    X(COPY_DEFIED, "copy-defied",                                                                  \
+      "a setting of %i keeps its commits from waiting for copies: it is not safe any more")        \
+    X(COPY_ANEW, "copy-anew", "it cannot follow %i from where it stands, and is made anew")        \
+    X(COPY_AHEAD, "copy-ahead",                                                                    \
+      "it has commits that its source lost in a crash: THE DISK OF ITS SOURCE ACKNOWLEDGES "       \
+      "WRITES THAT IT DOES NOT KEEP; its data is kept")                                            \
+    X(COPY_FORKED, "copy-forked", "it has commits that its source has not; its data is kept")      \
+    X(COPY_FOREIGN, "copy-foreign",                                                                \
+      "its disk holds data with which it cannot follow its source; that is kept")                  \
+    X(GIVES_WAY, "gives-way",                                                                      \
+      "its disk is lost: it gives way to %i, which has every commit that it acknowledged")         \
+    X(REQUESTED_PROMOTION, "requested-promotion", "an administrator asked to promote %i")          \
+    X(PROMOTION_OFF, "promotion-off", "%i was lost before it could be promoted")                   \
+    X(PROMOTED, "promoted",                                                                        \
+      "it serves in place of %i, and has every commit that was acknowledged")                      \
+    X(PROMOTED_UNSAFE, "promoted-unsafe",                                                          \
+      "it serves in place of %i: an administrator accepted that commits may be missing")           \
+    X(PROMOTED_IN_PLACE, "promoted-in-place", "its server on %n takes writes from now on")         \
+    X(SITE_PROMOTED, "site-promoted",                                                              \
+      "an administrator promoted it: it serves in place of the other site")                        \
+    X(SUPERSEDED, "superseded",                                                                    \
+      "%i serves in its place; its data is kept, and never serves again by itself")                \
+    X(FOLLOWS_NOW, "follows-now", "%i serves in its place, and it follows that")                   \
+    X(DEMOTED, "demoted", "an administrator made it a copy of the other site")                     \
+    X(OTHER_SITE_SERVES, "other-site-serves",                                                      \
+      "the other site was promoted, and serves; its data is kept, and never serves again by "      \
+      "itself")                                                                                    \
+    X(REQUESTED_ANEW, "requested-anew",                                                            \
+      "an administrator asked to discard its data and copy it anew")                               \
+    X(NO_COPY, "no-copy", "%i is no copy of another instance, and has none")                       \
+    X(NO_SITE, "no-site", "%i has no other site (copies.site)")                                    \
+    X(COPY_NOT_MADE, "copy-not-made",                                                              \
+      "%i has not been copied to its end: it has nothing to serve")                                \
+    X(COPY_NOT_SAFE, "copy-not-safe",                                                              \
+      "%i may lack acknowledged commits: that loss has to be accepted")                            \
+    X(SOURCE_SERVES, "source-serves",                                                              \
+      "%i serves, and this copy may lack its commits; wait until it is safe, or 'holdfast "        \
+      "offline %i' first")                                                                         \
+    X(IS_PRIMARY, "is-primary", "%i is the primary: it is no copy of anything")                    \
+    X(IS_KEPT, "is-kept",                                                                          \
+      "the data of %i is only kept; 'holdfast recopy %i' discards it and makes a copy, 'holdfast " \
+      "promote %i' serves with it")                                                                \
+    X(PROMOTION_BUSY, "promotion-busy", "a copy of %i is being promoted just now; try again")      \
+    X(COPY_IN_DOUBT, "copy-in-doubt",                                                              \
+      "the lost nodes may have promoted a copy of it; if none has newer data, 'holdfast online "   \
+      "%i', else 'holdfast promote' that one")                                                     \
+    X(CONFIG_LEADER, "config-leader",                                                              \
+      "%i serves for its source and the other copies, which must not be left without it; promote " \
+      "one that stays, or take them out of the file, too")                                         \
+    X(CONFIG_NO_PRIMARY, "config-no-primary",                                                      \
+      "%i is not the primary, and needs copies.site; 'holdfast promote %i' first")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,

@@ -13,6 +13,7 @@
 #include "core/inside.h"
 #include "core/lacks.h"
 #include "core/local.h"
+#include "core/local_copy.h"
 #include "core/network.h"
 #include "core/node_set.h"
 #include "core/power.h"
@@ -27,6 +28,7 @@ void hf_reports_forget(struct hf_core *core, uint8_t node)
         if (core->report_node[i] == node)
             core->report_node[i] = HF_NODE_NONE;
         core->unclean[i] &= ~hf_bit(node);
+        core->gave_way[i].nodes &= ~hf_bit(node);
         if (core->ahead[i].node == node)
             core->ahead[i].generation = 0;
     }
@@ -45,8 +47,8 @@ void hf_reports_renew(struct hf_core *core)
     }
 }
 
-/* A patience follows the log of a busy database, and changes nobody's place: who is next in line
- * must not be put off by it again and again. */
+/* A patience follows the log of a busy database, as does what is said of copies; neither changes
+ * anybody's place: who is next in line must not be put off by it again and again. */
 static bool only_patience_differs(const struct hf_core *core, uint8_t node,
                                   const struct hf_report *report)
 {
@@ -54,7 +56,11 @@ static bool only_patience_differs(const struct hf_core *core, uint8_t node,
     struct hf_report same;
     memcpy(&same, report, sizeof(same));
     same.patience_ms = before->patience_ms;
-    return core->report_node[report->instance] == node && report->patience_ms != same.patience_ms &&
+    same.copy_said = before->copy_said;
+    same.copy_order = before->copy_order;
+    bool other = report->patience_ms != same.patience_ms || report->copy_said != same.copy_said ||
+                 report->copy_order != same.copy_order;
+    return core->report_node[report->instance] == node && other &&
            memcmp(&same, before, sizeof(same)) == 0;
 }
 
@@ -69,6 +75,7 @@ static void take_in(struct hf_core *core, uint8_t node, const struct hf_report *
         return;
     hf_ahead_told(core, node, report);
     hf_lacks_told(core, node, report);
+    hf_local_copy_told(core, node, report);
     if (node == core->state.instances[i].heir)
         core->yields[i] = report->yields;
     core->heirs_stale |= !only_patience_differs(core, node, report);
@@ -158,6 +165,7 @@ static struct hf_report make_report(const struct hf_core *core, uint16_t i)
         report.silent_ms = local->early.silent_ms;
         report.wall_ms = report.phase == HF_ONLINE ? local->early.online_ms : report.wall_ms;
     }
+    hf_local_copy_report(core, i, &report);
     memcpy(report.timings, local->timings, sizeof(report.timings));
     memcpy(report.text, local->text, sizeof(report.text));
     return report;
@@ -169,7 +177,8 @@ static bool worth_telling(const struct hf_core *core, uint16_t i)
     if (!local->inspected || local->doubt)
         return local->doubt;
     return local->generation || core->state.instances[i].owner == core->config.node ||
-           hf_local_holds(local) || hf_heir_yields(core, i) || hf_lacks_news(core, i);
+           hf_local_holds(local) || hf_heir_yields(core, i) || hf_lacks_news(core, i) ||
+           core->state.instances[i].copy.turn == HF_TURN_GIVES_WAY;
 }
 
 /* The steps of a start are told a little later, together: each report costs the node that starts an

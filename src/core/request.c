@@ -222,6 +222,16 @@ unsigned hf_holders(const struct hf_core *core, uint64_t index)
     return hf_nodes_holding(core, index) + (witness && hf_on_witness(core));
 }
 
+bool hf_is_durable(const struct hf_core *core, uint64_t index)
+{
+    return hf_holders(core, index) >= majority(core);
+}
+
+bool hf_can_be_durable(const struct hf_core *core)
+{
+    return hf_count_bits(hf_up_nodes(core)) + hf_witness_takes_part(core) >= majority(core);
+}
+
 void hf_requests_check(struct hf_core *core)
 {
     for (unsigned w = 0; w < HF_REQUESTS_MAX; w++) {

@@ -46,6 +46,7 @@ void hf_instance_spec_init(struct hf_instance_spec *instance)
     instance->failure.failover_period_ms = 6 * 60 * 60 * 1000;
     instance->failure.retry_ms = 60 * 60 * 1000;
     instance->recovery.warm = true;
+    instance->copies.preferred = 1;
     instance->start_timeout_ms = 60 * 1000;
     instance->stop_timeout_ms = 60 * 1000;
 }
@@ -118,6 +119,8 @@ int32_t hf_spec_priority(const struct hf_instance_spec *instance)
 {
     if (instance->priority_stated)
         return instance->priority;
+    if (instance->copies.follows)
+        return 5;
     if (instance->database_count == 0)
         return 15;
     for (unsigned i = 0; i < instance->database_count && i < HF_DATABASES_MAX; i++)

@@ -96,6 +96,18 @@ struct hf_recovery_spec {
     bool warm;          /* what the engine has in memory is read again after a start */
 };
 
+/* Copies (copy.h). A copy states follows and delay_ms; all else is its source's. */
+struct hf_copies_spec {
+    uint16_t follows;     /* the slot of its source, plus one; 0 = it is no copy */
+    uint8_t required;     /* so many are waited for, once it has had them, even in vain */
+    uint8_t preferred;    /* so many while they keep up */
+    uint32_t delay_ms;    /* it applies what it gets so much later */
+    uint32_t patience_ms; /* so long its disk may be gone; 0 = timings.disk_silence, errors not */
+    char credentials[HF_PATH_MAX]; /* a file on each node: as whom copies log in; "" = its user */
+    char site[HF_ADDRESS_MAX];     /* the address of the same database in another cluster */
+    bool site_copy;                /* it begins as the copy of that */
+};
+
 /* A service that runs where the instance runs. */
 struct hf_companion_spec {
     char unit[HF_PATH_MAX]; /* systemd unit */
@@ -128,8 +140,9 @@ struct hf_instance_spec {
     struct hf_health_spec health;
     struct hf_failure_spec failure;
     struct hf_recovery_spec recovery;
-    uint32_t start_timeout_ms; /* of each start step; a recovery that advances is not cut */
-    uint32_t stop_timeout_ms;  /* of the whole stopping ladder */
+    struct hf_copies_spec copies; /* since format 2 */
+    uint32_t start_timeout_ms;    /* of each start step; a recovery that advances is not cut */
+    uint32_t stop_timeout_ms;     /* of the whole stopping ladder */
     uint8_t after_count;
     uint16_t after[HF_RELATIONS_MAX]; /* instance slots: start once these are online */
     uint8_t apart_count;
@@ -241,7 +254,7 @@ bool hf_spec_keyed(const struct hf_spec *spec, uint16_t instance);
 const struct hf_agent_spec *hf_spec_agent(const struct hf_cluster_spec *cluster, unsigned level);
 
 /* The priority that counts: stated, or 20 when a database is written by the running system, 10
- * when all are written by tools, 15 when none is listed. */
+ * when all are written by tools, 15 when none is listed; 5 of a copy. */
 int32_t hf_spec_priority(const struct hf_instance_spec *instance);
 
 #endif

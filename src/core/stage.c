@@ -246,7 +246,8 @@ struct hf_reason hf_spec_against_running(const struct hf_state *state, const str
         reason.instance = i;
         return reason;
     }
-    return hf_reason_make(HF_REASON_CONFIGURED);
+    struct hf_reason reason = hf_families_against(state, to);
+    return reason.code != HF_REASON_NONE ? reason : hf_reason_make(HF_REASON_CONFIGURED);
 }
 
 struct hf_reason hf_stage_check(const struct hf_core *core, uint8_t origin, uint64_t id)

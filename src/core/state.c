@@ -334,6 +334,7 @@ static bool apply_config(struct hf_state *state, const struct hf_change *change,
         if (state->spec.instances[i].name[0] || staged->instances[i].name[0])
             switch_instance(state, (uint16_t)i, staged, wall_ms);
     }
+    hf_families_switched(state, wall_ms);
     state->config_version++;
     hf_state_remember(state, change, wall_ms, HF_NODE_NONE, state->config_version);
     return true;
@@ -348,6 +349,8 @@ static bool apply_to_instance(struct hf_state *state, const struct hf_change *ch
     uint32_t generation = state->instances[i].generation;
     state->hash ^= hf_hash_instance(state, i);
     bool meant = hf_instance_apply(state, change, wall_ms);
+    if (meant)
+        hf_copy_changed(state, change);
     HF_ASSERT(state->instances[i].generation >= generation); /* I1: the token only grows */
     state->hash ^= hf_hash_instance(state, i);
     return meant;
@@ -397,6 +400,8 @@ static bool apply(struct hf_state *state, const struct hf_change *change, uint64
         return of_node && hf_force_apply(state, change, wall_ms);
     case HF_CHANGE_PATCH:
         return hf_patch_apply(state, change, wall_ms);
+    case HF_CHANGE_COPY:
+        return hf_copy_apply(state, change, wall_ms);
     case HF_CHANGE_ASSIGN:
     case HF_CHANGE_GOAL_STOP:
     case HF_CHANGE_CLEARED:

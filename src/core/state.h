@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "core/copy.h"
 #include "core/format.h"
 #include "core/lifecycle.h"
 #include "core/patch.h"
@@ -76,6 +77,7 @@ struct hf_instance_state {
     uint8_t patch_home;     /* where a patch run brings it back to: the node + 1, 0 = nowhere */
     uint16_t patch_outages; /* in the newest patch run */
     uint32_t patch_outage_ms, patch_longest_ms;
+    struct hf_copy_state copy; /* since format 2 */
 };
 
 struct hf_node_state {
@@ -135,6 +137,7 @@ enum hf_change_type {
     HF_CHANGE_NODE_REMOVE, /* node; text = who asked */
     HF_CHANGE_FORCE, /* node; number = the lost nodes; generation = mark; text = who: force.h */
     HF_CHANGE_PATCH, /* key = enum hf_patch_op, which says what else */
+    HF_CHANGE_COPY,  /* instance; phase = enum hf_copy_change */
     HF_CHANGE_TYPES
 };
 

@@ -37,6 +37,7 @@ static void force_instance(struct hf_state *state, uint16_t i, const struct hf_c
     instance->since_ms = wall_ms;
     if (instance->wanted)
         instance->reason = change->reason;
+    hf_copy_forced(state, i);
     /* Without its possible owners every node is one, and nobody has said that it may run there. */
     if (hf_force_orphans(state, i, ~change->number)) {
         instance->wanted = false;

@@ -208,6 +208,7 @@ bool hf_instance_apply(struct hf_state *state, const struct hf_change *change, u
     case HF_CHANGE_NODE_REMOVE:
     case HF_CHANGE_FORCE:
     case HF_CHANGE_PATCH:
+    case HF_CHANGE_COPY:
     case HF_CHANGE_TYPES:
         break;
     }

@@ -60,6 +60,8 @@ extern const struct hf_table hf_table_patch_asked;
     HF_ARRAY_(HF_FORMAT_FIRST, T, tag, kind, m, (uint16_t)offsetof(T, n), NULL)
 #define HF_STRUCTS(T, tag, m, n, table)                                                            \
     HF_ARRAY_(HF_FORMAT_FIRST, T, tag, HF_FIELD_STRUCT, m, (uint16_t)offsetof(T, n), table)
+#define HF_LIST_SINCE(format, T, tag, kind, m, n)                                                  \
+    HF_ARRAY_(format, T, tag, kind, m, (uint16_t)offsetof(T, n), NULL)
 #define HF_STRUCTS_SINCE(format, T, tag, m, n, table)                                              \
     HF_ARRAY_(format, T, tag, HF_FIELD_STRUCT, m, (uint16_t)offsetof(T, n), table)
 /* Always written: what a later format brings has a row for each member, or is a list. */

@@ -162,6 +162,14 @@ static const struct hf_field instance_rows[] = {
     /* Behind all that the first release knows, and left out unless stated. */
     HF_U32(I, 53, recovery.within_ms),
     HF_ROW(I, 54, HF_FIELD_BOOL, recovery.warm, 1, 1),
+    HF_U16_SINCE(2, I, 60, copies.follows),
+    HF_U8_SINCE(2, I, 61, copies.required),
+    HF_ROW_SINCE(2, I, 62, HF_FIELD_U8, copies.preferred, 1, 1),
+    HF_U32_SINCE(2, I, 63, copies.delay_ms),
+    HF_U32_SINCE(2, I, 64, copies.patience_ms),
+    HF_TEXT_SINCE(2, I, 65, copies.credentials),
+    HF_TEXT_SINCE(2, I, 66, copies.site),
+    HF_BOOL_SINCE(2, I, 67, copies.site_copy),
 };
 HF_TABLE_EXT(hf_table_instance_spec, I, instance_rows);
 #undef I

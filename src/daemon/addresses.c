@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "daemon/daemon.h"
+#include "daemon/family.h"
 #include "daemon/words/reply.h"
 #include "driver/network/guard.h"
 #include "driver/network/news.h"
@@ -105,11 +106,12 @@ static bool belongs_here(const struct hf_addresses *addresses, uint16_t i)
     const struct hf_instance_state *now = &state->instances[i];
     struct hf_local_view here;
     if (now->owner != hf_core_self(addresses->daemon->core) || now->goal != HF_GOAL_RUN ||
-        !state->spec.instances[i].address[0])
+        !hf_family_address(state, i)[0])
         return false;
     hf_core_local_view(addresses->daemon->core, i, &here);
     return (here.phase == HF_RECOVERING || here.phase == HF_ONLINE) && here.address_up &&
-           here.generation == now->generation;
+           here.generation == now->generation &&
+           (now->copy.role == HF_COPY_NONE || now->phase == HF_ONLINE); /* not amid a promotion */
 }
 
 void hf_addresses_decided(struct hf_addresses *addresses)
@@ -141,6 +143,8 @@ static bool is_about(const struct hf_addresses *addresses, uint16_t i, unsigned 
 {
     const struct kept *kept = &addresses->of[i];
     struct hf_address own;
+    if (what == RTM_DELADDR && state_of(addresses)->spec.instances[i].copies.follows)
+        return true; /* it may have two */
     if (what == RTM_DELADDR)
         return hf_address_parse(state_of(addresses)->spec.instances[i].address, &own) == 0 &&
                hf_address_same_network(&own, &row->address, own.length * 8u);

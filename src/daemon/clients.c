@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "daemon/daemon.h"
+#include "daemon/family.h"
 
 #define LOOK_MS 1000u
 #define OURS HF_ASKED_BY(HF_ASKER_CLIENTS)
@@ -47,7 +48,9 @@ void hf_clients_follow(struct hf_daemon *daemon)
         struct hf_local_view here;
         hf_core_local_view(daemon->core, i, &here);
         bool wanted = here.phase == HF_ONLINE && here.address_up &&
-                      state->spec.instances[i].name[0] && state->spec.instances[i].address[0];
+                      state->spec.instances[i].name[0] && hf_family_address(state, i)[0] &&
+                      (state->instances[i].copy.role == HF_COPY_NONE ||
+                       state->instances[i].phase == HF_ONLINE);
         if (wanted && !daemon->clients[i]) {
             watch(daemon, i);
         } else if (!wanted && daemon->clients[i]) {

@@ -70,6 +70,10 @@ static void start_step(struct hf_daemon *daemon, const struct hf_action *action)
         hf_targets_end(daemon->targets, action->instance);
         hf_warmth_end(daemon->warmth, action->instance);
     }
+    if (action->step == HF_STEP_PROMOTE && daemon->clients[action->instance]) {
+        hf_pool_cancel(daemon->pool, daemon->clients[action->instance]); /* of another address */
+        daemon->clients[action->instance] = 0;
+    }
     hf_pool_submit(daemon->pool, &request);
 }
 

@@ -37,6 +37,7 @@ daemon_sources = files(
   'examined.c',
   'execute.c',
   'facts.c',
+  'family.c',
   'fence_files.c',
   'forced.c',
   'kinds.c',

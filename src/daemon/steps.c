@@ -7,6 +7,7 @@
 #include "base/assert.h"
 #include "config/config.h"
 #include "daemon/daemon.h"
+#include "daemon/family.h"
 #include "daemon/owned.h"
 #include "daemon/status/status.h"
 #include "driver/heartbeat/block.h"
@@ -34,6 +35,9 @@ static const enum hf_driver_op ops[HF_STEPS] = {
     [HF_STEP_HEARTBEAT_WATCH] = HF_OP_HEARTBEAT_WATCH,
     [HF_STEP_POWER_OFF] = HF_OP_POWER_OFF,
     [HF_STEP_POWER_ON] = HF_OP_POWER_ON,
+    [HF_STEP_COPIES] = HF_OP_ENGINE_COPIES,
+    [HF_STEP_SOURCE_DISK] = HF_OP_DISK_ANSWERS,
+    [HF_STEP_PROMOTE] = HF_OP_ENGINE_PROMOTE,
 };
 
 static enum hf_step_status status_of(enum hf_driver_status status)
@@ -275,7 +279,8 @@ void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *a
                    !(ret->no_abort && action->step == HF_STEP_UNMOUNT);
     ret->wanted = state->instances[action->instance].wanted;
     ret->barred = is_barred(state, action->instance, hf_core_self(daemon->core));
-    fill_disks(spec, ret);
+    uint16_t leader = hf_copy_leader(state, action->instance);
+    fill_disks(action->step == HF_STEP_SOURCE_DISK ? &state->spec.instances[leader] : spec, ret);
     copy(ret->address, sizeof(ret->address), spec->address);
     ret->prefix = spec->prefix;
     ret->pause_ms = hf_daemon_pause_ms(daemon);
@@ -285,6 +290,7 @@ void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *a
     fill_health(&spec->health, ret);
     fill_companions(spec, ret);
     fill_owner(&state->spec, action, ret);
+    hf_family_request(state, hf_core_self(daemon->core), action, ret);
     if (action->step == HF_STEP_HEARTBEAT_WATCH)
         fill_watch(daemon->core, action, ret);
     bool kill =
@@ -308,6 +314,8 @@ static bool is_news(struct hf_daemon *daemon, uint16_t instance,
                     const struct hf_driver_reply *reply)
 {
     bool probe = reply->op == HF_OP_ENGINE_PROBE, beat = reply->op == HF_OP_HEARTBEAT;
+    if (reply->op == HF_OP_DISK_ANSWERS) /* ten a second; a promotion says what came of it */
+        return false;
     if (!probe && !beat && reply->op != HF_OP_DISK_CHECK)
         return reply->status != HF_DRV_OK;
     uint8_t *said = &daemon->said[probe ? 0 : beat ? 2 : 1][instance];
@@ -400,6 +408,8 @@ static void fill_found(const struct hf_driver_reply *reply, bool address, struct
         ret->companions_bad = reply->companions.down | (uint64_t)reply->companions.failing << 8;
     } else if (reply->op == HF_OP_KEY_WATCH) {
         ret->silent_ms = reply->key_watch.rest_ms;
+    } else if (reply->op == HF_OP_ENGINE_COPIES || reply->op == HF_OP_ENGINE_START) {
+        ret->found = reply->copies.said;
     } else if (reply->op == HF_OP_HEARTBEAT) {
         ret->place = reply->heartbeat.place;
     } else if (reply->op == HF_OP_HEARTBEAT_WATCH) {
@@ -455,8 +465,7 @@ void hf_daemon_replied(void *user, const struct hf_driver_reply *reply)
         .took_ms = reply->took_ms,
         .text = reply->text[0] ? reply->text : NULL,
     };
-    fill_found(reply, hf_core_state(daemon->core)->spec.instances[instance].address[0] != '\0',
-               &event.step);
+    fill_found(reply, hf_copy_has_address(hf_core_state(daemon->core), instance), &event.step);
     hf_daemon_step(daemon, &event);
     watch_engine(daemon, instance, reply);
 }

@@ -81,6 +81,12 @@ const char *hf_driver_op_name(enum hf_driver_op op)
         return "engine-remember";
     case HF_OP_ENGINE_WARM:
         return "engine-warm";
+    case HF_OP_ENGINE_COPIES:
+        return "engine-copies";
+    case HF_OP_ENGINE_PROMOTE:
+        return "engine-promote";
+    case HF_OP_DISK_ANSWERS:
+        return "disk-answers";
     case HF_OP_INSPECT:
         return "inspect";
     case HF_OP_COMPANIONS:
@@ -139,6 +145,8 @@ static void run_engine(const struct hf_driver_request *request, struct hf_driver
         engine->remember(request, reply);
     else if (request->op == HF_OP_ENGINE_WARM && engine->warm)
         engine->warm(request, reply);
+    else if (request->op == HF_OP_ENGINE_PROMOTE && engine->promote)
+        engine->promote(request, reply);
 }
 
 static void run_engine_stream(const struct hf_driver_request *request, struct stamp *stamp)
@@ -147,7 +155,9 @@ static void run_engine_stream(const struct hf_driver_request *request, struct st
     struct hf_driver_reply none = {0};
     if (engine && request->op == HF_OP_ENGINE_START) {
         engine->start(request, send_stamped, stamp);
-    } else if (engine) {
+    } else if (engine && request->op == HF_OP_ENGINE_COPIES && engine->copies) {
+        engine->copies(request, send_stamped, stamp);
+    } else if (engine && request->op == HF_OP_ENGINE_PROBE) {
         engine->probe(request, send_stamped, stamp);
     } else {
         hf_reply_fail(&none, HF_DRV_NO_ENGINE, 0, "this version runs no %s", request->engine.type);
@@ -213,22 +223,23 @@ static bool run_single(const struct hf_driver_request *request, struct hf_driver
         unmount(hf_owned_leave(request, &own), reply);
         return true;
     case HF_OP_ADDRESS_UP:
-        hf_address_up(request, reply);
+        hf_each_address(request, hf_address_up, reply);
         return true;
     case HF_OP_ADDRESS_DOWN:
-        hf_address_down(request, reply);
+        hf_each_address(request, hf_address_down, reply);
         return true;
     case HF_OP_ANNOUNCE:
-        hf_address_announce(request, reply);
+        hf_each_address(request, hf_address_announce, reply);
         return true;
     case HF_OP_ADDRESS_KEEP:
-        hf_address_keep(request, reply);
+        hf_each_address(request, hf_address_keep, reply);
         return true;
     case HF_OP_ENGINE_STOP:
     case HF_OP_ENGINE_RESIZE:
     case HF_OP_ENGINE_PACE:
     case HF_OP_ENGINE_REMEMBER:
     case HF_OP_ENGINE_WARM:
+    case HF_OP_ENGINE_PROMOTE:
         run_engine(request, reply);
         return true;
     case HF_OP_POWER_OFF:
@@ -251,6 +262,8 @@ static bool run_single(const struct hf_driver_request *request, struct hf_driver
     case HF_OP_COMPANIONS:
     case HF_OP_HEARTBEAT:
     case HF_OP_HEARTBEAT_WATCH:
+    case HF_OP_ENGINE_COPIES:
+    case HF_OP_DISK_ANSWERS:
         return false;
     }
     hf_reply_fail(reply, HF_DRV_FAILED, EINVAL, "operation %u is not known", request->op);
@@ -269,6 +282,8 @@ static void run_stream(const struct hf_driver_request *request, struct stamp *st
         hf_engine_look(request, send_stamped, stamp);
     else if (request->op == HF_OP_DISK_CHECK)
         hf_disk_check(request, send_stamped, stamp);
+    else if (request->op == HF_OP_DISK_ANSWERS)
+        hf_disk_answers(request, send_stamped, stamp);
     else if (request->op == HF_OP_NETWORK)
         hf_neighbours_watch(request, send_stamped, stamp);
     else if (request->op == HF_OP_CLIENTS)

@@ -60,6 +60,9 @@ enum hf_driver_op {
     HF_OP_ENGINE_PACE,     /* a running database keeps its log below a limit, or no longer */
     HF_OP_ENGINE_REMEMBER, /* notes on its disk what of a running database is in memory */
     HF_OP_ENGINE_WARM,     /* reads that again */
+    HF_OP_ENGINE_COPIES,   /* stream: a primary waits for its copies, a copy follows: how is it? */
+    HF_OP_ENGINE_PROMOTE,  /* a copy that runs takes writes from now on; again does no harm */
+    HF_OP_DISK_ANSWERS,    /* stream: can disks be read that another node has? */
 };
 
 /* The instance an operation is for: everything a driver needs, resolved by the daemon. */
@@ -79,7 +82,8 @@ struct hf_driver_engine {
     char unit[HF_DRIVER_PATH_MAX];         /* as engine.unit, .agent or .credentials state it */
     char settings[HF_DRIVER_SETTINGS_MAX]; /* "key = value" lines */
     char degraded[HF_DRIVER_SETTINGS_MAX]; /* the same: while it shares a node; "" = none */
-    bool paced; /* it is started so that HF_OP_ENGINE_PACE can reach it */
+    bool paced;  /* it is started so that HF_OP_ENGINE_PACE can reach it */
+    bool copied; /* it has copies, or is one */
 };
 
 /* Bytes of the engine's log. */
@@ -140,6 +144,7 @@ struct hf_driver_request {
     uint32_t companion_count;
     char companions[HF_DRIVER_COMPANIONS_MAX][HF_DRIVER_PATH_MAX]; /* systemd units */
     struct hf_driver_pace pace;
+    struct hf_driver_copy copy;
     uint32_t stop_mode; /* enum hf_stop_mode */
     bool degraded;      /* engine start, resize: with the settings of its degraded profile */
     uint16_t owner;    /* heartbeat watch: whose, a corosync node id; its addresses are the peers */
@@ -205,6 +210,10 @@ void hf_address_up(const struct hf_driver_request *request, struct hf_driver_rep
 void hf_address_down(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_address_announce(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_address_keep(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+/* addresses.c: does that for its address, and for the second one that a copy may have. */
+void hf_each_address(const struct hf_driver_request *request,
+                     void (*does)(const struct hf_driver_request *, struct hf_driver_reply *),
+                     struct hf_driver_reply *reply);
 void hf_disk_room(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 /* Its text says who, and how each is ended, or HF_DRIVER_DISK_OF; "" = nobody. */
 void hf_disk_uses(const struct hf_driver_request *request, struct hf_driver_reply *reply);
@@ -213,6 +222,7 @@ void hf_disk_writers(const struct hf_driver_request *request, struct hf_driver_r
 bool hf_disk_is_written(const struct hf_driver_request *request);
 void hf_disk_check(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
 void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+void hf_disk_answers(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
 /* HF_DRV_OK, HF_DRV_NO_INTERFACE (no link), HF_DRV_NO_ANSWER (a link, and nobody there). */
 void hf_neighbours_watch(const struct hf_driver_request *request, hf_driver_reply_fn send,
                          void *user);

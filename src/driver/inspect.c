@@ -229,7 +229,7 @@ void hf_inspect(const struct hf_driver_request *request, hf_driver_reply_fn send
     reply.inspect.mounted =
         any_mounted(request, false) ||
         ((!request->reserve || request->no_abort) && !request->barred && any_held(request));
-    reply.inspect.address_up = request->address[0] && address_is_up(request->address);
+    reply.inspect.address_up = address_is_up(request->address) || address_is_up(request->copy.also);
     inspect_engine(request, &reply);
     reply.inspect.companions_may_run = hf_companions_may_run(request->instance);
     reply.more = request->reserve;

@@ -1,4 +1,5 @@
 driver_sources = files(
+  'addresses.c',
   'driver.c',
   'fit.c',
   'inspect.c',

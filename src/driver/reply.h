@@ -11,6 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "driver/copy.h"
+
 #define HF_DRIVER_TEXT_MAX 256u
 #define HF_DRIVER_DISKS_MAX 4u
 
@@ -151,6 +153,7 @@ struct hf_driver_reply {
             uint64_t pages;      /* bytes of the whole pages among them, were none compressed */
             uint64_t own_limit;  /* bytes of log that its own settings allow */
         } pace;
+        struct hf_driver_copies copies;
         struct {
             uint64_t bytes; /* noted, or read */
         } warm;

@@ -14,6 +14,7 @@
 #define ACTION_KILL 4u
 #define ACTION_DEGRADED 8u
 #define ACTION_PLACE 16u
+#define ACTION_COPY 32u
 
 static void put_action(struct hf_writer_buf *out, const struct hf_action *action,
                        const uint8_t *arena)
@@ -21,10 +22,10 @@ static void put_action(struct hf_writer_buf *out, const struct hf_action *action
     const struct hf_reason *reason = &action->reason;
     hf_write_u8(out, action->type);
     hf_write_u8(out, action->step);
-    hf_write_u8(out, (uint8_t)((action->ok ? ACTION_OK : 0) | (action->sync ? ACTION_SYNC : 0) |
-                               (action->kill ? ACTION_KILL : 0) |
-                               (action->degraded ? ACTION_DEGRADED : 0) |
-                               (action->place ? ACTION_PLACE : 0)));
+    hf_write_u8(
+        out, (uint8_t)((action->ok ? ACTION_OK : 0) | (action->sync ? ACTION_SYNC : 0) |
+                       (action->kill ? ACTION_KILL : 0) | (action->degraded ? ACTION_DEGRADED : 0) |
+                       (action->place ? ACTION_PLACE : 0) | (action->copy.role ? ACTION_COPY : 0)));
     hf_write_u16(out, action->instance);
     hf_put_varint(out, action->generation);
     hf_put_varint(out, action->deadline_ms);
@@ -40,6 +41,11 @@ static void put_action(struct hf_writer_buf *out, const struct hf_action *action
     if (action->place) {
         hf_write_u8(out, action->node);
         hf_put_varint(out, action->place);
+    }
+    if (action->copy.role) {
+        hf_write_u8(out, action->copy.role);
+        hf_write_u8(out, action->copy.awaited);
+        hf_write_u8(out, action->copy.silence);
     }
 }
 
@@ -111,6 +117,11 @@ bool hf_get_action(struct hf_log_result *result, struct hf_log_action *ret)
     if (flags & ACTION_PLACE) {
         action->node = hf_read_u8(in);
         action->place = hf_get_varint(in);
+    }
+    if (flags & ACTION_COPY) {
+        action->copy.role = hf_read_u8(in);
+        action->copy.awaited = hf_read_u8(in);
+        action->copy.silence = hf_read_u8(in);
     }
     return !in->bad;
 }

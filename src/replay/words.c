@@ -27,6 +27,9 @@ static const char *const steps[HF_STEPS] = {
     [HF_STEP_HEARTBEAT_WATCH] = "watching the owner's heartbeat on the disk",
     [HF_STEP_POWER_OFF] = "switching a node off",
     [HF_STEP_POWER_ON] = "switching a node on",
+    [HF_STEP_COPIES] = "watching what follows, or is followed",
+    [HF_STEP_SOURCE_DISK] = "watching the disk of its source",
+    [HF_STEP_PROMOTE] = "promoting the engine",
 };
 
 static const char *const statuses[HF_STEP_STATUSES] = {
@@ -70,6 +73,9 @@ static const char *const verbs[HF_VERBS] = {
     [HF_VERB_REMOVE] = "remove",
     [HF_VERB_APPLY] = "apply",
     [HF_VERB_PATCH] = "patch",
+    [HF_VERB_PROMOTE] = "promote",
+    [HF_VERB_DEMOTE] = "demote",
+    [HF_VERB_RECOPY] = "recopy",
 };
 
 static const char *word(const char *const *list, unsigned count, unsigned number)

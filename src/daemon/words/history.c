@@ -76,6 +76,23 @@ static void patch_text(const char *node, uint64_t number, char *text, size_t roo
                                               : "is kept drained");
 }
 
+static const char *copy_text(const struct hf_history_record *record)
+{
+    static const char *const texts[HF_COPY_CHANGES] = {
+        [HF_COPY_STAND] = "left the safe set",
+        [HF_COPY_GIVE_WAY] = "gives way",
+        [HF_COPY_STAY] = "stays the primary",
+        [HF_COPY_PROMOTE] = "promoted",
+        [HF_COPY_ANEW] = "is copied anew",
+        [HF_COPY_KEEP] = "set aside",
+        [HF_COPY_DEMOTE] = "demoted",
+        [HF_COPY_SURE] = "serves without a word of the other site"};
+    if (record->phase == HF_COPY_STAND && record->number == HF_STAND_SAFE)
+        return "is safe";
+    return record->phase < HF_COPY_CHANGES && texts[record->phase] ? texts[record->phase]
+                                                                   : "changed";
+}
+
 static const char *wanted_text(uint16_t code)
 {
     switch (code) {
@@ -164,6 +181,9 @@ static void text_of(const struct hf_state *state, const struct hf_history_record
         return;
     case HF_CHANGE_PATCH:
         patch_text(node, record->number, text, room);
+        return;
+    case HF_CHANGE_COPY:
+        (void)snprintf(text, room, "%s", copy_text(record));
         return;
     case HF_CHANGE_MEASURED: /* stand in no history */
     case HF_CHANGE_HEIR:

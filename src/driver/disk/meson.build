@@ -17,6 +17,8 @@ pr_sources = files(
   'trial_keys.c',
 )
 driver_sources += files(
+  'answers.c',
+  'folder.c',
   'ballast.c',
   'board.c',
   'check.c',

@@ -85,7 +85,8 @@ static enum hf_answer begin(struct hf_connection *connection, const char *direct
     const char *options = connection->read_only ? "-c default_transaction_read_only=on" : "";
     const char *const values[] = {directory, number,           user,       database, "disable",
                                   "disable", no_password_file, "holdfast", options,  NULL};
-    connection->pg = PQconnectStartParams(names, values, 0);
+    connection->pg = connection->conninfo ? PQconnectStart(connection->conninfo)
+                                          : PQconnectStartParams(names, values, 0);
     if (!connection->pg || PQstatus(connection->pg) == CONNECTION_BAD)
         return fail(connection);
     (void)PQsetErrorVerbosity(connection->pg, PQERRORS_VERBOSE);
@@ -122,6 +123,12 @@ static void keep_value(struct hf_connection *connection, const PGresult *result)
     if (PQntuples(result) > 0 && PQnfields(result) > 0)
         (void)snprintf(connection->value, sizeof(connection->value), "%s",
                        PQgetvalue(result, 0, 0));
+    for (int field = 1; connection->conninfo && PQntuples(result) > 0 && field < PQnfields(result);
+         field++) {
+        size_t used = strlen(connection->value);
+        (void)snprintf(connection->value + used, sizeof(connection->value) - used, " %s",
+                       PQgetvalue(result, 0, field));
+    }
     for (int row = 0; connection->rows && PQnfields(result) > 0 && row < PQntuples(result); row++)
         hf_strbuf_addf(connection->rows, "%s\n", PQgetvalue(result, row, 0));
 }

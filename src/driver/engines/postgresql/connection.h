@@ -33,10 +33,11 @@ struct hf_connection {
     enum hf_connection_state state;
     PostgresPollingStatusType wants;
     const char *database;   /* NULL = "postgres"; of the caller */
+    const char *conninfo;   /* of another server, in place of all else; its values are whole rows */
     bool read_only;         /* for questions of others: their statements change nothing */
     char sqlstate[6];       /* of the last error, "" = it did not come from the server */
     char text[200];         /* of the last error, one line */
-    char value[256];        /* first value of the last answer, "" = none */
+    char value[384];        /* first value of the last answer, "" = none */
     struct hf_strbuf *rows; /* gets a line for the first value of each row; NULL = nobody */
 };
 

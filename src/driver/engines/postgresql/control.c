@@ -59,6 +59,7 @@ int hf_postgresql_read_control(const struct hf_driver_engine *engine,
     ret->stopped = head.state == STOPPED;
     ret->crashed = head.state == STOPPING || head.state == RECOVERING || head.state == RUNNING;
     ret->redo = head.redo;
+    ret->system = head.system;
     ret->catalogue = head.catalogue;
     return 0;
 }

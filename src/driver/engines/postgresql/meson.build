@@ -3,6 +3,13 @@ engine_dependencies += pq
 driver_sources += files(
   'connection.c',
   'control.c',
+  'copy_follow.c',
+  'copy_primary.c',
+  'copy_promote.c',
+  'copy_settings.c',
+  'copy_slots.c',
+  'copy_source.c',
+  'copy_start.c',
   'examine.c',
   'files.c',
   'inspect.c',

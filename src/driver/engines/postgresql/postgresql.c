@@ -2,6 +2,15 @@
 #include "driver/engines/postgresql/postgresql.h"
 
 #include "driver/engines/kind.h"
+#include "driver/engines/postgresql/copy.h"
+
+static void copies(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
+{
+    if (request->copy.role == HF_COPY_PRIMARY)
+        hf_postgresql_lead(request, send, user);
+    else
+        hf_postgresql_follow(request, send, user);
+}
 
 const struct hf_engine_driver hf_postgresql_driver = {
     .start = hf_postgresql_start,
@@ -11,6 +20,8 @@ const struct hf_engine_driver hf_postgresql_driver = {
     .pace = hf_postgresql_pace,
     .remember = hf_postgresql_remember,
     .warm = hf_postgresql_warm,
+    .copies = copies,
+    .promote = hf_postgresql_promote,
     .inspect = hf_postgresql_inspect,
     .examine = hf_postgresql_examine,
     .together = hf_postgresql_together,

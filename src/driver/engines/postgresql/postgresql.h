@@ -107,6 +107,7 @@ struct hf_postgresql_control {
     bool crashed;       /* it runs, or ended without one: a start recovers from redo on */
     uint64_t redo;      /* position in the log, in bytes */
     uint32_t catalogue; /* its version */
+    uint64_t system;    /* the same in all its copies */
 };
 
 /* Returns 0; -EPROTONOSUPPORT: of a version whose layout is not known; or another negative errno.

@@ -22,7 +22,9 @@ static const char connections_question[] =
 
 /* pg_control_checkpoint reads the file of pg_control.h; the insert position is in shared memory. */
 #define LOG                                                                                        \
-    "SELECT pg_catalog.pg_wal_lsn_diff(pg_catalog.pg_current_wal_insert_lsn(), redo_lsn) "         \
+    "SELECT pg_catalog.pg_wal_lsn_diff(CASE WHEN pg_catalog.pg_is_in_recovery() THEN "             \
+    "pg_catalog.pg_last_wal_replay_lsn() ELSE pg_catalog.pg_current_wal_insert_lsn() END, "        \
+    "redo_lsn) "                                                                                   \
     "FROM pg_catalog.pg_control_checkpoint()"
 
 #define DOUBTS                                                                                     \

@@ -20,7 +20,7 @@
 
 #include "base/secret.h"
 #include "base/theirs.h"
-#include "driver/engines/postgresql/postgresql.h"
+#include "driver/engines/postgresql/copy.h"
 #include "driver/engines/server/pace.h"
 
 #define NAME "postgresql.conf"
@@ -38,7 +38,8 @@ int hf_postgresql_profile_path(const char *instance, char *ret, size_t size)
 
 bool hf_postgresql_has_profile(const struct hf_driver_engine *engine)
 {
-    return engine->paced || engine->degraded[0] || hf_secrets_in(engine->settings);
+    return engine->paced || engine->copied || engine->degraded[0] ||
+           hf_secrets_in(engine->settings);
 }
 
 bool hf_postgresql_is_in_profile(const struct hf_driver_engine *engine,
@@ -137,6 +138,8 @@ int hf_postgresql_profile_render(const struct hf_driver_request *request, struct
                       error);
     if (r == 0 && engine->paced)
         hf_strbuf_add(out, "include_if_exists '" HF_PACE_FILE "'\n");
+    if (r == 0 && (engine->paced || engine->copied))
+        hf_strbuf_add(out, "include_if_exists '" HF_COPIES_FILE "'\n");
     if (r == 0 && !hf_strbuf_ok(out)) {
         hf_error_set(error, "out of memory");
         r = -ENOMEM;

@@ -11,14 +11,17 @@
  * this node, and it may start before the address is up: ip_nonlocal_bind is switched on for that.
  */
 #include <errno.h>
+#include <inttypes.h>
 #include <limits.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/inotify.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/theirs.h"
-#include "driver/engines/postgresql/postgresql.h"
+#include "driver/engines/postgresql/copy.h"
 #include "driver/engines/server/pace.h"
 #include "driver/engines/server/start.h"
 
@@ -27,6 +30,8 @@ struct control {
     struct hf_postgresql_collected collected; /* as it was before */
     struct hf_postgresql_control before;
     bool known;
+    bool promote;   /* it begins as a copy */
+    char began[48]; /* what a primary tells its copies of this start */
 };
 
 /* Which program goes with the data directory? */
@@ -121,6 +126,10 @@ static enum hf_driver_status prepare(struct hf_server_start *start)
     int r = hf_postgresql_profile_write(start->request, &start->user, &start->error);
     if (r < 0)
         return hf_server_fail(start, r);
+    (void)snprintf(control->began, sizeof(control->began), "%" PRIu64, hf_wall_ms());
+    r = hf_postgresql_copies_write(start->request, control->began, &start->error);
+    if (r < 0 && start->request->copy.role != HF_COPY_NONE)
+        return hf_server_fail(start, r);
     if (start->request->engine.paced) /* without it the log is limited by commands */
         (void)hf_pace_write(start->request, "");
     hf_postgresql_make_temporary(start->request, &start->user);
@@ -140,10 +149,26 @@ static void drain(int inotify)
 
 static bool serves(struct hf_server_start *start)
 {
+    const struct control *control = start->own;
     struct hf_postgresql_pidfile file;
+    struct hf_driver_reply promoted = {0};
     drain(start->news);
-    return hf_postgresql_read_pidfile(&start->request->engine, &file) == 0 &&
-           file.pid == start->pid && file.serving;
+    if (hf_postgresql_read_pidfile(&start->request->engine, &file) < 0 || file.pid != start->pid ||
+        !file.serving)
+        return false;
+    if (control->promote)
+        hf_postgresql_promote(start->request, &promoted);
+    return promoted.status == HF_DRV_OK;
+}
+
+/* A copy that has more than was found knows that the disk has lost it. */
+static void tell_copies(struct hf_server_start *start, uint64_t resumed)
+{
+    const struct control *control = start->own;
+    char began[96];
+    (void)snprintf(began, sizeof(began), "%s %" PRIu64, control->began, resumed);
+    if (hf_postgresql_copies_write(start->request, began, &start->error) > 0)
+        (void)hf_process_signal(start->pidfd, SIGHUP);
 }
 
 static void places(const struct hf_server_start *start, struct hf_server_places *ret)
@@ -163,6 +188,8 @@ static void note_replayed(struct hf_server_start *start)
                  now.redo >= before->redo;
     start->reply.log_known = known;
     start->reply.log_bytes = known && before->crashed ? now.redo - before->redo : 0;
+    if (start->request->copy.role == HF_COPY_PRIMARY)
+        tell_copies(start, known && before->crashed && !control->promote ? now.redo : 0);
 }
 
 static void reason(const struct hf_server_start *start, char *ret, size_t size)
@@ -184,5 +211,9 @@ void hf_postgresql_start(const struct hf_driver_request *request, hf_driver_repl
                                                .replayed = note_replayed,
                                                .reason = reason};
     struct control control = {0};
-    hf_server_start(request, &kind, &control, send, user);
+    struct hf_driver_reply refused = {0};
+    if (hf_postgresql_copy_prepare(request, send, user, &control.promote, &refused))
+        hf_server_start(request, &kind, &control, send, user);
+    else
+        (void)send(user, &refused);
 }

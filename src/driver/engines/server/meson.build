@@ -1,5 +1,6 @@
 driver_sources += files(
   'checks.c',
+  'copy.c',
   'credentials.c',
   'examine.c',
   'home.c',

@@ -1,0 +1,55 @@
+/*
+ * copies.c - the simulator for instances with copies (family.h).
+ *
+ *   copies --seeds N [--first K]   drawn clusters and faults
+ *   copies --orders                every order of three faults, at three distances
+ *   copies --seed S, --order N     one of these, with all printed
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "family.h"
+
+#define TOLD_MAX 10u
+
+static bool is(int argc, char **argv, int at, const char *option)
+{
+    return at < argc && !strcmp(argv[at], option);
+}
+
+static uint64_t number(int argc, char **argv, int at)
+{
+    return at < argc ? strtoull(argv[at], NULL, 10) : 0;
+}
+
+int main(int argc, char **argv)
+{
+    static struct sim_coverage coverage;
+    bool one = is(argc, argv, 1, "--seed") || is(argc, argv, 1, "--order");
+    bool orders = is(argc, argv, 1, "--orders") || is(argc, argv, 1, "--order");
+    if (!one && !orders && !is(argc, argv, 1, "--seeds"))
+        return 2;
+    uint64_t first = number(argc, argv, one ? 2 : 4), runs = 0, bad = 0;
+    uint64_t count = one ? 1 : orders ? UINT64_MAX : number(argc, argv, 2);
+    struct sim_world *world = sim_world_new();
+    struct sim_family_plan plan;
+    world->coverage = &coverage;
+    world->trace = one ? stdout : NULL;
+    world->trace_steps = one;
+    for (; runs < count && bad < TOLD_MAX; runs++) {
+        if (!orders)
+            sim_family_draw(&plan, first + runs);
+        else if (!sim_family_order(&plan, first + runs))
+            break;
+        sim_family_run(world, &plan);
+        bad += world->violation[0] != '\0';
+        if (world->violation[0])
+            printf("copies --%s %llu: %s\n", orders ? "order" : "seed",
+                   (unsigned long long)(first + runs), world->violation);
+        (void)fflush(stdout);
+    }
+    printf("copies: %llu %s, %llu violations\n", (unsigned long long)runs,
+           orders ? "orders" : "seeds", (unsigned long long)bad);
+    sim_world_free(world);
+    return bad ? 1 : 0;
+}

@@ -1,0 +1,205 @@
+/*
+ * family.c - the servers of a family: clients commit, copies follow, and a commit is acknowledged
+ * when all that its server waits for have it.
+ *
+ * Every server that takes writes at the root's address has a client, also one that nobody should
+ * reach any more. I2: whatever is acknowledged comes behind all that was before, and a copy that
+ * the state calls safe has it.
+ */
+#include "family.h"
+
+uint32_t sim_log_rows(const struct sim_log *log)
+{
+    return log->count ? log->part[log->count - 1].end : 0;
+}
+
+bool sim_log_within(const struct sim_log *log, const struct sim_log *whole)
+{
+    for (unsigned p = 0; p < log->count; p++) {
+        if (p >= whole->count || log->part[p].writer != whole->part[p].writer ||
+            log->part[p].end > whole->part[p].end ||
+            (p + 1u < log->count && log->part[p].end != whole->part[p].end))
+            return false;
+    }
+    return true;
+}
+
+static void cut_to(struct sim_log *log, uint32_t rows)
+{
+    while (log->count && (log->count > 1 ? log->part[log->count - 2].end : 0) >= rows)
+        log->count--;
+    if (log->count && log->part[log->count - 1].end > rows)
+        log->part[log->count - 1].end = rows;
+}
+
+static void add_row(struct sim_member *member)
+{
+    struct sim_log *log = &member->log;
+    uint32_t rows = sim_log_rows(log);
+    if (log->count == SIM_LOG_PARTS)
+        return;
+    if (!log->count || log->part[log->count - 1].writer != member->writer)
+        log->part[log->count++].writer = member->writer;
+    log->part[log->count - 1].end = rows + 1;
+}
+
+bool sim_is_member(const struct sim_world *world, uint16_t i)
+{
+    return world->family && i < world->family->count;
+}
+
+bool sim_server_runs(const struct sim_world *world, uint8_t n, uint16_t i)
+{
+    const struct sim_real *real = &world->node[n].real[i];
+    return real->engine && real->ready && sim_reachable(world, n);
+}
+
+static bool writes(const struct sim_world *world, uint8_t n, uint16_t i)
+{
+    return sim_server_runs(world, n, i) && sim_disk_works(world, n, i) &&
+           sim_disk_may_write(&world->disk[i], n);
+}
+
+static bool has_root_address(const struct sim_world *world, uint8_t n, uint16_t i)
+{
+    return world->node[n].real[i].address && world->family->server[n][i].writes &&
+           sim_reachable(world, n);
+}
+
+uint8_t sim_source_of(const struct sim_world *world, uint8_t n, uint16_t copy, uint16_t *ret_member)
+{
+    const struct sim_family *family = world->family;
+    uint8_t found = HF_NODE_NONE;
+    uint64_t announced = 0;
+    for (uint8_t m = 0; m < world->nodes && !family->member[copy].cut; m++) {
+        for (uint16_t i = 0; i < family->count; i++) {
+            if (!has_root_address(world, m, i) || !world->link[n][m] || !world->link[m][n] ||
+                world->node[m].real[i].announced < announced)
+                continue;
+            announced = world->node[m].real[i].announced;
+            found = m;
+            *ret_member = i;
+        }
+    }
+    bool serves =
+        found != HF_NODE_NONE && *ret_member != copy && sim_server_runs(world, found, *ret_member);
+    return serves ? found : (uint8_t)HF_NODE_NONE;
+}
+
+static void follow(struct sim_world *world, uint8_t n, uint16_t i)
+{
+    struct sim_family *family = world->family;
+    struct sim_member *copy = &family->member[i];
+    uint16_t of = 0;
+    uint8_t m = sim_source_of(world, n, i, &of);
+    if (m == HF_NODE_NONE || copy->log_gone || !sim_log_within(&copy->log, &family->member[of].log))
+        return;
+    family->server[m][of].connected |= (uint8_t)(1u << i);
+    if (sim_disk_works(world, m, of) && sim_chance(&world->rng, copy->slow ? 100 : 900))
+        copy->log = family->member[of].log;
+}
+
+static void acknowledge(struct sim_world *world, uint8_t n, uint16_t i)
+{
+    struct sim_family *family = world->family;
+    struct sim_server *server = &family->server[n][i];
+    for (unsigned k = 0; k < family->count; k++) {
+        bool has =
+            server->connected >> k & 1 && sim_log_rows(&family->member[k].log) >= server->pending;
+        if (server->awaited >> k & 1 && !has)
+            return;
+    }
+    struct sim_log told = family->member[i].log;
+    cut_to(&told, server->pending);
+    server->pending = 0;
+    if (server->term < family->excused || sim_log_within(&told, &family->acknowledged))
+        return;
+    if (!sim_log_within(&family->acknowledged, &told))
+        sim_violation(world, "I2: member %u on %s acknowledges row %u without all of %u before", i,
+                      sim_node_name(world, n), sim_log_rows(&told),
+                      sim_log_rows(&family->acknowledged));
+    if (family->site_serves)
+        sim_violation(world, "I2: %s acknowledges a row while the other site serves",
+                      sim_node_name(world, n));
+    family->acknowledged = told;
+    family->commits++;
+}
+
+static bool takes_commits(const struct sim_world *world, uint8_t n, uint16_t i)
+{
+    return world->family->server[n][i].role == HF_COPY_PRIMARY && writes(world, n, i) &&
+           has_root_address(world, n, i);
+}
+
+void sim_family_work(struct sim_world *world)
+{
+    struct sim_family *family = world->family;
+    for (unsigned round = 0; round < 3; round++) {
+        for (uint8_t n = 0; n < world->nodes; n++) {
+            for (uint16_t i = 0; i < family->count; i++) {
+                struct sim_server *server = &family->server[n][i];
+                if (round == 0)
+                    server->connected = 0;
+                if (!world->node[n].real[i].engine)
+                    continue;
+                if (round == 0 && !server->pending && takes_commits(world, n, i)) {
+                    add_row(&family->member[i]);
+                    server->pending = sim_log_rows(&family->member[i].log);
+                } else if (round == 1 && server->role == HF_COPY_FOLLOWS && writes(world, n, i)) {
+                    follow(world, n, i);
+                } else if (round == 2 && server->pending && takes_commits(world, n, i)) {
+                    acknowledge(world, n, i);
+                }
+            }
+        }
+    }
+}
+
+/* By a member that has heard all that was decided. */
+static void check_safe_set(struct sim_world *world)
+{
+    const struct sim_family *family = world->family;
+    uint8_t n = sim_member(world);
+    if (n == HF_NODE_NONE || world->node[n].inbox_count ||
+        world->ring[world->node[n].ring].broken || world->ring[world->node[n].ring].dead)
+        return;
+    const struct hf_state *state = hf_core_state(world->node[n].core);
+    for (uint16_t i = 0; i < family->count; i++) {
+        if (state->instances[i].copy.stand == HF_STAND_SAFE &&
+            !sim_log_within(&family->acknowledged, &family->member[i].log))
+            sim_violation(world, "I6: member %u is called safe, and has %u of %u rows", i,
+                          sim_log_rows(&family->member[i].log),
+                          sim_log_rows(&family->acknowledged));
+    }
+}
+
+void sim_family_tick(struct sim_world *world)
+{
+    sim_family_work(world);
+    check_safe_set(world);
+    sim_family_streams(world);
+}
+
+void sim_array_lies(struct sim_world *world, uint16_t i)
+{
+    struct sim_family *family = world->family;
+    struct sim_member *liar = &family->member[i];
+    uint32_t rows = sim_log_rows(&liar->log);
+    if (liar->edition || rows < 4 || !sim_log_within(&family->acknowledged, &liar->log))
+        return;
+    for (uint8_t n = 0; n < world->nodes; n++) {
+        if (world->node[n].real[i].engine)
+            return;
+    }
+    struct sim_log before = liar->log;
+    cut_to(&liar->log, rows - 3);
+    cut_to(&family->acknowledged, rows - 3);
+    liar->writer = ++family->writers;
+    for (uint16_t k = 0; k < family->count; k++) {
+        struct sim_member *copy = &family->member[k];
+        const struct hf_state *state = sim_state_of(world);
+        bool stays = state && copy->edition == state->instances[k].copy.edition;
+        copy->precious = stays && !copy->log_gone && sim_log_within(&copy->log, &before) &&
+                         !sim_log_within(&copy->log, &liar->log);
+    }
+}

@@ -1,0 +1,101 @@
+/*
+ * family.h - a world with copies: instance 0 and those that follow it, each on an array of its own.
+ *
+ * family.c has servers, logs and clients; family_steps.c the drivers; family_plan.c what a seed
+ * draws, and how it must end; copies.c is the program.
+ */
+#ifndef HF_SIM_FAMILY_H
+#define HF_SIM_FAMILY_H
+
+#include "world.h"
+
+#define SIM_LOG_PARTS 48u
+
+/* Rows, and who wrote them: two logs that differ before the end of one have forked. */
+struct sim_log {
+    uint8_t count;
+    struct {
+        uint16_t writer;
+        uint32_t end;
+    } part[SIM_LOG_PARTS];
+};
+
+struct sim_member {
+    struct sim_log log;
+    uint16_t writer;    /* names what a primary on this disk adds */
+    uint64_t edition;   /* that it is a copy of; 0 = it is no copy */
+    bool gone;          /* its array is */
+    uint64_t errors_us; /* commands hang until then */
+    bool cut;           /* its server reaches no other one */
+    bool slow;          /* it gets rows seldom */
+    bool log_gone;      /* its source has thrown away what it needs */
+    bool precious;      /* it has rows that its source's array lost */
+    bool accepted;      /* a person has accepted the loss of its promotion */
+};
+
+/* A member's server on one node. */
+struct sim_server {
+    uint8_t role, awaited;
+    uint32_t term;
+    bool writes;       /* its address is the root's, too */
+    uint32_t pending;  /* a commit waits, with so many rows; 0 = none */
+    uint8_t connected; /* set of the members that stream from it */
+    uint8_t told;      /* whom its stream wants it to wait for */
+    uint64_t id, source_id, incarnation;
+    uint32_t said;
+    uint64_t kept_up_us[HF_MEMBERS_MAX];
+    struct hf_copy_step main, side; /* of the steps under way */
+    uint64_t edition;
+    uint8_t data;
+    bool unsure;
+};
+
+struct sim_family {
+    unsigned count;
+    struct sim_member member[HF_MEMBERS_MAX];
+    struct sim_server server[SIM_NODES][HF_MEMBERS_MAX];
+    struct sim_log acknowledged;
+    uint64_t commits;
+    uint16_t writers;
+    uint32_t term, excused; /* servers of a term below excused were given up by a person */
+    bool site_serves, site_cut;
+    unsigned strike_in; /* steps of the family until the power goes; 0 = it does not */
+};
+
+#define SIM_STRIKE 1000u /* to on_fault, in place of a fault's number */
+
+/* family.c */
+bool sim_log_within(const struct sim_log *log, const struct sim_log *whole);
+uint32_t sim_log_rows(const struct sim_log *log);
+bool sim_is_member(const struct sim_world *world, uint16_t instance);
+/* The node whose server a copy on node n reaches by the root's address, and which member that is.
+ */
+uint8_t sim_source_of(const struct sim_world *world, uint8_t n, uint16_t copy,
+                      uint16_t *ret_member);
+bool sim_server_runs(const struct sim_world *world, uint8_t n, uint16_t i);
+void sim_family_work(struct sim_world *world);
+void sim_family_tick(struct sim_world *world);
+/* The array of the primary forgets its last rows; nothing of it runs. */
+void sim_array_lies(struct sim_world *world, uint16_t i);
+
+/* family_steps.c. Begin: true = that was all. */
+bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action *action);
+void sim_family_effect(struct sim_world *world, struct sim_pending *pending);
+void sim_family_streams(struct sim_world *world);
+
+/* family_plan.c */
+#define SIM_FAMILY_FAULTS 7u
+struct sim_family_plan {
+    uint64_t seed;
+    unsigned faults;
+    struct sim_fault fault[SIM_FAMILY_FAULTS];
+};
+
+void sim_family_draw(struct sim_family_plan *plan, uint64_t seed);
+/* Every order of three faults, numbered from 0; false beyond the last. */
+bool sim_family_order(struct sim_family_plan *plan, uint64_t number);
+void sim_family_run(struct sim_world *world, const struct sim_family_plan *plan);
+/* For planted faults: seeds until one goes wrong; returns how many did. */
+unsigned sim_families(struct sim_world *world);
+
+#endif

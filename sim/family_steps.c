@@ -1,0 +1,270 @@
+/*
+ * family_steps.c - what the drivers do for a member of a family, beyond driver.c; and what must
+ * hold when one begins to take writes, or loses its data.
+ */
+#include "family.h"
+
+#define SILENT_US (500 * SIM_MS)
+
+static const struct hf_copy_state *copy_at(const struct sim_world *world, uint8_t n, uint16_t i)
+{
+    return &hf_core_state(world->node[n].core)->instances[i].copy;
+}
+
+/* The moments at which a decision is half done. */
+static void strike(struct sim_world *world)
+{
+    if (world->family->strike_in && !--world->family->strike_in)
+        sim_at(world, world->now + sim_between(&world->rng, 1, 2500), SIM_EV_FAULT, 0, 0,
+               SIM_STRIKE, 0);
+}
+
+static void stream_begins(struct sim_world *world, uint8_t n, const struct hf_action *action)
+{
+    struct sim_server *server = &world->family->server[n][action->instance];
+    if (server->incarnation != world->node[n].incarnation)
+        server->id = server->source_id = 0;
+    server->incarnation = world->node[n].incarnation;
+    if (action->step == HF_STEP_SOURCE_DISK) {
+        server->source_id = action->id;
+        return;
+    }
+    server->id = action->id;
+    server->told = action->copy.awaited;
+    server->said = UINT32_MAX;
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
+        server->kept_up_us[k] = world->now;
+    if (action->copy.role != HF_COPY_PRIMARY)
+        return;
+    if (sim_chance(&world->rng, 600)) {
+        server->awaited = server->told;
+        sim_family_work(world);
+    }
+    strike(world);
+}
+
+bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action *action)
+{
+    uint16_t i = action->instance;
+    if (!sim_is_member(world, i))
+        return false;
+    struct sim_server *server = &world->family->server[n][i];
+    if (action->step == HF_STEP_COPIES || action->step == HF_STEP_SOURCE_DISK) {
+        stream_begins(world, n, action);
+        return true;
+    }
+    if (action->step == HF_STEP_ADDRESS_UP || action->step == HF_STEP_ADDRESS_DOWN)
+        server->side = action->copy;
+    if (action->step != HF_STEP_ENGINE_START && action->step != HF_STEP_PROMOTE)
+        return false;
+    server->main = action->copy;
+    server->edition = copy_at(world, n, i)->edition;
+    server->data = copy_at(world, n, i)->data;
+    server->unsure = copy_at(world, n, 0)->unsure;
+    server->term = copy_at(world, n, 0)->term;
+    if (action->step == HF_STEP_PROMOTE && !sim_chance(&world->rng, 500))
+        strike(world);
+    return false;
+}
+
+/* Whoever could have stopped it has. */
+static void check_source_stopped(struct sim_world *world, uint16_t i)
+{
+    const struct sim_family *family = world->family;
+    for (uint8_t m = 0; m < world->nodes; m++) {
+        const struct sim_node *node = &world->node[m];
+        bool able = node->daemon && world->now > node->boot_us + 15 * SIM_S && !node->slow &&
+                    world->now > world->thawed_us + 10 * SIM_S && !world->mood.hang &&
+                    !world->mood.fail && !world->mood.slow &&
+                    node->core->now_ms > node->core->started_ms + 10000;
+        for (uint16_t k = 0; k < family->count && able; k++) {
+            if (k != i && family->server[m][k].role == HF_COPY_PRIMARY &&
+                sim_server_runs(world, m, k) && node->real[k].address)
+                sim_violation(world, "I8: member %u is promoted while %u serves on %s", i, k,
+                              sim_node_name(world, m));
+        }
+    }
+}
+
+static bool was_asked_for(const struct hf_state *state, uint16_t i)
+{
+    for (uint64_t k = state->history_count; k > 0 && k + HF_HISTORY_MAX > state->history_count;
+         k--) {
+        const struct hf_history_record *record = &state->history[(k - 1) % HF_HISTORY_MAX];
+        uint16_t why = record->reason.code;
+        if (record->type == HF_CHANGE_COPY && record->instance == i &&
+            (why == HF_REASON_PROMOTED || why == HF_REASON_PROMOTED_UNSAFE ||
+             why == HF_REASON_SITE_PROMOTED))
+            return why != HF_REASON_PROMOTED;
+    }
+    return false;
+}
+
+static void take_writes(struct sim_world *world, uint8_t n, uint16_t i)
+{
+    struct sim_family *family = world->family;
+    struct sim_member *member = &family->member[i];
+    struct sim_server *server = &family->server[n][i];
+    server->role = HF_COPY_PRIMARY;
+    server->awaited = server->main.awaited;
+    if (member->edition || server->term > family->term)
+        member->writer = ++family->writers;
+    member->edition = 0;
+    if (server->term <= family->term)
+        return;
+    family->term = server->term;
+    for (uint16_t k = 0; k < family->count; k++)
+        family->member[k].precious = false;
+    check_source_stopped(world, i);
+    if (member->accepted && was_asked_for(hf_core_state(world->node[n].core), i)) {
+        family->acknowledged = member->log;
+        family->excused = server->term;
+    } else if (!sim_log_within(&family->acknowledged, &member->log)) {
+        sim_violation(world, "I2: member %u is promoted with %u of %u acknowledged rows", i,
+                      sim_log_rows(&member->log), sim_log_rows(&family->acknowledged));
+    }
+}
+
+static void refuse(struct sim_world *world, struct sim_pending *pending, uint32_t said)
+{
+    sim_engine_set(&world->node[pending->node], pending->instance, 0);
+    pending->status = HF_STEP_ENGINE_EXIT;
+    pending->key = said;
+}
+
+static void start_copy(struct sim_world *world, struct sim_pending *pending)
+{
+    struct sim_family *family = world->family;
+    uint16_t i = pending->instance, of = 0;
+    struct sim_server *server = &family->server[pending->node][i];
+    struct sim_member *copy = &family->member[i];
+    if (copy->edition == server->edition)
+        return;
+    if (hf_copy_leader(hf_core_state(world->node[pending->node].core), i) == i) {
+        copy->edition = server->edition; /* of the other site, which has all */
+        return;
+    }
+    bool own = !copy->edition && copy->log.count && server->data != HF_DATA_DISCARD;
+    if (sim_source_of(world, pending->node, i, &of) == HF_NODE_NONE) {
+        refuse(world, pending, 0);
+    } else if (own && (server->data != HF_DATA_ADOPT ||
+                       !sim_log_within(&copy->log, &family->member[of].log))) {
+        refuse(world, pending, HF_SAID_FOREIGN);
+    } else if (copy->precious && server->data != HF_DATA_DISCARD) {
+        sim_violation(world, "I2: member %u is made anew, and had rows that its source lost", i);
+    } else {
+        copy->log = family->member[of].log;
+        copy->edition = server->edition;
+        copy->precious = copy->log_gone = false;
+    }
+}
+
+static void start(struct sim_world *world, struct sim_pending *pending)
+{
+    struct sim_family *family = world->family;
+    struct sim_server *server = &family->server[pending->node][pending->instance];
+    server->pending = 0;
+    server->role = HF_COPY_FOLLOWS;
+    if (server->main.role == HF_COPY_FOLLOWS)
+        start_copy(world, pending);
+    else if (server->unsure && (family->site_serves || family->site_cut))
+        refuse(world, pending, family->site_cut ? 0 : HF_SAID_OTHER_SITE);
+    else
+        take_writes(world, pending->node, pending->instance);
+}
+
+void sim_family_effect(struct sim_world *world, struct sim_pending *pending)
+{
+    uint8_t n = pending->node;
+    uint16_t i = pending->instance;
+    if (!sim_is_member(world, i))
+        return;
+    struct sim_server *server = &world->family->server[n][i];
+    struct sim_real *real = &world->node[n].real[i];
+    if (pending->step == HF_STEP_ADDRESS_UP)
+        server->writes = server->side.role == HF_COPY_PRIMARY ||
+                         hf_copy_leader(hf_core_state(world->node[n].core), i) == i;
+    if (pending->step == HF_STEP_ADDRESS_DOWN && server->side.silence)
+        real->ready = false;
+    if (pending->step == HF_STEP_ENGINE_START && real->engine)
+        start(world, pending);
+    if (pending->step == HF_STEP_PROMOTE && (!real->engine || !sim_disk_works(world, n, i)))
+        pending->status = HF_STEP_FAILED;
+    else if (pending->step == HF_STEP_PROMOTE && server->role != HF_COPY_PRIMARY)
+        take_writes(world, n, i);
+    if (pending->step == HF_STEP_ADDRESS_UP)
+        sim_family_work(world);
+}
+
+static uint32_t of_primary(struct sim_world *world, uint8_t n, uint16_t i)
+{
+    const struct sim_family *family = world->family;
+    struct sim_server *server = &world->family->server[n][i];
+    uint32_t rows = sim_log_rows(&family->member[i].log), said = HF_SAID_IN_FORCE;
+    server->awaited = server->told;
+    for (unsigned k = 0; k < family->count; k++) {
+        uint32_t has = sim_log_rows(&family->member[k].log);
+        bool streams = server->connected >> k & 1, awaited = server->awaited >> k & 1;
+        if (!server->pending || (streams && has >= server->pending))
+            server->kept_up_us[k] = world->now;
+        if (streams && has + 5 >= rows)
+            said |= HF_SAID_NEAR(k);
+        if (awaited && ((streams && has == rows) ||
+                        (server->said != UINT32_MAX && server->said & HF_SAID_PROVED(k))))
+            said |= HF_SAID_PROVED(k);
+        if (awaited && world->now >= server->kept_up_us[k] + SILENT_US)
+            said = (said | HF_SAID_SILENT(k)) & ~HF_SAID_NEAR(k);
+    }
+    return said | (family->site_serves && !family->site_cut ? HF_SAID_OTHER_SITE : 0);
+}
+
+static uint32_t of_copy(const struct sim_world *world, uint8_t n, uint16_t i)
+{
+    const struct sim_member *copy = &world->family->member[i];
+    uint16_t of = 0;
+    uint8_t m = sim_source_of(world, n, i, &of);
+    if (m == HF_NODE_NONE || world->family->server[m][of].term < world->family->term)
+        return 0;
+    if (!sim_log_within(&copy->log, &world->family->member[of].log))
+        return copy->precious ? HF_SAID_AHEAD : HF_SAID_FORKED;
+    return copy->log_gone ? HF_SAID_LOG_GONE : 0;
+}
+
+static void answer(struct sim_world *world, uint8_t n, uint64_t id, uint8_t status, uint32_t said)
+{
+    struct hf_event event = {.type = HF_EVENT_STEP};
+    event.step = (struct hf_event_step){.id = id, .more = true, .status = status, .found = said};
+    sim_step(world, n, &event);
+}
+
+static void streams_of(struct sim_world *world, uint8_t n, uint16_t i)
+{
+    struct sim_server *server = &world->family->server[n][i];
+    const struct hf_core *core = world->node[n].core;
+    uint16_t leader = hf_copy_leader(&core->state, i);
+    if (server->source_id && server->source_id == core->local[i].copy.source_id &&
+        !sim_disk_hangs(world, n, leader))
+        answer(world, n, server->source_id,
+               sim_disk_seen(world, n, leader) ? HF_STEP_OK : HF_STEP_DISK_IO, 0);
+    if (!world->node[n].daemon || !server->id || server->id != core->local[i].copy.id ||
+        !sim_server_runs(world, n, i))
+        return;
+    uint32_t said =
+        server->role == HF_COPY_PRIMARY ? of_primary(world, n, i) : of_copy(world, n, i);
+    if (said == server->said)
+        return;
+    server->said = said;
+    answer(world, n, server->id, HF_STEP_OK, said);
+}
+
+void sim_family_streams(struct sim_world *world)
+{
+    for (uint8_t n = 0; n < world->nodes; n++) {
+        const struct sim_node *node = &world->node[n];
+        for (uint16_t i = 0; i < world->family->count; i++) {
+            if (node->daemon && sim_reachable(world, n) &&
+                world->family->server[n][i].incarnation == node->incarnation)
+                streams_of(world, n, i);
+        }
+    }
+}

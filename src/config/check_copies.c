@@ -1,0 +1,161 @@
+/* Copies: who may follow whom, and what a copy has to have in common with its source. */
+#include <string.h>
+
+#include "config/check.h"
+
+static const struct hf_yaml *follows_at(const struct hf_reader *r, unsigned i)
+{
+    return hf_check_at(hf_check_at(r->instances[i], "engine"), "follows");
+}
+
+static const struct hf_yaml *copies_at(const struct hf_reader *r, unsigned i, const char *key)
+{
+    return hf_check_at(hf_check_at(r->instances[i], "copies"), key);
+}
+
+static bool names(const uint16_t *slots, unsigned count, unsigned slot)
+{
+    for (unsigned k = 0; k < count; k++) {
+        if (slots[k] == slot)
+            return true;
+    }
+    return false;
+}
+
+/* Each listens at the source's address, to be promoted without a restart: never two on a node. */
+static void keep_apart(struct hf_reader *r, unsigned i, unsigned other)
+{
+    struct hf_instance_spec *copy = &r->spec->instances[i];
+    const struct hf_instance_spec *with = &r->spec->instances[other];
+    if (names(copy->apart_from, copy->apart_count, other) ||
+        names(with->apart_from, with->apart_count, i))
+        return;
+    if (copy->apart_count < HF_RELATIONS_MAX)
+        copy->apart_from[copy->apart_count++] = (uint16_t)other;
+    else
+        hf_fault(r, hf_check_at(r->instances[i], "apart_from"),
+                 "a copy is kept apart from %s, too, and apart_from is full.\n"
+                 "  State one of its entries at the other instance.",
+                 with->name);
+}
+
+static const char *differs(const struct hf_engine_spec *copy, const struct hf_engine_spec *source)
+{
+    if (copy->type != source->type)
+        return "type";
+    if (copy->version && source->version && copy->version != source->version)
+        return "version";
+    if (hf_config_engine_port(copy) != hf_config_engine_port(source))
+        return "port";
+    return strcmp(hf_config_engine_user(copy), hf_config_engine_user(source)) != 0 ? "user" : NULL;
+}
+
+static void check_copy(struct hf_reader *r, unsigned i, unsigned root)
+{
+    const struct hf_instance_spec *copy = &r->spec->instances[i],
+                                  *source = &r->spec->instances[root];
+    static const char *const of_source[] = {"required", "preferred",    "credentials",
+                                            "patience", "follows_site", "site"};
+    if (root == i || source->copies.follows) {
+        hf_fault(r, follows_at(r, i),
+                 "engine.follows names %s, which is a copy itself.\n"
+                 "  Name the instance that it all began with, also after a promotion.",
+                 source->name);
+        return;
+    }
+    const char *key = differs(&copy->engine, &source->engine);
+    if (key)
+        hf_fault(r, follows_at(r, i),
+                 "its engine.%s is not that of %s, in whose place it is to serve.\n"
+                 "  State the same for both.",
+                 key, source->name);
+    for (unsigned k = 0; k < sizeof(of_source) / sizeof(of_source[0]); k++) {
+        if (hf_yaml_get(hf_yaml_get(r->instances[i], "copies"), of_source[k]))
+            hf_fault(r, copies_at(r, i, of_source[k]),
+                     "copies.%s holds for a source and all its copies.\n  State it at %s.",
+                     of_source[k], source->name);
+    }
+    if (names(copy->after, copy->after_count, root) || names(source->after, source->after_count, i))
+        hf_fault(r, follows_at(r, i),
+                 "`after` binds it and %s, and each has to start while the other is lost.\n"
+                 "  Remove that entry.",
+                 source->name);
+    keep_apart(r, i, root);
+    for (unsigned other = 0; other < i; other++) {
+        if (r->instances[other] && r->spec->instances[other].copies.follows == root + 1)
+            keep_apart(r, i, other);
+    }
+}
+
+static void check_member(struct hf_reader *r, unsigned i)
+{
+    const struct hf_instance_spec *one = &r->spec->instances[i];
+    if (one->companion_count)
+        hf_fault(r, hf_check_at(r->instances[i], "companions"),
+                 "companions would not go along in a promotion.\n"
+                 "  Make each an instance of type service, `after` the source.");
+    if (!one->disk_count)
+        hf_fault(r, r->instances[i],
+                 "a source and each copy need disks of their own.\n  State them.");
+}
+
+static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsigned prompt)
+{
+    const struct hf_instance_spec *source = &r->spec->instances[i];
+    const struct hf_copies_spec *spec = &source->copies;
+    unsigned nodes = (unsigned)__builtin_popcountll(hf_spec_nodes(r->spec));
+    if (spec->site_copy && !spec->site[0])
+        hf_fault(r, copies_at(r, i, "follows_site"),
+                 "copies.follows_site needs copies.site.\n  State the address of the other site.");
+    if (spec->site[0] && !strcmp(spec->site, source->address))
+        hf_fault(
+            r, copies_at(r, i, "site"),
+            "copies.site is its own address.\n  State the one that it has in the other cluster.");
+    if (spec->required > prompt)
+        hf_fault(r, copies_at(r, i, "required"),
+                 "copies.required is %u, and it has %u without a delay in this cluster.\n"
+                 "  Add an instance with `engine: {follows: %s}`, or require fewer.",
+                 spec->required, prompt, source->name);
+    if (copies > HF_COPIES_MAX)
+        hf_fault(r, r->instances[i], "it has %u copies; %u is the most.", copies, HF_COPIES_MAX);
+    if (!copies && !spec->site[0])
+        return;
+    check_member(r, i);
+    if (!source->address[0])
+        hf_fault(r, r->instances[i],
+                 "copies reach it by its address, and it has none.\n  State one.");
+    if (nodes && copies >= nodes)
+        hf_fault(r, r->instances[i],
+                 "it and each of its copies need a node of their own: %u, and there are %u.\n"
+                 "  Take a copy out, or add a node.",
+                 copies + 1, nodes);
+    if (prompt && (spec->required || spec->preferred) && nodes == 2 &&
+        r->spec->cluster.witness_host[0])
+        hf_fault(
+            r, r->instances[i],
+            "one of two nodes cannot note for good that a copy is not safe any more: a witness "
+            "host holds no state.\n  Use a witness disk, a third node, or `copies: {preferred: "
+            "0}`.");
+}
+
+void hf_check_copies(struct hf_reader *r)
+{
+    uint16_t copies[HF_INSTANCES_MAX] = {0}, prompt[HF_INSTANCES_MAX] = {0};
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *one = &r->spec->instances[i];
+        if (!r->instances[i] || !one->copies.follows)
+            continue;
+        hf_reader_enter(r, "instance", one->name);
+        check_copy(r, i, one->copies.follows - 1u);
+        check_member(r, i);
+        copies[one->copies.follows - 1]++;
+        if (!one->copies.delay_ms)
+            prompt[one->copies.follows - 1]++;
+    }
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        if (!r->instances[i] || r->spec->instances[i].copies.follows)
+            continue;
+        hf_reader_enter(r, "instance", r->spec->instances[i].name);
+        check_source(r, i, copies[i], prompt[i]);
+    }
+}

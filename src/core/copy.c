@@ -1,0 +1,99 @@
+/* copy.c - who is what in a family, by the state. */
+#include "core/copy.h"
+
+#include "base/planted.h"
+#include "core/state.h"
+
+uint16_t hf_copy_root(const struct hf_state *state, uint16_t i)
+{
+    uint16_t follows = state->spec.instances[i].copies.follows;
+    return follows ? (uint16_t)(follows - 1) : i;
+}
+
+uint16_t hf_copy_leader(const struct hf_state *state, uint16_t i)
+{
+    uint16_t root = hf_copy_root(state, i);
+    const struct hf_copy_state *family = &state->instances[root].copy;
+    return family->lead ? family->copies[family->lead - 1] : root;
+}
+
+uint16_t hf_copy_meant(const struct hf_state *state, uint16_t i)
+{
+    return state->instances[i].copy.lead ? hf_copy_leader(state, i) : i;
+}
+
+unsigned hf_copy_members(const struct hf_state *state, uint16_t i, uint16_t ret[HF_MEMBERS_MAX])
+{
+    ret[0] = hf_copy_root(state, i);
+    const struct hf_copy_state *family = &state->instances[ret[0]].copy;
+    for (unsigned c = 0; c < family->count; c++)
+        ret[c + 1] = family->copies[c];
+    return family->count + 1u;
+}
+
+enum hf_copy_role hf_copy_acts_as(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_copy_state *copy = &state->instances[i].copy;
+    bool waits = copy->turn == HF_TURN_PROMOTED && !HF_PLANTED(PROMOTED_BEFORE_DURABLE);
+    return waits ? HF_COPY_FOLLOWS : (enum hf_copy_role)copy->role;
+}
+
+uint8_t hf_copy_awaited(const struct hf_state *state, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned awaited = 0;
+    for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++) {
+        uint8_t stand = state->instances[members[k]].copy.stand;
+        if (stand != HF_STAND_OUT && !(stand == HF_STAND_LEAVING && HF_PLANTED(OUT_BEFORE_DURABLE)))
+            awaited |= 1u << k;
+    }
+    return (uint8_t)awaited;
+}
+
+unsigned hf_copy_wanted(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_copies_spec *spec = &state->spec.instances[hf_copy_root(state, i)].copies;
+    return spec->required > spec->preferred ? spec->required : spec->preferred;
+}
+
+bool hf_copy_has_address(const struct hf_state *state, uint16_t i)
+{
+    return state->spec.instances[i].address[0] || state->spec.instances[i].copies.follows;
+}
+
+void hf_copy_weigh(const struct hf_state *state, int32_t weight[HF_INSTANCES_MAX])
+{
+    for (uint16_t root = 0; root < state->instance_end; root++) {
+        uint16_t members[HF_MEMBERS_MAX];
+        if (!state->instances[root].copy.count)
+            continue;
+        uint16_t leader = hf_copy_leader(state, root);
+        int32_t most = weight[root] > INT32_MIN ? weight[root] : INT32_MIN + 1;
+        weight[root] = weight[leader];
+        weight[leader] = most;
+        for (unsigned k = 0, count = hf_copy_members(state, root, members); k < count; k++) {
+            if (members[k] != leader && weight[members[k]] >= most)
+                weight[members[k]] = most - 1;
+        }
+    }
+}
+
+uint64_t hf_copy_terms(const struct hf_state *state)
+{
+    uint64_t terms = 0;
+    for (uint16_t i = 0; i < state->instance_end; i++)
+        terms += state->instances[i].copy.term;
+    return terms;
+}
+
+const char *hf_copy_role_word(uint8_t role)
+{
+    static const char *const words[HF_COPY_ROLES] = {"none", "primary", "copy", "kept"};
+    return role < HF_COPY_ROLES ? words[role] : "unknown";
+}
+
+const char *hf_copy_stand_word(uint8_t stand)
+{
+    static const char *const words[HF_STANDS] = {"out", "named", "safe", "leaving"};
+    return stand < HF_STANDS ? words[stand] : "unknown";
+}

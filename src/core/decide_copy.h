@@ -1,0 +1,49 @@
+/* decide_copy.h - one family as the coordinator looks at it (copy.h). */
+#ifndef HF_CORE_DECIDE_COPY_H
+#define HF_CORE_DECIDE_COPY_H
+
+#include "core/case.h"
+
+struct hf_family {
+    struct hf_core *core;
+    struct hf_proposal *proposal;
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned count;
+    uint16_t leader;
+    const struct hf_copies_spec *spec; /* of the root */
+    const struct hf_copy_state *root;
+    const struct hf_instance_state *lead; /* the leader's state */
+};
+
+/* decide_copy.c */
+struct hf_family hf_family_of(struct hf_core *core, uint16_t i, struct hf_proposal *proposal);
+struct hf_change hf_family_change(uint16_t i, enum hf_copy_change what, enum hf_reason_code code,
+                                  uint16_t other);
+/* Proposes it; with stop, its instance is stopped for the same reason. Returns true. */
+bool hf_family_propose(const struct hf_family *f, const struct hf_change *change, bool stop);
+/* What the owner says of this very start of it; NULL = nothing. */
+const struct hf_report *hf_family_report(const struct hf_family *f, uint16_t i);
+/* What a copy's owner says of its edition: HF_SAID_*. */
+uint32_t hf_family_copy_says(const struct hf_family *f, uint16_t i);
+/* True: something was proposed, and all else is looked at when that is in force. */
+bool hf_propose_copies(struct hf_core *core, struct hf_proposal *proposal);
+/* The member that it cannot start without, and that is not online; HF_INSTANCE_NONE = none. */
+uint16_t hf_copy_waits_for(const struct hf_state *state, uint16_t i);
+
+/* decide_safe_set.c */
+bool hf_decide_safe_set(const struct hf_family *f);
+
+/* decide_promotion.c */
+bool hf_decide_turn(const struct hf_family *f);
+bool hf_decide_promotion(const struct hf_family *f);
+/* Whether a promotion waits until that lost node is fenced. */
+bool hf_promotion_waits_for(const struct hf_core *core, uint16_t i, uint8_t node);
+
+/* decide_copy_request.c: a command for a member. False: it is decided as for any instance. */
+bool hf_decide_copy_request(const struct hf_case *v, const struct hf_head *head,
+                            struct hf_change *change);
+/* After the change that answers it was proposed. */
+void hf_copy_request_follows(struct hf_core *core, const struct hf_head *head,
+                             const struct hf_change *change, struct hf_proposal *proposal);
+
+#endif

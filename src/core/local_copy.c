@@ -1,0 +1,275 @@
+/*
+ * local_copy.c - a member of a family that runs here.
+ *
+ * Happy path: it is started as what the state says. A primary has a stream that makes its server
+ * wait for the stated copies, and says how each of them is; a copy one that says whether it can
+ * follow, and while it is safe one that looks at the primary's disk. A copy that was promoted is
+ * told so in place, and then gets the address. Failure modes: a stream ends - it is begun again,
+ * and until then nothing is said; the promotion fails - it is started again, as a primary.
+ */
+#include "core/local_copy.h"
+
+#include "base/planted.h"
+#include "core/actions.h"
+#include "core/early.h"
+#include "core/inside.h"
+#include "core/local.h"
+#include "core/membership.h"
+#include "core/node_set.h"
+
+#define ADDRESS_MS 5000u
+#define RETRY_MS 500u
+#define LOOK_MS 50u         /* of a primary at its copies */
+#define SOURCE_LOOK_MS 100u /* at the primary's disk */
+
+static const struct hf_copy_state *root_of(const struct hf_core *core, uint16_t i)
+{
+    return &core->state.instances[hf_copy_root(&core->state, i)].copy;
+}
+
+/* Who begins before it is decided may have missed that a copy has become safe. */
+static uint8_t awaited_at_start(const struct hf_core *core, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned awaited = hf_copy_awaited(&core->state, i);
+    if (HF_PLANTED(START_WAITS_FOR_NONE))
+        return 0;
+    if (!hf_early(core, i) || !hf_copy_wanted(&core->state, i) || HF_PLANTED(EARLY_TRUSTS_STATE))
+        return (uint8_t)awaited;
+    for (unsigned k = 0, count = hf_copy_members(&core->state, i, members); k < count; k++) {
+        if (members[k] != i && !core->state.spec.instances[members[k]].copies.delay_ms)
+            awaited |= 1u << k;
+    }
+    return (uint8_t)awaited;
+}
+
+/* What is said is of this: a primary's word of the family as it stands, a copy's of its data and
+ * its source. */
+static uint64_t subject(const struct hf_core *core, uint16_t i, uint8_t role)
+{
+    const struct hf_copy_state *root = root_of(core, i);
+    return role == HF_COPY_PRIMARY ? root->order
+                                   : core->state.instances[i].copy.edition + root->term;
+}
+
+static void say(struct hf_local *local, uint32_t said)
+{
+    local->report |= local->copy.said != said;
+    local->copy.said = said;
+}
+
+struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf_step step)
+{
+    struct hf_local *local = &core->local[i];
+    struct hf_copy_step ret = {.role = (uint8_t)hf_copy_acts_as(&core->state, i)};
+    if (step == HF_STEP_ADDRESS_UP)
+        local->copy.addressed = ret.role;
+    if (step == HF_STEP_ENGINE_START)
+        local->copy.role = ret.role;
+    if (ret.role == HF_COPY_NONE)
+        return ret;
+    if (step == HF_STEP_ANNOUNCE)
+        ret.role = local->copy.addressed;
+    ret.silence = step == HF_STEP_ADDRESS_DOWN && local->kill && local->engine_up;
+    if (step == HF_STEP_ENGINE_START || step == HF_STEP_COPIES) {
+        local->copy.subject = subject(core, i, ret.role);
+        say(local, 0);
+    }
+    if (ret.role == HF_COPY_PRIMARY)
+        ret.awaited = step == HF_STEP_ENGINE_START ? awaited_at_start(core, i)
+                                                   : hf_copy_awaited(&core->state, i);
+    return ret;
+}
+
+static bool may_begin(struct hf_core *core, const struct hf_local *local)
+{
+    if (core->now_ms < local->copy.retry_ms)
+        hf_wake_at(core, local->copy.retry_ms);
+    return core->now_ms >= local->copy.retry_ms;
+}
+
+static void watch_copies(struct hf_core *core, uint16_t i, uint8_t role)
+{
+    struct hf_local *local = &core->local[i];
+    if (local->copy.subject != subject(core, i, role) || role == HF_COPY_NONE)
+        hf_emit_cancel(core, &local->copy.id);
+    if (local->copy.id || role == HF_COPY_NONE || !may_begin(core, local))
+        return;
+    local->copy.id = hf_emit_step(core, HF_STEP_COPIES, i, 0, LOOK_MS);
+}
+
+static uint32_t patience_ms(const struct hf_core *core, uint16_t i)
+{
+    uint32_t stated = core->state.spec.instances[hf_copy_root(&core->state, i)].copies.patience_ms;
+    return stated ? stated : core->state.spec.cluster.disk_silence_ms;
+}
+
+/* An error counts at once, unless the file asks for patience. */
+static void judge_source(struct hf_core *core, uint16_t i)
+{
+    struct hf_local *local = &core->local[i];
+    uint32_t limit = patience_ms(core, i);
+    bool stated = core->state.spec.instances[hf_copy_root(&core->state, i)].copies.patience_ms;
+    uint64_t at = local->copy.source_ok_ms + limit;
+    bool gone = local->copy.source_id &&
+                ((local->copy.source_fails && !stated) || (limit && core->now_ms >= at));
+    if (local->copy.source_id && !gone && limit)
+        hf_wake_at(core, at);
+    local->report |= gone != local->copy.source_gone;
+    local->copy.source_gone = gone;
+}
+
+static void watch_source(struct hf_core *core, uint16_t i)
+{
+    struct hf_local *local = &core->local[i];
+    uint16_t leader = hf_copy_leader(&core->state, i);
+    uint64_t possible = hf_spec_possible(&core->state.spec, &core->state.spec.instances[leader]);
+    bool wanted = core->state.instances[i].copy.stand != HF_STAND_OUT ||
+                  (HF_PLANTED(ANY_COPY_PROMOTED) && leader != i);
+    if (!wanted || !(possible & hf_bit(core->config.node))) {
+        hf_emit_cancel(core, &local->copy.source_id);
+    } else if (!local->copy.source_id && may_begin(core, local)) {
+        local->copy.source_id = hf_emit_step(core, HF_STEP_SOURCE_DISK, i, 0, SOURCE_LOOK_MS);
+        local->copy.source_ok_ms = core->now_ms;
+        local->copy.source_fails = false;
+    }
+    judge_source(core, i);
+}
+
+/* Clients never reach what does not take their writes yet. */
+static bool become(struct hf_core *core, uint16_t i, uint8_t role)
+{
+    struct hf_local *local = &core->local[i];
+    if (role == HF_COPY_PRIMARY && local->copy.role == HF_COPY_FOLLOWS) {
+        hf_local_copy_unwatch(core, i);
+        if (!local->main.id)
+            hf_local_submit(core, i, &local->main, HF_STEP_PROMOTE,
+                            core->state.spec.instances[i].start_timeout_ms);
+        return false;
+    }
+    if (role == HF_COPY_PRIMARY && local->copy.addressed == HF_COPY_FOLLOWS && !local->side.id)
+        hf_local_submit(core, i, &local->side, HF_STEP_ADDRESS_UP, ADDRESS_MS);
+    local->copy.role = role;
+    return role != HF_COPY_PRIMARY || (local->copy.addressed != HF_COPY_FOLLOWS &&
+                                       !(local->side.id && local->side.step == HF_STEP_ADDRESS_UP));
+}
+
+bool hf_local_copy_run(struct hf_core *core, uint16_t i)
+{
+    const struct hf_copy_state *copy = &core->state.instances[i].copy;
+    uint8_t role = (uint8_t)hf_copy_acts_as(&core->state, i);
+    if (role == HF_COPY_NONE && core->local[i].copy.role == HF_COPY_NONE)
+        return true;
+    /* An older state would let the server off a copy that is safe in the newest. */
+    if (!hf_may_act(core) || hf_early(core, i))
+        return role == core->local[i].copy.role && copy->turn != HF_TURN_PROMOTED;
+    bool is = become(core, i, role);
+    if (core->local[i].copy.role == role) {
+        watch_copies(core, i, role);
+        watch_source(core, i);
+    }
+    return is && copy->turn != HF_TURN_PROMOTED;
+}
+
+void hf_local_copy_unwatch(struct hf_core *core, uint16_t i)
+{
+    struct hf_local_copy *copy = &core->local[i].copy;
+    hf_emit_cancel(core, &copy->id);
+    hf_emit_cancel(core, &copy->source_id);
+    copy->source_gone = false;
+}
+
+/* Whether its promotion came to its end nobody knows, and to repeat one does no harm. */
+void hf_local_copy_adopted(struct hf_core *core, uint16_t i)
+{
+    struct hf_local_copy *copy = &core->local[i].copy;
+    bool member = core->state.instances[i].copy.role != HF_COPY_NONE;
+    copy->role = copy->addressed = member ? HF_COPY_FOLLOWS : HF_COPY_NONE;
+}
+
+void hf_local_promoted(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
+{
+    struct hf_local *local = &core->local[i];
+    local->timings[HF_TIMING_ACQUIRE] = local->timings[HF_TIMING_MOUNT] = 0;
+    local->timings[HF_TIMING_ENGINE] = step->took_ms;
+    if (step->status == HF_STEP_OK)
+        local->copy.role = HF_COPY_PRIMARY;
+    else
+        hf_local_fail(core, i, HF_STEP_ENGINE_EXIT, step->text);
+}
+
+void hf_local_copy_started(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
+{
+    if (step->status != HF_STEP_OK && core->local[i].copy.role != HF_COPY_NONE)
+        say(&core->local[i], (uint32_t)step->found);
+}
+
+void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
+{
+    struct hf_local *local = &core->local[i];
+    uint64_t *id = step->id == local->copy.id ? &local->copy.id : &local->copy.source_id;
+    bool ok = step->status == HF_STEP_OK;
+    if (step->id != *id)
+        return;
+    if (id == &local->copy.id) {
+        say(local, ok && step->more ? (uint32_t)step->found : 0);
+        if (ok && step->found >= HF_SAID_OTHER_SITE)
+            hf_keep_text(local->text, step->text);
+    } else {
+        local->copy.source_fails = !ok && step->more;
+        local->copy.source_ok_ms = ok ? core->now_ms : local->copy.source_ok_ms;
+    }
+    if (!step->more) {
+        *id = 0;
+        local->copy.retry_ms = core->now_ms + RETRY_MS;
+    }
+}
+
+bool hf_local_copy_usurps(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_local *local = &core->local[i];
+    uint8_t role = core->state.instances[i].copy.role;
+    bool was = (local->engine_up && local->copy.role == HF_COPY_PRIMARY) ||
+               (local->address_up && local->copy.addressed == HF_COPY_PRIMARY);
+    return was && role != HF_COPY_PRIMARY && role != HF_COPY_NONE && local->phase != HF_OFFLINE;
+}
+
+bool hf_local_copy_silenced(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_copy_state *copy = &core->state.instances[i].copy;
+    return copy->turn == HF_TURN_GIVES_WAY && !copy->planned;
+}
+
+static bool has_given_way(const struct hf_local *local)
+{
+    bool rests = local->phase == HF_OFFLINE || local->phase == HF_STOPPING;
+    return local->inspected && rests && !local->address_up && !local->side.id &&
+           (!local->engine_up || local->kill);
+}
+
+void hf_local_copy_report(const struct hf_core *core, uint16_t i, struct hf_report *report)
+{
+    const struct hf_local *local = &core->local[i];
+    const struct hf_copy_state *copy = &core->state.instances[i].copy;
+    if (copy->role == HF_COPY_NONE)
+        return;
+    report->copy_order = local->copy.subject;
+    report->copy_said = local->copy.said | (local->copy.source_gone ? HF_SAID_SOURCE_GONE : 0);
+    if (local->copy.source_gone && !(report->flags & HF_REPORT_EARLY))
+        report->noticed_ms = core->wall_ms;
+    if (copy->turn == HF_TURN_GIVES_WAY && has_given_way(local))
+        report->gave_way = copy->turn_order;
+}
+
+void hf_local_copy_told(struct hf_core *core, uint8_t node, const struct hf_report *report)
+{
+    struct hf_gave_way *gave = &core->gave_way[report->instance];
+    if (report->gave_way && report->gave_way != gave->order)
+        *gave = (struct hf_gave_way){.order = report->gave_way};
+    gave->nodes = report->gave_way ? gave->nodes | hf_bit(node) : gave->nodes & ~hf_bit(node);
+}
+
+void hf_local_copy_decided(struct hf_core *core, uint16_t i)
+{
+    core->local[i].report |= core->state.instances[i].copy.turn == HF_TURN_GIVES_WAY;
+}

@@ -1,0 +1,50 @@
+/* copy.h - what a driver is told of a member of a family, and what it tells of one. */
+#ifndef HF_DRIVER_COPY_H
+#define HF_DRIVER_COPY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "base/family.h"
+
+#define HF_COPY_PREFIX "holdfast_" /* of the name by which its source knows a copy */
+#define HF_COPY_SITE HF_COPY_PREFIX "site"
+
+struct hf_driver_copy {
+    uint8_t role;                     /* enum hf_copy_role; HF_COPY_NONE: all else is empty */
+    uint8_t data;                     /* enum hf_copy_data */
+    uint8_t count, self, awaited;     /* members; which it is; set of those that commits wait for */
+    char members[HF_MEMBERS_MAX][64]; /* a-z, 0-9 and _ */
+    uint64_t edition;                 /* of a copy: what its disk is to hold */
+    uint32_t delay_ms;
+    char source[48]; /* the address that a copy follows; that of the other site, if it leads */
+    char site[48];   /* "" = there is none */
+    bool leads;
+    bool unsure; /* a primary starts only once the other site has said that it does not serve */
+    uint64_t site_ms;      /* when this site was promoted: of two primaries the later one stays */
+    char credentials[128]; /* "" = copies log in as the engine's user */
+    char listens[2][48];   /* its own address, and the one that it has while it leads */
+    char also[48];         /* address up, down, announce, keep: a second one; "" = none */
+    char former[64];       /* who led before: its clients are told, too */
+    bool silence;          /* address down: its engine gets the kill first */
+};
+
+/* HF_OP_ENGINE_COPIES: when `said` has changed, and every second. The text says what is amiss. */
+struct hf_driver_copies {
+    uint32_t said;            /* HF_SAID_*; also of a start that failed */
+    bool streams;             /* of a copy: it gets its source's log now */
+    bool source_serves;       /* it answers, as a primary; */
+    bool source_rests;        /* or as none */
+    uint64_t position;        /* bytes of log on its disk */
+    uint64_t source_position; /* the same of its source, as last heard; 0 = not known */
+    uint64_t transactions; /* that have written, so far; of a copy: as far as it has applied them */
+    uint64_t applied_ms; /* of a copy, wall clock of its source: the last commit that it applied */
+    uint64_t heard_ms;   /* wall clock: it last had all that its source had; 0 = not known */
+    struct {
+        bool streams;
+        uint64_t behind;      /* bytes of log that it lacks, */
+        uint64_t kept;        /* and that are kept here for it */
+    } of[HF_MEMBERS_MAX + 1]; /* who follows it, by member; then the other site */
+};
+
+#endif

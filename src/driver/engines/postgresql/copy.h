@@ -1,0 +1,76 @@
+/*
+ * copy.h - PostgreSQL as a source, and as a copy: streaming replication through a slot.
+ *
+ * copy_settings.c writes the file by which the server waits or follows; copy_start.c makes the
+ * data; copy_primary.c and copy_follow.c are the two streams; copy_source.c asks another server,
+ * copy_slots.c keeps slots from filling the disk; copy_promote.c.
+ */
+#ifndef HF_DRIVER_POSTGRESQL_COPY_H
+#define HF_DRIVER_POSTGRESQL_COPY_H
+
+#include "driver/engines/postgresql/connection.h"
+#include "driver/engines/postgresql/postgresql.h"
+
+#define HF_COPIES_FILE "copies.conf"
+#define HF_CONNINFO_MAX 1536u
+
+/* copy_settings.c. The value of synchronous_standby_names; "" = it waits for none. */
+void hf_postgresql_awaited(const struct hf_driver_copy *copy, char ret[320]);
+/* As which name a copy is known to its source. */
+const char *hf_postgresql_slot(const struct hf_driver_copy *copy);
+/* How that address is reached; writes the password beside the sockets. */
+int hf_postgresql_conninfo(const struct hf_driver_request *request, const char *address,
+                           char ret[HF_CONNINFO_MAX], struct hf_error *error);
+/* Writes the file. began: what a primary tells of its start; NULL = as before. 1: it has changed.
+ */
+int hf_postgresql_copies_write(const struct hf_driver_request *request, const char *began,
+                               struct hf_error *error);
+/* A session of its own server, in which no commit waits. */
+bool hf_postgresql_own_session(const struct hf_driver_request *request,
+                               struct hf_connection *connection, uint64_t until_ms);
+
+/* copy_source.c: another server, over a replication connection. */
+struct hf_source {
+    const struct hf_driver_request *request;
+    struct hf_connection connection;
+    char conninfo[HF_CONNINFO_MAX + 64];
+    unsigned asked;    /* questions of the look under way that are answered */
+    uint64_t until_ms; /* that look is given up then; 0 = there is none */
+    uint64_t system, position, promoted_ms;
+    uint64_t began, resumed; /* names its start; there its recovery ended, 0 = it had none */
+    bool began_whole;        /* that is known */
+    bool serves;
+    char text[HF_DRIVER_TEXT_MAX]; /* why it does not answer */
+};
+
+void hf_source_init(struct hf_source *source, const struct hf_driver_request *request,
+                    const char *address);
+/* HF_ANSWER_NOT_YET: the next call goes on. After HF_ANSWER_YES the connection is open. */
+enum hf_answer hf_source_look(struct hf_source *source, uint64_t until_ms);
+void hf_source_close(struct hf_source *source);
+/* Whether it has a slot for this copy now. anew: one that keeps nothing from before. */
+bool hf_source_slot(struct hf_source *source, bool anew);
+/* Would it send the log from there? HF_SAID_LOG_GONE, HF_SAID_FORKED, or 0. Closes the connection.
+ */
+uint32_t hf_source_would_send(struct hf_source *source, uint64_t position, uint64_t timeline);
+/* The other site was promoted after this one, and serves. */
+bool hf_source_supersedes(const struct hf_source *source, uint64_t own_system);
+
+/* copy_slots.c: drops those that nobody needs or that keep too much; spared: set of members. */
+void hf_postgresql_tend_slots(const struct hf_driver_request *request,
+                              struct hf_connection *connection, bool site_follows, uint8_t spared,
+                              struct hf_driver_reply *reply);
+
+/* copy_start.c: what has to be before the server is started. False: the reply says why not.
+ * *ret_promote: it is started as a copy, and promoted then. */
+bool hf_postgresql_copy_prepare(const struct hf_driver_request *request, hf_driver_reply_fn send,
+                                void *user, bool *ret_promote, struct hf_driver_reply *reply);
+
+/* The operations (engines/kind.h). */
+void hf_postgresql_lead(const struct hf_driver_request *request, hf_driver_reply_fn send,
+                        void *user);
+void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_reply_fn send,
+                          void *user);
+void hf_postgresql_promote(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+
+#endif

@@ -1,0 +1,199 @@
+/*
+ * copy_follow.c - the stream of a copy: does it follow, and if not, can it?
+ *
+ * Happy path: its server streams by itself, and finds a source that has moved. Failure modes: it
+ * stands still while its source answers -> it gets a slot if it has none, and the source is asked
+ * for the log from there: that is gone, or of another history, or it is another database
+ * altogether. Its source has started anew, and ended its recovery before what this copy had got by
+ * then -> it is ahead: only what is flushed is ever sent.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/cut.h"
+#include "driver/engines/postgresql/copy.h"
+#include "driver/engines/server/pace.h"
+
+#define ASK_MS 2000u
+#define LOOK_MS 100u
+#define TELL_MS 1000u
+#define STILL_MS 2000u
+
+enum { RECEIVER, RECEIVED, REPLAYED, TIMELINE, SOURCE_END, HEARD_MS, APPLIED_MS, XID, FACTS };
+
+#define MS(time) "coalesce((extract(epoch FROM " time ") * 1000)::bigint, 0)"
+
+/* clang-format off */
+static const char question[] =
+    "PREPARE look AS SELECT concat_ws(' ', coalesce(w.pid, 0), "
+    "coalesce(greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - '0/0', 0), "
+    "coalesce(pg_last_wal_replay_lsn() - '0/0', 0), coalesce(received_tli, 0), "
+    "coalesce(latest_end_lsn - '0/0', 0), " MS("last_msg_receipt_time") ", "
+    MS("pg_last_xact_replay_timestamp()") ", txid_snapshot_xmax(txid_current_snapshot())) "
+    "FROM (SELECT WHERE pg_is_in_recovery()) copy LEFT JOIN pg_stat_wal_receiver w "
+    "ON status = 'streaming'";
+/* clang-format on */
+
+/* No row: it waits for its delay, and asks for no log before that is over. */
+static const char timeline_question[] =
+    "SELECT greatest(timeline_id, min_recovery_end_timeline) FROM pg_control_checkpoint(), "
+    "pg_control_recovery() WHERE NOT EXISTS (SELECT FROM pg_stat_activity WHERE wait_event = "
+    "'RecoveryApplyDelay')";
+
+struct follow {
+    const struct hf_driver_request *request;
+    struct hf_connection main;
+    struct hf_source source;
+    struct hf_driver_reply reply;
+    uint64_t facts[FACTS];
+    uint64_t system, timeline;
+    uint64_t moved_ms, source_ms; /* its replay advanced; the source is asked next */
+    /* The last receiver whose source's start is known, that start, and what it had got. */
+    uint64_t receiver, began, got;
+    uint32_t verdict;
+};
+
+static bool ask(struct follow *f, const char *statement)
+{
+    if (hf_connection_ask(&f->main, statement, hf_monotonic_ms() + ASK_MS) == HF_ANSWER_YES)
+        return true;
+    hf_connection_close(&f->main);
+    return false;
+}
+
+static bool connect_to(struct follow *f)
+{
+    struct hf_postgresql_control control;
+    struct hf_error error;
+    if (hf_postgresql_read_control(&f->request->engine, &control) == 0)
+        f->system = control.system;
+    int changed = hf_postgresql_copies_write(f->request, NULL, &error);
+    return hf_postgresql_own_session(f->request, &f->main, hf_monotonic_ms() + ASK_MS) &&
+           (changed <= 0 || ask(f, "SELECT pg_reload_conf()")) && ask(f, question);
+}
+
+static void conclude(struct follow *f, uint32_t verdict, const char *text)
+{
+    f->verdict = verdict;
+    if (verdict)
+        hf_cut(f->reply.text, sizeof(f->reply.text), "%s", text);
+}
+
+/* One that is turned away is there for a moment, too: it counts from the second look on. */
+static bool look(struct follow *f, uint64_t now_ms)
+{
+    struct hf_driver_copies *copies = &f->reply.copies;
+    uint64_t receiver = f->facts[RECEIVER], replayed = f->facts[REPLAYED];
+    if ((!f->main.pg && !connect_to(f)) || !ask(f, "EXECUTE look"))
+        return false;
+    if (!f->main.value[0])
+        conclude(f, HF_SAID_FOREIGN, "its server takes writes: it was promoted by hand");
+    if (!hf_pace_numbers(f->main.value, f->facts, FACTS))
+        return false;
+    copies->streams = receiver && receiver == f->facts[RECEIVER];
+    if (copies->streams || replayed != f->facts[REPLAYED] || !f->moved_ms)
+        f->moved_ms = now_ms;
+    if (f->receiver && f->receiver == f->facts[RECEIVER])
+        f->got = f->facts[RECEIVED];
+    copies->position = f->facts[RECEIVED];
+    copies->transactions = f->facts[XID];
+    copies->applied_ms = f->facts[APPLIED_MS];
+    if (!copies->streams)
+        return true;
+    f->timeline = f->facts[TIMELINE];
+    if (copies->source_position < f->facts[SOURCE_END])
+        copies->source_position = f->facts[SOURCE_END];
+    if (f->facts[RECEIVED] >= f->facts[SOURCE_END])
+        copies->heard_ms = f->facts[HEARD_MS];
+    return true;
+}
+
+static void compare_starts(struct follow *f)
+{
+    const struct hf_source *source = &f->source;
+    char text[128];
+    if (!source->began_whole)
+        return;
+    if (f->began && source->began != f->began && source->resumed && f->got > source->resumed) {
+        (void)snprintf(text, sizeof(text),
+                       "it had %" PRIu64 " bytes of log more than its source found",
+                       f->got - source->resumed);
+        conclude(f, HF_SAID_AHEAD, text);
+    }
+    f->began = source->began;
+    f->receiver = f->reply.copies.streams ? f->facts[RECEIVER] : 0;
+    f->got = f->receiver ? f->facts[RECEIVED] : 0;
+}
+
+/* A source that is a copy itself may only be behind. */
+static void find_out(struct follow *f)
+{
+    uint64_t timeline;
+    if (!hf_source_slot(&f->source, false) || !ask(f, timeline_question) ||
+        !hf_pace_numbers(f->main.value, &timeline, 1))
+        return;
+    uint32_t said = hf_source_would_send(&f->source, f->facts[REPLAYED],
+                                         timeline > f->timeline ? timeline : f->timeline);
+    if (f->source.serves || (said == HF_SAID_LOG_GONE && !f->request->copy.leads))
+        conclude(f, said, f->source.text);
+}
+
+static void ask_source(struct follow *f, uint64_t now_ms)
+{
+    struct hf_driver_copies *copies = &f->reply.copies;
+    bool known = copies->streams && f->receiver == f->facts[RECEIVER];
+    if ((known && !f->request->copy.leads && !f->source.until_ms) || now_ms < f->source_ms)
+        return;
+    enum hf_answer answer = hf_source_look(&f->source, now_ms + LOOK_MS / 2);
+    if (answer == HF_ANSWER_NOT_YET)
+        return;
+    bool answered = answer == HF_ANSWER_YES, foreign = f->system && f->source.system != f->system;
+    copies->source_serves = answered && f->source.serves;
+    copies->source_rests = answered && !f->source.serves && !foreign;
+    if (answered && foreign) {
+        conclude(f, HF_SAID_FOREIGN, "its source is another database now, with another identifier");
+    } else if (answered) {
+        copies->source_position = f->source.position;
+        compare_starts(f);
+    }
+    if (answered && !f->verdict && !copies->streams && now_ms >= f->moved_ms + STILL_MS)
+        find_out(f);
+    else if (answered && !f->verdict && !copies->streams)
+        (void)hf_source_slot(&f->source, false);
+    if (!f->verdict)
+        hf_cut(f->reply.text, sizeof(f->reply.text), "%s", copies->streams ? "" : f->source.text);
+    hf_source_close(&f->source);
+    f->source_ms = now_ms + (known || !copies->streams ? TELL_MS : LOOK_MS);
+}
+
+void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_reply_fn send,
+                          void *user)
+{
+    static struct follow f;
+    uint64_t told_ms = 0;
+    f = (struct follow){.request = request, .reply.more = true};
+    hf_connection_init(&f.main);
+    hf_source_init(&f.source, request, request->copy.source);
+    for (bool heard = true; heard;) {
+        uint64_t now_ms = hf_monotonic_ms();
+        bool streamed = f.reply.copies.streams;
+        if (!f.verdict && look(&f, now_ms))
+            ask_source(&f, now_ms);
+        if (streamed != f.reply.copies.streams && f.reply.copies.streams)
+            f.source_ms = 0;
+        if (now_ms >= told_ms + TELL_MS || f.verdict != f.reply.copies.said) {
+            if (f.main.pg && !f.verdict)
+                hf_postgresql_tend_slots(request, &f.main,
+                                         request->copy.leads && !f.reply.copies.source_serves, 0,
+                                         &f.reply);
+            f.reply.copies.said = f.verdict;
+            heard = send(user, &f.reply) >= 0;
+            told_ms = now_ms;
+        }
+        hf_process_sleep(now_ms + LOOK_MS);
+    }
+    hf_connection_close(&f.main);
+    hf_source_close(&f.source);
+}

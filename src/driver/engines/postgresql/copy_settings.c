@@ -1,0 +1,178 @@
+/*
+ * copy_settings.c - the file by which a server waits for its copies, or follows its source. Its
+ * configuration includes it (profile.c); it stands in /run, so nothing of it travels with the data.
+ *
+ * A primary tells two things to who follows it, as settings that SHOW reads over a replication
+ * connection: holdfast.began, its start and where its recovery ended; holdfast.promoted, when its
+ * site became the one that serves.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "driver/engines/postgresql/copy.h"
+#include "driver/engines/server/credentials.h"
+
+#define PASSWORD_FILE "copies.pass"
+#define BEGAN "holdfast.began = '"
+#define TEXT_MAX 4096u
+
+void hf_postgresql_awaited(const struct hf_driver_copy *copy, char ret[320])
+{
+    int used = snprintf(ret, 320, "FIRST %d ", __builtin_popcount(copy->awaited));
+    for (unsigned k = 0; k < copy->count; k++) {
+        if (copy->awaited >> k & 1)
+            used += snprintf(ret + used, 320 - (size_t)used, "%s%.63s%s",
+                             copy->awaited & ((1u << k) - 1) ? ", " : "(", copy->members[k],
+                             copy->awaited >> k == 1 ? ")" : "");
+    }
+    if (!copy->awaited)
+        ret[0] = '\0';
+}
+
+const char *hf_postgresql_slot(const struct hf_driver_copy *copy)
+{
+    return copy->leads ? HF_COPY_SITE : copy->members[copy->self];
+}
+
+static void add_escaped(struct hf_strbuf *out, const char *text, const char *special)
+{
+    for (; *text; text++) {
+        if (strchr(special, *text))
+            hf_strbuf_add(out, "\\");
+        hf_strbuf_add_bytes(out, text, 1);
+    }
+}
+
+static int write_own(const struct hf_driver_request *request, const char *name,
+                     const struct hf_strbuf *text, struct hf_error *error)
+{
+    struct hf_process_user user;
+    int r = hf_strbuf_ok(text) ? hf_process_find_user(request->engine.user, &user) : -ENOMEM;
+    if (r == 0)
+        r = hf_server_write_own(request->instance, &user, name, text);
+    if (r < 0)
+        hf_error_set(error, "%s/%s/%s cannot be written: %s", HF_SERVER_RUN, request->instance,
+                     name, strerror(-r));
+    return r;
+}
+
+static int add_login(const struct hf_driver_request *request, struct hf_strbuf *out,
+                     struct hf_error *error)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP line;
+    struct hf_driver_engine file = request->engine;
+    struct hf_credentials login;
+    hf_strbuf_init(&line);
+    (void)snprintf(file.unit, sizeof(file.unit), "%s", request->copy.credentials);
+    int r = hf_credentials_read(&file, &login, error);
+    if (r < 0)
+        return r;
+    hf_strbuf_add(&line, "*:*:*:*:");
+    add_escaped(&line, login.password, ":\\");
+    hf_strbuf_add(&line, "\n");
+    add_escaped(out, login.login, "'\\");
+    hf_strbuf_addf(out, "' passfile='%s/%s/" PASSWORD_FILE, HF_SERVER_RUN, request->instance);
+    r = write_own(request, PASSWORD_FILE, &line, error);
+    explicit_bzero(&login, sizeof(login));
+    return r;
+}
+
+int hf_postgresql_conninfo(const struct hf_driver_request *request, const char *address,
+                           char ret[HF_CONNINFO_MAX], struct hf_error *error)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    int r = 0;
+    hf_strbuf_init(&out);
+    hf_strbuf_addf(&out, "host=%s port=%u connect_timeout=2 gssencmode=disable user='", address,
+                   request->engine.port);
+    if (request->copy.credentials[0])
+        r = add_login(request, &out, error);
+    else
+        add_escaped(&out, request->engine.user, "'\\");
+    (void)snprintf(ret, HF_CONNINFO_MAX, "%s'", hf_strbuf_ok(&out) ? out.data : "");
+    return r;
+}
+
+/* It finds a source that has moved within a moment, and its slot is free by then. */
+static int add_following(const struct hf_driver_request *request, struct hf_strbuf *out,
+                         struct hf_error *error)
+{
+    const char *slot = hf_postgresql_slot(&request->copy);
+    char conninfo[HF_CONNINFO_MAX];
+    int r = hf_postgresql_conninfo(request, request->copy.source, conninfo, error);
+    hf_strbuf_add(out, "primary_conninfo = '");
+    add_escaped(out, conninfo, "'\\");
+    hf_strbuf_addf(out,
+                   " application_name=%s options=-cwal_sender_timeout=%s'\n"
+                   "primary_slot_name = '%s'\nrecovery_min_apply_delay = %" PRIu32 "\n"
+                   "wal_receiver_timeout = %s\nwal_retrieve_retry_interval = 100ms\n",
+                   slot, request->copy.leads ? "20s" : "5s", slot, request->copy.delay_ms,
+                   request->copy.leads ? "20s" : "5s");
+    return r;
+}
+
+static void add_leading(const struct hf_driver_request *request, const char *began,
+                        struct hf_strbuf *out)
+{
+    char awaited[320];
+    hf_postgresql_awaited(&request->copy, awaited);
+    if (awaited[0])
+        hf_strbuf_addf(out, "synchronous_standby_names = '%s'\n", awaited);
+    /* No reader puts off its promotion. */
+    hf_strbuf_addf(out,
+                   "max_standby_streaming_delay = 0\nmax_standby_archive_delay = 0\n"
+                   "holdfast.promoted = '%" PRIu64 "'\n" BEGAN "%.*s'\n",
+                   request->copy.site_ms, (int)strspn(began, "0123456789 "), began);
+}
+
+int hf_postgresql_copies_write(const struct hf_driver_request *request, const char *began,
+                               struct hf_error *error)
+{
+    const struct hf_driver_copy *copy = &request->copy;
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    char folder[HF_DRIVER_PATH_MAX], before[TEXT_MAX] = "";
+    int r = 0;
+    hf_strbuf_init(&out);
+    hf_strbuf_add(&out, "# Written by Holdfast, for copies.\n");
+    if (copy->role != HF_COPY_NONE &&
+        (hf_server_directory(request->instance, folder, sizeof(folder)) < 0 ||
+         hf_server_read_file(request->engine.user, folder, HF_COPIES_FILE, before, TEXT_MAX) < 0))
+        before[0] = '\0';
+    const char *was = strstr(before, BEGAN);
+    if (copy->role != HF_COPY_NONE)
+        hf_strbuf_add(&out, "hot_standby = on\n");
+    if (copy->role == HF_COPY_FOLLOWS)
+        r = add_following(request, &out, error);
+    else if (copy->role == HF_COPY_PRIMARY)
+        add_leading(request, began ? began : was ? was + strlen(BEGAN) : "", &out);
+    if (r < 0 || (hf_strbuf_ok(&out) && !strcmp(out.data, before)))
+        return r;
+    r = write_own(request, HF_COPIES_FILE, &out, error);
+    return r < 0 ? r : 1;
+}
+
+bool hf_postgresql_own_session(const struct hf_driver_request *request,
+                               struct hf_connection *connection, uint64_t until_ms)
+{
+    const struct hf_driver_engine *engine = &request->engine;
+    char folder[HF_DRIVER_PATH_MAX];
+    struct hf_process_user user;
+    hf_connection_close(connection);
+    if (hf_server_directory(request->instance, folder, sizeof(folder)) < 0 ||
+        hf_process_find_user(engine->user, &user) < 0 || hf_process_borrow(&user) < 0)
+        return false;
+    enum hf_answer answer =
+        hf_connection_open(connection, folder, engine->port, engine->user, until_ms);
+    hf_process_give_back();
+    if (answer == HF_ANSWER_YES)
+        answer = hf_connection_ask(connection,
+                                   "SET search_path = pg_catalog; SET statement_timeout = 0; "
+                                   "SET synchronous_commit = local; SET log_statement = none; "
+                                   "SET log_min_duration_statement = -1; SET jit = off",
+                                   until_ms);
+    if (answer != HF_ANSWER_YES)
+        hf_connection_close(connection);
+    return answer == HF_ANSWER_YES;
+}

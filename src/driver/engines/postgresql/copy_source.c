@@ -1,0 +1,209 @@
+/*
+ * copy_source.c - questions to the server that a copy follows, or to the other site, with no more
+ * rights than a copy has (documentation 15, 55.4: the streaming replication protocol).
+ *
+ * Failure modes: no answer within seconds, or a refusal -> HF_ANSWER_ERROR; the text says what to
+ * do.
+ */
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/cut.h"
+#include "driver/engines/postgresql/copy.h"
+
+#define LOOK_MS 3000u
+
+enum { IDENTITY, STANDBY, PROMOTED, BEGAN, QUESTIONS };
+
+static const char *const questions[QUESTIONS] = {"IDENTIFY_SYSTEM", "SHOW in_hot_standby",
+                                                 "SHOW holdfast.promoted", "SHOW holdfast.began"};
+
+void hf_source_init(struct hf_source *source, const struct hf_driver_request *request,
+                    const char *address)
+{
+    struct hf_error error;
+    char conninfo[HF_CONNINFO_MAX];
+    *source = (struct hf_source){.request = request};
+    hf_connection_init(&source->connection);
+    source->connection.conninfo = source->conninfo;
+    if (hf_postgresql_conninfo(request, address, conninfo, &error) < 0)
+        hf_cut(source->text, sizeof(source->text), "%s", error.text);
+    else
+        (void)snprintf(source->conninfo, sizeof(source->conninfo),
+                       "%s replication=true application_name=holdfast", conninfo);
+}
+
+void hf_source_close(struct hf_source *source)
+{
+    hf_connection_close(&source->connection);
+    source->until_ms = 0;
+}
+
+static enum hf_answer failed(struct hf_source *source, bool late)
+{
+    const struct hf_connection *connection = &source->connection;
+    const char *said = strstr(connection->text, "FATAL:  "), *advice = "";
+    if (!strcmp(connection->sqlstate, "28000"))
+        advice = "; its pg_hba.conf needs `host replication LOGIN SUBNET scram-sha-256`";
+    if (!strcmp(connection->sqlstate, "28P01") || strstr(connection->text, "no password supplied"))
+        advice = "; see copies.credentials";
+    if (!strcmp(connection->sqlstate, "42501"))
+        advice = "; ALTER ROLE ... REPLICATION";
+    hf_cut(source->text, sizeof(source->text), "%.170s%s",
+           late   ? "its source does not answer"
+           : said ? said
+                  : connection->text,
+           late ? "" : advice);
+    hf_source_close(source);
+    return HF_ANSWER_ERROR;
+}
+
+/* The password file is in the user's folder, and read as that user. */
+static enum hf_answer reach(struct hf_source *source, uint64_t until_ms)
+{
+    struct hf_process_user user;
+    if (source->connection.state >= HF_CONNECTION_IDLE)
+        return HF_ANSWER_YES;
+    if (hf_process_find_user(source->request->engine.user, &user) < 0 ||
+        hf_process_borrow(&user) < 0)
+        return HF_ANSWER_ERROR;
+    enum hf_answer answer = hf_connection_open(&source->connection, NULL, 0, NULL, until_ms);
+    hf_process_give_back();
+    return answer;
+}
+
+static void take(struct hf_source *source, const char *value)
+{
+    unsigned high = 0, low = 0;
+    if (source->asked == IDENTITY) {
+        source->system = 0;
+        (void)sscanf(value, "%" SCNu64 " %*u %X/%X", &source->system, &high, &low);
+        source->position = (uint64_t)high << 32 | low;
+    } else if (source->asked == STANDBY) {
+        source->serves = strcmp(value, "on") != 0;
+    } else if (source->asked == PROMOTED) {
+        source->promoted_ms = strtoull(value, NULL, 10);
+    } else {
+        source->began = source->resumed = 0;
+        source->began_whole =
+            sscanf(value, "%" SCNu64 " %" SCNu64, &source->began, &source->resumed) != 1;
+    }
+}
+
+enum hf_answer hf_source_look(struct hf_source *source, uint64_t until_ms)
+{
+    struct hf_connection *connection = &source->connection;
+    if (!source->conninfo[0])
+        return HF_ANSWER_ERROR;
+    if (!source->until_ms) {
+        source->until_ms = hf_monotonic_ms() + LOOK_MS;
+        source->asked = 0;
+    }
+    until_ms = until_ms < source->until_ms ? until_ms : source->until_ms;
+    enum hf_answer answer = reach(source, until_ms);
+    for (; answer == HF_ANSWER_YES && source->asked < QUESTIONS; source->asked++) {
+        answer = hf_connection_ask(connection, questions[source->asked], until_ms);
+        if (answer == HF_ANSWER_NOT_YET)
+            break;
+        take(source, answer == HF_ANSWER_YES ? connection->value : "");
+        if (answer == HF_ANSWER_ERROR && !strcmp(connection->sqlstate, "42704") && connection->pg)
+            answer = HF_ANSWER_YES; /* it has no such setting */
+    }
+    if (answer == HF_ANSWER_NOT_YET && hf_monotonic_ms() < source->until_ms)
+        return answer;
+    if (answer != HF_ANSWER_YES)
+        return failed(source, answer == HF_ANSWER_NOT_YET);
+    source->until_ms = 0;
+    source->text[0] = '\0';
+    return answer;
+}
+
+static bool tell(struct hf_source *source, const char *command, const char *more)
+{
+    char text[160];
+    (void)snprintf(text, sizeof(text), "%s %s%s", command,
+                   hf_postgresql_slot(&source->request->copy), more);
+    return source->connection.state == HF_CONNECTION_IDLE &&
+           hf_connection_ask(&source->connection, text, hf_monotonic_ms() + LOOK_MS) ==
+               HF_ANSWER_YES;
+}
+
+bool hf_source_slot(struct hf_source *source, bool anew)
+{
+    if (anew)
+        (void)tell(source, "DROP_REPLICATION_SLOT", "");
+    if (tell(source, "CREATE_REPLICATION_SLOT", " PHYSICAL RESERVE_WAL") ||
+        !strcmp(source->connection.sqlstate, "42710"))
+        return true;
+    hf_cut(source->text, sizeof(source->text), "its source makes no slot: %s",
+           source->connection.text);
+    return false;
+}
+
+static bool hear(PGconn *pg, uint64_t until_ms)
+{
+    struct pollfd wait = {.fd = PQsocket(pg), .events = POLLIN};
+    return PQflush(pg) >= 0 && poll(&wait, 1, hf_left_ms(until_ms)) > 0 && PQconsumeInput(pg);
+}
+
+static PGresult *next_result(PGconn *pg, uint64_t until_ms)
+{
+    while (PQisBusy(pg)) {
+        if (!hear(pg, until_ms))
+            return NULL;
+    }
+    return PQgetResult(pg);
+}
+
+/* The first of the log, or the error that comes in its place. */
+static PGresult *first_sent(PGconn *pg, uint64_t until_ms)
+{
+    for (;;) {
+        char *bytes = NULL;
+        int n = PQgetCopyData(pg, &bytes, 1);
+        bool log = n > 0 && bytes[0] == 'w';
+        PQfreemem(bytes);
+        if (n < 0)
+            return next_result(pg, until_ms);
+        if (log || (n == 0 && !hear(pg, until_ms)))
+            return NULL;
+    }
+}
+
+uint32_t hf_source_would_send(struct hf_source *source, uint64_t position, uint64_t timeline)
+{
+    PGconn *pg = source->connection.pg;
+    uint64_t until_ms = hf_monotonic_ms() + 500;
+    char command[96];
+    (void)snprintf(command, sizeof(command), "START_REPLICATION PHYSICAL %X/%X TIMELINE %" PRIu64,
+                   (unsigned)(position >> 32), (unsigned)position, timeline);
+    bool idle = source->connection.state == HF_CONNECTION_IDLE;
+    PGresult *result = idle && PQsendQuery(pg, command) ? next_result(pg, until_ms) : NULL;
+    if (PQresultStatus(result) == PGRES_COPY_BOTH) {
+        PQclear(result);
+        result = first_sent(pg, until_ms);
+    }
+    const char *code = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+    const char *where = PQresultErrorField(result, PG_DIAG_SOURCE_FUNCTION);
+    uint32_t said = code && !strcmp(code, "58P01") ? HF_SAID_LOG_GONE : 0;
+    /* It has no code for "not in my history" and "ahead of me", and its words may be translated. */
+    if (code && where && !strcmp(code, "XX000") &&
+        (!strcmp(where, "StartReplication") || !strcmp(where, "tliSwitchPoint")))
+        said = HF_SAID_FORKED;
+    if (said)
+        hf_cut(source->text, sizeof(source->text), "%s",
+               PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY));
+    PQclear(result);
+    hf_source_close(source);
+    return said;
+}
+
+bool hf_source_supersedes(const struct hf_source *source, uint64_t own_system)
+{
+    return source->serves && source->system == own_system &&
+           source->promoted_ms > source->request->copy.site_ms;
+}

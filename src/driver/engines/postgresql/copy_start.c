@@ -1,0 +1,182 @@
+/*
+ * copy_start.c - what has to be before a member of a family is started.
+ *
+ * A copy: its data is there, or is taken for one, or is made by pg_basebackup behind a new slot.
+ * Nothing is removed before the source has answered. A primary: it is whole; and after a cold start
+ * the other site has said that it does not serve, for however long that takes.
+ * Failure modes: data that is nobody's to remove -> HF_SAID_FOREIGN; the other site serves ->
+ * HF_SAID_OTHER_SITE; a source that does not answer, or refuses -> it waits, and says why.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/theirs.h"
+#include "driver/engines/postgresql/copy.h"
+#include "driver/engines/server/copy.h"
+#include "driver/engines/server/places.h"
+
+#define SIGNAL "standby.signal"
+#define AGAIN_MS 1000u
+
+struct start {
+    const struct hf_driver_request *request;
+    hf_driver_reply_fn send;
+    void *user;
+    struct hf_driver_reply *reply;
+    struct hf_source source;
+    struct hf_error error;
+};
+
+static bool has_signal(const struct hf_driver_engine *engine)
+{
+    char path[HF_DRIVER_PATH_MAX + 32];
+    (void)snprintf(path, sizeof(path), "%s/" SIGNAL, engine->data);
+    return hf_theirs_access(engine->user, path, F_OK) == 0;
+}
+
+static bool fail(struct start *start, uint32_t said, const char *text)
+{
+    hf_reply_fail(start->reply, HF_DRV_FAILED, 0, "%s", text);
+    start->reply->copies.said = said;
+    return false;
+}
+
+/* Another node would fare no better, and a file that is put right counts at once. */
+static bool wait_for(struct start *start, const char *address, const char *what, bool slot)
+{
+    for (int r = hf_copy_tell(start->send, start->user, "it asks %s", what); r >= 0;) {
+        hf_source_init(&start->source, start->request, address);
+        if (hf_source_look(&start->source, UINT64_MAX) == HF_ANSWER_YES &&
+            (!slot || hf_source_slot(&start->source, true)))
+            return true;
+        hf_source_close(&start->source);
+        r = hf_copy_tell(start->send, start->user, "it waits for %s: %s", what, start->source.text);
+        hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
+    }
+    return fail(start, 0, "nobody waits for it any more");
+}
+
+/* "  1234/56789 kB (2%), 0/1 tablespace" */
+static bool progress(const char *line, char *ret, size_t size)
+{
+    uint64_t done, all;
+    if (sscanf(line, "%" SCNu64 "/%" SCNu64 " kB", &done, &all) == 2)
+        (void)snprintf(ret, size, "%" PRIu64 " of %" PRIu64 " MiB", done >> 10, all >> 10);
+    else if (!strncmp(line, "waiting for checkpoint", 22))
+        (void)snprintf(ret, size, "its source makes a checkpoint");
+    else
+        return false;
+    return true;
+}
+
+static int back_up(struct start *start, int version)
+{
+    const struct hf_driver_request *request = start->request;
+    struct hf_server_command command = {0};
+    char conninfo[HF_CONNINFO_MAX];
+    int r = hf_postgresql_conninfo(request, request->copy.source, conninfo, &start->error);
+    if (r < 0)
+        return r;
+    (void)hf_server_add(&command, "/usr/lib/postgresql/%d/bin/pg_basebackup", version);
+    (void)hf_server_add(&command, "--dbname=%s tcp_user_timeout=20000 keepalives_idle=5", conninfo);
+    (void)hf_server_add(&command, "--pgdata=%s/" HF_COPY_MAKING, request->engine.data);
+    (void)hf_server_add(&command, "--wal-method=fetch");
+    (void)hf_server_add(&command, "--checkpoint=fast");
+    (void)hf_server_add(&command, "--progress");
+    (void)hf_server_add(&command, "--no-sync");
+    (void)hf_server_add(&command, "--no-password");
+    if (version >= 13)
+        (void)hf_server_add(&command, "--no-manifest");
+    return hf_copy_data_run(request, &command, progress, start->send, start->user, &start->error);
+}
+
+static bool become_copy(struct start *start)
+{
+    int r = hf_copy_data_touch(start->request, SIGNAL);
+    if (r < 0)
+        hf_error_set(&start->error, "%s/" SIGNAL ": %s", start->request->engine.data, strerror(-r));
+    return (r == 0 && hf_copy_data_note(start->request, &start->error) == 0) ||
+           fail(start, 0, start->error.text);
+}
+
+/* What would be written elsewhere would fill this node's own disk. */
+static bool is_on_its_disk(struct start *start)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    struct hf_server_places places;
+    hf_strbuf_init(&out);
+    if (hf_server_places_begin(&places, start->request, &out, &start->error) < 0)
+        return fail(start, 0, start->error.text);
+    if (out.length)
+        out.data[strcspn(out.data, "\n")] = '\0';
+    return !out.length || fail(start, 0, out.data);
+}
+
+static bool make(struct start *start, enum hf_copy_found found)
+{
+    const struct hf_driver_request *request = start->request;
+    struct hf_postgresql_control control;
+    struct hf_process_user user;
+    if (hf_process_find_user(request->engine.user, &user) < 0)
+        return fail(start, 0, "its user does not exist on this node");
+    if (!is_on_its_disk(start) || !wait_for(start, request->copy.source, "its source", true))
+        return false;
+    int version = PQserverVersion(start->source.connection.pg) / 10000;
+    hf_source_close(&start->source);
+    if (found == HF_FOUND_OTHER && request->copy.data != HF_DATA_DISCARD &&
+        hf_postgresql_read_control(&request->engine, &control) == 0 &&
+        control.system != start->source.system)
+        return fail(start, HF_SAID_FOREIGN, "it is a copy of another database");
+    if (hf_copy_data_begin(request, &user, &start->error) < 0 || back_up(start, version) < 0 ||
+        hf_copy_data_end(request, &start->error) < 0)
+        return fail(start, 0, start->error.text);
+    return become_copy(start);
+}
+
+static bool prepare_copy(struct start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    enum hf_copy_found found = hf_copy_data_look(request);
+    if ((found == HF_FOUND_COPY || found == HF_FOUND_OTHER) && !has_signal(&request->engine))
+        found = HF_FOUND_OWN; /* it has taken writes since */
+    if (found == HF_FOUND_COPY)
+        return true;
+    if (request->copy.data == HF_DATA_ADOPT && (found == HF_FOUND_OWN || found == HF_FOUND_OTHER))
+        return become_copy(start);
+    if (found == HF_FOUND_OWN && request->copy.data != HF_DATA_DISCARD)
+        return fail(start, HF_SAID_FOREIGN, "its data directory is not empty, and no copy");
+    return make(start, found);
+}
+
+static bool prepare_primary(struct start *start, bool *ret_promote)
+{
+    const struct hf_driver_request *request = start->request;
+    enum hf_copy_found found = hf_copy_data_look(request);
+    struct hf_postgresql_control control;
+    *ret_promote = found == HF_FOUND_COPY || found == HF_FOUND_OTHER;
+    if (found == HF_FOUND_HALF)
+        return fail(start, 0, "it was not copied to its end, and has nothing to serve");
+    if (!request->copy.unsure || hf_postgresql_read_control(&request->engine, &control) < 0)
+        return true;
+    if (!wait_for(start, request->copy.site, "the other site, which may have been promoted", false))
+        return false;
+    hf_source_close(&start->source);
+    return !hf_source_supersedes(&start->source, control.system) ||
+           fail(start, HF_SAID_OTHER_SITE, "the other site serves");
+}
+
+bool hf_postgresql_copy_prepare(const struct hf_driver_request *request, hf_driver_reply_fn send,
+                                void *user, bool *ret_promote, struct hf_driver_reply *reply)
+{
+    static struct start start;
+    start = (struct start){.request = request, .send = send, .user = user, .reply = reply};
+    *ret_promote = false;
+    if (request->copy.role == HF_COPY_PRIMARY)
+        return prepare_primary(&start, ret_promote);
+    return request->copy.role == HF_COPY_NONE || prepare_copy(&start);
+}

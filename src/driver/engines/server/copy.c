@@ -1,0 +1,291 @@
+#include "driver/engines/server/copy.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/cut.h"
+#include "base/theirs.h"
+#include "driver/disk/folder.h"
+#include "driver/process/command.h"
+
+#define SETPRIV "/usr/bin/setpriv"
+#define MAKING "making\n"
+#define DEPTH_MAX 32u
+#define TELL_MS 1000u
+#define LEAST_KEPT (UINT64_C(64) << 20)
+
+static void note_of(const struct hf_driver_request *request, char ret[48])
+{
+    (void)snprintf(ret, 48, "edition %" PRIu64 "\n", request->copy.edition);
+}
+
+/* What a file system, or Holdfast, has at the top of a mount. */
+static bool is_nobodys(const char *name)
+{
+    return !strcmp(name, ".") || !strcmp(name, "..") || !strcmp(name, "lost+found") ||
+           !strncmp(name, ".holdfast", 9) || !strncmp(name, HF_COPY_NOTE, strlen(HF_COPY_NOTE));
+}
+
+enum hf_copy_found hf_copy_data_look(const struct hf_driver_request *request)
+{
+    const struct hf_driver_engine *engine = &request->engine;
+    char text[48], ours[48];
+    note_of(request, ours);
+    if (hf_server_read_file(engine->user, engine->data, HF_COPY_NOTE, text, sizeof(text)) >= 0)
+        return !strcmp(text, ours)     ? HF_FOUND_COPY
+               : !strcmp(text, MAKING) ? HF_FOUND_HALF
+                                       : HF_FOUND_OTHER;
+    DIR *folder = hf_theirs_opendir(engine->user, engine->data);
+    if (!folder)
+        return errno == ENOENT ? HF_FOUND_NOTHING : HF_FOUND_OWN;
+    const struct dirent *entry;
+    while ((entry = readdir(folder)) != NULL && is_nobodys(entry->d_name))
+        continue;
+    (void)closedir(folder);
+    return entry ? HF_FOUND_OWN : HF_FOUND_NOTHING;
+}
+
+/* ---- As the engine's user, in its data directory ---- */
+
+struct work {
+    const char *user, *data, *name, *text;
+    int (*does)(int folder, const struct work *work);
+};
+
+static int in_data(void *argument)
+{
+    const struct work *work = argument;
+    int folder = hf_theirs_open(work->user, work->data, O_RDONLY | O_DIRECTORY, 0);
+    if (folder < 0)
+        return -1;
+    int r = work->does(folder, work) < 0 || fsync(folder) < 0 ? -1 : 0, error = errno;
+    (void)close(folder);
+    errno = error;
+    return r;
+}
+
+static int put(int folder, const struct work *work)
+{
+    size_t length = strlen(work->text);
+    int fd = openat(folder, HF_COPY_NOTE ".new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return -1;
+    bool whole = write(fd, work->text, length) == (ssize_t)length && fsync(fd) == 0;
+    (void)close(fd);
+    return whole ? renameat(folder, HF_COPY_NOTE ".new", folder, work->name) : -1;
+}
+
+static int take_away(int folder, const struct work *work)
+{
+    return unlinkat(folder, work->name, 0) < 0 && errno != ENOENT ? -1 : 0;
+}
+
+static DIR *open_below(int folder, const char *name)
+{
+    int fd = openat(folder, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    DIR *opened = fd < 0 ? NULL : fdopendir(fd);
+    if (!opened && fd >= 0)
+        (void)close(fd);
+    return opened;
+}
+
+static int empty(int folder, const char *name, unsigned depth)
+{
+    DIR *below = depth < DEPTH_MAX ? open_below(folder, name) : NULL;
+    int r = below ? 0 : -1;
+    for (const struct dirent *entry; r == 0 && (entry = readdir(below)) != NULL;) {
+        const char *one = entry->d_name;
+        bool stays = depth ? !strcmp(one, ".") || !strcmp(one, "..") : is_nobodys(one);
+        if (stays || unlinkat(dirfd(below), one, 0) == 0)
+            continue;
+        r = errno == EISDIR && empty(dirfd(below), one, depth + 1) == 0
+                ? unlinkat(dirfd(below), one, AT_REMOVEDIR)
+                : -1;
+    }
+    int error = errno;
+    if (below)
+        (void)closedir(below);
+    errno = error;
+    return r;
+}
+
+static int clear(int folder, const struct work *work)
+{
+    return fchmod(folder, 0700) < 0 || put(folder, work) < 0 || fsync(folder) < 0
+               ? -1
+               : empty(folder, ".", 0);
+}
+
+static int move_up(int folder, const struct work *work)
+{
+    DIR *made = open_below(folder, HF_COPY_MAKING);
+    int r = made ? 0 : -1;
+    (void)work;
+    for (const struct dirent *entry; r == 0 && (entry = readdir(made)) != NULL;) {
+        if (!is_nobodys(entry->d_name))
+            r = renameat(dirfd(made), entry->d_name, folder, entry->d_name);
+    }
+    if (made)
+        (void)closedir(made);
+    return r < 0 || empty(folder, HF_COPY_MAKING, 1) < 0 ||
+                   unlinkat(folder, HF_COPY_MAKING, AT_REMOVEDIR) < 0
+               ? -1
+               : syncfs(folder);
+}
+
+static int as_user(const struct hf_driver_request *request,
+                   int (*does)(int folder, const struct work *work), const char *name,
+                   const char *text, struct hf_error *error)
+{
+    struct work work = {request->engine.user, request->engine.data, name, text, does};
+    int r = hf_theirs_do(request->engine.user, in_data, &work) < 0 ? -errno : 0;
+    if (r < 0 && error)
+        hf_error_set(error, "%s cannot write its data directory %s: %s", request->engine.user,
+                     request->engine.data, strerror(-r));
+    return r;
+}
+
+int hf_copy_data_note(const struct hf_driver_request *request, struct hf_error *error)
+{
+    char text[48];
+    note_of(request, text);
+    return as_user(request, put, HF_COPY_NOTE, text, error);
+}
+
+int hf_copy_data_promoted(const struct hf_driver_request *request)
+{
+    return as_user(request, take_away, HF_COPY_NOTE, NULL, NULL);
+}
+
+int hf_copy_data_touch(const struct hf_driver_request *request, const char *name)
+{
+    return as_user(request, put, name, "", NULL);
+}
+
+int hf_copy_data_begin(const struct hf_driver_request *request, const struct hf_process_user *user,
+                       struct hf_error *error)
+{
+    if (hf_theirs_mkdir(user->name, request->engine.data, 0700) < 0 && errno != EEXIST)
+        (void)hf_folder_make(request->engine.data, user->uid, user->gid);
+    return as_user(request, clear, HF_COPY_NOTE, MAKING, error);
+}
+
+int hf_copy_data_end(const struct hf_driver_request *request, struct hf_error *error)
+{
+    return as_user(request, move_up, NULL, NULL, error);
+}
+
+/* ---- The program that copies ---- */
+
+int hf_copy_tell(hf_driver_reply_fn send, void *user, const char *format, ...)
+{
+    struct hf_driver_reply reply = {.status = HF_DRV_RECOVERS, .more = true};
+    va_list args;
+    va_start(args, format);
+    hf_vcut(reply.text, sizeof(reply.text), format, args);
+    va_end(args);
+    return send(user, &reply);
+}
+
+struct output {
+    bool (*progress)(const char *line, char *ret, size_t size);
+    char line[400], far[128], said[400];
+    size_t length;
+    uint64_t news_ms;
+};
+
+static void take_line(struct output *out)
+{
+    char far[sizeof(out->far)];
+    out->line[out->length] = '\0';
+    out->length = 0;
+    if (!out->progress(out->line, far, sizeof(far))) {
+        if (out->line[0] && (!out->said[0] || strstr(out->line, "rror")))
+            hf_cut(out->said, sizeof(out->said), "%s", out->line);
+    } else if (strcmp(far, out->far) != 0) {
+        memcpy(out->far, far, sizeof(far));
+        out->news_ms = hf_monotonic_ms();
+    }
+}
+
+/* False: the program has ended. */
+static bool listen_to(int fd, struct output *out)
+{
+    char bytes[1024];
+    struct pollfd wait = {.fd = fd, .events = POLLIN};
+    ssize_t n = poll(&wait, 1, TELL_MS) > 0 ? read(fd, bytes, sizeof(bytes)) : -1;
+    for (ssize_t b = 0; b < n; b++) {
+        if (bytes[b] == '\n' || bytes[b] == '\r')
+            take_line(out);
+        else if (out->length + 1 < sizeof(out->line))
+            out->line[out->length++] = bytes[b];
+    }
+    return n != 0;
+}
+
+static int begin(const struct hf_driver_request *request, const struct hf_server_command *command,
+                 int output, struct hf_command_child *ret)
+{
+    const char *argv[HF_SERVER_ARGS_MAX + 8];
+    struct hf_process_user user;
+    char uid[32], gid[32], home[300];
+    int r = hf_process_find_user(request->engine.user, &user);
+    if (r < 0)
+        return r;
+    (void)snprintf(uid, sizeof(uid), "--reuid=%u", user.uid);
+    (void)snprintf(gid, sizeof(gid), "--regid=%u", user.gid);
+    (void)snprintf(home, sizeof(home), "HOME=%s", user.home);
+    const char *const first[] = {SETPRIV, uid, gid, "--init-groups", "--pdeathsig=KILL", "--"};
+    const char *const environment[] = {"PATH=" HF_PROCESS_PATH, "LC_ALL=C", home, NULL};
+    memcpy(argv, first, sizeof(first));
+    for (size_t a = 0; a <= command->count; a++)
+        argv[sizeof(first) / sizeof(first[0]) + a] = a < command->count ? command->argv[a] : NULL;
+    return hf_command_begin(
+        &(struct hf_command){.argv = argv, .environment = environment, .output = output}, ret);
+}
+
+int hf_copy_data_run(const struct hf_driver_request *request,
+                     const struct hf_server_command *command,
+                     bool (*progress)(const char *line, char *ret, size_t size),
+                     hf_driver_reply_fn send, void *user, struct hf_error *error)
+{
+    struct output out = {.progress = progress, .news_ms = hf_monotonic_ms(), .far = "it begins"};
+    struct hf_command_child child = {0};
+    uint64_t told_ms = 0, patience_ms = 10ull * request->deadline_ms;
+    int ends[2] = {-1, -1};
+    int r = pipe2(ends, O_CLOEXEC) < 0 ? -errno : begin(request, command, ends[1], &child);
+    (void)close(ends[1]);
+    while (r == 0 && listen_to(ends[0], &out)) {
+        uint64_t now_ms = hf_monotonic_ms();
+        if (now_ms > out.news_ms + patience_ms)
+            r = -ETIMEDOUT;
+        else if (now_ms >= told_ms + TELL_MS)
+            r = hf_copy_tell(send, user, "it is being copied: %s", out.far), told_ms = now_ms;
+    }
+    (void)close(ends[0]);
+    if (r == 0)
+        r = hf_command_wait(&child, hf_monotonic_ms() + request->deadline_ms);
+    hf_command_kill(&child);
+    if (r != 0)
+        hf_error_set(error, "it could not be copied: %s",
+                     out.said[0] ? out.said : strerror(r < 0 ? -r : EIO));
+    return r > 0 ? -EIO : r;
+}
+
+bool hf_copy_keeps_too_much(const struct hf_driver_request *request, const char *folder,
+                            uint64_t kept)
+{
+    struct hf_file_room room;
+    return kept > LEAST_KEPT && hf_theirs_room(request->engine.user, folder, &room) == 0 &&
+           (kept > room.size / 4 || room.free < room.size / 10);
+}

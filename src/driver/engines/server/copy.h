@@ -1,0 +1,58 @@
+/*
+ * copy.h - what servers share in being a copy: whose data is on the disk, and making it anew.
+ *
+ * A note in the data directory says that it is a copy, of which edition, and whether that is whole.
+ * A promotion takes it away. Without one nothing is ever removed, unless a person has said so.
+ * Happy path: hf_copy_data_begin; the kind has its program write into HF_COPY_MAKING, by
+ * hf_copy_data_run; hf_copy_data_end moves that up, and notes that it is whole.
+ * Failure modes: a negative errno with an error; the note says "making", and the next start begins
+ * again.
+ */
+#ifndef HF_DRIVER_SERVER_COPY_H
+#define HF_DRIVER_SERVER_COPY_H
+
+#include "driver/engines/server/server.h"
+
+#define HF_COPY_NOTE "holdfast.copy"
+#define HF_COPY_MAKING "holdfast.making" /* a folder of the data directory */
+
+enum hf_copy_found {
+    HF_FOUND_NOTHING, /* no data directory, or an empty one */
+    HF_FOUND_OWN,     /* data that is no copy; or it cannot be read */
+    HF_FOUND_HALF,
+    HF_FOUND_OTHER, /* a copy of another edition */
+    HF_FOUND_COPY,
+};
+
+enum hf_copy_found hf_copy_data_look(const struct hf_driver_request *request);
+
+/* Notes that it is a whole copy of this edition; that it is none any more. Synced. */
+int hf_copy_data_note(const struct hf_driver_request *request, struct hf_error *error);
+int hf_copy_data_promoted(const struct hf_driver_request *request);
+
+/* Makes an empty file of the data directory, synced. */
+int hf_copy_data_touch(const struct hf_driver_request *request, const char *name);
+
+/* Removes all that is there. */
+int hf_copy_data_begin(const struct hf_driver_request *request, const struct hf_process_user *user,
+                       struct hf_error *error);
+
+/* Runs a program as the engine's user until it ends, or has neither said nor written anything
+ * within the request's deadline. progress finds how far it is in a line of its output: false = it
+ * is no such line, and may be the reason of a failure. */
+int hf_copy_data_run(const struct hf_driver_request *request,
+                     const struct hf_server_command *command,
+                     bool (*progress)(const char *line, char *ret, size_t size),
+                     hf_driver_reply_fn send, void *user, struct hf_error *error);
+
+int hf_copy_data_end(const struct hf_driver_request *request, struct hf_error *error);
+
+/* Whether so many bytes of log, kept for one that does not fetch them, endanger the disk. */
+bool hf_copy_keeps_too_much(const struct hf_driver_request *request, const char *folder,
+                            uint64_t kept);
+
+/* For people, while a start goes on. Returns what send does. */
+__attribute__((format(printf, 3, 4))) int hf_copy_tell(hf_driver_reply_fn send, void *user,
+                                                       const char *format, ...);
+
+#endif
