@@ -206,6 +206,11 @@ bool sim_patch_story(struct sim_world *world, char *const *words, unsigned count
     const struct hf_state *state = sim_state_of(world);
     if (!patch.world || (state && state->patch.state == HF_PATCH_NEVER))
         patch = (struct sim_patch){.world = world, .last_id = patch.last_id};
+    for (const struct sim_request *r = world->request; r < world->request + world->request_count;
+         r++) {
+        if (r->ok && (r->verb == HF_VERB_DRAIN || r->verb == HF_VERB_RESUME))
+            patch.node[r->target].excused = r->verb == HF_VERB_DRAIN;
+    }
     for (unsigned op = 0; op < 4; op++) {
         if (strcmp(words[1], ops[op]) != 0)
             continue;

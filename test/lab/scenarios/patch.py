@@ -31,6 +31,16 @@ GOOD = f"echo $HOLDFAST_NODE >> {SHELF}/ran; {HELD}; systemctl restart holdfastd
 INSTANCES = (REPOSITORY / "test/lab/cluster.yaml").read_text(encoding="utf-8").partition("instances:")[2]
 NODES = ("db1", "db2", "db3")
 USAGE, NOT_CONFIRMED = 2, 10
+IN_SESSION = """
+import socket, sys
+peer = socket.socket(socket.AF_UNIX)
+peer.connect("/run/holdfast/control.sock")
+lines = peer.makefile()
+for request in sys.argv[1:]:
+    peer.sendall(request.encode() + b"\\n")
+    answer = lines.readline()
+print(answer)
+"""
 
 
 def _publish(world, version, postinst):
@@ -88,6 +98,26 @@ def _held(world, node):
 def _refused(world, words, code, text):
     done = world.cluster.attempt("db2", *words.split())
     expect(done.rc == code and text in done.err, f"holdfast {words}: {done}")
+
+
+def _in_session(world, role, verb, **fields):
+    token = world.cluster.run("db1", "web", "token", "--role", role).strip()
+    requests = [json.dumps(one) for one in ({"verb": "session", "token": token}, {"verb": verb, **fields})]
+    return json.loads(world.in_node("db1", ["python3", "-c", IN_SESSION, *requests]).out)
+
+
+def _who_may(world):
+    """While a run with a command of its own waits for its window."""
+    for role, verb, fields, code in (("administer", "patch-start", {"commands": "true"}, "not-permitted"),
+                                     ("administer", "patch-start", {"commands": "a\x1bb"}, "bad-request"),
+                                     ("administer", "patch-start", {}, "patch-open"),
+                                     ("operate", "patch-resume", {}, "not-permitted"),
+                                     ("view", "patch-abort", {}, "not-permitted")):
+        answer = _in_session(world, role, verb, **fields)
+        expect(not answer["ok"] and code in json.dumps(answer["error"]), f"{role}, {verb} {fields}: {answer}")
+    expect(_in_session(world, "operate", "patch-pause")["ok"], "who operates may pause")
+    run = _in_session(world, "view", "patch")["data"]
+    expect(run["paused"] and run["terms"]["command"] == "(hidden)", f"who views sees no command: {run}")
 
 
 def test_patch_night(world):
@@ -151,6 +181,7 @@ def test_patch_stops_at_a_broken_package(world):
         closed = f"{(hour + 3) % 24:02}:00-{(hour + 4) % 24:02}:00"
         said = world.cluster.run("db1", "patch", "start", "--window", closed, "--command", "false")
         expect(f"the next node is begun within {closed}" in said and "command: false" in said, said)
+        _who_may(world)
         expect("aborted\n" in world.cluster.run("db1", "patch", "abort"), "no node was begun outside the window")
 
         _publish(world, 2, "echo the toy is broken; exit 1")
