@@ -17,7 +17,7 @@ import time
 from dataclasses import asdict
 from pathlib import Path
 
-from . import disks, guard, kernel, native, network, places, processes
+from . import disks, guard, kernel, loops, native, network, places, processes
 from .node import Node, NodeGone
 from .waiting import DeadlineMissed, wait_until
 
@@ -223,6 +223,16 @@ class Lab:
             raise LabError(f"{node} is on: `lab power off {node}` first")
         disks.empty(places.disk_folder(self.name), node)
         self.power_on(node)
+
+    def destroy(self, lun: int) -> None:
+        """Of native nodes: that disk answers all that have power with errors."""
+        for number in loops.attached_below(places.disk_folder(self.name), f"lun{lun}.img"):
+            loops.vanish(number)
+
+    def renew(self, lun: int) -> None:
+        """It answers again, with what it had. No node may be on its way down."""
+        for number in loops.attached_below(places.disk_folder(self.name), f"lun{lun}.img"):
+            loops.vanish(number, limit=0)
 
     def reset(self, node, wait=True):
         self._request("reset", node)

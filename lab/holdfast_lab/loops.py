@@ -58,11 +58,11 @@ def attach(path):
         return _take_free(backing)
 
 
-def vanish(number):
+def vanish(number, limit=SECTOR):
     status = bytearray(STATUS_BYTES)
     with _opened(f"/dev/loop{number}") as device:
         fcntl.ioctl(device, GET_STATUS64, status, True)
-        struct.pack_into("<Q", status, LIMIT_AT, SECTOR)
+        struct.pack_into("<Q", status, LIMIT_AT, limit)
         fcntl.ioctl(device, SET_STATUS64, bytes(status))
 
 
@@ -75,12 +75,12 @@ def detach(number):
                 raise
 
 
-def attached_below(folder):
-    """Numbers of all devices whose file is in this folder, removed or not."""
+def attached_below(folder, name=""):
+    """Numbers of all devices whose file is in this folder, and begins with that name; removed or not."""
     found = []
     for entry in Path("/sys/block").glob("loop*/loop/backing_file"):
         try:
-            if entry.read_text().startswith(f"{folder}/"):
+            if entry.read_text().startswith(f"{folder}/{name}"):
                 found.append(int(entry.parents[1].name[4:]))
         except OSError:
             continue                               # detached meanwhile

@@ -35,6 +35,8 @@ class NativeWorld(World):
             raise
 
     def restore(self) -> None:
+        for lun in range(1, DISKS + 1):
+            self.lab.renew(lun)
         if not self._looks_whole():
             self._power_and_networks()
             self.cluster.wait_members(self.size, RESTORE_S)
