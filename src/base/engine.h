@@ -29,6 +29,7 @@ enum hf_engine_trait {
     HF_IS_PACED = 64,       /* tells how much log it would replay, and takes the keys of recovery */
     HF_UPGRADES_DATA = 128, /* a newer major version converts the data at its start, unasked */
     HF_CAN_COPY = 256,      /* it can follow another instance, and wait for those that follow it */
+    HF_IS_SHIPPED = 4096,   /* its log can be shipped, marked and restored (driver/ship/ship.h) */
     HF_ENGINE_ANY = INT32_MAX, /* the kind is not known */
 };
 
@@ -145,6 +146,7 @@ struct hf_engine_memory {
 #define HF_ENGINE_OWNED_MAX 20u
 #define HF_ENGINE_FILES_MAX 2u
 #define HF_ENGINE_DURABLE_MAX 4u
+#define HF_ENGINE_SHIPPING_MAX 3u
 
 struct hf_engine {
     const char *word; /* in cluster.yaml and in answers */
@@ -173,6 +175,7 @@ struct hf_engine {
     unsigned host_name_max; /* characters before the first dot; 0 = any */
 
     struct hf_engine_owned owned[HF_ENGINE_OWNED_MAX]; /* setting NULL = the end */
+    const char *shipping[HF_ENGINE_SHIPPING_MAX]; /* Holdfast's as well while its log is shipped */
 
     uint16_t own_port; /* it listens there for itself, so engine.port is another; 0 = none */
     struct hf_engine_memory memory;

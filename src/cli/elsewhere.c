@@ -73,6 +73,21 @@ int verb_join(int argc, char **argv)
     return elsewhere(argc, argv);
 }
 
+int verb_mark(int argc, char **argv)
+{
+    return elsewhere(argc, argv);
+}
+
+int verb_marks(int argc, char **argv)
+{
+    return elsewhere(argc, argv);
+}
+
+int verb_restore(int argc, char **argv)
+{
+    return elsewhere(argc, argv);
+}
+
 int verb_setup(int argc, char **argv)
 {
     return elsewhere(argc, argv);

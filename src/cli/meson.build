@@ -17,6 +17,7 @@ subdir('endpoint')
 subdir('drill')
 subdir('api')
 subdir('patch')
+subdir('ship')
 subdir('verbs')
 subdir('alert')
 
@@ -46,6 +47,11 @@ holdfast_alert = executable('holdfast-alert', alert_sources, include_directories
   implicit_include_directories: false, dependencies: [cli, dependency('libcurl', version: '>= 7.87')],
   install: true, install_dir: get_option('prefix') / 'libexec' / 'holdfast')
 
+# What the daemon and engines run to ship logs, and for marks.
+holdfast_ship = executable('holdfast-ship', ship_sources, include_directories: includes,
+  implicit_include_directories: false, dependencies: cli,
+  install: true, install_dir: get_option('prefix') / 'libexec' / 'holdfast')
+
 # The command line without the verbs that set a node up or place: for its own test.
 cli_verbs_sources = files(
   'answer.c',
@@ -64,6 +70,7 @@ cli_verbs_sources = files(
   'show/history.c',
   'show/history_html.c',
   'show/lifecycle.c',
+  'show/marks.c',
   'show/patience.c',
   'show/status.c',
   'show/room.c',

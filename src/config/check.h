@@ -34,6 +34,9 @@ void hf_check_settings(struct hf_reader *r);
 /* What a degraded profile sets, the engine knows. */
 void hf_check_degraded(struct hf_reader *r);
 
+/* Who ships its log has where to; the folder is on no disk of an instance. */
+void hf_check_shipping(struct hf_reader *r);
+
 /* The witness is a disk or a host, and none of the nodes. */
 void hf_check_witness(struct hf_reader *r);
 

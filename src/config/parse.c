@@ -16,6 +16,7 @@ static void read_and_check(struct hf_reader *r)
     hf_check_copies(r);
     hf_check_relations(r);
     hf_check_units(r);
+    hf_check_shipping(r);
     hf_check_settings(r);
     hf_check_degraded(r);
     hf_check_witness(r);

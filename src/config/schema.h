@@ -83,6 +83,7 @@ extern const struct hf_key hf_cluster_keys[];
 extern const struct hf_key hf_node_keys[];
 extern const struct hf_key hf_instance_keys[];
 extern const struct hf_key hf_copies_keys[];
+extern const struct hf_key hf_shipping_keys[], hf_marks_keys[]; /* schema_shipping.c */
 
 /* The key of a table, NULL = unknown. */
 const struct hf_key *hf_key_find(const struct hf_key *keys, const char *name);

@@ -295,6 +295,8 @@ const struct hf_key hf_cluster_keys[] = {
      .kind = HF_KIND_MAP,
      .keys = hf_alerts_keys,
      .doc = "who is told of trouble"},
+    {.name = "shipping", .kind = HF_KIND_MAP, .keys = hf_shipping_keys, .doc = "where logs go"},
+    {.name = "marks", .kind = HF_KIND_MAP, .keys = hf_marks_keys, .doc = "schedules"},
     {.name = "instances",
      .kind = HF_KIND_INSTANCES,
      .max = HF_INSTANCES_MAX,

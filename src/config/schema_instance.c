@@ -11,6 +11,7 @@
 enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE };
 
 static const char *const fs_names[] = {"ext4", "xfs", NULL};
+static const char *const ship_names[] = {"nowhere", "folder", "commands", NULL};
 static const char *const writer_names[] = {"runtime", "tools", NULL};
 
 static const struct hf_key engine_keys[] = {
@@ -485,6 +486,15 @@ const struct hf_key hf_instance_keys[] = {
      .keys = hf_copies_keys,
      .engines = HF_CAN_COPY,
      .doc = "those that follow it, here and at another site"},
+    {.name = "ship",
+     .kind = HF_KIND_CHOICE,
+     INSTANCE(ship),
+     .choices = ship_names,
+     .unset = "nowhere",
+     .engines = HF_IS_SHIPPED,
+     .effect = HF_EFFECT_NEXT_START,
+     .example = "folder",
+     .doc = "where its log goes"},
     {.name = "start_timeout",
      .kind = HF_KIND_DURATION,
      INSTANCE(start_timeout_ms),

@@ -27,6 +27,7 @@ enum hf_fs { HF_FS_EXT4, HF_FS_XFS };
 enum hf_writer { HF_WRITER_RUNTIME, HF_WRITER_TOOLS };
 enum hf_failback { HF_FAILBACK_NEVER, HF_FAILBACK_IMMEDIATE, HF_FAILBACK_WINDOW };
 enum hf_measured_use { HF_MEASURED_PLANNED, HF_MEASURED_COUNTS, HF_MEASURED_SHOWN };
+enum hf_ship_way { HF_SHIP_NO, HF_SHIP_FOLDER, HF_SHIP_COMMANDS };
 /* Of the connection to a witness host. */
 enum hf_witness_tls { HF_WITNESS_TLS_REQUIRED, HF_WITNESS_TLS_OFF };
 enum hf_fencing { HF_FENCING_RESERVATION, HF_FENCING_AGENT, HF_FENCING_WATCHDOG };
@@ -141,6 +142,7 @@ struct hf_instance_spec {
     struct hf_failure_spec failure;
     struct hf_recovery_spec recovery;
     struct hf_copies_spec copies; /* since format 2 */
+    uint8_t ship;                 /* enum hf_ship_way: where its log goes */
     uint32_t start_timeout_ms;    /* of each start step; a recovery that advances is not cut */
     uint32_t stop_timeout_ms;     /* of the whole stopping ladder */
     uint8_t after_count;
@@ -174,6 +176,17 @@ struct hf_alerts_spec {
     char from[HF_PATH_MAX];
     char command[HF_PATH_MAX];
     char user[HF_NAME_MAX]; /* who runs sendmail and the command; "" = nobody */
+};
+
+#define HF_SHIP_COMMAND_MAX 256u
+
+/* Where logs go, and what is done with them; "" and 0 = not stated. The core only carries it. */
+struct hf_shipping_spec {
+    char folder[HF_PATH_MAX];
+    char archive[HF_SHIP_COMMAND_MAX], fetch[HF_SHIP_COMMAND_MAX], unpack[HF_SHIP_COMMAND_MAX];
+    uint64_t keep_ms, base_ms;
+    uint64_t mark_ms, drill_ms;
+    char scratch[HF_PATH_MAX];
 };
 
 /* Where corosync-qnetd listens. */
@@ -213,6 +226,7 @@ struct hf_cluster_spec {
     bool patience_stated;     /* else each owner goes by what machine it is */
     uint16_t patience_ms;     /* so long an owner may stand still */
     struct hf_alerts_spec alerts;
+    struct hf_shipping_spec shipping;
     uint8_t ext[HF_EXT_MAX];
     uint16_t ext_len;
 };

@@ -50,6 +50,15 @@ static const struct hf_field cluster_rows[] = {
     HF_TEXT(C, 83, alerts.from),
     HF_TEXT(C, 84, alerts.command),
     HF_TEXT(C, 85, alerts.user),
+    HF_TEXT_SINCE(2, C, 90, shipping.folder),
+    HF_TEXT_SINCE(2, C, 91, shipping.archive),
+    HF_TEXT_SINCE(2, C, 92, shipping.fetch),
+    HF_TEXT_SINCE(2, C, 93, shipping.unpack),
+    HF_U64_SINCE(2, C, 94, shipping.keep_ms),
+    HF_U64_SINCE(2, C, 95, shipping.base_ms),
+    HF_U64_SINCE(2, C, 96, shipping.mark_ms),
+    HF_U64_SINCE(2, C, 97, shipping.drill_ms),
+    HF_TEXT_SINCE(2, C, 98, shipping.scratch),
 };
 HF_TABLE_EXT(hf_table_cluster_spec, C, cluster_rows);
 #undef C
@@ -170,6 +179,7 @@ static const struct hf_field instance_rows[] = {
     HF_TEXT_SINCE(2, I, 65, copies.credentials),
     HF_TEXT_SINCE(2, I, 66, copies.site),
     HF_BOOL_SINCE(2, I, 67, copies.site_copy),
+    HF_U8_SINCE(2, I, 90, ship),
 };
 HF_TABLE_EXT(hf_table_instance_spec, I, instance_rows);
 #undef I

@@ -406,6 +406,10 @@ static void carry_out(struct hf_daemon *daemon, uint64_t connection, const json_
     case HF_CONTROL_ALERTS:
         answer(daemon, connection, hf_alerting_answer(daemon));
         return;
+    case HF_CONTROL_MARK:
+    case HF_CONTROL_MARKS:
+        hf_shipping_answer(daemon, connection, &request);
+        return;
     case HF_CONTROL_TEST_ALERTS:
         hf_alerting_test(daemon, connection);
         return;

@@ -162,6 +162,7 @@ void hf_daemon_status_input(struct hf_daemon *daemon, struct hf_status_input *re
         .names = hf_names_told(daemon->names),
         .notes = hf_notes_told(daemon->notes),
         .past = &daemon->past,
+        .shipping = hf_shipping_told(daemon),
         .said = hf_asked_rows(daemon->asked),
     };
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
@@ -260,6 +261,7 @@ static void group_message(void *user, uint32_t node, const void *data, size_t le
         hf_alerting_message(daemon->alerting, node - 1, data, length) ||
         hf_patching_message(&daemon->patching, node - 1, data, length) ||
         hf_asked_message(daemon->asked, data, length) ||
+        hf_shipping_message(daemon, data, length) ||
         hf_sessions_message(daemon->sessions, data, length) ||
         hf_rehearse_message(daemon->rehearse, node - 1, data, length))
         return;
@@ -347,6 +349,7 @@ static void feed(uv_timer_t *timer)
     hf_renew_follow(daemon->renew);
     hf_forced_follow(daemon->forced);
     hf_sessions_follow(daemon->sessions);
+    hf_shipping_follow(daemon);
     hf_roles_watch_follow(daemon->roles);
     hf_orderly_follow(daemon->orderly);
     hf_patching_follow(daemon);
@@ -512,6 +515,7 @@ static void close_all(struct hf_daemon *daemon)
     hf_renew_free(daemon->renew);
     hf_forced_free(daemon->forced);
     hf_sessions_free(daemon->sessions);
+    hf_shipping_free(daemon);
     hf_roles_watch_free(daemon->roles);
     hf_rehearse_free(daemon->rehearse);
     hf_last_end_free(daemon->last_end);

@@ -39,6 +39,7 @@
 #include "daemon/renew.h"
 #include "daemon/roles_watch.h"
 #include "daemon/sessions.h"
+#include "daemon/shipping.h"
 #include "daemon/status/past.h"
 #include "daemon/status/status.h"
 #include "daemon/targets.h"
@@ -195,6 +196,7 @@ struct hf_daemon {
     struct hf_renew *renew;
     struct hf_forced *forced;
     struct hf_sessions *sessions;
+    struct hf_shipping *shipping; /* NULL = the configuration has had none */
     struct hf_alerting *alerting; /* NULL = the configuration has none */
     const char *state_dir, *socket_path;
     struct hf_roles_watch *roles;

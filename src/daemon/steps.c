@@ -286,6 +286,7 @@ void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *a
     ret->pause_ms = hf_daemon_pause_ms(daemon);
     fill_engine(&spec->engine, &ret->engine);
     ret->engine.paced = spec->recovery.within_ms != HF_WITHIN_UNLIMITED;
+    hf_shipping_command(daemon, action->instance, ret->engine.ship, sizeof(ret->engine.ship));
     fill_degraded(spec, action->degraded, ret);
     fill_health(&spec->health, ret);
     fill_companions(spec, ret);

@@ -25,6 +25,7 @@
 #define HF_DRIVER_OTHERS_MAX 8u
 #define HF_DRIVER_COMPANIONS_MAX 4u
 #define HF_DRIVER_NEEDS_MAX 1024u
+#define HF_DRIVER_SHIP_MAX 1024u
 
 /* Operations. "stream" ones answer many times until they are cancelled. */
 enum hf_driver_op {
@@ -82,8 +83,9 @@ struct hf_driver_engine {
     char unit[HF_DRIVER_PATH_MAX];         /* as engine.unit, .agent or .credentials state it */
     char settings[HF_DRIVER_SETTINGS_MAX]; /* "key = value" lines */
     char degraded[HF_DRIVER_SETTINGS_MAX]; /* the same: while it shares a node; "" = none */
-    bool paced;  /* it is started so that HF_OP_ENGINE_PACE can reach it */
-    bool copied; /* it has copies, or is one */
+    char ship[HF_DRIVER_SHIP_MAX]; /* the shell's command that ships a log file; "" = none is */
+    bool paced;                    /* it is started so that HF_OP_ENGINE_PACE can reach it */
+    bool copied;                   /* it has copies, or is one */
 };
 
 /* Bytes of the engine's log. */

@@ -18,6 +18,7 @@ subdir('heartbeat')
 subdir('witness')
 subdir('power')
 subdir('measure')
+subdir('ship')
 subdir('engines')
 
 # The reservation commands of one disk, which validate asks a disk for as well.
@@ -28,7 +29,7 @@ pr = declare_dependency(link_with: pr_lib, dependencies: base)
 agent_lib = static_library('holdfast-agent', agent_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: base)
 agent = declare_dependency(link_with: agent_lib, dependencies: base)
-driver_dependencies = [pr, agent, uv, engine_dependencies, mnl, blkid, gnutls]
+driver_dependencies = [pr, agent, uv, engine_dependencies, mnl, blkid, gnutls, jansson]
 driver_lib = static_library('holdfast-driver', driver_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: driver_dependencies)
 driver = declare_dependency(link_with: driver_lib, dependencies: driver_dependencies)

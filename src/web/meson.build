@@ -15,6 +15,7 @@ web_sources = files(
   'known.c',
   'metrics.c',
   'metrics_history.c',
+  'metrics_shipping.c',
   'metrics_text.c',
   'metrics_use.c',
   'openapi.c',

@@ -197,4 +197,5 @@ void hf_web_metrics(const struct hf_web_picture *picture, struct hf_strbuf *out)
     put_instances(&m);
     hf_metrics_newest(&m);
     hf_metrics_use(&m);
+    hf_metrics_shipping(&m);
 }

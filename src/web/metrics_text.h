@@ -30,6 +30,9 @@ __attribute__((sentinel)) void hf_metrics_known(struct hf_metrics *m, const json
 /* metrics_use.c: what nodes have, what instances need, what is used. */
 void hf_metrics_use(struct hf_metrics *m);
 
+/* metrics_shipping.c */
+void hf_metrics_shipping(struct hf_metrics *m);
+
 /* metrics_history.c: the newest failover and outage of each instance; the counters. */
 void hf_metrics_newest(struct hf_metrics *m);
 void hf_metrics_counters(struct hf_metrics *m);

@@ -4,6 +4,7 @@ cli_sources += files(
   'history.c',
   'history_html.c',
   'lifecycle.c',
+  'marks.c',
   'patience.c',
   'replay.c',
   'replay_collect.c',

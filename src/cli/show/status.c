@@ -4,6 +4,7 @@
 #include "cli/json_get.h"
 #include "cli/output/table.h"
 #include "cli/output/time_text.h"
+#include "cli/show/marks.h"
 #include "cli/show/patience.h"
 #include "cli/show/room.h"
 #include "cli/show/show.h"
@@ -311,6 +312,7 @@ void hf_show_status(const json_t *data, const struct hf_terminal *terminal, stru
     hf_show_patiences(data, terminal, out);
     hf_show_use(data, terminal, out);
     hf_show_room(data, terminal, out);
+    hf_show_shipping(data, terminal, out);
     if (json_array_size(json_object_get(data, "instances")) == 0)
         hf_strbuf_add(out, "\nno instances yet: describe them in a file, then holdfast apply "
                            "cluster.yaml\n");

@@ -22,6 +22,7 @@ cli_sources += files(
   'inspect.c',
   'join.c',
   'key.c',
+  'mark.c',
   'move.c',
   'node.c',
   'online.c',

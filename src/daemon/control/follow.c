@@ -260,6 +260,8 @@ static json_t *end_of(const struct hf_control_follow *follow, const struct hf_st
     case HF_CONTROL_SESSION:
     case HF_CONTROL_LOGOUT:
     case HF_CONTROL_ALERTS:
+    case HF_CONTROL_MARK:
+    case HF_CONTROL_MARKS:
     case HF_CONTROL_TEST_ALERTS:
     case HF_CONTROL_PATCH:
     case HF_CONTROL_PATCH_START:

@@ -176,6 +176,10 @@ static int take_field(enum hf_control_field field, const json_t *value,
         return take_level(value, &ret->per, error);
     case HF_GIVEN_TOKEN:
         return take_words(value, word, &ret->token, error);
+    case HF_GIVEN_MARK:
+        return take_name(value, word, ret->mark, error);
+    case HF_GIVEN_ONLY:
+        return take_words(value, word, &ret->only, error);
     case HF_GIVEN_LASTS_S:
         return take_number(value, word, max, &ret->lasts_s, error);
     case HF_GIVEN_ROLE:

@@ -53,6 +53,8 @@ struct hf_control_request {
     bool all;
     bool storage_only;
     struct hf_control_patch patch;
+    char mark[HF_NAME_MAX]; /* "" = not given */
+    const char *only;       /* borrowed; NULL = not given */
 };
 
 /* The word of the verb in requests, for logs. */

@@ -43,6 +43,8 @@ enum hf_control_verb {
     HF_CONTROL_PATCH_PAUSE,
     HF_CONTROL_PATCH_RESUME,
     HF_CONTROL_PATCH_ABORT,
+    HF_CONTROL_MARK,
+    HF_CONTROL_MARKS,
     HF_CONTROL_VERBS
 };
 
@@ -74,6 +76,8 @@ enum hf_control_field {
     HF_GIVEN_DESPITE,
     HF_GIVEN_REBOOT_S,
     HF_GIVEN_UPDATE_S,
+    HF_GIVEN_MARK,
+    HF_GIVEN_ONLY,
     HF_CONTROL_FIELDS
 };
 

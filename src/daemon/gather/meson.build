@@ -3,6 +3,7 @@ gather_sources = files(
   'ask.c',
   'clients_wire.c',
   'gather.c',
+  'job.c',
   'program.c',
   'said.c',
   'wire.c',

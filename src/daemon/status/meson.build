@@ -13,6 +13,7 @@ status_sources = files(
   'roles.c',
   'said.c',
   'serving.c',
+  'shipping.c',
   'size.c',
   'status.c',
   'takeover.c',

@@ -4,6 +4,7 @@
 
 #include "daemon/status/patch.h"
 #include "daemon/status/said.h"
+#include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
@@ -270,12 +271,14 @@ json_t *hf_status_json(const struct hf_status_input *input)
         if (state->spec.instances[i].name[0])
             (void)json_array_append_new(instances, with(instance_json(input, i), "space",
                                                         hf_status_instance_room_json(input, i)));
-    return json_pack("{s:I, s:o, s:o, s:o, s:o, s:o, s:o, s:o*}", "time_ms",
-                     (json_int_t)input->wall_ms, "cluster",
-                     with_format(cluster_json(input), "format", state->format), "self",
-                     hf_status_self_json(input), "nodes", nodes, "instances", instances, "last",
-                     hf_status_last_json(state), "warnings", hf_status_warnings_json(input),
-                     "patch", hf_status_patch_json(input));
+    json_t *status = json_pack(
+        "{s:I, s:o, s:o, s:o, s:o, s:o, s:o, s:o*}", "time_ms", (json_int_t)input->wall_ms,
+        "cluster", with_format(cluster_json(input), "format", state->format), "self",
+        hf_status_self_json(input), "nodes", nodes, "instances", instances, "last",
+        hf_status_last_json(state), "warnings", hf_status_warnings_json(input), "patch",
+        hf_status_patch_json(input));
+    hf_status_add_shipping(input, status);
+    return status;
 }
 
 json_t *hf_status_reply(const struct hf_status_input *input)

@@ -90,6 +90,7 @@ struct hf_status_input {
     uint64_t stopped;     /* nodes that are drained only because they were stopped in order */
     uint64_t untargeted;  /* nodes of a version that does not keep recovery.within */
     uint32_t awaits_ms[HF_NODES_MAX]; /* hf_core_awaits_ms */
+    const json_t *shipping;           /* hf_shipping_told */
     const struct hf_past *past;       /* NULL = nothing was kept */
     const json_t *said;               /* rows of daemon/asked.c; NULL = none */
     void *local_user;                 /* of local, recovery, next and lacks */

@@ -362,6 +362,7 @@ json_t *hf_status_warnings_json(const struct hf_status_input *input)
     hf_warn_votes(input, list);
     if (current)
         hf_warn_patch(input, list);
+    hf_warn_shipping(input, list);
     for (uint8_t n = 0; current && n < HF_NODES_MAX; n++)
         if (spec->nodes[n].name[0])
             warn_node(input, list, n);

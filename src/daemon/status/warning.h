@@ -50,6 +50,10 @@ void hf_warn_unseen(const struct hf_status_input *input, json_t *list, uint16_t 
 void hf_warn_roles(json_t *list, const char *const names[HF_NODES_MAX],
                    const json_t *const notes[HF_NODES_MAX]);
 
+/* shipping.c; a status gets "shipping" only where some log is shipped. */
+void hf_warn_shipping(const struct hf_status_input *input, json_t *list);
+void hf_status_add_shipping(const struct hf_status_input *input, json_t *status);
+
 /* votes.c */
 void hf_warn_votes(const struct hf_status_input *input, json_t *list);
 

@@ -5,6 +5,7 @@ words_sources = files(
   'history.c',
   'json.c',
   'late.c',
+  'orders.c',
   'outage.c',
   'phases.c',
   'reply.c',

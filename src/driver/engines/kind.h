@@ -19,6 +19,8 @@
 #include "driver/driver.h"
 #include "driver/engines/examine.h"
 
+struct hf_shipper;
+
 struct hf_engine_driver {
     void (*start)(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
     void (*stop)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
@@ -36,6 +38,7 @@ struct hf_engine_driver {
     void (*together)(bool on); /* as hf_engine_examine_together; NULL = it saves nothing */
     bool (*is_installed)(const struct hf_driver_request *request);
     uint16_t (*data_version)(const struct hf_driver_request *request);
+    const struct hf_shipper *shipper; /* of a kind that is HF_IS_SHIPPED: driver/ship/ship.h */
 };
 
 /* The driver of the request's engine; NULL: this version has none of that name. */

@@ -119,6 +119,16 @@ int hf_cgroup_read(const char *instance, const char *file, char *ret, size_t siz
     return r == -ENODEV ? -ENOENT : r;
 }
 
+int hf_cgroup_open(const char *instance, const char *file, int flags)
+{
+    char path[512];
+    int r = path_of(instance, file, path, sizeof(path));
+    if (r < 0)
+        return r;
+    int fd = open(path, flags | O_CLOEXEC);
+    return fd < 0 ? -errno : fd;
+}
+
 int hf_cgroup_open_procs(const char *instance, int *ret_fd)
 {
     char path[512];

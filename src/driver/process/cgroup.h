@@ -30,6 +30,9 @@ int hf_cgroup_make(const char *instance);
  * -ENOENT: no such group, or the kernel does not count that. */
 int hf_cgroup_read(const char *instance, const char *file, char *ret, size_t size);
 
+/* Opens a file of the group (close-on-exec). Returns a descriptor. */
+int hf_cgroup_open(const char *instance, const char *file, int flags);
+
 /* Opens the group's cgroup.procs (close-on-exec), to be handed to hf_cgroup_enter in a child. */
 int hf_cgroup_open_procs(const char *instance, int *ret_fd);
 

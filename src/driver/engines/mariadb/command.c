@@ -129,12 +129,30 @@ static bool add_places(const struct hf_driver_request *request, const char *fold
            add_ignored(request, command) && add_address(request, command);
 }
 
+/* A log that is shipped must be there, and the server would name it after its node. A name that
+ * my.cnf gives it stays. */
+static bool add_binary_log(const struct hf_driver_engine *engine, struct hf_server_command *command)
+{
+    char text[16384] = "", *rest = text, *line;
+    if (!engine->ship[0])
+        return true;
+    (void)hf_server_read_file(engine->user, engine->data, "my.cnf", text, sizeof(text));
+    while ((line = strsep(&rest, "\n")) != NULL) {
+        line += strspn(line, " \t");
+        bool named = strchr(line, '=') != NULL;
+        line[strcspn(line, " \t=")] = '\0';
+        if (named && hf_engine_same_setting(line, "log_bin"))
+            return true;
+    }
+    return hf_server_add(command, "--log-bin=binlog");
+}
+
 int hf_mariadb_begin_command(const struct hf_driver_request *request, const char *program,
                              struct hf_server_command *ret, struct hf_error *error)
 {
     memset(ret, 0, sizeof(*ret));
     if (!hf_server_add(ret, "%s", program) || !add_defaults(&request->engine, ret) ||
-        !hf_server_add(ret, DURABLE)) {
+        !hf_server_add(ret, DURABLE) || !add_binary_log(&request->engine, ret)) {
         hf_error_set(error, "the command line of %s is too long", request->instance);
         return -EINVAL;
     }

@@ -2,6 +2,7 @@
 #include "driver/engines/mariadb/mariadb.h"
 
 #include "driver/engines/kind.h"
+#include "driver/engines/mariadb/shipper.h"
 
 const struct hf_engine_driver hf_mariadb_driver = {
     .start = hf_mariadb_start,
@@ -13,4 +14,5 @@ const struct hf_engine_driver hf_mariadb_driver = {
     .inspect = hf_mariadb_inspect,
     .examine = hf_mariadb_examine,
     .is_installed = hf_mariadb_is_installed,
+    .shipper = &hf_mariadb_shipper,
 };

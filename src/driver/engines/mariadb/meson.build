@@ -10,6 +10,8 @@ driver_sources += files(
   'places.c',
   'probe.c',
   'resize.c',
+  'restore.c',
+  'ship.c',
   'slips.c',
   'start.c',
   'stop.c',

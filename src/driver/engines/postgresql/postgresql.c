@@ -3,6 +3,7 @@
 
 #include "driver/engines/kind.h"
 #include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/shipper.h"
 
 static void copies(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
@@ -27,4 +28,5 @@ const struct hf_engine_driver hf_postgresql_driver = {
     .together = hf_postgresql_together,
     .is_installed = hf_postgresql_is_installed,
     .data_version = hf_postgresql_data_version,
+    .shipper = &hf_postgresql_shipper,
 };

@@ -16,6 +16,7 @@
 #include <strings.h>
 
 #include "base/engine.h"
+#include "driver/ship/ship.h"
 
 static bool add_setting(struct hf_server_command *command, const char *key, const char *value)
 {
@@ -71,6 +72,14 @@ static int add_settings(struct hf_server_command *command, const struct hf_drive
     return r;
 }
 
+static bool add_shipping(struct hf_server_command *command, const char *ship)
+{
+    return !ship[0] ||
+           (add_setting(command, "archive_mode", "on") &&
+            add_setting(command, "archive_command", ship) && hf_server_add(command, "-c") &&
+            hf_server_add(command, "archive_timeout=%d", HF_SHIP_SWITCH_S));
+}
+
 /* The instance's settings come after our defaults and before what they may not change. */
 int hf_postgresql_command(const struct hf_driver_request *request, unsigned version,
                           struct hf_server_command *ret, struct hf_error *error)
@@ -91,6 +100,7 @@ int hf_postgresql_command(const struct hf_driver_request *request, unsigned vers
     /* Older servers have only the slow way of syncing before a recovery. */
     if (fits && version >= 14)
         fits = add_setting(ret, "recovery_init_sync_method", "syncfs");
+    fits = fits && add_shipping(ret, request->engine.ship);
     int r = add_settings(ret, request, error);
     if (r < 0)
         return r;

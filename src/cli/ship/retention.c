@@ -1,0 +1,58 @@
+/* Which base backup serves a cut, and what may be deleted. */
+#include <string.h>
+
+#include "cli/ship/jobs.h"
+
+static bool serves(const json_t *base, const json_t *cut)
+{
+    json_int_t line = hf_ship_number(base, "line"), end = hf_ship_number(base, "position");
+    json_int_t left =
+        hf_ship_number(json_object_get(cut, "forks"), hf_ship_path("%lld", (long long)line).text);
+    return strcmp(hf_ship_text(base, "layout"), hf_ship_text(cut, "layout")) == 0 &&
+           end <= (line == hf_ship_number(cut, "line") ? hf_ship_number(cut, "position") : left);
+}
+
+json_t *hf_base_for(const json_t *bases, const json_t *cut)
+{
+    for (size_t b = json_array_size(bases); b-- > 0;)
+        if (serves(json_array_get(bases, b), cut))
+            return json_array_get(bases, b);
+    return NULL;
+}
+
+static void keep(json_t *spans, json_t *base, const char *last)
+{
+    (void)json_object_set(base, "kept", json_true());
+    (void)json_array_append_new(
+        spans, json_pack("{s:s, s:s*}", "first", hf_ship_text(base, "first"), "last", last));
+}
+
+json_t *hf_retention(json_t *bases, const json_t *cuts, uint64_t since_ms)
+{
+    json_t *spans = json_array();
+    bool covered = false;
+    for (size_t b = json_array_size(bases); !covered && b-- > 0;) {
+        keep(spans, json_array_get(bases, b), NULL);
+        covered = (uint64_t)hf_ship_number(json_array_get(bases, b), "time_ms") <= since_ms;
+    }
+    for (size_t c = 0; c < json_array_size(cuts); c++) {
+        json_t *base = hf_base_for(bases, json_array_get(cuts, c));
+        if (base)
+            keep(spans, base, hf_ship_text(json_array_get(cuts, c), "file"));
+    }
+    return spans;
+}
+
+bool hf_retention_keeps(const struct hf_shipper *shipper, const json_t *spans, const char *file)
+{
+    json_int_t line, of_span;
+    uint64_t place = shipper->sequence(file, &line);
+    bool kept = place == 0 || json_array_size(spans) == 0;
+    for (size_t s = 0; !kept && s < json_array_size(spans); s++) {
+        const json_t *span = json_array_get(spans, s);
+        const char *last = hf_ship_text(span, "last");
+        kept = place >= shipper->sequence(hf_ship_text(span, "first"), &of_span) &&
+               of_span == line && (!last[0] || place <= shipper->sequence(last, &of_span));
+    }
+    return kept;
+}

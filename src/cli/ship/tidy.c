@@ -1,0 +1,221 @@
+/*
+ * tidy.c - the job tidy: an instance's folders, its base backups, and retention.
+ *
+ * As root it makes the folders and removes marks that are too old; all else as the engine's user.
+ * What cannot be read stops all deleting. A base backup has its name only when it is whole, and
+ * loses it before it is removed.
+ */
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "cli/ship/jobs.h"
+#include "driver/process/process.h"
+
+#define NEXT_MS 300000u
+#define AGAIN_MS 10000u
+#define DRAFT_S 86400 /* nobody writes at a log file for so long */
+
+static int make_home(struct hf_ship *ship)
+{
+    struct hf_process_user user;
+    struct stat found;
+    int r = hf_ship_mounted(ship->folder, &ship->error);
+    if (r < 0 || (r = hf_store_make(ship, hf_ship_text(ship->order, "cluster_home"), 0755)) < 0 ||
+        (r = hf_store_make(ship, ship->home, 0700)) < 0)
+        return r;
+    if ((r = hf_process_find_user(ship->user, &user)) < 0 ||
+        (lstat(ship->home, &found) == 0 && found.st_uid == 0 &&
+         (r = lchown(ship->home, user.uid, user.gid) < 0 ? -errno : 0) < 0))
+        return hf_ship_fail(ship, "%s cannot be given to %s: %s", ship->home, ship->user,
+                            strerror(-r));
+    return 0;
+}
+
+/* Removes the marks from before since_ms; each instance's newest stays. Returns this instance's
+ * cuts in the others, or NULL. */
+static json_t *expire_marks(struct hf_ship *ship, uint64_t since_ms, json_t *ret)
+{
+    const char *home = hf_ship_text(ship->order, "cluster_home"), *name;
+    json_auto_t *marks = hf_store_marks(ship, home, NULL), *seen = json_object();
+    json_t *cuts = marks ? json_array() : NULL, *cut;
+    for (size_t m = json_array_size(marks); m-- > 0;) {
+        json_t *mark = json_array_get(marks, m), *instances = json_object_get(mark, "instances");
+        size_t before = json_object_size(seen);
+        json_object_foreach(instances, name, cut)
+        {
+            if (json_is_true(json_object_get(cut, "shipped")))
+                (void)json_object_set(seen, name, cut);
+        }
+        struct hf_ship_path file =
+            hf_ship_path("%s/" HF_SHIP_MARKS "/%s.json", home, hf_ship_text(mark, "name"));
+        if ((uint64_t)hf_ship_number(mark, "time_ms") < since_ms &&
+            json_object_size(seen) == before && (unlink(file.text) == 0 || errno == ENOENT))
+            continue;
+        (void)json_array_append(cuts, json_object_get(instances, ship->name));
+        if (!json_object_get(ret, "mark"))
+            (void)json_object_set_new(ret, "mark",
+                                      json_pack("{s:s, s:I}", "name", hf_ship_text(mark, "name"),
+                                                "time_ms", hf_ship_number(mark, "time_ms")));
+    }
+    return cuts;
+}
+
+static void remove_drafts(const char *folder, time_t age_s)
+{
+    DIR *dir = opendir(folder);
+    struct stat found;
+    for (const struct dirent *entry; dir && (entry = readdir(dir)) != NULL;)
+        if (entry->d_name[0] == '.' && entry->d_name[1] >= '0' && entry->d_name[1] <= '9' &&
+            fstatat(dirfd(dir), entry->d_name, &found, AT_SYMLINK_NOFOLLOW) == 0 &&
+            (!age_s || found.st_mtime + age_s < time(NULL)))
+            (void)hf_ship_remove(hf_ship_path("%s/%s", folder, entry->d_name).text);
+    if (dir)
+        (void)closedir(dir);
+}
+
+static int prune(struct hf_ship *ship, const struct hf_shipper *shipper, const json_t *cuts,
+                 uint64_t since_ms)
+{
+    struct hf_ship_path log = hf_ship_path("%s/log", ship->home);
+    struct hf_ship_path gone = hf_ship_path("%s/base/.0", ship->home);
+    json_auto_t *bases = hf_store_bases(ship), *files = hf_ship_names(NULL, log.text);
+    if (!bases)
+        return -EIO;
+    json_auto_t *spans = hf_retention(bases, cuts, since_ms);
+    remove_drafts(hf_ship_path("%s/base", ship->home).text, 0);
+    remove_drafts(log.text, DRAFT_S);
+    for (size_t b = 0; b < json_array_size(bases); b++) {
+        const char *path = hf_ship_text(json_array_get(bases, b), "path");
+        if (!json_object_get(json_array_get(bases, b), "kept") &&
+            (rename(path, gone.text) < 0 || hf_ship_remove(gone.text) < 0))
+            return hf_ship_fail(ship, "%s cannot be removed: %s", path, strerror(errno));
+    }
+    for (size_t f = 0; f < json_array_size(files); f++) {
+        const char *file = json_string_value(json_array_get(files, f));
+        if (!hf_retention_keeps(shipper, spans, file) &&
+            unlink(hf_ship_path("%s/%s", log.text, file).text) < 0 && errno != ENOENT)
+            return hf_ship_fail(ship, "%s/%s cannot be removed: %s", log.text, file,
+                                strerror(errno));
+    }
+    return 0;
+}
+
+static int fill_base(struct hf_ship *ship, const struct hf_shipper *shipper, const json_t *before,
+                     const char *draft)
+{
+    json_auto_t *base = json_object();
+    int r = hf_store_make(ship, draft, 0700);
+    if (r < 0 || (r = shipper->base(ship, draft)) < 0)
+        return r;
+    /* A connection that was idle for hours may be gone; then all of this is done again. */
+    if ((r = shipper->point(ship, base)) < 0)
+        return r;
+    json_auto_t *was = hf_store_history(before), *is = hf_store_history(base);
+    if (!json_equal(was, is))
+        return hf_ship_fail(ship, "its log or its tablespaces changed during the base backup");
+    hf_ship_set_text(base, "first", hf_ship_text(before, "file"));
+    hf_ship_set_number(base, "time_ms", hf_wall_ms());
+    hf_ship_set_number(base, "bytes", hf_ship_size(draft));
+    if ((r = hf_ship_sync(draft)) < 0)
+        return hf_ship_fail(ship, "%s: %s", draft, strerror(-r));
+    return hf_ship_write(base, draft, HF_SHIP_BASE, false, &ship->error);
+}
+
+/* One that fills the folder would stop the log from being shipped. */
+static int take_base(struct hf_ship *ship, const struct hf_shipper *shipper, const json_t *now,
+                     uint64_t bytes)
+{
+    char name[32];
+    struct tm at;
+    struct hf_file_room room;
+    if (hf_file_room(ship->home, &room) == 0 && room.free < bytes + bytes / 4)
+        return hf_ship_fail(ship, "%s has %llu MiB left, and the last base backup took %llu",
+                            ship->folder, (unsigned long long)room.free >> 20,
+                            (unsigned long long)bytes >> 20);
+    (void)strftime(name, sizeof(name), "%Y%m%d-%H%M%SZ", gmtime_r(&(time_t){time(NULL)}, &at));
+    struct hf_ship_path folder = hf_ship_path("%s/base", ship->home);
+    struct hf_ship_path draft = hf_ship_path("%s/.%s", folder.text, name);
+    int r = fill_base(ship, shipper, now, draft.text);
+    if (r == 0 && rename(draft.text, hf_ship_path("%s/%s", folder.text, name).text) < 0)
+        r = hf_ship_fail(ship, "%s/%s: %s", folder.text, name, strerror(errno));
+    if (r < 0) {
+        (void)hf_ship_remove(draft.text);
+        return r;
+    }
+    int fd = open(folder.text, O_RDONLY | O_CLOEXEC);
+    r = fd < 0 || (fsync(fd) < 0 && errno != EINVAL)
+            ? hf_ship_fail(ship, "%s: %s", folder.text, strerror(errno))
+            : 0;
+    if (fd >= 0)
+        (void)close(fd);
+    return r;
+}
+
+/* Returns when the next base backup is due, from now; *ret_bytes: of the newest. */
+static uint64_t tell_bases(struct hf_ship *ship, const json_t *now, json_t *ret,
+                           uint64_t *ret_bytes)
+{
+    json_auto_t *bases = hf_store_bases(ship);
+    const json_t *newest = hf_base_for(bases, now);
+    uint64_t made_ms = (uint64_t)hf_ship_number(newest, "time_ms"), now_ms = hf_wall_ms();
+    uint64_t due_ms = made_ms + (uint64_t)hf_ship_number(ship->order, "base_ms");
+    *ret_bytes =
+        (uint64_t)hf_ship_number(json_array_get(bases, json_array_size(bases) - 1), "bytes");
+    hf_ship_set_number(ret, "bases", json_array_size(bases));
+    hf_ship_set_number(ret, "base_ms", made_ms);
+    hf_ship_set_number(ret, "oldest_ms",
+                       (uint64_t)hf_ship_number(json_array_get(bases, 0), "time_ms"));
+    hf_ship_set_number(ret, "used_bytes", hf_ship_size(ship->home));
+    return due_ms > now_ms ? due_ms - now_ms : 0;
+}
+
+static int tidy(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *ret,
+                uint64_t *next_ms)
+{
+    uint64_t since_ms = hf_wall_ms() - (uint64_t)hf_ship_number(ship->order, "keep_ms"), bytes;
+    int r = make_home(ship);
+    if (r < 0)
+        return r;
+    json_auto_t *cuts = expire_marks(ship, since_ms, ret), *now = json_object();
+    struct hf_error untidy = ship->error; /* no reason to go without a base backup */
+    if (!hf_store_has_bases(ship))
+        return cuts ? 0 : -EIO;
+    if ((r = shipper->connect(ship)) < 0 ||
+        (r = hf_store_make(ship, hf_ship_path("%s/log", ship->home).text, 0700)) < 0 ||
+        (r = hf_store_make(ship, hf_ship_path("%s/base", ship->home).text, 0700)) < 0 ||
+        (r = shipper->check(ship)) < 0 || (r = shipper->point(ship, now)) < 0)
+        return r;
+    int pruned = cuts ? prune(ship, shipper, cuts, since_ms) : -EIO;
+    untidy = cuts ? ship->error : untidy;
+    (void)json_object_set_new(ret, "history", hf_store_history(now));
+    uint64_t due_ms = tell_bases(ship, now, ret, &bytes), began_ms = hf_monotonic_ms();
+    if (due_ms == 0) {
+        hf_job_say(ret);
+        r = take_base(ship, shipper, now, bytes);
+        if (r == 0)
+            r = shipper->point(ship, now);
+        due_ms = r < 0 ? AGAIN_MS + 4 * (hf_monotonic_ms() - began_ms)
+                       : tell_bases(ship, now, ret, &bytes);
+    }
+    *next_ms = due_ms < *next_ms || r < 0 ? due_ms : *next_ms;
+    if (r == 0)
+        ship->error = untidy;
+    return r < 0 ? r : pruned;
+}
+
+int hf_job_tidy(struct hf_ship *ship, json_t *ret)
+{
+    const struct hf_shipper *shipper = hf_store_shipper(ship);
+    uint64_t keep_ms = (uint64_t)hf_ship_number(ship->order, "keep_ms");
+    uint64_t usual_ms = keep_ms < NEXT_MS ? keep_ms : NEXT_MS, next_ms = usual_ms;
+    int r = !shipper ? -ENOTSUP : ship->folder[0] ? tidy(ship, shipper, ret, &next_ms) : 0;
+    hf_ship_set_number(ret, "next_ms", r < 0 && next_ms == usual_ms ? AGAIN_MS : next_ms);
+    return r;
+}

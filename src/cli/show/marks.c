@@ -1,0 +1,228 @@
+#include "cli/show/marks.h"
+
+#include <stdio.h>
+
+#include "cli/json_get.h"
+#include "cli/output/table.h"
+#include "cli/output/time_text.h"
+
+#define EACH(one, list) for (size_t at = 0; (one = json_array_get(list, at)) != NULL; at++)
+
+static void bytes_cell(struct hf_table *table, const json_t *one, const char *key)
+{
+    char text[32] = "";
+    double mib = (double)hf_json_int(one, key) / 1048576;
+    if (json_is_integer(json_object_get(one, key)))
+        (void)snprintf(text, sizeof(text), mib < 1024 ? "%.0f MiB" : "%.1f GiB",
+                       mib < 1024 ? mib : mib / 1024);
+    hf_table_cell(table, HF_PLAIN, text);
+}
+
+static void ago_cell(struct hf_table *table, int64_t now_ms, const json_t *one, const char *key)
+{
+    int64_t at_ms = hf_json_int(one, key);
+    hf_table_cell(table, HF_PLAIN, at_ms ? hf_time_ago(now_ms - at_ms).text : "");
+}
+
+static void show_schedules(const json_t *shipping, int64_t now_ms, struct hf_strbuf *out)
+{
+    const json_t *mark = json_object_get(shipping, "mark");
+    const json_t *drill = json_object_get(shipping, "drill");
+    if (hf_json_str(shipping, "folder")[0])
+        hf_strbuf_addf(
+            out, "kept for %s in %s; last mark: %s%s%s\n",
+            hf_time_period(hf_json_int(shipping, "keep_ms")).text, hf_json_str(shipping, "folder"),
+            hf_json_str(mark, "name"), json_is_object(mark) ? ", " : "none",
+            json_is_object(mark) ? hf_time_ago(now_ms - hf_json_int(mark, "time_ms")).text : "");
+    if (hf_json_int(drill, "time_ms"))
+        hf_strbuf_addf(out, "restore drill: %s %s (mark %s, on %s, %s)\n",
+                       hf_json_str(drill, "fault")[0] ? "FAILED" : "passed",
+                       hf_time_ago(now_ms - hf_json_int(drill, "time_ms")).text,
+                       hf_json_str(drill, "mark"), hf_json_str(drill, "node"),
+                       hf_time_took(hf_json_int(drill, "took_ms")).text);
+    else if (json_is_object(drill))
+        hf_strbuf_add(out, "restore drill: none yet\n");
+}
+
+void hf_show_shipping(const json_t *status, const struct hf_terminal *terminal,
+                      struct hf_strbuf *out)
+{
+    static const struct hf_table_column columns[] = {
+        {"LOG OF", 0},      {"GOES TO", 3}, {"LAG", 0},  {"WAITS", 0}, {"SHIPPED", 1},
+        {"BASE BACKUP", 0}, {"OLDEST", 2},  {"USES", 0}, {"FREE", 1}};
+    const json_t *shipping = json_object_get(status, "shipping"), *one;
+    int64_t now_ms = hf_json_int(status, "time_ms");
+    struct hf_table *table =
+        shipping ? hf_table_new(columns, sizeof(columns) / sizeof(columns[0])) : NULL;
+    if (!table)
+        return;
+    EACH(one, json_object_get(shipping, "instances"))
+    {
+        bool fails = hf_json_str(one, "fault")[0];
+        hf_table_cell(table, HF_PLAIN, hf_json_str(one, "name"));
+        hf_table_cell(table, HF_PLAIN, hf_json_str(one, "way"));
+        hf_table_cell(table, fails ? HF_RED : HF_PLAIN,
+                      fails ? "FAILS"
+                      : json_is_integer(json_object_get(one, "lag_ms"))
+                          ? hf_time_period(hf_json_int(one, "lag_ms")).text
+                          : "");
+        bytes_cell(table, one, "waiting_bytes");
+        ago_cell(table, now_ms, one, "shipped_ms");
+        ago_cell(table, now_ms, one, "base_ms");
+        ago_cell(table, now_ms, one, "oldest_ms");
+        bytes_cell(table, one, "used_bytes");
+        bytes_cell(table, one, "free_bytes");
+    }
+    hf_strbuf_add(out, "\n");
+    hf_table_render(table, terminal, out);
+    hf_table_free(table);
+    show_schedules(shipping, now_ms, out);
+}
+
+static void add_list(const char *before, const json_t *list, const char *between,
+                     struct hf_strbuf *out)
+{
+    const json_t *one;
+    EACH(one, list)
+    {
+        hf_strbuf_addf(out, "%s%s", at ? between : before,
+                       json_is_string(one) ? json_string_value(one) : "NULL");
+    }
+    hf_strbuf_add(out, json_array_size(list) ? "\n" : "");
+}
+
+/* What keeps it from being restored now; NULL = nothing. */
+static const char *lack_of(const json_t *instance)
+{
+    const json_t *shipped = json_object_get(instance, "shipped");
+    return json_is_false(shipped)              ? "log not shipped"
+           : !hf_json_str(instance, "base")[0] ? "no base backup"
+           : json_is_true(shipped)             ? NULL
+                                               : "log not known to be shipped";
+}
+
+static void show_left_out(const json_t *mark, struct hf_strbuf *out)
+{
+    const char *name;
+    json_t *why;
+    json_object_foreach(json_object_get(mark, "left_out"), name, why)
+    {
+        hf_strbuf_addf(out, "not in it: %s: %s\n", name,
+                       json_is_string(why) ? json_string_value(why) : "");
+    }
+}
+
+void hf_show_mark(const json_t *mark, bool by_hand, struct hf_strbuf *out)
+{
+    const json_t *one;
+    hf_strbuf_addf(out, "mark %s: %s, by %s\n", hf_json_str(mark, "name"),
+                   hf_time_stamp(hf_json_int(mark, "time_ms")).text, hf_json_str(mark, "by"));
+    EACH(one, json_object_get(mark, "instances"))
+    {
+        hf_strbuf_addf(out, "%s: at %s, stood still for %s; %s\n", hf_json_str(one, "name"),
+                       hf_json_str(one, "at"), hf_time_took(hf_json_int(one, "frozen_ms")).text,
+                       lack_of(one) ? lack_of(one) : "log shipped");
+        add_list("  prepared just after it: ", json_object_get(one, "prepared"), ", ", out);
+        if (by_hand)
+            add_list("  by hand, into an empty folder DATA, as the engine's user:\n    ",
+                     json_object_get(one, "by_hand"), "\n    ", out);
+    }
+    show_left_out(mark, out);
+    if (by_hand)
+        hf_strbuf_addf(out, "all of them: holdfast restore --to %s --into SCRATCH\n",
+                       hf_json_str(mark, "name"));
+}
+
+static void add_row(struct hf_table *table, const json_t *mark)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP names, HF_STRBUF_CLEANUP lacks;
+    const json_t *one;
+    hf_strbuf_init(&names);
+    hf_strbuf_init(&lacks);
+    EACH(one, json_object_get(mark, "instances"))
+    {
+        hf_strbuf_addf(&names, "%s%s", at ? ", " : "", hf_json_str(one, "name"));
+        if (lack_of(one))
+            hf_strbuf_addf(&lacks, "%s%s: %s", lacks.length ? "; " : "", hf_json_str(one, "name"),
+                           lack_of(one));
+    }
+    hf_table_cell(table, HF_PLAIN, hf_json_str(mark, "name"));
+    hf_table_cell(table, HF_PLAIN, hf_time_stamp(hf_json_int(mark, "time_ms")).text);
+    hf_table_cell(table, HF_PLAIN, hf_json_str(mark, "by"));
+    hf_table_cell(table, HF_PLAIN, names.data);
+    hf_table_cell(table, lacks.length ? HF_RED : HF_PLAIN, lacks.length ? lacks.data : "yes");
+}
+
+void hf_show_marks(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out)
+{
+    static const struct hf_table_column columns[] = {
+        {"MARK", 0}, {"TIME", 0}, {"BY", 2}, {"INSTANCES", 1}, {"SHIPPED", 0}};
+    const json_t *marks = json_object_get(data, "marks"), *mark;
+    struct hf_table *table = hf_table_new(columns, sizeof(columns) / sizeof(columns[0]));
+    if (!table)
+        return;
+    EACH(mark, marks)
+    {
+        add_row(table, mark);
+    }
+    hf_table_render(table, terminal, out);
+    hf_table_free(table);
+    if (json_array_size(marks))
+        hf_strbuf_addf(out, "%zu of %lld; what to restore, and how: holdfast marks MARK\n",
+                       json_array_size(marks), (long long)hf_json_int(data, "total"));
+    else
+        hf_strbuf_add(out, "no marks yet: holdfast mark NAME makes one\n");
+    add_list("cannot be read: ", json_object_get(data, "unread"), ", ", out);
+}
+
+static void show_answer(const json_t *answer, struct hf_strbuf *out)
+{
+    const json_t *row;
+    hf_strbuf_addf(out, "  %s\n", hf_json_str(answer, "query"));
+    if (hf_json_str(answer, "fault")[0])
+        hf_strbuf_addf(out, "    FAILED: %s\n", hf_json_str(answer, "fault"));
+    else if (!json_array_size(json_object_get(answer, "rows")))
+        hf_strbuf_add(out, "    no rows\n");
+    EACH(row, json_object_get(answer, "rows"))
+    {
+        add_list("    ", row, " | ", out);
+    }
+}
+
+static void show_restored(const json_t *one, struct hf_strbuf *out)
+{
+    const json_t *answer;
+    const char *folder = hf_json_str(one, "folder");
+    if (hf_json_str(one, "fault")[0]) {
+        hf_strbuf_addf(out, "%s: FAILED: %s\n", hf_json_str(one, "name"),
+                       hf_json_str(one, "fault"));
+        return;
+    }
+    hf_strbuf_addf(out, "%s: restored to %s in %s: %s/data\n", hf_json_str(one, "name"),
+                   hf_json_str(one, "at"), hf_time_took(hf_json_int(one, "took_ms")).text, folder);
+    add_list("  databases: ", json_object_get(one, "databases"), ", ", out);
+    add_list("  prepared, for you to commit or roll back: ", json_object_get(one, "prepared"), ", ",
+             out);
+    EACH(answer, json_object_get(one, "answers"))
+    {
+        show_answer(answer, out);
+    }
+    if (hf_json_int(one, "port"))
+        hf_strbuf_addf(out, "  it runs at 127.0.0.1:%lld; to end it: kill %lld\n",
+                       (long long)hf_json_int(one, "port"), (long long)hf_json_int(one, "pid"));
+    else
+        hf_strbuf_addf(out, "  stopped; to look at it: runuser -u %s %s/start\n",
+                       hf_json_str(one, "user"), folder);
+}
+
+void hf_show_restore(const json_t *report, struct hf_strbuf *out)
+{
+    const json_t *one;
+    hf_strbuf_addf(out, "mark %s: %s\n", hf_json_str(report, "mark"),
+                   hf_time_stamp(hf_json_int(report, "time_ms")).text);
+    EACH(one, json_object_get(report, "instances"))
+    {
+        show_restored(one, out);
+    }
+    show_left_out(report, out);
+}

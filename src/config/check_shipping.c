@@ -1,0 +1,124 @@
+/* Log shipping and marks: what an instance asks for is stated, and outlives the instance's disks.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/secret.h"
+#include "config/check.h"
+
+static bool is_below(const char *path, const char *folder)
+{
+    size_t length = strlen(folder);
+    return length && strncmp(path, folder, length) == 0 && (!path[length] || path[length] == '/');
+}
+
+static const struct hf_yaml *at(const struct hf_reader *r, const char *map, const char *key)
+{
+    return hf_check_at(hf_check_at(r->root, map), key);
+}
+
+static void check_place(struct hf_reader *r, const char *map, const char *key, const char *path)
+{
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *instance = &r->spec->instances[i];
+        for (unsigned d = 0; r->instances[i] && d < instance->disk_count; d++)
+            if (is_below(path, instance->disks[d].mount))
+                hf_fault(r, at(r, map, key),
+                         "%s.%s is on a disk of instance %s: it would move with that, and be lost "
+                         "with it.\n  Name a folder on other storage.",
+                         map, key, instance->name);
+    }
+}
+
+/* letters: what may follow a %, each of needed must. */
+static void check_command(struct hf_reader *r, const char *key, const char *command,
+                          const char *letters, const char *needed)
+{
+    const struct hf_yaml *yaml = at(r, "shipping", key);
+    for (const char *c = strchr(command, '%'); c; c = strchr(c + 2, '%'))
+        if (!c[1] || !strchr(letters, c[1])) {
+            hf_fault(r, yaml,
+                     "shipping.%s has a %% that stands for nothing.\n  After it comes one of the "
+                     "letters %s; write %%%% for the sign itself.",
+                     key, letters + 1);
+            return;
+        }
+    for (; command[0] && *needed; needed++)
+        if (!strstr(command, (char[]){'%', *needed, '\0'}))
+            hf_fault(r, yaml, "shipping.%s lacks %%%c.\n  `man holdfast-marks` has examples.", key,
+                     *needed);
+    if (hf_is_secret("command", command))
+        hf_fault(r, yaml,
+                 "shipping.%s seems to hold a secret, and everybody on a node can read it.\n  Put "
+                 "that into the tool's own configuration, or into a script.",
+                 key);
+}
+
+static void check_settings(struct hf_reader *r, const struct hf_instance_spec *instance,
+                           const struct hf_yaml *yaml)
+{
+    const struct hf_engine *engine = hf_engine(instance->engine.type);
+    char text[HF_SETTINGS_MAX], *rest = text, *line;
+    (void)snprintf(text, sizeof(text), "%s", instance->engine.settings);
+    while ((line = strsep(&rest, "\n")) != NULL) {
+        line[strcspn(line, " =")] = '\0';
+        for (unsigned s = 0; s < HF_ENGINE_SHIPPING_MAX && engine->shipping[s]; s++)
+            if (hf_engine_same_setting(line, engine->shipping[s]))
+                hf_fault(r, yaml,
+                         "with `ship`, the setting %s is Holdfast's.\n  Take it out of "
+                         "engine.settings. A command of your own stands in shipping.archive.",
+                         line);
+    }
+}
+
+static void check_instance(struct hf_reader *r, unsigned i, unsigned by_commands)
+{
+    const struct hf_shipping_spec *shipping = &r->spec->cluster.shipping;
+    const struct hf_instance_spec *instance = &r->spec->instances[i];
+    const struct hf_yaml *yaml = hf_check_at(r->instances[i], "ship");
+    bool commands = instance->ship == HF_SHIP_COMMANDS;
+    hf_reader_enter(r, "instance", instance->name);
+    if (commands && (!shipping->archive[0] || !shipping->fetch[0]))
+        hf_fault(r, yaml,
+                 "`ship: commands` needs both commands.\n  State shipping.archive and "
+                 "shipping.fetch at the top of the file.");
+    else if (!shipping->folder[0] && !(commands && shipping->unpack[0]))
+        hf_fault(r, yaml,
+                 "its %s nowhere to go.\n  Write `shipping: {folder: /mnt/backup}` at the top of "
+                 "the file%s.",
+                 commands ? "base backups have" : "log has",
+                 commands ? "; or shipping.unpack, if you take them yourself" : "");
+    else if (commands && by_commands > 1 &&
+             (!strstr(shipping->archive, "%i") || !strstr(shipping->fetch, "%i")))
+        hf_fault(r, yaml,
+                 "its log files would have the names of another instance's.\n  Put %%i, the "
+                 "instance's name, into shipping.archive and shipping.fetch.");
+    check_settings(r, instance, yaml);
+}
+
+void hf_check_shipping(struct hf_reader *r)
+{
+    const struct hf_shipping_spec *shipping = &r->spec->cluster.shipping;
+    unsigned shipped = 0, by_commands = 0;
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        if (!r->instances[i] || r->spec->instances[i].ship == HF_SHIP_NO)
+            continue;
+        shipped++;
+        by_commands += r->spec->instances[i].ship == HF_SHIP_COMMANDS;
+        check_instance(r, i, by_commands);
+    }
+    hf_reader_enter(r, "", "");
+    check_place(r, "shipping", "folder", shipping->folder);
+    check_place(r, "marks", "scratch", shipping->scratch);
+    check_command(r, "archive", shipping->archive, "%ipf", "p");
+    check_command(r, "fetch", shipping->fetch, "%ipf", "fp");
+    check_command(r, "unpack", shipping->unpack, "%idtl", "d");
+    if (shipping->mark_ms && (!shipped || !shipping->folder[0]))
+        hf_fault(r, at(r, "marks", "every"), "marks.every: %s",
+                 shipped ? "marks have nowhere to be kept.\n  State shipping.folder."
+                         : "there is nothing to mark.\n  Give instances `ship: folder`.");
+    if (shipping->drill_ms && (!shipping->mark_ms || !shipping->scratch[0]))
+        hf_fault(r, at(r, "marks", "drill"),
+                 "marks.drill needs a mark to restore, and room.\n  State marks.every and "
+                 "marks.scratch.");
+}

@@ -1,0 +1,138 @@
+/* shipping.c - log shipping, marks and the restore drill, as the nodes told (daemon/shipping.c):
+ * by "WORD INSTANCE" what a job of holdfast-ship said last. Every field may be missing. */
+#include <stdio.h>
+#include <string.h>
+
+#include "daemon/status/warning.h"
+#include "daemon/words/orders.h"
+
+#define BEHIND_MS 300000
+#define MIB(bytes) ((long long)(bytes) >> 20)
+
+static json_t *told(const struct hf_status_input *input, const char *word, const char *of)
+{
+    char key[2 * HF_NAME_MAX];
+    (void)snprintf(key, sizeof(key), "%.30s %.63s", word, of);
+    return json_object_get(input->shipping, key);
+}
+
+static json_int_t number(const json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text ? text : "";
+}
+
+/* What an owner said counts while it serves. */
+static json_t *told_of(const struct hf_status_input *input, const char *word, uint16_t i)
+{
+    const struct hf_state *state = input->state;
+    return state->spec.instances[i].ship != HF_SHIP_NO && hf_status_current(input) &&
+                   state->instances[hf_order_serving(state, i)].phase == HF_ONLINE
+               ? told(input, word, state->spec.instances[i].name)
+               : NULL;
+}
+
+static void take(json_t *to, json_t *from, const char *const *keys)
+{
+    for (; *keys; keys++)
+        (void)json_object_set(
+            to, *keys, json_object_get(from, *keys) ? json_object_get(from, *keys) : json_null());
+}
+
+static json_t *instance_json(const struct hf_status_input *input, uint16_t i)
+{
+    const struct hf_instance_spec *spec = &input->state->spec.instances[i];
+    json_t *json = json_pack("{s:s, s:s, s:O?}", "name", spec->name, "way",
+                             spec->ship == HF_SHIP_COMMANDS ? "commands" : "folder", "base_fault",
+                             json_object_get(told_of(input, "tidy", i), "fault"));
+    take(json, told_of(input, "look", i),
+         (const char *[]){"lag_ms", "waiting_bytes", "last", "shipped_ms", "free_bytes", "fault",
+                          NULL});
+    take(json, told_of(input, "tidy", i),
+         (const char *[]){"used_bytes", "bases", "base_ms", "oldest_ms", NULL});
+    return json;
+}
+
+void hf_status_add_shipping(const struct hf_status_input *input, json_t *status)
+{
+    const struct hf_spec *spec = &input->state->spec;
+    json_t *mark = told(input, "mark", ""), *list = NULL;
+    for (uint16_t i = 0; i < input->state->instance_end; i++) {
+        if (!spec->instances[i].name[0] || spec->instances[i].ship == HF_SHIP_NO)
+            continue;
+        json_t *seen = json_object_get(told_of(input, "tidy", i), "mark");
+        mark = number(seen, "time_ms") > number(mark, "time_ms") ? seen : mark;
+        list = list ? list : json_array();
+        (void)json_array_append_new(list, instance_json(input, i));
+    }
+    if (!list)
+        return;
+    json_auto_t *order = hf_order_cluster(spec);
+    json_t *json = json_pack("{s:o, s:O?}", "instances", list, "mark", mark), *drill = NULL;
+    take(json, order, (const char *[]){"folder", "keep_ms", NULL});
+    if (spec->cluster.shipping.drill_ms)
+        take(drill = json_object(), told(input, "drill", ""),
+             (const char *[]){"time_ms", "took_ms", "mark", "node", "fault", NULL});
+    (void)json_object_set_new(json, "drill", drill ? drill : json_null());
+    (void)json_object_set_new(status, "shipping", json);
+}
+
+static void about(json_t *warning, const char *key, const char *name, const char *hint)
+{
+    if (name[0])
+        (void)json_object_set_new(warning, key, json_string(name));
+    hf_warning_hint(warning, hint);
+}
+
+static void warn_instance(const struct hf_status_input *input, json_t *list, uint16_t i)
+{
+    const char *name = input->state->spec.instances[i].name;
+    const json_t *look = told_of(input, "look", i), *tidy = told_of(input, "tidy", i);
+    json_int_t waiting = number(look, "waiting_bytes"), left = number(look, "source_free_bytes");
+    if (text_of(look, "fault")[0])
+        about(hf_warning(list, "shipping-fails", "%s: its log is not shipped: %s", name,
+                         text_of(look, "fault")),
+              "instance", name,
+              "What is not shipped stays on its disk, fills that, and would be lost with it. It "
+              "goes on by itself once the cause is gone.");
+    else if (text_of(tidy, "fault")[0])
+        about(hf_warning(list, "backup-fails", "%s: no base backup, or no retention: %s", name,
+                         text_of(tidy, "fault")),
+              "instance", name, "It is tried again by itself.");
+    if (number(look, "lag_ms") >= BEHIND_MS || (waiting > 0 && waiting >= left / 2))
+        about(hf_warning(list, "shipping-behind",
+                         "%s: %lld MiB of its log wait to be shipped, for up to %lld min; its disk "
+                         "has %lld MiB left",
+                         name, MIB(waiting), (long long)number(look, "lag_ms") / 60000, MIB(left)),
+              "instance", name, "When that disk is full the server stops: see to the store first.");
+    if (number(look, "free_bytes") < number(look, "size_bytes") / 10)
+        about(hf_warning(list, "shipping-room", "%s: the shipping folder has %lld MiB left", name,
+                         MIB(number(look, "free_bytes"))),
+              "instance", name, "Make room there, or shorten shipping.keep.");
+}
+
+void hf_warn_shipping(const struct hf_status_input *input, json_t *list)
+{
+    const struct hf_shipping_spec *spec = &input->state->spec.cluster.shipping;
+    if (!input->shipping || !hf_status_current(input))
+        return;
+    for (uint16_t i = 0; i < input->state->instance_end; i++)
+        warn_instance(input, list, i);
+    const json_t *schedule = told(input, "schedule", ""), *drill = told(input, "drill", "");
+    if (spec->mark_ms && text_of(schedule, "fault")[0])
+        about(hf_warning(list, "mark-failed", "the last mark of the schedule was not made: %s",
+                         text_of(schedule, "fault")),
+              "node", text_of(schedule, "node"), "It is tried again within a minute.");
+    if (spec->drill_ms && text_of(drill, "fault")[0])
+        about(
+            hf_warning(list, "drill-failed", "the restore drill failed: %s",
+                       text_of(drill, "fault")),
+            "node", text_of(drill, "node"),
+            "A real restore may fail likewise: try holdfast restore. The drill is repeated within "
+            "an hour.");
+}

@@ -1,0 +1,114 @@
+#include "daemon/words/orders.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "base/strbuf.h"
+
+#define DAY_MS UINT64_C(86400000)
+
+bool hf_mark_name_is(const char *text)
+{
+    size_t n = 0;
+    while (isalnum((unsigned char)text[n]) || (n > 0 && text[n] && strchr("_.-", text[n])))
+        n++;
+    return n > 0 && n < HF_NAME_MAX && !text[n];
+}
+
+uint16_t hf_order_serving(const struct hf_state *state, uint16_t instance)
+{
+    (void)state;
+    return instance;
+}
+
+static const char *text_of(const json_t *object, const char *key)
+{
+    const char *text = json_string_value(json_object_get(object, key));
+    return text ? text : "";
+}
+
+static json_t *shared(const struct hf_cluster_spec *cluster)
+{
+    const struct hf_shipping_spec *s = &cluster->shipping;
+    return json_pack("{s:s, s:o, s:s, s:s, s:s, s:I, s:I, s:I, s:s}", "folder", s->folder, "home",
+                     json_sprintf("%s/%s", s->folder, cluster->name), "archive", s->archive,
+                     "fetch", s->fetch, "unpack", s->unpack, "keep_ms",
+                     (json_int_t)(s->keep_ms ? s->keep_ms : 7 * DAY_MS), "base_ms",
+                     (json_int_t)(s->base_ms ? s->base_ms : DAY_MS), "drill_ms",
+                     (json_int_t)s->drill_ms, "scratch", s->scratch);
+}
+
+json_t *hf_order_cluster(const struct hf_spec *spec)
+{
+    json_t *order = shared(&spec->cluster), *mounts = json_array();
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
+        for (unsigned d = 0; spec->instances[i].name[0] && d < spec->instances[i].disk_count; d++)
+            if (spec->instances[i].disks[d].mount[0])
+                (void)json_array_append_new(mounts, json_string(spec->instances[i].disks[d].mount));
+    (void)json_object_set_new(order, "mounts", mounts);
+    return order;
+}
+
+static json_t *with_name(const char *command, const char *name)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    hf_strbuf_init(&out);
+    for (const char *c = command; *c; c += c[0] == '%' && c[1] ? 2 : 1)
+        if (c[0] == '%' && c[1] == 'i')
+            hf_strbuf_add(&out, name);
+        else
+            hf_strbuf_add_bytes(&out, c, c[0] == '%' && c[1] ? 2 : 1);
+    return json_string(out.data);
+}
+
+/* No instance's name has a dot, so none meets the cluster's own files. */
+json_t *hf_order_marked(const json_t *cluster, const char *name, const json_t *part)
+{
+    static const char *const commands[] = {"archive", "fetch", "unpack"};
+    json_t *order = json_copy((json_t *)(uintptr_t)cluster);
+    bool by_commands = strcmp(text_of(part, "way"), "commands") == 0;
+    for (size_t c = 0; c < sizeof(commands) / sizeof(commands[0]); c++)
+        (void)json_object_set_new(
+            order, commands[c], with_name(by_commands ? text_of(cluster, commands[c]) : "", name));
+    (void)json_object_update_new(
+        order, json_pack("{s:s, s:s, s:s, s:s, s:s, s:o}", "name", name, "type",
+                         text_of(part, "type"), "user", text_of(part, "user"), "way",
+                         text_of(part, "way"), "cluster_home", text_of(cluster, "home"), "home",
+                         json_sprintf("%s/%s", text_of(cluster, "home"), name)));
+    return order;
+}
+
+/* One word of the shell, in a command in which % has a meaning. */
+static void add_word(const char *text, struct hf_strbuf *out)
+{
+    hf_strbuf_add(out, "'");
+    for (; *text; text++)
+        hf_strbuf_addf(out, "%s%c", *text == '\'' ? "'\\'" : *text == '%' ? "%" : "", *text);
+    hf_strbuf_add(out, "' ");
+}
+
+json_t *hf_order_instance(const struct hf_state *state, uint16_t instance, const char *program)
+{
+    const struct hf_instance_spec *spec = &state->spec.instances[instance];
+    const struct hf_instance_spec *serving =
+        &state->spec.instances[hf_order_serving(state, instance)];
+    const struct hf_engine *engine = hf_engine(serving->engine.type);
+    json_auto_t *cluster = shared(&state->spec.cluster);
+    json_auto_t *part = json_pack("{s:s, s:s, s:s}", "type", engine->word, "user",
+                                  serving->engine.user[0] ? serving->engine.user : engine->user,
+                                  "way", spec->ship == HF_SHIP_COMMANDS ? "commands" : "folder");
+    json_t *order = hf_order_marked(cluster, spec->name, part);
+    struct hf_strbuf HF_STRBUF_CLEANUP put;
+    hf_strbuf_init(&put);
+    add_word(program, &put);
+    hf_strbuf_add(&put, "put ");
+    add_word(text_of(order, "folder"), &put);
+    add_word(text_of(order, "home"), &put);
+    hf_strbuf_add(&put, "%p");
+    (void)json_object_update_new(
+        order,
+        json_pack("{s:s, s:s, s:i, s:s}", "serves", serving->name, "data", serving->engine.data,
+                  "port", serving->engine.port ? serving->engine.port : engine->port, "command",
+                  spec->ship == HF_SHIP_COMMANDS ? text_of(order, "archive") : put.data));
+    return order;
+}

@@ -1,0 +1,32 @@
+/*
+ * orders.h - what holdfast-ship is told of the configuration, as JSON; the caller owns it.
+ *
+ * Of the cluster: "folder" as stated, "home" (the cluster's part of it), the commands "archive",
+ * "fetch" and "unpack", "keep_ms", "base_ms", "drill_ms", "scratch", and "mounts" of all instances.
+ * Of an instance the same with its own "home" and its name in the commands, and "name", "type",
+ * "user", "way"; where it runs also "serves", "data", "port", "command".
+ */
+#ifndef HF_DAEMON_WORDS_ORDERS_H
+#define HF_DAEMON_WORDS_ORDERS_H
+
+#include <jansson.h>
+
+#include "core/state.h"
+
+#define HF_MARK_RULE "up to 63 letters, digits, _ . and -, beginning with a letter or a digit"
+
+bool hf_mark_name_is(const char *text);
+
+/* The instance whose server answers under this one's name now: its node, data and control group are
+ * those that are shipped, frozen and backed up. */
+uint16_t hf_order_serving(const struct hf_state *state, uint16_t instance);
+
+json_t *hf_order_cluster(const struct hf_spec *spec);
+
+/* For an instance that a mark names: part has "type", "user" and "way". */
+json_t *hf_order_marked(const json_t *cluster, const char *name, const json_t *part);
+
+/* program: the path of holdfast-ship. */
+json_t *hf_order_instance(const struct hf_state *state, uint16_t instance, const char *program);
+
+#endif

@@ -1,0 +1,229 @@
+/*
+ * restore.c - a MariaDB server at a mark, in a folder of its own: the base backup is prepared, a
+ * server started on it, and the binary log played into that. It has no log of its own, follows
+ * nobody and runs no events.
+ *
+ * A file of the log: 4 bytes, then events with 19 bytes of head, the kind at 4 and the length at 9.
+ * The first one says, 75 bytes into the file, when its server started if it is that server's first.
+ */
+#include <errmsg.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/theirs.h"
+#include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/mariadb/shipper.h"
+
+#define LOOK_MS 50u
+#define HEAD 19
+#define STARTED_AT 75
+enum { STOP_EVENT = 3, ROTATE_EVENT = 4 };
+
+struct span {
+    unsigned line, first, last;
+    unsigned long long from, to; /* offsets in the first and the last */
+};
+
+static unsigned long long offset_of(const json_t *cut)
+{
+    return (unsigned long long)hf_ship_number(cut, "position") &
+           ((1ull << HF_MARIADB_OFFSET_BITS) - 1);
+}
+
+void hf_mariadb_needs(const json_t *cut, const char *first, json_t *files)
+{
+    unsigned last = hf_mariadb_file_number(hf_ship_text(cut, "file"));
+    for (unsigned n = hf_mariadb_file_number(first); n && n <= last; n++)
+        hf_ship_add(files, HF_MARIADB_SHIPPED, (unsigned)hf_ship_number(cut, "line"), n);
+}
+
+void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const char *base,
+                        json_t *lines)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP quoted;
+    hf_strbuf_init(&quoted);
+    hf_ship_quote(base, &quoted);
+    if (base[0])
+        hf_ship_add(lines, "cp -a %s DATA", quoted.data);
+    hf_ship_add(lines, "mariadb-backup --prepare --target-dir=DATA");
+    hf_ship_add(lines, "# start the server; DATA/*_binlog_info has the number FIRST and START");
+    hf_ship_add(lines, "# the files: %s%s",
+                ship->by_commands ? hf_ship_text(ship->order, "fetch") : ship->home,
+                ship->by_commands ? "" : "/log");
+    hf_ship_add(lines,
+                "mariadb-binlog --start-position=START --stop-position=%llu $(seq -f %u.%%06.0f "
+                "FIRST %u) | mariadb --binary-mode",
+                offset_of(cut), (unsigned)hf_ship_number(cut, "line"),
+                hf_mariadb_file_number(hf_ship_text(cut, "file")));
+}
+
+int hf_mariadb_unpack(struct hf_ship *ship, const char *base)
+{
+    return hf_ship_run(ship, ship->into,
+                       json_pack("[s, s, o, s]", "cp", "-r", json_sprintf("%s/.", base), "data"));
+}
+
+json_t *hf_mariadb_restored(const struct hf_ship *ship, const json_t *cut, unsigned port)
+{
+    static const char *const always[] = {"skip-log-bin",
+                                         "skip-slave-start",
+                                         "event-scheduler=OFF",
+                                         "max-allowed-packet=1G",
+                                         "innodb-undo-directory=.",
+                                         "bind-address=127.0.0.1",
+                                         "innodb-buffer-pool-load-at-startup=0",
+                                         "innodb-flush-log-at-trx-commit=2"};
+    const char *program = hf_mariadb_program();
+    json_t *argv = json_pack("[s]", program ? program : "mariadbd");
+    hf_ship_add(argv, "--defaults-file=%s/data/backup-my.cnf", ship->into);
+    hf_ship_add(argv, "--datadir=%s/data", ship->into);
+    hf_ship_add(argv, "--tmpdir=%s", ship->into);
+    hf_ship_add(argv, "--socket=%s/" HF_MARIADB_SOCKET, ship->into);
+    hf_ship_add(argv, "--pid-file=%s/" HF_MARIADB_PIDFILE, ship->into);
+    hf_ship_add(argv, "--lower-case-table-names=%s", hf_ship_text(cut, "lower_case"));
+    if (port)
+        hf_ship_add(argv, "--port=%u", port);
+    else
+        hf_ship_add(argv, "--skip-networking");
+    for (size_t a = 0; a < sizeof(always) / sizeof(always[0]); a++)
+        hf_ship_add(argv, "--%s", always[a]);
+    return argv;
+}
+
+int hf_mariadb_reach(struct hf_ship *ship, unsigned port, const char *database)
+{
+    struct hf_ship_path socket = hf_ship_path("%s/" HF_MARIADB_SOCKET, ship->into);
+    int r;
+    (void)port;
+    while ((r = hf_mariadb_ship_open(ship, socket.text, ship->user, database)) < 0 &&
+           ship->connection && mysql_errno(ship->connection) >= CR_MIN_ERROR) {
+        if (hf_ship_server_ended(ship))
+            return hf_ship_server_failed(ship);
+        hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
+    }
+    return r;
+}
+
+int hf_mariadb_query(struct hf_ship *ship, const char *statement, json_t *rows)
+{
+    int r = hf_mariadb_ship_ask(ship, "SET SESSION TRANSACTION READ ONLY", NULL);
+    return r < 0 ? r : hf_mariadb_ship_ask(ship, statement, rows);
+}
+
+static int find_span(struct hf_ship *ship, const json_t *cut, struct span *ret)
+{
+    static const char *const names[] = {"mariadb_backup_binlog_info", "xtrabackup_binlog_info"};
+    char text[1024] = "", file[512];
+    *ret = (struct span){.line = (unsigned)hf_ship_number(cut, "line"),
+                         .last = hf_mariadb_file_number(hf_ship_text(cut, "file")),
+                         .to = offset_of(cut)};
+    for (size_t n = 0; n < 2 && !text[0]; n++)
+        (void)hf_theirs_text(ship->user, hf_ship_path("%s/data/%s", ship->into, names[n]).text,
+                             text, sizeof(text));
+    if (sscanf(text, "%511s %llu", file, &ret->from) != 2 ||
+        !(ret->first = hf_mariadb_file_number(file)))
+        return hf_ship_fail(ship, "its base backup does not say where in the binary log it ends");
+    if (ret->first > ret->last || (ret->first == ret->last && ret->from > ret->to))
+        return hf_ship_fail(ship, "its base backup is newer than the mark");
+    return 0;
+}
+
+/* Cuts off what a crash left of an event. *ret_end: where the whole ones end. */
+static bool trim(int fd, off_t *ret_end, bool *ret_closed)
+{
+    uint8_t head[HEAD];
+    uint32_t length;
+    off_t at = 4, size = lseek(fd, 0, SEEK_END);
+    for (*ret_closed = false; pread(fd, head, HEAD, at) == HEAD; at += length) {
+        memcpy(&length, head + 9, sizeof(length));
+        if (length < HEAD || at + length > size)
+            break;
+        *ret_closed = head[4] == STOP_EVENT || head[4] == ROTATE_EVENT;
+    }
+    *ret_end = at;
+    return at == size || ftruncate(fd, at) == 0;
+}
+
+/* *closed: of the file before, then of this one. One that is not was the last of its server. */
+static int fetch(struct hf_ship *ship, const struct span *span, unsigned number, bool *closed)
+{
+    struct hf_ship_path name = hf_ship_path(HF_MARIADB_SHIPPED, span->line, number);
+    struct hf_ship_path folder = hf_ship_path("%s/binlog", ship->into);
+    struct hf_ship_path path = hf_ship_path("%s/%s", folder.text, name.text);
+    int r = ship->by_commands
+                ? hf_ship_shell(ship, "fetch", folder.text,
+                                (const char *[]){"p", path.text, "f", name.text, NULL})
+                : hf_ship_put(hf_ship_path("%s/log/%s", ship->home, name.text).text, folder.text,
+                              name.text, &ship->error);
+    int fd = r < 0 ? -1 : hf_theirs_open(ship->user, path.text, O_RDWR, 0);
+    if (fd < 0)
+        return hf_ship_fail(ship, "the log file %s could not be fetched: %s", name.text,
+                            r < 0 ? ship->error.text : strerror(errno));
+    uint32_t started = 0;
+    off_t end = 0;
+    bool follows = *closed || (pread(fd, &started, sizeof(started), STARTED_AT) > 0 && started);
+    bool whole = trim(fd, &end, closed) && (number < span->last || end >= (off_t)span->to);
+    (void)close(fd);
+    if (follows && whole)
+        return 0;
+    return hf_ship_fail(ship, "the log file " HF_MARIADB_SHIPPED " is damaged: it ends too early",
+                        span->line, follows ? number : number - 1);
+}
+
+static int replay(struct hf_ship *ship, const struct span *span)
+{
+    char words[700];
+    int ends[2], said = memfd_create("said", MFD_CLOEXEC);
+    if (said < 0 || pipe2(ends, O_CLOEXEC) < 0)
+        return hf_ship_fail(ship, "a program cannot be started: %s", strerror(errno));
+    struct hf_ship_path folder = hf_ship_path("%s/binlog", ship->into);
+    json_t *reader = json_pack("[s, s, s]", "mariadb-binlog", "--no-defaults", "--local-load=.");
+    json_t *player = json_pack("[s, s, s, s]", "mariadb", "--no-defaults", "--binary-mode",
+                               "--max-allowed-packet=1G");
+    hf_ship_add(reader, "--start-position=%llu", span->from);
+    hf_ship_add(reader, "--stop-position=%llu", span->to);
+    for (unsigned n = span->first; n <= span->last; n++)
+        hf_ship_add(reader, HF_MARIADB_SHIPPED, span->line, n);
+    hf_ship_add(player, "--socket=%s/" HF_MARIADB_SOCKET, ship->into);
+    hf_ship_add(player, "--user=%s", ship->user);
+    pid_t reads = hf_ship_start(
+        ship, &(struct hf_ship_program){reader, folder.text, .out = ends[1], .errors = said});
+    pid_t plays = hf_ship_start(
+        ship, &(struct hf_ship_program){player, folder.text, .in = ends[0], .errors = said});
+    (void)close(ends[0]);
+    (void)close(ends[1]);
+    bool failed = reads < 0 || hf_ship_wait(reads) != 0;
+    failed |= plays < 0 || hf_ship_wait(plays) != 0;
+    hf_ship_last_words(said, words, sizeof(words));
+    (void)close(said);
+    return failed ? hf_ship_fail(ship, "its log could not be replayed: %s", words) : 0;
+}
+
+int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut)
+{
+    struct span span;
+    struct hf_ship_path folder = hf_ship_path("%s/binlog", ship->into);
+    bool closed = true;
+    int r = find_span(ship, cut, &span);
+    (void)hf_theirs_mkdir(ship->user, folder.text, 0700);
+    for (unsigned n = span.first; r == 0 && n <= span.last; n++)
+        r = fetch(ship, &span, n, &closed);
+    if (r == 0)
+        r = hf_ship_run(ship, ship->into,
+                        json_pack("[s, s, s, o]", "mariadb-backup", "--no-defaults", "--prepare",
+                                  json_sprintf("--target-dir=%s/data", ship->into)));
+    if (r == 0)
+        r = hf_ship_start_server(ship, hf_mariadb_restored(ship, cut, 0), false);
+    if (r == 0)
+        r = hf_mariadb_reach(ship, 0, NULL);
+    if (r == 0 && (span.first < span.last || span.from < span.to))
+        r = replay(ship, &span);
+    return r < 0                             ? r
+           : hf_ship_remove(folder.text) < 0 ? hf_ship_fail(ship, "%s stays", folder.text)
+                                             : 0;
+}

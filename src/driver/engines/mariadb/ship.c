@@ -1,0 +1,357 @@
+/*
+ * ship.c - MariaDB has no archiver: its binary log is shipped from here; base backups, marks.
+ *
+ * How far that has come stands in the data directory, and so moves with it. A commit is in the
+ * binary log before anybody learns of it, so a cut is the length of the newest file while the
+ * server is frozen. A transaction of which only a part was written by then is rolled back by the
+ * restore.
+ */
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/theirs.h"
+#include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/mariadb/shipper.h"
+
+#define RECORD "holdfast-shipped.json"
+#define PURGE_MS 86400000 /* so long a shipped file stays with the server, for who follows it */
+#define EMPTY 4u          /* bytes before a file's first event */
+
+static struct {
+    struct hf_ship_path stem; /* of the files' paths */
+    unsigned line, number;    /* of the newest file */
+    uint64_t offset;
+} log_now;
+
+int hf_mariadb_ship_open(struct hf_ship *ship, const char *socket, const char *account,
+                         const char *database)
+{
+    unsigned no_files = 0;
+    if (ship->connection)
+        mysql_close(ship->connection);
+    MYSQL *client = ship->connection = mysql_init(NULL);
+    if (!client)
+        return hf_ship_fail(ship, "out of memory");
+    (void)mysql_options(client, MYSQL_OPT_LOCAL_INFILE, &no_files);
+    (void)mysql_options(client, MYSQL_SET_CHARSET_NAME, "utf8mb4");
+    return mysql_real_connect(client, "localhost", account, "", database, 0, socket, 0)
+               ? 0
+               : hf_ship_fail(ship, "%s", mysql_error(client));
+}
+
+int hf_mariadb_ship_ask(struct hf_ship *ship, const char *statement, json_t *rows)
+{
+    MYSQL *client = ship->connection;
+    MYSQL_RES *result = mysql_query(client, statement) == 0 ? mysql_store_result(client) : NULL;
+    if (!result)
+        return mysql_errno(client) ? hf_ship_fail(ship, "%s", mysql_error(client)) : 0;
+    for (MYSQL_ROW row; rows && (row = mysql_fetch_row(result)) != NULL;) {
+        json_t *cells = json_array();
+        for (unsigned c = 0; c < mysql_num_fields(result); c++)
+            (void)json_array_append_new(cells, row[c] ? hf_ship_string(row[c]) : json_null());
+        (void)json_array_append_new(rows, cells);
+    }
+    mysql_free_result(result);
+    return 0;
+}
+
+unsigned hf_mariadb_file_number(const char *name)
+{
+    const char *dot = strrchr(name, '.');
+    return dot && !dot[1 + strspn(dot + 1, "0123456789")] ? (unsigned)strtoul(dot + 1, NULL, 10)
+                                                          : 0;
+}
+
+static struct hf_ship_path socket_of(const struct hf_ship *ship)
+{
+    char folder[HF_DRIVER_PATH_MAX] = "";
+    (void)hf_server_directory(hf_ship_text(ship->order, "serves"), folder, sizeof(folder));
+    return hf_ship_path("%s/" HF_MARIADB_SOCKET, folder);
+}
+
+static int connect_to(struct hf_ship *ship)
+{
+    int r = hf_mariadb_ship_open(ship, socket_of(ship).text, "root", NULL);
+    return r < 0 ? r : hf_ship_become(ship);
+}
+
+static int find_log(struct hf_ship *ship)
+{
+    json_auto_t *rows = json_array();
+    int r = hf_mariadb_ship_ask(
+        ship, "SELECT @@log_bin_basename, @@global.server_id, @@encrypt_binlog", rows);
+    if (r < 0 || (r = hf_mariadb_ship_ask(ship, "SHOW MASTER STATUS", rows)) < 0)
+        return r;
+    if (json_array_size(rows) < 2)
+        return hf_ship_fail(ship,
+                            "its server was started without a binary log: move it, or take it "
+                            "offline and online; my.cnf must not switch log_bin off");
+    if (hf_ship_cell(rows, 0, 2)[0] == '1')
+        return hf_ship_fail(ship, "with encrypt_binlog no restore could read its log");
+    if (hf_ship_cell(rows, 1, 2)[0] || hf_ship_cell(rows, 1, 3)[0])
+        return hf_ship_fail(ship, "binlog_do_db or binlog_ignore_db keeps changes out of its log: "
+                                  "remove that setting");
+    log_now.stem = hf_ship_path("%s", hf_ship_cell(rows, 0, 0));
+    log_now.line = (unsigned)strtoul(hf_ship_cell(rows, 0, 1), NULL, 10);
+    log_now.number = hf_mariadb_file_number(hf_ship_cell(rows, 1, 0));
+    log_now.offset = strtoull(hf_ship_cell(rows, 1, 1), NULL, 10);
+    return 0;
+}
+
+static struct hf_ship_path path_of(unsigned number)
+{
+    return hf_ship_path("%s.%06u", log_now.stem.text, number);
+}
+
+static struct hf_ship_path shipped_name(unsigned number)
+{
+    return hf_ship_path(HF_MARIADB_SHIPPED, log_now.line, number);
+}
+
+/* "next": the first file that is not shipped. What went elsewhere does not count. */
+static json_t *read_record(const struct hf_ship *ship)
+{
+    struct stat found;
+    json_t *record = hf_ship_read(NULL, hf_ship_path("%s/" RECORD, ship->data).text);
+    const char *to = ship->by_commands ? hf_ship_text(ship->order, "archive") : ship->home;
+    if (strcmp(hf_ship_text(record, "to"), to) != 0 ||
+        hf_ship_number(record, "line") != log_now.line ||
+        hf_ship_number(record, "next") > log_now.number) {
+        json_decref(record);
+        record = json_pack("{s:s, s:I}", "to", to, "line", (json_int_t)log_now.line);
+    }
+    unsigned next = log_now.number;
+    while (!hf_ship_number(record, "next") && next > 1 &&
+           hf_theirs_stat(ship->user, path_of(next - 1).text, &found) == 0)
+        next--;
+    if (!hf_ship_number(record, "next"))
+        hf_ship_set_number(record, "next", next);
+    return record;
+}
+
+static int look(struct hf_ship *ship, json_t *ret)
+{
+    int r = find_log(ship);
+    if (r < 0)
+        return r;
+    json_auto_t *record = read_record(ship);
+    uint64_t bytes = 0, lag_ms = 0, now_ms = hf_wall_ms();
+    struct stat found;
+    for (unsigned n = (unsigned)hf_ship_number(record, "next"); n < log_now.number; n++) {
+        if (hf_theirs_stat(ship->user, path_of(n).text, &found) < 0)
+            continue;
+        if (!bytes && now_ms > (uint64_t)found.st_mtime * 1000)
+            lag_ms = now_ms - (uint64_t)found.st_mtime * 1000;
+        bytes += (uint64_t)found.st_size;
+    }
+    hf_ship_set_number(ret, "waiting_bytes", bytes);
+    hf_ship_set_number(ret, "lag_ms", lag_ms);
+    hf_ship_set_text(ret, "last", hf_ship_text(record, "last"));
+    hf_ship_set_number(ret, "shipped_ms", (uint64_t)hf_ship_number(record, "shipped_ms"));
+    return 0;
+}
+
+static int push_one(struct hf_ship *ship, unsigned number)
+{
+    struct hf_ship_path path = path_of(number), name = shipped_name(number);
+    if (!ship->by_commands) {
+        int r = hf_ship_mounted(ship->folder, &ship->error);
+        return r < 0 ? r
+                     : hf_ship_put(path.text, hf_ship_path("%s/log", ship->home).text, name.text,
+                                   &ship->error);
+    }
+    /* Tools store a file by the name that it has. */
+    struct hf_ship_path folder = socket_of(ship);
+    *strrchr(folder.text, '/') = '\0';
+    struct hf_ship_path named = hf_ship_path("%s/%s", folder.text, name.text);
+    (void)hf_theirs_unlink(ship->user, named.text);
+    int r = hf_ship_run(ship, NULL, json_pack("[s, s, s, s]", "ln", "-s", path.text, named.text));
+    if (r == 0)
+        r = hf_ship_shell(ship, "archive", ship->data,
+                          (const char *[]){"p", named.text, "f", name.text, NULL});
+    (void)hf_theirs_unlink(ship->user, named.text);
+    return r;
+}
+
+/* Finishes a file that has something in it, once it is old enough. */
+static int switch_file(struct hf_ship *ship, json_t *record, bool *ret_changed)
+{
+    json_auto_t *rows = json_array();
+    uint64_t now_ms = hf_wall_ms(), then_ms = (uint64_t)hf_ship_number(record, "switched_ms");
+    int r = hf_mariadb_ship_ask(ship, "SELECT MD5(@@gtid_binlog_state)", rows);
+    if (r < 0 || strcmp(hf_ship_cell(rows, 0, 0), hf_ship_text(record, "state")) == 0 ||
+        now_ms - then_ms < HF_SHIP_SWITCH_S * 1000u)
+        return r;
+    hf_ship_set_text(record, "state", hf_ship_cell(rows, 0, 0));
+    hf_ship_set_number(record, "switched_ms", now_ms);
+    *ret_changed = true;
+    r = hf_mariadb_ship_ask(ship, "FLUSH LOCAL BINARY LOGS", NULL);
+    return r < 0 ? r : find_log(ship);
+}
+
+/* Where the administrator has stated no expiry, nobody else removes them. */
+static void purge(struct hf_ship *ship, unsigned next)
+{
+    json_auto_t *rows = json_array();
+    struct stat found;
+    uint64_t before_s = (hf_wall_ms() - PURGE_MS) / 1000;
+    if (hf_theirs_stat(ship->user, path_of(next).text, &found) < 0)
+        return;
+    if ((uint64_t)found.st_mtime < before_s)
+        before_s = (uint64_t)found.st_mtime;
+    if (hf_mariadb_ship_ask(ship, "SELECT @@expire_logs_days = 0", rows) == 0 &&
+        hf_ship_cell(rows, 0, 0)[0] == '1' &&
+        hf_mariadb_ship_ask(ship, "SET time_zone = '+00:00'", NULL) == 0)
+        (void)hf_mariadb_ship_ask(ship,
+                                  hf_ship_path("PURGE BINARY LOGS BEFORE FROM_UNIXTIME(%llu)",
+                                               (unsigned long long)before_s)
+                                      .text,
+                                  NULL);
+}
+
+/* A file that the server has removed by itself is a gap: only a newer base backup gets over it, and
+ * "gap" makes the layout another one, so that one is taken. */
+static int push_all(struct hf_ship *ship)
+{
+    bool changed = false;
+    int r = find_log(ship);
+    if (r < 0)
+        return r;
+    json_auto_t *record = read_record(ship);
+    unsigned first = (unsigned)hf_ship_number(record, "next"), next = first;
+    r = switch_file(ship, record, &changed);
+    if (r == 0 && changed)
+        r = hf_ship_write(record, ship->data, RECORD, true, &ship->error);
+    for (; r == 0 && next < log_now.number; next++) {
+        if (hf_theirs_access(ship->user, path_of(next).text, F_OK) < 0 && errno == ENOENT)
+            hf_ship_set_text(record, "gap", shipped_name(next).text);
+        else if ((r = push_one(ship, next)) < 0)
+            break;
+        hf_ship_set_number(record, "next", next + 1);
+        hf_ship_set_text(record, "last", shipped_name(next).text);
+        hf_ship_set_number(record, "shipped_ms", hf_wall_ms());
+        r = hf_ship_write(record, ship->data, RECORD, true, &ship->error);
+    }
+    if (r == 0 && next > first)
+        purge(ship, next);
+    return r;
+}
+
+/* A mark ships as well: one at a time. */
+static int push(struct hf_ship *ship)
+{
+    struct hf_ship_path lock = hf_ship_path("%s.ship", socket_of(ship).text);
+    int fd = hf_theirs_open(ship->user, lock.text, O_RDWR | O_CREAT, 0600);
+    if (fd < 0)
+        return hf_ship_fail(ship, "%s: %s", lock.text, strerror(errno));
+    int r = flock(fd, LOCK_EX) < 0 ? hf_ship_fail(ship, "%s: %s", lock.text, strerror(errno))
+                                   : push_all(ship);
+    (void)close(fd);
+    return r;
+}
+
+static void tell_point(const struct hf_ship *ship, json_t *ret)
+{
+    json_auto_t *record = read_record(ship);
+    hf_ship_set_number(ret, "line", log_now.line);
+    hf_ship_set_number(ret, "position",
+                       (uint64_t)log_now.number << HF_MARIADB_OFFSET_BITS | log_now.offset);
+    hf_ship_set_text(ret, "file", shipped_name(log_now.number).text);
+    hf_ship_set_text(ret, "layout", hf_ship_text(record, "gap"));
+}
+
+static int point(struct hf_ship *ship, json_t *ret)
+{
+    int r = find_log(ship);
+    if (r == 0)
+        tell_point(ship, ret);
+    return r;
+}
+
+static int base(struct hf_ship *ship, const char *folder)
+{
+    struct hf_ship_path settings = hf_ship_path("%s/my.cnf", ship->data);
+    json_t *argv = json_pack("[s, s, s]", "mariadb-backup", "--no-defaults", "--backup");
+    hf_ship_add(argv, "--target-dir=%s", folder);
+    hf_ship_add(argv, "--socket=%s", socket_of(ship).text);
+    hf_ship_add(argv, "--user=%s", ship->user);
+    int r = hf_ship_run(ship, NULL, argv);
+    return r < 0 || hf_theirs_access(ship->user, settings.text, F_OK) < 0
+               ? r
+               : hf_ship_put(settings.text, folder, "my.cnf", &ship->error);
+}
+
+static int cut(struct hf_ship *ship)
+{
+    struct stat found;
+    while (hf_theirs_stat(ship->user, path_of(log_now.number + 1).text, &found) == 0)
+        log_now.number++;
+    if (errno != ENOENT || hf_theirs_stat(ship->user, path_of(log_now.number).text, &found) < 0)
+        return hf_ship_fail(ship, "%s: %s", path_of(log_now.number).text, strerror(errno));
+    log_now.offset = (uint64_t)found.st_size > EMPTY ? (uint64_t)found.st_size : EMPTY;
+    return 0;
+}
+
+static int seal(struct hf_ship *ship, json_t *ret)
+{
+    json_auto_t *rows = json_array(), *prepared = json_array();
+    int r = hf_mariadb_ship_ask(ship, "XA RECOVER", prepared);
+    if (r == 0)
+        r = hf_mariadb_ship_ask(ship, "FLUSH LOCAL BINARY LOGS", NULL);
+    if (r == 0)
+        r = hf_mariadb_ship_ask(ship, "SELECT @@lower_case_table_names", rows);
+    if (r < 0)
+        return r;
+    tell_point(ship, ret);
+    hf_ship_set_text(ret, "lower_case", hf_ship_cell(rows, 0, 0));
+    return json_object_update_new(ret, json_pack("{s:o, s:O}", "at",
+                                                 json_sprintf("%s:%llu", hf_ship_text(ret, "file"),
+                                                              (unsigned long long)log_now.offset),
+                                                 "prepared", prepared));
+}
+
+static bool is_shipped(struct hf_ship *ship, const json_t *at)
+{
+    if (push(ship) < 0)
+        return false;
+    json_auto_t *record = read_record(ship);
+    return hf_ship_number(record, "next") > hf_mariadb_file_number(hf_ship_text(at, "file")) &&
+           strcmp(hf_ship_text(record, "gap"), hf_ship_text(at, "layout")) == 0;
+}
+
+static uint64_t sequence(const char *file, json_int_t *ret_line)
+{
+    *ret_line = (json_int_t)strtoul(file, NULL, 10);
+    return hf_mariadb_file_number(file);
+}
+
+const struct hf_shipper hf_mariadb_shipper = {
+    .connect = connect_to,
+    .check = find_log,
+    .look = look,
+    .push = push,
+    .point = point,
+    .base = base,
+    .aim = find_log,
+    .cut = cut,
+    .seal = seal,
+    .is_shipped = is_shipped,
+    .sequence = sequence,
+    .needs = hf_mariadb_needs,
+    .by_hand = hf_mariadb_by_hand,
+    .unpack = hf_mariadb_unpack,
+    .recover = hf_mariadb_recover,
+    .command = hf_mariadb_restored,
+    .reach = hf_mariadb_reach,
+    .query = hf_mariadb_query,
+    .databases = "SELECT schema_name FROM information_schema.schemata WHERE schema_name NOT IN "
+                 "('information_schema', 'performance_schema', 'sys', 'mysql') ORDER BY 1",
+    .prepared = "XA RECOVER",
+    .stop_signal = SIGTERM,
+};

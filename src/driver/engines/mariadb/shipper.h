@@ -1,0 +1,34 @@
+/*
+ * shipper.h - what ship.c and restore.c share; the contracts are those of driver/ship/ship.h.
+ *
+ * A line is a server_id. A file of the binary log is shipped as SERVER_ID.NUMBER: a copy that is
+ * promoted counts its own. A position is the file's number above 40 bits of the offset in it.
+ */
+#ifndef HF_DRIVER_MARIADB_SHIPPER_H
+#define HF_DRIVER_MARIADB_SHIPPER_H
+
+#include "driver/ship/ship.h"
+
+#define HF_MARIADB_SHIPPED "%u.%06u"
+#define HF_MARIADB_OFFSET_BITS 40
+
+extern const struct hf_shipper hf_mariadb_shipper;
+
+/* account: known by the socket, as the user of that name. */
+int hf_mariadb_ship_open(struct hf_ship *ship, const char *socket, const char *account,
+                         const char *database);
+int hf_mariadb_ship_ask(struct hf_ship *ship, const char *statement, json_t *rows);
+
+/* What follows the last dot of a file's name; 0 = no number. */
+unsigned hf_mariadb_file_number(const char *name);
+
+void hf_mariadb_needs(const json_t *cut, const char *first, json_t *files);
+void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const char *base,
+                        json_t *lines);
+int hf_mariadb_unpack(struct hf_ship *ship, const char *base);
+int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut);
+json_t *hf_mariadb_restored(const struct hf_ship *ship, const json_t *cut, unsigned port);
+int hf_mariadb_reach(struct hf_ship *ship, unsigned port, const char *database);
+int hf_mariadb_query(struct hf_ship *ship, const char *statement, json_t *rows);
+
+#endif

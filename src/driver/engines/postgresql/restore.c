@@ -1,0 +1,245 @@
+/*
+ * restore.c - a PostgreSQL server at a mark, in a folder of its own.
+ *
+ * The data keeps its own configuration files, for the day when it is to serve again; they are not
+ * read, but for postgresql.auto.conf, and the command line wins over that. Nothing runs that
+ * reaches out: no archiver, no subscription, no worker of an extension.
+ */
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <libpq-fe.h>
+
+#include "base/clock.h"
+#include "base/theirs.h"
+#include "driver/engines/postgresql/shipper.h"
+#include "driver/engines/postgresql/wal.h"
+#include "driver/engines/server/server.h"
+
+#define OWN_PORT 5432u /* names its socket */
+#define LOOK_MS 50u
+#define NOT_FETCHED "holdfast: not fetched: "
+
+/* The newest timeline that has begun by the end of the file at that position. */
+static uint32_t timeline_at(const json_t *cut, uint64_t end)
+{
+    uint32_t found = (uint32_t)hf_ship_number(cut, "line");
+    const char *line;
+    json_t *left;
+    json_object_foreach(json_object_get(cut, "forks"), line, left)
+    {
+        if ((uint64_t)json_integer_value(left) >= end && strtoul(line, NULL, 10) < found)
+            found = (uint32_t)strtoul(line, NULL, 10);
+    }
+    return found;
+}
+
+static uint64_t position_of(const char *file, uint64_t file_bytes)
+{
+    unsigned high = 0, low = 0;
+    return sscanf(file, "%*8X%8X%8X", &high, &low) == 2 ? ((uint64_t)high << 32) + low * file_bytes
+                                                        : 0;
+}
+
+void hf_postgresql_needs(const json_t *cut, const char *first, json_t *files)
+{
+    char name[HF_WAL_NAME_MAX];
+    uint64_t bytes = (uint64_t)hf_ship_number(cut, "file_bytes");
+    uint64_t last = position_of(hf_ship_text(cut, "file"), bytes);
+    for (uint64_t at = position_of(first, bytes); bytes && at && at <= last; at += bytes) {
+        hf_wal_name(timeline_at(cut, at + bytes), at, bytes, name);
+        hf_ship_add(files, "%s", name);
+    }
+}
+
+/* As restore_command takes it. */
+static void add_fetch(const struct hf_ship *ship, struct hf_strbuf *out)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP folder;
+    hf_strbuf_init(&folder);
+    if (ship->by_commands) {
+        hf_strbuf_add(out, hf_ship_text(ship->order, "fetch"));
+        return;
+    }
+    hf_ship_quote(ship->home, &folder);
+    hf_strbuf_add(out, "cp ");
+    for (const char *c = folder.data; *c; c++)
+        hf_strbuf_addf(out, "%s%c", *c == '%' ? "%" : "", *c);
+    hf_strbuf_add(out, "/log/%f %p");
+}
+
+void hf_postgresql_by_hand(const struct hf_ship *ship, const json_t *cut, const char *base,
+                           json_t *lines)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text, HF_STRBUF_CLEANUP quoted;
+    hf_strbuf_init(&text);
+    hf_strbuf_init(&quoted);
+    hf_ship_quote(base, &text);
+    if (base[0])
+        hf_ship_add(lines, "tar -xf %s/base.tar -C DATA", text.data);
+    if (base[0] && hf_ship_text(cut, "layout")[0])
+        hf_ship_add(lines,
+                    "# each OID.tar beside it into a new folder, named in DATA/tablespace_map");
+    hf_strbuf_clear(&text);
+    add_fetch(ship, &text);
+    for (const char *c = text.data; *c; c++)
+        hf_strbuf_addf(&quoted, "%.*s%c", *c == '\'' || *c == '\\', c, *c);
+    hf_ship_add(lines, "touch DATA/recovery.signal");
+    hf_ship_add(lines, "# in DATA/postgresql.auto.conf, then start the server:");
+    hf_ship_add(lines, "restore_command = '%s'", quoted.data);
+    hf_ship_add(lines, "recovery_target_lsn = '%s'", hf_ship_text(cut, "at"));
+    hf_ship_add(lines, "recovery_target_inclusive = off");
+    hf_ship_add(lines, "recovery_target_timeline = %u", (unsigned)hf_ship_number(cut, "line"));
+    hf_ship_add(lines, "recovery_target_action = promote");
+}
+
+static int write_text(struct hf_ship *ship, const char *name, const char *text)
+{
+    struct hf_ship_path path = hf_ship_path("%s/%s", ship->into, name);
+    int fd = hf_theirs_open(ship->user, path.text, O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    int r = fd < 0 || dprintf(fd, "%s", text) < 0
+                ? hf_ship_fail(ship, "%s: %s", path.text, strerror(errno))
+                : 0;
+    if (fd >= 0)
+        (void)close(fd);
+    return r;
+}
+
+static int untar(struct hf_ship *ship, const char *base, const char *name, const char *to)
+{
+    (void)hf_theirs_mkdir(ship->user, to, 0700);
+    return hf_ship_run(ship, to,
+                       json_pack("[s, s, o]", "tar", "-xf", json_sprintf("%s/%s", base, name)));
+}
+
+int hf_postgresql_unpack(struct hf_ship *ship, const char *base)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP map;
+    json_auto_t *names = hf_ship_names(NULL, base);
+    hf_strbuf_init(&map);
+    int r = untar(ship, base, "base.tar", hf_ship_path("%s/data", ship->into).text);
+    for (size_t n = 0; r == 0 && n < json_array_size(names); n++) {
+        const char *name = json_string_value(json_array_get(names, n));
+        int digits = (int)strspn(name, "0123456789");
+        if (!digits || strcmp(name + digits, ".tar") != 0)
+            continue;
+        struct hf_ship_path to = hf_ship_path("%s/tablespace-%.*s", ship->into, digits, name);
+        hf_strbuf_addf(&map, "%.*s %s\n", digits, name, to.text);
+        r = untar(ship, base, name, to.text);
+    }
+    return r == 0 && map.length ? write_text(ship, "data/tablespace_map", map.data) : r;
+}
+
+json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, unsigned port)
+{
+    static const char *const always[] = {"archive_mode=off",
+                                         "hot_standby=off",
+                                         "ssl=off",
+                                         "logging_collector=off",
+                                         "log_destination=stderr",
+                                         "external_pid_file=",
+                                         "shared_buffers=128MB",
+                                         "huge_pages=off",
+                                         "max_worker_processes=0",
+                                         "primary_conninfo=",
+                                         "synchronous_standby_names=",
+                                         "recovery_end_command=",
+                                         "archive_cleanup_command=",
+                                         "recovery_min_apply_delay=0",
+                                         "max_logical_replication_workers=0"};
+    char version[16] = "";
+    const char *key;
+    json_t *argv = json_array(), *value;
+    (void)hf_theirs_text(ship->user, hf_ship_path("%s/data/PG_VERSION", ship->into).text, version,
+                         sizeof(version));
+    hf_ship_add(argv, "/usr/lib/postgresql/%lu/bin/postgres", strtoul(version, NULL, 10));
+    hf_ship_add(argv, "--data_directory=%s/data", ship->into);
+    hf_ship_add(argv, "--config_file=%s/empty.conf", ship->into);
+    hf_ship_add(argv, "--ident_file=%s/empty.conf", ship->into);
+    hf_ship_add(argv, "--hba_file=%s/hba.conf", ship->into);
+    hf_ship_add(argv, "--unix_socket_directories=%s", ship->into);
+    hf_ship_add(argv, "--listen_addresses=%s", port ? "127.0.0.1" : "");
+    hf_ship_add(argv, "--port=%u", port ? port : OWN_PORT);
+    json_object_foreach(json_object_get(cut, "settings"), key, value)
+    {
+        hf_ship_add(argv, "--%s=%s", key, json_is_string(value) ? json_string_value(value) : "");
+    }
+    for (size_t a = 0; a < sizeof(always) / sizeof(always[0]); a++)
+        hf_ship_add(argv, "--%s", always[a]);
+    return argv;
+}
+
+/* Only the engine's user, and root, get into the folder with the socket. */
+static int lay_out(struct hf_ship *ship)
+{
+    static const char *const stale[] = {"standby.signal", "postmaster.pid"};
+    for (size_t s = 0; s < sizeof(stale) / sizeof(stale[0]); s++)
+        (void)hf_theirs_unlink(ship->user, hf_ship_path("%s/data/%s", ship->into, stale[s]).text);
+    int r = write_text(ship, "empty.conf", "");
+    if (r == 0)
+        r = write_text(ship, "hba.conf", "local all all trust\nhost all all 127.0.0.1/32 md5\n");
+    return r < 0 ? r : write_text(ship, "data/recovery.signal", "");
+}
+
+/* A recovery also asks for files that never were: one counts when the log has ended too early. */
+static int why_not(struct hf_ship *ship)
+{
+    static char text[HF_SERVER_LOG_MAX + 1];
+    const char *file = NULL;
+    text[hf_server_read_log(hf_ship_path("%s/log", ship->into).text, 0, text)] = '\0';
+    for (const char *at = text; (at = strstr(at, NOT_FETCHED)) != NULL;) {
+        at += strlen(NOT_FETCHED);
+        file = strspn(at, "0123456789ABCDEF") == 24 ? at : file;
+    }
+    if (!file || (!strstr(text, "recovery ended before") && !strstr(text, "could not locate")))
+        return hf_ship_server_failed(ship);
+    return hf_ship_fail(ship, "the log file %.24s could not be fetched, or is damaged: see %s/log",
+                        file, ship->into);
+}
+
+int hf_postgresql_reach(struct hf_ship *ship, unsigned port, const char *database)
+{
+    struct hf_ship_path where =
+        hf_ship_path("host=%s port=%u dbname=postgres", ship->into, port ? port : OWN_PORT);
+    char said[1024];
+    /* Each question to a server that recovers is a line in its log: its own file says when. */
+    while (hf_theirs_text(ship->user, hf_ship_path("%s/data/postmaster.pid", ship->into).text, said,
+                          sizeof(said)) < 0 ||
+           !strstr(said, "\nready") || PQping(where.text) != PQPING_OK) {
+        if (hf_ship_server_ended(ship))
+            return why_not(ship);
+        hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
+    }
+    return hf_postgresql_ship_open(ship, ship->into, port ? port : OWN_PORT, database);
+}
+
+int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut)
+{
+    static const char *const others[] = {"", "_name", "_time", "_xid"}; /* before the one that is */
+    struct hf_strbuf HF_STRBUF_CLEANUP fetch;
+    hf_strbuf_init(&fetch);
+    int r = lay_out(ship);
+    if (r < 0)
+        return r;
+    json_t *argv = hf_postgresql_restored(ship, cut, 0);
+    add_fetch(ship, &fetch);
+    hf_ship_add(argv, "--restore_command=(%s) || { s=$?; echo " NOT_FETCHED "%%f >&2; exit $s; }",
+                fetch.data);
+    for (size_t o = 0; o < sizeof(others) / sizeof(others[0]); o++)
+        hf_ship_add(argv, "--recovery_target%s=", others[o]);
+    hf_ship_add(argv, "--recovery_target_lsn=%s", hf_ship_text(cut, "at"));
+    hf_ship_add(argv, "--recovery_target_inclusive=off");
+    hf_ship_add(argv, "--recovery_target_timeline=%u", (unsigned)hf_ship_number(cut, "line"));
+    hf_ship_add(argv, "--recovery_target_action=promote");
+    r = hf_ship_start_server(ship, argv, false);
+    return r < 0 ? r : hf_postgresql_reach(ship, 0, NULL);
+}
+
+int hf_postgresql_query(struct hf_ship *ship, const char *statement, json_t *rows)
+{
+    int r = hf_postgresql_ship_ask(ship, "SET default_transaction_read_only = on", NULL);
+    return r < 0 ? r : hf_postgresql_ship_ask(ship, statement, rows);
+}

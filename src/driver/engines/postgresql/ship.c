@@ -1,0 +1,308 @@
+/*
+ * ship.c - PostgreSQL's log is shipped by its own archiver, which this watches; base backups,
+ * marks.
+ *
+ * A cut is the position of the first record that is not in the mark. The server tells a position
+ * before the freeze; the records from there on are read from its files (wal.h), so an idle server's
+ * cut is that very position. After the thaw it writes a restore point, at or behind the cut, and
+ * finishes the file: a recovery has a record to stop before, and that the reading reaches this one
+ * shows that the reading is right.
+ */
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <libpq-fe.h>
+
+#include "base/theirs.h"
+#include "driver/engines/postgresql/shipper.h"
+#include "driver/engines/postgresql/wal.h"
+#include "driver/engines/server/server.h"
+
+#define BYTES(setting) "pg_size_bytes(current_setting('" setting "'))"
+#define PREPARED "SELECT gid FROM pg_prepared_xacts ORDER BY prepared LIMIT 50"
+#define READY "FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'"
+
+static struct hf_wal wal; /* of the one mark that a process takes part in */
+
+int hf_postgresql_ship_open(struct hf_ship *ship, const char *sockets, unsigned port,
+                            const char *database)
+{
+    char number[16];
+    (void)snprintf(number, sizeof(number), "%u", port);
+    const char *const names[] = {"host",    "port", "user", "dbname", "application_name",
+                                 "options", NULL};
+    const char *const values[] = {sockets,    number,
+                                  ship->user, database ? database : "postgres",
+                                  "holdfast", "-c statement_timeout=0 -c client_encoding=UTF8",
+                                  NULL};
+    PQfinish(ship->connection);
+    ship->connection = PQconnectdbParams(names, values, 0);
+    return PQstatus(ship->connection) == CONNECTION_OK
+               ? 0
+               : hf_ship_fail(ship, "%s", PQerrorMessage(ship->connection));
+}
+
+int hf_postgresql_ship_ask(struct hf_ship *ship, const char *statement, json_t *rows)
+{
+    PGresult *result = PQexecParams(ship->connection, statement, 0, NULL, NULL, NULL, NULL, 0);
+    ExecStatusType status = PQresultStatus(result);
+    int r = status == PGRES_TUPLES_OK || status == PGRES_COMMAND_OK
+                ? 0
+                : hf_ship_fail(ship, "%s", PQerrorMessage(ship->connection));
+    for (int row = 0; r == 0 && rows && row < PQntuples(result); row++) {
+        json_t *cells = json_array();
+        for (int c = 0; c < PQnfields(result); c++)
+            (void)json_array_append_new(cells, PQgetisnull(result, row, c)
+                                                   ? json_null()
+                                                   : hf_ship_string(PQgetvalue(result, row, c)));
+        (void)json_array_append_new(rows, cells);
+    }
+    PQclear(result);
+    return r;
+}
+
+static uint64_t number(const json_t *rows, size_t column)
+{
+    return strtoull(hf_ship_cell(rows, 0, column), NULL, 10);
+}
+
+static struct hf_ship_path sockets_of(const struct hf_ship *ship)
+{
+    struct hf_ship_path path = {""};
+    (void)hf_server_directory(hf_ship_text(ship->order, "serves"), path.text, sizeof(path.text));
+    return path;
+}
+
+static int connect_to(struct hf_ship *ship)
+{
+    int r = hf_ship_become(ship);
+    return r < 0 ? r
+                 : hf_postgresql_ship_open(ship, sockets_of(ship).text,
+                                           (unsigned)hf_ship_number(ship->order, "port"), NULL);
+}
+
+static int check(struct hf_ship *ship)
+{
+    json_auto_t *rows = json_array();
+    int r =
+        hf_postgresql_ship_ask(ship,
+                               "SELECT current_setting('archive_command'), pg_is_in_recovery(), "
+                               "coalesce(current_setting('archive_library', true), '')",
+                               rows);
+    if (r < 0)
+        return r;
+    if (strcmp(hf_ship_cell(rows, 0, 0), hf_ship_text(ship->order, "command")) != 0)
+        return hf_ship_fail(ship,
+                            "its server was started before it was to ship there: move it, or take "
+                            "it offline and online");
+    if (hf_ship_cell(rows, 0, 2)[0])
+        return hf_ship_fail(ship, "archive_library is set, and has its log: remove that setting");
+    return hf_ship_cell(rows, 0, 1)[0] == 't' ? hf_ship_fail(ship, "its server is a standby") : 0;
+}
+
+/* The archiver's command has said why in the server's log. */
+static void tell_fault(const struct hf_ship *ship, const char *file, json_t *ret)
+{
+    static char text[HF_SERVER_LOG_MAX + 1];
+    char log[HF_DRIVER_PATH_MAX] = "";
+    const char *said = "";
+    (void)hf_server_log(hf_ship_text(ship->order, "serves"), "postgresql", log, sizeof(log));
+    text[hf_server_read_log(log, 0, text)] = '\0';
+    const char *before = "";
+    for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;
+         before = line[0] ? line : before)
+        if (strstr(line, "archive command ") && strstr(line, "LOG: ") && !strstr(before, ":  "))
+            said = before;
+    hf_ship_set_text(ret, "fault",
+                     hf_ship_path("the command failed for %s%s%.400s (all of it: %s)", file,
+                                  said[0] ? ": " : "", said, log)
+                         .text);
+}
+
+static int look(struct hf_ship *ship, json_t *ret)
+{
+    json_auto_t *rows = json_array();
+    int r = hf_postgresql_ship_ask(
+        ship,
+        "SELECT files * " BYTES(
+            "wal_segment_size") ", (1000 * extract(epoch FROM greatest(now() - "
+                                "oldest, '0')))::bigint, last_archived_wal, (1000 * extract(epoch "
+                                "FROM last_archived_time))"
+                                "::bigint, files > 0 AND last_failed_time > "
+                                "coalesce(last_archived_time, '-infinity'), "
+                                "last_failed_wal FROM pg_stat_archiver, (SELECT count(*) AS files, "
+                                "min(modification) AS "
+                                "oldest " READY ") AS ready",
+        rows);
+    if (r < 0)
+        return r;
+    hf_ship_set_number(ret, "waiting_bytes", number(rows, 0));
+    hf_ship_set_number(ret, "lag_ms", number(rows, 1));
+    hf_ship_set_text(ret, "last", hf_ship_cell(rows, 0, 2));
+    hf_ship_set_number(ret, "shipped_ms", number(rows, 3));
+    if (hf_ship_cell(rows, 0, 4)[0] == 't')
+        tell_fault(ship, hf_ship_cell(rows, 0, 5), ret);
+    return 0;
+}
+
+static int point(struct hf_ship *ship, json_t *ret)
+{
+    json_auto_t *rows = json_array();
+    int r = hf_postgresql_ship_ask(
+        ship,
+        "SELECT pg_walfile_name(at), at - '0/0', (SELECT string_agg(oid::text, ' ' ORDER BY oid) "
+        "FROM pg_tablespace WHERE oid >= 16384), " BYTES(
+            "wal_segment_size") ", "
+                                "current_setting('wal_block_size') FROM "
+                                "pg_current_wal_insert_lsn() AS at",
+        rows);
+    if (r < 0)
+        return r;
+    wal = (struct hf_wal){.user = ship->user,
+                          .data = ship->data,
+                          .next = number(rows, 1),
+                          .file_bytes = number(rows, 3),
+                          .page_bytes = number(rows, 4)};
+    if (sscanf(hf_ship_cell(rows, 0, 0), "%8X", &wal.timeline) != 1 || !wal.file_bytes)
+        return hf_ship_fail(ship, "its server does not say where its log ends");
+    hf_ship_set_number(ret, "line", wal.timeline);
+    hf_ship_set_number(ret, "position", wal.next);
+    hf_ship_set_text(ret, "file", hf_ship_cell(rows, 0, 0));
+    hf_ship_set_text(ret, "layout", hf_ship_cell(rows, 0, 2));
+    return 0;
+}
+
+static int base(struct hf_ship *ship, const char *folder)
+{
+    json_t *argv =
+        json_pack("[o, s, s, s, s, s, s, s, s, s, s, s]",
+                  json_sprintf("/usr/lib/postgresql/%d/bin/pg_basebackup",
+                               PQserverVersion(ship->connection) / 10000),
+                  "-D", folder, "-h", sockets_of(ship).text, "-U", ship->user, "--no-password",
+                  "--format=tar", "--wal-method=none", "--checkpoint=fast", "--label=holdfast");
+    hf_ship_add(argv, "--port=%u", (unsigned)hf_ship_number(ship->order, "port"));
+    return hf_ship_run(ship, NULL, argv);
+}
+
+static int cut(struct hf_ship *ship)
+{
+    int r = hf_wal_advance(&wal);
+    return r < 0 ? hf_ship_fail(ship, "%s/pg_wal cannot be read: %s", ship->data, strerror(-r)) : 0;
+}
+
+static int aim(struct hf_ship *ship)
+{
+    json_auto_t *rows = json_array(), *now = json_object();
+    int r = hf_postgresql_ship_ask(ship, "SHOW synchronous_commit", rows);
+    if (r == 0 && strcmp(hf_ship_cell(rows, 0, 0), "off") == 0)
+        return hf_ship_fail(ship,
+                            "with synchronous_commit = off it acknowledges what is not in its "
+                            "log yet: remove that setting");
+    return r < 0 ? r : point(ship, now);
+}
+
+/* Each line of a history file has a timeline, and where the next one left it. */
+static json_t *forks(const struct hf_ship *ship)
+{
+    static char text[1 << 18];
+    json_t *found = json_object();
+    unsigned line, high, low;
+    text[0] = '\0';
+    (void)hf_theirs_text(ship->user,
+                         hf_ship_path("%s/pg_wal/%08X.history", ship->data, wal.timeline).text,
+                         text, sizeof(text));
+    for (char *rest = text, *row; (row = strsep(&rest, "\n")) != NULL;)
+        if (sscanf(row, "%u %X/%X", &line, &high, &low) == 3)
+            hf_ship_set_number(found, hf_ship_path("%u", line).text, (uint64_t)high << 32 | low);
+    return found;
+}
+
+/* What a server needs to replay this log, and to answer about its data. */
+static int note_settings(struct hf_ship *ship, json_t *ret)
+{
+    json_auto_t *rows = json_array();
+    json_t *settings = json_object();
+    int r = hf_postgresql_ship_ask(
+        ship,
+        "SELECT name, setting FROM pg_settings WHERE name IN ('max_prepared_transactions', "
+        "'max_locks_per_transaction', 'max_connections', 'shared_preload_libraries')",
+        rows);
+    for (size_t row = 0; row < json_array_size(rows); row++)
+        hf_ship_set_text(settings, hf_ship_cell(rows, row, 0), hf_ship_cell(rows, row, 1));
+    (void)json_object_set_new(ret, "settings", settings);
+    return r;
+}
+
+static int seal(struct hf_ship *ship, json_t *ret)
+{
+    char file[HF_WAL_NAME_MAX];
+    json_auto_t *rows = json_array(), *prepared = json_array();
+    struct hf_wal at = wal, check = wal;
+    int r = hf_postgresql_ship_ask(ship, PREPARED, prepared);
+    if (r == 0)
+        r = hf_postgresql_ship_ask(ship, "SELECT pg_create_restore_point('holdfast') - '0/0'",
+                                   rows);
+    if (r == 0)
+        r = hf_postgresql_ship_ask(ship, "SELECT pg_switch_wal()", NULL);
+    if (r < 0)
+        return r;
+    uint64_t end = number(rows, 0);
+    if (hf_wal_advance(&check) < 0 || check.next < end || at.next >= end)
+        return hf_ship_fail(ship, "its log could not be followed from the cut on");
+    if ((r = point(ship, ret)) < 0 || (r = note_settings(ship, ret)) < 0)
+        return r;
+    hf_wal_name(at.timeline, end - 1, at.file_bytes, file);
+    hf_ship_set_text(ret, "file", file);
+    hf_ship_set_number(ret, "position", at.next);
+    hf_ship_set_number(ret, "file_bytes", at.file_bytes);
+    return json_object_update_new(
+        ret, json_pack("{s:o, s:o, s:O}", "at",
+                       json_sprintf("%X/%X", (unsigned)(at.next >> 32), (unsigned)at.next), "forks",
+                       forks(ship), "prepared", prepared));
+}
+
+/* The server notes a finished file as ready before it answers who finished it. */
+static bool is_shipped(struct hf_ship *ship, const json_t *at)
+{
+    json_auto_t *rows = json_array();
+    struct hf_ship_path question = hf_ship_path(
+        "SELECT count(*) %s AND name COLLATE \"C\" <= '%s.ready'", READY, hf_ship_text(at, "file"));
+    return hf_postgresql_ship_ask(ship, question.text, rows) == 0 && number(rows, 0) == 0;
+}
+
+/* Also of FILE.partial and FILE.OFFSET.backup; TIMELINE.history has none. */
+static uint64_t sequence(const char *file, json_int_t *ret_line)
+{
+    uint64_t found = 0;
+    *ret_line = 0;
+    return strspn(file, "0123456789ABCDEF") == 24 && sscanf(file + 8, "%16" SCNx64, &found) == 1
+               ? found
+               : 0;
+}
+
+const struct hf_shipper hf_postgresql_shipper = {
+    .connect = connect_to,
+    .check = check,
+    .look = look,
+    .point = point,
+    .base = base,
+    .aim = aim,
+    .cut = cut,
+    .seal = seal,
+    .is_shipped = is_shipped,
+    .sequence = sequence,
+    .needs = hf_postgresql_needs,
+    .by_hand = hf_postgresql_by_hand,
+    .unpack = hf_postgresql_unpack,
+    .recover = hf_postgresql_recover,
+    .command = hf_postgresql_restored,
+    .reach = hf_postgresql_reach,
+    .query = hf_postgresql_query,
+    .databases = "SELECT datname FROM pg_database WHERE NOT datistemplate ORDER BY 1",
+    .prepared = PREPARED,
+    .stop_signal = SIGINT,
+};

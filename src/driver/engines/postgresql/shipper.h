@@ -1,0 +1,22 @@
+/* shipper.h - what ship.c and restore.c share; the contracts are those of driver/ship/ship.h. */
+#ifndef HF_DRIVER_POSTGRESQL_SHIPPER_H
+#define HF_DRIVER_POSTGRESQL_SHIPPER_H
+
+#include "driver/ship/ship.h"
+
+extern const struct hf_shipper hf_postgresql_shipper;
+
+int hf_postgresql_ship_open(struct hf_ship *ship, const char *sockets, unsigned port,
+                            const char *database);
+int hf_postgresql_ship_ask(struct hf_ship *ship, const char *statement, json_t *rows);
+
+void hf_postgresql_needs(const json_t *cut, const char *first, json_t *files);
+void hf_postgresql_by_hand(const struct hf_ship *ship, const json_t *cut, const char *base,
+                           json_t *lines);
+int hf_postgresql_unpack(struct hf_ship *ship, const char *base);
+int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut);
+json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, unsigned port);
+int hf_postgresql_reach(struct hf_ship *ship, unsigned port, const char *database);
+int hf_postgresql_query(struct hf_ship *ship, const char *statement, json_t *rows);
+
+#endif

@@ -1,0 +1,28 @@
+/*
+ * wal.h - where PostgreSQL's log ends, read from its files: a frozen server cannot be asked.
+ *
+ * Source: src/include/access/xlog_internal.h and xlogrecord.h of PostgreSQL; the same since 9.5. A
+ * page begins with 24 bytes (40 in a file's first), its own position at 8. A record begins at a
+ * multiple of 8: length (4), transaction (4), the record before (8), info (1), kind (1), 2 unused,
+ * CRC-32C (4) of what follows and then of those 20 bytes.
+ */
+#ifndef HF_DRIVER_POSTGRESQL_WAL_H
+#define HF_DRIVER_POSTGRESQL_WAL_H
+
+#include <stdint.h>
+
+struct hf_wal {
+    const char *user, *data;
+    uint32_t timeline;
+    uint64_t file_bytes, page_bytes;
+    uint64_t next; /* where a record begins, or will */
+};
+
+/* Moves next behind all records that are whole. 0, or a negative errno: a file cannot be read. */
+int hf_wal_advance(struct hf_wal *wal);
+
+#define HF_WAL_NAME_MAX 25u
+void hf_wal_name(uint32_t timeline, uint64_t position, uint64_t file_bytes,
+                 char ret[HF_WAL_NAME_MAX]);
+
+#endif

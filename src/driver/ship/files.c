@@ -1,0 +1,268 @@
+/*
+ * files.c - the folder that logs are shipped to.
+ *
+ * Happy path: a file is written under a name that begins with a dot, synced, given its name by a
+ * call that replaces nothing, and the folder is synced.
+ * Failure modes: the folder is not mounted, full, or has another file of that name: nothing is left
+ * of ours. What a crash leaves begins with a dot, and is removed with what has grown old.
+ */
+#include <dirent.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <mntent.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/theirs.h"
+#include "driver/ship/ship.h"
+
+#define BLOCK 65536u
+#define OPEN_FOLDERS 16
+
+/* The longest mount point of such a table that has the path below it. */
+static size_t longest_mount(const char *table, const char *path)
+{
+    FILE *file = setmntent(table, "re");
+    size_t longest = 0;
+    for (const struct mntent *row; file && (row = getmntent(file)) != NULL;) {
+        size_t length = strlen(row->mnt_dir);
+        while (length > 0 && row->mnt_dir[length - 1] == '/')
+            length--;
+        if (length > longest && strncmp(path, row->mnt_dir, length) == 0 &&
+            (!path[length] || path[length] == '/'))
+            longest = length;
+    }
+    if (file)
+        (void)endmntent(file);
+    return longest;
+}
+
+int hf_ship_mounted(const char *folder, struct hf_error *error)
+{
+    char real[PATH_MAX];
+    struct stat found, root;
+    if (stat(hf_ship_path("%s/.", folder).text, &found) < 0 || !realpath(folder, real)) {
+        int r = -errno;
+        hf_error_set(error, "%s: %s: mount it on every node", folder, strerror(-r));
+        return r;
+    }
+    if ((stat("/", &root) == 0 && root.st_dev == found.st_dev) ||
+        longest_mount("/etc/fstab", real) > longest_mount("/proc/self/mounts", real)) {
+        hf_error_set(error,
+                     "%s is not mounted: what is written there would stay on this node's own disk",
+                     folder);
+        return -ENODEV;
+    }
+    return 0;
+}
+
+static ssize_t read_block(int fd, char *block, off_t offset)
+{
+    size_t got = 0;
+    while (got < BLOCK) {
+        ssize_t n = pread(fd, block + got, BLOCK - got, offset + (off_t)got);
+        if (n <= 0)
+            return n < 0 ? -errno : (ssize_t)got;
+        got += (size_t)n;
+    }
+    return (ssize_t)got;
+}
+
+static int copy_bytes(int from, int to)
+{
+    static char block[BLOCK];
+    off_t offset = 0;
+    ssize_t n;
+    for (; (n = read_block(from, block, offset)) > 0; offset += n) {
+        if (!block[0] && memcmp(block, block + 1, (size_t)n - 1) == 0)
+            continue;
+        for (ssize_t done = 0, more; done < n; done += more)
+            if ((more = pwrite(to, block + done, (size_t)(n - done), offset + done)) < 0)
+                return -errno;
+    }
+    return n < 0 ? (int)n : ftruncate(to, offset) < 0 ? -errno : 0;
+}
+
+/* 0: the same bytes, and they are on the disk. */
+static int compare(int from, const char *path)
+{
+    static char ours[BLOCK], theirs[BLOCK];
+    int fd = open(path, O_RDONLY | O_CLOEXEC), r = fd < 0 ? -errno : 0;
+    for (off_t offset = 0; r == 0; offset += BLOCK) {
+        ssize_t n = read_block(from, ours, offset), m = read_block(fd, theirs, offset);
+        if (n < 0 || m < 0)
+            r = (int)(n < 0 ? n : m);
+        else if (n != m || memcmp(ours, theirs, (size_t)n) != 0)
+            r = -EEXIST;
+        else if (n == 0)
+            break;
+    }
+    if (r == 0 && fsync(fd) < 0)
+        r = -errno;
+    if (fd >= 0)
+        (void)close(fd);
+    return r;
+}
+
+static int sync_one(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    int r = fd < 0 || (fsync(fd) < 0 && errno != EINVAL) ? -errno : 0;
+    if (fd >= 0)
+        (void)close(fd);
+    return r;
+}
+
+/* Closes fd, whose bytes were written with the result r. NFS has no rename that spares a file;
+ * some other file systems have no links. */
+static int finish(int fd, int r, const char *draft, const char *path, bool replace)
+{
+    if (r == 0 && fsync(fd) < 0)
+        r = -errno;
+    if (close(fd) < 0 && r == 0)
+        r = -errno;
+    if (r == 0 && renameat2(AT_FDCWD, draft, AT_FDCWD, path, replace ? 0 : RENAME_NOREPLACE) < 0)
+        r = errno != EINVAL || link(draft, path) < 0 ? -errno : 0;
+    (void)unlink(draft);
+    return r;
+}
+
+int hf_ship_put(const char *from, const char *folder, const char *name, struct hf_error *error)
+{
+    struct hf_ship_path draft = hf_ship_path("%s/.%s.XXXXXX", folder, name);
+    struct hf_ship_path path = hf_ship_path("%s/%s", folder, name);
+    int source = open(from, O_RDONLY | O_CLOEXEC), r;
+    if (source < 0) {
+        r = -errno;
+        hf_error_set(error, "%s: %s", from, strerror(-r));
+        return r;
+    }
+    int fd = mkostemp(draft.text, O_CLOEXEC);
+    r = fd < 0 ? -errno : finish(fd, copy_bytes(source, fd), draft.text, path.text, false);
+    if (r == -EEXIST)
+        r = compare(source, path.text);
+    (void)close(source);
+    if (r == 0)
+        r = sync_one(folder);
+    if (r == -EEXIST)
+        hf_error_set(error,
+                     "%s is there, and is another file: it stays. If this is a new or a restored "
+                     "database, move the instance's folder aside",
+                     path.text);
+    else if (r < 0)
+        hf_error_set(error, "%s: %s", path.text, strerror(-r));
+    return r;
+}
+
+int hf_ship_write(const json_t *json, const char *folder, const char *name, bool replace,
+                  struct hf_error *error)
+{
+    struct hf_ship_path draft = hf_ship_path("%s/.%s.XXXXXX", folder, name);
+    struct hf_ship_path path = hf_ship_path("%s/%s", folder, name);
+    char *text = json_dumps(json, JSON_INDENT(1));
+    int fd = text ? mkostemp(draft.text, O_CLOEXEC) : -1, r = fd < 0 ? -errno : 0;
+    if (fd >= 0) {
+        (void)fchmod(fd, 0644);
+        r = finish(fd, dprintf(fd, "%s\n", text) < 0 ? -errno : 0, draft.text, path.text, replace);
+    }
+    free(text);
+    if (r == 0)
+        r = sync_one(folder);
+    if (r < 0)
+        hf_error_set(error, "%s: %s", path.text, strerror(-r));
+    return r;
+}
+
+json_t *hf_ship_read(const char *user, const char *path)
+{
+    int fd = user ? hf_theirs_open(user, path, O_RDONLY, 0) : open(path, O_RDONLY | O_CLOEXEC);
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
+    if (!file)
+        return NULL;
+    json_t *json = json_loadf(file, 0, NULL);
+    (void)fclose(file);
+    if (json_is_object(json))
+        return json;
+    json_decref(json);
+    errno = EBADMSG;
+    return NULL;
+}
+
+static int by_name(const void *a, const void *b)
+{
+    return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+json_t *hf_ship_names(const char *user, const char *folder)
+{
+    DIR *dir = user ? hf_theirs_opendir(user, folder) : opendir(folder);
+    if (!dir)
+        return NULL;
+    struct hf_strbuf HF_STRBUF_CLEANUP all;
+    size_t count = 0;
+    hf_strbuf_init(&all);
+    const struct dirent *entry;
+    while (errno = 0, (entry = readdir(dir)) != NULL)
+        if (entry->d_name[0] != '.') {
+            hf_strbuf_add_bytes(&all, entry->d_name, strlen(entry->d_name) + 1);
+            count++;
+        }
+    int failed = errno;
+    (void)closedir(dir);
+    char **names = failed || !hf_strbuf_ok(&all) ? NULL : calloc(count + 1, sizeof(*names));
+    if (!names) {
+        errno = failed ? failed : ENOMEM;
+        return NULL;
+    }
+    for (size_t n = 0; n < count; n++)
+        names[n] = n ? names[n - 1] + strlen(names[n - 1]) + 1 : all.data;
+    qsort(names, count, sizeof(*names), by_name);
+    json_t *list = json_array();
+    for (size_t n = 0; n < count; n++)
+        (void)json_array_append_new(list, json_string(names[n]));
+    free(names);
+    return list;
+}
+
+static uint64_t counted;
+
+static int count_one(const char *path, const struct stat *found, int kind, struct FTW *where)
+{
+    (void)path, (void)where;
+    counted += kind == FTW_NS ? 0 : (uint64_t)found->st_blocks * 512;
+    return 0;
+}
+
+uint64_t hf_ship_size(const char *path)
+{
+    counted = 0;
+    (void)nftw(path, count_one, OPEN_FOLDERS, FTW_PHYS);
+    return counted;
+}
+
+static int remove_one(const char *path, const struct stat *found, int kind, struct FTW *where)
+{
+    (void)found, (void)kind, (void)where;
+    return remove(path) < 0 && errno != ENOENT ? -1 : 0;
+}
+
+int hf_ship_remove(const char *path)
+{
+    int r = nftw(path, remove_one, OPEN_FOLDERS, FTW_PHYS | FTW_DEPTH | FTW_MOUNT);
+    return r < 0 && errno != ENOENT ? -errno : 0;
+}
+
+static int sync_each(const char *path, const struct stat *found, int kind, struct FTW *where)
+{
+    (void)found, (void)where;
+    return kind == FTW_SL ? 0 : -sync_one(path);
+}
+
+int hf_ship_sync(const char *path)
+{
+    int r = nftw(path, sync_each, OPEN_FOLDERS, FTW_PHYS | FTW_DEPTH);
+    return r < 0 ? -errno : -r;
+}

@@ -1,0 +1,6 @@
+driver_sources += files(
+  'files.c',
+  'freeze.c',
+  'run.c',
+  'ship.c',
+)

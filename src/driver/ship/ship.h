@@ -1,0 +1,163 @@
+/*
+ * ship.h - log shipping, marks and restores of one instance: what its kind of engine does for that.
+ *
+ * All of it blocks, and runs in a process that has one instance to work on and becomes its engine's
+ * user. Functions that return int give 0, or a negative errno with a sentence in ship->error.
+ *
+ * A *point* of a log is a JSON object: "line" (which history: it changes when a copy is promoted),
+ * "position" (grows within a line), "file" (the log file, by its shipped name), "layout" (a base
+ * backup serves only points with its own). A *cut* is the point of a mark, with "at" for people,
+ * "prepared" (transactions), "forks" (by earlier line: where this one left it), and whatever else
+ * its kind wants to know at a restore.
+ */
+#ifndef HF_DRIVER_SHIP_H
+#define HF_DRIVER_SHIP_H
+
+#include <limits.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include <jansson.h>
+
+#include "base/error.h"
+#include "base/strbuf.h"
+
+#define HF_SHIP_SWITCH_S 60 /* a log file with something in it is finished after so long */
+
+struct hf_ship {
+    const json_t *order; /* daemon/words/orders.h; borrowed, as are its texts below */
+    const char *name, *user, *data;
+    const char *folder; /* as stated; "" = none */
+    const char *home;   /* the instance's part of it */
+    bool by_commands;
+    const char *into; /* of a restore: its own folder, with data/ in it */
+    pid_t server;     /* the restored one; 0 = none runs */
+    void *connection; /* the kind's */
+    struct hf_error error;
+};
+
+struct hf_shipper {
+    /* To the instance's server; as root, which it is no longer afterwards. */
+    int (*connect)(struct hf_ship *ship);
+    /* Fails unless the server was started to ship as the order says. */
+    int (*check)(struct hf_ship *ship);
+    /* Adds "waiting_bytes", "lag_ms" (of the oldest finished file that waits), "last" (file),
+     * "shipped_ms"; and "fault" where the server ships by itself and cannot. Asks no store. */
+    int (*look)(struct hf_ship *ship, json_t *ret);
+    /* Ships what is finished. NULL: the server does. */
+    int (*push)(struct hf_ship *ship);
+    int (*point)(struct hf_ship *ship, json_t *ret); /* where its log ends now */
+    int (*base)(struct hf_ship *ship, const char *folder);
+
+    /* A mark: aim while it runs, cut while it is frozen, seal after the thaw. Seal finishes the log
+     * file, and succeeds only if this very server has the log up to the cut on its disk. */
+    int (*aim)(struct hf_ship *ship);
+    int (*cut)(struct hf_ship *ship);
+    int (*seal)(struct hf_ship *ship, json_t *cut);
+    bool (*is_shipped)(struct hf_ship *ship, const json_t *cut);
+
+    /* A log file's place among the others; 0 = it stays for ever. *ret_line 0: among all lines'. */
+    uint64_t (*sequence)(const char *file, json_int_t *ret_line);
+    /* Appends the names of the log files from first up to the cut. */
+    void (*needs)(const json_t *cut, const char *first, json_t *files);
+    /* Appends lines for a person who restores it from that base backup ("" = one of his own). */
+    void (*by_hand)(const struct hf_ship *ship, const json_t *cut, const char *base, json_t *lines);
+
+    /* A restore, as the engine's user: unpack fills into/data; recover leaves ship->server running
+     * at the cut, on a socket alone, and connected. */
+    int (*unpack)(struct hf_ship *ship, const char *base);
+    int (*recover)(struct hf_ship *ship, const json_t *cut);
+    /* Its command line afterwards; port 0 = none. */
+    json_t *(*command)(const struct hf_ship *ship, const json_t *cut, unsigned port);
+    /* Connects to it, once it serves. database: NULL = any. */
+    int (*reach)(struct hf_ship *ship, unsigned port, const char *database);
+    /* Appends a list of texts for each row; the statement can change nothing. */
+    int (*query)(struct hf_ship *ship, const char *statement, json_t *rows);
+    const char *databases, *prepared; /* such statements: the name is in the last column */
+    int stop_signal;                  /* for a stop in order */
+};
+
+/* ---- ship.c ---- */
+
+void hf_ship_init(struct hf_ship *ship, const json_t *order);
+__attribute__((format(printf, 2, 3))) int hf_ship_fail(struct hf_ship *ship, const char *format,
+                                                       ...);
+int hf_ship_become(struct hf_ship *ship); /* the engine's user, for good */
+
+/* A field; "" or 0 when it is missing. */
+const char *hf_ship_text(const json_t *object, const char *key);
+json_int_t hf_ship_number(const json_t *object, const char *key);
+const char *hf_ship_cell(const json_t *rows, size_t row, size_t column);
+
+/* Texts from outside: what is not UTF-8, or would steer a terminal, becomes '?'. */
+json_t *hf_ship_string(const char *text);
+void hf_ship_set_text(json_t *object, const char *key, const char *text);
+void hf_ship_set_number(json_t *object, const char *key, uint64_t number);
+__attribute__((format(printf, 2, 3))) void hf_ship_add(json_t *list, const char *format, ...);
+
+struct hf_ship_path {
+    char text[PATH_MAX];
+};
+
+/* One that is too long is "", which no call takes. */
+__attribute__((format(printf, 1, 2))) struct hf_ship_path hf_ship_path(const char *format, ...);
+
+/* ---- files.c ---- */
+
+/* Fails unless the folder is there, on a file system that is not this node's own, and mounted. */
+int hf_ship_mounted(const char *folder, struct hf_error *error);
+
+/* Copies a file into a folder, whole and synced or not at all. One of that name that is there
+ * stays: fine when it has the same bytes, else -EEXIST. Runs of zeros take no room. */
+int hf_ship_put(const char *from, const char *folder, const char *name, struct hf_error *error);
+
+/* Likewise JSON, which everybody may read; replace: one of that name gives way. */
+int hf_ship_write(const json_t *json, const char *folder, const char *name, bool replace,
+                  struct hf_error *error);
+
+/* An object, or NULL with errno (EBADMSG: it is none). user: as whom; NULL = the caller. */
+json_t *hf_ship_read(const char *user, const char *path);
+
+/* The names in a folder that begin with no dot, sorted; NULL with errno. */
+json_t *hf_ship_names(const char *user, const char *folder);
+
+/* Of all below path, without following links: bytes on the disk; gone; on the disk. */
+uint64_t hf_ship_size(const char *path);
+int hf_ship_remove(const char *path);
+int hf_ship_sync(const char *path);
+
+/* ---- run.c ---- */
+
+struct hf_ship_program {
+    json_t *argv;       /* taken over; the first is looked for in the usual folders */
+    const char *folder; /* where it works; NULL = / */
+    int in, out;        /* 0 = /dev/null; 0 = with its errors */
+    int errors;
+    bool stays; /* when its starter has ended */
+};
+
+/* Its pid, or a negative errno. */
+pid_t hf_ship_start(struct hf_ship *ship, const struct hf_ship_program *program);
+int hf_ship_wait(pid_t pid); /* its exit status; 128 and the signal */
+
+/* Runs it to its end; fails with its last words. */
+int hf_ship_run(struct hf_ship *ship, const char *folder, json_t *argv);
+
+/* The same of one of the order's commands, by the shell. values: a letter and what stands for it
+ * after a %, and so on, then NULL. */
+int hf_ship_shell(struct hf_ship *ship, const char *key, const char *folder,
+                  const char *const *values);
+
+/* The last lines of such a file, as one. */
+void hf_ship_last_words(int fd, char *ret, size_t size);
+
+/* Appends text as one word of the shell. */
+void hf_ship_quote(const char *text, struct hf_strbuf *out);
+
+/* The restored server, with its output in into/log. Ended: whether it has, by itself. */
+int hf_ship_start_server(struct hf_ship *ship, json_t *argv, bool stays);
+bool hf_ship_server_ended(struct hf_ship *ship);
+int hf_ship_server_failed(struct hf_ship *ship); /* with its last words */
+
+#endif
