@@ -3,6 +3,7 @@
 # make deb    the Debian packages, into build/deb
 # make build  installs what is needed and builds
 # make bench-busy  the power cut of a database that is at work; ARGS=--quick
+# make bench-marks  1,000 marks under load, 100 of them restored
 # make bench-compare  Holdfast beside Pacemaker, ARGS="--runs 5"; installs Pacemaker; the machine must be quiet
 # make bench-rest     what both cost while nothing happens
 # make drill  every failure of the checklist on real kernels, and a report: JSON=FILE HTML=FILE
@@ -17,7 +18,7 @@ BUILD ?= build
 STAGE = $(CURDIR)/$(BUILD)/stage
 LAB_INSTALL = $(STAGE)/usr/local
 
-.PHONY: all build deps browser stage lab demo drill soak guide deb check bench bench-busy bench-compare bench-rest bench-multipath bench-web sim swarm fuzz clean format
+.PHONY: all build deps browser stage lab demo drill soak guide deb check bench bench-busy bench-compare bench-rest bench-multipath bench-web bench-marks sim swarm fuzz clean format
 
 all: build
 
@@ -74,6 +75,9 @@ bench-multipath: lab
 
 bench-web: lab
 	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/web $(ARGS)
+
+bench-marks: stage
+	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/marks $(ARGS)
 
 bench-compare bench-rest: stage
 	@had=$$(dpkg-query -W -f '$${db:Status-Status}' pacemaker 2>/dev/null); tools/install-packages bench/packages; \

@@ -112,6 +112,7 @@ unit_tests = {
   'test_place_samples': [cli],
   'test_place_tight': [core],
   'test_session': [session],
+  'test_driver_ship': [cli],
   'test_setup_journal': [cli],
   'test_plan': [plan],
   'test_plan_compare': [plan],

@@ -30,6 +30,16 @@ static void check_place(struct hf_reader *r, const char *map, const char *key, c
     }
 }
 
+/* The working directory is no password. */
+static bool has_secret(const char *command)
+{
+    char text[HF_SHIP_COMMAND_MAX];
+    (void)snprintf(text, sizeof(text), "%s", command);
+    for (char *at = text; (at = strstr(at, "$PWD")) != NULL;)
+        memset(at, '.', strlen("$PWD"));
+    return hf_is_secret("command", text);
+}
+
 /* letters: what may follow a %, each of needed must. */
 static void check_command(struct hf_reader *r, const char *key, const char *command,
                           const char *letters, const char *needed)
@@ -47,7 +57,7 @@ static void check_command(struct hf_reader *r, const char *key, const char *comm
         if (!strstr(command, (char[]){'%', *needed, '\0'}))
             hf_fault(r, yaml, "shipping.%s lacks %%%c.\n  `man holdfast-marks` has examples.", key,
                      *needed);
-    if (hf_is_secret("command", command))
+    if (has_secret(command))
         hf_fault(r, yaml,
                  "shipping.%s seems to hold a secret, and everybody on a node can read it.\n  Put "
                  "that into the tool's own configuration, or into a script.",

@@ -49,6 +49,16 @@ json_t *hf_store_mark(struct hf_ship *ship, const char *name);
 /* The instance's, the oldest first, each with its "path". */
 json_t *hf_store_bases(struct hf_ship *ship);
 
+/* Of the log in the folder from a base backup up to a point. */
+struct hf_store_log {
+    char missing[64]; /* the first file that is; "" = none */
+    bool gap;         /* a later one is there, so it will not come */
+    uint64_t bytes;
+};
+
+int hf_store_log(struct hf_ship *ship, const json_t *base, const json_t *point,
+                 struct hf_store_log *ret);
+
 /* ---- retention.c, pure ---- */
 
 /* The newest base backup from which the cut can be reached; borrowed, NULL = none. */

@@ -32,27 +32,6 @@
 /* ---- Before anything is written. A task has "order", "cut", "base", "into", "port", "bytes". ----
  */
 
-struct needed {
-    const struct hf_ship *ship;
-    const json_t *files;
-    const char *missing;
-    uint64_t bytes;
-};
-
-static int find_files(void *argument)
-{
-    struct needed *needed = argument;
-    struct stat found;
-    for (size_t f = 0; f < json_array_size(needed->files) && !needed->missing; f++) {
-        const char *file = json_string_value(json_array_get(needed->files, f));
-        if (stat(hf_ship_path("%s/log/%s", needed->ship->home, file).text, &found) < 0)
-            needed->missing = file;
-        else
-            needed->bytes += (uint64_t)found.st_blocks * 512;
-    }
-    return 0;
-}
-
 static int plan_one(struct hf_ship *ship, json_t *task)
 {
     const json_t *cut = json_object_get(task, "cut");
@@ -66,23 +45,22 @@ static int plan_one(struct hf_ship *ship, json_t *task)
         return hf_ship_fail(ship, "its log went by commands, and shipping.fetch is not stated");
     if (!hf_store_has_bases(ship))
         return 0;
-    json_auto_t *bases = hf_store_bases(ship), *files = json_array();
+    json_auto_t *bases = hf_store_bases(ship);
     const json_t *base = hf_base_for(bases, cut);
     if (!base)
         return bases ? hf_ship_fail(ship,
                                     "%s/base has no base backup from which the mark can be reached",
                                     ship->home)
                      : -EIO;
-    struct needed needed = {ship, files, NULL, (uint64_t)hf_ship_number(base, "bytes")};
-    shipper->needs(cut, hf_ship_text(base, "first"), files);
-    if (!ship->by_commands && hf_theirs_do(ship->user, find_files, &needed) < 0)
-        return hf_ship_fail(ship, "%s/log: %s", ship->home, strerror(errno));
-    if (needed.missing)
+    struct hf_store_log needed;
+    if (hf_store_log(ship, base, cut, &needed) < 0)
+        return -EIO;
+    if (needed.missing[0])
         return hf_ship_fail(ship,
                             "the log file %s/log/%s is missing: it was not shipped, or removed",
                             ship->home, needed.missing);
     hf_ship_set_text(task, "base", hf_ship_text(base, "path"));
-    hf_ship_set_number(task, "bytes", needed.bytes);
+    hf_ship_set_number(task, "bytes", needed.bytes + (uint64_t)hf_ship_number(base, "bytes"));
     return 0;
 }
 

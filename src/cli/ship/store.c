@@ -154,6 +154,43 @@ json_t *hf_store_bases(struct hf_ship *ship)
     return bases;
 }
 
+struct search {
+    const char *home;
+    const json_t *files;
+    struct hf_store_log *log;
+};
+
+static int find_files(void *argument)
+{
+    const struct search *search = argument;
+    struct hf_store_log *log = search->log;
+    struct stat found;
+    for (size_t f = 0; f < json_array_size(search->files); f++) {
+        const char *file = json_string_value(json_array_get(search->files, f));
+        if (stat(hf_ship_path("%s/log/%s", search->home, file).text, &found) == 0) {
+            log->bytes += (uint64_t)found.st_blocks * 512;
+            log->gap = log->missing[0] != '\0';
+        } else if (!log->missing[0]) {
+            (void)snprintf(log->missing, sizeof(log->missing), "%s", file);
+        }
+    }
+    return 0;
+}
+
+int hf_store_log(struct hf_ship *ship, const json_t *base, const json_t *point,
+                 struct hf_store_log *ret)
+{
+    const struct hf_shipper *shipper = hf_store_shipper(ship);
+    json_auto_t *files = json_array();
+    *ret = (struct hf_store_log){0};
+    if (!shipper || !base || ship->by_commands)
+        return 0;
+    shipper->needs(point, hf_ship_text(base, "first"), files);
+    return hf_theirs_do(ship->user, find_files, &(struct search){ship->home, files, ret}) < 0
+               ? hf_ship_fail(ship, "%s/log: %s", ship->home, strerror(errno))
+               : 0;
+}
+
 /* ---- A mark, for people ---- */
 
 /* What is known of each instance while marks are described, the newest first. */
@@ -167,11 +204,14 @@ static json_t *known_of(struct hf_ship *ship, json_t *known)
 }
 
 /* A store behind commands is not asked: log is shipped in order, so a later mark tells. */
-static json_t *is_shipped(const struct hf_ship *ship, const json_t *cut, json_t *known)
+static json_t *is_shipped(struct hf_ship *ship, const json_t *base, const json_t *cut,
+                          json_t *known)
 {
     struct hf_ship_path file = hf_ship_path("%s/log/%s", ship->home, hf_ship_text(cut, "file"));
+    struct hf_store_log log;
     if (!ship->by_commands)
-        return json_boolean(hf_theirs_access(ship->user, file.text, F_OK) == 0);
+        return json_boolean(hf_theirs_access(ship->user, file.text, F_OK) == 0 &&
+                            hf_store_log(ship, base, cut, &log) == 0 && !log.missing[0]);
     if (json_is_true(json_object_get(cut, "shipped")))
         (void)json_object_set(known, "line", json_object_get(cut, "line"));
     return json_equal(json_object_get(known, "line"), json_object_get(cut, "line")) ? json_true()
@@ -205,7 +245,7 @@ static json_t *describe_cut(const json_t *cluster, const char *name, const json_
         "{s:s, s:o, s:o, s:o, s:I, s:o, s:s?, s:o, s:o}", "name", name, "type",
         hf_ship_string(hf_ship_text(cut, "type")), "at", hf_ship_string(hf_ship_text(cut, "at")),
         "file", hf_ship_string(hf_ship_text(cut, "file")), "frozen_ms",
-        hf_ship_number(cut, "frozen_ms"), "shipped", is_shipped(&ship, cut, known), "base",
+        hf_ship_number(cut, "frozen_ms"), "shipped", is_shipped(&ship, base, cut, known), "base",
         !own   ? "shipping.unpack"
         : base ? hf_ship_text(base, "path")
                : NULL,
@@ -253,12 +293,11 @@ static int check_restorable(struct hf_ship *ship, const json_t *mark, const json
         const json_t *cut = json_object_get(json_object_get(mark, "instances"), name);
         if (json_is_true(json_object_get(cut, "shipped")) &&
             json_is_false(json_object_get(one, "shipped")))
-            return hf_ship_fail(
-                ship,
-                "%s: this node does not see %s/%s/log/%s, which its owner has "
-                "shipped: mount the same folder on all nodes, and give the engine's "
-                "user the same id",
-                name, ship->home, name, hf_ship_text(one, "file"));
+            return hf_ship_fail(ship,
+                                "%s: this node does not see all log since its base backup in "
+                                "%s/%s/log. Mount the same folder on all nodes; if files are gone, "
+                                "a new base backup follows within 5 minutes",
+                                name, ship->home, name);
         if (!hf_ship_text(one, "base")[0])
             return hf_ship_fail(ship,
                                 "%s: it has no base backup yet from which this could be restored: "

@@ -173,6 +173,9 @@ static uint64_t tell_bases(struct hf_ship *ship, const json_t *now, json_t *ret,
     hf_ship_set_number(ret, "oldest_ms",
                        (uint64_t)hf_ship_number(json_array_get(bases, 0), "time_ms"));
     hf_ship_set_number(ret, "used_bytes", hf_ship_size(ship->home));
+    struct hf_store_log log;
+    if (hf_store_log(ship, newest, now, &log) == 0 && log.gap)
+        return 0;
     return due_ms > now_ms ? due_ms - now_ms : 0;
 }
 

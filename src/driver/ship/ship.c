@@ -64,6 +64,16 @@ const char *hf_ship_cell(const json_t *rows, size_t row, size_t column)
     return text ? text : "";
 }
 
+void hf_ship_set_layout(const struct hf_ship *ship, const char *identity, const char *more,
+                        json_t *point)
+{
+    uint32_t hash = 2166136261u; /* FNV-1a */
+    for (const char *c = hf_ship_text(ship->order, "archive"); *c; c++)
+        hash = (hash ^ (uint8_t)*c) * 16777619u;
+    (void)json_object_set_new(
+        point, "layout", json_sprintf("%08x/%s%s%s", hash, identity, more[0] ? " " : "", more));
+}
+
 json_t *hf_ship_string(const char *text)
 {
     json_t *json = json_string(text);

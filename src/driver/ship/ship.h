@@ -90,6 +90,10 @@ const char *hf_ship_text(const json_t *object, const char *key);
 json_int_t hf_ship_number(const json_t *object, const char *key);
 const char *hf_ship_cell(const json_t *rows, size_t row, size_t column);
 
+/* Sets a point's "layout": where its log goes, and two things of its kind's. */
+void hf_ship_set_layout(const struct hf_ship *ship, const char *identity, const char *more,
+                        json_t *point);
+
 /* Texts from outside: what is not UTF-8, or would steer a terminal, becomes '?'. */
 json_t *hf_ship_string(const char *text);
 void hf_ship_set_text(json_t *object, const char *key, const char *text);

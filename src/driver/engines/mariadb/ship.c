@@ -263,7 +263,7 @@ static void tell_point(const struct hf_ship *ship, json_t *ret)
     hf_ship_set_number(ret, "position",
                        (uint64_t)log_now.number << HF_MARIADB_OFFSET_BITS | log_now.offset);
     hf_ship_set_text(ret, "file", shipped_name(log_now.number).text);
-    hf_ship_set_text(ret, "layout", hf_ship_text(record, "gap"));
+    hf_ship_set_layout(ship, "", hf_ship_text(record, "gap"), ret);
 }
 
 static int point(struct hf_ship *ship, json_t *ret)
@@ -321,8 +321,11 @@ static bool is_shipped(struct hf_ship *ship, const json_t *at)
     if (push(ship) < 0)
         return false;
     json_auto_t *record = read_record(ship);
-    return hf_ship_number(record, "next") > hf_mariadb_file_number(hf_ship_text(at, "file")) &&
-           strcmp(hf_ship_text(record, "gap"), hf_ship_text(at, "layout")) == 0;
+    unsigned number = hf_mariadb_file_number(hf_ship_text(at, "file"));
+    json_auto_t *now = json_object();
+    tell_point(ship, now);
+    return hf_ship_number(record, "next") > number &&
+           strcmp(hf_ship_text(now, "layout"), hf_ship_text(at, "layout")) == 0;
 }
 
 static uint64_t sequence(const char *file, json_int_t *ret_line)

@@ -80,7 +80,7 @@ void hf_postgresql_by_hand(const struct hf_ship *ship, const json_t *cut, const 
     hf_ship_quote(base, &text);
     if (base[0])
         hf_ship_add(lines, "tar -xf %s/base.tar -C DATA", text.data);
-    if (base[0] && hf_ship_text(cut, "layout")[0])
+    if (base[0] && strchr(hf_ship_text(cut, "layout"), ' '))
         hf_ship_add(lines,
                     "# each OID.tar beside it into a new folder, named in DATA/tablespace_map");
     hf_strbuf_clear(&text);

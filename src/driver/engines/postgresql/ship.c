@@ -157,7 +157,8 @@ static int point(struct hf_ship *ship, json_t *ret)
         "SELECT pg_walfile_name(at), at - '0/0', (SELECT string_agg(oid::text, ' ' ORDER BY oid) "
         "FROM pg_tablespace WHERE oid >= 16384), " BYTES(
             "wal_segment_size") ", "
-                                "current_setting('wal_block_size') FROM "
+                                "current_setting('wal_block_size'), (SELECT system_identifier FROM "
+                                "pg_control_system()) FROM "
                                 "pg_current_wal_insert_lsn() AS at",
         rows);
     if (r < 0)
@@ -172,7 +173,8 @@ static int point(struct hf_ship *ship, json_t *ret)
     hf_ship_set_number(ret, "line", wal.timeline);
     hf_ship_set_number(ret, "position", wal.next);
     hf_ship_set_text(ret, "file", hf_ship_cell(rows, 0, 0));
-    hf_ship_set_text(ret, "layout", hf_ship_cell(rows, 0, 2));
+    hf_ship_set_number(ret, "file_bytes", wal.file_bytes);
+    hf_ship_set_layout(ship, hf_ship_cell(rows, 0, 5), hf_ship_cell(rows, 0, 2), ret);
     return 0;
 }
 
@@ -258,7 +260,6 @@ static int seal(struct hf_ship *ship, json_t *ret)
     hf_wal_name(at.timeline, end - 1, at.file_bytes, file);
     hf_ship_set_text(ret, "file", file);
     hf_ship_set_number(ret, "position", at.next);
-    hf_ship_set_number(ret, "file_bytes", at.file_bytes);
     return json_object_update_new(
         ret, json_pack("{s:o, s:o, s:O}", "at",
                        json_sprintf("%X/%X", (unsigned)(at.next >> 32), (unsigned)at.next), "forks",

@@ -1,0 +1,159 @@
+"""Log shipping, marks and restores, on native nodes: PostgreSQL on two nodes, and MariaDB."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+from support import database
+from support.marks import FOLDER, LEFT, ORDERS, RIGHT, SERVED_S, Shipped, Writers, expect_consistent, mark
+from support.world import expect, wait_until
+
+CLUSTER = "native"
+SHIPPING = f"shipping: {{folder: {FOLDER}}}"
+REST_S = 0.02
+STARTED = "SELECT pg_postmaster_start_time()"
+
+
+def refused(world, words, *argv, node="db3"):
+    done = world.cluster.attempt(node, *argv, timeout=SERVED_S)
+    expect(done.rc != 0 and words in done.err + done.out, f"holdfast {' '.join(argv)} says '{words}': {done}")
+
+
+def _not_mounted(world, shipped):
+    wait_until(lambda: sum("is not mounted" in text for text in shipped.warnings("shipping-fails")) == 3, SERVED_S,
+               "status says that the folder is not mounted")
+    expect(not world.in_node("db2", f"ls -A {FOLDER}").out, "nothing was written below the mount point")
+
+
+def _refusals(world, shipped, last):
+    restore = ("restore", "--to", last.name, "--into")
+    refused(world, "is a mark Before.Upgrade-1 already", "mark", "Before.Upgrade-1")
+    refused(world, "there is no instance 'lefft'", "mark", "x", "--only", "lefft")
+    refused(world, "there is no mark nowhere", "restore", "--to", "nowhere", "--into", "/srv/spare/x")
+    refused(world, "is not empty", *restore, "/etc")
+    refused(world, "is on a disk of an instance", *restore, "/srv/left/x")
+    world.in_node("db3", "mkdir /srv/spare/small && mount -t tmpfs -o size=8m none /srv/spare/small")
+    refused(world, "not enough room", *restore, "/srv/spare/small")
+    world.in_node("db3", "umount /srv/spare/small")
+    for one in last.answer["instances"]:
+        file = shipped.home / one["name"] / "log" / one["file"]
+        file.rename(shipped.shared / "aside")
+        refused(world, f"{one['file']} is missing", *restore, "/srv/spare/x")
+        expect(f"{one['name']}: log not shipped" in world.cluster.run("db3", "marks"), "marks says so, too")
+        (shipped.shared / "aside").rename(file)
+
+
+def _power_cut_amid_a_mark(world, shipped, writers):
+    """A server of db2 is stopped first, so that the mark is sure to wait for it."""
+    world.in_node("db2", "kill -STOP $(cat /run/holdfast/orders/mariadb.pid)")
+    with ThreadPoolExecutor() as beside:
+        asked = beside.submit(world.cluster.attempt, "db3", "mark", "amid", timeout=SERVED_S)
+        wait_until(lambda: world.in_node("db1", ["pgrep", "-f", "holdfast-ship part"], check=False).rc == 0, SERVED_S,
+                   "the mark has begun")
+        world.lab.power_off("db2")
+        expect("no mark was made" in asked.result().err, f"no mark: {asked.result()}")
+    for one in (RIGHT, ORDERS):
+        world.cluster.wait_online(one.name, "db3", SERVED_S)
+    writers.wait_more()
+    expect([m["name"] for m in world.cluster.ask("db1", "marks")["marks"]] == ["Before.Upgrade-1"], "none is listed")
+
+
+def _without_a_cluster(world, shipped, made):
+    """From the file, without a daemon; the server stays, on the port that was asked for."""
+    world.node("db3").put(shipped.yaml(SHIPPING), "/root/cluster.yaml")
+    alone = "HOLDFAST_SOCKET=/run/nobody holdfast"
+    listed = world.in_node("db3", f"{alone} marks {made.name} --file /root/cluster.yaml").out
+    print(listed, flush=True)
+    expect("recovery_target_lsn" in listed and "mariadb-binlog" in listed and "in-doubt" in listed, "lines by hand")
+    told = world.in_node("db3", f"{alone} restore --to {made.name} --into /srv/spare/kept --file /root/cluster.yaml "
+                         "--only left --port 6500 --query 'SHOW archive_mode'", timeout=SERVED_S).out
+    print(told, flush=True)
+    expect("    off\n" in told and "roll back: in-doubt" in told, "it archives nothing; what is prepared is told")
+    world.in_node("db3", [f"{database.BIN}/pg_isready", "-h", "127.0.0.1", "-p", "6500"])
+    world.in_node("db3", ["kill", told.split("to end it: kill ")[1].split()[0]])
+
+
+def test_marks_folder(world):
+    shipped = Shipped(world, LEFT, RIGHT, ORDERS)
+    shipped.start(SHIPPING)
+    _not_mounted(world, shipped)
+    started = database.sql(world.lab, LEFT.address, STARTED)
+    world.in_node("db1", "install -d -o postgres -g postgres /srv/left/space")
+    for statement in ("CREATE TABLESPACE apart LOCATION '/srv/left/space'", "ALTER TABLE steps SET TABLESPACE apart"):
+        database.sql(world.lab, LEFT.address, statement)
+    shipped.mount()
+    shipped.wait_based()
+    with Writers(world.lab, shipped.instances, 3, REST_S) as writers:
+        writers.wait_more()
+        database.sql(world.lab, LEFT.address, "BEGIN; CREATE TABLE t (); PREPARE TRANSACTION 'in-doubt'")
+        first = mark(shipped, writers, "Before.Upgrade-1")
+        _power_cut_amid_a_mark(world, shipped, writers)
+        second = mark(shipped, writers, "after", node="db1")
+    idle = mark(shipped, writers, "idle", "--only", "left,right,orders")
+    expect("last mark: idle" in world.cluster.run("db1", "status"), "status has the newest mark")
+    for made in (first, second, idle):
+        expect_consistent(shipped, made)
+    expect(database.sql(world.lab, LEFT.address, STARTED) == started, "no freeze was taken for a failure")
+    _refusals(world, shipped, second)
+    _without_a_cluster(world, shipped, first)
+
+
+def test_marks_schedule(world):
+    """By plain commands. Marks and drills come by themselves, old ones go; a store that loses files is found out."""
+    shipped = Shipped(world, LEFT, ORDERS)
+    shipped.mount()
+    store = shipped.shared / "store"
+    store.mkdir()
+    store.chmod(0o1777)
+    top = (f"shipping:\n  folder: {FOLDER}\n  keep: 10s\n  base_every: 10s\n"
+           f"  archive: test ! -e {FOLDER}/store/%i-%f && cp %p {FOLDER}/store/%i-%f\n"
+           f"  fetch: cp {FOLDER}/store/%i-%f %p\n"
+           "marks: {every: 5s, drill: 10s, scratch: /srv/spare}")
+    shipped.start(top, "commands")
+    shipped.wait_based()
+    oldest = min((shipped.home / "left/base").glob("2*"))
+
+    def drill():
+        return shipped.shipping().get("drill") or {}
+    wait_until(lambda: drill().get("time_ms") and not drill()["fault"], SERVED_S, "a drill passes")
+    first = drill()["mark"]
+    expect("restore drill: passed" in world.cluster.run("db2", "status"), "every node's status has it")
+    world.cluster.apply(shipped.yaml(top.replace("fetch: cp ", "fetch: cp /lost"), "commands"))
+    wait_until(lambda: any("could not be fetched" in text for text in shipped.warnings("drill-failed")), SERVED_S,
+               "a drill fails, and says why")
+    wait_until(lambda: not oldest.exists() and not (shipped.home / f"holdfast.marks/{first}.json").exists(), SERVED_S,
+               "what is too old is removed")
+    store.chmod(0o755)
+    wait_until(lambda: sum("Permission denied" in text for text in shipped.warnings("shipping-fails")) == 2, SERVED_S,
+               "status has the words of a command that fails")
+
+
+PGBACKREST = f"""[global]
+repo1-path={FOLDER}/repo
+log-level-file=off
+compress-type=none
+start-fast=y
+[left]
+pg1-path=/srv/left/data
+pg1-socket-path=/run/holdfast/left
+"""
+BY_PGBACKREST = f"""shipping:
+  folder: {FOLDER}
+  archive: pgbackrest --stanza=%i archive-push %p
+  fetch: pgbackrest --stanza=%i --pg1-path=$PWD archive-get %f %p
+  unpack: pgbackrest --stanza=%i --pg1-path=%d --type=lsn --target=%l restore"""
+
+
+def test_marks_pgbackrest(world):
+    shipped = Shipped(world, LEFT)
+    shipped.mount()
+    for node in world.lab.nodes:
+        node.put(PGBACKREST, "/etc/pgbackrest.conf", 0o644)
+    world.in_node("db1", f"install -d -o postgres -g postgres {FOLDER}/repo")
+    shipped.start(BY_PGBACKREST, "commands")
+    for verb in ("stanza-create", "backup"):
+        world.in_node("db1", f"cd /; runuser -u postgres -- pgbackrest --stanza=left {verb}", timeout=SERVED_S)
+    with Writers(world.lab, shipped.instances, 1, REST_S) as writers:
+        writers.wait_more()
+        made = mark(shipped, writers, "stored")
+        writers.wait_more()
+    expect_consistent(shipped, made)
+    expect(not (shipped.home / "left/base").exists(), "Holdfast has taken no base backup of its own")
