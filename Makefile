@@ -4,6 +4,7 @@
 # make build  installs what is needed and builds
 # make bench-busy  the power cut of a database that is at work; ARGS=--quick
 # make bench-marks  1,000 marks under load, 100 of them restored
+# make bench-poolers  moves and power cuts for the clients of a PgBouncer; ARGS="--moves 1000"
 # make bench-compare  Holdfast beside Pacemaker, ARGS="--runs 5"; installs Pacemaker; the machine must be quiet
 # make bench-rest     what both cost while nothing happens
 # make drill  every failure of the checklist on real kernels, and a report: JSON=FILE HTML=FILE
@@ -18,7 +19,7 @@ BUILD ?= build
 STAGE = $(CURDIR)/$(BUILD)/stage
 LAB_INSTALL = $(STAGE)/usr/local
 
-.PHONY: all build deps browser stage lab demo drill soak guide deb check bench bench-busy bench-compare bench-rest bench-multipath bench-web bench-marks sim swarm fuzz clean format
+.PHONY: all build deps browser stage lab demo drill soak guide deb check bench bench-busy bench-poolers bench-compare bench-rest bench-multipath bench-web bench-marks sim swarm fuzz clean format
 
 all: build
 
@@ -69,6 +70,9 @@ bench: lab
 
 bench-busy: stage
 	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/busy $(ARGS)
+
+bench-poolers: stage
+	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/poolers $(ARGS)
 
 bench-multipath: lab
 	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/multipath $(ARGS)

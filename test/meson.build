@@ -72,6 +72,7 @@ unit_tests = {
   'test_addresses': [driver, control, gather],
   'test_alerts': [alerts],
   'test_alerts_config': [config, words],
+  'test_poolers': [pooler, poolers],
   'test_apply': [config, control, agent],
   'test_causes': [control],
   'test_clock': [base],

@@ -26,6 +26,7 @@ cli_dependencies = [core, config, plan, group_conf, join_common, replay, words, 
 cli_dependencies += control # for what a request may have
 cli_dependencies += [journal, forced_note] # force-quorum works on this node's own files
 cli_dependencies += patch_files
+cli_dependencies += [pooler, poolers]
 cli_lib = static_library('holdfast-cli', cli_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: cli_dependencies)
 cli = declare_dependency(link_with: cli_lib, dependencies: [cli_dependencies, blkid])
@@ -72,6 +73,7 @@ cli_verbs_sources = files(
   'show/lifecycle.c',
   'show/marks.c',
   'show/patience.c',
+  'show/poolers.c',
   'show/status.c',
   'show/room.c',
   'show/use.c',

@@ -13,6 +13,7 @@ static const struct option all_options[] = {
     {"json", no_argument, NULL, HF_OPTION_JSON},
     {"watch", no_argument, NULL, HF_OPTION_WATCH},
     {"force", no_argument, NULL, HF_OPTION_FORCE},
+    {"anyway", no_argument, NULL, (int)HF_OPTION_ANYWAY},
     {"no-wait", no_argument, NULL, HF_OPTION_NO_WAIT},
     {"timeout", required_argument, NULL, HF_OPTION_TIMEOUT},
     {"dry-run", no_argument, NULL, HF_OPTION_DRY_RUN},
@@ -63,6 +64,7 @@ static void take_flag(unsigned option, struct hf_options *ret)
     ret->json |= option == HF_OPTION_JSON;
     ret->watch |= option == HF_OPTION_WATCH;
     ret->force |= option == HF_OPTION_FORCE;
+    ret->anyway |= option == HF_OPTION_ANYWAY;
     ret->no_wait |= option == HF_OPTION_NO_WAIT;
     ret->dry_run |= option == HF_OPTION_DRY_RUN;
     ret->yes |= option == HF_OPTION_YES;

@@ -46,6 +46,8 @@ enum hf_option {
     HF_OPTION_ADMITTED = HF_OPTION_YES | HF_OPTION_OVERRIDE /* what cli/plan/admit.h looks at */
 };
 
+#define HF_OPTION_ANYWAY 0x80000000u /* beyond what an enum holds */
+
 #define HF_ARGUMENTS_MAX 3
 #define HF_FACTS_FILES_MAX 64 /* one a node */
 
@@ -56,6 +58,7 @@ struct hf_options {
     bool also_public;     /* --public */
     bool storage;         /* --storage */
     bool check;           /* --check */
+    bool anyway;          /* --anyway */
     int timeout_s;        /* 120 */
     int count;            /* 0 = not given */
     int ttl_s;            /* 0 = not given */

@@ -39,6 +39,11 @@
          "wait at most S seconds (120), then exit with 6; it goes on by itself"},                  \
         FORCE
 
+#define ANYWAY                                                                                     \
+    {                                                                                              \
+        "--anyway", NULL, NULL, "although a pooler cannot be paused: clients may get errors"       \
+    }
+
 #define ADMITTED                                                                                   \
     {"--yes", "-y", NULL, "do not ask when a failure would be carried no longer"},                 \
     {                                                                                              \
@@ -97,7 +102,7 @@ static const struct hf_verb verbs[] = {
     {.name = "move",
      .arguments = "INSTANCE [NODE] [OPTIONS]",
      .summary = "move an instance to a node, or to the next in line",
-     .options = OPTIONS(WAITING, ADMITTED),
+     .options = OPTIONS(WAITING, ADMITTED, ANYWAY),
      .words = {"INSTANCE", "NODE"},
      .run = verb_move},
     {.name = "online",
@@ -115,13 +120,13 @@ static const struct hf_verb verbs[] = {
     {.name = "drain",
      .arguments = "NODE [OPTIONS]",
      .summary = "move everything off a node, for maintenance",
-     .options = OPTIONS(WAITING, ADMITTED),
+     .options = OPTIONS(WAITING, ADMITTED, ANYWAY),
      .words = {"NODE"},
      .run = verb_drain},
     {.name = "resume",
      .arguments = "NODE [OPTIONS]",
      .summary = "put a drained or quarantined node back into service",
-     .options = OPTIONS(WAITING),
+     .options = OPTIONS(WAITING, ANYWAY),
      .words = {"NODE"},
      .run = verb_resume},
     {.name = "apply",

@@ -18,6 +18,7 @@ struct walk {
     struct hf_database_spec database;
     struct hf_companion_spec companion;
     struct hf_check_spec check;
+    struct hf_pooler_spec pooler;
 };
 
 static const char *effect_text(const struct hf_key *key)
@@ -137,6 +138,8 @@ int hf_config_keys(hf_config_key_fn *fn, void *userdata)
     tell_items(walk, hf_instance_keys, "companions", &walk->companion);
     walk->section = "A check of an engine, an entry of `health.checks`";
     tell_items(walk, hf_key_find(hf_instance_keys, "health")->keys, "checks", &walk->check);
+    walk->section = "An entry of `poolers`";
+    tell_items(walk, hf_cluster_keys, "poolers", &walk->pooler);
     bool failed = walk->failed;
     free(walk);
     return failed ? -ENOMEM : 0;

@@ -1,4 +1,5 @@
 /* Texts: names, paths, host names, addresses; each with its own alphabet. */
+#include <arpa/inet.h>
 #include <string.h>
 
 #include "base/name.h"
@@ -84,6 +85,12 @@ static bool is_host(const char *text)
     return true;
 }
 
+static bool is_server(const char *text)
+{
+    struct in6_addr address;
+    return is_host(text) || inet_pton(AF_INET6, text, &address) == 1;
+}
+
 static bool is_unit(const char *text)
 {
     size_t length = strlen(text);
@@ -115,6 +122,8 @@ static const struct alphabet {
      "partly meant for /etc/fstab.\n  Remove _netdev, nofail, noauto, user, x-... and their like: "
      "Holdfast mounts the disk itself."},
     {HF_KIND_HOST, is_host, "not a host name.\n  Use letters, digits, - and dots."},
+    {HF_KIND_SERVER, is_server,
+     "not a host name or address.\n  Write one alone: the port has a key of its own."},
     {HF_KIND_UNIT, is_unit, "not a systemd service.\n  Write its full name, such as NAME.service."},
     {HF_KIND_AGENT, is_agent, "not an OCF agent.\n  Write provider/type, such as heartbeat/redis."},
 };
@@ -260,6 +269,7 @@ const struct hf_kind_row hf_kind_texts[] = {
     {HF_KIND_DEVICE, read_text, format_text, "device path"},
     {HF_KIND_OPTIONS, read_text, format_text, "mount options"},
     {HF_KIND_HOST, read_text, format_text, "host name"},
+    {HF_KIND_SERVER, read_text, format_text, "host"},
     {HF_KIND_UNIT, read_text, format_text, "systemd service"},
     {HF_KIND_AGENT, read_text, format_text, "provider/type"},
     {HF_KIND_ADDRESS, read_address, format_text, "IP address"},

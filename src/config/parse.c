@@ -5,6 +5,7 @@
 #include "config/alerts.h"
 #include "config/check.h"
 #include "config/config.h"
+#include "config/poolers.h"
 
 static void read_and_check(struct hf_reader *r)
 {
@@ -22,6 +23,7 @@ static void read_and_check(struct hf_reader *r)
     hf_check_witness(r);
     hf_check_timings(r);
     hf_check_alerts(r);
+    hf_check_poolers(r);
 }
 
 int hf_config_parse(const char *file_name, const char *text, size_t length,

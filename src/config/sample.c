@@ -12,13 +12,15 @@ static void add_indent(unsigned indent, bool quiet, struct hf_strbuf *out)
     hf_strbuf_addf(out, "%*s%s", (int)indent, "", quiet ? "#" : "");
 }
 
-/* A list of maps: one entry, all its keys in one line. */
+/* A list of maps: one entry, its keys that have an example in one line. */
 static void add_list(const struct hf_key *key, unsigned indent, bool quiet, struct hf_strbuf *out)
 {
     add_indent(indent, quiet, out);
     hf_strbuf_addf(out, "%s: [", key->name);
     const char *separator = "{";
     for (const struct hf_key *inner = key->keys; inner->name; inner++) {
+        if (!inner->example)
+            continue;
         hf_strbuf_addf(out, "%s%s: %s", separator, inner->name, inner->example);
         separator = ", ";
     }

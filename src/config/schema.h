@@ -26,6 +26,7 @@ enum hf_kind {
     HF_KIND_DEVICE,  /* a path below /dev */
     HF_KIND_OPTIONS, /* mount options */
     HF_KIND_HOST,    /* a host name */
+    HF_KIND_SERVER,  /* a host name, or an address of either family */
     HF_KIND_UNIT,    /* a systemd service */
     HF_KIND_AGENT,   /* an OCF agent: provider/type */
     HF_KIND_ADDRESS, /* IPv4 or IPv6 */

@@ -1,5 +1,6 @@
 /* The keys of the cluster and of a node. */
 #include "config/alerts.h"
+#include "config/poolers.h"
 #include "config/schema.h"
 
 #define CLUSTER(field) HF_FIELD(hf_cluster_spec, field)
@@ -297,6 +298,15 @@ const struct hf_key hf_cluster_keys[] = {
      .doc = "who is told of trouble"},
     {.name = "shipping", .kind = HF_KIND_MAP, .keys = hf_shipping_keys, .doc = "where logs go"},
     {.name = "marks", .kind = HF_KIND_MAP, .keys = hf_marks_keys, .doc = "schedules"},
+    {.name = "poolers",
+     .kind = HF_KIND_LIST,
+     CLUSTER(poolers),
+     .max = HF_POOLERS_MAX,
+     .keys = hf_pooler_keys,
+     .count_offset = offsetof(struct hf_cluster_spec, pooler_count),
+     .stride = sizeof(struct hf_pooler_spec),
+     .unset = "none",
+     .doc = "PgBouncers that hold clients during a move"},
     {.name = "instances",
      .kind = HF_KIND_INSTANCES,
      .max = HF_INSTANCES_MAX,

@@ -31,6 +31,7 @@
 #define HF_EXT_MAX 128u         /* bytes of fields a newer version added, kept as they came */
 #define HF_FENCING_MAX 4u       /* fencing levels */
 #define HF_AGENTS_MAX 3u        /* fence agents among them */
+#define HF_POOLERS_MAX 16u      /* connection poolers of a cluster */
 #define HF_HISTORY_MAX 512u     /* records of history every member holds */
 #define HF_REQUESTS_MAX 32u     /* administrators' commands under way at one node */
 #define HF_MESSAGE_MAX 65536u   /* bytes of one multicast message */

@@ -189,6 +189,28 @@ struct hf_shipping_spec {
     char scratch[HF_PATH_MAX];
 };
 
+/* libpq's sslmode; its default first. */
+enum hf_sslmode {
+    HF_SSL_PREFER,
+    HF_SSL_DISABLE,
+    HF_SSL_ALLOW,
+    HF_SSL_REQUIRE,
+    HF_SSL_VERIFY_CA,
+    HF_SSL_VERIFY_FULL
+};
+
+#define HF_POOLER_PORT 6432u
+
+/* A PgBouncer that holds its clients while an instance moves. The core only carries it. */
+struct hf_pooler_spec {
+    char host[HF_PATH_MAX];
+    uint16_t port;              /* 0 = HF_POOLER_PORT */
+    char user[HF_NAME_MAX];     /* one of its admin_users */
+    char passfile[HF_PATH_MAX]; /* on each node; the password stays there. "" = there is none */
+    uint8_t sslmode;            /* enum hf_sslmode */
+    char sslrootcert[HF_PATH_MAX], sslcert[HF_PATH_MAX], sslkey[HF_PATH_MAX]; /* "" = libpq's */
+};
+
 /* Where corosync-qnetd listens. */
 #define HF_WITNESS_PORT 5403u
 
@@ -227,6 +249,8 @@ struct hf_cluster_spec {
     uint16_t patience_ms;     /* so long an owner may stand still */
     struct hf_alerts_spec alerts;
     struct hf_shipping_spec shipping;
+    uint8_t pooler_count;
+    struct hf_pooler_spec poolers[HF_POOLERS_MAX]; /* since format 2 */
     uint8_t ext[HF_EXT_MAX];
     uint16_t ext_len;
 };

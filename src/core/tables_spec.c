@@ -10,6 +10,15 @@ static const struct hf_field agent_rows[] = {
 HF_TABLE_STATIC(agent_table, A, agent_rows);
 #undef A
 
+#define O struct hf_pooler_spec
+static const struct hf_field pooler_rows[] = {
+    HF_TEXT(O, 1, host),     HF_U16(O, 2, port),    HF_TEXT(O, 3, user),
+    HF_TEXT(O, 4, passfile), HF_U8(O, 5, sslmode),  HF_TEXT(O, 6, sslrootcert),
+    HF_TEXT(O, 7, sslcert),  HF_TEXT(O, 8, sslkey),
+};
+HF_TABLE_STATIC(pooler_table, O, pooler_rows);
+#undef O
+
 #define C struct hf_cluster_spec
 static const struct hf_field cluster_rows[] = {
     HF_TEXT(C, 1, name),
@@ -59,6 +68,7 @@ static const struct hf_field cluster_rows[] = {
     HF_U64_SINCE(2, C, 96, shipping.mark_ms),
     HF_U64_SINCE(2, C, 97, shipping.drill_ms),
     HF_TEXT_SINCE(2, C, 98, shipping.scratch),
+    HF_STRUCTS_SINCE(2, C, 110, poolers, pooler_count, &pooler_table),
 };
 HF_TABLE_EXT(hf_table_cluster_spec, C, cluster_rows);
 #undef C

@@ -25,6 +25,10 @@ bool hf_cluster_spec_valid(const struct hf_cluster_spec *spec)
             return false;
         agents += spec->fencing[f] == HF_FENCING_AGENT;
     }
+    for (unsigned p = 0; p < spec->pooler_count; p++) {
+        if (spec->poolers[p].sslmode > HF_SSL_VERIFY_FULL)
+            return false;
+    }
     if (agents > spec->agent_count)
         return false;
     return spec->edition <= HF_EDITION_STANDARD && spec->reserve_percent <= 90 &&

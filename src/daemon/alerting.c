@@ -225,6 +225,7 @@ static json_t *look(struct hf_alerting *alerting, const struct hf_status_input *
     json_t *warnings = hf_status_warnings_json(input);
     hf_permit_warn(alerting->daemon, warnings);
     hf_renew_warn(alerting->daemon->renew, warnings);
+    hf_pooling_warn(alerting->daemon->pooling, warnings);
     json_t *own = hf_signs_own(warnings);
     hf_alerting_signs(alerting, warnings);
     sign_drains(alerting->daemon, input->state, warnings);

@@ -139,8 +139,8 @@ static void command_on_instance(struct hf_daemon *daemon, uint64_t connection,
         return;
     command->follows = request->follow;
     hf_control_follow_begin(&command->follow, request->verb, i, node, hf_core_state(daemon->core));
-    hf_command_submit(
-        daemon, command,
+    hf_pooling_submit(
+        daemon->pooling, command, request,
         &(struct hf_event_request){
             .verb = (uint8_t)verb, .force = request->force, .instance = i, .node = node});
 }
@@ -160,7 +160,7 @@ static void command_on_node(struct hf_daemon *daemon, uint64_t connection,
     bool anew = verb == HF_VERB_DRAIN && !(daemon->members >> node & 1) &&
                 hf_asked_stopped(daemon->asked, node);
     command->anew = anew ? HF_ANEW_RESUMES : HF_ANEW_NO;
-    hf_command_submit(daemon, command,
+    hf_pooling_submit(daemon->pooling, command, request,
                       &(struct hf_event_request){.verb = (uint8_t)(anew ? HF_VERB_RESUME : verb),
                                                  .force = request->force,
                                                  .instance = HF_INSTANCE_NONE,
@@ -266,7 +266,9 @@ static void answer_why(struct hf_daemon *daemon, uint64_t connection,
     if (i == HF_INSTANCE_NONE)
         return;
     hf_daemon_status_input(daemon, &input);
-    answer(daemon, connection, hf_control_ok(hf_why_json(&input, i)));
+    json_t *why = hf_why_json(&input, i);
+    hf_pooling_why(daemon->pooling, i, why);
+    answer(daemon, connection, hf_control_ok(why));
 }
 
 static void answer_status(struct hf_daemon *daemon, uint64_t connection)
@@ -278,6 +280,7 @@ static void answer_status(struct hf_daemon *daemon, uint64_t connection)
     hf_renew_warn(daemon->renew, json_object_get(status, "warnings"));
     hf_alerting_warn(daemon->alerting, json_object_get(status, "warnings"));
     hf_forced_tell(daemon->forced, status);
+    hf_pooling_warn(daemon->pooling, json_object_get(status, "warnings"));
     answer(daemon, connection, reply);
 }
 
@@ -554,8 +557,10 @@ void hf_daemon_tell(struct hf_daemon *daemon)
         if (!command->id || !command->accepted)
             continue;
         json_t *end = hf_control_follow_end(&command->follow, &input);
-        if (!end)
+        if (!end || !hf_pooling_end(daemon->pooling, command, end)) {
+            json_decref(end);
             continue;
+        }
         uint64_t connection = command->connection;
         json_t *error = json_object_get(end, "error");
         if (error && command->follow.instance < HF_INSTANCES_MAX)

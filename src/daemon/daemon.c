@@ -42,33 +42,6 @@ static void set_wake(struct hf_daemon *daemon, uint64_t now_ms)
     (void)uv_timer_start(&daemon->wake, woken, at > now_ms ? at - now_ms : 0, 0);
 }
 
-static const char *condition_text(enum hf_core_condition condition)
-{
-    switch (condition) {
-    case HF_CORE_NO_GROUP:
-        return "no connection to corosync";
-    case HF_CORE_NO_QUORUM:
-        return "no quorum: nothing is decided here, and what runs here is stopped in time";
-    case HF_CORE_JOINING:
-        return "quorum; waiting for the cluster's state";
-    case HF_CORE_MEMBER:
-        return "member of the cluster";
-    }
-    return "";
-}
-
-static void log_condition(struct hf_daemon *daemon)
-{
-    struct hf_core_view view;
-    hf_core_view(daemon->core, &view);
-    bool lasts = view.condition == daemon->seen_condition;
-    daemon->seen_condition = view.condition;
-    if (!lasts || view.condition == daemon->condition)
-        return;
-    daemon->condition = view.condition;
-    hf_log("%s", condition_text(view.condition));
-}
-
 /* As /etc/localtime said when the daemon started, summer time included. */
 static int32_t utc_offset_s(uint64_t wall_ms)
 {
@@ -112,6 +85,7 @@ void hf_daemon_step(struct hf_daemon *daemon, struct hf_event *event)
     hf_daemon_count_votes(daemon);
     hf_daemon_witness_host_follow(daemon);
     hf_daemon_witness_follow(daemon);
+    hf_pooling_stepped(daemon->pooling);
     hf_daemon_tell(daemon);
     hf_orderly_news(daemon->orderly);
     hf_daemon_drain_anew(daemon);
@@ -217,6 +191,7 @@ static void group_membership(void *user, const struct hf_group_members *members)
     hf_kinds_members(&daemon->kinds, daemon->group, members->members);
     hf_asked_members(daemon->asked, members->members);
     hf_sessions_members(daemon->sessions, members->members);
+    hf_pooling_members(daemon->pooling);
     struct hf_event event = {.type = HF_EVENT_MEMBERSHIP};
     event.membership = (struct hf_event_membership){
         .members = members->members,
@@ -262,6 +237,7 @@ static void group_message(void *user, uint32_t node, const void *data, size_t le
         hf_patching_message(&daemon->patching, node - 1, data, length) ||
         hf_asked_message(daemon->asked, data, length) ||
         hf_shipping_message(daemon, data, length) ||
+        hf_pooling_message(daemon->pooling, node - 1, data, length) ||
         hf_sessions_message(daemon->sessions, data, length) ||
         hf_rehearse_message(daemon->rehearse, node - 1, data, length))
         return;
@@ -354,12 +330,13 @@ static void feed(uv_timer_t *timer)
     hf_orderly_follow(daemon->orderly);
     hf_patching_follow(daemon);
     hf_rehearse_follow(daemon->rehearse);
+    hf_pooling_follow(daemon->pooling);
     hf_last_end_follow(daemon->last_end);
     hf_alerting_follow(daemon);
     const char *unrecorded = hf_events_check(daemon->events);
     if (unrecorded)
         hf_log("%s", unrecorded);
-    log_condition(daemon); /* here, so that what lasts milliseconds is not told */
+    hf_log_condition(daemon); /* here, so that what lasts milliseconds is not told */
     hf_daemon_watchdog_feed(daemon);
     hf_memory_follow(daemon);
 }
@@ -479,7 +456,7 @@ static int open_all(struct hf_daemon *daemon, const char *state_dir, const char 
          !(daemon->orderly = hf_orderly_new(daemon, state_dir)) ||
          !(daemon->renew = hf_renew_new(daemon)) || !(daemon->rehearse = hf_rehearse_new(daemon)) ||
          !(daemon->roles = hf_roles_watch_new(daemon)) ||
-         !(daemon->forced = hf_forced_new(daemon)) ||
+         !(daemon->forced = hf_forced_new(daemon)) || !(daemon->pooling = hf_pooling_new(daemon)) ||
          !(daemon->last_end = hf_last_end_new(daemon, state_dir))))
         rc = -ENOMEM;
     if (rc == 0)
@@ -518,6 +495,7 @@ static void close_all(struct hf_daemon *daemon)
     hf_shipping_free(daemon);
     hf_roles_watch_free(daemon->roles);
     hf_rehearse_free(daemon->rehearse);
+    hf_pooling_free(daemon->pooling);
     hf_last_end_free(daemon->last_end);
     hf_join_server_free(daemon->join);
     hf_pool_free(daemon->pool);

@@ -35,6 +35,7 @@
 #include "daemon/notes.h"
 #include "daemon/orderly.h"
 #include "daemon/patching.h"
+#include "daemon/pooling.h"
 #include "daemon/rehearse.h"
 #include "daemon/renew.h"
 #include "daemon/roles_watch.h"
@@ -189,6 +190,7 @@ struct hf_daemon {
     struct hf_orderly *orderly;
     struct hf_patching patching;
     struct hf_rehearse *rehearse;
+    struct hf_pooling *pooling;
     struct hf_last_end *last_end;
     struct hf_afresh *afresh;
     struct hf_targets *targets;
@@ -307,6 +309,7 @@ void hf_lacks_forgive(struct hf_daemon *daemon, uint16_t instance);
 /* Numbers of requests to the drivers that the core did not ask for: above all that it gives, one
  * bit for each who asks; the instance stands below. */
 enum hf_asker {
+    HF_ASKER_POOLING = 50,
     HF_ASKER_TARGETS = 55,
     HF_ASKER_WARMTH,
     HF_ASKER_AFRESH,
@@ -451,5 +454,6 @@ void hf_dead_ends_remove(struct hf_daemon *daemon);
 /* log.c: one line on standard error, with the time unless the journal adds it. */
 __attribute__((format(printf, 1, 2))) void hf_log(const char *format, ...);
 void hf_log_history(struct hf_daemon *daemon);
+void hf_log_condition(struct hf_daemon *daemon); /* once a second */
 
 #endif

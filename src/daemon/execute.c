@@ -74,7 +74,8 @@ static void start_step(struct hf_daemon *daemon, const struct hf_action *action)
         hf_pool_cancel(daemon->pool, daemon->clients[action->instance]); /* of another address */
         daemon->clients[action->instance] = 0;
     }
-    hf_pool_submit(daemon->pool, &request);
+    if (!hf_pooling_step(daemon->pooling, action, &request))
+        hf_pool_submit(daemon->pool, &request);
 }
 
 static void execute(struct hf_daemon *daemon, const struct hf_action *action)
@@ -89,8 +90,10 @@ static void execute(struct hf_daemon *daemon, const struct hf_action *action)
     case HF_ACTION_CANCEL:
         hf_pool_cancel(daemon->pool, action->id);
         hf_beats_cancelled(daemon, action->id);
+        hf_pooling_cancelled(daemon->pooling, action->id);
         return;
     case HF_ACTION_REPLY:
+        hf_pooling_decided(daemon->pooling, action->id, action->ok);
         hf_daemon_reply(daemon, action);
         return;
     case HF_ACTION_PERSIST:

@@ -65,3 +65,30 @@ void hf_log_history(struct hf_daemon *daemon)
         log_record(state, &state->history[h % HF_HISTORY_MAX]);
     daemon->history_count = state->history_count;
 }
+
+static const char *condition_text(enum hf_core_condition condition)
+{
+    switch (condition) {
+    case HF_CORE_NO_GROUP:
+        return "no connection to corosync";
+    case HF_CORE_NO_QUORUM:
+        return "no quorum: nothing is decided here, and what runs here is stopped in time";
+    case HF_CORE_JOINING:
+        return "quorum; waiting for the cluster's state";
+    case HF_CORE_MEMBER:
+        return "member of the cluster";
+    }
+    return "";
+}
+
+void hf_log_condition(struct hf_daemon *daemon)
+{
+    struct hf_core_view view;
+    hf_core_view(daemon->core, &view);
+    bool lasts = view.condition == daemon->seen_condition;
+    daemon->seen_condition = view.condition;
+    if (!lasts || view.condition == daemon->condition)
+        return;
+    daemon->condition = view.condition;
+    hf_log("%s", condition_text(view.condition));
+}

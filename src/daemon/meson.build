@@ -11,6 +11,7 @@ subdir('key')
 subdir('forced')
 subdir('session')
 subdir('patch')
+subdir('poolers')
 
 daemon_sources = files(
   'addresses.c',
@@ -59,6 +60,11 @@ daemon_sources = files(
   'patching.c',
   'patience.c',
   'permit.c',
+  'pooling.c',
+  'pooling_ask.c',
+  'pooling_hold.c',
+  'pooling_run.c',
+  'pooling_watch.c',
   'recovery.c',
   'rehearse.c',
   'renew.c',
@@ -84,6 +90,7 @@ daemon_sources = files(
 )
 daemon_dependencies = [core, config, group, group_conf, driver, join_server, control, journal, events, gather, cluster_key,
   forced_note, session, alerts, patch_files]
+daemon_dependencies += poolers
 daemon_lib = static_library('holdfast-daemon', daemon_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: daemon_dependencies)
 

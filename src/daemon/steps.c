@@ -428,6 +428,8 @@ void hf_daemon_replied(void *user, const struct hf_driver_reply *reply)
         return;
     if (hf_targets_replied(daemon->targets, reply) || hf_warmth_replied(daemon->warmth, reply))
         return;
+    if (hf_pooling_replied(daemon->pooling, reply))
+        return;
     if (hf_notes_looked(daemon->notes, reply)) {
         if (reply->op == HF_OP_ENGINE_RECHECK) {
             if (reply->status == HF_DRV_OK)

@@ -87,6 +87,8 @@ const char *hf_driver_op_name(enum hf_driver_op op)
         return "engine-promote";
     case HF_OP_DISK_ANSWERS:
         return "disk-answers";
+    case HF_OP_ENGINE_SETTLE:
+        return "engine-settle";
     case HF_OP_INSPECT:
         return "inspect";
     case HF_OP_COMPANIONS:
@@ -147,6 +149,8 @@ static void run_engine(const struct hf_driver_request *request, struct hf_driver
         engine->warm(request, reply);
     else if (request->op == HF_OP_ENGINE_PROMOTE && engine->promote)
         engine->promote(request, reply);
+    else if (request->op == HF_OP_ENGINE_SETTLE && engine->settle)
+        engine->settle(request, reply);
 }
 
 static void run_engine_stream(const struct hf_driver_request *request, struct stamp *stamp)
@@ -240,6 +244,7 @@ static bool run_single(const struct hf_driver_request *request, struct hf_driver
     case HF_OP_ENGINE_REMEMBER:
     case HF_OP_ENGINE_WARM:
     case HF_OP_ENGINE_PROMOTE:
+    case HF_OP_ENGINE_SETTLE:
         run_engine(request, reply);
         return true;
     case HF_OP_POWER_OFF:

@@ -64,6 +64,7 @@ enum hf_driver_op {
     HF_OP_ENGINE_COPIES,   /* stream: a primary waits for its copies, a copy follows: how is it? */
     HF_OP_ENGINE_PROMOTE,  /* a copy that runs takes writes from now on; again does no harm */
     HF_OP_DISK_ANSWERS,    /* stream: can disks be read that another node has? */
+    HF_OP_ENGINE_SETTLE,   /* before a planned stop: its checkpoint; who has a long transaction? */
 };
 
 /* The instance an operation is for: everything a driver needs, resolved by the daemon. */
@@ -129,6 +130,7 @@ struct hf_driver_request {
     bool glance;  /* engine look, uses: without what only another process can tell */
     bool here;    /* uses, engine look: it runs on this node. Recheck: its places, too */
     bool again;   /* address-keep: the neighbours are told also if they know */
+    bool settled; /* engine stop: HF_OP_ENGINE_SETTLE has made the checkpoint a moment ago */
     uint32_t disk_count;
     struct hf_driver_disk disks[HF_DRIVER_DISKS_MAX];
     char address[HF_DRIVER_ADDRESS_MAX]; /* "" = none */

@@ -20,6 +20,7 @@ subdir('power')
 subdir('measure')
 subdir('ship')
 subdir('engines')
+subdir('pooler')
 
 # The reservation commands of one disk, which validate asks a disk for as well.
 pr_lib = static_library('holdfast-pr', pr_sources, include_directories: includes,

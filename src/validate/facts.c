@@ -54,6 +54,13 @@ static void put_examined_too(json_t *facts, const struct hf_facts_source *source
     put(facts, "examined", hf_facts_examined(source, spec, 1, 2));
 }
 
+static void put_stated_poolers(json_t *facts, const struct hf_facts_source *source,
+                               const struct hf_spec *spec)
+{
+    if (source->poolers && spec->cluster.pooler_count)
+        put(facts, "stated_poolers", source->poolers(source->user, spec));
+}
+
 static void put_network(json_t *facts, const struct hf_facts_source *source,
                         const struct hf_spec *spec)
 {
@@ -86,12 +93,11 @@ static void put_neighbours(json_t *facts, const struct hf_facts_source *source,
 
 static json_t *collect(const struct hf_facts_source *source, const struct hf_spec *spec)
 {
-    struct hf_facts_aside asides[] = {{.put = put_virtual},
-                                      {.put = put_peers},
-                                      {.put = put_fencing},
-                                      {.put = put_examined},
-                                      {.put = put_examined_too}};
-    size_t aside_count = spec ? sizeof(asides) / sizeof(asides[0]) : 0;
+    struct hf_facts_aside asides[] = {{.put = put_virtual},      {.put = put_peers},
+                                      {.put = put_fencing},      {.put = put_examined},
+                                      {.put = put_examined_too}, {.put = put_stated_poolers}};
+    size_t aside_count =
+        spec ? sizeof(asides) / sizeof(asides[0]) - !spec->cluster.pooler_count : 0;
     json_t *aliases = NULL;
     json_t *facts = json_pack("{s:i, s:s, s:b}", "format", HF_FACTS_FORMAT, "holdfast", HF_VERSION,
                               "root", geteuid() == 0);

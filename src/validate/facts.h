@@ -79,6 +79,10 @@ struct hf_facts_source {
      * cannot be told. NULL: it is not asked. */
     int (*timings)(void *user, const struct hf_cluster_spec *cluster, char *why, size_t size);
 
+    /* What each of the stated poolers says to this node: its "label", how many of its databases
+     * lead to instances ("leads"), and "findings". Changes nothing. NULL: none is asked. */
+    json_t *(*poolers)(void *user, const struct hf_spec *spec);
+
     /* Whether something listens there. NULL: nothing is tried. */
     bool (*reaches)(void *user, const char *host, unsigned port, int patience_ms);
     void *user;

@@ -131,6 +131,7 @@ void hf_rule_secrets(struct hf_run *run);
 
 /* rules_neighbours.c: rows of the table of system. */
 hf_node_fn hf_rule_needrestart, hf_rule_unattended, hf_rule_pooler, hf_rule_start_limit;
+hf_node_fn hf_rule_stated_poolers;
 
 /* rules_examined.c: rows of the table of engines, and what they advise for any kind. */
 #define HF_CORRECT_SETTING "Correct it in engine.settings, or in the file that is named."

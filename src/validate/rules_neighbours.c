@@ -85,6 +85,30 @@ void hf_rule_pooler(struct hf_run *run, unsigned n, const json_t *facts)
     }
 }
 
+void hf_rule_stated_poolers(struct hf_run *run, unsigned n, const json_t *facts)
+{
+    const char *node = hf_node_name(run, n);
+    const json_t *poolers = hf_fact(facts, "stated_poolers");
+    if (!poolers && run->spec->cluster.pooler_count)
+        hf_saw(run, HF_RESULT_NOT_RUN, node, "the poolers were not asked");
+    else if (!poolers)
+        hf_saw(run, HF_RESULT_PASS, node, "no pooler is stated");
+    for (size_t p = 0; p < json_array_size(poolers); p++) {
+        const json_t *one = json_array_get(poolers, p), *findings = hf_fact(one, "findings");
+        if (json_array_size(findings) == 0)
+            hf_saw(run, HF_RESULT_PASS, node,
+                   "pooler %s obeys; databases that it would pause: %lld",
+                   hf_fact_text(one, "label"), (long long)hf_fact_number(one, "leads", 0));
+        for (size_t f = 0; f < json_array_size(findings); f++) {
+            const json_t *found = json_array_get(findings, f);
+            bool obstacle = strcmp(hf_fact_text(found, "weight"), "obstacle") == 0;
+            hf_saw(run, obstacle ? HF_RESULT_FAIL : HF_RESULT_WARNING, node, "%s",
+                   hf_fact_text(found, "text"));
+            hf_advise(run, "%s", hf_fact_text(found, "hint"));
+        }
+    }
+}
+
 /* One that ends at once is started after each pause; the start after the last of a burst is
  * refused when it still falls into the interval. */
 void hf_rule_start_limit(struct hf_run *run, unsigned n, const json_t *facts)

@@ -299,6 +299,11 @@ const struct hf_check hf_checks_system[] = {
      "server_login_retry = 1 under [pgbouncer] in that file, then systemctl reload pgbouncer; on "
      "other computers too.",
      .node = hf_rule_pooler, .section = "poolers"},
+    {"system.pooler-pause", "Every node can pause and resume the stated poolers",
+     "They hold the clients while an instance moves: else transactions fail, or the move is "
+     "refused.",
+     "Mend what is named, or take the pooler out of `poolers`.", .node = hf_rule_stated_poolers,
+     .section = "node"},
     {"system.start-limit", "systemd gives up no service that needs an instance",
      "One that ends while its database is away uses up its starts, and stays down when that is "
      "back.",

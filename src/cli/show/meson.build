@@ -6,6 +6,7 @@ cli_sources += files(
   'lifecycle.c',
   'marks.c',
   'patience.c',
+  'poolers.c',
   'replay.c',
   'replay_collect.c',
   'room.c',

@@ -37,4 +37,8 @@ void hf_show_done(const json_t *data, struct hf_strbuf *out);
 void hf_show_lifecycle(struct hf_strbuf *out);
 void hf_show_lifecycle_mermaid(struct hf_strbuf *out);
 
+/* What poolers did for an instance's clients, behind lead. */
+void hf_show_poolers(const json_t *told, const char *lead, const struct hf_terminal *terminal,
+                     struct hf_strbuf *out);
+
 #endif

@@ -255,6 +255,10 @@ void hf_show_why(const json_t *data, const struct hf_terminal *terminal, struct 
 {
     show_sentence(data, terminal, out);
     show_timeline(data, terminal, out);
+    if (json_object_get(data, "poolers")) {
+        hf_strbuf_add(out, "\n");
+        hf_show_poolers(json_object_get(data, "poolers"), "clients", terminal, out);
+    }
     show_failover(data, terminal, out);
     show_attempts(data, terminal, out);
     show_failures(data, terminal, out);

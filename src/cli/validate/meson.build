@@ -8,6 +8,7 @@ cli_sources += files(
   'names_dns.c',
   'names_here.c',
   'others_here.c',
+  'poolers_here.c',
   'power.c',
   'settings.c',
   'settings_here.c',

@@ -80,4 +80,7 @@ int hf_inspect_trial(const char *file);
 /* `holdfast inspect network-names -` (names_here.c): what the daemon runs to keep names. */
 int hf_inspect_network_names(const char *file);
 
+/* poolers_here.c: struct hf_facts_source */
+json_t *hf_poolers_here(void *user, const struct hf_spec *spec);
+
 #endif

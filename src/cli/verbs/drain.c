@@ -15,8 +15,8 @@ static int run(const char *verb, const char *doing, const struct hf_options *opt
 int verb_drain(int argc, char **argv)
 {
     struct hf_options options;
-    int r = hf_options_parse(argc, argv, HF_OPTION_WAITING | HF_OPTION_ADMITTED, 1, 1,
-                             "the name of a node", &options);
+    int r = hf_options_parse(argc, argv, HF_OPTION_WAITING | HF_OPTION_ADMITTED | HF_OPTION_ANYWAY,
+                             1, 1, "the name of a node", &options);
     if (r == 0)
         r = hf_admit(argv[0], &options);
     return r != 0 ? r : run(argv[0], "draining", &options);
@@ -25,6 +25,7 @@ int verb_drain(int argc, char **argv)
 int verb_resume(int argc, char **argv)
 {
     struct hf_options options;
-    int r = hf_options_parse(argc, argv, HF_OPTION_WAITING, 1, 1, "the name of a node", &options);
+    int r = hf_options_parse(argc, argv, HF_OPTION_WAITING | HF_OPTION_ANYWAY, 1, 1,
+                             "the name of a node", &options);
     return r != 0 ? r : run(argv[0], "resuming", &options);
 }

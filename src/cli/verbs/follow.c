@@ -48,6 +48,11 @@ static int finish(json_t *reply, bool waited)
             hf_strbuf_add(&out, "accepted; holdfast status --watch shows how it goes on\n");
         else
             hf_show_done(data, &out);
+        const json_t *poolers = json_object_get(data, "poolers");
+        struct hf_terminal terminal = hf_terminal_get();
+        for (size_t p = 0; p < json_array_size(poolers); p++)
+            hf_show_poolers(json_array_get(poolers, p),
+                            hf_json_str(json_array_get(poolers, p), "instance"), &terminal, &out);
         code = hf_answer_print(&out);
     }
     json_decref(reply);
@@ -62,6 +67,8 @@ int hf_follow_run(json_t *request, const struct hf_options *options, const char 
     json_t *reply = NULL;
     if (options->force)
         (void)json_object_set_new(request, "force", json_true());
+    if (options->anyway)
+        (void)json_object_set_new(request, "anyway", json_true());
     if (options->override)
         (void)json_object_set_new(request, "override_survive", json_true());
     if (!options->no_wait)

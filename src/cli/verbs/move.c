@@ -7,8 +7,8 @@
 int verb_move(int argc, char **argv)
 {
     struct hf_options options;
-    int r = hf_options_parse(argc, argv, HF_OPTION_WAITING | HF_OPTION_ADMITTED, 1, 2,
-                             "the name of an instance", &options);
+    int r = hf_options_parse(argc, argv, HF_OPTION_WAITING | HF_OPTION_ADMITTED | HF_OPTION_ANYWAY,
+                             1, 2, "the name of an instance", &options);
     if (r == 0)
         r = hf_admit(argv[0], &options);
     if (r != 0)

@@ -61,6 +61,8 @@ static const struct row {
     {"roles-file", NULL, STANDS_APART},
     {"roles-group", NULL, STANDS_APART},
     {"roles-differ", NULL, STANDS_APART},
+    {"pooler", NULL, STANDS_APART},
+    {"pooler-paused", NULL, STANDS_APART},
     {"alerts-way", NULL, STANDS_APART},
     {"patch-failed", NULL, HF_SIGN_APART},
     {"alerts-wait", NULL, HF_SIGN_APART},
@@ -82,7 +84,8 @@ static bool is_own(const json_t *warning)
     if (strcmp(code, "unclean") == 0 || strcmp(code, "size-waits") == 0)
         return true;
     return !json_object_get(warning, "node") && !json_object_get(warning, "instance") &&
-           strcmp(code, "last-vote") != 0 && strncmp(code, "roles-", 6) != 0;
+           strcmp(code, "last-vote") != 0 && strncmp(code, "roles-", 6) != 0 &&
+           strncmp(code, "pooler", 6) != 0;
 }
 
 json_t *hf_signs_own(json_t *warnings)

@@ -156,6 +156,8 @@ static int take_field(enum hf_control_field field, const json_t *value,
         return take_flag(value, word, &ret->follow, error);
     case HF_GIVEN_OVERRIDE_SURVIVE:
         return take_flag(value, word, &ret->override_survive, error);
+    case HF_GIVEN_ANYWAY:
+        return take_flag(value, word, &ret->anyway, error);
     case HF_GIVEN_DRY_RUN:
         return take_flag(value, word, &ret->dry_run, error);
     case HF_GIVEN_TTL_S:

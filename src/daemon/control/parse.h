@@ -35,6 +35,7 @@ struct hf_control_request {
     char node[HF_NAME_MAX];     /* "" = not given */
     bool force;
     bool follow;
+    bool anyway;           /* although a pooler cannot be paused */
     bool override_survive; /* the administrator overrode policy.survive; to be logged */
     bool dry_run;
     bool also_public; /* token */

@@ -78,6 +78,7 @@ enum hf_control_field {
     HF_GIVEN_UPDATE_S,
     HF_GIVEN_MARK,
     HF_GIVEN_ONLY,
+    HF_GIVEN_ANYWAY,
     HF_CONTROL_FIELDS
 };
 

@@ -196,6 +196,12 @@ int hf_gather_program_start(uv_loop_t *loop, const char *const argv[], const cha
     return 0;
 }
 
+void hf_gather_program_kill(const struct hf_gather_program *program)
+{
+    if (program)
+        kill_all(program);
+}
+
 void hf_gather_program_cancel(struct hf_gather_program *program)
 {
     if (!program)

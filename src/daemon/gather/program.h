@@ -32,6 +32,9 @@ int hf_gather_program_start(uv_loop_t *loop, const char *const argv[], const cha
                             uint64_t timeout_ms, hf_gather_ended_fn ended, hf_gather_gone_fn gone,
                             void *user, struct hf_gather_program **ret);
 
+/* Kills it; its end is told as any other. Not after gone. NULL is fine. */
+void hf_gather_program_kill(const struct hf_gather_program *program);
+
 /* Kills it; nothing is called any more. The memory goes with the close callbacks: run the loop once
  * more. Not after gone. NULL is fine. */
 void hf_gather_program_cancel(struct hf_gather_program *program);

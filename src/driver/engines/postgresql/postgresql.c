@@ -16,6 +16,7 @@ static void copies(const struct hf_driver_request *request, hf_driver_reply_fn s
 const struct hf_engine_driver hf_postgresql_driver = {
     .start = hf_postgresql_start,
     .stop = hf_postgresql_stop,
+    .settle = hf_postgresql_settle,
     .probe = hf_postgresql_probe,
     .resize = hf_postgresql_resize,
     .pace = hf_postgresql_pace,

@@ -27,6 +27,7 @@
 void hf_postgresql_start(const struct hf_driver_request *request, hf_driver_reply_fn send,
                          void *user);
 void hf_postgresql_stop(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+void hf_postgresql_settle(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 int hf_postgresql_try_checks(const struct hf_driver_request *request, uint64_t until_ms,
                              struct hf_strbuf *out); /* HF_EXAMINE_CHECKS */
 void hf_postgresql_probe(const struct hf_driver_request *request, hf_driver_reply_fn send,

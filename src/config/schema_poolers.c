@@ -1,0 +1,119 @@
+/* `poolers:`: its keys, which have the names that libpq gives them, and what holds between them. */
+#include "config/poolers.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+#include <strings.h>
+
+#include "config/check.h"
+
+#define POOLER(field) HF_FIELD(hf_pooler_spec, field)
+
+static const char *const sslmodes[] = {"prefer",    "disable",     "allow", "require",
+                                       "verify-ca", "verify-full", NULL};
+
+const struct hf_key hf_pooler_keys[] = {
+    {.name = "host",
+     .kind = HF_KIND_SERVER,
+     .required = true,
+     POOLER(host),
+     .unset = "none",
+     .example = "app1.example.org",
+     .doc = "where it listens"},
+    {.name = "port",
+     .kind = HF_KIND_NUMBER,
+     POOLER(port),
+     .min = 1,
+     .max = 65535,
+     .unset = "6432",
+     .example = "6432",
+     .doc = "its `listen_port`"},
+    {.name = "user",
+     .kind = HF_KIND_TEXT,
+     .required = true,
+     POOLER(user),
+     .unset = "none",
+     .example = "holdfast",
+     .doc = "one of its `admin_users`"},
+    {.name = "passfile",
+     .kind = HF_KIND_PATH,
+     POOLER(passfile),
+     .unset = "none",
+     .example = "/etc/holdfast/pgpass",
+     .doc = "as `.pgpass`, on each node"},
+    {.name = "sslmode",
+     .kind = HF_KIND_CHOICE,
+     POOLER(sslmode),
+     .choices = sslmodes,
+     .doc = "as in libpq"},
+    {.name = "sslrootcert",
+     .kind = HF_KIND_PATH,
+     POOLER(sslrootcert),
+     .unset = "none",
+     .doc = "as in libpq"},
+    {.name = "sslcert",
+     .kind = HF_KIND_PATH,
+     POOLER(sslcert),
+     .unset = "none",
+     .doc = "as in libpq"},
+    {.name = "sslkey", .kind = HF_KIND_PATH, POOLER(sslkey), .unset = "none", .doc = "as in libpq"},
+    {0},
+};
+
+static bool is_same_host(const char *one, const char *other)
+{
+    struct in6_addr a, b;
+    if (inet_pton(AF_INET6, one, &a) == 1 && inet_pton(AF_INET6, other, &b) == 1)
+        return memcmp(&a, &b, sizeof(a)) == 0;
+    return one[0] && strcasecmp(one, other) == 0;
+}
+
+static unsigned port_of(const struct hf_pooler_spec *pooler)
+{
+    return pooler->port ? pooler->port : HF_POOLER_PORT;
+}
+
+/* Each node would mean another one, and none could resume what a dead one has paused. */
+static bool is_loopback(const char *host)
+{
+    struct in_addr four;
+    return is_same_host(host, "localhost") || is_same_host(host, "::1") ||
+           (inet_pton(AF_INET, host, &four) == 1 && ntohl(four.s_addr) >> 24 == 127);
+}
+
+static void check_stays(struct hf_reader *r, const struct hf_yaml *at, const char *host)
+{
+    if (is_loopback(host))
+        hf_fault(r, at,
+                 "poolers: %s is another computer on each node.\n"
+                 "  All nodes speak to all poolers: state each with an address that they reach.",
+                 host);
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *instance = &r->spec->instances[i];
+        if (instance->name[0] &&
+            (is_same_host(host, instance->address) || is_same_host(host, instance->network_name)))
+            hf_fault(r, at,
+                     "poolers: %s moves with instance %s, and a pooler there loses its clients "
+                     "then.\n  Run it on the applications' hosts, or on each node's own address.",
+                     host, instance->name);
+    }
+}
+
+void hf_check_poolers(struct hf_reader *r)
+{
+    const struct hf_cluster_spec *cluster = &r->spec->cluster;
+    const struct hf_yaml *list = hf_yaml_get(r->root, "poolers");
+    const struct hf_yaml *item = list && list->type == HF_YAML_LIST ? list->first : list;
+    hf_reader_enter(r, "", "");
+    for (unsigned p = 0; p < cluster->pooler_count && item; p++) {
+        const struct hf_pooler_spec *pooler = &cluster->poolers[p];
+        const struct hf_yaml *at = hf_check_at(item, "host");
+        check_stays(r, at, pooler->host);
+        for (unsigned q = 0; q < p; q++)
+            if (is_same_host(pooler->host, cluster->poolers[q].host) &&
+                port_of(pooler) == port_of(&cluster->poolers[q]))
+                hf_fault(r, at, "poolers: %s, port %u, is stated twice.\n  Leave one out.",
+                         pooler->host, port_of(pooler));
+        item = item == list ? NULL : item->next;
+    }
+}

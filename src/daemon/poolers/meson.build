@@ -1,0 +1,7 @@
+poolers_sources = files(
+  'pauses.c',
+  'task.c',
+)
+poolers_lib = static_library('holdfast-poolers', poolers_sources, include_directories: includes,
+  implicit_include_directories: false, dependencies: [config, jansson])
+poolers = declare_dependency(link_with: poolers_lib, dependencies: [config, jansson])

@@ -1,0 +1,58 @@
+#include "daemon/poolers/task.h"
+
+#include <string.h>
+
+#include "config/config.h"
+
+bool hf_pooler_may_lead(const struct hf_instance_spec *instance)
+{
+    return instance->name[0] && instance->address[0] && hf_engine(instance->engine.type)->pooled;
+}
+
+json_t *hf_pooler_instance(const struct hf_instance_spec *instance)
+{
+    return json_pack("{s:s, s:s, s:s, s:i}", "name", instance->name, "address", instance->address,
+                     "network_name", instance->network_name, "port",
+                     (int)hf_config_engine_port(&instance->engine));
+}
+
+static const char *stated(const char *text)
+{
+    return text[0] ? text : NULL;
+}
+
+static json_t *pooler_json(const struct hf_pooler_spec *pooler)
+{
+    static const char *const modes[] = {
+        [HF_SSL_PREFER] = "prefer",       [HF_SSL_DISABLE] = "disable",
+        [HF_SSL_ALLOW] = "allow",         [HF_SSL_REQUIRE] = "require",
+        [HF_SSL_VERIFY_CA] = "verify-ca", [HF_SSL_VERIFY_FULL] = "verify-full"};
+    unsigned port = pooler->port ? pooler->port : HF_POOLER_PORT;
+    json_t *login = json_pack("{s:s, s:o, s:s, s:s*, s:s, s:s*, s:s*, s:s*}", "host", pooler->host,
+                              "port", json_sprintf("%u", port), "user", pooler->user, "passfile",
+                              stated(pooler->passfile), "sslmode", modes[pooler->sslmode],
+                              "sslrootcert", stated(pooler->sslrootcert), "sslcert",
+                              stated(pooler->sslcert), "sslkey", stated(pooler->sslkey));
+    json_t *label =
+        json_sprintf(strchr(pooler->host, ':') ? "[%s]:%u" : "%s:%u", pooler->host, port);
+    return json_pack("{s:o, s:o}", "label", label, "login", login);
+}
+
+json_t *hf_pooler_task(const struct hf_cluster_spec *cluster, const char *what, uint64_t within_ms)
+{
+    json_t *poolers = json_array();
+    for (unsigned p = 0; p < cluster->pooler_count; p++)
+        (void)json_array_append_new(poolers, pooler_json(&cluster->poolers[p]));
+    return json_pack("{s:s, s:I, s:o, s:[]}", "do", what, "within_ms", (json_int_t)within_ms,
+                     "poolers", poolers, "instances");
+}
+
+json_t *hf_pooler_watch_task(const struct hf_spec *spec, uint64_t within_ms)
+{
+    json_t *task = hf_pooler_task(&spec->cluster, "watch", within_ms);
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
+        if (hf_pooler_may_lead(&spec->instances[i]))
+            (void)json_array_append_new(json_object_get(task, "instances"),
+                                        hf_pooler_instance(&spec->instances[i]));
+    return task;
+}

@@ -1,0 +1,59 @@
+/*
+ * holdfast-pooler - does one task at the poolers, for holdfastd: JSON in, JSON out (pooler.h).
+ *
+ * It ends with the daemon: a pause must not follow the next daemon's release.
+ */
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "driver/pooler/inside.h"
+#include "driver/pooler/pooler.h"
+
+static void sync_path(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    (void)fsync(fd);
+    (void)close(fd);
+}
+
+/* For the case that all nodes lose their power. A full disk stops no move: the others know it. */
+static void write_note(const char *path, const json_t *note)
+{
+    char folder[512], fresh[520];
+    const char *slash = strrchr(path, '/');
+    if (!slash || !note)
+        return;
+    (void)snprintf(folder, sizeof(folder), "%.*s", (int)(slash - path), path);
+    (void)snprintf(fresh, sizeof(fresh), "%.500s.new", path);
+    (void)mkdir(folder, 0700);
+    if (json_dump_file(note, fresh, JSON_COMPACT) < 0) {
+        (void)unlink(fresh);
+        return;
+    }
+    sync_path(fresh);
+    (void)rename(fresh, path);
+    sync_path(folder);
+}
+
+int main(void)
+{
+    pid_t daemon = getppid();
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != daemon)
+        return 1;
+    json_t *task = isatty(STDIN_FILENO) ? NULL : json_loadf(stdin, 0, NULL);
+    if (!json_is_object(task)) {
+        (void)fprintf(stderr, "holdfast-pooler is run by holdfastd; try: holdfast validate\n");
+        return 2;
+    }
+    write_note(hf_text_at(task, "file"), json_object_get(task, "note"));
+    json_t *answers = hf_poolers_do(task);
+    /* No handlers of libraries run: a thread may still be inside one. */
+    _exit(!answers || json_dumpf(answers, stdout, JSON_COMPACT) < 0 || fflush(stdout) != 0);
+}

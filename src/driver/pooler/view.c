@@ -1,0 +1,130 @@
+/*
+ * view.c - which of a pooler's databases lead to an instance: by its port, and by its address, its
+ * network name, or any name that the pooler itself has resolved to that address.
+ */
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "driver/pooler/inside.h"
+
+#define HOST_MAX 256u
+
+bool hf_view_is_same_address(const char *one, const char *other)
+{
+    struct in6_addr a, b;
+    if (inet_pton(AF_INET6, one, &a) == 1 && inet_pton(AF_INET6, other, &b) == 1)
+        return memcmp(&a, &b, sizeof(a)) == 0;
+    return one[0] && strcmp(one, other) == 0;
+}
+
+/* Cuts the next one out of a list with commas. False: there is none. */
+static bool next_of(const char **list, char ret[HOST_MAX])
+{
+    *list += strspn(*list, ", ");
+    size_t length = strcspn(*list, ", ");
+    (void)snprintf(ret, HOST_MAX, "%.*s", (int)length, *list);
+    *list += length;
+    return length > 0;
+}
+
+/* The list has "10.0.0.1:0" and "[fd00::1]:0", or, of some versions, "fd00::1/0". */
+static bool has_address(const char *list, const char *address)
+{
+    char one[HOST_MAX];
+    while (next_of(&list, one)) {
+        char *bare = one + (one[0] == '['), *end = strpbrk(bare, "]/");
+        if (!end)
+            end = strrchr(bare, ':');
+        if (end)
+            *end = '\0';
+        if (hf_view_is_same_address(bare, address))
+            return true;
+    }
+    return false;
+}
+
+static bool is_host_of(const struct hf_job *job, const char *host, const json_t *instance)
+{
+    const char *address = hf_text_at(instance, "address");
+    const char *name = hf_text_at(instance, "network_name");
+    size_t length = strlen(name);
+    if (hf_view_is_same_address(host, address) ||
+        (length && strncasecmp(host, name, length) == 0 &&
+         (!host[length] || strcmp(host + length, ".") == 0)))
+        return true;
+    for (int row = 0; row < PQntuples(job->names); row++)
+        if (strcmp(hf_cell(job->names, row, "hostname"), host) == 0)
+            return has_address(hf_cell(job->names, row, "addrs"), address);
+    return false;
+}
+
+const json_t *hf_view_leads(const struct hf_job *job, int row)
+{
+    const json_t *instances = json_object_get(job->task, "instances");
+    const char *hosts = hf_cell(job->databases, row, "host");
+    uint64_t port = (uint64_t)hf_cell_number(job->databases, row, "port");
+    char host[HOST_MAX];
+    while (next_of(&hosts, host))
+        for (size_t i = 0; i < json_array_size(instances); i++) {
+            const json_t *instance = json_array_get(instances, i);
+            if (hf_number_at(instance, "port") == port && is_host_of(job, host, instance))
+                return instance;
+        }
+    return NULL;
+}
+
+bool hf_view_databases(struct hf_job *job)
+{
+    PQclear(job->databases);
+    job->databases = hf_job_ask(job, "SHOW DATABASES", NULL);
+    if (job->databases && !job->names)
+        job->names = hf_job_ask(job, "SHOW DNS_HOSTS", NULL);
+    if (!job->databases || !job->names)
+        return false;
+    uint64_t leads = 0;
+    for (int row = 0; row < PQntuples(job->databases); row++)
+        leads += hf_view_leads(job, row) != NULL;
+    hf_job_set(job, "leads", leads);
+    return true;
+}
+
+const char *hf_view_setting(const struct hf_job *job, const char *key)
+{
+    for (int row = 0; row < PQntuples(job->config); row++)
+        if (strcmp(hf_cell(job->config, row, "key"), key) == 0)
+            return hf_cell(job->config, row, "value");
+    return "";
+}
+
+int hf_view_database_of(const struct hf_job *job, const PGresult *rows, int row)
+{
+    const char *name = hf_cell(rows, row, "database");
+    for (int d = 0; d < PQntuples(job->databases); d++)
+        if (strcmp(hf_cell(job->databases, d, "name"), name) == 0)
+            return hf_view_leads(job, d) ? d : -1;
+    return -1;
+}
+
+bool hf_view_is_paused(const struct hf_job *job, int row)
+{
+    return hf_cell_number(job->databases, row, "paused") != 0;
+}
+
+bool hf_view_is_ours(const struct hf_job *job, int row)
+{
+    const json_t *by_hand = json_object_get(job->pooler, "by_hand");
+    json_t *name = hf_pooler_plain(hf_cell(job->databases, row, "name"));
+    bool ours = json_is_true(json_object_get(job->pooler, "held"));
+    for (size_t k = 0; ours && k < json_array_size(by_hand); k++)
+        ours = !json_equal(json_array_get(by_hand, k), name);
+    json_decref(name);
+    return ours;
+}
+
+long hf_view_servers(const PGresult *pools, int row)
+{
+    return hf_cell_number(pools, row, "sv_active") + hf_cell_number(pools, row, "sv_idle") +
+           hf_cell_number(pools, row, "sv_used") + hf_cell_number(pools, row, "sv_tested");
+}

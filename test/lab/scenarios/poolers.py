@@ -1,0 +1,276 @@
+"""PgBouncer holds the clients while a database moves, is never left paused, and does not lengthen a takeover."""
+
+import re
+import subprocess
+from contextlib import contextmanager
+
+from support import database
+from support.client import wall_ms
+from support.pooler import ENVIRONMENT, PASSFILE, PASSWORD, Load, PooledClient, Pooler, put_password, stated
+from support.world import expect, wait_until
+
+CLUSTER = "native"
+ADDRESS, DATA = "10.77.0.131", "/srv/shop/data"
+TO_SHOP = f"host={ADDRESS} dbname=postgres"
+ODD, ODDER = "Shop-EU.1", 'a "b"; c'
+WAIT_S = 90
+INSTANCE = """instances:
+  shop:
+    engine: {{type: postgresql, version: 15, data: /srv/shop/data}}
+    disks: [{{device: {device}, mount: /srv/shop, type: ext4}}]
+    address: 10.77.0.131
+    owners: {{preferred: [db1, db2, db3]}}
+    failback: {failback}
+    failure: {{failovers: unlimited, restarts: unlimited}}
+"""
+
+
+def _state(world, poolers, failback="never", more=""):
+    world.cluster.apply(world.yaml + (stated(poolers, more) if poolers else "") +
+                        INSTANCE.format(device=world.lab.device(5), failback=failback), "db3", "--yes")
+
+
+def _serve(world, poolers, **how):
+    database.prepare(world.lab["db1"], world.lab.device(5), "/srv/shop")
+    put_password(world.lab)
+    _state(world, poolers, **how)
+    world.cluster.wait_online("shop", "db1", WAIT_S)
+
+
+def _other(world):
+    return "db2" if world.cluster.owner("shop") == "db1" else "db1"
+
+
+def _words(text):
+    return " ".join(text.split())
+
+
+def _move(world, *options):
+    return _words(world.cluster.run("db3", "move", "shop", _other(world), *options))
+
+
+def _warnings(world, code):
+    return [w for w in world.cluster.status("db3")["warnings"] if w["code"] == code]
+
+
+def _resumed(pooler):
+    wait_until(lambda: not pooler.paused(), WAIT_S, f"{pooler.label} is resumed")
+
+
+@contextmanager
+def _client(pooler, name, statements):
+    """One that has said this, and stays."""
+    client = pooler.lab.client_popen([*pooler.psql(name), "-q", "-t"], env=ENVIRONMENT, text=True,
+                                     stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+    try:
+        client.stdin.write(statements + " SELECT pg_backend_pid();\n")
+        client.stdin.flush()
+        yield client.stdout.readline().strip()
+    finally:
+        client.kill()
+        client.communicate()
+
+
+def test_poolers_hold_every_planned_move(world):
+    cluster = world.cluster
+    with (Pooler(world.lab, 6432, {ODD: TO_SHOP, "elsewhere": f"host={ADDRESS} port=5433"}) as one,
+          Pooler(world.lab, 6433, {"*": TO_SHOP}).encrypted() as two):
+        _serve(world, [one, two], failback="immediate")
+        with Load(one, ODD) as first, Load(two, ODDER) as second:
+            said = _words(cluster.run("db3", "drain", "db1", "--yes"))
+            wait = re.search(r"shop: 2 poolers held its clients; (the longest wait was \d+\.\d\d s)", said)
+            expect(wait, f"the command shows the longest wait: {said}")
+            expect(wait[1] in _words(cluster.run("db1", "why", "shop")), "and so does why, on another node")
+            cluster.run("db3", "resume", "db1")
+            cluster.wait_online("shop", "db1")
+            first.wait_work()
+            world.in_node("db1", ["systemctl", "stop", "holdfastd"], timeout=WAIT_S)        # no command asks first
+            cluster.wait_online("shop", "db2")
+            first.wait_work()
+            world.in_node("db1", ["systemctl", "start", "holdfastd"])                       # nor for this failback
+            cluster.wait_online("shop", "db1", WAIT_S)
+            first.wait_work()
+            _state(world, [one, two])
+            expect("2 poolers held its clients" in _move(world), "a move is held")
+            first.wait_work()
+            second.wait_work()
+        expect(not first.errors + second.errors, f"no client got an error: {first.errors + second.errors}")
+        rows = int(one.ask(ODD, "SELECT count(*) FROM pooled")[0]["count"])
+        expect(rows == first.acknowledged + second.acknowledged, "each acknowledged row is there once")
+        expect("PAUSE 'elsewhere'" not in one.log(), "what leads elsewhere is left alone")
+        for node in world.lab.nodes:
+            found = node.run(["grep", "-rlF", PASSWORD[:6], "/var/log", "/var/lib/holdfast"], check=False).out
+            expect(not found, f"the password is in no log and no state: {found}")
+
+        _state(world, [])
+        one.admin("SET server_login_retry = '0.1'")         # even so
+        with Load(one, ODD) as bare:
+            for _ in range(5):
+                if "server_login_retry)" not in one.log():
+                    _move(world)
+        expect(bare.errors, "without `poolers` the same load gets errors")
+
+
+def _refused(world, verb, *words):
+    before = world.cluster.instance("shop")
+    done = world.cluster.attempt("db3", *(("move", "shop") if verb == "move" else ("drain", before["owner"], "--yes")))
+    said, after = _words(done.err), world.cluster.instance("shop")
+    expect(done.rc == 1 and all(word in said for word in (*words, "--anyway")), f"refused with {words}: {said}")
+    expect((after["generation"], after["since_ms"]) == (before["generation"], before["since_ms"]), "nothing stops")
+
+
+def _validated(world):
+    return _words(world.cluster.attempt("db3", "validate", "--only", "system.pooler-pause").out)
+
+
+def test_poolers_that_cannot_be_paused_refuse_a_move(world):
+    databases = {"shop": TO_SHOP, "reports": f"{TO_SHOP} pool_mode=session"}
+    with (Pooler(world.lab, 6432, databases, "query_wait_timeout = 20") as one,
+          Pooler(world.lab, 6433, {"shop": TO_SHOP}) as two):
+        _serve(world, [one, two])
+        with _client(one, "reports", ""):
+            _refused(world, "drain", one.label, "reports by session", "pool_mode = transaction")
+        with _client(one, "shop", "BEGIN;") as process:
+            _refused(world, "move", one.label, "a transaction of user postgres", f"pg_terminate_backend({process})")
+        _resumed(one)
+        _resumed(two)
+        two.admin("SET min_pool_size = 2")
+        two.admin("SET admin_users = 'other, holdfast'")
+        _refused(world, "move", two.label, "min_pool_size")
+        two.admin("SET min_pool_size = 0")
+
+        put_password(world.lab, "wrong", ["db1"])
+        _refused(world, "move", "refuses the login of holdfast", PASSFILE)
+        said = _validated(world)
+        expect(all(words in said for words in ("refuses the login", "reports by session", "query_wait_timeout")), said)
+        put_password(world.lab)
+        _state(world, [one], more=", sslmode: require")
+        _refused(world, "move", "sslmode")
+        _state(world, [one, two])
+
+        two.admin("SET stats_users = holdfast")
+        two.admin("SET admin_users = other")
+        _refused(world, "move", two.label, "admin_users")
+        two.stop()
+        _refused(world, "move", f"{two.label} cannot be reached")
+        _state(world, [two, one])
+        wait_until(lambda: [w for w in _warnings(world, "pooler") if "cannot be reached" in w["text"]], WAIT_S,
+                   "status warns")
+
+        one.admin("PAUSE reports")
+        with Load(one, "shop") as load:
+            said = _move(world, "--anyway")
+            load.wait_work()
+        expect("1 pooler held" in said and f"{two.label} cannot be reached" in said, f"who was left out: {said}")
+        expect(not load.errors, f"the other pooler's clients are held all the same: {load.errors}")
+        expect("somebody else has paused database reports" in said, f"a pause by hand is told of: {said}")
+        expect(one.paused() == {"reports"}, "and stays")
+
+
+@contextmanager
+def _caught(world, pooler):
+    """A move that has paused, and whose stop goes on only afterwards. Yields the node that it leaves."""
+    owner, to = world.cluster.owner("shop"), _other(world)
+    writer = database.sql(world.lab, ADDRESS, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'")
+    world.in_node(owner, ["kill", "-STOP", writer])
+    command = world.in_node("db3", f"holdfast move shop {to} >/dev/null 2>&1 </dev/null & echo $!").out.strip()
+    world.cluster.wait_phase("shop", "stopping", node="db3")
+    expect(pooler.paused() == {"shop"}, "the clients are held")
+    world.in_node("db3", ["kill", "-KILL", command])
+    yield owner
+    if owner in world.cluster.members():
+        world.in_node(owner, ["kill", "-CONT", writer], check=False)
+
+
+def _arrives(world, left):
+    wait_until(lambda: (now := world.cluster.instance("shop", "db3"))["phase"] == "online" and now["owner"] != left,
+               WAIT_S, f"shop has left {left}")
+
+
+def test_poolers_never_stay_paused(world):
+    with Pooler(world.lab, 6432, {"shop": TO_SHOP}) as pooler:
+        _serve(world, [pooler])
+        with Load(pooler, "shop") as load:
+            with _caught(world, pooler) as owner:           # the daemon that paused dies
+                pid = world.pid(owner, "holdfastd")
+                world.in_node(owner, ["kill", "-KILL", str(pid)])
+                wait_until(lambda: world.pid(owner, "holdfastd") not in (0, pid), WAIT_S, "a new daemon")
+            _resumed(pooler)
+            load.wait_work()
+
+            with _caught(world, pooler) as owner:           # the new owner's RESUME is refused: another node's is not
+                put_password(world.lab, "wrong", [_other(world)])
+            _arrives(world, owner)
+            _resumed(pooler)
+            put_password(world.lab)
+
+            with _caught(world, pooler) as owner:           # every RESUME is lost
+                pooler.freeze(True)
+            wait_until(lambda: _warnings(world, "pooler-paused"), WAIT_S, "status warns")
+            pooler.freeze(False)
+            _resumed(pooler)
+            wait_until(lambda: not _warnings(world, "pooler-paused"), WAIT_S, "and warns no longer")
+
+            with _caught(world, pooler) as owner:           # it cannot start there, and goes on or back
+                target = _other(world)
+                world.in_node(target, "rmdir /srv/shop; touch /srv/shop")
+            _resumed(pooler)
+            expect(world.cluster.wait_online("shop")["owner"] != target, "the move has failed")
+            world.in_node(target, "rm /srv/shop")
+            load.wait_work()
+        expect(not load.errors, f"no client got an error: {load.errors}")
+        world.cluster.run("db3", "online", "shop")
+        if world.cluster.owner("shop") == "db3":
+            wait_until(lambda: world.cluster.attempt("db3", "move", "shop", owner).rc == 0, WAIT_S, "it moves back")
+        wait_until(lambda: not world.cluster.instance("shop").get("could_not"), WAIT_S, "every node could run it")
+
+        with _caught(world, pooler) as owner:               # the pooler is restarted
+            pooler.stop()
+            pooler.start()
+        _arrives(world, owner)
+        wait_until(lambda: pooler.attempt("shop", "SELECT 1").returncode == 0, WAIT_S, "it leads to the new owner")
+
+        with _caught(world, pooler) as owner:               # the node that paused dies
+            world.lab.power_off(owner)
+        _resumed(pooler)
+        pooler.admin("PAUSE shop")
+        world.lab.power_on(owner)
+        wait_until(lambda: world.in_node(owner, "test -z \"$(ls /var/lib/holdfast/paused)\"", check=False).rc == 0,
+                   WAIT_S, "it learns that its pause is over")
+        expect(pooler.paused() == {"shop"}, "and does not end one that was made by hand meanwhile")
+        pooler.admin("RESUME shop")
+
+
+def test_poolers_are_resumed_when_nobody_serves(world):
+    with Pooler(world.lab, 6432, {"shop": TO_SHOP}) as pooler:
+        _serve(world, [pooler])
+        with _caught(world, pooler) as owner:
+            world.in_node(owner, f"echo 'shared_buffers = nonsense' >> {DATA}/postgresql.conf")
+        _resumed(pooler)
+        expect(world.cluster.instance("shop")["phase"] != "online", "it starts nowhere")
+
+
+def test_poolers_do_not_lengthen_a_takeover(world):
+    with (Pooler(world.lab, 6432, {"shop": TO_SHOP}, "server_login_retry = 2.5") as pooler,
+          Pooler(world.lab, 6433, {"shop": TO_SHOP}) as hanging):
+        hanging.freeze(True)
+        _serve(world, [hanging, pooler])
+        wait_until(lambda: pooler.setting("server_login_retry") != "2.5", WAIT_S, "the delay is cut short at a start")
+        wait_until(lambda: pooler.setting("server_login_retry") == "2.5", WAIT_S, "and given back")
+        pooler.admin("SET server_login_retry = 45")
+        client = PooledClient(pooler, "shop", world.folder)
+        try:
+            client.wait_rows(20)
+            since = wall_ms()
+            world.in_node("db1", f"kill -KILL $(head -1 {DATA}/postmaster.pid)")
+            client.wait_replaced(since, 30)
+            since = wall_ms()
+            world.lab.power_off("db1")
+            world.cluster.wait_online("shop", "db2", WAIT_S)
+            expect(pooler.log().count("RECONNECT 'shop'") >= 2, "it was told of the restart")
+            client.wait_replaced(since, 30)
+        finally:
+            rows = client.finish()
+        expect(not rows["lost"] and not rows["doubled"], f"no row is lost or doubled: {rows}")
+        wait_until(lambda: "1 pooler was told to connect at once" in _words(world.cluster.run("db3", "why", "shop")),
+                   WAIT_S, "why says so")
