@@ -8,7 +8,7 @@ tables = custom_target('tables', output: 'tables.json', capture: true,
 verbs = ['status', 'why', 'history', 'demand', 'move', 'online', 'offline', 'drain', 'resume', 'apply', 'export', 'sample',
   'config', 'import', 'databases', 'disks', 'setup', 'init', 'node', 'token', 'key', 'web', 'join', 'confirm-fenced', 'force-quorum', 'upgrade-check', 'patch', 'drill', 'replay', 'inspect', 'validate', 'plan', 'place',
   'mark', 'marks', 'restore',
-  'alerts', 'api', 'help', 'version']
+  'promote', 'demote', 'recopy', 'alerts', 'api', 'help', 'version']
 pages = ['holdfast.1']
 folders = ['man1']
 prose = files('prose/holdfast.txt', 'prose/holdfastd.txt', 'prose/holdfast-web.txt', 'prose/cluster.yaml.txt')

@@ -22,6 +22,7 @@ int hf_answer_exit(const char *code)
         {"not-permitted", HF_EXIT_NOT_PERMITTED}, {"no-quorum", HF_EXIT_NO_QUORUM},
         {"not-enough-nodes", HF_EXIT_NO_QUORUM},  {"no-corosync", HF_EXIT_NO_QUORUM},
         {"timed-out", HF_EXIT_TIMED_OUT},         {"bad-file", HF_EXIT_FILE},
+        {"not-accepted", HF_EXIT_NOT_CONFIRMED},
     };
     for (size_t i = 0; i < sizeof(exits) / sizeof(exits[0]); i++)
         if (strcmp(code, exits[i].code) == 0)

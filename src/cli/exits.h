@@ -16,7 +16,7 @@
     X(FILE, 7, "the file has errors or cannot be read; nothing was changed")                       \
     X(NOT_CARRIED, 8, "plan: a failure that must be carried is not")                               \
     X(CHECK_FAILED, 9, "validate: a check failed")                                                 \
-    X(NOT_CONFIRMED, 10, "a failure would be carried no longer: --yes is wanted; nothing done")    \
+    X(NOT_CONFIRMED, 10, "a loss, or a failure not carried, was not accepted; nothing done")       \
     X(RULE, 11, "policy.survive forbids it; nothing done")                                         \
     X(DRILL_FAILED, 12, "drill: a scenario did not pass")                                          \
     X(DIFFERENT, 13, "config diff: they differ")                                                   \

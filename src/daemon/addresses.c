@@ -20,7 +20,7 @@
 #include <string.h>
 
 #include "daemon/daemon.h"
-#include "daemon/family.h"
+#include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 #include "driver/network/guard.h"
 #include "driver/network/news.h"
@@ -204,7 +204,7 @@ static void is_there(struct hf_addresses *addresses, uint16_t i,
     if (!reply->text[0])
         return;
     kept->told_s = addresses->seconds;
-    hf_log("%s: its address %s %s: %s", spec->name, spec->address,
+    hf_log("%s: its address %s %s: %s", spec->name, hf_family_address(state_of(addresses), i),
            reply->address_keep.put_back ? "was gone from this node, and was put back"
                                         : "can be reached here again",
            reply->text);
@@ -233,7 +233,7 @@ static void judge(struct hf_addresses *addresses, uint16_t i, const struct hf_dr
     (void)snprintf(kept->why, sizeof(kept->why), "%s", why);
     if (why[0])
         hf_log("%s: clients may not reach its address %s here: %s; it is tried again", spec->name,
-               spec->address, why);
+               hf_family_address(state_of(addresses), i), why);
     hf_notes_news(addresses->daemon->notes);
 }
 

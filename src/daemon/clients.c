@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "daemon/daemon.h"
-#include "daemon/family.h"
+#include "daemon/words/json.h"
 
 #define LOOK_MS 1000u
 #define OURS HF_ASKED_BY(HF_ASKER_CLIENTS)

@@ -13,6 +13,7 @@
 #include "config/config.h"
 #include "core/stage.h"
 #include "daemon/apply.h"
+#include "daemon/control/copy_verbs.h"
 #include "daemon/daemon.h"
 #include "daemon/status/said.h"
 #include "daemon/status/status.h"
@@ -371,6 +372,12 @@ static void carry_out(struct hf_daemon *daemon, uint64_t connection, const json_
     case HF_CONTROL_OFFLINE:
         command_on_instance(daemon, connection, &request, HF_VERB_OFFLINE);
         return;
+    case HF_CONTROL_PROMOTE:
+    case HF_CONTROL_DEMOTE:
+    case HF_CONTROL_RECOPY:
+        hf_command_copy(daemon, connection, &request,
+                        find_instance(daemon, connection, request.instance));
+        return;
     case HF_CONTROL_DRAIN:
         command_on_node(daemon, connection, &request, HF_VERB_DRAIN);
         return;
@@ -509,7 +516,9 @@ void hf_daemon_reply(struct hf_daemon *daemon, const struct hf_action *action)
     }
     const char *by = command->own ? hf_orderly_by(daemon->orderly)
                                   : hf_control_user(daemon->control, command->connection);
-    hf_asked_decided(daemon->asked, &action->reason, command->follow.instance, command->after, by);
+    bool of_family = hf_is_copy_verb(command->follow.verb); /* the record may be of its leader */
+    hf_asked_decided(daemon->asked, &action->reason,
+                     of_family ? HF_INSTANCE_NONE : command->follow.instance, command->after, by);
     if (command->own) {
         end_command(command);
         hf_orderly_answered(daemon->orderly, action->ok);
@@ -527,6 +536,7 @@ void hf_daemon_reply(struct hf_daemon *daemon, const struct hf_action *action)
     uint64_t connection = command->connection;
     json_t *message =
         action->ok ? accepted(daemon, command) : refusal(daemon, command, &action->reason);
+    message = hf_control_follow_of_root(&command->follow, hf_core_state(daemon->core), message);
     end_command(command);
     answer(daemon, connection, message);
 }

@@ -135,6 +135,7 @@ void hf_daemon_status_input(struct hf_daemon *daemon, struct hf_status_input *re
         .timings_refused = daemon->timings.refusal.text,
         .names = hf_names_told(daemon->names),
         .notes = hf_notes_told(daemon->notes),
+        .figures = hf_notes_figures(daemon->notes),
         .past = &daemon->past,
         .shipping = hf_shipping_told(daemon),
         .said = hf_asked_rows(daemon->asked),

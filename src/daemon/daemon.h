@@ -396,6 +396,10 @@ json_t *hf_permit_refuse(const struct hf_daemon *daemon, uint64_t connection,
 void hf_permit_status(const struct hf_daemon *daemon, uint64_t connection, json_t *status);
 void hf_permit_warn(const struct hf_daemon *daemon, json_t *warnings);
 
+/* commands_copies.c. instance: HF_INSTANCE_NONE = there is none, which has been answered. */
+void hf_command_copy(struct hf_daemon *daemon, uint64_t connection,
+                     const struct hf_control_request *request, uint16_t instance);
+
 /* commands_join.c */
 void hf_command_token(struct hf_daemon *daemon, uint64_t connection,
                       const struct hf_control_request *request);

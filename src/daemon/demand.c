@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "daemon/daemon.h"
+#include "daemon/words/json.h"
 
 #define LOOK_MS 5000u
 #define MBIT_BYTES 125000u /* a second */
@@ -163,9 +164,9 @@ static void follow(struct hf_daemon *daemon, uint16_t i)
     struct hf_demand_told *told = &daemon->demand.told[i];
     struct hf_local_view here;
     hf_core_local_view(daemon->core, i, &here);
+    const char *address = hf_family_address(hf_core_state(daemon->core), i);
     bool runs = spec->name[0] && here.engine_up;
-    bool same =
-        runs && strcmp(told->name, spec->name) == 0 && strcmp(told->address, spec->address) == 0;
+    bool same = runs && strcmp(told->name, spec->name) == 0 && strcmp(told->address, address) == 0;
     if (same || (!runs && !told->name[0]))
         return;
     if (told->name[0])
@@ -177,7 +178,7 @@ static void follow(struct hf_daemon *daemon, uint16_t i)
         return;
     }
     memcpy(told->name, spec->name, sizeof(told->name));
-    memcpy(told->address, spec->address, sizeof(told->address));
+    (void)snprintf(told->address, sizeof(told->address), "%s", address);
     hf_meter_set(daemon->demand.meter, told->name, told->address, true);
 }
 

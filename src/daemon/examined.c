@@ -239,13 +239,15 @@ bool hf_examined_looked(struct hf_examined *examined, const struct hf_driver_rep
         (void)snprintf(one->stays, sizeof(one->stays), "%s", reply->text);
         return true;
     }
+    bool follows = hf_copy_acts_as(hf_core_state(examined->daemon->core), i) == HF_COPY_FOLLOWS;
+    const char *text = follows && reply->recheck.in_part ? "" : reply->text; /* as it is meant to */
     bool mended = reply->recheck.starts && would_not_start(one);
-    if (!reply->text[0] && !reply->recheck.print && !mended) { /* not all could be asked */
+    if (!text[0] && !reply->recheck.print && !mended) { /* not all could be asked */
         one->print = 0;
         return true;
     }
-    *ret_news = strcmp(one->text, reply->text) != 0;
-    (void)snprintf(one->text, sizeof(one->text), "%s", reply->text);
+    *ret_news = strcmp(one->text, text) != 0;
+    (void)snprintf(one->text, sizeof(one->text), "%s", text);
     one->print = reply->recheck.print;
     one->loses = reply->recheck.loses;
     one->in_part = reply->recheck.in_part;

@@ -5,14 +5,6 @@
 
 #define SET(to, from) (void)snprintf(to, sizeof(to), "%s", from)
 
-const char *hf_family_address(const struct hf_state *state, uint16_t i)
-{
-    uint16_t root = hf_copy_root(state, i);
-    if (hf_copy_leader(state, i) == i)
-        return state->spec.instances[root].address;
-    return i == root ? "" : state->spec.instances[i].address;
-}
-
 /* With its slot: two names may differ in a dash alone. */
 static void name_member(const struct hf_state *state, uint16_t i, char ret[64])
 {

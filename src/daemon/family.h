@@ -10,7 +10,4 @@
 void hf_family_request(const struct hf_state *state, uint8_t self, const struct hf_action *action,
                        struct hf_driver_request *request);
 
-/* The address at which its clients come now: its root's while it leads. "" = none. */
-const char *hf_family_address(const struct hf_state *state, uint16_t instance);
-
 #endif

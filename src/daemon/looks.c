@@ -174,6 +174,19 @@ void hf_looks_needs(const struct hf_looks *looks, uint16_t instance, char *ret, 
     }
 }
 
+/* All of a family listen at one address, and one that has this node gives it up for the other. */
+static bool kin_is_here(const struct hf_looks *looks, uint16_t i)
+{
+    const struct hf_state *state = hf_core_state(looks->daemon->core);
+    uint16_t members[HF_MEMBERS_MAX];
+    bool here = false;
+    for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++)
+        here |= members[k] != i &&
+                (runs_here(looks, members[k]) ||
+                 state->instances[members[k]].owner == hf_core_self(looks->daemon->core));
+    return here;
+}
+
 static void look(struct hf_looks *looks, uint16_t i, bool glance)
 {
     struct hf_driver_request request;
@@ -187,6 +200,8 @@ static void look(struct hf_looks *looks, uint16_t i, bool glance)
     request.op = HF_OP_ENGINE_LOOK;
     request.glance = glance;
     request.here = looks->here = runs_here(looks, i);
+    if (!request.here && kin_is_here(looks, i))
+        request.engine.port = 0;
     /* Keys change while it changes hands, and are anybody's while it is offline. */
     request.reserve &= hf_core_state(looks->daemon->core)->instances[i].phase == HF_ONLINE;
     seen->served = is_served(looks, i);

@@ -20,6 +20,7 @@
 #include "daemon/disk_paths.h"
 #include "daemon/examined.h"
 #include "daemon/fence_files.h"
+#include "daemon/figures.h"
 #include "daemon/gather/said.h"
 #include "daemon/journal/ballast.h"
 #include "daemon/looks.h"
@@ -68,6 +69,7 @@ struct hf_notes {
     uint16_t pause_ms;                /* the same: so long it may stand still */
     char outlets[HF_DRIVER_TEXT_MAX]; /* what is wrong with the options of fence agents here */
     struct hf_disk_paths paths;
+    struct hf_figures figures;
     uint64_t paths_version; /* of the configuration, at the last look */
     struct hf_uses_seen *uses;
     struct hf_examined *examined;
@@ -365,6 +367,10 @@ void hf_notes_replied(struct hf_notes *notes, uint16_t instance,
     const struct hf_spec *spec = &hf_core_state(notes->daemon->core)->spec;
     if (hf_condition_note(&noted->condition, spec->instances[instance].health.level, reply))
         is_news(notes, 1);
+    if (reply->op == HF_OP_ENGINE_COPIES &&
+        hf_figures_note(&notes->figures, hf_core_state(notes->daemon->core), instance, reply,
+                        hf_wall_ms()))
+        hf_log("%s: copies: %s", noted->name, reply->text[0] ? reply->text : "nothing is amiss");
     /* One that is under way, or tried again at once, has not failed. */
     if (!is_step(reply->op) || reply->status == HF_DRV_RECOVERS || reply->status == HF_DRV_NEWER)
         return;
@@ -482,6 +488,7 @@ void hf_notes_unseen(struct hf_notes *notes, json_t *unseen)
 
 void hf_notes_follow(struct hf_notes *notes)
 {
+    hf_figures_follow(&notes->figures, hf_core_state(notes->daemon->core), notes->daemon->group);
     hf_uses_follow(notes->uses);
     hf_examined_follow(notes->examined);
     hf_looks_follow(notes->looks, notes->told);
@@ -504,7 +511,7 @@ bool hf_notes_message(struct hf_notes *notes, unsigned node, const void *data, s
 {
     json_t *json;
     if (!hf_said_read(magic, data, length, &json))
-        return false;
+        return hf_figures_hear(&notes->figures, data, length);
     if (node < HF_NODES_MAX && json_is_object(json)) {
         json_decref(notes->told[node]);
         notes->told[node] = json_incref(json);
@@ -526,6 +533,7 @@ void hf_notes_members(struct hf_notes *notes, uint64_t members)
         notes->told[n] = NULL;
     }
     notes->members = members;
+    hf_figures_members(&notes->figures);
     if (members) /* whoever is new has not heard it */
         is_news(notes, SETTLE_S);
 }
@@ -541,6 +549,11 @@ bool hf_notes_may_have(const struct hf_notes *notes, unsigned node, const char *
 json_t *const *hf_notes_told(const struct hf_notes *notes)
 {
     return notes->told;
+}
+
+const json_t *hf_notes_figures(const struct hf_notes *notes)
+{
+    return notes->figures.told;
 }
 
 struct hf_notes *hf_notes_new(struct hf_daemon *daemon, const char *state_dir)
@@ -570,6 +583,7 @@ void hf_notes_free(struct hf_notes *notes)
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         json_decref(notes->told[n]);
     hf_disk_paths_end(&notes->paths);
+    hf_figures_end(&notes->figures);
     hf_uses_free(notes->uses);
     hf_examined_free(notes->examined);
     hf_looks_free(notes->looks);

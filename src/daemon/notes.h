@@ -74,4 +74,7 @@ bool hf_notes_may_have(const struct hf_notes *notes, unsigned node, const char *
 /* By node, NULL = it said nothing; status/notes.c reads them. Borrowed. */
 json_t *const *hf_notes_told(const struct hf_notes *notes);
 
+/* Of families, by instance (figures.h); NULL = none. Borrowed. */
+const json_t *hf_notes_figures(const struct hf_notes *notes);
+
 #endif

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "daemon/control/copy_verbs.h"
 #include "daemon/daemon.h"
 #include "daemon/words/reply.h"
 
@@ -30,6 +31,17 @@ static bool stops(const struct hf_control_request *request, const char *instance
            (request->verb == HF_CONTROL_MOVE && named && !there);
 }
 
+static bool stops_member(const struct hf_state *state, const struct hf_control_request *request,
+                         uint16_t i)
+{
+    if (!hf_is_copy_verb(request->verb))
+        return false;
+    uint16_t named = hf_spec_find_instance(&state->spec, request->instance);
+    if (request->verb == HF_CONTROL_RECOPY)
+        return i == named;
+    return i == hf_copy_leader(state, named) && (request->verb == HF_CONTROL_DEMOTE || i != named);
+}
+
 json_t *hf_standing_refuse(const struct hf_state *state, uint8_t self, pid_t giver,
                            const struct hf_control_request *request)
 {
@@ -40,7 +52,8 @@ json_t *hf_standing_refuse(const struct hf_state *state, uint8_t self, pid_t giv
     for (uint16_t i = 0; i < state->instance_end; i++) {
         const struct hf_instance_spec *spec = &state->spec.instances[i];
         if (state->instances[i].owner == self && is_on(spec, folder) &&
-            stops(request, spec->name, state->spec.nodes[self].name))
+            (stops(request, spec->name, state->spec.nodes[self].name) ||
+             stops_member(state, request, i)))
             return hf_control_errorf("disk-in-use", "Leave that folder first: cd /",
                                      "%s stays where it is: you are in %s, on its disk, and its "
                                      "stop would kill your shell",

@@ -176,7 +176,9 @@ void hf_targets_follow(struct hf_targets *targets)
         if (!targets->kept[i])
             continue;
         hf_core_local_view(targets->daemon->core, i, &here);
-        if (here.phase == HF_ONLINE)
+        if (hf_copy_acts_as(hf_core_state(targets->daemon->core), i) == HF_COPY_FOLLOWS)
+            hf_targets_end(targets, i); /* its checkpoints are those of its source */
+        else if (here.phase == HF_ONLINE)
             follow(targets, i, now_ms);
         else if (here.phase != HF_RECOVERING)
             hf_targets_end(targets, i);

@@ -61,10 +61,12 @@ static void follow(struct hf_warmth *warmth, uint16_t i)
 {
     const struct hf_daemon *daemon = warmth->daemon;
     const struct hf_instance_spec *spec = &hf_core_state(daemon->core)->spec.instances[i];
+    const struct hf_copy_state *copy = &hf_core_state(daemon->core)->instances[i].copy;
+    bool empty = copy->role == HF_COPY_FOLLOWS && !copy->made;
     struct one *one = &warmth->of[i];
     struct hf_local_view here;
     hf_core_local_view(daemon->core, i, &here);
-    if ((here.phase != HF_ONLINE && here.phase != HF_RECOVERING) || !spec->recovery.warm ||
+    if ((here.phase != HF_ONLINE && here.phase != HF_RECOVERING) || !spec->recovery.warm || empty ||
         !(hf_engine(spec->engine.type)->is & HF_IS_PACED))
         hf_warmth_end(warmth, i);
     else if (one->cold)

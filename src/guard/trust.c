@@ -46,16 +46,23 @@ enum hf_guard_trust hf_guard_trust(const json_t *status, const char *cluster, in
 uint64_t hf_guard_serves(const json_t *status, const char *name, const json_t **ret_instance)
 {
     const json_t *one = hf_json_named(json_object_get(status, "instances"), name);
+    const json_t *copy = json_object_get(one, "copy");
+    bool root = strcmp(hf_json_str(copy, "source"), name) == 0 && name[0];
     char incarnation[128];
+    if (root) /* its clients are those of whoever leads, and want to write */
+        one = hf_json_named(json_object_get(status, "instances"), hf_json_str(copy, "leader"));
     *ret_instance = one;
     if (!one)
         return HF_GUARD_UNKNOWN;
-    if (strcmp(hf_json_str(one, "phase"), "online") != 0)
+    if (strcmp(hf_json_str(one, "phase"), "online") != 0 ||
+        (root && strcmp(hf_json_str(json_object_get(one, "copy"), "role"), "primary") != 0))
         return HF_GUARD_DOWN;
     (void)snprintf(incarnation, sizeof(incarnation), "%.64s %lld %lld", hf_json_str(one, "owner"),
                    (long long)hf_json_int(one, "generation"),
                    (long long)hf_json_int(one, "attempt"));
-    return hf_guard_stamp(0, incarnation);
+    uint64_t stamp = hf_guard_stamp(0, incarnation);
+    bool other = strcmp(hf_json_str(one, "name"), name) != 0; /* it counts its own generations */
+    return other ? hf_guard_stamp(stamp, hf_json_str(one, "name")) : stamp;
 }
 
 static int64_t served_ms(const json_t *status, const json_t *instance)

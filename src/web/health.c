@@ -18,7 +18,7 @@ static bool all_served(const json_t *instances, json_t *body)
     json_object_foreach((json_t *)(uintptr_t)instances, name, one)
     {
         if (json_is_true(json_object_get(one, "wanted")) && !says(one, "phase", "online") &&
-            count++ < NAMED_MAX)
+            !json_is_true(json_object_get(one, "copy")) && count++ < NAMED_MAX)
             (void)json_array_append_new(names, json_string(name));
     }
     (void)json_object_update_new(body,

@@ -81,8 +81,19 @@ static void test_examples(void **state)
     assert_string_equal(spec->instances[2].engine.unit, "keyserver.service");
 }
 
-/* Without any default's "#", the sample still is a cluster: sso is what its relations name. But the
- * witness is a disk or a host. */
+/* The witness is a disk or a host; an instance is a copy or has some, and then no companions. */
+static bool stays_out(const char *line)
+{
+    static const char *const keys[] = {"#disk:", "#follows:", "#required:", "#site: 10.",
+                                       "#follows_site:"};
+    for (size_t k = 0; k < sizeof(keys) / sizeof(keys[0]); k++)
+        if (strncmp(line, keys[k], strlen(keys[k])) == 0)
+            return true;
+    return false;
+}
+
+/* Without any other default's "#", the sample still is a cluster: sso is what its relations name.
+ */
 static void test_sample(void **state)
 {
     (void)state;
@@ -93,7 +104,7 @@ static void test_sample(void **state)
     assert_int_equal(hf_config_sample(&sample), 0);
     parse("sample.yaml", sample.data, sample.length);
     for (const char *c = sample.data; *c; c++)
-        if (*c != '#' || c[1] == ' ' || strncmp(c, "#disk:", 6) == 0)
+        if (*c != '#' || c[1] == ' ' || stays_out(c))
             hf_strbuf_add_bytes(&full, c, 1);
     hf_strbuf_add(&full, "  sso: {engine: {type: service, unit: keyserver.service}}\n"
                          "  main: {engine: {type: service, unit: main.service}}\n");

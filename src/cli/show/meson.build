@@ -1,4 +1,5 @@
 cli_sources += files(
+  'copies.c',
   'demand.c',
   'event.c',
   'history.c',

@@ -4,6 +4,7 @@
 #include "cli/json_get.h"
 #include "cli/output/table.h"
 #include "cli/output/time_text.h"
+#include "cli/show/copies.h"
 #include "cli/show/marks.h"
 #include "cli/show/patience.h"
 #include "cli/show/room.h"
@@ -308,6 +309,7 @@ void hf_show_status(const json_t *data, const struct hf_terminal *terminal, stru
     hf_strbuf_add(out, "\n");
     show_nodes(data, terminal, out);
     show_instances(data, terminal, out);
+    hf_show_copies(data, terminal, out);
     show_targets(data, terminal, out);
     hf_show_patiences(data, terminal, out);
     hf_show_use(data, terminal, out);

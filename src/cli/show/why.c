@@ -3,6 +3,7 @@
 
 #include "cli/json_get.h"
 #include "cli/output/time_text.h"
+#include "cli/show/copies.h"
 #include "cli/show/patience.h"
 #include "cli/show/room.h"
 #include "cli/show/show.h"
@@ -254,6 +255,7 @@ static void show_outlook(const json_t *data, const struct hf_terminal *terminal,
 void hf_show_why(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out)
 {
     show_sentence(data, terminal, out);
+    hf_show_copy_story(data, terminal, out);
     show_timeline(data, terminal, out);
     if (json_object_get(data, "poolers")) {
         hf_strbuf_add(out, "\n");

@@ -9,6 +9,7 @@
 
 struct progress {
     struct hf_terminal terminal;
+    bool json;
     int64_t start_ms; /* wall clock of the first event, 0 = none came yet */
 };
 
@@ -17,6 +18,8 @@ static bool on_line(void *user, const json_t *line)
     struct progress *progress = user;
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
+    if (progress->json)
+        return true;
     if (progress->start_ms == 0)
         progress->start_ms = hf_json_int(line, "time_ms");
     hf_show_event(line, progress->start_ms, &progress->terminal, &out);
@@ -35,11 +38,13 @@ static int timed_out(const struct hf_options *options, const char *what, const c
     return HF_EXIT_TIMED_OUT;
 }
 
-static int finish(json_t *reply, bool waited)
+static int finish(json_t *reply, bool waited, bool json)
 {
     int code = HF_EXIT_OK;
     if (!hf_json_true(reply, "ok")) {
         code = hf_answer_refused(reply);
+    } else if (json) {
+        code = hf_answer_print_json(reply);
     } else {
         struct hf_strbuf HF_STRBUF_CLEANUP out;
         hf_strbuf_init(&out);
@@ -63,7 +68,7 @@ int hf_follow_run(json_t *request, const struct hf_options *options, const char 
                   const char *thing)
 {
     struct hf_error error = {0};
-    struct progress progress = {.terminal = hf_terminal_get()};
+    struct progress progress = {.terminal = hf_terminal_get(), .json = options->json};
     json_t *reply = NULL;
     if (options->force)
         (void)json_object_set_new(request, "force", json_true());
@@ -77,7 +82,7 @@ int hf_follow_run(json_t *request, const struct hf_options *options, const char 
     int r = hf_control_stream(request, wait_ms, on_line, &progress, &reply, &error);
     json_decref(request);
     if (r == 0)
-        return finish(reply, !options->no_wait);
+        return finish(reply, !options->no_wait, options->json);
     if (r == HF_CLIENT_TIMED_OUT && !options->no_wait)
         return timed_out(options, what, thing);
     if (r == HF_CLIENT_STOPPED)

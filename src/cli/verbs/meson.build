@@ -29,6 +29,7 @@ cli_sources += files(
   'patch.c',
   'place.c',
   'plan.c',
+  'promote.c',
   'replay.c',
   'roles.c',
   'sample.c',

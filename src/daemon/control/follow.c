@@ -6,6 +6,8 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "core/owners.h"
+#include "daemon/control/copy_verbs.h"
+#include "daemon/status/copies.h"
 #include "daemon/status/said.h"
 #include "daemon/words/hint.h"
 #include "daemon/words/json.h"
@@ -24,7 +26,10 @@ void hf_control_follow_begin(struct hf_control_follow *follow, enum hf_control_v
     if (instance < HF_INSTANCES_MAX) {
         follow->from = state->instances[instance].owner;
         follow->generation = state->instances[instance].generation;
+        follow->leader = hf_copy_leader(state, instance);
     }
+    if (hf_is_copy_verb(verb) && verb != HF_CONTROL_RECOPY)
+        follow->carried[follow->leader / 64] |= 1ull << (follow->leader % 64);
     for (uint16_t i = 0; verb == HF_CONTROL_DRAIN && i < HF_INSTANCES_MAX; i++)
         if (state->spec.instances[i].name[0] && state->instances[i].owner == node)
             follow->carried[i / 64] |= 1ull << (i % 64);
@@ -42,8 +47,7 @@ bool hf_control_follow_wants(const struct hf_control_follow *follow, uint16_t in
     return instance == follow->instance || carried(follow, instance);
 }
 
-/* It did not come online: the refusal that says why. */
-static json_t *failed(const struct hf_state *state, uint16_t i)
+json_t *hf_control_follow_failed(const struct hf_state *state, uint16_t i)
 {
     const struct hf_instance_state *now = &state->instances[i];
     struct hf_reason reason = now->reason;
@@ -84,7 +88,7 @@ static json_t *end_of_move(const struct hf_control_follow *follow, const struct 
     if (now->generation == follow->generation)
         return NULL;
     if (hf_gave_up(now))
-        return failed(state, follow->instance);
+        return hf_control_follow_failed(state, follow->instance);
     if (now->phase != HF_ONLINE)
         return NULL;
     bool missed =
@@ -107,7 +111,7 @@ static json_t *end_of_online(const struct hf_control_follow *follow, const struc
     if (now->phase == HF_ONLINE)
         return done_takeover(state, follow->instance);
     if (hf_gave_up(now) && state->index > follow->decisions + 1)
-        return failed(state, follow->instance);
+        return hf_control_follow_failed(state, follow->instance);
     return NULL;
 }
 
@@ -239,6 +243,10 @@ static json_t *end_of(const struct hf_control_follow *follow, const struct hf_st
         return end_of_drain(follow, input);
     case HF_CONTROL_RESUME:
         return end_of_resume(follow, state);
+    case HF_CONTROL_PROMOTE:
+    case HF_CONTROL_DEMOTE:
+    case HF_CONTROL_RECOPY:
+        return hf_copy_verb_end(follow, state);
     case HF_CONTROL_STATUS:
     case HF_CONTROL_SUBSCRIBE:
     case HF_CONTROL_WHY:
@@ -274,6 +282,14 @@ static json_t *end_of(const struct hf_control_follow *follow, const struct hf_st
     return hf_control_ok(NULL);
 }
 
+json_t *hf_control_follow_of_root(const struct hf_control_follow *follow,
+                                  const struct hf_state *state, json_t *answer)
+{
+    bool names = follow->verb == HF_CONTROL_MOVE || follow->verb == HF_CONTROL_ONLINE ||
+                 follow->verb == HF_CONTROL_OFFLINE;
+    return names && answer ? hf_copies_tell_leader(state, follow->instance, answer) : answer;
+}
+
 json_t *hf_control_follow_end(const struct hf_control_follow *follow,
                               const struct hf_status_input *input)
 {
@@ -285,5 +301,5 @@ json_t *hf_control_follow_end(const struct hf_control_follow *follow,
             hf_said_forced(input, i, follow->decisions, forced, sizeof(forced)))
             (void)json_object_set_new(data, "text", json_sprintf("%s; %s", text, forced));
     }
-    return end;
+    return hf_control_follow_of_root(follow, input->state, end);
 }

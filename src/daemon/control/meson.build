@@ -10,6 +10,7 @@ roles = declare_dependency(link_with: roles_lib, dependencies: base)
 control_sources = files(
   'conn.c',
   'control.c',
+  'copy_verbs.c',
   'events.c',
   'follow.c',
   'parse.c',

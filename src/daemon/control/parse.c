@@ -14,12 +14,13 @@ const char *hf_control_verb_word(enum hf_control_verb verb)
     return hf_control_verbs[verb].word;
 }
 
-/* The nodes try a file by running what it names. */
+/* The nodes try a file by running what it names; a loss is for good. */
 enum hf_user_role hf_control_needs(const struct hf_control_request *request)
 {
     HF_ASSERT(request->verb < HF_CONTROL_VERBS &&
               hf_control_verbs[request->verb].role != HF_ROLE_NONE);
-    return request->text ? HF_ROLE_ADMINISTER : hf_control_verbs[request->verb].role;
+    return request->text || request->lose[0] ? HF_ROLE_ADMINISTER
+                                             : hf_control_verbs[request->verb].role;
 }
 
 static int refuse_verb(const char *given, struct hf_error *error)
@@ -106,6 +107,19 @@ static int take_text(const json_t *value, struct hf_control_request *ret, struct
     }
     ret->text = json_string_value(value);
     ret->text_length = json_string_length(value);
+    return 0;
+}
+
+static int take_loss(const json_t *value, char *ret, struct hf_error *error)
+{
+    const char *text = json_string_value(value);
+    if (!text || !text[0] || strlen(text) >= HF_NAME_MAX) {
+        hf_error_set(error,
+                     "the field 'lose' must be a text of 1 to %u bytes, as a dry run tells it",
+                     HF_NAME_MAX - 1);
+        return -EINVAL;
+    }
+    memcpy(ret, text, strlen(text) + 1);
     return 0;
 }
 
@@ -204,6 +218,8 @@ static int take_field(enum hf_control_field field, const json_t *value,
         return take_number(value, word, max, &ret->patch.reboot_s, error);
     case HF_GIVEN_UPDATE_S:
         return take_number(value, word, max, &ret->patch.update_s, error);
+    case HF_GIVEN_LOSE:
+        return take_loss(value, ret->lose, error);
     case HF_CONTROL_FIELDS:
         break;
     }

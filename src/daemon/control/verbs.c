@@ -40,6 +40,7 @@ const struct hf_control_field_row hf_control_fields[HF_CONTROL_FIELDS] = {
     [HF_GIVEN_UPDATE_S] = {"update_s", HF_VALUE_NUMBER, HF_CONTROL_PATCH_MAX_S,
                            "seconds that an update may take"},
     [HF_GIVEN_ANYWAY] = {"anyway", HF_VALUE_FLAG, 0, "although a pooler cannot be paused"},
+    [HF_GIVEN_LOSE] = {"lose", HF_VALUE_TEXT, 0, "what is given up, exactly as a dry run tells it"},
 };
 
 #define WAITING (HF_GIVEN(FORCE) | HF_GIVEN(FOLLOW))
@@ -83,6 +84,14 @@ const struct hf_control_verb_row hf_control_verbs[HF_CONTROL_VERBS] = {
                           "Move everything off a node, and keep it free"},
     [HF_CONTROL_RESUME] = {"resume", HF_ROLE_OPERATE, HF_VERB_ACTS, HF_GIVEN(NODE),
                            WAITING | HF_GIVEN(ANYWAY), "Let a node carry instances again"},
+    [HF_CONTROL_PROMOTE] = {"promote", HF_ROLE_OPERATE, HF_VERB_ACTS, HF_GIVEN(INSTANCE),
+                            WAITING | HF_GIVEN(DRY_RUN) | HF_GIVEN(LOSE),
+                            "Make a copy the primary; to accept a loss takes the role administer"},
+    [HF_CONTROL_DEMOTE] = {"demote", HF_ROLE_OPERATE, HF_VERB_ACTS, HF_GIVEN(INSTANCE),
+                           WAITING | HF_GIVEN(DRY_RUN), "Make this site a copy of the other one"},
+    [HF_CONTROL_RECOPY] = {"recopy", HF_ROLE_ADMINISTER, HF_VERB_ACTS, HF_GIVEN(INSTANCE),
+                           WAITING | HF_GIVEN(DRY_RUN) | HF_GIVEN(LOSE),
+                           "Discard the data of a copy, and copy it anew"},
     [HF_CONTROL_FACTS] = {"facts", HF_ROLE_OPERATE, HF_VERB_ACTS, 0,
                           HF_GIVEN(TEXT) | HF_GIVEN(STORAGE_ONLY),
                           "Have all nodes read their facts, for validate"},

@@ -45,6 +45,9 @@ enum hf_control_verb {
     HF_CONTROL_PATCH_ABORT,
     HF_CONTROL_MARK,
     HF_CONTROL_MARKS,
+    HF_CONTROL_PROMOTE,
+    HF_CONTROL_DEMOTE,
+    HF_CONTROL_RECOPY,
     HF_CONTROL_VERBS
 };
 
@@ -79,6 +82,7 @@ enum hf_control_field {
     HF_GIVEN_MARK,
     HF_GIVEN_ONLY,
     HF_GIVEN_ANYWAY,
+    HF_GIVEN_LOSE,
     HF_CONTROL_FIELDS
 };
 

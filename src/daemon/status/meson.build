@@ -1,6 +1,10 @@
 status_sources = files(
   'addresses.c',
   'condition.c',
+  'copies.c',
+  'copies_loss.c',
+  'copies_warn.c',
+  'copies_why.c',
   'examined.c',
   'engines.c',
   'failover.c',

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "daemon/status/copies.h"
 #include "daemon/status/patch.h"
 #include "daemon/status/said.h"
 #include "daemon/status/warning.h"
@@ -180,6 +181,7 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t i)
     const struct hf_state *state = input->state;
     const struct hf_instance_spec *spec = &state->spec.instances[i];
     const struct hf_instance_state *now = &state->instances[i];
+    const char *address = hf_family_address(state, i);
     json_t *json = json_pack(
         "{s:o, s:s, s:o, s:o, s:o, s:I, s:b, s:I, s:s, s:i, s:o, s:o, s:o}", "name",
         hf_json_instance(&state->spec, i), "phase", hf_status_phase(input, i), "owner",
@@ -188,8 +190,7 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t i)
         (json_int_t)now->generation, "wanted", now->wanted, "since_ms",
         since_json(input, now->since_ms), "engine", hf_engine(spec->engine.type)->word, "priority",
         (int)hf_spec_priority(spec), "priority_word", hf_control_text(priority_word(spec)),
-        "address", hf_control_text(spec->address[0] ? spec->address : NULL), "next",
-        next_json(input, i));
+        "address", hf_control_text(address[0] ? address : NULL), "next", next_json(input, i));
     json_t *more = json_pack(
         "{s:o, s:o, s:o, s:o, s:o, s:i, s:i, s:I, s:b, s:o}", "recovery", recovery_json(input, i),
         "network_name", hf_control_text(spec->network_name[0] ? spec->network_name : NULL),
@@ -209,6 +210,7 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t i)
         (void)json_object_set_new(json, "companions", companions_json(input, i));
     if (json)
         (void)json_object_set_new(json, "could_not", hf_status_could_not_json(input, i));
+    (void)json_object_set_new(json, "copy", hf_copies_json(input, i));
     json_decref(size);
     json_decref(more);
     return json;

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "base/strbuf.h"
+#include "daemon/status/copies.h"
 #include "daemon/status/patch.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
@@ -217,9 +218,11 @@ static void warn_not_served(const struct hf_status_input *input, json_t *list, u
     (void)hf_reason_text(&now->reason, &state->spec, text, sizeof(text));
     const char *word =
         phase == HF_OFFLINE ? "offline, though it is wanted online" : hf_phase_word(phase);
+    bool copy = now->copy.role == HF_COPY_FOLLOWS; /* nobody's commits are turned away for that */
     tell_more(input, i,
-              hf_warning(list, hf_phase_word(phase), "%s is %s%s%s", state->spec.instances[i].name,
-                         word, text[0] ? ": " : "", text));
+              hf_warning(list, copy ? "copy-down" : hf_phase_word(phase), "%s%s is %s%s%s",
+                         state->spec.instances[i].name, copy ? ", a copy," : "", word,
+                         text[0] ? ": " : "", text));
 }
 
 static void warn_no_next(const struct hf_status_input *input, json_t *list, uint16_t i)
@@ -227,7 +230,8 @@ static void warn_no_next(const struct hf_status_input *input, json_t *list, uint
     const struct hf_state *state = input->state;
     const struct hf_instance_state *now = &state->instances[i];
     bool alone = __builtin_popcountll(hf_spec_nodes(&state->spec)) < 2;
-    if (now->phase != HF_ONLINE || alone || hf_status_next(input, i) != HF_NODE_NONE)
+    if (now->phase != HF_ONLINE || alone || now->copy.role == HF_COPY_FOLLOWS ||
+        hf_status_next(input, i) != HF_NODE_NONE)
         return;
     const char *name = state->spec.instances[i].name;
     json_t *warning =
@@ -382,6 +386,7 @@ json_t *hf_status_warnings_json(const struct hf_status_input *input)
         if (current) {
             warn_not_served(input, list, i);
             warn_no_next(input, list, i);
+            hf_warn_copies(input, list, i);
             warn_size(input, list, i);
             warn_companions(input->state, list, i);
             hf_warn_address(input, list, i);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "daemon/status/copies.h"
 #include "daemon/status/said.h"
 #include "daemon/status/status.h"
 #include "daemon/words/hint.h"
@@ -224,7 +225,9 @@ static void tell_steps(const struct hf_state *state, uint16_t i, json_t *list)
     const struct hf_takeover *takeover = &state->instances[i].takeover;
     const uint32_t *timings = takeover->timings;
     bool ended = takeover->online_ms != 0;
+    bool promoted = takeover->choice.code == HF_REASON_PROMOTED_IN_PLACE;
     bool in_place = takeover->from == takeover->to && timings[HF_TIMING_ACQUIRE] == 0;
+    const char *own = hf_family_address(state, i);
     uint64_t at_ms = takeover->decided_ms;
     if (!in_place && spec->disk_count > 0 && (ended || timings[HF_TIMING_ACQUIRE])) {
         at_ms += timings[HF_TIMING_ACQUIRE];
@@ -233,19 +236,17 @@ static void tell_steps(const struct hf_state *state, uint16_t i, json_t *list)
     }
     uint64_t mounted_ms = at_ms + timings[HF_TIMING_MOUNT];
     uint64_t address_ms = at_ms + timings[HF_TIMING_ADDRESS];
-    bool address = !in_place && spec->address[0] && (ended || timings[HF_TIMING_ADDRESS]);
+    bool address = !in_place && own[0] && (ended || timings[HF_TIMING_ADDRESS]);
     if (address && address_ms < mounted_ms)
-        took(entry(list, address_ms, "address", "address %s up", spec->address),
-             timings[HF_TIMING_ADDRESS]);
+        took(entry(list, address_ms, "address", "address %s up", own), timings[HF_TIMING_ADDRESS]);
     if (!in_place && (ended || timings[HF_TIMING_MOUNT]))
         tell_mounts(spec, list, mounted_ms, timings[HF_TIMING_MOUNT]);
     if (address && address_ms >= mounted_ms)
-        took(entry(list, address_ms, "address", "address %s up", spec->address),
-             timings[HF_TIMING_ADDRESS]);
+        took(entry(list, address_ms, "address", "address %s up", own), timings[HF_TIMING_ADDRESS]);
     at_ms = mounted_ms > address_ms ? mounted_ms : address_ms;
     if (ended || timings[HF_TIMING_ENGINE])
         took(entry(list, at_ms + timings[HF_TIMING_ENGINE], "recovered",
-                   "engine started, its recovery done"),
+                   promoted ? "its server takes writes" : "engine started, its recovery done"),
              timings[HF_TIMING_ENGINE]);
     if (ended)
         took(entry(list, takeover->online_ms, "online", "online: %s serves clients",
@@ -416,6 +417,7 @@ json_t *hf_why_json(const struct hf_status_input *input, uint16_t instance)
     hf_status_add_times(input, instance, json);
     hf_status_add_said(input, instance, json);
     hf_status_add_condition(input, instance, json);
+    hf_copies_why(input, instance, json);
     char forced[HF_ERROR_TEXT_MAX];
     if (hf_said_forced(input, instance, 0, forced, sizeof(forced)))
         (void)json_object_set_new(json, "forced_stop", hf_control_text(forced));

@@ -21,6 +21,11 @@ bool hf_reason_planned(uint16_t code)
     case HF_REASON_PATCH_HOME:
     case HF_REASON_FAILBACK:
     case HF_REASON_CONFIGURED:
+    case HF_REASON_REQUESTED_PROMOTION:
+    case HF_REASON_SITE_PROMOTED:
+    case HF_REASON_FOLLOWS_NOW:
+    case HF_REASON_DEMOTED:
+    case HF_REASON_REQUESTED_ANEW:
     case HF_REASON_FIRST_START:
         return true;
     default:

@@ -125,6 +125,30 @@ static const struct hint hints[] = {
     {HF_REASON_UNKNOWN_NODE, "holdfast status lists the nodes."},
     {HF_REASON_CONFIG_CONFLICT, "holdfast export shows the configuration as it is now."},
     {HF_REASON_CONFIG_RUNNING, "holdfast offline {other}, then apply again."},
+    {HF_REASON_COPY_SILENT, "It becomes safe again by itself when it keeps up."},
+    {HF_REASON_COPY_DEFIED, "holdfast status names the setting of {other}: remove it."},
+    {HF_REASON_COPY_AHEAD,
+     "Commits that were acknowledged are missing in {other}, and only this copy has them. Save "
+     "them "
+     "from its disk, or go back to it: holdfast offline {other}; holdfast promote {instance}. Have "
+     "the write cache of that array looked at. To discard them: holdfast recopy {instance}"},
+    {HF_REASON_COPY_FORKED,
+     "Save from its disk what is needed of them. Then: holdfast recopy {instance}"},
+    {HF_REASON_COPY_FOREIGN,
+     "Is it the right disk? If what it holds is needed by nobody: holdfast recopy {instance}"},
+    {HF_REASON_SUPERSEDED, "When its disk is back, and nothing on it is needed: holdfast recopy "
+                           "{instance} makes a copy of "
+                           "it. Once that is safe, holdfast promote {instance} is the way back."},
+    {HF_REASON_OTHER_SITE_SERVES,
+     "Save from its disk what was written here, and did not get there. Then holdfast recopy "
+     "{instance} makes a copy of that site of it."},
+    {HF_REASON_NO_COPY, "holdfast status lists copies; engine.follows in cluster.yaml makes one."},
+    {HF_REASON_NO_SITE, "Within a cluster it is the copy that is named: holdfast promote COPY"},
+    {HF_REASON_COPY_NOT_MADE, "How far it is, or what holds it up: holdfast why {other}"},
+    {HF_REASON_COPY_NOT_SAFE, "How much may be missing: holdfast promote {other} --dry-run"},
+    {HF_REASON_SOURCE_SERVES, "holdfast status tells how far behind it is."},
+    {HF_REASON_IS_PRIMARY, "To copy it anew, promote one of its copies first."},
+    {HF_REASON_PROMOTION_BUSY, "What it waits for: holdfast status"},
     {HF_REASON_STATE_DIFFERS, "Restart it: systemctl restart holdfastd. It takes the state from "
                               "the others. Please report it."},
 };

@@ -285,6 +285,7 @@ static bool concerns(const struct hf_history_record *record, uint16_t instance)
     case HF_CHANGE_WANTED:
     case HF_CHANGE_COMPANION:
     case HF_CHANGE_REFUSED:
+    case HF_CHANGE_COPY:
     case HF_CHANGE_NOTED:
         return record->instance == instance;
     default:

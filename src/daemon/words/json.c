@@ -76,3 +76,11 @@ uint8_t hf_reserved_for(const struct hf_state *state, uint16_t instance)
                 hf_spec_keyed(&state->spec, instance);
     return kept ? now->last_owner : HF_NODE_NONE;
 }
+
+const char *hf_family_address(const struct hf_state *state, uint16_t i)
+{
+    uint16_t root = hf_copy_root(state, i);
+    if (hf_copy_leader(state, i) == i)
+        return state->spec.instances[root].address;
+    return i == root ? "" : state->spec.instances[i].address;
+}

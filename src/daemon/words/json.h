@@ -30,6 +30,9 @@ bool hf_gave_up(const struct hf_instance_state *instance);
 /* The node for which the disks of what is offline stay reserved; HF_NODE_NONE = for nobody. */
 uint8_t hf_reserved_for(const struct hf_state *state, uint16_t instance);
 
+/* The address at which its clients come now: its root's while it leads. "" = none. */
+const char *hf_family_address(const struct hf_state *state, uint16_t instance);
+
 /* Never NULL: "nothing" and "?" stand for none. */
 const char *hf_name_node(const struct hf_spec *spec, uint8_t node);
 const char *hf_name_instance(const struct hf_spec *spec, uint16_t instance);

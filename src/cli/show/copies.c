@@ -1,0 +1,94 @@
+#include "cli/show/copies.h"
+
+#include <stdio.h>
+
+#include "cli/json_get.h"
+#include "cli/output/table.h"
+#include "cli/output/time_text.h"
+
+static bool is(const json_t *copy, const char *role)
+{
+    return strcmp(hf_json_str(copy, "role"), role) == 0;
+}
+
+/* "0", "12.4 MiB, 3 s" */
+static void lag_text(const json_t *lag, char *text, size_t room)
+{
+    int64_t bytes = hf_json_int(lag, "bytes"), ms = hf_json_int(lag, "ms");
+    char amount[32] = "";
+    if (bytes >= 1 << 20)
+        (void)snprintf(amount, sizeof(amount), "%.1f MiB", (double)bytes / (1 << 20));
+    else if (json_is_integer(json_object_get(lag, "bytes")))
+        (void)snprintf(amount, sizeof(amount), bytes ? "%d KiB" : "%d",
+                       (int)((bytes + 1023) / 1024));
+    (void)snprintf(text, room, "%s%s%s", amount, amount[0] && ms >= 1000 ? ", " : "",
+                   ms >= 1000 ? hf_time_period(ms).text : "");
+}
+
+static void show_safety(const json_t *copy, struct hf_table *table)
+{
+    int safe = (int)hf_json_int(copy, "safe_copies"), wanted = (int)hf_json_int(copy, "wanted");
+    char text[HF_TABLE_CELL_MAX] = "";
+    if (is(copy, "primary")) {
+        (void)snprintf(text, sizeof(text), "%d of %d %s", safe, wanted,
+                       hf_json_int(copy, "required") == wanted ? "required" : "wanted");
+        hf_table_cell(table, safe < wanted ? HF_YELLOW : HF_PLAIN, wanted ? text : "");
+    } else if (hf_json_true(copy, "safe")) {
+        hf_table_cell(table, HF_GREEN, "yes");
+    } else {
+        hf_table_cell(table, safe < wanted ? HF_YELLOW : HF_PLAIN,
+                      hf_json_true(copy, "made") ? "no" : "not made yet");
+    }
+}
+
+static void show_member(const char *name, const json_t *copy, struct hf_table *table)
+{
+    const char *leader = hf_json_str(copy, "leader");
+    int64_t delay_ms = hf_json_int(copy, "delay_ms");
+    char text[HF_TABLE_CELL_MAX] = "";
+    hf_table_cell(table, HF_PLAIN, name);
+    hf_table_cell(table, is(copy, "kept") ? HF_YELLOW : HF_PLAIN, hf_json_str(copy, "role"));
+    if (is(copy, "copy"))
+        (void)snprintf(
+            text, sizeof(text), "%s%s%s", strcmp(leader, name) ? leader : hf_json_str(copy, "site"),
+            delay_ms ? ", later by " : "", delay_ms ? hf_time_period(delay_ms).text : "");
+    hf_table_cell(table, HF_PLAIN, text);
+    show_safety(copy, table);
+    lag_text(json_object_get(copy, "lag"), text, sizeof(text));
+    hf_table_cell(table, HF_PLAIN, text);
+}
+
+void hf_show_copies(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out)
+{
+    static const struct hf_table_column columns[] = {
+        {"COPIES", 0}, {"ROLE", 0}, {"FOLLOWS", 1}, {"SAFE", 0}, {"BEHIND", 2}};
+    struct hf_table *table = NULL;
+    size_t i = 0;
+    json_t *instance = NULL;
+    json_array_foreach(json_object_get(data, "instances"), i, instance)
+    {
+        const json_t *copy = json_object_get(instance, "copy");
+        if (json_is_object(copy) && (table || (table = hf_table_new(columns, 5))))
+            show_member(hf_json_str(instance, "name"), copy, table);
+    }
+    if (!table)
+        return;
+    hf_strbuf_add(out, "\n");
+    hf_table_render(table, terminal, out);
+    hf_table_free(table);
+}
+
+void hf_show_copy_story(const json_t *data, const struct hf_terminal *terminal,
+                        struct hf_strbuf *out)
+{
+    const json_t *story = json_object_get(json_object_get(data, "copy"), "story");
+    for (size_t k = 0; k < json_array_size(story); k++) {
+        const json_t *one = json_array_get(story, k);
+        int64_t time_ms = hf_json_int(one, "time_ms");
+        struct hf_time_text clock = hf_time_clock(time_ms, hf_json_int(data, "time_ms"));
+        int indent = time_ms ? hf_terminal_columns(clock.text) + 2 : 0;
+        hf_strbuf_addf(out, "%s%s%s", k ? "" : "\n", time_ms ? clock.text : "",
+                       time_ms ? "  " : "");
+        hf_terminal_wrap(terminal, out, indent, indent + 2, hf_json_str(one, "text"));
+    }
+}

@@ -1,0 +1,16 @@
+/* copies.h - families, in status and why. */
+#ifndef HF_CLI_SHOW_COPIES_H
+#define HF_CLI_SHOW_COPIES_H
+
+#include <jansson.h>
+
+#include "cli/output/terminal.h"
+
+/* Of the data of status: a table, if any instance has copies or is one. */
+void hf_show_copies(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out);
+
+/* Of the data of why. */
+void hf_show_copy_story(const json_t *data, const struct hf_terminal *terminal,
+                        struct hf_strbuf *out);
+
+#endif

@@ -1,0 +1,171 @@
+/*
+ * holdfast promote, demote and recopy. The daemon says what each would do, and what of that has to
+ * be said back; it takes the command only with exactly those words.
+ */
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/answer.h"
+#include "cli/control_client.h"
+#include "cli/json_get.h"
+#include "cli/verbs.h"
+#include "cli/verbs/follow.h"
+
+#define ACCEPTED (HF_OPTION_WAITING | HF_OPTION_JSON | HF_OPTION_DRY_RUN)
+#define AGAIN_MS 250
+#define AGAIN_TIMES 24u /* for what was done at the other site to be heard here */
+#define TYPED_MAX 256u
+
+struct command {
+    const char *verb, *doing;
+    const char *lose; /* NULL = nothing is accepted */
+    char typed[TYPED_MAX];
+    struct hf_options options;
+};
+
+static json_t *request_of(const struct command *command)
+{
+    return json_pack("{s:s, s:s, s:s*}", "verb", command->verb, "instance",
+                     command->options.arguments[0], "lose", command->lose);
+}
+
+static const json_t *told_in(const json_t *reply)
+{
+    return json_object_get(reply, hf_json_true(reply, "ok") ? "data" : "error");
+}
+
+static int foresee(const struct command *command, json_t **ret)
+{
+    struct hf_error error = {0};
+    json_t *request = request_of(command);
+    int r = 0;
+    if (json_object_set_new(request, "dry_run", json_true()) < 0)
+        return hf_answer_usage(command->verb, "an argument is no text in UTF-8");
+    for (unsigned tries = 0;; tries++) {
+        r = hf_control_call(request, ret, &error);
+        if (r != 0 || command->lose || tries == AGAIN_TIMES ||
+            !hf_json_true(told_in(*ret), "settles"))
+            break;
+        json_decref(*ret);
+        *ret = NULL;
+        (void)poll(NULL, 0, AGAIN_MS);
+    }
+    json_decref(request);
+    if (r != 0)
+        return hf_answer_failed(r, &error);
+    return hf_json_true(*ret, "ok") ? HF_EXIT_OK : hf_answer_refused(*ret);
+}
+
+static void say_way(const struct command *command, const char *lose, struct hf_strbuf *out)
+{
+    hf_strbuf_addf(out, "holdfast %s %s ", command->verb, command->options.arguments[0]);
+    if (strcmp(command->verb, "promote") == 0)
+        hf_strbuf_addf(out, "--lose '%s'\n", lose);
+    else
+        hf_strbuf_add(out, "--yes\n");
+}
+
+static int foretell(const struct command *command, const json_t *reply)
+{
+    struct hf_terminal terminal = hf_terminal_get();
+    const char *lose = hf_json_str(told_in(reply), "lose");
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    hf_strbuf_init(&out);
+    if (command->options.json)
+        return hf_answer_print_json(reply);
+    hf_terminal_wrap(&terminal, &out, 0, 0, hf_json_str(told_in(reply), "text"));
+    hf_strbuf_add(&out, lose[0] ? "Nothing was changed. To do it: " : "Nothing was changed.\n");
+    if (lose[0])
+        say_way(command, lose, &out);
+    return hf_answer_print(&out);
+}
+
+/* It has to be typed: a reflex "y" must not be enough. */
+static int ask(struct command *command, const json_t *told)
+{
+    const char *lose = hf_json_str(told, "lose");
+    int code = hf_answer_ask_may(HF_ROLE_ADMINISTER);
+    if (code != HF_EXIT_OK)
+        return code;
+    (void)fprintf(stderr, "%s\n\nTo go on, type: %s\n> ", hf_json_str(told, "text"), lose);
+    if (!fgets(command->typed, sizeof(command->typed), stdin))
+        command->typed[0] = '\0';
+    command->typed[strcspn(command->typed, "\r\n")] = '\0';
+    command->lose = command->typed;
+    if (strcmp(command->typed, lose) == 0)
+        return HF_EXIT_OK;
+    (void)fputs("not confirmed; nothing was changed.\n", stderr);
+    return HF_EXIT_REFUSED;
+}
+
+/* Without a terminal it is sent as it is: the daemon's refusal has the option. */
+static int run(struct command *command)
+{
+    const struct hf_options *options = &command->options;
+    json_t *reply = NULL;
+    char what[160];
+    int code = foresee(command, &reply);
+    bool asks = !command->lose && hf_json_str(told_in(reply), "lose")[0] && !options->json &&
+                isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+    if (code == HF_EXIT_OK && options->dry_run)
+        code = foretell(command, reply);
+    else if (code == HF_EXIT_OK && asks)
+        code = ask(command, told_in(reply));
+    json_decref(reply);
+    if (code != HF_EXIT_OK || options->dry_run)
+        return code;
+    (void)snprintf(what, sizeof(what), "%s %s", command->doing, options->arguments[0]);
+    return hf_follow_run(request_of(command), options, what, options->arguments[0]);
+}
+
+/* Takes --lose out of the words, for it is this verb's alone. */
+static int take_lose(int *argc, char **argv, const char **ret)
+{
+    int kept = 1;
+    for (int k = 1; k < *argc; k++) {
+        if (strcmp(argv[k], "--lose") == 0)
+            *ret = ++k < *argc ? argv[k] : "";
+        else if (strncmp(argv[k], "--lose=", 7) == 0)
+            *ret = argv[k] + 7;
+        else
+            argv[kept++] = argv[k];
+    }
+    *argc = kept;
+    argv[kept] = NULL;
+    if (*ret && !**ret)
+        return hf_answer_usage(argv[0], "--lose wants the loss, as --dry-run tells it");
+    return HF_EXIT_OK;
+}
+
+static int parse(int argc, char **argv, unsigned more, struct command *command)
+{
+    return hf_options_parse(argc, argv, ACCEPTED | more, 1, 1, "the name of an instance",
+                            &command->options);
+}
+
+int verb_promote(int argc, char **argv)
+{
+    struct command command = {.verb = "promote", .doing = "promoting"};
+    int code = take_lose(&argc, argv, &command.lose);
+    if (code == HF_EXIT_OK)
+        code = parse(argc, argv, 0, &command);
+    return code == HF_EXIT_OK ? run(&command) : code;
+}
+
+int verb_demote(int argc, char **argv)
+{
+    struct command command = {.verb = "demote", .doing = "demoting"};
+    int code = parse(argc, argv, 0, &command);
+    return code == HF_EXIT_OK ? run(&command) : code;
+}
+
+int verb_recopy(int argc, char **argv)
+{
+    struct command command = {.verb = "recopy", .doing = "copying"};
+    int code = parse(argc, argv, HF_OPTION_YES, &command);
+    if (code == HF_EXIT_OK && command.options.yes)
+        command.lose = command.options.arguments[0];
+    return code == HF_EXIT_OK ? run(&command) : code;
+}

@@ -1,0 +1,327 @@
+/*
+ * copy_verbs.c - promote, demote and recopy, as people hear of them.
+ *
+ * The core decides (core/decide_copy_request.c). What it would refuse is foreseen here, so that
+ * nobody types a loss in vain; what it cannot know is judged only here: how much would be lost, and
+ * how the other site is.
+ */
+#include "daemon/control/copy_verbs.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/error.h"
+#include "daemon/status/copies.h"
+#include "daemon/words/json.h"
+#include "daemon/words/reply.h"
+
+struct ask {
+    const struct hf_status_input *input;
+    const struct hf_state *state;
+    const struct hf_control_request *request;
+    uint16_t i, leader;
+    const struct hf_instance_state *one, *lead;
+    const char *name, *lead_name, *site;
+    struct hf_strbuf text; /* what it would do */
+    struct hf_loss loss;   /* typed: what has to be said back; "" = nothing */
+    bool swaps_sites;      /* without a loss, which the core cannot know */
+    bool settles;          /* in a moment the other site may be heard otherwise */
+    bool unchanged;
+};
+
+static json_t *refuse(const struct ask *ask, enum hf_reason_code code, uint16_t other)
+{
+    struct hf_reason reason = hf_reason_make(code);
+    reason.instance = other;
+    return hf_control_refusal(&reason, &ask->state->spec, ask->i);
+}
+
+/* ---- promote ---- */
+
+static void say_loss(struct ask *ask)
+{
+    hf_copies_loss(ask->input, ask->i, &ask->loss);
+    hf_strbuf_addf(&ask->text, "%s may lack commits that were acknowledged: %s.", ask->name,
+                   ask->loss.typed);
+    if (!ask->loss.seconds && ask->loss.after_ms && ask->loss.after_ms < ask->input->wall_ms)
+        hf_strbuf_addf(&ask->text, " That was %llu s ago.",
+                       (unsigned long long)((ask->input->wall_ms - ask->loss.after_ms) / 1000 + 1));
+    if (ask->loss.transactions)
+        hf_strbuf_addf(&ask->text, " Transactions were counted until %s was last heard.",
+                       ask->lead_name);
+}
+
+static json_t *promote_site(struct ask *ask)
+{
+    const json_t *heard =
+        ask->lead->copy.role == HF_COPY_FOLLOWS ? hf_copies_now(ask->input, ask->leader) : NULL;
+    uint64_t end = hf_figure(heard, "source_position");
+    char hint[HF_NAME_MAX + 80];
+    ask->settles = heard != NULL || (ask->lead->copy.role == HF_COPY_FOLLOWS && ask->lead->wanted);
+    (void)snprintf(hint, sizeof(hint), "There first: holdfast demote %s. Then nothing is lost.",
+                   ask->state->spec.instances[hf_copy_root(ask->state, ask->i)].name);
+    if (hf_figure_says(heard, "source_serves"))
+        return hf_control_errorf("other-site-serves", hint,
+                                 "%s is not promoted: the other site (%s) serves, and both would "
+                                 "take writes",
+                                 ask->name, ask->site);
+    ask->swaps_sites = ask->i == ask->leader && hf_figure_says(heard, "source_rests") && end &&
+                       hf_figure(heard, "position") >= end;
+    if (ask->swaps_sites) {
+        ask->settles = false;
+        hf_strbuf_addf(&ask->text,
+                       "%s serves in place of the other site, which was demoted and follows it. It "
+                       "has all of its log: nothing is lost.",
+                       ask->name);
+        return NULL;
+    }
+    say_loss(ask);
+    hf_strbuf_addf(&ask->text,
+                   " THE OTHER SITE (%s) MUST BE OFF, or a copy: if it is only cut off from here, "
+                   "both take writes, and those of one are lost.",
+                   ask->site);
+    return NULL;
+}
+
+static json_t *promote_unsafe(struct ask *ask)
+{
+    uint16_t better = HF_INSTANCE_NONE;
+    if (ask->lead->phase == HF_ONLINE)
+        return refuse(ask, HF_REASON_SOURCE_SERVES, ask->leader);
+    say_loss(ask);
+    hf_strbuf_addf(&ask->text, " %s is set aside with its data, and never serves again by itself.",
+                   ask->lead_name);
+    if (hf_copies_safe(ask->state, ask->i, &better))
+        hf_strbuf_addf(&ask->text, " %s is safe: to promote that one loses nothing.",
+                       ask->state->spec.instances[better].name);
+    return NULL;
+}
+
+static json_t *promote(struct ask *ask)
+{
+    const struct hf_copy_state *copy = &ask->one->copy;
+    bool unsure = ask->state->instances[hf_copy_root(ask->state, ask->i)].copy.unsure;
+    bool serves = ask->lead->phase == HF_ONLINE;
+    ask->unchanged = copy->role == HF_COPY_PRIMARY && !unsure;
+    if (ask->unchanged) {
+        hf_strbuf_addf(&ask->text, "%s is the primary already.", ask->name);
+        return NULL;
+    }
+    if (!copy->made)
+        return refuse(ask, HF_REASON_COPY_NOT_MADE, ask->i);
+    if (ask->i == ask->leader || ask->lead->copy.role != HF_COPY_PRIMARY)
+        return promote_site(ask);
+    if (copy->stand != HF_STAND_SAFE)
+        return promote_unsafe(ask);
+    if (serves && ask->one->phase != HF_ONLINE)
+        return refuse(ask, HF_REASON_IN_TRANSITION, ask->i);
+    hf_strbuf_addf(&ask->text, "%s is safe, and serves in place of %s: nothing is lost. %s %s.",
+                   ask->name, ask->lead_name, ask->lead_name,
+                   serves ? "is stopped first, so its clients connect anew, and follows afterwards"
+                          : "is set aside with its data");
+    return NULL;
+}
+
+/* ---- demote, recopy ---- */
+
+static json_t *demote(struct ask *ask)
+{
+    const json_t *all = json_object_get(hf_copies_now(ask->input, ask->leader), "of");
+    bool followed = hf_figure_says(json_array_get(all, HF_MEMBERS_MAX), "streams");
+    if (!ask->site[0])
+        return refuse(ask, HF_REASON_NO_SITE, hf_copy_root(ask->state, ask->i));
+    ask->unchanged = ask->lead->copy.role == HF_COPY_FOLLOWS;
+    if (ask->unchanged) {
+        hf_strbuf_addf(&ask->text, "%s is a copy of the other site already.", ask->lead_name);
+        return NULL;
+    }
+    if (ask->lead->copy.role == HF_COPY_KEPT)
+        return refuse(ask, HF_REASON_IS_KEPT, ask->leader);
+    if (ask->lead->phase != HF_ONLINE)
+        return refuse(ask, ask->lead->wanted ? HF_REASON_IN_TRANSITION : HF_REASON_IS_OFFLINE,
+                      ask->leader);
+    hf_strbuf_addf(&ask->text,
+                   "%s is stopped, and becomes a copy of the other site (%s). Nobody takes writes "
+                   "until that is promoted.%s",
+                   ask->lead_name, ask->site,
+                   all && !followed ? " That site does not follow it just now." : "");
+    return NULL;
+}
+
+static json_t *recopy(struct ask *ask)
+{
+    const struct hf_copy_state *copy = &ask->one->copy;
+    const struct hf_instance_spec *spec = &ask->state->spec.instances[ask->i];
+    bool site = ask->i == ask->leader, needed = hf_copies_needed(ask->state, ask->i);
+    bool unheard = site && !hf_figure_says(hf_copies_now(ask->input, ask->i), "source_serves");
+    if (copy->role == HF_COPY_PRIMARY)
+        return refuse(ask, HF_REASON_IS_PRIMARY, ask->i);
+    if (!site && ask->lead->phase != HF_ONLINE)
+        return refuse(ask, HF_REASON_WAITS_FOR, ask->leader);
+    hf_strbuf_addf(&ask->text, "The data of %s (%s) is discarded, and copied anew from %s.",
+                   ask->name, spec->engine.data[0] ? spec->engine.data : spec->disks[0].mount,
+                   site ? "the other site" : ask->lead_name);
+    if (copy->role == HF_COPY_KEPT)
+        hf_strbuf_add(&ask->text, " It was kept because it may hold commits that nobody else has: "
+                                  "THOSE ARE GONE FOR GOOD.");
+    if (unheard)
+        hf_strbuf_add(&ask->text,
+                      " That site is not known to serve: this may be all that is left.");
+    if (needed)
+        hf_strbuf_addf(&ask->text,
+                       " copies.required needs it: THE COMMITS OF %s WAIT until it is "
+                       "made, unless it is taken offline first.",
+                       ask->lead_name);
+    if (copy->role == HF_COPY_KEPT || unheard || needed)
+        (void)snprintf(ask->loss.typed, sizeof(ask->loss.typed), "%s", ask->name);
+    return NULL;
+}
+
+/* ---- The answer ---- */
+
+static json_t *foresee(struct ask *ask)
+{
+    if (!hf_status_current(ask->input))
+        return refuse(ask,
+                      ask->input->view.condition == HF_CORE_JOINING ? HF_REASON_NOT_SYNCED
+                                                                    : HF_REASON_NO_QUORUM,
+                      ask->i);
+    if (ask->one->copy.role == HF_COPY_NONE)
+        return refuse(ask, HF_REASON_NO_COPY, ask->i);
+    if (ask->lead->copy.turn != HF_TURN_NONE)
+        return refuse(ask, HF_REASON_PROMOTION_BUSY, hf_copy_root(ask->state, ask->i));
+    if (ask->request->verb == HF_CONTROL_PROMOTE)
+        return promote(ask);
+    return ask->request->verb == HF_CONTROL_DEMOTE ? demote(ask) : recopy(ask);
+}
+
+static json_t *known(uint64_t number)
+{
+    return number ? json_integer((json_int_t)number) : json_null();
+}
+
+static json_t *with_loss(const struct ask *ask, json_t *answer)
+{
+    json_t *error = json_object_get(answer, "error");
+    (void)json_object_update_new(
+        error ? error : json_object_get(answer, "data"),
+        json_pack("{s:o, s:o, s:o, s:o, s:b}", "lose",
+                  hf_control_text(ask->loss.typed[0] ? ask->loss.typed : NULL), "seconds",
+                  known(ask->loss.seconds), "transactions", known(ask->loss.transactions),
+                  "after_ms", known(ask->loss.after_ms), "settles", ask->settles));
+    return answer;
+}
+
+static json_t *refuse_unaccepted(struct ask *ask)
+{
+    const char *given = ask->request->lose;
+    char hint[HF_ERROR_TEXT_MAX];
+    if (ask->request->verb == HF_CONTROL_RECOPY)
+        (void)snprintf(hint, sizeof(hint), "To do it: holdfast recopy %s --yes", ask->name);
+    else if (ask->loss.typed[0])
+        (void)snprintf(hint, sizeof(hint), "To accept that: holdfast promote %s --lose '%s'",
+                       ask->name, ask->loss.typed);
+    else
+        (void)snprintf(hint, sizeof(hint), "Without any loss: holdfast promote %s", ask->name);
+    if (given[0])
+        hf_strbuf_addf(&ask->text, " That is not what was accepted ('%s').", given);
+    hf_strbuf_add(&ask->text, " Nothing was changed.");
+    return hf_control_error("not-accepted", ask->text.data, hint);
+}
+
+static json_t *judge(struct ask *ask)
+{
+    const struct hf_control_request *request = ask->request;
+    json_t *refusal = foresee(ask);
+    if (refusal)
+        return refusal;
+    bool spare = request->verb == HF_CONTROL_RECOPY && !ask->loss.typed[0];
+    bool accepted = spare || ask->unchanged || strcmp(request->lose, ask->loss.typed) == 0;
+    if (!accepted && (!request->dry_run || request->lose[0]))
+        return refuse_unaccepted(ask);
+    if (!request->dry_run && !ask->unchanged)
+        return NULL;
+    return hf_control_ok(json_pack("{s:o}", "text", hf_control_text(ask->text.data)));
+}
+
+json_t *hf_copy_verb_judge(const struct hf_status_input *input,
+                           const struct hf_control_request *request, uint16_t i,
+                           char ret_loss[HF_NAME_MAX])
+{
+    const struct hf_state *state = input->state;
+    uint16_t leader = hf_copy_leader(state, i);
+    struct ask ask = {.input = input,
+                      .state = state,
+                      .request = request,
+                      .i = i,
+                      .leader = leader,
+                      .one = &state->instances[i],
+                      .lead = &state->instances[leader],
+                      .name = state->spec.instances[i].name,
+                      .lead_name = state->spec.instances[leader].name,
+                      .site = state->spec.instances[hf_copy_root(state, i)].copies.site};
+    hf_strbuf_init(&ask.text);
+    json_t *answer = judge(&ask);
+    hf_strbuf_release(&ask.text);
+    (void)snprintf(ret_loss, HF_NAME_MAX, "%s", ask.swaps_sites ? "nothing" : ask.loss.typed);
+    return answer ? with_loss(&ask, answer) : NULL;
+}
+
+/* ---- Their ends ---- */
+
+static json_t *done(const struct hf_state *state, uint16_t i, const char *text)
+{
+    return hf_control_ok(json_pack("{s:o, s:o, s:o}", "text", hf_control_text(text), "instance",
+                                   hf_json_instance(&state->spec, i), "node",
+                                   hf_json_node(&state->spec, state->instances[i].owner)));
+}
+
+static json_t *promoted(const struct hf_control_follow *follow, const struct hf_state *state)
+{
+    uint16_t i = follow->instance;
+    const char *former = state->spec.instances[follow->leader].name;
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    hf_strbuf_addf(&text, "%s is the primary, on %s at %s", state->spec.instances[i].name,
+                   hf_name_node(&state->spec, state->instances[i].owner),
+                   hf_family_address(state, i));
+    if (follow->leader != i && state->instances[follow->leader].copy.role == HF_COPY_KEPT)
+        hf_strbuf_addf(&text, "; the data of %s is kept: 'holdfast recopy %s' makes a copy of it",
+                       former, former);
+    else if (follow->leader != i)
+        hf_strbuf_addf(&text, "; %s follows it, and holdfast status shows when that is safe",
+                       former);
+    return done(state, i, text.data);
+}
+
+json_t *hf_copy_verb_end(const struct hf_control_follow *follow, const struct hf_state *state)
+{
+    bool promotes = follow->verb == HF_CONTROL_PROMOTE;
+    uint16_t i = follow->verb == HF_CONTROL_DEMOTE ? follow->leader : follow->instance;
+    uint16_t leader = hf_copy_leader(state, i);
+    const struct hf_instance_state *now = &state->instances[i];
+    const char *name = state->spec.instances[i].name;
+    char text[HF_ERROR_TEXT_MAX];
+    if (state->instances[leader].copy.turn != HF_TURN_NONE)
+        return NULL;
+    if (promotes && leader != i) {
+        (void)snprintf(text, sizeof(text), "All that is known of it: holdfast why %s", name);
+        return hf_control_errorf("not-promoted", text, "%s was not promoted; %s is the primary",
+                                 name, state->spec.instances[leader].name);
+    }
+    if (!now->wanted || (hf_gave_up(now) && state->index > follow->decisions + 1))
+        return hf_control_follow_failed(state, i);
+    if (now->phase != HF_ONLINE || now->goal != HF_GOAL_RUN)
+        return NULL;
+    if (promotes)
+        return promoted(follow, state);
+    if (follow->verb == HF_CONTROL_DEMOTE)
+        (void)snprintf(text, sizeof(text),
+                       "%s is a copy of the other site, and takes no writes. Next, there: holdfast "
+                       "promote %s",
+                       name, state->spec.instances[hf_copy_root(state, i)].name);
+    else
+        (void)snprintf(text, sizeof(text), "%s is copied anew, and follows %s", name,
+                       leader == i ? "the other site" : state->spec.instances[leader].name);
+    return done(state, i, text);
+}

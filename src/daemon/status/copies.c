@@ -1,0 +1,226 @@
+/* copies.c - who is what in a family, how far it is, and why it is not safe. */
+#include "daemon/status/copies.h"
+
+#include <string.h>
+
+#include "daemon/status/warning.h"
+#include "daemon/words/json.h"
+#include "daemon/words/reply.h"
+
+#define STALE_MS (3u * HF_FIGURES_AGAIN_MS)
+
+const json_t *hf_copies_last(const struct hf_status_input *input, uint16_t i)
+{
+    const json_t *figures = json_object_get(input->figures, input->state->spec.instances[i].name);
+    const struct hf_copy_state *copy = &input->state->instances[i].copy;
+    bool role = hf_figure(figures, "role") == copy->role || copy->role == HF_COPY_KEPT;
+    return role && hf_figure(figures, "edition") == copy->edition ? figures : NULL;
+}
+
+const json_t *hf_copies_now(const struct hf_status_input *input, uint16_t i)
+{
+    const struct hf_instance_state *now = &input->state->instances[i];
+    const json_t *figures = hf_copies_last(input, i);
+    bool holds = hf_status_current(input) && now->phase == HF_ONLINE &&
+                 hf_figure(figures, "generation") == now->generation &&
+                 hf_figure(figures, "at_ms") + STALE_MS > input->wall_ms;
+    return holds ? figures : NULL;
+}
+
+const char *hf_copies_amiss(const struct hf_status_input *input, uint16_t i)
+{
+    const char *text = json_string_value(json_object_get(hf_copies_now(input, i), "text"));
+    return text ? text : "";
+}
+
+unsigned hf_copies_safe(const struct hf_state *state, uint16_t i, uint16_t *ret_first)
+{
+    uint16_t members[HF_MEMBERS_MAX], first = HF_INSTANCE_NONE;
+    unsigned safe = 0;
+    for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++) {
+        if (state->instances[members[k]].copy.stand != HF_STAND_SAFE)
+            continue;
+        if (!safe++ || state->instances[first].phase != HF_ONLINE)
+            first = members[k];
+    }
+    if (ret_first)
+        *ret_first = first;
+    return safe;
+}
+
+static bool stays(const struct hf_state *state, uint16_t i)
+{
+    uint8_t stand = state->instances[i].copy.stand;
+    return stand == HF_STAND_NAMED || stand == HF_STAND_SAFE;
+}
+
+bool hf_copies_needed(const struct hf_state *state, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned staying = 0;
+    for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++)
+        staying += stays(state, members[k]);
+    return stays(state, i) && staying <= state->spec.instances[members[0]].copies.required;
+}
+
+bool hf_copies_wanted(const struct hf_instance_state *instance)
+{
+    return instance->wanted ||
+           (instance->copy.turn == HF_TURN_GIVES_WAY && instance->copy.was_wanted);
+}
+
+/* What no commit will wait for, however well it is. */
+static bool say_never(const struct hf_state *state, uint16_t i, struct hf_strbuf *out)
+{
+    uint16_t leader = hf_copy_leader(state, i);
+    if (state->instances[leader].copy.role != HF_COPY_PRIMARY)
+        hf_strbuf_add(out, "the commits of the other site wait for nobody here");
+    else if (state->spec.instances[i].copies.delay_ms)
+        hf_strbuf_add(out, "no commit waits for a copy with a delay");
+    else if (!hf_copy_wanted(state, i))
+        hf_strbuf_addf(out,
+                       "no commit waits for copies: %s states neither copies.required nor "
+                       "copies.preferred",
+                       state->spec.instances[hf_copy_root(state, i)].name);
+    else
+        return false;
+    return true;
+}
+
+void hf_copies_say_unsafe(const struct hf_status_input *input, uint16_t i, struct hf_strbuf *out)
+{
+    const struct hf_state *state = input->state;
+    const struct hf_instance_state *now = &state->instances[i];
+    uint16_t leader = hf_copy_leader(state, i);
+    const char *source = state->spec.instances[leader].name;
+    const json_t *own = hf_copies_now(input, i);
+    if (say_never(state, i, out))
+        return;
+    if (!now->wanted)
+        hf_strbuf_add(out, "it was taken offline");
+    else if (!now->copy.made)
+        hf_strbuf_add(out, "it has not been copied to its end yet");
+    else if (now->phase != HF_ONLINE)
+        hf_strbuf_add(out, "it does not run");
+    else if (state->instances[leader].phase != HF_ONLINE)
+        hf_strbuf_addf(out, "commits did not wait for it when %s stopped", source);
+    else if (hf_figure(hf_copies_now(input, leader), "said") & HF_SAID_DEFIED)
+        hf_strbuf_addf(out, "a setting of %s keeps its commits from waiting for copies", source);
+    else if (own && !hf_figure_says(own, "streams"))
+        hf_strbuf_addf(out, "it gets no log from %s", source);
+    else if (now->copy.stand == HF_STAND_NAMED)
+        hf_strbuf_add(out, "it is on its way in: that commits wait for it has to be seen, and "
+                           "noted on a majority's disks");
+    else if (now->copy.stand == HF_STAND_LEAVING)
+        hf_strbuf_add(out, "it is on its way out, which has to be noted on a majority's disks");
+    else if (hf_copies_safe(state, i, NULL) >= hf_copy_wanted(state, i))
+        hf_strbuf_add(out, "as many as are wanted are safe without it");
+    else
+        hf_strbuf_addf(out, "it has not caught up with %s yet", source);
+}
+
+/* The source knows best how many bytes are missing; that of another site tells only the copy. */
+static json_t *behind_json(const struct hf_status_input *input, uint16_t i, const json_t *own)
+{
+    uint16_t members[HF_MEMBERS_MAX], leader = hf_copy_leader(input->state, i);
+    const json_t *all = leader != i ? json_object_get(hf_copies_now(input, leader), "of") : NULL;
+    for (unsigned k = 0, count = hf_copy_members(input->state, i, members); k < count; k++) {
+        const json_t *of = json_array_get(all, k);
+        if (members[k] == i && (hf_figure_says(of, "streams") || hf_figure(of, "behind")))
+            return json_integer((json_int_t)hf_figure(of, "behind"));
+    }
+    uint64_t has = hf_figure(own, "position"), source = hf_figure(own, "source_position");
+    if (!source || !(hf_figure_says(own, "streams") || hf_figure_says(own, "source_rests") ||
+                     hf_figure_says(own, "source_serves")))
+        return json_null();
+    return json_integer((json_int_t)(source > has ? source - has : 0));
+}
+
+/* ms: since it last had all that its source had. */
+static json_t *lag_json(const struct hf_status_input *input, uint16_t i)
+{
+    const struct hf_copy_state *copy = &input->state->instances[i].copy;
+    const json_t *own = hf_copies_now(input, i);
+    if (copy->role != HF_COPY_FOLLOWS || !copy->made || !hf_status_current(input))
+        return json_null();
+    uint64_t heard_ms = hf_figure(hf_copies_last(input, i), "heard_ms");
+    uint64_t at_ms = hf_figure_says(own, "streams") ? hf_figure(own, "at_ms") : input->wall_ms;
+    json_t *bytes = behind_json(input, i, own);
+    bool level =
+        hf_figure_says(own, "streams") && json_is_integer(bytes) && !json_integer_value(bytes);
+    json_t *ms = copy->stand == HF_STAND_SAFE || level ? json_integer(0)
+                 : heard_ms ? json_integer((json_int_t)(at_ms > heard_ms ? at_ms - heard_ms : 0))
+                            : json_null();
+    return json_pack("{s:o, s:o}", "bytes", bytes, "ms", ms);
+}
+
+/* What is amiss, or how far the making of it is. */
+static json_t *text_json(const struct hf_status_input *input, uint16_t i)
+{
+    const struct hf_instance_state *now = &input->state->instances[i];
+    const json_t *start =
+        json_object_get(json_object_get(hf_status_notes_of(input, now->owner), "conditions"),
+                        input->state->spec.instances[i].name);
+    const char *text = now->phase == HF_RECOVERING && hf_figure_says(start, "starts")
+                           ? json_string_value(json_object_get(start, "text"))
+                           : hf_copies_amiss(input, i);
+    return hf_control_text(text && text[0] ? text : NULL);
+}
+
+static json_t *unsafe_json(const struct hf_status_input *input, uint16_t i)
+{
+    const struct hf_copy_state *copy = &input->state->instances[i].copy;
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    if (copy->role != HF_COPY_FOLLOWS || copy->stand == HF_STAND_SAFE || !hf_status_current(input))
+        return json_null();
+    hf_copies_say_unsafe(input, i, &text);
+    return hf_control_text(text.data);
+}
+
+json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
+{
+    static const char *const turns[HF_TURNS] = {NULL, "gives-way", "promoted"};
+    const struct hf_state *state = input->state;
+    const struct hf_copy_state *copy = &state->instances[i].copy;
+    if (copy->role == HF_COPY_NONE)
+        return json_null();
+    uint16_t root = hf_copy_root(state, i), leader = hf_copy_leader(state, i);
+    const struct hf_copies_spec *spec = &state->spec.instances[root].copies;
+    const json_t *own = copy->role == HF_COPY_FOLLOWS ? hf_copies_now(input, i) : NULL;
+    json_t *json = json_pack(
+        "{s:s, s:s, s:b, s:o, s:o, s:b, s:o, s:o, s:o, s:o}", "role", hf_copy_role_word(copy->role),
+        "stand", hf_copy_stand_word(copy->stand), "safe", copy->stand == HF_STAND_SAFE, "source",
+        hf_json_instance(&state->spec, root), "leader", hf_json_instance(&state->spec, leader),
+        "made", copy->made, "lag", lag_json(input, i), "text", text_json(input, i), "streams",
+        own ? json_boolean(hf_figure_says(own, "streams")) : json_null(), "not_safe",
+        unsafe_json(input, i));
+    (void)json_object_update_new(
+        json,
+        json_pack("{s:I, s:s?, s:b, s:i, s:i, s:i, s:I, s:o, s:b, s:I}", "since_ms",
+                  (json_int_t)copy->since_ms, "turn", turns[copy->turn % HF_TURNS], "needed",
+                  hf_copies_needed(state, i), "required", (int)spec->required, "wanted",
+                  (int)hf_copy_wanted(state, i), "safe_copies", (int)hf_copies_safe(state, i, NULL),
+                  "delay_ms", (json_int_t)state->spec.instances[i].copies.delay_ms, "site",
+                  hf_control_text(spec->site[0] ? spec->site : NULL), "unsure",
+                  state->instances[root].copy.unsure, "promotions",
+                  (json_int_t)state->instances[root].copy.term));
+    return json;
+}
+
+json_t *hf_copies_tell_leader(const struct hf_state *state, uint16_t i, json_t *answer)
+{
+    if (i >= HF_INSTANCES_MAX || hf_copy_meant(state, i) == i)
+        return answer;
+    json_t *error = json_object_get(answer, "error");
+    json_t *part = error ? error : json_object_get(answer, "data");
+    const char *text = json_string_value(json_object_get(part, "text"));
+    const char *leader = state->spec.instances[hf_copy_leader(state, i)].name;
+    (void)json_object_set_new(
+        part, "text",
+        json_sprintf("%s. Since a promotion the clients of %s are served by %s, which this command "
+                     "leaves alone",
+                     text ? text : "done", state->spec.instances[i].name, leader));
+    (void)json_object_set_new(part, "leader", json_string(leader));
+    return answer;
+}

@@ -1,0 +1,75 @@
+/* copies.h - what people are told of families (core/copy.h), by the state and daemon/figures.h. */
+#ifndef HF_DAEMON_STATUS_COPIES_H
+#define HF_DAEMON_STATUS_COPIES_H
+
+#include "base/strbuf.h"
+#include "daemon/status/status.h"
+
+#define HF_FIGURES_AGAIN_MS 5000u /* figures that stay as they are are told again then */
+
+static inline uint64_t hf_figure(const json_t *figures, const char *key)
+{
+    return (uint64_t)json_integer_value(json_object_get(figures, key));
+}
+
+static inline bool hf_figure_says(const json_t *figures, const char *key)
+{
+    return json_is_true(json_object_get(figures, key));
+}
+
+/* ---- copies.c ---- */
+
+/* The figures of a member's data and role, however old; those that hold now. Borrowed; NULL = none.
+ */
+const json_t *hf_copies_last(const struct hf_status_input *input, uint16_t instance);
+const json_t *hf_copies_now(const struct hf_status_input *input, uint16_t instance);
+
+/* What its driver says is amiss now; "" = nothing. */
+const char *hf_copies_amiss(const struct hf_status_input *input, uint16_t instance);
+
+/* How many of its family are safe, and the first of them, one that runs if there is one. */
+unsigned hf_copies_safe(const struct hf_state *state, uint16_t instance, uint16_t *ret_first);
+
+/* Whether copies.required is met only with this one. */
+bool hf_copies_needed(const struct hf_state *state, uint16_t instance);
+
+/* Whether a leader's server is meant to run, also while it gives way. */
+bool hf_copies_wanted(const struct hf_instance_state *instance);
+
+/* Appends why a copy is not safe. */
+void hf_copies_say_unsafe(const struct hf_status_input *input, uint16_t instance,
+                          struct hf_strbuf *out);
+
+/* "copy" of an instance in status and why; null: it is in no family. */
+json_t *hf_copies_json(const struct hf_status_input *input, uint16_t instance);
+
+/* Adds who serves in its place to the answer of a command that named a root which does not lead. */
+json_t *hf_copies_tell_leader(const struct hf_state *state, uint16_t instance, json_t *answer);
+
+/* ---- copies_loss.c ---- */
+
+/* What may be missing if a member that is not safe serves from now on. */
+struct hf_loss {
+    uint64_t after_ms;       /* it has all that was acknowledged until then; 0 = not known */
+    uint64_t seconds;        /* at most; 0 = not known */
+    uint64_t transactions;   /* as far as they were counted; 0 = not known */
+    char typed[HF_NAME_MAX]; /* all that in words, which stay the same while its source is down */
+};
+
+void hf_copies_loss(const struct hf_status_input *input, uint16_t instance, struct hf_loss *ret);
+
+/* ---- copies_warn.c ---- */
+
+void hf_warn_copies(const struct hf_status_input *input, json_t *list, uint16_t instance);
+
+/* ---- copies_why.c ---- */
+
+/* Adds "copy", with a "story" of sentences, to the answer of why. */
+void hf_copies_why(const struct hf_status_input *input, uint16_t instance, json_t *why);
+
+/* Of a primary that is not served: why no copy takes its place, and the way on. False: that is not
+ * the question. */
+bool hf_copies_say_unpromoted(const struct hf_status_input *input, uint16_t instance,
+                              struct hf_strbuf *text, struct hf_strbuf *hint);
+
+#endif

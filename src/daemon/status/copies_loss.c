@@ -1,0 +1,117 @@
+/*
+ * copies_loss.c - what a promotion of a member that is not safe may lose.
+ *
+ * The time is a bound: from the last moment at which it is known to have had all, to the last at
+ * which the primary can have acknowledged anything. Transactions are counted until the primary was
+ * last heard, and are told as what they are: so many, or more. Nothing here depends on the time of
+ * the question.
+ */
+#include <stdio.h>
+#include <time.h>
+
+#include "daemon/status/copies.h"
+
+#define MARGIN_MS 2000u /* beyond the time in which a node without quorum has stopped */
+
+static uint64_t had_all_ms(const struct hf_status_input *input, uint16_t i)
+{
+    const struct hf_instance_state *now = &input->state->instances[i];
+    const json_t *figures = hf_copies_last(input, i);
+    uint64_t heard_ms = hf_figure(figures, "heard_ms");
+    if (now->copy.role == HF_COPY_KEPT)
+        return now->reason.code == HF_REASON_SUPERSEDED ? now->copy.since_ms : 0;
+    if (now->copy.was_safe && now->copy.since_ms > heard_ms)
+        return now->copy.since_ms;
+    return heard_ms ? heard_ms : hf_figure(figures, "applied_ms");
+}
+
+static bool is_of_service(const struct hf_history_record *record)
+{
+    return record->type == HF_CHANGE_PHASE || record->type == HF_CHANGE_GOAL_STOP ||
+           record->type == HF_CHANGE_CLEARED || record->type == HF_CHANGE_ASSIGN ||
+           record->type == HF_CHANGE_RESTART;
+}
+
+static bool may_go_on(const struct hf_history_record *record)
+{
+    uint16_t code = record->reason.code;
+    return code == HF_REASON_WAITS_FENCE || code == HF_REASON_WAITS_POWER ||
+           code == HF_REASON_NOT_FENCED || code == HF_REASON_STOP_HANGS;
+}
+
+/* By the first two records since it was online last. 0 = not known. */
+static uint64_t ended_ms(const struct hf_state *state, uint16_t primary)
+{
+    const struct hf_history_record *first = NULL, *second = NULL;
+    uint64_t margin_ms = state->spec.cluster.quorum_loss_stop_ms + MARGIN_MS;
+    for (uint64_t n = 1; n <= state->history_count && n <= HF_HISTORY_MAX; n++) {
+        const struct hf_history_record *record =
+            &state->history[(state->history_count - n) % HF_HISTORY_MAX];
+        if (record->instance != primary || !is_of_service(record))
+            continue;
+        if (record->type == HF_CHANGE_PHASE && record->phase == HF_ONLINE)
+            break;
+        second = first;
+        first = record;
+    }
+    if (state->instances[primary].reason.code == HF_REASON_COPY_IN_DOUBT)
+        return 0; /* the lost nodes may know of a later time */
+    if (!first)
+        return state->instances[primary].since_ms + margin_ms;
+    const struct hf_history_record *last = first->type == HF_CHANGE_GOAL_STOP ? second : first;
+    if (!last || may_go_on(last))
+        return 0;
+    bool seen = last->type == HF_CHANGE_CLEARED &&
+                first->reason.code == HF_REASON_REQUESTED_OFFLINE &&
+                (last->reason.code == HF_REASON_NONE || last->reason.code == first->reason.code);
+    return last->wall_ms + (seen ? 0 : margin_ms);
+}
+
+/* Numbers of transactions of what has gone its own way say nothing of each other. */
+static uint64_t counted(const struct hf_status_input *input, uint16_t i, uint16_t primary)
+{
+    uint64_t has = hf_figure(hf_copies_last(input, i), "transactions");
+    uint64_t all = hf_figure(hf_copies_last(input, primary), "transactions");
+    bool follows = input->state->instances[i].copy.role == HF_COPY_FOLLOWS;
+    return follows && has && all > has ? all - has : 0;
+}
+
+static void put_in_words(struct hf_loss *loss)
+{
+    char when[24] = "", count[40] = "transactions not known";
+    time_t after = (time_t)(loss->after_ms / 1000);
+    struct tm parts;
+    if (loss->transactions)
+        (void)snprintf(
+            count, sizeof(count), "%u or more transactions",
+            (unsigned)(loss->transactions < UINT32_MAX ? loss->transactions : UINT32_MAX));
+    if (loss->seconds)
+        (void)snprintf(loss->typed, sizeof(loss->typed), "up to %u s, %.36s",
+                       (unsigned)loss->seconds, count);
+    else if (after && gmtime_r(&after, &parts) && strftime(when, sizeof(when), "%F %T", &parts))
+        (void)snprintf(loss->typed, sizeof(loss->typed), "all after %s UTC", when);
+    else if (loss->transactions)
+        (void)snprintf(loss->typed, sizeof(loss->typed), "seconds not known, %.36s", count);
+    else
+        (void)snprintf(loss->typed, sizeof(loss->typed), "seconds and transactions not known");
+}
+
+void hf_copies_loss(const struct hf_status_input *input, uint16_t i, struct hf_loss *ret)
+{
+    const struct hf_state *state = input->state;
+    uint16_t leader = hf_copy_leader(state, i);
+    const struct hf_copy_state *lead = &state->instances[leader].copy;
+    *ret = (struct hf_loss){0};
+    if (i == leader && lead->role == HF_COPY_FOLLOWS) /* nobody here knows when that site ended */
+        ret->after_ms = had_all_ms(input, i);
+    if (i != leader && lead->role == HF_COPY_PRIMARY) {
+        uint64_t end_ms = ended_ms(state, leader);
+        ret->after_ms = had_all_ms(input, i);
+        ret->transactions = counted(input, i, leader);
+        if (end_ms && end_ms < lead->since_ms)
+            end_ms = lead->since_ms;
+        if (end_ms && ret->after_ms)
+            ret->seconds = (end_ms > ret->after_ms ? end_ms - ret->after_ms : 0) / 1000 + 1;
+    }
+    put_in_words(ret);
+}

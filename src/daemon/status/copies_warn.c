@@ -1,0 +1,318 @@
+/* copies_warn.c - what of a family wants a person's eye. */
+#include <stdio.h>
+
+#include "base/error.h"
+#include "daemon/status/copies.h"
+#include "daemon/status/warning.h"
+#include "daemon/words/json.h"
+#include "daemon/words/reply.h"
+
+#define MOMENT_MS 3000u /* what passes within that is on its way */
+#define MIB (UINT64_C(1) << 20)
+#define SLOT_MUCH (1024 * MIB)
+#define SLOT_LITTLE (64 * MIB)
+
+struct of {
+    const struct hf_status_input *input;
+    const struct hf_state *state;
+    const struct hf_instance_state *now;
+    uint16_t i, members[HF_MEMBERS_MAX];
+    unsigned count;
+    const char *name;
+    json_t *list;
+};
+
+static json_t *about(const struct of *of, json_t *warning, const char *hint)
+{
+    (void)json_object_set_new(warning, "instance", hf_json_instance(&of->state->spec, of->i));
+    if (hint)
+        hf_warning_hint(warning, hint);
+    return warning;
+}
+
+static void since(json_t *warning, uint64_t since_ms)
+{
+    (void)json_object_set_new(warning, "since_ms", json_integer((json_int_t)since_ms));
+}
+
+static void said(json_t *warning, const char *text)
+{
+    if (text[0])
+        (void)json_object_set_new(warning, "detail", hf_control_text(text));
+}
+
+static bool lasts(const struct of *of, uint64_t since_ms)
+{
+    return of->input->wall_ms >= since_ms + MOMENT_MS;
+}
+
+static void warn_kept(const struct of *of)
+{
+    const struct hf_reason *reason = &of->now->reason;
+    bool superseded =
+        reason->code == HF_REASON_SUPERSEDED || reason->code == HF_REASON_OTHER_SITE_SERVES;
+    bool ahead = reason->code == HF_REASON_COPY_AHEAD;
+    bool own =
+        ahead || reason->code == HF_REASON_COPY_FORKED || reason->code == HF_REASON_COPY_FOREIGN;
+    struct hf_reason kept = hf_reason_make(HF_REASON_SUPERSEDED);
+    char text[HF_ERROR_TEXT_MAX] = "its data is kept, and never serves again by itself";
+    if (superseded || own)
+        (void)hf_reason_text(reason, &of->state->spec, text, sizeof(text));
+    json_t *warning = hf_warning(of->list,
+                                 ahead        ? "copy-ahead"
+                                 : superseded ? "superseded"
+                                              : "copy-kept",
+                                 "%s is set aside: %s", of->name, text);
+    hf_warning_advise(about(of, warning, NULL), superseded || own ? reason : &kept,
+                      &of->state->spec, of->i);
+    since(warning, of->now->copy.since_ms);
+    said(warning, own ? of->now->detail : "");
+}
+
+static void warn_following(const struct of *of)
+{
+    uint16_t leader = hf_copy_leader(of->state, of->i);
+    const json_t *own = hf_copies_now(of->input, of->i);
+    const char *amiss = hf_copies_amiss(of->input, of->i);
+    bool site = leader == of->i, there = site || of->state->instances[leader].phase == HF_ONLINE;
+    char hint[HF_ERROR_TEXT_MAX];
+    if (!own || !there || !lasts(of, of->now->since_ms) ||
+        !lasts(of, of->state->instances[leader].since_ms))
+        return;
+    if (site && hf_figure_says(own, "source_rests")) {
+        (void)snprintf(hint, sizeof(hint), "On one of the two: holdfast promote %s", of->name);
+        (void)about(
+            of,
+            hf_warning(of->list, "no-primary",
+                       "%s takes no writes anywhere: it is a copy here, and at the other site",
+                       of->name),
+            hint);
+    } else if (!hf_figure_says(own, "streams")) {
+        (void)snprintf(
+            hint, sizeof(hint),
+            "It goes on trying. Look at the network, at copies.credentials, and whom the "
+            "source admits.%s%s",
+            site ? " If that site is lost: holdfast promote " : "", site ? of->name : "");
+        said(about(of,
+                   hf_warning(of->list, "copy-cut-off", "%s gets no log from %s", of->name,
+                              site ? "the other site" : of->state->spec.instances[leader].name),
+                   hint),
+             amiss);
+    } else if (amiss[0]) {
+        (void)about(of, hf_warning(of->list, "copy-amiss", "%s: %s", of->name, amiss), NULL);
+    }
+}
+
+/* ---- The primary ---- */
+
+static bool can_be_durable(const struct hf_state *state)
+{
+    uint64_t voters = hf_state_voters(state);
+    unsigned witness = hf_state_on_witness(state), up = witness;
+    for (unsigned n = 0; n < state->node_end; n++)
+        up += voters >> n & 1 && state->nodes[n].up;
+    return 2 * up > (unsigned)__builtin_popcountll(voters) + witness;
+}
+
+static bool warn_waits(const struct of *of)
+{
+    uint64_t says = hf_figure(hf_copies_now(of->input, of->i), "said");
+    bool any = false;
+    for (unsigned k = 0; k < of->count; k++) {
+        const struct hf_instance_state *one = &of->state->instances[of->members[k]];
+        const char *name = of->state->spec.instances[of->members[k]].name;
+        bool required = hf_copies_needed(of->state, of->members[k]);
+        bool held = one->copy.stand == HF_STAND_LEAVING && !can_be_durable(of->state);
+        char hint[HF_ERROR_TEXT_MAX];
+        if (!(required || held) || (one->phase == HF_ONLINE && !(says & HF_SAID_SILENT(k))))
+            continue;
+        (void)snprintf(hint, sizeof(hint),
+                       "%s To go on without it, and with one copy fewer of what is written from "
+                       "then on: holdfast offline %s%s",
+                       required ? "They go on when it is back." : "Start more nodes.", name,
+                       can_be_durable(of->state) ? "" : " --force");
+        (void)about(of,
+                    hf_warning(of->list, "commits-wait", "the commits of %s wait for %s, %s",
+                               of->name, name,
+                               required
+                                   ? "which copies.required needs, and which does not answer"
+                                   : "until a majority of the nodes can note that it is not safe"),
+                    hint);
+        any = true;
+    }
+    return any;
+}
+
+static void warn_few(const struct of *of)
+{
+    unsigned safe = hf_copies_safe(of->state, of->i, NULL),
+             wanted = hf_copy_wanted(of->state, of->i);
+    struct hf_strbuf HF_STRBUF_CLEANUP why;
+    hf_strbuf_init(&why);
+    if (safe >= wanted || of->count < 2)
+        return;
+    for (unsigned k = 0; k < of->count; k++) {
+        const struct hf_copy_state *copy = &of->state->instances[of->members[k]].copy;
+        if (of->members[k] == of->i || copy->stand == HF_STAND_SAFE)
+            continue;
+        hf_strbuf_addf(&why, "%s%s: ", why.length ? " " : "",
+                       of->state->spec.instances[of->members[k]].name);
+        if (copy->role == HF_COPY_KEPT)
+            hf_strbuf_add(&why, "its data is only kept");
+        else
+            hf_copies_say_unsafe(of->input, of->members[k], &why);
+        hf_strbuf_add(&why, ".");
+    }
+    (void)about(of,
+                hf_warning(of->list, "copies-few", "%s has %u safe cop%s of %u wanted%s", of->name,
+                           safe, safe == 1 ? "y" : "ies", wanted,
+                           safe ? "" : ": if its disk is lost now, none is promoted by itself"),
+                why.length ? why.data : "Add an instance that follows it, or want fewer.");
+}
+
+static uint64_t least_free(const struct of *of)
+{
+    json_t *rooms = hf_status_instance_room_json(of->input, of->i);
+    uint64_t least = UINT64_MAX;
+    for (size_t d = 0; d < json_array_size(rooms); d++) {
+        uint64_t free_bytes = hf_figure(json_array_get(rooms, d), "free_bytes");
+        least = free_bytes < least ? free_bytes : least;
+    }
+    json_decref(rooms);
+    return least;
+}
+
+static void warn_slots(const struct of *of)
+{
+    const json_t *all = json_object_get(hf_copies_now(of->input, of->i), "of");
+    for (unsigned k = 0; k <= HF_MEMBERS_MAX; k++) {
+        uint64_t kept = hf_figure(json_array_get(all, k), "kept");
+        if (kept < SLOT_LITTLE || (kept < SLOT_MUCH && kept < least_free(of) / 4))
+            continue;
+        (void)about(of,
+                    hf_warning(of->list, "copy-log-kept", "%s keeps %llu MiB of log for %s",
+                               of->name, (unsigned long long)(kept / MIB),
+                               k < of->count ? of->state->spec.instances[of->members[k]].name
+                                             : "the other site"),
+                    "Let that catch up. If the log is given up to keep the disk from filling, it "
+                    "has to be copied anew.");
+    }
+}
+
+static void warn_primary(const struct of *of)
+{
+    const char *amiss = hf_copies_amiss(of->input, of->i);
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    struct hf_strbuf HF_STRBUF_CLEANUP hint;
+    hf_strbuf_init(&text);
+    hf_strbuf_init(&hint);
+    if (hf_copies_say_unpromoted(of->input, of->i, &text, &hint))
+        (void)about(of, hf_warning(of->list, "no-promotion", "%s", text.data), hint.data);
+    if (of->now->phase != HF_ONLINE)
+        return;
+    if (!warn_waits(of))
+        warn_few(of);
+    if (amiss[0])
+        (void)about(of, hf_warning(of->list, "copy-amiss", "%s: %s", of->name, amiss), NULL);
+}
+
+/* ---- On the way to another primary ---- */
+
+static uint8_t lost_holder(const struct of *of)
+{
+    const struct hf_state *state = of->state;
+    uint64_t nodes = hf_spec_possible(&state->spec, &state->spec.instances[of->i]);
+    nodes |= of->now->owner != HF_NODE_NONE ? UINT64_C(1) << of->now->owner : 0;
+    for (nodes &= hf_state_voters(state); nodes; nodes &= nodes - 1) {
+        uint8_t n = (uint8_t)__builtin_ctzll(nodes);
+        if (!state->nodes[n].up && !state->nodes[n].fenced)
+            return n;
+    }
+    return HF_NODE_NONE;
+}
+
+static void warn_gives_way(const struct of *of)
+{
+    const char *next = hf_name_instance(&of->state->spec, of->now->copy.successor);
+    uint8_t lost = lost_holder(of);
+    struct hf_reason reason = hf_reason_node(HF_REASON_NOT_FENCED, lost);
+    if (lost == HF_NODE_NONE && !lasts(of, of->now->since_ms))
+        return;
+    json_t *warning =
+        lost == HF_NODE_NONE
+            ? hf_warning(of->list, "promotion-waits", "%s is promoted as soon as %s has stopped",
+                         next, of->name)
+            : hf_warning(
+                  of->list, "promotion-waits",
+                  "%s is promoted as soon as %s, which is lost, cannot be serving %s any more",
+                  next, of->state->spec.nodes[lost].name, of->name);
+    if (lost != HF_NODE_NONE)
+        hf_warning_advise(warning, &reason, &of->state->spec, of->i);
+    since(about(of, warning, NULL), of->now->since_ms);
+}
+
+static void warn_promoted(const struct of *of)
+{
+    if (can_be_durable(of->state) && !lasts(of, of->now->copy.since_ms))
+        return;
+    since(about(of,
+                hf_warning(of->list, "promotion-waits",
+                           "%s takes writes as soon as its promotion is on the disks of a majority",
+                           of->name),
+                "Start more nodes. If they will never return: holdfast force-quorum"),
+          of->now->copy.since_ms);
+}
+
+static void warn_unsure(const struct of *of)
+{
+    char hint[HF_ERROR_TEXT_MAX];
+    (void)snprintf(
+        hint, sizeof(hint),
+        "Mend the way there. If that site is off, and was not promoted: holdfast promote %s",
+        of->name);
+    (void)about(of,
+                hf_warning(of->list, "site-unheard",
+                           "%s waits for the other site (%s) to say that it was not promoted while "
+                           "this cluster was down",
+                           of->name, of->state->spec.instances[of->members[0]].copies.site),
+                hint);
+}
+
+static void warn_in_doubt(const struct of *of)
+{
+    char text[HF_ERROR_TEXT_MAX];
+    (void)hf_reason_text(&of->now->reason, &of->state->spec, text, sizeof(text));
+    (void)about(of, hf_warning(of->list, "copy-in-doubt", "%s is not served: %s", of->name, text),
+                NULL);
+}
+
+void hf_warn_copies(const struct hf_status_input *input, json_t *list, uint16_t i)
+{
+    const struct hf_state *state = input->state;
+    struct of of = {.input = input,
+                    .state = state,
+                    .now = &state->instances[i],
+                    .i = i,
+                    .name = state->spec.instances[i].name,
+                    .list = list};
+    const struct hf_copy_state *copy = &of.now->copy;
+    if (copy->role == HF_COPY_NONE)
+        return;
+    of.count = hf_copy_members(state, i, of.members);
+    bool unsure = state->instances[of.members[0]].copy.unsure;
+    if (copy->turn == HF_TURN_GIVES_WAY)
+        warn_gives_way(&of);
+    else if (copy->turn == HF_TURN_PROMOTED)
+        warn_promoted(&of);
+    else if (copy->role == HF_COPY_KEPT)
+        warn_kept(&of);
+    else if (copy->role == HF_COPY_FOLLOWS)
+        warn_following(&of);
+    else if (!of.now->wanted && of.now->reason.code == HF_REASON_COPY_IN_DOUBT)
+        warn_in_doubt(&of);
+    else if (unsure && of.now->wanted && of.now->phase != HF_ONLINE)
+        warn_unsure(&of);
+    else
+        warn_primary(&of);
+    warn_slots(&of);
+}

@@ -1,0 +1,179 @@
+/* copies_why.c - how a member of a family came to be what it is, and the way on. */
+#include "base/error.h"
+#include "daemon/status/copies.h"
+#include "daemon/words/json.h"
+#include "daemon/words/reply.h"
+
+static uint16_t first_made(const struct hf_state *state, uint16_t primary)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    for (unsigned k = 0, count = hf_copy_members(state, primary, members); k < count; k++) {
+        const struct hf_copy_state *copy = &state->instances[members[k]].copy;
+        if (copy->role == HF_COPY_FOLLOWS && copy->made)
+            return members[k];
+    }
+    return HF_INSTANCE_NONE;
+}
+
+bool hf_copies_say_unpromoted(const struct hf_status_input *input, uint16_t i,
+                              struct hf_strbuf *text, struct hf_strbuf *hint)
+{
+    const struct hf_state *state = input->state;
+    const struct hf_instance_state *now = &state->instances[i];
+    uint16_t next = HF_INSTANCE_NONE;
+    bool safe = hf_copies_safe(state, i, &next) > 0;
+    next = safe ? next : first_made(state, i);
+    if (now->copy.role != HF_COPY_PRIMARY || !now->wanted || !hf_gave_up(now) ||
+        next == HF_INSTANCE_NONE)
+        return false;
+    const char *name = state->spec.instances[next].name;
+    hf_strbuf_addf(text, "no copy of %s is promoted by itself: ", state->spec.instances[i].name);
+    if (!safe) {
+        struct hf_loss loss;
+        hf_copies_loss(input, next, &loss);
+        hf_strbuf_addf(text, "%s may lack acknowledged commits, for ", name);
+        hf_copies_say_unsafe(input, next, text);
+        hf_strbuf_addf(hint,
+                       "Mend its source, and nothing is lost. Or accept the loss (%s): "
+                       "holdfast promote %s",
+                       loss.typed, name);
+        return true;
+    }
+    if (state->instances[next].phase != HF_ONLINE)
+        hf_strbuf_addf(text, "%s is safe, but does not run", name);
+    else
+        hf_strbuf_addf(text, "%s is safe, but the disk of its source is not known to be lost",
+                       name);
+    hf_strbuf_addf(hint, "This loses nothing: holdfast promote %s", name);
+    return true;
+}
+
+/* The newest record of that change of an instance; NULL = history has none. */
+static const struct hf_history_record *newest(const struct hf_state *state, uint16_t i,
+                                              enum hf_copy_change what)
+{
+    for (uint64_t n = 1; n <= state->history_count && n <= HF_HISTORY_MAX; n++) {
+        const struct hf_history_record *record =
+            &state->history[(state->history_count - n) % HF_HISTORY_MAX];
+        if (record->type == HF_CHANGE_COPY && record->phase == what && record->instance == i)
+            return record;
+    }
+    return NULL;
+}
+
+/* Takes what stands in text. time_ms 0: it is so now. */
+static void tell(json_t *story, uint64_t time_ms, struct hf_strbuf *text)
+{
+    (void)json_array_append_new(story, json_pack("{s:I, s:o}", "time_ms", (json_int_t)time_ms,
+                                                 "text", hf_control_text(text->data)));
+    hf_strbuf_clear(text);
+}
+
+static void tell_record(const struct hf_state *state, const struct hf_history_record *record,
+                        const char *what, json_t *story)
+{
+    char why[HF_ERROR_TEXT_MAX];
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    (void)hf_reason_text(&record->reason, &state->spec, why, sizeof(why));
+    hf_strbuf_addf(&text, "%s %s: %s", hf_name_instance(&state->spec, record->instance), what, why);
+    tell(story, record->wall_ms, &text);
+}
+
+static void tell_promotion(const struct hf_state *state, uint16_t leader, json_t *story)
+{
+    const struct hf_history_record *promoted = newest(state, leader, HF_COPY_PROMOTE);
+    if (!promoted || state->instances[leader].copy.role != HF_COPY_PRIMARY)
+        return;
+    const struct hf_history_record *gave =
+        promoted->reason.instance != leader
+            ? newest(state, promoted->reason.instance, HF_COPY_GIVE_WAY)
+            : NULL;
+    bool by_itself = gave && gave->reason.code == HF_REASON_GIVES_WAY;
+    if (gave)
+        tell_record(state, gave, "was stopped", story);
+    tell_record(state, promoted,
+                by_itself ? "was promoted, by itself"
+                : gave    ? "was promoted, by a person"
+                          : "was promoted",
+                story);
+}
+
+static void tell_copy(const struct hf_status_input *input, uint16_t i, json_t *story)
+{
+    const struct hf_state *state = input->state;
+    const struct hf_copy_state *copy = &state->instances[i].copy;
+    const struct hf_history_record *left = newest(state, i, HF_COPY_STAND);
+    uint16_t leader = hf_copy_leader(state, i);
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    if (copy->was_safe && left && left->number != HF_STAND_SAFE && copy->stand != HF_STAND_SAFE)
+        tell_record(state, left, "left the safe set", story);
+    hf_strbuf_addf(&text, "It is a copy of %s, and ",
+                   leader == i ? "the other site" : state->spec.instances[leader].name);
+    if (copy->stand == HF_STAND_SAFE) {
+        hf_strbuf_add(&text, "safe: it has every commit that was acknowledged");
+    } else {
+        hf_strbuf_add(&text, "not safe: ");
+        hf_copies_say_unsafe(input, i, &text);
+        hf_strbuf_add(&text, ". Only a person promotes it");
+    }
+    if (hf_copies_amiss(input, i)[0])
+        hf_strbuf_addf(&text, ". It says: %s", hf_copies_amiss(input, i));
+    tell(story, 0, &text);
+}
+
+static void tell_role(const struct hf_status_input *input, uint16_t i, json_t *story)
+{
+    const struct hf_state *state = input->state;
+    uint16_t leader = hf_copy_leader(state, i);
+    uint8_t role = state->instances[i].copy.role;
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    if (role == HF_COPY_FOLLOWS) {
+        tell_copy(input, i, story);
+        return;
+    }
+    if (role == HF_COPY_KEPT)
+        hf_strbuf_addf(&text, "Its data is only kept; %s serves",
+                       leader == i ? "the other site" : state->spec.instances[leader].name);
+    else
+        hf_strbuf_addf(&text, "It is the primary; safe copies: %u, of %u wanted",
+                       hf_copies_safe(state, i, NULL), hf_copy_wanted(state, i));
+    tell(story, 0, &text);
+}
+
+/* What status warns of it is the rest of the story; the first with advice has the way on. */
+static void tell_troubles(const struct hf_status_input *input, uint16_t i, json_t *story,
+                          json_t *why)
+{
+    json_t *list = json_array();
+    hf_warn_copies(input, list, i);
+    if (hf_copy_leader(input->state, i) != i &&
+        input->state->instances[hf_copy_leader(input->state, i)].phase != HF_ONLINE)
+        hf_warn_copies(input, list, hf_copy_leader(input->state, i));
+    const char *before = json_string_value(json_object_get(why, "hint"));
+    const char *hint = json_string_value(json_object_get(json_array_get(list, 0), "hint"));
+    bool instead = !before || input->state->instances[i].copy.role == HF_COPY_KEPT;
+    for (size_t w = 0; w < json_array_size(list); w++)
+        (void)json_array_append_new(story,
+                                    json_pack("{s:i, s:O}", "time_ms", 0, "text",
+                                              json_object_get(json_array_get(list, w), "text")));
+    if (hint)
+        (void)json_object_set_new(
+            why, "hint", instead ? json_string(hint) : json_sprintf("%s. %s", before, hint));
+    json_decref(list);
+}
+
+void hf_copies_why(const struct hf_status_input *input, uint16_t i, json_t *why)
+{
+    json_t *copy = hf_copies_json(input, i);
+    if (json_is_object(copy) && hf_status_current(input)) {
+        json_t *story = json_array();
+        tell_promotion(input->state, hf_copy_leader(input->state, i), story);
+        tell_role(input, i, story);
+        tell_troubles(input, i, story, why);
+        (void)json_object_set_new(copy, "story", story);
+    }
+    (void)json_object_set_new(why, "copy", copy);
+}
