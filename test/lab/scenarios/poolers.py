@@ -5,7 +5,6 @@ import subprocess
 from contextlib import contextmanager
 
 from support import database
-from support.client import wall_ms
 from support.pooler import ENVIRONMENT, PASSFILE, PASSWORD, Load, PooledClient, Pooler, put_password, stated
 from support.world import expect, wait_until
 
@@ -250,8 +249,15 @@ def test_poolers_are_resumed_when_nobody_serves(world):
         expect(world.cluster.instance("shop")["phase"] != "online", "it starts nowhere")
 
 
+def _served_after(pooler, client, fault):
+    told = pooler.log().count("RECONNECT 'shop'")
+    fault()
+    wait_until(lambda: pooler.log().count("RECONNECT 'shop'") > told, WAIT_S, "the pooler is told")
+    client.wait_rows(20, 30)                        # less than its own delay
+
+
 def test_poolers_do_not_lengthen_a_takeover(world):
-    with (Pooler(world.lab, 6432, {"shop": TO_SHOP}, "server_login_retry = 2.5") as pooler,
+    with (Pooler(world.lab, 6432, {"shop": TO_SHOP}, "server_login_retry = 2.5\nlog_disconnections = 1") as pooler,
           Pooler(world.lab, 6433, {"shop": TO_SHOP}) as hanging):
         hanging.freeze(True)
         _serve(world, [hanging, pooler])
@@ -261,16 +267,46 @@ def test_poolers_do_not_lengthen_a_takeover(world):
         client = PooledClient(pooler, "shop", world.folder)
         try:
             client.wait_rows(20)
-            since = wall_ms()
-            world.in_node("db1", f"kill -KILL $(head -1 {DATA}/postmaster.pid)")
-            client.wait_replaced(since, 30)
-            since = wall_ms()
-            world.lab.power_off("db1")
-            world.cluster.wait_online("shop", "db2", WAIT_S)
-            expect(pooler.log().count("RECONNECT 'shop'") >= 2, "it was told of the restart")
-            client.wait_replaced(since, 30)
+            for _ in range(10):                     # a quick restart may fall between two of its rows
+                if "connect failed" not in pooler.log():
+                    _served_after(pooler, client,
+                                  lambda: world.in_node("db1", f"kill -KILL $(head -1 {DATA}/postmaster.pid)"))
+            expect("connect failed" in pooler.log(), "a login has failed, so that there was a delay to end")
+            _served_after(pooler, client, lambda: world.lab.power_off("db1"))
         finally:
             rows = client.finish()
         expect(not rows["lost"] and not rows["doubled"], f"no row is lost or doubled: {rows}")
         wait_until(lambda: "1 pooler was told to connect at once" in _words(world.cluster.run("db3", "why", "shop")),
                    WAIT_S, "why says so")
+
+
+COPY = """    copies: {{required: 1}}
+  shop-copy:
+    engine: {{type: postgresql, data: /srv/shop-copy/data, follows: shop}}
+    disks: [{{device: {device}, mount: /srv/shop-copy}}]
+    address: 10.77.0.132
+    owners: {{preferred: [db2]}}
+"""
+
+
+def test_poolers_hold_a_planned_promotion(world):
+    def safe(name):
+        wait_until(lambda: (now := world.cluster.instance(name)) and now["phase"] == "online" and
+                   (now["copy"] or {}).get("safe"), WAIT_S, f"{name} is a safe copy")
+
+    with Pooler(world.lab, 6432, {"shop": TO_SHOP}) as pooler:
+        _serve(world, [pooler])
+        world.in_node("db1", f"echo 'host replication all 10.77.0.0/24 trust' >> {DATA}/pg_hba.conf")
+        database.sql(world.lab, ADDRESS, "SELECT pg_reload_conf()")
+        world.in_node("db1", ["mkfs.ext4", "-q", "-F", world.lab.device(6)])
+        shop = INSTANCE.format(device=world.lab.device(5), failback="never") + COPY.format(device=world.lab.device(6))
+        world.cluster.apply(world.yaml + stated([pooler]) + shop, "db3", "--yes")
+        with Load(pooler, "shop") as load:
+            for name in ("shop-copy", "shop"):
+                safe(name)
+                world.cluster.run("db3", "promote", name)
+                wait_until(lambda: "1 pooler held its clients" in _words(world.cluster.run("db3", "why", name)),
+                           WAIT_S, "the new primary's node resumes what the old one has paused")
+                load.wait_work()
+            safe("shop-copy")
+        expect(not load.errors, f"no client got an error: {load.errors}")
