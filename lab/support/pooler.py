@@ -89,7 +89,11 @@ class Pooler:
         return self
 
     def __enter__(self) -> "Pooler":
-        self.start()
+        try:
+            self.start()
+        except BaseException:
+            self.__exit__()
+            raise
         return self
 
     def __exit__(self, *_: object) -> None:
