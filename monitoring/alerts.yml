@@ -18,6 +18,7 @@ groups:
         expr: |
           max by (cluster, name) (holdfast_instance_wanted) == 1
             unless max by (cluster, name) (holdfast_instance_phase{phase="online"}) == 1
+            unless max by (cluster, name) (holdfast_instance_role{role="copy"})
         for: 1m
         labels: {severity: critical}
         annotations:

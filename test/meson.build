@@ -75,6 +75,8 @@ unit_tests = {
   'test_poolers': [pooler, poolers],
   'test_apply': [config, control, agent],
   'test_causes': [control],
+  'test_config_copies': [cli],
+  'test_copies': [alerts, control, gather],
   'test_clock': [base],
   'test_cut': [base],
   'test_encoding': [base],
@@ -125,6 +127,7 @@ unit_tests = {
   'test_looks': [core, control],
   'test_subnets': [config, control],
   'test_validate': [validate],
+  'test_validate_copies': [validate],
   'test_validate_engine': [validate],
   'test_validate_facts': [validate],
   'test_versions': [config, control],
@@ -138,6 +141,7 @@ helpers = {
   'test_kinds': files('../src/daemon/gather/said.c', '../src/daemon/kinds.c'),
   'test_alerts_config': files('../src/daemon/alerting_refuse.c'),
   'test_apply': files('../src/daemon/apply.c', '../src/daemon/facts.c', '../src/daemon/fence_files.c'),
+  'test_copies': files('unit/test_control_world.c', '../src/daemon/figures.c'),
   'test_control_status': files('unit/test_control_world.c'),
   'test_control_address': files('unit/test_control_world.c'),
   'test_control_failures': files('unit/test_control_world.c'),
@@ -292,6 +296,8 @@ test('admit_disks', python, args: [files('plan/test_admit_disks.py'), holdfast.f
 test('admit_tried', python, args: [files('plan/test_admit_tried.py'), holdfast.full_path()],
   depends: holdfast, timeout: 300)
 test('admit_lacks', python, args: [files('plan/test_admit_lacks.py'), holdfast.full_path()],
+  depends: holdfast, timeout: 300)
+test('admit_copies', python, args: [files('plan/test_admit_copies.py'), holdfast.full_path()],
   depends: holdfast, timeout: 300)
 test('admit_witness', python, args: [files('plan/test_admit_witness.py'), holdfast.full_path()],
   depends: holdfast, timeout: 300)

@@ -9,11 +9,13 @@
  *
  * @typedef {{name: string, state: string, role: string, site: string?, public: string, drained: boolean,
  *     quarantined: boolean, since_ms: number, links: Record<string, boolean?>, capacity?: {counts: Amounts?}}} Node
+ * @typedef {{role: string, safe: boolean, leader: string, turn: string?, wanted: number, safe_copies: number,
+ *     story?: {time_ms: number, text: string}[]}} Copy
  * @typedef {{name: string, phase: string, owner: string?, target: string?, next: string?, wanted: boolean,
  *     could_not?: {node: string, reason: Reason}[], generation: number, since_ms: number, reason: Reason?,
  *     engine: string, address: string?, network_name: string?, recovery_ms: number?, degraded: boolean,
  *     demand?: {counts: Amounts?}, last_owner?: string?, recovery_assumed?: boolean,
- *     awaited?: {text: string}?, recovery_target?: {text: string, hint?: string?}?}} Instance
+ *     copy?: Copy?, awaited?: {text: string}?, recovery_target?: {text: string, hint?: string?}?}} Instance
  * @typedef {{code: string, text: string, hint?: string, node?: string, instance?: string, since_ms?: number,
  *     retry_ms?: number, detail?: string, log?: Log, rejected?: Rejected[]}} Warning
  * @typedef {{answers: boolean, text: string}} Witness
@@ -29,7 +31,7 @@
  *     fenced: {node: string, by: string}?, fence_attempts?: {time_ms: number, text: string}[], condition?: string,
  *     failures?: {node: string, time_ms: number, what: string, text: string, log: string?}[], hint: string?,
  *     nodes: {node: string, role: string, reason: Reason?, hint?: string}[], detail: string?, log?: Log,
- *     retry_ms: number, size_waits: string?, failover?: {text: string}?}} Why
+ *     retry_ms: number, size_waits: string?, failover?: {text: string}?, copy?: Copy?}} Why
  *
  * @typedef {{name: string, at_ms: number, took_ms?: number}} Phase
  * @typedef {{index: number, time_ms: number, kind: string, instance: string?, node: string?, from: string?,

@@ -28,12 +28,23 @@ export function allLosses() {
 }
 
 /** @param {Instance} instance @returns {Tone} */
-export function toneOf({ phase, wanted, awaited }) {
+export function toneOf({ phase, wanted, awaited, copy }) {
     if (!isSure() || phase === "unknown")
         return "none";
-    if (awaited)
+    if (awaited || copy?.turn)
         return "busy";
+    if (copy?.role === "kept" || (copy?.role === "copy" && wanted && phase !== "online"))
+        return "warn";   // no commit is turned away for that
     return phase === "online" ? "good" : UNDER_WAY.includes(phase) ? "busy" : wanted ? "bad" : "none";
+}
+
+/** Its role among copies, and how safe; "" if it has none. @param {Instance} instance */
+export function sayRole({ name, copy }) {
+    if (copy?.role === "primary")
+        return copy.wanted ? `primary, ${copy.safe_copies} of ${copy.wanted} safe` : "primary";
+    if (copy?.role === "copy")
+        return `copy of ${copy.leader === name ? "the other site" : copy.leader}, ${copy.safe ? "" : "not "}safe`;
+    return copy ? "set aside, its data kept" : "";
 }
 
 /** Why it would not go on elsewhere if its node failed; "" if it would. @param {Instance} instance */
@@ -103,7 +114,7 @@ function ofUnserved({ instances }) {
 /** @param {Status} status */
 function ofNextFailure({ instances }) {
     const { data, fresh, failure } = singleLosses();
-    const off = instances.filter(one => !one.wanted).map(one => one.name);
+    const off = instances.filter(one => !one.wanted && one.copy?.role !== "kept").map(one => one.name);
     const served = off.length ? "All that is wanted is served" : "Everything is served";
     if (!instances.length)
         return said("none", "Empty", "The cluster has no instance yet", ["Add one under Configuration."]);
@@ -112,12 +123,19 @@ function ofNextFailure({ instances }) {
     if (!data || !fresh)
         return said("none", "Checking", `${served}; working out what a failure would do`);
     const lines = sayLosses(data.losses.filter(loss => toneOfLoss(loss) !== "good"));
-    const alone = instances.filter(one => one.phase === "online" && !one.next).map(one => one.name);
+    const alone = instances.filter(one => one.phase === "online" && !one.next && one.copy?.role !== "copy")
+        .map(one => one.name);
     if (!lines.length && alone.length)
         lines.push(`${listed(alone)} ${verb(alone, "has", "have")} no node to go to.`);
     if (lines.length || data.survives_one_failure !== true)
         return said("warn", "At risk", `${served}, but one more failure is not carried`,
             lines.length ? lines : [data.verdict.text]);
+    const bare = instances.filter(one => toneOf(one) === "warn"
+        || (one.wanted && one.copy?.role === "primary" && one.copy.safe_copies < one.copy.wanted
+            && instances.some(other => other !== one && other.copy?.leader === one.name)));
+    if (bare.length)
+        return said("warn", "At risk", `${served}, but a copy is missing`,
+            bare.map(one => `${one.name} is ${one.phase}: ${sayRole(one)}.`));
     if (off.length === instances.length)
         return said("none", "Offline", "Every instance is offline on purpose");
     return said("good", "Protected", `${served}, and any one node may fail`,

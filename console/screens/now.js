@@ -3,7 +3,7 @@
 import { h } from "../lib/dom.js";
 import { count, duration, matches } from "../lib/words.js";
 import { change, isLive, isSure } from "../model/state.js";
-import { headline, hindrance, toneOf } from "../model/verdict.js";
+import { headline, hindrance, sayRole, toneOf } from "../model/verdict.js";
 import { badge, button, card, icon, meter, more, quiet, searchField, whyLink } from "../parts/bits.js";
 import { instanceButtons, nodeButton, wordsOfNode } from "../parts/commands.js";
 import { latest } from "../parts/latest.js";
@@ -114,7 +114,8 @@ function table({ nodes, instances }) {
         found.sort((a, b) => RANK[toneOf(a)] - RANK[toneOf(b)]);
     const row = (/** @type {Instance} */ one) => h("tr", { key: one.name, "data-instance": one.name },
         h("th", { scope: "row" }, whyLink(one.name), h("span.quiet", null,
-            [one.engine, one.network_name || one.address, one.degraded && "degraded"].filter(Boolean).join(" · "))),
+            [one.engine, one.network_name || one.address, one.degraded && "degraded", sayRole(one)]
+                .filter(Boolean).join(" · "))),
         wide ? acrossNodes(one, wayOf(one), nodes) : inWords(one, wayOf(one)),
         h("td.acts", { key: "acts" }, h("div.tools", null, instanceButtons(one))));
     if (!found.length)

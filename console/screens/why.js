@@ -91,6 +91,7 @@ function lead(why, instance, status) {
         why.because && h("p", null, h("b", null, "Because: "), why.because.text, "."),
         instance.since_ms > 0 && quiet(`Since ${moment(instance.since_ms)} (${ago(instance.since_ms, status.time_ms)})`
             + `, generation ${instance.generation}.`),
+        why.copy?.story?.map(({ time_ms, text }) => h("p", null, time_ms > 0 && `${moment(time_ms)}: `, `${text}.`)),
         instance.awaited && note("warn", `${instance.awaited.text}.`),
         instance.phase === "online" && target && quiet(`Its ${target.text}. ${target.hint ?? ""}`),
         why.condition && note("warn", why.condition), why.size_waits && note("warn", why.size_waits), said(why),

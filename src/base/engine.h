@@ -37,7 +37,7 @@ enum hf_engine_trait {
  * What a client's driver takes to connect. In text stands %a for host:port (of a URL), %h and %p
  * for each alone; for the name of the database %d as it is, %e as a URL has it, and, quoted where
  * it must be, %b in ODBC's braces and %q in the quotes of .NET; %j as a text of JSON. What is in []
- * is left out where no database is listed.
+ * is left out where no database is listed, what is in <> for a copy, which takes no writes.
  */
 struct hf_engine_string {
     const char *text;  /* NULL = none */

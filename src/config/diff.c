@@ -174,6 +174,16 @@ static void diff_instance(struct pair *pair, const struct hf_instance_spec *from
     diff_keys(pair, hf_instance_keys, "");
 }
 
+static void report_added(const struct pair *pair, const struct hf_instance_spec *to)
+{
+    struct pair own = *pair;
+    if (to->copies.follows)
+        own.change.to = pair->to_spec->instances[to->copies.follows - 1].name;
+    else if (to->copies.site_copy)
+        own.change.to = to->copies.site;
+    report_whole(&own, HF_CONFIG_ADDED, to->name, to->online ? HF_EFFECT_START : HF_EFFECT_ADD);
+}
+
 static void diff_instances(struct pair *pair)
 {
     pair->change.entity = HF_CONFIG_INSTANCE;
@@ -186,8 +196,7 @@ static void diff_instances(struct pair *pair)
         const struct hf_instance_spec *to = &pair->to_spec->instances[i];
         uint16_t slot = hf_spec_find_instance(pair->from_spec, to->name);
         if (to->name[0] && slot == HF_INSTANCE_NONE)
-            report_whole(pair, HF_CONFIG_ADDED, to->name,
-                         to->online ? HF_EFFECT_START : HF_EFFECT_ADD);
+            report_added(pair, to);
         else if (to->name[0])
             diff_instance(pair, &pair->from_spec->instances[slot], to);
     }

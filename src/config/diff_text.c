@@ -85,7 +85,7 @@ void hf_config_what_text(const struct hf_config_change *change, struct hf_strbuf
     hf_strbuf_addf(out, "%s %s: ", hf_config_entity_word(change->entity), change->name);
     switch (change->verb) {
     case HF_CONFIG_ADDED:
-        hf_strbuf_add(out, "added");
+        hf_strbuf_addf(out, "added%s%s", change->to[0] ? ", as a copy of " : "", change->to);
         break;
     case HF_CONFIG_REMOVED:
         hf_strbuf_add(out, "removed");

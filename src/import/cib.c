@@ -375,6 +375,8 @@ static json_t *constraint_of(const xmlNode *node)
     json_t *members = strcmp(kind, "order") == 0 ? members_of(node, "first", "then")
                                                  : members_of(node, "rsc", "with-rsc");
     (void)json_object_set_new(one, "members", members);
+    if (has(node, "with-rsc-role", "Unpromoted") || has(node, "with-rsc-role", "Slave"))
+        (void)json_object_set_new(one, "with_standby", json_true());
     return one;
 }
 

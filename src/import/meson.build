@@ -1,6 +1,7 @@
 import_sources = files(
   'cib.c',
   'pacemaker.c',
+  'pacemaker_copies.c',
   'pacemaker_instance.c',
   'pacemaker_mariadb.c',
   'pacemaker_nodes.c',

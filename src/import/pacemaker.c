@@ -185,7 +185,7 @@ static void import(struct hf_importing *importing, const char *corosync)
     hf_import_tell_operations(importing);
     tell_settings(importing);
     write_left(importing);
-    importing->out->instances = importing->count;
+    importing->out->instances += importing->count;
 }
 
 static void release(struct hf_importing *importing)

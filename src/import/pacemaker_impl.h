@@ -126,6 +126,11 @@ void hf_import_tell_operations(struct hf_importing *importing);
 void hf_import_postgresql(struct hf_importing *importing, const json_t *resource,
                           struct hf_strbuf *out);
 
+/* The same of a copy of it, with nothing to tell; and the folder of the data. */
+void hf_import_postgresql_copy(const json_t *resource, const char *source, const char *data,
+                               struct hf_strbuf *out);
+const char *hf_import_data_of(const json_t *resource);
+
 /* pacemaker_mariadb.c: writes the engine. False, and nothing written: only its agent can run it. */
 bool hf_import_mariadb(struct hf_importing *importing, const json_t *resource,
                        struct hf_strbuf *out);
@@ -155,6 +160,11 @@ struct hf_writing {
     const struct hf_found *found;
     struct hf_strbuf *out;
 };
+
+/* pacemaker_copies.c: whether it is a promotable clone that becomes a source and a copy; the end of
+ * that source, and the copy. */
+bool hf_import_is_replicated(const struct hf_part *part);
+void hf_import_write_copy(struct hf_writing *writing);
 
 /* pacemaker_where.c: owners, and after, apart_from, together_with; what was not taken over. */
 void hf_import_write_owners(struct hf_writing *writing);

@@ -127,7 +127,7 @@ static void write_engine(struct hf_writing *writing)
     hf_strbuf_add(writing->out, "  ");
     hf_import_comment(writing->out, "%s", hf_cib_text(resource, "id"));
     const char *mode = hf_cib_text(params_of(part), "rep_mode");
-    if (mode[0] && strcmp(mode, "none") != 0)
+    if (mode[0] && strcmp(mode, "none") != 0 && !hf_import_is_replicated(part))
         hf_import_lost(writing->importing, hf_cib_text(resource, "id"), line_of(resource),
                        "Put one copy of the data on a shared disk; replicas outside of the cluster "
                        "follow the instance's address.",
@@ -393,4 +393,6 @@ void hf_import_write_instance(struct hf_importing *importing, const struct hf_fo
     write_demand(&writing);
     hf_import_health(resource, writing.out);
     write_times(&writing);
+    if (hf_import_is_replicated(&importing->parts[found->engine]))
+        hf_import_write_copy(&writing);
 }

@@ -158,27 +158,51 @@ static void tell_rest(struct hf_importing *importing, const json_t *resource, co
     hf_import_tell_params(importing, resource, read, own);
 }
 
-void hf_import_postgresql(struct hf_importing *importing, const json_t *resource,
-                          struct hf_strbuf *out)
+const char *hf_import_data_of(const json_t *resource)
+{
+    return hf_import_first_of(json_object_get(resource, "params"), "pgdata", "datadir",
+                              "/var/lib/pgsql/data");
+}
+
+/* All but its settings, which come into options, and the closing brace. */
+static void begin_engine(const json_t *resource, const char *data, struct options *options,
+                         struct hf_strbuf *out)
 {
     const json_t *params = json_object_get(resource, "params");
-    const char *data = hf_import_first_of(params, "pgdata", "datadir", "/var/lib/pgsql/data");
     unsigned version = version_in(hf_import_first_of(params, "pgctl", "bindir", ""));
-    struct options options = {.port = ""};
-    hf_strbuf_init(&options.settings);
-    hf_strbuf_init(&options.lost);
-    take_options(&options, hf_import_first_of(params, "start_opt", "start_opts", ""));
-    version = version ? version : version_in(data);
+    hf_strbuf_init(&options->settings);
+    hf_strbuf_init(&options->lost);
+    take_options(options, hf_import_first_of(params, "start_opt", "start_opts", ""));
+    version = version ? version : version_in(hf_import_data_of(resource));
     hf_strbuf_add(out, "{type: postgresql");
     if (version)
         hf_strbuf_addf(out, ", version: %u", version);
     add_pair(out, "data", data);
-    add_pair(out, "port", options.port[0] ? options.port : hf_cib_text(params, "pgport"));
+    add_pair(out, "port", options->port[0] ? options->port : hf_cib_text(params, "pgport"));
     add_pair(out, "user", hf_import_first_of(params, "pgdba", "system_user", ""));
+}
+
+void hf_import_postgresql(struct hf_importing *importing, const json_t *resource,
+                          struct hf_strbuf *out)
+{
+    const char *data = hf_import_data_of(resource);
+    struct options options = {.port = ""};
+    begin_engine(resource, data, &options, out);
     if (options.settings.length)
         hf_strbuf_addf(out, ", settings: {%s}", options.settings.data);
     hf_strbuf_add(out, "}");
     tell_rest(importing, resource, data, &options.lost);
+    hf_strbuf_release(&options.settings);
+    hf_strbuf_release(&options.lost);
+}
+
+void hf_import_postgresql_copy(const json_t *resource, const char *source, const char *data,
+                               struct hf_strbuf *out)
+{
+    struct options options = {.port = ""};
+    begin_engine(resource, data, &options, out);
+    add_pair(out, "follows", source);
+    hf_strbuf_add(out, "}");
     hf_strbuf_release(&options.settings);
     hf_strbuf_release(&options.lost);
 }

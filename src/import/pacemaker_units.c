@@ -45,7 +45,9 @@ static enum hf_part_role role_of(const json_t *resource)
         return HF_PART_REPLACED;
     for (size_t k = 0; k < sizeof(agents) / sizeof(agents[0]); k++)
         if (strcmp(agents[k].type, type) == 0 &&
-            (agents[k].role == HF_PART_NOT_NEEDED || !hf_cib_text(resource, "clone")[0]))
+            (agents[k].role == HF_PART_NOT_NEEDED || !hf_cib_text(resource, "clone")[0] ||
+             hf_import_is_replicated(
+                 &(struct hf_part){.resource = resource, .role = agents[k].role})))
             return agents[k].role;
     return hf_cib_text(resource, "clone")[0] ? HF_PART_CLONED : HF_PART_OCF;
 }
@@ -155,6 +157,7 @@ static bool tie_once(struct hf_importing *importing)
     {
         unsigned last = HF_PARTS_MAX;
         if (strcmp(hf_cib_text(constraint, "kind"), "colocation") != 0 ||
+            json_is_true(json_object_get(constraint, "with_standby")) ||
             hf_import_score(hf_cib_text(constraint, "score")) != HF_SCORE_INFINITY)
             continue;
         json_array_foreach(json_object_get(constraint, "members"), m, member)

@@ -277,6 +277,10 @@ void hf_import_tell_constraints(struct hf_importing *importing)
             tell_location(importing, constraint);
         else if (strcmp(kind, "order") == 0)
             tell_order(importing, constraint);
+        else if (json_is_true(json_object_get(constraint, "with_standby")))
+            hf_import_lost(importing, id, line_of(constraint),
+                           "If it is an address for reading, state it as `address` of the copy.",
+                           "it ties something to a standby");
         else if (strcmp(kind, "colocation") == 0 && labs(score) != HF_SCORE_INFINITY)
             hf_import_left(
                 importing, id, line_of(constraint),

@@ -111,6 +111,50 @@ static void take_instance(const struct hf_spec *all, const struct hf_instance_sp
     }
 }
 
+void hf_plan_input_leads(struct hf_plan_input *input, unsigned i)
+{
+    struct hf_plan_instance *leader = &input->instances[i],
+                            *end = input->instances + input->n_instances;
+    for (struct hf_plan_instance *one = input->instances; one < end; one++) {
+        if (one->copy.family != leader->copy.family || !one->copy.leads)
+            continue;
+        int32_t priority = one->priority;
+        one->priority = leader->priority;
+        leader->priority = priority;
+        one->copy.leads = false;
+    }
+    leader->copy.leads = true;
+    for (struct hf_plan_instance *one = input->instances; one < end; one++)
+        if (one != leader && one->copy.family == leader->copy.family &&
+            one->priority >= leader->priority)
+            one->priority = leader->priority - 1;
+}
+
+static void take_families(const struct hf_spec *spec, const struct slots *slots,
+                          struct hf_plan_input *input)
+{
+    for (unsigned s = 0; s < HF_INSTANCES_MAX; s++) {
+        const struct hf_copies_spec *own = &spec->instances[s].copies;
+        unsigned r = own->follows ? own->follows - 1u : s;
+        const struct hf_copies_spec *root = &spec->instances[r].copies;
+        if (slots->instance[s] < 0 || slots->instance[r] < 0)
+            continue;
+        struct hf_plan_copy *copy = &input->instances[slots->instance[s]].copy;
+        copy->disks = spec->instances[s].disk_count > 0;
+        if (!own->follows && !own->site[0])
+            continue;
+        copy->family = input->instances[slots->instance[r]].copy.family =
+            (uint16_t)(slots->instance[r] + 1);
+        copy->follows = own->follows || own->site_copy;
+        copy->safe = own->follows && !own->delay_ms && !root->site_copy &&
+                     (root->required || root->preferred);
+        copy->site = root->site[0] != '\0';
+    }
+    for (unsigned i = 0; i < input->n_instances; i++)
+        if (input->instances[i].copy.family == i + 1)
+            hf_plan_input_leads(input, i);
+}
+
 static uint16_t root_of(uint16_t *group, uint16_t i)
 {
     while (group[i] != i)
@@ -167,4 +211,5 @@ void hf_plan_input_from_spec(const struct hf_spec *spec, struct hf_plan_input *i
         if (slots.instance[i] >= 0)
             take_instance(spec, &spec->instances[i], &slots, &input->instances[slots.instance[i]]);
     take_together(spec, &slots, input);
+    take_families(spec, &slots, input);
 }

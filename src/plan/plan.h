@@ -32,6 +32,16 @@ struct hf_plan_node {
     uint8_t measured; /* bit = enum hf_resource: not stated, and placement ignores it */
 };
 
+/* What an instance is in its family (core/copy.h). */
+struct hf_plan_copy {
+    uint16_t family; /* 0, or the number of its root plus one */
+    bool disks;      /* of any instance: it has some */
+    bool leads;
+    bool follows; /* it is a copy that has been made */
+    bool safe;    /* by a file: commits would wait for it */
+    bool site;    /* its family has another one */
+};
+
 struct hf_plan_instance {
     char name[HF_NAME_MAX];
     int32_t priority;
@@ -49,6 +59,7 @@ struct hf_plan_instance {
     uint16_t apart[HF_RELATIONS_MAX]; /* instances that never share its node; one side is enough */
     uint16_t together;                /* 0, or the number of its group: these always share a node */
     int8_t now;                       /* node where it runs, or HF_PLAN_NOWHERE */
+    struct hf_plan_copy copy;
     int64_t recovery_ms; /* expected after a failure now; HF_PLAN_RECOVERY_UNKNOWN: not measured */
 };
 
@@ -71,6 +82,9 @@ void hf_plan_input_from_spec(const struct hf_spec *spec, struct hf_plan_input *i
 
 /* What an instance needs at its full size, by enum hf_resource. */
 void hf_plan_input_demand(struct hf_plan_instance *instance, const int64_t full[HF_RESOURCES]);
+
+/* That member leads its family: it has the priority of whoever did, and more than any other. */
+void hf_plan_input_leads(struct hf_plan_input *input, unsigned instance);
 
 /* That possible owner could not run it now: it does not count. */
 void hf_plan_input_unable(struct hf_plan_instance *instance, unsigned node);

@@ -9,6 +9,7 @@
 #include "base/theirs.h"
 #include "config/config.h"
 #include "validate/facts_impl.h"
+#include "validate/family.h"
 
 struct walk {
     const struct hf_facts_source *source;
@@ -170,6 +171,23 @@ json_t *hf_facts_mount_options(const struct hf_facts_source *source, const struc
     return all;
 }
 
+/* As it would be started. Its family listens at one address, which one that is here would give up.
+ */
+static json_t *examine(const struct hf_facts_source *source, const struct hf_spec *spec,
+                       const struct hf_instance_spec *instance)
+{
+    struct hf_instance_spec own = *instance;
+    char line[64];
+    if (!own.engine.settings[0])
+        memcpy(own.engine.settings, hf_source_of(spec, instance)->engine.settings,
+               sizeof(own.engine.settings));
+    for (unsigned k = 0; k < HF_INSTANCES_MAX; k++)
+        if (hf_are_kin(spec, instance, &spec->instances[k]) &&
+            data_version(source, &spec->instances[k].engine, line, sizeof(line)))
+            own.address[0] = '\0';
+    return source->engine(source->user, &own, source->until_ms);
+}
+
 json_t *hf_facts_examined(const struct hf_facts_source *source, const struct hf_spec *spec,
                           unsigned first, unsigned every)
 {
@@ -183,8 +201,7 @@ json_t *hf_facts_examined(const struct hf_facts_source *source, const struct hf_
             !(hf_engine(instance->engine.type)->is & (HF_IS_DATABASE | HF_IS_AGENT)) ||
             !may_own(source, spec, instance) || count++ % every != first)
             continue;
-        (void)json_object_set_new(examined, instance->name,
-                                  source->engine(source->user, instance, source->until_ms));
+        (void)json_object_set_new(examined, instance->name, examine(source, spec, instance));
     }
     return examined;
 }

@@ -101,6 +101,7 @@ json_t *hf_facts_services(const struct hf_facts_source *source, json_t **ret_ali
 json_t *hf_facts_agents(const struct hf_facts_source *source);
 json_t *hf_facts_tops(const struct hf_facts_source *source, const struct hf_spec *spec);
 json_t *hf_facts_data(const struct hf_facts_source *source, const struct hf_spec *spec);
+json_t *hf_facts_copies(const struct hf_facts_source *source, const struct hf_spec *spec);
 /* Of the databases that this node may own. */
 /* Of the instances that this node may own, every one in so many, from the first-th on. */
 json_t *hf_facts_examined(const struct hf_facts_source *source, const struct hf_spec *spec,

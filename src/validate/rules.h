@@ -125,6 +125,11 @@ void hf_rule_witness_apart(struct hf_run *run);
 void hf_rule_filesystem(struct hf_run *run, const struct hf_instance_spec *instance,
                         const struct hf_disk_spec *disk, uint64_t nodes);
 
+/* rules_copies.c: rows of the tables of storage and engines. */
+void hf_rule_copy_apart(struct hf_run *run);
+void hf_rule_copy_watches(struct hf_run *run);
+void hf_rule_copy_login(struct hf_run *run);
+
 /* rules_guards.c: rows of the tables of storage and engines. */
 void hf_rule_mount_owner(struct hf_run *run);
 void hf_rule_secrets(struct hf_run *run);

@@ -21,6 +21,20 @@ static bool is_online(const struct hf_run *run, const char *name)
                   "online") == 0;
 }
 
+/* The address of a source goes with a promotion. */
+static const char *holder_of(const struct hf_run *run, const struct hf_instance_spec *instance)
+{
+    const json_t *one = hf_fact_find(run->in->status, "instances", "name", instance->name);
+    const char *leader = hf_fact_text(one, "copy.leader");
+    return leader[0] && !instance->copies.follows ? leader : instance->name;
+}
+
+static const char *owner_of(const struct hf_run *run, const struct hf_instance_spec *instance)
+{
+    uint16_t i = hf_spec_find_instance(run->spec, holder_of(run, instance));
+    return hf_owner_now(run, i == HF_INSTANCE_NONE ? instance : &run->spec->instances[i]);
+}
+
 /* Its owner has it, or had better not: does he alone? */
 static void judge_here(struct hf_run *run, const struct hf_instance_spec *instance, unsigned n,
                        const json_t *facts, const json_t *entry)
@@ -33,7 +47,7 @@ static void judge_here(struct hf_run *run, const struct hf_instance_spec *instan
     else if (is_unasked(run, facts))
         hf_saw(run, HF_RESULT_NOT_RUN, node, "%s answers; whether its owner does is not known",
                instance->address);
-    else if (strcmp(hf_owner_now(run, instance), node) != 0)
+    else if (strcmp(owner_of(run, instance), node) != 0)
         hf_saw(run, HF_RESULT_FAIL, node, "%s of instance %s is up here, which does not own it",
                instance->address, instance->name);
     else if (!other)
@@ -49,7 +63,7 @@ static void judge_elsewhere(struct hf_run *run, const struct hf_instance_spec *i
                             const json_t *facts, const json_t *entry)
 {
     const char *other = other_holder(entry);
-    const char *owner = hf_owner_now(run, instance);
+    const char *owner = owner_of(run, instance);
     const char *node = hf_node_name(run, n);
     bool answers = json_is_true(hf_fact(entry, "answers"));
     if (answers && is_unasked(run, facts))
@@ -58,7 +72,7 @@ static void judge_elsewhere(struct hf_run *run, const struct hf_instance_spec *i
     else if (answers && (!owner[0] || strcmp(owner, node) == 0))
         hf_saw(run, HF_RESULT_FAIL, node, "%s answers for %s of instance %s",
                other && other[0] ? other : "somebody", instance->address, instance->name);
-    else if (strcmp(owner, node) == 0 && is_online(run, instance->name))
+    else if (strcmp(owner, node) == 0 && is_online(run, holder_of(run, instance)))
         hf_saw(run, HF_RESULT_FAIL, node,
                "%s of instance %s is not up here, on its owner; see holdfast status",
                instance->address, instance->name);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "validate/family.h"
 #include "validate/rules_services.h"
 
 /* The word of its kind, under which the facts have what is installed; NULL: it is no database. */
@@ -211,8 +212,10 @@ static void ports(struct hf_run *run)
         any = true;
         HF_EACH_INSTANCE(run, k, other)
         {
-            bool apart = other->address[0] && instance->address[0] &&
-                         strcmp(other->address, instance->address) != 0;
+            const char *own = hf_source_of(run->spec, instance)->address;
+            const char *its = hf_source_of(run->spec, other)->address;
+            bool apart = (own[0] && its[0] && strcmp(own, its) != 0) ||
+                         hf_are_kin(run->spec, instance, other);
             if (k < i && !apart && hf_engine_port(instance) &&
                 hf_engine_port(other) == hf_engine_port(instance) &&
                 (hf_owners(run, other) & hf_owners(run, instance)))
@@ -299,6 +302,12 @@ const struct hf_check hf_checks_engine[] = {
      "password has its rights.",
      "Do what the finding says: on that node, or in the server as its administrator.",
      .run = hf_rule_engine_login},
+    {"engine.copy-login", "Every node of a source and its copies has the same login for them",
+     "A copy cannot follow from a node without it; and who can read it can read all the data.",
+     "Write the login and, below it, its password into that file on each node, as root and with "
+     "mode "
+     "600. Change the password if others may have read it.",
+     .run = hf_rule_copy_login},
     {"engine.services",
      "The services and agents of instances are installed on every possible owner",
      "The instance cannot start where its service or its agent is missing; two that have one "

@@ -426,6 +426,16 @@ const struct hf_check hf_checks_storage[] = {
      "A disk under two names belongs to two instances, and both write it.",
      "Give each instance a disk of its own; `holdfast disks` lists the shared ones.",
      .run = hf_rule_disk_unique},
+    {"storage.copy-apart", "A copy is on another array than its source",
+     "It is lost with its source. Only what targets call themselves is compared: one array may "
+     "have "
+     "several.",
+     "Give the copy a disk of another array.", .run = hf_rule_copy_apart},
+    {"storage.copy-watches", "The nodes of a copy see the disks of its source",
+     "A copy whose node cannot see that those are gone is promoted only after every possible owner "
+     "of the source has tried them, and never with copies.patience.",
+     "Let that node see both arrays, and name it in `owners.possible` of the source.",
+     .run = hf_rule_copy_watches},
     {"storage.multipath", "All nodes reach a disk the same way",
      "A node with a single path loses the disk with one cable, where the others do not.",
      "Set multipathd up alike on all nodes.", .disk = disk_multipath},

@@ -38,6 +38,21 @@ static const struct field of_instance[] = {
      "How long clients would wait if the instance's node failed now, as its owner expects."},
 };
 
+static const struct field of_copy[] = {
+    {"copy_safe", "safe", 1, "Whether the copy has every acknowledged commit."},
+    {"copy_streams", "streams", 1, "Whether the copy gets the log of its source."},
+};
+
+static const struct field of_lag[] = {
+    {"copy_lag_bytes", "bytes", 1, "Log of its source that the copy lacks."},
+    {"copy_lag_seconds", "ms", 1000, "Since the copy last had all that its source had."},
+};
+
+static const struct field of_primary[] = {
+    {"copies_safe", "safe_copies", 1, "How many copies of the primary are safe."},
+    {"copies_wanted", "wanted", 1, "How many are to be, by copies.required and copies.preferred."},
+};
+
 static const char *const phases[] = {"offline", "acquiring", "mounting", "recovering",
                                      "online",  "stopping",  "failed",   "stranded"};
 
@@ -174,6 +189,43 @@ static void put_instances(struct hf_metrics *m)
     put_each(m, of_instance, COUNT(of_instance), m->instances, "name");
 }
 
+/* Of those that have the role. part: of "copy"; NULL = itself. */
+static void put_of_role(struct hf_metrics *m, const struct field *fields, size_t count,
+                        const char *role, const char *part)
+{
+    const json_t *one = NULL;
+    for (const struct field *field = fields; field < fields + count; field++) {
+        hf_metrics_family(m, field->metric, field->help);
+        HF_METRICS_EACH(one, m->instances)
+        {
+            const json_t *copy = json_object_get(one, "copy");
+            if (hf_metrics_is(copy, "role", role))
+                hf_metrics_known(
+                    m, json_object_get(part ? json_object_get(copy, part) : copy, field->key),
+                    field->per, "name", hf_metrics_text(one, "name"), NULL);
+        }
+    }
+}
+
+static void put_copies(struct hf_metrics *m)
+{
+    const json_t *one = NULL;
+    hf_metrics_family(
+        m, "instance_role",
+        "1 for the role of an instance that has copies or is one: primary, copy, kept.");
+    HF_METRICS_EACH(one, m->instances)
+    {
+        const json_t *copy = json_object_get(one, "copy");
+        if (json_is_object(copy))
+            hf_metrics_put(m, 1, "name", hf_metrics_text(one, "name"), "role",
+                           hf_metrics_text(copy, "role"), "source", hf_metrics_text(copy, "source"),
+                           NULL);
+    }
+    put_of_role(m, of_copy, COUNT(of_copy), "copy", NULL);
+    put_of_role(m, of_lag, COUNT(of_lag), "copy", "lag");
+    put_of_role(m, of_primary, COUNT(of_primary), "primary", NULL);
+}
+
 void hf_web_metrics(const struct hf_web_picture *picture, struct hf_strbuf *out)
 {
     const json_t *cluster = json_object_get(picture->status, "cluster");
@@ -195,6 +247,7 @@ void hf_web_metrics(const struct hf_web_picture *picture, struct hf_strbuf *out)
     put_plan(&m);
     put_nodes(&m, cluster);
     put_instances(&m);
+    put_copies(&m);
     hf_metrics_newest(&m);
     hf_metrics_use(&m);
     hf_metrics_shipping(&m);

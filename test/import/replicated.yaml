@@ -6,15 +6,26 @@ networks:
 nodes:
   r1: {public: FILL-IN}
   r2: {public: FILL-IN}
+instances:
+  db:  # db, line 13 of the CIB
+    engine: {type: postgresql, version: 15, data: /var/lib/postgresql/15/main}  # db
+    address: 10.9.8.7  # db-ip
+    disks:
+      - {device: FILL-IN, mount: /var/lib/postgresql/15}
+    copies: {preferred: 1, credentials: /etc/holdfast/db.copies}
+  db-copy:  # in place of the standbys of db
+    engine: {type: postgresql, version: 15, data: /srv/db-copy/data, follows: db}
+    disks:
+      - {device: FILL-IN, mount: /srv/db-copy}
 
 # Left to do, or to know:
 # - r1: its address in the public network is not in the CIB
 #     Write it where FILL-IN stands: `ip -br addr` on the node. With corosync.conf as a second file the addresses of its links are known.
 # - r2: its address in the public network is not in the CIB
 #     Write it where FILL-IN stands: `ip -br addr` on the node. With corosync.conf as a second file the addresses of its links are known.
-# - there is nothing in it that an instance could be made of
-#     See `holdfast sample` for what an instance looks like.
-# - db: pgsqlms runs on several nodes at once (promotable), which an instance does not
-#     Put one copy of the data on a shared disk, and write an instance for it; replicas outside of the cluster follow its address.
-# - db-ip: IPaddr2 has no engine that it moves with
-#     Give it an instance: with the engine that needs it, or one of type service or ocf.
+# - db: it is promotable, with data on each node: it became db and one copy, db-copy
+#     Write a shared disk for each where FILL-IN stands, best of two arrays, and bring the primary's data to the first; the copy is made by itself. Put the login of its standbys into the file of copies.credentials.
+# - db: commits wait for the copy while it keeps up, so that it can be promoted without a loss
+#     Remove its own synchronous_standby_names and primary_conninfo. `required: 1` has commits wait without a copy, too; `preferred: 0` for none.
+# - db: it had no monitor; from now on it is watched, and restarted or moved when it fails
+#     Nothing; to have nothing follow a failure, as before, write `health: {level: 0}`, which holds for its whole instance.

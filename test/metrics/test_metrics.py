@@ -128,6 +128,13 @@ class Texts(unittest.TestCase):
         m = scrape("odd-names failover")
         self.assertEqual(m.by("instance_owner", "name", cluster="c\\"), {'a"} 1\nb\\ <é>': 1})
 
+    def test_copies(self):
+        m = scrape("copies")
+        self.assertEqual(m.by("instance_role", "role"), {"primary": 1, "copy": 1})
+        self.assertEqual(m.by("copy_safe", "name"), {"standby": 1})
+        self.assertEqual(m.by("copies_safe", "name"), {"msgbox": 1})
+        self.assertFalse([name for name in scrape("").names if "cop" in name])
+
     def test_largest(self):
         m = scrape("plan measured largest")
         self.assertEqual((len(m.by("node_up", "node")), len(m.by("instance_wanted", "name"))), (64, 1000))
@@ -191,6 +198,9 @@ class Shipped(unittest.TestCase):
         self.promtool([{"interval": "1m", "input_series": quorate,
                         "alert_rule_test": [{"eval_time": "5m", "alertname": "HoldfastNoQuorum"}]}])
 
+    def test_a_copy_that_is_down_is_no_outage(self):
+        self.check(scrape("copies"), {'phase="online"': "0+0x20"}, [(5, "HoldfastInstanceDown", 'name="msgbox"')])
+
     def test_a_drained_node_may_be_down(self):
         self.check(scrape(""), {'node_drained{cluster="bts-prod",node="db1"': "1+0x5 0+0x5"},
                    [(5, "HoldfastNodeDown", None), (9, "HoldfastNodeDown", 'node="db1"')])
@@ -207,7 +217,7 @@ class Shipped(unittest.TestCase):
             for minute in (3, 5, 6)]}])
 
     def test_every_name_is_put_out(self):
-        every = scrape(EVERYTHING).names
+        every = {*scrape(EVERYTHING).names, *scrape("copies").names}
         for file in (RULES, SOURCE / "monitoring/grafana.json"):
             self.assertEqual(set(re.findall(r"holdfast_\w+", file.read_text())) - every, set(), file)
 

@@ -11,6 +11,7 @@
 
 #include "base/assert.h"
 #include "test_control_world.h"
+#include "test_copies_world.h"
 #include "web/metrics.h"
 
 static struct hf_state *state;
@@ -151,6 +152,11 @@ static void largest(void)
     }
 }
 
+static void copies(void)
+{
+    world_family(state);
+}
+
 static void web_starts(void)
 {
     json_decref(tally);
@@ -212,6 +218,7 @@ static const struct {
     {"on-db2", on_db2},
     {"odd-names", odd_names},
     {"largest", largest},
+    {"copies", copies},
     {"web-starts", web_starts},
     {"plan", read_plan},
     {"scrape", scrape},

@@ -225,6 +225,35 @@ static void a_move_shows_its_way(void **unused)
                                       "\"follow\":true}\n");
 }
 
+#define LOSS "{\"ok\":true,\"data\":{\"text\":\"c may lack commits\",\"lose\":\"9s\"}}\n"
+#define DONE "{\"event\":\"instance\"}\n{\"ok\":true,\"data\":{\"text\":\"so\"}}\n"
+
+static void a_loss_is_accepted_by_nobody_but_the_caller(void **unused)
+{
+    (void)unused;
+    struct said said = run("promote c --dry-run", ANSWERS(LOSS));
+    assert_non_null(strstr(said.out, "To do it: holdfast promote c --lose '9s'\n"));
+    said = run("promote c --json",
+               ANSWERS(LOSS, "{\"ok\":false,\"error\":{\"code\":\"not-accepted\"}}\n"));
+    assert_int_equal(said.code, HF_EXIT_NOT_CONFIRMED);
+    assert_null(strstr(said.request, "lose"));
+    said = run("promote --lose 9s c --json", ANSWERS(LOSS, DONE));
+    assert_non_null(strstr(said.request, "\"instance\":\"c\",\"lose\":\"9s\",\"follow\":true}"));
+    assert_string_equal(said.out, "{\n  \"text\": \"so\"\n}\n");
+    said = run("recopy c --yes", ANSWERS(LOSS, DONE));
+    assert_non_null(strstr(said.request, "\"lose\":\"c\",\"follow\":true}"));
+    assert_int_equal(run("promote c --yes", NULL).code, HF_EXIT_USAGE);
+    assert_int_equal(run("promote c --lose", NULL).code, HF_EXIT_USAGE);
+}
+
+static void a_swap_of_sites_waits_until_the_other_is_heard_to_rest(void **unused)
+{
+    (void)unused;
+    struct said said = run("promote c", ANSWERS("{\"ok\":false,\"error\":{\"settles\":true}}\n",
+                                                "{\"ok\":true,\"data\":{}}\n", DONE));
+    assert_int_equal(said.code, HF_EXIT_OK);
+}
+
 static void no_wait_returns_at_once(void **unused)
 {
     (void)unused;
@@ -522,12 +551,20 @@ int main(void)
     (void)snprintf(path, sizeof(path), "%s/control.sock", folder);
     setenv("HOLDFAST_SOCKET", path, 1);
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_move_shows_its_way),   cmocka_unit_test(no_wait_returns_at_once),
-        cmocka_unit_test(waiting_has_an_end),     cmocka_unit_test(refusals_have_exit_codes),
-        cmocka_unit_test(without_a_daemon),       cmocka_unit_test(usage_is_told),
-        cmocka_unit_test(apply_sends_the_file),   cmocka_unit_test(watch_draws_again_on_events),
-        cmocka_unit_test(names_for_completion),   cmocka_unit_test(a_node_is_added_by_name),
-        cmocka_unit_test(a_node_is_removed),      cmocka_unit_test(small_verbs),
+        cmocka_unit_test(a_move_shows_its_way),
+        cmocka_unit_test(no_wait_returns_at_once),
+        cmocka_unit_test(waiting_has_an_end),
+        cmocka_unit_test(refusals_have_exit_codes),
+        cmocka_unit_test(without_a_daemon),
+        cmocka_unit_test(usage_is_told),
+        cmocka_unit_test(apply_sends_the_file),
+        cmocka_unit_test(watch_draws_again_on_events),
+        cmocka_unit_test(names_for_completion),
+        cmocka_unit_test(a_node_is_added_by_name),
+        cmocka_unit_test(a_node_is_removed),
+        cmocka_unit_test(small_verbs),
+        cmocka_unit_test(a_loss_is_accepted_by_nobody_but_the_caller),
+        cmocka_unit_test(a_swap_of_sites_waits_until_the_other_is_heard_to_rest),
         cmocka_unit_test(every_verb_is_complete),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "guard/decide.h"
+#include "guard/trust.h"
 
 enum { IN, WORK, OWN, COUNT }; /* frozen; recycled; paused by its command */
 enum { FIRST = 100, SECOND, THIRD };
@@ -304,6 +305,30 @@ static void what_systemd_restarts_with_another_is_thawed_first(void **unused)
     AFTER(1, "-C-");
 }
 
+/* Both are online on one node, in one generation: only who leads tells them apart. */
+static uint64_t stamp_of_source(const char *leader, const char *role)
+{
+    const json_t *one = NULL;
+    json_t *all = json_array();
+    for (const char *const *name = (const char *const[]){"a", "b", NULL}; *name; name++)
+        json_array_append_new(all,
+                              json_pack("{s:s, s:s, s:{s:s, s:s, s:s}}", "name", *name, "phase",
+                                        "online", "copy", "source", "a", "leader", leader, "role",
+                                        strcmp(*name, leader) == 0 ? role : "copy"));
+    json_t *status = json_pack("{s:o}", "instances", all);
+    uint64_t stamp = hf_guard_serves(status, "a", &one);
+    json_decref(status);
+    return stamp;
+}
+
+static void the_name_of_a_source_means_its_primary(void **unused)
+{
+    (void)unused;
+    assert_int_not_equal(stamp_of_source("b", "primary"), HF_GUARD_DOWN);
+    assert_int_not_equal(stamp_of_source("b", "primary"), stamp_of_source("a", "primary"));
+    assert_int_equal(stamp_of_source("a", "copy"), HF_GUARD_DOWN);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup(name, at_rest)
@@ -323,6 +348,7 @@ int main(void)
         TEST(recycling_is_given_up_and_resuming_never),
         TEST(what_failed_of_the_outage_comes_back_and_nothing_else),
         TEST(what_systemd_restarts_with_another_is_thawed_first),
+        TEST(the_name_of_a_source_means_its_primary),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

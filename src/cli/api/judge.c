@@ -29,7 +29,7 @@ static void say_admission(const struct hf_api_command *command, const struct hf_
 {
     const struct hf_plan_comparison *compared = &plans->compared;
     hf_admit_say_verdict("afterwards", plans, out);
-    if (compared->n_worse)
+    if (hf_admit_is_worse(plans))
         hf_admit_say_worse(&command->action, plans, out);
     else if (compared->was.holds || !compared->will.holds) /* else it is the verdict again */
         hf_admit_say_good(plans, out);

@@ -12,6 +12,7 @@
 #include "cli/control_client.h"
 #include "cli/drill/client.h"
 #include "cli/drill/engine.h"
+#include "cli/drill/family.h"
 #include "cli/json_get.h"
 
 enum { ROWS = 50, ROWS_WAIT_MS = 60000, COMMAND_MS = 180000, LOOK_MS = 50, NAME_MAX_ = 64 };
@@ -20,7 +21,7 @@ struct live {
     const char *instance;
     struct hf_drill_client *client; /* NULL: none speaks to its engine */
     json_t *scenarios;
-    char self[NAME_MAX_], home[NAME_MAX_], cluster[NAME_MAX_];
+    char self[NAME_MAX_], home[NAME_MAX_], cluster[NAME_MAX_], copy[NAME_MAX_];
     int64_t nodes, restarts;
     bool drained; /* its node, by us */
     int64_t acknowledged;
@@ -260,6 +261,69 @@ static void step_drain(struct live *live)
     record_end(live, record, since_ms, good, why);
 }
 
+/* Waits for it. wanted: NULL = any. False: there is none; *ret_meant: whether one is to be. */
+static bool safe_copy(const struct live *live, const char *wanted, char ret[NAME_MAX_],
+                      bool *ret_meant)
+{
+    uint64_t end_ms = hf_monotonic_ms() + ROWS_WAIT_MS;
+    for (;;) {
+        json_t *reply = NULL;
+        if (hf_answer_get(json_pack("{s:s}", "verb", "status"), &reply) != HF_EXIT_OK)
+            return false;
+        const json_t *status = json_object_get(reply, "data");
+        const json_t *all = json_object_get(status, "instances");
+        size_t copies = 0;
+        for (size_t i = 0; i < json_array_size(all); i++) {
+            const json_t *copy = json_object_get(json_array_get(all, i), "copy");
+            copies += strcmp(hf_json_str(copy, "leader"), live->instance) == 0 &&
+                      strcmp(hf_json_str(copy, "role"), "copy") == 0 &&
+                      hf_json_int(copy, "wanted") && !hf_json_int(copy, "delay_ms");
+        }
+        *ret_meant = copies > 0;
+        (void)snprintf(ret, NAME_MAX_, "%s", hf_drill_safe_copy(status, live->instance, wanted));
+        json_decref(reply);
+        if (ret[0] || !copies || hf_left_ms(end_ms) == 0)
+            return ret[0];
+        (void)poll(NULL, 0, LOOK_MS);
+    }
+}
+
+/* Only a safe one is promoted: the daemon refuses any other. */
+static bool step_promote(struct live *live, const char *name, const char *title, const char *copy)
+{
+    char why[HF_ERROR_TEXT_MAX] = "";
+    say(title);
+    int64_t since_ms = step_begin(live);
+    json_t *record =
+        record_new(live, name, title, "it serves at the same address, and no row is lost");
+    bool good =
+        command(json_pack("{s:s, s:s}", "verb", "promote", "instance", copy), why, sizeof(why));
+    live->instance = good ? copy : live->instance;
+    record_end(live, record, since_ms, good, why);
+    return good;
+}
+
+/* False: another one leads now. */
+static bool step_swap(struct live *live)
+{
+    static const char *const titles[] = {"Planned swap with its safe copy", "Planned swap back"};
+    const char *primary = live->instance;
+    char back[NAME_MAX_];
+    bool meant = false;
+    if (!safe_copy(live, NULL, live->copy, &meant) && meant)
+        not_run(live, record_new(live, "swap", titles[0], "no row is lost"),
+                "none of its copies is safe: holdfast status");
+    if (!live->copy[0] || !step_promote(live, "swap", titles[0], live->copy))
+        return true;
+    (void)safe_copy(live, primary, back, &meant);
+    if (step_promote(live, "swap-back", titles[1], primary))
+        return true;
+    (void)fprintf(stderr,
+                  "holdfast drill: %s goes on serving. When %s is safe: holdfast promote %s\n",
+                  live->copy, primary, primary);
+    return false;
+}
+
 /* As it was at the beginning. */
 static void put_back(struct live *live)
 {
@@ -275,6 +339,8 @@ static void put_back(struct live *live)
 
 static void steps(struct live *live)
 {
+    if (!step_swap(live))
+        return;
     step_kill(live);
     step_move(live, "move", "Planned move to the next node in line", NULL);
     step_move(live, "move-back", "Planned move back", live->home);

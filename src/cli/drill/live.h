@@ -1,6 +1,6 @@
 /*
- * live.h - the part of a drill that a cluster in use can take: a move there and back, the
- * kill of the engine, a drain of its node.
+ * live.h - the part of a drill that a cluster in use can take: a swap with a safe copy and
+ * back, a move there and back, the kill of the engine, a drain of its node.
  *
  * Each step waits for the end of the one before; what cannot be tried here is "not run", and the
  * report says why. Whatever happens, the instance is brought back to where it was at the beginning,

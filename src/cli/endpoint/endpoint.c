@@ -7,7 +7,15 @@
 
 static bool counts(const struct hf_instance_spec *instance, const char *only)
 {
-    return instance->name[0] && (!only || strcmp(instance->name, only) == 0);
+    bool unseen = instance->copies.follows && !instance->address[0]; /* no client can reach it */
+    return instance->name[0] && (only ? strcmp(instance->name, only) == 0 : !unseen);
+}
+
+/* A copy has the databases of its source. */
+static const struct hf_instance_spec *lister_of(const struct hf_spec *spec, unsigned i)
+{
+    uint16_t follows = spec->instances[i].copies.follows;
+    return &spec->instances[follows ? follows - 1u : i];
 }
 
 /* An instance without databases has a row of its own: its address is worth knowing too. */
@@ -20,16 +28,17 @@ struct hf_endpoint *hf_endpoints(const struct hf_spec *spec, const char *only, s
 {
     size_t count = 0;
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
-        count += counts(&spec->instances[i], only) ? rows_of(&spec->instances[i]) : 0;
+        count += counts(&spec->instances[i], only) ? rows_of(lister_of(spec, i)) : 0;
     *ret_count = count;
     struct hf_endpoint *list = count ? calloc(count, sizeof(*list)) : NULL;
     struct hf_endpoint *at = list;
     for (unsigned i = 0; list && i < HF_INSTANCES_MAX; i++) {
-        const struct hf_instance_spec *instance = &spec->instances[i];
-        for (unsigned d = 0; counts(instance, only) && d < rows_of(instance); d++)
+        const struct hf_instance_spec *instance = &spec->instances[i], *lister = lister_of(spec, i);
+        for (unsigned d = 0; counts(instance, only) && d < rows_of(lister); d++)
             *at++ = (struct hf_endpoint){
                 .instance = instance,
-                .database = d < instance->database_count ? &instance->databases[d] : NULL,
+                .source = lister != instance ? lister : NULL,
+                .database = d < lister->database_count ? &lister->databases[d] : NULL,
                 .host = instance->network_name[0] ? instance->network_name : instance->address,
                 .port = hf_config_engine_port(&instance->engine)};
     }

@@ -18,6 +18,7 @@
  * specification's own: valid as long as that is. */
 struct hf_endpoint {
     const struct hf_instance_spec *instance;
+    const struct hf_instance_spec *source;   /* of a copy, which is for reading; else NULL */
     const struct hf_database_spec *database; /* NULL = none is listed */
     const char *host;                        /* "" = the instance has neither name nor address */
     uint16_t port;                           /* 0 = not known for this kind of engine */

@@ -37,7 +37,7 @@ static void show_table(const struct hf_endpoint *list, size_t count,
         hf_table_cell(table, HF_PLAIN, port);
         hf_table_cell(table, HF_PLAIN, e->instance->address);
         hf_table_cell(table, HF_PLAIN, engine(e));
-        hf_table_cell(table, HF_PLAIN, writer(e));
+        hf_table_cell(table, HF_PLAIN, e->source ? "nobody: a copy" : writer(e));
     }
     if (table)
         hf_table_render(table, terminal, out);
@@ -64,8 +64,9 @@ static void show_string(const struct hf_endpoint *e, const struct hf_terminal *t
     static const enum hf_driver all[] = {HF_DRIVER_DOTNET, HF_DRIVER_ODBC, HF_DRIVER_JDBC};
     hf_strbuf_add(out, "\n");
     hf_terminal_add(terminal, out, HF_BOLD, e->database ? e->database->name : e->instance->name);
-    hf_strbuf_addf(out, "%s%s\n", e->database ? " of " : ", no database listed",
-                   e->database ? e->instance->name : "");
+    hf_strbuf_addf(out, "%s%s%s%s\n", e->database ? " of " : ", no database listed",
+                   e->database ? e->instance->name : "",
+                   e->source ? ", for reading: a copy of " : "", e->source ? e->source->name : "");
     if (!hf_engine(e->instance->engine.type)->all_strings || !e->host[0]) {
         hf_strbuf_add(out, "  ");
         show_one(e, hf_driver_first(e->instance), terminal, out);
@@ -123,8 +124,12 @@ void hf_endpoint_json(const struct hf_endpoint *list, size_t count, struct hf_st
 {
     json_t *all = json_array();
     bool whole = all != NULL;
-    for (size_t i = 0; whole && i < count; i++)
-        whole = json_array_append_new(all, endpoint_json(&list[i])) == 0;
+    for (size_t i = 0; whole && i < count; i++) {
+        json_t *one = endpoint_json(&list[i]);
+        whole = json_array_append_new(all, one) == 0 &&
+                (!list[i].source ||
+                 json_object_set_new(one, "copy_of", json_string(list[i].source->name)) == 0);
+    }
     json_t *object = whole ? json_pack("{s:O}", "databases", all) : NULL;
     char *text = object ? json_dumps(object, JSON_INDENT(2)) : NULL;
     if (text)

@@ -84,9 +84,11 @@ static void fill_in(const struct hf_endpoint *e, const char *text, struct hf_str
     for (const char *at = text; *at; at++) {
         if (*at == '[' && !e->database)
             at += strcspn(at, "]");
+        else if (*at == '<' && e->source)
+            at += strcspn(at, ">");
         else if (*at == '%' && at[1])
             add_value(e, *++at, out);
-        else if (*at != '[' && *at != ']')
+        else if (!strchr("[]<>", *at))
             hf_strbuf_add_bytes(out, at, 1);
     }
 }

@@ -97,12 +97,12 @@ static int judge(const struct hf_admit_action *action, const struct hf_admit_pla
 {
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
-    if (plans->compared.n_worse)
+    if (hf_admit_is_worse(plans))
         hf_admit_say_worse(action, plans, &out);
     else
         hf_admit_say_good(plans, &out);
     (void)fputs(out.data, stderr);
-    return plans->compared.n_worse ? permission(action, plans) : HF_EXIT_OK;
+    return hf_admit_is_worse(plans) ? permission(action, plans) : HF_EXIT_OK;
 }
 
 /* What apply would say to this, as part of the answer. */
@@ -111,12 +111,12 @@ static int foretell(const struct hf_admit_action *action, const struct hf_admit_
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
     hf_admit_say_verdict("afterwards", plans, &out);
-    if (plans->compared.n_worse)
+    if (hf_admit_is_worse(plans))
         hf_admit_say_worse(action, plans, &out);
     if (plans->compared.breaks_rule)
         hf_strbuf_addf(&out, "%s will refuse this: policy.survive is %u.\n", action->verb,
                        (unsigned)plans->after->input->survive);
-    else if (plans->compared.n_worse)
+    else if (hf_admit_is_worse(plans))
         hf_strbuf_addf(&out, "%s will ask before it does this, or wants --yes.\n", action->verb);
     return hf_answer_print(&out);
 }

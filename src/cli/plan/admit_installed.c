@@ -18,7 +18,9 @@
 static const char *const refusing[] = {"engine.installed",    "engine.services",
                                        "storage.checker",     "identity.engine-user",
                                        "quorum.fence-agents", NULL};
-static const char *const told_only[] = {"engine.alike", "engine.port", "storage.filesystem", NULL};
+static const char *const told_only[] = {"engine.alike",       "engine.port",
+                                        "storage.filesystem", "storage.copy-apart",
+                                        "engine.copy-login",  NULL};
 
 /* A new cluster has a configuration that is no whole file yet: it names nothing. */
 static struct hf_spec *parse_or_empty(const char *text, size_t length)
@@ -100,6 +102,7 @@ static bool names_news(const struct hf_spec *before, const struct hf_spec *after
         if (!was || was->engine.type != is->engine.type ||
             was->engine.version != is->engine.version ||
             strcmp(was->engine.unit, is->engine.unit) != 0 ||
+            strcmp(was->copies.credentials, is->copies.credentials) != 0 ||
             strcmp(was->engine.user, is->engine.user) != 0 || !same_disks(was, is) ||
             memcmp(was->companions, is->companions, sizeof(is->companions)) != 0 ||
             hf_admit_new_owner(before, was, after, is))

@@ -1,9 +1,11 @@
 #include "cli/plan/admit_words.h"
 #include "cli/plan/show.h"
 
-static const char *effect(const struct hf_plan_comparison *compared)
+static const char *effect(const struct hf_admit_plans *plans)
 {
-    return compared->breaks_rule ? "breaks-rule" : compared->n_worse ? "worse" : "none";
+    return plans->compared.breaks_rule ? "breaks-rule"
+           : hf_admit_is_worse(plans)  ? "worse"
+                                       : "none";
 }
 
 static json_t *worse_json(const struct hf_admit_plans *plans)
@@ -27,7 +29,7 @@ json_t *hf_admit_json(const struct hf_admit_plans *plans)
         plans->before ? hf_plan_verdict_json(plans->before, &plans->compared.was) : json_null();
     return json_pack("{s:b, s:o, s:s?, s:o, s:o, s:o}", "checked", 1, "survive",
                      survive ? json_integer(survive) : json_null(), "effect",
-                     plans->before ? effect(&plans->compared) : NULL, "before", before, "after",
+                     plans->before ? effect(plans) : NULL, "before", before, "after",
                      hf_plan_verdict_json(plans->after, &plans->compared.will), "worse",
                      worse_json(plans));
 }

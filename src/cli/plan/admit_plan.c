@@ -22,6 +22,7 @@ struct work {
     struct hf_progress progress;
     const char *doing;
     bool supposed; /* as of struct hf_admit_plans */
+    bool bares;    /* likewise */
     struct hf_plan_input *now, *then;
     const char *in_force; /* the configuration's text, while it is gathered; NULL: there is none */
 };
@@ -158,6 +159,9 @@ static enum hf_admit_result act_by_verb(struct work *work, const json_t *status,
         return act_remove(work, action);
     if (action->text)
         return act_apply(work, status, action);
+    const json_t *all = json_object_get(json_object_get(status, "data"), "instances");
+    const json_t *copy = json_object_get(hf_json_named(all, action->options->arguments[0]), "copy");
+    work->bares = strcmp(action->verb, "offline") == 0 && hf_json_true(copy, "needed");
     return act_wanted(work, action, strcmp(action->verb, "online") == 0);
 }
 
@@ -254,6 +258,7 @@ enum hf_admit_result hf_admit_plan(const struct hf_admit_action *action, struct 
         result = gather(&work, action);
     if (result == HF_ADMIT_PLANNED) {
         ret->supposed = work.supposed;
+        ret->bares = work.bares;
         ret->partly = action->partly;
         ret->now = work.now;
         ret->then = work.then;
@@ -294,7 +299,7 @@ int hf_admit_leave(const struct hf_options *options, const struct hf_admit_plans
     if (plans->compared.breaks_rule && !options->override)
         return HF_EXIT_RULE;
     bool confirmed = options->yes || options->override;
-    return plans->compared.n_worse && !confirmed ? HF_EXIT_NOT_CONFIRMED : HF_EXIT_OK;
+    return hf_admit_is_worse(plans) && !confirmed ? HF_EXIT_NOT_CONFIRMED : HF_EXIT_OK;
 }
 
 void hf_admit_plans_free(struct hf_admit_plans *plans)

@@ -36,8 +36,14 @@ struct hf_admit_plans {
     int budget_ms;
     bool supposed; /* after is so only if a node that could not run an instance can after all */
     bool partly;   /* as of the action: after counts on those nodes */
+    bool bares;    /* it stops a copy that copies.required needs */
     struct hf_plan_input *now, *then; /* what they are made from, also when it is late; or NULL */
 };
+
+static inline bool hf_admit_is_worse(const struct hf_admit_plans *plans)
+{
+    return plans->compared.n_worse || plans->bares;
+}
 
 /* Fills *ret; release it with hf_admit_plans_free, whatever comes back. */
 enum hf_admit_result hf_admit_plan(const struct hf_admit_action *action,

@@ -96,6 +96,10 @@ void hf_admit_say_worse(const struct hf_admit_action *action, const struct hf_ad
     const struct hf_plan_comparison *compared = &plans->compared;
     hf_admit_say_action(action, out);
     hf_strbuf_add(out, ": failures would do more harm afterwards than now.\n");
+    if (plans->bares)
+        hf_strbuf_add(out,
+                      "  copies.required needs this copy: commits then go on without it, and the "
+                      "loss of its source's array would lose them\n");
     for (unsigned k = 0; k < compared->n_worse && k < LOSSES_TOLD; k++)
         say_loss(plans->after, &compared->worse[k], out);
     if (compared->n_worse > LOSSES_TOLD)

@@ -8,6 +8,7 @@ cli_sources += files(
   'admit_timings.c',
   'admit_tried.c',
   'admit_words.c',
+  'arrays.c',
   'heat.c',
   'html.c',
   'json.c',

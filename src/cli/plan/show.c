@@ -269,6 +269,18 @@ static void show_heal(const struct hf_plan_report *report, const struct hf_termi
     }
 }
 
+static void show_arrays(const struct hf_plan_input *input, const struct hf_terminal *terminal,
+                        struct hf_strbuf *out)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP lines;
+    hf_strbuf_init(&lines);
+    hf_plan_say_arrays(input, &lines);
+    if (!lines.length)
+        return;
+    head(terminal, "If the array of an instance is lost, and not that of its copy", out);
+    hf_strbuf_add(out, lines.data);
+}
+
 void hf_plan_show(const struct hf_plan_report *report, const struct hf_terminal *terminal,
                   struct hf_strbuf *out)
 {
@@ -284,6 +296,7 @@ void hf_plan_show(const struct hf_plan_report *report, const struct hf_terminal 
              out);
         hf_plan_show_heat(report, terminal, out);
         show_why(report, terminal, out);
+        show_arrays(plan->input, terminal, out);
     } else {
         head(terminal, "Topologies, on nodes of the size of the first", out);
         hf_plan_show_topologies(report, terminal, out);

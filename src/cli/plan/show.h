@@ -32,6 +32,11 @@ void hf_plan_show(const struct hf_plan_report *report, const struct hf_terminal 
 void hf_plan_show_heat(const struct hf_plan_report *report, const struct hf_terminal *terminal,
                        struct hf_strbuf *out);
 
+/* arrays.c: what the loss of each instance's array would do, a line each, and as a list. Nothing,
+ * and NULL, where no instance has a copy. */
+void hf_plan_say_arrays(const struct hf_plan_input *input, struct hf_strbuf *out);
+json_t *hf_plan_arrays_json(const struct hf_plan_input *input);
+
 /* The comparison of topologies. */
 void hf_plan_show_topologies(const struct hf_plan_report *report,
                              const struct hf_terminal *terminal, struct hf_strbuf *out);

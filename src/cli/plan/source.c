@@ -81,6 +81,18 @@ static void take_node(const json_t *json, struct hf_plan_input *input)
         input->nodes[n].up && !hf_json_true(json, "drained") && !hf_json_true(json, "quarantined");
 }
 
+static void take_copy(const json_t *copy, struct hf_plan_input *input, unsigned i)
+{
+    struct hf_plan_instance *instance = &input->instances[i];
+    if (!instance->copy.family || !json_is_object(copy))
+        return;
+    instance->copy.safe = hf_json_true(copy, "safe");
+    instance->copy.follows =
+        strcmp(hf_json_str(copy, "role"), "copy") == 0 && hf_json_true(copy, "made");
+    if (strcmp(hf_json_str(copy, "leader"), instance->name) == 0 && !instance->copy.leads)
+        hf_plan_input_leads(input, i);
+}
+
 /* A move that is under way counts as done. */
 static void take_instance(const json_t *json, struct hf_plan_input *input)
 {
@@ -105,6 +117,7 @@ static void take_instance(const json_t *json, struct hf_plan_input *input)
         if (node >= 0)
             hf_plan_input_unable(instance, (unsigned)node);
     }
+    take_copy(json_object_get(json, "copy"), input, (unsigned)i);
     instance->wanted = hf_json_true(json, "wanted");
     instance->now = (int8_t)n;
     instance->recovery_ms =

@@ -11,12 +11,14 @@
 #include "base/engine.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
+#include "cli/drill/family.h"
 #include "cli/drill/live.h"
 #include "cli/drill/report.h"
 #include "cli/json_get.h"
 #include "cli/output/page.h"
 #include "cli/read_file.h"
 #include "cli/verbs.h"
+#include "core/limits.h"
 
 #define CONNINFO_MAX 512
 
@@ -128,7 +130,8 @@ static bool confirmed(const struct drill *drill, bool counts)
     (void)fprintf(
         stderr,
         "This moves %s to another node and back, kills its engine (when run as root on its\n"
-        "node), and drains its node. Each time its clients lose their connections and wait,\n"
+        "node), drains its node, and swaps it with a safe copy and back, if it has one.\n"
+        "Each time its clients lose their connections and wait,\n"
         "%s.\nType the name of the instance to go on, anything else to stop: ",
         drill->instance,
         counts ? "for a second or so; a table holdfast_drill_N is made in its database and dropped"
@@ -140,11 +143,11 @@ static bool confirmed(const struct drill *drill, bool counts)
 }
 
 /* To the instance's address, as the user that its engine was made with; "" = it is a database
- * that libpq does not speak to. */
-static int default_conninfo(const char *instance, char *ret, size_t room)
+ * that libpq does not speak to. ret_meant: who serves under that name. */
+static int default_conninfo(const char *instance, char *ret, size_t room,
+                            char ret_meant[HF_NAME_MAX])
 {
-    json_t *reply = NULL, *one = NULL;
-    size_t i = 0;
+    json_t *reply = NULL;
     const struct hf_engine *engine = NULL;
     int code = hf_answer_get(json_pack("{s:s}", "verb", "status"), &reply);
     if (code == HF_EXIT_OK)
@@ -154,18 +157,23 @@ static int default_conninfo(const char *instance, char *ret, size_t room)
         return code;
     }
     ret[0] = '\0';
-    json_array_foreach(json_object_get(json_object_get(reply, "data"), "instances"), i, one)
-    {
-        if (strcmp(hf_json_str(one, "name"), instance) != 0)
-            continue;
-        engine = hf_engine(hf_engine_find(hf_json_str(one, "engine")));
-        if (engine->libpq.text)
-            (void)snprintf(ret, room,
-                           "host=%s user=postgres dbname=postgres "
-                           "application_name=holdfast-drill",
-                           hf_json_str(one, "address"));
-    }
+    const json_t *one = hf_drill_meant(json_object_get(reply, "data"), instance);
+    const char *role = hf_json_str(json_object_get(one, "copy"), "role");
+    bool writes = !role[0] || strcmp(role, "primary") == 0;
+    (void)snprintf(ret_meant, HF_NAME_MAX, "%s", hf_json_str(one, "name"));
+    engine = one ? hf_engine(hf_engine_find(hf_json_str(one, "engine"))) : NULL;
+    if (engine && engine->libpq.text)
+        (void)snprintf(ret, room,
+                       "host=%s user=postgres dbname=postgres application_name=holdfast-drill",
+                       hf_json_str(one, "address"));
     json_decref(reply);
+    if (!writes) {
+        (void)fprintf(stderr,
+                      "holdfast drill: %s takes no writes; a copy is drilled with its primary\n  "
+                      "holdfast status\n",
+                      instance);
+        return HF_EXIT_REFUSED;
+    }
     if (engine && !(engine->is & HF_IS_DATABASE)) {
         (void)fprintf(stderr,
                       "holdfast drill: only database servers are drilled, and %s is %s\n"
@@ -182,9 +190,9 @@ static int default_conninfo(const char *instance, char *ret, size_t room)
 
 static int live(const struct drill *drill)
 {
-    char conninfo[CONNINFO_MAX];
+    char conninfo[CONNINFO_MAX], meant[HF_NAME_MAX] = "";
     json_t *report = NULL;
-    int code = default_conninfo(drill->instance, conninfo, sizeof(conninfo));
+    int code = default_conninfo(drill->instance, conninfo, sizeof(conninfo), meant);
     if (code != HF_EXIT_OK)
         return code;
     bool counts = conninfo[0] != '\0';
@@ -206,7 +214,7 @@ static int live(const struct drill *drill)
                               "  A script gives --confirm with the name of the instance.\n");
         return HF_EXIT_NOT_CONFIRMED;
     }
-    code = hf_drill_live(drill->instance,
+    code = hf_drill_live(meant,
                          drill->connect ? drill->connect
                          : counts       ? conninfo
                                         : NULL,

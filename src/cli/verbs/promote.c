@@ -135,7 +135,7 @@ static int take_lose(int *argc, char **argv, const char **ret)
     *argc = kept;
     argv[kept] = NULL;
     if (*ret && !**ret)
-        return hf_answer_usage(argv[0], "--lose wants the loss, as --dry-run tells it");
+        return hf_answer_usage(argv[0], "--lose wants a value: the loss, as --dry-run tells it");
     return HF_EXIT_OK;
 }
 

@@ -28,6 +28,17 @@ static const struct row {
     {"failed", NOT_SERVED, HF_SIGN_GRAVE | HF_SIGN_EXPLAINS},
     {"offline", NOT_SERVED, HF_SIGN_GRAVE | HF_SIGN_EXPLAINS},
     {"address-lost", NULL, HF_SIGN_GRAVE | HF_SIGN_SEEN},
+    {"promotion-waits", NOT_SERVED, HF_SIGN_GRAVE | HF_SIGN_EXPLAINS},
+    {"site-unheard", NOT_SERVED, HF_SIGN_GRAVE | HF_SIGN_EXPLAINS},
+    {"copy-in-doubt", NOT_SERVED, HF_SIGN_GRAVE | HF_SIGN_EXPLAINS},
+    {"commits-wait", NULL, HF_SIGN_GRAVE | HF_SIGN_SEEN},
+    {"no-primary", NULL, HF_SIGN_GRAVE | HF_SIGN_SEEN},
+    {"copy-ahead", NULL, HF_SIGN_APART},
+    {"copy-down", NULL, HF_SIGN_EXPLAINS},
+    {"copy-kept", NULL, HF_SIGN_EXPLAINS},
+    {"superseded", NULL, HF_SIGN_EXPLAINS},
+    {"copies-few", NULL, HF_SIGN_FOLLOWS},
+    {"no-promotion", NULL, HF_SIGN_FOLLOWS},
     {"node-down", HF_SIGN_NODE_DOWN, HF_SIGN_EXPLAINS},
     {"node-stops", HF_SIGN_DRAINED, HF_SIGN_EXPLAINS | HF_SIGN_PLANNED},
     {"not-synced", HF_SIGN_NODE_DOWN, HF_SIGN_EXPLAINS},
@@ -352,7 +363,9 @@ static void add_takeover(struct hf_sight *sight, const struct hf_state *state, u
     char why[HF_ERROR_TEXT_MAX], hint[HF_NAME_MAX + 64];
     json_t *list = json_array();
     hf_cause_text(cause, &state->spec, why, sizeof(why));
-    json_t *warning = hf_warning(list, code, "%s was interrupted: %s", name, why);
+    bool promoted = cause->code == HF_REASON_PROMOTED || cause->code == HF_REASON_PROMOTED_UNSAFE;
+    json_t *warning =
+        hf_warning(list, code, "%s was %s: %s", name, promoted ? "promoted" : "interrupted", why);
     (void)snprintf(hint, sizeof(hint), "What happened, step by step: holdfast why %s", name);
     hf_warning_hint(warning, hint);
     (void)json_object_update_new(warning,
@@ -373,6 +386,8 @@ static void add_event(struct hf_sight *sight, const struct hf_state *state, uint
         return;
     const struct hf_instance_state *now = &state->instances[i];
     uint64_t noticed_ms = now->takeover.noticed_ms;
+    if (now->copy.role == HF_COPY_FOLLOWS || now->copy.role == HF_COPY_KEPT)
+        return; /* nobody's commits waited for its start, or status has told so */
     hf_subjects_add(added, i);
     add_takeover(sight, state, i, is_after_stop(cause->code) ? "cold-start" : HF_SIGN_FAILOVER,
                  cause, noticed_ms && noticed_ms < decided_ms ? noticed_ms : decided_ms);
@@ -391,7 +406,9 @@ static void add_events(struct hf_sight *sight, const struct hf_state *state,
     for (uint64_t n = all ? book->mark : state->history_count - HF_HISTORY_MAX;
          n < state->history_count; n++) {
         const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
-        if (record->type == HF_CHANGE_ASSIGN)
+        bool promotes = record->type == HF_CHANGE_COPY && record->phase == HF_COPY_PROMOTE &&
+                        record->choice.code != HF_REASON_FOLLOWS_NOW; /* that is a planned swap */
+        if (record->type == HF_CHANGE_ASSIGN || promotes)
             add_event(sight, state, record->instance, &record->reason, record->wall_ms, &added);
     }
     for (uint16_t i = 0; !all && i < state->instance_end; i++) {

@@ -221,6 +221,10 @@ json_t *hf_copies_tell_leader(const struct hf_state *state, uint16_t i, json_t *
         json_sprintf("%s. Since a promotion the clients of %s are served by %s, which this command "
                      "leaves alone",
                      text ? text : "done", state->spec.instances[i].name, leader));
+    const char *code = json_string_value(json_object_get(error, "code"));
+    if (code && strcmp(code, hf_reason_word(HF_REASON_IS_OFFLINE)) == 0)
+        (void)json_object_set_new(error, "hint",
+                                  json_sprintf("To move what serves: holdfast move %s", leader));
     (void)json_object_set_new(part, "leader", json_string(leader));
     return answer;
 }

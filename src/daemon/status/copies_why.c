@@ -161,7 +161,7 @@ static void tell_troubles(const struct hf_status_input *input, uint16_t i, json_
                                               json_object_get(json_array_get(list, w), "text")));
     if (hint)
         (void)json_object_set_new(
-            why, "hint", instead ? json_string(hint) : json_sprintf("%s. %s", before, hint));
+            why, "hint", instead ? json_string(hint) : json_sprintf("%s. Else: %s", hint, before));
     json_decref(list);
 }
 

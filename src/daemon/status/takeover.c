@@ -39,7 +39,9 @@ void hf_takeover_text(const struct hf_state *state, uint16_t instance, char *tex
     const char *name = hf_name_instance(spec, instance);
     const char *from = hf_name_node(spec, takeover->from);
     const char *to = hf_name_node(spec, takeover->to);
-    if (takeover->choice.code == HF_REASON_PROMOTED_IN_PLACE)
+    if (takeover->cause.code == HF_REASON_PROMOTED ||
+        takeover->cause.code == HF_REASON_PROMOTED_UNSAFE ||
+        takeover->cause.code == HF_REASON_SITE_PROMOTED)
         (void)snprintf(text, room, "%s was promoted on %s", name, to);
     else if (takeover->from == HF_NODE_NONE || hf_reason_was_down(takeover->cause.code))
         (void)snprintf(text, room, "%s started on %s", name, to);

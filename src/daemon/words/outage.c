@@ -28,6 +28,11 @@ static bool look_back(const struct hf_history_record *record, struct past *past)
     bool phase = record->type == HF_CHANGE_PHASE;
     bool online = phase && record->phase == HF_ONLINE;
     bool wanted = record->type == HF_CHANGE_WANTED;
+    if (record->type == HF_CHANGE_COPY && record->phase == HF_COPY_PROMOTE && past->starts) {
+        past->undated = true; /* how long it was down as a copy says nothing of its clients */
+        past->undated_ms = record->wall_ms;
+        return false;
+    }
     bool offline = wanted && record->reason.code == HF_REASON_REQUESTED_OFFLINE;
     if (offline && past->wanted_ms)
         past->lost_ms = past->wanted_ms;

@@ -1,0 +1,91 @@
+/* What the loss of an array would do: which instances outlive theirs by a copy. */
+#include "cli/plan/show.h"
+
+enum way { BY_NOTHING, BY_SITE, BY_PERSON, BY_ITSELF };
+
+/* Of the one that serves for a family. */
+static enum way way_of(const struct hf_plan_input *input, unsigned leader, int *ret_copy)
+{
+    const struct hf_plan_copy *own = &input->instances[leader].copy;
+    enum way best = own->site ? BY_SITE : BY_NOTHING;
+    *ret_copy = -1;
+    for (unsigned i = 0; own->family && i < input->n_instances; i++) {
+        const struct hf_plan_instance *one = &input->instances[i];
+        enum way way = one->copy.safe && one->wanted ? BY_ITSELF : BY_PERSON;
+        if (i == leader || one->copy.family != own->family || !one->copy.follows || way <= best)
+            continue;
+        best = way;
+        *ret_copy = (int)i;
+    }
+    return best;
+}
+
+static bool counts(const struct hf_plan_instance *one)
+{
+    return one->copy.family ? one->copy.leads : one->copy.disks && one->wanted;
+}
+
+static bool any_family(const struct hf_plan_input *input)
+{
+    for (unsigned i = 0; i < input->n_instances; i++)
+        if (input->instances[i].copy.family)
+            return true;
+    return false;
+}
+
+json_t *hf_plan_arrays_json(const struct hf_plan_input *input)
+{
+    static const char *const words[] = {"none", "site", "person", "itself"};
+    json_t *list = any_family(input) ? json_array() : NULL;
+    for (unsigned i = 0; list && i < input->n_instances; i++) {
+        int copy;
+        if (!counts(&input->instances[i]))
+            continue;
+        enum way way = way_of(input, i, &copy);
+        (void)json_array_append_new(
+            list, json_pack("{s:s, s:s, s:s?}", "instance", input->instances[i].name, "promotion",
+                            words[way], "copy", copy < 0 ? NULL : input->instances[copy].name));
+    }
+    return list;
+}
+
+static void say_way(const struct hf_plan_input *input, unsigned i, struct hf_strbuf *out)
+{
+    int copy;
+    enum way way = way_of(input, i, &copy);
+    hf_strbuf_addf(out, "%s: ", input->instances[i].name);
+    if (input->instances[i].copy.follows)
+        hf_strbuf_add(out, "it is a copy of the other site, which goes on");
+    else if (way == BY_ITSELF)
+        hf_strbuf_addf(out, "%s is promoted by itself, and no commit is lost",
+                       input->instances[copy].name);
+    else if (way == BY_PERSON)
+        hf_strbuf_addf(out, "a person can promote %s, which may lack commits",
+                       input->instances[copy].name);
+    else if (way == BY_SITE)
+        hf_strbuf_add(out, "a person can promote the other site, which may lack commits");
+    else
+        hf_strbuf_add(out, "it has no copy now, and waits for its array");
+}
+
+void hf_plan_say_arrays(const struct hf_plan_input *input, struct hf_strbuf *out)
+{
+    unsigned bare = 0;
+    if (!any_family(input))
+        return;
+    for (unsigned i = 0; i < input->n_instances; i++) {
+        if (input->instances[i].copy.family && counts(&input->instances[i])) {
+            say_way(input, i, out);
+            hf_strbuf_add(out, "\n");
+        }
+    }
+    for (unsigned i = 0; i < input->n_instances; i++) {
+        if (input->instances[i].copy.family || !counts(&input->instances[i]) || ++bare > 8)
+            continue;
+        hf_strbuf_addf(out, "%s%s", bare > 1 ? ", " : "", input->instances[i].name);
+    }
+    if (bare > 8)
+        hf_strbuf_addf(out, " and %u more", bare - 8);
+    if (bare)
+        hf_strbuf_add(out, ": no copy; not served until the array is back\n");
+}

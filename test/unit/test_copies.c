@@ -1,0 +1,503 @@
+/* What people see of copies, and what becomes of their commands: states by hand, and by changes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "daemon/alerts/signs.h"
+#include "daemon/control/copy_verbs.h"
+#include "daemon/figures.h"
+#include "daemon/gather/said.h"
+#include "daemon/status/copies.h"
+#include "driver/driver.h"
+#include "test_copies_world.h"
+
+static struct hf_state *state;
+static struct hf_figures own, other; /* of the node that tells, and of one that hears */
+static uint64_t now_ms;
+static unsigned messages;
+static json_t *kept; /* answers, until the test ends */
+static char loss[HF_NAME_MAX];
+
+int hf_group_send(struct hf_group *group, const void *data, size_t length)
+{
+    (void)group;
+    messages++;
+    assert_true(hf_figures_hear(&own, data, length) && hf_figures_hear(&other, data, length));
+    return 0;
+}
+
+static int begin(void **unused)
+{
+    (void)unused;
+    state = world_new();
+    world_family(state);
+    now_ms = WORLD_NOW_MS;
+    messages = 0;
+    kept = json_array();
+    return 0;
+}
+
+static int end(void **unused)
+{
+    (void)unused;
+    hf_figures_end(&own);
+    hf_figures_end(&other);
+    json_decref(kept);
+    free(state);
+    return 0;
+}
+
+static json_t *keep(json_t *json)
+{
+    if (json)
+        json_array_append_new(kept, json);
+    return json;
+}
+
+static const struct hf_status_input *input(void)
+{
+    static struct hf_status_input made;
+    made = world_input(state);
+    made.view.votes = made.view.expected;
+    made.wall_ms = now_ms;
+    made.figures = other.told;
+    return &made;
+}
+
+static bool tell(uint16_t i, struct hf_driver_copies copies, const char *text)
+{
+    struct hf_driver_reply reply = {.op = HF_OP_ENGINE_COPIES, .more = true, .copies = copies};
+    snprintf(reply.text, sizeof(reply.text), "%s", text);
+    bool news = hf_figures_note(&own, state, i, &reply, now_ms);
+    hf_figures_follow(&own, state, NULL);
+    return news;
+}
+
+static void decide(uint16_t i, enum hf_copy_change what, enum hf_reason_code code, uint16_t of,
+                   uint64_t number, unsigned flags)
+{
+    struct hf_change change = {.type = HF_CHANGE_COPY,
+                               .instance = i,
+                               .phase = what,
+                               .node = HF_NODE_NONE,
+                               .number = number,
+                               .flags = flags,
+                               .reason = hf_reason_make(code)};
+    uint16_t leader = hf_copy_leader(state, i);
+    change.reason.instance = of;
+    if (what == HF_COPY_PROMOTE && leader != i) {
+        change.choice = hf_reason_make(
+            state->instances[leader].copy.planned ? HF_REASON_FOLLOWS_NOW : HF_REASON_SUPERSEDED);
+        change.choice.instance = i;
+    }
+    state->index++;
+    assert_true(hf_copy_apply(state, &change, now_ms));
+}
+
+static void stop(uint16_t i, enum hf_phase phase)
+{
+    state->instances[i].phase = phase;
+    state->instances[i].owner = HF_NODE_NONE;
+    state->instances[i].since_ms = now_ms;
+    world_remember(state,
+                   &(struct hf_history_record){
+                       .type = HF_CHANGE_PHASE, .instance = i, .phase = phase, .wall_ms = now_ms});
+}
+
+static void promote_by_itself(void)
+{
+    decide(MSGBOX, HF_COPY_GIVE_WAY, HF_REASON_GIVES_WAY, COPY, COPY, 0);
+    stop(MSGBOX, HF_OFFLINE);
+    decide(COPY, HF_COPY_PROMOTE, HF_REASON_PROMOTED, MSGBOX, 0, 0);
+    decide(COPY, HF_COPY_GO, HF_REASON_NONE, HF_INSTANCE_NONE, 0, 0);
+    state->instances[COPY].phase = HF_ONLINE;
+}
+
+static void leave_safe_set(void)
+{
+    decide(COPY, HF_COPY_STAND, HF_REASON_COPY_SILENT, MSGBOX, HF_STAND_LEAVING, 0);
+    decide(COPY, HF_COPY_STAND, HF_REASON_NONE, MSGBOX, HF_STAND_OUT, 0);
+}
+
+static void follow_a_site(void)
+{
+    snprintf(state->spec.instances[MSGBOX].copies.site, HF_ADDRESS_MAX, "10.88.0.101");
+    decide(MSGBOX, HF_COPY_DEMOTE, HF_REASON_DEMOTED, MSGBOX, 0, 0);
+}
+
+static const json_t *instance(const char *name)
+{
+    return by(json_object_get(keep(hf_status_json(input())), "instances"), "name", name);
+}
+
+static const json_t *warning(const char *code)
+{
+    const json_t *all = keep(hf_status_warnings_json(input()));
+    for (size_t w = 0; w < json_array_size(all); w++)
+        if (strcmp(str(json_array_get(all, w), "code"), code) == 0)
+            return json_array_get(all, w);
+    return NULL;
+}
+
+#define HAS(json, key, words)                                                                      \
+    do {                                                                                           \
+        const char *text_ = str(json, key);                                                        \
+        if (!strstr(text_, words))                                                                 \
+            fail_msg("%s has no \"%s\": %s", key, words, text_);                                   \
+    } while (0)
+
+/* The error or the data; NULL: it goes to the core, with the text in loss. */
+static const json_t *ask(enum hf_control_verb verb, uint16_t i, const char *lose, bool dry_run)
+{
+    struct hf_control_request request = {.verb = verb, .dry_run = dry_run};
+    snprintf(request.lose, sizeof(request.lose), "%s", lose);
+    json_t *answer = keep(hf_copy_verb_judge(input(), &request, i, loss));
+    return json_object_get(answer, json_is_true(json_object_get(answer, "ok")) ? "data" : "error");
+}
+
+static const char *typed(uint16_t i)
+{
+    return str(ask(HF_CONTROL_PROMOTE, i, "", true), "lose");
+}
+
+/* ---- status ---- */
+
+static void a_family_at_rest(void **unused)
+{
+    (void)unused;
+    tell(MSGBOX, (struct hf_driver_copies){.of[1] = {true, 4096, 0}}, "");
+    const json_t *copy = json_object_get(instance("standby"), "copy");
+    assert_string_equal(str(copy, "role"), "copy");
+    assert_string_equal(str(copy, "stand"), "safe");
+    assert_string_equal(str(copy, "source"), "msgbox");
+    assert_string_equal(str(copy, "leader"), "msgbox");
+    assert_int_equal(hf_figure(json_object_get(copy, "lag"), "bytes"), 4096);
+    assert_true(json_is_null(json_object_get(instance("sso"), "copy")));
+    assert_int_equal(json_array_size(keep(hf_status_warnings_json(input()))), 0);
+}
+
+static void figures_are_told_when_they_change_or_age(void **unused)
+{
+    (void)unused;
+    hf_figures_members(&own);
+    for (unsigned s = 0; s < 5; s++)
+        hf_figures_follow(&own, state, NULL);
+    assert_int_equal(messages, 0);
+    for (unsigned s = 0; s < 10; s++, now_ms += 1000)
+        assert_false(tell(MSGBOX, (struct hf_driver_copies){.transactions = 7}, ""));
+    assert_int_equal(messages, 2);
+    assert_true(tell(MSGBOX, (struct hf_driver_copies){0}, "it is amiss"));
+    assert_false(tell(MSGBOX, (struct hf_driver_copies){0}, "it is amiss"));
+    HAS(warning("copy-amiss"), "text", "msgbox: it is amiss");
+    hf_figures_end(&other); /* its daemon begins anew */
+    hf_figures_members(&own);
+    for (unsigned s = 0; s < 3; s++)
+        hf_figures_follow(&own, state, NULL);
+    assert_int_equal(hf_figure(hf_copies_last(input(), MSGBOX), "transactions"), 7);
+    now_ms += 60000;
+    assert_null(warning("copy-amiss"));
+}
+
+static void a_copy_that_is_down_is_no_outage(void **unused)
+{
+    (void)unused;
+    leave_safe_set();
+    stop(COPY, HF_STRANDED);
+    assert_null(warning("stranded"));
+    assert_non_null(warning("copy-down"));
+    HAS(warning("copies-few"), "text", "0 safe copies of 1");
+    HAS(warning("copies-few"), "hint", "standby: it does not run");
+}
+
+static void commits_wait_for_a_required_copy(void **unused)
+{
+    (void)unused;
+    tell(MSGBOX, (struct hf_driver_copies){.said = HF_SAID_SILENT(1)}, "");
+    assert_null(warning("commits-wait"));
+    state->spec.instances[MSGBOX].copies.required = 1;
+    HAS(warning("commits-wait"), "hint", "holdfast offline standby");
+    assert_true(hf_figure_says(json_object_get(instance("standby"), "copy"), "needed"));
+    assert_string_equal(str(ask(HF_CONTROL_RECOPY, COPY, "", false), "code"), "not-accepted");
+    tell(MSGBOX, (struct hf_driver_copies){.of[1].kept = UINT64_C(3) << 30}, "");
+    assert_null(warning("commits-wait"));
+    HAS(warning("copy-log-kept"), "text", "3072 MiB of log for standby");
+}
+
+static void a_copy_that_is_ahead_is_told_loudly(void **unused)
+{
+    (void)unused;
+    decide(COPY, HF_COPY_KEEP, HF_REASON_COPY_AHEAD, MSGBOX, 0, 0);
+    HAS(warning("copy-ahead"), "text", "WRITES THAT IT DOES NOT KEEP");
+    HAS(warning("copy-ahead"), "hint", "holdfast offline msgbox; holdfast promote standby");
+}
+
+static void a_promotion_says_what_it_waits_for(void **unused)
+{
+    (void)unused;
+    state->nodes[DB3].up = false;
+    decide(MSGBOX, HF_COPY_GIVE_WAY, HF_REASON_GIVES_WAY, COPY, COPY, 0);
+    HAS(warning("promotion-waits"), "hint", "holdfast confirm-fenced db3");
+    assert_string_equal(str(ask(HF_CONTROL_PROMOTE, COPY, "", false), "code"), "promotion-busy");
+    decide(COPY, HF_COPY_PROMOTE, HF_REASON_PROMOTED, MSGBOX, 0, 0);
+    now_ms += 5000;
+    HAS(warning("promotion-waits"), "text", "disks of a majority");
+}
+
+static void serves_on_db2(void *user, uint16_t i, struct hf_local_view *ret)
+{
+    (void)user;
+    *ret = (struct hf_local_view){.inspected = true,
+                                  .phase = i == COPY ? HF_ONLINE : HF_OFFLINE,
+                                  .generation = state->instances[i].generation};
+}
+
+static bool is_primary_on_db2(const char *name)
+{
+    struct hf_status_input there = *input();
+    there.self = DB2;
+    there.local = serves_on_db2;
+    const json_t *all = json_object_get(keep(hf_status_serving_json(&there)), "instances");
+    return hf_figure_says(json_object_get(all, name), "here");
+}
+
+static void the_name_and_address_go_with_a_promotion(void **unused)
+{
+    (void)unused;
+    struct hf_control_follow follow;
+    assert_false(is_primary_on_db2("msgbox") || is_primary_on_db2("standby"));
+    promote_by_itself();
+    assert_true(is_primary_on_db2("msgbox") && is_primary_on_db2("standby"));
+    assert_string_equal(str(instance("standby"), "address"), "10.77.0.101");
+    assert_true(json_is_null(json_object_get(instance("msgbox"), "address")));
+    HAS(warning("superseded"), "hint", "holdfast recopy msgbox");
+    assert_null(warning("offline"));
+    hf_control_follow_begin(&follow, HF_CONTROL_OFFLINE, MSGBOX, HF_NODE_NONE, state);
+    HAS(json_object_get(keep(hf_control_follow_end(&follow, input())), "data"), "text",
+        "served by standby");
+    HAS(json_object_get(keep(hf_copies_tell_leader(
+                            state, MSGBOX, json_pack("{s:{s:s}}", "error", "code", "is-offline"))),
+                        "error"),
+        "hint", "holdfast move standby");
+}
+
+static const char *story(uint16_t i)
+{
+    static char text[4096];
+    const json_t *why = keep(hf_why_json(input(), i));
+    text[json_dumpb(json_object_get(json_object_get(why, "copy"), "story"), text, 4095, 0)] = '\0';
+    return text;
+}
+
+static void why_tells_who_promoted_and_why_nobody_does(void **unused)
+{
+    (void)unused;
+    stop(MSGBOX, HF_STRANDED);
+    HAS(keep(hf_why_json(input(), MSGBOX)), "hint", "This loses nothing: holdfast promote standby");
+    leave_safe_set();
+    assert_non_null(strstr(story(COPY), "left the safe set: it does not keep up"));
+    assert_non_null(strstr(story(MSGBOX), "standby may lack acknowledged commits"));
+    state->instances[COPY].copy.stand = HF_STAND_SAFE;
+    promote_by_itself();
+    assert_non_null(strstr(story(MSGBOX), "standby was promoted, by itself"));
+    decide(COPY, HF_COPY_GIVE_WAY, HF_REASON_REQUESTED_PROMOTION, MSGBOX, MSGBOX, HF_FLAG_ON);
+    decide(MSGBOX, HF_COPY_PROMOTE, HF_REASON_PROMOTED_UNSAFE, COPY, 0, 0);
+    assert_non_null(strstr(story(MSGBOX), "msgbox was promoted, by a person"));
+    assert_int_equal(
+        json_array_size(json_object_get(keep(hf_history_json(state, COPY, 50)), "records")), 3);
+}
+
+static unsigned traits(bool *ret_promoted)
+{
+    static struct hf_sight sight;
+    static struct hf_book book = {.mark = 1};
+    unsigned all = 0;
+    hf_sight_begin(&sight, state, &book, now_ms);
+    hf_sight_add(&sight, state, keep(hf_status_warnings_json(input())), HF_NODE_NONE);
+    for (unsigned s = 0; s < sight.scene.count; s++)
+        all |= sight.scene.signs[s].traits;
+    *ret_promoted =
+        strstr(str(json_array_get(sight.items, 0), "text"), "standby was promoted") != NULL;
+    hf_sight_end(&sight);
+    return all;
+}
+
+static void alerts_are_grave_only_when_nobody_takes_commits(void **unused)
+{
+    (void)unused;
+    bool promoted;
+    world_remember(state, &(struct hf_history_record){.type = HF_CHANGE_REGIME});
+    promote_by_itself();
+    assert_false(traits(&promoted) & HF_SIGN_GRAVE);
+    assert_true(promoted);
+    decide(MSGBOX, HF_COPY_ANEW, HF_REASON_REQUESTED_ANEW, MSGBOX, 0, HF_FLAG_ON);
+    stop(MSGBOX, HF_STRANDED);
+    assert_false(traits(&promoted) & HF_SIGN_GRAVE);
+    state->spec.instances[MSGBOX].copies.required = 1;
+    state->instances[MSGBOX].copy.stand = HF_STAND_NAMED;
+    assert_true(traits(&promoted) & HF_SIGN_GRAVE);
+}
+
+/* ---- Commands ---- */
+
+static void a_safe_copy_is_promoted_without_a_word(void **unused)
+{
+    (void)unused;
+    struct hf_control_follow follow;
+    HAS(ask(HF_CONTROL_PROMOTE, COPY, "", true), "text", "nothing is lost");
+    assert_null(ask(HF_CONTROL_PROMOTE, COPY, "", false));
+    assert_string_equal(loss, "");
+    assert_string_equal(str(ask(HF_CONTROL_PROMOTE, COPY, "up to 3 s", false), "code"),
+                        "not-accepted");
+    assert_string_equal(str(ask(HF_CONTROL_PROMOTE, SSO, "", false), "code"), "no-copy");
+    hf_control_follow_begin(&follow, HF_CONTROL_PROMOTE, COPY, HF_NODE_NONE, state);
+    decide(MSGBOX, HF_COPY_GIVE_WAY, HF_REASON_REQUESTED_PROMOTION, COPY, COPY, HF_FLAG_PLANNED);
+    assert_null(hf_control_follow_end(&follow, input()));
+    decide(MSGBOX, HF_COPY_STAY, HF_REASON_PROMOTION_OFF, COPY, 0, 0);
+    HAS(json_object_get(keep(hf_control_follow_end(&follow, input())), "error"), "code",
+        "not-promoted");
+    decide(MSGBOX, HF_COPY_GIVE_WAY, HF_REASON_REQUESTED_PROMOTION, COPY, COPY, HF_FLAG_PLANNED);
+    decide(COPY, HF_COPY_PROMOTE, HF_REASON_PROMOTED, MSGBOX, 0, 0);
+    decide(COPY, HF_COPY_GO, HF_REASON_NONE, HF_INSTANCE_NONE, 0, 0);
+    assert_null(hf_control_follow_end(&follow, input()));
+    state->instances[COPY].phase = HF_ONLINE;
+    HAS(json_object_get(keep(hf_control_follow_end(&follow, input())), "data"), "text",
+        "standby is the primary, on db2 at 10.77.0.101; msgbox follows it");
+}
+
+static void a_loss_is_a_bound_that_stands_still(void **unused)
+{
+    (void)unused;
+    const char *figure = "up to 28 s, 41 or more transactions"; /* 20 s, and 7 s for its stop */
+    tell(COPY, (struct hf_driver_copies){.streams = true, .transactions = 1000}, "");
+    leave_safe_set();
+    now_ms += 20000;
+    tell(MSGBOX, (struct hf_driver_copies){.transactions = 1041}, "");
+    assert_string_equal(str(ask(HF_CONTROL_PROMOTE, COPY, "", true), "code"), "source-serves");
+    stop(MSGBOX, HF_FAILED);
+    assert_string_equal(typed(COPY), figure);
+    for (unsigned round = 1; round < 4; round++) { /* it applies what it has; its source is tried */
+        now_ms += 600000;
+        tell(COPY, (struct hf_driver_copies){.transactions = 1000 + round}, "");
+        stop(MSGBOX, HF_STRANDED);
+        assert_string_equal(typed(COPY), figure);
+    }
+    HAS(ask(HF_CONTROL_PROMOTE, COPY, "", false), "hint",
+        "holdfast promote standby --lose 'up to 28 s, 41 or more transactions'");
+    HAS(ask(HF_CONTROL_PROMOTE, COPY, "up to 27 s, 41 or more transactions", false), "code",
+        "not-accepted");
+    assert_null(ask(HF_CONTROL_PROMOTE, COPY, figure, false));
+    assert_string_equal(loss, figure);
+}
+
+static void what_is_not_known_is_not_guessed(void **unused)
+{
+    (void)unused;
+    leave_safe_set();
+    stop(MSGBOX, HF_STRANDED);
+    assert_string_equal(typed(COPY), "up to 8 s, transactions not known");
+    state->history[state->history_count - 1].reason.code = HF_REASON_NOT_FENCED; /* it may go on */
+    assert_string_equal(typed(COPY), "all after 2023-11-14 22:13:20 UTC");
+    state->instances[COPY].copy.was_safe = false;
+    assert_string_equal(typed(COPY), "seconds and transactions not known");
+    state->instances[COPY].copy.made = false;
+    assert_string_equal(str(ask(HF_CONTROL_PROMOTE, COPY, "", true), "code"), "copy-not-made");
+}
+
+static void a_loss_takes_the_role_administer(void **unused)
+{
+    (void)unused;
+    struct hf_control_request request;
+    struct hf_error error;
+    json_t *json = keep(json_pack("{s:s, s:s}", "verb", "promote", "instance", "standby"));
+    assert_int_equal(hf_control_parse(json, &request, &error), 0);
+    assert_int_equal(hf_control_needs(&request), HF_ROLE_OPERATE);
+    json_object_set_new(json, "lose", json_string("up to 8 s"));
+    assert_int_equal(hf_control_parse(json, &request, &error), 0);
+    assert_int_equal(hf_control_needs(&request), HF_ROLE_ADMINISTER);
+    json_object_set_new(json, "lose", json_string(""));
+    assert_true(hf_control_parse(json, &request, &error) < 0);
+}
+
+static void sites_swap_only_when_the_other_rests_and_all_is_here(void **unused)
+{
+    (void)unused;
+    struct hf_driver_copies said = {.source_serves = true,
+                                    .streams = true,
+                                    .position = 90,
+                                    .source_position = 100,
+                                    .heard_ms = WORLD_NOW_MS};
+    assert_string_equal(str(ask(HF_CONTROL_DEMOTE, MSGBOX, "", false), "code"), "no-site");
+    follow_a_site();
+    tell(MSGBOX, said, "");
+    HAS(ask(HF_CONTROL_PROMOTE, MSGBOX, "anything", false), "hint", "holdfast demote msgbox");
+    HAS(ask(HF_CONTROL_PROMOTE, COPY, "anything", false), "code", "other-site-serves");
+    said.source_serves = false;
+    said.source_rests = true;
+    tell(MSGBOX, said, "");
+    assert_true(hf_figure_says(ask(HF_CONTROL_PROMOTE, MSGBOX, "", true), "settles"));
+    HAS(ask(HF_CONTROL_PROMOTE, MSGBOX, "", false), "text", "MUST BE OFF");
+    said.position = 100;
+    tell(MSGBOX, said, "");
+    assert_null(ask(HF_CONTROL_PROMOTE, MSGBOX, "", false));
+    assert_string_not_equal(loss, "");
+    assert_non_null(warning("no-primary"));
+    now_ms += 60000; /* what was heard so long ago proves nothing */
+    assert_string_equal(typed(MSGBOX), "all after 2023-11-14 22:13:20 UTC");
+    tell(MSGBOX, (struct hf_driver_copies){0}, "its source does not answer");
+    assert_string_equal(typed(MSGBOX), "all after 2023-11-14 22:13:20 UTC");
+    HAS(warning("copy-cut-off"), "detail", "its source does not answer");
+}
+
+static void a_primary_that_waits_for_the_other_site(void **unused)
+{
+    (void)unused;
+    snprintf(state->spec.instances[MSGBOX].copies.site, HF_ADDRESS_MAX, "10.88.0.101");
+    HAS(ask(HF_CONTROL_PROMOTE, MSGBOX, "", false), "text", "the primary already");
+    decide(MSGBOX, HF_COPY_DOUBT, HF_REASON_NONE, HF_INSTANCE_NONE, 1, 0);
+    state->instances[MSGBOX].phase = HF_RECOVERING;
+    HAS(warning("site-unheard"), "hint", "holdfast promote msgbox");
+    assert_string_equal(typed(MSGBOX), "seconds and transactions not known");
+}
+
+static void what_was_kept_is_discarded_only_by_its_name(void **unused)
+{
+    (void)unused;
+    assert_null(ask(HF_CONTROL_RECOPY, COPY, "", false));
+    assert_string_equal(str(ask(HF_CONTROL_RECOPY, MSGBOX, "msgbox", false), "code"), "is-primary");
+    promote_by_itself();
+    HAS(ask(HF_CONTROL_RECOPY, MSGBOX, "", false), "text", "GONE FOR GOOD");
+    HAS(ask(HF_CONTROL_RECOPY, MSGBOX, "standby", false), "code", "not-accepted");
+    assert_null(ask(HF_CONTROL_RECOPY, MSGBOX, "msgbox", false));
+    now_ms += 100000;
+    stop(COPY, HF_STRANDED);
+    HAS(ask(HF_CONTROL_RECOPY, MSGBOX, "msgbox", false), "code", "waits-for");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_family_at_rest),
+        TEST(figures_are_told_when_they_change_or_age),
+        TEST(a_copy_that_is_down_is_no_outage),
+        TEST(commits_wait_for_a_required_copy),
+        TEST(a_copy_that_is_ahead_is_told_loudly),
+        TEST(a_promotion_says_what_it_waits_for),
+        TEST(the_name_and_address_go_with_a_promotion),
+        TEST(why_tells_who_promoted_and_why_nobody_does),
+        TEST(alerts_are_grave_only_when_nobody_takes_commits),
+        TEST(a_safe_copy_is_promoted_without_a_word),
+        TEST(a_loss_is_a_bound_that_stands_still),
+        TEST(what_is_not_known_is_not_guessed),
+        TEST(a_loss_takes_the_role_administer),
+        TEST(sites_swap_only_when_the_other_rests_and_all_is_here),
+        TEST(a_primary_that_waits_for_the_other_site),
+        TEST(what_was_kept_is_discarded_only_by_its_name),
+    };
+    return cmocka_run_group_tests_name("copies", tests, NULL, NULL);
+}
