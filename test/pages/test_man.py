@@ -125,6 +125,8 @@ class Verbs(unittest.TestCase):
             own = {name: option["value"] for option in verb["options"]
                    for name in (option["name"], option["letter"]) if name}
             for name in every:
+                if name not in own and name.startswith("--") and any(one.startswith(name) for one in own):
+                    continue    # short for one of its own
                 value = own.get(name, every[name])
                 done = run(verb["name"], name, *(["1"] if value else []))
                 refused = re.search("no option '|not one of its options|no verb '-", done.stderr)

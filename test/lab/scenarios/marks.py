@@ -157,3 +157,62 @@ def test_marks_pgbackrest(world):
         writers.wait_more()
     expect_consistent(shipped, made)
     expect(not (shipped.home / "left/base").exists(), "Holdfast has taken no base backup of its own")
+
+
+BARMAN = f"""[barman]
+barman_user = postgres
+barman_home = {FOLDER}/barman
+log_file = {FOLDER}/barman/log
+[left]
+description = left
+conninfo = host=/run/holdfast/left user=postgres
+backup_method = postgres
+archiver = on
+"""
+# The nodes have no ssh: what Barman's commands would run on its host runs on the node.
+SSH = '#!/bin/sh\nwhile [ "${1#*@}" = "$1" ]; do shift; done; shift; exec sh -c "$*"\n'
+BY_BARMAN = f"""shipping:
+  folder: {FOLDER}
+  archive: PATH={FOLDER}:$PATH barman-wal-archive backup1 %i %p
+  fetch: PATH={FOLDER}:$PATH barman-wal-restore backup1 %i %f %p"""
+
+
+def test_marks_barman(world):
+    shipped = Shipped(world, LEFT)
+    shipped.mount()
+    for node in world.lab.nodes:
+        node.put(BARMAN, "/etc/barman.conf", 0o644)
+    (shipped.shared / "ssh").write_text(SSH)
+    (shipped.shared / "ssh").chmod(0o755)
+    world.in_node("db1", f"install -d -o postgres -g postgres {FOLDER}/barman")
+    shipped.start(BY_BARMAN, "commands")
+    shipped.wait_based()
+    with Writers(world.lab, shipped.instances, 1, REST_S) as writers:
+        writers.wait_more()
+        made = mark(shipped, writers, "stored")
+        writers.wait_more()
+    expect_consistent(shipped, made)
+
+
+def test_marks_timelines(world):
+    """A move, at which the server begins a new timeline as a promoted copy does. An older base backup serves it."""
+    shipped = Shipped(world, LEFT)
+    shipped.mount()
+    shipped.start(SHIPPING)
+    shipped.wait_based()
+    bases = shipped.home / "left/base"
+    oldest = min(bases.glob("2*"))
+    with Writers(world.lab, shipped.instances, 1, REST_S) as writers:
+        writers.wait_more()
+        before = mark(shipped, writers, "before")
+        database.sql(world.lab, LEFT.address, "ALTER SYSTEM SET restore_command = 'false'")
+        world.in_node("db1", "runuser -u postgres touch /srv/left/data/recovery.signal")
+        world.cluster.run("db1", "move", "left", "db3", timeout=SERVED_S)
+        writers.wait_more()
+        after = mark(shipped, writers, "after")
+        writers.wait_more()
+    expect(after.answer["instances"][0]["file"].startswith("00000002"), f"a new timeline: {after.answer}")
+    wait_until(lambda: max(bases.glob("2*")) != oldest, SERVED_S, "it gets a base backup of its own")
+    max(bases.glob("2*")).rename(shipped.shared / "aside")
+    for made in (before, after):
+        expect(expect_consistent(shipped, made)["instances"][0]["base"].endswith(oldest.name), "from the old one")
