@@ -195,7 +195,8 @@ def test_marks_barman(world):
 
 
 def test_marks_timelines(world):
-    """A move, at which the server begins a new timeline as a promoted copy does. An older base backup serves it."""
+    """A move, at which the server begins a new timeline as a promoted copy does. An older base backup serves it,
+    until retention takes that."""
     shipped = Shipped(world, LEFT)
     shipped.mount()
     shipped.start(SHIPPING)
@@ -216,3 +217,12 @@ def test_marks_timelines(world):
     max(bases.glob("2*")).rename(shipped.shared / "aside")
     for made in (before, after):
         expect(expect_consistent(shipped, made)["instances"][0]["base"].endswith(oldest.name), "from the old one")
+
+    world.cluster.apply(shipped.yaml(f"shipping: {{folder: {FOLDER}, keep: 10s, base_every: 10s}}"))
+    wait_until(lambda: [m["name"] for m in world.cluster.ask("db1", "marks")["marks"]] == ["after"], SERVED_S,
+               "the newest mark alone is left")
+    logs = shipped.home / "left/log"
+    newest = mark(shipped, writers, "newest")
+    wait_until(lambda: not oldest.exists() and not (logs / before.answer["instances"][0]["file"]).exists(), SERVED_S,
+               "base backup and log that no mark needs are removed")
+    expect_consistent(shipped, newest)
