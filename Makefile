@@ -19,7 +19,7 @@ BUILD ?= build
 STAGE = $(CURDIR)/$(BUILD)/stage
 LAB_INSTALL = $(STAGE)/usr/local
 
-.PHONY: all build deps browser stage lab demo drill soak guide deb check bench bench-busy bench-poolers bench-compare bench-rest bench-multipath bench-web bench-marks sim swarm fuzz clean format
+.PHONY: all build deps browser stage lab demo drill soak guide deb check bench bench-busy bench-poolers bench-compare bench-rest bench-multipath bench-web bench-marks bench-copies sim swarm fuzz clean format
 
 all: build
 
@@ -76,6 +76,9 @@ bench-poolers: stage
 
 bench-multipath: lab
 	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/multipath $(ARGS)
+
+bench-copies: lab
+	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/copies $(ARGS)
 
 bench-web: lab
 	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/web $(ARGS)

@@ -31,13 +31,14 @@ def do_prepare(_lab, _args):
 
 
 def do_up(lab, args):
-    lab.up(args.nodes, args.luns, args.lun_size, args.install, args.mem, say, args.native, args.paths)
+    lab.up(args.nodes, args.luns, args.lun_size, args.install, args.mem, say, args.native, args.paths, args.arrays)
     print_disks(lab)
 
 
 def print_disks(lab):
     for lun in range(lab.config()["luns"]):
-        print(f"LUN {lun:<2} {'witness' if lun == 0 else 'data   '}  {lab.device(lun)}")
+        where = f"  {lab.array_of(lun)}" if lab.config().get("arrays", 1) > 1 else ""
+        print(f"LUN {lun:<2} {'witness' if lun == 0 else 'data   '}  {lab.device(lun)}{where}")
 
 
 def do_down(lab, _args):
@@ -57,6 +58,10 @@ def do_power(lab, args):
             lab.reset(node, wait=False)
     for node in nodes if args.wait and args.what != "off" else []:
         lab[node].wait_ready(120)
+
+
+def do_destroy(lab: Lab, args: argparse.Namespace) -> None:
+    lab.destroy_array(args.array)
 
 
 def do_net(lab, args):
@@ -174,10 +179,13 @@ def parser():
     p.add_argument("--native", action="store_true",
                    help="nodes as namespaces on this machine's kernel: its speed, no reservations")
     p.add_argument("--paths", type=int, default=1, help="2: a second storage network, and multipathd")
+    p.add_argument("--arrays", type=int, default=1, help="2: array2 as well, with as many data disks")
+    verb("destroy", do_destroy, "an array loses its power and all it held; `power on` brings an empty one"
+         ).add_argument("array")
     verb("down", do_down, "end the lab, leave nothing behind")
     p = verb("power", do_power, "power switch of a node")
     p.add_argument("what", choices=["on", "off", "reset"])
-    p.add_argument("node", help="dbN, array, or all (nodes)")
+    p.add_argument("node", help="dbN, array, array2, or all (nodes)")
     p.add_argument("--wait", action="store_true", help="on, reset: until the node is ready")
     for name, function in (("net", do_net), ("storage", do_storage)):
         p = verb(name, function, f"cut or heal a node's {name}")

@@ -46,6 +46,14 @@ def empty(folder: Path, name: str) -> None:
     _end(_begin_empty(folder, name))
 
 
+def wipe(folder: Path, array: str, luns: range) -> None:
+    """Of an array that is off: nothing is left of its data, nor of its reservations."""
+    for lun in luns:
+        path = folder / f"lun{lun}.img"
+        _sparse(path, path.stat().st_size)
+    empty(folder, array)
+
+
 def create(folder, machines, luns, lun_size):
     """Make all disks."""
     size = parse_size(lun_size)

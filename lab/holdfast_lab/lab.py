@@ -61,7 +61,7 @@ class Lab:
         return bool(record) and processes.alive(record)
 
     def __getitem__(self, name):
-        if name != places.ARRAY and name not in places.node_names(self.config()["nodes"]):
+        if name not in (*places.array_luns(self.config()), *places.node_names(self.config()["nodes"])):
             raise LabError(f"no node {name!r} in lab {self.name}")
         return Node(self, name)
 
@@ -72,6 +72,9 @@ class Lab:
     @property
     def array(self):
         return Node(self, places.ARRAY)
+
+    def array_of(self, lun: int) -> str:
+        return next(name for name, luns in places.array_luns(self.config()).items() if lun in luns)
 
     def device(self, lun):
         """Path of a shared disk in every node; LUN 0 is the witness."""
@@ -97,16 +100,19 @@ class Lab:
     # -- up and down
 
     def up(self, nodes, luns=2, lun_size="1G", install=None, mem="512M", say=lambda text: None,
-           on_host=False, paths=1):
+           on_host=False, paths=1, arrays=1):
         """Boot N nodes and the array with a witness and `luns` data disks; return when ready.
 
         on_host: nodes that are namespaces on the machine's own kernel, see native.py.
         paths: 2 = a second storage network, and udev and multipathd in the nodes.
+        arrays: 2 = array2 as well, with as many data disks, whose numbers go on after the first one's.
         """
         if not 1 <= nodes <= 64 or not 0 <= luns <= places.LUNS_MAX:
             raise LabError(f"a lab has 1 to 64 nodes and at most {places.LUNS_MAX} data disks")
         if paths not in (1, 2) or (on_host and paths > 1):
             raise LabError("nodes have one path to the array, or two; native ones have none")
+        if arrays not in (1, 2) or (on_host and arrays > 1):
+            raise LabError("a lab has one array, or two; one of native nodes has none")
         begin = time.monotonic()
         guard.leave_on_sigterm()
         chosen = kernel.native() if on_host else kernel.prepare(retry=False)
@@ -114,11 +120,11 @@ class Lab:
             if self.is_up():
                 raise LabError(f"lab {self.name} is up already: `lab down` ends it")
             self._clean()
-            say(f"{nodes} nodes{'' if on_host else ' and the array'}, {chosen.kind} kernel "
+            say(f"{nodes} nodes{'' if on_host else ' and the array' + 's' * (arrays - 1)}, {chosen.kind} kernel "
                 f"{chosen.release}")
             try:
-                self._begin(nodes, luns, lun_size, install, mem, chosen, paths)
-                for node in self.nodes if on_host else [self.array, *self.nodes]:
+                self._begin(nodes, luns * arrays, lun_size, install, mem, chosen, paths, arrays)
+                for node in self.nodes if on_host else [*(self[name] for name in places.ARRAYS[:arrays]), *self.nodes]:
                     _wait_for_boot(node)
                     say(f"{node.name} is up after {time.monotonic() - begin:.1f} s")
             except BaseException:
@@ -126,14 +132,14 @@ class Lab:
                 raise
         return self
 
-    def _begin(self, nodes, luns, lun_size, install, mem, chosen, paths):
+    def _begin(self, nodes, luns, lun_size, install, mem, chosen, paths, arrays):
         on_host = chosen.kind == "native"
         program = self.folder / ("program" if on_host else "initramfs")
-        machines = [] if on_host else [places.ARRAY, *places.node_names(nodes)]
+        machines = [] if on_host else [*places.ARRAYS[:arrays], *places.node_names(nodes)]
         self.folder.mkdir(parents=True)
         self._config = {"name": self.name, "nodes": nodes, "luns": luns + 1, "mem": mem,
                         "install": _install_folder(install), "kernel": asdict(chosen),
-                        "native": on_host, "paths": paths, program.name: str(program)}
+                        "native": on_host, "paths": paths, "arrays": arrays, program.name: str(program)}
         shutil.copy(kernel.node_program() if on_host else kernel.initramfs(), program)
         (self.folder / "config.json").write_text(json.dumps(self._config))
         network.create(self.name, machines, paths)
@@ -223,6 +229,14 @@ class Lab:
             raise LabError(f"{node} is on: `lab power off {node}` first")
         disks.empty(places.disk_folder(self.name), node)
         self.power_on(node)
+
+    def destroy_array(self, array: str) -> None:
+        """Its power goes, and all that it held. power_on() puts an empty one in its place, with the same names."""
+        luns = places.array_luns(self.config()).get(array)
+        if luns is None or self.config()["native"]:
+            raise LabError(f"no array {array!r} in lab {self.name}")
+        self.power_off(array)
+        disks.wipe(places.disk_folder(self.name), array, luns)
 
     def destroy(self, lun: int) -> None:
         """Of native nodes: that disk answers all that have power with errors."""

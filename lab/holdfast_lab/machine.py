@@ -34,31 +34,33 @@ class Machine:
         self.boots = 0
         self.powered = False
         self.frozen = False
+        self.arrays = places.array_luns(config)
 
     def _disks(self):
         folder = places.disk_folder(self.config["name"])
         disks = [folder / f"{self.name}.img"]
-        if self.name == places.ARRAY:
-            disks += [folder / f"lun{i}.img" for i in range(self.config["luns"])]
+        disks += [folder / f"lun{i}.img" for i in self.arrays.get(self.name, ())]
         return [f"ubd{i}={path}" for i, path in enumerate(disks)]
 
     def _arguments(self):
         c = self.config
         interfaces = enumerate(places.networks_of(self.name, c["paths"]))
+        luns = self.arrays.get(self.name, range(c["luns"]))
         return [f"mem={c['mem']}", f"umid={self.name}", f"uml_dir={self.folder}/uml",
                 f"initrd={c['initramfs']}", "con=null", "con0=null,fd:1", "console=tty0",
                 "panic=1", "noreboot", "quiet", "selinux=0", "apparmor=0", "rt_group_sched=0",
                 *c["kernel"]["arguments"], *self._disks(),
                 *(network.vector(i, self.name, n) for i, n in interfaces),
                 f"hf.lab={c['name']}", f"hf.name={self.name}", f"hf.nodes={c['nodes']}",
-                f"hf.host={places.host_number(self.name)}", f"hf.luns={c['luns']}", f"hf.paths={c['paths']}",
+                f"hf.host={places.host_number(self.name)}", f"hf.luns={len(luns)}", f"hf.paths={c['paths']}",
+                f"hf.first={luns.start}", f"hf.arrays={len(self.arrays)}",
                 f"hf.modules={c['kernel']['modules']}", f"hf.install={c['install'] or ''}"]
 
     def _processor(self) -> int:
         """A kernel and its processes take turns, at each system call: on one processor that takes half as long as
         between two. Its neighbours have the next ones, and another lab begins elsewhere."""
         allowed = sorted(os.sched_getaffinity(0))
-        place = [places.ARRAY, *places.node_names(self.config["nodes"])].index(self.name)
+        place = [places.ARRAY, *places.node_names(self.config["nodes"]), *places.ARRAYS[1:]].index(self.name)
         return allowed[(LABS_APART * sum(self.config["name"].encode()) + place) % len(allowed)]
 
     def _command(self):

@@ -36,7 +36,7 @@ class Monitor:
         if self.config["native"]:
             self.machines = {n: NativeMachine(self.config, n) for n in names}
         else:
-            self.machines = {n: Machine(self.config, n) for n in [places.ARRAY, *names]}
+            self.machines = {n: Machine(self.config, n) for n in [*places.array_luns(self.config), *names]}
         self.reboot_at = {}
         self.stopping = False
         self.selector = selectors.DefaultSelector()

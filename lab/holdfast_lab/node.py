@@ -193,18 +193,20 @@ class Node:
             return False
 
     def sees_disks(self):
-        """Are all disks of the array there under their stable names?"""
+        """Are all disks there under their stable names? Of two arrays, one may be off."""
         try:
             listing = self.run(["ls", "-l", "/dev/disk/by-id"], timeout=5, check=False).out
         except (NodeGone, OSError, subprocess.TimeoutExpired):
             return False
         to = " -> ../../dm-" if self.lab.config().get("paths", 1) > 1 else ""
-        return all(f"wwn-0x{places.wwn(i)}{to}" in listing for i in range(self.lab.config()["luns"]))
+        arrays = places.array_luns(self.lab.config())
+        return all(f"wwn-0x{places.wwn(i)}{to}" in listing for name, luns in arrays.items() for i in luns
+                   if len(arrays) == 1 or self.lab[name].state()["power"] == "on")
 
     def wait_ready(self, deadline_s=60, disks=True):
         """Until the agent answers and, for database nodes, the disks are there."""
         wait_until(self.answers, deadline_s, f"{self.name}: agent", rest=0)
-        if disks and self.name != places.ARRAY:
+        if disks and self.name not in places.ARRAYS:
             wait_until(self.sees_disks, deadline_s, f"{self.name}: disks of the array")
         return self
 

@@ -9,10 +9,12 @@
 import os
 import re
 from pathlib import Path
+from typing import Any
 
 NETWORKS = {"public": 0, "private": 1, "storage": 2, "mgmt": 9, "second": 3}
 SECOND = "second"                         # storage network, of a lab with two paths
 ARRAY = "array"
+ARRAYS = (ARRAY, "array2")
 ARRAY_NETWORKS = ("storage", "mgmt")
 NATIVE_NETWORKS = ("public", "private", "mgmt")
 HOST_NETWORKS = ("public", "mgmt")        # where the machine itself has the address .1
@@ -64,13 +66,20 @@ def node_names(count):
     return [f"db{i}" for i in range(1, count + 1)]
 
 
+def array_luns(config: dict[str, Any]) -> dict[str, range]:
+    """The arrays of a lab, each with its disks: the first has the witness, the second counts on."""
+    arrays, total = config.get("arrays", 1), config["luns"]
+    of_first = 1 + (total - 1) // arrays
+    return dict(zip(ARRAYS[:arrays], (range(of_first), range(of_first, total))))
+
+
 def host_number(node):
     """The last number of all addresses of a node."""
-    return 2 if node == ARRAY else 10 + int(node[2:])
+    return 2 + ARRAYS.index(node) if node in ARRAYS else 10 + int(node[2:])
 
 
 def networks_of(node, paths=1):
-    usual = ARRAY_NETWORKS if node == ARRAY else tuple(n for n in NETWORKS if n != SECOND)
+    usual = ARRAY_NETWORKS if node in ARRAYS else tuple(n for n in NETWORKS if n != SECOND)
     return (*usual, SECOND) if paths > 1 else usual
 
 

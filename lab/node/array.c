@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #define CONFIG "/sys/kernel/config/target"
-#define TARGET CONFIG "/iscsi/iqn.2026-01.org.holdfast:array"
+#define TARGET CONFIG "/iscsi/iqn.2026-01.org.holdfast:%s"
 
 static int step(int r, const char *what)
 {
@@ -64,14 +64,14 @@ static int restore_reservations(const char *store, const char *serial)
     return r;
 }
 
-static int make_disk(int lun)
+static int make_disk(int lun, int first)
 {
     char store[256], path[512], text[256], serial[64];
     char disk = (char)('b' + lun);
 
     snprintf(path, sizeof path, "/sys/block/ubd%c/queue/write_cache", disk);
     file_write(path, "write through");
-    snprintf(serial, sizeof serial, "a11ce%016d%04x", 0, (unsigned)lun);
+    snprintf(serial, sizeof serial, "a11ce%016d%04x", 0, (unsigned)(first + lun));
     snprintf(store, sizeof store, CONFIG "/core/iblock_%d", lun);
 
     int r = make(store);
@@ -133,32 +133,34 @@ static int open_to_all(const char *group)
 
 /* A portal group a path. Within one, LIO lets an initiator that holds a disk write by any session,
  * registered or not; arrays do not. */
-static int make_port(int number, int luns)
+static int make_port(const struct identity *self, int number)
 {
     char group[256], portal[320];
 
-    snprintf(group, sizeof group, TARGET "/tpgt_%d", number);
-    snprintf(portal, sizeof portal, "%s/np/10.77.%d.2:3260", group, 1 + number);
+    snprintf(group, sizeof group, TARGET "/tpgt_%d", self->name, number);
+    snprintf(portal, sizeof portal, "%s/np/10.77.%d.%d:3260", group, 1 + number, self->host);
 
     int r = step(make(group), "target");
 
     if (r == 0)
         r = open_to_all(group);
-    for (int i = 0; r == 0 && i < luns; i++)
+    for (int i = 0; r == 0 && i < self->luns; i++)
         r = step(export_disk(group, i), "export of a disk");
     if (r == 0)
         r = step(make(portal), "portal");
     return r == 0 ? set(group, "enable", "1") : r;
 }
 
-static int make_target(int luns, int paths)
+static int make_target(const struct identity *self)
 {
+    char target[256];
     int r = step(make(CONFIG "/iscsi"), "iSCSI fabric");
 
+    snprintf(target, sizeof target, TARGET, self->name);
     if (r == 0)
-        r = make(TARGET);
-    for (int port = 1; r == 0 && port <= paths; port++)
-        r = make_port(port, luns);
+        r = make(target);
+    for (int port = 1; r == 0 && port <= self->paths; port++)
+        r = make_port(self, port);
     return r;
 }
 
@@ -189,9 +191,9 @@ int array_start(const struct identity *self)
     folder_make("/var/target/alua", 0755);
     r = load_modules(self);
     for (int i = 0; r == 0 && i < self->luns; i++)
-        r = step(make_disk(i), "disk");
+        r = step(make_disk(i, self->first), "disk");
     if (r == 0)
-        r = make_target(self->luns, self->paths);
+        r = make_target(self);
     note(r == 0 ? "array: %d disks exported" : "array: not usable (%d disks)", self->luns);
     return r;
 }

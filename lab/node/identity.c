@@ -28,6 +28,10 @@ static void take_word(struct identity *self, const char *key, const char *value)
         self->nodes = (int)strtol(value, NULL, 10);
     else if (strcmp(key, "hf.paths") == 0)
         self->paths = (int)strtol(value, NULL, 10);
+    else if (strcmp(key, "hf.first") == 0)
+        self->first = (int)strtol(value, NULL, 10);
+    else if (strcmp(key, "hf.arrays") == 0)
+        self->arrays = (int)strtol(value, NULL, 10);
     else if (strcmp(key, "hf.luns") == 0)
         self->luns = (int)strtol(value, NULL, 10);
 }
@@ -44,7 +48,7 @@ static void take(struct identity *self, char *word)
 
 static int complete(struct identity *self)
 {
-    self->array = strcmp(self->name, "array") == 0;
+    self->array = strncmp(self->name, "array", strlen("array")) == 0;
     return self->name[0] && self->host > 0 ? 0 : -EINVAL;
 }
 

@@ -27,12 +27,14 @@ enum {
  * from this program's; never changed. */
 struct identity {
     char lab[64];
-    char name[64];     /* db1, db2, ..., array */
+    char name[64];     /* db1, db2, ..., array, array2 */
     char modules[512]; /* folder of this kernel's modules, on the host */
     char install[512]; /* staged product on the host, empty: none */
     int host;          /* last number of the node's addresses */
     int nodes;         /* how many database nodes the lab has */
     int luns;          /* disks of the array, witness included */
+    int first;         /* number of an array's first disk among all of the lab */
+    int arrays;
     int paths;         /* to the array */
     bool array;
     bool native;      /* namespaces on the host's kernel */

@@ -23,7 +23,9 @@
 
 #define TARGET "iqn.2026-01.org.holdfast:array"
 
-static const char *const portals[] = {"10.77.2.2", "10.77.3.2"};
+/* By array, and by path. */
+static const char *const targets[] = {TARGET, TARGET "2"};
+static const char *const portals[2][2] = {{"10.77.2.2", "10.77.3.2"}, {"10.77.2.3", "10.77.3.3"}};
 
 enum { LOOK_MS = 1000, KNOCK_MS = 100 };
 
@@ -107,19 +109,19 @@ static bool portal_accepts(const char *portal)
     return error == 0;
 }
 
-static bool log_in(int path)
+static bool log_in(int array, int path)
 {
-    static bool recorded[2];
+    static bool recorded[2][2];
     char portal[32];
     const char *const record[] = {
-        "/usr/bin/iscsiadm", "-m", "node", "-o", "new", "-T", TARGET, "-p", portal, NULL};
-    const char *const login[] = {"/usr/bin/iscsiadm", "-m", "node", "-T", TARGET, "-p", portal,
+        "/usr/bin/iscsiadm", "-m", "node", "-o", "new", "-T", targets[array], "-p", portal, NULL};
+    const char *const login[] = {"/usr/bin/iscsiadm", "-m", "node", "-T", targets[array], "-p", portal,
                                  "--login",           NULL};
 
-    snprintf(portal, sizeof portal, "%s:3260,%d", portals[path], path + 1);
-    if (!recorded[path])
-        recorded[path] = run(record) == 0;
-    return recorded[path] && run(login) == 0;
+    snprintf(portal, sizeof portal, "%s:3260,%d", portals[array][path], path + 1);
+    if (!recorded[array][path])
+        recorded[array][path] = run(record) == 0;
+    return recorded[array][path] && run(login) == 0;
 }
 
 /* Else the first disks come unheard. */
@@ -151,7 +153,9 @@ int storage_main(void)
 {
     int events = open_kernel_events();
     struct identity self;
-    int paths = identity_read(&self) == 0 && self.paths > 1 ? 2 : 1;
+    bool known = identity_read(&self) == 0;
+    int paths = known && self.paths > 1 ? 2 : 1;
+    int arrays = known && self.arrays > 1 ? 2 : 1;
 
     if (paths > 1)
         await_udev();
@@ -159,8 +163,9 @@ int storage_main(void)
         struct pollfd p = {.fd = events, .events = POLLIN};
         bool connected = true;
 
-        for (int i = 0; i < paths; i++)
-            connected &= has_session(portals[i]) || (portal_accepts(portals[i]) && log_in(i));
+        for (int a = 0; a < arrays; a++)
+            for (int i = 0; i < paths; i++)
+                connected &= has_session(portals[a][i]) || (portal_accepts(portals[a][i]) && log_in(a, i));
         if (paths == 1)
             devlinks_update();
         if (poll(&p, 1, connected ? LOOK_MS : KNOCK_MS) > 0)

@@ -1,0 +1,88 @@
+"""An instance and its copy on two arrays, on kernels of their own: an array goes, a path, an array with its node."""
+
+from support.arrays import ROOT, SOON_S
+from support.world import ROWS, expect, wait_until, wall_ms
+
+CLUSTER = "arrays"
+STOP_S = 8          # the time in which a node without quorum has stopped, as it is stated here
+
+
+def _history(world, one):
+    return world.cluster.ask("db3", "history", one.name, "-n", "200")["records"]
+
+
+def _since(world, one):
+    """A function: the reasons of what happened to it from now on."""
+    last = max(record["index"] for record in _history(world, one))
+    return lambda: [r["reason"]["code"] for r in _history(world, one) if r["index"] > last and r["reason"]]
+
+
+def _promoted(world, copy, client, since):
+    """Returns how long after `since` the client had its first answer from the copy."""
+    world.wait_leads(copy)
+    client.wait_replaced(since, SOON_S)
+    waited = max(client.outages(since), key=lambda gap: gap["ms"])["end_ms"] - since
+    print(f"  {copy.name} served after {waited} ms", flush=True)
+    return waited
+
+
+def test_array_loses_its_power(world):
+    source, copy = world.pair()
+    with world.load() as client:
+        since = wall_ms()
+        world.lab.power_off(source.array)
+        _promoted(world, copy, client, since)
+        world.wait(source, "is kept", role="kept")
+        world.lab.power_on(source.array)
+        read = ["dd", f"if={world.lab.device(source.lun)}", "of=/dev/null", "count=1", "bs=4096", "iflag=direct"]
+        wait_until(lambda: world.in_node(source.home, read, check=False).rc == 0, SOON_S, "its disk answers again")
+        world.wait(source, "is let go", role="kept", owner=None)
+        refused = world.cluster.attempt("db3", "online", source.name)
+        expect(refused.rc != 0 and "recopy" in refused.err, f"what was superseded does not serve: {refused}")
+        left = world.in_node(source.home, f"grep ' /srv/{source.name} ' /proc/mounts; "
+                                          f"ip -br addr | grep {ROOT.address}/; pgrep -x postgres", check=False).out
+        expect(not left, f"nothing of it is left on {source.home}: {left}")
+        world.recopy(source)
+        world.cluster.run("db3", "promote", source.name, "--yes")
+        world.wait_leads(source)
+        world.wait_safe(copy)
+
+
+def test_array_is_there_and_a_path_is_not(world):
+    source, copy = world.pair()
+    happened = _since(world, copy)
+    with world.load() as client:
+        since = wall_ms()
+        world.lab.cut(source.home, "disks")
+        client.wait_replaced(since, SOON_S)
+        world.wait(source, "is taken over", role="primary", phase="online", owner="db3")
+        world.wait_safe(copy)
+    expect(not {"promoted", "copy-anew"} & set(happened()), f"the copy follows with what it has: {happened()}")
+
+
+def test_array_and_owner_lose_their_power(world):
+    source, copy = world.pair()
+    with world.load() as client:
+        since = wall_ms()
+        world.lab.power_off(source.home)
+        world.lab.power_off(source.array)
+        waited = _promoted(world, copy, client, since)
+        expect(waited >= STOP_S * 1000, f"not before {source.home} would have stopped by itself: {waited} ms")
+
+
+def test_array_is_destroyed_after_the_copy_was_cut_off(world):
+    source, copy = world.pair()
+    with world.load() as client:
+        receiver = world.receiver(copy)
+        world.in_node(copy.home, ["kill", "-STOP", receiver])
+        wait_until(lambda: world.ask("SELECT count(*) FROM pg_stat_replication") == "0", SOON_S, "it is found silent")
+        expect(world.ask("SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "t",
+               "commits wait for it")
+        since = wall_ms()
+        world.destroy(source)
+        world.wait(source, "is superseded", role="kept")
+        world.in_node(copy.home, ["kill", "-CONT", receiver], check=False)
+        _promoted(world, copy, client, since)
+        world.renew(source)
+        world.recopy(source)
+        client.wait_rows(ROWS, SOON_S)
