@@ -122,6 +122,8 @@ static void learn_patience(struct client *c)
     c->usual_ms += (took_ms - c->usual_ms) / 8;
 }
 
+/* A row that is there already is touched: only a commit that writes waits for the server's copies,
+ * and the row can be seen although its own wait was cut short. */
 static void send_row(struct client *c)
 {
     char sql[512];
@@ -131,9 +133,10 @@ static void send_row(struct client *c)
                  c->id);
     else
         snprintf(sql, sizeof sql,
+                 "WITH again AS (UPDATE %s SET attempt = attempt WHERE id = %" PRIu64 ") "
                  "INSERT INTO %s (id, attempt) SELECT %" PRIu64 ", %d WHERE NOT EXISTS "
                  "(SELECT 1 FROM %s WHERE id = %" PRIu64 ")",
-                 c->table, c->id, c->attempt, c->table, c->id);
+                 c->table, c->id, c->table, c->id, c->attempt, c->table, c->id);
     c->row = ROW_SENT;
     c->sent_ms = now_ms();
     c->sent_backend = c->current.backend;
