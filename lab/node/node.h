@@ -35,7 +35,7 @@ struct identity {
     int luns;          /* disks of the array, witness included */
     int first;         /* number of an array's first disk among all of the lab */
     int arrays;
-    int paths;         /* to the array */
+    int paths; /* to the array */
     bool array;
     bool native;      /* namespaces on the host's kernel */
     char folder[512]; /* native: a folder of the host, in place of the node's disk */

@@ -113,10 +113,10 @@ static bool log_in(int array, int path)
 {
     static bool recorded[2][2];
     char portal[32];
-    const char *const record[] = {
-        "/usr/bin/iscsiadm", "-m", "node", "-o", "new", "-T", targets[array], "-p", portal, NULL};
-    const char *const login[] = {"/usr/bin/iscsiadm", "-m", "node", "-T", targets[array], "-p", portal,
-                                 "--login",           NULL};
+    const char *const record[] = {"/usr/bin/iscsiadm", "-m", "node", "-o", "new", "-T",
+                                  targets[array],      "-p", portal, NULL};
+    const char *const login[] = {
+        "/usr/bin/iscsiadm", "-m", "node", "-T", targets[array], "-p", portal, "--login", NULL};
 
     snprintf(portal, sizeof portal, "%s:3260,%d", portals[array][path], path + 1);
     if (!recorded[array][path])
@@ -165,7 +165,8 @@ int storage_main(void)
 
         for (int a = 0; a < arrays; a++)
             for (int i = 0; i < paths; i++)
-                connected &= has_session(portals[a][i]) || (portal_accepts(portals[a][i]) && log_in(a, i));
+                connected &=
+                    has_session(portals[a][i]) || (portal_accepts(portals[a][i]) && log_in(a, i));
         if (paths == 1)
             devlinks_update();
         if (poll(&p, 1, connected ? LOOK_MS : KNOCK_MS) > 0)

@@ -63,14 +63,16 @@ class ArraysWorld(World):
             raise
 
     def _set_up(self) -> None:
+        switch = "".join(f"[{node.name}]\nplug={node.name}\n" for node in self.lab.nodes)
         for node in self.lab.nodes:
             node.put("copier\nsecret\n", LOGIN, 0o600)
-            node.put("".join(f"[{n.name}]\nplug={n.name}\n" for n in self.lab.nodes), "/etc/holdfast/switch.conf", 0o600)
+            node.put(switch, "/etc/holdfast/switch.conf", 0o600)
         database.prepare(self.lab[ROOT.home], self.lab.device(ROOT.lun), f"/srv/{ROOT.name}")
         self._format(MEMBERS[1])
         self.cluster.init()
         self.cluster.apply(self.stated(with_copy=False))
-        self.in_node(self.cluster.wait_online(ROOT.name)["owner"], f"echo '{RULE}' >> /srv/{ROOT.name}/data/pg_hba.conf")
+        owner = self.cluster.wait_online(ROOT.name)["owner"]
+        self.in_node(owner, f"echo '{RULE}' >> /srv/{ROOT.name}/data/pg_hba.conf")
         self.ask("CREATE ROLE copier REPLICATION LOGIN PASSWORD 'secret'; SELECT pg_reload_conf()")
         self.cluster.apply(self.stated())
         self.wait_safe(MEMBERS[1])
@@ -125,8 +127,8 @@ class ArraysWorld(World):
 
     # -- looks
 
-    def ask(self, statement: str, address: str = ROOT.address) -> str:
-        answer: str = database.sql(self.lab, address, statement, timeout=SOON_S)
+    def ask(self, statement: str) -> str:
+        answer: str = database.sql(self.lab, ROOT.address, statement, timeout=SOON_S)
         return answer
 
     def of(self, one: Member) -> dict[str, Any]:
@@ -153,14 +155,10 @@ class ArraysWorld(World):
 
     def receiver(self, copy: Member) -> str:
         """Process id, on its node."""
-        pid: str = wait_until(lambda: self.ask("SELECT pid FROM pg_stat_wal_receiver WHERE status = 'streaming'",
-                                               self.read_address(copy)), SOON_S, f"{copy.name} streams")
+        find = ["pgrep", "-f", "^postgres.*walreceiver"]
+        pid: str = wait_until(lambda: self.in_node(copy.home, find, check=False).out.strip(), SOON_S,
+                              f"{copy.name} has a receiver")
         return pid
-
-    @staticmethod
-    def read_address(copy: Member) -> str:
-        """The root's address goes with the lead, and the two swap."""
-        return MEMBERS[1].address if copy is ROOT else copy.address
 
     @contextmanager
     def load(self) -> Iterator[RowClient]:

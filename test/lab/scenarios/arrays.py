@@ -4,11 +4,11 @@ from support.arrays import ROOT, SOON_S
 from support.world import ROWS, expect, wait_until, wall_ms
 
 CLUSTER = "arrays"
-STOP_S = 8          # the time in which a node without quorum has stopped, as it is stated here
+STOP_S = 5          # timings.quorum_loss_stop
 
 
 def _history(world, one):
-    return world.cluster.ask("db3", "history", one.name, "-n", "200")["records"]
+    return world.cluster.ask("db3", "history", "--instance", one.name, "-n", "200")["records"]
 
 
 def _since(world, one):
@@ -43,7 +43,7 @@ def test_array_loses_its_power(world):
                                           f"ip -br addr | grep {ROOT.address}/; pgrep -x postgres", check=False).out
         expect(not left, f"nothing of it is left on {source.home}: {left}")
         world.recopy(source)
-        world.cluster.run("db3", "promote", source.name, "--yes")
+        world.cluster.run("db3", "promote", source.name)
         world.wait_leads(source)
         world.wait_safe(copy)
 
