@@ -3,6 +3,7 @@
 # make deb    the Debian packages, into build/deb
 # make build  installs what is needed and builds
 # make bench-busy  the power cut of a database that is at work; ARGS=--quick
+# make bench-copies the loss of an array beside a normal takeover
 # make bench-marks  1,000 marks under load, 100 of them restored
 # make bench-poolers  moves and power cuts for the clients of a PgBouncer; ARGS="--moves 1000"
 # make bench-compare  Holdfast beside Pacemaker, ARGS="--runs 5"; installs Pacemaker; the machine must be quiet

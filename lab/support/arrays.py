@@ -16,6 +16,8 @@ from .world import PAUSE_MS, ROWS, World, expect, wait_until
 YAML = REPOSITORY / "test/lab/arrays.yaml"
 SOON_S = 90
 LOGIN = "/etc/holdfast/copies.login"
+SWITCH = "/etc/holdfast/switch.conf"
+FENCING = f"fencing: [{{agent: fence_lab, options_file: {SWITCH}}}]\n"       # of native nodes: no reservations
 RULE = "host replication copier 10.77.0.0/24 scram-sha-256"
 INSTANCE = """  {one.name}:
     engine: {{type: postgresql, data: /srv/{one.name}/data{follows}}}
@@ -49,7 +51,7 @@ class ArraysWorld(World):
         root, copy = (INSTANCE.format(one=one, device=self.lab.device(one.lun),
                                       follows="" if one is ROOT else f", follows: {ROOT.name}") for one in MEMBERS)
         more = f"    copies: {{credentials: {LOGIN}, {self.copies}}}\n{copy}" if with_copy else ""
-        return f"{self.yaml}instances:\n{root}{more}"
+        return f"{self.yaml}{FENCING if self.native else ''}instances:\n{root}{more}"
 
     def bring_up(self, bare: bool = False) -> None:
         arrays = 1 if self.native else 2
@@ -66,7 +68,7 @@ class ArraysWorld(World):
         switch = "".join(f"[{node.name}]\nplug={node.name}\n" for node in self.lab.nodes)
         for node in self.lab.nodes:
             node.put("copier\nsecret\n", LOGIN, 0o600)
-            node.put(switch, "/etc/holdfast/switch.conf", 0o600)
+            node.put(switch, SWITCH, 0o600)
         database.prepare(self.lab[ROOT.home], self.lab.device(ROOT.lun), f"/srv/{ROOT.name}")
         self._format(MEMBERS[1])
         self.cluster.init()
