@@ -30,6 +30,7 @@ enum hf_engine_trait {
     HF_UPGRADES_DATA = 128, /* a newer major version converts the data at its start, unasked */
     HF_CAN_COPY = 256,      /* it can follow another instance, and wait for those that follow it */
     HF_IS_SHIPPED = 4096,   /* its log can be shipped, marked and restored (driver/ship/ship.h) */
+    HF_COPIES_FAR = 65536,  /* a copy of it may be delayed, or in another cluster */
     HF_ENGINE_ANY = INT32_MAX, /* the kind is not known */
 };
 
@@ -149,6 +150,7 @@ struct hf_engine_memory {
 #define HF_ENGINE_SHIPPING_MAX 3u
 
 struct hf_engine {
+    const char *one_copy; /* why it can have no more than one; NULL = it can */
     const char *word; /* in cluster.yaml and in answers */
     const char *name; /* for people */
     bool pooled;      /* a PgBouncer can stand before it; its driver can `settle` then */

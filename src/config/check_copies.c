@@ -116,7 +116,10 @@ static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsig
                  "copies.required is %u, and it has %u without a delay in this cluster.\n"
                  "  Add an instance with `engine: {follows: %s}`, or require fewer.",
                  spec->required, prompt, source->name);
-    if (copies > HF_COPIES_MAX)
+    const char *one_copy = hf_engine(source->engine.type)->one_copy;
+    if (one_copy && copies > 1)
+        hf_fault(r, r->instances[i], "it has %u copies, and %s.\n  Keep one.", copies, one_copy);
+    else if (copies > HF_COPIES_MAX)
         hf_fault(r, r->instances[i], "it has %u copies; %u is the most.", copies, HF_COPIES_MAX);
     if (!copies && !spec->site[0])
         return;

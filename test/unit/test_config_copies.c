@@ -50,7 +50,7 @@ static void slips_are_refused_with_the_mend(void **unused)
         {"10.0.0.102\n", "10.0.0.102\n    companions: [{unit: x.service}]\n", "companions"},
         {"    address: 10.0.0.101\n", "", "copies reach it by its address"},
         {", n2: {public: 10.0.0.2}, n3: {public: 10.0.0.3}", "", "a node of their own"},
-        {"postgresql, data: /srv/b/data", "mariadb, data: /srv/b/data", "follows"},
+        {"postgresql, data: /srv/b/data", "mariadb, data: /srv/b/data", "engine.type is not"},
     };
     (void)unused;
     for (size_t k = 0; k < sizeof(slips) / sizeof(slips[0]); k++) {

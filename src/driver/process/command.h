@@ -21,6 +21,7 @@ struct hf_command {
     const char *const *environment; /* "NAME=value", or NULL: PATH and LANG only */
     const char *instance;           /* it runs in this cgroup, which must exist; NULL: in ours */
     int output;                     /* its standard output and error; -1: nobody reads them */
+    int reads, writes; /* its standard input; its standard output alone. 0: none; as above */
 };
 
 struct hf_command_child {

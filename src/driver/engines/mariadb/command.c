@@ -17,7 +17,7 @@
 #include "base/engine.h"
 #include "base/secret.h"
 #include "base/theirs.h"
-#include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/mariadb/copy.h"
 
 /* With a binary log a recovery rolls back what that lacks, whatever InnoDB has synced; and the
  * server's own default leaves it to the kernel. */
@@ -102,6 +102,10 @@ static bool add_defaults(const struct hf_driver_engine *engine, struct hf_server
 /* Without an address it may have a socket only. */
 static bool add_address(const struct hf_driver_request *request, struct hf_server_command *command)
 {
+    const char *own = request->copy.listens[0], *shared = request->copy.listens[1];
+    if (shared[0])
+        return hf_server_add(command, "--skip-networking=0") &&
+               hf_server_add(command, "--bind-address=%s%s%s", own, own[0] ? "," : "", shared);
     return !request->address[0] || (hf_server_add(command, "--skip-networking=0") &&
                                     hf_server_add(command, "--bind-address=%s", request->address));
 }
@@ -129,13 +133,9 @@ static bool add_places(const struct hf_driver_request *request, const char *fold
            add_ignored(request, command) && add_address(request, command);
 }
 
-/* A log that is shipped must be there, and the server would name it after its node. A name that
- * my.cnf gives it stays. */
-static bool add_binary_log(const struct hf_driver_engine *engine, struct hf_server_command *command)
+bool hf_mariadb_names_log(const struct hf_driver_engine *engine)
 {
     char text[16384] = "", *rest = text, *line;
-    if (!engine->ship[0])
-        return true;
     (void)hf_server_read_file(engine->user, engine->data, "my.cnf", text, sizeof(text));
     while ((line = strsep(&rest, "\n")) != NULL) {
         line += strspn(line, " \t");
@@ -144,7 +144,17 @@ static bool add_binary_log(const struct hf_driver_engine *engine, struct hf_serv
         if (named && hf_engine_same_setting(line, "log_bin"))
             return true;
     }
-    return hf_server_add(command, "--log-bin=binlog");
+    return false;
+}
+
+/* A log that is shipped or followed must be there, and the server would name it after its node. A
+ * name that my.cnf gives it stays. */
+static bool add_binary_log(const struct hf_driver_engine *engine, struct hf_server_command *command)
+{
+    if ((!engine->ship[0] && !engine->copied) || hf_mariadb_names_log(engine))
+        return true;
+    return hf_server_add(command, "--log-bin=" HF_MARIADB_BINLOG) &&
+           (!engine->copied || hf_server_add(command, "--max-binlog-size=64M"));
 }
 
 int hf_mariadb_begin_command(const struct hf_driver_request *request, const char *program,
@@ -170,19 +180,10 @@ int hf_mariadb_command(const struct hf_driver_request *request, const char *prog
     if (r < 0)
         return r;
     if (hf_server_directory(request->instance, folder, sizeof(folder)) == 0 &&
-        add_places(request, folder, ret))
+        add_places(request, folder, ret) && hf_mariadb_copy_arguments(request, ret))
         return 0;
     hf_error_set(error, "the command line of %s is too long", request->instance);
     return -EINVAL;
-}
-
-/* As an option file reads it between double quotes. */
-static void add_quoted(const char *value, struct hf_strbuf *out)
-{
-    hf_strbuf_add(out, "\"");
-    for (; *value; value++)
-        hf_strbuf_addf(out, "%s%c", strchr("\\\"", *value) ? "\\" : "", *value);
-    hf_strbuf_add(out, "\"\n");
 }
 
 int hf_mariadb_give_secrets(const struct hf_driver_request *request,
@@ -204,7 +205,8 @@ int hf_mariadb_give_secrets(const struct hf_driver_request *request,
         if (!hf_is_secret(setting.key, setting.value))
             continue;
         hf_strbuf_addf(&file, "%s = ", setting.key);
-        add_quoted(setting.value, &file);
+        hf_mariadb_quote(setting.value, &file);
+        hf_strbuf_add(&file, "\n");
     }
     (void)hf_server_directory(request->instance, folder, sizeof(folder));
     if (!hf_strbuf_ok(&file) || !hf_server_add(command, "--defaults-file=%s/my.cnf", folder))

@@ -139,6 +139,11 @@ static enum hf_answer take(struct hf_mariadb *connection, MYSQL_RES *result)
     MYSQL_ROW row = result ? mysql_fetch_row(result) : NULL;
     if (row && row[0])
         (void)snprintf(connection->value, sizeof(connection->value), "%s", row[0]);
+    for (; row && connection->each; row = mysql_fetch_row(result)) {
+        for (unsigned c = 0; c < mysql_num_fields(result); c++)
+            connection->each(connection->user, mysql_fetch_field_direct(result, c)->name,
+                             row[c] ? row[c] : "");
+    }
     mysql_free_result(result);
     connection->state = HF_MARIADB_IDLE;
     return HF_ANSWER_YES;

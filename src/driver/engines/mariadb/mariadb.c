@@ -2,15 +2,26 @@
 #include "driver/engines/mariadb/mariadb.h"
 
 #include "driver/engines/kind.h"
+#include "driver/engines/mariadb/copy.h"
 #include "driver/engines/mariadb/shipper.h"
 
+static void copies(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
+{
+    if (request->copy.role == HF_COPY_PRIMARY)
+        hf_mariadb_lead(request, send, user);
+    else
+        hf_mariadb_follow(request, send, user);
+}
+
 const struct hf_engine_driver hf_mariadb_driver = {
-    .start = hf_mariadb_start,
+    .start = hf_mariadb_start_member,
     .stop = hf_mariadb_stop,
     .probe = hf_mariadb_probe,
     .resize = hf_mariadb_resize,
     .pace = hf_mariadb_pace,
     .remember = hf_mariadb_remember,
+    .copies = copies,
+    .promote = hf_mariadb_promote,
     .inspect = hf_mariadb_inspect,
     .examine = hf_mariadb_examine,
     .is_installed = hf_mariadb_is_installed,

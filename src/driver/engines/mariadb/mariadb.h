@@ -58,6 +58,9 @@ int hf_mariadb_command(const struct hf_driver_request *request, const char *prog
 void hf_mariadb_slips(const struct hf_driver_request *request, const char *help,
                       struct hf_strbuf *out);
 
+/* Whether my.cnf gives its binary log a name. */
+bool hf_mariadb_names_log(const struct hf_driver_engine *engine);
+
 /* Whether the server that was started last has been seen to serve. */
 bool hf_mariadb_has_served(const char *instance);
 
@@ -103,6 +106,9 @@ struct hf_mariadb {
     unsigned error;       /* number of the last error; 0 = it did not come from the server */
     char text[200];       /* of the last error, one line */
     char value[256];      /* first value of the last answer, "" = none */
+    /* Is shown each cell of an answer, NULL as ""; may be NULL. */
+    void (*each)(void *user, const char *column, const char *value);
+    void *user;
 };
 
 void hf_mariadb_init(struct hf_mariadb *connection);

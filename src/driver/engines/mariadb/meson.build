@@ -3,6 +3,13 @@ engine_dependencies += mariadb
 driver_sources += files(
   'command.c',
   'connection.c',
+  'copy_follow.c',
+  'copy_primary.c',
+  'copy_purge.c',
+  'copy_relay.c',
+  'copy_replica.c',
+  'copy_settings.c',
+  'copy_start.c',
   'examine.c',
   'log.c',
   'mariadb.c',

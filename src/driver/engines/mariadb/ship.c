@@ -19,7 +19,7 @@
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/mariadb/shipper.h"
 
-#define RECORD "holdfast-shipped.json"
+#define RECORD HF_MARIADB_RECORD
 #define PURGE_MS 86400000 /* so long a shipped file stays with the server, for who follows it */
 #define EMPTY 4u          /* bytes before a file's first event */
 

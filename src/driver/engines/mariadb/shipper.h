@@ -9,6 +9,7 @@
 
 #include "driver/ship/ship.h"
 
+#define HF_MARIADB_RECORD "holdfast-shipped.json" /* in the data directory */
 #define HF_MARIADB_SHIPPED "%u.%06u"
 #define HF_MARIADB_OFFSET_BITS 40
 

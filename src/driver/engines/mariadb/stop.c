@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #include "base/clock.h"
-#include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/mariadb/copy.h"
 #include "driver/engines/server/stop.h"
 #include "driver/process/process.h"
 
@@ -78,6 +78,24 @@ static bool is_starting(const struct hf_server_stop *stop)
     return starts;
 }
 
+/* SIGTERM ends the wait of a commit, whose client may then be told that all is well. So no commit
+ * is under way when it ends, and its copy gets the whole log. False: it must not end by itself. */
+static bool hands_over(const struct hf_server_stop *stop)
+{
+    struct hf_mariadb own;
+    uint64_t until_ms = hf_server_stop_eighths(stop, 5);
+    hf_mariadb_init(&own);
+    bool may = hf_mariadb_do(&own, stop->request, "SELECT @@rpl_semi_sync_master_enabled", until_ms);
+    if (may && own.value[0] == '1') {
+        may = hf_mariadb_do(&own, stop->request, "BACKUP STAGE START", until_ms) &&
+              hf_mariadb_do(&own, stop->request, "BACKUP STAGE BLOCK_COMMIT", until_ms);
+        if (may && hf_mariadb_do(&own, stop->request, "SHUTDOWN WAIT FOR ALL SLAVES", until_ms))
+            (void)hf_process_wait(stop->pidfd, hf_server_stop_eighths(stop, 7));
+    }
+    hf_mariadb_close(&own);
+    return may;
+}
+
 static const char *rungs(const struct hf_server_stop *stop)
 {
     if (is_starting(stop)) {
@@ -86,6 +104,8 @@ static const char *rungs(const struct hf_server_stop *stop)
         return ended ? "stopped while it was starting" : "killed while it was starting";
     }
     const char *how = prepare(stop);
+    if (stop->request->engine.copied && !hands_over(stop))
+        return "killed: commits waited for its copy";
     return hf_server_stop_signal(stop, SIGTERM, 7) ? how : "killed: the stop took too long";
 }
 

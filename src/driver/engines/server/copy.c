@@ -185,6 +185,17 @@ int hf_copy_data_end(const struct hf_driver_request *request, struct hf_error *e
     return as_user(request, move_up, NULL, NULL, error);
 }
 
+static int sync_all(int folder, const struct work *work)
+{
+    (void)work;
+    return syncfs(folder);
+}
+
+int hf_copy_data_sync(const struct hf_driver_request *request, struct hf_error *error)
+{
+    return as_user(request, sync_all, NULL, NULL, error);
+}
+
 /* ---- The program that copies ---- */
 
 int hf_copy_tell(hf_driver_reply_fn send, void *user, const char *format, ...)
@@ -209,8 +220,9 @@ static void take_line(struct output *out)
     char far[sizeof(out->far)];
     out->line[out->length] = '\0';
     out->length = 0;
-    if (!out->progress(out->line, far, sizeof(far))) {
-        if (out->line[0] && (!out->said[0] || strstr(out->line, "rror")))
+    if (!out->progress || !out->progress(out->line, far, sizeof(far))) {
+        if (out->line[0] && (!out->said[0] || strstr(out->line, "ERROR") ||
+ (strstr(out->line, "rror") && !strstr(out->said, "ERROR"))))
             hf_cut(out->said, sizeof(out->said), "%s", out->line);
     } else if (strcmp(far, out->far) != 0) {
         memcpy(out->far, far, sizeof(far));
@@ -234,7 +246,7 @@ static bool listen_to(int fd, struct output *out)
 }
 
 static int begin(const struct hf_driver_request *request, const struct hf_server_command *command,
-                 int output, struct hf_command_child *ret)
+                 struct hf_command how, struct hf_command_child *ret)
 {
     const char *argv[HF_SERVER_ARGS_MAX + 8];
     struct hf_process_user user;
@@ -250,8 +262,9 @@ static int begin(const struct hf_driver_request *request, const struct hf_server
     memcpy(argv, first, sizeof(first));
     for (size_t a = 0; a <= command->count; a++)
         argv[sizeof(first) / sizeof(first[0]) + a] = a < command->count ? command->argv[a] : NULL;
-    return hf_command_begin(
-        &(struct hf_command){.argv = argv, .environment = environment, .output = output}, ret);
+    how.argv = argv;
+    how.environment = environment;
+    return hf_command_begin(&how, ret);
 }
 
 int hf_copy_data_run(const struct hf_driver_request *request,
@@ -263,7 +276,7 @@ int hf_copy_data_run(const struct hf_driver_request *request,
     struct hf_command_child child = {0};
     uint64_t told_ms = 0, patience_ms = 10ull * request->deadline_ms;
     int ends[2] = {-1, -1};
-    int r = pipe2(ends, O_CLOEXEC) < 0 ? -errno : begin(request, command, ends[1], &child);
+    int r = pipe2(ends, O_CLOEXEC) < 0 ? -errno : begin(request, command, (struct hf_command){.output = ends[1]}, &child);
     (void)close(ends[1]);
     while (r == 0 && listen_to(ends[0], &out)) {
         uint64_t now_ms = hf_monotonic_ms();
@@ -276,6 +289,62 @@ int hf_copy_data_run(const struct hf_driver_request *request,
     if (r == 0)
         r = hf_command_wait(&child, hf_monotonic_ms() + request->deadline_ms);
     hf_command_kill(&child);
+    if (r != 0)
+        hf_error_set(error, "it could not be copied: %s",
+                     out.said[0] ? out.said : strerror(r < 0 ? -r : EIO));
+    return r > 0 ? -EIO : r;
+}
+
+/* An index that is built takes no input for long, but keeps the disk busy. */
+static int watch_pipe(const struct hf_driver_request *request, int said, pid_t reader,
+                      struct output *out, hf_driver_reply_fn send, void *user)
+{
+    uint64_t told_ms = 0, done = 0;
+    int r = 0;
+    while (r == 0 && listen_to(said, out)) {
+        struct hf_process_work work = {0};
+        uint64_t now_ms = hf_monotonic_ms();
+        if (now_ms < told_ms + TELL_MS)
+            continue;
+        hf_server_process_look(reader, &work);
+        uint64_t all = work.io_bytes + hf_server_disk_bytes(&request->engine);
+        out->news_ms = all != done ? now_ms : out->news_ms;
+        done = all;
+        told_ms = now_ms;
+        r = now_ms > out->news_ms + 10ull * request->deadline_ms
+                ? -ETIMEDOUT
+                : hf_copy_tell(send, user, "it is being copied: %" PRIu64 " MiB so far",
+                               work.io_bytes / 2 >> 20);
+    }
+    return r;
+}
+
+int hf_copy_data_pipe(const struct hf_driver_request *request,
+                      const struct hf_server_command *writer,
+                      const struct hf_server_command *reader, hf_driver_reply_fn send, void *user,
+                      struct hf_error *error)
+{
+    struct output out = {.news_ms = hf_monotonic_ms()};
+    struct hf_command_child children[2] = {{0}};
+    int said[2] = {-1, -1}, data[2] = {-1, -1};
+    int r = pipe2(said, O_CLOEXEC) < 0 || pipe2(data, O_CLOEXEC) < 0 ? -errno : 0;
+    if (r == 0)
+        r = begin(request, writer, (struct hf_command){.output = said[1], .writes = data[1]},
+                  &children[0]);
+    if (r == 0)
+        r = begin(request, reader, (struct hf_command){.output = said[1], .reads = data[0]},
+                  &children[1]);
+    (void)close(said[1]);
+    (void)close(data[0]);
+    (void)close(data[1]);
+    if (r == 0)
+        r = watch_pipe(request, said[0], children[1].pid, &out, send, user);
+    (void)close(said[0]);
+    for (unsigned c = 0; c < 2; c++) {
+        if (r == 0)
+            r = hf_command_wait(&children[c], hf_monotonic_ms() + request->deadline_ms);
+        hf_command_kill(&children[c]);
+    }
     if (r != 0)
         hf_error_set(error, "it could not be copied: %s",
                      out.said[0] ? out.said : strerror(r < 0 ? -r : EIO));

@@ -45,7 +45,16 @@ int hf_copy_data_run(const struct hf_driver_request *request,
                      bool (*progress)(const char *line, char *ret, size_t size),
                      hf_driver_reply_fn send, void *user, struct hf_error *error);
 
+/* The same with two programs, of which the second reads what the first writes. */
+int hf_copy_data_pipe(const struct hf_driver_request *request,
+                      const struct hf_server_command *writer,
+                      const struct hf_server_command *reader, hf_driver_reply_fn send, void *user,
+                      struct hf_error *error);
+
 int hf_copy_data_end(const struct hf_driver_request *request, struct hf_error *error);
+
+/* All that is written to its file system is on the disk. */
+int hf_copy_data_sync(const struct hf_driver_request *request, struct hf_error *error);
 
 /* Whether so many bytes of log, kept for one that does not fetch them, endanger the disk. */
 bool hf_copy_keeps_too_much(const struct hf_driver_request *request, const char *folder,

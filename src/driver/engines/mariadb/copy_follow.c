@@ -1,0 +1,102 @@
+/*
+ * copy_follow.c - the stream of a copy: it is made to follow, and says if it cannot.
+ *
+ * Happy path: its server finds a source that has moved by itself. Failure modes: a thread of it has
+ * ended, or its login is refused -> it begins again. Its source will not send from where it is ->
+ * the log is gone, or it has what its source has not.
+ */
+#include <string.h>
+
+#include <mysqld_error.h>
+
+#include "base/clock.h"
+#include "base/cut.h"
+#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/server/copy.h"
+
+#define LOOK_MS 250u
+#define TELL_MS 1000u
+#define AGAIN_MS 2000u
+#define PURGE_MS 10000u
+
+/* Whoever changed one of these by hand has taken from it what it promises. */
+static const char in_order[] =
+    "SELECT @@sync_relay_log = 1 AND @@sync_binlog = 1 AND @@innodb_flush_log_at_trx_commit = 1";
+
+struct follow {
+    const struct hf_driver_request *request;
+    struct hf_mariadb own;
+    struct hf_driver_reply reply;
+    uint64_t again_ms, purge_ms;
+};
+
+/* One number stands for all that a source refuses; these words of it are not translated. */
+static uint32_t verdict_of(const struct hf_replica *replica)
+{
+    const char *text = replica->receive_text;
+    if (replica->receive_error != ER_MASTER_FATAL_ERROR_READING_BINLOG || replica->receives)
+        return 0;
+    if (strstr(text, "slave state is too old"))
+        return HF_SAID_LOG_GONE;
+    return strstr(text, "not in the master's binlog") || strstr(text, "is missing the GTID")
+               ? HF_SAID_FORKED
+               : 0;
+}
+
+static uint32_t say(struct follow *f, uint32_t verdict, const char *text)
+{
+    hf_cut(f->reply.text, sizeof(f->reply.text), "%s", text);
+    return verdict;
+}
+
+static uint32_t one_round(struct follow *f, uint64_t now_ms)
+{
+    struct hf_driver_copies *copies = &f->reply.copies;
+    struct hf_replica replica;
+    copies->streams = copies->source_serves = false;
+    if (!hf_mariadb_replica_look(&f->own, f->request, &replica) ||
+        !hf_mariadb_do(&f->own, f->request, in_order, now_ms + AGAIN_MS))
+        return say(f, 0, f->own.text);
+    bool runs = f->own.value[0] == '1' && replica.applies &&
+                (replica.receives || replica.connects) &&
+                replica.receive_error != ER_ACCESS_DENIED_ERROR;
+    copies->streams = copies->source_serves = replica.receives && replica.applies;
+    copies->transactions = hf_gtids_sum(&replica.applied);
+    if (copies->streams && replica.level)
+        copies->heard_ms = hf_wall_ms() - AGAIN_MS; /* so long a silent source goes unnoticed */
+    if (verdict_of(&replica))
+        return say(f, verdict_of(&replica), replica.receive_text);
+    if (copies->streams || replica.receive_text[0])
+        (void)say(f, 0, copies->streams ? "" : replica.receive_text);
+    if (!runs && now_ms >= f->again_ms) {
+        if (!hf_mariadb_replica_begin(&f->own, f->request))
+            (void)say(f, 0, f->own.text);
+        f->again_ms = hf_monotonic_ms() + AGAIN_MS;
+    }
+    if (copies->streams && now_ms >= f->purge_ms) {
+        (void)hf_mariadb_purge(f->request, false);
+        f->purge_ms = now_ms + PURGE_MS;
+    }
+    return 0;
+}
+
+void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
+{
+    struct follow f = {.request = request, .reply.more = true};
+    uint64_t told_ms = 0;
+    hf_mariadb_init(&f.own);
+    /* The start that made it was cut short, and its server went on. */
+    if (hf_copy_data_look(request) == HF_FOUND_HALF)
+        f.reply.copies.said = say(&f, HF_SAID_LOG_GONE, "it was not copied to its end");
+    for (bool heard = true; heard;) {
+        uint64_t now_ms = hf_monotonic_ms();
+        if (!f.reply.copies.said)
+            f.reply.copies.said = one_round(&f, now_ms);
+        if (now_ms >= told_ms + TELL_MS) {
+            heard = send(user, &f.reply) >= 0;
+            told_ms = now_ms;
+        }
+        hf_process_sleep(now_ms + LOOK_MS);
+    }
+    hf_mariadb_close(&f.own);
+}

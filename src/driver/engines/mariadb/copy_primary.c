@@ -1,0 +1,210 @@
+/*
+ * copy_primary.c - the stream of a primary: its commits wait for its copy, or for nobody.
+ *
+ * Happy path: the server is told. That its copy is waited for is *seen*: that is the only replica
+ * which acknowledges, a commit of our own has come through, and none went unacknowledged meanwhile.
+ * An acknowledgement is of all log before it, too.
+ * Failure modes: commits wait for half a second in vain -> it is silent. A setting was changed, it
+ * fell back to asynchronous, or another replica acknowledges -> defied. No answer -> nothing is
+ * said.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/cut.h"
+#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/server/pace.h"
+
+#define ASK_MS 2000u
+#define SILENT_MS 500u
+#define NEAR_MS 1000u
+#define STRANGER_MS 300u /* the sender of a copy that has come back ends in that time */
+#define FINDS_S 5u       /* after its start its copy has to find it first */
+#define TELL_MS 1000u
+#define PURGE_MS 10000u
+
+enum { LOGS, ENCRYPTS, ENABLED, STRICT, ON, CLIENTS, WAITING, ACKED, UNACKED, UP_S, LEVEL, FACTS };
+
+#define STATUS(name) "SUM(IF(VARIABLE_NAME = '" name "', VARIABLE_VALUE, 0)), "
+#define SEMI(name) STATUS("RPL_SEMI_SYNC_MASTER_" name)
+
+/* clang-format off */
+static const char question[] =
+    "SELECT CONCAT_WS(' ', @@log_bin + 0, @@encrypt_binlog + 0, @@rpl_semi_sync_master_enabled + 0, "
+    "@@rpl_semi_sync_master_wait_point = 'AFTER_SYNC' AND @@rpl_semi_sync_master_wait_no_slave AND "
+    "@@rpl_semi_sync_master_timeout >= " HF_MARIADB_FOR_EVER " AND @@sync_binlog = 1, "
+    "SUM(VARIABLE_NAME = 'RPL_SEMI_SYNC_MASTER_STATUS' AND VARIABLE_VALUE = 'ON'), "
+    SEMI("CLIENTS") SEMI("WAIT_SESSIONS") SEMI("YES_TX") SEMI("NO_TX") STATUS("UPTIME")
+    "(SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump' AND "
+    "STATE LIKE '%has sent all binlog%')) FROM information_schema.GLOBAL_STATUS "
+    "WHERE VARIABLE_NAME LIKE 'RPL_SEMI_SYNC_MASTER%' OR VARIABLE_NAME = 'UPTIME'";
+/* clang-format on */
+
+struct lead {
+    const struct hf_driver_request *request;
+    struct hf_mariadb main, probe;
+    struct hf_driver_reply reply;
+    uint64_t facts[FACTS];
+    unsigned other;                /* which member its copy is */
+    bool told, streams, filters;   /* the server was; its copy does; the binary log does */
+    bool looked, proved, answered; /* at its filters; the copy is; the commit of the proof was */
+    uint64_t acked, unacked;       /* commits: at the last look; when the proof began */
+    uint64_t moved_ms, level_ms, alone_ms, purge_ms;
+};
+
+static bool ask(struct lead *lead, const char *statement)
+{
+    return hf_mariadb_do(&lead->main, lead->request, statement, hf_monotonic_ms() + ASK_MS);
+}
+
+static void take_cell(void *user, const char *column, const char *value)
+{
+    struct lead *lead = user;
+    if (!strcmp(column, "Host"))
+        lead->streams |= !strcmp(value, lead->request->copy.members[lead->other]);
+    else if (!strcmp(column, "Binlog_Do_DB") || !strcmp(column, "Binlog_Ignore_DB"))
+        lead->filters |= value[0] != '\0';
+}
+
+static bool look(struct lead *lead)
+{
+    if (!lead->told && !hf_mariadb_await(&lead->main, lead->request, hf_monotonic_ms() + ASK_MS))
+        return false;
+    lead->told = true;
+    lead->streams = false;
+    return ask(lead, "SHOW SLAVE HOSTS") && ask(lead, question) &&
+           hf_pace_numbers(lead->main.value, lead->facts, FACTS);
+}
+
+static const char *defiance(struct lead *lead, uint64_t now_ms)
+{
+    const uint64_t *facts = lead->facts;
+    if (facts[CLIENTS] <= lead->streams || !lead->alone_ms)
+        lead->alone_ms = now_ms;
+    if (!facts[LOGS])
+        return "its server was started without a binary log: move it once";
+    if (facts[ENCRYPTS] || lead->filters)
+        return "a copy cannot have all of its log: remove encrypt_binlog, binlog_do_db and "
+               "binlog_ignore_db";
+    if (now_ms >= lead->alone_ms + STRANGER_MS)
+        return "another replica acknowledges its commits: turn rpl_semi_sync_slave_enabled off "
+               "there";
+    if (!lead->request->copy.awaited)
+        return facts[ENABLED] ? "rpl_semi_sync_master_enabled was set by hand" : NULL;
+    if (!facts[ENABLED] || !facts[STRICT] || !facts[ON] ||
+        (lead->proved && facts[UNACKED] != lead->unacked && facts[UNACKED]))
+        return "commits did not wait for its copy: leave rpl_semi_sync_master_* and sync_binlog "
+               "alone";
+    return NULL;
+}
+
+/* A statement that is logged, and changes nothing. It counts at the look after its answer. */
+static void prove(struct lead *lead, uint64_t until_ms)
+{
+    static const char commit[] = "DROP VIEW IF EXISTS mysql.holdfast_proof";
+    if (lead->answered) {
+        lead->proved = lead->facts[UNACKED] == lead->unacked && lead->facts[ACKED];
+        lead->answered = false;
+        return;
+    }
+    if (lead->probe.state == HF_MARIADB_CLOSED) {
+        lead->unacked = lead->facts[UNACKED];
+        if (!hf_mariadb_do(&lead->probe, lead->request, "SET sql_log_bin = 1", until_ms + ASK_MS))
+            return;
+    }
+    enum hf_answer answer = hf_mariadb_ask(&lead->probe, commit, until_ms);
+    lead->answered = answer == HF_ANSWER_YES;
+    if (answer == HF_ANSWER_ERROR)
+        hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", lead->probe.text);
+    if (answer != HF_ANSWER_NOT_YET)
+        hf_mariadb_close(&lead->probe);
+}
+
+static void forget_proof(struct lead *lead)
+{
+    lead->proved = lead->answered = false;
+    hf_mariadb_close(&lead->probe);
+}
+
+static uint32_t judge_copy(struct lead *lead, uint64_t now_ms)
+{
+    const uint64_t *facts = lead->facts;
+    unsigned k = lead->other;
+    bool awaited = lead->request->copy.awaited;
+    if (!facts[WAITING] || facts[ACKED] != lead->acked || !lead->moved_ms || facts[UP_S] < FINDS_S)
+        lead->moved_ms = now_ms;
+    lead->acked = facts[ACKED];
+    bool silent = awaited && now_ms >= lead->moved_ms + SILENT_MS;
+    bool only = lead->streams && facts[CLIENTS] == 1;
+    if (only && facts[LEVEL])
+        lead->level_ms = now_ms;
+    if (facts[CLIENTS] > lead->streams)
+        forget_proof(lead);
+    else if (awaited && only && lead->looked && !lead->proved)
+        prove(lead, now_ms + 40);
+    bool near = only && !silent && lead->level_ms && now_ms < lead->level_ms + NEAR_MS;
+    return (near ? HF_SAID_NEAR(k) : 0) | (silent ? HF_SAID_SILENT(k) : 0) |
+           (lead->proved ? HF_SAID_PROVED(k) : 0);
+}
+
+/* Behind commits that wait, whatever asks for the binary log waits, too. */
+static void tend(struct lead *lead, uint32_t said, uint64_t now_ms)
+{
+    struct hf_gtids all = {0};
+    if (ask(lead, "SELECT @@gtid_binlog_pos") && hf_gtids_add(&all, lead->main.value))
+        lead->reply.copies.transactions = hf_gtids_sum(&all);
+    bool near = said & HF_SAID_NEAR(lead->other);
+    if (now_ms < lead->purge_ms || !lead->facts[LOGS] || (lead->request->copy.awaited && !near))
+        return;
+    lead->purge_ms = now_ms + PURGE_MS;
+    uint64_t bytes = hf_mariadb_purge(lead->request, !near);
+    lead->reply.copies.of[lead->other].kept = near ? 0 : bytes;
+}
+
+static uint32_t one_round(struct lead *lead, bool all)
+{
+    if (!look(lead)) {
+        hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", lead->main.text);
+        return 0;
+    }
+    uint64_t now_ms = hf_monotonic_ms();
+    if (lead->request->copy.count == 1)
+        return HF_SAID_IN_FORCE;
+    if (!lead->looked && (!lead->facts[WAITING] || lead->streams))
+        lead->looked = ask(lead, "SHOW MASTER STATUS");
+    lead->reply.copies.of[lead->other].streams = lead->streams;
+    const char *why = defiance(lead, now_ms);
+    if (why) {
+        forget_proof(lead);
+        hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", why);
+    }
+    uint32_t said = why ? HF_SAID_DEFIED : HF_SAID_IN_FORCE | judge_copy(lead, now_ms);
+    if (all)
+        tend(lead, said, now_ms);
+    return said;
+}
+
+void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
+{
+    struct lead lead = {.request = request, .reply.more = true, .other = !request->copy.self};
+    uint64_t told_ms = 0;
+    hf_mariadb_init(&lead.main);
+    hf_mariadb_init(&lead.probe);
+    lead.main.each = take_cell;
+    lead.main.user = &lead;
+    for (bool heard = true; heard;) {
+        uint64_t now_ms = hf_monotonic_ms();
+        bool due = now_ms >= told_ms + TELL_MS;
+        uint32_t said = one_round(&lead, due);
+        if (due || said != lead.reply.copies.said) {
+            lead.reply.copies.said = said;
+            heard = send(user, &lead.reply) >= 0;
+            lead.reply.text[0] = '\0';
+            told_ms = due ? now_ms : told_ms;
+        }
+        hf_process_sleep(now_ms + (request->copy.awaited ? 2 : 4) * request->interval_ms);
+    }
+    hf_mariadb_close(&lead.main);
+    hf_mariadb_close(&lead.probe);
+}

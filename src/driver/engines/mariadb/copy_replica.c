@@ -1,0 +1,188 @@
+/*
+ * copy_replica.c - a copy begins to follow, or ends to.
+ *
+ * Happy path of both: it receives no more; all whole transactions of its relay log are applied, by
+ * file and offset, for by GTID the server would discard them; only then is that log given up.
+ * Failure modes: one of them cannot be applied -> the relay log
+ * stays, and it neither follows nor is promoted. Whatever is cut short can be repeated.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/cut.h"
+#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/server/copy.h"
+
+#define ASK_MS 5000u
+#define STOP_MS 600000u /* it finishes the transaction that it applies */
+#define LOOK_MS 5u
+
+/* Nothing is left out, all is applied in order, and what is acknowledged is on its disk. */
+static const char faithful[] =
+    "SET GLOBAL replicate_do_db = '', GLOBAL replicate_ignore_db = '', "
+    "GLOBAL replicate_do_table = '', GLOBAL replicate_ignore_table = '', "
+    "GLOBAL replicate_wild_do_table = '', GLOBAL replicate_wild_ignore_table = '', "
+    "GLOBAL replicate_events_marked_for_skip = REPLICATE, GLOBAL slave_parallel_threads = 0, "
+    "GLOBAL sync_relay_log = 1, GLOBAL sync_binlog = 1, GLOBAL innodb_flush_log_at_trx_commit = 1, "
+    "GLOBAL slave_net_timeout = 2, GLOBAL rpl_semi_sync_slave_kill_conn_timeout = 1";
+
+static bool ask(struct hf_mariadb *own, const struct hf_driver_request *request,
+                const char *statement)
+{
+    return hf_mariadb_do(own, request, statement, hf_monotonic_ms() + ASK_MS);
+}
+
+static bool fail(struct hf_mariadb *own, const char *text)
+{
+    hf_cut(own->text, sizeof(own->text), "%s", text);
+    return false;
+}
+
+static void take_status(void *user, const char *column, const char *value)
+{
+    struct hf_replica *replica = user;
+    if (!strcmp(column, "Slave_IO_Running")) {
+        replica->receives = !strcmp(value, "Yes");
+        replica->connects = !replica->receives && strcmp(value, "No") != 0;
+    } else if (!strcmp(column, "Slave_SQL_Running")) {
+        replica->applies = !strcmp(value, "Yes");
+    } else if (!strcmp(column, "Seconds_Behind_Master")) {
+        replica->level = !strcmp(value, "0");
+    } else if (!strcmp(column, "Last_IO_Errno")) {
+        replica->receive_error = (unsigned)strtoul(value, NULL, 10);
+    } else if (!strcmp(column, "Last_IO_Error")) {
+        hf_cut(replica->receive_text, sizeof(replica->receive_text), "%s", value);
+    } else if (!strcmp(column, "Last_SQL_Error")) {
+        hf_cut(replica->apply_text, sizeof(replica->apply_text), "%s", value);
+    }
+}
+
+/* The binary log has what it wrote as a primary, and a statement that a crash kept from being
+ * noted. The threads are asked first: one that has ended has applied nothing since. */
+bool hf_mariadb_replica_look(struct hf_mariadb *own, const struct hf_driver_request *request,
+                             struct hf_replica *ret)
+{
+    static const char *const positions[] = {"SELECT @@gtid_slave_pos", "SELECT @@gtid_binlog_pos"};
+    memset(ret, 0, sizeof(*ret));
+    own->each = take_status;
+    own->user = ret;
+    bool answered = ask(own, request, "SHOW SLAVE STATUS");
+    own->each = NULL;
+    own->user = NULL;
+    for (unsigned p = 0; answered && p < 2; p++) {
+        answered = ask(own, request, positions[p]);
+        if (answered && (strlen(own->value) + 1 >= sizeof(own->value) ||
+                         !hf_gtids_add(&ret->applied, own->value)))
+            return fail(own, "it has more than 8 domains of GTIDs");
+    }
+    return answered;
+}
+
+static bool apply(struct hf_mariadb *own, const struct hf_driver_request *request,
+                  const struct hf_relay *relay)
+{
+    char statement[320];
+    struct hf_replica now;
+    (void)snprintf(statement, sizeof(statement),
+                   "CHANGE MASTER TO MASTER_HOST = '%s', MASTER_USE_GTID = no, "
+                   "RELAY_LOG_FILE = '%s', RELAY_LOG_POS = %" PRIu64,
+                   request->copy.source, relay->file, relay->offset);
+    if (strpbrk(relay->file, "'\\"))
+        return fail(own, "the index of its relay log is damaged");
+    if (!ask(own, request, statement) || !ask(own, request, "START SLAVE SQL_THREAD"))
+        return false;
+    while (hf_mariadb_replica_look(own, request, &now)) {
+        if (hf_gtids_cover(&now.applied, &relay->last))
+            return hf_mariadb_do(own, request, "STOP SLAVE", hf_monotonic_ms() + STOP_MS);
+        if (!now.applies) {
+            hf_cut(own->text, sizeof(own->text), "it cannot apply its relay log (recopy it): %s",
+                   now.apply_text);
+            return false;
+        }
+        hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
+    }
+    return false;
+}
+
+static bool drain(struct hf_mariadb *own, const struct hf_driver_request *request,
+                  struct hf_gtids *ret)
+{
+    struct hf_replica now;
+    struct hf_relay relay;
+    struct hf_error error;
+    if (!hf_mariadb_do(own, request, "STOP SLAVE", hf_monotonic_ms() + STOP_MS) ||
+        !ask(own, request, faithful) || !hf_mariadb_replica_look(own, request, &now))
+        return false;
+    if (hf_mariadb_relay_read(&request->engine, &now.applied, &relay, &error) < 0)
+        return fail(own, error.text);
+    *ret = relay.last;
+    return !relay.file[0] || apply(own, request, &relay);
+}
+
+static bool name_source(struct hf_mariadb *own, const struct hf_driver_request *request)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP statement;
+    struct hf_credentials login;
+    struct hf_error error;
+    hf_strbuf_init(&statement);
+    if (hf_mariadb_copy_login(request, &login, &error) < 0)
+        return fail(own, error.text);
+    hf_strbuf_addf(&statement,
+                   "CHANGE MASTER TO MASTER_HOST = '%s', MASTER_PORT = %u, MASTER_USE_GTID = "
+                   "slave_pos, MASTER_CONNECT_RETRY = 1, MASTER_HEARTBEAT_PERIOD = 0.5, "
+                   "MASTER_USER = ",
+                   request->copy.source, request->engine.port ? request->engine.port : MYSQL_PORT);
+    hf_mariadb_quote(login.login, &statement);
+    hf_strbuf_add(&statement, ", MASTER_PASSWORD = ");
+    hf_mariadb_quote(login.password, &statement);
+    explicit_bzero(&login, sizeof(login));
+    if (!hf_strbuf_ok(&statement))
+        return fail(own, "out of memory");
+    bool named = ask(own, request, statement.data);
+    explicit_bzero(statement.data, statement.length);
+    /* Its words would quote the password. */
+    if (!named && strstr(own->text, "MASTER_PASSWORD"))
+        return fail(own, "the password in copies.credentials is too long for replication");
+    return named;
+}
+
+bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_request *request)
+{
+    struct hf_gtids applied;
+    char text[HF_GTID_TEXT], statement[HF_GTID_TEXT + 40];
+    if (!drain(own, request, &applied))
+        return false;
+    hf_gtids_text(&applied, text);
+    (void)snprintf(statement, sizeof(statement), "SET GLOBAL gtid_slave_pos = '%s'", text);
+    return ask(own, request, statement) && name_source(own, request) &&
+           ask(own, request, "SET GLOBAL rpl_semi_sync_slave_enabled = 1") &&
+           ask(own, request, "START SLAVE");
+}
+
+static bool promote(struct hf_mariadb *own, const struct hf_driver_request *request)
+{
+    struct hf_gtids applied;
+    enum hf_copy_found found = hf_copy_data_look(request);
+    if (found == HF_FOUND_HALF)
+        return fail(own, "it was not copied to its end");
+    if (found != HF_FOUND_COPY && found != HF_FOUND_OTHER)
+        return ask(own, request, "SELECT 1");
+    return drain(own, request, &applied) && ask(own, request, "RESET SLAVE ALL") &&
+           ask(own, request, "SET GLOBAL rpl_semi_sync_slave_enabled = 0") &&
+           hf_mariadb_await(own, request, hf_monotonic_ms() + ASK_MS) &&
+           ask(own, request, "SET GLOBAL read_only = 0") &&
+           (hf_copy_data_promoted(request) == 0 || fail(own, "its data directory takes no writes"));
+}
+
+void hf_mariadb_promote(const struct hf_driver_request *request, struct hf_driver_reply *reply)
+{
+    struct hf_mariadb own;
+    hf_mariadb_init(&own);
+    memset(reply, 0, sizeof(*reply));
+    if (!promote(&own, request))
+        hf_reply_fail(reply, HF_DRV_FAILED, 0, "it could not be promoted: %s", own.text);
+    hf_mariadb_close(&own);
+}

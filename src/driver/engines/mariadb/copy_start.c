@@ -1,0 +1,294 @@
+/*
+ * copy_start.c - what has to be before and after the server of a member is started.
+ *
+ * A copy: its data is there, or is taken for one, or is made: an empty server, into which a dump of
+ * one moment of its source is played. Nothing is removed before the source has answered. A primary
+ * that was a copy until now is started as one, and promoted.
+ * Failure modes: data that is nobody's to remove -> HF_SAID_FOREIGN; a source that does not answer,
+ * refuses, or cannot be copied as it is -> it waits, and says why.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <mysqld_error.h>
+
+#include "base/clock.h"
+#include "base/cut.h"
+#include "base/theirs.h"
+#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/server/copy.h"
+
+#define LOGIN_FILE "copies.cnf"
+#define AGAIN_MS 1000u
+#define ASK_MS 30000u
+
+/* What speaks against copying it; of other engines a dump is of no one moment. */
+static const char objection[] =
+    "SELECT IF(NOT @@log_bin, 'it was started without a binary log: move it once', "
+    "IF(@@encrypt_binlog, 'remove encrypt_binlog', COALESCE((SELECT CONCAT(table_schema, '.', "
+    "table_name, ' does not survive a crash: ALTER TABLE ... ENGINE=InnoDB') FROM "
+    "information_schema.tables WHERE engine IN ('MyISAM', 'Aria') AND table_schema NOT IN "
+    "('mysql', 'sys', 'information_schema', 'performance_schema') LIMIT 1), '')))";
+
+/* A dump leaves out, without a word, what its login may not see. */
+static const char rights[] =
+    "SELECT IF(COUNT(DISTINCT privilege_type) = 6, '', 'the login of copies.credentials needs "
+    "GRANT SELECT, SHOW VIEW, TRIGGER, EVENT, BINLOG MONITOR, REPLICATION SLAVE ON *.*') FROM "
+    "information_schema.user_privileges WHERE REPLACE(grantee, CHAR(39), '') = CURRENT_USER() AND "
+    "privilege_type IN ('SELECT', 'SHOW VIEW', 'TRIGGER', 'EVENT', 'BINLOG MONITOR', "
+    "'REPLICATION SLAVE')";
+
+struct start {
+    const struct hf_driver_request *request;
+    hf_driver_reply_fn send;
+    void *user;
+    struct hf_process_user owner;
+    struct hf_error error;
+    uint32_t said;
+    bool loads, promotes; /* once its server answers */
+};
+
+static bool fail(struct start *start, uint32_t said, const char *text)
+{
+    hf_error_set(&start->error, "%s", text);
+    start->said = said;
+    return false;
+}
+
+static unsigned port_of(const struct hf_driver_request *request)
+{
+    return request->engine.port ? request->engine.port : MYSQL_PORT;
+}
+
+static bool has_none(struct start *start, MYSQL *source, const char *question)
+{
+    MYSQL_RES *result = mysql_query(source, question) == 0 ? mysql_store_result(source) : NULL;
+    MYSQL_ROW row = result ? mysql_fetch_row(result) : NULL;
+    bool none = row && row[0] && !row[0][0];
+    if (!none)
+        (void)fail(start, 0, row && row[0] ? row[0] : mysql_error(source));
+    mysql_free_result(result);
+    return none;
+}
+
+static bool write_login(struct start *start, const struct hf_credentials *login)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP file;
+    hf_strbuf_init(&file);
+    hf_strbuf_add(&file, "[client]\nuser = ");
+    hf_mariadb_quote(login->login, &file);
+    hf_strbuf_add(&file, "\npassword = ");
+    hf_mariadb_quote(login->password, &file);
+    hf_strbuf_add(&file, "\n");
+    int r = hf_strbuf_ok(&file)
+                ? hf_server_write_own(start->request->instance, &start->owner, LOGIN_FILE, &file)
+                : -ENOMEM;
+    if (r < 0)
+        hf_error_set(&start->error, LOGIN_FILE " cannot be written: %s", strerror(-r));
+    return r >= 0;
+}
+
+static bool source_answers(struct start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    const unsigned connect_s = 3, answer_s = 20, no_files = 0;
+    struct hf_credentials login;
+    if (hf_mariadb_copy_login(request, &login, &start->error) < 0)
+        return false;
+    MYSQL *source = mysql_init(NULL);
+    if (!source)
+        return fail(start, 0, "out of memory");
+    (void)mysql_options(source, MYSQL_OPT_CONNECT_TIMEOUT, &connect_s);
+    (void)mysql_options(source, MYSQL_OPT_READ_TIMEOUT, &answer_s);
+    (void)mysql_options(source, MYSQL_OPT_LOCAL_INFILE, &no_files);
+    bool in = mysql_real_connect(source, request->copy.source, login.login, login.password, NULL,
+                                 port_of(request), NULL, 0);
+    if (!in)
+        hf_error_set(&start->error, "%s%s", mysql_error(source),
+                     mysql_errno(source) == ER_ACCESS_DENIED_ERROR ? "; see copies.credentials"
+                                                                   : "");
+    in = in && has_none(start, source, rights) && has_none(start, source, objection) &&
+         write_login(start, &login);
+    explicit_bzero(&login, sizeof(login));
+    mysql_close(source);
+    return in;
+}
+
+/* Another node would fare no better, and a file that is put right counts at once. */
+static bool wait_for_source(struct start *start)
+{
+    for (int r = hf_copy_tell(start->send, start->user, "it asks its source"); r >= 0;) {
+        if (source_answers(start))
+            return true;
+        r = hf_copy_tell(start->send, start->user, "it waits for its source: %s",
+                         start->error.text);
+        hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
+    }
+    return fail(start, 0, "nobody waits for it any more");
+}
+
+/* What would be written elsewhere would fill this node's own disk. */
+static bool is_on_its_disk(struct start *start)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    struct hf_server_places places;
+    hf_strbuf_init(&out);
+    if (hf_server_places_begin(&places, start->request, &out, &start->error) < 0)
+        return false;
+    if (out.length)
+        out.data[strcspn(out.data, "\n")] = '\0';
+    return !out.length || fail(start, 0, out.data);
+}
+
+static bool install(struct start *start)
+{
+    static const char *const lasting[] = {"innodb_page_size", "innodb_log_file_size",
+                                          "lower_case_table_names"};
+    const struct hf_driver_engine *engine = &start->request->engine;
+    struct hf_server_command command = {0};
+    char value[32];
+    (void)hf_server_add(&command, "mariadb-install-db");
+    (void)hf_server_add(&command, "--no-defaults");
+    (void)hf_server_add(&command, "--datadir=%s/" HF_COPY_MAKING, engine->data);
+    (void)hf_server_add(&command, "--auth-root-socket-user=%s", engine->user);
+    (void)hf_server_add(&command, "--skip-test-db");
+    (void)hf_server_add(&command, "--skip-name-resolve");
+    for (size_t s = 0; s < sizeof(lasting) / sizeof(lasting[0]); s++) {
+        if (hf_mariadb_find_setting(engine->settings, lasting[s], value, sizeof(value)))
+            (void)hf_server_add(&command, "--%s=%s", lasting[s], value);
+    }
+    return hf_copy_data_run(start->request, &command, NULL, start->send, start->user,
+                            &start->error) == 0;
+}
+
+static bool make(struct start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    if (hf_process_find_user(request->engine.user, &start->owner) < 0)
+        return fail(start, 0, "its user does not exist on this node");
+    start->loads = true;
+    return is_on_its_disk(start) && wait_for_source(start) &&
+           hf_copy_data_begin(request, &start->owner, &start->error) == 0 && install(start) &&
+           hf_copy_data_end(request, &start->error) == 0;
+}
+
+static bool play_dump(struct start *start)
+{
+    static const char *const how[] = {"all-databases",
+                                      "single-transaction",
+                                      "master-data=1",
+                                      "gtid",
+                                      "routines",
+                                      "events",
+                                      "hex-blob",
+                                      "max-allowed-packet=1G",
+                                      "default-character-set=utf8mb4",
+                                      "ignore-table=mysql.gtid_slave_pos"};
+    const struct hf_driver_request *request = start->request;
+    struct hf_server_command dump = {0}, play = {0};
+    char folder[HF_DRIVER_PATH_MAX];
+    (void)hf_server_directory(request->instance, folder, sizeof(folder));
+    (void)hf_server_add(&dump, "mariadb-dump");
+    (void)hf_server_add(&dump, "--defaults-file=%s/" LOGIN_FILE, folder);
+    (void)hf_server_add(&dump, "--host=%s", request->copy.source);
+    (void)hf_server_add(&dump, "--port=%u", port_of(request));
+    for (size_t h = 0; h < sizeof(how) / sizeof(how[0]); h++)
+        (void)hf_server_add(&dump, "--%s", how[h]);
+    (void)hf_server_add(&play, "mariadb");
+    (void)hf_server_add(&play, "--no-defaults");
+    (void)hf_server_add(&play, "--binary-mode");
+    (void)hf_server_add(&play, "--comments");
+    (void)hf_server_add(&play, "--max-allowed-packet=1G");
+    (void)hf_server_add(&play, "--socket=%s/" HF_MARIADB_SOCKET, folder);
+    (void)hf_server_add(&play, "--user=%s", request->engine.user);
+    (void)hf_server_add(&play, "--init-command=SET sql_log_bin = 0, max_statement_time = 0");
+    return hf_copy_data_pipe(request, &dump, &play, start->send, start->user, &start->error) == 0;
+}
+
+/* Its binary log begins where the dump was taken. The tables of accounts are not InnoDB's. */
+static bool load(struct start *start)
+{
+    static const char *const then[] = {"RESET MASTER",
+                                       "SET GLOBAL gtid_binlog_state = @@gtid_slave_pos",
+                                       "FLUSH LOCAL PRIVILEGES", "FLUSH LOCAL TABLES"};
+    const struct hf_driver_request *request = start->request;
+    struct hf_mariadb own;
+    hf_mariadb_init(&own);
+    bool done = hf_mariadb_do(&own, request, "SET GLOBAL max_allowed_packet = 1073741824",
+                              hf_monotonic_ms() + ASK_MS);
+    if (done && !play_dump(start)) {
+        hf_mariadb_close(&own);
+        return false;
+    }
+    hf_mariadb_close(&own); /* it may have been idle for too long */
+    for (size_t t = 0; done && t < sizeof(then) / sizeof(then[0]); t++)
+        done = hf_mariadb_do(&own, request, then[t], hf_monotonic_ms() + ASK_MS);
+    hf_mariadb_close(&own);
+    return done ? hf_copy_data_sync(request, &start->error) == 0 &&
+                      hf_copy_data_note(request, &start->error) == 0
+                : fail(start, 0, own.text);
+}
+
+/* They are not synced, and after a crash may name a relay log that is gone. */
+static void forget_positions(const struct hf_driver_engine *engine)
+{
+    static const char *const names[] = {"master.info", "relay-log.info"};
+    char path[HF_DRIVER_PATH_MAX + 32];
+    for (size_t n = 0; n < sizeof(names) / sizeof(names[0]); n++) {
+        (void)snprintf(path, sizeof(path), "%s/%s", engine->data, names[n]);
+        (void)hf_theirs_unlink(engine->user, path);
+    }
+}
+
+static bool prepare(struct start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    enum hf_copy_found found = hf_copy_data_look(request);
+    bool is_copy = found == HF_FOUND_COPY || found == HF_FOUND_OTHER;
+    if (is_copy)
+        forget_positions(&request->engine);
+    if (request->copy.role == HF_COPY_PRIMARY) {
+        start->promotes = is_copy;
+        return found != HF_FOUND_HALF ||
+               fail(start, 0, "it was not copied to its end, and has nothing to serve");
+    }
+    if (found == HF_FOUND_COPY)
+        return true;
+    if (request->copy.data == HF_DATA_ADOPT && (found == HF_FOUND_OWN || found == HF_FOUND_OTHER))
+        return hf_copy_data_note(request, &start->error) == 0;
+    if (found == HF_FOUND_OWN && request->copy.data != HF_DATA_DISCARD)
+        return fail(start, HF_SAID_FOREIGN, "its data directory is not empty, and no copy");
+    return make(start);
+}
+
+/* The last reply of the server's start is held back until all is done. */
+static int pass_on(void *user, const struct hf_driver_reply *reply)
+{
+    struct start *start = user;
+    struct hf_driver_reply last = *reply, promoted;
+    if (reply->more || reply->status != HF_DRV_OK)
+        return start->send(start->user, reply);
+    if (start->loads && !load(start))
+        hf_reply_fail(&last, HF_DRV_FAILED, 0, "%s", start->error.text);
+    if (start->promotes) {
+        hf_mariadb_promote(start->request, &promoted);
+        if (promoted.status != HF_DRV_OK)
+            hf_reply_fail(&last, promoted.status, 0, "%s", promoted.text);
+    }
+    return start->send(start->user, &last);
+}
+
+void hf_mariadb_start_member(const struct hf_driver_request *request, hf_driver_reply_fn send,
+                             void *user)
+{
+    struct start start = {.request = request, .send = send, .user = user};
+    struct hf_driver_reply refused = {0};
+    if (request->copy.role == HF_COPY_NONE || prepare(&start)) {
+        hf_mariadb_start(request, pass_on, &start);
+        return;
+    }
+    hf_reply_fail(&refused, HF_DRV_FAILED, 0, "%s", start.error.text);
+    refused.copies.said = start.said;
+    (void)send(user, &refused);
+}

@@ -1,0 +1,129 @@
+"""MariaDB with a copy: no acknowledged row is lost, though the copy had only received it when it lost its power."""
+
+from support.client import MariadbClient
+from support.marks import ID
+from support.world import expect, wait_until
+
+CLUSTER = "native"
+SOON_S = 60
+LOGIN = "/etc/holdfast/copies.login"
+SOURCE, COPY = "orders", "orders-copy"
+ADDRESS = "10.77.0.121"
+MEMBER = """  {name}:
+    engine: {{type: mariadb, data: /srv/{name}/data, {engine}}}
+    disks: [{{device: {device}, mount: /srv/{name}}}]
+    address: 10.77.0.12{n}
+    owners: {{preferred: [db{n}]}}
+    failure: {{failovers: unlimited, restarts: unlimited}}
+"""
+SETTINGS = "settings: {innodb_buffer_pool_size: 16M, innodb_log_file_size: 8M, skip_name_resolve: on}"
+PASSWORD = "it's #a \\ \"secret\""
+ACCOUNTS = r"""CREATE DATABASE hf;
+FLUSH PRIVILEGES;
+CREATE USER app;
+GRANT ALL ON hf.* TO app;
+CREATE USER copier IDENTIFIED BY 'it''s #a \\ "secret"';
+GRANT SELECT, SHOW VIEW, TRIGGER, EVENT, BINLOG MONITOR, REPLICATION SLAVE ON *.* TO copier;
+"""
+INSTALL = """set -e; mkdir -p /srv/orders; mount DEVICE /srv/orders
+install -d -o mysql -g mysql -m 700 /srv/orders/data
+how="--no-defaults --datadir=/srv/orders/data --innodb-log-file-size=8M"
+mariadb-install-db $how --user=mysql --skip-test-db
+runuser -u mysql -- mariadbd $how --bootstrap < /etc/holdfast/accounts.sql
+umount /srv/orders"""
+
+
+def _yaml(world, names=(SOURCE, COPY), copies=""):
+    text = world.yaml + "instances:\n"
+    for n, name in enumerate(names, 1):
+        text += MEMBER.format(name=name, n=n, device=world.lab.device(n),
+                              engine=SETTINGS if n == 1 else f"follows: {SOURCE}")
+        text += f"    copies: {{credentials: {LOGIN}, required: 1{copies}}}\n" if n == 1 else ""
+    return text
+
+
+def _prepare(world):
+    for node in world.lab.nodes:
+        node.run(f"getent passwd mysql || {{ groupadd -g {ID} mysql && useradd -u {ID} -g mysql -M mysql; }}")
+        node.put(f"copier\n{PASSWORD}\n", LOGIN, 0o600)
+    first = world.lab.nodes[0]
+    for lun in (1, 2):
+        first.run(["mkfs.ext4", "-q", "-F", world.lab.device(lun)])
+    first.put(ACCOUNTS, "/etc/holdfast/accounts.sql", 0o600)
+    first.run(INSTALL.replace("DEVICE", world.lab.device(1)), timeout=180, check=True)
+
+
+def _wait(world, name, **fields):
+    def look():
+        found = world.cluster.instance(name) or {}
+        found = {**found, **(found.get("copy") or {})}
+        return found if all(found.get(key) == value for key, value in fields.items()) else None
+    return wait_until(look, SOON_S, f"{name} has {fields}")
+
+
+def _client(name, statement):
+    return ["mariadb", "--no-defaults", "-N", f"--socket=/run/holdfast/{name}/mariadb.sock", "-e", statement]
+
+
+def _sql(world, name, statement):
+    return world.in_node(_wait(world, name, phase="online")["owner"], _client(name, statement)).out.strip()
+
+
+def _swap(world, client, to, other):
+    _sql(world, other, "CREATE OR REPLACE TABLE hf.before_swap (n INT)")
+    made = _sql(world, other, "SELECT CREATE_TIME FROM information_schema.tables WHERE table_name = 'before_swap'")
+    world.cluster.run(world.cluster.any_member(), "promote", to)
+    _wait(world, to, role="primary", phase="online")
+    _wait(world, other, role="copy", safe=True, phase="online")
+    client.wait_rows(30, SOON_S)
+    expect(_sql(world, other, "SELECT CREATE_TIME FROM information_schema.tables WHERE table_name = 'before_swap'")
+           == made, "it follows with what it has")
+
+
+def _hold_back(world, client):
+    """The copy acknowledges rows, and applies none of them."""
+    owner = _wait(world, COPY, safe=True)["owner"]
+    world.in_node(owner, ["setsid", "-f", "sh", "-c", '"$@" >/dev/null 2>&1', "-",
+                          *_client(COPY, "LOCK TABLES hf.hf_rows READ; SELECT SLEEP(600)")])
+    wait_until(lambda: "SLEEP(600)" in _sql(world, COPY, "SHOW PROCESSLIST"), SOON_S, "its table is locked")
+    client.wait_rows(100, SOON_S)
+    count = "SELECT COUNT(*) FROM hf.hf_rows"
+    expect(int(_sql(world, SOURCE, count)) >= int(_sql(world, COPY, count)) + 50, "it has rows to apply")
+    return owner
+
+
+def test_copy_of_mariadb(world):
+    cluster, lab = world.cluster, world.lab
+    _prepare(world)
+    for text, said in ((_yaml(world, (SOURCE, COPY, "third")), "whichever replica answers first"),
+                       (_yaml(world, copies=", site: 10.88.0.1"), "site")):
+        refused = cluster.attempt("db1", "apply", "-", "--yes", stdin=text)
+        expect(refused.rc != 0 and said in refused.err, f"what cannot keep the promise is refused: {refused}")
+    cluster.apply(_yaml(world))
+    _wait(world, COPY, safe=True, phase="online")
+    expect(_sql(world, COPY, "SELECT @@read_only") in ("1", "ON"), "a copy takes no writes")
+    client = MariadbClient(lab, ADDRESS, world.folder)
+    try:
+        client.wait_rows(30, SOON_S)
+        _swap(world, client, COPY, SOURCE)
+        _swap(world, client, SOURCE, COPY)
+
+        lab.power_off("db1")
+        cluster.wait_online(SOURCE, "db3", SOON_S)
+        client.wait_rows(30, SOON_S)
+        lab.power_on("db1")
+        cluster.wait_members(3)
+
+        owner = _hold_back(world, client)
+        lab.power_off(owner)
+        lab.destroy(1)
+        lab.power_on(owner)
+        _wait(world, COPY, role="primary", phase="online")
+        client.wait_rows(30, SOON_S)
+    except BaseException:
+        client.process.kill()
+        raise
+    found = client.finish()
+    print(f"  {found['acknowledged']} rows acknowledged", flush=True)
+    expect(found["lost"] == 0 and found["doubled"] == 0, f"no row is lost or doubled: {found}")
+    lab.renew(1)
