@@ -5,7 +5,7 @@ from support.marks import ID
 from support.world import expect, wait_until
 
 CLUSTER = "native"
-SOON_S = 60
+SOON_S = 90
 LOGIN = "/etc/holdfast/copies.login"
 SOURCE, COPY = "orders", "orders-copy"
 ADDRESS = "10.77.0.121"
@@ -120,10 +120,17 @@ def test_copy_of_mariadb(world):
         lab.power_on(owner)
         _wait(world, COPY, role="primary", phase="online")
         client.wait_rows(30, SOON_S)
+
+        _wait(world, SOURCE, role="kept", owner=None)
+        lab.renew(1)
+        cluster.run(cluster.any_member(), "recopy", SOURCE, "--yes")
+        _wait(world, SOURCE, safe=True, phase="online")
+        _swap(world, client, SOURCE, COPY)  # the rows are counted in what was made under load
     except BaseException:
         client.process.kill()
         raise
     found = client.finish()
     print(f"  {found['acknowledged']} rows acknowledged", flush=True)
     expect(found["lost"] == 0 and found["doubled"] == 0, f"no row is lost or doubled: {found}")
-    lab.renew(1)
+    _sql(world, SOURCE, "SET GLOBAL rpl_semi_sync_master_timeout = 1000")
+    wait_until(lambda: not _wait(world, COPY)["safe"], SOON_S, "a server that would give up waiting has no safe copy")

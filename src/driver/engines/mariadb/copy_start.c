@@ -47,6 +47,8 @@ struct start {
     struct hf_error error;
     uint32_t said;
     bool loads, promotes; /* once its server answers */
+    bool serves;
+    struct hf_driver_reply last;
 };
 
 static bool fail(struct start *start, uint32_t said, const char *text)
@@ -206,11 +208,12 @@ static bool play_dump(struct start *start)
     return hf_copy_data_pipe(request, &dump, &play, start->send, start->user, &start->error) == 0;
 }
 
-/* Its binary log begins where the dump was taken. The tables of accounts are not InnoDB's. */
+/* Its binary log begins where the dump was taken. To set one of these variables straight
+ * from the other deadlocks the server. The tables of accounts are not InnoDB's. */
 static bool load(struct start *start)
 {
     static const char *const then[] = {"RESET MASTER",
-                                       "SET GLOBAL gtid_binlog_state = @@gtid_slave_pos",
+                                       "SET @made = @@gtid_slave_pos", "SET GLOBAL gtid_binlog_state = @made",
                                        "FLUSH LOCAL PRIVILEGES", "FLUSH LOCAL TABLES"};
     const struct hf_driver_request *request = start->request;
     struct hf_mariadb own;
@@ -262,21 +265,28 @@ static bool prepare(struct start *start)
     return make(start);
 }
 
-/* The last reply of the server's start is held back until all is done. */
+/* The last reply of the server's start is held back. What is left to do is done after that start
+ * has closed its socket for news: a server whose news nobody reads stands still. */
 static int pass_on(void *user, const struct hf_driver_reply *reply)
 {
     struct start *start = user;
-    struct hf_driver_reply last = *reply, promoted;
-    if (reply->more || reply->status != HF_DRV_OK)
+    if (reply->more || reply->status != HF_DRV_OK || (!start->loads && !start->promotes))
         return start->send(start->user, reply);
+    start->last = *reply;
+    start->serves = true;
+    return 0;
+}
+
+static void finish(struct start *start)
+{
+    struct hf_driver_reply promoted = {0};
     if (start->loads && !load(start))
-        hf_reply_fail(&last, HF_DRV_FAILED, 0, "%s", start->error.text);
-    if (start->promotes) {
+        hf_reply_fail(&start->last, HF_DRV_FAILED, 0, "%s", start->error.text);
+    if (start->promotes)
         hf_mariadb_promote(start->request, &promoted);
-        if (promoted.status != HF_DRV_OK)
-            hf_reply_fail(&last, promoted.status, 0, "%s", promoted.text);
-    }
-    return start->send(start->user, &last);
+    if (promoted.status != HF_DRV_OK)
+        hf_reply_fail(&start->last, HF_DRV_FAILED, 0, "%s", promoted.text);
+    (void)start->send(start->user, &start->last);
 }
 
 void hf_mariadb_start_member(const struct hf_driver_request *request, hf_driver_reply_fn send,
@@ -286,6 +296,8 @@ void hf_mariadb_start_member(const struct hf_driver_request *request, hf_driver_
     struct hf_driver_reply refused = {0};
     if (request->copy.role == HF_COPY_NONE || prepare(&start)) {
         hf_mariadb_start(request, pass_on, &start);
+        if (start.serves)
+            finish(&start);
         return;
     }
     hf_reply_fail(&refused, HF_DRV_FAILED, 0, "%s", start.error.text);

@@ -105,7 +105,7 @@ static const char *rungs(const struct hf_server_stop *stop)
     }
     const char *how = prepare(stop);
     if (stop->request->engine.copied && !hands_over(stop))
-        return "killed: commits waited for its copy";
+        return "killed: commits may have been waiting for its copy";
     return hf_server_stop_signal(stop, SIGTERM, 7) ? how : "killed: the stop took too long";
 }
 
