@@ -151,12 +151,12 @@ struct hf_engine_memory {
 
 struct hf_engine {
     const char *one_copy; /* why it can have no more than one; NULL = it can */
-    const char *word; /* in cluster.yaml and in answers */
-    const char *name; /* for people */
-    bool pooled;      /* a PgBouncer can stand before it; its driver can `settle` then */
-    unsigned is;      /* set of enum hf_engine_trait */
-    uint16_t port;    /* 0 = not known */
-    const char *user; /* whom it runs as, where none is stated: as Debian's packages name it */
+    const char *word;     /* in cluster.yaml and in answers */
+    const char *name;     /* for people */
+    bool pooled;          /* a PgBouncer can stand before it; its driver can `settle` then */
+    unsigned is;          /* set of enum hf_engine_trait */
+    uint16_t port;        /* 0 = not known */
+    const char *user;     /* whom it runs as, where none is stated: as Debian's packages name it */
     const char *credentials; /* HF_LOGS_IN: the file, where none is stated */
 
     /* For validate, of a database: how its version is found out. */

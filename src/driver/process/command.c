@@ -31,7 +31,7 @@ _Noreturn static void become(const struct hf_command *command, int procs, int re
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     bool ready = getppid() == worker && (procs < 0 || hf_cgroup_enter(procs) == 0) &&
                  dup2(command->reads ? command->reads : null, STDIN_FILENO) >= 0 &&
- dup2(command->writes ? command->writes : output, STDOUT_FILENO) >= 0 &&
+                 dup2(command->writes ? command->writes : output, STDOUT_FILENO) >= 0 &&
                  dup2(output, STDERR_FILENO) >= 0 && chdir("/") == 0 &&
                  close_range(3, ~0u, CLOSE_RANGE_CLOEXEC) == 0;
     if (ready)

@@ -81,9 +81,9 @@ void hf_gtids_text(const struct hf_gtids *set, char ret[HF_GTID_TEXT])
     size_t used = 0;
     ret[0] = '\0';
     for (unsigned k = 0; k < set->count; k++)
-        used += (size_t)snprintf(ret + used, HF_GTID_TEXT - used,
-                                 "%s%" PRIu32 "-%" PRIu32 "-%" PRIu64, k ? "," : "",
-                                 set->of[k].domain, set->of[k].server, set->of[k].number);
+        used +=
+            (size_t)snprintf(ret + used, HF_GTID_TEXT - used, "%s%" PRIu32 "-%" PRIu32 "-%" PRIu64,
+                             k ? "," : "", set->of[k].domain, set->of[k].server, set->of[k].number);
 }
 
 struct reader {

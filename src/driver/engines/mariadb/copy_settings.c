@@ -39,10 +39,10 @@ bool hf_mariadb_copy_arguments(const struct hf_driver_request *request,
         return true;
     bool leads = copy->role == HF_COPY_PRIMARY;
     bool is_copy = !leads || hf_copy_data_look(request) != HF_FOUND_OWN;
-    bool fits = hf_server_add(command, "--server-id=%" PRIu32, server_id(copy)) &&
-                hf_server_add(command, "--report-host=%s", copy->members[copy->self]) &&
-                hf_server_add(command, "--rpl-semi-sync-master-enabled=%d",
-                              !is_copy && copy->awaited);
+    bool fits =
+        hf_server_add(command, "--server-id=%" PRIu32, server_id(copy)) &&
+        hf_server_add(command, "--report-host=%s", copy->members[copy->self]) &&
+        hf_server_add(command, "--rpl-semi-sync-master-enabled=%d", !is_copy && copy->awaited);
     for (size_t a = 0; fits && a < sizeof(of_all) / sizeof(of_all[0]); a++)
         fits = hf_server_add(command, "--%s", of_all[a]);
     for (size_t a = 0; fits && is_copy && a < sizeof(of_copy) / sizeof(of_copy[0]); a++)

@@ -212,8 +212,8 @@ static bool play_dump(struct start *start)
  * from the other deadlocks the server. The tables of accounts are not InnoDB's. */
 static bool load(struct start *start)
 {
-    static const char *const then[] = {"RESET MASTER",
-                                       "SET @made = @@gtid_slave_pos", "SET GLOBAL gtid_binlog_state = @made",
+    static const char *const then[] = {"RESET MASTER", "SET @made = @@gtid_slave_pos",
+                                       "SET GLOBAL gtid_binlog_state = @made",
                                        "FLUSH LOCAL PRIVILEGES", "FLUSH LOCAL TABLES"};
     const struct hf_driver_request *request = start->request;
     struct hf_mariadb own;

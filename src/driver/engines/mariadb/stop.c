@@ -85,7 +85,8 @@ static bool hands_over(const struct hf_server_stop *stop)
     struct hf_mariadb own;
     uint64_t until_ms = hf_server_stop_eighths(stop, 5);
     hf_mariadb_init(&own);
-    bool may = hf_mariadb_do(&own, stop->request, "SELECT @@rpl_semi_sync_master_enabled", until_ms);
+    bool may =
+        hf_mariadb_do(&own, stop->request, "SELECT @@rpl_semi_sync_master_enabled", until_ms);
     if (may && own.value[0] == '1') {
         may = hf_mariadb_do(&own, stop->request, "BACKUP STAGE START", until_ms) &&
               hf_mariadb_do(&own, stop->request, "BACKUP STAGE BLOCK_COMMIT", until_ms);

@@ -222,7 +222,7 @@ static void take_line(struct output *out)
     out->length = 0;
     if (!out->progress || !out->progress(out->line, far, sizeof(far))) {
         if (out->line[0] && (!out->said[0] || strstr(out->line, "ERROR") ||
- (strstr(out->line, "rror") && !strstr(out->said, "ERROR"))))
+                             (strstr(out->line, "rror") && !strstr(out->said, "ERROR"))))
             hf_cut(out->said, sizeof(out->said), "%s", out->line);
     } else if (strcmp(far, out->far) != 0) {
         memcpy(out->far, far, sizeof(far));
@@ -276,7 +276,9 @@ int hf_copy_data_run(const struct hf_driver_request *request,
     struct hf_command_child child = {0};
     uint64_t told_ms = 0, patience_ms = 10ull * request->deadline_ms;
     int ends[2] = {-1, -1};
-    int r = pipe2(ends, O_CLOEXEC) < 0 ? -errno : begin(request, command, (struct hf_command){.output = ends[1]}, &child);
+    int r = pipe2(ends, O_CLOEXEC) < 0
+                ? -errno
+                : begin(request, command, (struct hf_command){.output = ends[1]}, &child);
     (void)close(ends[1]);
     while (r == 0 && listen_to(ends[0], &out)) {
         uint64_t now_ms = hf_monotonic_ms();
