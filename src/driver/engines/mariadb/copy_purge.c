@@ -64,7 +64,6 @@ uint64_t hf_mariadb_purge(const struct hf_driver_request *request, bool needed)
 {
     struct hf_mariadb own;
     struct logs logs = {0};
-    char statement[256];
     uint64_t until_ms = hf_monotonic_ms() + ASK_MS;
     hf_mariadb_init(&own);
     own.each = take_log;
@@ -73,6 +72,7 @@ uint64_t hf_mariadb_purge(const struct hf_driver_request *request, bool needed)
                   !strpbrk(logs.newest, "'\\");
     unsigned stays = listed ? first_to_stay(request, &logs, needed) : 0;
     if (stays > logs.first) {
+        char statement[256];
         (void)snprintf(statement, sizeof(statement), "PURGE BINARY LOGS TO '%.*s.%06u'",
                        (int)(strrchr(logs.newest, '.') - logs.newest), logs.newest, stays);
         (void)hf_mariadb_do(&own, request, statement, until_ms);
