@@ -92,6 +92,18 @@ def _hold_back(world, client):
     return owner
 
 
+def _do_without(world, client):
+    """Commits go on without a copy that is only preferred, and silent; it is not safe then."""
+    world.cluster.apply(_yaml(world).replace("required: 1", "preferred: 1"))
+    owner = _wait(world, COPY, safe=True)["owner"]
+    pid = world.in_node(owner, ["cat", f"/run/holdfast/{COPY}/mariadb.pid"]).out.strip()
+    world.in_node(owner, ["kill", "-STOP", pid])
+    client.wait_rows(30, SOON_S)
+    expect(not _wait(world, COPY)["safe"], "it was out of the safe set before commits went on")
+    world.in_node(owner, ["kill", "-CONT", pid], check=False)
+    _wait(world, COPY, safe=True, phase="online")
+
+
 def test_copy_of_mariadb(world):
     cluster, lab = world.cluster, world.lab
     _prepare(world)
@@ -126,6 +138,7 @@ def test_copy_of_mariadb(world):
         cluster.run(cluster.any_member(), "recopy", SOURCE, "--yes")
         _wait(world, SOURCE, safe=True, phase="online")
         _swap(world, client, SOURCE, COPY)  # the rows are counted in what was made under load
+        _do_without(world, client)
     except BaseException:
         client.process.kill()
         raise
