@@ -1,0 +1,40 @@
+"""What people are told of a copy in a cluster that runs: validate, the drill, and a loss typed back."""
+
+import json
+
+from support.world import expect
+
+from .copies_family import Family
+
+CLUSTER = "native"
+
+
+def _nothing_fails(family):
+    done = family.attempt("validate", "--only", "engine,network.virtual-address")
+    expect(" 0 failed, 0 with warnings" in done.out, f"a family fails no check: {done.out}")
+
+
+def test_copies_are_drilled_and_their_loss_is_told(world):
+    family = Family(world).begin()
+    _nothing_fails(family)
+    expect("orders: orders-copy is promoted by itself" in family.attempt("plan").out, "the plan knows the copy")
+    done = family.attempt("drill", "--live", "orders", "--confirm", "orders", "--json", timeout=400)
+    steps = json.loads(done.out)["scenarios"]
+    expect([(s["name"], s["verdict"]) for s in steps[:2]] == [("swap", "passed"), ("swap-back", "passed")] and
+           done.rc == 0 and steps[-1]["lost"] == 0, f"it is swapped with its copy and back: {done}")
+    family.wait_safe("orders-copy")
+    codes = {warning["code"] for warning in world.cluster.status()["warnings"]}
+    expect(codes <= {"engine-ended"}, f"nothing else is warned of: {codes}")
+    expect(family.attempt("offline", "orders-copy").rc == 10, "a required copy is not stopped unasked")
+    family.run("offline", "orders-copy", "--yes")
+    family.sql("CREATE TABLE lost ()")
+    world.lab.destroy(family.lun("orders"))
+    family.wait("orders", "is given up", phase="stranded")
+    loss = world.cluster.ask("db1", "promote", "orders-copy", "--dry-run")["lose"]
+    refused = family.attempt("promote", "orders-copy", "--lose", "nothing")
+    expect(loss.startswith("up to ") and refused.rc == 10 and "--lose 'up to " in refused.err,
+           f"another figure is refused: {refused}")
+    family.run("promote", "orders-copy", "--lose", refused.err.split("--lose '")[1].split("'")[0])
+    expect(family.sql("SELECT to_regclass('lost') IS NULL") == "t", "it serves, without that commit")
+    world.lab.renew(family.lun("orders"))
+    _nothing_fails(family)
