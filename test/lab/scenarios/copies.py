@@ -1,0 +1,158 @@
+"""An instance with a copy on another disk: it is made, waited for, lost, promoted, and made anew."""
+
+import json
+import re
+
+from support.world import expect, wait_until
+
+from .copies_family import LOGIN, SOON_S, Family
+
+CLUSTER = "native"
+FILL = "CREATE TABLE IF NOT EXISTS ballast (t text); INSERT INTO ballast VALUES ('x'); SELECT pg_switch_wal()"
+
+
+def _history(family, name):
+    return family.cluster.ask(family.cluster.any_member(), "history", name, "-n", "200")["records"]
+
+
+def _since(family, name):
+    """A function: the reasons of what happened to it from now on."""
+    last = max(record["index"] for record in _history(family, name))
+    return lambda: [r["reason"]["code"] for r in _history(family, name) if r["index"] > last and r["reason"]]
+
+
+def test_copy_takes_the_place_of_a_lost_disk(world):
+    family = Family(world).begin()
+    expect(family.sql("SELECT pg_is_in_recovery()", "orders-copy") == "t", "it answers readers at its own address")
+    with family.rows() as client:
+        happened = _since(family, "orders-copy")
+        world.lab.power_off("db1")
+        world.cluster.wait_online("orders", "db3")
+        client.wait_rows(30, SOON_S)
+        world.lab.power_on("db1")
+        world.cluster.wait_members(3)
+        family.wait_safe("orders-copy")
+        expect(happened() == [], f"it follows through a takeover of its source as it is: {happened()}")
+        world.lab.destroy(family.lun("orders"))
+        family.wait_leads("orders-copy")
+        client.wait_rows(30, SOON_S)
+        family.wait("orders", "is kept", role="kept", owner=None)
+        world.lab.renew(family.lun("orders"))
+        refused = family.attempt("online", "orders")
+        expect(refused.rc != 0 and "recopy" in refused.err, f"what was superseded does not serve: {refused}")
+        expect("no changes" in world.cluster.apply(family.yaml()).lower() or
+               family.of("orders-copy")["role"] == "primary", "the file of the first day changes nothing")
+        refused = family.attempt("apply", "-", "--yes", stdin=family.yaml(["orders"]))
+        expect(refused.rc != 0, f"nor is it left without who serves for it: {refused}")
+        world.in_node("db2", ["systemctl", "restart", "holdfastd"], timeout=60)
+        family.run("recopy", "orders", "--yes")
+        family.wait_safe("orders")
+        happened = _since(family, "orders-copy")
+        family.run("promote", "orders")
+        family.wait_leads("orders")
+        family.wait_safe("orders-copy")
+        expect("copy-anew" not in happened(), f"after a planned swap it follows with what it has: {happened()}")
+
+
+def test_copy_that_is_lost(world):
+    """required: commits wait, and it stays safe. preferred: they go on, and it is not promoted by itself."""
+    family = Family(world).begin()
+    with family.rows() as client:
+        family.signal_copy("orders-copy", "STOP")
+        wait_until(lambda: family.sql("SELECT count(*) FROM pg_stat_replication") == "0", SOON_S, "it is found silent")
+        rows = client.rows()
+        expect(family.waits_for_copy() and family.of("orders-copy")["safe"], "commits wait for it")
+        family.copies = "preferred: 1"
+        expect(client.rows() == rows, "none is acknowledged")
+        world.cluster.apply(family.yaml())
+        client.wait_rows(30, SOON_S)
+        expect(not family.of("orders-copy")["safe"], "it was out of the safe set before that")
+        family.signal_copy("orders-copy", "CONT")
+        family.wait_safe("orders-copy")
+    family.signal_copy("orders-copy", "STOP")
+    family.sql("CREATE TABLE late AS SELECT 1")
+    world.lab.destroy(family.lun("orders"))
+    world.cluster.wait_phase("orders", "stranded", deadline_s=SOON_S)
+    world.in_node("db2", ["kill", "-KILL", family.stopped])
+    refused = family.attempt("promote", "orders-copy")
+    expect(refused.rc != 0 and family.of("orders-copy")["role"] == "copy", f"a person has to accept the loss: {refused}")
+
+    def promoted():
+        loss = re.search(r"--lose (?:'([^']+)'|\"([^\"]+)\"|(\S+))", family.attempt("promote", "orders-copy").err)
+        return loss and family.attempt("promote", "orders-copy", "--lose", next(filter(None, loss.groups()))).rc == 0
+    wait_until(promoted, SOON_S, "the loss that it shows is taken")
+    family.wait_leads("orders-copy")
+    family.sql("CREATE TABLE after AS SELECT 1")
+
+
+def test_copy_never_fills_its_source(world):
+    family = Family(world, copies="preferred: 1").begin()
+    family.run("offline", "orders-copy", "--yes")
+    world.cluster.wait_phase("orders-copy", "offline")
+
+    def dropped():
+        family.sql(FILL)
+        return family.sql("SELECT count(*) FROM pg_replication_slots") == "0"
+    wait_until(dropped, SOON_S, "the slot of a copy that is away is dropped")
+    family.sql("CHECKPOINT")
+    happened = _since(family, "orders-copy")
+    family.run("online", "orders-copy")
+    wait_until(lambda: "copy-anew" in happened(), SOON_S, "it is made anew")
+    family.wait_safe("orders-copy")
+    expect(family.sql("SELECT count(*) > 0 FROM ballast", "orders-copy") == "t", "it has what it missed")
+    family.run("offline", "orders-copy", "--yes")
+    family.wait("orders-copy", "is out", stand="out", owner=None)
+    family.copies = ""
+    world.cluster.apply(family.yaml(["orders"]), "db1", "--yes")
+    wait_until(lambda: world.cluster.instance("orders")["copy"] is None, SOON_S, "it is an instance like any other")
+    expect(family.sql("SELECT count(*) || current_setting('synchronous_standby_names') FROM pg_replication_slots") ==
+           "0", "nothing of the copy is left in its server")
+
+
+def test_copy_that_is_ahead(world):
+    """The source's disk forgets log that it has acknowledged."""
+    family = Family(world, copies="preferred: 1").begin()
+    family.sql("CREATE TABLE kept (n int); CHECKPOINT")
+    segment = family.sql("SELECT pg_walfile_name(pg_current_wal_lsn())")
+    wal = f"/srv/orders/data/pg_wal/{segment}"
+    world.in_node("db1", f"cp {wal} /tmp/before")
+    family.sql("INSERT INTO kept SELECT generate_series(1, 5000)")
+    wait_until(lambda: family.sql("SELECT count(*) FROM kept", "orders-copy") == "5000", SOON_S, "the copy has them")
+    wait_until(lambda: family.of("orders-copy").get("streams", True), SOON_S, "it streams")
+    group = "/sys/fs/cgroup/holdfast.slice/orders"
+    world.in_node("db1", f"echo 1 > {group}/cgroup.freeze; dd if=/tmp/before of={wal} conv=notrunc,fsync bs=1M; "
+                         f"rm /tmp/before; echo 1 > {group}/cgroup.kill; echo 0 > {group}/cgroup.freeze")
+    kept = family.wait("orders-copy", "is kept", role="kept")
+    expect(kept["reason"]["code"] == "copy-ahead", f"it is said to be ahead: {kept['reason']}")
+    status = family.cluster.ask("db3", "status")
+    expect("orders-copy" in json.dumps(status["warnings"]), f"loudly: {status['warnings']}")
+    expect(family.sql("SELECT count(*) FROM kept") == "0", "its source has lost them, and serves")
+
+
+def test_copy_set_up_with_slips(world):
+    """A wrong password, data in the way, a delay."""
+    family = Family(world, 3, "preferred: 2", ("", "", "    copies: {delay: 1h}\n")).begin_alone()
+    family.put_login("wrong")
+    late = f"mount {world.lab.device(3)} /mnt && mkdir /mnt/data && touch /mnt/data/precious && " \
+           "chown -R postgres /mnt/data && umount /mnt"
+    world.in_node("db3", late)
+    world.cluster.apply(family.yaml(), "db1", "--force")
+    wait_until(lambda: "copies.credentials" in family.run("status"), SOON_S, "status says what is wrong")
+    kept = family.wait("orders-late", "is kept", role="kept", owner=None)
+    expect(kept["reason"]["code"] == "copy-foreign", f"data that is no copy is not removed: {kept['reason']}")
+    family.put_login()
+    family.wait_safe("orders-copy")
+    family.run("recopy", "orders-late", "--yes")
+    family.wait("orders-late", "is made", made=True, phase="online")
+    family.sql("CREATE TABLE wrong AS SELECT 1")
+    flushed = "SELECT count(*) FROM pg_stat_replication WHERE flush_lsn >= '{}'".format(
+        family.sql("SELECT pg_current_wal_flush_lsn()"))
+    wait_until(lambda: family.sql(flushed) == "2", SOON_S, "both have the log")
+    expect(family.sql("SELECT to_regclass('wrong') IS NULL", "orders-late") == "t" and
+           not family.of("orders-late")["safe"], "the one with a delay has not applied it, and is never waited for")
+    secret = world.in_node("db2", f"tail -1 {LOGIN} > /tmp/secret; grep -lsFf /tmp/secret /var/log/holdfastd.log "
+                                  "/var/log/holdfast/* /proc/[0-9]*/cmdline /run/holdfast/*/*.conf", check=False).out
+    expect(not secret, f"the password stands in no log or command line: {secret}")
+    family.sql("ALTER SYSTEM SET synchronous_commit = local")
+    family.sql("SELECT pg_reload_conf()")
+    family.wait("orders-copy", "is not safe when commits do not wait", safe=False)

@@ -1,0 +1,110 @@
+"""A database at two sites, each a cluster of its own: swapped and back, lost and regained."""
+
+import re
+
+from support import database
+from support.client import RowClient
+from support.world import expect, wait_until
+
+from .copies_family import LOGIN, PASSWORD, RULES, SETTINGS, SOON_S
+
+CLUSTER = "sites"
+HERE, THERE = "db1", "db2"
+ADDRESS = {HERE: "10.77.0.131", THERE: "10.77.0.132"}
+INSTANCE = """  orders:
+    engine: {{type: postgresql, data: /srv/orders/data}}
+    disks: [{{device: {device}, mount: /srv/orders}}]
+    address: {address}
+    copies: {{site: {other}, credentials: {login}{more}}}
+"""
+
+
+def _state(world, site, other, lun, more=""):
+    wait_until(lambda: (s := world.cluster.status(site)) and s["cluster"]["current"], SOON_S, f"{site} is a cluster")
+    world.lab[site].put(f"copier\n{PASSWORD}\n", LOGIN, 0o600)
+    world.cluster.apply(world.head(site) + INSTANCE.format(device=world.lab.device(lun), address=ADDRESS[site],
+                                                           other=ADDRESS[other], login=LOGIN, more=more), site)
+
+
+def _wait(world, site, role, phase="online"):
+    def look():
+        found = world.cluster.instance("orders", site)
+        return found if found and (found["copy"]["role"], found["phase"]) == (role, phase) else None
+    return wait_until(look, SOON_S, f"orders is {role} and {phase} at {site}")
+
+
+def _sql(world, site, statement):
+    return database.sql(world.lab, ADDRESS[site], statement, timeout=SOON_S)
+
+
+def _caught_up(world, site, source):
+    position = _sql(world, source, "SELECT pg_current_wal_flush_lsn()")
+    wait_until(lambda: _sql(world, site, f"SELECT pg_last_wal_replay_lsn() >= '{position}'") == "t", SOON_S,
+               f"{site} has all of {source}")
+
+
+def _swap(world, old, new):
+    """Rows are written until the old site stops taking them."""
+    client = RowClient(world.lab, ADDRESS[old], world.folder, 10)
+    try:
+        client.wait_rows(30, SOON_S)
+        world.cluster.run(old, "demote", "orders")
+        _wait(world, old, "copy")
+        world.cluster.run(new, "promote", "orders")
+        _wait(world, new, "primary")
+        client.address = ADDRESS[new]
+        found = client.check()
+    finally:
+        client.process.kill()
+        client.process.wait()
+    expect(found["lost"] == 0 and found["acknowledged"] >= 30, f"a planned swap loses nothing: {found}")
+    _sql(world, new, "CREATE TABLE swapped (); DROP TABLE swapped")
+    _caught_up(world, old, new)
+
+
+def _begin(world):
+    database.prepare(world.lab[HERE], world.lab.device(1), "/srv/orders", settings=SETTINGS)
+    world.lab[THERE].run(["mkfs.ext4", "-q", "-F", world.lab.device(2)])
+    _state(world, HERE, THERE, 1)
+    wait_until(lambda: world.cluster.instance("orders", HERE)["phase"] == "online", SOON_S, "the first site serves")
+    world.in_node(HERE, f"echo '{RULES}' >> /srv/orders/data/pg_hba.conf")
+    _sql(world, HERE, f"CREATE ROLE copier REPLICATION LOGIN PASSWORD $${PASSWORD}$$; SELECT pg_reload_conf()")
+    _state(world, THERE, HERE, 2, ", follows_site: true")
+    _wait(world, THERE, "copy")
+
+
+def _promote_with_loss(world, site):
+    def promoted():
+        said = world.cluster.attempt(site, "promote", "orders")
+        expect(said.rc != 0, "it is not promoted without a word of the loss")
+        loss = re.search(r"--lose (?:'([^']+)'|\"([^\"]+)\"|(\S+))", said.err)
+        return loss and world.cluster.attempt(site, "promote", "orders", "--lose",
+                                              next(filter(None, loss.groups()))).rc == 0
+    wait_until(promoted, SOON_S, "the loss that it shows is taken")
+    _wait(world, site, "primary")
+
+
+def test_site_is_lost_and_regained(world):
+    _begin(world)
+    _swap(world, HERE, THERE)
+    _swap(world, THERE, HERE)
+    refused = world.cluster.attempt(THERE, "promote", "orders")
+    expect(refused.rc != 0 and "demote" in refused.err, f"not while the other site serves: {refused}")
+    _sql(world, HERE, "CREATE TABLE before AS SELECT 1")
+    _caught_up(world, THERE, HERE)
+    world.lab.power_off(HERE)
+    _promote_with_loss(world, THERE)
+    _sql(world, THERE, "CREATE TABLE meanwhile AS SELECT * FROM before")
+    world.lab.cut(THERE, "public")
+    world.lab.power_on(HERE)
+    wait_until(lambda: "other site" in world.cluster.attempt(HERE, "status").out and
+               world.cluster.instance("orders", HERE)["phase"] == "recovering", SOON_S, "it waits, and says why")
+    expect(not world.in_node(HERE, "cat /sys/fs/cgroup/holdfast.slice/orders/cgroup.procs", check=False).out,
+           "no server is started without an answer")
+    world.lab.heal(THERE, "public")
+    kept = _wait(world, HERE, "kept", "offline")
+    expect(kept["reason"]["code"] == "other-site-serves", f"it is superseded: {kept['reason']}")
+    world.cluster.run(HERE, "recopy", "orders", "--yes")
+    _wait(world, HERE, "copy")
+    _swap(world, THERE, HERE)
+    expect(_sql(world, HERE, "SELECT count(*) FROM meanwhile") == "1", "the first site has all that the other took")
