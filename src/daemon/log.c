@@ -47,7 +47,9 @@ static void log_record(const struct hf_state *state, const struct hf_history_rec
     const char *what = hf_change_word((enum hf_change_type)record->type);
     if (record->type == HF_CHANGE_PHASE)
         what = hf_phase_word((enum hf_phase)record->phase);
-    if (record->instance < HF_INSTANCES_MAX)
+    if (record->type == HF_CHANGE_COPY && record->instance < HF_INSTANCES_MAX)
+        hf_log("%s: %s", state->spec.instances[record->instance].name, reason[0] ? reason : what);
+    else if (record->instance < HF_INSTANCES_MAX)
         hf_log("%s: %s %s (generation %u)%s%s%s%s", state->spec.instances[record->instance].name,
                what, node_name(state, record->node), record->generation, reason[0] ? ": " : "",
                reason, choice[0] ? "; " : "", choice);

@@ -12,7 +12,7 @@ FILL = "CREATE TABLE IF NOT EXISTS ballast (t text); INSERT INTO ballast VALUES 
 
 
 def _history(family, name):
-    return family.cluster.ask(family.cluster.any_member(), "history", name, "-n", "200")["records"]
+    return family.cluster.ask(family.cluster.any_member(), "history", "--instance", name, "-n", "200")["records"]
 
 
 def _since(family, name):

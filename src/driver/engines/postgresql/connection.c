@@ -10,6 +10,13 @@
 #include "base/clock.h"
 #include "driver/process/process.h"
 
+/* The server's own log has its notices; libpq would write them into the daemon's. */
+static void pass_over(void *context, const char *notice)
+{
+    (void)context;
+    (void)notice;
+}
+
 /* libpq takes the one in the home folder when there is none, and warns when it is no file. */
 static const char no_password_file[] = "/dev/null/none";
 
@@ -90,6 +97,7 @@ static enum hf_answer begin(struct hf_connection *connection, const char *direct
     if (!connection->pg || PQstatus(connection->pg) == CONNECTION_BAD)
         return fail(connection);
     (void)PQsetErrorVerbosity(connection->pg, PQERRORS_VERBOSE);
+    (void)PQsetNoticeProcessor(connection->pg, pass_over, NULL);
     connection->wants = PGRES_POLLING_WRITING;
     connection->state = HF_CONNECTION_OPENING;
     return HF_ANSWER_NOT_YET;
