@@ -45,7 +45,7 @@ class NativeWorld(World):
             if node["drained"]:
                 self.cluster.run("db1", "resume", node["name"])
         for instance in status["instances"]:
-            self.cluster.attempt("db1", "offline", instance["name"])
+            self.cluster.attempt("db1", "offline", instance["name"], "--yes")
         for instance in status["instances"]:
             self.cluster.wait_phase(instance["name"], "offline", deadline_s=RESTORE_S)
         self.cluster.apply(self.yaml)

@@ -92,6 +92,9 @@ static bool find(const struct hf_status_input *input, uint16_t i, struct target 
     uint32_t within_ms = spec->recovery.within_ms;
     if (!(hf_engine(spec->engine.type)->is & HF_IS_PACED) || within_ms == HF_WITHIN_UNLIMITED)
         return false;
+    if (input->state->instances[i].copy.role ==
+        HF_COPY_FOLLOWS) /* its checkpoints are its source's */
+        return false;
     bool older = serves(input, i) && owner < HF_NODES_MAX && input->untargeted >> owner & 1;
     const json_t *told = told_of(input, i);
     *ret = (struct target){.within_ms = within_ms ? within_ms : HF_TARGET_DEFAULT_MS,

@@ -63,7 +63,7 @@ class Family:
         self.cluster.apply(self.yaml(self.members[:1]))
         self.copies = copies
         owner = self.cluster.wait_online("orders")["owner"]
-        self.world.in_node(owner, f"echo '{RULES}' >> /srv/orders/data/pg_hba.conf")
+        self.world.in_node(owner, f"echo '{RULES}' >> /srv/orders/data/pg_hba.conf; sync -f /srv/orders")
         self.sql(f"CREATE ROLE copier REPLICATION LOGIN PASSWORD $${PASSWORD}$$; SELECT pg_reload_conf()")
         return self
 
