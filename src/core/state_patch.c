@@ -74,7 +74,7 @@ static bool start(struct hf_state *state, const struct hf_change *change, uint64
     run->terms.update_s = terms.update_s;
     run->absent = absent_now(state);
     memcpy(run->who, change->text, HF_NAME_MAX - 1);
-    for (uint8_t n = 0; n < state->node_end; n++)
+    for (uint8_t n = 0; n < state->node_end && n < HF_NODES_MAX; n++)
         run->steps[n] = hf_state_voters(state) & hf_bit(n) ? HF_PATCH_WAITING : HF_PATCH_OUTSIDE;
     note_homes(state);
     return true;

@@ -75,7 +75,7 @@ def test_copy_that_is_lost(world):
     world.cluster.wait_phase("orders", "stranded", deadline_s=SOON_S)
     world.in_node("db2", ["kill", "-KILL", family.stopped])
     refused = family.attempt("promote", "orders-copy")
-    expect(refused.rc != 0 and family.of("orders-copy")["role"] == "copy", f"a person has to accept the loss: {refused}")
+    expect(refused.rc != 0 and family.of("orders-copy")["role"] == "copy", f"a person must accept the loss: {refused}")
 
     def promoted():
         loss = re.search(r"--lose (?:'([^']+)'|\"([^\"]+)\"|(\S+))", family.attempt("promote", "orders-copy").err)
@@ -118,7 +118,10 @@ def test_copy_that_is_ahead(world):
     world.in_node("db1", f"cp {wal} /tmp/before")
     family.sql("INSERT INTO kept SELECT generate_series(1, 5000)")
     wait_until(lambda: family.sql("SELECT count(*) FROM kept", "orders-copy") == "5000", SOON_S, "the copy has them")
-    wait_until(lambda: family.of("orders-copy").get("streams", True), SOON_S, "it streams")
+    family.wait("orders-copy", "streams", streams=True)
+    looked = "SELECT count(*) FROM pg_stat_activity WHERE query = 'EXECUTE look' AND state = 'idle' AND " \
+             f"query_start > '{family.sql('SELECT now()', 'orders-copy')}'"
+    wait_until(lambda: family.sql(looked, "orders-copy") == "1", SOON_S, "its node has seen that")
     group = "/sys/fs/cgroup/holdfast.slice/orders"
     world.in_node("db1", f"echo 1 > {group}/cgroup.freeze; dd if=/tmp/before of={wal} conv=notrunc,fsync bs=1M; "
                          f"rm /tmp/before; echo 1 > {group}/cgroup.kill; echo 0 > {group}/cgroup.freeze")
@@ -136,7 +139,7 @@ def test_copy_set_up_with_slips(world):
     late = f"mount {world.lab.device(3)} /mnt && mkdir /mnt/data && touch /mnt/data/precious && " \
            "chown -R postgres /mnt/data && umount /mnt"
     world.in_node("db3", late)
-    world.cluster.apply(family.yaml(), "db1", "--force")
+    world.cluster.apply(family.yaml(), "db1", "--force", "--yes")
     wait_until(lambda: "copies.credentials" in family.run("status"), SOON_S, "status says what is wrong")
     kept = family.wait("orders-late", "is kept", role="kept", owner=None)
     expect(kept["reason"]["code"] == "copy-foreign", f"data that is no copy is not removed: {kept['reason']}")

@@ -20,6 +20,7 @@
 #define LOOK_MS 100u
 #define TELL_MS 1000u
 #define STILL_MS 2000u
+#define STUCK_MS 10000u
 
 enum { RECEIVER, RECEIVED, REPLAYED, TIMELINE, SOURCE_END, HEARD_MS, APPLIED_MS, XID, FACTS };
 
@@ -50,7 +51,8 @@ struct follow {
     uint64_t facts[FACTS];
     uint64_t system, timeline;
     uint64_t moved_ms, source_ms; /* its replay advanced; the source is asked next */
-    /* The last receiver whose source's start is known, that start, and what it had got. */
+    /* The last receiver whose source's start is known, that start (0: before it had copies), and
+     * what it had got. */
     uint64_t receiver, began, got;
     uint32_t verdict;
 };
@@ -116,7 +118,7 @@ static void compare_starts(struct follow *f)
     char text[128];
     if (!source->began_whole)
         return;
-    if (f->began && source->began != f->began && source->resumed && f->got > source->resumed) {
+    if (source->began != f->began && source->resumed && f->got > source->resumed) {
         (void)snprintf(text, sizeof(text),
                        "it had %" PRIu64 " bytes of log more than its source found",
                        f->got - source->resumed);
@@ -138,6 +140,10 @@ static void find_out(struct follow *f)
                                          timeline > f->timeline ? timeline : f->timeline);
     if (f->source.serves || (said == HF_SAID_LOG_GONE && !f->request->copy.leads))
         conclude(f, said, f->source.text);
+    if (!said && f->source.serves && hf_monotonic_ms() >= f->moved_ms + STUCK_MS)
+        hf_cut(f->source.text, sizeof(f->source.text), "%s",
+               "it does not go on, though its source would send: its server's log says why; "
+               "holdfast recopy makes it anew");
 }
 
 static void ask_source(struct follow *f, uint64_t now_ms)
