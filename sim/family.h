@@ -2,7 +2,7 @@
  * family.h - a world with copies: instance 0 and those that follow it, each on an array of its own.
  *
  * family.c has servers, logs and clients; family_steps.c the drivers; family_plan.c what a seed
- * draws, and how it must end; copies.c is the program.
+ * draws, and how it must end; family_stories.c what seeds seldom draw; copies.c is the program.
  */
 #ifndef HF_SIM_FAMILY_H
 #define HF_SIM_FAMILY_H
@@ -95,7 +95,13 @@ void sim_family_draw(struct sim_family_plan *plan, uint64_t seed);
 /* Every order of three faults, numbered from 0; false beyond the last. */
 bool sim_family_order(struct sim_family_plan *plan, uint64_t number);
 void sim_family_run(struct sim_world *world, const struct sim_family_plan *plan);
-/* For planted faults: seeds until one goes wrong; returns how many did. */
+/* In place of drawn faults: in a cluster of three nodes, with one copy, which is preferred. */
+typedef void sim_family_story(struct sim_world *world, unsigned variant);
+void sim_family_tell(struct sim_world *world, sim_family_story *story, unsigned variant);
+/* For planted faults: the stories, then seeds, until one goes wrong; returns how many did. */
 unsigned sim_families(struct sim_world *world);
+
+/* family_stories.c */
+unsigned sim_family_stories(struct sim_world *world);
 
 #endif

@@ -325,10 +325,10 @@ static void finish(struct sim_world *world)
     must(world, family->commits > commits, "nothing is acknowledged");
 }
 
-void sim_family_run(struct sim_world *world, const struct sim_family_plan *plan)
+static void begin(struct sim_world *world, const struct sim_family_plan *plan)
 {
     static struct run run;
-    uint64_t root = plan->seed / ALIKE, key = root + 1, ends = 0;
+    uint64_t root = plan->seed / ALIKE, key = root + 1;
     world->user = &run;
     world->on_fault = on_fault;
     if (!world->trace && sim_saved_back(world, key)) {
@@ -341,6 +341,21 @@ void sim_family_run(struct sim_world *world, const struct sim_family_plan *plan)
     }
     run.plan = *plan;
     world->rng.state = plan->seed * 0x94d049bb133111ebull + 1;
+}
+
+void sim_family_tell(struct sim_world *world, sim_family_story *story, unsigned variant)
+{
+    begin(world, &(struct sim_family_plan){.seed = variant % ALIKE});
+    if (!world->violation[0])
+        story(world, variant);
+    if (!world->violation[0])
+        finish(world);
+}
+
+void sim_family_run(struct sim_world *world, const struct sim_family_plan *plan)
+{
+    uint64_t ends = 0;
+    begin(world, plan);
     for (unsigned f = 0; f < plan->faults; f++) {
         const struct sim_fault *fault = &plan->fault[f];
         sim_at(world, world->now + fault->at, SIM_EV_FAULT, 0, 0, f, 0);
@@ -421,15 +436,16 @@ void sim_family_draw(struct sim_family_plan *plan, uint64_t seed)
 unsigned sim_families(struct sim_world *world)
 {
     struct sim_family_plan plan;
-    unsigned bad = 0;
     sim_saved_forget(world);
+    unsigned bad = sim_family_stories(world);
     for (uint64_t k = 0; k < (world->hunting ? HUNT_SEEDS : CLEAN_SEEDS) && !bad; k++) {
         sim_family_draw(&plan, k / 32 * ALIKE + k % 32);
         sim_family_run(world, &plan);
         bad = world->violation[0] != '\0';
+        if (bad)
+            printf("     copies --seed %llu: %s\n", (unsigned long long)plan.seed,
+                   world->violation);
     }
-    if (bad)
-        printf("     copies --seed %llu: %s\n", (unsigned long long)plan.seed, world->violation);
     sim_saved_forget(world);
     return bad;
 }

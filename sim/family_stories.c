@@ -1,0 +1,149 @@
+/*
+ * family_stories.c - what seeds with copies hardly ever draw: a node's own disk, or its messages,
+ * are late at the very moment of a decision. Each story is made for a planted fault, and ends as a
+ * seed does.
+ */
+#include "family.h"
+
+#define VARIANTS 8u
+#define PRIMARY 0u
+#define COPY 1u
+
+static const struct hf_instance_state *member(const struct sim_world *world, uint16_t i)
+{
+    return &sim_state_of(world)->instances[i];
+}
+
+static void pass(struct sim_world *world, uint64_t ms)
+{
+    sim_run(world, world->now + ms * SIM_MS);
+}
+
+/* Of three, the one that has neither member. */
+static uint8_t idle_node(const struct sim_world *world)
+{
+    return (uint8_t)(3 - member(world, PRIMARY)->owner - member(world, COPY)->owner);
+}
+
+/* Nothing reaches the own disks of these nodes before their power goes. */
+static void stall_journals(struct sim_world *world, uint64_t nodes)
+{
+    for (uint8_t n = 0; n < world->nodes; n++) {
+        if (nodes & sim_bit(n))
+            world->node[n].journal.busy_until = world->now + 600 * SIM_S;
+    }
+}
+
+static void full_stop(struct sim_world *world, uint64_t back)
+{
+    for (uint8_t n = 0; n < world->nodes; n++) {
+        world->node[n].journal.count = world->node[n].journal.synced;
+        sim_power_off(world, n);
+    }
+    pass(world, 1000);
+    for (uint8_t n = 0; n < world->nodes; n++) {
+        if (back & sim_bit(n))
+            sim_power_on(world, n);
+    }
+}
+
+static void cut_until_out(struct sim_world *world)
+{
+    world->family->member[COPY].cut = true;
+    pass(world, 5000);
+    if (member(world, COPY)->copy.stand != HF_STAND_OUT)
+        sim_violation(world, "setup: a copy that is cut off is still waited for");
+}
+
+static void ask(struct sim_world *world, uint8_t n, enum hf_verb verb, uint16_t i, uint8_t to)
+{
+    (void)sim_ask(world, n, verb, i, to, NULL);
+    pass(world, 4000);
+}
+
+/* One disk alone has that the copy came back. The others serve without it, then that state wins. */
+static void minority_knows(struct sim_world *world, unsigned variant)
+{
+    uint64_t others = world->first & ~sim_bit(idle_node(world));
+    cut_until_out(world);
+    stall_journals(world, others);
+    world->family->member[COPY].cut = false;
+    pass(world, 1000 + 100 * variant);
+    world->family->member[COPY].cut = true;
+    full_stop(world, others);
+    stall_journals(world, others);
+    pass(world, 15000);
+    full_stop(world, world->first);
+    pass(world, 15000);
+}
+
+/* No disk has the promotion, and the array is back after the full stop. */
+static void promotion_forgotten(struct sim_world *world, unsigned variant)
+{
+    stall_journals(world, world->first);
+    world->family->member[PRIMARY].gone = true;
+    pass(world, 5000 + 100 * variant);
+    full_stop(world, world->first);
+    world->family->member[PRIMARY].gone = false;
+    pass(world, 15000);
+}
+
+/* The array hangs, and the primary's node is cut off before it hears that it is to give way. */
+static void source_cut_off(struct sim_world *world, unsigned variant)
+{
+    struct sim_fault apart = {.kind = SIM_F_PARTITION, .b = sim_bit(member(world, PRIMARY)->owner)};
+    pass(world, 15000); /* nobody has just started: I8 excuses those */
+    world->family->member[PRIMARY].gone = true;
+    world->family->member[PRIMARY].errors_us = world->now + 60 * SIM_S;
+    pass(world, sim_state_of(world)->spec.cluster.disk_silence_ms * variant / VARIANTS);
+    sim_fault_start(world, &apart);
+    pass(world, 30000);
+}
+
+/* The heir takes over before it has heard that the copy is safe again. */
+static void heir_behind(struct sim_world *world, unsigned variant)
+{
+    uint8_t owner = member(world, PRIMARY)->owner, heir = idle_node(world);
+    cut_until_out(world);
+    world->node[heir].inbox_free = world->now + (2500 + 250 * variant) * SIM_MS;
+    world->family->member[COPY].cut = false;
+    pass(world, 600);
+    world->family->member[COPY].cut = true;
+    sim_power_off(world, owner);
+    pass(world, 10000);
+}
+
+/* The copy goes and comes, while the last that was heard of the primary is that it has all. */
+static void primary_unheard(struct sim_world *world, unsigned variant)
+{
+    uint8_t coordinator = member(world, PRIMARY)->owner, owner = idle_node(world);
+    ask(world, coordinator, HF_VERB_MOVE, PRIMARY, owner);
+    pass(world, 6000);
+    world->node[owner].order_free = world->now + (7000 + 250 * variant) * SIM_MS;
+    world->family->member[COPY].cut = true;
+    ask(world, coordinator, HF_VERB_OFFLINE, COPY, HF_NODE_NONE);
+    ask(world, coordinator, HF_VERB_ONLINE, COPY, HF_NODE_NONE);
+    pass(world, 2000);
+}
+
+unsigned sim_family_stories(struct sim_world *world)
+{
+    static const struct {
+        const char *name;
+        sim_family_story *tell;
+    } stories[] = {{"a minority knows", minority_knows},
+                   {"a promotion is forgotten", promotion_forgotten},
+                   {"the source is cut off", source_cut_off},
+                   {"the heir is behind", heir_behind},
+                   {"the primary is not heard", primary_unheard}};
+    for (unsigned variant = 0; variant < VARIANTS; variant++) {
+        for (unsigned s = 0; s < sizeof(stories) / sizeof(stories[0]); s++) {
+            sim_family_tell(world, stories[s].tell, variant);
+            if (!world->violation[0])
+                continue;
+            printf("     copies, %s (%u): %s\n", stories[s].name, variant, world->violation);
+            return 1;
+        }
+    }
+    return 0;
+}
