@@ -8,6 +8,8 @@
  */
 #include "family.h"
 
+#include "core/membership.h"
+
 uint32_t sim_log_rows(const struct sim_log *log)
 {
     return log->count ? log->part[log->count - 1].end : 0;
@@ -155,7 +157,7 @@ void sim_family_work(struct sim_world *world)
     }
 }
 
-/* By a member that has heard all that was decided. */
+/* By a member that has heard all that was decided: too few may have missed any of it. */
 static void check_safe_set(struct sim_world *world)
 {
     const struct sim_family *family = world->family;
@@ -164,6 +166,9 @@ static void check_safe_set(struct sim_world *world)
         world->ring[world->node[n].ring].broken || world->ring[world->node[n].ring].dead)
         return;
     const struct hf_state *state = hf_core_state(world->node[n].core);
+    if (!hf_enough_nodes(hf_up_nodes(world->node[n].core), hf_state_voters(state)) &&
+        state->epoch < world->history_epoch)
+        return;
     for (uint16_t i = 0; i < family->count; i++) {
         if (state->instances[i].copy.stand == HF_STAND_SAFE &&
             !sim_log_within(&family->acknowledged, &family->member[i].log))

@@ -1,6 +1,6 @@
 /*
  * family_stories.c - what seeds with copies hardly ever draw: a node's own disk, or its messages,
- * are late at the very moment of a decision. Each story is made for a planted fault, and ends as a
+ * are late at the very moment of a decision. Stories are made for planted faults, and end as a
  * seed does.
  */
 #include "family.h"
@@ -126,6 +126,47 @@ static void primary_unheard(struct sim_world *world, unsigned variant)
     pass(world, 2000);
 }
 
+/* The idle node is cut off while the copy is out. The others lose their power, and of one only
+ * corosync comes back: with its vote the idle node takes the primary. Returns that node. */
+static uint8_t leave_one_daemon(struct sim_world *world, unsigned variant, bool copy_returns)
+{
+    uint8_t left = idle_node(world), owner = member(world, PRIMARY)->owner;
+    uint8_t other = member(world, COPY)->owner, voter = variant % 2 ? owner : other;
+    struct sim_fault apart = {.kind = SIM_F_PARTITION, .b = sim_bit(left)};
+    cut_until_out(world);
+    sim_fault_start(world, &apart);
+    pass(world, 3000);
+    world->family->member[COPY].cut = !copy_returns;
+    pass(world, 1000);
+    sim_power_off(world, owner);
+    sim_power_off(world, other);
+    world->family->member[COPY].cut = true;
+    sim_fault_end(world, &apart);
+    sim_power_on(world, voter);
+    world->node[voter].life++; /* its services do not start by themselves */
+    sim_group_start(world, voter);
+    pass(world, 20000);
+    if (!sim_server_runs(world, left, PRIMARY))
+        sim_violation(world, "setup: the last daemon has not started the primary");
+    return left;
+}
+
+static void last_daemon_behind(struct sim_world *world, unsigned variant)
+{
+    (void)leave_one_daemon(world, variant, true);
+}
+
+/* It has missed nothing, which only a person can know. */
+static void last_daemon_forced(struct sim_world *world, unsigned variant)
+{
+    uint8_t left = leave_one_daemon(world, variant, false);
+    uint64_t commits = world->family->commits;
+    world->force = true;
+    ask(world, left, HF_VERB_OFFLINE, COPY, HF_NODE_NONE);
+    if (world->family->commits == commits)
+        sim_violation(world, "I4: the primary waits for a copy that was forced offline");
+}
+
 unsigned sim_family_stories(struct sim_world *world)
 {
     static const struct {
@@ -135,7 +176,9 @@ unsigned sim_family_stories(struct sim_world *world)
                    {"a promotion is forgotten", promotion_forgotten},
                    {"the source is cut off", source_cut_off},
                    {"the heir is behind", heir_behind},
-                   {"the primary is not heard", primary_unheard}};
+                   {"the primary is not heard", primary_unheard},
+                   {"the last daemon is behind", last_daemon_behind},
+                   {"the last daemon is forced", last_daemon_forced}};
     for (unsigned variant = 0; variant < VARIANTS; variant++) {
         for (unsigned s = 0; s < sizeof(stories) / sizeof(stories[0]); s++) {
             sim_family_tell(world, stories[s].tell, variant);

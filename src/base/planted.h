@@ -151,6 +151,8 @@
     X(START_WAITS_FOR_NONE, 0, "a primary waits for its copies only some time after its start")    \
     X(EARLY_TRUSTS_STATE, 0,                                                                       \
       "who begins early waits only for the copies that it knows to be safe")                       \
+    X(FEW_TRUST_STATE, 0,                                                                          \
+      "too few to know the newest state wait only for the copies safe in theirs")                  \
     X(ANY_COPY_PROMOTED, 0, "a copy that is not safe is promoted by itself")                       \
     X(SOURCE_NOT_STOPPED, 0, "a copy is promoted while its source is still reached")               \
     X(LOST_SOURCE_NOT_AWAITED, 0,                                                                  \

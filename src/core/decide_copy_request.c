@@ -114,10 +114,10 @@ void hf_copy_request_follows(struct hf_core *core, const struct hf_head *head,
     if (change->type == HF_CHANGE_COPY && change->phase != HF_COPY_PROMOTE &&
         v.state->owner != HF_NODE_NONE)
         hf_case_stop(&v, &change->reason, HF_NODE_NONE, 0);
-    if (head->verb != HF_VERB_OFFLINE || v.state->copy.stand == HF_STAND_OUT ||
-        !is_forced(&f, head))
+    if (head->verb != HF_VERB_OFFLINE || i == f.leader || !is_forced(&f, head))
         return;
     struct hf_change out = hf_family_change(i, HF_COPY_STAND, HF_REASON_COPY_OFFLINE, f.leader);
     out.number = HF_STAND_OUT;
+    out.flags = HF_FLAG_FORCED;
     hf_propose(proposal, &out);
 }

@@ -151,7 +151,7 @@ static void applied(struct hf_core *core, const struct hf_change *change)
         break;
     case HF_CHANGE_COPY:
         core->sync_now = core->ack_now = true;
-        hf_local_copy_decided(core, change->instance);
+        hf_local_copy_decided(core, change);
         break;
     case HF_CHANGE_NODE_REMOVE:
         core->synced &= ~hf_bit(change->node);

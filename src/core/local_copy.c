@@ -11,6 +11,7 @@
 
 #include "base/planted.h"
 #include "core/actions.h"
+#include "core/decide.h"
 #include "core/early.h"
 #include "core/inside.h"
 #include "core/local.h"
@@ -27,14 +28,24 @@ static const struct hf_copy_state *root_of(const struct hf_core *core, uint16_t 
     return &core->state.instances[hf_copy_root(&core->state, i)].copy;
 }
 
-/* Who begins before it is decided may have missed that a copy has become safe. */
+/* Corosync has a quorum also with nodes whose daemons are away: a daemon that was cut off, and
+ * meets only such, goes on with what it knew. */
+static bool may_be_outdated(const struct hf_core *core, uint16_t i)
+{
+    return !hf_enough_nodes(hf_up_nodes(core), hf_state_voters(&core->state)) &&
+           !hf_epoch_of_ring(core) && !HF_PLANTED(FEW_TRUST_STATE) &&
+           core->local[hf_copy_root(&core->state, i)].copy.forced_epoch != core->state.epoch;
+}
+
+/* Who begins before it is decided, or among too few, may have missed that a copy became safe. */
 static uint8_t awaited_at_start(const struct hf_core *core, uint16_t i)
 {
     uint16_t members[HF_MEMBERS_MAX];
     unsigned awaited = hf_copy_awaited(&core->state, i);
     if (HF_PLANTED(START_WAITS_FOR_NONE))
         return 0;
-    if (!hf_early(core, i) || !hf_copy_wanted(&core->state, i) || HF_PLANTED(EARLY_TRUSTS_STATE))
+    bool early = hf_early(core, i) && !HF_PLANTED(EARLY_TRUSTS_STATE);
+    if (!hf_copy_wanted(&core->state, i) || !(early || may_be_outdated(core, i)))
         return (uint8_t)awaited;
     for (unsigned k = 0, count = hf_copy_members(&core->state, i, members); k < count; k++) {
         if (members[k] != i && !core->state.spec.instances[members[k]].copies.delay_ms)
@@ -75,9 +86,10 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
         local->copy.subject = subject(core, i, ret.role);
         say(local, 0);
     }
+    bool begins =
+        step == HF_STEP_ENGINE_START || (step == HF_STEP_PROMOTE && may_be_outdated(core, i));
     if (ret.role == HF_COPY_PRIMARY)
-        ret.awaited = step == HF_STEP_ENGINE_START ? awaited_at_start(core, i)
-                                                   : hf_copy_awaited(&core->state, i);
+        ret.awaited = begins ? awaited_at_start(core, i) : hf_copy_awaited(&core->state, i);
     return ret;
 }
 
@@ -91,6 +103,8 @@ static bool may_begin(struct hf_core *core, const struct hf_local *local)
 static void watch_copies(struct hf_core *core, uint16_t i, uint8_t role)
 {
     struct hf_local *local = &core->local[i];
+    if (role == HF_COPY_PRIMARY && may_be_outdated(core, i))
+        return; /* its server is let off nobody */
     if (local->copy.subject != subject(core, i, role) || role == HF_COPY_NONE)
         hf_emit_cancel(core, &local->copy.id);
     if (local->copy.id || role == HF_COPY_NONE || !may_begin(core, local))
@@ -269,7 +283,10 @@ void hf_local_copy_told(struct hf_core *core, uint8_t node, const struct hf_repo
     gave->nodes = report->gave_way ? gave->nodes | hf_bit(node) : gave->nodes & ~hf_bit(node);
 }
 
-void hf_local_copy_decided(struct hf_core *core, uint16_t i)
+void hf_local_copy_decided(struct hf_core *core, const struct hf_change *change)
 {
+    uint16_t i = change->instance;
+    if (change->flags & HF_FLAG_FORCED)
+        core->local[hf_copy_root(&core->state, i)].copy.forced_epoch = core->state.epoch;
     core->local[i].report |= core->state.instances[i].copy.turn == HF_TURN_GIVES_WAY;
 }

@@ -27,6 +27,6 @@ bool hf_local_copy_silenced(const struct hf_core *core, uint16_t i);
 void hf_local_copy_report(const struct hf_core *core, uint16_t i, struct hf_report *report);
 void hf_local_copy_told(struct hf_core *core, uint8_t node, const struct hf_report *report);
 /* A change of its family was applied. */
-void hf_local_copy_decided(struct hf_core *core, uint16_t i);
+void hf_local_copy_decided(struct hf_core *core, const struct hf_change *change);
 
 #endif

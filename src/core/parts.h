@@ -93,6 +93,7 @@ struct hf_local_copy {
     uint64_t subject; /* what that is said of */
     uint64_t id, source_id, retry_ms;
     uint64_t source_ok_ms; /* the primary's disk answered */
+    uint64_t forced_epoch; /* of the root: in it a person has done without a majority */
     bool source_fails, source_gone;
 };
 
