@@ -13,6 +13,7 @@
 # make guide  three bare machines become a cluster, by the commands of docs/GUIDE.md; it is left running
 # make sim    the simulator, SEEDS=100000 FIRST=1
 # make swarm  a long run of it, SEEDS=2000000 FIRST=1, built for speed
+# make swarm-copies  the same for instances with copies, SEEDS=1000000 FIRST=0, and every order of three faults
 # make fuzz   every fuzzer of test/fuzz for T=60 seconds; installs clang
 # The rest of the build is Meson's: see meson.build.
 
@@ -20,7 +21,7 @@ BUILD ?= build
 STAGE = $(CURDIR)/$(BUILD)/stage
 LAB_INSTALL = $(STAGE)/usr/local
 
-.PHONY: all build deps browser stage lab demo drill soak guide deb check bench bench-busy bench-poolers bench-compare bench-rest bench-multipath bench-web bench-marks bench-copies sim swarm fuzz clean format
+.PHONY: all build deps browser stage lab demo drill soak guide deb check bench bench-busy bench-poolers bench-compare bench-rest bench-multipath bench-web bench-marks bench-copies sim swarm swarm-copies fuzz clean format
 
 all: build
 
@@ -97,6 +98,9 @@ sim: build
 
 swarm: deps
 	@tools/swarm $(BUILD)-swarm $(or $(SEEDS),2000000) $(or $(FIRST),1)
+
+swarm-copies: build
+	@tools/swarm-copies $(BUILD)/sim/copies $(or $(SEEDS),1000000) $(or $(FIRST),0)
 
 deb:
 	@tools/deb $(BUILD)/deb

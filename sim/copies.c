@@ -2,7 +2,7 @@
  * copies.c - the simulator for instances with copies (family.h).
  *
  *   copies --seeds N [--first K]   drawn clusters and faults
- *   copies --orders                every order of three faults, at three distances
+ *   copies --orders [--every K]    every order of three faults, at three distances; each Kth
  *   copies --seed S, --order N     one of these, with all printed
  */
 #include <stdlib.h>
@@ -22,14 +22,25 @@ static uint64_t number(int argc, char **argv, int at)
     return at < argc ? strtoull(argv[at], NULL, 10) : 0;
 }
 
+static int usage(void)
+{
+    (void)fputs(
+        "usage: copies --seeds N [--first K] | --orders [--every K] | --seed S | --order N\n",
+        stderr);
+    return 2;
+}
+
 int main(int argc, char **argv)
 {
     static struct sim_coverage coverage;
     bool one = is(argc, argv, 1, "--seed") || is(argc, argv, 1, "--order");
     bool orders = is(argc, argv, 1, "--orders") || is(argc, argv, 1, "--order");
     if (!one && !orders && !is(argc, argv, 1, "--seeds"))
-        return 2;
+        return usage();
     uint64_t first = number(argc, argv, one ? 2 : 4), runs = 0, bad = 0;
+    uint64_t step = is(argc, argv, 2, "--every") ? number(argc, argv, 3) : 1;
+    if (!step)
+        return usage();
     uint64_t count = one ? 1 : orders ? UINT64_MAX : number(argc, argv, 2);
     struct sim_world *world = sim_world_new();
     struct sim_family_plan plan;
@@ -37,15 +48,16 @@ int main(int argc, char **argv)
     world->trace = one ? stdout : NULL;
     world->trace_steps = one;
     for (; runs < count && bad < TOLD_MAX; runs++) {
+        uint64_t at = first + runs * step;
         if (!orders)
-            sim_family_draw(&plan, first + runs);
-        else if (!sim_family_order(&plan, first + runs))
+            sim_family_draw(&plan, at);
+        else if (!sim_family_order(&plan, at))
             break;
         sim_family_run(world, &plan);
         bad += world->violation[0] != '\0';
         if (world->violation[0])
-            printf("copies --%s %llu: %s\n", orders ? "order" : "seed",
-                   (unsigned long long)(first + runs), world->violation);
+            printf("copies --%s %llu: %s\n", orders ? "order" : "seed", (unsigned long long)at,
+                   world->violation);
         (void)fflush(stdout);
     }
     printf("copies: %llu %s, %llu violations\n", (unsigned long long)runs,
