@@ -26,6 +26,8 @@ ROWS = (
     ("`move`", ("move main db3 --yes", "move main db2 --yes")),
     ("`offline`, `online`", ("offline main --yes", "online main --yes")),
     ("`drain`, `resume`", ("drain db3 --yes", "resume db3")),
+    ("`promote`, `demote`, `mark`", ("promote main", "demote main", "mark x")),
+    ("`promote --lose`, `recopy`", ("promote main --lose all", "recopy main --yes")),
     ("`alerts test`", ("alerts test",)),
     ("`validate`, `disks`, of all nodes", ("validate --only storage.mount-owner", "disks")),
     ("`validate FILE`, of all nodes", (f"validate {OPEN} --only storage.mount-owner",)),
@@ -36,7 +38,8 @@ ROWS = (
 )
 # Of who may, and is told something else than "done".
 ENDS = {"plan": (0, 8), "upgrade-check": (0, 14), "node remove": (1,), "confirm-fenced": (1,),
-        "config rollback": (0, 7), "alerts test": (1,)}
+        "config rollback": (0, 7), "alerts test": (1,), "promote": (1,), "demote": (1,), "recopy": (1,),
+        "mark": (1,)}
 # What programs ask on the socket and no row above has: the least who may.
 REQUESTS = {'{"verb":"trial","instance":"none"}': "administer", '{"verb":"facts","text":""}': "administer",
             '{"verb":"apply","text":"","dry_run":true}': "administer", '{"verb":"versions"}': "view",
