@@ -106,12 +106,29 @@ static void check_instance(struct hf_reader *r, unsigned i, unsigned by_commands
     check_settings(r, instance, yaml);
 }
 
+static void check_copy(struct hf_reader *r, unsigned i)
+{
+    const struct hf_instance_spec *copy = &r->spec->instances[i];
+    const struct hf_instance_spec *source = &r->spec->instances[copy->copies.follows - 1];
+    hf_reader_enter(r, "instance", copy->name);
+    if (copy->ship != HF_SHIP_NO)
+        hf_fault(r, hf_check_at(r->instances[i], "ship"),
+                 "`ship` holds for a source and all its copies: the primary ships.\n"
+                 "  State it at %s.",
+                 source->name);
+    else if (source->ship != HF_SHIP_NO)
+        check_settings(r, copy, hf_check_at(hf_check_at(r->instances[i], "engine"), "settings"));
+}
+
 void hf_check_shipping(struct hf_reader *r)
 {
     const struct hf_shipping_spec *shipping = &r->spec->cluster.shipping;
     unsigned shipped = 0, by_commands = 0;
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (!r->instances[i] || r->spec->instances[i].ship == HF_SHIP_NO)
+        bool is_copy = r->instances[i] && r->spec->instances[i].copies.follows;
+        if (is_copy)
+            check_copy(r, i);
+        if (!r->instances[i] || is_copy || r->spec->instances[i].ship == HF_SHIP_NO)
             continue;
         shipped++;
         by_commands += r->spec->instances[i].ship == HF_SHIP_COMMANDS;

@@ -137,6 +137,19 @@ static bool is_named(const char *only, const char *name)
 }
 
 /* Why an instance can have no part in a mark; "" = it can. */
+static bool follows_site(const struct hf_state *state, uint16_t i)
+{
+    return state->spec.instances[i].copies.site[0] &&
+           state->instances[hf_order_serving(state, i)].copy.role == HF_COPY_FOLLOWS;
+}
+
+/* A primary that is stopped for its successor was not taken offline. */
+static bool is_to_serve(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_instance_state *serving = &state->instances[hf_order_serving(state, i)];
+    return serving->wanted || (serving->copy.turn == HF_TURN_GIVES_WAY && serving->copy.was_wanted);
+}
+
 static void find_hindrance(const struct hf_marking *marking, uint16_t i, char *ret, size_t size)
 {
     const struct hf_instance_spec *spec = &state_of(marking)->spec.instances[i];
@@ -144,6 +157,11 @@ static void find_hindrance(const struct hf_marking *marking, uint16_t i, char *r
     if (!(engine->is & HF_IS_SHIPPED))
         (void)snprintf(ret, size, "it is %s, which Holdfast can neither mark nor restore",
                        engine->name);
+    else if (spec->copies.follows)
+        (void)snprintf(ret, size, "it is a copy, and is marked as %.63s when it is the primary",
+                       state_of(marking)->spec.instances[spec->copies.follows - 1].name);
+    else if (follows_site(state_of(marking), i))
+        (void)snprintf(ret, size, "it follows another site, and is marked there");
     else
         (void)snprintf(ret, size, "%s",
                        spec->ship == HF_SHIP_NO ? "its log is not shipped (`ship` in cluster.yaml)"
@@ -152,7 +170,7 @@ static void find_hindrance(const struct hf_marking *marking, uint16_t i, char *r
 }
 
 /* What is left out is named. Of what ships, only the schedule leaves out, and only what people have
- * taken offline. */
+ * taken offline; and each mark what follows another site. */
 static int choose(struct hf_marking *marking, const char *only, struct hf_error *error)
 {
     const struct hf_state *state = state_of(marking);
@@ -167,13 +185,12 @@ static int choose(struct hf_marking *marking, const char *only, struct hf_error 
     for (uint16_t i = 0; i < state->instance_end; i++) {
         const struct hf_instance_spec *spec = &state->spec.instances[i];
         char why[160];
-        if (!spec->name[0])
+        if (!spec->name[0] || (spec->copies.follows && !(only && is_named(only, spec->name))))
             continue;
         find_hindrance(marking, i, why, sizeof(why));
         bool wanted = only ? is_named(only, spec->name)
-                           : spec->ship != HF_SHIP_NO &&
-                                 (marking->own.connection ||
-                                  state->instances[hf_order_serving(state, i)].wanted);
+                           : spec->ship != HF_SHIP_NO && !follows_site(state, i) &&
+                                 (marking->own.connection || is_to_serve(state, i));
         hf_error_set(error, "%s: %s%s", spec->name, why, only ? "" : " (--only marks the others)");
         if (wanted && why[0])
             return -EINVAL;

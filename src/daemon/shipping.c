@@ -40,6 +40,7 @@ struct chore {
 
 struct kept {
     char name[HF_NAME_MAX];
+    uint16_t serving;
     uint32_t generation, attempt;
     struct chore look, tidy;
 };
@@ -84,8 +85,11 @@ json_t *hf_shipping_order(const struct hf_daemon *daemon, uint16_t instance)
 
 void hf_shipping_command(const struct hf_daemon *daemon, uint16_t instance, char *ret, size_t size)
 {
-    bool ships = hf_core_state(daemon->core)->spec.instances[instance].ship != HF_SHIP_NO;
-    json_auto_t *order = ships ? hf_shipping_order(daemon, instance) : NULL;
+    /* A copy is promoted without a restart: it has its source's command from its start on. */
+    const struct hf_state *state = hf_core_state(daemon->core);
+    uint16_t root = hf_copy_root(state, instance);
+    bool ships = state->spec.instances[root].ship != HF_SHIP_NO;
+    json_auto_t *order = ships ? hf_shipping_order(daemon, root) : NULL;
     /* A part of a command is another command; one that fails keeps the log. */
     if ((size_t)snprintf(ret, size, "%s", hf_shipping_text(order, "command")) >= size ||
         (ships && !ret[0]))
@@ -110,7 +114,8 @@ uint8_t hf_shipping_node(const struct hf_daemon *daemon, uint16_t instance)
 {
     const struct hf_state *state = hf_core_state(daemon->core);
     const struct hf_instance_state *now = &state->instances[hf_order_serving(state, instance)];
-    return now->phase == HF_ONLINE ? now->owner : HF_NODE_NONE;
+    return now->phase == HF_ONLINE && !hf_order_follows(state, instance) ? now->owner
+                                                                         : HF_NODE_NONE;
 }
 
 bool hf_shipping_leads(const struct hf_daemon *daemon)
@@ -232,13 +237,15 @@ static void follow_instance(struct hf_daemon *daemon, uint16_t i)
     struct kept **kept = &daemon->shipping->kept[i];
     struct hf_local_view view = {.phase = HF_OFFLINE};
     uint16_t serving = hf_order_serving(state, i);
-    if (spec->name[0] && spec->ship != HF_SHIP_NO)
+    if (spec->name[0] && spec->ship != HF_SHIP_NO && !hf_order_follows(state, i))
         hf_core_local_view(daemon->core, serving, &view);
-    if (*kept && (view.phase != HF_ONLINE || view.generation != (*kept)->generation ||
+    if (*kept && (view.phase != HF_ONLINE || serving != (*kept)->serving ||
+                  view.generation != (*kept)->generation ||
                   state->instances[serving].attempt != (*kept)->attempt))
         let_go(kept, hf_job_cancel);
     if (!*kept && view.phase == HF_ONLINE && (*kept = calloc(1, sizeof(**kept))) != NULL) {
         memcpy((*kept)->name, spec->name, HF_NAME_MAX);
+        (*kept)->serving = serving;
         (*kept)->generation = view.generation;
         (*kept)->attempt = state->instances[serving].attempt;
         (*kept)->look = (struct chore){.daemon = daemon, .name = (*kept)->name, .word = "look"};

@@ -32,6 +32,7 @@ static json_t *told_of(const struct hf_status_input *input, const char *word, ui
 {
     const struct hf_state *state = input->state;
     return state->spec.instances[i].ship != HF_SHIP_NO && hf_status_current(input) &&
+                   !hf_order_follows(state, i) &&
                    state->instances[hf_order_serving(state, i)].phase == HF_ONLINE
                ? told(input, word, state->spec.instances[i].name)
                : NULL;

@@ -17,8 +17,13 @@ bool hf_mark_name_is(const char *text)
 
 uint16_t hf_order_serving(const struct hf_state *state, uint16_t instance)
 {
-    (void)state;
-    return instance;
+    return hf_copy_meant(state, instance);
+}
+
+bool hf_order_follows(const struct hf_state *state, uint16_t instance)
+{
+    enum hf_copy_role role = hf_copy_acts_as(state, hf_order_serving(state, instance));
+    return role != HF_COPY_NONE && role != HF_COPY_PRIMARY;
 }
 
 static const char *text_of(const json_t *object, const char *key)

@@ -21,6 +21,9 @@ bool hf_mark_name_is(const char *text);
  * those that are shipped, frozen and backed up. */
 uint16_t hf_order_serving(const struct hf_state *state, uint16_t instance);
 
+/* That server is no primary, as at a site that follows another: it has no log of its own. */
+bool hf_order_follows(const struct hf_state *state, uint16_t instance);
+
 json_t *hf_order_cluster(const struct hf_spec *spec);
 
 /* For an instance that a mark names: part has "type", "user" and "way". */

@@ -184,6 +184,23 @@ static int lay_out(struct hf_ship *ship)
     return r < 0 ? r : write_text(ship, "data/recovery.signal", "");
 }
 
+/* The store lacks the history of a timeline that began before its log was shipped. */
+static int write_history(struct hf_ship *ship, const json_t *cut)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    unsigned line = (unsigned)hf_ship_number(cut, "line");
+    hf_strbuf_init(&text);
+    for (unsigned before = 1; before < line; before++) {
+        uint64_t left = (uint64_t)hf_ship_number(json_object_get(cut, "forks"),
+                                                 hf_ship_path("%u", before).text);
+        if (left)
+            hf_strbuf_addf(&text, "%u\t%X/%X\n", before, (unsigned)(left >> 32), (unsigned)left);
+    }
+    return text.length
+               ? write_text(ship, hf_ship_path("data/pg_wal/%08X.history", line).text, text.data)
+               : 0;
+}
+
 /* A recovery also asks for files that never were: one counts when the log has ended too early. */
 static int why_not(struct hf_ship *ship)
 {
@@ -222,7 +239,7 @@ int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut)
     struct hf_strbuf HF_STRBUF_CLEANUP fetch;
     hf_strbuf_init(&fetch);
     int r = lay_out(ship);
-    if (r < 0)
+    if (r < 0 || (r = write_history(ship, cut)) < 0)
         return r;
     json_t *argv = hf_postgresql_restored(ship, cut, 0);
     add_fetch(ship, &fetch);

@@ -1,0 +1,101 @@
+"""Shipping and marks go on under the source's name when its copy is promoted: PostgreSQL and MariaDB."""
+
+from support import database
+from support.arrays import LOGIN, RULE
+from support.marks import FOLDER, LEFT, ORDERS, SERVED_S, SETTINGS, Shipped, Writers, expect_consistent, mark
+from support.world import expect, wait_until
+
+CLUSTER = "native"
+REST_S = 0.05
+COPIES = {LEFT: (2, "db2"), ORDERS: (4, "db1")}     # disk and node
+GRANTS = "SELECT, SHOW VIEW, TRIGGER, EVENT, BINLOG MONITOR, REPLICATION SLAVE"
+
+
+def _yaml(world, shipped, more=""):
+    text = shipped.yaml(f"shipping: {{folder: {FOLDER}}}")
+    text = text.replace("    ship:", f"    copies: {{credentials: {LOGIN}, patience: 2s}}\n    ship:")
+    return text + "".join(f"""  {one.name}-copy:
+    engine: {{type: {one.kind}, data: /srv/{one.name}-copy/data, follows: {one.name},
+             settings: {{{SETTINGS[one.kind]}}}}}
+    disks: [{{device: {world.lab.device(disk)}, mount: /srv/{one.name}-copy}}]
+    address: 10.77.0.{120 + disk}
+    owners: {{preferred: [{node}]}}
+{more}""" for one, (disk, node) in COPIES.items())
+
+
+def _prepare(world):
+    """The login of copies, in data that no server has yet."""
+    for node in world.lab.nodes:
+        node.put("copier\nsecret\n", LOGIN, 0o600)
+    for disk, node in COPIES.values():
+        world.node(node).run(["mkfs.ext4", "-q", "-F", world.lab.device(disk)], check=True)
+    world.node("db1").run(f"""set -e; cd /; mount {world.lab.device(LEFT.disk)} /srv/left
+echo '{RULE}' >> /srv/left/data/pg_hba.conf
+echo "CREATE ROLE copier REPLICATION LOGIN PASSWORD 'secret'" |
+  runuser -u postgres -- {database.BIN}/postgres --single -D /srv/left/data postgres
+umount /srv/left""", timeout=SERVED_S, check=True)
+    world.node("db2").run(f"""set -e; mount {world.lab.device(ORDERS.disk)} /srv/orders
+printf '%s\\n' 'FLUSH PRIVILEGES;' "CREATE USER copier IDENTIFIED BY 'secret';" 'GRANT {GRANTS} ON *.* TO copier;' |
+  runuser -u mysql -- mariadbd --no-defaults --datadir=/srv/orders/data --innodb-log-file-size=8M --bootstrap
+umount /srv/orders""", timeout=SERVED_S, check=True)
+
+
+def _copy(world, name):
+    return (world.cluster.instance(name) or {}).get("copy") or {}
+
+
+def _wait_safe(world, suffix):
+    for one in COPIES:
+        wait_until(lambda: _copy(world, one.name + suffix).get("safe"), SERVED_S, f"{one.name}{suffix} is a safe copy")
+
+
+def _swap(world):
+    for one in COPIES:
+        world.cluster.run("db3", "promote", f"{one.name}-copy", timeout=SERVED_S)
+    _wait_safe(world, "")
+
+
+def _lose_their_disks(world):
+    for disk, _ in COPIES.values():
+        world.lab.destroy(disk)
+    for one in COPIES:
+        wait_until(lambda: _copy(world, one.name).get("role") == "primary", SERVED_S, f"{one.name} is promoted")
+
+
+def _promote(world, shipped, how):
+    before = {one["name"]: one["base_ms"] for one in shipped.shipping()["instances"]}
+    how(world)
+
+    def based():
+        found = {one["name"]: one["base_ms"] for one in shipped.shipping().get("instances", []) if not one["fault"]}
+        return all((found.get(name) or 0) > then for name, then in before.items())
+    wait_until(based, SERVED_S, "each ships, and has a base backup from after the promotion")
+
+
+def _refused(world, words, *argv, **more):
+    done = world.cluster.attempt("db3", *argv, **more)
+    expect(done.rc != 0 and words in done.err, f"holdfast {' '.join(argv)} says '{words}': {done}")
+
+
+def test_marks_across_promotions(world):
+    shipped = Shipped(world, *COPIES)
+    shipped.mount()
+    _prepare(world)
+    _refused(world, "State it at left", "apply", "-", "--yes", stdin=_yaml(world, shipped, "    ship: folder\n"))
+    world.cluster.apply(_yaml(world, shipped))
+    _wait_safe(world, "-copy")
+    shipped.wait_based()
+    _refused(world, "it is a copy, and is marked as left", "mark", "x", "--only", "left-copy")
+    made = []
+    with Writers(world.lab, shipped.instances, 2, REST_S) as writers:
+        for name, how in (("before", None), ("swapped", _swap), ("lost", _lose_their_disks)):
+            if how:
+                _promote(world, shipped, how)
+            writers.wait_more()
+            made.append(mark(shipped, writers, name))
+            expect(not made[-1].answer["left_out"], f"no copy is missed: {made[-1].answer}")
+    folders = sorted(path.name for path in shipped.home.iterdir())
+    expect(folders == ["holdfast.marks", "left", "orders"], f"all is under the sources' names: {folders}")
+    (shipped.home / "left/log/00000003.history").unlink()       # as if `ship` had come after that promotion
+    for one in made:
+        expect_consistent(shipped, one)
