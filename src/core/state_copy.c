@@ -146,7 +146,7 @@ static bool promote(const struct family *f)
     if (leader != i)
         supersede(f, old);
     f->root->term++;
-    serve(f, leader, noticed_ms >= f->wall_ms - 3600000 ? noticed_ms : 0);
+    serve(f, leader, noticed_ms >= f->wall_ms - 3600000 ? noticed_ms : f->wall_ms);
     return true;
 }
 
