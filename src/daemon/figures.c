@@ -92,6 +92,7 @@ bool hf_figures_note(struct hf_figures *figures, const struct hf_state *state, u
         hf_figure(before, "edition") == now->copy.edition && hf_figure(before, "role") == role;
     put_progress(json, said, same ? before : NULL, role == HF_COPY_FOLLOWS);
     put(json, "at_ms", wall_ms);
+    put(json, "rested_ms", said->rested_ms);
     put(json, "role", role);
     put(json, "edition", now->copy.edition);
     put(json, "generation", now->generation);

@@ -35,6 +35,7 @@ struct hf_driver_copies {
     bool streams;             /* of a copy: it gets its source's log now */
     bool source_serves;       /* it answers, as a primary; */
     bool source_rests;        /* or as none */
+    uint64_t rested_ms;       /* wall clock: then it was asked, and said so */
     uint64_t position;        /* bytes of log on its disk */
     uint64_t source_position; /* the same of its source, as last heard; 0 = not known */
     uint64_t transactions; /* that have written, so far; of a copy: as far as it has applied them */

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
 #include "cli/json_get.h"
@@ -36,17 +37,25 @@ static const json_t *told_in(const json_t *reply)
     return json_object_get(reply, hf_json_true(reply, "ok") ? "data" : "error");
 }
 
+/* What the other site said before this command began is no proof: it may have been promoted since.
+ */
+static bool is_settled(const json_t *told, uint64_t began_ms)
+{
+    return !hf_json_true(told, "settles") &&
+           hf_json_int(told, "rested_ago_ms") <= (int64_t)(hf_monotonic_ms() - began_ms);
+}
+
 static int foresee(const struct command *command, json_t **ret)
 {
     struct hf_error error = {0};
     json_t *request = request_of(command);
+    uint64_t began_ms = hf_monotonic_ms();
     int r = 0;
     if (json_object_set_new(request, "dry_run", json_true()) < 0)
         return hf_answer_usage(command->verb, "an argument is no text in UTF-8");
     for (unsigned tries = 0;; tries++) {
         r = hf_control_call(request, ret, &error);
-        if (r != 0 || command->lose || tries == AGAIN_TIMES ||
-            !hf_json_true(told_in(*ret), "settles"))
+        if (r != 0 || command->lose || tries == AGAIN_TIMES || is_settled(told_in(*ret), began_ms))
             break;
         json_decref(*ret);
         *ret = NULL;

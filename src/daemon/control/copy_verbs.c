@@ -26,6 +26,7 @@ struct ask {
     struct hf_loss loss;   /* typed: what has to be said back; "" = nothing */
     bool swaps_sites;      /* without a loss, which the core cannot know */
     bool settles;          /* in a moment the other site may be heard otherwise */
+    uint64_t rested_ms;    /* of a swap: the other site said then that it takes no writes */
     bool unchanged;
 };
 
@@ -69,6 +70,7 @@ static json_t *promote_site(struct ask *ask)
                        hf_figure(heard, "position") >= end;
     if (ask->swaps_sites) {
         ask->settles = false;
+        ask->rested_ms = hf_figure(heard, "rested_ms");
         hf_strbuf_addf(&ask->text,
                        "%s serves in place of the other site, which was demoted and follows it. It "
                        "has all of its log: nothing is lost.",
@@ -76,6 +78,13 @@ static json_t *promote_site(struct ask *ask)
         return NULL;
     }
     say_loss(ask);
+    if (ask->i == ask->leader && hf_figure_says(heard, "source_rests"))
+        hf_strbuf_addf(&ask->text,
+                       " The other site is a copy too, and has log that has not got here: "
+                       "promote that one instead.%s",
+                       ask->state->spec.instances[ask->i].copies.delay_ms
+                           ? " Started without copies.delay, this copy fetches that log."
+                           : "");
     hf_strbuf_addf(&ask->text,
                    " THE OTHER SITE (%s) MUST BE OFF, or a copy: if it is only cut off from here, "
                    "both take writes, and those of one are lost.",
@@ -203,12 +212,16 @@ static json_t *known(uint64_t number)
 static json_t *with_loss(const struct ask *ask, json_t *answer)
 {
     json_t *error = json_object_get(answer, "error");
+    json_t *part = error ? error : json_object_get(answer, "data");
+    if (ask->rested_ms)
+        (void)json_object_set_new(
+            part, "rested_ago_ms",
+            json_integer((json_int_t)ask->input->wall_ms - (json_int_t)ask->rested_ms));
     (void)json_object_update_new(
-        error ? error : json_object_get(answer, "data"),
-        json_pack("{s:o, s:o, s:o, s:o, s:b}", "lose",
-                  hf_control_text(ask->loss.typed[0] ? ask->loss.typed : NULL), "seconds",
-                  known(ask->loss.seconds), "transactions", known(ask->loss.transactions),
-                  "after_ms", known(ask->loss.after_ms), "settles", ask->settles));
+        part, json_pack("{s:o, s:o, s:o, s:o, s:b}", "lose",
+                        hf_control_text(ask->loss.typed[0] ? ask->loss.typed : NULL), "seconds",
+                        known(ask->loss.seconds), "transactions", known(ask->loss.transactions),
+                        "after_ms", known(ask->loss.after_ms), "settles", ask->settles));
     return answer;
 }
 

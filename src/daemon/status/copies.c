@@ -33,6 +33,11 @@ const char *hf_copies_amiss(const struct hf_status_input *input, uint16_t i)
     return text ? text : "";
 }
 
+unsigned hf_copies_to_be_safe(const struct hf_state *state, uint16_t i)
+{
+    return state->instances[hf_copy_root(state, i)].copy.count ? hf_copy_wanted(state, i) : 0;
+}
+
 unsigned hf_copies_safe(const struct hf_state *state, uint16_t i, uint16_t *ret_first)
 {
     uint16_t members[HF_MEMBERS_MAX], first = HF_INSTANCE_NONE;
@@ -154,17 +159,22 @@ static json_t *lag_json(const struct hf_status_input *input, uint16_t i)
     return json_pack("{s:o, s:o}", "bytes", bytes, "ms", ms);
 }
 
-/* What is amiss, or how far the making of it is. */
-static json_t *text_json(const struct hf_status_input *input, uint16_t i)
+const char *hf_copies_start_text(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_instance_state *now = &input->state->instances[i];
     const json_t *start =
         json_object_get(json_object_get(hf_status_notes_of(input, now->owner), "conditions"),
                         input->state->spec.instances[i].name);
-    const char *text = now->phase == HF_RECOVERING && hf_figure_says(start, "starts")
-                           ? json_string_value(json_object_get(start, "text"))
-                           : hf_copies_amiss(input, i);
-    return hf_control_text(text && text[0] ? text : NULL);
+    const char *text = json_string_value(json_object_get(start, "text"));
+    return text && now->phase == HF_RECOVERING && hf_figure_says(start, "starts") ? text : "";
+}
+
+/* What is amiss, or how far the making of it is. */
+static json_t *text_json(const struct hf_status_input *input, uint16_t i)
+{
+    const char *start = hf_copies_start_text(input, i);
+    const char *text = start[0] ? start : hf_copies_amiss(input, i);
+    return hf_control_text(text[0] ? text : NULL);
 }
 
 static json_t *unsafe_json(const struct hf_status_input *input, uint16_t i)
@@ -196,15 +206,15 @@ json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
         own ? json_boolean(hf_figure_says(own, "streams")) : json_null(), "not_safe",
         unsafe_json(input, i));
     (void)json_object_update_new(
-        json,
-        json_pack("{s:I, s:s?, s:b, s:i, s:i, s:i, s:I, s:o, s:b, s:I}", "since_ms",
-                  (json_int_t)copy->since_ms, "turn", turns[copy->turn % HF_TURNS], "needed",
-                  hf_copies_needed(state, i), "required", (int)spec->required, "wanted",
-                  (int)hf_copy_wanted(state, i), "safe_copies", (int)hf_copies_safe(state, i, NULL),
-                  "delay_ms", (json_int_t)state->spec.instances[i].copies.delay_ms, "site",
-                  hf_control_text(spec->site[0] ? spec->site : NULL), "unsure",
-                  state->instances[root].copy.unsure, "promotions",
-                  (json_int_t)state->instances[root].copy.term));
+        json, json_pack("{s:I, s:s?, s:b, s:i, s:i, s:i, s:I, s:o, s:b, s:I}", "since_ms",
+                        (json_int_t)copy->since_ms, "turn", turns[copy->turn % HF_TURNS], "needed",
+                        hf_copies_needed(state, i), "required", (int)spec->required, "wanted",
+                        (int)hf_copies_to_be_safe(state, i), "safe_copies",
+                        (int)hf_copies_safe(state, i, NULL), "delay_ms",
+                        (json_int_t)state->spec.instances[i].copies.delay_ms, "site",
+                        hf_control_text(spec->site[0] ? spec->site : NULL), "unsure",
+                        state->instances[root].copy.unsure, "promotions",
+                        (json_int_t)state->instances[root].copy.term));
     return json;
 }
 

@@ -27,6 +27,11 @@ const json_t *hf_copies_now(const struct hf_status_input *input, uint16_t instan
 /* What its driver says is amiss now; "" = nothing. */
 const char *hf_copies_amiss(const struct hf_status_input *input, uint16_t instance);
 
+/* What its start waits for, or how far it is; "" = nothing is told. */
+const char *hf_copies_start_text(const struct hf_status_input *input, uint16_t instance);
+
+/* How many are to be safe: none where only another site follows. */
+unsigned hf_copies_to_be_safe(const struct hf_state *state, uint16_t instance);
 /* How many of its family are safe, and the first of them, one that runs if there is one. */
 unsigned hf_copies_safe(const struct hf_state *state, uint16_t instance, uint16_t *ret_first);
 

@@ -88,11 +88,15 @@ static void warn_following(const struct of *of)
                        of->name),
             hint);
     } else if (!hf_figure_says(own, "streams")) {
+        bool answers = hf_figure_says(own, "source_serves"), lost = site && !answers;
         (void)snprintf(
-            hint, sizeof(hint),
-            "It goes on trying. Look at the network, at copies.credentials, and whom the "
-            "source admits.%s%s",
-            site ? " If that site is lost: holdfast promote " : "", site ? of->name : "");
+            hint, sizeof(hint), "%s%s%s",
+            answers && of->state->spec.instances[of->i].copies.delay_ms
+                ? "Its source answers. After a break a copy with copies.delay asks for more log "
+                  "only when it has applied what it has; its source keeps that meanwhile."
+                : "It goes on trying. Look at the network, at copies.credentials, and whom the "
+                  "source admits.",
+            lost ? " If that site is lost: holdfast promote " : "", lost ? of->name : "");
         said(about(of,
                    hf_warning(of->list, "copy-cut-off", "%s gets no log from %s", of->name,
                               site ? "the other site" : of->state->spec.instances[leader].name),
@@ -266,16 +270,17 @@ static void warn_promoted(const struct of *of)
 static void warn_unsure(const struct of *of)
 {
     char hint[HF_ERROR_TEXT_MAX];
-    (void)snprintf(
-        hint, sizeof(hint),
-        "Mend the way there. If that site is off, and was not promoted: holdfast promote %s",
-        of->name);
-    (void)about(of,
-                hf_warning(of->list, "site-unheard",
-                           "%s waits for the other site (%s) to say that it was not promoted while "
-                           "this cluster was down",
-                           of->name, of->state->spec.instances[of->members[0]].copies.site),
-                hint);
+    (void)snprintf(hint, sizeof(hint),
+                   "If it is not heard, mend the way there. If it is off, and was not promoted: "
+                   "holdfast promote %s",
+                   of->name);
+    said(about(of,
+               hf_warning(of->list, "site-unheard",
+                          "%s waits for the other site (%s) to say that it was not promoted while "
+                          "this cluster was down",
+                          of->name, of->state->spec.instances[of->members[0]].copies.site),
+               hint),
+         hf_copies_start_text(of->input, of->i));
 }
 
 static void warn_in_doubt(const struct of *of)

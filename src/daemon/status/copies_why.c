@@ -139,7 +139,7 @@ static void tell_role(const struct hf_status_input *input, uint16_t i, json_t *s
                        leader == i ? "the other site" : state->spec.instances[leader].name);
     else
         hf_strbuf_addf(&text, "It is the primary; safe copies: %u, of %u wanted",
-                       hf_copies_safe(state, i, NULL), hf_copy_wanted(state, i));
+                       hf_copies_safe(state, i, NULL), hf_copies_to_be_safe(state, i));
     tell(story, 0, &text);
 }
 

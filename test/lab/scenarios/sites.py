@@ -1,4 +1,4 @@
-"""A database at two sites, each a cluster of its own: swapped and back, lost and regained."""
+"""A database at two sites, each a cluster of its own: swapped and back, lost and regained, with a delay."""
 
 import re
 
@@ -84,14 +84,39 @@ def _promote_with_loss(world, site):
     _wait(world, site, "primary")
 
 
+def _runs(world, site):
+    return bool(world.in_node(site, "cat /sys/fs/cgroup/holdfast.slice/orders/cgroup.procs", check=False).out)
+
+
+def _delay(world):
+    """What was deleted is still read at the other site, which has the log of it all the same."""
+    _state(world, THERE, HERE, 2, ", follows_site: true, delay: 1h")
+    world.cluster.run(THERE, "offline", "orders")
+    world.cluster.run(THERE, "online", "orders")
+    wait_until(lambda: world.cluster.instance("orders", THERE)["copy"]["streams"], SOON_S, "it follows again")
+    _sql(world, HERE, "DELETE FROM before")
+    position = _sql(world, HERE, "SELECT pg_current_wal_flush_lsn()")
+    wait_until(lambda: _sql(world, THERE, f"SELECT pg_last_wal_receive_lsn() >= '{position}' AND EXISTS (SELECT FROM "
+                            "pg_stat_activity WHERE wait_event = 'RecoveryApplyDelay')") == "t", SOON_S,
+               "it has the log, and puts it off")
+    expect(_sql(world, THERE, "SELECT count(*) FROM before") == "1", "the deleted row can be read")
+    _swap(world, HERE, THERE)
+    expect(_sql(world, THERE, "SELECT count(*) FROM before") == "0", "a promotion applies all that was put off")
+
+
 def test_site_is_lost_and_regained(world):
     _begin(world)
     _swap(world, HERE, THERE)
     _swap(world, THERE, HERE)
+    world.cluster.run(HERE, "demote", "orders")
+    wait_until(lambda: "nothing is lost" in world.cluster.attempt(THERE, "promote", "orders", "--dry-run").out,
+               SOON_S, "the other site has heard of the demotion")
+    world.cluster.run(HERE, "promote", "orders")        # taken back: what the other site has heard is not so any more
     refused = world.cluster.attempt(THERE, "promote", "orders")
     expect(refused.rc != 0 and "demote" in refused.err, f"not while the other site serves: {refused}")
     _sql(world, HERE, "CREATE TABLE before AS SELECT 1")
     _caught_up(world, THERE, HERE)
+    expect(_runs(world, HERE), "a server that runs is seen")
     world.lab.power_off(HERE)
     _promote_with_loss(world, THERE)
     _sql(world, THERE, "CREATE TABLE meanwhile AS SELECT * FROM before")
@@ -99,12 +124,19 @@ def test_site_is_lost_and_regained(world):
     world.lab.power_on(HERE)
     wait_until(lambda: "other site" in world.cluster.attempt(HERE, "status").out and
                world.cluster.instance("orders", HERE)["phase"] == "recovering", SOON_S, "it waits, and says why")
-    expect(not world.in_node(HERE, "cat /sys/fs/cgroup/holdfast.slice/orders/cgroup.procs", check=False).out,
-           "no server is started without an answer")
+    expect(not _runs(world, HERE), "no server is started without an answer")
+    world.cluster.run(THERE, "demote", "orders")        # too early: the first site has nothing of meanwhile
     world.lab.heal(THERE, "public")
+    wait_until(lambda: "was demoted" in world.cluster.attempt(HERE, "status").out, SOON_S, "it goes on waiting")
+    expect(not _runs(world, HERE), "nor while the site that has served since is a copy")
+    _promote_with_loss(world, THERE)
     kept = _wait(world, HERE, "kept", "offline")
     expect(kept["reason"]["code"] == "other-site-serves", f"it is superseded: {kept['reason']}")
     world.cluster.run(HERE, "recopy", "orders", "--yes")
     _wait(world, HERE, "copy")
     _swap(world, THERE, HERE)
     expect(_sql(world, HERE, "SELECT count(*) FROM meanwhile") == "1", "the first site has all that the other took")
+    history = world.cluster.run(HERE, "history")
+    expect("promoted" in history and " days" not in history, f"a promotion is timed from its command: {history}")
+    expect(world.cluster.instance("orders", HERE)["copy"]["wanted"] == 0, "it misses no safe copy")
+    _delay(world)

@@ -6,8 +6,9 @@
  * in the user's language would stand in the way of a takeover. Source: struct ControlFileData in
  * PostgreSQL's src/include/catalog/pg_control.h. Its head is the same in versions 11 to 18: system
  * identifier (8 bytes), version of the file (4), version of the catalogue (4), state (4, then 4 of
- * padding), time (8), newest checkpoint (8), that checkpoint's redo position (8); each in the
- * machine's own order. Other versions are not read. The server writes the file as one sector.
+ * padding), time (8), newest checkpoint (8), that checkpoint's redo position (8) and timeline (4);
+ * each in the machine's own order. Other versions are not read. The server writes the file as one
+ * sector.
  */
 #include "base/theirs.h"
 #include "driver/engines/postgresql/postgresql.h"
@@ -32,6 +33,7 @@ struct head {
     uint64_t time_s;
     uint64_t checkpoint;
     uint64_t redo;
+    uint32_t timeline;
 };
 _Static_assert(offsetof(struct head, redo) == 40, "as PostgreSQL lays it out");
 
@@ -42,7 +44,7 @@ int hf_postgresql_read_control(const struct hf_driver_engine *engine,
                                struct hf_postgresql_control *ret)
 {
     char path[PATH_MAX];
-    struct head head;
+    struct head head = {0};
     struct stat found;
     if (snprintf(path, sizeof(path), "%s/global/pg_control", engine->data) >= (int)sizeof(path))
         return -ENAMETOOLONG;
@@ -52,13 +54,14 @@ int hf_postgresql_read_control(const struct hf_driver_engine *engine,
     bool is_file = fstat(fd, &found) == 0 && S_ISREG(found.st_mode);
     ssize_t n = is_file ? read(fd, &head, sizeof(head)) : -1;
     (void)close(fd);
-    if (n != (ssize_t)sizeof(head))
+    if (n < (ssize_t)offsetof(struct head, timeline))
         return -EIO;
     if (head.format < OLDEST_FORMAT || head.format > NEWEST_FORMAT)
         return -EPROTONOSUPPORT;
     ret->stopped = head.state == STOPPED;
     ret->crashed = head.state == STOPPING || head.state == RECOVERING || head.state == RUNNING;
     ret->redo = head.redo;
+    ret->timeline = head.timeline;
     ret->system = head.system;
     ret->catalogue = head.catalogue;
     return 0;

@@ -37,6 +37,7 @@ struct hf_source {
     unsigned asked;    /* questions of the look under way that are answered */
     uint64_t until_ms; /* that look is given up then; 0 = there is none */
     uint64_t system, position, promoted_ms;
+    unsigned timeline;
     uint64_t began, resumed; /* names its start; there its recovery ended, 0 = it had none */
     bool began_whole;        /* that is known */
     bool serves;
@@ -53,7 +54,8 @@ bool hf_source_slot(struct hf_source *source, bool anew);
 /* Would it send the log from there? HF_SAID_LOG_GONE, HF_SAID_FORKED, or 0. Closes the connection.
  */
 uint32_t hf_source_would_send(struct hf_source *source, uint64_t position, uint64_t timeline);
-/* The other site was promoted after this one, and serves. */
+/* The other site was promoted after this one; and it serves. */
+bool hf_source_is_later(const struct hf_source *source, uint64_t own_system);
 bool hf_source_supersedes(const struct hf_source *source, uint64_t own_system);
 
 /* copy_slots.c: drops those that nobody needs or that keep too much; spared: set of members. */

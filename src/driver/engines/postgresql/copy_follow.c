@@ -51,6 +51,7 @@ struct follow {
     uint64_t facts[FACTS];
     uint64_t system, timeline;
     uint64_t moved_ms, source_ms; /* its replay advanced; the source is asked next */
+    uint64_t asked_ms;            /* wall clock: the last look at the source began */
     /* The last receiver whose source's start is known, that start (0: before it had copies), and
      * what it had got. */
     uint64_t receiver, began, got;
@@ -152,12 +153,15 @@ static void ask_source(struct follow *f, uint64_t now_ms)
     bool known = copies->streams && f->receiver == f->facts[RECEIVER];
     if ((known && !f->request->copy.leads && !f->source.until_ms) || now_ms < f->source_ms)
         return;
+    if (!f->source.until_ms)
+        f->asked_ms = hf_wall_ms();
     enum hf_answer answer = hf_source_look(&f->source, now_ms + LOOK_MS / 2);
     if (answer == HF_ANSWER_NOT_YET)
         return;
     bool answered = answer == HF_ANSWER_YES, foreign = f->system && f->source.system != f->system;
     copies->source_serves = answered && f->source.serves;
     copies->source_rests = answered && !f->source.serves && !foreign;
+    copies->rested_ms = copies->source_rests && f->request->copy.leads ? f->asked_ms : 0;
     if (answered && foreign) {
         conclude(f, HF_SAID_FOREIGN, "its source is another database now, with another identifier");
     } else if (answered) {
@@ -184,12 +188,14 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
     hf_source_init(&f.source, request, request->copy.source);
     for (bool heard = true; heard;) {
         uint64_t now_ms = hf_monotonic_ms();
+        uint64_t rested_ms = f.reply.copies.rested_ms;
         bool streamed = f.reply.copies.streams;
         if (!f.verdict && look(&f, now_ms))
             ask_source(&f, now_ms);
         if (streamed != f.reply.copies.streams && f.reply.copies.streams)
             f.source_ms = 0;
-        if (now_ms >= told_ms + TELL_MS || f.verdict != f.reply.copies.said) {
+        if (now_ms >= told_ms + TELL_MS || f.verdict != f.reply.copies.said ||
+            rested_ms != f.reply.copies.rested_ms) {
             if (f.main.pg && !f.verdict)
                 hf_postgresql_tend_slots(request, &f.main,
                                          request->copy.leads && !f.reply.copies.source_serves, 0,

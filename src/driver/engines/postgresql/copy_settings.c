@@ -4,7 +4,7 @@
  *
  * A primary tells two things to who follows it, as settings that SHOW reads over a replication
  * connection: holdfast.began, its start and where its recovery ended; holdfast.promoted, when its
- * site became the one that serves.
+ * site became the one that serves. The second is still told after that site was demoted.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -110,6 +110,8 @@ static int add_following(const struct hf_driver_request *request, struct hf_strb
                    "wal_receiver_timeout = %s\nwal_retrieve_retry_interval = 100ms\n",
                    slot, request->copy.leads ? "20s" : "5s", slot, request->copy.delay_ms,
                    request->copy.leads ? "20s" : "5s");
+    if (request->copy.leads)
+        hf_strbuf_addf(out, "holdfast.promoted = '%" PRIu64 "'\n", request->copy.site_ms);
     return r;
 }
 

@@ -81,7 +81,8 @@ static void take(struct hf_source *source, const char *value)
     unsigned high = 0, low = 0;
     if (source->asked == IDENTITY) {
         source->system = 0;
-        (void)sscanf(value, "%" SCNu64 " %*u %X/%X", &source->system, &high, &low);
+        (void)sscanf(value, "%" SCNu64 " %u %X/%X", &source->system, &source->timeline, &high,
+                     &low);
         source->position = (uint64_t)high << 32 | low;
     } else if (source->asked == STANDBY) {
         source->serves = strcmp(value, "on") != 0;
@@ -202,8 +203,12 @@ uint32_t hf_source_would_send(struct hf_source *source, uint64_t position, uint6
     return said;
 }
 
+bool hf_source_is_later(const struct hf_source *source, uint64_t own_system)
+{
+    return source->system == own_system && source->promoted_ms > source->request->copy.site_ms;
+}
+
 bool hf_source_supersedes(const struct hf_source *source, uint64_t own_system)
 {
-    return source->serves && source->system == own_system &&
-           source->promoted_ms > source->request->copy.site_ms;
+    return source->serves && hf_source_is_later(source, own_system);
 }

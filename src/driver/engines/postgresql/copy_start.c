@@ -3,7 +3,7 @@
  *
  * A copy: its data is there, or is taken for one, or is made by pg_basebackup behind a new slot.
  * Nothing is removed before the source has answered. A primary: it is whole; and after a cold start
- * the other site has said that it does not serve, for however long that takes.
+ * the other site has said that it was not promoted, for however long that takes.
  * Failure modes: data that is nobody's to remove -> HF_SAID_FOREIGN; the other site serves ->
  * HF_SAID_OTHER_SITE; a source that does not answer, or refuses -> it waits, and says why.
  */
@@ -153,6 +153,29 @@ static bool prepare_copy(struct start *start)
     return make(start, found);
 }
 
+/* One that was promoted and is demoted again has commits that this one lacks all the same, unless
+ * it was made anew from this one: then it has no timeline of its own. */
+static bool ask_site(struct start *start, const struct hf_postgresql_control *own)
+{
+    const char *site = start->request->copy.site;
+    struct hf_source *source = &start->source;
+    for (bool heard = false;; heard = hf_source_look(source, UINT64_MAX) == HF_ANSWER_YES) {
+        if (!heard && !wait_for(start, site, "the other site, which may have been promoted", false))
+            return false;
+        hf_source_close(source);
+        if (!hf_source_is_later(source, own->system) ||
+            (!source->serves && source->timeline <= own->timeline))
+            return true;
+        if (source->serves)
+            return fail(start, HF_SAID_OTHER_SITE, "the other site serves");
+        if (hf_copy_tell(start->send, start->user, "%s",
+                         "the other site has served meanwhile, and was demoted: promote it there "
+                         "again, then recopy this one") < 0)
+            return fail(start, 0, "nobody waits for it any more");
+        hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
+    }
+}
+
 static bool prepare_primary(struct start *start, bool *ret_promote)
 {
     const struct hf_driver_request *request = start->request;
@@ -163,11 +186,7 @@ static bool prepare_primary(struct start *start, bool *ret_promote)
         return fail(start, 0, "it was not copied to its end, and has nothing to serve");
     if (!request->copy.unsure || hf_postgresql_read_control(&request->engine, &control) < 0)
         return true;
-    if (!wait_for(start, request->copy.site, "the other site, which may have been promoted", false))
-        return false;
-    hf_source_close(&start->source);
-    return !hf_source_supersedes(&start->source, control.system) ||
-           fail(start, HF_SAID_OTHER_SITE, "the other site serves");
+    return ask_site(start, &control);
 }
 
 bool hf_postgresql_copy_prepare(const struct hf_driver_request *request, hf_driver_reply_fn send,

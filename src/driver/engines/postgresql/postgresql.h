@@ -107,6 +107,7 @@ struct hf_postgresql_control {
     bool stopped;       /* by a shutdown with its checkpoint: there is nothing to recover */
     bool crashed;       /* it runs, or ended without one: a start recovers from redo on */
     uint64_t redo;      /* position in the log, in bytes */
+    uint32_t timeline;  /* of that; 0 = not known */
     uint32_t catalogue; /* its version */
     uint64_t system;    /* the same in all its copies */
 };
