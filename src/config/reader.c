@@ -108,16 +108,23 @@ static bool misplaced(struct hf_reader *r, const struct hf_key *keys, const stru
 {
     const struct hf_key *const tables[] = {keys, hf_cluster_keys, hf_instance_keys};
     static const char *const places[] = {"here", "at the top of the file", "in an instance"};
+    const struct hf_key *last = NULL;
+    char meant[256] = "";
     for (size_t t = 0; t < sizeof(tables) / sizeof(tables[0]); t++) {
+        size_t used = strlen(meant);
         const struct hf_key *home = only_home(tables[t], name->text);
         const struct hf_key *key = home ? hf_key_find(home->keys, name->text) : NULL;
         if (!key || key->kind != HF_KIND_DURATION || (t > 0 && hf_key_nearest(keys, name->text)))
             continue;
-        hf_fault(r, name, "unknown key \"%s\".\n  Did you mean `%s: {%s: %s}`, %s?", key->name,
-                 home->name, key->name, key->example, places[t]);
-        return true;
+        if (t > 0 && tables[t] == keys)
+            continue;
+        (void)snprintf(meant + used, sizeof(meant) - used, "%s`%s: {%s: %s}`, %s",
+                       last ? ", or " : "", home->name, key->name, key->example, places[t]);
+        last = key;
     }
-    return false;
+    if (last)
+        hf_fault(r, name, "unknown key \"%s\".\n  Did you mean %s?", last->name, meant);
+    return last != NULL;
 }
 
 static void unknown_key(struct hf_reader *r, const struct hf_key *keys, const struct hf_yaml *name)

@@ -73,7 +73,9 @@ static void what_to_write(void **unused)
         {"", "recovery: 0:00:75", "Write it like `within: 5s`, or unlimited."},
         {"", "recovery: 999999999999w", "Write it like `within: 5s`, or unlimited."},
         {"", "within: 5s", "Did you mean `recovery: {within: 5s}`, here?"},
-        {"", "patience: 1s", "Did you mean `timings: {patience: 500ms}`, at the top of the file?"},
+        {"", "patience: 1s",
+         "Did you mean `copies: {patience: 30s}`, here, or `timings: {patience: 500ms}`, at the "
+         "top of the file?"},
         {"timings: {within: 5s}", "", "Did you mean `recovery: {within: 5s}`, in an instance?"},
         {"timings: {patience: 5}", "", "Write 5ms or 5s."},
         {"timings: {patience: 500}", "", "Write 500ms."},

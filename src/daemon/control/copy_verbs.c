@@ -128,6 +128,10 @@ static json_t *promote(struct ask *ask)
                    ask->name, ask->lead_name, ask->lead_name,
                    serves ? "is stopped first, so its clients connect anew, and follows afterwards"
                           : "is set aside with its data");
+    if (ask->request->force)
+        hf_strbuf_add(&ask->text,
+                      " That is by what the nodes that are up know: if they were cut off "
+                      "from the others, it may not be safe any more.");
     return NULL;
 }
 
