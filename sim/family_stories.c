@@ -167,6 +167,16 @@ static void last_daemon_forced(struct sim_world *world, unsigned variant)
         sim_violation(world, "I4: the primary waits for a copy that was forced offline");
 }
 
+/* It fails on one node after the other, until only the primary's is left. */
+static void copy_fails_everywhere(struct sim_world *world, unsigned variant)
+{
+    uint32_t generation = member(world, PRIMARY)->generation;
+    world->family->member[COPY].gone = true;
+    pass(world, 20000 + 5000 * variant);
+    if (member(world, PRIMARY)->generation != generation)
+        sim_violation(world, "moves: the primary was moved for the sake of its copy");
+}
+
 unsigned sim_family_stories(struct sim_world *world)
 {
     static const struct {
@@ -178,7 +188,8 @@ unsigned sim_family_stories(struct sim_world *world)
                    {"the heir is behind", heir_behind},
                    {"the primary is not heard", primary_unheard},
                    {"the last daemon is behind", last_daemon_behind},
-                   {"the last daemon is forced", last_daemon_forced}};
+                   {"the last daemon is forced", last_daemon_forced},
+                   {"the copy fails everywhere", copy_fails_everywhere}};
     for (unsigned variant = 0; variant < VARIANTS; variant++) {
         for (unsigned s = 0; s < sizeof(stories) / sizeof(stories[0]); s++) {
             sim_family_tell(world, stories[s].tell, variant);

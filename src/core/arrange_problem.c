@@ -11,6 +11,7 @@
 #include "core/arrange.h"
 #include "core/arrange_impl.h"
 #include "core/case.h"
+#include "core/copy.h"
 #include "core/demand.h"
 #include "core/early.h"
 #include "core/inside.h"
@@ -105,12 +106,20 @@ static bool is_bound(struct hf_core *core, uint16_t i)
            (hf_came_by_failure(core, i) || hf_fences_missing(core, i) != HF_FENCE_DONE);
 }
 
+/* No client is turned away for the sake of a copy: where the one that it follows is, it is not. */
+static uint64_t closed_to_copy(const struct hf_core *core, uint16_t i)
+{
+    uint16_t leader = hf_copy_leader(&core->state, i);
+    bool follows = leader != i && !HF_PLANTED(COPY_MOVES_PRIMARY);
+    return follows ? hf_bit(core->arrange.at[leader]) : 0;
+}
+
 static uint64_t owners_of(struct hf_core *core, uint16_t i)
 {
     const struct hf_arrange *arrange = &core->arrange;
     if (is_bound(core, i))
         return hf_bit(runs_at(arrange, i));
-    uint64_t owners = usable_nodes(core, i) | hf_bit(arrange->at[i]);
+    uint64_t owners = (usable_nodes(core, i) & ~closed_to_copy(core, i)) | hf_bit(arrange->at[i]);
     if (arrange->need[i] == HF_NEED_LEAVING)
         owners |= hf_bit(arrange->here[i]);
     if (!core->relations.grouped[i] || !is_torn(core, i))

@@ -37,7 +37,7 @@ static void show_table(const struct hf_endpoint *list, size_t count,
         hf_table_cell(table, HF_PLAIN, port);
         hf_table_cell(table, HF_PLAIN, e->instance->address);
         hf_table_cell(table, HF_PLAIN, engine(e));
-        hf_table_cell(table, HF_PLAIN, e->source ? "nobody: a copy" : writer(e));
+        hf_table_cell(table, HF_PLAIN, e->source ? "a copy: for reading" : writer(e));
     }
     if (table)
         hf_table_render(table, terminal, out);

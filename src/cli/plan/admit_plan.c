@@ -21,8 +21,9 @@ struct work {
     uint64_t until_ms; /* of hf_monotonic_ms */
     struct hf_progress progress;
     const char *doing;
-    bool supposed; /* as of struct hf_admit_plans */
-    bool bares;    /* likewise */
+    bool supposed;  /* as of struct hf_admit_plans */
+    bool bares;     /* likewise */
+    bool stands_in; /* likewise */
     struct hf_plan_input *now, *then;
     const char *in_force; /* the configuration's text, while it is gathered; NULL: there is none */
 };
@@ -146,6 +147,14 @@ static enum hf_admit_result act_apply(struct work *work, const json_t *status,
     return HF_ADMIT_PLANNED;
 }
 
+/* A copy by its name, which was promoted. */
+static bool stands_in(const json_t *copy, const char *name)
+{
+    const char *role = json_string_value(json_object_get(copy, "role"));
+    const char *source = json_string_value(json_object_get(copy, "source"));
+    return role && source && strcmp(role, "primary") == 0 && strcmp(source, name) != 0;
+}
+
 static enum hf_admit_result act_by_verb(struct work *work, const json_t *status,
                                         const struct hf_admit_action *action)
 {
@@ -162,6 +171,8 @@ static enum hf_admit_result act_by_verb(struct work *work, const json_t *status,
     const json_t *all = json_object_get(json_object_get(status, "data"), "instances");
     const json_t *copy = json_object_get(hf_json_named(all, action->options->arguments[0]), "copy");
     work->bares = strcmp(action->verb, "offline") == 0 && hf_json_true(copy, "needed");
+    work->stands_in =
+        strcmp(action->verb, "offline") == 0 && stands_in(copy, action->options->arguments[0]);
     return act_wanted(work, action, strcmp(action->verb, "online") == 0);
 }
 
@@ -259,6 +270,7 @@ enum hf_admit_result hf_admit_plan(const struct hf_admit_action *action, struct 
     if (result == HF_ADMIT_PLANNED) {
         ret->supposed = work.supposed;
         ret->bares = work.bares;
+        ret->stands_in = work.stands_in;
         ret->partly = action->partly;
         ret->now = work.now;
         ret->then = work.then;

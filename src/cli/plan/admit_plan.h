@@ -34,15 +34,16 @@ struct hf_admit_plans {
     struct hf_plan *before, *after;
     struct hf_plan_comparison compared;
     int budget_ms;
-    bool supposed; /* after is so only if a node that could not run an instance can after all */
-    bool partly;   /* as of the action: after counts on those nodes */
-    bool bares;    /* it stops a copy that copies.required needs */
+    bool supposed;  /* after is so only if a node that could not run an instance can after all */
+    bool partly;    /* as of the action: after counts on those nodes */
+    bool bares;     /* it stops a copy that copies.required needs */
+    bool stands_in; /* it stops a copy that was promoted, which its name does not tell */
     struct hf_plan_input *now, *then; /* what they are made from, also when it is late; or NULL */
 };
 
 static inline bool hf_admit_is_worse(const struct hf_admit_plans *plans)
 {
-    return plans->compared.n_worse || plans->bares;
+    return plans->compared.n_worse || plans->bares || plans->stands_in;
 }
 
 /* Fills *ret; release it with hf_admit_plans_free, whatever comes back. */

@@ -96,6 +96,10 @@ void hf_admit_say_worse(const struct hf_admit_action *action, const struct hf_ad
     const struct hf_plan_comparison *compared = &plans->compared;
     hf_admit_say_action(action, out);
     hf_strbuf_add(out, ": failures would do more harm afterwards than now.\n");
+    if (plans->stands_in)
+        hf_strbuf_add(
+            out, "  it was promoted, and is the primary: its source's clients are then not served. "
+                 "To swap back first: holdfast promote SOURCE\n");
     if (plans->bares)
         hf_strbuf_add(out,
                       "  copies.required needs this copy: commits then go on without it, and the "

@@ -142,7 +142,10 @@ static int make_scratch(struct hf_ship *ship, const char *into, const json_t *ta
     bool made = mkdir(into, 0755) == 0;
     json_auto_t *there = made || errno == EEXIST ? hf_ship_names(NULL, into) : NULL;
     if (!there)
-        return hf_ship_fail(ship, "%s: %s", into, strerror(errno));
+        return hf_ship_fail(
+            ship, "%s: %s", into,
+            errno == ENOENT ? "the folder above it is not there: mount the spare disk, or make it"
+                            : strerror(errno));
     if (json_array_size(there) > has(there, "lost+found"))
         return hf_ship_fail(
             ship, "%s is not empty, and nothing in it is overwritten: name a new folder", into);
