@@ -104,6 +104,9 @@ static int add_following(const struct hf_driver_request *request, struct hf_strb
     int r = hf_postgresql_conninfo(request, request->copy.source, conninfo, error);
     hf_strbuf_add(out, "primary_conninfo = '");
     add_escaped(out, conninfo, "'\\");
+    /* wal_receiver_timeout counts only once it streams: a source may be lost before that. */
+    hf_strbuf_addf(out, " keepalives_idle=2 keepalives_interval=1 tcp_user_timeout=%u",
+                   request->copy.leads ? 20000u : 5000u);
     hf_strbuf_addf(out,
                    " application_name=%s options=-cwal_sender_timeout=%s'\n"
                    "primary_slot_name = '%s'\nrecovery_min_apply_delay = %" PRIu32 "\n"
