@@ -261,7 +261,8 @@ def test_poolers_do_not_lengthen_a_takeover(world):
           Pooler(world.lab, 6433, {"shop": TO_SHOP}) as hanging):
         hanging.freeze(True)
         _serve(world, [hanging, pooler])
-        wait_until(lambda: pooler.setting("server_login_retry") != "2.5", WAIT_S, "the delay is cut short at a start")
+        wait_until(lambda: "was told to connect at once" in _words(world.cluster.run("db3", "why", "shop")), WAIT_S,
+                   "the delay is cut short at a start")
         wait_until(lambda: pooler.setting("server_login_retry") == "2.5", WAIT_S, "and given back")
         pooler.admin("SET server_login_retry = 45")
         client = PooledClient(pooler, "shop", world.folder)
