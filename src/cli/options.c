@@ -19,6 +19,7 @@ static const struct option all_options[] = {
     {"dry-run", no_argument, NULL, HF_OPTION_DRY_RUN},
     {"yes", no_argument, NULL, HF_OPTION_YES},
     {"instance", required_argument, NULL, HF_OPTION_INSTANCE},
+    {"database", required_argument, NULL, HF_OPTION_DATABASE},
     {"count", required_argument, NULL, HF_OPTION_COUNT},
     {"mermaid", no_argument, NULL, HF_OPTION_MERMAID},
     {"ttl", required_argument, NULL, HF_OPTION_TTL},
@@ -89,6 +90,8 @@ static int take_option(const char *verb, unsigned option, struct hf_options *ret
     take_flag(option, ret);
     if (option == HF_OPTION_INSTANCE)
         ret->instance = optarg;
+    if (option == HF_OPTION_DATABASE)
+        ret->database = optarg;
     if (option == HF_OPTION_HTML)
         ret->html = optarg;
     if (option == HF_OPTION_TOPOLOGY)

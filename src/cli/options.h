@@ -42,6 +42,7 @@ enum hf_option {
     /* No bits of their own: who takes the other strings takes these. */
     HF_OPTION_JAVASCRIPT = HF_OPTION_LIBPQ | HF_OPTION_JDBC,
     HF_OPTION_LIBMARIADB = HF_OPTION_LIBPQ | HF_OPTION_ODBC,
+    HF_OPTION_DATABASE = HF_OPTION_LIBPQ | HF_OPTION_ENV,
     HF_OPTION_WAITING = HF_OPTION_FORCE | HF_OPTION_NO_WAIT | HF_OPTION_TIMEOUT,
     HF_OPTION_ADMITTED = HF_OPTION_YES | HF_OPTION_OVERRIDE /* what cli/plan/admit.h looks at */
 };
@@ -63,6 +64,7 @@ struct hf_options {
     int count;            /* 0 = not given */
     int ttl_s;            /* 0 = not given */
     const char *instance; /* --instance; NULL = not given */
+    const char *database; /* --database; NULL = not given */
     const char *html;     /* --html; NULL = not given */
     const char *topology; /* --topology; NULL = not given */
     const char *from;     /* --from, a time or an instance; NULL = not given */

@@ -31,5 +31,5 @@ void hf_command_copy(struct hf_daemon *daemon, uint64_t connection,
                hf_control_user(daemon->control, connection), out.text);
     command->follows = request->follow;
     hf_control_follow_begin(&command->follow, request->verb, i, HF_NODE_NONE, input.state);
-    hf_command_submit(daemon, command, &out);
+    hf_pooling_submit(daemon->pooling, command, request, &out);
 }

@@ -17,8 +17,9 @@ static void answer_report(struct hf_daemon *daemon, uint64_t connection)
     struct hf_status_input input;
     hf_daemon_status_input(daemon, &input);
     bool administers = hf_control_role(daemon->control, connection) == HF_ROLE_ADMINISTER;
-    answer(daemon, connection,
-           hf_control_ok(hf_status_patch_report(&input, daemon->patching.packages, administers)));
+    json_t *report = hf_status_patch_report(&input, daemon->patching.packages, administers);
+    hf_pooling_report(daemon->pooling, report);
+    answer(daemon, connection, hf_control_ok(report));
 }
 
 /* At most three lines, each of which a terminal shows as it is. */
@@ -79,8 +80,12 @@ static json_t *refusal_of(const struct hf_daemon *daemon, uint64_t connection,
 void hf_command_patch(struct hf_daemon *daemon, uint64_t connection,
                       const struct hf_control_request *request)
 {
-    if (request->verb == HF_CONTROL_PATCH) {
+    if (request->verb == HF_CONTROL_PATCH && !request->dry_run) {
         answer_report(daemon, connection);
+        return;
+    }
+    if (request->verb == HF_CONTROL_PATCH) {
+        hf_pooling_foresee(daemon->pooling, connection, request);
         return;
     }
     struct hf_event_request out = {.verb = HF_VERB_PATCH,
@@ -103,5 +108,5 @@ void hf_command_patch(struct hf_daemon *daemon, uint64_t connection,
                    hf_control_user(daemon->control, connection));
     if (out.patch.terms.despite == HF_DESPITE_RULE)
         hf_log("patch: %s overrides policy.survive", out.text);
-    hf_command_submit(daemon, command, &out);
+    hf_pooling_submit(daemon->pooling, command, request, &out);
 }

@@ -78,6 +78,22 @@ void hf_pooled_path(const struct hf_pooled *pooled, char *ret, size_t size)
                    pooled->name);
 }
 
+static bool is_of_run(const struct hf_pooling *pooling, const json_t *note)
+{
+    const struct hf_patch_run *run = &hf_pooling_state(pooling)->patch;
+    uint64_t stamp = (uint64_t)json_integer_value(json_object_get(note, "stamp"));
+    return note && run->state != HF_PATCH_NEVER && stamp >= run->begun_ms &&
+           (hf_patch_is_open(run) || stamp <= run->ended_ms);
+}
+
+static void keep_missed(struct hf_pooled *pooled, json_t *note)
+{
+    if (!hf_pause_has_missed(note) || !hf_pause_is_newer(note, pooled->missed))
+        return;
+    json_decref(pooled->missed);
+    pooled->missed = json_incref(note);
+}
+
 static void keep(struct hf_pooled *pooled, json_t *note)
 {
     char path[400];
@@ -91,6 +107,8 @@ static void keep(struct hf_pooled *pooled, json_t *note)
     json_decref(pooled->note);
     pooled->note = note;
     pooled->pooling->notes_taken++;
+    if (pooled->pooling->following && is_of_run(pooled->pooling, note))
+        keep_missed(pooled, note);
 }
 
 bool hf_pooled_note(struct hf_pooled *pooled, json_t *note)
@@ -323,6 +341,10 @@ void hf_pooling_members(struct hf_pooling *pooling)
     for (const struct hf_pooled *pooled = pooling->pooled; pooled; pooled = pooled->next)
         if (hf_pause_is_owed(pooled->note) && !pooled->anew)
             (void)hf_pooling_tell(pooling, json_pack("{s:O}", "note", pooled->note));
+    /* The nodes of a run reboot one after the other: each hands it on. */
+    for (const struct hf_pooled *pooled = pooling->pooled; pooled; pooled = pooled->next)
+        if (is_of_run(pooling, pooled->missed))
+            (void)hf_pooling_tell(pooling, json_pack("{s:O}", "missed", pooled->missed));
     hf_asking_members(pooling);
     hf_pooling_watch_members(pooling);
 }
@@ -333,7 +355,14 @@ static void hear(struct hf_pooling *pooling, uint8_t node, const json_t *message
     json_int_t lent_ms = json_integer_value(json_object_get(message, "lent_ms"));
     if (json_object_get(message, "note"))
         hear_note(pooling, node, json_object_get(message, "note"));
-    if (json_object_get(message, "ask"))
+    json_t *missed = json_object_get(message, "missed");
+    struct hf_pooled *pooled =
+        hf_pause_instance(missed) ? hf_pooled_get(pooling, hf_pause_instance(missed)) : NULL;
+    if (pooled)
+        keep_missed(pooled, missed);
+    if (json_object_get(message, "ask") && json_is_true(json_object_get(message, "watch")))
+        hf_pooling_watch_asked(pooling, node, message);
+    else if (json_object_get(message, "ask"))
         hf_hold_asked(pooling, node, message);
     if (json_object_get(message, "answer"))
         hf_asking_answered(pooling, node, message);
@@ -381,6 +410,17 @@ void hf_pooling_why(struct hf_pooling *pooling, uint16_t instance, json_t *why)
         (void)json_object_set_new(why, "poolers", told);
 }
 
+void hf_pooling_report(const struct hf_pooling *pooling, json_t *report)
+{
+    json_t *all = json_array();
+    for (const struct hf_pooled *pooled = pooling->pooled; pooled; pooled = pooled->next)
+        if (is_of_run(pooling, pooled->missed))
+            (void)json_array_append_new(all, hf_pause_told(pooled->missed));
+    if (json_array_size(all))
+        (void)json_object_set(report, "poolers", all);
+    json_decref(all);
+}
+
 bool hf_pooling_end(struct hf_pooling *pooling, const struct hf_command *command, json_t *end)
 {
     const struct hf_control_follow *follow = &command->follow;
@@ -425,11 +465,14 @@ void hf_pooling_free(struct hf_pooling *pooling)
         struct hf_pooled *pooled = pooling->pooled;
         pooling->pooled = pooled->next;
         json_decref(pooled->note);
+        json_decref(pooled->missed);
         json_decref(pooled->hold.looked);
         free(pooled->hold.stop);
         free(pooled);
     }
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         json_decref(pooling->troubles[n]);
+    json_decref(pooling->wait_next);
+    json_decref(pooling->wait_now);
     free(pooling);
 }

@@ -42,11 +42,16 @@ void hf_pooling_cancelled(struct hf_pooling *pooling, uint64_t id);
 void hf_pooling_submit(struct hf_pooling *pooling, struct hf_command *command,
                        const struct hf_control_request *request,
                        const struct hf_event_request *event);
+/* Answers whether the poolers would refuse a patch run. */
+void hf_pooling_foresee(struct hf_pooling *pooling, uint64_t connection,
+                        const struct hf_control_request *request);
 void hf_pooling_decided(struct hf_pooling *pooling, uint64_t command, bool ok);
 /* Adds to the end of a command how long clients waited. False: that is not known yet. */
 bool hf_pooling_end(struct hf_pooling *pooling, const struct hf_command *command, json_t *end);
 
 void hf_pooling_why(struct hf_pooling *pooling, uint16_t instance, json_t *why);
+/* Adds whose clients were not all held during the newest patch run. */
+void hf_pooling_report(const struct hf_pooling *pooling, json_t *report);
 void hf_pooling_warn(const struct hf_pooling *pooling, json_t *warnings);
 
 #endif

@@ -5,7 +5,10 @@
  * instance's checkpoint; then the core gets the command. Failure modes: an obstacle -> refused,
  * before anything has stopped; an owner leaves or is silent -> refused;
  * who gave the command has gone -> it is carried out all the same.
+ *
+ * A patch run moves later, and off every node: so all nodes look, and nothing is paused.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,16 +16,18 @@
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
-#define SILENT_MS 30000u /* beyond the time for a checkpoint */
+#define SILENT_MS 30000u  /* beyond the time for a checkpoint */
+#define WATCHED_MS 20000u /* for all nodes to look; less than a client waits */
 #define ANYWAY "With --anyway it moves all the same, and clients may get errors."
 
 struct hf_pooling_asking {
     struct hf_pooling_asking *next;
     struct hf_control_request request; /* of names and flags only */
     struct hf_event_request event;
-    json_t *moved; /* {instance: its owner} */
-    json_t *left;  /* of these, who has not answered */
-    bool pauses;   /* else they look */
+    char words[HF_PATCH_WORDS_MAX]; /* the event's */
+    json_t *moved;                  /* {instance: its owner}; of a patch run {node: its number} */
+    json_t *left;                   /* of these, who has not answered */
+    bool pauses;                    /* else they look */
     bool submitted;
     uint64_t until_ms;
 };
@@ -72,9 +77,54 @@ static void refuse(struct hf_pooling *pooling, struct hf_pooling_asking *asking,
     (void)hf_control_reply(pooling->daemon->control, connection, refusal, true);
 }
 
+static bool is_of_patch(const struct hf_control_request *request)
+{
+    return request->verb == HF_CONTROL_PATCH || request->verb == HF_CONTROL_PATCH_START ||
+           request->verb == HF_CONTROL_PATCH_RESUME;
+}
+
+/* Nobody, where the core's refusal says more. */
+static json_t *lookers(const struct hf_pooling *pooling, const struct hf_control_request *request)
+{
+    const struct hf_state *state = hf_pooling_state(pooling);
+    json_t *nodes = json_object();
+    bool pooled = false;
+    for (uint16_t i = 0; i < state->instance_end; i++)
+        pooled |= hf_pooler_may_lead(&state->spec.instances[i]);
+    if (!pooled || request->anyway ||
+        request->verb ==
+            (hf_patch_is_open(&state->patch) ? HF_CONTROL_PATCH_START : HF_CONTROL_PATCH_RESUME))
+        return nodes;
+    for (uint8_t n = 0; n < state->node_end; n++)
+        if (pooling->daemon->members >> n & 1 && state->spec.nodes[n].name[0])
+            (void)json_object_set_new(nodes, state->spec.nodes[n].name, json_integer(n));
+    return nodes;
+}
+
+/* The primary, if it serves: a promotion in place of one that does not waits for nothing. */
+static json_t *giving_way(const struct hf_pooling *pooling,
+                          const struct hf_control_request *request)
+{
+    const struct hf_state *state = hf_pooling_state(pooling);
+    uint16_t i = hf_spec_find_instance(&state->spec, request->instance);
+    uint16_t leader = hf_copy_leader(state, i);
+    const struct hf_instance_state *lead = &state->instances[leader];
+    bool stops = request->verb == HF_CONTROL_DEMOTE ||
+                 (i != leader && state->instances[i].copy.stand == HF_STAND_SAFE);
+    if (!stops || lead->copy.role != HF_COPY_PRIMARY || lead->phase != HF_ONLINE ||
+        lead->owner >= HF_NODES_MAX || !(pooling->daemon->members >> lead->owner & 1) ||
+        hf_pooling_face(state, leader) == HF_INSTANCE_NONE)
+        return json_object();
+    return json_pack("{s:i}", state->spec.instances[leader].name, lead->owner);
+}
+
 /* Not what has no node to go to: the core refuses that, or leaves it where it is. */
 static json_t *moved_by(const struct hf_pooling *pooling, const struct hf_control_request *request)
 {
+    if (is_of_patch(request))
+        return lookers(pooling, request);
+    if (request->verb == HF_CONTROL_PROMOTE || request->verb == HF_CONTROL_DEMOTE)
+        return giving_way(pooling, request);
     const struct hf_core *core = pooling->daemon->core;
     const struct hf_spec *spec = &hf_core_state(core)->spec;
     json_t *moved = hf_stopped_by(hf_core_state(core), request), *owner = NULL;
@@ -100,10 +150,11 @@ static bool ask(struct hf_pooling *pooling, struct hf_pooling_asking *asking)
     json_decref(asking->left);
     asking->left = json_copy(asking->moved);
     return json_object_size(asking->left) > 0 &&
-           hf_pooling_tell(pooling,
-                           json_pack("{s:I, s:s, s:O, s:b}", "ask", (json_int_t)asking->event.id,
-                                     "step", asking->pauses ? "pause" : "look", "of", asking->left,
-                                     "anyway", asking->request.anyway || asking->request.force));
+           hf_pooling_tell(
+               pooling, json_pack("{s:I, s:s, s:O, s:b, s:b}", "ask", (json_int_t)asking->event.id,
+                                  "step", asking->pauses ? "pause" : "look", "of", asking->left,
+                                  "anyway", asking->request.anyway || asking->request.force,
+                                  "watch", is_of_patch(&asking->request)));
 }
 
 /* Else a move that waited would follow a failover, and stop it once more. */
@@ -118,6 +169,13 @@ static bool has_left(const struct hf_pooling *pooling, const struct hf_pooling_a
             state->instances[i].phase != HF_ONLINE);
 }
 
+static void foreseen(struct hf_daemon *daemon, struct hf_command *command)
+{
+    uint64_t connection = command->connection;
+    memset(command, 0, sizeof(*command));
+    (void)hf_control_reply(daemon->control, connection, hf_control_ok(NULL), true);
+}
+
 static void go_on(struct hf_pooling *pooling, struct hf_pooling_asking *asking)
 {
     const struct hf_state *state = hf_pooling_state(pooling);
@@ -130,13 +188,24 @@ static void go_on(struct hf_pooling *pooling, struct hf_pooling_asking *asking)
                                  asking->request.instance));
         return;
     }
-    if (!asking->pauses) {
+    if (asking->request.verb == HF_CONTROL_PATCH) {
+        forget(pooling, asking);
+        if (command)
+            foreseen(pooling->daemon, command);
+        return;
+    }
+    bool patches = is_of_patch(&asking->request);
+    char words[HF_PATCH_WORDS_MAX]; /* the step may end the asking */
+    memcpy(words, asking->words, sizeof(words));
+    event.request.words = event.request.words ? words : NULL;
+    if (!asking->pauses && !patches) {
         asking->pauses = true;
         if (ask(pooling, asking))
             return;
     }
-    if (command) {
+    if (command)
         command->after = state->index;
+    if (command && !patches) {
         hf_control_follow_begin(&command->follow, asking->request.verb, event.request.instance,
                                 event.request.node, state);
     }
@@ -157,9 +226,9 @@ static uint32_t longest_stop_ms(const struct hf_spec *spec, json_t *moved)
     return most_ms;
 }
 
-void hf_pooling_submit(struct hf_pooling *pooling, struct hf_command *command,
-                       const struct hf_control_request *request,
-                       const struct hf_event_request *event)
+/* False: nobody has to be asked. */
+static bool begin(struct hf_pooling *pooling, const struct hf_command *command,
+                  const struct hf_control_request *request, const struct hf_event_request *event)
 {
     const struct hf_spec *spec = &hf_pooling_state(pooling)->spec;
     bool may = spec->cluster.pooler_count && !command->anew &&
@@ -171,22 +240,47 @@ void hf_pooling_submit(struct hf_pooling *pooling, struct hf_command *command,
                                              .event = *event,
                                              .moved = moved_by(pooling, request)};
         asking->event.id = command->id;
-        asking->until_ms = hf_monotonic_ms() + longest_stop_ms(spec, asking->moved) + SILENT_MS;
+        (void)snprintf(asking->words, sizeof(asking->words), "%.762s",
+                       event->words ? event->words : "");
+        asking->until_ms =
+            hf_monotonic_ms() +
+            (is_of_patch(request) ? WATCHED_MS : longest_stop_ms(spec, asking->moved) + SILENT_MS);
         pooling->asking = asking;
         if (ask(pooling, asking))
-            return;
+            return true;
         forget(pooling, asking);
     }
-    hf_command_submit(pooling->daemon, command, event);
+    return false;
 }
 
-static json_t *refusal_for(const char *name, const char *node, const json_t *obstacle)
+void hf_pooling_submit(struct hf_pooling *pooling, struct hf_command *command,
+                       const struct hf_control_request *request,
+                       const struct hf_event_request *event)
+{
+    if (!begin(pooling, command, request, event))
+        hf_command_submit(pooling->daemon, command, event);
+}
+
+void hf_pooling_foresee(struct hf_pooling *pooling, uint64_t connection,
+                        const struct hf_control_request *request)
+{
+    struct hf_command *command = hf_command_new(pooling->daemon, connection);
+    if (command && !begin(pooling, command, request, &(struct hf_event_request){0}))
+        foreseen(pooling->daemon, command);
+}
+
+static json_t *refusal_for(const struct hf_pooling_asking *asking, const char *name,
+                           const char *node, const json_t *obstacle)
 {
     const char *text = json_string_value(json_object_get(obstacle, "text"));
     const char *hint = json_string_value(json_object_get(obstacle, "hint"));
     json_t *whole = json_sprintf("%s " ANYWAY, hint ? hint : "");
-    json_t *refusal = hf_control_errorf("pooler", json_string_value(whole), "%s stays on %s: %s",
-                                        name, node, text ? text : "");
+    json_t *refusal = is_of_patch(&asking->request)
+                          ? hf_control_errorf("pooler", json_string_value(whole),
+                                              "a patch run cannot move instances off %s: %s", node,
+                                              text ? text : "")
+                          : hf_control_errorf("pooler", json_string_value(whole),
+                                              "%s stays on %s: %s", name, node, text ? text : "");
     json_decref(whole);
     return refusal;
 }
@@ -205,7 +299,8 @@ void hf_asking_answered(struct hf_pooling *pooling, uint8_t node, const json_t *
     (void)json_object_del(asking->left, name);
     if (obstacle)
         refuse(pooling, asking,
-               refusal_for(name, hf_name_node(&hf_pooling_state(pooling)->spec, node), obstacle));
+               refusal_for(asking, name, hf_name_node(&hf_pooling_state(pooling)->spec, node),
+                           obstacle));
     else if (json_object_size(asking->left) == 0)
         go_on(pooling, asking);
 }

@@ -48,8 +48,8 @@ static void enter(struct hf_hold *hold, enum hf_hold_stage stage, uint64_t for_m
         hold->until_ms = hf_monotonic_ms() + for_ms;
 }
 
-static void answer(struct hf_pooling *pooling, const char *name, uint8_t to, uint64_t command,
-                   bool paused, const json_t *obstacle)
+void hf_pooling_answer(struct hf_pooling *pooling, const char *name, uint8_t to, uint64_t command,
+                       bool paused, const json_t *obstacle)
 {
     (void)hf_pooling_tell(pooling,
                           json_pack("{s:I, s:i, s:s, s:s, s:o*}", "answer", (json_int_t)command,
@@ -62,8 +62,8 @@ static void answer_asker(const struct hf_pooled *pooled, const json_t *obstacle)
 {
     const struct hf_hold *hold = &pooled->hold;
     if (hold->command && hold->stage != HF_HOLD_LOOKED && hold->stage != HF_HOLD_HELD)
-        answer(pooled->pooling, spec_of(pooled)->name, hold->asker, hold->command,
-               hold->stage > HF_HOLD_LOOKED, obstacle);
+        hf_pooling_answer(pooled->pooling, spec_of(pooled)->name, hold->asker, hold->command,
+                          hold->stage > HF_HOLD_LOOKED, obstacle);
 }
 
 static void forget(struct hf_pooled *pooled)
@@ -350,7 +350,7 @@ static void be_asked(struct hf_pooling *pooling, const char *name, uint8_t node,
         hold->asker = node;
         announce(pooled);
     } else {
-        answer(pooling, name, node, command, pause, NULL);
+        hf_pooling_answer(pooling, name, node, command, pause, NULL);
     }
 }
 

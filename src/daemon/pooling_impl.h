@@ -43,6 +43,7 @@ struct hf_pooled {
     struct hf_pooling *pooling;
     char name[HF_NAME_MAX];
     json_t *note;
+    json_t *missed;      /* the newest note of a patch run by which not all clients were held */
     uint64_t heard_ms;   /* of this pause, first */
     uint64_t due_ms;     /* no release before */
     uint64_t awaited_ms; /* a command's end waits for the release since; 0 = none does */
@@ -67,6 +68,7 @@ struct hf_pooling {
     uint64_t notes_taken, notes_watched;
     uint64_t lent_ms; /* until then server_login_retry stays short */
     json_t *troubles[HF_NODES_MAX];
+    json_t *wait_next, *wait_now; /* [node, command] of who waits for the next watch, or this */
 };
 
 static inline const struct hf_state *hf_pooling_state(const struct hf_pooling *pooling)
@@ -107,6 +109,10 @@ void hf_hold_told(struct hf_pooled *pooled); /* its note has reached all nodes *
 void hf_hold_follow(struct hf_pooled *pooled);
 void hf_hold_end(struct hf_pooled *pooled); /* what is paused is owed then */
 
+/* The answer to an ask. name: of what was asked about; obstacle: NULL = there is none. */
+void hf_pooling_answer(struct hf_pooling *pooling, const char *name, uint8_t to, uint64_t command,
+                       bool paused, const json_t *obstacle);
+
 /* pooling_ask.c */
 void hf_asking_answered(struct hf_pooling *pooling, uint8_t node, const json_t *message);
 void hf_asking_follow(struct hf_pooling *pooling);
@@ -115,6 +121,7 @@ void hf_asking_free(struct hf_pooling *pooling);
 
 /* pooling_watch.c */
 void hf_pooling_watch_follow(struct hf_pooling *pooling);
+void hf_pooling_watch_asked(struct hf_pooling *pooling, uint8_t node, const json_t *message);
 void hf_pooling_watch_members(struct hf_pooling *pooling);
 
 #endif

@@ -3,7 +3,7 @@
  *
  * Once a minute, after a change of the configuration, and sooner while something is wrong, each
  * node looks; what it finds is told to all when it changes, for `status`. The same look gives
- * server_login_retry back, whoever has shortened it.
+ * server_login_retry back, whoever has shortened it. A patch run asks for one before it begins.
  */
 #include <string.h>
 
@@ -30,6 +30,33 @@ static void tell(struct hf_pooling *pooling, json_t *troubles)
     json_decref(troubles);
 }
 
+/* Nobody knows when a run will move what: a session may well be open then. */
+static const json_t *obstacle_to_run(const json_t *answers)
+{
+    const json_t *obstacle = hf_pause_obstacle(answers);
+    for (size_t a = 0; a < json_array_size(answers); a++) {
+        const json_t *findings = json_object_get(json_array_get(answers, a), "findings");
+        for (size_t f = 0; !obstacle && f < json_array_size(findings); f++)
+            if (strcmp(text_at(json_array_get(findings, f), "code"), "session") == 0)
+                obstacle = json_array_get(findings, f);
+    }
+    return obstacle;
+}
+
+static void answer_all(struct hf_pooling *pooling, json_t **waiting, const json_t *obstacle)
+{
+    const char *self =
+        hf_name_node(&hf_pooling_state(pooling)->spec, hf_core_self(pooling->daemon->core));
+    json_t *all = *waiting;
+    *waiting = NULL;
+    for (size_t k = 0; k < json_array_size(all); k++) {
+        const json_t *one = json_array_get(all, k);
+        hf_pooling_answer(pooling, self, (uint8_t)json_integer_value(json_array_get(one, 0)),
+                          (uint64_t)json_integer_value(json_array_get(one, 1)), false, obstacle);
+    }
+    json_decref(all);
+}
+
 /* A warning is somebody's choice, and for validate. */
 static void watched(void *user, const json_t *answers)
 {
@@ -49,6 +76,7 @@ static void watched(void *user, const json_t *answers)
     uint64_t next_ms = hf_monotonic_ms() + (json_array_size(troubles) ? TROUBLE_MS : EVERY_MS);
     pooling->watch_ms = next_ms < pooling->watch_ms ? next_ms : pooling->watch_ms;
     tell(pooling, troubles);
+    answer_all(pooling, &pooling->wait_now, obstacle_to_run(answers));
 }
 
 static void watch(struct hf_pooling *pooling)
@@ -62,6 +90,8 @@ static void watch(struct hf_pooling *pooling)
                 (void)json_object_set_new(json_array_get(instances, i), "held", json_true());
     (void)json_object_set_new(task, "give_back", json_boolean(!lent));
     pooling->notes_watched = pooling->notes_taken;
+    pooling->wait_now = pooling->wait_next;
+    pooling->wait_next = NULL;
     pooling->watch_ms = lent ? pooling->lent_ms : UINT64_MAX;
     hf_pooling_run(pooling, &pooling->watch, task, watched, pooling);
 }
@@ -70,13 +100,26 @@ void hf_pooling_watch_follow(struct hf_pooling *pooling)
 {
     const struct hf_state *state = hf_pooling_state(pooling);
     bool changed = state->config_version != pooling->watch_version;
-    if (pooling->watch || hf_core_condition(pooling->daemon->core) != HF_CORE_MEMBER)
+    bool member = hf_core_condition(pooling->daemon->core) == HF_CORE_MEMBER;
+    if (pooling->wait_next && (!member || !state->spec.cluster.pooler_count))
+        answer_all(pooling, &pooling->wait_next, NULL);
+    if (pooling->watch || !member)
         return;
     pooling->watch_version = state->config_version;
-    if (state->spec.cluster.pooler_count && (changed || hf_left_ms(pooling->watch_ms) == 0))
+    if (state->spec.cluster.pooler_count &&
+        (changed || pooling->wait_next || hf_left_ms(pooling->watch_ms) == 0))
         watch(pooling);
     else if (!state->spec.cluster.pooler_count && changed)
         tell(pooling, json_array());
+}
+
+void hf_pooling_watch_asked(struct hf_pooling *pooling, uint8_t node, const json_t *message)
+{
+    if (!pooling->wait_next)
+        pooling->wait_next = json_array();
+    (void)json_array_append_new(pooling->wait_next,
+                                json_pack("[i, O]", node, json_object_get(message, "ask")));
+    hf_pooling_watch_follow(pooling);
 }
 
 void hf_pooling_watch_members(struct hf_pooling *pooling)

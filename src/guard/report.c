@@ -6,6 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/encoding.h"
 #include "cli/exits.h"
 #include "cli/json_get.h"
 #include "guard/guard.h"
@@ -165,6 +166,24 @@ static void show(const json_t *status)
     }
 }
 
+/* A guard at rest asks systemd nothing, and so does not know that it could not. */
+static void ask_systemd(struct hf_guard *g, json_t *status)
+{
+    const json_t *units = json_object_get(status, "units");
+    json_t *troubles = json_object_get(status, "troubles");
+    struct hf_guard_settings *s = &g->settings;
+    struct hf_error fault = {""};
+    for (s->count = 0; s->count < json_array_size(units) && s->count < HF_GUARD_UNITS_MAX;
+         s->count++)
+        (void)snprintf(s->rules[s->count].unit, sizeof(s->rules[0].unit), "%s",
+                       hf_json_str(json_array_get(units, s->count), "name"));
+    if (!s->count || json_array_size(troubles) || hf_guard_look(s, g->shown, &fault))
+        return;
+    hf_encoding_clean(fault.text);
+    (void)json_array_append_new(
+        troubles, json_sprintf("systemd cannot be asked, so no unit is guarded: %s", fault.text));
+}
+
 int hf_guard_status(struct hf_guard *g)
 {
     char path[PATH_MAX];
@@ -177,7 +196,10 @@ int hf_guard_status(struct hf_guard *g)
                       r == -EACCES ? "only root may" : strerror(-r));
         return r == -EACCES ? HF_EXIT_NOT_PERMITTED : HF_EXIT_REFUSED;
     }
-    status = status ? status : status_json(g, running);
+    if (status)
+        ask_systemd(g, status);
+    else
+        status = status_json(g, running);
     if (!g->options->json)
         show(status);
     else if (json_dumpf(status, stdout, JSON_INDENT(2)) == 0)

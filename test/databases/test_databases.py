@@ -117,6 +117,29 @@ class Words(unittest.TestCase):
         self.assertEqual((code, out), (1, ""))
         self.assertIn("no instance 'mian'", err)
 
+    def test_one_database(self):
+        text = HEAD + instance("msgbox", ["other", "BizTalkMsgBoxDb"]) + instance(
+            "main", ["BizTalkMsgBoxDb"], address="127.0.0.2")
+        page = (EXAMPLES.parent / "pages/prose/databases.txt").read_text()
+        code, out, _ = of_file(text, *re.search(r'psql .*"\$\(holdfast databases (.*)\)"', page)[1].split())
+        self.assertEqual((code, [urlsplit(line)[1:3] for line in out.splitlines()]),
+                         (0, [("127.0.0.1:5432", "/BizTalkMsgBoxDb")]))
+        code, out, err = of_file(text, "--instance", "main", "--database", "other")
+        self.assertEqual((code, out), (1, ""))
+        self.assertIn("main lists no database 'other'", err)
+        self.assertIn("--instance INSTANCE, --database NAME", of_file(text, "other")[2])
+        self.assertEqual(run("set", "a", "--instance", "main", "--database", "b")[0], 2)
+
+    def test_poolers_are_named(self):
+        bare = HEAD + instance("shop", ["a", "b"]) + instance("maria", ["c"], "mariadb", "127.0.0.2")
+        text = bare + "poolers: [{host: app1, user: u}, {host: app2, port: 7000, user: u}]\n"
+        said = ("These strings lead straight to shop. During a move only clients that connect through a pooler "
+                "are held: app1:6432, app2:7000")
+        self.assertIn(said, " ".join(of_file(text)[1].split()))
+        _, out, err = of_file(text, "--instance", "shop", "--libpq")
+        self.assertEqual((out, err), (of_file(bare, "--instance", "shop", "--libpq")[1], said + "\n"))
+        self.assertNotIn("pooler", of_file(bare)[1] + of_file(text, "--instance", "maria")[1])
+
     def test_no_way_in(self):
         text = HEAD + instance("dark", ["d"], address=None)
         self.assertIsNone(rows(text)[0]["host"])

@@ -245,6 +245,9 @@ class Guarded(unittest.TestCase):
         self.guard(inbox="rule: pause, after: own", own=OWN,
                    hangs="rule: pause, pause: [/bin/sleep, infinity], resume: [/bin/true], timeout: 2s")
         soon(lambda: host.status()["trusted"], "it has written down what it saw")
+        done = host.run("env", "PATH=/nonexistent", "/mnt/holdfast-guard", "status")
+        self.assertEqual((done.returncode, host.guard("status").returncode), (1, 0))
+        self.assertIn("systemd cannot be asked", done.stdout)
         host.run("dd", "if=/dev/zero", "of=/var/lib/holdfast-guard/full")
         self.node.set(phase="stopping")
         host.said("inbox.service: could not be paused: it could not be written down")

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "cli/output/table.h"
 
@@ -86,6 +87,31 @@ void hf_endpoint_text(const struct hf_endpoint *list, size_t count,
     show_table(list, count, terminal, out);
     for (size_t i = 0; i < count; i++)
         show_string(&list[i], terminal, out);
+}
+
+void hf_endpoint_poolers(const struct hf_endpoint *list, size_t count,
+                         const struct hf_cluster_spec *cluster, const struct hf_terminal *terminal,
+                         struct hf_strbuf *out)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    for (size_t i = 0; cluster->pooler_count && i < count; i++) {
+        const struct hf_instance_spec *one = list[i].instance;
+        if (one->address[0] && hf_engine(one->engine.type)->pooled &&
+            (i == 0 || list[i - 1].instance != one))
+            hf_strbuf_addf(&text, "%s%s", text.length ? ", " : "These strings lead straight to ",
+                           one->name);
+    }
+    if (!text.length)
+        return;
+    hf_strbuf_add(&text, ". During a move only clients that connect through a pooler are held:");
+    for (unsigned p = 0; p < cluster->pooler_count; p++) {
+        const struct hf_pooler_spec *pooler = &cluster->poolers[p];
+        hf_strbuf_addf(&text, strchr(pooler->host, ':') ? "%s [%s]:%u" : "%s %s:%u", p ? "," : "",
+                       pooler->host, pooler->port ? pooler->port : HF_POOLER_PORT);
+    }
+    hf_strbuf_add(out, out->length ? "\n" : "");
+    hf_terminal_wrap(terminal, out, 0, 2, text.data);
 }
 
 static json_t *text_or_null(const char *text)

@@ -14,6 +14,11 @@
 void hf_endpoint_text(const struct hf_endpoint *list, size_t count,
                       const struct hf_terminal *terminal, struct hf_strbuf *out);
 
+/* That the strings lead past the poolers, if the cluster has some for one of these. */
+void hf_endpoint_poolers(const struct hf_endpoint *list, size_t count,
+                         const struct hf_cluster_spec *cluster, const struct hf_terminal *terminal,
+                         struct hf_strbuf *out);
+
 /* {"databases": [...]}; what there is not is null. */
 void hf_endpoint_json(const struct hf_endpoint *list, size_t count, struct hf_strbuf *out);
 

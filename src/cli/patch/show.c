@@ -46,6 +46,36 @@ static void show_nodes(const json_t *data, const struct hf_terminal *terminal,
     hf_table_free(table);
 }
 
+/* Not wrapped: they are there to be copied. */
+static void show_ways_home(const json_t *instances, struct hf_strbuf *out)
+{
+    const char *lead =
+        "\nNot at home; a new run takes the present places as homes. To move them back:\n";
+    for (size_t k = 0; k < json_array_size(instances); k++) {
+        const json_t *one = json_array_get(instances, k);
+        const char *home = hf_json_str(one, "home"), *owner = hf_json_str(one, "owner");
+        if (!home[0] || !owner[0] || strcmp(home, owner) == 0)
+            continue;
+        hf_strbuf_addf(out, "%s  holdfast move %s %s\n", lead, hf_json_str(one, "name"), home);
+        lead = "";
+    }
+}
+
+static void show_missed(const json_t *all, const struct hf_terminal *terminal,
+                        struct hf_strbuf *out)
+{
+    if (json_array_size(all))
+        hf_strbuf_add(out, "\nNot all clients were held at a move; they may have got errors:\n");
+    for (size_t k = 0; k < json_array_size(all); k++) {
+        const json_t *one = json_array_get(all, k), *findings = json_object_get(one, "findings");
+        hf_strbuf_addf(out, "%s: %s\n", hf_json_str(one, "instance"), hf_json_str(one, "text"));
+        for (size_t f = 0; f < json_array_size(findings); f++) {
+            add_line(terminal, out, "  ", hf_json_str(json_array_get(findings, f), "text"));
+            add_line(terminal, out, "  ", hf_json_str(json_array_get(findings, f), "hint"));
+        }
+    }
+}
+
 void hf_patch_show_status(const json_t *data, const struct hf_terminal *terminal,
                           struct hf_strbuf *out)
 {
@@ -67,6 +97,9 @@ void hf_patch_show_status(const json_t *data, const struct hf_terminal *terminal
     add_line(terminal, out, "command: ", hf_json_str(terms, "command"));
     add_line(terminal, out, "after: ", hf_json_str(terms, "after"));
     show_nodes(data, terminal, out);
+    show_missed(json_object_get(data, "poolers"), terminal, out);
+    if (strcmp(hf_json_str(data, "state"), "aborted") == 0)
+        show_ways_home(json_object_get(data, "instances"), out);
 }
 
 static void show_packages(const json_t *node, struct hf_strbuf *out)

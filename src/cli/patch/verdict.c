@@ -80,6 +80,19 @@ static void say_not_carried(const struct judging *j, struct hf_strbuf *out)
     hf_strbuf_addf(out, "while %s is drained, not all is served as it needs", j->name);
 }
 
+/* Most often one that an aborted run has left: then that is the cure, and no option. */
+static void say_drained(const struct judging *j, struct hf_strbuf *out)
+{
+    const json_t *nodes = json_object_get(j->data, "nodes");
+    for (size_t k = 0; k < json_array_size(nodes); k++) {
+        const json_t *node = json_array_get(nodes, k);
+        const char *name = hf_json_str(node, "name");
+        if (hf_json_true(node, "drained") && strcmp(name, j->name) != 0)
+            hf_strbuf_addf(out, "%s is drained: first holdfast resume %s. ", name, name);
+    }
+    hf_strbuf_add(out, out->length ? "As it is, " : "");
+}
+
 static int judge(const struct judging *j, struct hf_strbuf *out)
 {
     struct hf_plan_verdict verdict;
@@ -133,7 +146,9 @@ static json_t *verdict_of(struct judging j, const struct hf_plan_input *now, uns
     struct hf_plan_input *then = malloc(sizeof(*then));
     struct hf_plan *plan = NULL;
     struct hf_strbuf HF_STRBUF_CLEANUP text;
+    struct hf_strbuf HF_STRBUF_CLEANUP all;
     json_t *verdict = NULL;
+    hf_strbuf_init(&all);
     hf_strbuf_init(&text);
     if (!then)
         return NULL;
@@ -143,8 +158,11 @@ static json_t *verdict_of(struct judging j, const struct hf_plan_input *now, uns
         j.name = now->nodes[node].name;
         j.plan = plan;
         int code = judge(&j, &text);
+        if (code != HF_EXIT_OK)
+            say_drained(&j, &all);
+        hf_strbuf_add(&all, text.data);
         verdict =
-            json_pack("{s:s, s:i, s:s, s:o, s:o}", "node", j.name, "code", code, "text", text.data,
+            json_pack("{s:s, s:i, s:s, s:o, s:o}", "node", j.name, "code", code, "text", all.data,
                       "reboot", reboot_json(&j), "moves", moves_json(plan, (int)node));
     }
     hf_plan_free(plan);

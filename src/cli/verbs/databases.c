@@ -67,17 +67,31 @@ static int strings_wanted(const struct hf_options *options)
 }
 
 /* Whoever wanted one string and got none must notice. */
-static int print(const struct hf_options *options, const struct hf_endpoint *list, size_t count)
+static int print(const struct hf_options *options, const struct hf_spec *spec,
+                 const struct hf_endpoint *list, size_t count)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     struct hf_strbuf HF_STRBUF_CLEANUP notes;
     hf_strbuf_init(&out);
     hf_strbuf_init(&notes);
     make(options, list, count, &out, &notes);
+    bool strings = strings_wanted(options) > 0;
+    struct hf_terminal terminal = strings ? (struct hf_terminal){0} : hf_terminal_get();
+    if (!options->json && !options->env && out.length)
+        hf_endpoint_poolers(list, count, &spec->cluster, &terminal, strings ? &notes : &out);
     int code = hf_answer_print(&out);
     (void)fputs(notes.data, stderr);
-    bool strings = strings_wanted(options) > 0;
     return code == HF_EXIT_OK && strings && out.length == 0 ? HF_EXIT_REFUSED : code;
+}
+
+/* Keeps those of this name, and returns how many they are. */
+static size_t keep_named(struct hf_endpoint *list, size_t count, const char *name)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < count; i++)
+        if (list[i].database && strcmp(list[i].database->name, name) == 0)
+            list[kept++] = list[i];
+    return kept;
 }
 
 static int show(const struct hf_options *options, const struct hf_spec *spec)
@@ -92,8 +106,13 @@ static int show(const struct hf_options *options, const struct hf_spec *spec)
                       "holdfast databases: there is no instance '%s'; without --instance it lists "
                       "all\n",
                       options->instance);
+    else if (options->database && (count = keep_named(list, count, options->database)) == 0)
+        (void)fprintf(
+            stderr,
+            "holdfast databases: %s lists no database '%s'; without --database it shows all\n",
+            options->instance ? options->instance : "the configuration", options->database);
     else
-        code = print(options, list, count);
+        code = print(options, spec, list, count);
     free(list);
     return code;
 }
@@ -102,13 +121,18 @@ static int show(const struct hf_options *options, const struct hf_spec *spec)
 static int check_set(const struct hf_options *options)
 {
     if (strcmp(options->arguments[0], "set") != 0)
-        return hf_answer_usage("databases", "there is no '%s'; there is set",
-                               options->arguments[0]);
+        return hf_answer_usage(
+            "databases",
+            "there is no '%s'; there is set. To list less: --instance INSTANCE, --database NAME",
+            options->arguments[0]);
     if (options->argument_count < 2)
         return hf_answer_usage("databases", "set needs the name of a database");
     if (!options->instance)
         return hf_answer_usage("databases", "set needs --instance, the new home of %s",
                                options->arguments[1]);
+    if (options->database)
+        return hf_answer_usage("databases",
+                               "--database is for the list; set has its name after it");
     if (options->file || options->env || strings_wanted(options) > 0)
         return hf_answer_usage("databases",
                                "set changes the cluster that runs: --file, --env, --libpq, --jdbc, "

@@ -24,6 +24,7 @@ enum option_id {
     DRY_RUN,
     YES,
     OVERRIDE,
+    ANYWAY,
     JSON,
     OPTIONS
 };
@@ -38,6 +39,7 @@ static const struct option known[] = {{"command", required_argument, NULL, COMMA
                                       {"dry-run", no_argument, NULL, DRY_RUN},
                                       {"yes", no_argument, NULL, YES},
                                       {"override-survive", no_argument, NULL, OVERRIDE},
+                                      {"anyway", no_argument, NULL, ANYWAY},
                                       {"json", no_argument, NULL, JSON},
                                       {0}};
 
@@ -104,6 +106,19 @@ static bool is(const struct wish *wish, const char *action)
     return strcmp(wish->action, action) == 0;
 }
 
+static int refuse_option(const struct wish *wish, unsigned id)
+{
+    const char *name = known[id].name;
+    if (!is(wish, "resume") || id == DRY_RUN)
+        return hf_answer_usage(VERB, "--%s goes with holdfast patch start", name);
+    return hf_answer_usage(VERB,
+                           "a run keeps the --%s that it was started with. For another:\n"
+                           "  holdfast patch abort\n"
+                           "  holdfast resume NODE (the one that stays drained, if any)\n"
+                           "  holdfast patch start --%s ...",
+                           name, name);
+}
+
 static int read_wish(int argc, char **argv, struct wish *wish)
 {
     int id = 0;
@@ -124,7 +139,7 @@ static int read_wish(int argc, char **argv, struct wish *wish)
     unsigned first = is(wish, "start") ? COMMAND : is(wish, "resume") ? YES : JSON;
     for (unsigned other = 0; other < first; other++)
         if (wish->given[other])
-            return hf_answer_usage(VERB, "--%s goes with holdfast patch start", known[other].name);
+            return refuse_option(wish, other);
     return read_terms(wish);
 }
 
@@ -216,6 +231,8 @@ static json_t *request_of(const struct wish *wish)
                                   json_sprintf("%s\n%s\n%s", given[COMMAND] ? given[COMMAND] : "",
                                                given[BEFORE] ? given[BEFORE] : "",
                                                given[AFTER] ? given[AFTER] : ""));
+    if (given[ANYWAY])
+        (void)json_object_set_new(request, "anyway", json_true());
     if (wish->terms.reboot_s)
         (void)json_object_set_new(request, "reboot_s", json_integer(wish->terms.reboot_s));
     if (wish->terms.update_s)
@@ -251,12 +268,24 @@ static int ask(const struct wish *wish)
     return code == HF_EXIT_OK ? show(wish, hf_patch_show_status, false) : code;
 }
 
+/* The verdicts, and what the daemon would say of the poolers. */
+static int dry_run(const struct wish *wish)
+{
+    json_t *reply = NULL;
+    int code = admit(wish), poolers = HF_EXIT_OK;
+    bool judged = code == HF_EXIT_OK || code == HF_EXIT_RULE || code == HF_EXIT_NOT_CONFIRMED;
+    if (judged && !wish->given[ANYWAY])
+        poolers = hf_answer_get(json_pack("{s:s, s:b}", "verb", VERB, "dry_run", true), &reply);
+    json_decref(reply);
+    return poolers != HF_EXIT_OK ? poolers : code;
+}
+
 /* While one is open the daemon's refusal says more than a verdict. */
 static int start(const struct wish *wish)
 {
     json_t *status = NULL;
     if (wish->given[DRY_RUN])
-        return admit(wish);
+        return dry_run(wish);
     int code = hf_answer_get(json_pack("{s:s}", "verb", "status"), &status);
     const json_t *data = json_object_get(status, "data");
     if (code == HF_EXIT_OK)

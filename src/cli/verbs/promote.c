@@ -159,14 +159,14 @@ int verb_promote(int argc, char **argv)
     struct command command = {.verb = "promote", .doing = "promoting"};
     int code = take_lose(&argc, argv, &command.lose);
     if (code == HF_EXIT_OK)
-        code = parse(argc, argv, 0, &command);
+        code = parse(argc, argv, HF_OPTION_ANYWAY, &command);
     return code == HF_EXIT_OK ? run(&command) : code;
 }
 
 int verb_demote(int argc, char **argv)
 {
     struct command command = {.verb = "demote", .doing = "demoting"};
-    int code = parse(argc, argv, 0, &command);
+    int code = parse(argc, argv, HF_OPTION_ANYWAY, &command);
     return code == HF_EXIT_OK ? run(&command) : code;
 }
 

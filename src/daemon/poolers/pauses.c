@@ -157,6 +157,15 @@ bool hf_pause_is_open(const json_t *note)
     return json_is_true(json_object_get(note, "open"));
 }
 
+bool hf_pause_has_missed(const json_t *note)
+{
+    const json_t *findings = json_object_get(note, "findings");
+    bool missed = false;
+    for (size_t f = 0; f < json_array_size(findings); f++)
+        missed |= strcmp(text_at(json_array_get(findings, f), "code"), "by-hand") != 0;
+    return missed && json_is_true(json_object_get(note, "planned"));
+}
+
 static size_t held_count(const json_t *note)
 {
     return json_object_size(json_object_get(note, "held"));

@@ -47,4 +47,7 @@ const json_t *hf_pause_obstacle(const json_t *answers);
 /* Whether any pooler leads to the instance, or may. */
 bool hf_pause_concerns(const json_t *answers);
 
+/* Of a planned move, at which something stood in the way of a pooler's pause. */
+bool hf_pause_has_missed(const json_t *note);
+
 #endif

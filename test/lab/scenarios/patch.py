@@ -174,7 +174,9 @@ def test_patch_stops_at_a_broken_package(world):
         _refused(world, "patch start --window 25:00-04:00", USAGE, "as in 01:00-04:00")
         _refused(world, "patch pause", 1, "no patch run is under way")
         world.cluster.run("db2", "drain", "db3", "--yes")
-        _refused(world, "patch start", NOT_CONFIRMED, "while db1 is drained, the loss of db2 would leave")
+        _refused(world, "patch start", NOT_CONFIRMED,
+                 "db3 is drained: first holdfast resume db3. As it is, while db1 is drained, the loss of db2 would")
+        _refused(world, "patch resume --command true", USAGE, "holdfast patch abort\n  holdfast resume NODE")
         world.cluster.run("db2", "resume", "db3")
 
         hour = int(world.in_node("db1", ["date", "+%H"]).out)

@@ -122,11 +122,52 @@ def _validated(world):
     return _words(world.cluster.attempt("db3", "validate", "--only", "system.pooler-pause").out)
 
 
+def _forbidden(world, command, *words):
+    done = world.cluster.attempt("db3", *command.split())
+    said = _words(done.err)
+    expect(done.rc == 1 and all(word in said for word in (*words, "--anyway")), f"holdfast {command}: {done}")
+
+
+def _patch_run(world):
+    """db1 alone has an outdated password, which no look has met yet; and its update fails."""
+    cluster = world.cluster
+    cluster.run("db3", "patch", "--dry-run")
+    put_password(world.lab, "wrong", ["db1"])
+    for command in ("patch --dry-run", "patch start --command false"):
+        _forbidden(world, command, "off db1", "refuses the login of holdfast", PASSFILE)
+    expect("no patch run so far" in cluster.run("db3", "patch"), "nothing was begun")
+    cluster.run("db3", "patch", "--dry-run", "--anyway")
+    try:
+        cluster.run("db3", "patch", "start", "--anyway", "--reboot", "never", "--command", "[ $HOLDFAST_NODE != db1 ]")
+        wait_until(lambda: "stopped at db1" in cluster.attempt("db3", "patch").out, 4 * WAIT_S, "the run stops")
+        _forbidden(world, "patch resume", "refuses the login")
+        pid = world.pid("db1", "holdfastd")
+        world.in_node("db1", ["systemctl", "restart", "holdfastd"], timeout=WAIT_S)
+        wait_until(lambda: world.pid("db1", "holdfastd") not in (0, pid), WAIT_S, "a new daemon")
+        for node in ("db3", "db1"):
+            wait_until(lambda: re.search("Not all clients were held.* shop: no pooler held.*refuses the login",
+                                         _words(cluster.attempt(node, "patch", "report").out)), WAIT_S,
+                       f"the report on {node} says who was not held")
+        put_password(world.lab)
+        cluster.run("db3", "patch", "resume")
+        wait_until(lambda: "stopped at db1" in cluster.attempt("db3", "patch").out, 4 * WAIT_S, "it stops again")
+    finally:
+        said = cluster.attempt("db3", "patch", "abort").out
+    print(said)
+    expect("\n  holdfast move shop db1\n" in said, f"abort names the way home: {said}")
+    cluster.run("db3", "resume", "db1")
+    cluster.run("db3", "move", "shop", "db1")
+    expect("holdfast move" not in cluster.run("db3", "patch"), "and no longer when it is there")
+
+
 def test_poolers_that_cannot_be_paused_refuse_a_move(world):
     databases = {"shop": TO_SHOP, "reports": f"{TO_SHOP} pool_mode=session"}
     with (Pooler(world.lab, 6432, databases, "query_wait_timeout = 20") as one,
           Pooler(world.lab, 6433, {"shop": TO_SHOP}) as two):
-        _serve(world, [one, two])
+        _serve(world, [two])
+        _patch_run(world)
+        _state(world, [one, two])
+        _forbidden(world, "patch --dry-run", one.label, "reports by session")
         with _client(one, "reports", ""):
             _refused(world, "drain", one.label, "reports by session", "pool_mode = transaction")
         with _client(one, "shop", "BEGIN;") as process:
@@ -311,3 +352,15 @@ def test_poolers_hold_a_planned_promotion(world):
                 load.wait_work()
             safe("shop-copy")
         expect(not load.errors, f"no client got an error: {load.errors}")
+
+        put_password(world.lab, "wrong")
+        _forbidden(world, "promote shop-copy", "shop stays on db1", "refuses the login")
+        world.cluster.run("db3", "promote", "shop-copy", "--anyway")
+        safe("shop")
+        sited = shop.replace("{required: 1}", "{required: 1, site: 10.77.0.139}")
+        world.cluster.apply(world.yaml + stated([pooler]) + sited, "db3", "--yes")
+        _forbidden(world, "demote shop", "shop-copy stays on db2", "refuses the login")
+        put_password(world.lab)
+        world.cluster.run("db3", "demote", "shop", "--no-wait")
+        wait_until(lambda: world.cluster.instance("shop-copy")["copy"]["role"] != "primary", WAIT_S, "it is demoted")
+        _resumed(pooler)
