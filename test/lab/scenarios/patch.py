@@ -120,8 +120,19 @@ def _who_may(world):
     expect(run["paused"] and run["terms"]["command"] == "(hidden)", f"who views sees no command: {run}")
 
 
+def _let_coordinate(world, node):
+    """It is the oldest member once the others have joined anew."""
+    for other in (name for name in NODES if name != node):
+        pid = world.pid(other, "holdfastd")
+        world.in_node(other, ["systemctl", "restart", "holdfastd"], timeout=RUN_S)
+        wait_until(lambda: world.pid(other, "holdfastd") not in (0, pid) and (status := world.cluster.status(other)) and
+                   status["cluster"]["current"], RUN_S, f"{other} is a member again")
+    world.cluster.wait_members(len(NODES))
+
+
 def test_patch_night(world):
     """Each node reboots, its package restarts holdfastd, and the node that began the run and coordinates dies."""
+    _let_coordinate(world, "db1")
     with _toy(world), world.rows():
         _publish(world, 2, GOOD)
         boots = [world.node(node).boots() for node in NODES]
