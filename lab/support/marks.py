@@ -63,6 +63,15 @@ def _attach(source: Path, pid: str) -> None:
         raise OSError(ctypes.get_errno(), "mounting the shared folder")
 
 
+def _is_first(pid: str) -> bool:
+    """Pid 1 of its node: any other may end at once."""
+    try:
+        status = Path(f"/proc/{pid}/status").read_text(encoding="utf-8", errors="replace")
+    except OSError:
+        return False
+    return any(line.startswith("NSpid:") and line.split()[-1] == "1" for line in status.splitlines())
+
+
 def _mounts_of(pid: str) -> str:
     try:
         return os.readlink(f"/proc/{pid}/ns/mnt") if os.path.isdir(f"/proc/{pid}/root{FOLDER}") else ""
@@ -92,7 +101,8 @@ class Shipped:
     def mount(self, *nodes: str) -> None:
         for name in nodes or [node.name for node in self.world.lab.nodes]:
             mounts = self.world.in_node(name, "readlink /proc/self/ns/mnt").out.strip()
-            pid = next(pid for pid in os.listdir("/proc") if pid.isdigit() and _mounts_of(pid) == mounts)
+            pid = next(pid for pid in os.listdir("/proc")
+                       if pid.isdigit() and _mounts_of(pid) == mounts and _is_first(pid))
             subprocess.run(["true"], preexec_fn=lambda: _attach(self.shared, pid), check=True)
 
     def yaml(self, top: str, ship: str = "folder") -> str:

@@ -222,6 +222,7 @@ def test_marks_timelines(world):
     wait_until(lambda: [m["name"] for m in world.cluster.ask("db1", "marks")["marks"]] == ["after"], SERVED_S,
                "the newest mark alone is left")
     logs = shipped.home / "left/log"
+    wait_until(lambda: max(bases.glob("2*")) != oldest, SERVED_S, "a base backup that the next mark can begin with")
     newest = mark(shipped, writers, "newest")
     wait_until(lambda: not oldest.exists() and not (logs / before.answer["instances"][0]["file"]).exists(), SERVED_S,
                "base backup and log that no mark needs are removed")

@@ -120,19 +120,8 @@ def _who_may(world):
     expect(run["paused"] and run["terms"]["command"] == "(hidden)", f"who views sees no command: {run}")
 
 
-def _let_coordinate(world, node):
-    """It is the oldest member once the others have joined anew."""
-    for other in (name for name in NODES if name != node):
-        pid = world.pid(other, "holdfastd")
-        world.in_node(other, ["systemctl", "restart", "holdfastd"], timeout=RUN_S)
-        wait_until(lambda: world.pid(other, "holdfastd") not in (0, pid) and (status := world.cluster.status(other)) and
-                   status["cluster"]["current"], RUN_S, f"{other} is a member again")
-    world.cluster.wait_members(len(NODES))
-
-
 def test_patch_night(world):
-    """Each node reboots, its package restarts holdfastd, and the node that began the run and coordinates dies."""
-    _let_coordinate(world, "db1")
+    """Each node reboots, its package restarts holdfastd, and the coordinator and who began the run are lost."""
     with _toy(world), world.rows():
         _publish(world, 2, GOOD)
         boots = [world.node(node).boots() for node in NODES]
@@ -146,7 +135,13 @@ def test_patch_night(world):
         expect("0 of 3 nodes done: db3 is being updated" in world.cluster.run("db2", "status"), "status shows it")
         _refused(world, "resume db3", 1, "db3 is being patched")
         _refused(world, "patch start", 1, "a patch run is not over")
-        expect(world.cluster.status()["cluster"]["coordinator"] == "db1", "db1 coordinates")
+        coordinator = world.cluster.status()["cluster"]["coordinator"]      # whose daemon was the first to start
+        if coordinator != "db1":
+            pid = world.pid(coordinator, "holdfastd")
+            world.in_node(coordinator, ["systemctl", "restart", "holdfastd"], timeout=RUN_S)
+            wait_until(lambda: world.pid(coordinator, "holdfastd") not in (0, pid) and
+                       (status := world.cluster.status(coordinator)) and status["cluster"]["current"], RUN_S,
+                       f"{coordinator} is a member again")
         world.lab.power_off("db1")
         world.cluster.wait_online("msgbox", "db2")
         world.in_node("db3", ["rm", f"{SHELF}/hold"])
