@@ -170,6 +170,9 @@ static enum hf_admit_result act_by_verb(struct work *work, const json_t *status,
         return act_apply(work, status, action);
     const json_t *all = json_object_get(json_object_get(status, "data"), "instances");
     const json_t *copy = json_object_get(hf_json_named(all, action->options->arguments[0]), "copy");
+    const char *role = json_string_value(json_object_get(copy, "role"));
+    if (role && strcmp(role, "kept") == 0)
+        return HF_ADMIT_NOTHING;
     work->bares = strcmp(action->verb, "offline") == 0 && hf_json_true(copy, "needed");
     work->stands_in =
         strcmp(action->verb, "offline") == 0 && stands_in(copy, action->options->arguments[0]);
