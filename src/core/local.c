@@ -250,7 +250,9 @@ static void restart(struct hf_core *core, uint16_t i)
     const struct hf_instance_state *state = &core->state.instances[i];
     uint8_t base = HF_DONE_ACQUIRE | HF_DONE_MOUNT | HF_DONE_ADDRESS;
     HF_ASSERT(local->phase == HF_FAILED && state->owner == core->config.node);
-    if (state->attempt == local->attempt || local->main.id)
+    bool readdressed = /* a promoted copy: that may fail yet */
+        local->done & HF_DONE_ADDRESS && local->side.id && local->side.step == HF_STEP_ADDRESS_UP;
+    if (state->attempt == local->attempt || local->main.id || readdressed)
         return;
     local->attempt = state->attempt;
     local->report = true;

@@ -161,8 +161,10 @@ static bool become(struct hf_core *core, uint16_t i, uint8_t role)
                             core->state.spec.instances[i].start_timeout_ms);
         return false;
     }
-    if (role == HF_COPY_PRIMARY && local->copy.addressed == HF_COPY_FOLLOWS && !local->side.id)
+    if (role == HF_COPY_PRIMARY && local->copy.addressed == HF_COPY_FOLLOWS && !local->side.id) {
+        local->address_before = local->address_up;
         hf_local_submit(core, i, &local->side, HF_STEP_ADDRESS_UP, ADDRESS_MS);
+    }
     local->copy.role = role;
     return role != HF_COPY_PRIMARY || (local->copy.addressed != HF_COPY_FOLLOWS &&
                                        !(local->side.id && local->side.step == HF_STEP_ADDRESS_UP));

@@ -190,6 +190,8 @@ static void address_up(struct hf_core *core, uint16_t i, const struct hf_event_s
     if (step->status != HF_STEP_OK) {
         local->address_up = local->address_before || in_doubt(step->status);
         hf_local_fail(core, i, HF_STEP_ADDRESS, step->text);
+        /* A promoted copy had its own: it is not restarted in place without its source's. */
+        local->done &= (uint8_t)~HF_DONE_ADDRESS;
         return;
     }
     local->done |= HF_DONE_ADDRESS;
