@@ -177,6 +177,27 @@ static void copy_fails_everywhere(struct sim_world *world, unsigned variant)
         sim_violation(world, "moves: the primary was moved for the sake of its copy");
 }
 
+/* The site goes off in the middle of a swap, and the other one is promoted meanwhile. */
+static void site_lost_in_swap(struct sim_world *world, unsigned variant)
+{
+    uint8_t turn = variant % 2 ? HF_TURN_PROMOTED : HF_TURN_GIVES_WAY;
+    *world->spec = sim_state_of(world)->spec;
+    struct hf_copies_spec *copies = &world->spec->instances[PRIMARY].copies;
+    (void)snprintf(copies->site, sizeof(copies->site), "10.88.0.100");
+    if (!sim_apply(world, world->spec))
+        sim_violation(world, "setup: the site is not accepted");
+    pass(world, 3000);
+    (void)sim_ask(world, idle_node(world), HF_VERB_PROMOTE, COPY, HF_NODE_NONE, NULL);
+    uint16_t turns = turn == HF_TURN_PROMOTED ? COPY : PRIMARY;
+    for (unsigned ms = 0; ms < 10000 && member(world, turns)->copy.turn != turn; ms++)
+        pass(world, 1);
+    pass(world, 3 * (variant / 2));
+    full_stop(world, 0);
+    world->family->site_serves = true;
+    full_stop(world, world->first);
+    pass(world, 15000);
+}
+
 unsigned sim_family_stories(struct sim_world *world)
 {
     static const struct {
@@ -189,7 +210,8 @@ unsigned sim_family_stories(struct sim_world *world)
                    {"the primary is not heard", primary_unheard},
                    {"the last daemon is behind", last_daemon_behind},
                    {"the last daemon is forced", last_daemon_forced},
-                   {"the copy fails everywhere", copy_fails_everywhere}};
+                   {"the copy fails everywhere", copy_fails_everywhere},
+                   {"the site is lost in a swap", site_lost_in_swap}};
     for (unsigned variant = 0; variant < VARIANTS; variant++) {
         for (unsigned s = 0; s < sizeof(stories) / sizeof(stories[0]); s++) {
             sim_family_tell(world, stories[s].tell, variant);

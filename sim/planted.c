@@ -115,6 +115,7 @@ static const struct directed {
     {HF_PLANT_LOST_SOURCE_NOT_AWAITED, sim_families},
     {HF_PLANT_PROMOTED_BEFORE_DURABLE, sim_families},
     {HF_PLANT_AHEAD_MADE_ANEW, sim_families},
+    {HF_PLANT_PROMOTED_UNASKED, sim_families},
     {HF_PLANT_SITE_NOT_ASKED, sim_families},
 };
 

@@ -161,6 +161,7 @@
     X(PROMOTED_BEFORE_DURABLE, 0,                                                                  \
       "a copy takes writes before a majority knows that it was promoted")                          \
     X(AHEAD_MADE_ANEW, 0, "a copy that has what its source lost is made anew")                     \
+    X(PROMOTED_UNASKED, 0, "a promotion that outlasts a cold start does not ask the other site")   \
     X(SITE_NOT_ASKED, 0, "a site serves after a cold start without a word of the other one")
 
 #define HF_PLANT_NAME(name, within, what) HF_PLANT_##name,

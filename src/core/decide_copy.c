@@ -1,8 +1,9 @@
 /*
  * decide_copy.c - what should happen to a family now? One thing at a time:
  *
+ * there was a cold start    -> the other site has to be asked
  * a promotion is under way  -> its next step (decide_promotion.c)
- * the other site may serve  -> it is asked; if it does, the primary here is superseded
+ * the other site serves     -> the primary here is superseded
  * a copy cannot follow      -> it is made anew; or kept, if it may hold what nobody else does
  * the primary's disk is lost -> a promotion begins
  * else                      -> the safe set (decide_safe_set.c)
@@ -92,24 +93,30 @@ static bool decide_on_copy(const struct hf_family *f, uint16_t i)
 }
 
 /* After a cold start the other site may have been promoted, and has to say that it was not. */
-static bool decide_on_site(const struct hf_family *f)
+static bool decide_to_doubt(const struct hf_family *f)
 {
     const struct hf_core *core = f->core;
-    const struct hf_report *report = hf_family_report(f, f->leader);
-    if (!f->spec->site[0] || f->lead->copy.role != HF_COPY_PRIMARY)
+    if (!f->spec->site[0])
         return false;
-    if (report && report->copy_said & HF_SAID_OTHER_SITE && report->copy_order == f->root->order)
-        return keep(f, f->leader, HF_REASON_OTHER_SITE_SERVES);
     if (core->cold) /* its time is known when the regime is */
         return f->proposal->count;
     struct hf_change change =
         hf_family_change(f->leader, HF_COPY_DOUBT, HF_REASON_NONE, HF_INSTANCE_NONE);
     change.number = core->cold_ms;
-    if (core->cold_ms && core->cold_ms != f->root->cold_ms && !HF_PLANTED(SITE_NOT_ASKED))
-        return hf_family_propose(f, &change, false);
-    change.phase = HF_COPY_SURE;
-    return f->root->unsure && report && report->phase == HF_ONLINE &&
+    return core->cold_ms && core->cold_ms != f->root->cold_ms && !HF_PLANTED(SITE_NOT_ASKED) &&
            hf_family_propose(f, &change, false);
+}
+
+static bool decide_on_site(const struct hf_family *f)
+{
+    const struct hf_report *report = hf_family_report(f, f->leader);
+    if (!f->spec->site[0] || f->lead->copy.role != HF_COPY_PRIMARY || !report)
+        return false;
+    if (report->copy_said & HF_SAID_OTHER_SITE && report->copy_order == f->root->order)
+        return keep(f, f->leader, HF_REASON_OTHER_SITE_SERVES);
+    struct hf_change change =
+        hf_family_change(f->leader, HF_COPY_SURE, HF_REASON_NONE, HF_INSTANCE_NONE);
+    return f->root->unsure && report->phase == HF_ONLINE && hf_family_propose(f, &change, false);
 }
 
 static bool is_alone(const struct hf_family *f)
@@ -125,6 +132,8 @@ static bool is_alone(const struct hf_family *f)
 
 static bool decide(const struct hf_family *f)
 {
+    if (decide_to_doubt(f))
+        return true;
     if (f->lead->copy.turn != HF_TURN_NONE)
         return hf_decide_turn(f);
     if (decide_on_site(f) || is_alone(f))

@@ -141,6 +141,17 @@ static bool is_called_off(const struct hf_family *f)
     return !f->lead->copy.asked && (next->phase != HF_ONLINE || !next->wanted);
 }
 
+/* Only a start asks the other site: a server that would be promoted in place is stopped. */
+static bool let_serve(const struct hf_family *f, const struct hf_change *change)
+{
+    struct hf_case v = hf_case_of(f->core, change->instance, f->proposal);
+    struct hf_reason why = hf_reason_make(HF_REASON_ASKS_SITE);
+    hf_propose(f->proposal, change);
+    if (f->root->unsure && v.state->owner != HF_NODE_NONE && !HF_PLANTED(PROMOTED_UNASKED))
+        hf_case_stop(&v, &why, HF_NODE_NONE, 0);
+    return true;
+}
+
 static bool promote(const struct hf_family *f)
 {
     uint16_t next = f->lead->copy.successor;
@@ -151,7 +162,7 @@ static bool promote(const struct hf_family *f)
         hf_reason_make(f->lead->copy.planned ? HF_REASON_FOLLOWS_NOW : HF_REASON_SUPERSEDED);
     change.choice.instance = next;
     change.flags = f->lead->copy.forced ? HF_FLAG_FORCED : 0;
-    return hf_family_propose(f, &change, false);
+    return f->lead->copy.forced ? let_serve(f, &change) : hf_family_propose(f, &change, false);
 }
 
 bool hf_decide_turn(const struct hf_family *f)
@@ -159,7 +170,7 @@ bool hf_decide_turn(const struct hf_family *f)
     struct hf_change change =
         hf_family_change(f->leader, HF_COPY_GO, HF_REASON_NONE, HF_INSTANCE_NONE);
     if (f->lead->copy.turn == HF_TURN_PROMOTED)
-        return hf_is_durable(f->core, f->root->order) && hf_family_propose(f, &change, false);
+        return hf_is_durable(f->core, f->root->order) && let_serve(f, &change);
     if (!is_called_off(f))
         return has_given_way(f) && promote(f);
     change =

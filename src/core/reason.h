@@ -311,7 +311,8 @@
       "%i serves for its source and the other copies, which must not be left without it; promote " \
       "one that stays, or take them out of the file, too")                                         \
     X(CONFIG_NO_PRIMARY, "config-no-primary",                                                      \
-      "%i is not the primary, and needs copies.site; 'holdfast promote %i' first")
+      "%i is not the primary, and needs copies.site; 'holdfast promote %i' first")                 \
+    X(ASKS_SITE, "asks-other-site", "it is started anew, and asks the other site before it serves")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,

@@ -62,6 +62,13 @@ static void empty_safe_set(const struct family *f)
         stand(f, &f->state->instances[f->members[k]].copy, HF_STAND_OUT);
 }
 
+/* A person has said that this site is to serve, whatever the other one does. */
+static void take_from_site(const struct family *f)
+{
+    f->root->site_ms = f->wall_ms;
+    f->root->unsure = false;
+}
+
 static bool give_way(const struct family *f)
 {
     struct hf_copy_state *copy = &f->one->copy;
@@ -70,6 +77,8 @@ static bool give_way(const struct family *f)
         member |= f->members[k] == f->change->number && f->members[k] != f->change->instance;
     if (!member || copy->turn != HF_TURN_NONE)
         return false;
+    if (copy->role != HF_COPY_PRIMARY)
+        take_from_site(f);
     copy->turn = HF_TURN_GIVES_WAY;
     copy->turn_order = f->state->index;
     copy->successor = (uint16_t)f->change->number;
@@ -132,10 +141,8 @@ static bool promote(const struct family *f)
     bool safe = f->one->copy.stand == HF_STAND_SAFE;
     if (f->one->copy.role == HF_COPY_PRIMARY)
         return false;
-    if (old->copy.role != HF_COPY_PRIMARY) {
-        f->root->site_ms = f->wall_ms;
-        f->root->unsure = false;
-    }
+    if (leader == i)
+        take_from_site(f);
     uint64_t noticed_ms = leader != i ? old->takeover.noticed_ms : 0;
     empty_safe_set(f);
     for (unsigned k = 0; k < f->count; k++) {
@@ -207,7 +214,7 @@ static bool apply(const struct family *f)
         return true;
     case HF_COPY_DOUBT:
         f->root->cold_ms = f->change->number;
-        f->root->unsure = true;
+        f->root->unsure = copy->role == HF_COPY_PRIMARY || copy->turn != HF_TURN_NONE;
         return true;
     case HF_COPY_SURE:
         f->root->unsure = false;
