@@ -64,9 +64,10 @@ def _runs(world, node, product):
 def _works(world, told):
     """All nodes say the same, and have then what one of them is told. db1 leads, whatever it runs."""
     for node in NODES:
+        wait_until(lambda n=node: world.cluster.ask(n, "status")["cluster"]["coordinator"] == "db1", SOON_S,
+                   f"db1 leads, says {node}")       # another one has, while its daemon was restarted
         status = world.cluster.ask(node, "status")
-        expect(status["cluster"]["coordinator"] == "db1" and status["cluster"]["current"] and
-               all(n["state"] == "up" for n in status["nodes"]) and
+        expect(status["cluster"]["current"] and all(n["state"] == "up" for n in status["nodes"]) and
                all(i["phase"] == "online" for i in status["instances"]), f"{node} sees a whole cluster: {status}")
     priority = f"    priority: {status['cluster']['config_version']}\n"
     world.cluster.apply(_stated(world, priority), told)
