@@ -177,25 +177,27 @@ static void copy_fails_everywhere(struct sim_world *world, unsigned variant)
         sim_violation(world, "moves: the primary was moved for the sake of its copy");
 }
 
-/* The site goes off in the middle of a swap, and the other one is promoted meanwhile. */
-static void site_lost_in_swap(struct sim_world *world, unsigned variant)
+/* The site goes off while a promotion waits for a lost node, and the other site is promoted
+ * meanwhile. The copy runs again before that wait is over. */
+static void site_lost_in_promotion(struct sim_world *world, unsigned variant)
 {
-    uint8_t turn = variant % 2 ? HF_TURN_PROMOTED : HF_TURN_GIVES_WAY;
+    uint8_t owner = member(world, PRIMARY)->owner, lost = idle_node(world);
     *world->spec = sim_state_of(world)->spec;
     struct hf_copies_spec *copies = &world->spec->instances[PRIMARY].copies;
     (void)snprintf(copies->site, sizeof(copies->site), "10.88.0.100");
     if (!sim_apply(world, world->spec))
         sim_violation(world, "setup: the site is not accepted");
-    pass(world, 3000);
-    (void)sim_ask(world, idle_node(world), HF_VERB_PROMOTE, COPY, HF_NODE_NONE, NULL);
-    uint16_t turns = turn == HF_TURN_PROMOTED ? COPY : PRIMARY;
-    for (unsigned ms = 0; ms < 10000 && member(world, turns)->copy.turn != turn; ms++)
-        pass(world, 1);
-    pass(world, 3 * (variant / 2));
-    full_stop(world, 0);
+    ask(world, owner, HF_VERB_OFFLINE, PRIMARY, HF_NODE_NONE);
+    sim_power_off(world, lost);
+    pass(world, 1500);
+    uint64_t id = sim_ask(world, owner, HF_VERB_PROMOTE, COPY, HF_NODE_NONE, NULL);
+    if (!sim_wait_reply(world, id, 10 * SIM_S) ||
+        member(world, PRIMARY)->copy.turn != HF_TURN_GIVES_WAY)
+        sim_violation(world, "setup: no promotion waits");
+    full_stop(world, world->first & ~sim_bit(lost));
     world->family->site_serves = true;
-    full_stop(world, world->first);
-    pass(world, 15000);
+    world->family->site_cut = variant % 2;
+    pass(world, 30000);
 }
 
 unsigned sim_family_stories(struct sim_world *world)
@@ -211,7 +213,7 @@ unsigned sim_family_stories(struct sim_world *world)
                    {"the last daemon is behind", last_daemon_behind},
                    {"the last daemon is forced", last_daemon_forced},
                    {"the copy fails everywhere", copy_fails_everywhere},
-                   {"the site is lost in a swap", site_lost_in_swap}};
+                   {"the site is lost in a promotion", site_lost_in_promotion}};
     for (unsigned variant = 0; variant < VARIANTS; variant++) {
         for (unsigned s = 0; s < sizeof(stories) / sizeof(stories[0]); s++) {
             sim_family_tell(world, stories[s].tell, variant);
