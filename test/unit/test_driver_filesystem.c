@@ -8,10 +8,12 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/loop.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -222,6 +224,21 @@ static void wrong_file_system(void **state)
 }
 
 /* Without a disk, and as a mount takes them. */
+/* Nobody is to make a file system on it: its data may be there again later. */
+static void disk_without_size_is_not_blank(void **state)
+{
+    struct fixture *f = *state;
+    struct hf_driver_disk *disk = add_disk(f, "ext4");
+    struct loop_info64 info;
+    int fd = open(disk->device, O_RDWR | O_CLOEXEC);
+    assert_int_equal(ioctl(fd, LOOP_GET_STATUS64, &info), 0);
+    info.lo_sizelimit = 512;
+    assert_int_equal(ioctl(fd, LOOP_SET_STATUS64, &info), 0);
+    assert_int_equal(close(fd), 0);
+    assert_int_not_equal(do_mount(f), HF_DRV_WRONG_FS);
+    assert_non_null(strstr(f->reply.text, "cannot read its superblock"));
+}
+
 static void options_are_tried(void **state)
 {
     static const char *const cases[][3] = {
@@ -526,6 +543,7 @@ int main(void)
         TEST(names_that_were_exchanged),
         TEST(xfs),
         TEST(wrong_file_system),
+        TEST(disk_without_size_is_not_blank),
         TEST(options_are_tried),
         TEST(bad_options_undo_earlier_disks),
         TEST(place_is_taken),

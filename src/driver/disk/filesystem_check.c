@@ -47,11 +47,12 @@ static int probe(int fd, const char *only, char *ret, size_t size)
     return r;
 }
 
-/* libblkid takes what it cannot read for nothing. */
+/* libblkid takes what it cannot read for nothing; also a LUN that has lost its size. */
 static int read_begin(int fd)
 {
     char block[4096];
-    return pread(fd, block, sizeof(block), 0) < 0 ? -errno : 0;
+    ssize_t n = pread(fd, block, sizeof(block), 0);
+    return n < 0 ? -errno : n < (ssize_t)sizeof(block) ? -EIO : 0;
 }
 
 /* Of whatever type. That there is none is said only of a disk that was readable before and after.
