@@ -123,7 +123,9 @@ static int send_stamped(void *user, const struct hf_driver_reply *reply)
     HF_ASSERT(stamp->open); /* nothing follows the last reply */
     copy.id = stamp->request->id;
     copy.op = stamp->request->op;
-    copy.took_ms = (uint32_t)(hf_monotonic_ms() - stamp->start_ms);
+    /* That a member was copied, or waited for its source, says nothing of its server's start. */
+    bool own = copy.op == HF_OP_ENGINE_START && stamp->request->copy.role && copy.took_ms;
+    copy.took_ms = own ? copy.took_ms : (uint32_t)(hf_monotonic_ms() - stamp->start_ms);
     copy.spent = !copy.more && hf_paths_left_behind();
     stamp->open = copy.more;
     int r = stamp->send(stamp->user, &copy);

@@ -3,7 +3,7 @@
 import json
 import re
 
-from support.world import expect, wait_until
+from support.world import expect, wait_until, wall_ms
 
 from .copies_family import LOGIN, SOON_S, Family
 
@@ -143,8 +143,12 @@ def test_copy_set_up_with_slips(world):
     wait_until(lambda: "copies.credentials" in family.run("status"), SOON_S, "status says what is wrong")
     kept = family.wait("orders-late", "is kept", role="kept", owner=None)
     expect(kept["reason"]["code"] == "copy-foreign", f"data that is no copy is not removed: {kept['reason']}")
+    mended = wall_ms()
     family.put_login()
     family.wait_safe("orders-copy")
+    start = {entry["kind"]: entry for entry in world.cluster.why("orders-copy")["timeline"]}
+    expect(start["recovered"]["took_ms"] <= start["online"]["time_ms"] - mended,
+           f"that it waited does not count as the start of its server: {start}")
     family.run("recopy", "orders-late", "--yes")
     family.wait("orders-late", "is made", made=True, phase="online")
     family.sql("CREATE TABLE wrong AS SELECT 1")
