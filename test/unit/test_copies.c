@@ -227,6 +227,19 @@ static void commits_wait_for_a_required_copy(void **unused)
     HAS(warning("copy-log-kept"), "text", "3072 MiB of log for standby");
 }
 
+static void commits_wait_among_too_few(void **unused)
+{
+    (void)unused;
+    leave_safe_set();
+    stop(COPY, HF_STRANDED);
+    now_ms += 60000;
+    assert_null(warning("commits-wait"));
+    state->nodes[DB2].up = state->nodes[DB3].up = false;
+    HAS(warning("commits-wait"), "hint", "holdfast offline standby --force");
+    tell(MSGBOX, (struct hf_driver_copies){.said = HF_SAID_IN_FORCE}, "");
+    assert_null(warning("commits-wait"));
+}
+
 static void a_copy_that_is_ahead_is_told_loudly(void **unused)
 {
     (void)unused;
@@ -486,6 +499,7 @@ int main(void)
         TEST(figures_are_told_when_they_change_or_age),
         TEST(a_copy_that_is_down_is_no_outage),
         TEST(commits_wait_for_a_required_copy),
+        TEST(commits_wait_among_too_few),
         TEST(a_copy_that_is_ahead_is_told_loudly),
         TEST(a_promotion_says_what_it_waits_for),
         TEST(the_name_and_address_go_with_a_promotion),

@@ -118,6 +118,17 @@ static bool can_be_durable(const struct hf_state *state)
     return 2 * up > (unsigned)__builtin_popcountll(voters) + witness;
 }
 
+/* It cannot be let off without a majority. A primary that has started among too few says nothing,
+ * and waits for every copy that may have become safe. */
+static bool is_held(const struct of *of, uint16_t copy)
+{
+    bool unheard = !hf_copies_now(of->input, of->i) && lasts(of, of->now->since_ms) &&
+                   copy != of->i && hf_copy_wanted(of->state, of->i) &&
+                   !of->state->spec.instances[copy].copies.delay_ms;
+    return (of->state->instances[copy].copy.stand == HF_STAND_LEAVING || unheard) &&
+           !can_be_durable(of->state);
+}
+
 static bool warn_waits(const struct of *of)
 {
     uint64_t says = hf_figure(hf_copies_now(of->input, of->i), "said");
@@ -126,7 +137,7 @@ static bool warn_waits(const struct of *of)
         const struct hf_instance_state *one = &of->state->instances[of->members[k]];
         const char *name = of->state->spec.instances[of->members[k]].name;
         bool required = hf_copies_needed(of->state, of->members[k]);
-        bool held = one->copy.stand == HF_STAND_LEAVING && !can_be_durable(of->state);
+        bool held = is_held(of, of->members[k]);
         char hint[HF_ERROR_TEXT_MAX];
         if (!(required || held) || (one->phase == HF_ONLINE && !(says & HF_SAID_SILENT(k))))
             continue;
