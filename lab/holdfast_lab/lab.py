@@ -239,12 +239,14 @@ class Lab:
         disks.wipe(places.disk_folder(self.name), array, luns)
 
     def destroy(self, lun: int) -> None:
-        """Of native nodes: that disk answers all that have power with errors."""
+        """Of native nodes: that disk answers with errors, also those that get their power later."""
+        (places.disk_folder(self.name) / f"lun{lun}.gone").touch()
         for number in loops.attached_below(places.disk_folder(self.name), f"lun{lun}.img"):
             loops.vanish(number)
 
     def renew(self, lun: int) -> None:
         """It answers again, with what it had. No node may be on its way down."""
+        (places.disk_folder(self.name) / f"lun{lun}.gone").unlink(missing_ok=True)
         for number in loops.attached_below(places.disk_folder(self.name), f"lun{lun}.img"):
             loops.vanish(number, limit=0)
 

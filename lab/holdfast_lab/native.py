@@ -105,6 +105,9 @@ class NativeMachine(Machine):
         network.plug(self.config["name"], self.name)
         folder = places.disk_folder(self.config["name"])
         self.loops = [loops.attach(folder / f"lun{i}.img") for i in range(self.config["luns"])]
+        for lun, number in enumerate(self.loops):
+            if (folder / f"lun{lun}.gone").exists():
+                loops.vanish(number)
 
     def _release(self):
         """What a dead node leaves in the kernel. It takes a moment, for which no fence shall wait."""
