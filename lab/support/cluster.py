@@ -13,7 +13,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from . import database
-from holdfast_lab import NodeGone, wait_until
+from holdfast_lab import DeadlineMissed, NodeGone, wait_until
 
 INSTANCES = {
     "msgbox": {"lun": 1, "mount": "/srv/msgbox", "data": "/srv/msgbox/data",
@@ -143,8 +143,11 @@ class Cluster:
         def look():
             i = self.instance(name, node)
             return i if i and i["phase"] == phase and (owner is None or i["owner"] == owner) else None
-        return wait_until(look, deadline_s,
-                          f"{name} {phase}" + (f" on {owner}" if owner else ""))
+        try:
+            return wait_until(look, deadline_s, f"{name} {phase}" + (f" on {owner}" if owner else ""))
+        except DeadlineMissed as missed:
+            i = self.instance(name, node) or {}
+            raise DeadlineMissed(f"{missed}; it is {i.get('phase')} on {i.get('owner')}: {i.get('reason')}") from None
 
     def wait_online(self, name, owner=None, deadline_s=60):
         """An heir may serve before anybody has noticed that the owner is gone."""

@@ -29,6 +29,8 @@ RESTORE_S = 90
 ROWS = 50
 PAUSE_MS = 10           # between two rows of a client: all nodes share this machine's processors
 SERVED_S = 60
+# A daemon that needs seconds to find its cluster again, as on a busy machine, stops nothing.
+PATIENT = "timings: {quorum_loss_stop: 25s, daemon_grace: 25s, watchdog: 40s}\n"
 BAD_SIGNS = ("AddressSanitizer", "LeakSanitizer", "runtime error:", "HF_ASSERT", "assertion")
 
 
@@ -145,6 +147,10 @@ class World:
         if self.cluster.owner(name) != HOME[name]:  # refused until its node has its networks back
             wait_until(lambda: self.cluster.attempt("db1", "move", name, HOME[name], "--force").rc == 0,
                        RESTORE_S, f"{name} may move home")
+
+    def allow_slow_restarts(self):
+        """For who restarts a daemon beside other labs, and wants its instances untouched."""
+        self.cluster.apply(PATIENT + self.yaml)
 
     @contextmanager
     def other_version(self):

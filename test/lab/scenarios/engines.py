@@ -1,7 +1,7 @@
 """Instances that are no database: a systemd unit, an OCF agent. They have no disk, so nothing but a
 fence, or time, lets another node take them over."""
 
-from support.world import expect, wait_until
+from support.world import PATIENT, expect, wait_until
 
 ADDRESS = "10.77.0.103"
 PORT = 8123
@@ -31,8 +31,6 @@ JOBS = """
     health: {timeout: 15s}
     failure: {failovers: unlimited, restarts: 1}
 """
-# A daemon that needs seconds to find its cluster again, as on a busy machine, stops nothing.
-PATIENT = "timings: {quorum_loss_stop: 25s, daemon_grace: 25s, watchdog: 40s}\n"
 NOTE = """
   note:
     engine: {type: ocf, agent: heartbeat/Dummy, settings: {state: /run/note.state}}

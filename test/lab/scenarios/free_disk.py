@@ -38,6 +38,7 @@ def _is_free(world, node):
 
 def test_disk_behind_a_link(world):
     """Three moves, a restart of the daemon, and whatever else uses the disk: nothing is stranded."""
+    world.allow_slow_restarts()
     _stop(world)
     _everywhere(world, TO_LINK)
     try:

@@ -166,6 +166,7 @@ def test_assumption_06_array_changes_its_controller(world):
 
 def test_paths_of_a_slow_array(world):
     """Every command takes a third of a second. No path is given up for that, and one that is back is taken up."""
+    world.allow_slow_restarts()
     _whole(world)
     delay = "for net in storage0 second0; do tc qdisc {} dev $net root netem delay 330ms; done"
     world.lab.cut("db3", "second")

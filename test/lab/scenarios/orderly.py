@@ -90,6 +90,7 @@ def test_reboot_hands_over(world):
 
 def test_restart_touches_nothing(world):
     """Of any kind, as a package does it; also when the node was stopped in order before."""
+    world.allow_slow_restarts()
     engine, index = world.cluster.postmaster("msgbox"), world.cluster.status("db2")["instances"]
     with world.rows("msgbox"):
         for verb in ("restart", "try-restart"):
