@@ -58,11 +58,13 @@ static void add_finding(json_t *list, const char *label, const json_t *finding)
         if (strcmp(text_at(json_array_get(list, f), "pooler"), label) == 0 &&
             strcmp(text_at(json_array_get(list, f), "code"), text_at(finding, "code")) == 0)
             return;
+    /* When this is read, the number of its process may be another session's. */
+    bool over = strcmp(text_at(finding, "code"), "long-transaction") == 0;
     if (json_array_size(list) < FINDINGS_MAX)
-        (void)json_array_append_new(list, json_pack("{s:s, s:s, s:s, s:s}", "pooler", label, "code",
-                                                    text_at(finding, "code"), "text",
-                                                    text_at(finding, "text"), "hint",
-                                                    text_at(finding, "hint")));
+        (void)json_array_append_new(
+            list, json_pack("{s:s, s:s, s:s, s:s}", "pooler", label, "code",
+                            text_at(finding, "code"), "text", text_at(finding, "text"), "hint",
+                            over ? "Its client was not held." : text_at(finding, "hint")));
 }
 
 static void take(json_t *note, const json_t *answers)

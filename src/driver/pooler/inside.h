@@ -69,6 +69,8 @@ bool hf_job_order(struct hf_job *job, const char *command, const char *database)
 json_t *hf_pooler_plain(const char *text);
 
 /* view.c */
+/* SHOW DATABASES, and those that `*` has made and that have neither a client nor a server now. */
+PGresult *hf_view_list(struct hf_job *job);
 bool hf_view_databases(struct hf_job *job); /* reads them anew */
 const char *hf_view_setting(const struct hf_job *job, const char *key);
 /* The instance that a row of the databases leads to; NULL = none of the task's. */

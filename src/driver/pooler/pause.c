@@ -47,7 +47,7 @@ static bool wait_calm(struct hf_job *job, int database, uint64_t spare_until_ms)
 
 static bool shows_paused(struct hf_job *job, const char *name)
 {
-    PGresult *all = hf_job_ask(job, "SHOW DATABASES", NULL);
+    PGresult *all = hf_view_list(job);
     bool paused = false;
     for (int row = 0; row < PQntuples(all); row++)
         paused |=

@@ -10,6 +10,7 @@
 #include "driver/pooler/inside.h"
 
 #define HOST_MAX 256u
+#define REVIVALS 3u
 
 bool hf_view_is_same_address(const char *one, const char *other)
 {
@@ -75,10 +76,52 @@ const json_t *hf_view_leads(const struct hf_job *job, int row)
     return NULL;
 }
 
+static int row_of(const PGresult *databases, const char *name)
+{
+    for (int row = 0; row < PQntuples(databases); row++)
+        if (strcmp(hf_cell(databases, row, "name"), name) == 0)
+            return row;
+    return -1;
+}
+
+/* Any command that names it lists it again, for up to a third of a second. This one finds no server
+ * to close. A name that the console does not take cannot have been paused either. */
+static bool add_unlisted(struct hf_job *job, PGresult *all, const char *name)
+{
+    for (unsigned tries = 0; tries < REVIVALS && row_of(all, name) < 0; tries++) {
+        PQclear(hf_console_ask(&job->console, "RECONNECT", name, job->until_ms));
+        PGresult *now = hf_job_ask(job, "SHOW DATABASES", NULL);
+        int row = row_of(now, name), end = PQntuples(all);
+        bool whole = now != NULL;
+        for (int c = 0; row >= 0 && c < PQnfields(all); c++)
+            whole &= PQsetvalue(all, end, c, PQgetvalue(now, row, c), PQgetlength(now, row, c));
+        PQclear(now);
+        if (!whole)
+            return false;
+    }
+    return true;
+}
+
+/* A watch leaves them alone: else none would ever reach autodb_idle_timeout. */
+PGresult *hf_view_list(struct hf_job *job)
+{
+    PGresult *all = hf_job_ask(job, "SHOW DATABASES", NULL);
+    if (!all || strcmp(hf_text_at(job->task, "do"), "watch") == 0)
+        return all;
+    PGresult *pools = hf_job_ask(job, "SHOW POOLS", NULL);
+    bool whole = pools != NULL;
+    for (int row = 0; whole && row < PQntuples(pools); row++)
+        whole = add_unlisted(job, all, hf_cell(pools, row, "database"));
+    PQclear(pools);
+    if (!whole)
+        PQclear(all);
+    return whole ? all : NULL;
+}
+
 bool hf_view_databases(struct hf_job *job)
 {
     PQclear(job->databases);
-    job->databases = hf_job_ask(job, "SHOW DATABASES", NULL);
+    job->databases = hf_view_list(job);
     if (job->databases && !job->names)
         job->names = hf_job_ask(job, "SHOW DNS_HOSTS", NULL);
     if (!job->databases || !job->names)
@@ -100,11 +143,8 @@ const char *hf_view_setting(const struct hf_job *job, const char *key)
 
 int hf_view_database_of(const struct hf_job *job, const PGresult *rows, int row)
 {
-    const char *name = hf_cell(rows, row, "database");
-    for (int d = 0; d < PQntuples(job->databases); d++)
-        if (strcmp(hf_cell(job->databases, d, "name"), name) == 0)
-            return hf_view_leads(job, d) ? d : -1;
-    return -1;
+    int d = row_of(job->databases, hf_cell(rows, row, "database"));
+    return d >= 0 && hf_view_leads(job, d) ? d : -1;
 }
 
 bool hf_view_is_paused(const struct hf_job *job, int row)
