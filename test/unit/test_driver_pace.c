@@ -94,10 +94,14 @@ static void write_log(unsigned segments)
 }
 
 /* One without a slot. */
-static PGconn *connect_standby(void)
+static PGconn *connect_standby(const char *name)
 {
-    PGconn *standby =
-        PQconnectdb("host=127.0.0.2 user=" SERVER_USER " dbname=postgres replication=database");
+    char conninfo[160];
+    snprintf(conninfo, sizeof(conninfo),
+             "host=127.0.0.2 user=" SERVER_USER
+             " dbname=postgres replication=database application_name=%s",
+             name);
+    PGconn *standby = PQconnectdb(conninfo);
     assert_int_equal(PQstatus(standby), CONNECTION_OK);
     return standby;
 }
@@ -124,8 +128,13 @@ static void a_limit_comes_and_goes(void **state)
     assert_string_equal(value("SHOW wal_compression"), "lz4");
     (void)value("CHECKPOINT; CREATE TABLE pages(); DROP TABLE pages");
     UNTIL(pace(70 * MIB, 10 * MIB, false).pace.pages > reply.pace.pages);
-    assert_string_equal(value("SHOW wal_keep_size"), "0");
-    PGconn *standby = connect_standby();
+    PGconn *asks = connect_standby("holdfast"), *backs_up = connect_standby("pg_basebackup");
+    (void)pace(70 * MIB, 10 * MIB, false);
+    PQfinish(asks);
+    PQfinish(backs_up);
+    assert_string_equal(value("SELECT count(*) FROM pg_file_settings WHERE name = 'wal_keep_size'"),
+                        "0");
+    PGconn *standby = connect_standby("walreceiver");
     (void)pace(70 * MIB, 10 * MIB, false);
     PQfinish(standby);
     wait_value("SHOW wal_keep_size", "1GB");
@@ -157,7 +166,7 @@ static void what_people_state_wins(void **state)
     start("max_wal_size = 48\nwal_keep_size = 3GB\nrecovery_prefetch = try\n", "", true);
     assert_string_equal(value("SHOW recovery_prefetch"), "try");
     assert_int_equal(pace(70 * MIB, MIB, true).pace.means, HF_PACE_OWN);
-    PGconn *standby = connect_standby();
+    PGconn *standby = connect_standby("walreceiver");
     assert_int_equal(pace(32 * MIB, MIB, true).pace.means, HF_PACE_SETTINGS);
     PQfinish(standby);
     wait_value("SHOW max_wal_size", "32MB");

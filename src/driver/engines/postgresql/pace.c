@@ -57,13 +57,15 @@ enum {
     FACTS
 };
 
+/* A base backup is no standby, nor is a copy's question to its source. */
 /* clang-format off */
 static const char facts_question[] =
     "SELECT concat_ws(' ', pg_current_wal_insert_lsn() - '0/0', pg_current_wal_insert_lsn() - "
     "redo_lsn, pg_size_bytes(current_setting('wal_segment_size')), setting::bigint << 20, "
     OWN("max_wal_size") ", " OWN("wal_keep_size") ", (source = 'command line')::int, "
     "coalesce(sourcefile LIKE '%/postgresql.auto.conf', false)::int, "
-    "(SELECT count(*) FROM pg_stat_replication r WHERE NOT EXISTS "
+    "(SELECT count(*) FROM pg_stat_replication r WHERE state <> 'backup' AND "
+    "application_name NOT IN ('holdfast', 'pg_basebackup') AND NOT EXISTS "
     "(SELECT FROM pg_replication_slots WHERE active_pid = r.pid)), "
     OPEN("wal_compression", "'lz4' = ANY (enumvals)") ", "
     OPEN("checkpoint_completion_target", "true") ") "
