@@ -35,4 +35,7 @@ enum hf_copy_data {
 #define HF_SAID_SOURCE_GONE (1u << 20)      /* the primary's disk does not answer its node */
 _Static_assert(HF_MEMBERS_MAX <= 4, "four bits for each thing that is said of members");
 
+/* So begins the text of a start that gets no further by itself. */
+#define HF_COPY_WAITS "it waits for "
+
 #endif

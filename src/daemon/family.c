@@ -58,6 +58,7 @@ void hf_family_request(const struct hf_state *state, uint8_t self, const struct 
     copy->silence = action->copy.silence;
     copy->data = own->data;
     copy->edition = own->edition;
+    copy->made = own->made;
     copy->delay_ms = state->spec.instances[i].copies.delay_ms;
     copy->leads = hf_copy_leader(state, i) == i;
     copy->unsure = state->instances[members[0]].copy.unsure;

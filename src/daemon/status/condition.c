@@ -1,6 +1,7 @@
 /* condition.c - an engine that is online, has not failed, and is not well either, as its owner told
  * (daemon/notes.c): it recovers from a crash, or it warns; and how far a long start is. */
 #include <stdio.h>
+#include <string.h>
 
 #include "base/error.h"
 #include "daemon/status/warning.h"
@@ -27,9 +28,12 @@ static bool find(const struct hf_status_input *input, uint16_t instance, struct 
         ret->code = "engine-starts";
         (void)snprintf(ret->text, sizeof(ret->text), "%s is starting on %s: %.256s", spec->name,
                        node, said);
-        (void)snprintf(ret->hint, sizeof(ret->hint),
-                       "Wait: a move or a restart would begin it anew. It is ended only when it "
-                       "gets nowhere for start_timeout.");
+        bool waits = strncmp(said, HF_COPY_WAITS, strlen(HF_COPY_WAITS)) == 0;
+        (void)snprintf(
+            ret->hint, sizeof(ret->hint), "%s",
+            waits ? "It goes on by itself when that is mended."
+                  : "Wait: a move or a restart would begin it anew. It is ended only when it "
+                    "gets nowhere for start_timeout.");
         return true;
     }
     if (json_is_true(json_object_get(one, "counts"))) {

@@ -85,6 +85,21 @@ def test_copy_that_is_lost(world):
     family.sql("CREATE TABLE after AS SELECT 1")
 
 
+def test_copy_on_a_new_disk_is_not_taken_for_made(world):
+    """Until it is copied again nobody can promote it, though it was safe."""
+    family = Family(world).begin()
+    family.run("offline", "orders-copy", "--yes")
+    world.cluster.wait_phase("orders-copy", "offline")
+    world.in_node("db2", ["mkfs.ext4", "-q", "-F", world.lab.device(family.lun("orders-copy"))])
+    family.put_login("wrong")
+    family.run("online", "orders-copy", "--no-wait")
+    family.wait("orders-copy", "is not made any more", made=False)
+    refused = family.attempt("promote", "orders-copy")
+    expect("has not been copied to its end" in refused.err, f"it is not promoted: {refused}")
+    family.put_login()
+    family.wait_safe("orders-copy")
+
+
 def test_copy_never_fills_its_source(world):
     family = Family(world, copies="preferred: 1").begin()
     family.run("offline", "orders-copy", "--yes")

@@ -21,6 +21,8 @@ PASSWORD = "it's #a \\ \"secret\""
 ACCOUNTS = r"""CREATE DATABASE hf;
 FLUSH PRIVILEGES;
 CREATE USER app;
+CREATE TABLE hf.old (f FLOAT) WITH SYSTEM VERSIONING;
+INSERT INTO hf.old VALUES (1.2345678);
 GRANT ALL ON hf.* TO app;
 CREATE USER copier IDENTIFIED BY 'it''s #a \\ "secret"';
 GRANT SELECT, SHOW VIEW, TRIGGER, EVENT, BINLOG MONITOR, REPLICATION SLAVE ON *.* TO copier;
@@ -112,7 +114,13 @@ def test_copy_of_mariadb(world):
         refused = cluster.attempt("db1", "apply", "-", "--yes", stdin=text)
         expect(refused.rc != 0 and said in refused.err, f"what cannot keep the promise is refused: {refused}")
     cluster.apply(_yaml(world))
+    wait_until(lambda: "hf.old.f is a FLOAT" in " ".join(cluster.run("db1", "status").split()), SOON_S,
+               "what a dump would round is not copied")
+    _sql(world, SOURCE, "SET system_versioning_alter_history = KEEP; ALTER TABLE hf.old MODIFY f DOUBLE; "
+                        "UPDATE hf.old SET f = 2")
     _wait(world, COPY, safe=True, phase="online")
+    history = "SELECT f FROM hf.old FOR SYSTEM_TIME ALL ORDER BY f"
+    expect(_sql(world, COPY, history) == _sql(world, SOURCE, history) != "2", "it has all digits, and the history")
     expect(_sql(world, COPY, "SELECT @@read_only") in ("1", "ON"), "a copy takes no writes")
     client = MariadbClient(lab, ADDRESS, world.folder)
     try:

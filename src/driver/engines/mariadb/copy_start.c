@@ -23,13 +23,19 @@
 #define AGAIN_MS 1000u
 #define ASK_MS 30000u
 
-/* What speaks against copying it; of other engines a dump is of no one moment. */
+#define OF_USERS "table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
+
+/* What speaks against copying it. Of other engines a dump is of no one moment; and it has a FLOAT
+ * as the server prints it. */
 static const char objection[] =
     "SELECT IF(NOT @@log_bin, 'it was started without a binary log: move it once', "
     "IF(@@encrypt_binlog, 'remove encrypt_binlog', COALESCE((SELECT CONCAT(table_schema, '.', "
     "table_name, ' does not survive a crash: ALTER TABLE ... ENGINE=InnoDB') FROM "
-    "information_schema.tables WHERE engine IN ('MyISAM', 'Aria') AND table_schema NOT IN "
-    "('mysql', 'sys', 'information_schema', 'performance_schema') LIMIT 1), '')))";
+    "information_schema.tables WHERE engine IN ('MyISAM', 'Aria') AND " OF_USERS " LIMIT 1), "
+    "(SELECT CONCAT(table_schema, '.', table_name, '.', column_name, ' is a FLOAT, of which a copy "
+    "would get six digits: ALTER TABLE ... MODIFY ... DOUBLE') FROM information_schema.columns "
+    "JOIN information_schema.tables USING (table_schema, table_name) WHERE data_type = 'float' AND "
+    "numeric_scale IS NULL AND engine IS NOT NULL AND " OF_USERS " LIMIT 1), '')))";
 
 /* A dump leaves out, without a word, what its login may not see. */
 static const char rights[] =
@@ -108,8 +114,9 @@ static bool source_answers(struct start *start)
                                  port_of(request), NULL, 0);
     if (!in)
         hf_error_set(&start->error, "%s%s", mysql_error(source),
-                     mysql_errno(source) == ER_ACCESS_DENIED_ERROR ? "; see copies.credentials"
-                                                                   : "");
+                     mysql_errno(source) == ER_ACCESS_DENIED_ERROR
+                         ? "; see copies.credentials, and drop anonymous users, which hide it"
+                         : "");
     in = in && has_none(start, source, rights) && has_none(start, source, objection) &&
          write_login(start, &login);
     explicit_bzero(&login, sizeof(login));
@@ -123,7 +130,7 @@ static bool wait_for_source(struct start *start)
     for (int r = hf_copy_tell(start->send, start->user, "it asks its source"); r >= 0;) {
         if (source_answers(start))
             return true;
-        r = hf_copy_tell(start->send, start->user, "it waits for its source: %s",
+        r = hf_copy_tell(start->send, start->user, HF_COPY_WAITS "its source: %s",
                          start->error.text);
         hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
     }
@@ -184,6 +191,7 @@ static bool play_dump(struct start *start)
                                       "routines",
                                       "events",
                                       "hex-blob",
+                                      "dump-history",
                                       "max-allowed-packet=1G",
                                       "default-character-set=utf8mb4",
                                       "ignore-table=mysql.gtid_slave_pos"};
@@ -262,7 +270,7 @@ static bool prepare(struct start *start)
         return hf_copy_data_note(request, &start->error) == 0;
     if (found == HF_FOUND_OWN && request->copy.data != HF_DATA_DISCARD)
         return fail(start, HF_SAID_FOREIGN, "its data directory is not empty, and no copy");
-    return make(start);
+    return request->copy.made ? fail(start, HF_SAID_LOG_GONE, HF_COPY_NOT_THERE) : make(start);
 }
 
 /* The last reply of the server's start is held back. What is left to do is done after that start

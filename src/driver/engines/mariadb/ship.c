@@ -89,9 +89,9 @@ static int find_log(struct hf_ship *ship)
     if (r < 0 || (r = hf_mariadb_ship_ask(ship, "SHOW MASTER STATUS", rows)) < 0)
         return r;
     if (json_array_size(rows) < 2)
-        return hf_ship_fail(ship,
-                            "its server was started without a binary log: move it, or take it "
-                            "offline and online; my.cnf must not switch log_bin off");
+        return hf_ship_fail(
+            ship, "its server was started without a binary log: move the primary, or take that "
+                  "offline and online; my.cnf must not switch log_bin off");
     if (hf_ship_cell(rows, 0, 2)[0] == '1')
         return hf_ship_fail(ship, "with encrypt_binlog no restore could read its log");
     if (hf_ship_cell(rows, 1, 2)[0] || hf_ship_cell(rows, 1, 3)[0])

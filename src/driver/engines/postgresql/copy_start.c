@@ -55,7 +55,8 @@ static bool wait_for(struct start *start, const char *address, const char *what,
             (!slot || hf_source_slot(&start->source, true)))
             return true;
         hf_source_close(&start->source);
-        r = hf_copy_tell(start->send, start->user, "it waits for %s: %s", what, start->source.text);
+        r = hf_copy_tell(start->send, start->user, HF_COPY_WAITS "%s: %s", what,
+                         start->source.text);
         hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
     }
     return fail(start, 0, "nobody waits for it any more");
@@ -150,7 +151,8 @@ static bool prepare_copy(struct start *start)
         return become_copy(start);
     if (found == HF_FOUND_OWN && request->copy.data != HF_DATA_DISCARD)
         return fail(start, HF_SAID_FOREIGN, "its data directory is not empty, and no copy");
-    return make(start, found);
+    return request->copy.made ? fail(start, HF_SAID_LOG_GONE, HF_COPY_NOT_THERE)
+                              : make(start, found);
 }
 
 /* One that was promoted and is demoted again has commits that this one lacks all the same, unless

@@ -96,9 +96,9 @@ static int check(struct hf_ship *ship)
     if (r < 0)
         return r;
     if (strcmp(hf_ship_cell(rows, 0, 0), hf_ship_text(ship->order, "command")) != 0)
-        return hf_ship_fail(ship,
-                            "its server was started before it was to ship there: move it, or take "
-                            "it offline and online");
+        return hf_ship_fail(
+            ship, "its server was started before it was to ship there: move the primary, or take "
+                  "that offline and online");
     if (hf_ship_cell(rows, 0, 2)[0])
         return hf_ship_fail(ship, "archive_library is set, and has its log: remove that setting");
     return hf_ship_cell(rows, 0, 1)[0] == 't' ? hf_ship_fail(ship, "its server is a standby") : 0;

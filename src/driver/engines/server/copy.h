@@ -14,6 +14,7 @@
 #include "driver/engines/server/server.h"
 
 #define HF_COPY_NOTE "holdfast.copy"
+#define HF_COPY_NOT_THERE "its disk does not hold the copy that it had"
 #define HF_COPY_MAKING "holdfast.making" /* a folder of the data directory */
 
 enum hf_copy_found {
