@@ -252,6 +252,8 @@ void hf_unit_format(enum hf_kind kind, uint64_t value, struct hf_strbuf *out)
                    scale->units[best].name);
 }
 
+#define DAY_MIN 1440u
+
 /* "02:00" or "2:00" at *text -> 120; text is behind it and blanks. */
 static bool clock_parse(const char **text, uint16_t *ret_min)
 {
@@ -265,14 +267,17 @@ static bool clock_parse(const char **text, uint16_t *ret_min)
     *text += length;
     *text += strspn(*text, " ");
     *ret_min = (uint16_t)(hours * 60 + minutes);
-    return hours < 24 && minutes < 60;
+    return minutes < 60 && hours * 60 + minutes <= DAY_MIN;
 }
 
 bool hf_window_parse(const char *text, uint16_t *ret_from_min, uint16_t *ret_to_min)
 {
-    if (!clock_parse(&text, ret_from_min) || *text != '-')
+    if (!clock_parse(&text, ret_from_min) || *ret_from_min == DAY_MIN || *text != '-')
         return false;
     text++;
     text += strspn(text, " ");
-    return clock_parse(&text, ret_to_min) && !*text && *ret_from_min != *ret_to_min;
+    if (!clock_parse(&text, ret_to_min) || *text)
+        return false;
+    *ret_to_min %= DAY_MIN; /* it may end at 24:00 */
+    return *ret_from_min != *ret_to_min;
 }

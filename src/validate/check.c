@@ -44,8 +44,21 @@ size_t hf_check_category(const struct hf_check *check)
     return strcspn(check->id, ".");
 }
 
+static bool is_category(const char *word, size_t length)
+{
+    size_t count = 0;
+    const struct hf_check *all = hf_checks(&count);
+    for (size_t k = 0; k < count; k++)
+        if (hf_check_category(&all[k]) == length && strncmp(all[k].id, word, length) == 0)
+            return true;
+    return false;
+}
+
 bool hf_check_matches(const struct hf_check *check, const char *word, size_t length)
 {
+    const char *own = check->id + hf_check_category(check) + 1;
+    if (strlen(own) == length && strncmp(own, word, length) == 0 && !is_category(word, length))
+        return true;
     return strncmp(check->id, word, length) == 0 &&
            (check->id[length] == '\0' || length == hf_check_category(check));
 }

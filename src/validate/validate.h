@@ -81,7 +81,7 @@ const struct hf_check *hf_checks(size_t *ret_count);
 /* Length of the category in an id. */
 size_t hf_check_category(const struct hf_check *check);
 
-/* Whether a word of --only ("network", "network.mtu") means the check. */
+/* Whether a word of --only ("network", "network.mtu", "mtu") means the check. */
 bool hf_check_matches(const struct hf_check *check, const char *word, size_t length);
 
 /* Whether the check is about what `--storage` tries. */

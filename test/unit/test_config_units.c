@@ -107,6 +107,8 @@ static void windows(void **unused)
     }
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
         assert_false(hf_window_parse(bad[i], &from, &to));
+    assert_true(hf_window_parse("22:00-24:00", &from, &to) && from == 1320 && to == 0);
+    assert_false(hf_window_parse("22:00-24:01", &from, &to));
 }
 
 /* Whole files that differ in such forms only are written alike. */

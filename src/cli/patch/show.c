@@ -89,7 +89,7 @@ void hf_patch_show_status(const json_t *data, const struct hf_terminal *terminal
     add_line(terminal, out, "  it said: ", hf_json_str(data, "detail"));
     add_line(terminal, out, "  ", hf_json_str(data, "hint"));
     hf_strbuf_addf(
-        out, "begun %s by %s; so for %s; reboot: %s\n",
+        out, "begun %s by %s; unchanged for %s; reboot: %s\n",
         hf_time_ago(now_ms - hf_json_int(data, "begun_ms")).text, hf_json_str(data, "by"),
         hf_time_period(now_ms - hf_json_int(data, "since_ms")).text, hf_json_str(terms, "reboot"));
     add_line(terminal, out, "window: ", hf_json_str(terms, "window"));

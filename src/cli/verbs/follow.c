@@ -1,6 +1,8 @@
 #include "cli/verbs/follow.h"
 
+#include <signal.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include "cli/answer.h"
 #include "cli/control_client.h"
@@ -36,6 +38,14 @@ static int timed_out(const struct hf_options *options, const char *what, const c
     else
         (void)fprintf(stderr, "  See where it is: holdfast status --watch\n");
     return HF_EXIT_TIMED_OUT;
+}
+
+static void on_interrupt(int number)
+{
+    static const char words[] = "\nholdfast: that ends only the waiting; the command may go on: "
+                                "holdfast status --watch\n";
+    (void)!write(STDERR_FILENO, words, sizeof(words) - 1);
+    (void)raise(number);
 }
 
 static int finish(json_t *reply, bool waited, bool json)
@@ -79,7 +89,12 @@ int hf_follow_run(json_t *request, const struct hf_options *options, const char 
     if (!options->no_wait)
         (void)json_object_set_new(request, "follow", json_true());
     int wait_ms = options->no_wait ? HF_CLIENT_WAIT_MS : options->timeout_s * 1000;
+    struct sigaction tell = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND}, before;
+    bool tells = sigaction(SIGINT, NULL, &before) == 0 && before.sa_handler == SIG_DFL &&
+                 sigaction(SIGINT, &tell, NULL) == 0;
     int r = hf_control_stream(request, wait_ms, on_line, &progress, &reply, &error);
+    if (tells)
+        (void)sigaction(SIGINT, &before, NULL);
     json_decref(request);
     if (r == 0)
         return finish(reply, !options->no_wait, options->json);

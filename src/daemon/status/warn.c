@@ -121,6 +121,9 @@ static void warn_node(const struct hf_status_input *input, json_t *list, uint8_t
     const struct hf_patch_run *run = &input->state->patch;
     if (!node->quarantined && hf_patch_is_open(run) && run->node == n && run->drained)
         hf_warning_hint(warning, "The patch run drained it: holdfast patch status");
+    else if (!node->quarantined && run->state == HF_PATCH_ABORTED && run->node == n && run->touched)
+        hf_warning_hint(warning,
+                        "Its update may still go on. Before it is resumed: holdfast patch status");
     else
         hf_warning_advise(warning, &reason, spec, HF_INSTANCE_NONE);
     (void)json_object_set_new(warning, "node", hf_json_node(spec, n));

@@ -218,7 +218,8 @@ def test_patch_stops_at_a_broken_package(world):
         finally:
             world.in_node("db3", ["mv", f"{server}.away", server], check=False)
         said = world.cluster.run("db1", "patch", "abort")
-        expect("db3 stays drained" in said and "patch run" not in world.cluster.run("db1", "status"), said)
+        status = world.cluster.run("db1", "status")
+        expect("db3 stays drained" in said and "patch run" not in status and "Its update may" in status, said + status)
         for node in ("db1", "db2"):
             version = world.in_node(node, ["dpkg-query", "--show", TOY]).out.split()[1]
             expect(version == "1", f"{node} was not touched: {version}")
