@@ -140,8 +140,10 @@ static const struct hf_verb verbs[] = {
     {.name = "demote",
      .arguments = "INSTANCE [OPTIONS]",
      .summary = "make this site a copy of the other one, for that to be promoted",
-     .options =
-         OPTIONS({"--dry-run", NULL, NULL, "tell what it would do"}, WAITING, ANYWAY, JSON_ANSWER),
+     .options = OPTIONS({"--dry-run", NULL, NULL, "tell what it would do"}, WAITING,
+                        {"--anyway", NULL, NULL,
+                         "although the other site does not follow, or a pooler cannot be paused"},
+                        JSON_ANSWER),
      .words = {"INSTANCE"},
      .run = verb_demote},
     {.name = "recopy",

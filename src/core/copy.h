@@ -118,6 +118,7 @@ void hf_copy_changed(struct hf_state *state, const struct hf_change *change);
 /* The state may be older than any number of decisions: none is safe, and a person says who serves.
  */
 void hf_copy_forced(struct hf_state *state, uint16_t instance);
+bool hf_copy_in_doubt(const struct hf_state *state, uint16_t instance); /* whom that stops */
 bool hf_copy_state_valid(const struct hf_copy_state *copy);
 
 /* state_family.c: another configuration. What speaks against it; and after it was switched to. */

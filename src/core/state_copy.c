@@ -276,6 +276,12 @@ void hf_copy_changed(struct hf_state *state, const struct hf_change *change)
     copy->data = HF_DATA_SPARE;
 }
 
+bool hf_copy_in_doubt(const struct hf_state *state, uint16_t i)
+{
+    return state->instances[i].copy.role == HF_COPY_PRIMARY &&
+           state->instances[hf_copy_root(state, i)].copy.count;
+}
+
 void hf_copy_forced(struct hf_state *state, uint16_t i)
 {
     struct hf_instance_state *one = &state->instances[i];
@@ -284,7 +290,7 @@ void hf_copy_forced(struct hf_state *state, uint16_t i)
     turn_ends(&one->copy);
     one->copy.stand = one->copy.stand == HF_STAND_OUT ? HF_STAND_OUT : HF_STAND_NAMED;
     one->copy.forked = false;
-    if (one->copy.role != HF_COPY_PRIMARY || !state->instances[hf_copy_root(state, i)].copy.count)
+    if (!hf_copy_in_doubt(state, i))
         return;
     one->wanted = false;
     one->reason = hf_reason_make(HF_REASON_COPY_IN_DOUBT);

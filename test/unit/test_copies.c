@@ -12,6 +12,7 @@
 #include "daemon/figures.h"
 #include "daemon/gather/said.h"
 #include "daemon/status/copies.h"
+#include "daemon/words/json.h"
 #include "driver/driver.h"
 #include "test_copies_world.h"
 
@@ -465,6 +466,32 @@ static void sites_swap_only_when_the_other_rests_and_all_is_here(void **unused)
     HAS(warning("copy-cut-off"), "detail", "its source does not answer");
 }
 
+static void no_site_is_demoted_that_nobody_follows(void **unused)
+{
+    (void)unused;
+    snprintf(state->spec.instances[MSGBOX].copies.site, HF_ADDRESS_MAX, "10.88.0.101");
+    tell(MSGBOX, (struct hf_driver_copies){0}, "");
+    HAS(ask(HF_CONTROL_DEMOTE, MSGBOX, "", false), "code", "site-behind");
+    now_ms += 1000;
+    tell(MSGBOX, (struct hf_driver_copies){.of[HF_MEMBERS_MAX].streams = true}, "");
+    assert_null(ask(HF_CONTROL_DEMOTE, MSGBOX, "", false));
+    follow_a_site();
+    HAS(ask(HF_CONTROL_PROMOTE, COPY, "", true), "text",
+        "to swap the sites, holdfast promote msgbox");
+    now_ms += 5000;
+    tell(COPY, (struct hf_driver_copies){.source_rests = true}, "not in this server's history");
+    HAS(warning("copy-cut-off"), "hint", "holdfast recopy standby");
+}
+
+static void who_waits_for_room_has_not_given_up(void **unused)
+{
+    (void)unused;
+    stop(COPY, HF_STRANDED);
+    assert_true(hf_gave_up(&state->instances[COPY]));
+    state->instances[COPY].reason = hf_reason_node(HF_REASON_WAITS_ROOM, DB2);
+    assert_false(hf_gave_up(&state->instances[COPY]));
+}
+
 static void a_primary_that_waits_for_the_other_site(void **unused)
 {
     (void)unused;
@@ -473,6 +500,7 @@ static void a_primary_that_waits_for_the_other_site(void **unused)
     decide(MSGBOX, HF_COPY_DOUBT, HF_REASON_NONE, HF_INSTANCE_NONE, 1, 0);
     state->instances[MSGBOX].phase = HF_RECOVERING;
     HAS(warning("site-unheard"), "hint", "holdfast promote msgbox");
+    HAS(warning("site-unheard"), "hint", "this one: never");
     assert_string_equal(typed(MSGBOX), "seconds and transactions not known");
 }
 
@@ -500,6 +528,8 @@ int main(void)
         TEST(a_copy_that_is_down_is_no_outage),
         TEST(commits_wait_for_a_required_copy),
         TEST(commits_wait_among_too_few),
+        TEST(no_site_is_demoted_that_nobody_follows),
+        TEST(who_waits_for_room_has_not_given_up),
         TEST(a_copy_that_is_ahead_is_told_loudly),
         TEST(a_promotion_says_what_it_waits_for),
         TEST(the_name_and_address_go_with_a_promotion),

@@ -12,6 +12,7 @@ enum { COPY = MAIN };
 static inline void world_family(struct hf_state *state)
 {
     struct hf_instance_state *copy = &state->instances[COPY];
+    state->node_end = 3;
     state->nodes[DB1].up = true;
     state->members |= 1u << DB1;
     (void)snprintf(state->spec.instances[COPY].name, HF_NAME_MAX, "standby");

@@ -30,12 +30,13 @@ static json_t *devices(const struct hf_force *force, uint16_t i, enum hf_force_d
 static json_t *instance_json(const struct hf_force *force, uint16_t i)
 {
     const struct hf_state *state = hf_force_state(force);
-    return json_pack(
-        "{s:o, s:b, s:b, s:b, s:o, s:o}", "name", hf_control_text(state->spec.instances[i].name),
-        "wanted", state->instances[i].wanted, "owners_lost",
-        hf_force_orphans(state, i, force->note.survivors), "reserved",
-        hf_spec_keyed(&state->spec, i), "disks_gone", devices(force, i, HF_FORCE_DISK_GONE),
-        "heartbeat_unread", devices(force, i, HF_FORCE_DISK_UNREAD));
+    return json_pack("{s:o, s:b, s:b, s:b, s:b, s:o, s:o}", "name",
+                     hf_control_text(state->spec.instances[i].name), "wanted",
+                     state->instances[i].wanted, "in_doubt", hf_copy_in_doubt(state, i),
+                     "owners_lost", hf_force_orphans(state, i, force->note.survivors), "reserved",
+                     hf_spec_keyed(&state->spec, i), "disks_gone",
+                     devices(force, i, HF_FORCE_DISK_GONE), "heartbeat_unread",
+                     devices(force, i, HF_FORCE_DISK_UNREAD));
 }
 
 json_t *hf_force_json(const struct hf_force *force)
@@ -81,6 +82,11 @@ static void show_instance(const json_t *one, struct hf_strbuf *out)
     if (add_list(out, "NOT SERVED, and its data is lost unless this comes back: ",
                  json_object_get(one, "disks_gone"), NULL))
         hf_strbuf_add(out, "; it cannot be reserved against the lost nodes now");
+    else if (hf_json_true(one, "in_doubt"))
+        hf_strbuf_add(out,
+                      "stays OFFLINE, for a copy of it may have been promoted: holdfast online, or "
+                      "promote that; "
+                      "then take copies that have no node left offline and out of cluster.yaml");
     else if (!hf_json_true(one, "owners_lost"))
         hf_strbuf_add(out, hf_json_true(one, "wanted") ? "is started" : "stays offline");
     else

@@ -28,8 +28,9 @@ struct command {
 
 static json_t *request_of(const struct command *command)
 {
-    return json_pack("{s:s, s:s, s:s*}", "verb", command->verb, "instance",
-                     command->options.arguments[0], "lose", command->lose);
+    return json_pack("{s:s, s:s, s:s*, s:o*}", "verb", command->verb, "instance",
+                     command->options.arguments[0], "lose", command->lose, "anyway",
+                     command->options.anyway ? json_true() : NULL);
 }
 
 static const json_t *told_in(const json_t *reply)

@@ -78,6 +78,11 @@ static json_t *promote_site(struct ask *ask)
         return NULL;
     }
     say_loss(ask);
+    if (ask->i != ask->leader && ask->lead->copy.role == HF_COPY_FOLLOWS)
+        hf_strbuf_addf(&ask->text,
+                       " It is %s that follows the other site, and would be set aside: to swap the "
+                       "sites, holdfast promote %s.",
+                       ask->lead_name, ask->lead_name);
     if (ask->i == ask->leader && hf_figure_says(heard, "source_rests"))
         hf_strbuf_addf(&ask->text,
                        " The other site is a copy too, and has log that has not got here: "
@@ -153,11 +158,19 @@ static json_t *demote(struct ask *ask)
     if (ask->lead->phase != HF_ONLINE)
         return refuse(ask, ask->lead->wanted ? HF_REASON_IN_TRANSITION : HF_REASON_IS_OFFLINE,
                       ask->leader);
+    ask->settles = !followed && !ask->request->anyway;
+    if (ask->settles)
+        return hf_control_errorf(
+            "site-behind",
+            "holdfast status there says why. To stop taking writes all the same: --anyway",
+            "%s is not demoted: the other site (%s) does not follow it, so nobody could take its "
+            "place",
+            ask->lead_name, ask->site);
     hf_strbuf_addf(&ask->text,
                    "%s is stopped, and becomes a copy of the other site (%s). Nobody takes writes "
                    "until that is promoted.%s",
                    ask->lead_name, ask->site,
-                   all && !followed ? " That site does not follow it just now." : "");
+                   !followed ? " That site does not follow it just now." : "");
     return NULL;
 }
 

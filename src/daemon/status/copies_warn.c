@@ -11,6 +11,7 @@
 #define MIB (UINT64_C(1) << 20)
 #define SLOT_MUCH (1024 * MIB)
 #define SLOT_LITTLE (64 * MIB)
+#define FULL (32 * MIB) /* two files of log */
 
 struct of {
     const struct hf_status_input *input;
@@ -69,6 +70,44 @@ static void warn_kept(const struct of *of)
     said(warning, own ? of->now->detail : "");
 }
 
+static uint64_t least_free(const struct of *of)
+{
+    json_t *rooms = hf_status_instance_room_json(of->input, of->i);
+    uint64_t least = UINT64_MAX;
+    for (size_t d = 0; d < json_array_size(rooms); d++) {
+        uint64_t free_bytes = hf_figure(json_array_get(rooms, d), "free_bytes");
+        least = free_bytes < least ? free_bytes : least;
+    }
+    json_decref(rooms);
+    return least;
+}
+
+static void advise_cut_off(const struct of *of, const json_t *own, bool site,
+                           char ret[HF_ERROR_TEXT_MAX])
+{
+    bool answers = hf_figure_says(own, "source_serves") || hf_figure_says(own, "source_rests");
+    if (least_free(of) < FULL)
+        (void)snprintf(
+            ret, HF_ERROR_TEXT_MAX, "%s",
+            "Its disk is full: make it larger, or max_wal_size in its engine.settings smaller.");
+    else if (answers && of->state->spec.instances[of->i].copies.delay_ms)
+        (void)snprintf(
+            ret, HF_ERROR_TEXT_MAX, "%s",
+            "Its source answers. After a break a copy with copies.delay asks for more log "
+            "only when it has applied what it has; its source keeps that meanwhile.");
+    else if (answers)
+        (void)snprintf(
+            ret, HF_ERROR_TEXT_MAX,
+            "Its source answers, and it goes on trying. If it stays so: holdfast recopy %s",
+            of->name);
+    else
+        (void)snprintf(
+            ret, HF_ERROR_TEXT_MAX,
+            "It goes on trying. Look at the network, at copies.credentials, and whom the "
+            "source admits.%s%s",
+            site ? " If that site is lost: holdfast promote " : "", site ? of->name : "");
+}
+
 static void warn_following(const struct of *of)
 {
     uint16_t leader = hf_copy_leader(of->state, of->i);
@@ -88,15 +127,7 @@ static void warn_following(const struct of *of)
                        of->name),
             hint);
     } else if (!hf_figure_says(own, "streams")) {
-        bool answers = hf_figure_says(own, "source_serves"), lost = site && !answers;
-        (void)snprintf(
-            hint, sizeof(hint), "%s%s%s",
-            answers && of->state->spec.instances[of->i].copies.delay_ms
-                ? "Its source answers. After a break a copy with copies.delay asks for more log "
-                  "only when it has applied what it has; its source keeps that meanwhile."
-                : "It goes on trying. Look at the network, at copies.credentials, and whom the "
-                  "source admits.",
-            lost ? " If that site is lost: holdfast promote " : "", lost ? of->name : "");
+        advise_cut_off(of, own, site, hint);
         said(about(of,
                    hf_warning(of->list, "copy-cut-off", "%s gets no log from %s", of->name,
                               site ? "the other site" : of->state->spec.instances[leader].name),
@@ -185,18 +216,6 @@ static void warn_few(const struct of *of)
                 why.length ? why.data : "Add an instance that follows it, or want fewer.");
 }
 
-static uint64_t least_free(const struct of *of)
-{
-    json_t *rooms = hf_status_instance_room_json(of->input, of->i);
-    uint64_t least = UINT64_MAX;
-    for (size_t d = 0; d < json_array_size(rooms); d++) {
-        uint64_t free_bytes = hf_figure(json_array_get(rooms, d), "free_bytes");
-        least = free_bytes < least ? free_bytes : least;
-    }
-    json_decref(rooms);
-    return least;
-}
-
 static void warn_slots(const struct of *of)
 {
     const json_t *all = json_object_get(hf_copies_now(of->input, of->i), "of");
@@ -280,11 +299,17 @@ static void warn_promoted(const struct of *of)
 
 static void warn_unsure(const struct of *of)
 {
-    char hint[HF_ERROR_TEXT_MAX];
+    uint64_t site_ms = of->state->instances[of->members[0]].copy.site_ms,
+             now_ms = of->input->wall_ms;
+    char hint[HF_ERROR_TEXT_MAX], when[48] = "never";
+    if (site_ms)
+        (void)snprintf(when, sizeof(when), "%llu s ago",
+                       (unsigned long long)(now_ms > site_ms ? (now_ms - site_ms) / 1000 : 0));
     (void)snprintf(hint, sizeof(hint),
                    "If it is not heard, mend the way there. If it is off, and was not promoted: "
-                   "holdfast promote %s",
-                   of->name);
+                   "holdfast promote %s. If it waits, too, promote the one that was promoted last "
+                   "(this one: %s).",
+                   of->name, when);
     said(about(of,
                hf_warning(of->list, "site-unheard",
                           "%s waits for the other site (%s) to say that it was not promoted while "

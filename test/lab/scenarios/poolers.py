@@ -110,6 +110,22 @@ def test_poolers_hold_every_planned_move(world):
         expect(bare.errors, "without `poolers` the same load gets errors")
 
 
+def test_poolers_resume_what_nobody_uses(world):
+    """What `*` has made is not listed while it has no client and no server, as after its pause."""
+    with Pooler(world.lab, 6432, {"*": TO_SHOP}) as one:
+        _serve(world, [one])
+        for name in ("idle", "by_hand"):
+            one.ask(name, "SELECT 1")
+        one.admin("PAUSE by_hand")
+        for _ in range(2):
+            expect("1 pooler held its clients" in _move(world), "a move is held")
+            wait_until(lambda: "idle" not in [row["name"] for row in one.admin("SHOW DATABASES")], WAIT_S,
+                       "it is not listed")
+        expect(one.log().count("PAUSE 'idle'") == 2 == one.log().count("RESUME 'idle'"), "it was held, and let go")
+        one.ask("idle", "SELECT 1")
+        expect("RESUME 'by_hand'" not in one.log(), "a pause of one's own stays")
+
+
 def _refused(world, verb, *words):
     before = world.cluster.instance("shop")
     done = world.cluster.attempt("db3", *(("move", "shop") if verb == "move" else ("drain", before["owner"], "--yes")))
@@ -119,7 +135,7 @@ def _refused(world, verb, *words):
 
 
 def _validated(world):
-    return _words(world.cluster.attempt("db3", "validate", "--only", "system.pooler-pause").out)
+    return _words(world.cluster.attempt("db3", "validate", "--only", "pooler-pause").out)
 
 
 def _forbidden(world, command, *words):
@@ -132,10 +148,11 @@ def _patch_run(world):
     """db1 alone has an outdated password, which no look has met yet; and its update fails."""
     cluster = world.cluster
     cluster.run("db3", "patch", "--dry-run")
+    begun = cluster.ask("db3", "patch").get("begun_ms")       # an earlier scenario's, if any
     put_password(world.lab, "wrong", ["db1"])
     for command in ("patch --dry-run", "patch start --command false"):
         _forbidden(world, command, "off db1", "refuses the login of holdfast", PASSFILE)
-    expect("no patch run so far" in cluster.run("db3", "patch"), "nothing was begun")
+    expect(cluster.ask("db3", "patch").get("begun_ms") == begun, "nothing was begun")
     cluster.run("db3", "patch", "--dry-run", "--anyway")
     try:
         cluster.run("db3", "patch", "start", "--anyway", "--reboot", "never", "--command", "[ $HOLDFAST_NODE != db1 ]")
@@ -359,6 +376,11 @@ def test_poolers_hold_a_planned_promotion(world):
         safe("shop")
         sited = shop.replace("{required: 1}", "{required: 1, site: 10.77.0.139}")
         world.cluster.apply(world.yaml + stated([pooler]) + sited, "db3", "--yes")
+        _forbidden(world, "demote shop", "does not follow")
+        as_site = f"{database.BIN}/pg_receivewal -h {ADDRESS} -U postgres --slot holdfast_site"
+        world.in_node("db3", f"{as_site} --create-slot --if-not-exists && "
+                             f"setsid -f {as_site} --no-loop -D $(mktemp -d) >/dev/null 2>&1")
+        wait_until(lambda: world.cluster.attempt("db3", "demote", "shop", "--dry-run").rc == 0, WAIT_S, "it follows")
         _forbidden(world, "demote shop", "shop-copy stays on db2", "refuses the login")
         put_password(world.lab)
         world.cluster.run("db3", "demote", "shop", "--no-wait")

@@ -125,7 +125,9 @@ def test_site_is_lost_and_regained(world):
     wait_until(lambda: "other site" in world.cluster.attempt(HERE, "status").out and
                world.cluster.instance("orders", HERE)["phase"] == "recovering", SOON_S, "it waits, and says why")
     expect(not _runs(world, HERE), "no server is started without an answer")
-    world.cluster.run(THERE, "demote", "orders")        # too early: the first site has nothing of meanwhile
+    refused = world.cluster.attempt(THERE, "demote", "orders")      # the first site has nothing of meanwhile
+    expect(refused.rc != 0 and "does not follow" in refused.err, f"not while nobody could take its place: {refused}")
+    world.cluster.run(THERE, "demote", "orders", "--anyway")
     world.lab.heal(THERE, "public")
     wait_until(lambda: "was demoted" in world.cluster.attempt(HERE, "status").out, SOON_S, "it goes on waiting")
     expect(not _runs(world, HERE), "nor while the site that has served since is a copy")
