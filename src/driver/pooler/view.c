@@ -90,6 +90,9 @@ static bool add_unlisted(struct hf_job *job, PGresult *all, const char *name)
 {
     for (unsigned tries = 0; tries < REVIVALS && row_of(all, name) < 0; tries++) {
         PQclear(hf_console_ask(&job->console, "RECONNECT", name, job->until_ms));
+        if (!job->console.pg)
+            hf_job_found(job, "command", HF_OBSTACLE, "See the pooler's log.", ": RECONNECT %s: %s",
+                         name, job->console.why);
         PGresult *now = hf_job_ask(job, "SHOW DATABASES", NULL);
         int row = row_of(now, name), end = PQntuples(all);
         bool whole = now != NULL;
