@@ -61,11 +61,11 @@ def _runs(world, node, product):
     expect(said.split()[0] == program, f"{node} runs {product}")
 
 
-def _works(world, told):
-    """All nodes say the same, and have then what one of them is told. db1 leads, whatever it runs."""
+def _works(world, told, leads):
+    """All nodes say the same, and have then what one of them is told. Who gets another version leads last."""
     for node in NODES:
-        wait_until(lambda n=node: world.cluster.ask(n, "status")["cluster"]["coordinator"] == "db1", SOON_S,
-                   f"db1 leads, says {node}")       # another one has, while its daemon was restarted
+        wait_until(lambda n=node: world.cluster.ask(n, "status")["cluster"]["coordinator"] == leads, SOON_S,
+                   f"{leads} leads, says {node}")
         status = world.cluster.ask(node, "status")
         expect(status["cluster"]["current"] and all(n["state"] == "up" for n in status["nodes"]) and
                all(i["phase"] == "online" for i in status["instances"]), f"{node} sees a whole cluster: {status}")
@@ -140,7 +140,7 @@ def _alerts(world):
     long = f"alerts: {{webhook: 'http://127.0.0.1:9/{'a' * 200}'}}\n" + _stated(world)
     done = world.cluster.attempt("db1", "apply", "-", "--yes", stdin=long)
     expect(done.rc == 7 and "all nodes are up and upgraded" in done.err, f"more is refused: {done}")
-    _works(world, "db2")
+    _works(world, "db2", leads="db2")
     expect("/usr/bin/true" in world.cluster.run("db1", "export"), "what db2 applies leaves them as they are")
     world.cluster.apply(_stated(world))
 
@@ -164,7 +164,7 @@ def _upgrade(world, released, today):
     _move(world, "msgbox", "db1")
     _in_place(world, "db1", released)
     _in_place(world, "db3", today)
-    _works(world, "db3")
+    _works(world, "db3", leads="db2")
     _power_cut(world, "db2", mariadb.INSTANCE, released)
     _move(world, mariadb.INSTANCE, "db2")
     _in_place(world, "db1", today)
@@ -172,7 +172,7 @@ def _upgrade(world, released, today):
     expect(world.in_node("db1", void, check=False).out == "1\n", "what it promised before it went back is void")
     rolling.restart(world, "db1")
     expect(world.in_node("db1", void).out == "1\n", "what it promises to its own next start holds")
-    _works(world, "db2")
+    _works(world, "db2", leads="db3")
     _in_place(world, "db2", today)
 
 
