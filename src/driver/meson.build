@@ -1,5 +1,6 @@
 driver_sources = files(
   'addresses.c',
+  'backlog.c',
   'driver.c',
   'fit.c',
   'inspect.c',

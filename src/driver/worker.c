@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "driver/backlog.h"
 #include "driver/disk/board.h"
 #include "driver/disk/owned.h"
 #include "driver/network/guard.h"
@@ -63,6 +64,7 @@ struct hf_pool {
     hf_pool_reply_fn reply;
     void *user;
     struct worker *workers;
+    struct hf_backlog *backlog;
     uv_timer_t refill;
 };
 
@@ -472,7 +474,7 @@ static bool is_under_way(const struct hf_pool *pool, uint64_t id)
             (worker->state == WORKER_SHARED && hf_shared_find(worker->streams, id)))
             return true;
     }
-    return false;
+    return hf_backlog_has(pool->backlog, id);
 }
 
 void hf_pool_submit(struct hf_pool *pool, const struct hf_driver_request *request)
@@ -482,13 +484,19 @@ void hf_pool_submit(struct hf_pool *pool, const struct hf_driver_request *reques
     uv_update_time(pool->loop);
     if (hf_shared_kind(request, &kind))
         share(pool, kind, request, 0);
-    else
+    else if (find_free(pool) || !hf_backlog_keeps(pool->backlog, request))
         begin(employ(pool, request, sizeof(*request)), request);
+}
+
+static void submit_again(void *pool, const struct hf_driver_request *request)
+{
+    hf_pool_submit(pool, request);
 }
 
 void hf_pool_cancel(struct hf_pool *pool, uint64_t id)
 {
     struct worker *next;
+    hf_backlog_cancel(pool->backlog, id);
     for (struct worker *worker = pool->workers; worker; worker = next) {
         struct hf_shared *stream =
             worker->state == WORKER_SHARED ? hf_shared_find(worker->streams, id) : NULL;
@@ -523,7 +531,8 @@ int hf_pool_new(uv_loop_t *loop, unsigned spare, hf_pool_reply_fn reply, void *u
         return -ENOMEM;
     }
     *pool = (struct hf_pool){.loop = loop, .spare = spare, .reply = reply, .user = user};
-    HF_ASSERT(uv_timer_init(loop, &pool->refill) == 0);
+    pool->backlog = hf_backlog_new(loop, submit_again, pool);
+    HF_ASSERT(pool->backlog && uv_timer_init(loop, &pool->refill) == 0);
     pool->refill.data = pool;
     for (unsigned i = 0; i < spare; i++) {
         const struct worker *worker = fork_worker(pool, true);
@@ -565,5 +574,6 @@ void hf_pool_free(struct hf_pool *pool)
             reap(pool->workers, end_ms);
         drop(pool->workers);
     }
+    hf_backlog_free(pool->backlog);
     uv_close((uv_handle_t *)&pool->refill, on_pool_closed);
 }

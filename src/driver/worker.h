@@ -16,7 +16,8 @@
  * each of these four kinds, with threads (shared.h). When that one dies its streams begin anew in
  * another; HF_DRV_CRASHED only if it happens again at once.
  *
- * The pool lives on the daemon's libuv loop and never blocks it.
+ * The pool lives on the daemon's libuv loop and never blocks it; of many requests at once some wait
+ * for its next turns (backlog.h), and their deadlines begin then.
  */
 #ifndef HF_DRIVER_WORKER_H
 #define HF_DRIVER_WORKER_H

@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "driver/backlog.h"
 #include "driver/worker.h"
 
 /* What the test operations do: the request's node says it. */
@@ -353,6 +354,35 @@ static unsigned count_children(void)
     return count;
 }
 
+/* A hundred do not hold up the loop, nor the one that is asked for after them. */
+static void forks_take_turns(void **unused)
+{
+    (void)unused;
+    struct seen *seen = start(0);
+    for (unsigned i = 0; i < 100; i++)
+        submit(seen, 1 + i, DO_HANG, 0);
+    assert_int_equal(count_children(), HF_BACKLOG_FORKS);
+    hf_pool_cancel(seen->pool, 50);
+    while (count_children() == HF_BACKLOG_FORKS)
+        (void)uv_run(&seen->loop, UV_RUN_ONCE);
+    unsigned before = count_children();
+    assert_in_range(before, 2 * HF_BACKLOG_FORKS, 3 * HF_BACKLOG_FORKS);
+    submit(seen, 101, DO_HANG, 0);
+    assert_int_equal(count_children(), before + 1);
+    while (count_children() < 100)
+        (void)uv_run(&seen->loop, UV_RUN_NOWAIT);
+    submit(seen, 50, DO_ANSWER, 0); /* it is not under way */
+    run_until(seen, &seen->ends, 1);
+    assert_int_equal(seen->last.id, 50);
+    for (unsigned i = 0; i < 100; i++)
+        submit(seen, 200 + i, DO_HANG, 0);
+    hf_pool_free(seen->pool); /* while some wait */
+    seen->pool = NULL;
+    while (waitpid(-1, NULL, 0) > 0) {
+    }
+    finish(seen);
+}
+
 /* Spare workers that were taken are replaced, one by one, while the loop has time. */
 static void spare_ones_are_replaced(void **unused)
 {
@@ -473,6 +503,7 @@ int main(void)
         cmocka_unit_test(cancel_is_final),
         cmocka_unit_test(cancel_and_free_from_a_reply),
         cmocka_unit_test(many_at_once),
+        cmocka_unit_test(forks_take_turns),
         cmocka_unit_test(keeps_no_descriptor),
         cmocka_unit_test(spare_that_died_is_passed_over),
         cmocka_unit_test(spare_ones_are_replaced),

@@ -1,0 +1,100 @@
+#include "driver/backlog.h"
+
+#include <stdlib.h>
+
+#include "base/assert.h"
+
+struct waiting {
+    struct waiting *next;
+    struct hf_driver_request request;
+};
+
+struct hf_backlog {
+    uv_timer_t turn; /* first: it is freed by its address */
+    hf_backlog_submit_fn submit;
+    void *user;
+    unsigned forks; /* in this turn */
+    struct waiting *first;
+};
+
+static void next_turn(uv_timer_t *timer);
+
+/* A timer that is due at once would run before the loop has looked at its sockets. */
+static void await_turn(struct hf_backlog *backlog)
+{
+    uv_update_time(backlog->turn.loop);
+    (void)uv_timer_start(&backlog->turn, next_turn, 1, 0);
+}
+
+static void next_turn(uv_timer_t *timer)
+{
+    struct hf_backlog *backlog = (struct hf_backlog *)timer;
+    backlog->forks = 0;
+    while (backlog->first && backlog->forks < HF_BACKLOG_FORKS) {
+        struct waiting *one = backlog->first;
+        backlog->first = one->next;
+        backlog->submit(backlog->user, &one->request);
+        free(one);
+    }
+    backlog->forks = 0;
+    if (backlog->first)
+        await_turn(backlog);
+}
+
+bool hf_backlog_keeps(struct hf_backlog *backlog, const struct hf_driver_request *request)
+{
+    struct waiting *one = backlog->forks < HF_BACKLOG_FORKS ? NULL : malloc(sizeof(*one));
+    if (!uv_is_active((uv_handle_t *)&backlog->turn))
+        await_turn(backlog);
+    if (!one) {
+        backlog->forks++;
+        return false;
+    }
+    struct waiting **end = &backlog->first;
+    while (*end)
+        end = &(*end)->next;
+    *one = (struct waiting){.request = *request};
+    *end = one;
+    return true;
+}
+
+bool hf_backlog_has(const struct hf_backlog *backlog, uint64_t id)
+{
+    const struct waiting *one = backlog->first;
+    while (one && one->request.id != id)
+        one = one->next;
+    return one;
+}
+
+void hf_backlog_cancel(struct hf_backlog *backlog, uint64_t id)
+{
+    struct waiting **at = &backlog->first;
+    while (*at && (*at)->request.id != id)
+        at = &(*at)->next;
+    struct waiting *one = *at;
+    if (one)
+        *at = one->next;
+    free(one);
+}
+
+struct hf_backlog *hf_backlog_new(uv_loop_t *loop, hf_backlog_submit_fn submit, void *user)
+{
+    struct hf_backlog *backlog = malloc(sizeof(*backlog));
+    if (!backlog)
+        return NULL;
+    *backlog = (struct hf_backlog){.submit = submit, .user = user};
+    HF_ASSERT(uv_timer_init(loop, &backlog->turn) == 0);
+    return backlog;
+}
+
+static void closed(uv_handle_t *handle)
+{
+    free(handle);
+}
+
+void hf_backlog_free(struct hf_backlog *backlog)
+{
+    while (backlog->first)
+        hf_backlog_cancel(backlog, backlog->first->request.id);
+    uv_close((uv_handle_t *)&backlog->turn, closed);
+}
