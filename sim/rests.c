@@ -8,9 +8,9 @@
 
 #define NODES 3u
 #define INSTANCES 6u
-#define MOMENTS 10u /* of the longer rest */
+#define MOMENTS 20u /* of the longer rest */
 #define DEAD_US (500 * SIM_MS)
-#define COUNTED_S 5u
+#define COUNTED_S 6u
 
 enum fate { DIES, CUT_OFF, LEAD_STALLS, LEAD_UNSEEN, FATES };
 
@@ -54,7 +54,7 @@ static void count_writes(struct sim_world *world, const struct run *run)
     uint64_t before = world->coverage->beats, leads = run->switched ? 1 : 2;
     sim_run(world, world->now + COUNTED_S * SIM_S);
     uint64_t writes = world->coverage->beats - before;
-    if (writes > COUNTED_S * (10 * leads + (run->switched ? 1 : 2) * (INSTANCES - leads)))
+    if (writes > COUNTED_S / 2 * (20 * leads + (run->switched ? 1 : 4) * (INSTANCES - leads)))
         sim_violation(world, "rests: %llu heartbeats in %u s", (unsigned long long)writes,
                       COUNTED_S);
 }

@@ -1,12 +1,11 @@
 /*
  * patience.c - feeds the rule of core/patience.h, and tells the core what comes of it.
  *
- * Happy path: the clock is looked at four times a second, and on a virtual machine the steal time
- * once; a pause is kept in the file `pauses`. Each second the patience of what runs here follows
- * these and its expected recovery. Only time in which the daemon slept counts: its own work, or a
- * call that hangs, is no pause of the computer.
- * Failure modes: the file cannot be read or written, or is not synced before a power cut - pauses
- * are learned anew.
+ * Happy path: the clock is looked at four times a second; on a virtual machine twice, and the steal
+ * time once; a pause is kept in the file `pauses`. Each second the patience of what runs here
+ * follows these and its expected recovery. Only time in which the daemon slept counts: its own
+ * work, or a call that hangs, is no pause of the computer. Failure modes: the file cannot be read
+ * or written, or is not synced before a power cut - pauses are learned anew.
  */
 #include "daemon/patience.h"
 
@@ -66,7 +65,8 @@ static void look_at_clock(uv_timer_t *timer)
     hf_round_keep_beat(timer, look_at_clock);
     patient->slept_ms = slept_ms(patient->daemon);
     if (patient->slept_ms > before_ms)
-        note(patient, hf_pause_of_sleep(patient->slept_ms - before_ms), "its clock");
+        note(patient, hf_pause_of_sleep(patient->slept_ms - before_ms, uv_timer_get_repeat(timer)),
+             "its clock");
 }
 
 static void look_at_steal(struct hf_patient *patient)
@@ -191,7 +191,8 @@ struct hf_patient *hf_patient_new(struct hf_daemon *daemon, const char *state_di
     (void)uv_loop_configure(&daemon->loop, UV_METRICS_IDLE_TIME);
     patient->slept_ms = slept_ms(daemon);
     (void)uv_timer_init(&daemon->loop, &patient->look);
-    (void)uv_timer_start(&patient->look, look_at_clock, HF_PAUSES_LOOK_MS, HF_PAUSES_LOOK_MS);
+    uint64_t look_ms = daemon->is_virtual ? HF_PAUSES_VIRTUAL_LOOK_MS : HF_PAUSES_LOOK_MS;
+    (void)uv_timer_start(&patient->look, look_at_clock, look_ms, look_ms);
     return patient;
 }
 

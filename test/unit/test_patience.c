@@ -67,9 +67,11 @@ static void test_never_more_than_twice_the_best(void **state)
 static void test_a_late_look(void **state)
 {
     (void)state;
-    assert_int_equal(hf_pause_of_sleep(HF_PAUSES_LOOK_MS + 100), 0);
-    assert_int_equal(hf_pause_of_sleep(500), 500);
-    assert_true(hf_pause_of_sleep(UINT64_C(1) << 32) > 500);
+    assert_int_equal(hf_pause_of_sleep(HF_PAUSES_LOOK_MS + 100, HF_PAUSES_LOOK_MS), 0);
+    assert_int_equal(hf_pause_of_sleep(500, HF_PAUSES_LOOK_MS), 500);
+    assert_int_equal(hf_pause_of_sleep(700, HF_PAUSES_VIRTUAL_LOOK_MS), 0);
+    assert_int_equal(hf_pause_of_sleep(750, HF_PAUSES_VIRTUAL_LOOK_MS), 750);
+    assert_true(hf_pause_of_sleep(UINT64_C(1) << 32, HF_PAUSES_LOOK_MS) > 500);
 }
 
 #define STAT(one, two)                                                                             \

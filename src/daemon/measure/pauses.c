@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#define LATE_MS 250u
 #define STOLEN_MS 300u
 #define LONGEST_MS 999999999u
 #define LATEST_MS UINT64_C(999999999999999)
@@ -14,9 +15,9 @@ static uint32_t bounded(uint64_t ms)
 }
 
 /* It may have begun just after the look before. */
-uint32_t hf_pause_of_sleep(uint64_t slept_ms)
+uint32_t hf_pause_of_sleep(uint64_t slept_ms, uint64_t look_ms)
 {
-    return slept_ms >= 2 * HF_PAUSES_LOOK_MS ? bounded(slept_ms) : 0;
+    return slept_ms >= look_ms + LATE_MS ? bounded(slept_ms) : 0;
 }
 
 static const char *next_line(const char *text)

@@ -15,6 +15,8 @@
 #define HF_PAUSES_KEPT 24u
 #define HF_PAUSES_SPAN_MS (8 * 3600 * UINT64_C(1000))
 #define HF_PAUSES_LOOK_MS 250u /* between two looks at the clock */
+/* Of a virtual machine: there each wake-up is dear, and a pause of that length is borne unseen. */
+#define HF_PAUSES_VIRTUAL_LOOK_MS 500u
 #define HF_PAUSES_CPUS 256u
 #define HF_PAUSES_LINE 27u
 #define HF_PAUSES_TEXT (HF_PAUSES_KEPT * HF_PAUSES_LINE + 1)
@@ -28,9 +30,9 @@ struct hf_pauses {
     struct hf_pause kept[HF_PAUSES_KEPT];
 };
 
-/* The longest that it can have stood still, when it has slept so long between two looks; 0 = too
- * short to matter. */
-uint32_t hf_pause_of_sleep(uint64_t slept_ms);
+/* The longest that it can have stood still, when it has slept so long between two looks that were
+ * to be look_ms apart; 0 = too short to matter. */
+uint32_t hf_pause_of_sleep(uint64_t slept_ms, uint64_t look_ms);
 
 /* Of each processor, in ticks, as it was read last. Begins with zeros. */
 struct hf_steal {

@@ -12,7 +12,7 @@
 #include <stdint.h>
 
 #define HF_BOARD_SLOTS 1024u
-#define HF_BOARD_FRESH_MS 1150u /* while a heartbeat goes on, its newest write is no older */
+#define HF_BOARD_FRESH_MS 2150u /* while a heartbeat goes on, its newest write is no older */
 
 /* Before the workers are forked. 0 or a negative errno. */
 int hf_board_open(void);

@@ -13,11 +13,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define HF_PACE_REST_MS 500u /* at most, between two writes: half of the least disk_silence */
-#define HF_PACE_LONG_REST_MS                                                                       \
-    1000u                      /* where no reservation fences, and disk_silence says nothing       \
-                                */
-#define HF_PACE_ALARM_MS 2000u /* by then the daemon has named another lead */
+#define HF_PACE_REST_MS 500u       /* at most, between two writes: half of the least disk_silence */
+#define HF_PACE_LONG_REST_MS 2000u /* where no reservation fences: disk_silence says nothing */
+#define HF_PACE_ALARM_MS 2000u     /* by then the daemon has named another lead */
 
 /* Of one heartbeat. Begins with its first two, and zeros. */
 struct hf_pace {

@@ -15,7 +15,8 @@
 #include "driver/process/turns.h"
 
 #define TARGETS_MAX 1024u
-#define CAPACITY_LOOKS 6u /* what the computer has is read at one in so many */
+#define MACHINE_LOOKS 3u  /* what the computer uses is read at one in so many: it is only shown */
+#define CAPACITY_LOOKS 6u /* and what it has */
 #define TOGETHER 32u      /* samples: the daemon is woken for each write */
 
 struct target {
@@ -147,17 +148,24 @@ static void look_at_instance(struct process *p, unsigned t)
     tell(p, &p->targets[t], &usage, hf_monotonic_us(), NULL);
 }
 
-static void look(struct process *p)
+static void look_at_machine(struct process *p)
 {
     struct hf_usage usage;
+    hf_machine_usage(p->public_address, &usage);
+    if (p->looks % CAPACITY_LOOKS == 1)
+        hf_machine_capacity(p->public_address, &p->capacity);
+    tell(p, &p->node, &usage, hf_monotonic_us(), &p->capacity);
+}
+
+static void look(struct process *p)
+{
     p->traffic_known =
         p->count && p->traffic && hf_traffic_look(p->traffic, p->addresses, p->count) == 0;
     for (unsigned t = 0; t < p->count; t++)
         look_at_instance(p, t);
-    hf_machine_usage(p->public_address, &usage);
-    if (p->looks++ % CAPACITY_LOOKS == 1) /* the first look tells nothing */
-        hf_machine_capacity(p->public_address, &p->capacity);
-    tell(p, &p->node, &usage, hf_monotonic_us(), &p->capacity);
+    if (p->looks == 0 || p->looks % MACHINE_LOOKS == 1) /* the first look tells nothing */
+        look_at_machine(p);
+    p->looks++;
     send_samples(p);
 }
 
