@@ -454,6 +454,7 @@ static int open_all(struct hf_daemon *daemon, const char *state_dir, const char 
          !(daemon->addresses = hf_addresses_new(daemon)) ||
          !(daemon->afresh = hf_afresh_new(daemon, hf_daemon_command)) ||
          !(daemon->targets = hf_targets_new(daemon)) || !(daemon->warmth = hf_warmth_new(daemon)) ||
+         !(daemon->held = hf_held_new(daemon)) ||
          !(daemon->orderly = hf_orderly_new(daemon, state_dir)) ||
          !(daemon->renew = hf_renew_new(daemon)) || !(daemon->rehearse = hf_rehearse_new(daemon)) ||
          !(daemon->roles = hf_roles_watch_new(daemon)) ||
@@ -486,6 +487,7 @@ static void close_all(struct hf_daemon *daemon)
     hf_afresh_free(daemon->afresh);
     hf_targets_free(daemon->targets);
     hf_warmth_free(daemon->warmth);
+    hf_held_free(daemon->held);
     hf_asked_free(daemon->asked);
     hf_orderly_free(daemon->orderly);
     hf_patching_end(&daemon->patching);

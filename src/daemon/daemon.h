@@ -26,6 +26,7 @@
 #include "daemon/events/events.h"
 #include "daemon/forced.h"
 #include "daemon/gather/gather.h"
+#include "daemon/held.h"
 #include "daemon/join/join.h"
 #include "daemon/join/node_file.h"
 #include "daemon/journal/journal.h"
@@ -195,6 +196,7 @@ struct hf_daemon {
     struct hf_afresh *afresh;
     struct hf_targets *targets;
     struct hf_warmth *warmth;
+    struct hf_held *held;
     struct hf_renew *renew;
     struct hf_forced *forced;
     struct hf_sessions *sessions;

@@ -43,6 +43,7 @@ daemon_sources = files(
   'fence_files.c',
   'figures.c',
   'forced.c',
+  'held.c',
   'kinds.c',
   'lacks.c',
   'last_end.c',

@@ -452,6 +452,7 @@ void hf_daemon_replied(void *user, const struct hf_driver_reply *reply)
     log_failure(daemon, instance, reply);
     hf_forced_replied(daemon->forced, reply);
     hf_beats_replied(daemon, reply);
+    hf_held_replied(daemon->held, instance, reply);
     hf_recovery_replied(daemon, instance, reply);
     hf_sizes_replied(daemon, instance, reply);
     hf_lacks_replied(daemon, instance, reply);

@@ -30,9 +30,21 @@ struct hf_driver_copy {
     bool silence;          /* address down: its engine gets the kill first */
 };
 
-/* HF_OP_ENGINE_COPIES: when `said` has changed, and every second. The text says what is amiss. */
+#define HF_COPY_HELD_MS 100u
+#define HF_COPY_HELD_MOST_MS 2000u
+
+/* Whether a wait of commits for a copy is worth telling: by then corosync has lost a silent node.
+ */
+static inline bool hf_copy_is_held(uint64_t since_ms, uint64_t now_ms)
+{
+    return now_ms >= since_ms + HF_COPY_HELD_MS && now_ms < since_ms + HF_COPY_HELD_MOST_MS;
+}
+
+/* HF_OP_ENGINE_COPIES: when `said` has changed, at each look while one is `held`, and every second.
+ * The text says what is amiss. */
 struct hf_driver_copies {
     uint32_t said;            /* HF_SAID_*; also of a start that failed */
+    uint8_t held;             /* of a primary: set of the members for which commits wait just now */
     bool streams;             /* of a copy: it gets its source's log now */
     bool source_serves;       /* it answers, as a primary; */
     bool source_rests;        /* or as none */

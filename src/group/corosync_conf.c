@@ -167,6 +167,12 @@ static uint32_t consensus(uint32_t token_ms, uint32_t consensus_ms)
     return consensus_ms ? consensus_ms : token_ms * 6 / 5;
 }
 
+uint32_t hf_corosync_hurried_ms(uint32_t token_ms, uint32_t consensus_ms)
+{
+    bool little = consensus(token_ms, 0) - token_ms / 2 <= HF_COROSYNC_HURRY_MS;
+    return little && !consensus_ms ? token_ms / 2 : 0;
+}
+
 uint32_t hf_corosync_detect_ms(uint32_t token_ms, uint32_t consensus_ms)
 {
     return token_ms + consensus(token_ms, consensus_ms);

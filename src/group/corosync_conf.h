@@ -92,6 +92,14 @@ void hf_corosync_conf_trial(uint32_t token_ms, uint32_t consensus_ms, struct hf_
  * then consensus on the new membership (corosync.conf(5), totem). */
 uint32_t hf_corosync_detect_ms(uint32_t token_ms, uint32_t consensus_ms);
 
+/* At most so much sooner than a node that is cut off notices it, the others may have given it up.
+ * The core allows 2 s for that and all else. */
+#define HF_COROSYNC_HURRY_MS 350u
+
+/* The consensus for a node that is known to be silent: half the token. 0 = no other, for it is
+ * stated, or the token is longer than the default: both say that nodes answer late here. */
+uint32_t hf_corosync_hurried_ms(uint32_t token_ms, uint32_t consensus_ms);
+
 /* Fills key from the kernel's random numbers. Returns 0 or a negative errno. */
 int hf_corosync_key_make(uint8_t key[static HF_COROSYNC_KEY_BYTES]);
 

@@ -4,6 +4,7 @@
  * Happy path: every two seconds stats.knet.nodeN.linkM.connected is read for every link there is;
  * what is seen goes to the group's process (links.h). In a new ring all names are tried, and every
  * half minute those up to the one after the highest: so nodes and links that were added are found.
+ * When told to it shortens the consensus (corosync_hurry.c), and gives that back at a later beat.
  * Failure modes: corosync takes no request now -> nothing is said this time; it hangs or
  * synchronises for long -> nothing is said, the group calls the links unknown; it is gone -> this
  * process ends; the group's process is gone -> it ends.
@@ -23,6 +24,7 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
+#include <sys/socket.h>
 
 #include <corosync/cmap.h>
 #include <corosync/quorum.h>
@@ -32,6 +34,7 @@
 
 #define BEAT_MS 2000
 #define SEARCH_BEATS 15 /* between two times that all names are tried */
+#define HURRY_MS 600u   /* after it was told last: a token that is lost is found so by then */
 #define NODES 64u       /* ids 1 to 64 */
 
 struct asker {
@@ -41,6 +44,8 @@ struct asker {
     bool searched; /* all names, in this ring */
     uint32_t self;
     unsigned beats;
+    bool hurried;                       /* the consensus may be short, */
+    uint64_t hurried_ms;                /* and is wanted so until then */
     uint64_t there[HF_GROUP_LINKS_MAX]; /* nodes to which corosync has this link */
 };
 
@@ -132,11 +137,27 @@ static bool connect_to(struct asker *asker)
            cmap_initialize_map(&asker->cmap, CMAP_MAP_STATS) == CS_OK;
 }
 
+/* False: nobody reads any more. */
+static bool hear(struct asker *asker, int output)
+{
+    uint32_t consensus_ms = 0;
+    ssize_t n = recv(output, &consensus_ms, sizeof(consensus_ms), MSG_DONTWAIT);
+    if (n != (ssize_t)sizeof(consensus_ms))
+        return n < 0 && (errno == EAGAIN || errno == EINTR);
+    if (asker->synchronises)
+        return true;
+    uint64_t now_ms = hf_boottime_ms();
+    bool is = now_ms < asker->hurried_ms || hf_group_consensus_set(consensus_ms);
+    asker->hurried = true;
+    asker->hurried_ms = is ? now_ms + HURRY_MS : 0;
+    return true;
+}
+
 /* Until the next beat, and until corosync can answer; false when nobody reads any more, or corosync
  * is gone. */
 static bool wait_for_beat(struct asker *asker, int output)
 {
-    struct pollfd wait[2] = {{.fd = output}, {.events = POLLIN}};
+    struct pollfd wait[2] = {{.fd = output, .events = POLLIN}, {.events = POLLIN}};
     uint64_t due_ms = hf_boottime_ms() + hf_beat_in_ms(BEAT_MS);
     if (quorum_fd_get(asker->quorum, &wait[1].fd) != CS_OK)
         return false;
@@ -146,7 +167,8 @@ static bool wait_for_beat(struct asker *asker, int output)
             return true;
         if (poll(wait, 2, now_ms < due_ms ? (int)(due_ms - now_ms) : -1) < 0 && errno != EINTR)
             return false;
-        if (wait[0].revents || quorum_dispatch(asker->quorum, CS_DISPATCH_ALL) != CS_OK)
+        if (quorum_dispatch(asker->quorum, CS_DISPATCH_ALL) != CS_OK ||
+            (wait[0].revents && !hear(asker, output)))
             return false;
     }
 }
@@ -154,7 +176,7 @@ static bool wait_for_beat(struct asker *asker, int output)
 int hf_group_links_run(void *user, int output)
 {
     const struct hf_group *group = user;
-    struct asker asker = {.self = group->node};
+    struct asker asker = {.self = group->node, .hurried = true}; /* by one that ended */
     if (!connect_to(&asker))
         return 1;
     do {
@@ -165,6 +187,13 @@ int hf_group_links_run(void *user, int output)
             return 1;
         if (error == CS_OK && hf_links_say(output, &links, looked_ms) < 0)
             return 1;
+        if (asker.hurried && looked_ms >= asker.hurried_ms)
+            asker.hurried = !hf_group_consensus_set(0);
     } while (wait_for_beat(&asker, output));
     return 0;
+}
+
+void hf_group_hurry(struct hf_group *group, uint32_t consensus_ms)
+{
+    hf_links_tell(group->links, &consensus_ms, sizeof(consensus_ms));
 }

@@ -5,6 +5,7 @@
  *   corosync_cpg.c     the process group: membership and messages
  *   corosync_quorum.c  quorum and votes
  *   corosync_links.c   the process that asks which links are up
+ *   corosync_hurry.c   a shorter wait for a silent node, by that process
  *   corosync_rank.c    the scheduling of corosync's main thread
  *   corosync_reload.c  reading corosync.conf again
  */
@@ -101,6 +102,9 @@ void hf_group_corosync_rank(int connection);
 
 /* corosync_links.c: the links' process (links.h); user is the group. */
 int hf_group_links_run(void *user, int output);
+
+/* corosync_hurry.c, in that process. 0: as it was before. False: corosync did not take it. */
+bool hf_group_consensus_set(uint32_t consensus_ms);
 
 /* One connection of every kind, opened and closed: runs in the probing child. 0 or not. */
 int hf_group_cpg_probe(void);

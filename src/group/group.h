@@ -135,6 +135,10 @@ int hf_group_reload(struct hf_group *group);
  */
 int hf_group_recount(struct hf_group *group, uint32_t votes, uint64_t nodes, bool newest);
 
+/* For the next second or two this node's corosync waits no longer than that for the answer of a
+ * node, once the token is lost. Nothing says whether it worked. */
+void hf_group_hurry(struct hf_group *group, uint32_t consensus_ms);
+
 /* A corosync that takes the expected votes from other nodes, as after a join, does not announce it.
  * It is asked while fewer are known than votes; news comes by the quorum callback, at once. */
 void hf_group_check_votes(struct hf_group *group, uint32_t votes);

@@ -180,6 +180,11 @@ void hf_links_stop(struct hf_links *links)
     lose(links, NULL);
 }
 
+void hf_links_tell(struct hf_links *links, const void *record, size_t size)
+{
+    hf_talk_say(&links->talk, record, size);
+}
+
 int hf_links_new(uv_loop_t *loop, const struct hf_links_options *options, struct hf_links **ret)
 {
     struct hf_links *links = calloc(1, sizeof(*links));

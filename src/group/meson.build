@@ -7,6 +7,7 @@ group_sources = files(
   'child.c',
   'corosync.c',
   'corosync_cpg.c',
+  'corosync_hurry.c',
   'corosync_links.c',
   'corosync_quorum.c',
   'corosync_rank.c',

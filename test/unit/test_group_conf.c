@@ -294,13 +294,28 @@ static void time_to_detect(void **state)
     }
 }
 
+/* Never so much sooner that the margin of a node that stops by itself is used up. */
+static void hurry_is_bounded(void **state)
+{
+    (void)state;
+    assert_int_equal(hf_corosync_hurried_ms(HF_COROSYNC_TOKEN_MS, 0), 250);
+    assert_int_equal(hf_corosync_hurried_ms(HF_COROSYNC_TOKEN_MS, 600), 0);
+    assert_int_equal(hf_corosync_hurried_ms(1000, 0), 0);
+    for (uint32_t token_ms = 126; token_ms <= 30000; token_ms++) {
+        uint32_t hurried_ms = hf_corosync_hurried_ms(token_ms, 0);
+        assert_in_range(hf_corosync_detect_ms(token_ms, 0) -
+                            hf_corosync_detect_ms(token_ms, hurried_ms),
+                        0, 350);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(renders_golden),          cmocka_unit_test(refuses),
         cmocka_unit_test(corosync_accepts),        cmocka_unit_test(writes_leave_nothing),
         cmocka_unit_test(time_to_detect),          cmocka_unit_test(renders_the_witness),
-        cmocka_unit_test(reads_what_qdevice_says),
+        cmocka_unit_test(reads_what_qdevice_says), cmocka_unit_test(hurry_is_bounded),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,6 +8,7 @@ from support.world import expect, wait_until, wall_ms
 from .copies_family import LOGIN, SOON_S, Family
 
 CLUSTER = "native"
+ALONE = ("copy_whose_node_is_silent",)       # it has the default token
 FILL = "CREATE TABLE IF NOT EXISTS ballast (t text); INSERT INTO ballast VALUES ('x'); SELECT pg_switch_wal()"
 
 
@@ -83,6 +84,60 @@ def test_copy_that_is_lost(world):
     wait_until(promoted, SOON_S, "the loss that it shows is taken")
     family.wait_leads("orders-copy")
     family.sql("CREATE TABLE after AS SELECT 1")
+
+
+def _consensus_ms(world):
+    return int(world.in_node("db1", ["corosync-cmapctl", "-g", "runtime.config.totem.consensus"]).out.split()[-1])
+
+
+def _ignore_echoes(world, *nodes):
+    for node in ("db2", "db3"):
+        world.in_node(node, f"echo {int(node in nodes)} > /proc/sys/net/ipv4/icmp_echo_ignore_all")
+
+
+def _seen_while_held(family):
+    """Commits wait for the copy until it is let off: the values that corosync's consensus has meanwhile."""
+    family.wait_safe("orders-copy")
+    seen = set()
+
+    def let_off():
+        seen.add(_consensus_ms(family.world))
+        return not family.of("orders-copy")["safe"]
+    family.signal_copy("orders-copy", "STOP")
+    try:
+        wait_until(let_off, SOON_S, "the copy is let off")
+        return seen | {_consensus_ms(family.world)}
+    finally:
+        family.signal_copy("orders-copy", "CONT")
+
+
+def test_copy_whose_node_is_silent(world):
+    """corosync's wait is cut short when that node alone answers no echo, and given back."""
+    family = Family(world, copies="preferred: 1").begin()
+    with family.rows() as client:
+        try:
+            _ignore_echoes(world, "db2")
+            expect(_seen_while_held(family) == {2400}, "not where a long token is stated")
+            world.cluster.apply(family.yaml().replace("token: 2s, ", ""))
+            wait_until(lambda: _consensus_ms(world) == 600, SOON_S, "corosync has the default timings")
+            _ignore_echoes(world)
+            expect(_seen_while_held(family) == {600}, "not for a node that answers")
+            _ignore_echoes(world, "db2", "db3")
+            expect(_seen_while_held(family) == {600}, "nor when nobody does: this node may be the one")
+            _ignore_echoes(world, "db2")
+            wait_until(lambda: 250 in _seen_while_held(family), SOON_S, "it is cut short")
+        finally:
+            _ignore_echoes(world)
+        wait_until(lambda: _consensus_ms(world) == 600, SOON_S, "it is given back")
+        world.in_node("db1", f"corosync-cmapctl -s holdfast.consensus u64 {600 << 32 | 250} && "
+                             "corosync-cmapctl -s totem.consensus u32 250 && "
+                             f"pkill -KILL -x -P {world.pid('db1', 'holdfastd')} holdfast-links")
+        wait_until(lambda: _consensus_ms(world) == 600, SOON_S, "also when the process that cut it has died")
+        family.wait_safe("orders-copy")
+        world.lab.power_off("db2")
+        world.cluster.wait_online("orders-copy", "db3")
+        client.wait_rows(30, SOON_S)
+        expect(family.of("orders")["owner"] == "db1", "its source has stayed")
 
 
 def test_copy_on_a_new_disk_is_not_taken_for_made(world):

@@ -136,6 +136,7 @@ static uint32_t judge_copy(struct lead *lead, uint64_t now_ms)
         lead->moved_ms = now_ms;
     lead->acked = facts[ACKED];
     bool silent = awaited && now_ms >= lead->moved_ms + SILENT_MS;
+    lead->reply.copies.held = (uint8_t)((awaited && hf_copy_is_held(lead->moved_ms, now_ms)) << k);
     bool only = lead->streams && facts[CLIENTS] == 1;
     if (only && facts[LEVEL])
         lead->level_ms = now_ms;
@@ -164,6 +165,7 @@ static void tend(struct lead *lead, uint32_t said, uint64_t now_ms)
 
 static uint32_t one_round(struct lead *lead, bool all)
 {
+    lead->reply.copies.held = 0;
     if (!look(lead)) {
         hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", lead->main.text);
         return 0;
@@ -197,13 +199,16 @@ void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn
         uint64_t now_ms = hf_monotonic_ms();
         bool due = now_ms >= told_ms + TELL_MS;
         uint32_t said = one_round(&lead, due);
-        if (due || said != lead.reply.copies.said) {
+        if (due || said != lead.reply.copies.said || lead.reply.copies.held) {
             lead.reply.copies.said = said;
             heard = send(user, &lead.reply) >= 0;
             lead.reply.text[0] = '\0';
             told_ms = due ? now_ms : told_ms;
         }
-        hf_process_sleep(now_ms + (request->copy.awaited ? 2 : 4) * request->interval_ms);
+        hf_process_sleep(now_ms + (!request->copy.awaited ? 4
+                                   : lead.facts[WAITING]  ? 1
+                                                          : 2) *
+                                      request->interval_ms);
     }
     hf_mariadb_close(&lead.main);
     hf_mariadb_close(&lead.probe);

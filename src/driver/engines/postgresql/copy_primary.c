@@ -9,8 +9,10 @@
  * setting does not take, or synchronous_commit is off -> defied. No answer -> nothing is said.
  */
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/cut.h"
@@ -87,6 +89,18 @@ static bool ask(struct lead *lead, const char *statement)
     return false;
 }
 
+/* Commits may be waiting for this, and have every connection: a session takes long, or is none. */
+static bool signal_reload(const struct hf_driver_request *request)
+{
+    pid_t pid = hf_postgresql_find_pid(&request->engine, request->instance);
+    int pidfd = pid > 0 ? hf_process_pidfd(pid) : -1;
+    if (pidfd < 0)
+        return false;
+    bool told = hf_process_signal(pidfd, SIGHUP) == 0;
+    (void)close(pidfd);
+    return told;
+}
+
 /* The commit of a stream before this one would wait for as long as its copy is away. */
 static bool connect_to(struct lead *lead)
 {
@@ -96,10 +110,11 @@ static bool connect_to(struct lead *lead)
         hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", error.text);
         return false;
     }
+    bool reloads = !changed || signal_reload(lead->request);
     if (!hf_postgresql_own_session(lead->request, &lead->main, hf_monotonic_ms() + ASK_MS))
         return false;
     lead->reloaded_ms = 0;
-    return (!changed || ask(lead, "SELECT pg_reload_conf()")) &&
+    return (reloads || ask(lead, "SELECT pg_reload_conf()")) &&
            ask(lead, "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE "
                      "application_name = 'holdfast' AND wait_event = 'SyncRep'") &&
            ask(lead, lead->question.data);
@@ -184,6 +199,8 @@ static uint32_t judge_other(struct lead *lead, unsigned k, uint64_t now_ms)
         other->steady_ms = now_ms;
     if (k == HF_MEMBERS_MAX)
         return 0;
+    if (awaited && hf_copy_is_held(other->due_ms, now_ms))
+        lead->reply.copies.held |= (uint8_t)(1u << k);
     if (late && awaited && !other->cut_off)
         cut_off(lead, k);
     bool proved = awaited && lead->proved_from && facts[FLUSHED] >= lead->proved_from;
@@ -252,6 +269,7 @@ static uint32_t one_round(struct lead *lead, bool all)
     const struct hf_driver_copy *copy = &lead->request->copy;
     uint8_t spared = 0;
     all |= !lead->main.pg;
+    lead->reply.copies.held = 0;
     if ((!lead->main.pg && !connect_to(lead)) || !look(lead, all))
         return 0;
     uint64_t now_ms = hf_monotonic_ms();
@@ -285,7 +303,7 @@ void hf_postgresql_lead(const struct hf_driver_request *request, hf_driver_reply
         uint64_t now_ms = hf_monotonic_ms();
         bool due = now_ms >= told_ms + TELL_MS;
         uint32_t said = one_round(&lead, due);
-        if (due || said != lead.reply.copies.said) {
+        if (due || said != lead.reply.copies.said || lead.reply.copies.held) {
             lead.reply.copies.said = said;
             heard = send(user, &lead.reply) >= 0;
             lead.reply.text[0] = '\0';

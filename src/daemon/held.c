@@ -1,0 +1,139 @@
+/*
+ * held.c - a copy leaves the safe set by a decision, and while a node is silent there is none until
+ * corosync has given it up: after the token, and the consensus. Commits stand still so long.
+ *
+ * Happy path: a primary that could do without a copy says that commits wait for it. Its node and
+ * some others are sent an echo on both networks. If it alone does not answer, this node's corosync
+ * waits less than half as long for it. That changes when the ring breaks, not what may be done
+ * then. Failure modes: this node is the one that is cut off, echoes are filtered, or the token is
+ * found lost before -> corosync takes its usual time. The node was only slow -> it answers
+ * corosync, or is given up as it would have been HF_COROSYNC_HURRY_MS later.
+ */
+#include "daemon/held.h"
+
+#include <stdlib.h>
+
+#include "daemon/daemon.h"
+#include "driver/heartbeat/ping.h"
+#include "group/corosync_conf.h"
+
+#define ANSWER_MS 50u
+#define TOLD_MS 10000u /* between two lines of the log */
+
+struct hf_held {
+    uv_timer_t answers; /* first: it is freed by its address */
+    struct hf_daemon *daemon;
+    struct hf_ping ping;
+    uint8_t nodes[HF_PING_TARGETS_MAX]; /* whose each address is */
+    uint64_t suspects, others;          /* that were asked */
+    uint64_t told_ms;
+};
+
+/* 0: the timings are the administrator's. */
+static uint32_t short_consensus_ms(const struct hf_daemon *daemon)
+{
+    uint32_t token_ms, consensus_ms;
+    hf_timings_usable(daemon, &token_ms, &consensus_ms);
+    return hf_corosync_hurried_ms(token_ms, consensus_ms);
+}
+
+/* The nodes of the copies that are behind, if commits would go on without one. */
+static uint64_t nodes_awaited(const struct hf_state *state, uint16_t i, uint8_t behind)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned count = hf_copy_members(state, i, members), awaited = hf_copy_awaited(state, i);
+    uint64_t nodes = 0;
+    if ((unsigned)__builtin_popcount(awaited) <= state->spec.instances[members[0]].copies.required)
+        return 0;
+    for (unsigned k = 0; k < count; k++) {
+        uint8_t owner = state->instances[members[k]].owner;
+        if ((awaited & behind) >> k & 1 && owner < HF_NODES_MAX)
+            nodes |= UINT64_C(1) << owner;
+    }
+    return nodes;
+}
+
+/* Returns those that there was room for. */
+static uint64_t add(struct hf_held *held, uint64_t nodes)
+{
+    const struct hf_spec *spec = &hf_core_state(held->daemon->core)->spec;
+    struct hf_ping *ping = &held->ping;
+    uint64_t added = 0;
+    for (; nodes && ping->count + 2 <= HF_PING_TARGETS_MAX; nodes &= nodes - 1) {
+        int n = __builtin_ctzll(nodes);
+        const char *addresses[] = {spec->nodes[n].private_address, spec->nodes[n].public_address};
+        for (unsigned a = 0; a < 2; a++) {
+            if (hf_address_parse(addresses[a], &ping->targets[ping->count]) < 0)
+                continue;
+            held->nodes[ping->count++] = (uint8_t)n;
+            added |= UINT64_C(1) << n;
+        }
+    }
+    return added;
+}
+
+static void judge(uv_timer_t *timer)
+{
+    struct hf_held *held = (struct hf_held *)timer;
+    struct hf_daemon *daemon = held->daemon;
+    uint64_t answered = 0, now_ms = uv_now(timer->loop);
+    for (int from; (from = hf_ping_hear(&held->ping, 0)) >= 0;)
+        answered |= UINT64_C(1) << held->nodes[from];
+    hf_ping_close(&held->ping);
+    uint64_t silent = held->suspects & ~answered & daemon->ring_nodes;
+    uint32_t consensus_ms = short_consensus_ms(daemon);
+    if (!silent || !consensus_ms || (held->others && !answered))
+        return;
+    hf_group_hurry(daemon->group, consensus_ms);
+    if (held->told_ms && now_ms < held->told_ms + TOLD_MS)
+        return;
+    held->told_ms = now_ms;
+    hf_log("commits wait for a copy on %s, which answers on no network: corosync's wait for it is "
+           "cut to %u ms",
+           hf_core_state(daemon->core)->spec.nodes[__builtin_ctzll(silent)].name, consensus_ms);
+}
+
+void hf_held_replied(struct hf_held *held, uint16_t instance, const struct hf_driver_reply *reply)
+{
+    if (reply->op != HF_OP_ENGINE_COPIES || reply->status != HF_DRV_OK || !reply->copies.held)
+        return;
+    struct hf_daemon *daemon = held->daemon;
+    uint64_t ring = daemon->ring_nodes & ~(UINT64_C(1) << hf_core_self(daemon->core));
+    uint64_t nodes =
+        nodes_awaited(hf_core_state(daemon->core), instance, reply->copies.held) & ring;
+    if (!nodes || uv_is_active((uv_handle_t *)&held->answers) || !short_consensus_ms(daemon))
+        return;
+    held->ping.count = 0;
+    held->suspects = add(held, nodes);
+    held->others = add(held, ring & ~nodes);
+    if (hf_ping_open(&held->ping) < 0) {
+        hf_ping_close(&held->ping);
+        return;
+    }
+    hf_ping_ask(&held->ping, held->ping.count);
+    uv_update_time(&daemon->loop);
+    (void)uv_timer_start(&held->answers, judge, ANSWER_MS, 0);
+}
+
+struct hf_held *hf_held_new(struct hf_daemon *daemon)
+{
+    struct hf_held *held = malloc(sizeof(*held));
+    if (!held)
+        return NULL;
+    *held = (struct hf_held){.daemon = daemon, .ping = {.fd4 = -1, .fd6 = -1}};
+    (void)uv_timer_init(&daemon->loop, &held->answers);
+    return held;
+}
+
+static void closed(uv_handle_t *handle)
+{
+    free(handle);
+}
+
+void hf_held_free(struct hf_held *held)
+{
+    if (!held)
+        return;
+    hf_ping_close(&held->ping);
+    uv_close((uv_handle_t *)&held->answers, closed);
+}
