@@ -9,9 +9,10 @@
 #include "config/config.h"
 
 static int parse(const char *verb, const char *file_name, const char *text, size_t length,
-                 struct hf_spec *spec, struct hf_config_errors *errors)
+                 bool in_force, struct hf_spec *spec, struct hf_config_errors *errors)
 {
-    int r = hf_config_parse(file_name, text, length, NULL, spec, errors);
+    int r = in_force ? hf_config_parse_in_force(file_name, text, length, spec, errors)
+                     : hf_config_parse(file_name, text, length, NULL, spec, errors);
     if (r == 0)
         return HF_EXIT_OK;
     if (r < 0) {
@@ -25,14 +26,14 @@ static int parse(const char *verb, const char *file_name, const char *text, size
     return HF_EXIT_FILE;
 }
 
-int hf_spec_of_text(const char *verb, const char *file_name, const char *text, size_t length,
-                    struct hf_spec **ret)
+static int spec_of(const char *verb, const char *file_name, const char *text, size_t length,
+                    bool in_force, struct hf_spec **ret)
 {
     struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
     struct hf_config_errors *errors = calloc(1, sizeof(*errors));
     int code = HF_EXIT_REFUSED;
     if (spec && errors)
-        code = parse(verb, file_name, text, length, spec, errors);
+        code = parse(verb, file_name, text, length, in_force, spec, errors);
     else
         (void)fprintf(stderr, "holdfast %s: out of memory\n", verb);
     free(errors);
@@ -41,4 +42,21 @@ int hf_spec_of_text(const char *verb, const char *file_name, const char *text, s
     else
         free(spec);
     return code;
+}
+
+int hf_spec_of_text(const char *verb, const char *file_name, const char *text, size_t length,
+                    struct hf_spec **ret)
+{
+    return spec_of(verb, file_name, text, length, false, ret);
+}
+
+int hf_spec_as_it_is(const char *verb, const char *file_name, const char *text, size_t length,
+                     struct hf_spec **ret)
+{
+    return spec_of(verb, file_name, text, length, true, ret);
+}
+
+int hf_spec_in_force(const char *verb, const char *text, struct hf_spec **ret)
+{
+    return hf_spec_as_it_is(verb, HF_SPEC_IN_FORCE, text, strlen(text), ret);
 }

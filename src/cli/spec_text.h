@@ -12,4 +12,12 @@
 int hf_spec_of_text(const char *verb, const char *file_name, const char *text, size_t length,
                     struct hf_spec **ret);
 
+/* The same of a file that a cluster may have, and nobody is about to apply (config.h). */
+int hf_spec_as_it_is(const char *verb, const char *file_name, const char *text, size_t length,
+                     struct hf_spec **ret);
+
+/* And of the text that the cluster has exported. */
+#define HF_SPEC_IN_FORCE "the cluster's configuration"
+int hf_spec_in_force(const char *verb, const char *text, struct hf_spec **ret);
+
 #endif

@@ -127,12 +127,12 @@ static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsig
     if (!source->address[0])
         hf_fault(r, r->instances[i],
                  "copies reach it by its address, and it has none.\n  State one.");
-    if (nodes && copies >= nodes)
+    if (nodes && copies >= nodes && !r->in_force)
         hf_fault(r, r->instances[i],
                  "it and each of its copies need a node of their own: %u, and there are %u.\n"
                  "  Take a copy out, or add a node.",
                  copies + 1, nodes);
-    if (prompt && (spec->required || spec->preferred) && nodes == 2 &&
+    if (prompt && (spec->required || spec->preferred) && nodes == 2 && !r->in_force &&
         r->spec->cluster.witness_host[0])
         hf_fault(
             r, r->instances[i],

@@ -58,6 +58,11 @@ int hf_config_parse(const char *file_name, const char *text, size_t length,
                     const struct hf_spec *current, struct hf_spec *ret_spec,
                     struct hf_config_errors *errors);
 
+/* The same of what a cluster has. That may have fewer nodes than its copies need, since some were
+ * removed or the quorum was forced: nobody could apply it, but it is to be read. */
+int hf_config_parse_in_force(const char *file_name, const char *text, size_t length,
+                             struct hf_spec *ret_spec, struct hf_config_errors *errors);
+
 /* Appends what helps who named a node or instance that is not there: what was meant, most likely.
  */
 void hf_config_name_hint(const struct hf_spec *spec, bool node, const char *name,

@@ -26,25 +26,21 @@ static void read_and_check(struct hf_reader *r)
     hf_check_poolers(r);
 }
 
-int hf_config_parse(const char *file_name, const char *text, size_t length,
-                    const struct hf_spec *current, struct hf_spec *ret_spec,
-                    struct hf_config_errors *errors)
+static int parse(struct hf_reader *r, const char *text, size_t length, struct hf_spec *ret_spec)
 {
     struct hf_yaml_document *document = NULL;
+    struct hf_config_errors *errors = r->errors;
     errors->count = 0;
     errors->left_out = 0;
-    int result = hf_yaml_load(file_name, text, length, errors, &document);
+    int result = hf_yaml_load(r->file_name, text, length, errors, &document);
     if (result != 0)
         return result;
     struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
-    struct hf_reader reader = {.file_name = file_name,
-                               .errors = errors,
-                               .spec = spec,
-                               .current = current,
-                               .root = hf_yaml_root(document)};
+    r->spec = spec;
+    r->root = hf_yaml_root(document);
     if (spec)
-        read_and_check(&reader);
-    if (!spec || reader.failed)
+        read_and_check(r);
+    if (!spec || r->failed)
         result = -ENOMEM;
     else if (errors->count > 0)
         result = HF_CONFIG_INVALID;
@@ -53,6 +49,21 @@ int hf_config_parse(const char *file_name, const char *text, size_t length,
     free(spec);
     hf_yaml_free(document);
     return result;
+}
+
+int hf_config_parse(const char *file_name, const char *text, size_t length,
+                    const struct hf_spec *current, struct hf_spec *ret_spec,
+                    struct hf_config_errors *errors)
+{
+    struct hf_reader reader = {.file_name = file_name, .errors = errors, .current = current};
+    return parse(&reader, text, length, ret_spec);
+}
+
+int hf_config_parse_in_force(const char *file_name, const char *text, size_t length,
+                             struct hf_spec *ret_spec, struct hf_config_errors *errors)
+{
+    struct hf_reader reader = {.file_name = file_name, .errors = errors, .in_force = true};
+    return parse(&reader, text, length, ret_spec);
 }
 
 static void check_members(struct hf_reader *r, const struct hf_spec *members)

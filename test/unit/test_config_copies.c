@@ -64,6 +64,19 @@ static void slips_are_refused_with_the_mend(void **unused)
     }
 }
 
+/* As force-quorum leaves it: `plan`, `validate` and `databases` read what the cluster exports. */
+static void what_a_cluster_has_is_read_with_too_few_nodes(void **unused)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    (void)unused;
+    hf_strbuf_init(&text);
+    assert_int_equal(family_parse("", "", &spec), 0);
+    memset(&spec.nodes[1], 0, 2 * sizeof(spec.nodes[0]));
+    assert_int_equal(hf_config_write(&spec, &text), 0);
+    assert_int_equal(hf_config_parse("f", text.data, text.length, NULL, &spec, &family_errors), HF_CONFIG_INVALID);
+    assert_int_equal(hf_config_parse_in_force("f", text.data, text.length, &spec, &family_errors), 0);
+}
+
 static void collect(const struct hf_config_change *change, void *user)
 {
     hf_config_change_text(change, user);
@@ -146,6 +159,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys_mean_what_they_say),
         cmocka_unit_test(slips_are_refused_with_the_mend),
+        cmocka_unit_test(what_a_cluster_has_is_read_with_too_few_nodes),
         cmocka_unit_test(an_export_is_the_same_cluster),
         cmocka_unit_test(a_copy_has_strings_for_reading),
         cmocka_unit_test(a_plan_knows_who_leads),

@@ -269,7 +269,7 @@ static struct hf_spec *in_force(const struct hf_api_cluster *cluster)
     const char *text = hf_json_str(json_object_get(cluster->configuration, "data"), "text");
     struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
     struct hf_config_errors *errors = calloc(1, sizeof(*errors));
-    if (!spec || !errors || hf_config_parse("", text, strlen(text), NULL, spec, errors) != 0) {
+    if (!spec || !errors || hf_config_parse_in_force("", text, strlen(text), spec, errors) != 0) {
         free(spec);
         spec = NULL;
     }

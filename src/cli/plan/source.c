@@ -175,10 +175,12 @@ void hf_plan_take_ties(const json_t *data, struct hf_plan_input *input)
 int hf_plan_from_replies(const json_t *configuration, const json_t *status,
                          struct hf_plan_input *input)
 {
-    const json_t *text = json_object_get(json_object_get(configuration, "data"), "text");
-    int code = hf_plan_from_text("the cluster's configuration",
-                                 json_string_value(text) ? json_string_value(text) : "",
-                                 json_string_length(text), input);
+    struct hf_spec *spec = NULL;
+    const char *text = hf_json_str(json_object_get(configuration, "data"), "text");
+    int code = hf_spec_in_force("plan", text, &spec);
+    if (code == HF_EXIT_OK)
+        hf_plan_input_from_spec(spec, input);
+    free(spec);
     if (code == HF_EXIT_OK)
         hf_plan_take_status(json_object_get(status, "data"), input);
     return code;

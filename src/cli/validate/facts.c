@@ -236,7 +236,7 @@ int hf_inspect_facts(const char *file)
         text = hf_read_file("inspect", file, &length, "");
         code = !text ? HF_EXIT_FILE : HF_EXIT_OK;
         if (text && length > 0) /* nothing: as without a file */
-            code = hf_spec_of_text("inspect", hf_read_file_name(file), text, length, &spec);
+            code = hf_spec_as_it_is("inspect", hf_read_file_name(file), text, length, &spec);
     }
     if (code != HF_EXIT_OK) {
         free(text);

@@ -27,7 +27,7 @@ static struct hf_spec *read_spec(const char *text, size_t length)
 {
     struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
     struct hf_config_errors *errors = calloc(1, sizeof(*errors));
-    if (!spec || !errors || hf_config_parse("", text, length, NULL, spec, errors) != 0) {
+    if (!spec || !errors || hf_config_parse_in_force("", text, length, spec, errors) != 0) {
         free(spec);
         spec = NULL;
     }

@@ -14,7 +14,6 @@
 #include "config/config.h"
 
 #define VERB "config"
-#define RUNNING "the cluster's configuration"
 
 struct side {
     const char *name;
@@ -46,9 +45,9 @@ static int of_cluster(struct side *ret)
     if (code != HF_EXIT_OK)
         return code;
     const char *text = hf_json_str(json_object_get(reply, "data"), "text");
-    ret->name = RUNNING;
+    ret->name = HF_SPEC_IN_FORCE;
     ret->hidden = hf_json_true(json_object_get(reply, "data"), "hidden");
-    code = hf_spec_of_text(VERB, RUNNING, text, strlen(text), &ret->spec);
+    code = hf_spec_in_force(VERB, text, &ret->spec);
     json_decref(reply);
     return code;
 }

@@ -143,7 +143,7 @@ static int get_cluster(struct hf_spec **ret, long long *ret_version)
     }
     if (code == HF_EXIT_OK) {
         const char *text = hf_json_str(json_object_get(configuration, "data"), "text");
-        code = hf_spec_of_text(VERB, "the cluster's configuration", text, strlen(text), ret);
+        code = hf_spec_in_force(VERB, text, ret);
     }
     json_decref(status);
     json_decref(configuration);

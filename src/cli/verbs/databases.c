@@ -30,7 +30,7 @@ static int spec_of_cluster(struct hf_spec **ret)
     if (code != HF_EXIT_OK)
         return code;
     const char *text = hf_json_str(json_object_get(reply, "data"), "text");
-    code = hf_spec_of_text("databases", "the cluster's configuration", text, strlen(text), ret);
+    code = hf_spec_in_force("databases", text, ret);
     json_decref(reply);
     return code;
 }
