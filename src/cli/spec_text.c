@@ -27,7 +27,7 @@ static int parse(const char *verb, const char *file_name, const char *text, size
 }
 
 static int spec_of(const char *verb, const char *file_name, const char *text, size_t length,
-                    bool in_force, struct hf_spec **ret)
+                   bool in_force, struct hf_spec **ret)
 {
     struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
     struct hf_config_errors *errors = calloc(1, sizeof(*errors));

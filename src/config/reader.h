@@ -18,7 +18,7 @@ struct hf_reader {
     const struct hf_engine *engine; /* its row, that of no kind where it is not known */
     char where[HF_NAME_MAX + 16];   /* "instance main", "" = the cluster */
     char path[HF_READER_PATH_MAX];  /* "health.timeout" */
-    bool in_force; /* the text is what a cluster has */
+    bool in_force;                  /* the text is what a cluster has */
     bool failed;                    /* no memory */
     const struct hf_yaml *root;
     const struct hf_yaml *nodes[HF_NODES_MAX]; /* where each slot stands, NULL = free */

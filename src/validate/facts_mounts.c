@@ -1,4 +1,5 @@
 /* What is mounted, and what would mount or start something at boot. */
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -64,6 +65,45 @@ json_t *hf_facts_fstab(const struct hf_facts_source *source)
 {
     json_t *list = read_table(source, "/etc/fstab", false);
     return list ? list : json_array(); /* a node without the file mounts nothing by it */
+}
+
+/* The mount point of a table under which the path lies; "" = none. */
+static json_t *mount_above(const struct hf_facts_source *source, const char *table,
+                           const char *path)
+{
+    json_auto_t *list = read_table(source, table, false);
+    const char *found = "";
+    size_t longest = 0;
+    for (size_t k = 0; k < json_array_size(list); k++) {
+        const char *mount = json_string_value(json_object_get(json_array_get(list, k), "mount"));
+        size_t length = mount ? strlen(mount) : 0;
+        while (length > 1 && mount[length - 1] == '/')
+            length--;
+        if (length > longest && strncmp(path, mount, length) == 0 &&
+            (length == 1 || !path[length] || path[length] == '/')) {
+            found = mount;
+            longest = length;
+        }
+    }
+    return json_stringn(found, longest);
+}
+
+/* By the tables: a server that is away would keep whoever touches the folder. Only one that seems
+ * to be on the node's own disk is followed, for it may be a link. */
+json_t *hf_facts_shipping(const struct hf_facts_source *source, const struct hf_spec *spec)
+{
+    char full[1024], real[PATH_MAX];
+    const char *folder = spec->cluster.shipping.folder;
+    size_t root = strlen(source->root);
+    if (!folder[0])
+        return NULL;
+    json_auto_t *seems = mount_above(source, "/proc/self/mounts", folder);
+    hf_facts_path(source, folder, full, sizeof(full));
+    if (json_string_length(seems) <= 1 && realpath(full, real) &&
+        !strncmp(real, source->root, root))
+        folder = real + root;
+    return json_pack("{s:o, s:o}", "mount", mount_above(source, "/proc/self/mounts", folder),
+                     "fstab", mount_above(source, "/etc/fstab", folder));
 }
 
 struct walk {

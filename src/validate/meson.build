@@ -37,6 +37,7 @@ validate_sources = files(
   'rules_quorum.c',
   'rules_same_disk.c',
   'rules_services.c',
+  'rules_shipping.c',
   'rules_stated.c',
   'rules_storage.c',
   'rules_system.c',

@@ -130,6 +130,9 @@ void hf_rule_copy_apart(struct hf_run *run);
 void hf_rule_copy_watches(struct hf_run *run);
 void hf_rule_copy_login(struct hf_run *run);
 
+/* rules_shipping.c: a row of the table of storage. */
+void hf_rule_shipping_folder(struct hf_run *run);
+
 /* rules_guards.c: rows of the tables of storage and engines. */
 void hf_rule_mount_owner(struct hf_run *run);
 void hf_rule_secrets(struct hf_run *run);

@@ -487,5 +487,9 @@ const struct hf_check hf_checks_storage[] = {
      "A node that cannot store decisions acknowledges none; too many such nodes, and no change of "
      "the configuration is accepted.",
      "Make room (256 MiB), or mount it writable.", .node = one_state_dir, .section = "state_dir"},
+    {"storage.shipping", "shipping.folder is mounted on every node",
+     "After a takeover by such a node no log is shipped: it fills the instance's disk, and marks "
+     "fail.",
+     "Mount the same folder there, and state it in /etc/fstab.", .run = hf_rule_shipping_folder},
 };
 HF_TABLE_OF(storage);

@@ -73,8 +73,10 @@ static void what_a_cluster_has_is_read_with_too_few_nodes(void **unused)
     assert_int_equal(family_parse("", "", &spec), 0);
     memset(&spec.nodes[1], 0, 2 * sizeof(spec.nodes[0]));
     assert_int_equal(hf_config_write(&spec, &text), 0);
-    assert_int_equal(hf_config_parse("f", text.data, text.length, NULL, &spec, &family_errors), HF_CONFIG_INVALID);
-    assert_int_equal(hf_config_parse_in_force("f", text.data, text.length, &spec, &family_errors), 0);
+    assert_int_equal(hf_config_parse("f", text.data, text.length, NULL, &spec, &family_errors),
+                     HF_CONFIG_INVALID);
+    assert_int_equal(hf_config_parse_in_force("f", text.data, text.length, &spec, &family_errors),
+                     0);
 }
 
 static void collect(const struct hf_config_change *change, void *user)

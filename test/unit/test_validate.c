@@ -527,7 +527,7 @@ static void every_check_has_a_planted_fault(void **state)
         /* of other kinds than these: test/engine, test/sqlserver */
         "engine.alike", "engine.limits", "engine.login",
         /* test_validate_copies.c */
-        "storage.copy-apart", "storage.copy-watches", "engine.copy-login"};
+        "storage.copy-apart", "storage.copy-watches", "storage.shipping", "engine.copy-login"};
     size_t count = 0;
     const struct hf_check *checks = hf_checks(&count);
     (void)state;

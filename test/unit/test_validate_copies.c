@@ -180,6 +180,38 @@ static void a_family_shares_its_port_and_its_address(void **unused)
     expect("network.virtual-address", HF_RESULT_PASS, "n2", "with its owner alone");
 }
 
+static void the_shipping_folder_is_mounted_everywhere(void **unused)
+{
+    static const struct {
+        const char *mounts, *fstab;
+        bool link;
+        enum hf_result result;
+        const char *words;
+    } nodes[] = {
+        {"nas:/b /mnt/backup nfs\n", "nas:/b /mnt/backup/ nfs\n", false, HF_RESULT_PASS,
+         "at /mnt/backup"},
+        {"nas:/b /mnt/back nfs\n", "", false, HF_RESULT_FAIL, "own disk"},
+        {"/dev/sdx /mnt ext4\n", "nas:/b /mnt/backup nfs\n", false, HF_RESULT_FAIL, "/etc/fstab"},
+        {"nas:/b /nas nfs\n", "", true, HF_RESULT_PASS, "at /nas"}};
+    char table[256];
+    (void)unused;
+    expect("storage.shipping", HF_RESULT_PASS, "", "no shipping.folder");
+    assert_int_equal(
+        family_parse("instances:", "shipping: {folder: /mnt/backup}\ninstances:", &spec), 0);
+    put("/nas/b/file", "", 0600);
+    for (size_t k = 0; k < sizeof(nodes) / sizeof(nodes[0]); k++) {
+        snprintf(table, sizeof(table), "/dev/vda / ext4\n%s", nodes[k].mounts);
+        put("/proc/self/mounts", table, 0600);
+        put("/etc/fstab", nodes[k].fstab, 0600);
+        if (nodes[k].link)
+            assert_int_equal(symlink("../nas/b", place("/mnt/backup")), 0);
+        for (unsigned n = 0; n < (k ? 1 : NODES); n++)
+            json_object_set_new(facts[n], "shipping",
+                                hf_facts_shipping(&(struct hf_facts_source){.root = root}, &spec));
+        expect("storage.shipping", nodes[k].result, "n1", nodes[k].words);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -188,6 +220,7 @@ int main(void)
         TEST(one_array_is_told),
         TEST(a_node_that_cannot_watch_the_source_is_told),
         TEST(the_login_is_closed_whole_and_alike),
+        TEST(the_shipping_folder_is_mounted_everywhere),
         TEST(a_family_shares_its_port_and_its_address),
     };
     return cmocka_run_group_tests_name("validate: copies", tests, NULL, NULL);

@@ -36,8 +36,7 @@ static void fail_back(struct outlook *outlook, const struct hf_api_cluster *clus
 {
     const char *text = hf_json_str(json_object_get(cluster->configuration, "data"), "text");
     struct hf_spec *spec = NULL;
-    if (!input->nodes[node].in_service ||
-        hf_spec_in_force("api", text, &spec) != HF_EXIT_OK)
+    if (!input->nodes[node].in_service || hf_spec_in_force("api", text, &spec) != HF_EXIT_OK)
         return;
     for (unsigned i = 0; i < input->n_instances; i++) {
         const struct hf_plan_instance *one = &input->instances[i];

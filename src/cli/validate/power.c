@@ -265,8 +265,7 @@ int hf_validate_power(const struct hf_options *options)
     int code = get("export", &exported);
     const char *text = hf_json_str(exported, "text");
     if (code == HF_EXIT_OK)
-        code = hf_spec_in_force("validate", text,
-                               &trial.spec);
+        code = hf_spec_in_force("validate", text, &trial.spec);
     if (code == HF_EXIT_OK)
         code = trial.spec->cluster.agent_count ? get("status", &trial.status)
                                                : refuse("no fence agent is configured");

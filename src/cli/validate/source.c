@@ -130,7 +130,8 @@ static int spec_of_cluster(struct hf_validate_source *source)
     if (code != HF_EXIT_OK)
         return code;
     const json_t *text = json_object_get(json_object_get(reply, "data"), "text");
-    code = hf_spec_in_force(source->verb, json_string_value(text) ? json_string_value(text) : "", &source->spec);
+    code = hf_spec_in_force(source->verb, json_string_value(text) ? json_string_value(text) : "",
+                            &source->spec);
     source->input.configured = code == HF_EXIT_OK;
     json_decref(reply);
     return code;

@@ -79,7 +79,7 @@ static int cluster_order(const char *verb, const char *file, json_t **ret)
         (void)fprintf(stderr, "  Without a cluster: holdfast %s --file cluster.yaml ...\n", verb);
     if (code == HF_EXIT_OK)
         code = hf_spec_as_it_is(verb, file ? hf_read_file_name(file) : HF_SPEC_IN_FORCE,
-                               file ? text : exported, file ? length : strlen(exported), &spec);
+                                file ? text : exported, file ? length : strlen(exported), &spec);
     if (code == HF_EXIT_OK && !spec->cluster.shipping.folder[0]) {
         (void)fprintf(
             stderr, "holdfast %s: the configuration has no shipping.folder, where marks are kept\n",

@@ -20,6 +20,7 @@ def refused(world, words, *argv, node="db3"):
 def _not_mounted(world, shipped):
     wait_until(lambda: sum("is not mounted" in text for text in shipped.warnings("shipping-fails")) == 3, SERVED_S,
                "status says that the folder is not mounted")
+    refused(world, "is not mounted", "validate", "--only", "storage.shipping")
     expect(not world.in_node("db2", f"ls -A {FOLDER}").out, "nothing was written below the mount point")
 
 
@@ -80,6 +81,7 @@ def test_marks_folder(world):
     for statement in ("CREATE TABLESPACE apart LOCATION '/srv/left/space'", "ALTER TABLE steps SET TABLESPACE apart"):
         database.sql(world.lab, LEFT.address, statement)
     shipped.mount()
+    world.cluster.run("db3", "validate", "--only", "storage.shipping")
     shipped.wait_based()
     with Writers(world.lab, shipped.instances, 3, REST_S) as writers:
         writers.wait_more()

@@ -1,0 +1,27 @@
+/* Log shipping: would each node's log leave it? A row of the table of storage. */
+#include <string.h>
+
+#include "validate/rules.h"
+
+static void one_folder(struct hf_run *run, unsigned n, const json_t *facts)
+{
+    const char *folder = run->spec->cluster.shipping.folder, *node = hf_node_name(run, n);
+    const char *mount = hf_fact_text(facts, "shipping.mount");
+    const char *stated = hf_fact_text(facts, "shipping.fstab");
+    if (strlen(stated) > strlen(mount))
+        hf_saw(run, HF_RESULT_FAIL, node, "%s: %s stands in /etc/fstab, and is not mounted", folder,
+               stated);
+    else if (strlen(mount) <= 1)
+        hf_saw(run, HF_RESULT_FAIL, node, "%s is not mounted: it would be on this node's own disk",
+               folder);
+    else
+        hf_saw(run, HF_RESULT_PASS, node, "%s is on what is mounted at %s", folder, mount);
+}
+
+void hf_rule_shipping_folder(struct hf_run *run)
+{
+    if (run->spec->cluster.shipping.folder[0])
+        hf_each_with(run, hf_all_nodes(run), "shipping", one_folder);
+    else
+        hf_saw(run, HF_RESULT_PASS, "", "no shipping.folder is stated");
+}
