@@ -314,6 +314,19 @@ static void test_places_other_use(void **state)
     close_paper(&db2);
 }
 
+/* A state may be written before any key is: then the disk must not look like somebody else's. */
+static void test_places_are_claimed(void **state)
+{
+    struct paper db1;
+    char first[8];
+    (void)state;
+    open_paper(&db1, 0);
+    assert_int_equal(put(&db1, 1, 1, 1, 1), 0);
+    assert_int_equal(pread(db1.disk.fd, first, sizeof(first), 0), sizeof(first));
+    assert_memory_equal(first, "Holdfast", sizeof(first));
+    close_paper(&db1);
+}
+
 static void test_sum(void **state)
 {
     (void)state;
@@ -340,6 +353,7 @@ int main(void)
         cmocka_unit_test(test_sum),
         cmocka_unit_test(test_places),
         cmocka_unit_test(test_places_turn),
+        cmocka_unit_test(test_places_are_claimed),
         cmocka_unit_test(test_places_other_use),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

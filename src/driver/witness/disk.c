@@ -176,9 +176,9 @@ static int reserve(struct hf_witness_disk *disk)
     return r < 0 ? r : 0;
 }
 
-static int claim(struct hf_witness_disk *disk)
+int hf_witness_disk_claim(struct hf_witness_disk *disk)
 {
-    if (!disk->key || disk->ours)
+    if (disk->ours)
         return 0;
     memset(disk->room, 0, BLOCK);
     (void)snprintf((char *)disk->room, BLOCK, "%scluster %04x\n", mark, disk->tag);
@@ -211,8 +211,8 @@ int hf_witness_disk_look(struct hf_witness_disk *disk, uint64_t now_ms,
         hf_paths_keep(&disk->paths, disk->fd, disk->key);
     if (r == 0)
         r = reserve(disk);
-    if (r == 0)
-        r = claim(disk);
+    if (r == 0 && disk->key)
+        r = hf_witness_disk_claim(disk);
     if (r == 0 && !shown && disk->key) { /* it was left from before */
         r = show_alive(disk);
         if (r == 0)

@@ -46,6 +46,9 @@ void hf_witness_disk_close(struct hf_witness_disk *disk);
 int hf_witness_disk_look(struct hf_witness_disk *disk, uint64_t now_ms,
                          struct hf_witness_view *view);
 
+/* Marks it as this cluster's, before anything else stands on it. 0, also when that is refused. */
+int hf_witness_disk_claim(struct hf_witness_disk *disk);
+
 /* Does a step of the rules that changes something. 0, also when it was refused because the disk is
  * not as it was: look again; or a negative errno. */
 int hf_witness_disk_do(struct hf_witness_disk *disk, const struct hf_witness_move *move);

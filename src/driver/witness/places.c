@@ -148,6 +148,8 @@ int hf_witness_places_write(struct hf_witness_disk *disk, uint8_t *room,
         return -EFBIG;
     int r = lock_out_earlier(disk);
     if (r == 0)
+        r = hf_witness_disk_claim(disk);
+    if (r == 0)
         r = read_table(disk, slot, slots, &term, &later);
     if (r < 0)
         return r;
