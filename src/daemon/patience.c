@@ -81,12 +81,16 @@ static void look_at_steal(struct hf_patient *patient)
 
 /* What clients would wait for once a takeover has begun. Of a database only what was measured
  * counts: the model's defaults would make an idle one look dear. Of others: their last start.
- * While a probe cannot tell the log, what was known last counts. */
+ * While a probe cannot tell the log, what was known last counts. No writer waits for a copy that is
+ * not required, and its patience would hold for all that its node runs. */
 static uint64_t cost_ms(const struct hf_patient *patient, uint16_t i)
 {
     const struct hf_daemon *daemon = patient->daemon;
     const struct hf_state *state = hf_core_state(daemon->core);
     struct hf_recovery_estimate expected;
+    if (hf_copy_acts_as(state, i) == HF_COPY_FOLLOWS &&
+        !state->spec.instances[hf_copy_root(state, i)].copies.required)
+        return 0;
     if (!(hf_engine(state->spec.instances[i].engine.type)->is & HF_IS_PACED))
         return state->instances[i].takeover.timings[HF_TIMING_ENGINE];
     if (!hf_recovery_now(daemon, i, &expected))

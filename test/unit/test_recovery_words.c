@@ -207,6 +207,10 @@ static void a_failover_beside_what_was_expected(void **unused)
          "default). Expected were 9.0 s. Most of it, 8.3 s, was waiting for db1, which might only "
          "have stood still: timings.patience stated 8 s.",
          true);
+    says(&w.why_text, "longer than this instance asked", false);
+    takeover->cause.number = 10300;
+    look(0, "{}");
+    says(&w.why_text, "db1 was waited for 2.0 s longer than this instance asked", true);
     takeover->cause.code = HF_REASON_NODE_LOST; /* nobody was next in line */
     takeover->noticed_ms -= 8300;
     look(0, "{}");

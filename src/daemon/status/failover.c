@@ -8,11 +8,14 @@
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
+#define NOTABLE_MS 500u
+
 struct failover {
     struct hf_past_told told;
     bool whole;         /* took_ms counts from the last sign of life */
     uint32_t within_ms; /* 0 = there was no target */
     uint64_t took_ms, waited_ms;
+    uint64_t beyond_ms; /* of silence, that its own patience does not explain */
 };
 
 static double seconds(uint64_t ms)
@@ -46,6 +49,8 @@ static bool find(const struct hf_status_input *input, uint16_t i, struct failove
         ret->told.patience_ms = 0;
     if (ret->told.patience_ms)
         ret->waited_ms = before_ms < borne_ms ? before_ms : borne_ms;
+    if (ret->whole && before_ms >= borne_ms + NOTABLE_MS)
+        ret->beyond_ms = before_ms - borne_ms;
     ret->took_ms = outage_ms + (ret->whole ? before_ms : 0);
     if (hf_engine(state->spec.instances[i].engine.type)->is & HF_IS_DATABASE &&
         ret->told.within_ms != HF_WITHIN_UNLIMITED)
@@ -74,6 +79,11 @@ static void add_words(const struct failover *one, const char *from, struct hf_st
             2 * one->waited_ms > one->took_ms ? "Most of it, " : "", seconds(one->waited_ms),
             2 * one->waited_ms > one->took_ms ? ", was" : " of it were", from,
             one->told.stated ? "stated" : "(auto) allowed", seconds(one->told.patience_ms));
+    if (one->beyond_ms)
+        hf_strbuf_addf(out,
+                       " %s was waited for %.1f s longer than this instance asked: for the "
+                       "patience of another one there, or as its heartbeats were irregular lately.",
+                       from, seconds(one->beyond_ms));
 }
 
 static json_t *positive(uint64_t ms)

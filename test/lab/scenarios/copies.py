@@ -140,6 +140,19 @@ def test_copy_whose_node_is_silent(world):
         expect(family.of("orders")["owner"] == "db1", "its source has stayed")
 
 
+def test_copy_makes_its_node_patient_only_when_required(world):
+    """A power switch takes the whole node: its other instances would wait for the copy's patience."""
+    family = Family(world).begin()
+
+    def cost_ms():
+        return (family.of("orders-copy")["patience"] or {"takeover_ms": 0})["takeover_ms"]
+    family.sql("CREATE TABLE much AS SELECT generate_series(1, 200000)")
+    wait_until(cost_ms, SOON_S, "the replay of a required copy counts")
+    family.copies = "preferred: 1"
+    world.cluster.apply(family.yaml())
+    wait_until(lambda: cost_ms() is None, SOON_S, "that of a preferred one does not")
+
+
 def test_copy_on_a_new_disk_is_not_taken_for_made(world):
     """Until it is copied again nobody can promote it, though it was safe."""
     family = Family(world).begin()
