@@ -84,6 +84,7 @@ void sim_family_effect(struct sim_world *world, struct sim_pending *pending);
 void sim_family_streams(struct sim_world *world);
 
 /* family_plan.c */
+#define SIM_FAMILY_ALIKE 256u /* so many seeds begin in one cluster */
 #define SIM_FAMILY_FAULTS 7u
 struct sim_family_plan {
     uint64_t seed;
@@ -95,7 +96,8 @@ void sim_family_draw(struct sim_family_plan *plan, uint64_t seed);
 /* Every order of three faults, numbered from 0; false beyond the last. */
 bool sim_family_order(struct sim_family_plan *plan, uint64_t number);
 void sim_family_run(struct sim_world *world, const struct sim_family_plan *plan);
-/* In place of drawn faults: in a cluster of three nodes, with one copy, which is preferred. */
+/* In place of drawn faults: in a cluster of three nodes, with one copy, which is preferred; from
+ * variant SIM_FAMILY_ALIKE on in the cluster of that seed. */
 typedef void sim_family_story(struct sim_world *world, unsigned variant);
 void sim_family_tell(struct sim_world *world, sim_family_story *story, unsigned variant);
 /* For planted faults: the stories, then seeds, until one goes wrong; returns how many did. */

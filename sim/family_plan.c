@@ -9,7 +9,7 @@
 
 #include "family.h"
 
-#define ALIKE 256u /* so many seeds begin in one cluster */
+#define ALIKE SIM_FAMILY_ALIKE
 #define HUNT_SEEDS 40000u
 #define CLEAN_SEEDS 1024u
 
@@ -345,7 +345,7 @@ static void begin(struct sim_world *world, const struct sim_family_plan *plan)
 
 void sim_family_tell(struct sim_world *world, sim_family_story *story, unsigned variant)
 {
-    begin(world, &(struct sim_family_plan){.seed = variant % ALIKE});
+    begin(world, &(struct sim_family_plan){.seed = variant});
     if (!world->violation[0])
         story(world, variant);
     if (!world->violation[0])

@@ -6,6 +6,7 @@
 #include "family.h"
 
 #define VARIANTS 8u
+#define CLUSTERS 40u /* some of them have a spare copy */
 #define PRIMARY 0u
 #define COPY 1u
 
@@ -200,6 +201,29 @@ static void site_lost_in_promotion(struct sim_world *world, unsigned variant)
     pass(world, 30000);
 }
 
+/* Of two copies one is enough, and each in turn is cut off while it is the one. */
+static void spare_copy_waits(struct sim_world *world, unsigned variant)
+{
+    const struct hf_copies_spec *copies = &sim_state_of(world)->spec.instances[PRIMARY].copies;
+    (void)variant;
+    if (world->family->count != 3 || copies->required || copies->preferred != 1)
+        return;
+    for (unsigned round = 0; round < 2; round++) {
+        uint16_t safe = member(world, 1)->copy.stand == HF_STAND_SAFE ? 1 : 2, spare = 3 - safe;
+        world->family->member[safe].cut = true;
+        for (unsigned ms = 0; ms < 2000 && member(world, safe)->copy.stand == HF_STAND_SAFE; ms++) {
+            if (member(world, spare)->copy.stand != HF_STAND_OUT)
+                sim_violation(world, "I4: commits wait for a silent copy while another is named");
+            pass(world, 1);
+        }
+        pass(world, 5000);
+        if (member(world, spare)->copy.stand != HF_STAND_SAFE)
+            sim_violation(world, "I4: the spare copy has not become safe");
+        world->family->member[safe].cut = false;
+        pass(world, 5000);
+    }
+}
+
 unsigned sim_family_stories(struct sim_world *world)
 {
     static const struct {
@@ -222,6 +246,13 @@ unsigned sim_family_stories(struct sim_world *world)
             printf("     copies, %s (%u): %s\n", stories[s].name, variant, world->violation);
             return 1;
         }
+    }
+    for (unsigned cluster = 2; cluster < CLUSTERS; cluster++) {
+        sim_family_tell(world, spare_copy_waits, cluster * SIM_FAMILY_ALIKE);
+        if (!world->violation[0])
+            continue;
+        printf("     copies, a spare copy waits (%u): %s\n", cluster, world->violation);
+        return 1;
     }
     return 0;
 }

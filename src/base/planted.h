@@ -162,6 +162,7 @@
       "a copy takes writes before a majority knows that it was promoted")                          \
     X(AHEAD_MADE_ANEW, 0, "a copy that has what its source lost is made anew")                     \
     X(PROMOTED_UNASKED, 0, "a promotion that outlasts a cold start does not ask the other site")   \
+    X(NAMED_BEFORE_LEFT, 0, "a spare copy is named while commits wait for a silent one")           \
     X(SITE_NOT_ASKED, 0, "a site serves after a cold start without a word of the other one")
 
 #define HF_PLANT_NAME(name, within, what) HF_PLANT_##name,

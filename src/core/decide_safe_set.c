@@ -140,8 +140,12 @@ bool hf_decide_safe_set(const struct hf_family *f)
         set.staying++;
         set.alive += !(set.said & HF_SAID_SILENT(k));
     }
-    for (unsigned k = 0; k < f->count; k++) {
-        if (f->members[k] != f->leader && decide_on(&set, k))
+    /* Who is out comes last: after any decision the primary has to find a silent one anew, and
+     * commits wait meanwhile. */
+    for (unsigned turn = 0; turn < 2 * f->count; turn++) {
+        unsigned k = turn % f->count;
+        bool last = member(&set, k)->copy.stand == HF_STAND_OUT && !HF_PLANTED(NAMED_BEFORE_LEFT);
+        if (last == (turn >= f->count) && f->members[k] != f->leader && decide_on(&set, k))
             return true;
     }
     return false;

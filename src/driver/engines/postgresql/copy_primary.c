@@ -187,8 +187,10 @@ static uint32_t judge_other(struct lead *lead, unsigned k, uint64_t now_ms)
     lead->reply.copies.of[k].behind =
         facts[FLUSHED] && facts[FLUSHED] < position ? position - facts[FLUSHED] : 0;
     if (facts[FLUSHED] >= other->due) {
+        /* Each decision begins another stream: one that is gone has had its time in the last. */
+        bool gone = !other->due_ms && !facts[STREAMS] && facts[FLUSHED] < position;
         other->due = position;
-        other->due_ms = now_ms;
+        other->due_ms = gone ? now_ms - SILENT_MS : now_ms;
         other->cut_off = false;
     }
     /* After its start they have to find it first. */
