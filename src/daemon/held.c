@@ -4,10 +4,11 @@
  *
  * Happy path: a primary that could do without a copy says that commits wait for it. Its node and
  * some others are sent an echo on both networks. If it alone does not answer, this node's corosync
- * waits less than half as long for it. That changes when the ring breaks, not what may be done
- * then. Failure modes: this node is the one that is cut off, echoes are filtered, or the token is
- * found lost before -> corosync takes its usual time. The node was only slow -> it answers
- * corosync, or is given up as it would have been HF_COROSYNC_HURRY_MS later.
+ * waits less than half as long for it. That changes when the ring breaks, not what is done then.
+ *
+ * Failure modes: this node is the one that is cut off, echoes are filtered, or the token is found
+ * lost before -> corosync takes its usual time. The node was only slow -> it answers corosync, or
+ * is given up as it would have been HF_COROSYNC_HURRY_MS later.
  */
 #include "daemon/held.h"
 

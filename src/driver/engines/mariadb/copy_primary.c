@@ -205,10 +205,8 @@ void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn
             lead.reply.text[0] = '\0';
             told_ms = due ? now_ms : told_ms;
         }
-        hf_process_sleep(now_ms + (!request->copy.awaited ? 4
-                                   : lead.facts[WAITING]  ? 1
-                                                          : 2) *
-                                      request->interval_ms);
+        unsigned intervals = lead.facts[WAITING] ? 1 : 2;
+        hf_process_sleep(now_ms + (request->copy.awaited ? intervals : 4) * request->interval_ms);
     }
     hf_mariadb_close(&lead.main);
     hf_mariadb_close(&lead.probe);

@@ -46,6 +46,7 @@ struct lead {
     struct other other[OTHERS];
     uint64_t reloaded_ms, site_ms;
     bool was_in_force, caught, superseded;
+    bool changed; /* this stream has given the server another set to wait for */
     unsigned released;
     uint64_t proved_from; /* who has the log up to here has all that was ever acknowledged */
 };
@@ -110,6 +111,7 @@ static bool connect_to(struct lead *lead)
         hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", error.text);
         return false;
     }
+    lead->changed = changed;
     bool reloads = !changed || signal_reload(lead->request);
     if (!hf_postgresql_own_session(lead->request, &lead->main, hf_monotonic_ms() + ASK_MS))
         return false;
@@ -187,8 +189,9 @@ static uint32_t judge_other(struct lead *lead, unsigned k, uint64_t now_ms)
     lead->reply.copies.of[k].behind =
         facts[FLUSHED] && facts[FLUSHED] < position ? position - facts[FLUSHED] : 0;
     if (facts[FLUSHED] >= other->due) {
-        /* Each decision begins another stream: one that is gone has had its time in the last. */
-        bool gone = !other->due_ms && !facts[STREAMS] && facts[FLUSHED] < position;
+        /* Each new set begins another stream: one that is gone has had its time in the last. Not so
+         * in the first after a start, however long the recovery was. */
+        bool gone = lead->changed && !other->due_ms && !facts[STREAMS] && facts[FLUSHED] < position;
         other->due = position;
         other->due_ms = gone ? now_ms - SILENT_MS : now_ms;
         other->cut_off = false;
