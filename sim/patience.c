@@ -86,6 +86,16 @@ static bool has_loss(const struct hf_state *state, uint64_t from)
     return false;
 }
 
+/* An instance that is tried again by its own clock may make others move. */
+static bool has_retry(const struct hf_state *state, uint64_t from)
+{
+    for (uint64_t h = from; h < state->history_count; h++) {
+        if (state->history[h % HF_HISTORY_MAX].reason.code == HF_REASON_RETRY)
+            return true;
+    }
+    return false;
+}
+
 static void stand_still(struct sim_world *world, uint8_t n, uint64_t ms)
 {
     struct sim_node *node = &world->node[n];
@@ -99,6 +109,7 @@ static void stand_still(struct sim_world *world, uint8_t n, uint64_t ms)
     sim_thaw(world, n);
     sim_run(world, world->now + BACK_US);
     world->coverage->pauses++;
+    rests &= !has_retry(&node->core->state, records);
     if (begun_early(world) != before || node->life != life ||
         has_loss(&node->core->state, records) || (rests && engines & ~node->engines))
         sim_violation(world, "I11: a pause of %s, %llu ms, was taken for a death",
