@@ -370,7 +370,7 @@ static bool rests(void)
 {
     uint64_t before = counter_of(1, 1);
     await_rounds(0, 0);
-    return counter_of(1, 1) <= before + 1 && block_of(1, 1).rest_ms == (switched ? 1000 : 500);
+    return counter_of(1, 1) <= before + 1 && block_of(1, 1).rest_ms == (switched ? 2000 : 500);
 }
 
 static void begin_resting(void)

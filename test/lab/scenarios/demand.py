@@ -195,14 +195,14 @@ DATABASES = {"msgbox": "runtime", "main": "tools"}
 
 
 def _pair(world, passive_mib):
-    """Two nodes that carry one instance each, and a passive one of this size."""
+    """Two nodes that carry one instance each, and a passive one of this size. What was measured before does not count."""
     text = world.yaml
     for node, mib in (("db1", 1024), ("db2", 1024), ("db3", passive_mib)):
         line = next(row for row in text.splitlines() if row.lstrip().startswith(f"{node}:"))
         text = text.replace(line, line.replace("}", f", capacity: {{memory: {mib}MiB}}}}"), 1)
     for name, writer in DATABASES.items():
         address = f"    address: {INSTANCES[name]['address']}\n"
-        text = text.replace(address, address + "    demand: {memory: 600MiB}\n"
+        text = text.replace(address, address + "    demand: {cpu: 0.1, memory: 600MiB}\n"
                             f"    databases: [{{name: {name}_db, written_by: {writer}}}]\n", 1)
     return text
 

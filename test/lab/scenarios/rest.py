@@ -2,6 +2,8 @@
 
 from support.world import INSTANCES, YAML, expect, wait_until
 
+# Ninety new instances are looked at by as many new workers: beside other labs that can outlast the watchdog.
+ALONE = ("state_is_sized_by_what_is_there",)
 BACK_S = 60
 BASE_KIB, INSTANCE_KIB = 6 * 1024, 40
 SHARED = ("hf:heartbeat", "hf:key-watch", "hf:disk-check", "hf:clients")
