@@ -195,7 +195,7 @@ DATABASES = {"msgbox": "runtime", "main": "tools"}
 
 
 def _pair(world, passive_mib):
-    """Two nodes that carry one instance each, and a passive one of this size. What was measured before does not count."""
+    """Two nodes that carry one instance each, and a passive one of this size. Nothing measured counts."""
     text = world.yaml
     for node, mib in (("db1", 1024), ("db2", 1024), ("db3", passive_mib)):
         line = next(row for row in text.splitlines() if row.lstrip().startswith(f"{node}:"))
