@@ -89,8 +89,8 @@ static void judge(uv_timer_t *timer)
     if (held->told_ms && now_ms < held->told_ms + TOLD_MS)
         return;
     held->told_ms = now_ms;
-    hf_log("commits wait for a copy on %s, which answers on no network: corosync's wait for it is "
-           "cut to %u ms",
+    hf_log("commits wait for a copy on %s, which answers on no network: corosync is asked to wait "
+           "only %u ms for that node; if it stays silent, commits go on without the copy",
            hf_core_state(daemon->core)->spec.nodes[__builtin_ctzll(silent)].name, consensus_ms);
 }
 
