@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "daemon/daemon.h"
+#include "daemon/measure/takeover_time.h"
 #include "driver/heartbeat/rules.h"
 #include "group/corosync_conf.h"
 
@@ -62,16 +63,6 @@ void hf_recovery_replied(struct hf_daemon *daemon, uint16_t instance,
     hf_notes_news(daemon->notes);
 }
 
-/* Other takeovers have no fence to wait for, or wait for a stop as well. */
-static uint64_t takeover_ms(const struct hf_takeover *takeover, uint64_t outage_ms)
-{
-    uint64_t engine_ms = takeover->timings[HF_TIMING_ENGINE];
-    bool gone = takeover->cause.code == HF_REASON_NODE_LOST ||
-                takeover->cause.code == HF_REASON_HEARTBEAT_STOPPED;
-    bool lost = gone && takeover->from != takeover->to;
-    return lost && outage_ms > engine_ms ? outage_ms - engine_ms : HF_RECOVERY_UNKNOWN;
-}
-
 /* As its last owner told it. */
 static uint32_t swell_of(const struct hf_daemon *daemon, uint16_t i)
 {
@@ -93,7 +84,7 @@ static void note(struct hf_daemon *daemon, const struct hf_history_record *recor
         .log_bytes = here ? hf_recovery_swollen(now->replayed, swell_of(daemon, record->instance))
                           : HF_RECOVERY_UNKNOWN,
         .engine_ms = here ? now->engine_ms : HF_RECOVERY_UNKNOWN,
-        .takeover_ms = takeover_ms(&instance->takeover, record->number),
+        .takeover_ms = hf_takeover_time_ms(state, record->instance, record->number),
     };
     memcpy(sample.instance, state->spec.instances[record->instance].name, sizeof(sample.instance));
     now->generation = 0; /* each start is noted once */
@@ -141,6 +132,12 @@ static uint64_t detect_ms(const struct hf_state *state, uint16_t instance, uint1
     return interval_ms && disk_ms < ring_ms && early ? disk_ms : ring_ms;
 }
 
+static bool fenced_alike(const void *spec, const char *one, const char *other)
+{
+    uint16_t i = hf_spec_find_instance(spec, one), k = hf_spec_find_instance(spec, other);
+    return k != HF_INSTANCE_NONE && hf_spec_reserves(spec, i) == hf_spec_reserves(spec, k);
+}
+
 bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
                      struct hf_recovery_estimate *ret)
 {
@@ -151,7 +148,8 @@ bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
     hf_core_local_view(daemon->core, instance, &here);
     if (here.phase != HF_ONLINE || log_bytes == HF_RECOVERY_UNKNOWN)
         return false;
-    hf_recovery_expect(all->samples, all->count, state->spec.instances[instance].name, log_bytes,
+    const struct hf_recovery_past past = {all->samples, all->count, fenced_alike, &state->spec};
+    hf_recovery_expect(&past, state->spec.instances[instance].name, log_bytes,
                        detect_ms(state, instance, here.patience_ms), ret);
     hf_recovery_assume(ret, all->now[instance].likely_rate);
     hf_recovery_swells(ret, all->now[instance].swell);

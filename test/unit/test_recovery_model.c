@@ -33,10 +33,16 @@ static void took(const char *instance, uint64_t log_bytes, uint64_t engine_ms, u
     (void)snprintf(sample->instance, sizeof(sample->instance), "%s", instance);
 }
 
+static bool fenced_alike(const void *diskless, const char *instance, const char *other)
+{
+    return (strcmp(instance, diskless) == 0) == (strcmp(other, diskless) == 0);
+}
+
 static struct hf_recovery_estimate expect(const char *instance, uint64_t log_bytes)
 {
     struct hf_recovery_estimate ret;
-    hf_recovery_expect(samples, count, instance, log_bytes, 1100, &ret);
+    const struct hf_recovery_past past = {samples, count, fenced_alike, "keys"};
+    hf_recovery_expect(&past, instance, log_bytes, 1100, &ret);
     return ret;
 }
 
@@ -109,6 +115,20 @@ static void test_own_before_others(void **state)
     assert_int_equal(expect("msgbox", 0).start_ms, 100);
 }
 
+/* What waits for a watchdog says nothing of what takes its disk, nor the other way round. */
+static void test_fenced_otherwise(void **state)
+{
+    (void)state;
+    took("keys", 0, 700, 22000);
+    struct hf_recovery_estimate e = expect("msgbox", 0);
+    assert_int_equal(e.takeover_ms, HF_RECOVERY_TAKEOVER_MS);
+    assert_int_equal(e.takeover_samples, 0);
+    assert_int_equal(e.start_ms, 700);
+    took("main", 0, 700, 250);
+    assert_int_equal(expect("msgbox", 0).takeover_ms, 250);
+    assert_int_equal(expect("keys", 0).takeover_ms, 22000);
+}
+
 /* One slow start does not count; of an even number the middle between the two. */
 static void test_medians(void **state)
 {
@@ -177,6 +197,7 @@ int main(void)
         cmocka_unit_test_setup(test_measured, begin),
         cmocka_unit_test_setup(test_log_that_says_nothing, begin),
         cmocka_unit_test_setup(test_own_before_others, begin),
+        cmocka_unit_test_setup(test_fenced_otherwise, begin),
         cmocka_unit_test_setup(test_medians, begin),
         cmocka_unit_test_setup(test_only_the_newest, begin),
         cmocka_unit_test_setup(test_quicker_than_a_start, begin),

@@ -210,7 +210,8 @@ static void compressed_pages_are_replayed_no_faster(void **unused)
     /* One that took a second tells the same of a log of either kind. */
     const struct hf_recovery_sample sample = {"pg", 1, hf_recovery_swollen(100 * MB, 450),
                                               HF_RECOVERY_START_MS + 1000, 0};
-    hf_recovery_expect(&sample, 1, "pg", 100 * MB, 0, &measured);
+    hf_recovery_expect(&(struct hf_recovery_past){.samples = &sample, .count = 1}, "pg", 100 * MB,
+                       0, &measured);
     assert_int_equal(measured.rate, 450 * MB);
     hf_recovery_swells(&measured, 450);
     assert_int_equal(measured.total_ms, HF_RECOVERY_START_MS + 1000);

@@ -6,6 +6,7 @@ measure_sources = files(
   'pauses.c',
   'recovery_model.c',
   'recovery_target.c',
+  'takeover_time.c',
 )
 measure_lib = static_library('holdfast-measure', measure_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: [base, jansson, sqlite])

@@ -12,8 +12,7 @@
 #define LIKELY_MOST (4 * HF_RECOVERY_RATE)
 
 struct asked {
-    const struct hf_recovery_sample *samples;
-    size_t count;
+    const struct hf_recovery_past *past;
     const char *instance;
     uint64_t start_ms; /* found before a rate is asked for */
 };
@@ -23,8 +22,11 @@ typedef uint64_t (*part_fn)(const struct asked *asked, const struct hf_recovery_
 
 static uint64_t takeover_of(const struct asked *asked, const struct hf_recovery_sample *sample)
 {
-    (void)asked;
-    return sample->takeover_ms;
+    const struct hf_recovery_past *past = asked->past;
+    bool tells =
+        sample->takeover_ms != HF_RECOVERY_UNKNOWN &&
+        (!past->fenced_alike || past->fenced_alike(past->user, asked->instance, sample->instance));
+    return tells ? sample->takeover_ms : HF_RECOVERY_UNKNOWN;
 }
 
 static uint64_t start_of(const struct asked *asked, const struct hf_recovery_sample *sample)
@@ -61,8 +63,8 @@ static unsigned collect(const struct asked *asked, part_fn part, bool own,
                         uint64_t values[HF_RECOVERY_NEWEST])
 {
     unsigned found = 0;
-    for (size_t s = asked->count; s-- > 0 && found < HF_RECOVERY_NEWEST;) {
-        const struct hf_recovery_sample *sample = &asked->samples[s];
+    for (size_t s = asked->past->count; s-- > 0 && found < HF_RECOVERY_NEWEST;) {
+        const struct hf_recovery_sample *sample = &asked->past->samples[s];
         if (own && strcmp(sample->instance, asked->instance) != 0)
             continue;
         values[found] = part(asked, sample);
@@ -89,11 +91,10 @@ static void add_up(struct hf_recovery_estimate *parts)
         parts->detect_ms + parts->takeover_ms + parts->start_ms + (uint64_t)(replay_ms + 0.5);
 }
 
-void hf_recovery_expect(const struct hf_recovery_sample *samples, size_t count,
-                        const char *instance, uint64_t log_bytes, uint64_t detect_ms,
-                        struct hf_recovery_estimate *ret)
+void hf_recovery_expect(const struct hf_recovery_past *past, const char *instance,
+                        uint64_t log_bytes, uint64_t detect_ms, struct hf_recovery_estimate *ret)
 {
-    struct asked asked = {samples, count, instance, 0};
+    struct asked asked = {past, instance, 0};
     memset(ret, 0, sizeof(*ret));
     ret->log_bytes = log_bytes;
     ret->detect_ms = detect_ms;

@@ -6,7 +6,7 @@
  * detect    corosync's token and consensus (corosync.conf(5)): nobody can measure it, since nobody
  *           knows when the power went.
  * takeover  from the loss being noticed until the instance is online, less its engine's start:
- *           decision, fence, mount, address. Median of earlier takeovers after the loss of a node.
+ *           decision, fence, mount, address. Median of earlier ones (takeover_time.h).
  * start     of the engine, with little log to replay. Median.
  * log       bytes written since the engine's newest checkpoint: crash recovery begins at that
  *           checkpoint's redo position and ends where the log ends (PostgreSQL 15 documentation,
@@ -16,10 +16,10 @@
  *           rates are of a log with all pages whole, which is larger by its swell, in percent.
  *
  * Each median is over the newest HF_RECOVERY_NEWEST measurements of this instance; when there is
- * none, over those of all instances; before any, the default below stands in. Medians, since one
- * start on a busy machine must not spoil the answer. Two things are not modelled: a file system
- * with much to replay of its own, and pages that have to be read again; both are in the measured
- * rate as far as they were in the measured recoveries.
+ * none, over those of all instances (takeovers: that are fenced alike); before any, the default
+ * below stands in. Medians, since one start on a busy machine must not spoil the answer. Two things
+ * are not modelled: a file system with much to replay of its own, and pages that have to be read
+ * again; both are in the measured rate as far as they were in the measured recoveries.
  *
  * Pure. Times in milliseconds, log in bytes.
  */
@@ -64,10 +64,16 @@ struct hf_recovery_estimate {
     unsigned rate_samples, takeover_samples, start_samples;
 };
 
-/* samples: count of them, the newest last. */
-void hf_recovery_expect(const struct hf_recovery_sample *samples, size_t count,
-                        const char *instance, uint64_t log_bytes, uint64_t detect_ms,
-                        struct hf_recovery_estimate *ret);
+struct hf_recovery_past {
+    const struct hf_recovery_sample *samples; /* the newest last */
+    size_t count;
+    /* Whether a takeover of the other instance tells of one of this; NULL = of any. */
+    bool (*fenced_alike)(const void *user, const char *instance, const char *other);
+    const void *user;
+};
+
+void hf_recovery_expect(const struct hf_recovery_past *past, const char *instance,
+                        uint64_t log_bytes, uint64_t detect_ms, struct hf_recovery_estimate *ret);
 
 /* Puts rate (0 = none) in the place of the default, unless one was measured. */
 void hf_recovery_assume(struct hf_recovery_estimate *estimate, uint64_t rate);

@@ -21,8 +21,9 @@ def back(world, name, seen_by="db2"):
 
 def _ended_in_order(world, node):
     """The watchdog was closed: else the daemon would have said that it resets the node."""
-    last = world.in_node(node, ["tail", "-1", "/var/log/holdfastd.log"]).out
-    expect("the stop ends; nothing runs here" in last, f"{node} ends in order: {last}")
+    log = world.in_node(node, ["tail", "-n", "40", "/var/log/holdfastd.log"]).out.split("holdfastd started")[-1]
+    _, ended, after = log.rpartition("the stop ends; nothing runs here")      # the loop's last turn may say more
+    expect(ended and "watchdog" not in after, f"{node} ends in order: {log[-400:]}")
 
 
 def _signed(world, node, text):

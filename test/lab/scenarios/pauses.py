@@ -13,6 +13,7 @@ ALONE = ("pause_is_no_death", "dead_physical_owner_is_not_waited_for", "overload
 PAUSE_MS = 500
 DEAD_MS = 800           # and three heartbeats
 LATE_MS = 100           # a freeze that lasts longer by more than this may be taken for a death
+MOST_MS = 10000         # of any patience; db1 may have measured a takeover that waited for a watchdog
 PAUSES = 3
 STARVED = 3             # so often a thawed node may go on standing still, for want of a processor
 ALL_S = 300
@@ -134,7 +135,8 @@ def test_patience_follows_the_recovery(world):
     world.cluster.apply(world.yaml.replace("  msgbox:\n", "  msgbox:\n" + KEEPS_LOG))
     wait_watched(world)
     why = wait_until(dear, ALL_S, "a takeover would take more than a second")
-    expect(abs(why["patience_ms"] - why["patience"]["takeover_ms"]) <= 200, f"it waits as long as that: {why}")
+    expect(abs(why["patience_ms"] - min(why["patience"]["takeover_ms"], MOST_MS)) <= 200,
+           f"it waits as long as that, not {why['patience_ms']} ms: {why['patience']}")
     expect("\npatience: " in world.cluster.run("db2", "status"), "status shows it")
     world.sql("msgbox", "ALTER FUNCTION pg_control_checkpoint RENAME TO not_now")
     try:
