@@ -10,25 +10,18 @@ struct waiting {
 };
 
 struct hf_backlog {
-    uv_timer_t turn; /* first: it is freed by its address */
+    uv_idle_t turn; /* first: it is freed by its address */
     hf_backlog_submit_fn submit;
     void *user;
     unsigned forks; /* in this turn */
     struct waiting *first;
 };
 
-static void next_turn(uv_timer_t *timer);
-
-/* A timer that is due at once would run before the loop has looked at its sockets. */
-static void await_turn(struct hf_backlog *backlog)
+/* No timer: libuv runs those until none is due, and forks take long enough to make one due again.
+ * The loop would not look at its sockets meanwhile. */
+static void next_turn(uv_idle_t *turn)
 {
-    uv_update_time(backlog->turn.loop);
-    (void)uv_timer_start(&backlog->turn, next_turn, 1, 0);
-}
-
-static void next_turn(uv_timer_t *timer)
-{
-    struct hf_backlog *backlog = (struct hf_backlog *)timer;
+    struct hf_backlog *backlog = (struct hf_backlog *)turn;
     backlog->forks = 0;
     while (backlog->first && backlog->forks < HF_BACKLOG_FORKS) {
         struct waiting *one = backlog->first;
@@ -37,15 +30,14 @@ static void next_turn(uv_timer_t *timer)
         free(one);
     }
     backlog->forks = 0;
-    if (backlog->first)
-        await_turn(backlog);
+    if (!backlog->first)
+        (void)uv_idle_stop(turn);
 }
 
 bool hf_backlog_keeps(struct hf_backlog *backlog, const struct hf_driver_request *request)
 {
     struct waiting *one = backlog->forks < HF_BACKLOG_FORKS ? NULL : malloc(sizeof(*one));
-    if (!uv_is_active((uv_handle_t *)&backlog->turn))
-        await_turn(backlog);
+    (void)uv_idle_start(&backlog->turn, next_turn);
     if (!one) {
         backlog->forks++;
         return false;
@@ -83,7 +75,7 @@ struct hf_backlog *hf_backlog_new(uv_loop_t *loop, hf_backlog_submit_fn submit, 
     if (!backlog)
         return NULL;
     *backlog = (struct hf_backlog){.submit = submit, .user = user};
-    HF_ASSERT(uv_timer_init(loop, &backlog->turn) == 0);
+    HF_ASSERT(uv_idle_init(loop, &backlog->turn) == 0);
     return backlog;
 }
 

@@ -383,6 +383,30 @@ static void forks_take_turns(void **unused)
     finish(seen);
 }
 
+/* Like the daemon's: it takes its time, and is due again soon. */
+static void dawdle(uv_timer_t *timer)
+{
+    (void)poll(NULL, 0, 2);
+    uv_update_time(timer->loop);
+    (void)uv_timer_start(timer, dawdle, 1, 0);
+}
+
+static void replies_are_read_between_the_turns(void **unused)
+{
+    (void)unused;
+    struct seen *seen = start(0);
+    uv_timer_t timer;
+    assert_int_equal(uv_timer_init(&seen->loop, &timer), 0);
+    assert_int_equal(uv_timer_start(&timer, dawdle, 0, 0), 0);
+    for (unsigned i = 0; i < 100; i++)
+        submit(seen, 1 + i, DO_ANSWER, 0);
+    (void)uv_run(&seen->loop, UV_RUN_NOWAIT);
+    assert_in_range(count_children(), 0, 2 * HF_BACKLOG_FORKS);
+    run_until(seen, &seen->ends, 100);
+    uv_close((uv_handle_t *)&timer, NULL);
+    finish(seen);
+}
+
 /* Spare workers that were taken are replaced, one by one, while the loop has time. */
 static void spare_ones_are_replaced(void **unused)
 {
@@ -504,6 +528,7 @@ int main(void)
         cmocka_unit_test(cancel_and_free_from_a_reply),
         cmocka_unit_test(many_at_once),
         cmocka_unit_test(forks_take_turns),
+        cmocka_unit_test(replies_are_read_between_the_turns),
         cmocka_unit_test(keeps_no_descriptor),
         cmocka_unit_test(spare_that_died_is_passed_over),
         cmocka_unit_test(spare_ones_are_replaced),
