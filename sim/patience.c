@@ -4,6 +4,7 @@
  */
 #include "patience.h"
 
+#include "core/case.h"
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/patience.h"
@@ -86,14 +87,20 @@ static bool has_loss(const struct hf_state *state, uint64_t from)
     return false;
 }
 
-/* An instance that is tried again by its own clock may make others move. */
-static bool has_retry(const struct hf_state *state, uint64_t from)
+/* An instance that is tried again by its own clock may make others move: those that are told to
+ * stop from then on, and not for a failure. */
+static uint64_t moved_for_retry(const struct hf_state *state, uint64_t from)
 {
+    uint64_t moved = 0;
+    bool retried = false;
     for (uint64_t h = from; h < state->history_count; h++) {
-        if (state->history[h % HF_HISTORY_MAX].reason.code == HF_REASON_RETRY)
-            return true;
+        const struct hf_history_record *record = &state->history[h % HF_HISTORY_MAX];
+        retried |= record->reason.code == HF_REASON_RETRY;
+        if (retried && record->type == HF_CHANGE_GOAL_STOP &&
+            !hf_reason_is_failure(record->reason.code))
+            moved |= sim_bit(record->instance);
     }
-    return false;
+    return moved;
 }
 
 static void stand_still(struct sim_world *world, uint8_t n, uint64_t ms)
@@ -109,7 +116,7 @@ static void stand_still(struct sim_world *world, uint8_t n, uint64_t ms)
     sim_thaw(world, n);
     sim_run(world, world->now + BACK_US);
     world->coverage->pauses++;
-    rests &= !has_retry(&node->core->state, records);
+    engines &= ~moved_for_retry(&node->core->state, records);
     if (begun_early(world) != before || node->life != life ||
         has_loss(&node->core->state, records) || (rests && engines & ~node->engines))
         sim_violation(world, "I11: a pause of %s, %llu ms, was taken for a death",
