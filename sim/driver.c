@@ -179,11 +179,12 @@ void sim_driver_begin(struct sim_world *world, uint8_t n, const struct hf_action
         if (effect > answer && !outlives_worker(action->step))
             effect = sim_chance(&world->rng, 500) ? answer - 1 : SIM_NEVER;
     }
+    uint64_t queued = sim_inspect_queued(world, pending); /* its deadline begins with its worker */
     if (effect == SIM_NEVER || (blind && action->step != HF_STEP_INSPECT))
         pending->effect_done = true;
     else
-        sim_at(world, effect, SIM_EV_EFFECT, n, pending->life, slot, pending->id);
-    sim_at(world, answer, SIM_EV_ANSWER, n, pending->life, slot, pending->id);
+        sim_at(world, effect + queued, SIM_EV_EFFECT, n, pending->life, slot, pending->id);
+    sim_at(world, answer + queued, SIM_EV_ANSWER, n, pending->life, slot, pending->id);
 }
 
 /* Only what waits for a disk inside the kernel can be done after its worker was given up. */

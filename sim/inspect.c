@@ -21,6 +21,15 @@ bool sim_blind_hangs(const struct sim_world *world, const struct sim_pending *pe
     return blind == SIM_BLIND_NUMB && removes;
 }
 
+uint64_t sim_inspect_queued(struct sim_world *world, const struct sim_pending *pending)
+{
+    struct sim_node *node = &world->node[pending->node];
+    if (pending->step != HF_STEP_INSPECT || !node->look_us)
+        return 0;
+    node->looked_us = (node->looked_us > world->now ? node->looked_us : world->now) + node->look_us;
+    return node->looked_us - world->now;
+}
+
 uint64_t sim_inspect_begin(struct sim_world *world, struct sim_pending *pending, uint32_t slot)
 {
     const struct sim_node *node = &world->node[pending->node];

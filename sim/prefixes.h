@@ -46,6 +46,7 @@ bool sim_watchdog_world(struct sim_world *world, uint64_t seed);
 
 /* unseen.c, in planted only: a new daemon cannot find out what runs. */
 unsigned sim_unseen(struct sim_world *world);
+unsigned sim_slow_looks(struct sim_world *world);
 
 /* pauses.c, in planted only: an owner stands still for a moment, again and again; then it dies. */
 unsigned sim_pauses(struct sim_world *world);

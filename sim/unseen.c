@@ -4,10 +4,13 @@
  * Its inspection fails, hangs at the disks or never answers, and in some runs nothing can be
  * stopped either. Beside that the node has lost its disks, or the other nodes, or its daemon ends
  * again and again. Nothing is mended: another node must serve in time, and never beside this one.
+ * But a node that is only slow, with many to look at, must come to each of them.
  */
 #include "prefixes.h"
 
 #define RUNS 240u
+#define SLOW_RUNS 20u
+#define MANY 24u
 #define OWNER 0u
 #define BY_RESERVATION_US (22 * SIM_S)
 #define BY_WATCHDOG_US (50 * SIM_S)
@@ -83,5 +86,60 @@ unsigned sim_unseen(struct sim_world *world)
             printf("unseen, seed %llu: %s\n", (unsigned long long)seed, world->violation);
     }
     printf("unseen: %u runs, %u violations\n", RUNS, bad);
+    return bad;
+}
+
+static void add_many(struct sim_world *world)
+{
+    for (uint16_t i = 1; i < MANY; i++) {
+        char name[HF_NAME_MAX];
+        (void)snprintf(name, sizeof(name), "pg%u", i);
+        sim_spec_instance(world->spec, i, name);
+    }
+    if (!sim_apply(world, world->spec))
+        sim_violation(world, "the instances were not added");
+}
+
+static void look_slowly(struct sim_world *world, bool anew)
+{
+    struct sim_node *node = &world->node[OWNER];
+    if (anew) {
+        add_many(world);
+        sim_run_until_whole(world, 20 * SIM_S);
+        sim_daemon_kill(world, OWNER);
+    }
+    uint64_t engines = node->engines, life = node->life;
+    node->look_us = sim_between(&world->rng, 600, 2000) * SIM_MS;
+    if (anew)
+        sim_daemon_start(world, OWNER);
+    else
+        add_many(world);
+    for (uint64_t end = world->now + (MANY + 2) * node->look_us;
+         world->now < end && !world->violation[0];) {
+        sim_run(world, world->now + 10 * SIM_MS);
+        bool given_up = false;
+        for (uint16_t i = 0; i < MANY; i++)
+            given_up |= node->core->local[i].unseen;
+        if (given_up || node->life != life || engines & ~node->engines)
+            sim_violation(world, "I4: what only waited for its turn to be looked at was given up");
+    }
+    node->look_us = 0;
+}
+
+/* They are added while it runs, or its daemon starts anew. */
+unsigned sim_slow_looks(struct sim_world *world)
+{
+    unsigned bad = 0;
+    for (uint64_t seed = 1; seed <= SLOW_RUNS && !(bad && world->hunting); seed++) {
+        if (sim_drawn_world(world, seed, 3, false))
+            look_slowly(world, seed % 2);
+        else
+            sim_violation(world, "no cluster could be made");
+        if (!world->violation[0])
+            sim_ends_well(world);
+        if (world->violation[0] && !bad++)
+            printf("slow looks, seed %llu: %s\n", (unsigned long long)seed, world->violation);
+    }
+    printf("slow looks: %u runs, %u violations\n", SLOW_RUNS, bad);
     return bad;
 }

@@ -181,9 +181,10 @@ struct sim_node {
     bool port_shut;     /* a fence agent has shut its path to the disks */
     uint8_t watchdog_s; /* its watchdog cannot be quicker; 0 = it does what is stated */
     uint64_t silent_from_us,
-        silent_us;    /* the array answers it nothing between these; 0 = it does */
-    bool switch_path; /* reaches the power switches */
-    uint8_t blind;    /* enum sim_blind */
+        silent_us;               /* the array answers it nothing between these; 0 = it does */
+    bool switch_path;            /* reaches the power switches */
+    uint8_t blind;               /* enum sim_blind */
+    uint64_t look_us, looked_us; /* it begins an inspection only so often; the last one then */
     struct sim_agent agents[SIM_NODES];
     uint8_t network;            /* enum hf_network: of its public one; 0 = whole */
     uint64_t network_us;        /* since */
@@ -569,7 +570,8 @@ static inline uint64_t sim_bit(unsigned node)
     return 1ull << node;
 }
 
-/* inspect.c. Begin: returns how long it waits for the disks. */
+/* inspect.c. Queued, begin: return how long it waits for its turn, and for the disks. */
+uint64_t sim_inspect_queued(struct sim_world *world, const struct sim_pending *pending);
 bool sim_blind_hangs(const struct sim_world *world, const struct sim_pending *pending);
 uint64_t sim_inspect_begin(struct sim_world *world, struct sim_pending *pending, uint32_t slot);
 void sim_inspect_kernel(const struct sim_world *world, const struct sim_pending *pending,

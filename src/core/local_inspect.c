@@ -5,8 +5,8 @@
  * mounts), then with what the disks say. What runs whole and is ours is adopted, a planned stop
  * goes on; other remains are removed. Failure modes: it fails, hangs or never answers. Until it
  * has, the instance counts as serving, with the duties of one that does. It is waited for as long
- * as a silent disk would be, and not beyond the time to stop without quorum. Then all that may be
- * here is taken to be here, and has failed.
+ * as a silent disk would be, from when it may have had its turn, and not beyond the time to stop
+ * without quorum. Then all that may be here is taken to be here, and has failed.
  */
 #include "base/assert.h"
 #include "base/planted.h"
@@ -69,10 +69,22 @@ static void adopt_or_not(struct hf_core *core, uint16_t i, const struct hf_event
     hf_local_watch(core, i);
 }
 
+/* A slow node looks at many one after another: while some answer, the others are not overdue. */
+static void one_has_answered(struct hf_core *core)
+{
+    for (uint16_t i = 0; i < core->state.instance_end && !HF_PLANTED(UNSEEN_BEFORE_ITS_TURN); i++) {
+        struct hf_local *local = &core->local[i];
+        if (local->asked_ms && !local->inspected && !local->glimpsed)
+            local->patient_ms = core->now_ms;
+    }
+}
+
 void hf_local_found(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
 {
     struct hf_local *local = &core->local[i];
     HF_ASSERT(!local->inspected && local->phase == HF_OFFLINE);
+    if (step->status == HF_STEP_OK && !local->glimpsed)
+        one_has_answered(core);
     if (step->status != HF_STEP_OK) {
         local->retry_ms = core->now_ms + HF_CLEAN_RETRY_MS;
         local->report |= !local->doubt;

@@ -109,11 +109,12 @@ struct hf_local {
     uint64_t ordered_ms; /* when it saw that */
     uint32_t attempt;
     bool inspected;
-    bool glimpsed;       /* before that: the kernel has said what is here, the disks have not yet */
-    bool unseen;         /* not even that: all is taken to be here, until it is removed */
-    uint64_t asked_ms;   /* when it was first to be inspected; */
-    uint64_t patient_ms; /* the same, but for the time that this node stood still */
-    bool doubt;          /* the others know that it may be here, and are to hear when it is not */
+    bool glimpsed;     /* before that: the kernel has said what is here, the disks have not yet */
+    bool unseen;       /* not even that: all is taken to be here, until it is removed */
+    uint64_t asked_ms; /* when it was first to be inspected; */
+    uint64_t
+        patient_ms; /* the same, but for the time that this node stood still, or looked at others */
+    bool doubt;     /* the others know that it may be here, and are to hear when it is not */
     bool acquired, mounted, address_up, engine_up; /* what may be held: true when in doubt */
     bool address_before; /* it was up when it was last asked for: it was kept after a move */
     bool mount_late;     /* a mount was given up, and the kernel may still have come to its end */
