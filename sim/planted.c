@@ -85,6 +85,7 @@ static const struct directed {
     {HF_PLANT_UNSEEN_HAS_NO_DUTY, sim_unseen},
     {HF_PLANT_UNSEEN_WAITED_FOR, sim_unseen},
     {HF_PLANT_UNSEEN_BEFORE_ITS_TURN, sim_slow_looks},
+    {HF_PLANT_UNSEEN_OTHERS_FIRST, sim_slow_looks},
     {HF_PLANT_UNSEEN_FEEDS_WATCHDOG, sim_unseen},
     {HF_PLANT_RESTART_PUTS_OFF, sim_unseen},
     {HF_PLANT_PATCH_BESIDE_LOSS, sim_patches},

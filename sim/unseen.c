@@ -9,7 +9,7 @@
 #include "prefixes.h"
 
 #define RUNS 240u
-#define SLOW_RUNS 20u
+#define SLOW_RUNS 30u
 #define MANY 24u
 #define OWNER 0u
 #define BY_RESERVATION_US (22 * SIM_S)
@@ -89,12 +89,14 @@ unsigned sim_unseen(struct sim_world *world)
     return bad;
 }
 
-static void add_many(struct sim_world *world)
+static void add_many(struct sim_world *world, uint8_t preferred)
 {
     for (uint16_t i = 1; i < MANY; i++) {
         char name[HF_NAME_MAX];
         (void)snprintf(name, sizeof(name), "pg%u", i);
         sim_spec_instance(world->spec, i, name);
+        world->spec->instances[i].preferred_count = 1;
+        world->spec->instances[i].preferred[0] = preferred;
     }
     if (!sim_apply(world, world->spec))
         sim_violation(world, "the instances were not added");
@@ -104,7 +106,7 @@ static void look_slowly(struct sim_world *world, bool anew)
 {
     struct sim_node *node = &world->node[OWNER];
     if (anew) {
-        add_many(world);
+        add_many(world, OWNER);
         sim_run_until_whole(world, 20 * SIM_S);
         sim_daemon_kill(world, OWNER);
     }
@@ -113,7 +115,7 @@ static void look_slowly(struct sim_world *world, bool anew)
     if (anew)
         sim_daemon_start(world, OWNER);
     else
-        add_many(world);
+        add_many(world, OWNER);
     for (uint64_t end = world->now + (MANY + 2) * node->look_us;
          world->now < end && !world->violation[0];) {
         sim_run(world, world->now + 10 * SIM_MS);
@@ -126,15 +128,39 @@ static void look_slowly(struct sim_world *world, bool anew)
     node->look_us = 0;
 }
 
-/* They are added while it runs, or its daemon starts anew. */
+/* It owns one of them, and has to be through before its watchdog fires. */
+static void look_slowly_alone(struct sim_world *world)
+{
+    struct sim_node *node = &world->node[OWNER];
+    add_many(world, OWNER + 1);
+    sim_run_until_whole(world, 20 * SIM_S);
+    sim_daemon_kill(world, OWNER);
+    cut_off(world);
+    node->look_us = sim_between(&world->rng, 200, 500) * SIM_MS;
+    sim_daemon_start(world, OWNER);
+    uint64_t life = node->life;
+    for (uint64_t end = world->now + 30 * SIM_S; world->now < end && !world->violation[0];) {
+        sim_run(world, world->now + 10 * SIM_MS);
+        for (uint16_t i = 1; i < MANY; i++) {
+            const struct hf_instance_state *state = &node->core->state.instances[i];
+            if (node->life != life || (node->core->local[i].unseen && state->heir != OWNER))
+                sim_violation(world, "I4: without quorum, what others own was given up unseen");
+        }
+    }
+    node->look_us = 0;
+}
+
+/* They are added while it runs, or its daemon starts anew, with quorum or without. */
 unsigned sim_slow_looks(struct sim_world *world)
 {
     unsigned bad = 0;
     for (uint64_t seed = 1; seed <= SLOW_RUNS && !(bad && world->hunting); seed++) {
-        if (sim_drawn_world(world, seed, 3, false))
+        if (seed % 3 ? !sim_drawn_world(world, seed, 3, false) : !sim_watchdog_world(world, seed))
+            sim_violation(world, "no cluster could be made");
+        else if (seed % 3)
             look_slowly(world, seed % 2);
         else
-            sim_violation(world, "no cluster could be made");
+            look_slowly_alone(world);
         if (!world->violation[0])
             sim_ends_well(world);
         if (world->violation[0] && !bad++)

@@ -27,6 +27,7 @@
     X(UNSEEN_HAS_NO_DUTY, 0, "what could not be inspected need not stop without quorum")           \
     X(UNSEEN_WAITED_FOR, 0, "with quorum an inspection is waited for without end")                 \
     X(UNSEEN_BEFORE_ITS_TURN, 0, "an inspection is given up while others before it answer")        \
+    X(UNSEEN_OTHERS_FIRST, 0, "without quorum, what others own is given up before its turn")       \
     X(UNSEEN_FEEDS_WATCHDOG, 0, "what could not be inspected does not count for the watchdog")     \
     X(RESTART_PUTS_OFF, 0, "each new daemon has the whole time to stop anew")                      \
     X(DOUBT_IGNORED, 0, "a step in doubt is taken for one that did nothing")                       \

@@ -75,7 +75,7 @@ static void one_has_answered(struct hf_core *core)
     for (uint16_t i = 0; i < core->state.instance_end && !HF_PLANTED(UNSEEN_BEFORE_ITS_TURN); i++) {
         struct hf_local *local = &core->local[i];
         if (local->asked_ms && !local->inspected && !local->glimpsed)
-            local->patient_ms = core->now_ms;
+            local->patient_ms = local->turn_ms = core->now_ms;
     }
 }
 
@@ -102,12 +102,22 @@ static bool seems_here(const struct hf_local *local)
     return !local->glimpsed || local->mounted || local->engine_up;
 }
 
+/* Hardly here. To stop it unseen would only hold up the node, and the watchdog covers it. */
+static bool is_anothers(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_instance_state *state = &core->state.instances[i];
+    uint8_t self = core->config.node;
+    return core->config.watchdog && state->owner != self && state->heir != self;
+}
+
 /* The disks' answer is needed only to go on serving. */
 static uint64_t waited_for_until(const struct hf_core *core, uint16_t i)
 {
     const struct hf_local *local = &core->local[i];
     if (core->quorum_lost_ms) {
-        uint64_t duty = hf_local_duty_starts(core), usual = local->asked_ms + USUAL_MS;
+        bool waits = is_anothers(core, i) && !HF_PLANTED(UNSEEN_OTHERS_FIRST);
+        uint64_t duty = hf_local_duty_starts(core);
+        uint64_t usual = (waits && local->turn_ms ? local->turn_ms : local->asked_ms) + USUAL_MS;
         if (HF_PLANTED(UNSEEN_HAS_NO_DUTY))
             return UINT64_MAX;
         return duty > usual ? duty : usual;

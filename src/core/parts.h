@@ -114,7 +114,8 @@ struct hf_local {
     uint64_t asked_ms; /* when it was first to be inspected; */
     uint64_t
         patient_ms; /* the same, but for the time that this node stood still, or looked at others */
-    bool doubt;     /* the others know that it may be here, and are to hear when it is not */
+    uint64_t turn_ms; /* when another's inspection last answered before this one; 0 = none */
+    bool doubt;       /* the others know that it may be here, and are to hear when it is not */
     bool acquired, mounted, address_up, engine_up; /* what may be held: true when in doubt */
     bool address_before; /* it was up when it was last asked for: it was kept after a move */
     bool mount_late;     /* a mount was given up, and the kernel may still have come to its end */

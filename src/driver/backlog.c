@@ -22,7 +22,7 @@ struct hf_backlog {
 static void next_turn(uv_idle_t *turn)
 {
     struct hf_backlog *backlog = (struct hf_backlog *)turn;
-    backlog->forks = 0;
+    backlog->forks = HF_BACKLOG_FORKS - 1;
     while (backlog->first && backlog->forks < HF_BACKLOG_FORKS) {
         struct waiting *one = backlog->first;
         backlog->first = one->next;
@@ -48,6 +48,14 @@ bool hf_backlog_keeps(struct hf_backlog *backlog, const struct hf_driver_request
     *one = (struct waiting){.request = *request};
     *end = one;
     return true;
+}
+
+unsigned hf_backlog_count(const struct hf_backlog *backlog)
+{
+    unsigned count = 0;
+    for (const struct waiting *one = backlog->first; one; one = one->next)
+        count++;
+    return count;
 }
 
 bool hf_backlog_has(const struct hf_backlog *backlog, uint64_t id)

@@ -216,7 +216,8 @@ static void take_reply(struct worker *worker, const struct hf_driver_reply *repl
     if (!reply->more) {
         worker->state = WORKER_FREE;
         /* A prober has become the engine's user for good. */
-        if (count_spare(pool) > pool->spare || worker->op == HF_OP_ENGINE_PROBE || reply->spent)
+        unsigned wanted = pool->spare + hf_backlog_count(pool->backlog);
+        if (count_spare(pool) > wanted || worker->op == HF_OP_ENGINE_PROBE || reply->spent)
             lose(worker);
     }
     pool->reply(pool->user, reply);

@@ -366,7 +366,7 @@ static void forks_take_turns(void **unused)
     while (count_children() == HF_BACKLOG_FORKS)
         (void)uv_run(&seen->loop, UV_RUN_ONCE);
     unsigned before = count_children();
-    assert_in_range(before, 2 * HF_BACKLOG_FORKS, 3 * HF_BACKLOG_FORKS);
+    assert_int_equal(before, HF_BACKLOG_FORKS + 1);
     submit(seen, 101, DO_HANG, 0);
     assert_int_equal(count_children(), before + 1);
     while (count_children() < 100)
@@ -401,7 +401,7 @@ static void replies_are_read_between_the_turns(void **unused)
     for (unsigned i = 0; i < 100; i++)
         submit(seen, 1 + i, DO_ANSWER, 0);
     (void)uv_run(&seen->loop, UV_RUN_NOWAIT);
-    assert_in_range(count_children(), 0, 2 * HF_BACKLOG_FORKS);
+    assert_in_range(count_children(), 0, HF_BACKLOG_FORKS + 1);
     run_until(seen, &seen->ends, 100);
     uv_close((uv_handle_t *)&timer, NULL);
     finish(seen);

@@ -2,7 +2,7 @@
 
 from support.world import INSTANCES, YAML, expect, wait_until
 
-# Ninety new instances are looked at by as many new workers: beside other labs that can outlast the watchdog.
+# A hundred instances keep three nodes busy for long, and the other labs with them.
 ALONE = ("state_is_sized_by_what_is_there",)
 BACK_S = 60
 BASE_KIB, INSTANCE_KIB = 6 * 1024, 40
@@ -20,11 +20,20 @@ def _workers(world, name):
     return world.in_node("db1", ["pgrep", "-x", "-P", str(daemon), name], check=False).out.split()
 
 
+def _restart(world, node):
+    world.in_node(node, "systemctl restart holdfastd")
+    world.cluster.wait_members(3)
+    world.cluster.wait_online("msgbox", "db1")
+
+
 def test_state_is_sized_by_what_is_there(world):
     """On the node that was given the file, and on one that was told."""
     text = YAML.read_text(encoding="utf-8")
     for node in world.lab.nodes:
         node.put("[Service]\nExecStart=/usr/bin/sleep infinity\n", TEMPLATE)
+    for node in ("db1", "db3"):      # pages that earlier instances have touched stay with a daemon
+        _restart(world, node)
+    before = world.cluster.postmaster("msgbox"), world.node("db1").boots()
     try:
         for count in (1, 10, 100):
             world.cluster.apply(text + "".join(map(OFFLINE.format, range(count))))
@@ -32,6 +41,9 @@ def test_state_is_sized_by_what_is_there(world):
             wait_until(lambda m=most: max(_own_kib(world, n) for n in ("db1", "db3")) <= m, BACK_S,
                        f"with {count} more instances holdfastd has at most {most} KiB of its own")
             print(f"  {count} more: {_own_kib(world, 'db1')} KiB", flush=True)
+        _restart(world, "db1")
+        expect((world.cluster.postmaster("msgbox"), world.node("db1").boots()) == before,
+               "a new daemon comes to all of them, and msgbox runs on")
     finally:
         world.cluster.apply(text)
         for node in world.lab.nodes:
