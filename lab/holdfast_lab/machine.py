@@ -14,7 +14,7 @@ import shutil
 import signal
 import subprocess
 
-from . import network, places, processes
+from . import network, places, processes, processors
 from .waiting import wait_until
 
 START_S = 10
@@ -31,6 +31,7 @@ class Machine:
         self.folder = places.run_folder(config["name"]) / name
         self.process = None        # Popen of unshare
         self.kernel = None         # record of pid 1 of its namespace
+        self.seat = None           # the processor that it has now
         self.boots = 0
         self.powered = False
         self.frozen = False
@@ -57,16 +58,14 @@ class Machine:
                 f"hf.modules={c['kernel']['modules']}", f"hf.install={c['install'] or ''}"]
 
     def _processor(self) -> int:
-        """A kernel and its processes take turns, at each system call: on one processor that takes half as long as
-        between two. Its neighbours have the next ones, and another lab begins elsewhere."""
+        """Where it begins (processors.py). Its neighbours have the next ones, and another lab begins elsewhere."""
         allowed = sorted(os.sched_getaffinity(0))
         place = [places.ARRAY, *places.node_names(self.config["nodes"]), *places.ARRAYS[1:]].index(self.name)
         return allowed[(LABS_APART * sum(self.config["name"].encode()) + place) % len(allowed)]
 
     def _command(self):
-        # A real computer shares its processor with no compiler: the kernels go first on this one.
-        return ["nice", "-n", "-5", "taskset", "-c", str(self._processor()), "setpriv", "--pdeathsig", "KILL",
-                "unshare", "--pid", "--fork", "--kill-child",
+        return ["nice", "-n", str(processors.NICE), "taskset", "-c", str(self._processor()),
+                "setpriv", "--pdeathsig", "KILL", "unshare", "--pid", "--fork", "--kill-child",
                 *WAITING_SHELL, *self.config["kernel"]["program"], *self._arguments()]
 
     def _before_start(self):
@@ -87,6 +86,7 @@ class Machine:
         self.powered, self.frozen = True, False
         self.boots += 1
         self.kernel = wait_until(self._find_kernel, START_S, f"start of {self.name}'s kernel")
+        self.seat = processors.Seat(self.kernel["pid"], self._processor())
 
     def _find_kernel(self):
         if self.process.poll() is not None:

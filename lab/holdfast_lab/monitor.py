@@ -21,6 +21,7 @@ import time
 from . import network, places
 from .machine import Machine
 from .native import NativeMachine
+from .processors import Usher
 
 REQUEST_MAX = 4096
 REBOOT_PAUSE_S = 0.2           # a computer's firmware takes its time; also bounds a boot loop
@@ -37,6 +38,7 @@ class Monitor:
             self.machines = {n: NativeMachine(self.config, n) for n in names}
         else:
             self.machines = {n: Machine(self.config, n) for n in [*places.array_luns(self.config), *names]}
+        self.usher = None if self.config["native"] else Usher()
         self.reboot_at = {}
         self.stopping = False
         self.selector = selectors.DefaultSelector()
@@ -124,9 +126,8 @@ class Monitor:
         self.stopping = True
 
     def timeout(self):
-        if not self.reboot_at:
-            return None
-        return max(0.0, min(self.reboot_at.values()) - time.monotonic())
+        due = [*self.reboot_at.values(), *([self.usher.due_s] if self.usher else [])]
+        return max(0.0, min(due) - time.monotonic()) if due else None
 
     def run(self):
         self._wake_on_signals()
@@ -141,6 +142,8 @@ class Monitor:
                 else:
                     self.serve(key.fileobj.accept()[0])
             self.notice_ends()
+            if self.usher:
+                self.usher.look([m.seat for m in self.machines.values() if m.powered])
         for machine in self.machines.values():
             machine.power_off()
         self.write_state()

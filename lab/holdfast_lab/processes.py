@@ -89,14 +89,18 @@ def _traced(pid):
     return True
 
 
+def in_namespace(pid: int) -> list[int]:
+    """All processes in the pid namespace of `pid`, which is not ours; none when it has gone."""
+    inode = _pid_namespace(pid)
+    if inode in (None, _pid_namespace(os.getpid())):
+        return []
+    return [int(e) for e in os.listdir("/proc") if e.isdigit() and _pid_namespace(int(e)) == inode]
+
+
 def namespace_members(pid):
     """All processes in the pid namespace of `pid` that no one traces, `pid` itself first.
 
     Traced ones (the stock kernel runs its user processes by ptrace) stand still with their tracer,
     and a signal would reach the tracer instead of them.
     """
-    inode = _pid_namespace(pid)
-    others = [int(e) for e in os.listdir("/proc")
-              if e.isdigit() and int(e) != pid and _pid_namespace(int(e)) == inode
-              and not _traced(int(e))]
-    return [pid] + others
+    return [pid] + [other for other in in_namespace(pid) if other != pid and not _traced(other)]
