@@ -10,18 +10,26 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+/* Each attempt that is given up leaves a slow server a process to start: the next has twice as
+ * long. */
 static PGconn *connect_until(const char *dsn, int deadline_ms)
 {
     int64_t end_us = clock_monotonic_us() + (int64_t)deadline_ms * 1000;
     const char *const keys[] = {"dbname", "connect_timeout", "sslmode", "gssencmode", NULL};
-    const char *const values[] = {dsn, "2", "disable", "disable", NULL};
+    char patience[16];
+    const char *const values[] = {dsn, patience, "disable", "disable", NULL};
 
-    for (;;) {
+    for (int patience_s = 4;;) {
+        int64_t begin_us = clock_monotonic_us();
+
+        snprintf(patience, sizeof patience, "%d", patience_s);
         PGconn *conn = PQconnectdbParams(keys, values, 1);
 
         if (PQstatus(conn) == CONNECTION_OK || clock_monotonic_us() > end_us)
             return conn;
         PQfinish(conn);
+        if (clock_monotonic_us() - begin_us >= (int64_t)patience_s * 500000)
+            patience_s *= 2;
         usleep(50000);
     }
 }
