@@ -4,7 +4,7 @@ import re
 import time
 
 from support.machines import be_itself, overloaded, pretend
-from support.world import expect, wait_until
+from support.world import PATIENT, expect, wait_until
 
 from .early import SOON_S, membership_changed, wait_watched
 
@@ -17,7 +17,7 @@ MOST_MS = 10000         # of any patience; db1 may have measured a takeover that
 PAUSES = 3
 STARVED = 3             # so often a thawed node may go on standing still, for want of a processor
 ALL_S = 300
-LONG = "timings: {patience: 10s}\n"
+LONG = PATIENT.replace("{", "{patience: 10s, ")      # its daemon is restarted
 KEEPS_LOG = "    recovery: {within: unlimited}\n    health: {timeout: 9s}\n"      # and is probed often
 LOG = "SELECT count(pg_logical_emit_message(true, 'log', repeat('x', 1 << 20))) FROM generate_series(1, 64)"
 
@@ -93,9 +93,9 @@ def _awaited(world):
 
 def test_long_pause_outlasts_the_ring(world):
     """Corosync gives the owner up, and Holdfast does not: it comes back, and knows that it stood still."""
+    world.cluster.apply(world.yaml + LONG)
     world.in_node("db1", "rm -f /var/lib/holdfast/pauses && systemctl restart holdfastd")
     world.cluster.wait_members(3)
-    world.cluster.apply(world.yaml + LONG)
     expect(_patience(world, "stated")["patience_ms"] == 10000, "it is as stated")
     before = _looks(world)
     with world.rows("msgbox") as clients:

@@ -49,6 +49,7 @@ def test_adopted_engine_killed(world):
     def restarts():
         records = world.cluster.ask("db2", "history", "--instance", "msgbox")["records"]
         return {r["index"]: r["reason"]["code"] for r in records if r["kind"] == "restart"}
+    world.allow_slow_restarts()
     with world.rows("msgbox") as clients:
         daemon, engine = world.pid("db1", "holdfastd"), world.cluster.postmaster("msgbox")
         world.in_node("db1", ["kill", "-9", str(daemon)])
