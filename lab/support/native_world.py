@@ -1,7 +1,4 @@
-"""A world of three native nodes, in which each scenario states its own instances.
-
-Good: all nodes are members and in service, and there is no instance.
-"""
+"""Worlds of native nodes. These have no reservations: the lab's power switch fences."""
 
 from concurrent.futures import ThreadPoolExecutor
 
@@ -10,10 +7,28 @@ from .evidence import keep
 from .world import RESTORE_S, World, wait_until
 
 YAML = REPOSITORY / "test/lab/native.yaml"
+SWITCH = "/etc/holdfast/switch.conf"
 DISKS = 6
 
 
+def _connect_switch(world: World) -> None:
+    switch = "".join(f"[{node.name}]\nplug={node.name}\n" for node in world.lab.nodes)
+    for node in world.lab.nodes:
+        node.put(switch, SWITCH, 0o600)
+
+
+class QuickWorld(World):
+    """The usual one, with its two instances, for a fraction of the processors' time."""
+
+    def _lab_up(self) -> None:
+        self.yaml = f"fencing: [{{agent: fence_lab, options_file: {SWITCH}}}]\n{self.yaml}"
+        self.lab.up(self.size, install=self.install, on_host=True)
+        _connect_switch(self)
+
+
 class NativeWorld(World):
+    """Each scenario states its own instances. Good: all nodes are members and in service, and there is none."""
+
     disk_size = "512M"
 
     def equip(self) -> None:
@@ -22,9 +37,7 @@ class NativeWorld(World):
     def bring_up(self, bare: bool = False) -> None:
         self.lab.up(self.size, luns=DISKS, lun_size=self.disk_size, install=self.install, on_host=True)
         try:
-            switch = "".join(f"[{node.name}]\nplug={node.name}\n" for node in self.lab.nodes)
-            for node in self.lab.nodes:
-                node.put(switch, "/etc/holdfast/switch.conf", 0o600)
+            _connect_switch(self)
             with ThreadPoolExecutor() as side_by_side:
                 formed = side_by_side.submit(self.cluster.init)
                 self.equip()

@@ -42,7 +42,6 @@ class World:
         self.folder, self.install, self.size = folder, install, nodes
         self.paths = paths
         self.cluster = Cluster(self.lab)
-        self.yaml_path = yaml
         self.yaml = yaml.read_text(encoding="utf-8")
         self.host = WitnessHost(self.lab, folder) if yaml == HOSTED else None
         self.clients = {}
@@ -53,17 +52,20 @@ class World:
 
     # -- one cluster for all
 
+    def _lab_up(self) -> None:
+        self.lab.up(self.size, install=self.install, paths=self.paths)
+
     def bring_up(self, bare=False):
         """bare: nodes and databases on their disks, and no cluster yet."""
-        self.lab.up(self.size, install=self.install, paths=self.paths)
+        self._lab_up()
         try:
             if self.host:
                 self.host.start()
                 self.host.certify(self.cluster.name)
-            if bare:
-                self.cluster.prepare_disks()
-            else:
-                self.cluster.set_up(self.yaml_path)
+            self.cluster.prepare_disks()
+            if not bare:
+                self.cluster.init()
+                self.cluster.apply(self.yaml)
                 self.wait_home()
             for node in self.lab.nodes:
                 node.run(["sync"])

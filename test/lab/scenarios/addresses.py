@@ -2,6 +2,7 @@
 
 from support.world import INSTANCES, expect, wait_until
 
+CLUSTER = "quick"
 ADDRESS = INSTANCES["msgbox"]["address"]
 DELETE = f"ip addr del {ADDRESS}/24 dev public0"
 OWN = "10.77.0.11/24"                  # of db1 in the public network

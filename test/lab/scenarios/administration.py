@@ -4,6 +4,8 @@ import re
 
 from support.world import INSTANCES, expect, wait_until
 
+CLUSTER = "quick"
+ON_KERNELS = ("planned_move", "drain_and_resume", "change_survives_power_cut", "answers_make_sense")
 FILE_ERROR = 7
 NOT_PERMITTED = 4
 DIFFERENT = 13

@@ -12,6 +12,8 @@ from support import REPOSITORY
 from support.cluster import YAML
 from support.world import DeadlineMissed, expect, wait_until
 
+CLUSTER = "quick"
+ON_KERNELS = ("alerts_tell_a_power_cut_once",)
 MACHINE = "10.77.9.1"
 NODES = ("db1", "db2", "db3")
 SECRET = "s3same"

@@ -2,6 +2,7 @@
 
 from support.world import expect, wait_until
 
+CLUSTER = "quick"
 SOON_S = 60
 MOVED_S = 120              # three ends in a row, with their pauses
 OWNERS = "    owners: {preferred: [db1, db3]}\n"

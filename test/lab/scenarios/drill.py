@@ -4,6 +4,8 @@ import json
 
 from support.world import expect
 
+CLUSTER = "quick"
+ON_KERNELS = ("drill_live",)
 STEPS = ["engine-killed", "move", "move-back", "drain", "move-home"]
 
 

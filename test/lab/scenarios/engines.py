@@ -3,6 +3,8 @@ fence, or time, lets another node take them over."""
 
 from support.world import PATIENT, expect, wait_until
 
+CLUSTER = "quick"
+ON_KERNELS = ("key_server",)
 ADDRESS = "10.77.0.103"
 PORT = 8123
 SOON_S = 60

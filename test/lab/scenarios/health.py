@@ -5,11 +5,16 @@ import subprocess
 
 from support.world import INSTANCES, expect, wait_until, wall_ms
 
+CLUSTER = "quick"
+ON_KERNELS = ("assumption_16_recovery_in_place", "busy_engine_is_left_alone", "read_only_file_system",
+              "public_link_down", "waiting_client_is_told")
 ALONE = ("busy_engine_is_left_alone",)   # what they measure depends on who else runs; see test/lab/run
 TIMEOUT_S = 3
 BUSY_S = 20
 SOON_S = 60
 FAILURE = "    failure: {failovers: unlimited, restarts: unlimited}\n"
+# Not the room that Holdfast kept back, and gives to the next engine.
+FILL = "kill -0 {engine} && cd /srv/msgbox && {{ fallocate -l 2G big; dd if=/dev/zero bs=4k >>big.rest; sync -f .; }}"
 MAX_CONNECTIONS = 12
 
 
@@ -107,11 +112,17 @@ def test_busy_engine_is_left_alone(world):
 def test_full_disk(world):
     """It is started anew once, and then left to serve what it can; it goes nowhere."""
     _apply(world, 3)
-    seen = _last(world, "msgbox", "disk-full")
-    world.in_node("db1", "cd /srv/msgbox; fallocate -l 2G big; dd if=/dev/zero of=big.rest bs=4k; sync", check=False,
-                  timeout=120)
+    seen, first = _last(world, "msgbox", "disk-full"), world.cluster.postmaster("msgbox")
+
+    def noticed():
+        """Again and again: a test write that was under way, or a checkpoint, gives room back."""
+        if _last(world, "msgbox", "disk-full") > seen:
+            return True
+        world.in_node("db1", FILL.format(engine=first), check=False, timeout=120)
+        return False
+
     try:
-        _wait_history(world, "msgbox", "disk-full", seen)
+        wait_until(noticed, SOON_S, "msgbox: disk-full in history")
         world.cluster.wait_online("msgbox", "db1", SOON_S)
         engine = world.cluster.postmaster("msgbox")
         log = wait_until(lambda: "the disk is full" in world.in_node(

@@ -5,6 +5,8 @@ from concurrent.futures import ThreadPoolExecutor
 from scenarios.removal import _join, _reloads, _two_are_left, _votes
 from support.world import expect, wait_until
 
+CLUSTER = "quick"
+ON_KERNELS = ("removed_nodes_key_is_worth_nothing", "key_renewal_outlives_a_power_cut")
 KEY = "/etc/corosync/authkey"
 NODES = ("db1", "db2", "db3")
 SOON_S = 120

@@ -2,6 +2,7 @@
 
 from support.world import INSTANCES, expect, wait_until
 
+CLUSTER = "quick"
 NAME = "msgbox.example.test"
 SERVER = "10.77.0.13"                  # db3 has the name server; msgbox does not run there
 SOON_S = 60

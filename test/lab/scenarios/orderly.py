@@ -3,6 +3,9 @@
 from support import REPOSITORY
 from support.world import INSTANCES, expect, wait_until
 
+CLUSTER = "quick"
+ON_KERNELS = ("stop_hands_over", "reboot_hands_over", "restart_touches_nothing", "all_switched_off",
+              "daemons_stopped_everywhere", "stop_without_quorum", "package_removed")
 ENDED_S = 90
 BACK_S = 90
 CLEANLY = "database system was shut down"

@@ -4,6 +4,7 @@ import json
 
 from support.world import expect, wait_until
 
+CLUSTER = "quick"
 DATA = "/srv/msgbox/data"
 ELSEWHERE = "/var/lib/elsewhere"      # on the node's own disk
 SPACES = "/var/lib/spaces"            # the same

@@ -2,6 +2,7 @@
 
 from support.world import expect, wait_until
 
+CLUSTER = "quick"
 SOON_S = 60
 ADDRESS = "    address: 10.77.0.101\n"
 SEGMENT = "SELECT pg_logical_emit_message(true, 'x', 'x'); SELECT pg_switch_wal();"

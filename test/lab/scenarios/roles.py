@@ -8,6 +8,7 @@ from support import REPOSITORY
 from support.cluster import YAML
 from support.world import INSTANCES, expect, wait_until
 
+CLUSTER = "quick"
 PAGE = REPOSITORY / "docs/SECURITY.md"
 BEGIN, END = "<!-- who may do what -->\n", "<!-- end of who may do what -->\n"
 FILE = "/etc/holdfast/roles"

@@ -5,6 +5,8 @@ import time
 
 from support.world import expect, wait_until
 
+CLUSTER = "quick"
+ON_KERNELS = ("a_move_fences_nobody",)
 SOON_S = 60
 UNITS = {"ms": 0.001, "s": 1, "min": 60}
 

@@ -4,6 +4,7 @@ from support import rolling
 from support.paths import program
 from support.world import expect, wait_until
 
+CLUSTER = "quick"
 INSTALLED = "/usr/local/sbin/holdfastd"
 NEXT = "/root/holdfastd.next"
 NOT_NOW = 14

@@ -2,6 +2,8 @@
 
 from support.world import expect, wait_until
 
+CLUSTER = "quick"
+ON_KERNELS = ("apply_names_what_is_missing",)
 BACK_S = 60
 NEW = """
   new:

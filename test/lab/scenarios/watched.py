@@ -11,6 +11,8 @@ from support.metrics import Metrics
 from support.web import PLAIN_PORT, address, api_token, fetch, start_web, stop_web
 from support.world import INSTANCES, PAUSE_MS, expect, wait_until, wall_ms
 
+CLUSTER = "quick"
+ON_KERNELS = ("metrics_through_a_power_cut",)
 WAIT_S = 90
 NODES = ("db1", "db2", "db3")
 BALANCER = "10.77.0.1"      # the lab's client

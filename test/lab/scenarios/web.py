@@ -10,6 +10,8 @@ from support.world import INSTANCES, expect, wait_until
 
 from .roles import PEOPLE, _as, _people
 
+CLUSTER = "quick"
+ON_KERNELS = ("web_in_its_sandbox",)
 SOON_S = 90
 NODES = ("db1", "db2", "db3")
 PRIMARY = "/instances/msgbox/primary"

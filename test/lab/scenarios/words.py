@@ -6,6 +6,8 @@ import shlex
 from support import REPOSITORY
 from support.world import INSTANCES, expect, wait_until
 
+CLUSTER = "quick"
+ON_KERNELS = ("a_slip_is_found_before_a_stop", "documented_commands_work")
 MSGBOX = INSTANCES["msgbox"]
 SERVER = "/usr/lib/postgresql/15/bin/postgres"
 
