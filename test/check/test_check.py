@@ -15,8 +15,9 @@ from unittest import mock
 
 sys.dont_write_bytecode = True
 SOURCE = Path(__file__).resolve().parents[2]
-sys.path[:0] = [str(SOURCE / "tools")]
+sys.path[:0] = [str(SOURCE / "tools"), str(SOURCE / "lab")]
 
+from holdfast_lab.processors import Seat, choose  # noqa: E402
 from runners import Run, Stopped, Tests  # noqa: E402
 
 DEADLINE_S = 60
@@ -162,12 +163,34 @@ class Scenarios(unittest.TestCase):
         self.assertEqual(len(set(every)), len(every))
         self.assertEqual(sorted(shared + alone), sorted(every))
 
+    def test_each_has_one_kind_of_nodes(self):
+        kernels, native = self.names("--part", "kernels"), self.names("--part", "native")
+        self.assertEqual(sorted(kernels + native), sorted(self.names()))
+        self.assertIn("config_diff", native)
+        self.assertIn("config_diff", self.names("--kernels", "--part", "kernels"))
+        texts = "".join(path.read_text(encoding="utf-8") for path in (SOURCE / "test/lab/scenarios").glob("*.py"))
+        named = set(re.findall(r'"(\w+)"', " ".join(re.findall(r"^ON_KERNELS = \([^)]*\)", texts, re.M))))
+        self.assertIn("planned_move", named)
+        self.assertEqual(named - set(kernels), set())
+
     def test_whoever_is_named_runs_alone(self):
         """What a file writes into ALONE counts: it is a scenario, and the line stands where it is read."""
         texts = [path.read_text(encoding="utf-8") for path in (SOURCE / "test/lab/scenarios").glob("*.py")]
         lines = [line for text in texts for line in text.splitlines() if line.startswith("ALONE = ")]
         named = [name for line in lines for name in re.findall(r'"(\w+)"', line)]
         self.assertEqual(sorted(self.names("--alone")), sorted(named))
+
+
+class Processors(unittest.TestCase):
+    def test_of_two_busy_kernels_one_goes_where_time_is_left(self):
+        seats = [Seat(1, 0, use=0.1), Seat(2, 0, use=0.45), Seat(3, 0, use=0.4), Seat(4, 1, use=0.2)]
+        self.assertEqual(choose(seats, {0: 1.0, 1: 0.2, 2: 0.6}), (seats[1], 1))
+
+    def test_nothing_moves_for_nothing(self):
+        self.assertIsNone(choose([Seat(1, 0, use=0.95)], {0: 1.0, 1: 0.0}), "it has its processor for itself")
+        self.assertIsNone(choose([Seat(1, 0, use=0.1)], {0: 0.5, 1: 0.0}), "nobody waits")
+        self.assertIsNone(choose([Seat(1, 0, use=0.3)], {0: 1.0, 1: 0.9}), "it is no better there")
+        self.assertIsNone(choose([Seat(1, 0, use=0.3)], {0: 1.0}), "there is no other")
 
 
 class Build(unittest.TestCase):
