@@ -30,6 +30,10 @@ struct hf_driver_copy {
     bool silence;          /* address down: its engine gets the kill first */
 };
 
+/* A copy that streams tries its login so often: it needs it at its source's next takeover. */
+#define HF_COPY_LOGIN_MS 15000u
+#define HF_COPY_LOCKED_OUT "it could not log in to its source again: "
+
 #define HF_COPY_HELD_MS 100u
 #define HF_COPY_HELD_MOST_MS 2000u
 

@@ -1,7 +1,6 @@
 """An instance with a copy on another disk: it is made, waited for, lost, promoted, and made anew."""
 
 import json
-import re
 
 from support.world import expect, wait_until, wall_ms
 
@@ -77,12 +76,7 @@ def test_copy_that_is_lost(world):
     world.in_node("db2", ["kill", "-KILL", family.stopped])
     refused = family.attempt("promote", "orders-copy")
     expect(refused.rc != 0 and family.of("orders-copy")["role"] == "copy", f"a person must accept the loss: {refused}")
-
-    def promoted():
-        loss = re.search(r"--lose (?:'([^']+)'|\"([^\"]+)\"|(\S+))", family.attempt("promote", "orders-copy").err)
-        return loss and family.attempt("promote", "orders-copy", "--lose", next(filter(None, loss.groups()))).rc == 0
-    wait_until(promoted, SOON_S, "the loss that it shows is taken")
-    family.wait_leads("orders-copy")
+    family.promote_with_loss("orders-copy")
     family.sql("CREATE TABLE after AS SELECT 1")
 
 

@@ -1,5 +1,6 @@
 """What the scenarios with copies share: an instance and those that follow it, on native nodes."""
 
+import re
 from contextlib import contextmanager
 
 from support import database
@@ -97,6 +98,13 @@ class Family:
 
     def attempt(self, *argv, **options):
         return self.cluster.attempt(self.cluster.any_member(), *argv, **options)
+
+    def promote_with_loss(self, name):
+        def promoted():
+            loss = re.search(r"--lose (?:'([^']+)'|\"([^\"]+)\"|(\S+))", self.attempt("promote", name).err)
+            return loss and self.attempt("promote", name, "--lose", next(filter(None, loss.groups()))).rc == 0
+        wait_until(promoted, SOON_S, "the loss that it shows is taken")
+        self.wait_leads(name)
 
     @contextmanager
     def rows(self):

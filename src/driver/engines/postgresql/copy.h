@@ -3,7 +3,8 @@
  *
  * copy_settings.c writes the file by which the server waits or follows; copy_start.c makes the
  * data; copy_primary.c and copy_follow.c are the two streams; copy_source.c asks another server,
- * copy_slots.c keeps slots from filling the disk; copy_promote.c.
+ * copy_slots.c keeps slots from filling the disk; copy_limits.c gives a copy as much as its source
+ * has; copy_promote.c.
  */
 #ifndef HF_DRIVER_POSTGRESQL_COPY_H
 #define HF_DRIVER_POSTGRESQL_COPY_H
@@ -28,6 +29,27 @@ int hf_postgresql_copies_write(const struct hf_driver_request *request, const ch
 /* A session of its own server, in which no commit waits. */
 bool hf_postgresql_own_session(const struct hf_driver_request *request,
                                struct hf_connection *connection, uint64_t until_ms);
+/* Whether its own server has got the signal. */
+bool hf_postgresql_signal(const struct hf_driver_request *request, int number);
+
+/* copy_limits.c. A session that gets no answer is closed. */
+#define HF_COPY_LIMITS 5u
+struct hf_copy_raised {
+    unsigned long to[HF_COPY_LIMITS]; /* 0 = it has its own */
+    char text[192];
+};
+
+enum hf_copy_replay { HF_REPLAY_GOES_ON, HF_REPLAY_PAUSED, HF_REPLAY_OUTGROWN };
+
+/* Whether a copy's server lacked something: that is added to its command. raised is zero at first.
+ */
+bool hf_postgresql_limits_raise(const struct hf_driver_engine *engine,
+                                struct hf_server_command *command, struct hf_copy_raised *raised);
+/* HF_REPLAY_OUTGROWN: its server lacks something, and was told to end. */
+enum hf_copy_replay hf_postgresql_limits_watch(const struct hf_driver_request *request,
+                                               struct hf_connection *own);
+/* For people, what its server was given; "" = nothing. */
+void hf_postgresql_limits_tell(struct hf_connection *own, char *ret, size_t size);
 
 /* copy_source.c: another server, over a replication connection. */
 struct hf_source {
@@ -41,9 +63,11 @@ struct hf_source {
     uint64_t began, resumed; /* names its start; there its recovery ended, 0 = it had none */
     bool began_whole;        /* that is known */
     bool serves;
+    bool refuses;                  /* the login, or that cannot be read */
     char text[HF_DRIVER_TEXT_MAX]; /* why it does not answer */
 };
 
+/* Reads the login anew. */
 void hf_source_init(struct hf_source *source, const struct hf_driver_request *request,
                     const char *address);
 /* HF_ANSWER_NOT_YET: the next call goes on. After HF_ANSWER_YES the connection is open. */

@@ -5,9 +5,11 @@
  * stands still while its source answers -> it gets a slot if it has none, and the source is asked
  * for the log from there: that is gone, or of another history, or it is another database
  * altogether. Its source has started anew, and ended its recovery before what this copy had got by
- * then -> it is ahead: only what is flushed is ever sent.
+ * then -> it is ahead: only what is flushed is ever sent. Its login is tried now and then, as the
+ * file has it by then.
  */
 #include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -56,6 +58,7 @@ struct follow {
      * what it had got. */
     uint64_t receiver, began, got;
     uint32_t verdict;
+    char of_source[HF_DRIVER_TEXT_MAX], raised[HF_DRIVER_TEXT_MAX]; /* for people */
 };
 
 static bool ask(struct follow *f, const char *statement)
@@ -66,15 +69,23 @@ static bool ask(struct follow *f, const char *statement)
     return false;
 }
 
+static bool write_settings(struct follow *f)
+{
+    struct hf_error error;
+    return hf_postgresql_copies_write(f->request, NULL, &error) <= 0 ||
+           hf_postgresql_signal(f->request, SIGHUP);
+}
+
 static bool connect_to(struct follow *f)
 {
     struct hf_postgresql_control control;
-    struct hf_error error;
     if (hf_postgresql_read_control(&f->request->engine, &control) == 0)
         f->system = control.system;
-    int changed = hf_postgresql_copies_write(f->request, NULL, &error);
-    return hf_postgresql_own_session(f->request, &f->main, hf_monotonic_ms() + ASK_MS) &&
-           (changed <= 0 || ask(f, "SELECT pg_reload_conf()")) && ask(f, question);
+    if (!write_settings(f) ||
+        !hf_postgresql_own_session(f->request, &f->main, hf_monotonic_ms() + ASK_MS))
+        return false;
+    hf_postgresql_limits_tell(&f->main, f->raised, sizeof(f->raised));
+    return f->main.pg && ask(f, question);
 }
 
 static void conclude(struct follow *f, uint32_t verdict, const char *text)
@@ -151,10 +162,13 @@ static void ask_source(struct follow *f, uint64_t now_ms)
 {
     struct hf_driver_copies *copies = &f->reply.copies;
     bool known = copies->streams && f->receiver == f->facts[RECEIVER];
-    if ((known && !f->request->copy.leads && !f->source.until_ms) || now_ms < f->source_ms)
+    if (now_ms < f->source_ms)
         return;
-    if (!f->source.until_ms)
+    if (!f->source.until_ms) {
         f->asked_ms = hf_wall_ms();
+        (void)write_settings(f);
+        hf_source_init(&f->source, f->request, f->request->copy.source);
+    }
     enum hf_answer answer = hf_source_look(&f->source, now_ms + LOOK_MS / 2);
     if (answer == HF_ANSWER_NOT_YET)
         return;
@@ -172,10 +186,35 @@ static void ask_source(struct follow *f, uint64_t now_ms)
         find_out(f);
     else if (answered && !f->verdict && !copies->streams)
         (void)hf_source_slot(&f->source, false);
-    if (!f->verdict)
-        hf_cut(f->reply.text, sizeof(f->reply.text), "%s", copies->streams ? "" : f->source.text);
+    bool locked_out = copies->streams && f->source.refuses;
+    hf_cut(f->of_source, sizeof(f->of_source), "%s%s", locked_out ? HF_COPY_LOCKED_OUT : "",
+           locked_out || !copies->streams ? f->source.text : "");
     hf_source_close(&f->source);
-    f->source_ms = now_ms + (known || !copies->streams ? TELL_MS : LOOK_MS);
+    if (known && !f->request->copy.leads)
+        f->source_ms = now_ms + HF_COPY_LOGIN_MS;
+    else
+        f->source_ms = now_ms + (known || locked_out || !copies->streams ? TELL_MS : LOOK_MS);
+}
+
+/* Of all that is amiss, what weighs most. */
+static void tend(struct follow *f)
+{
+    const struct hf_driver_request *request = f->request;
+    const char *amiss = f->of_source[0] ? f->of_source : f->raised;
+    switch (hf_postgresql_limits_watch(request, &f->main)) {
+    case HF_REPLAY_GOES_ON:
+        break;
+    case HF_REPLAY_PAUSED:
+        amiss = "its replay was paused, so its readers get old rows: SELECT pg_wal_replay_resume()";
+        break;
+    case HF_REPLAY_OUTGROWN:
+        amiss = "its source has higher limits than it now: its server is started again with those";
+        break;
+    }
+    hf_cut(f->reply.text, sizeof(f->reply.text), "%s", amiss);
+    if (f->main.pg)
+        hf_postgresql_tend_slots(
+            request, &f->main, request->copy.leads && !f->reply.copies.source_serves, 0, &f->reply);
 }
 
 void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_reply_fn send,
@@ -192,14 +231,12 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
         bool streamed = f.reply.copies.streams;
         if (!f.verdict && look(&f, now_ms))
             ask_source(&f, now_ms);
-        if (streamed != f.reply.copies.streams && f.reply.copies.streams)
+        if (streamed != f.reply.copies.streams)
             f.source_ms = 0;
         if (now_ms >= told_ms + TELL_MS || f.verdict != f.reply.copies.said ||
             rested_ms != f.reply.copies.rested_ms) {
             if (f.main.pg && !f.verdict)
-                hf_postgresql_tend_slots(request, &f.main,
-                                         request->copy.leads && !f.reply.copies.source_serves, 0,
-                                         &f.reply);
+                tend(&f);
             f.reply.copies.said = f.verdict;
             heard = send(user, &f.reply) >= 0;
             told_ms = now_ms;

@@ -12,7 +12,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/clock.h"
 #include "base/cut.h"
@@ -47,6 +46,7 @@ struct lead {
     uint64_t reloaded_ms, site_ms;
     bool was_in_force, caught, superseded;
     bool changed; /* this stream has given the server another set to wait for */
+    char raised[HF_DRIVER_TEXT_MAX];
     unsigned released;
     uint64_t proved_from; /* who has the log up to here has all that was ever acknowledged */
 };
@@ -90,18 +90,6 @@ static bool ask(struct lead *lead, const char *statement)
     return false;
 }
 
-/* Commits may be waiting for this, and have every connection: a session takes long, or is none. */
-static bool signal_reload(const struct hf_driver_request *request)
-{
-    pid_t pid = hf_postgresql_find_pid(&request->engine, request->instance);
-    int pidfd = pid > 0 ? hf_process_pidfd(pid) : -1;
-    if (pidfd < 0)
-        return false;
-    bool told = hf_process_signal(pidfd, SIGHUP) == 0;
-    (void)close(pidfd);
-    return told;
-}
-
 /* The commit of a stream before this one would wait for as long as its copy is away. */
 static bool connect_to(struct lead *lead)
 {
@@ -112,11 +100,13 @@ static bool connect_to(struct lead *lead)
         return false;
     }
     lead->changed = changed;
-    bool reloads = !changed || signal_reload(lead->request);
+    /* Commits may be waiting for this, and have every connection: a session may be none. */
+    bool reloads = !changed || hf_postgresql_signal(lead->request, SIGHUP);
     if (!hf_postgresql_own_session(lead->request, &lead->main, hf_monotonic_ms() + ASK_MS))
         return false;
     lead->reloaded_ms = 0;
-    return (reloads || ask(lead, "SELECT pg_reload_conf()")) &&
+    hf_postgresql_limits_tell(&lead->main, lead->raised, sizeof(lead->raised));
+    return lead->main.pg && (reloads || ask(lead, "SELECT pg_reload_conf()")) &&
            ask(lead, "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE "
                      "application_name = 'holdfast' AND wait_event = 'SyncRep'") &&
            ask(lead, lead->question.data);
@@ -258,6 +248,8 @@ static uint32_t ask_site(struct lead *lead, uint64_t now_ms)
 {
     bool follows = lead->reply.copies.of[HF_MEMBERS_MAX].streams;
     if (lead->request->copy.site[0] && !follows && now_ms >= lead->site_ms) {
+        if (lead->site.refuses)
+            hf_source_init(&lead->site, lead->request, lead->request->copy.site);
         enum hf_answer answer = hf_source_look(&lead->site, now_ms + 5);
         if (answer == HF_ANSWER_YES)
             lead->superseded = hf_source_supersedes(&lead->site, lead->facts[SYSTEM]);
@@ -289,6 +281,8 @@ static uint32_t one_round(struct lead *lead, bool all)
         prove(lead, now_ms + 40);
     if (all && lead->main.pg)
         hf_postgresql_tend_slots(lead->request, &lead->main, copy->site[0], spared, &lead->reply);
+    if (!lead->reply.text[0])
+        hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", lead->raised);
     return said | ask_site(lead, now_ms);
 }
 

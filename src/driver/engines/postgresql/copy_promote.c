@@ -14,6 +14,7 @@
 #include "driver/engines/server/copy.h"
 
 #define LOOK_MS 2u
+#define LOOKS_A_WATCH 100u
 
 static bool ask(struct hf_connection *own, const char *statement, uint64_t until_ms)
 {
@@ -50,9 +51,12 @@ static bool promote(const struct hf_driver_request *request, struct hf_connectio
     }
     if (!own->pg || !ask(own, "SELECT pg_reload_conf(), pg_promote(false)", until_ms))
         return false;
-    while (ask(own, waits, until_ms) && hf_monotonic_ms() < until_ms) {
+    for (unsigned looks = 1; own->pg && ask(own, waits, until_ms) && hf_monotonic_ms() < until_ms;
+         looks++) {
         if (!own->value[0])
             return true;
+        if (looks % LOOKS_A_WATCH == 0)
+            (void)hf_postgresql_limits_watch(request, own);
         hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
     }
     return false;

@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "driver/engines/postgresql/copy.h"
 #include "driver/engines/server/credentials.h"
@@ -180,4 +181,15 @@ bool hf_postgresql_own_session(const struct hf_driver_request *request,
     if (answer != HF_ANSWER_YES)
         hf_connection_close(connection);
     return answer == HF_ANSWER_YES;
+}
+
+bool hf_postgresql_signal(const struct hf_driver_request *request, int number)
+{
+    pid_t pid = hf_postgresql_find_pid(&request->engine, request->instance);
+    int pidfd = pid > 0 ? hf_process_pidfd(pid) : -1;
+    if (pidfd < 0)
+        return false;
+    bool told = hf_process_signal(pidfd, number) == 0;
+    (void)close(pidfd);
+    return told;
 }

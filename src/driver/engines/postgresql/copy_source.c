@@ -30,7 +30,8 @@ void hf_source_init(struct hf_source *source, const struct hf_driver_request *re
     *source = (struct hf_source){.request = request};
     hf_connection_init(&source->connection);
     source->connection.conninfo = source->conninfo;
-    if (hf_postgresql_conninfo(request, address, conninfo, &error) < 0)
+    source->refuses = hf_postgresql_conninfo(request, address, conninfo, &error) < 0;
+    if (source->refuses)
         hf_cut(source->text, sizeof(source->text), "%s", error.text);
     else
         (void)snprintf(source->conninfo, sizeof(source->conninfo),
@@ -53,6 +54,7 @@ static enum hf_answer failed(struct hf_source *source, bool late)
         advice = "; see copies.credentials";
     if (!strcmp(connection->sqlstate, "42501"))
         advice = "; ALTER ROLE ... REPLICATION";
+    source->refuses = !late && advice[0];
     hf_cut(source->text, sizeof(source->text), "%.170s%s",
            late   ? "its source does not answer"
            : said ? said

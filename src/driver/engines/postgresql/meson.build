@@ -4,6 +4,7 @@ driver_sources += files(
   'connection.c',
   'control.c',
   'copy_follow.c',
+  'copy_limits.c',
   'copy_primary.c',
   'copy_promote.c',
   'copy_settings.c',

@@ -30,7 +30,8 @@ struct control {
     struct hf_postgresql_collected collected; /* as it was before */
     struct hf_postgresql_control before;
     bool known;
-    bool promote;   /* it begins as a copy */
+    bool promote; /* it begins as a copy */
+    struct hf_copy_raised raised;
     char began[48]; /* what a primary tells its copies of this start */
 };
 
@@ -192,6 +193,17 @@ static void note_replayed(struct hf_server_start *start)
         tell_copies(start, known && before->crashed && !control->promote ? now.redo : 0);
 }
 
+static bool mend(struct hf_server_start *start)
+{
+    struct control *control = start->own;
+    if ((start->request->copy.role != HF_COPY_FOLLOWS && !control->promote) ||
+        !hf_postgresql_limits_raise(&start->request->engine, &start->command, &control->raised))
+        return false;
+    (void)snprintf(start->note, sizeof(start->note), "it was given its source's %s",
+                   control->raised.text);
+    return true;
+}
+
 static void reason(const struct hf_server_start *start, char *ret, size_t size)
 {
     const struct control *control = start->own;
@@ -208,6 +220,7 @@ void hf_postgresql_start(const struct hf_driver_request *request, hf_driver_repl
                                                .places = places,
                                                .prepare = prepare,
                                                .serves = serves,
+                                               .mend = mend,
                                                .replayed = note_replayed,
                                                .reason = reason};
     struct control control = {0};

@@ -232,15 +232,21 @@ static void close_all(struct hf_server_start *start)
     start->news = start->pidfd = -1;
 }
 
+static enum hf_driver_status once_more(struct hf_server_start *start,
+                                       const struct hf_server_kind *kind)
+{
+    close_all(start);
+    enum hf_driver_status status = run(start, kind);
+    return status == HF_DRV_OK ? await(start, kind) : status;
+}
+
 static void see_through(struct hf_server_start *start, const struct hf_server_kind *kind)
 {
     enum hf_driver_status status = await(start, kind);
-    if (status == HF_DRV_OK && kind->again && kind->again(start)) {
-        close_all(start);
-        status = run(start, kind);
-        if (status == HF_DRV_OK)
-            status = await(start, kind);
-    }
+    while (status == HF_DRV_ENGINE_EXIT && kind->mend && kind->mend(start))
+        status = once_more(start, kind);
+    if (status == HF_DRV_OK && kind->again && kind->again(start))
+        status = once_more(start, kind);
     if (status == HF_DRV_OK)
         (void)hf_server_refuse(start, HF_DRV_OK, 0, "%s", start->note);
 }

@@ -73,6 +73,10 @@ struct hf_server_kind {
      * = never. */
     bool (*again)(struct hf_server_start *start);
 
+    /* It has ended before it served. True: the kind has changed the command, and it is prepared and
+     * started once more. NULL = never. */
+    bool (*mend)(struct hf_server_start *start);
+
     /* It serves: how much log was replayed, into the reply. NULL = it does not say. */
     void (*replayed)(struct hf_server_start *start);
 
