@@ -1,11 +1,14 @@
 """MariaDB with a copy: no acknowledged row is lost, though the copy had only received it when it lost its power."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 from support.client import MariadbClient
 from support.marks import ID
 from support.world import expect, wait_until
 
 CLUSTER = "native"
 SOON_S = 90
+WRITERS = 5
 LOGIN = "/etc/holdfast/copies.login"
 SOURCE, COPY = "orders", "orders-copy"
 ADDRESS = "10.77.0.121"
@@ -155,3 +158,31 @@ def test_copy_of_mariadb(world):
     expect(found["lost"] == 0 and found["doubled"] == 0, f"no row is lost or doubled: {found}")
     _sql(world, SOURCE, "SET GLOBAL rpl_semi_sync_master_timeout = 1000")
     wait_until(lambda: not _wait(world, COPY)["safe"], SOON_S, "a server that would give up waiting has no safe copy")
+
+
+def _write(world):
+    """One after the other, so that their commits hold each lock of the binary log."""
+    with ThreadPoolExecutor(WRITERS) as side_by_side:
+        list(side_by_side.map(lambda n: world.in_node("db1", _client(
+            SOURCE, f"DO SLEEP({n} / 10); INSERT INTO hf.more VALUES ({n})"), timeout=SOON_S), range(WRITERS)))
+
+
+def test_copy_of_mariadb_comes_back(world):
+    """On another node, while its source has the old connection still: with commits that wait, and with none."""
+    _prepare(world)
+    world.cluster.apply(_yaml(world))
+    _sql(world, SOURCE, "DROP TABLE hf.old; CREATE TABLE hf.more (n INT)")
+    _wait(world, COPY, safe=True, phase="online")
+    engine = world.in_node("db1", ["cat", f"/run/holdfast/{SOURCE}/mariadb.pid"]).out
+    world.lab.power_off("db2")
+    _write(world)
+    world.lab.power_on("db2")
+    world.cluster.wait_members(3)
+    world.lab.power_off("db3")
+    _wait(world, COPY, owner="db2", streams=True)
+    _write(world)
+    expect(world.in_node("db1", ["cat", f"/run/holdfast/{SOURCE}/mariadb.pid"]).out == engine, "its source runs on")
+    wait_until(lambda: _sql(world, COPY, "SELECT COUNT(*) FROM hf.more") == str(2 * WRITERS), SOON_S, "it has them")
+    _sql(world, SOURCE, "ALTER USER copier IDENTIFIED BY 'other'")
+    wait_until(lambda: "could not log in to its source again" in (_wait(world, COPY)["text"] or ""), SOON_S,
+               "a password that was changed is told of before it is needed")

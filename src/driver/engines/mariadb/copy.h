@@ -4,7 +4,8 @@
  *
  * copy_settings.c has the command line and the login; copy_start.c makes the data; copy_primary.c
  * and copy_follow.c are the two streams; copy_replica.c begins and ends following, with what
- * copy_relay.c finds in the relay log; copy_purge.c keeps binary logs from filling the disk.
+ * copy_relay.c finds in the relay log; copy_source.c asks the source; copy_purge.c keeps binary
+ * logs from filling the disk.
  */
 #ifndef HF_DRIVER_MARIADB_COPY_H
 #define HF_DRIVER_MARIADB_COPY_H
@@ -31,6 +32,20 @@ bool hf_mariadb_do(struct hf_mariadb *own, const struct hf_driver_request *reque
 /* Makes commits wait for the copy, or not, as the request says. */
 bool hf_mariadb_await(struct hf_mariadb *own, const struct hf_driver_request *request,
                       uint64_t until_ms);
+
+/* copy_source.c */
+enum hf_source_said { HF_SOURCE_ADMITS, HF_SOURCE_REFUSES, HF_SOURCE_SILENT };
+
+unsigned hf_mariadb_source_port(const struct hf_driver_request *request);
+/* Logs in as the copy does. The caller closes *ret, whatever was said. */
+enum hf_source_said hf_mariadb_source_open(const struct hf_driver_request *request,
+                                           unsigned connect_s, unsigned answer_s, MYSQL **ret,
+                                           struct hf_error *error);
+bool hf_mariadb_source_refuses(const struct hf_driver_request *request, struct hf_error *error);
+/* Adds the statement by which a source ends the senders of that login. */
+bool hf_mariadb_end_of_senders(const struct hf_driver_request *request, struct hf_strbuf *out);
+/* Has the source run it, if that answers at once. */
+void hf_mariadb_source_end_senders(const struct hf_driver_request *request);
 
 /* copy_relay.c: the last transaction of each domain. */
 #define HF_GTID_DOMAINS 8u

@@ -27,7 +27,7 @@ struct follow {
     const struct hf_driver_request *request;
     struct hf_mariadb own;
     struct hf_driver_reply reply;
-    uint64_t again_ms, purge_ms;
+    uint64_t again_ms, purge_ms, login_ms;
 };
 
 /* One number stands for all that a source refuses; these words of it are not translated. */
@@ -49,10 +49,20 @@ static uint32_t say(struct follow *f, uint32_t verdict, const char *text)
     return verdict;
 }
 
+static void try_login(struct follow *f, uint64_t now_ms)
+{
+    struct hf_error error;
+    f->login_ms = now_ms + HF_COPY_LOGIN_MS;
+    f->reply.text[0] = '\0';
+    if (hf_mariadb_source_refuses(f->request, &error))
+        hf_cut(f->reply.text, sizeof(f->reply.text), HF_COPY_LOCKED_OUT "%s", error.text);
+}
+
 static uint32_t one_round(struct follow *f, uint64_t now_ms)
 {
     struct hf_driver_copies *copies = &f->reply.copies;
     struct hf_replica replica;
+    bool streamed = copies->streams;
     copies->streams = copies->source_serves = false;
     if (!hf_mariadb_replica_look(&f->own, f->request, &replica) ||
         !hf_mariadb_do(&f->own, f->request, in_order, now_ms + AGAIN_MS))
@@ -66,8 +76,10 @@ static uint32_t one_round(struct follow *f, uint64_t now_ms)
         copies->heard_ms = hf_wall_ms() - AGAIN_MS; /* so long a silent source goes unnoticed */
     if (verdict_of(&replica))
         return say(f, verdict_of(&replica), replica.receive_text);
-    if (copies->streams || replica.receive_text[0])
-        (void)say(f, 0, copies->streams ? "" : replica.receive_text);
+    if (copies->streams && (!streamed || now_ms >= f->login_ms))
+        try_login(f, now_ms);
+    else if (!copies->streams && replica.receive_text[0])
+        (void)say(f, 0, replica.receive_text);
     if (!runs && now_ms >= f->again_ms) {
         if (!hf_mariadb_replica_begin(&f->own, f->request))
             (void)say(f, 0, f->own.text);

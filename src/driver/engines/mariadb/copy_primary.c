@@ -18,6 +18,7 @@
 
 #define ASK_MS 2000u
 #define SILENT_MS 500u
+#define GONE_MS 2000u /* a copy that hears nothing for so long gives its connection up */
 #define NEAR_MS 1000u
 #define STRANGER_MS 300u /* the sender of a copy that has come back ends in that time */
 #define FINDS_S 5u       /* after its start its copy has to find it first */
@@ -50,6 +51,7 @@ struct lead {
     bool told, streams, filters;   /* the server was; its copy does; the binary log does */
     bool looked, proved, answered; /* at its filters; the copy is; the commit of the proof was */
     uint64_t acked, unacked;       /* commits: at the last look; when the proof began */
+    bool cut_off;                  /* its sender was ended, and no commit has come through since */
     uint64_t moved_ms, level_ms, alone_ms, purge_ms;
 };
 
@@ -127,6 +129,17 @@ static void forget_proof(struct lead *lead)
     hf_mariadb_close(&lead->probe);
 }
 
+/* Before its copy comes back on another connection (copy_source.c). Once: it may only be slow. */
+static void cut_off(struct lead *lead, uint64_t now_ms)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP statement;
+    bool gone = now_ms >= lead->moved_ms + GONE_MS;
+    hf_strbuf_init(&statement);
+    if (gone && !lead->cut_off && hf_mariadb_end_of_senders(lead->request, &statement))
+        (void)ask(lead, statement.data);
+    lead->cut_off = gone;
+}
+
 static uint32_t judge_copy(struct lead *lead, uint64_t now_ms)
 {
     const uint64_t *facts = lead->facts;
@@ -135,6 +148,7 @@ static uint32_t judge_copy(struct lead *lead, uint64_t now_ms)
     if (!facts[WAITING] || facts[ACKED] != lead->acked || !lead->moved_ms || facts[UP_S] < FINDS_S)
         lead->moved_ms = now_ms;
     lead->acked = facts[ACKED];
+    cut_off(lead, now_ms);
     bool silent = awaited && now_ms >= lead->moved_ms + SILENT_MS;
     lead->reply.copies.held = (uint8_t)((awaited && hf_copy_is_held(lead->moved_ms, now_ms)) << k);
     bool only = lead->streams && facts[CLIENTS] == 1;

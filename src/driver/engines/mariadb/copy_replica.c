@@ -134,7 +134,7 @@ static bool name_source(struct hf_mariadb *own, const struct hf_driver_request *
                    "CHANGE MASTER TO MASTER_HOST = '%s', MASTER_PORT = %u, MASTER_USE_GTID = "
                    "slave_pos, MASTER_CONNECT_RETRY = 1, MASTER_HEARTBEAT_PERIOD = 0.5, "
                    "MASTER_USER = ",
-                   request->copy.source, request->engine.port ? request->engine.port : MYSQL_PORT);
+                   request->copy.source, hf_mariadb_source_port(request));
     hf_mariadb_quote(login.login, &statement);
     hf_strbuf_add(&statement, ", MASTER_PASSWORD = ");
     hf_mariadb_quote(login.password, &statement);
@@ -155,6 +155,7 @@ bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_req
     char text[HF_GTID_TEXT], statement[HF_GTID_TEXT + 40];
     if (!drain(own, request, &applied))
         return false;
+    hf_mariadb_source_end_senders(request);
     hf_gtids_text(&applied, text);
     (void)snprintf(statement, sizeof(statement), "SET GLOBAL gtid_slave_pos = '%s'", text);
     return ask(own, request, statement) && name_source(own, request) &&

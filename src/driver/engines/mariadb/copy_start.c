@@ -11,8 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include <mysqld_error.h>
-
 #include "base/clock.h"
 #include "base/cut.h"
 #include "base/theirs.h"
@@ -64,11 +62,6 @@ static bool fail(struct start *start, uint32_t said, const char *text)
     return false;
 }
 
-static unsigned port_of(const struct hf_driver_request *request)
-{
-    return request->engine.port ? request->engine.port : MYSQL_PORT;
-}
-
 static bool has_none(struct start *start, MYSQL *source, const char *question)
 {
     MYSQL_RES *result = mysql_query(source, question) == 0 ? mysql_store_result(source) : NULL;
@@ -100,25 +93,14 @@ static bool write_login(struct start *start, const struct hf_credentials *login)
 static bool source_answers(struct start *start)
 {
     const struct hf_driver_request *request = start->request;
-    const unsigned connect_s = 3, answer_s = 20, no_files = 0;
+    const unsigned connect_s = 3, answer_s = 20;
     struct hf_credentials login;
-    if (hf_mariadb_copy_login(request, &login, &start->error) < 0)
-        return false;
-    MYSQL *source = mysql_init(NULL);
-    if (!source)
-        return fail(start, 0, "out of memory");
-    (void)mysql_options(source, MYSQL_OPT_CONNECT_TIMEOUT, &connect_s);
-    (void)mysql_options(source, MYSQL_OPT_READ_TIMEOUT, &answer_s);
-    (void)mysql_options(source, MYSQL_OPT_LOCAL_INFILE, &no_files);
-    bool in = mysql_real_connect(source, request->copy.source, login.login, login.password, NULL,
-                                 port_of(request), NULL, 0);
-    if (!in)
-        hf_error_set(&start->error, "%s%s", mysql_error(source),
-                     mysql_errno(source) == ER_ACCESS_DENIED_ERROR
-                         ? "; see copies.credentials, and drop anonymous users, which hide it"
-                         : "");
-    in = in && has_none(start, source, rights) && has_none(start, source, objection) &&
-         write_login(start, &login);
+    MYSQL *source;
+    bool in = hf_mariadb_source_open(request, connect_s, answer_s, &source, &start->error) ==
+                  HF_SOURCE_ADMITS &&
+              has_none(start, source, rights) && has_none(start, source, objection) &&
+              hf_mariadb_copy_login(request, &login, &start->error) >= 0 &&
+              write_login(start, &login);
     explicit_bzero(&login, sizeof(login));
     mysql_close(source);
     return in;
@@ -202,7 +184,7 @@ static bool play_dump(struct start *start)
     (void)hf_server_add(&dump, "mariadb-dump");
     (void)hf_server_add(&dump, "--defaults-file=%s/" LOGIN_FILE, folder);
     (void)hf_server_add(&dump, "--host=%s", request->copy.source);
-    (void)hf_server_add(&dump, "--port=%u", port_of(request));
+    (void)hf_server_add(&dump, "--port=%u", hf_mariadb_source_port(request));
     for (size_t h = 0; h < sizeof(how) / sizeof(how[0]); h++)
         (void)hf_server_add(&dump, "--%s", how[h]);
     (void)hf_server_add(&play, "mariadb");

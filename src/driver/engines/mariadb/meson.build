@@ -9,6 +9,7 @@ driver_sources += files(
   'copy_relay.c',
   'copy_replica.c',
   'copy_settings.c',
+  'copy_source.c',
   'copy_start.c',
   'examine.c',
   'log.c',

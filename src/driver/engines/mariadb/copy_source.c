@@ -1,0 +1,86 @@
+/*
+ * copy_source.c - a copy's own way to its source, and the senders that it has left there.
+ *
+ * A source that meets a replica again ends the sender which that one had before. Where the old
+ * connection is silent, as after a power cut, MariaDB 10.11 then waits for it with a lock that
+ * every new session needs (Ack_receiver::remove_slave). KILL shuts the connection, so that is
+ * done first. Failure modes: no answer, or a refusal -> the error says what to do.
+ */
+#include <string.h>
+
+#include <mysqld_error.h>
+
+#include "driver/engines/mariadb/copy.h"
+
+#define BRIEF_S 1u
+
+unsigned hf_mariadb_source_port(const struct hf_driver_request *request)
+{
+    return request->engine.port ? request->engine.port : MYSQL_PORT;
+}
+
+enum hf_source_said hf_mariadb_source_open(const struct hf_driver_request *request,
+                                           unsigned connect_s, unsigned answer_s, MYSQL **ret,
+                                           struct hf_error *error)
+{
+    const unsigned no_files = 0;
+    struct hf_credentials login;
+    *ret = mysql_init(NULL);
+    if (!*ret) {
+        hf_error_set(error, "out of memory");
+        return HF_SOURCE_SILENT;
+    }
+    if (hf_mariadb_copy_login(request, &login, error) < 0)
+        return HF_SOURCE_REFUSES;
+    (void)mysql_options(*ret, MYSQL_OPT_CONNECT_TIMEOUT, &connect_s);
+    (void)mysql_options(*ret, MYSQL_OPT_READ_TIMEOUT, &answer_s);
+    (void)mysql_options(*ret, MYSQL_OPT_LOCAL_INFILE, &no_files);
+    bool in = mysql_real_connect(*ret, request->copy.source, login.login, login.password, NULL,
+                                 hf_mariadb_source_port(request), NULL, 0);
+    explicit_bzero(&login, sizeof(login));
+    if (in)
+        return HF_SOURCE_ADMITS;
+    bool denied = mysql_errno(*ret) == ER_ACCESS_DENIED_ERROR;
+    hf_error_set(error, "%s%s", mysql_error(*ret),
+                 denied ? "; see copies.credentials, and drop anonymous users, which hide it" : "");
+    return denied ? HF_SOURCE_REFUSES : HF_SOURCE_SILENT;
+}
+
+bool hf_mariadb_source_refuses(const struct hf_driver_request *request, struct hf_error *error)
+{
+    MYSQL *source;
+    enum hf_source_said said = hf_mariadb_source_open(request, BRIEF_S, BRIEF_S, &source, error);
+    mysql_close(source);
+    return said == HF_SOURCE_REFUSES;
+}
+
+/* Everybody may end the sessions of his own login. */
+bool hf_mariadb_end_of_senders(const struct hf_driver_request *request, struct hf_strbuf *out)
+{
+    struct hf_credentials login;
+    struct hf_error error;
+    if (hf_mariadb_copy_login(request, &login, &error) < 0)
+        return false;
+    hf_strbuf_addf(out,
+                   "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR %d BEGIN END; FOR sender IN "
+                   "(SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump' "
+                   "AND USER = ",
+                   ER_NO_SUCH_THREAD);
+    hf_mariadb_quote(login.login, out);
+    hf_strbuf_add(out, ") DO KILL CONNECTION sender.ID; END FOR; END");
+    explicit_bzero(&login, sizeof(login));
+    return hf_strbuf_ok(out);
+}
+
+void hf_mariadb_source_end_senders(const struct hf_driver_request *request)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP statement;
+    struct hf_error error;
+    MYSQL *source;
+    hf_strbuf_init(&statement);
+    if (hf_mariadb_source_open(request, BRIEF_S, BRIEF_S, &source, &error) == HF_SOURCE_ADMITS &&
+        hf_mariadb_end_of_senders(request, &statement) &&
+        mysql_query(source, "SET sql_mode = ''") == 0)
+        (void)mysql_query(source, statement.data);
+    mysql_close(source);
+}
