@@ -39,6 +39,7 @@ struct hf_plan_copy {
     bool leads;
     bool follows; /* it is a copy that has been made */
     bool safe;    /* by a file: commits would wait for it */
+    bool stands;  /* it does not run now */
     bool site;    /* its family has another one */
 };
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/json_get.h"
 #include "cli/output/table.h"
 
 static const char *writer(const struct hf_endpoint *e)
@@ -112,6 +113,25 @@ void hf_endpoint_poolers(const struct hf_endpoint *list, size_t count,
     }
     hf_strbuf_add(out, out->length ? "\n" : "");
     hf_terminal_wrap(terminal, out, 0, 2, text.data);
+}
+
+void hf_endpoint_promoted(const json_t *status, const struct hf_terminal *terminal,
+                          struct hf_strbuf *out)
+{
+    const json_t *all = json_object_get(status, "instances");
+    char text[512];
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        const json_t *one = json_array_get(all, i), *copy = json_object_get(one, "copy");
+        const char *name = hf_json_str(one, "name"), *source = hf_json_str(copy, "source");
+        if (strcmp(hf_json_str(copy, "role"), "primary") != 0 || strcmp(name, source) == 0)
+            continue;
+        (void)snprintf(text, sizeof(text),
+                       "%s is promoted: the address of %s leads to it, and its own takes writes, "
+                       "too, until they are swapped back.",
+                       name, source);
+        hf_strbuf_add(out, out->length ? "\n" : "");
+        hf_terminal_wrap(terminal, out, 0, 2, text);
+    }
 }
 
 static json_t *text_or_null(const char *text)

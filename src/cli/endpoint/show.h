@@ -7,6 +7,8 @@
 #ifndef HF_CLI_ENDPOINT_SHOW_H
 #define HF_CLI_ENDPOINT_SHOW_H
 
+#include <jansson.h>
+
 #include "cli/endpoint/endpoint.h"
 #include "cli/output/terminal.h"
 
@@ -18,6 +20,10 @@ void hf_endpoint_text(const struct hf_endpoint *list, size_t count,
 void hf_endpoint_poolers(const struct hf_endpoint *list, size_t count,
                          const struct hf_cluster_spec *cluster, const struct hf_terminal *terminal,
                          struct hf_strbuf *out);
+
+/* That a copy takes writes, of each that does by this status. */
+void hf_endpoint_promoted(const json_t *status, const struct hf_terminal *terminal,
+                          struct hf_strbuf *out);
 
 /* {"databases": [...]}; what there is not is null. */
 void hf_endpoint_json(const struct hf_endpoint *list, size_t count, struct hf_strbuf *out);

@@ -12,7 +12,8 @@ static enum way way_of(const struct hf_plan_input *input, unsigned leader, int *
     for (unsigned i = 0; own->family && i < input->n_instances; i++) {
         const struct hf_plan_instance *one = &input->instances[i];
         enum way way = one->copy.safe && one->wanted ? BY_ITSELF : BY_PERSON;
-        if (i == leader || one->copy.family != own->family || !one->copy.follows || way <= best)
+        if (i == leader || one->copy.family != own->family || !one->copy.follows ||
+            (one->wanted && one->copy.stands) || way <= best)
             continue;
         best = way;
         *ret_copy = (int)i;
@@ -65,7 +66,7 @@ static void say_way(const struct hf_plan_input *input, unsigned i, struct hf_str
     else if (way == BY_SITE)
         hf_strbuf_add(out, "a person can promote the other site, which may lack commits");
     else
-        hf_strbuf_add(out, "it has no copy now, and waits for its array");
+        hf_strbuf_add(out, "it has no copy that runs now, and waits for its array");
 }
 
 void hf_plan_say_arrays(const struct hf_plan_input *input, struct hf_strbuf *out)

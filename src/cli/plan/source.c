@@ -118,6 +118,7 @@ static void take_instance(const json_t *json, struct hf_plan_input *input)
             hf_plan_input_unable(instance, (unsigned)node);
     }
     take_copy(json_object_get(json, "copy"), input, (unsigned)i);
+    instance->copy.stands = strcmp(hf_json_str(json, "phase"), "online") != 0;
     instance->wanted = hf_json_true(json, "wanted");
     instance->now = (int8_t)n;
     instance->recovery_ms =

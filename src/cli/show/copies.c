@@ -25,7 +25,7 @@ static void lag_text(const json_t *lag, char *text, size_t room)
                    ms >= 1000 ? hf_time_period(ms).text : "");
 }
 
-static void show_safety(const json_t *copy, struct hf_table *table)
+static void show_safety(const json_t *copy, bool runs, struct hf_table *table)
 {
     int safe = (int)hf_json_int(copy, "safe_copies"), wanted = (int)hf_json_int(copy, "wanted");
     char text[HF_TABLE_CELL_MAX] = "";
@@ -34,15 +34,16 @@ static void show_safety(const json_t *copy, struct hf_table *table)
                        hf_json_int(copy, "required") == wanted ? "required" : "wanted");
         hf_table_cell(table, safe < wanted ? HF_YELLOW : HF_PLAIN, wanted ? text : "");
     } else if (hf_json_true(copy, "safe")) {
-        hf_table_cell(table, HF_GREEN, "yes");
+        hf_table_cell(table, runs ? HF_GREEN : HF_YELLOW, runs ? "yes" : "yes, but not running");
     } else {
         hf_table_cell(table, safe < wanted ? HF_YELLOW : HF_PLAIN,
                       hf_json_true(copy, "made") ? "no" : "not made yet");
     }
 }
 
-static void show_member(const char *name, const json_t *copy, struct hf_table *table)
+static void show_member(const json_t *instance, const json_t *copy, struct hf_table *table)
 {
+    const char *name = hf_json_str(instance, "name");
     const char *leader = hf_json_str(copy, "leader");
     int64_t delay_ms = hf_json_int(copy, "delay_ms");
     char text[HF_TABLE_CELL_MAX] = "";
@@ -53,7 +54,7 @@ static void show_member(const char *name, const json_t *copy, struct hf_table *t
             text, sizeof(text), "%s%s%s", strcmp(leader, name) ? leader : hf_json_str(copy, "site"),
             delay_ms ? ", later by " : "", delay_ms ? hf_time_period(delay_ms).text : "");
     hf_table_cell(table, HF_PLAIN, text);
-    show_safety(copy, table);
+    show_safety(copy, strcmp(hf_json_str(instance, "phase"), "online") == 0, table);
     lag_text(json_object_get(copy, "lag"), text, sizeof(text));
     hf_table_cell(table, HF_PLAIN, text);
 }
@@ -69,7 +70,7 @@ void hf_show_copies(const json_t *data, const struct hf_terminal *terminal, stru
     {
         const json_t *copy = json_object_get(instance, "copy");
         if (json_is_object(copy) && (table || (table = hf_table_new(columns, 5))))
-            show_member(hf_json_str(instance, "name"), copy, table);
+            show_member(instance, copy, table);
     }
     if (!table)
         return;

@@ -66,6 +66,18 @@ static int strings_wanted(const struct hf_options *options)
            options->libmariadb;
 }
 
+/* The configuration does not say who was promoted. */
+static void tell_promoted(const struct hf_endpoint *list, size_t count,
+                          const struct hf_terminal *terminal, struct hf_strbuf *out)
+{
+    json_auto_t *status = NULL;
+    bool copies = false;
+    for (size_t i = 0; i < count; i++)
+        copies |= list[i].source != NULL;
+    if (copies && hf_answer_get(json_pack("{s:s}", "verb", "status"), &status) == HF_EXIT_OK)
+        hf_endpoint_promoted(json_object_get(status, "data"), terminal, out);
+}
+
 /* Whoever wanted one string and got none must notice. */
 static int print(const struct hf_options *options, const struct hf_spec *spec,
                  const struct hf_endpoint *list, size_t count)
@@ -79,6 +91,9 @@ static int print(const struct hf_options *options, const struct hf_spec *spec,
     struct hf_terminal terminal = strings ? (struct hf_terminal){0} : hf_terminal_get();
     if (!options->json && !options->env && out.length)
         hf_endpoint_poolers(list, count, &spec->cluster, &terminal, strings ? &notes : &out);
+    if (!options->file)
+        tell_promoted(list, count, &terminal,
+                      strings || options->json || options->env ? &notes : &out);
     int code = hf_answer_print(&out);
     (void)fputs(notes.data, stderr);
     return code == HF_EXIT_OK && strings && out.length == 0 ? HF_EXIT_REFUSED : code;

@@ -18,6 +18,7 @@ def test_copies_are_drilled_and_their_loss_is_told(world):
     family = Family(world).begin()
     _nothing_fails(family)
     expect("orders: orders-copy is promoted by itself" in family.attempt("plan").out, "the plan knows the copy")
+    expect("promoted" not in family.run("databases"), "the copy's address is for reading")
     done = family.attempt("drill", "--live", "orders", "--confirm", "orders", "--json", timeout=400)
     steps = json.loads(done.out)["scenarios"]
     expect([(s["name"], s["verdict"]) for s in steps[:2]] == [("swap", "passed"), ("swap-back", "passed")] and
@@ -36,5 +37,17 @@ def test_copies_are_drilled_and_their_loss_is_told(world):
            f"another figure is refused: {refused}")
     family.run("promote", "orders-copy", "--lose", refused.err.split("--lose '")[1].split("'")[0])
     expect(family.sql("SELECT to_regclass('lost') IS NULL") == "t", "it serves, without that commit")
+    expect("orders-copy is promoted: the address of orders leads to it" in family.run("databases"),
+           "who looks for an address for reading is told")
     world.lab.renew(family.lun("orders"))
     _nothing_fails(family)
+
+
+def test_copy_that_cannot_run_is_not_counted_on(world):
+    """One that is required stays safe, for commits wait; but nothing could be promoted."""
+    family = Family(world).begin()
+    world.lab.destroy(family.lun("orders-copy"))
+    family.wait("orders-copy", "is given up", phase="stranded", safe=True)
+    expect("yes, but not running" in family.run("status"), "status says both")
+    planned = family.attempt("plan").out
+    expect("orders: it has no copy that runs now" in planned, f"the plan promises nothing: {planned}")
