@@ -46,6 +46,7 @@
 #define ANSWER_RESERVE_MS 200 /* to tell the names before the worker's deadline */
 #define RETRY_MS 5
 #define PATIENCE_MS 2000u /* with what does not end: nobody announces when the kernel lets go */
+#define DIES_MS 250u      /* who is killed has so long at least, however late he was found */
 #define OPENED_MS 100u    /* udev looks at a device that changed, and closes it again */
 
 /* One disk on its way to be free. */
@@ -181,6 +182,8 @@ static bool kill_holders(struct job *job, const struct hf_holders *holders)
         return false;
     hf_holders_names(holders, names, sizeof(names));
     uint64_t soon_ms = job->moved_ms + PATIENCE_MS; /* the next owner need not wait for them */
+    uint64_t least_ms = hf_monotonic_ms() + DIES_MS;
+    soon_ms = soon_ms > least_ms ? soon_ms : least_ms;
     if (hf_holders_kill(holders, job->reserve && soon_ms < job->end_ms ? soon_ms : job->end_ms) <=
         0)
         return false;
@@ -264,11 +267,13 @@ static bool free_number(struct job *job, struct hf_driver_reply *reply)
     while (!unmount_here(job) || !is_free(job)) {
         if (!job->moved_ms) /* not before: an unmount writes, and that may take long */
             job->moved_ms = hf_monotonic_ms();
+        /* By its beginning: among many processes one search may outlast the patience. */
+        bool last = hf_monotonic_ms() > job->moved_ms + PATIENCE_MS;
         bool moved = end_uses(job);
         uint64_t now_ms = hf_monotonic_ms();
         if (moved)
             job->moved_ms = now_ms;
-        if (now_ms >= job->end_ms || now_ms > job->moved_ms + PATIENCE_MS) {
+        if (now_ms >= job->end_ms || (last && !moved)) {
             save(job);
             report_busy(job, reply);
             return false;
