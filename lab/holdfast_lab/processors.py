@@ -20,7 +20,7 @@ LOOK_S = (0.3, 0.7)
 CROWDED = 0.8           # of a processor: below that nobody waits long
 GAIN = 0.15             # the same: for less nothing is moved
 WITH_PROCESSES = 1.8    # what a kernel uses with its processes, by its own time
-NICE = -5               # a real computer shares its processor with no compiler
+NICE = -3               # a real computer shares its processor with no compiler
 
 
 @dataclass

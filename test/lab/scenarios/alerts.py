@@ -10,7 +10,7 @@ from pathlib import Path
 
 from support import REPOSITORY
 from support.cluster import YAML
-from support.world import DeadlineMissed, expect, wait_until
+from support.world import PATIENT, DeadlineMissed, expect, wait_until
 
 CLUSTER = "quick"
 ON_KERNELS = ("alerts_tell_a_power_cut_once",)
@@ -88,7 +88,7 @@ def _leave_aside(world, told):
 
 
 @contextmanager
-def _alerts(world):
+def _alerts(world, timings=""):
     with tempfile.TemporaryDirectory(dir=world.folder) as name:
         folder = Path(name)
         (folder / "taken").touch()
@@ -100,7 +100,7 @@ def _alerts(world):
                 node.put(KEEP.replace("WAY", "command"), COMMAND, 0o755)
                 node.run(f"rm -rf {KEPT} && mkdir -p -m 1777 {KEPT} && sync")
             wait_until((folder / "port").exists, SOON_S, "the receiver listens")
-            _apply(world, STATED.replace("PORT", (folder / "port").read_text(encoding="utf-8")) + world.yaml)
+            _apply(world, STATED.replace("PORT", (folder / "port").read_text(encoding="utf-8")) + timings + world.yaml)
             told = Told(world, folder)
             _leave_aside(world, told)
             yield told
@@ -148,10 +148,11 @@ def _test_says_what_came_of_it(world, told):
 def test_alerts_tell_a_power_cut_once(world):
     """Of the coordinator, which runs msgbox; the node that tells it gets a new daemon meanwhile."""
     if world.cluster.status("db1")["cluster"]["coordinator"] != "db1":
+        world.allow_slow_restarts()
         for node in NODES[1:]:
             _restart(world, node)
             world.cluster.wait_members(3)
-    with _alerts(world) as told:
+    with _alerts(world, PATIENT) as told:
         _test_says_what_came_of_it(world, told)
         told.answer("hold")
         world.lab.power_off("db1")

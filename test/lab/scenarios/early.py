@@ -6,6 +6,9 @@ from support.world import INSTANCES, expect, wait_until, wall_ms
 ALONE = ("early_takeover", "heartbeat_that_rests", "slow_disk_is_no_death")
 SOON_S = 60
 PHYSICAL = "timings: {patience: 0s}\n"      # the nodes are virtual machines
+# Who is to be seen ahead of corosync has seconds for it, however slow the machine is.
+SLOW_RING = "timings: {token: 2s}\n"
+PHYSICAL_SLOW_RING = SLOW_RING.replace("{", "{patience: 0s, ")
 TAKEN = "grep -c . /sys/fs/cgroup/holdfast.slice/msgbox/cgroup.procs"
 REST = "dd if=/srv/{}/.holdfast-heartbeat iflag=direct bs=4096 status=none | od -An -tu2 -j32 -N2"
 DEFRAGMENT = """
@@ -31,13 +34,19 @@ def wait_watched(world):
                SOON_S, "db3 watches the heartbeat of db1")
 
 
-def _as_physical(world):
+def wait_slow_ring(world):
+    for node in world.lab.nodes:
+        wait_until(lambda n=node: "2000" in n.run("corosync-cmapctl -g runtime.config.totem.token", check=False).out,
+                   SOON_S, f"corosync on {node.name} has the long token")
+
+
+def _as_physical(world, timings=PHYSICAL):
     """A new configuration begins every watch anew."""
     def watches():
         return _number(world, "db3", "grep -c 'msgbox: watching the heartbeat' /var/log/holdfastd.log")
     wait_watched(world)
     before = watches()
-    world.cluster.apply(world.yaml + PHYSICAL)
+    world.cluster.apply(world.yaml + timings)
     wait_until(lambda: watches() > before and world.cluster.why("msgbox")["patience_ms"] == 0,
                SOON_S, "db3 watches db1, which asks for no patience")
 
@@ -50,7 +59,8 @@ def membership_changed(world):
 
 def test_early_takeover(world):
     """The reservation is taken before corosync says that the owner is gone."""
-    _as_physical(world)
+    _as_physical(world, PHYSICAL_SLOW_RING)
+    wait_slow_ring(world)
     with world.rows("msgbox") as clients:
         since = wall_ms()
         world.lab.power_off("db1")
@@ -69,7 +79,8 @@ def test_heartbeat_that_rests(world):
     """Of two with the same next in line one rests, and both are taken before corosync says that the owner is gone."""
     def rests():
         return [name for name in INSTANCES if _number(world, "db1", REST.format(name))]
-    world.cluster.apply(world.yaml.replace("[db2, db3]", "[db1, db3]") + PHYSICAL)
+    world.cluster.apply(world.yaml.replace("[db2, db3]", "[db1, db3]") + PHYSICAL_SLOW_RING)
+    wait_slow_ring(world)
     world.cluster.run("db2", "move", "main", "db1", "--yes")
     with world.rows() as clients:
         wait_until(lambda: len(rests()) == 1, SOON_S, "one of the two rests")

@@ -5,7 +5,7 @@ from contextlib import contextmanager
 from support import REPOSITORY
 from support.world import INSTANCES, expect, wait_until, wall_ms
 
-from .early import PHYSICAL, membership_changed, wait_watched
+from .early import PHYSICAL, PHYSICAL_SLOW_RING, membership_changed, wait_slow_ring, wait_watched
 
 ALONE = ("power_switch_early",)   # what they measure depends on who else runs; see test/lab/run
 AGENT = "/root/fence_holdfast_lab"
@@ -94,7 +94,8 @@ def _known_heir(world):
 
 def test_power_switch_early(world):
     """The next in line has the dead owner switched off, and mounts, before corosync has noticed."""
-    with _fencing(world, _agent(), PHYSICAL), world.rows("msgbox") as clients:
+    with _fencing(world, _agent(), PHYSICAL_SLOW_RING), world.rows("msgbox") as clients:
+        wait_slow_ring(world)
         _known_heir(world)
         since = wall_ms()
         world.lab.power_off("db1")

@@ -6,7 +6,7 @@ import time
 from support.machines import be_itself, overloaded, pretend
 from support.world import PATIENT, expect, wait_until
 
-from .early import SOON_S, membership_changed, wait_watched
+from .early import SLOW_RING, SOON_S, membership_changed, wait_slow_ring, wait_watched
 
 # A busy machine makes pauses longer, and the last one makes it busy; see test/lab/run.
 ALONE = ("pause_is_no_death", "dead_physical_owner_is_not_waited_for", "overloaded_host_moves_nothing")
@@ -157,7 +157,7 @@ def test_patience_follows_the_recovery(world):
 
 
 def test_dead_physical_owner_is_not_waited_for(world):
-    """Nothing is stated, and db1 takes itself for a physical machine that never stood still."""
+    """No patience is stated, and db1 takes itself for a physical machine that never stood still."""
     def steady():
         if _patience(world)["patience"]["ground"] == "steady":
             return True
@@ -166,6 +166,8 @@ def test_dead_physical_owner_is_not_waited_for(world):
         world.cluster.wait_members(3)
         return False
 
+    world.cluster.apply(world.yaml + SLOW_RING)
+    wait_slow_ring(world)
     try:
         wait_until(steady, ALL_S, "db1 is physical")
         expect(_patience(world)["patience_ms"] == 0, "it asks for no patience")

@@ -9,6 +9,7 @@ from .sqlserver_client import SERVED_S
 from .sqlserver_nodes import Instance
 
 CLUSTER = "sqlserver"
+ALONE = ("sqlserver_health_levels", "sqlserver_long_starts_and_stops")      # their timeouts are seconds
 OWNERS = ("db1, db2", "db2, db3", "db3, db1")
 THIS_SERVER = "CAST(SERVERPROPERTY('ProcessID') AS int)"
 CHECKS = (f'[{{name: stuck, database: hf, query: "SELECT COUNT(*) FROM stuck WHERE process = {THIS_SERVER}", '

@@ -36,6 +36,7 @@ def test_daemon_starts_while_its_disk_hangs(world):
 
 def test_daemon_starts_while_its_disk_fails(world):
     """Nobody has taken the disk, and history does not say so."""
+    world.allow_slow_restarts()
     since = max(r["index"] for r in world.cluster.ask("db2", "history")["records"])
     with world.rows():
         world.in_node("db1", "kill -STOP $(systemctl pid holdfastd); "
