@@ -44,6 +44,17 @@ static int32_t weight_of(const struct hf_spec *spec, uint16_t i)
     return weight;
 }
 
+/* In a family: the source, its copies, those with a delay. */
+static bool is_above(const struct hf_spec *spec, uint16_t a, uint16_t b)
+{
+    const struct hf_copies_spec *one = &spec->instances[a].copies,
+                                *two = &spec->instances[b].copies;
+    if (two->follows == a + 1 ||
+        (two->follows && two->delay_ms && !one->delay_ms && one->follows == two->follows))
+        return true;
+    return weight_of(spec, a) > weight_of(spec, b);
+}
+
 /* The reserve is not for instances. */
 static bool within(const struct hf_state *state, uint8_t n, unsigned r, uint64_t load)
 {
@@ -60,7 +71,7 @@ void sim_check_room(struct sim_world *world, uint8_t n, const struct hf_history_
     const struct hf_instance_spec *spec = &state->spec.instances[i];
     uint16_t why = record->reason.code, whom = record->reason.instance;
     if (record->type == HF_CHANGE_GOAL_STOP && why == HF_REASON_STOPPED_FOR &&
-        (whom >= SIM_INSTANCES || weight_of(&state->spec, whom) <= weight_of(&state->spec, i)))
+        (whom >= SIM_INSTANCES || !is_above(&state->spec, whom, i)))
         sim_violation(world, "I5: %s is stopped for something that is not more important",
                       spec->name);
     /* Only of the newest record is the state known. */

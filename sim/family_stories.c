@@ -224,6 +224,35 @@ static void spare_copy_waits(struct sim_world *world, unsigned variant)
     }
 }
 
+/* Three members on three nodes, and one of these is lost: the copy with a delay does without. */
+static void delayed_copy_gives_way(struct sim_world *world, unsigned variant)
+{
+    if (world->family->count != 3 || world->nodes != 3)
+        return;
+    *world->spec = sim_state_of(world)->spec;
+    world->spec->instances[PRIMARY].copies.required = 1;
+    world->spec->instances[PRIMARY].copies.preferred = 1;
+    world->spec->instances[2].copies.delay_ms = 3600000;
+    if (!sim_apply(world, world->spec))
+        sim_violation(world, "setup: the delay is not accepted");
+    pass(world, 10000);
+    sim_power_off(world, member(world, (uint16_t)(variant % 2))->owner);
+    pass(world, 40000);
+    uint64_t commits = world->family->commits;
+    pass(world, 2000);
+    if (world->family->commits == commits)
+        sim_violation(world, "I4: commits wait for a copy, and one with a delay has its place");
+}
+
+static bool goes_wrong(struct sim_world *world, const char *name, sim_family_story *story,
+                       unsigned variant)
+{
+    sim_family_tell(world, story, variant);
+    if (world->violation[0])
+        printf("     copies, %s (%u): %s\n", name, variant, world->violation);
+    return world->violation[0];
+}
+
 unsigned sim_family_stories(struct sim_world *world)
 {
     static const struct {
@@ -240,19 +269,16 @@ unsigned sim_family_stories(struct sim_world *world)
                    {"the site is lost in a promotion", site_lost_in_promotion}};
     for (unsigned variant = 0; variant < VARIANTS; variant++) {
         for (unsigned s = 0; s < sizeof(stories) / sizeof(stories[0]); s++) {
-            sim_family_tell(world, stories[s].tell, variant);
-            if (!world->violation[0])
-                continue;
-            printf("     copies, %s (%u): %s\n", stories[s].name, variant, world->violation);
-            return 1;
+            if (goes_wrong(world, stories[s].name, stories[s].tell, variant))
+                return 1;
         }
     }
     for (unsigned cluster = 2; cluster < CLUSTERS; cluster++) {
-        sim_family_tell(world, spare_copy_waits, cluster * SIM_FAMILY_ALIKE);
-        if (!world->violation[0])
-            continue;
-        printf("     copies, a spare copy waits (%u): %s\n", cluster, world->violation);
-        return 1;
+        unsigned first = cluster * SIM_FAMILY_ALIKE;
+        if (goes_wrong(world, "a spare copy waits", spare_copy_waits, first) ||
+            goes_wrong(world, "a delayed copy gives way", delayed_copy_gives_way, first) ||
+            goes_wrong(world, "a delayed copy gives way", delayed_copy_gives_way, first + 1))
+            return 1;
     }
     return 0;
 }

@@ -111,6 +111,7 @@ static const struct directed {
     {HF_PLANT_START_WAITS_FOR_NONE, sim_families},
     {HF_PLANT_EARLY_TRUSTS_STATE, sim_families},
     {HF_PLANT_FEW_TRUST_STATE, sim_families},
+    {HF_PLANT_DELAYED_KEEPS_NODE, sim_families},
     {HF_PLANT_COPY_MOVES_PRIMARY, sim_families},
     {HF_PLANT_ANY_COPY_PROMOTED, sim_families},
     {HF_PLANT_SOURCE_NOT_STOPPED, sim_families},

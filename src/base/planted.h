@@ -153,6 +153,7 @@
     X(START_WAITS_FOR_NONE, 0, "a primary waits for its copies only some time after its start")    \
     X(EARLY_TRUSTS_STATE, 0,                                                                       \
       "who begins early waits only for the copies that it knows to be safe")                       \
+    X(DELAYED_KEEPS_NODE, 0, "a delayed copy keeps the node that a required one needs")            \
     X(COPY_MOVES_PRIMARY, 0, "a primary is moved to make room for its copy")                       \
     X(FEW_TRUST_STATE, 0,                                                                          \
       "too few to know the newest state wait only for the copies safe in theirs")                  \

@@ -61,6 +61,24 @@ bool hf_copy_has_address(const struct hf_state *state, uint16_t i)
     return state->spec.instances[i].address[0] || state->spec.instances[i].copies.follows;
 }
 
+/* Members share no node, and commits may be waiting for one that has no delay. */
+static void weigh_delayed(const struct hf_state *state, uint16_t leader,
+                          int32_t weight[HF_INSTANCES_MAX])
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned count = hf_copy_members(state, leader, members);
+    int32_t least = weight[leader];
+    for (unsigned k = 0; k < count; k++) {
+        if (!state->spec.instances[members[k]].copies.delay_ms && weight[members[k]] < least)
+            least = weight[members[k]];
+    }
+    for (unsigned k = 0; k < count && least > INT32_MIN; k++) {
+        uint16_t i = members[k];
+        if (i != leader && state->spec.instances[i].copies.delay_ms && weight[i] >= least)
+            weight[i] = least - 1;
+    }
+}
+
 void hf_copy_weigh(const struct hf_state *state, int32_t weight[HF_INSTANCES_MAX])
 {
     for (uint16_t root = 0; root < state->instance_end; root++) {
@@ -75,6 +93,8 @@ void hf_copy_weigh(const struct hf_state *state, int32_t weight[HF_INSTANCES_MAX
             if (members[k] != leader && weight[members[k]] >= most)
                 weight[members[k]] = most - 1;
         }
+        if (!HF_PLANTED(DELAYED_KEEPS_NODE))
+            weigh_delayed(state, leader, weight);
     }
 }
 

@@ -103,7 +103,8 @@ uint8_t hf_copy_awaited(const struct hf_state *state, uint16_t instance);
 unsigned hf_copy_wanted(const struct hf_state *state, uint16_t instance);
 /* Whether it has an address, or may get its root's. */
 bool hf_copy_has_address(const struct hf_state *state, uint16_t instance);
-/* The leader weighs what the root does, and more than any other member. */
+/* The leader weighs what the root does, and more than any other member; those with a delay least.
+ */
 void hf_copy_weigh(const struct hf_state *state, int32_t weight[HF_INSTANCES_MAX]);
 /* Differs after each promotion. */
 uint64_t hf_copy_terms(const struct hf_state *state);

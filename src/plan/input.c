@@ -111,6 +111,19 @@ static void take_instance(const struct hf_spec *all, const struct hf_instance_sp
     }
 }
 
+static void rank_delayed(struct hf_plan_input *input, const struct hf_plan_instance *leader)
+{
+    struct hf_plan_instance *one, *end = input->instances + input->n_instances;
+    int32_t least = leader->priority;
+    for (one = input->instances; one < end; one++)
+        if (one->copy.family == leader->copy.family && !one->copy.delayed && one->priority < least)
+            least = one->priority;
+    for (one = input->instances; one < end; one++)
+        if (one != leader && one->copy.family == leader->copy.family && one->copy.delayed &&
+            one->priority >= least)
+            one->priority = least - 1;
+}
+
 void hf_plan_input_leads(struct hf_plan_input *input, unsigned i)
 {
     struct hf_plan_instance *leader = &input->instances[i],
@@ -128,6 +141,7 @@ void hf_plan_input_leads(struct hf_plan_input *input, unsigned i)
         if (one != leader && one->copy.family == leader->copy.family &&
             one->priority >= leader->priority)
             one->priority = leader->priority - 1;
+    rank_delayed(input, leader);
 }
 
 static void take_families(const struct hf_spec *spec, const struct slots *slots,
@@ -148,6 +162,7 @@ static void take_families(const struct hf_spec *spec, const struct slots *slots,
         copy->follows = own->follows || own->site_copy;
         copy->safe = own->follows && !own->delay_ms && !root->site_copy &&
                      (root->required || root->preferred);
+        copy->delayed = own->delay_ms > 0;
         copy->site = root->site[0] != '\0';
     }
     for (unsigned i = 0; i < input->n_instances; i++)

@@ -39,8 +39,9 @@ struct hf_plan_copy {
     bool leads;
     bool follows; /* it is a copy that has been made */
     bool safe;    /* by a file: commits would wait for it */
-    bool stands;  /* it does not run now */
-    bool site;    /* its family has another one */
+    bool delayed;
+    bool stands; /* it does not run now */
+    bool site;   /* its family has another one */
 };
 
 struct hf_plan_instance {
@@ -84,7 +85,8 @@ void hf_plan_input_from_spec(const struct hf_spec *spec, struct hf_plan_input *i
 /* What an instance needs at its full size, by enum hf_resource. */
 void hf_plan_input_demand(struct hf_plan_instance *instance, const int64_t full[HF_RESOURCES]);
 
-/* That member leads its family: it has the priority of whoever did, and more than any other. */
+/* That member leads its family: it has the priority of whoever did, and more than any other; those
+ * with a delay have least. */
 void hf_plan_input_leads(struct hf_plan_input *input, unsigned instance);
 
 /* That possible owner could not run it now: it does not count. */

@@ -142,16 +142,19 @@ static void a_plan_knows_who_leads(void **unused)
     hf_plan_input_from_spec(&spec, &input);
     int32_t priority = input.instances[0].priority;
     says_of_arrays("a: b is promoted by itself, and no commit is lost\n" BARE);
-    json_t *status =
-        json_pack("{s:[{s:s, s:b, s:{s:s, s:s, s:b}}, {s:s, s:b, s:{s:s, s:s}}]}", "instances",
-                  "name", "a", "wanted", 1, "copy", "role", "copy", "leader", "b", "made", 1,
-                  "name", "b", "wanted", 1, "copy", "role", "primary", "leader", "b");
+    json_t *status = json_pack("{s:[{s:s, s:s, s:b, s:{s:s, s:s, s:b}}, {s:s, s:b, s:{s:s, s:s}}]}",
+                               "instances", "name", "a", "phase", "online", "wanted", 1, "copy",
+                               "role", "copy", "leader", "b", "made", 1, "name", "b", "wanted", 1,
+                               "copy", "role", "primary", "leader", "b");
     hf_plan_take_status(status, &input);
     json_decref(status);
     says_of_arrays("b: a person can promote a, which may lack commits\n" BARE);
     assert_int_equal(input.instances[1].priority, priority);
     assert_true(input.instances[0].priority < priority);
-    spec.instances[1].copies.follows = 0;
+    spec.instances[2].copies = (struct hf_copies_spec){.follows = 1, .delay_ms = 1000};
+    hf_plan_input_from_spec(&spec, &input);
+    assert_true(input.instances[2].priority < input.instances[1].priority);
+    spec.instances[1].copies.follows = spec.instances[2].copies.follows = 0;
     hf_plan_input_from_spec(&spec, &input);
     says_of_arrays("");
 }
