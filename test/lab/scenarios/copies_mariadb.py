@@ -85,15 +85,15 @@ def _swap(world, client, to, other):
            == made, "it follows with what it has")
 
 
-def _hold_back(world, client):
+def _hold_back(world, client, source=SOURCE, copy=COPY):
     """The copy acknowledges rows, and applies none of them."""
-    owner = _wait(world, COPY, safe=True)["owner"]
+    owner = _wait(world, copy, safe=True)["owner"]
     world.in_node(owner, ["setsid", "-f", "sh", "-c", '"$@" >/dev/null 2>&1', "-",
-                          *_client(COPY, "LOCK TABLES hf.hf_rows READ; SELECT SLEEP(600)")])
-    wait_until(lambda: "SLEEP(600)" in _sql(world, COPY, "SHOW PROCESSLIST"), SOON_S, "its table is locked")
+                          *_client(copy, "LOCK TABLES hf.hf_rows READ; SELECT SLEEP(600)")])
+    wait_until(lambda: "SLEEP(600)" in _sql(world, copy, "SHOW PROCESSLIST"), SOON_S, "its table is locked")
     client.wait_rows(100, SOON_S)
     count = "SELECT COUNT(*) FROM hf.hf_rows"
-    expect(int(_sql(world, SOURCE, count)) >= int(_sql(world, COPY, count)) + 50, "it has rows to apply")
+    expect(int(_sql(world, source, count)) >= int(_sql(world, copy, count)) + 50, "it has rows to apply")
     return owner
 
 
@@ -148,6 +148,7 @@ def test_copy_of_mariadb(world):
         lab.renew(1)
         cluster.run(cluster.any_member(), "recopy", SOURCE, "--yes")
         _wait(world, SOURCE, safe=True, phase="online")
+        _hold_back(world, client, COPY, SOURCE)     # a reader does not keep it from being promoted
         _swap(world, client, SOURCE, COPY)  # the rows are counted in what was made under load
         _do_without(world, client)
     except BaseException:

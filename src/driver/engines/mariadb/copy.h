@@ -16,6 +16,11 @@
 #define HF_MARIADB_BINLOG "binlog"
 #define HF_MARIADB_RELAY "holdfast-relay"
 #define HF_MARIADB_FOR_EVER "100000000000000" /* milliseconds */
+/* Around a condition on PROCESSLIST: those sessions are ended. 1094: one has gone by itself. */
+#define HF_MARIADB_END_WHERE                                                                       \
+    "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR 1094 BEGIN END; FOR one IN (SELECT ID FROM "    \
+    "information_schema.PROCESSLIST WHERE "
+#define HF_MARIADB_END_THEM ") DO KILL CONNECTION one.ID; END FOR; END"
 
 /* copy_settings.c. Adds what a member's server needs, behind all that people have stated. */
 bool hf_mariadb_copy_arguments(const struct hf_driver_request *request,

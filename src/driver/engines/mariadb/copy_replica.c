@@ -29,6 +29,10 @@ static const char faithful[] =
     "GLOBAL sync_relay_log = 1, GLOBAL sync_binlog = 1, GLOBAL innodb_flush_log_at_trx_commit = 1, "
     "GLOBAL slave_net_timeout = 2, GLOBAL rpl_semi_sync_slave_kill_conn_timeout = 1";
 
+/* The locks of one, as of a dump, would hold up the promotion, or the writers after it. */
+static const char end_readers[] = HF_MARIADB_END_WHERE
+    "ID <> CONNECTION_ID() AND USER NOT IN ('system user', 'event_scheduler')" HF_MARIADB_END_THEM;
+
 static bool ask(struct hf_mariadb *own, const struct hf_driver_request *request,
                 const char *statement)
 {
@@ -171,6 +175,7 @@ static bool promote(struct hf_mariadb *own, const struct hf_driver_request *requ
         return fail(own, "it was not copied to its end");
     if (found != HF_FOUND_COPY && found != HF_FOUND_OTHER)
         return ask(own, request, "SELECT 1");
+    (void)ask(own, request, end_readers);
     return drain(own, request, &applied) && ask(own, request, "RESET SLAVE ALL") &&
            ask(own, request, "SET GLOBAL rpl_semi_sync_slave_enabled = 0") &&
            hf_mariadb_await(own, request, hf_monotonic_ms() + ASK_MS) &&

@@ -61,13 +61,9 @@ bool hf_mariadb_end_of_senders(const struct hf_driver_request *request, struct h
     struct hf_error error;
     if (hf_mariadb_copy_login(request, &login, &error) < 0)
         return false;
-    hf_strbuf_addf(out,
-                   "BEGIN NOT ATOMIC DECLARE CONTINUE HANDLER FOR %d BEGIN END; FOR sender IN "
-                   "(SELECT ID FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump' "
-                   "AND USER = ",
-                   ER_NO_SUCH_THREAD);
+    hf_strbuf_add(out, HF_MARIADB_END_WHERE "COMMAND = 'Binlog Dump' AND USER = ");
     hf_mariadb_quote(login.login, out);
-    hf_strbuf_add(out, ") DO KILL CONNECTION sender.ID; END FOR; END");
+    hf_strbuf_add(out, HF_MARIADB_END_THEM);
     explicit_bzero(&login, sizeof(login));
     return hf_strbuf_ok(out);
 }
