@@ -507,7 +507,8 @@ static void a_primary_that_waits_for_the_other_site(void **unused)
 static void what_was_kept_is_discarded_only_by_its_name(void **unused)
 {
     (void)unused;
-    assert_null(ask(HF_CONTROL_RECOPY, COPY, "", false));
+    HAS(ask(HF_CONTROL_RECOPY, COPY, "", false), "text", "the only safe copy");
+    assert_null(ask(HF_CONTROL_RECOPY, COPY, "standby", false));
     assert_string_equal(str(ask(HF_CONTROL_RECOPY, MSGBOX, "msgbox", false), "code"), "is-primary");
     promote_by_itself();
     HAS(ask(HF_CONTROL_RECOPY, MSGBOX, "", false), "text", "GONE FOR GOOD");

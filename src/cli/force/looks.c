@@ -175,6 +175,7 @@ static enum hf_force_disk look(const struct job *job)
     const struct hf_spec *spec = &hf_force_state(job->force)->spec;
     uint8_t first[BLOCK];
     const char *device = job->disk ? job->disk->device : spec->cluster.witness_disk;
+    errno = ENODATA; /* of a read that is only short */
     int fd = open(device, O_RDONLY | O_DIRECT | O_CLOEXEC);
     if (fd < 0 || !read_block(fd, 0, first)) {
         (void)fprintf(stderr, "%s cannot be read: %s\n", device, strerror(errno));

@@ -79,7 +79,10 @@ static bool add_list(struct hf_strbuf *out, const char *before, const json_t *li
 static void show_instance(const json_t *one, struct hf_strbuf *out)
 {
     hf_strbuf_addf(out, "  %s: ", hf_json_str(one, "name"));
-    if (add_list(out, "NOT SERVED, and its data is lost unless this comes back: ",
+    if (add_list(out,
+                 hf_json_true(one, "in_doubt")
+                     ? "NOT SERVED until a copy of it is promoted, or this comes back: "
+                     : "NOT SERVED, and its data is lost unless this comes back: ",
                  json_object_get(one, "disks_gone"), NULL))
         hf_strbuf_add(out, "; it cannot be reserved against the lost nodes now");
     else if (hf_json_true(one, "in_doubt"))

@@ -198,7 +198,10 @@ static json_t *recopy(struct ask *ask)
                        " copies.required needs it: THE COMMITS OF %s WAIT until it is "
                        "made, unless it is taken offline first.",
                        ask->lead_name);
-    if (copy->role == HF_COPY_KEPT || unheard || needed)
+    bool last = copy->stand == HF_STAND_SAFE && hf_copies_safe(ask->state, ask->i, NULL) == 1;
+    if (last)
+        hf_strbuf_add(&ask->text, " It is the only safe copy: until it is made, none is promoted.");
+    if (copy->role == HF_COPY_KEPT || unheard || needed || last)
         (void)snprintf(ask->loss.typed, sizeof(ask->loss.typed), "%s", ask->name);
     return NULL;
 }

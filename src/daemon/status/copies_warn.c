@@ -89,7 +89,7 @@ static void advise_cut_off(const struct of *of, const json_t *own, bool site,
     if (least_free(of) < FULL)
         (void)snprintf(
             ret, HF_ERROR_TEXT_MAX, "%s",
-            "Its disk is full: make it larger, or max_wal_size in its engine.settings smaller.");
+            "Its disk is full: make it larger, or have it keep less log (engine.settings).");
     else if (answers && of->state->spec.instances[of->i].copies.delay_ms)
         (void)snprintf(
             ret, HF_ERROR_TEXT_MAX, "%s",

@@ -22,7 +22,7 @@ static const struct miss {
      true},
     {"short", "most of that passes before any log is replayed",
      "No checkpoint shortens noticing, takeover and start (`recovery` in holdfast status --json on "
-     "its owner): state a longer recovery.within.",
+     "its owner): state a longer recovery.within, or a shorter timings.patience.",
      false},
     {"costly", "that would cost too much (a stated one is kept at any cost)", NULL, true},
     {"fixed", "a setting of your own lets its log grow beyond that",

@@ -228,6 +228,18 @@ static void warn_not_served(const struct hf_status_input *input, json_t *list, u
                          text[0] ? ": " : "", text));
 }
 
+static bool copy_has_its_node(const struct hf_state *state, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    uint64_t possible = hf_spec_possible(&state->spec, &state->spec.instances[i]);
+    for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++) {
+        const struct hf_instance_state *one = &state->instances[members[k]];
+        if (members[k] != i && one->owner != HF_NODE_NONE && possible >> one->owner & 1)
+            return true;
+    }
+    return false;
+}
+
 static void warn_no_next(const struct hf_status_input *input, json_t *list, uint16_t i)
 {
     const struct hf_state *state = input->state;
@@ -237,9 +249,11 @@ static void warn_no_next(const struct hf_status_input *input, json_t *list, uint
         hf_status_next(input, i) != HF_NODE_NONE)
         return;
     const char *name = state->spec.instances[i].name;
+    bool displaces = copy_has_its_node(state, i);
     json_t *warning =
-        hf_warning(list, "no-next", "%s has no node to fail over to: if %s fails, it stops", name,
-                   hf_name_node(&state->spec, now->owner));
+        hf_warning(list, "no-next", "%s has no %snode to fail over to: if %s fails, %s", name,
+                   displaces ? "free " : "", hf_name_node(&state->spec, now->owner),
+                   displaces ? "a copy of it has to make room" : "it stops");
     char hint[HF_NAME_MAX + 64];
     (void)snprintf(hint, sizeof(hint), "What stands in the way: holdfast why %s", name);
     hf_warning_hint(warning, hint);

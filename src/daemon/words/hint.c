@@ -147,6 +147,7 @@ static const struct hint hints[] = {
     {HF_REASON_COPY_NOT_MADE, "How far it is, or what holds it up: holdfast why {other}"},
     {HF_REASON_COPY_NOT_SAFE, "How much may be missing: holdfast promote {other} --dry-run"},
     {HF_REASON_SOURCE_SERVES, "holdfast status tells how far behind it is."},
+    {HF_REASON_CONFIG_LEADER, "To keep only {other}: man holdfast-promote."},
     {HF_REASON_IS_PRIMARY, "To copy it anew, promote one of its copies first."},
     {HF_REASON_PROMOTION_BUSY, "What it waits for: holdfast status"},
     {HF_REASON_STATE_DIFFERS, "Restart it: systemctl restart holdfastd. It takes the state from "

@@ -228,6 +228,7 @@ def test_copy_set_up_with_slips(world):
            f"that it waited does not count as the start of its server: {start}")
     family.run("recopy", "orders-late", "--yes")
     family.wait("orders-late", "is made", made=True, phase="online")
+    expect("a copy of it has to make room" in " ".join(family.run("status").split()), "no node is free")
     family.sql("CREATE TABLE wrong AS SELECT 1")
     flushed = "SELECT count(*) FROM pg_stat_replication WHERE flush_lsn >= '{}'".format(
         family.sql("SELECT pg_current_wal_flush_lsn()"))
@@ -240,3 +241,6 @@ def test_copy_set_up_with_slips(world):
     family.sql("ALTER SYSTEM SET synchronous_commit = local")
     family.sql("SELECT pg_reload_conf()")
     family.wait("orders-copy", "is not safe when commits do not wait", safe=False)
+    family.wait("orders-copy", "says why", stand="out",
+                not_safe="a setting of orders keeps its commits from waiting for copies")
+    expect("synchronous_commit is neither" in family.of("orders")["text"], "and which")

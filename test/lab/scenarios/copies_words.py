@@ -41,6 +41,14 @@ def test_copies_are_drilled_and_their_loss_is_told(world):
            "who looks for an address for reading is told")
     world.lab.renew(family.lun("orders"))
     _nothing_fails(family)
+    family.run("offline", "orders-copy", "--yes")       # it alone is kept, as holdfast-promote(1) says
+    refused = family.attempt("apply", "-", "--yes", stdin=family.yaml(["orders"]).replace("required: 1", ""))
+    expect("To keep only orders-copy" in refused.err, f"the way on is named: {refused}")
+    family.copies = ""
+    world.cluster.apply(family.yaml(["orders-copy"]).replace(family.address_of("orders-copy"), family.address), "db1",
+                        "--yes")
+    family.run("online", "orders-copy", "--yes")
+    family.sql("CREATE TABLE alone ()")
 
 
 def test_copy_that_cannot_run_is_not_counted_on(world):

@@ -277,6 +277,9 @@ static uint32_t one_round(struct lead *lead, bool all)
         said |= k == copy->self ? 0 : judge_other(lead, k, now_ms);
         spared |= (uint8_t)((copy->awaited >> k & 1 && lead->other[k].steady_ms) << k);
     }
+    /* Else it would be named, and let go, for ever: each time a new stream begins to judge. */
+    for (unsigned k = 0; k < HF_MEMBERS_MAX && !(said & HF_SAID_IN_FORCE); k++)
+        said &= ~HF_SAID_NEAR(k);
     if (said & HF_SAID_IN_FORCE && !lead->proved_from && all_in_place(lead))
         prove(lead, now_ms + 40);
     if (all && lead->main.pg)
