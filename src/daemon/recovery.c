@@ -138,6 +138,16 @@ static bool fenced_alike(const void *spec, const char *one, const char *other)
     return k != HF_INSTANCE_NONE && hf_spec_reserves(spec, i) == hf_spec_reserves(spec, k);
 }
 
+static bool same_engine(const void *user, const char *one, const char *other)
+{
+    const struct hf_spec *spec = user;
+    if (strcmp(one, other) == 0)
+        return true;
+    uint16_t i = hf_spec_find_instance(spec, one), k = hf_spec_find_instance(spec, other);
+    return k != HF_INSTANCE_NONE &&
+           spec->instances[i].engine.type == spec->instances[k].engine.type;
+}
+
 bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
                      struct hf_recovery_estimate *ret)
 {
@@ -148,7 +158,8 @@ bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
     hf_core_local_view(daemon->core, instance, &here);
     if (here.phase != HF_ONLINE || log_bytes == HF_RECOVERY_UNKNOWN)
         return false;
-    const struct hf_recovery_past past = {all->samples, all->count, fenced_alike, &state->spec};
+    const struct hf_recovery_past past = {all->samples, all->count, fenced_alike, same_engine,
+                                          &state->spec};
     hf_recovery_expect(&past, state->spec.instances[instance].name, log_bytes,
                        detect_ms(state, instance, here.patience_ms), ret);
     hf_recovery_assume(ret, all->now[instance].likely_rate);

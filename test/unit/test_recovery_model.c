@@ -38,10 +38,16 @@ static bool fenced_alike(const void *diskless, const char *instance, const char 
     return (strcmp(instance, diskless) == 0) == (strcmp(other, diskless) == 0);
 }
 
+static bool same_engine(const void *unused, const char *instance, const char *other)
+{
+    (void)unused;
+    return (strcmp(instance, "shop") == 0) == (strcmp(other, "shop") == 0);
+}
+
 static struct hf_recovery_estimate expect(const char *instance, uint64_t log_bytes)
 {
     struct hf_recovery_estimate ret;
-    const struct hf_recovery_past past = {samples, count, fenced_alike, "keys"};
+    const struct hf_recovery_past past = {samples, count, fenced_alike, same_engine, "keys"};
     hf_recovery_expect(&past, instance, log_bytes, 1100, &ret);
     return ret;
 }
@@ -129,6 +135,20 @@ static void test_fenced_otherwise(void **state)
     assert_int_equal(expect("keys", 0).takeover_ms, 22000);
 }
 
+/* A slow replay of one engine would tighten the limit of another, and pass for measured. */
+static void test_another_engine(void **state)
+{
+    (void)state;
+    took("shop", 0, 900, NO);
+    took("shop", 40 * MIB, 4900, 250);
+    struct hf_recovery_estimate e = expect("msgbox", 100 * MIB);
+    assert_true(hf_recovery_is_assumed(&e));
+    assert_int_equal(e.rate, HF_RECOVERY_RATE);
+    assert_int_equal(e.start_ms, HF_RECOVERY_START_MS);
+    assert_int_equal(e.takeover_ms, 250);
+    assert_int_equal(expect("shop", 0).rate, 10 * MIB);
+}
+
 /* One slow start does not count; of an even number the middle between the two. */
 static void test_medians(void **state)
 {
@@ -198,6 +218,7 @@ int main(void)
         cmocka_unit_test_setup(test_log_that_says_nothing, begin),
         cmocka_unit_test_setup(test_own_before_others, begin),
         cmocka_unit_test_setup(test_fenced_otherwise, begin),
+        cmocka_unit_test_setup(test_another_engine, begin),
         cmocka_unit_test_setup(test_medians, begin),
         cmocka_unit_test_setup(test_only_the_newest, begin),
         cmocka_unit_test_setup(test_quicker_than_a_start, begin),

@@ -160,8 +160,9 @@ static int show(const struct hf_validate_input *input, const struct wanted *want
     hf_table_free(table);
     if (out.length == 0)
         hf_strbuf_add(&out,
-                      wanted->must_see
-                          ? "no disk is free that all its possible owners see\n"
+                      wanted->must_see ? "no disk is free that all its possible owners see\n"
+                      : wanted->all
+                          ? "no node sees a disk\n"
                           : "no disk is seen by more than one node; --all lists the others\n");
     return hf_answer_print(&out);
 }

@@ -29,15 +29,22 @@ static uint64_t takeover_of(const struct asked *asked, const struct hf_recovery_
     return tells ? sample->takeover_ms : HF_RECOVERY_UNKNOWN;
 }
 
+static bool is_of_its_engine(const struct asked *asked, const struct hf_recovery_sample *sample)
+{
+    const struct hf_recovery_past *past = asked->past;
+    return !past->same_engine || past->same_engine(past->user, asked->instance, sample->instance);
+}
+
 static uint64_t start_of(const struct asked *asked, const struct hf_recovery_sample *sample)
 {
-    (void)asked;
-    return sample->log_bytes <= HF_RECOVERY_LITTLE ? sample->engine_ms : HF_RECOVERY_UNKNOWN;
+    bool tells = sample->log_bytes <= HF_RECOVERY_LITTLE && is_of_its_engine(asked, sample);
+    return tells ? sample->engine_ms : HF_RECOVERY_UNKNOWN;
 }
 
 static uint64_t rate_of(const struct asked *asked, const struct hf_recovery_sample *sample)
 {
-    if (sample->log_bytes == HF_RECOVERY_UNKNOWN || sample->log_bytes < HF_RECOVERY_ENOUGH)
+    if (sample->log_bytes == HF_RECOVERY_UNKNOWN || sample->log_bytes < HF_RECOVERY_ENOUGH ||
+        !is_of_its_engine(asked, sample))
         return HF_RECOVERY_UNKNOWN;
     uint64_t start_ms = asked->start_ms;
     uint64_t replay_ms = sample->engine_ms > start_ms ? sample->engine_ms - start_ms : 1;

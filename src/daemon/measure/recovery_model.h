@@ -16,7 +16,7 @@
  *           rates are of a log with all pages whole, which is larger by its swell, in percent.
  *
  * Each median is over the newest HF_RECOVERY_NEWEST measurements of this instance; when there is
- * none, over those of all instances (takeovers: that are fenced alike); before any, the default
+ * none, over those of its engine (takeovers: of those fenced alike); before any, the default
  * below stands in. Medians, since one start on a busy machine must not spoil the answer. Two things
  * are not modelled: a file system with much to replay of its own, and pages that have to be read
  * again; both are in the measured rate as far as they were in the measured recoveries.
@@ -69,6 +69,8 @@ struct hf_recovery_past {
     size_t count;
     /* Whether a takeover of the other instance tells of one of this; NULL = of any. */
     bool (*fenced_alike)(const void *user, const char *instance, const char *other);
+    /* The same of its starts and replays. */
+    bool (*same_engine)(const void *user, const char *instance, const char *other);
     const void *user;
 };
 

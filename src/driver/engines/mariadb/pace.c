@@ -160,7 +160,7 @@ static void keep(struct pace *pace)
         return;
     pace->reply->pace.means = HF_PACE_SETTINGS;
     (void)snprintf(pace->reply->text, sizeof(pace->reply->text),
-                   "innodb_io_capacity = %" PRIu64 "%s", to[CAPACITY],
+                   "writing ahead, at innodb_io_capacity = %" PRIu64 "%s", to[CAPACITY],
                    bounded ? ", all that innodb_io_capacity_max allows" : "");
 }
 
