@@ -24,6 +24,7 @@
 
 #define OURS HF_ASKED_BY(HF_ASKER_TARGETS)
 #define DEADLINE_MS 20000u
+#define STEADY_MS 6000u
 #define SELDOM_MS 10000u
 #define PROBES_A_TIMEOUT 3u
 
@@ -41,6 +42,7 @@ struct kept {
     int file_error; /* that was at its file in /run: an errno; else 0 */
     bool stays;     /* settings of ours, although they were to be given back */
     uint32_t means; /* enum hf_pace_means */
+    bool by_itself; /* as the driver says */
     uint32_t told_permille;
     const char *miss; /* NULL = it is kept */
     char how[HF_DRIVER_TEXT_MAX];
@@ -79,8 +81,8 @@ static uint32_t interval_ms(const struct kept *kept)
     if (kept->failed || !kept->limit)
         return SELDOM_MS;
     switch ((enum hf_pace_means)kept->means) {
-    case HF_PACE_SETTINGS:
-        return 2000;
+    case HF_PACE_SETTINGS: /* each look is a session, which takes from the server's throughput */
+        return kept->by_itself && kept->target.cost_known && !kept->target.over ? STEADY_MS : 2000;
     case HF_PACE_COMMANDS:
         return 1000;
     case HF_PACE_OWN:
@@ -235,6 +237,7 @@ static void tell(struct hf_targets *targets, uint16_t i, const struct hf_driver_
     kept->file_error = failed && reply->pace.at_file ? reply->error : 0;
     kept->failed = failed;
     kept->means = means;
+    kept->by_itself = !failed && reply->pace.by_itself;
     kept->told_permille = cost;
     (void)snprintf(kept->how, sizeof(kept->how), "%s", how);
 }

@@ -145,6 +145,7 @@ struct hf_driver_reply {
         struct hf_driver_paced { /* the counters only grow while the engine runs */
             uint32_t means;      /* enum hf_pace_means */
             bool at_file;        /* it failed at the file in which limits are noted */
+            bool by_itself;      /* these settings keep the limit whatever the load */
             uint64_t position;   /* in its log, bytes */
             uint64_t written;    /* bytes of pages, for its checkpoints */
             uint64_t waited_ms;  /* by those for the disk; 0 = it does not say */

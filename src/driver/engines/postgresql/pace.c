@@ -274,6 +274,7 @@ static void set(struct pace *pace, const struct limit *told)
     }
     (void)snprintf(text, sizeof(text), "max_wal_size = %" PRIu64 "MB", limit >> MIB_SHIFT);
     say(pace, HF_PACE_SETTINGS, text);
+    pace->reply->pace.by_itself = true;
 }
 
 static void choose(struct pace *pace)
