@@ -1,6 +1,6 @@
 """What holdfastd keeps goes by what is there; what all instances share may die."""
 
-from support.world import INSTANCES, YAML, expect, wait_until
+from support.world import INSTANCES, PATIENT, expect, wait_until
 
 # A hundred instances keep three nodes busy for long, and the other labs with them.
 ALONE = ("state_is_sized_by_what_is_there",)
@@ -28,7 +28,8 @@ def _restart(world, node):
 
 def test_state_is_sized_by_what_is_there(world):
     """On the node that was given the file, and on one that was told."""
-    text = YAML.read_text(encoding="utf-8")
+    text = PATIENT + world.yaml
+    world.allow_slow_restarts()
     for node in world.lab.nodes:
         node.put("[Service]\nExecStart=/usr/bin/sleep infinity\n", TEMPLATE)
     for node in ("db1", "db3"):      # pages that earlier instances have touched stay with a daemon
