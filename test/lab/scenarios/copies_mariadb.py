@@ -1,5 +1,6 @@
 """MariaDB with a copy: no acknowledged row is lost, though the copy had only received it when it lost its power."""
 
+import re
 from concurrent.futures import ThreadPoolExecutor
 
 from support.client import MariadbClient
@@ -168,6 +169,18 @@ def _write(world):
             SOURCE, f"DO SLEEP({n} / 10); INSERT INTO hf.more VALUES ({n})"), timeout=SOON_S), range(WRITERS)))
 
 
+def _lose_with_its_answer(world, node):
+    """The copy has a commit, and its node is lost before the source hears that."""
+    world.in_node(node, f"sysctl -qw net.ipv4.conf.all.rp_filter=0 net.ipv4.conf.public0.rp_filter=0 && "
+                        f"ip route add blackhole {ADDRESS}/32")
+    with ThreadPoolExecutor(1) as beside:
+        commit = beside.submit(world.in_node, "db1", _client(SOURCE, "CREATE DATABASE unheard"), timeout=SOON_S)
+        wait_until(lambda: re.search("unheard|Slave_running.OFF", world.in_node(node, _client(
+            COPY, "SHOW DATABASES; SHOW STATUS LIKE 'Slave_running'")).out), SOON_S, "it has it, or gets no more")
+        world.lab.power_off(node)
+        commit.result()
+
+
 def test_copy_of_mariadb_comes_back(world):
     """On another node, while its source has the old connection still: with commits that wait, and with none."""
     _prepare(world)
@@ -182,6 +195,9 @@ def test_copy_of_mariadb_comes_back(world):
     world.lab.power_off("db3")
     _wait(world, COPY, owner="db2", streams=True)
     _write(world)
+    world.lab.power_on("db3")
+    world.cluster.wait_members(3)
+    _lose_with_its_answer(world, "db2")
     expect(world.in_node("db1", ["cat", f"/run/holdfast/{SOURCE}/mariadb.pid"]).out == engine, "its source runs on")
     wait_until(lambda: _sql(world, COPY, "SELECT COUNT(*) FROM hf.more") == str(2 * WRITERS), SOON_S, "it has them")
     _sql(world, SOURCE, "ALTER USER copier IDENTIFIED BY 'other'")

@@ -47,9 +47,7 @@ enum hf_source_said hf_mariadb_source_open(const struct hf_driver_request *reque
                                            unsigned connect_s, unsigned answer_s, MYSQL **ret,
                                            struct hf_error *error);
 bool hf_mariadb_source_refuses(const struct hf_driver_request *request, struct hf_error *error);
-/* Adds the statement by which a source ends the senders of that login. */
-bool hf_mariadb_end_of_senders(const struct hf_driver_request *request, struct hf_strbuf *out);
-/* Has the source run it, if that answers at once. */
+/* Those of that login, if the source answers at once. */
 void hf_mariadb_source_end_senders(const struct hf_driver_request *request);
 
 /* copy_relay.c: the last transaction of each domain. */

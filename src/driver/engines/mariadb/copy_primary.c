@@ -18,13 +18,13 @@
 
 #define ASK_MS 2000u
 #define SILENT_MS 500u
-#define GONE_MS 2000u /* a copy that hears nothing for so long gives its connection up */
 #define NEAR_MS 1000u
 #define STRANGER_MS 300u /* the sender of a copy that has come back ends in that time */
 #define FINDS_S 5u       /* after its start its copy has to find it first */
 #define TELL_MS 1000u
 #define PURGE_MS 10000u
 
+/* LEVEL: the newest sender that has sent all; 0 = none. */
 enum { LOGS, ENCRYPTS, ENABLED, STRICT, ON, CLIENTS, WAITING, ACKED, UNACKED, UP_S, LEVEL, FACTS };
 
 #define STATUS(name) "SUM(IF(VARIABLE_NAME = '" name "', VARIABLE_VALUE, 0)), "
@@ -37,7 +37,7 @@ static const char question[] =
     "@@rpl_semi_sync_master_timeout >= " HF_MARIADB_FOR_EVER " AND @@sync_binlog = 1, "
     "SUM(VARIABLE_NAME = 'RPL_SEMI_SYNC_MASTER_STATUS' AND VARIABLE_VALUE = 'ON'), "
     SEMI("CLIENTS") SEMI("WAIT_SESSIONS") SEMI("YES_TX") SEMI("NO_TX") STATUS("UPTIME")
-    "(SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump' AND "
+    "(SELECT IFNULL(MAX(ID), 0) FROM information_schema.PROCESSLIST WHERE COMMAND = 'Binlog Dump' AND "
     "STATE LIKE '%has sent all binlog%')) FROM information_schema.GLOBAL_STATUS "
     "WHERE VARIABLE_NAME LIKE 'RPL_SEMI_SYNC_MASTER%' OR VARIABLE_NAME = 'UPTIME'";
 /* clang-format on */
@@ -51,7 +51,7 @@ struct lead {
     bool told, streams, filters;   /* the server was; its copy does; the binary log does */
     bool looked, proved, answered; /* at its filters; the copy is; the commit of the proof was */
     uint64_t acked, unacked;       /* commits: at the last look; when the proof began */
-    bool cut_off;                  /* its sender was ended, and no commit has come through since */
+    uint64_t sender;               /* the last one that was level while commits came through */
     uint64_t moved_ms, level_ms, alone_ms, purge_ms;
 };
 
@@ -129,15 +129,13 @@ static void forget_proof(struct lead *lead)
     hf_mariadb_close(&lead->probe);
 }
 
-/* Before its copy comes back on another connection (copy_source.c). Once: it may only be slow. */
-static void cut_off(struct lead *lead, uint64_t now_ms)
+/* What a copy got just before it lost its connection is not sent, nor acknowledged, again: that
+ * commit waits until a later one is. So one of ours follows it over the new connection. */
+static bool needs_commit(const struct lead *lead, bool silent)
 {
-    struct hf_strbuf HF_STRBUF_CLEANUP statement;
-    bool gone = now_ms >= lead->moved_ms + GONE_MS;
-    hf_strbuf_init(&statement);
-    if (gone && !lead->cut_off && hf_mariadb_end_of_senders(lead->request, &statement))
-        (void)ask(lead, statement.data);
-    lead->cut_off = gone;
+    uint64_t level = lead->facts[LEVEL];
+    return !lead->proved || lead->answered || lead->probe.state != HF_MARIADB_CLOSED ||
+           (silent && level && level != lead->sender);
 }
 
 static uint32_t judge_copy(struct lead *lead, uint64_t now_ms)
@@ -148,7 +146,8 @@ static uint32_t judge_copy(struct lead *lead, uint64_t now_ms)
     if (!facts[WAITING] || facts[ACKED] != lead->acked || !lead->moved_ms || facts[UP_S] < FINDS_S)
         lead->moved_ms = now_ms;
     lead->acked = facts[ACKED];
-    cut_off(lead, now_ms);
+    if (facts[LEVEL] && lead->moved_ms == now_ms)
+        lead->sender = facts[LEVEL];
     bool silent = awaited && now_ms >= lead->moved_ms + SILENT_MS;
     lead->reply.copies.held = (uint8_t)((awaited && hf_copy_is_held(lead->moved_ms, now_ms)) << k);
     bool only = lead->streams && facts[CLIENTS] == 1;
@@ -156,7 +155,7 @@ static uint32_t judge_copy(struct lead *lead, uint64_t now_ms)
         lead->level_ms = now_ms;
     if (facts[CLIENTS] > lead->streams)
         forget_proof(lead);
-    else if (awaited && only && lead->looked && !lead->proved)
+    else if (awaited && only && lead->looked && needs_commit(lead, silent))
         prove(lead, now_ms + 40);
     bool near = only && !silent && lead->level_ms && now_ms < lead->level_ms + NEAR_MS;
     return (near ? HF_SAID_NEAR(k) : 0) | (silent ? HF_SAID_SILENT(k) : 0) |

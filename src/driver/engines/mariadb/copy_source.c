@@ -55,7 +55,7 @@ bool hf_mariadb_source_refuses(const struct hf_driver_request *request, struct h
 }
 
 /* Everybody may end the sessions of his own login. */
-bool hf_mariadb_end_of_senders(const struct hf_driver_request *request, struct hf_strbuf *out)
+static bool end_of_senders(const struct hf_driver_request *request, struct hf_strbuf *out)
 {
     struct hf_credentials login;
     struct hf_error error;
@@ -75,8 +75,7 @@ void hf_mariadb_source_end_senders(const struct hf_driver_request *request)
     MYSQL *source;
     hf_strbuf_init(&statement);
     if (hf_mariadb_source_open(request, BRIEF_S, BRIEF_S, &source, &error) == HF_SOURCE_ADMITS &&
-        hf_mariadb_end_of_senders(request, &statement) &&
-        mysql_query(source, "SET sql_mode = ''") == 0)
+        end_of_senders(request, &statement) && mysql_query(source, "SET sql_mode = ''") == 0)
         (void)mysql_query(source, statement.data);
     mysql_close(source);
 }
