@@ -46,12 +46,15 @@ def stopped_cleanly(starts):
     return CRASHED not in starts
 
 
-def _all_stopped_cleanly(world, before):
-    """Each instance has started since, on data that its server had closed."""
+def all_stopped_cleanly(world, before):
+    """Each instance starts again, on data that its server had closed. That it is called online does not say so: a
+    node that was stopped before it, and is back first, knows no better."""
+    def since(name):
+        return [start for n in world.lab.nodes for start in _starts(world, name, n.name)[len(before[name][n.name]):]]
     for name in INSTANCES:
-        new = {n.name: _starts(world, name, n.name)[len(before[name][n.name]):] for n in world.lab.nodes}
-        found = [start for starts in new.values() for start in starts]
-        expect(found and stopped_cleanly(found), f"{name} was shut down properly: {new}")
+        wait_until(lambda n=name: since(n), BACK_S, f"{name} starts again")
+        world.cluster.wait_online(name)
+        expect(stopped_cleanly(since(name)), f"{name} was shut down properly: {since(name)}")
 
 
 def all_starts(world):
@@ -162,7 +165,7 @@ def test_two_stopped_at_once(world):
             world.in_node(node, ["systemctl", "start", "holdfastd"])
         for node in ("db1", "db2"):
             back(world, node, "db3")
-    _all_stopped_cleanly(world, before)
+    all_stopped_cleanly(world, before)
 
 
 def test_all_switched_off(world):
@@ -181,7 +184,7 @@ def test_all_switched_off(world):
         world.cluster.wait_online(name)
     for node in world.lab.nodes:
         back(world, node.name)
-    _all_stopped_cleanly(world, before)
+    all_stopped_cleanly(world, before)
 
 
 def test_daemons_stopped_everywhere(world):
@@ -197,7 +200,7 @@ def test_daemons_stopped_everywhere(world):
         world.cluster.wait_online(name)
     for node in world.lab.nodes:
         back(world, node.name)
-    _all_stopped_cleanly(world, before)
+    all_stopped_cleanly(world, before)
 
 
 def test_stop_without_quorum(world):

@@ -1,8 +1,8 @@
 """Two nodes and a witness: one is rebooted in order, or both are switched off."""
 
-from scenarios.orderly import BACK_S, ENDED_S, all_starts, back, stopped_cleanly
+from scenarios.orderly import BACK_S, ENDED_S, all_starts, all_stopped_cleanly, back, stopped_cleanly
 from support.pair import all_on, wait_votes
-from support.world import INSTANCES, expect, wait_until, wall_ms
+from support.world import expect, wait_until, wall_ms
 
 CLUSTER = "pair"
 
@@ -34,10 +34,6 @@ def test_both_switched_off(world):
     for node in world.lab.nodes:
         node.wait_ready(BACK_S)
     world.cluster.wait_members(2)
-    for name in INSTANCES:
-        world.cluster.wait_online(name)
-        new = [start for node in world.lab.nodes
-               for start in all_starts(world)[name][node.name][len(before[name][node.name]):]]
-        expect(new and stopped_cleanly(new), f"{name} was shut down properly: {new}")
+    all_stopped_cleanly(world, before)
     for node in world.lab.nodes:
         back(world, node.name)
