@@ -53,7 +53,8 @@ static uint64_t apart_nodes(const struct hf_plan_input *input, const int8_t *pla
 {
     uint64_t nodes = 0;
     for (unsigned i = 0; i < input->n_instances; i++) {
-        if (place[i] < 0 || !hf_plan_is_apart(input, i, instance))
+        bool names_any = input->instances[i].n_apart || input->instances[instance].n_apart;
+        if (!names_any || place[i] < 0 || !hf_plan_is_apart(input, i, instance))
             continue;
         nodes |= hf_plan_bit((unsigned)place[i]);
         *ret_other = (uint16_t)i;

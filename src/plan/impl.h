@@ -9,6 +9,8 @@ _Static_assert(HF_NODES_MAX == HF_PLACE_NODES_MAX, "a plan's nodes are the optim
 _Static_assert(HF_INSTANCES_MAX <= HF_PLACE_INSTANCES_MAX, "a plan's instances fit the optimiser");
 _Static_assert(HF_RESOURCES == HF_PLACE_RESOURCES_MAX, "the resources are the same");
 
+#define HF_PLAN_TIDY_PART 3u /* of a sketch's steps, for fewer moves */
+
 /* The answer that served most, of the losses so far of as many nodes. */
 struct hf_plan_pattern {
     uint64_t lost; /* 0: there is none */
@@ -41,7 +43,7 @@ struct hf_plan_solver {
     struct hf_place_values values; /* of simple */
     int8_t simple[HF_INSTANCES_MAX];
     bool optimal, proved;
-    bool simply;    /* by the simple rule where that serves all: quick, and not always the best */
+    bool simply;    /* only what is served counts: the simple rule where that serves all */
     bool by_number; /* possible owners that nobody prefers: the first comes first, not all alike */
 };
 

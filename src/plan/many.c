@@ -104,7 +104,10 @@ static bool offer(struct hf_plan_solver *s, struct answer *best, const int8_t *n
 
 static uint64_t search_whole(struct hf_plan_solver *s, uint64_t steps, struct answer *best)
 {
-    hf_place_solve(&s->problem, &s->ws, steps, &s->result);
+    if (s->n_wanted <= WHOLE_MAX)
+        hf_place_solve(&s->problem, &s->ws, steps, &s->result);
+    else
+        hf_place_sketch(&s->problem, &s->ws, steps, steps / HF_PLAN_TIDY_PART, &s->result);
     (void)offer(s, best, s->result.node);
     s->optimal |= s->result.status == HF_PLACE_OPTIMAL;
     s->proved |= s->result.n_classes_proved == s->result.values.n_classes;

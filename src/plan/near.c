@@ -142,7 +142,7 @@ uint64_t hf_plan_place_near(struct hf_plan_solver *s, uint64_t steps, int8_t *no
         return 0;
     choose_movable(&c, s->least_first);
     cut_relations(&c);
-    hf_place_solve(&s->part, &s->ws, steps, &s->result);
+    hf_place_sketch(&s->part, &s->ws, steps, steps / HF_PLAN_TIDY_PART, &s->result);
     for (unsigned k = 0; k < s->part.n_instances; k++)
         node[c.row_of[k]] = s->result.node[k];
     return s->result.steps + hf_plan_overhead(&s->part);

@@ -45,10 +45,20 @@ static int64_t unlimited(const struct hf_plan_input *input, unsigned r)
     return amount(total * UNLIMITED_TIMES);
 }
 
+/* Up to the last that anything demands: the optimiser's time grows with their number. */
+static unsigned resources_demanded(const struct hf_plan_input *input)
+{
+    unsigned count = 1;
+    for (unsigned i = 0; i < input->n_instances; i++)
+        for (unsigned r = count; r < HF_RESOURCES; r++)
+            count = input->instances[i].demand[r] ? r + 1 : count;
+    return count;
+}
+
 static void set_nodes(struct hf_plan_solver *s, const struct hf_plan_input *input)
 {
     s->problem.n_nodes = input->n_nodes;
-    s->problem.n_resources = HF_RESOURCES;
+    s->problem.n_resources = resources_demanded(input);
     for (unsigned r = 0; r < HF_RESOURCES; r++) {
         int64_t most = unlimited(input, r);
         for (unsigned n = 0; n < input->n_nodes; n++) {
@@ -217,6 +227,14 @@ static void take_simple(struct hf_plan_solver *s)
         memcpy(s->result.node, s->simple, s->n_wanted);
 }
 
+static void search(struct hf_plan_solver *s, uint64_t steps)
+{
+    if (s->simply)
+        hf_place_sketch(&s->problem, &s->ws, steps, 0, &s->result);
+    else
+        hf_place_solve(&s->problem, &s->ws, steps, &s->result);
+}
+
 /* Everybody at home, as if it ran there. False: something runs, and that counts. */
 static bool send_home(struct hf_plan_solver *s)
 {
@@ -240,7 +258,7 @@ static void try_from_home(struct hf_plan_solver *s, uint64_t steps)
         return;
     memcpy(s->simple, s->result.node, s->n_wanted);
     s->values = s->result.values;
-    hf_place_solve(&s->problem, &s->ws, steps, &s->result);
+    search(s, steps);
     for (unsigned row = 0; row < s->n_wanted; row++)
         s->problem.instances[row].current = HF_PLACE_NONE;
     s->proved |= s->result.n_classes_proved == s->result.values.n_classes;
@@ -264,7 +282,7 @@ static void solve(struct hf_plan_solver *s, uint64_t steps, bool normal)
 {
     if (s->simply && place_simply(s))
         return;
-    hf_place_solve(&s->problem, &s->ws, steps, &s->result);
+    search(s, steps);
     s->optimal = s->result.status == HF_PLACE_OPTIMAL;
     s->proved = s->result.n_classes_proved == s->result.values.n_classes;
     if (!s->optimal && normal)

@@ -147,6 +147,29 @@ static void test_every_rule_is_kept_whatever_the_workspace_held(void **state)
     }
 }
 
+/* No proof of moves is claimed, and to tidy makes nothing worse. */
+static void test_a_sketch_serves_and_is_tidied(void **state)
+{
+    unsigned index, tidier = 0, served = 0;
+
+    (void)state;
+    for (unsigned seed = 1; seed <= 40; seed++) {
+        make_with_every_rule(seed);
+        hf_place_sketch(&problem, &ws, 200000, 0, &again);
+        hf_place_sketch(&problem, &ws, 200000, 50000, &result);
+        assert_true(hf_place_feasible(&problem, result.node, &index));
+        assert_true(hf_place_compare(&result.values, &again.values) <= 0);
+        tidier += hf_place_compare(&result.values, &again.values) < 0;
+        hf_planner_tight(seed, 16, 100, &problem, &optimum);
+        hf_place_sketch(&problem, &ws, HF_ARRANGE_STEPS, 50000, &result);
+        assert_int_equal(result.status, HF_PLACE_FEASIBLE);
+        assert_honest(hf_planner_reached(&optimum, &result.values));
+        served += hf_planner_reached(&optimum, &result.values) >= 1;
+    }
+    assert_in_range(tidier, 20, 40);
+    assert_in_range(served, 32, 40);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -155,6 +178,7 @@ int main(void)
         cmocka_unit_test(test_with_the_steps_of_a_decision),
         cmocka_unit_test(test_few_large_make_room_for_many_small),
         cmocka_unit_test(test_every_rule_is_kept_whatever_the_workspace_held),
+        cmocka_unit_test(test_a_sketch_serves_and_is_tidied),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -177,3 +177,32 @@ void hf_place_level_cost(struct hf_place_workspace *ws, struct hf_place_result *
     result->bound[HF_PLACE_RANK] = sure ? (uint32_t)(low % ws->model.passive_weight) : 0;
     result->proved[HF_PLACE_RANK] = low == hf_place_cost_of(ws);
 }
+
+/* As walk_down(), but only the last that is found is evaluated. */
+static void slide_down(struct hf_place_workspace *ws, enum hf_place_goal goal, uint64_t patience)
+{
+    uint64_t first = value_of(ws, goal), high = first;
+
+    if (high == 0 || hf_place_steps_left(ws) == 0) {
+        return;
+    }
+    set_limit(ws, goal, high - 1);
+    hf_place_walk_begin(ws);
+    while (high > 0 && hf_place_steps_left(ws) > 0 && hf_place_walk(ws, patience)) {
+        high = goal == HF_PLACE_GOAL_MOVE ? ws->walk.moves : ws->walk.cost;
+        set_limit(ws, goal, high - 1);
+        for (unsigned c = 0; c < ws->limits.n_classes; c++) { /* it may serve more by now */
+            ws->limits.left_out[c] = ws->walk.left_out[c];
+        }
+    }
+    if (high < first) {
+        (void)hf_place_adopt(ws, ws->found);
+    }
+}
+
+void hf_place_tidy(struct hf_place_workspace *ws, uint64_t steps)
+{
+    ws->steps_max = ws->steps + steps;
+    slide_down(ws, HF_PLACE_GOAL_MOVE, steps / 2);
+    slide_down(ws, HF_PLACE_GOAL_COST, steps / 8);
+}

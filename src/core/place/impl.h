@@ -114,6 +114,8 @@ void hf_place_level_serve(struct hf_place_workspace *ws, struct hf_place_result 
 void hf_place_level_moves(struct hf_place_workspace *ws, struct hf_place_result *result);
 void hf_place_level_cost(struct hf_place_workspace *ws, struct hf_place_result *result);
 void hf_place_level_balance(struct hf_place_workspace *ws, struct hf_place_result *result);
+/* count.c: moves, then cost, by local search alone */
+void hf_place_tidy(struct hf_place_workspace *ws, uint64_t steps);
 
 static inline unsigned hf_place_bits(uint64_t mask)
 {
@@ -156,8 +158,10 @@ static inline int64_t hf_place_fullness(const struct hf_place_workspace *ws, con
     for (unsigned r = 0; r < ws->model.n_resources; r++) {
         int64_t cap = ws->model.problem->nodes[n].cap[r];
         int64_t used = load[r] + ws->model.need[i][r];
-        int64_t full = cap > 0 ? (used << 20) / cap : 0;
-        most = full > most ? full : most;
+        if (cap > 0 && used > 0) { /* to divide takes long */
+            int64_t full = (used << 20) / cap;
+            most = full > most ? full : most;
+        }
     }
     return most;
 }

@@ -22,12 +22,7 @@ static void rebase(struct hf_place_workspace *ws)
 /* Above any sum of passive nodes and ranks, as long as that fits; the order is by moves anyhow. */
 static uint32_t order_weight(const struct hf_place_model *m)
 {
-    bool passive = false;
-
-    for (unsigned n = 0; n < m->n_nodes; n++) {
-        passive |= m->problem->nodes[n].passive;
-    }
-    return passive ? (uint32_t)1 << 21 : m->passive_weight;
+    return m->passive ? (uint32_t)1 << 21 : m->passive_weight;
 }
 
 /* Cost is moves from where instances run now, then passive nodes and ranks. */

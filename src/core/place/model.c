@@ -8,11 +8,12 @@ static void init_nodes(struct hf_place_model *m)
 {
     const struct hf_place_problem *p = m->problem;
 
-    m->up = 0;
+    m->up = m->passive = 0;
     for (unsigned r = 0; r < m->n_resources; r++) {
         m->largest[r] = 1;
     }
     for (unsigned n = 0; n < m->n_nodes; n++) {
+        m->passive |= p->nodes[n].passive ? hf_place_bit(n) : 0;
         if (!p->nodes[n].up) {
             continue;
         }
@@ -75,18 +76,17 @@ static void init_home(struct hf_place_model *m, unsigned i)
 static void init_cost(struct hf_place_model *m, unsigned i)
 {
     const struct hf_place_instance *inst = &m->problem->instances[i];
+    uint32_t unlisted = inst->n_preferred;
 
-    m->cost[i][m->n_nodes] = 0;
-    for (unsigned n = 0; n < m->n_nodes; n++) {
-        m->cost[i][n] = inst->n_preferred;
+    for (unsigned n = 0; n < HF_PLACE_N; n++) { /* a fixed number: several are set at once */
+        m->cost[i][n] = unlisted;
     }
+    m->cost[i][m->n_nodes] = 0;
     for (unsigned k = 0; k < inst->n_preferred; k++) {
         m->cost[i][inst->preferred[k]] = k;
     }
-    for (unsigned n = 0; n < m->n_nodes; n++) {
-        if (m->problem->nodes[n].passive) {
-            m->cost[i][n] += m->passive_weight;
-        }
+    for (uint64_t left = m->passive; left; left &= left - 1) {
+        m->cost[i][hf_place_first(left)] += m->passive_weight;
     }
 }
 

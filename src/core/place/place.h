@@ -131,6 +131,13 @@ uint64_t hf_place_default_steps(const struct hf_place_problem *problem);
 void hf_place_solve(const struct hf_place_problem *problem, struct hf_place_workspace *ws,
                     uint64_t budget_steps, struct hf_place_result *result);
 
+/*
+ * For who asks thousands of times: it serves what hf_place_solve() would with that budget. Then
+ * moves and cost are lowered for tidy_steps; nothing is proved of them.
+ */
+void hf_place_sketch(const struct hf_place_problem *problem, struct hf_place_workspace *ws,
+                     uint64_t budget_steps, uint64_t tidy_steps, struct hf_place_result *result);
+
 /* The values of a placement, whether it is feasible or not. */
 void hf_place_evaluate(const struct hf_place_problem *problem, const int8_t *node,
                        struct hf_place_values *values);

@@ -14,6 +14,9 @@ uint64_t hf_place_default_steps(const struct hf_place_problem *problem)
 static void init(struct hf_place_workspace *ws, const struct hf_place_problem *problem,
                  uint64_t budget_steps)
 {
+    unsigned index = 0;
+    HF_ASSERT(hf_place_check(problem, &index) == HF_PLACE_FAULT_NONE);
+
     hf_place_model_init(&ws->model, problem);
     memset(ws->weight, 0, sizeof(ws->weight));
     memset(ws->best, HF_PLACE_NONE, sizeof(ws->best));
@@ -28,7 +31,9 @@ static void init(struct hf_place_workspace *ws, const struct hf_place_problem *p
 static void conclude(const struct hf_place_workspace *ws, struct hf_place_result *result)
 {
     bool sure = result->n_classes_proved == ws->model.n_classes;
+    unsigned index = 0;
 
+    HF_ASSERT(hf_place_feasible(ws->model.problem, ws->best, &index));
     for (unsigned level = 0; level < HF_PLACE_LEVELS; level++) {
         sure &= result->proved[level];
         result->proved[level] = sure;
@@ -42,9 +47,6 @@ static void conclude(const struct hf_place_workspace *ws, struct hf_place_result
 void hf_place_solve(const struct hf_place_problem *problem, struct hf_place_workspace *ws,
                     uint64_t budget_steps, struct hf_place_result *result)
 {
-    unsigned index = 0;
-    HF_ASSERT(hf_place_check(problem, &index) == HF_PLACE_FAULT_NONE);
-
     memset(result, 0, sizeof(*result));
     init(ws, problem, budget_steps);
     hf_place_level_serve(ws, result);
@@ -52,5 +54,14 @@ void hf_place_solve(const struct hf_place_problem *problem, struct hf_place_work
     hf_place_level_cost(ws, result);
     hf_place_level_balance(ws, result);
     conclude(ws, result);
-    HF_ASSERT(hf_place_feasible(problem, result->node, &index));
+}
+
+void hf_place_sketch(const struct hf_place_problem *problem, struct hf_place_workspace *ws,
+                     uint64_t budget_steps, uint64_t tidy_steps, struct hf_place_result *result)
+{
+    memset(result, 0, sizeof(*result));
+    init(ws, problem, budget_steps);
+    hf_place_level_serve(ws, result);
+    hf_place_tidy(ws, tidy_steps);
+    conclude(ws, result);
 }

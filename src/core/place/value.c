@@ -134,7 +134,7 @@ static bool groups_ok(const struct hf_place_problem *p, const int8_t *node, unsi
 {
     const struct hf_place_instance *a = &p->instances[i];
 
-    for (unsigned j = 0; j < i; j++) {
+    for (unsigned j = 0; (a->anti_affinity || a->together_with) && j < i; j++) {
         const struct hf_place_instance *b = &p->instances[j];
         if (node[j] < 0) {
             continue;

@@ -27,7 +27,7 @@ struct hf_place_model {
     const struct hf_place_problem *problem;
     unsigned n_nodes, n_instances, n_resources, n_classes;
     bool has_degraded;
-    uint64_t up;
+    uint64_t up, passive;
     uint32_t passive_weight; /* above any sum of ranks */
     uint16_t cls[HF_PLACE_I];
     uint16_t class_size[HF_PLACE_I];
