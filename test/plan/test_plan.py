@@ -37,6 +37,9 @@ def plan(*args, text=None, socket_path="/nonexistent"):
 def plan_json(*args, **kwargs):
     code, out, err = plan(*args, "--json", **kwargs)
     assert out, err
+    indents = [[len(line) - len(line.lstrip()) for line in text.splitlines()]
+               for text in (out, json.dumps(json.loads(out), indent=2))]
+    assert indents[0] == indents[1], "it is laid out as one document"
     return code, json.loads(out)
 
 

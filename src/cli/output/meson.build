@@ -1,5 +1,6 @@
 cli_sources += files(
   'amount.c',
+  'json_print.c',
   'page.c',
   'table.c',
   'terminal.c',

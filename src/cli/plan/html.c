@@ -105,7 +105,7 @@ static void loss(const struct hf_plan_report *report, const struct hf_plan_case 
     }
     column(text.data, out);
     hf_strbuf_clear(&text);
-    if (!hf_plan_recovery(report->plan, c, &ms))
+    if (c->quorum && !hf_plan_recovery(report->plan, c, &ms))
         hf_strbuf_add(&text, "unknown");
     else if (ms)
         hf_strbuf_addf(&text, "%lld ms", (long long)ms);

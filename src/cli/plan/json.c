@@ -1,5 +1,6 @@
 /* A plan as JSON: all of it, with the words for programs and the sentences for people. */
 
+#include "cli/output/json_print.h"
 #include "cli/plan/show.h"
 #include "cli/plan/words.h"
 
@@ -213,13 +214,10 @@ static json_t *topology_json(const struct hf_plan_topology *t)
                      (int)t->instances, "after", after);
 }
 
-json_t *hf_plan_json(const struct hf_plan_report *report)
+static json_t *report_json(const struct hf_plan_report *report, json_t *cases)
 {
     const struct hf_plan *plan = report->plan;
-    json_t *cases = json_array();
     json_t *topologies = json_array();
-    for (unsigned k = 0; k < plan->n_cases; k++)
-        (void)json_array_append_new(cases, case_json(plan, &plan->cases[k], report->brief));
     for (unsigned k = 0; k < report->n_topologies; k++)
         (void)json_array_append_new(topologies, topology_json(&report->topologies[k]));
     return json_pack("{s:i, s:s, s:s, s:i, s:i, s:i, s:o, s:o, s:o, s:o, s:o, s:o, s:o*}", "format",
@@ -229,4 +227,27 @@ json_t *hf_plan_json(const struct hf_plan_report *report)
                      hf_plan_verdict_json(plan, &report->verdict), "nodes", nodes_json(plan->input),
                      "instances", instances_json(plan), "losses", cases, "heal", heal_json(report),
                      "topologies", topologies, "arrays", hf_plan_arrays_json(plan->input));
+}
+
+static json_t *loss_json(const void *user, unsigned k)
+{
+    const struct hf_plan_report *report = user;
+    return case_json(report->plan, &report->plan->cases[k], report->brief);
+}
+
+json_t *hf_plan_json(const struct hf_plan_report *report)
+{
+    json_t *cases = json_array();
+    for (unsigned k = 0; k < report->plan->n_cases; k++)
+        (void)json_array_append_new(cases, loss_json(report, k));
+    return report_json(report, cases);
+}
+
+bool hf_plan_print_json(const struct hf_plan_report *report)
+{
+    const struct hf_json_list losses = {"losses", report->plan->n_cases, loss_json, report};
+    json_t *json = report_json(report, json_null());
+    bool good = hf_json_print(json, &losses, stdout);
+    json_decref(json);
+    return good;
 }

@@ -149,7 +149,8 @@ static void show_case(const struct hf_plan_report *report, const struct hf_plan_
     say_fullest(report->plan, c, &text);
     cell(table, HF_PLAIN, &text);
     if (recovery) {
-        say_recovery(report->plan, c, &text);
+        if (c->quorum)
+            say_recovery(report->plan, c, &text);
         cell(table, HF_PLAIN, &text);
     }
     if (c->quorum)

@@ -46,6 +46,8 @@ bool hf_plan_shown(const struct hf_plan_report *report, const struct hf_plan_cas
 
 /* The report as JSON; NULL when memory ran out. */
 json_t *hf_plan_json(const struct hf_plan_report *report);
+/* The same to standard output, with one loss in memory at a time. False: not all of it. */
+bool hf_plan_print_json(const struct hf_plan_report *report);
 
 /* Parts of it: a verdict, one loss. */
 json_t *hf_plan_verdict_json(const struct hf_plan *plan, const struct hf_plan_verdict *verdict);

@@ -195,24 +195,29 @@ static int home_before(const struct hf_plan *plan, const struct hf_plan_case *c,
     return c->kind == HF_PLAN_NORMAL ? plan->input->instances[i].now : hf_plan_home(plan, i);
 }
 
-/* What starts on node n, or moves there. Returns how many. */
-static unsigned say_arrivals(const struct hf_plan *plan, const struct hf_plan_case *c, unsigned n,
-                             bool room, size_t most, struct hf_strbuf *out)
+/* What starts on node n, or moves there: something does. */
+static void say_arrivals(const struct hf_plan *plan, const struct hf_plan_case *c, unsigned n,
+                         bool room, size_t most, struct hf_strbuf *out)
 {
-    struct list list = {0};
+    struct list list = list_begin(out, most);
     for (unsigned i = 0; i < plan->input->n_instances; i++) {
-        int home = home_before(plan, c, i);
-        if (c->place[i] != (int)n || home == (int)n || makes_room(plan, c, home) != room)
-            continue;
-        if (!list.out)
-            list = list_begin(out, most);
-        list_add(&list, plan->input->instances[i].name);
+        int home = c->place[i] == (int)n ? home_before(plan, c, i) : (int)n;
+        if (home != (int)n && makes_room(plan, c, home) == room)
+            list_add(&list, plan->input->instances[i].name);
     }
-    if (!list.out)
-        return 0;
     list_end(&list);
     hf_strbuf_addf(out, " -> %s", plan->input->nodes[n].name);
-    return list.count;
+}
+
+/* The nodes to which something comes: [1] to make room, [0] else. */
+static void find_arrivals(const struct hf_plan *plan, const struct hf_plan_case *c, uint64_t ret[2])
+{
+    ret[0] = ret[1] = 0;
+    for (unsigned i = 0; i < plan->input->n_instances; i++) {
+        int home = home_before(plan, c, i);
+        if (c->place[i] >= 0 && c->place[i] != home)
+            ret[makes_room(plan, c, home)] |= UINT64_C(1) << c->place[i];
+    }
 }
 
 void hf_plan_say_moves(const struct hf_plan *plan, const struct hf_plan_case *c, size_t most,
@@ -221,13 +226,15 @@ void hf_plan_say_moves(const struct hf_plan *plan, const struct hf_plan_case *c,
     size_t begin = out->length;
     bool first = true;
     unsigned cut = 0;
+    uint64_t arrivals[2];
+    find_arrivals(plan, c, arrivals);
     for (int room = 0; room < 2; room++) {
         bool first_of_kind = true;
-        for (unsigned n = 0; n < plan->input->n_nodes; n++) {
+        for (uint64_t left = arrivals[room]; left; left &= left - 1) {
             struct hf_strbuf HF_STRBUF_CLEANUP part;
             hf_strbuf_init(&part);
-            if (!say_arrivals(plan, c, n, room, most ? most / 2 : 0, &part))
-                continue;
+            if (!most || first || out->length - begin + 40 <= most)
+                say_arrivals(plan, c, (unsigned)__builtin_ctzll(left), room, most / 2, &part);
             if (most && !first && out->length - begin + part.length + 40 > most) {
                 cut++;
                 continue;

@@ -68,10 +68,7 @@ static int write_page(const char *name, const struct hf_plan_report *report)
 
 static int print_json(const struct hf_plan_report *report)
 {
-    json_t *json = hf_plan_json(report);
-    bool good = json && json_dumpf(json, stdout, JSON_INDENT(2)) == 0 && printf("\n") > 0 &&
-                fflush(stdout) == 0;
-    json_decref(json);
+    bool good = hf_plan_print_json(report);
     if (!good)
         (void)fprintf(stderr, "holdfast plan: the answer could not be written completely\n");
     return good ? HF_EXIT_OK : HF_EXIT_REFUSED;
