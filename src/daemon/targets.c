@@ -126,6 +126,8 @@ static const char *miss_of(const struct kept *kept, const struct hf_target_ask *
         return "short";
     case HF_TARGET_COSTLY:
         return "costly";
+    case HF_TARGET_LEAST:
+        return "least";
     case HF_TARGET_DISK:
         break;
     }
@@ -266,6 +268,7 @@ static void paced(struct hf_targets *targets, uint16_t i, const struct hf_driver
                                             .recorded = said->recorded,
                                             .pages = said->pages,
                                             .own_limit = said->own_limit,
+                                            .least = said->least,
                                             .ours = said->means == HF_PACE_SETTINGS ||
                                                     said->means == HF_PACE_COMMANDS};
         hf_target_looked(&kept->target, &ask, &look);

@@ -153,6 +153,7 @@ struct hf_driver_reply {
             uint64_t recorded;   /* bytes of those */
             uint64_t pages;      /* bytes of the whole pages among them, were none compressed */
             uint64_t own_limit;  /* bytes of log that its own settings allow */
+            uint64_t least;      /* bytes of log that it may have under any limit */
         } pace;
         struct hf_driver_copies copies;
         struct {

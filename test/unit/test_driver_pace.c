@@ -141,8 +141,9 @@ static void a_limit_comes_and_goes(void **state)
     write_log(6);
     UNTIL(pace(70 * MIB, 10 * MIB, false).log_bytes <= 70 * MIB);
     assert_true(pace(70 * MIB, 10 * MIB, false).pace.position >= reply.pace.position + 80 * MIB);
-    (void)pace(1, MIB, true);
+    assert_int_equal(pace(1, MIB, true).pace.least, 32 * MIB);
     wait_value("SHOW max_wal_size", "32MB");
+    assert_string_equal(value("SHOW checkpoint_completion_target"), "0.3");
     assert_string_equal(value("SHOW wal_keep_size"), "1GB");
     assert_int_equal(pace(0, 0, false).pace.means, HF_PACE_OWN);
     wait_value("SHOW max_wal_size", "2GB");

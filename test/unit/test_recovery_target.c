@@ -123,7 +123,10 @@ static void a_disk_that_does_not_keep_up(void **unused)
     assert_int_equal(miss(&p), HF_TARGET_KEPT); /* it has its time */
     play(&p, 12);
     assert_int_equal(miss(&p), HF_TARGET_DISK);
-    p.least = 0;
+    p.look.least = p.least;
+    play(&p, 2);
+    assert_int_equal(miss(&p), HF_TARGET_LEAST); /* no disk would do better */
+    p.least = p.look.least = 0;
     play(&p, 32);
     assert_int_equal(miss(&p), HF_TARGET_KEPT);
     p.least = 300 * MB;

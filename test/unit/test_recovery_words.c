@@ -104,6 +104,11 @@ static void kept_is_not_said_beside_more(void **unused)
     both_say("assumed", false);
     says(&w.status_text, "! msgbox", false);
     assert_true(json_is_false(kept()));
+    look(3000, "{'recovery':{'msgbox':2400},'targets':{'msgbox':{'miss':'least','by':'settings',"
+               "'how':'max_wal_size = 32MB','cost_permille':0}}}");
+    both_say("is not kept at all times: its engine takes no limit that low", true);
+    both_say("32MB, at next to no cost", true);
+    both_say("too slow", false);
 }
 
 static void a_guess_is_called_one(void **unused)
@@ -215,6 +220,10 @@ static void a_failover_beside_what_was_expected(void **unused)
     takeover->noticed_ms -= 8300;
     look(0, "{}");
     says(&w.why_text, "8.3 s, was waiting for db1", true);
+    says(&w.why_text, "longer than this instance asked", false);
+    takeover->noticed_ms -= 2000;
+    look(0, "{}");
+    says(&w.why_text, "for the patience of another one there, or until the others", true);
     takeover->cause.code = HF_REASON_REQUESTED_MOVE;
     look(0, "{}");
     says(&w.why_text, "The failover", false);

@@ -202,5 +202,7 @@ enum hf_target_miss hf_target_miss(const struct hf_target *target, const struct 
         return HF_TARGET_KEPT;
     if (left_ms(ask) < ask->within_ms / 3)
         return HF_TARGET_SHORT;
-    return limit_of(target, ask) > hf_target_budget(ask) ? HF_TARGET_COSTLY : HF_TARGET_DISK;
+    if (limit_of(target, ask) > hf_target_budget(ask))
+        return HF_TARGET_COSTLY;
+    return hf_target_budget(ask) < target->last.least ? HF_TARGET_LEAST : HF_TARGET_DISK;
 }

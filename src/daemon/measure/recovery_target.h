@@ -41,7 +41,8 @@ struct hf_target_look {
         recorded;   /* the same, of its log: how many, in how many bytes; 0 = not told */
     uint64_t pages; /* the same: bytes of the whole pages in it, were none compressed */
     uint64_t own_limit;
-    bool ours; /* the limit makes it write more than it would */
+    uint64_t least; /* log that it may have under any limit */
+    bool ours;      /* the limit makes it write more than it would */
 };
 
 /* All zero at first. */
@@ -64,6 +65,7 @@ enum hf_target_miss {
     HF_TARGET_KEPT,
     HF_TARGET_SHORT,  /* too much of it passes before any log is replayed */
     HF_TARGET_COSTLY, /* the default gives way */
+    HF_TARGET_LEAST,  /* the engine takes no limit that low */
     HF_TARGET_DISK,   /* checkpoints do not keep up */
 };
 

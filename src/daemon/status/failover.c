@@ -49,7 +49,7 @@ static bool find(const struct hf_status_input *input, uint16_t i, struct failove
         ret->told.patience_ms = 0;
     if (ret->told.patience_ms)
         ret->waited_ms = before_ms < borne_ms ? before_ms : borne_ms;
-    if (ret->whole && before_ms >= borne_ms + NOTABLE_MS)
+    if (before_ms >= borne_ms + NOTABLE_MS)
         ret->beyond_ms = before_ms - borne_ms;
     ret->took_ms = outage_ms + (ret->whole ? before_ms : 0);
     if (hf_engine(state->spec.instances[i].engine.type)->is & HF_IS_DATABASE &&
@@ -82,8 +82,10 @@ static void add_words(const struct failover *one, const char *from, struct hf_st
     if (one->beyond_ms)
         hf_strbuf_addf(out,
                        " %s was waited for %.1f s longer than this instance asked: for the "
-                       "patience of another one there, or as its heartbeats were irregular lately.",
-                       from, seconds(one->beyond_ms));
+                       "patience of another one there, or %s.",
+                       from, seconds(one->beyond_ms),
+                       one->whole ? "as its heartbeats were irregular lately"
+                                  : "until the others could go on without it");
 }
 
 static json_t *positive(uint64_t ms)

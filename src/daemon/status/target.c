@@ -17,8 +17,12 @@ static const struct miss {
 } misses[] = {
     {"over", "more than that is expected just now", NULL, true}, /* no owner tells this one */
     {"disk", "checkpoints do not keep up with its log",
-     "Its disk is too slow for so much writing in so short a time: state a longer "
-     "recovery.within, or give it a faster disk.",
+     "Its disk is too slow, or its processors too busy, for so much writing in so short a time: "
+     "state a longer recovery.within, or give it more of what it waits for (iostat -x, top).",
+     true},
+    {"least", "its engine takes no limit that low",
+     "PostgreSQL begins checkpoints only when a segment of its log is full: state a longer "
+     "recovery.within. A faster disk would change little.",
      true},
     {"short", "most of that passes before any log is replayed",
      "No checkpoint shortens noticing, takeover and start (`recovery` in holdfast status --json on "
@@ -134,19 +138,23 @@ static void add_means(const struct target *target, struct hf_strbuf *out)
     }
     hf_strbuf_addf(out, "; its log is limited by %s%s",
                    strcmp(target->by, "checkpoints") == 0 ? "CHECKPOINT, as " : "", how);
-    if (json_is_integer(target->cost))
+    if (json_is_integer(target->cost) && !json_integer_value(target->cost))
+        hf_strbuf_add(out, ", at next to no cost");
+    else if (json_is_integer(target->cost))
         hf_strbuf_addf(out, ", for about %.1f %% of throughput",
                        (double)json_integer_value(target->cost) / 10);
 }
 
 static void add_words(const struct target *target, struct hf_strbuf *out)
 {
+    bool less_now = target->expected_ms && target->expected_ms < target->within_ms + SHOWN_MS;
     hf_strbuf_addf(out, "recovery within %g s%s", (double)target->within_ms / 1000,
                    target->stated ? "" : " (the default)");
     if (target->doubted)
         hf_strbuf_add(out, ": not known whether it is kept");
     else if (target->word)
-        hf_strbuf_addf(out, " is not kept: %s", target->miss ? target->miss->text : target->word);
+        hf_strbuf_addf(out, " is not kept%s: %s", less_now ? " at all times" : "",
+                       target->miss ? target->miss->text : target->word);
     else if (target->expected_ms)
         hf_strbuf_add(out, target->by || target->how ? " is kept" : " is kept at no cost");
     else

@@ -172,7 +172,8 @@ static bool look(struct pace *pace)
                                                  .records = records[0],
                                                  .recorded = records[1],
                                                  .pages = records[2],
-                                                 .own_limit = pace->facts[OWN_LIMIT]};
+                                                 .own_limit = pace->facts[OWN_LIMIT],
+                                                 .least = LEAST_SEGMENTS * pace->facts[SEGMENT]};
     return true;
 }
 
@@ -227,8 +228,10 @@ static struct limit limit_of(const struct pace *pace)
     uint64_t segments = asked / segment, apart = (asked * 2 / 3 + segment / 2) / segment;
     struct limit plain = {(segments > LEAST_SEGMENTS ? segments : LEAST_SEGMENTS) * segment, 0};
     apart -= apart && asked * 100 < apart * segment * (100 + LEAST_PERCENT);
-    if (!pace->facts[MAY_HASTEN] || apart < LEAST_SEGMENTS)
+    if (!pace->facts[MAY_HASTEN])
         return plain;
+    if (apart < LEAST_SEGMENTS) /* one after each segment, however little is asked */
+        return (struct limit){LEAST_SEGMENTS * segment, LEAST_PERCENT};
     uint64_t percent = (asked * 100 / (apart * segment) - 100) / STEP_PERCENT * STEP_PERCENT;
     percent = percent < MOST_PERCENT ? percent : MOST_PERCENT;
     uint64_t bytes = (apart * (100 + percent) / 100 + 1) * segment; /* it rounds down */
