@@ -138,6 +138,13 @@ static void unknown_key(struct hf_reader *r, const struct hf_key *keys, const st
             name->text);
         return;
     }
+    int before = (int)strcspn(name->text, ":=");
+    if (name->text[before] && before < 60) {
+        hf_fault(r, name,
+                 "unknown key \"%.60s\".\n  A key ends with a colon and a blank: `%.*s: %.60s`.",
+                 name->text, before, name->text, name->text + before + 1);
+        return;
+    }
     if (misplaced(r, keys, name))
         return;
     if (nearest) {

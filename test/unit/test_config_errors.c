@@ -71,6 +71,10 @@ static const struct bad syntax[] = {
 };
 
 static const struct bad values[] = {
+    {TOP "timings: {patience:5s}\n", "7:11: unknown key \"patience:5s\".\n"
+     "  A key ends with a colon and a blank: `patience: 5s`."},
+    {TOP "timings: {patience=5s}\n", "7:11: unknown key \"patience=5s\".\n"
+     "  A key ends with a colon and a blank: `patience: 5s`."},
     {"x: 1\n", "1:1: unknown key \"x\".\n"
                "1:1: cluster is missing: the name of the cluster; part of reservation keys and of every report.\n"
                "1:1: networks is missing: the networks that all nodes share.\n"
