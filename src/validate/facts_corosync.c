@@ -135,7 +135,7 @@ static json_t *link_of(json_t *links, int node, int number)
 
 static json_t *links_of(const struct hf_facts_source *source)
 {
-    static const char *const argv[] = {"corosync-cmapctl", "-m", "stats", NULL};
+    static const char *const argv[] = {"corosync-cmapctl", "-m", "stats", "stats.knet.node", NULL};
     char line[HF_FACTS_LINE];
     char word[32];
     struct hf_strbuf HF_STRBUF_CLEANUP out;

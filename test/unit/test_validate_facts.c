@@ -140,7 +140,7 @@ static const struct answer answers[] = {
     {"corosync -v", 0, "Corosync Cluster Engine, version '3.1.7'\nCopyright 2006\n"},
     {"getconf GNU_LIBC_VERSION", 0, "glibc 2.36\n"},
     {"locale -a", 0, "C\nC.utf8\nPOSIX\n"},
-    {"corosync-cmapctl -m stats", 0,
+    {"corosync-cmapctl -m stats stats.knet.node", 0,
      "stats.knet.node2.link0.connected (u8) = 1\nstats.knet.node2.link0.latency_ave (u32) = 155\n"
      "stats.knet.node2.link1.connected (u8) = 0\nstats.pg.msg_queue_avail (u32) = 0\n"},
     {"nft -j list ruleset", 0,
