@@ -41,6 +41,7 @@ def _comes_back(world, client, command):
 def test_address_taken_away(world):
     """By hand; as a restart of the network does it: all addresses go, and the node's own comes back;
     and while no daemon runs: the next one adopts the engine that it finds."""
+    world.allow_slow_restarts()
     daemon = world.pid("db1", "holdfastd")
     with world.rows("msgbox") as clients:
         _comes_back(world, clients["msgbox"], DELETE)

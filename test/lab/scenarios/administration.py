@@ -9,6 +9,7 @@ ON_KERNELS = ("planned_move", "drain_and_resume", "change_survives_power_cut", "
 FILE_ERROR = 7
 NOT_PERMITTED = 4
 DIFFERENT = 13
+SOON_S = 60
 
 
 def test_planned_move(world):
@@ -25,7 +26,10 @@ def test_drain_and_resume(world):
     with world.rows():
         world.cluster.run("db3", "drain", "db1", "--yes")
         world.cluster.wait_online("msgbox", "db3")
-        expect(not world.serves("db1", "msgbox"), "nothing of msgbox is left on db1")
+        left = world.in_node("db1", "grep -s . /sys/fs/cgroup/holdfast.slice/msgbox/cgroup.procs; "
+                                    "grep ' /srv/msgbox ' /proc/mounts", check=False).out
+        expect(not left, f"no process and no mount of msgbox is left on db1: {left}")
+        world.wait_gone("db1", "msgbox", 15)        # it keeps the address until it hears that db3 has it
         refused = world.cluster.attempt("db3", "move", "msgbox", "db1")
         expect(refused.rc == 1 and "drained" in refused.out + refused.err,
                f"a move to a drained node is refused with the reason: {refused}")
@@ -218,18 +222,20 @@ def test_strangers_are_refused(world):
 
 
 def test_answers_make_sense(world):
-    status = world.cluster.status()
+    def calm():
+        past = ("start-failed", "engine-ended", "engine-failed")     # of scenarios before this one
+        now = world.cluster.status()
+        return now and all(w["code"] in past for w in now["warnings"]) and now
+
+    status = wait_until(calm, SOON_S, "nothing to warn of")
     expect(status["cluster"]["quorate"] and status["cluster"]["nodes"] == 3, "quorate, three nodes")
-    past = ("start-failed", "engine-ended", "engine-failed")     # of scenarios before this one
-    now = [w for w in status["warnings"] if w["code"] not in past]
-    expect(not now, f"nothing to warn of: {now}")
-    instances = {i["name"]: i for i in status["instances"]}
-    expect(instances["msgbox"]["next"] == "db3", "the next in line is known")
+    wait_until(lambda: (world.cluster.instance("msgbox") or {}).get("next") == "db3", SOON_S,
+               "the next in line is known")
     text = world.cluster.run("db3", "status")
     for word in ("db1", "db2", "db3", "msgbox", "main", "online", "quorate", "10.77.0.101"):
         expect(word in text, f"status shows {word}:\n{text}")
     expect("msgbox runs on db1" in world.cluster.run("db2", "why", "msgbox"), "why says where")
-    history = world.cluster.ask("db2", "history")["records"]
+    history = world.cluster.ask("db2", "history", "-n", "500")["records"]
     expect(any(r["instance"] == "msgbox" for r in history), "history knows msgbox")
     expect([r["index"] for r in history] == sorted(r["index"] for r in history), "in order")
     expect(world.cluster.attempt("db1", "why", "nonsense").rc == 1, "an unknown instance is refused")
@@ -251,10 +257,10 @@ def test_start_that_fails_everywhere(world):
         said = world.cluster.run("db2", "why", "msgbox")
         for node in ("db1", "db2", "db3"):
             expect(node in said, f"why speaks of {node}:\n{said}")
-        said = " ".join(world.cluster.run("db2", "status").split())
         for words in ('could not access file "nonsense"',
                       "all of it: /var/log/holdfast/msgbox-postgresql.log, on db"):
-            expect(words in said, f"status has the cause, and where the rest is:\n{said}")
+            wait_until(lambda w=words: w in " ".join(world.cluster.run("db2", "status").split()), SOON_S,
+                       f"status has the cause, and where the rest is: {words}")
         world.cluster.apply(world.yaml)
         world.cluster.run("db1", "online", "msgbox")
         world.cluster.wait_online("msgbox")

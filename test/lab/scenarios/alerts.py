@@ -9,7 +9,7 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from support import REPOSITORY
-from support.cluster import YAML
+from support.cluster import TRY_AGAIN, YAML
 from support.world import PATIENT, DeadlineMissed, expect, wait_until
 
 CLUSTER = "quick"
@@ -60,20 +60,28 @@ class Told:
             now = self.world.cluster.ask("db1", "alerts")
             codes = [t["code"] for t in now["troubles"] + now["untold"]]
             return not now["waiting"] and "alerts-wait" not in codes
-        wait_until(calm, SOON_S, "nothing waits")
-        ids = sorted(m["id"] for m in self.hooks())
-        mails = [email.message_from_string(text, policy=email.policy.default) for text in self._kept("mail")]
+
+        def taken():
+            """A message that sets out while the ways are read has come by only some of them."""
+            hooks = self.hooks()
+            found = calm() and (hooks, self._kept("mail"), self._kept("command"))
+            return found and calm() and self.hooks() == hooks and found
+        hooks, letters, commands = wait_until(taken, SOON_S, "nothing waits")
+        ids = sorted(m["id"] for m in hooks)
+        mails = [email.message_from_string(text, policy=email.policy.default) for text in letters]
         for way, got in (("mail", [m["Message-ID"].strip("<>").split("@")[0] for m in mails]),
-                         ("command", [json.loads(text)["id"] for text in self._kept("command")])):
+                         ("command", [json.loads(text)["id"] for text in commands])):
             got = sorted(one for one in got if one.rsplit("-", 1)[0] not in self.before)
             expect(got == ids and len(set(ids)) == len(ids), f"each once, by {way} as by webhook: {got}, {ids}")
 
 
 def _apply(world, text):
     """So long a text is taken when the nodes have told of their versions."""
+    def decided():
+        said = world.cluster.attempt("db1", "apply", YAML).err
+        return "its version is not known" not in said and TRY_AGAIN not in said
     world.node("db1").put(text, YAML)
-    wait_until(lambda: "its version is not known" not in world.cluster.attempt("db1", "apply", YAML).err, SOON_S,
-               "all nodes are known to have alerts")
+    wait_until(decided, SOON_S, "all nodes are known to have alerts")
     wait_until(lambda: all(world.in_node(node, "test -e /var/lib/holdfast/alerts.json", check=False).rc == 0
                            for node in NODES), SOON_S, "all nodes keep the book")
 

@@ -55,8 +55,8 @@ def test_companions(world):
         world.node("db1").put("exec /usr/bin/false\nrestart no\n", "/etc/lab/services/exporter")
         world.in_node("db1", ["kill", "-9", str(world.pid("db1", "exporter"))])
         wait_until(lambda: _up(world, "exporter") is False, SOON_S, "status says that it does not run")
-        warnings = [w["code"] for w in world.cluster.status()["warnings"]]
-        expect("companion-down" in warnings, f"and warns: {warnings}")
+        wait_until(lambda: any(w["code"] == "companion-down" for w in world.cluster.status("db1")["warnings"]),
+                   SOON_S, "status warns of it")
 
         world.node("db1").put("exec /usr/bin/false\nrestart no\n", "/etc/lab/services/jobs")
         world.in_node("db1", ["kill", "-9", str(world.pid("db1", "jobs"))])

@@ -18,8 +18,11 @@ def _node(world, name, seen_by="db2"):
 
 def back(world, name, seen_by="db2"):
     """It is a member and in service, and nobody had to say so."""
-    wait_until(lambda: _node(world, name, seen_by)["state"] == "up" and not _node(world, name, seen_by)["drained"],
-               BACK_S, f"{name} takes part again by itself")
+    def in_service():
+        status = world.cluster.status(seen_by)
+        return status and status["cluster"]["current"] and any(
+            n["name"] == name and n["state"] == "up" and not n["drained"] for n in status["nodes"])
+    wait_until(in_service, BACK_S, f"{name} takes part again by itself")
 
 
 def _ended_in_order(world, node):
@@ -76,7 +79,8 @@ def test_stop_hands_over(world):
         expect("(for the stop of holdfastd on db1)" in lost, f"history does, too: {lost}")
         world.in_node("db1", ["systemctl", "start", "holdfastd"])
         back(world, "db1")
-        expect(_signed(world, "db2", "db1 in service (after the stop of holdfastd on db1)"), "and that it is over")
+        wait_until(lambda: _signed(world, "db2", "db1 in service (after the stop of holdfastd on db1)"), BACK_S,
+                   "history says that it is over")
     starts = all_starts(world)["msgbox"]["db3"][len(before["msgbox"]["db3"]):]
     expect(starts == [CLEANLY], f"it was handed over, not taken: {starts}")
     expect(world.node("db1").boots() == boots, "nothing has reset db1")

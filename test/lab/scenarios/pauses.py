@@ -6,7 +6,7 @@ import time
 from support.machines import be_itself, overloaded, pretend
 from support.world import PATIENT, expect, wait_until
 
-from .early import SLOW_RING, SOON_S, membership_changed, wait_slow_ring, wait_watched
+from .early import SOON_S, membership_changed, wait_slow_ring, wait_watched
 
 # A busy machine makes pauses longer, and the last one makes it busy; see test/lab/run.
 ALONE = ("pause_is_no_death", "dead_physical_owner_is_not_waited_for", "overloaded_host_moves_nothing")
@@ -18,6 +18,7 @@ PAUSES = 3
 STARVED = 3             # so often a thawed node may go on standing still, for want of a processor
 ALL_S = 300
 LONG = PATIENT.replace("{", "{patience: 10s, ")      # its daemon is restarted
+PATIENT_SLOW_RING = PATIENT.replace("{", "{token: 2s, ")
 KEEPS_LOG = "    recovery: {within: unlimited}\n    health: {timeout: 9s}\n"      # and is probed often
 LOG = "SELECT count(pg_logical_emit_message(true, 'log', repeat('x', 1 << 20))) FROM generate_series(1, 64)"
 
@@ -38,6 +39,13 @@ def _looks(world):
     records = world.cluster.ask("db2", "history")["records"]
     lost = max((r["time_ms"] for r in records if r["kind"] == "node-lost"), default=0)
     return (world.cluster.instance("msgbox")["generation"], world.cluster.postmaster("msgbox")), lost
+
+
+def _expect_untouched(world, before):
+    """An earlier loss may have dropped out of the newest records."""
+    runs, lost = _looks(world)
+    expect(runs == before[0] and lost <= before[1],
+           f"the same server runs, and nobody was lost: {before}, now {runs, lost}")
 
 
 def _silence_ms(because):
@@ -105,14 +113,17 @@ def test_long_pause_outlasts_the_ring(world):
         finally:
             world.lab.thaw("db1")
         clients["msgbox"].wait_rows(10, SOON_S)
-        expect(_looks(world) == before, "the same server runs, and nobody was lost")
+        _expect_untouched(world, before)
     wait_until(lambda: (_patience(world)["patience"]["pause_ms"] or 0) >= PAUSE_MS, SOON_S, "db1 has seen its pause")
     seen = _patience(world)["patience"]["pause_ms"]
     world.in_node("db1", "systemctl restart holdfastd")
     world.cluster.wait_members(3)
     expect((_patience(world)["patience"]["pause_ms"] or 0) >= seen, "and its next daemon knows of it")
-    text = " ".join(world.cluster.run("db2", "why", "msgbox").split())
-    expect("db1 may stand still for 10" in text and "Its longest pause" in text, f"why says so: {text}")
+
+    def said():
+        text = " ".join(world.cluster.run("db2", "why", "msgbox").split())
+        return "db1 may stand still for 10" in text and "Its longest pause" in text
+    wait_until(said, SOON_S, "why tells the patience and the longest pause")
 
 
 def test_patience_follows_the_recovery(world):
@@ -166,7 +177,7 @@ def test_dead_physical_owner_is_not_waited_for(world):
         world.cluster.wait_members(3)
         return False
 
-    world.cluster.apply(world.yaml + SLOW_RING)
+    world.cluster.apply(world.yaml + PATIENT_SLOW_RING)
     wait_slow_ring(world)
     try:
         wait_until(steady, ALL_S, "db1 is physical")
@@ -193,4 +204,4 @@ def test_overloaded_host_moves_nothing(world):
     before = _looks(world)
     with world.rows("msgbox") as clients, overloaded(5):
         clients["msgbox"].wait_rows(200, ALL_S)
-    expect(_looks(world) == before, "the same server runs, and nobody was lost")
+    _expect_untouched(world, before)

@@ -59,6 +59,7 @@ def test_adopted_engine_killed(world):
         expect(world.cluster.postmaster("msgbox") == engine, "it left the engine alone")
         before, since = restarts(), wall_ms()
         world.in_node("db1", ["kill", "-9", str(engine)])
+        wait_until(lambda: restarts().keys() - before.keys(), 2 * BACK_S, "history has a restart")
         outage = clients["msgbox"].wait_outage(since)
         new = {i: code for i, code in restarts().items() if i not in before}
         expect(list(new.values()) == ["engine-exited"], f"its end was seen, not its silence: {new}")

@@ -32,7 +32,7 @@ def test_full_power_cut(world):
 
 
 def test_two_of_three_lost(world):
-    with world.rows():
+    with world.rows() as clients:
         world.lab.power_off("db2")
         world.lab.power_off("db3")
         world.wait_gone("db1", "msgbox", STOP_S)
@@ -44,6 +44,7 @@ def test_two_of_three_lost(world):
         _power_on(world, "db2", "db3")
         world.cluster.wait_members(3)
         for name in INSTANCES:
+            clients[name].wait_rows(10, BACK_S)     # until its owner reports, the state from before calls it online
             world.cluster.wait_online(name, None, BACK_S)
         for name in INSTANCES:
             why = world.cluster.why(name)

@@ -65,6 +65,7 @@ def _join(world, *options):
 
 def test_node_remove_and_back(world):
     """One that is up cleans up by itself; its name can join again."""
+    world.allow_slow_restarts()     # a daemon is held up, and feeds no watchdog meanwhile
     refused = world.cluster.attempt("db2", "node", "remove", "db1", "--yes")
     expect(refused.rc == 1 and "holdfast drain db1" in refused.err, f"it runs msgbox: {refused}")
     refused = world.cluster.attempt("db3", "node", "remove", "db3", "--yes")

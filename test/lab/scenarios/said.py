@@ -42,11 +42,14 @@ def test_history_says_a_thing_once(world):
 def test_what_failed_too_often_goes_offline(world):
     """And why has other advice for it than to ask why."""
     unlimited = "{failovers: unlimited, restarts: unlimited}"
+    for verb in ("offline", "online"):      # earlier failovers count no more
+        world.cluster.run("db1", verb, "msgbox")
     world.cluster.apply(world.yaml.replace(unlimited, "{failovers: 1, restarts: 0}", 1))
     for node in ("db1", "db3"):
         world.cluster.wait_online("msgbox", node)
         world.in_node(node, ["kill", "-9", str(world.cluster.postmaster("msgbox"))])
-    wait_until(lambda: "within the period" in world.cluster.instance("msgbox")["reason"]["text"], SOON_S, "it failed")
+    wait_until(lambda: "within the period" in str((world.cluster.instance("msgbox", "db2") or {}).get("reason")),
+               SOON_S, "it failed")
     said = world.cluster.run("db2", "why", "msgbox")
     done = world.cluster.attempt("db2", "offline", "msgbox", "--timeout", "20")
     expect(done.rc == 0 and "holdfast why msgbox" not in said, f"offline comes to its end: {done}\n{said}")

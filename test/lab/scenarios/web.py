@@ -111,7 +111,8 @@ def test_web_through_a_power_cut(world):
         wait_until(lambda: _primaries(ask) == ["db1"], SOON_S, "the owner says that it is")
         with world.rows("msgbox"), _events(world, "db2", kept) as events:
             world.lab.power_off("db1")
-            heir = next(e["owner"] for e in events if e.get("name") == "msgbox" and e["phase"] == "online")
+            heir = next(e["owner"] for e in events
+                        if e.get("name") == "msgbox" and e["phase"] == "online" and e["owner"] != "db1")
             wait_until(lambda: _primaries(ask, NODES[1:]) == [heir], SOON_S, "the heir does")
             why = ask("db3", "/api/v1/why?instance=msgbox", kept).json()["data"]
             expect(why["owner"] == heir, "a session outlives the node that made it")
