@@ -45,6 +45,10 @@ def test_node_with_an_old_file_comes_back(world):
     def says(token):
         return f"token: {token}\n" in world.in_node("db3", ["cat", CONF]).out
 
+    def judged():
+        said = json.loads(world.cluster.attempt("db1", "validate", "--only", "quorum.token", "--json").out)
+        return all(c["result"] != "not-run" for c in said["checks"]) and said
+
     world.lab.power_off("db3")
     world.cluster.wait_members(2)
     world.cluster.apply(world.yaml + "timings: {token: 600ms}\n")
@@ -52,7 +56,7 @@ def test_node_with_an_old_file_comes_back(world):
     world.cluster.wait_members(3)
     wait_until(lambda: says(600), TAKEOVER_S, "db3 has the new file")
     world.in_node("db3", ["sed", "-i", "s/token: 600$/token: 7777/", CONF])
-    checked = json.loads(world.cluster.attempt("db1", "validate", "--only", "quorum.token", "--json").out)
+    checked = wait_until(judged, TAKEOVER_S, "validate can tell")
     expect([c["result"] for c in checked["checks"]] == ["fail"], f"validate sees it: {checked}")
     expect("systemctl restart holdfastd" in json.dumps(checked), f"and advises what helps: {checked}")
     world.in_node("db3", ["systemctl", "restart", "holdfastd"])

@@ -183,8 +183,9 @@ def _moves(world):
     load = _load(world, "msgbox", 20)
     expect(load.wait(timeout=60) == 0, "the load on db3 ran")
     world.cluster.run("db1", "move", "msgbox", "db1")
-    there = wait_until(lambda: _rows(world, "db3", "msgbox", 1), 30, "rows in db3's journal")
-    expect(sum(r["cpu"]["samples"] for r in there.values()) >= 2, f"two looks or more: {there}")
+    wait_until(lambda: sum(r["cpu"]["samples"] for r in _rows(world, "db3", "msgbox", 1).values()) >= 2, 30,
+               "two looks or more in db3's journal")
+    there = _rows(world, "db3", "msgbox", 1)
     expect(max(r["io"]["largest"] for r in there.values()) > 0, f"it wrote on db3: {there}")
     now = _rows(world, "db1", "msgbox", 1)
     expect(sum(r["cpu"]["samples"] for r in now.values()) <= here + 2,

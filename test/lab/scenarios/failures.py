@@ -9,6 +9,13 @@ from .early import wait_watched
 ALONE = ("disk_path_lost_hangs_nothing",)   # what they measure depends on who else runs; see test/lab/run
 LATE_WRITER = str(REPOSITORY / "lab/support/late_writer.py")
 TAKEOVER_S = 60
+LONG_WATCHDOG = "timings: {watchdog: 40s}\n"    # a node that is frozen for a whole takeover is not reset at its thaw
+
+
+def last_failure(world, node):
+    """The index of msgbox's latest failure, 0 = none. The history has those of earlier scenarios, too."""
+    records = world.cluster.ask(node, "history", "--instance", "msgbox")["records"]
+    return max((r["index"] for r in records if r["kind"] == "failed"), default=0)
 
 
 def test_power_cut_of_the_owner(world):
@@ -29,6 +36,8 @@ def test_power_cut_of_the_owner(world):
 
 
 LOG_BYTES = 40 << 20
+LITTLE_LOG = 12 << 20
+OWNERS = "    owners: {preferred: [db1, db3]}\n"
 WRITE_LOG = """CREATE TABLE log_to_replay AS
     SELECT n, repeat('x', 200) AS filler FROM generate_series(1, 220000) n; DROP TABLE log_to_replay"""
 
@@ -42,7 +51,10 @@ def test_expected_recovery(world):
 
     with world.rows("msgbox") as clients:
         world.sql("msgbox", "CHECKPOINT")
-        before = wait_until(lambda: expected("db1"), TAKEOVER_S, "an expected recovery time")
+        # A target would cut the log short by checkpoints.
+        world.cluster.apply(world.yaml.replace(OWNERS, OWNERS + "    recovery: {within: unlimited}\n", 1))
+        before = wait_until(lambda: (e := expected("db1")) and e["log_bytes"] < LITTLE_LOG and e, TAKEOVER_S,
+                            "an expected recovery time, of after the checkpoint")
         expect(before["total_ms"] > 0, f"it is more than nothing: {before}")
         world.sql("msgbox", WRITE_LOG)
         grown = wait_until(lambda: expected("db1", before["log_bytes"] + LOG_BYTES), TAKEOVER_S,
@@ -52,9 +64,8 @@ def test_expected_recovery(world):
         world.lab.power_off("db1")
         world.cluster.wait_online("msgbox", "db3", TAKEOVER_S)
         outage = clients["msgbox"].wait_outage(since)
-        after = wait_until(lambda: expected("db3"), TAKEOVER_S, "db3's expectation")
-        for part in ("takeover_samples", "rate_samples"):
-            expect(after[part] > 0, f"the takeover was measured: {after}")
+        after = wait_until(lambda: (e := expected("db3")) and e["takeover_samples"] and e["rate_samples"] and e,
+                           TAKEOVER_S, "db3 has measured the takeover and the replay")
     print(f"  {grown['log_bytes'] >> 20} MiB of log: expected {grown['total_ms']} ms, clients "
           f"waited {outage['ms']} ms; measured since: {after['bytes_per_s'] >> 20} MiB/s, "
           f"takeover {after['takeover_ms']} ms, start {after['start_ms']} ms", flush=True)
@@ -70,23 +81,28 @@ def test_power_cut_of_a_passive_node(world):
 
 
 def test_engine_killed(world):
+    def told():
+        return [w for w in world.cluster.status("db2")["warnings"]
+                if w["code"] == "engine-ended" and "msgbox: its engine on db1" in w["text"]]
+
     with world.rows("msgbox") as clients:
         before = world.cluster.postmaster("msgbox")
         since = wall_ms()
         world.in_node("db1", ["kill", "-9", str(before)])
+        clients["msgbox"].wait_replaced(since)      # a session outlives its postmaster for a moment
         clients["msgbox"].wait_outage(since)
         world.cluster.wait_online("msgbox", "db1")
         expect(world.cluster.postmaster("msgbox") != before, "a new engine serves")
         instance = world.cluster.instance("msgbox")
         expect(instance["restarts"] >= 1, "the restart in place is counted")
-        found = wait_until(lambda: [w for w in world.cluster.status("db2")["warnings"] if w["code"] == "engine-ended"],
-                           20, "the others hear of it")
+        found = wait_until(told, TAKEOVER_S, "the others hear of it")
         expect(found[0]["log"]["path"].endswith("msgbox-postgresql.log"),
                f"it is told where to look for the cause: {found}")
         expect(not world.cluster.why("msgbox")["fenced"], "nobody was fenced")
 
 
 def test_frozen_owner_that_thaws(world):
+    world.cluster.apply(world.yaml + LONG_WATCHDOG)
     with world.rows("msgbox") as clients:
         world.in_node("db1", "dd if=/dev/zero of=/srv/msgbox/late bs=4096 count=1 conv=fsync")
         world.in_node("db1", ["rm", "-f", "/root/late.log"])
@@ -99,10 +115,10 @@ def test_frozen_owner_that_thaws(world):
         world.cluster.wait_online("msgbox", "db3", TAKEOVER_S)
         clients["msgbox"].wait_outage(since)
         world.lab.thaw("db1")
-        world.wait_gone("db1", "msgbox", 30)
+        world.wait_gone("db1", "msgbox", TAKEOVER_S)
         writer.close()
         _expect_refused(world)
-        world.cluster.wait_phase("msgbox", "online", "db3", 30, "db1")
+        world.cluster.wait_phase("msgbox", "online", "db3", TAKEOVER_S, "db1")
         world.cluster.wait_members(3)
 
 
@@ -130,6 +146,7 @@ def test_disk_path_lost_hangs_nothing(world):
     answers, does not wait until the owner's commands fail."""
     wait_watched(world)
     with world.rows("msgbox") as clients:
+        failed = last_failure(world, "db3")
         since = wall_ms()
         world.lab.cut("db1", "storage")
 
@@ -143,9 +160,7 @@ def test_disk_path_lost_hangs_nothing(world):
         outage = clients["msgbox"].wait_outage(since)
         because = world.cluster.why("msgbox")["because"]
         expect(because["code"] == "disk-lost", f"it says why: {because}")
-        records = world.cluster.ask("db3", "history", "--instance", "msgbox")["records"]
-        expect(not any(e["kind"] == "failed" for e in records),
-               f"db3 took it before db1 said that it failed: {records[-4:]}")
+        expect(last_failure(world, "db3") <= failed, "db3 took it before db1 said that it failed")
         print(f"  clients waited {outage['ms']} ms", flush=True)
         world.lab.heal("db1", "storage")
         world.wait_gone("db1", "msgbox", TAKEOVER_S)

@@ -2,6 +2,7 @@
 
 from support.world import expect, wait_until, wall_ms
 
+from .failures import LONG_WATCHDOG
 from .fencing import OPTIONS, TAKEOVER_S, _agent, _fencing
 
 PORTS = "/root/ports"
@@ -32,7 +33,8 @@ def test_assumption_02_fabric_agent(world):
         node.run(f"rm -rf {PORTS}; mkdir {PORTS}; touch {PORTS}/wished")
         node.put(FABRIC, f"{PORTS}/agent")
         node.run(["chmod", "700", f"{PORTS}/agent"])
-    with _fencing(world, f"{{agent: {PORTS}/agent, options_file: {OPTIONS}}}"), world.rows("msgbox") as clients:
+    level = f"{{agent: {PORTS}/agent, options_file: {OPTIONS}}}"
+    with _fencing(world, level, LONG_WATCHDOG), world.rows("msgbox") as clients:
         since = wall_ms()
         world.lab.freeze("db1")
         try:

@@ -2,6 +2,7 @@
 
 import contextlib
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 from support.world import INSTANCES, expect, wait_until, wall_ms
 
@@ -73,17 +74,32 @@ def _crash_and_hold(world):
     return int(done.out)
 
 
+@contextlib.contextmanager
+def _creeping(world, pid):
+    """The stopped process runs in short spells meanwhile, and stands still afterwards."""
+    enough = f"/run/enough.{pid}"
+    spells = f"until [ -e {enough} ]; do kill -CONT {pid}; sleep 0.004; kill -STOP {pid}; sleep 0.25; done; rm {enough}"
+    with ThreadPoolExecutor(1) as beside:
+        running = beside.submit(world.in_node, "db1", spells, timeout=2 * SOON_S)
+        try:
+            yield
+        finally:
+            world.in_node("db1", ["touch", enough])
+        running.result()
+
+
 def test_assumption_16_recovery_in_place(world):
     """After a crash of one of its processes: left alone while it advances, ended when it stands still."""
     _apply(world, 3, beside="    recovery: {within: unlimited}\n")      # a target would leave too little to replay
     before, seen = world.cluster.postmaster("msgbox"), _last(world, "msgbox", "engine-silent")
     startup = _crash_and_hold(world)
     try:
-        world.in_node("db1", f"for spell in $(seq {4 * 3 * TIMEOUT_S}); do kill -CONT {startup}; sleep 0.004; "
-                             f"kill -STOP {startup}; sleep 0.25; done", check=False, timeout=SOON_S)
-        told, why = _recovers(world), world.cluster.why("msgbox")
-        expect(_last(world, "msgbox", "engine-silent") == seen and world.cluster.postmaster("msgbox") == before,
-               "three timeouts later it is still left alone")
+        with _creeping(world, startup):     # also during the looks, which may take longer than the timeout
+            since = wall_ms()
+            wait_until(lambda: wall_ms() > since + 3 * TIMEOUT_S * 1000, SOON_S, "three timeouts have passed")
+            told, why = _recovers(world), world.cluster.why("msgbox")
+            expect(_last(world, "msgbox", "engine-silent") == seen and world.cluster.postmaster("msgbox") == before,
+                   "three timeouts later it is still left alone")
         expect("msgbox admits no client on db1: its recovery from a crash" in told, f"status tells: {told}")
         expect("admits no client" in why["condition"], f"and why: {why}")
         _wait_history(world, "msgbox", "engine-silent", seen)

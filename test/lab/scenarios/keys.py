@@ -46,6 +46,7 @@ def test_removed_nodes_key_is_worth_nothing(world):
     world.in_node("db3", f"cp {KEY} /root/stolen && sync")
     world.lab.power_off("db3")
     wait_until(lambda: _votes(world, "db1")[0] == 2, SOON_S, "db3 is gone")
+    world.cluster.wait_members(2)       # the daemons know it later than corosync
     refused = world.cluster.attempt("db1", "key", "renew")
     expect(refused.rc == 1 and "db3 is not up" in refused.err, f"it would be locked out: {refused}")
     expect("holdfast key renew" in world.cluster.run("db2", "node", "remove", "db3", "--yes"), "what is left to do")

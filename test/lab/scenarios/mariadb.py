@@ -73,8 +73,9 @@ def rows(world):
 
 
 def engine(world, node):
-    done = world.in_node(node, ["pgrep", "-x", "mariadbd"], check=False)
-    return int(done.out.split()[0]) if done.out.split() else 0
+    """Process id of the server, 0 = none. Holdfast also runs its program, without data, for version and settings."""
+    lines = world.in_node(node, ["pgrep", "-a", "-x", "mariadbd"], check=False).out.splitlines()
+    return next((int(words[0]) for words in map(str.split, lines) if f"--datadir={DATA}" in words), 0)
 
 
 def _codes(world):
@@ -85,6 +86,7 @@ def _codes(world):
 def _faults(world, client):
     """Each is met while rows are written."""
     first = engine(world, "db2")
+    expect(first, "it runs on db2")
     world.in_node("db2", ["kill", "-9", str(first)])
     wait_until(lambda: engine(world, "db2") not in (0, first), SERVED_S, "it is started again in place")
     world.cluster.wait_online(INSTANCE, "db2", SERVED_S)
@@ -104,6 +106,7 @@ def _faults(world, client):
     expect(engine(world, "db3") == 0, "nothing of it is left on db3")
 
     silent = engine(world, "db2")
+    expect(silent, "it runs on db2 again")
     world.in_node("db2", ["kill", "-STOP", str(silent)])   # the process is there and answers nobody
     wait_until(lambda: engine(world, "db2") not in (0, silent), SERVED_S, "a silent one is replaced")
     client.wait_rows(50, SERVED_S)

@@ -2,6 +2,7 @@
 
 from support.world import INSTANCES, expect, wait_until, wall_ms
 
+from .failures import last_failure
 from .fencing import AGENT, OPTIONS, _options
 
 TAKEOVER_S = 60
@@ -66,6 +67,7 @@ def test_next_in_line_lost_its_disk(world):
         return [w for w in world.cluster.status("db2")["warnings"] if w["code"] == "no-disk"]
 
     with world.rows("msgbox"):
+        failed = last_failure(world, "db2")
         _slips_are_told(world)
         _unfit_is_passed_over(world, device)
         wait_until(lambda: world.cluster.instance("msgbox", "db2")["next"] == "db3", TAKEOVER_S, "db3 is next")
@@ -75,8 +77,7 @@ def test_next_in_line_lost_its_disk(world):
         expect(world.cluster.instance("msgbox", "db2")["next"] == "db2", "the next one that can is named")
         world.lab.power_off("db1")
         world.cluster.wait_online("msgbox", "db2", TAKEOVER_S)
-        records = world.cluster.ask("db2", "history", "--instance", "msgbox")["records"]
-        expect(not any(e["kind"] == "failed" for e in records), f"nobody tried db3 first: {records[-4:]}")
+        expect(last_failure(world, "db2") <= failed, "nobody tried db3 first")
         world.in_node("db3", ["iscsiadm", "-m", "session", "--rescan"])
         wait_until(lambda: not said(), TAKEOVER_S, "it counts again")
         world.lab.power_on("db1")
