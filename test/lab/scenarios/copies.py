@@ -45,6 +45,7 @@ def test_copy_takes_the_place_of_a_lost_disk(world):
         refused = family.attempt("apply", "-", "--yes", stdin=family.yaml(["orders"]))
         expect(refused.rc != 0, f"nor is it left without who serves for it: {refused}")
         world.in_node("db2", ["systemctl", "restart", "holdfastd"], timeout=60)
+        wait_until(lambda: (now := world.cluster.status("db2")) and now["cluster"]["current"], SOON_S, "db2 is back")
         family.run("recopy", "orders", "--yes")
         family.wait_safe("orders")
         happened = _since(family, "orders-copy")
@@ -194,6 +195,7 @@ def test_copy_that_is_ahead(world):
     wal = f"/srv/orders/data/pg_wal/{segment}"
     world.in_node("db1", f"cp {wal} /tmp/before")
     family.sql("INSERT INTO kept SELECT generate_series(1, 5000)")
+    wait_until(lambda: family.sql("SELECT to_regclass('kept')", "orders-copy"), SOON_S, "the copy has the table")
     wait_until(lambda: family.sql("SELECT count(*) FROM kept", "orders-copy") == "5000", SOON_S, "the copy has them")
     family.wait("orders-copy", "streams", streams=True)
     looked = "SELECT count(*) FROM pg_stat_activity WHERE query = 'EXECUTE look' AND state = 'idle' AND " \
@@ -204,8 +206,8 @@ def test_copy_that_is_ahead(world):
                          f"rm /tmp/before; echo 1 > {group}/cgroup.kill; echo 0 > {group}/cgroup.freeze")
     kept = family.wait("orders-copy", "is kept", role="kept")
     expect(kept["reason"]["code"] == "copy-ahead", f"it is said to be ahead: {kept['reason']}")
-    status = family.cluster.ask("db3", "status")
-    expect("orders-copy" in json.dumps(status["warnings"]), f"loudly: {status['warnings']}")
+    wait_until(lambda: "orders-copy" in json.dumps(family.cluster.ask("db3", "status")["warnings"]), SOON_S,
+               "another node warns of it")
     expect(family.sql("SELECT count(*) FROM kept") == "0", "its source has lost them, and serves")
 
 
@@ -243,4 +245,4 @@ def test_copy_set_up_with_slips(world):
     family.wait("orders-copy", "is not safe when commits do not wait", safe=False)
     family.wait("orders-copy", "says why", stand="out",
                 not_safe="a setting of orders keeps its commits from waiting for copies")
-    expect("synchronous_commit is neither" in family.of("orders")["text"], "and which")
+    wait_until(lambda: "synchronous_commit is neither" in (family.of("orders")["text"] or ""), SOON_S, "and which")

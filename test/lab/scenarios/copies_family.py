@@ -119,9 +119,15 @@ class Family:
 
     def signal_copy(self, name, signal):
         """Its receiver alone: the server answers, and gets nothing."""
-        pid = self.sql("SELECT pid FROM pg_stat_wal_receiver", name) if signal == "STOP" else self.stopped
-        self.world.in_node(self.of(name)["owner"], ["kill", f"-{signal}", pid])
-        self.stopped = pid
+        owner = self.of(name)["owner"]
+
+        def stopped():      # one that is half a second late is cut off, and another comes
+            pid = self.sql("SELECT pid FROM pg_stat_wal_receiver WHERE status = 'streaming'", name)
+            return pid and self.world.in_node(owner, ["kill", "-STOP", pid], check=False).rc == 0 and pid
+        if signal == "STOP":
+            self.stopped = wait_until(stopped, SOON_S, f"the receiver of {name} is stopped")
+        else:
+            self.world.in_node(owner, ["kill", f"-{signal}", self.stopped])
 
     def waits_for_copy(self):
         return self.sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") != "0"

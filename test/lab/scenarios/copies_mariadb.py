@@ -124,6 +124,7 @@ def test_copy_of_mariadb(world):
                         "UPDATE hf.old SET f = 2")
     _wait(world, COPY, safe=True, phase="online")
     history = "SELECT f FROM hf.old FOR SYSTEM_TIME ALL ORDER BY f"
+    wait_until(lambda: _sql(world, COPY, "SELECT f FROM hf.old") == "2", SOON_S, "it has applied the update")
     expect(_sql(world, COPY, history) == _sql(world, SOURCE, history) != "2", "it has all digits, and the history")
     expect(_sql(world, COPY, "SELECT @@read_only") in ("1", "ON"), "a copy takes no writes")
     client = MariadbClient(lab, ADDRESS, world.folder)

@@ -2,11 +2,16 @@
 
 import json
 
-from support.world import expect
+from support.world import expect, wait_until
 
-from .copies_family import Family
+from .copies_family import SOON_S, Family
 
 CLUSTER = "native"
+PASSING = {"commits-wait", "copy-cut-off", "copy-amiss"}    # a required copy is safe also while it seeks its source
+
+
+def _codes(status):
+    return {warning["code"] for warning in status["warnings"]}
 
 
 def _nothing_fails(family):
@@ -24,7 +29,9 @@ def test_copies_are_drilled_and_their_loss_is_told(world):
     expect([(s["name"], s["verdict"]) for s in steps[:2]] == [("swap", "passed"), ("swap-back", "passed")] and
            done.rc == 0 and steps[-1]["lost"] == 0, f"it is swapped with its copy and back: {done}")
     family.wait_safe("orders-copy")
-    codes = {warning["code"] for warning in world.cluster.status()["warnings"]}
+    status = wait_until(lambda: (now := world.cluster.status()) and not _codes(now) & PASSING and now, SOON_S,
+                        f"no warning of {PASSING}")
+    codes = _codes(status)
     expect(codes <= {"engine-ended"}, f"nothing else is warned of: {codes}")
     expect(family.attempt("offline", "orders-copy").rc == 10, "a required copy is not stopped unasked")
     family.run("offline", "orders-copy", "--yes")

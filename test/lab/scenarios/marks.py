@@ -90,7 +90,7 @@ def test_marks_folder(world):
         _power_cut_amid_a_mark(world, shipped, writers)
         second = mark(shipped, writers, "after", node="db1")
     idle = mark(shipped, writers, "idle", "--only", "left,right,orders")
-    expect("last mark: idle" in world.cluster.run("db1", "status"), "status has the newest mark")
+    wait_until(lambda: "last mark: idle" in world.cluster.run("db1", "status"), SERVED_S, "status has the newest mark")
     for made in (first, second, idle):
         expect_consistent(shipped, made)
     expect(database.sql(world.lab, LEFT.address, STARTED) == started, "no freeze was taken for a failure")
@@ -117,7 +117,8 @@ def test_marks_schedule(world):
         return shipped.shipping().get("drill") or {}
     wait_until(lambda: drill().get("time_ms") and not drill()["fault"], SERVED_S, "a drill passes")
     first = drill()["mark"]
-    expect("restore drill: passed" in world.cluster.run("db2", "status"), "every node's status has it")
+    wait_until(lambda: "restore drill: passed" in world.cluster.run("db2", "status"), SERVED_S,
+               "every node's status has it")
     world.cluster.apply(shipped.yaml(top.replace("fetch: cp ", "fetch: cp /lost"), "commands"))
     wait_until(lambda: any("could not be fetched" in text for text in shipped.warnings("drill-failed")), SERVED_S,
                "a drill fails, and says why")

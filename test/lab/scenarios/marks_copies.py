@@ -13,7 +13,8 @@ GRANTS = "SELECT, SHOW VIEW, TRIGGER, EVENT, BINLOG MONITOR, REPLICATION SLAVE"
 
 def _yaml(world, shipped, more=""):
     text = shipped.yaml(f"shipping: {{folder: {FOLDER}}}")
-    text = text.replace("    ship:", f"    copies: {{credentials: {LOGIN}, patience: 2s}}\n    ship:")
+    # One that is only preferred is not safe once it is half a second late, and is not promoted then.
+    text = text.replace("    ship:", f"    copies: {{credentials: {LOGIN}, required: 1, patience: 2s}}\n    ship:")
     return text + "".join(f"""  {one.name}-copy:
     engine: {{type: {one.kind}, data: /srv/{one.name}-copy/data, follows: {one.name},
              settings: {{{SETTINGS[one.kind]}}}}}
@@ -41,12 +42,14 @@ umount /srv/orders""", timeout=SERVED_S, check=True)
 
 
 def _copy(world, name):
-    return (world.cluster.instance(name) or {}).get("copy") or {}
+    """As the node has it that gets the commands."""
+    return (world.cluster.instance(name, "db3") or {}).get("copy") or {}
 
 
 def _wait_safe(world, suffix):
     for one in COPIES:
         wait_until(lambda: _copy(world, one.name + suffix).get("safe"), SERVED_S, f"{one.name}{suffix} is a safe copy")
+        world.cluster.wait_phase(one.name + suffix, "online", deadline_s=SERVED_S, node="db3")
 
 
 def _swap(world):

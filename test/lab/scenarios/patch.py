@@ -73,8 +73,12 @@ def _toy(world):
 
 
 def _run(world):
-    """As a node that is a member has it; none while a reboot takes the one that is asked."""
-    for node in ("db2", "db3", "db1"):
+    """As a member has it: db1 if it is one, for that gets the commands, and another may not have heard of the last."""
+    return wait_until(lambda: _ask_members(world), RUN_S, "a member tells of the run")
+
+
+def _ask_members(world):
+    for node in NODES:
         with contextlib.suppress(Exception):
             run = json.loads(world.cluster.attempt(node, "patch", "status", "--json").out)
             if run["current"]:
@@ -183,7 +187,7 @@ def test_patch_stops_at_a_broken_package(world):
         _refused(world, "patch start", NOT_CONFIRMED,
                  "db3 is drained: first holdfast resume db3. As it is, while db1 is drained, the loss of db2 would")
         _refused(world, "patch resume --command true", USAGE, "holdfast patch abort\n  holdfast resume NODE")
-        world.cluster.run("db2", "resume", "db3")
+        world.cluster.run("db1", "resume", "db3")
 
         hour = int(world.in_node("db1", ["date", "+%H"]).out)
         closed = f"{(hour + 3) % 24:02}:00-{(hour + 4) % 24:02}:00"

@@ -13,6 +13,7 @@ ADDRESS, DATA = "10.77.0.131", "/srv/shop/data"
 TO_SHOP = f"host={ADDRESS} dbname=postgres"
 ODD, ODDER = "Shop-EU.1", 'a "b"; c'
 WAIT_S = 90
+DRY_RUN = "patch --dry-run --command true"      # without a command apt reads all lists of this machine
 INSTANCE = """instances:
   shop:
     engine: {{type: postgresql, version: 15, data: /srv/shop/data}}
@@ -33,7 +34,7 @@ def _serve(world, poolers, **how):
     database.prepare(world.lab["db1"], world.lab.device(5), "/srv/shop")
     put_password(world.lab)
     _state(world, poolers, **how)
-    world.cluster.wait_online("shop", "db1", WAIT_S)
+    world.cluster.wait_phase("shop", "online", "db1", WAIT_S, node="db3")       # which gets the commands
 
 
 def _other(world):
@@ -79,7 +80,8 @@ def test_poolers_hold_every_planned_move(world):
             said = _words(cluster.run("db3", "drain", "db1", "--yes"))
             wait = re.search(r"shop: 2 poolers held its clients; (the longest wait was \d+\.\d\d s)", said)
             expect(wait, f"the command shows the longest wait: {said}")
-            expect(wait[1] in _words(cluster.run("db1", "why", "shop")), "and so does why, on another node")
+            wait_until(lambda: wait[1] in _words(cluster.run("db1", "why", "shop")), WAIT_S,
+                       "and so does why, on another node")
             cluster.run("db3", "resume", "db1")
             cluster.wait_online("shop", "db1")
             first.wait_work()
@@ -147,13 +149,13 @@ def _forbidden(world, command, *words):
 def _patch_run(world):
     """db1 alone has an outdated password, which no look has met yet; and its update fails."""
     cluster = world.cluster
-    cluster.run("db3", "patch", "--dry-run")
+    cluster.run("db3", *DRY_RUN.split())
     begun = cluster.ask("db3", "patch").get("begun_ms")       # an earlier scenario's, if any
     put_password(world.lab, "wrong", ["db1"])
-    for command in ("patch --dry-run", "patch start --command false"):
+    for command in (DRY_RUN, "patch start --command false"):
         _forbidden(world, command, "off db1", "refuses the login of holdfast", PASSFILE)
     expect(cluster.ask("db3", "patch").get("begun_ms") == begun, "nothing was begun")
-    cluster.run("db3", "patch", "--dry-run", "--anyway")
+    cluster.run("db3", *DRY_RUN.split(), "--anyway")
     try:
         cluster.run("db3", "patch", "start", "--anyway", "--reboot", "never", "--command", "[ $HOLDFAST_NODE != db1 ]")
         wait_until(lambda: "stopped at db1" in cluster.attempt("db3", "patch").out, 4 * WAIT_S, "the run stops")
@@ -184,7 +186,7 @@ def test_poolers_that_cannot_be_paused_refuse_a_move(world):
         _serve(world, [two])
         _patch_run(world)
         _state(world, [one, two])
-        _forbidden(world, "patch --dry-run", one.label, "reports by session")
+        _forbidden(world, DRY_RUN, one.label, "reports by session")
         with _client(one, "reports", ""):
             _refused(world, "drain", one.label, "reports by session", "pool_mode = transaction")
         with _client(one, "shop", "BEGIN;") as process:
@@ -227,7 +229,8 @@ def test_poolers_that_cannot_be_paused_refuse_a_move(world):
 @contextmanager
 def _caught(world, pooler):
     """A move that has paused, and whose stop goes on only afterwards. Yields the node that it leaves."""
-    owner, to = world.cluster.owner("shop"), _other(world)
+    # Clients are let through before the state says that it is online.
+    owner, to = world.cluster.wait_phase("shop", "online", deadline_s=WAIT_S, node="db3")["owner"], _other(world)
     writer = database.sql(world.lab, ADDRESS, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'walwriter'")
     world.in_node(owner, ["kill", "-STOP", writer])
     command = world.in_node("db3", f"holdfast move shop {to} >/dev/null 2>&1 </dev/null & echo $!").out.strip()
@@ -350,7 +353,7 @@ COPY = """    copies: {{required: 1}}
 
 def test_poolers_hold_a_planned_promotion(world):
     def safe(name):
-        wait_until(lambda: (now := world.cluster.instance(name)) and now["phase"] == "online" and
+        wait_until(lambda: (now := world.cluster.instance(name, "db3")) and now["phase"] == "online" and
                    (now["copy"] or {}).get("safe"), WAIT_S, f"{name} is a safe copy")
 
     with Pooler(world.lab, 6432, {"shop": TO_SHOP}) as pooler:

@@ -24,13 +24,15 @@ def test_sqlserver_power_cut_and_frozen_owner(world):
         with orders.rows() as writer:
             power_cut(world, orders, "db2", "db3")
             writer.wait_rows()
-            fenced = world.cluster.why("orders")["fenced"]
-            expect(fenced and fenced["node"] == "db2", f"db2 is fenced: {fenced}")
+            fenced = wait_until(lambda: world.cluster.why("orders")["fenced"], SERVED_S, "why tells of the fence")
+            expect(fenced["node"] == "db2", f"db2 is fenced: {fenced}")
             world.lab.power_on("db2")
             world.cluster.wait_members(3)
-            wait_until(lambda: world.cluster.instance("orders")["next"] == "db2", SERVED_S, "db2 is next in line")
+            wait_until(lambda: (world.cluster.instance("orders") or {}).get("next") == "db2", SERVED_S,
+                       "db2 is next in line")
             frozen_owner(world, orders, writer, "db3", "db2")
     finally:
         world.cluster.attempt("db1", "offline", "orders")
-        if any(one["name"] == "orders" for one in world.cluster.status()["instances"]):
+        status = wait_until(world.cluster.status, SERVED_S, "a member that answers")
+        if any(one["name"] == "orders" for one in status["instances"]):
             world.cluster.wait_phase("orders", "offline")

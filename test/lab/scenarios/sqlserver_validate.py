@@ -10,13 +10,21 @@ from .sqlserver_nodes import KEY, Instance
 CLUSTER = "sqlserver"
 
 
-def _failed(world):
+def _validated(world):
     """(check, node) of what fails; and the checks that pass."""
     only = "engine.alike,engine.login,engine.durable,engine.settings,engine.files"
     checks = json.loads(world.cluster.attempt("db2", "validate", "--json", "--only", only).out)["checks"]
     failed = {(check["id"], seen["node"]) for check in checks for seen in check["seen"]
               if seen["result"] == "fail" and seen.get("node")}
     return failed, {check["id"] for check in checks if check["result"] == "pass"}
+
+
+def _failed(world, sound=None):
+    """Of the first answer in which something fails, or all of `sound` pass: a slow node leaves checks not run."""
+    def judged():
+        failed, passed = _validated(world)
+        return (failed, passed) if failed or (sound and passed >= sound) else None
+    return wait_until(judged, SERVED_S, f"validate passes {sound}" if sound else "validate finds a fault")
 
 
 def _warns(world):
@@ -54,9 +62,8 @@ def test_sqlserver_drill_and_slips(world):
 def test_sqlserver_another_machine_key(world):
     """It is known before the takeover that would show it."""
     orders = world.online(Instance(world, "orders"))
-    failed, passed = _failed(world)
-    expect(not failed and passed >= {"engine.login", "engine.durable", "engine.settings", "engine.files"},
-           f"the nodes are sound: {failed}, {passed}")
+    failed, passed = _failed(world, {"engine.login", "engine.durable", "engine.settings", "engine.files"})
+    expect(not failed, f"the nodes are sound: {failed}, {passed}")
     world.in_node("db3", f"cp -a {KEY} /root/machine-key; head -c 44 /dev/urandom > {KEY}")
     try:
         failed, _ = _failed(world)
@@ -92,7 +99,7 @@ def test_sqlserver_first_start_with_a_wrong_key(world):
         expect(rc == 0 and "no server has shown yet which key fits" in said, f"apply warns: {said}")
         orders.wait_online("db1")
         _wait_said(world, "which one fits is not known")
-        expect("Move it to a node" in _warnings(world), f"status advises a move: {_warnings(world)}")
+        _wait_said(world, "Move it to a node")
         failed, _ = _failed(world)
         expect(failed == {("engine.alike", "db1")}, f"validate names the owner: {failed}")
         expect(not _warns(world), "db3 lacks nothing")
