@@ -24,6 +24,18 @@ def _keys(world):
     return wait_until(ask, SOON_S, "the keys of the disk")[0]
 
 
+def _one_key_twice(world):
+    """A slow path is registered after the disk was taken, and with a provisional key first."""
+    keys = _keys(world)
+    return len(keys) == 2 and keys[0] == keys[1] and keys
+
+
+def _validate_says(world, node, words):
+    """It says nothing of a node that is held up too long."""
+    wait_until(lambda: words in world.cluster.attempt(node, "validate", "--only", "storage.paths").out, SOON_S,
+               f"validate says: {words}")
+
+
 def _paths(world, node):
     """Of the disk of msgbox, each A(ctive) or F(ailed)."""
     status = world.in_node(node, ["dmsetup", "status", _device(world)]).out
@@ -63,9 +75,13 @@ def _no_write_was_refused(world, node):
 
 
 def _the_second_carries_it(world, node, client):
+    """Writes are refused on a path that is not registered, and after a takeover: the keys tell which it was."""
+    before = wait_until(lambda: _one_key_twice(world), SOON_S, "both paths are registered")
     world.lab.cut(node, "storage")
     _wait_paths(world, node, "AF")
     client.wait_rows(50)
+    after = _keys(world)
+    expect(before[0] in after, f"nobody has taken the disk from {node}: {before} {after}")
     _no_write_was_refused(world, node)
 
 
@@ -77,8 +93,7 @@ def test_assumption_03_one_cable_of_the_owner(world):
         expect(_life(world) == before, "nothing has moved, nor started anew")
         warning = wait_until(lambda: _warned(world).get("db1"), SOON_S, "another node tells of it")
         expect("1 of 2 paths" in warning["text"] and "multipath -ll" in warning["hint"], f"in plain words: {warning}")
-        said = world.cluster.attempt("db2", "validate", "--only", "storage.paths").out
-        expect("1 of 2 paths" in said, f"so does validate: {said}")
+        _validate_says(world, "db2", "1 of 2 paths")
         world.lab.heal("db1", "storage")
         wait_until(lambda: not _warned(world), SOON_S, "and that it is over")
         expect(_life(world) == before, "nor now")
@@ -106,16 +121,21 @@ def test_assumption_04_move_to_a_node_with_a_dead_path(world):
 def test_assumption_05_path_that_is_new(world):
     """It was not there when the disk was taken. No key watch is at work while it comes."""
     _whole(world)
+    # From level 3 on a silent key watch is a lost disk, after 15 s at the latest.
+    world.cluster.apply(world.yaml.replace("  msgbox:\n", "  msgbox:\n    health: {level: 2}\n"))
     with world.rows() as clients:
         world.in_node("db3", f"systemctl stop lab-storage; iscsiadm -m node -p {SECOND} --logout")
         _wait_paths(world, "db3", "A")
         world.cluster.run("db2", "move", "msgbox", "db3", "--yes")
-        before = _life(world)
+        before, ours = _life(world), _keys(world)
+        expect(len(ours) == 1, f"it runs there, over one path: {ours}")
         watch = world.in_node("db3", ["pgrep", "-P", str(world.pid("db3", "holdfastd")), "^hf:key"]).out.split()
         world.in_node("db3", f"kill -STOP {' '.join(watch)}; systemctl start lab-storage")
         try:
             _wait_paths(world, "db3", "AA")
-            expect(len(_keys(world)) == 2, f"it was registered before multipath had it: {_keys(world)}")
+            keys = _keys(world)
+            expect(ours[0] in keys, f"nobody has taken the disk from db3: {ours} {keys}")
+            expect(keys == 2 * ours, f"it was registered before multipath had it: {keys}")
         finally:
             world.in_node("db3", ["kill", "-CONT", *watch], check=False)
         _the_second_carries_it(world, "db3", clients["msgbox"])
@@ -131,7 +151,7 @@ def test_paths_let_no_fenced_node_back_in(world):
         world.cluster.run("db2", "move", "msgbox", "db3", "--yes")
         world.in_node("db3", "mkdir -p /run/was && cp /run/holdfast/.paths/key-*0001 /run/was")
         world.cluster.run("db2", "move", "msgbox", "db1", "--yes")
-        before = _keys(world)
+        before = wait_until(lambda: _one_key_twice(world), SOON_S, "both paths of db1 are registered")
         world.in_node("db3", "mv /run/was/* /run/holdfast/.paths")
     finally:
         world.in_node("db3", "systemctl start lab-storage")
@@ -222,8 +242,7 @@ def test_paths_that_fail_are_no_empty_disk(world):
                          f"$(dmsetup status {_device(world)} | grep -o '[0-9]*:[0-9]*'); do "
                          f"dmsetup message {_device(world)} 0 fail_path $p; done")
     try:
-        said = world.cluster.attempt("db1", "validate", "--only", "storage.paths").out
-        expect("does not wait for a path" in said, f"validate warns: {said}")
+        _validate_says(world, "db1", "does not wait for a path")
         tool = [str(paths.program("hf_driver_tool")), "mount", "--device", _device(world), "--mount", "/mnt/x"]
         world.node("db1").put_file(tool[0], "/root/tool")
         said = world.in_node("db1", ["/root/tool", *tool[1:], "--type", "ext4"], check=False).out

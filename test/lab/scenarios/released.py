@@ -10,6 +10,7 @@ import time
 from pathlib import Path
 
 from scenarios import mariadb
+from scenarios.validate import _disks_of_all
 from support import REPOSITORY, paths, rolling
 from support.world import INSTANCES, expect, wait_until
 
@@ -159,8 +160,7 @@ def _upgrade(world, released, today):
     _runs(world, "db1", today)
     _alerts(world)
     _new_kind(world)
-    seen = world.cluster.ask("db1", "disks")
-    expect(all(node["looked_at"] for node in seen["nodes"]), f"they answer a question for storage alone: {seen}")
+    _disks_of_all(world, "db1")     # they answer a question for storage alone
     _move(world, "msgbox", "db1")
     _in_place(world, "db1", released)
     _in_place(world, "db3", today)

@@ -1,5 +1,6 @@
 """One of two nodes beside a witness disk is gone for good: it is removed, and another computer takes its place."""
 
+from scenarios.witness import wait_alone
 from support import pair
 from support.replacing import type_in
 from support.world import expect, wait_until
@@ -19,6 +20,7 @@ def test_pair_dead_node_is_replaced(world):
     with world.rows() as clients:
         world.lab.power_off("db2")
         pair.all_on(world, "db1")
+        wait_alone(world, "db1")
         type_in(world, "db2", "db1")
         world.cluster.wait_members(2)
         pair.wait_votes(world)
@@ -35,6 +37,7 @@ def test_pair_removed_node_comes_back(world):
     pair.wait_votes(world)
     world.lab.power_off("db2")
     pair.all_on(world, "db1")
+    wait_alone(world, "db1")
     world.cluster.run("db1", "node", "remove", "db2")
     wait_until(lambda: world.cluster.status("db1")["cluster"]["expected"] == 1, COUNTED_S, "db1 counts its vote alone")
     world.lab.power_off("db1")

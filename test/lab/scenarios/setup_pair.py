@@ -1,7 +1,8 @@
 """`holdfast setup` for two nodes: it proposes the small disk as the witness, and either node may be lost."""
 
 from scenarios.setup import from_nothing
-from support.world import expect, wait_until
+from scenarios.witness import wait_alone
+from support.world import wait_until
 
 CLUSTER = "pair"
 COUNTED_S = 60
@@ -18,6 +19,6 @@ def test_setup_of_two(world):
     world.lab.power_off("db2")
     for name in ("msgbox", "main"):
         world.cluster.wait_online(name, "db1", COUNTED_S)
-    expect(world.cluster.status("db1")["cluster"]["quorate"], "one node and the witness go on")
+    wait_alone(world, "db1")
     world.lab.power_on("db2")
     world.cluster.wait_members(2)

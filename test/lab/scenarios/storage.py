@@ -141,8 +141,8 @@ TWIN = """
 def _refused_the_disk(world, name, owner):
     """No node could start it, and who has the disk is said."""
     wait_until(lambda: world.cluster.instance(name)["phase"] in ("failed", "stranded"), 60, f"{name} fails")
-    why = world.cluster.why(name)
-    expect(f"instance {owner} has this disk" in (why["detail"] or ""), f"and whose the disk is, is told: {why}")
+    wait_until(lambda: f"instance {owner} has this disk" in (world.cluster.why(name)["detail"] or ""), 60,
+               "and whose the disk is, is told")
 
 
 def test_one_disk_of_two_instances(world):

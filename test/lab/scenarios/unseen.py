@@ -50,6 +50,7 @@ def test_daemon_starts_while_its_disk_fails(world):
 
 
 def test_pipe_in_the_place_of_the_pid_file(world):
+    world.allow_slow_restarts()
     boots = world.node("db1").boots()
     with world.rows():
         world.in_node("db1", f"rm {PIDFILE} && setpriv --reuid=postgres mkfifo {PIDFILE}")

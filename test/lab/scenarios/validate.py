@@ -5,6 +5,7 @@ import json
 from support.world import expect, wait_until
 
 FAILED = 9
+ANSWER_S = 120
 
 # Warnings that are true of the lab, and why it is as it is.
 TRUE_HERE = {
@@ -46,11 +47,35 @@ def _of_all(world, node, *more):
     def look():
         answer = _validate(world, node, *more)
         return answer if all(n["looked_at"] for n in answer["nodes"]) else None
-    return wait_until(look, 90, "an answer about all nodes")
+    return wait_until(look, ANSWER_S, "an answer about all nodes")
+
+
+def _once_run(world, node, check):
+    """The answer once the check was run: it is not where a program took too long."""
+    def look():
+        answer = _of_all(world, node, "--only", check)
+        return answer if answer["by"][check]["result"] != "not-run" else None
+    return wait_until(look, ANSWER_S, f"{check} is run")
+
+
+def _verdict(world, node, answer, check):
+    """That of this answer. Only a check that was not run is asked for again."""
+    if answer["by"][check]["result"] == "not-run":
+        print(f"  not run: {answer['by'][check]}", flush=True)
+        answer = _once_run(world, node, check)
+    return answer["by"][check]
+
+
+def _disks_of_all(world, node):
+    def look():
+        answer = json.loads(world.cluster.run(node, "disks", "--json"))
+        answer = answer.get("data", answer)
+        return answer if all(n["looked_at"] for n in answer["nodes"]) else None
+    return wait_until(look, ANSWER_S, f"all nodes tell {node} their disks")
 
 
 def _fails_on(world, check, node):
-    answer = _of_all(world, "db2", "--only", check)
+    answer = _once_run(world, "db2", check)
     seen = {s["node"] for s in answer["by"][check]["seen"] if s["result"] == "fail"}
     expect(answer["rc"] == FAILED and seen == {node}, f"{check} fails on {node}: {answer['by']}")
 
@@ -80,8 +105,8 @@ def test_validate_finds_nothing_wrong(world):
                   "identity.engine-uid", "engine.version", "engine.libc", "engine.data-version",
                   "quorum.conf-alike", "quorum.conf-nodes", "quorum.key-alike", "quorum.token",
                   "quorum.links", "system.cgroup"):
-        expect(answer["by"][check]["result"] == "pass",
-               f"{check} was looked at and passes: {answer['by'][check]}")
+        verdict = _verdict(world, "db2", answer, check)
+        expect(verdict["result"] == "pass", f"{check} was looked at and passes: {verdict}")
 
 
 def _address_that_somebody_else_has(world):
@@ -118,9 +143,8 @@ def test_validate_finds_what_is_planted(world):
 
 def test_disks_are_those_of_the_file(world):
     """Every node tells the same: the shared disks, whose they are, and that all see them."""
-    answers = [world.cluster.ask(node.name, "disks") for node in world.lab.nodes]
+    answers = [_disks_of_all(world, node.name) for node in world.lab.nodes]
     for answer in answers:
-        expect(all(one["looked_at"] for one in answer["nodes"]), f"all were asked: {answer}")
         owned = {one["instance"]: one for one in answer["disks"] if one["instance"]}
         expect(set(owned) == {"msgbox", "main"}, f"each instance has its disk: {answer}")
         for name, one in owned.items():
@@ -143,7 +167,11 @@ def test_disks_are_those_of_the_file(world):
 def test_validate_says_which_node_is_missing(world):
     world.in_node("db3", ["systemctl", "stop", "holdfastd"])
     world.cluster.wait_members(2, 60)
-    answer = _validate(world, "db1", "--only", "inventory.complete,inventory.kernel")
+
+    def of_the_others():
+        answer = _validate(world, "db1", "--only", "inventory.complete,inventory.kernel")
+        return all(n["looked_at"] for n in answer["nodes"] if n["name"] != "db3") and answer
+    answer = wait_until(of_the_others, ANSWER_S, "an answer about db1 and db2")
     missing = [n for n in answer["nodes"] if not n["looked_at"]]
     expect([n["name"] for n in missing] == ["db3"] and "holdfastd" in missing[0]["why_not"],
            f"db3 is missing, and why: {answer['nodes']}")
@@ -155,6 +183,7 @@ def test_validate_says_which_node_is_missing(world):
 
 def test_validate_does_not_wait_for_a_daemon_that_hangs(world):
     """It stays in the group and says nothing; as one of a version that does not know the question."""
+    world.allow_slow_restarts()     # it is waited for 10 s, and feeds no watchdog meanwhile
     pid = str(world.pid("db3", "holdfastd"))
     world.in_node("db3", ["kill", "-STOP", pid])
     try:

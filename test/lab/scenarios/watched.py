@@ -53,7 +53,6 @@ def test_metrics_through_a_power_cut(world):
         world.lab.power_off("db1")
         world.cluster.wait_online("msgbox", "db3", WAIT_S)
         clients["msgbox"].wait_outage(since)
-        why = world.cluster.why("msgbox")
         for node in ("db2", "db3"):
             m = metrics_when(world, node, lambda m: survives(0)(m) and m.value("node_up", node="db1") == 0 and
                              m.value("instance_phase", name="msgbox", phase="online"), "db1 is down, msgbox online")
@@ -63,6 +62,7 @@ def test_metrics_through_a_power_cut(world):
                    f"one failover, for the loss of db1: {reasons}")
             expect(m.value("instance_last_failover_timestamp_seconds", name="msgbox", to="db3", **{"from": "db1"}),
                    "it is told from where to where")
+            why = world.cluster.why("msgbox")
             outage = m.value("instance_last_outage_seconds", name="msgbox", planned="false")
             expect(outage == why["outage_ms"] / 1000, f"the outage is that of why: {outage}, {why['outage_ms']}")
             phases = m.by("instance_last_outage_phase_seconds", "phase", name="msgbox")
@@ -168,7 +168,7 @@ def test_dry_runs_come_true(world):
     with web(world):
         token = api_token(world.lab["db2"])
         comes_true("drain", node="db1")
-        took = world.cluster.why("msgbox")["outage_ms"]
+        took = world.cluster.ask("db2", "why", "msgbox")["outage_ms"]
         refused_alike("node-drained", "move", instance="msgbox", node="db1")
         refused_alike("already-there", "move", instance="msgbox", node="db3")
         refused_alike("unknown-node", "drain", node="db9")

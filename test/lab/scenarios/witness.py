@@ -14,6 +14,15 @@ def _set_witness(world, node, state):
     world.in_node(node, f"echo {state} > /sys/block/$({WITNESS})/device/state")
 
 
+def wait_alone(world, node):
+    """An heir may serve before the other node counts as gone, and before the witness has voted."""
+    def look():
+        status = world.cluster.status(node)
+        return (status and status["cluster"]["quorate"] and status["cluster"]["current"] and
+                [n["name"] for n in status["nodes"] if n["state"] == "up"] == [node])
+    wait_until(look, pair.TAKEOVER_S, f"{node} and the witness go on")
+
+
 def test_pair_power_cut_of_db1(world):
     pair.power_cut(world, "db1")
 
@@ -122,6 +131,7 @@ def test_pair_change_made_alone(world):
     """db1 changes the configuration while db2 is down, and dies: db2 finds it on the witness."""
     world.lab.power_off("db2")
     pair.all_on(world, "db1")
+    wait_alone(world, "db1")
     changed = world.yaml.replace("restarts: unlimited", "restarts: 7")
     expect(changed != world.yaml, "there is something to change")
     world.cluster.apply(changed, "db1")

@@ -1,7 +1,7 @@
 """Two nodes, one array and a witness host (corosync-qnetd): exactly one side goes on."""
 
-import json
-
+from scenarios.validate import _of_all, _verdict
+from scenarios.witness import wait_alone
 from support import pair
 from support.world import INSTANCES, expect, wait_until
 
@@ -47,10 +47,9 @@ def test_hosted_host_lost(world):
 
 def _validated(world):
     """What validate says of the witness; its exit status speaks of all checks."""
-    done = world.cluster.attempt("db1", "validate", "--json")
-    checks = json.loads(done.out)
-    checks = checks.get("data", checks)["checks"]
-    return {c["id"].split(".")[1]: c["result"] for c in checks if "quorum.witness" in c["id"]}
+    answer = _of_all(world, "db1")
+    return {check.split(".")[1]: _verdict(world, "db1", answer, check)["result"]
+            for check in answer["by"] if "quorum.witness" in check}
 
 
 def test_hosted_validate(world):
@@ -69,6 +68,7 @@ def test_hosted_change_made_alone(world):
     pair.wait_votes(world)
     world.lab.power_off("db1")
     pair.all_on(world, "db2")
+    wait_alone(world, "db2")
     world.node("db2").put(world.yaml.replace("restarts: unlimited", "restarts: 7"), "/root/other.yaml")
     done = world.cluster.attempt("db2", "apply", "/root/other.yaml")
     expect(done.rc != 0 and "restarts: 7" not in world.cluster.run("db2", "export"),

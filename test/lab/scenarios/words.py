@@ -22,7 +22,7 @@ def _move_fails(world):
     refused = world.cluster.attempt("db2", "move", "msgbox", "db3")
     world.in_node("db3", ["umount", SERVER])
     wait_until(lambda: world.cluster.instance("msgbox", "db2")["could_not"], 20, "db3 counts as unfit")
-    expect(world.cluster.instance("msgbox", "db2")["next"] == "db2", "and is not next")
+    wait_until(lambda: world.cluster.instance("msgbox", "db2")["next"] == "db2", 20, "and is not next")
     return refused
 
 
@@ -30,12 +30,13 @@ def test_a_failed_move_is_explained(world):
     """By the command itself, then by every node: what was said, where the rest is, who asked for it."""
     _move_fails(world)
     world.cluster.run("db2", "online", "msgbox")
-    expect(world.cluster.instance("msgbox", "db2")["next"] == "db3", "online forgets it")
+    wait_until(lambda: world.cluster.instance("msgbox", "db2")["next"] == "db3", 20, "online forgets it")
     refused, said = _move_fails(world), "it ended without a word"
     expect(refused.rc == 1 and "it said: " in refused.err and said in refused.err, f"it says why: {refused.err}")
     expect("msgbox-postgresql.log, on db3" in refused.err, f"and where the rest is: {refused.err}")
     for node in ("db1", "db2", "db3"):
-        found = wait_until(lambda n=node: _warnings(world, n, "start-failed"), 20, f"{node} hears of it")
+        found = wait_until(lambda n=node: (w := _warnings(world, n, "start-failed")) and w[0].get("detail") and w, 20,
+                           f"{node} hears of it")
         expect([w["instance"] for w in found] == ["msgbox"] and said in found[0]["detail"],
                f"{node} says why: {found}")
         records = world.cluster.ask(node, "history", "--instance", "msgbox")["records"]
@@ -91,7 +92,7 @@ def _goes_back_once_mended(world):
     expect((stays["owner"], stays["phase"]) == ("db1", "online"), f"it is not stopped to go back: {stays}")
     world.in_node("db1", ["sed", "-i", f"/{SLIP}/d", f"{MSGBOX['data']}/postgresql.conf"])
     world.cluster.wait_online("msgbox", "db3", 90)     # once it was looked at
-    expect(not _warnings(world, "db3", "would-not-start"), "what is mended is not told")
+    wait_until(lambda: not _warnings(world, "db3", "would-not-start"), 20, "what is mended is not told")
     world.cluster.apply(world.yaml, "db2")
     world.cluster.run("db2", "move", "msgbox", "db1")
 
@@ -184,6 +185,7 @@ def _restore_with_slips(world, offline, online):
     done = world.in_node("db1", inside + offline, check=False)
     expect(done.rc == 1 and "would kill your shell" in done.err, f"nobody kills their own shell: {done}")
     world.in_node("db1", inside + "setsid tail -f /dev/null < /dev/null > /dev/null 2>&1 &")
+    wait_until(lambda: world.in_node("db1", ["pgrep", "-x", "tail"], check=False).rc == 0, 20, "tail runs")
     _type(world, "db1", offline)
     wait_until(lambda: "db1 ended for it: tail" in world.cluster.run("db2", "history", "--instance", "msgbox"), 20,
                "history says who was killed")
