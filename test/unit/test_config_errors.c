@@ -71,10 +71,6 @@ static const struct bad syntax[] = {
 };
 
 static const struct bad values[] = {
-    {TOP "timings: {patience:5s}\n", "7:11: unknown key \"patience:5s\".\n"
-     "  A key ends with a colon and a blank: `patience: 5s`."},
-    {TOP "timings: {patience=5s}\n", "7:11: unknown key \"patience=5s\".\n"
-     "  A key ends with a colon and a blank: `patience: 5s`."},
     {"x: 1\n", "1:1: unknown key \"x\".\n"
                "1:1: cluster is missing: the name of the cluster; part of reservation keys and of every report.\n"
                "1:1: networks is missing: the networks that all nodes share.\n"
@@ -379,6 +375,13 @@ static void assert_advice(const char *text, const char *words)
         fail_msg("%s", errors->items[0].text);
 }
 
+static void test_advice_for_a_key_without_its_blank(void **state)
+{
+    (void)state;
+    assert_advice(TOP "timings: {patience:5s}\n", "a colon and a blank: `patience: 5s`.");
+    assert_advice(TOP "timings: {patience=5s}\n", "a colon and a blank: `patience: 5s`.");
+}
+
 static void test_advice_for_data(void **state)
 {
     (void)state;
@@ -511,12 +514,19 @@ static void test_members(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_syntax),          cmocka_unit_test(test_values),
-        cmocka_unit_test(test_instances),       cmocka_unit_test(test_relations),
-        cmocka_unit_test(test_networks),        cmocka_unit_test(test_wording),
-        cmocka_unit_test(test_advice_for_data), cmocka_unit_test(test_advice_for_databases),
-        cmocka_unit_test(test_many_errors),     cmocka_unit_test(test_too_many),
-        cmocka_unit_test(test_members),         cmocka_unit_test(test_hints),
+        cmocka_unit_test(test_syntax),
+        cmocka_unit_test(test_values),
+        cmocka_unit_test(test_instances),
+        cmocka_unit_test(test_relations),
+        cmocka_unit_test(test_networks),
+        cmocka_unit_test(test_wording),
+        cmocka_unit_test(test_advice_for_data),
+        cmocka_unit_test(test_advice_for_a_key_without_its_blank),
+        cmocka_unit_test(test_advice_for_databases),
+        cmocka_unit_test(test_many_errors),
+        cmocka_unit_test(test_too_many),
+        cmocka_unit_test(test_members),
+        cmocka_unit_test(test_hints),
     };
     return cmocka_run_group_tests_name("config errors", tests, setup, teardown);
 }
