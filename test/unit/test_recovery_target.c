@@ -113,6 +113,21 @@ static void only_the_default_gives_way(void **unused)
     assert_int_equal(miss(&by_default), HF_TARGET_KEPT);
 }
 
+static void a_guessed_rate_has_a_margin(void **unused)
+{
+    (void)unused;
+    struct played p = begin(3000, false);
+    p.rate = 10 * MB;
+    p.least = 80 * MB;
+    p.ask.guessed = true;
+    play(&p, 60);
+    assert_int_equal(p.limit, 50 * MB);
+    assert_int_equal(miss(&p), HF_TARGET_KEPT); /* to use the margin is no miss */
+    p.ask.guessed = false;
+    play(&p, 2);
+    assert_int_equal(p.limit, 100 * MB);
+}
+
 static void a_disk_that_does_not_keep_up(void **unused)
 {
     (void)unused;
@@ -300,6 +315,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(held_under_load_and_given_back),
         cmocka_unit_test(only_the_default_gives_way),
+        cmocka_unit_test(a_guessed_rate_has_a_margin),
         cmocka_unit_test(a_disk_that_does_not_keep_up),
         cmocka_unit_test(a_target_that_no_checkpoint_reaches),
         cmocka_unit_test(very_much_log_goes_in_steps),

@@ -7,6 +7,7 @@
     512e6 /* swollen, of two checkpoints: whole pages come at the beginning of each */
 #define RECORD_BYTES 64u /* of a usual one without a whole page */
 #define SWELL_MOST 2000u
+#define GUESS_TIMES 2u /* a slow computer replays so much slower than is assumed */
 
 /* Of whole pages in the log. bench/busy: 58 us of the server's for each of 8 KiB, and the kernel's.
  * A part is for each byte that is logged, and less when they are compressed. */
@@ -48,7 +49,8 @@ uint64_t hf_target_budget(const struct hf_target_ask *ask)
 
 static uint64_t limit_of(const struct hf_target *target, const struct hf_target_ask *ask)
 {
-    return most(hf_target_budget(ask), ask->stated ? 0 : target->affordable);
+    uint64_t budget = hf_target_budget(ask) / (ask->guessed ? GUESS_TIMES : 1);
+    return most(budget, ask->stated ? 0 : target->affordable);
 }
 
 /* By default a server that is found with very much log is brought down in steps. */

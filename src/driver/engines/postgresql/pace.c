@@ -227,7 +227,7 @@ static struct limit limit_of(const struct pace *pace)
     uint64_t segment = pace->facts[SEGMENT] ? pace->facts[SEGMENT] : 1;
     uint64_t segments = asked / segment, apart = (asked * 2 / 3 + segment / 2) / segment;
     struct limit plain = {(segments > LEAST_SEGMENTS ? segments : LEAST_SEGMENTS) * segment, 0};
-    apart -= apart && asked * 100 < apart * segment * (100 + LEAST_PERCENT);
+    apart -= apart > LEAST_SEGMENTS && asked * 100 < apart * segment * (100 + LEAST_PERCENT);
     if (!pace->facts[MAY_HASTEN])
         return plain;
     if (apart < LEAST_SEGMENTS) /* one after each segment, however little is asked */
