@@ -58,15 +58,9 @@ class Cluster:
             self.wait_members(count)
 
     def apply(self, text, node="db1", *options):
-        """Apply this cluster.yaml; returns what the command said. A busy machine may lose a member for a moment:
-        then the command says so, and is given again."""
+        """Apply this cluster.yaml; returns what the command said."""
         self.lab[node].put(text, YAML)
-        argv = ("apply", *options, YAML)
-
-        def decided():
-            done = self.attempt(node, *argv)
-            return done if done.rc == 0 or TRY_AGAIN not in done.err else None
-        return _output(node, argv, wait_until(decided, COMMAND_S, "a membership that stays as it is"))
+        return self.run(node, "apply", *options, YAML)
 
     def set_up(self, yaml_path):
         self.prepare_disks()
@@ -82,7 +76,11 @@ class Cluster:
                                   stdin=stdin.encode())
 
     def run(self, node, *argv, stdin="", timeout=COMMAND_S):
-        return _output(node, argv, self.attempt(node, *argv, stdin=stdin, timeout=timeout))
+        """A busy machine may lose a member for a moment: then the command says so, and is given again."""
+        def decided():
+            done = self.attempt(node, *argv, stdin=stdin, timeout=timeout)
+            return done if done.rc == 0 or TRY_AGAIN not in done.err else None
+        return _output(node, argv, wait_until(decided, COMMAND_S, "a membership that stays as it is"))
 
     def ask(self, node, *argv):
         """A command's --json answer."""
@@ -132,11 +130,15 @@ class Cluster:
     # -- conditions
 
     def wait_members(self, count, deadline_s=JOIN_S):
-        """Until so many nodes are up, and each that runs says so."""
+        """Until so many nodes are up, and each that runs says so. One that is still joining calls all that it sees
+        up: where all nodes are waited for, that is not enough."""
+        whole = count == len(self.lab.nodes)
+
         def look():
             status = [self.status(n) for n in self.members()[:count]]
             return len(status) == count and all(
-                s and sum(n["state"] == "up" for n in s["nodes"]) == count for s in status)
+                s and sum(n["state"] == "up" for n in s["nodes"]) == count and (s["cluster"]["current"] or not whole)
+                for s in status)
         wait_until(look, deadline_s, f"{count} nodes up")
 
     def wait_phase(self, name, phase, owner=None, deadline_s=60, node=None):

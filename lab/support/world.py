@@ -123,7 +123,7 @@ class World:
         if any(n["power"] != "on" or n["frozen"] or n["cut"] for n in nodes):
             return None
         seen = [self.cluster.status(node.name) for node in self.lab.nodes]
-        whole = all(s and s["cluster"]["votes"] == s["cluster"]["expected"] and
+        whole = all(s and s["cluster"]["current"] and s["cluster"]["votes"] == s["cluster"]["expected"] and
                     all(n["state"] == "up" and False not in n["links"].values() for n in s["nodes"])
                     for s in seen)
         return seen[0] if whole and len(seen[0]["nodes"]) == self.size else None

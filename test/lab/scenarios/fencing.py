@@ -7,7 +7,7 @@ from support.world import INSTANCES, expect, wait_until, wall_ms
 
 from .early import PHYSICAL, PHYSICAL_SLOW_RING, membership_changed, wait_slow_ring, wait_watched
 
-ALONE = ("power_switch_early",)   # what they measure depends on who else runs; see test/lab/run
+ALONE = ("power_switch_early", "power_switch_early_frozen")   # without patience, a starved owner is switched off
 AGENT = "/root/fence_holdfast_lab"
 OPTIONS = "/etc/holdfast/power.conf"
 SWITCH, NOBODY = "10.77.9.1", "127.0.0.1"
