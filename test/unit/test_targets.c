@@ -23,7 +23,7 @@ static struct {
     uint64_t now_ms;
     enum hf_phase phase;
     uint64_t log_bytes, position;
-    bool refuses, hangs, full, fixed, edited;
+    bool refuses, hangs, full, fixed, edited, guessed;
     uint64_t record;                  /* bytes of one */
     uint64_t swell;                   /* its pages, whole, are so many times its bytes */
     struct hf_driver_request open[2]; /* id 0 = none */
@@ -51,8 +51,10 @@ void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf
 
 bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t i, struct hf_recovery_estimate *ret)
 {
-    *ret = (struct hf_recovery_estimate){
-        .log_bytes = daemon->recoveries.now[i].log_bytes, .rate = 50 * MB, .detect_ms = 1000};
+    *ret = (struct hf_recovery_estimate){.log_bytes = daemon->recoveries.now[i].log_bytes,
+                                         .rate = 50 * MB,
+                                         .detect_ms = 1000,
+                                         .rate_samples = !w.guessed};
     hf_recovery_assume(ret, daemon->recoveries.now[i].likely_rate);
     hf_recovery_swells(ret, daemon->recoveries.now[i].swell);
     return true;
@@ -285,11 +287,12 @@ static void a_log_of_whole_pages_gets_more_room(void **unused)
     (void)unused;
     start();
     w.record = 2000;
+    w.guessed = true;
     pass(20, 10 * MB);
-    assert_in_range(w.limit, 400 * MB, 420 * MB);
+    assert_in_range(w.limit, 400 * MB / 2, 420 * MB / 2); /* the margin of a guess */
     w.swell = 4;
     pass(100, 10 * MB);
-    assert_in_range(w.limit, 85 * MB, 120 * MB); /* compressed ones do not */
+    assert_in_range(w.limit, 85 * MB / 2, 120 * MB / 2); /* compressed ones do not */
 }
 
 static void no_worker_outlives_the_engine(void **unused)
