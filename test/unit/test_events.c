@@ -340,9 +340,15 @@ static void dead_daemon_test(void **unused)
     for (unsigned k = 0; k < DEADLINE_MS / 10; k++) {
         struct hf_play play = {0};
         count = files_of(names, &bytes);
-        if (count)
-            assert_true(play_file(names[0], &play));
+        if (count) { /* its writer is still at work: it may be empty yet */
+            size_t length;
+            uint8_t *so_far = read_whole(names[0], &length);
+            (void)hf_play(&play, so_far, length);
+            free(so_far);
+        }
         if (count && play.events && play.compared + 1 == play.events && play.last_ms == 9000) {
+            play = (struct hf_play){0};
+            assert_true(play_file(names[0], &play));
             assert_false(play.cut || play.ended);
             assert_true(play.decisions >= 1);
             assert_int_equal(play.header.beginning, HF_LOG_FROM_START);
