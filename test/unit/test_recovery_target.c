@@ -116,7 +116,7 @@ static void only_the_default_gives_way(void **unused)
 static void a_guessed_rate_has_a_margin(void **unused)
 {
     (void)unused;
-    struct played p = begin(3000, false);
+    struct played p = begin(3000, true);
     p.rate = 10 * MB;
     p.least = 80 * MB;
     p.ask.guessed = true;

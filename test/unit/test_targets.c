@@ -218,6 +218,9 @@ static void a_change_of_the_file_counts_at_once(void **unused)
     spec->within_ms = 5000;
     pass(1, 10 * MB);
     assert_int_equal(w.limit, 200 * MB);
+    w.guessed = true;
+    pass(1, 10 * MB);
+    assert_int_equal(w.limit, 100 * MB);
     *spec = (struct hf_recovery_spec){.within_ms = HF_WITHIN_UNLIMITED};
     w.paces = w.notes = 0;
     pass(600, 10 * MB);
@@ -289,10 +292,10 @@ static void a_log_of_whole_pages_gets_more_room(void **unused)
     w.record = 2000;
     w.guessed = true;
     pass(20, 10 * MB);
-    assert_in_range(w.limit, 400 * MB / 2, 420 * MB / 2); /* the margin of a guess */
+    assert_in_range(w.limit, 400 * MB, 420 * MB);
     w.swell = 4;
     pass(100, 10 * MB);
-    assert_in_range(w.limit, 85 * MB / 2, 120 * MB / 2); /* compressed ones do not */
+    assert_in_range(w.limit, 85 * MB, 120 * MB); /* compressed ones do not */
 }
 
 static void no_worker_outlives_the_engine(void **unused)

@@ -49,8 +49,9 @@ uint64_t hf_target_budget(const struct hf_target_ask *ask)
 
 static uint64_t limit_of(const struct hf_target *target, const struct hf_target_ask *ask)
 {
-    uint64_t budget = hf_target_budget(ask) / (ask->guessed ? GUESS_TIMES : 1);
-    return most(budget, ask->stated ? 0 : target->affordable);
+    if (ask->stated)
+        return hf_target_budget(ask) / (ask->guessed ? GUESS_TIMES : 1);
+    return most(hf_target_budget(ask), target->affordable);
 }
 
 /* By default a server that is found with very much log is brought down in steps. */

@@ -6,8 +6,8 @@
  *          in a third of the target at least, for no checkpoint shortens those.
  * limit    what the engine is told: from when its log has grown by a quarter of the budget, until
  *          it has been quiet for HF_TARGET_QUIET_MS. A stated target has the budget. The default
- *          has more while the budget would cost too much. Of a budget by a guessed rate only half
- *          counts here.
+ *          has more while the budget would cost too much. By a guessed rate a stated target has
+ *          only half; for the default that margin is too dear.
  * cost     an estimate, of a computer that is fully used: the processors' time for the pages that
  *          checkpoints write (each goes into the log, or InnoDB's doublewrite buffer, once more),
  *          counted in the log where the engine does, and the time in which they wait for the disk;
