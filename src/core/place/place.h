@@ -132,7 +132,7 @@ void hf_place_solve(const struct hf_place_problem *problem, struct hf_place_work
                     uint64_t budget_steps, struct hf_place_result *result);
 
 /*
- * For who asks thousands of times: it serves what hf_place_solve() would with that budget. Then
+ * For who asks thousands of times: the first level of hf_place_solve(), who is served. Then
  * moves and cost are lowered for tidy_steps; nothing is proved of them.
  */
 void hf_place_sketch(const struct hf_place_problem *problem, struct hf_place_workspace *ws,
