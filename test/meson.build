@@ -110,6 +110,7 @@ unit_tests = {
   'test_recovery_model': [control],
   'test_recovery_target': [control],
   'test_recovery_words': [control, cli],
+  'test_replays': [control],
   'test_takeover_time': [control],
   'test_rehearse': [control, gather, pr],
   'test_place': [core],

@@ -342,6 +342,8 @@ void hf_recovery_replied(struct hf_daemon *daemon, uint16_t instance,
 void hf_recovery_follow(struct hf_daemon *daemon);
 bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
                      struct hf_recovery_estimate *ret);
+/* hf_replays_json of this node. */
+json_t *hf_recovery_replays_json(const struct hf_daemon *daemon);
 /* So long this node may stand still, and stays the owner of what it has. */
 uint16_t hf_daemon_pause_ms(const struct hf_daemon *daemon);
 

@@ -24,6 +24,7 @@
 #include "daemon/gather/said.h"
 #include "daemon/journal/ballast.h"
 #include "daemon/looks.h"
+#include "daemon/measure/replays.h"
 #include "daemon/patience.h"
 #include "daemon/uses.h"
 #include "daemon/words/reply.h"
@@ -321,6 +322,9 @@ static void tell(struct hf_notes *notes)
         (void)json_object_set_new(json, "conditions", conditions_json(notes, brief));
         (void)json_object_set_new(json, "targets",
                                   hf_targets_json(notes->daemon->targets, brief > 0));
+        if (brief < 2)
+            (void)json_object_set_new(json, HF_REPLAYS_NOTE,
+                                      hf_recovery_replays_json(notes->daemon));
         (void)json_object_set_new(json, "roles", hf_roles_watch_json(notes->daemon->roles));
         (void)json_object_set_new(json, "alerts", json_true()); /* this version knows them */
         (void)json_object_set_new(json, HF_BEATS_NOTE, hf_beats_json(&notes->daemon->beats));

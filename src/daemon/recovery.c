@@ -4,15 +4,17 @@
  * Happy path: the driver says how much log the start of an engine replayed and how long it took;
  * when the instance is online, that and the takeover's own time become one measurement, kept in
  * the journal. Every member notes the time of every takeover after a lost node; only the node where
- * the engine started knows about its log. The probe of an engine that serves tells how much log a
- * recovery would replay now.
- * Failure modes: what is not known is left out, and the model's defaults stand in; measurements
- * that cannot be read are told in the log and begin anew.
+ * the engine started knows about its log, and tells the others its rate. The probe of an engine
+ * that serves tells how much log a recovery would replay now. Failure modes: what is not known is
+ * left out, and the model's defaults stand in; measurements that cannot be read are told in the log
+ * and begin anew.
  */
 #include <stdio.h>
 #include <string.h>
 
+#include "core/owners.h"
 #include "daemon/daemon.h"
+#include "daemon/measure/replays.h"
 #include "daemon/measure/takeover_time.h"
 #include "driver/heartbeat/rules.h"
 #include "group/corosync_conf.h"
@@ -92,6 +94,8 @@ static void note(struct hf_daemon *daemon, const struct hf_history_record *recor
         return;
     add(&daemon->recoveries, &sample);
     hf_journal_recovery(daemon->journal, &sample);
+    if (hf_recovery_tells_rate(&sample))
+        hf_notes_news(daemon->notes);
 }
 
 void hf_recovery_follow(struct hf_daemon *daemon)
@@ -148,6 +152,31 @@ static bool same_engine(const void *user, const char *one, const char *other)
            spec->instances[i].engine.type == spec->instances[k].engine.type;
 }
 
+static const char *engine_of(const void *user, const char *instance)
+{
+    const struct hf_spec *spec = user;
+    uint16_t i = hf_spec_find_instance(spec, instance);
+    return i == HF_INSTANCE_NONE ? NULL : hf_engine(spec->instances[i].engine.type)->word;
+}
+
+static struct hf_recovery_past past_of(const struct hf_daemon *daemon)
+{
+    return (struct hf_recovery_past){daemon->recoveries.samples, daemon->recoveries.count,
+                                     fenced_alike, same_engine, &hf_core_state(daemon->core)->spec};
+}
+
+json_t *hf_recovery_replays_json(const struct hf_daemon *daemon)
+{
+    const struct hf_recovery_past past = past_of(daemon);
+    return hf_replays_json(&past, engine_of);
+}
+
+static uint8_t next_of(const struct hf_state *state, uint16_t instance)
+{
+    uint8_t heir = state->instances[instance].heir;
+    return heir != HF_NODE_NONE ? heir : hf_owners_next(state, instance);
+}
+
 bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
                      struct hf_recovery_estimate *ret)
 {
@@ -158,10 +187,12 @@ bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
     hf_core_local_view(daemon->core, instance, &here);
     if (here.phase != HF_ONLINE || log_bytes == HF_RECOVERY_UNKNOWN)
         return false;
-    const struct hf_recovery_past past = {all->samples, all->count, fenced_alike, same_engine,
-                                          &state->spec};
-    hf_recovery_expect(&past, state->spec.instances[instance].name, log_bytes,
-                       detect_ms(state, instance, here.patience_ms), ret);
+    const struct hf_instance_spec *spec = &state->spec.instances[instance];
+    const struct hf_recovery_past past = past_of(daemon);
+    hf_recovery_expect(&past, spec->name, log_bytes, detect_ms(state, instance, here.patience_ms),
+                       ret);
+    hf_replays_choose(hf_notes_told(daemon->notes), next_of(state, instance), spec->name,
+                      hf_engine(spec->engine.type)->word, ret);
     hf_recovery_assume(ret, all->now[instance].likely_rate);
     hf_recovery_swells(ret, all->now[instance].swell);
     return true;

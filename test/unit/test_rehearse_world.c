@@ -97,6 +97,12 @@ uint16_t hf_daemon_pause_ms(const struct hf_daemon *daemon)
     return 0;
 }
 
+json_t *hf_recovery_replays_json(const struct hf_daemon *daemon)
+{
+    (void)daemon;
+    return json_object();
+}
+
 bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
                      struct hf_recovery_estimate *ret)
 {

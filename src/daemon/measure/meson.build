@@ -6,6 +6,7 @@ measure_sources = files(
   'pauses.c',
   'recovery_model.c',
   'recovery_target.c',
+  'replays.c',
   'takeover_time.c',
 )
 measure_lib = static_library('holdfast-measure', measure_sources, include_directories: includes,

@@ -41,10 +41,14 @@ static uint64_t start_of(const struct asked *asked, const struct hf_recovery_sam
     return tells ? sample->engine_ms : HF_RECOVERY_UNKNOWN;
 }
 
+bool hf_recovery_tells_rate(const struct hf_recovery_sample *sample)
+{
+    return sample->log_bytes != HF_RECOVERY_UNKNOWN && sample->log_bytes >= HF_RECOVERY_ENOUGH;
+}
+
 static uint64_t rate_of(const struct asked *asked, const struct hf_recovery_sample *sample)
 {
-    if (sample->log_bytes == HF_RECOVERY_UNKNOWN || sample->log_bytes < HF_RECOVERY_ENOUGH ||
-        !is_of_its_engine(asked, sample))
+    if (!hf_recovery_tells_rate(sample) || !is_of_its_engine(asked, sample))
         return HF_RECOVERY_UNKNOWN;
     uint64_t start_ms = asked->start_ms;
     uint64_t replay_ms = sample->engine_ms > start_ms ? sample->engine_ms - start_ms : 1;
@@ -111,6 +115,13 @@ void hf_recovery_expect(const struct hf_recovery_past *past, const char *instanc
     asked.start_ms = ret->start_ms;
     ret->rate = typical(&asked, rate_of, HF_RECOVERY_RATE, &ret->rate_samples);
     add_up(ret);
+}
+
+void hf_recovery_measured(struct hf_recovery_estimate *estimate, uint64_t rate, unsigned samples)
+{
+    estimate->rate = rate;
+    estimate->rate_samples = samples;
+    add_up(estimate);
 }
 
 void hf_recovery_assume(struct hf_recovery_estimate *estimate, uint64_t rate)

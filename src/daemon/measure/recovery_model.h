@@ -77,6 +77,12 @@ struct hf_recovery_past {
 void hf_recovery_expect(const struct hf_recovery_past *past, const char *instance,
                         uint64_t log_bytes, uint64_t detect_ms, struct hf_recovery_estimate *ret);
 
+/* Whether it had log enough. */
+bool hf_recovery_tells_rate(const struct hf_recovery_sample *sample);
+
+/* Puts a rate that another node has measured (replays.h) in the place of this one's. */
+void hf_recovery_measured(struct hf_recovery_estimate *estimate, uint64_t rate, unsigned samples);
+
 /* Puts rate (0 = none) in the place of the default, unless one was measured. */
 void hf_recovery_assume(struct hf_recovery_estimate *estimate, uint64_t rate);
 

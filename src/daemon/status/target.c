@@ -163,7 +163,7 @@ static void add_words(const struct target *target, struct hf_strbuf *out)
         hf_strbuf_addf(out, "; timings.patience alone is %g s", (double)target->patience_ms / 1000);
     add_means(target, out);
     if (target->assumed)
-        hf_strbuf_add(out, "; the rate of replay is only assumed, until its node has measured a "
+        hf_strbuf_add(out, "; the rate of replay is only assumed, until a node has measured a "
                            "recovery");
 }
 

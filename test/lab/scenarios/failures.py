@@ -66,6 +66,11 @@ def test_expected_recovery(world):
         outage = clients["msgbox"].wait_outage(since)
         after = wait_until(lambda: (e := expected("db3")) and e["takeover_samples"] and e["rate_samples"] and e,
                            TAKEOVER_S, "db3 has measured the takeover and the replay")
+        world.lab.power_on("db1")
+        world.cluster.wait_members(3)
+        world.cluster.run("db3", "move", "msgbox", "db1", "--yes")
+        wait_until(lambda: (e := expected("db1")) and e["bytes_per_s"] == after["bytes_per_s"], TAKEOVER_S,
+                   "back on db1, the rate of the node that would replay counts")
     print(f"  {grown['log_bytes'] >> 20} MiB of log: expected {grown['total_ms']} ms, clients "
           f"waited {outage['ms']} ms; measured since: {after['bytes_per_s'] >> 20} MiB/s, "
           f"takeover {after['takeover_ms']} ms, start {after['start_ms']} ms", flush=True)
