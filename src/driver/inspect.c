@@ -7,11 +7,8 @@
  * Failure modes: a part that cannot be read counts as not there, and the text says so; a disk that
  * does not answer keeps the last answer back, until the core gives up.
  */
-#include <arpa/inet.h>
 #include <errno.h>
-#include <ifaddrs.h>
 #include <limits.h>
-#include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,6 +21,7 @@
 #include "driver/disk/reservation_rules.h"
 #include "driver/driver.h"
 #include "driver/engines/kind.h"
+#include "driver/network/address.h"
 
 /* A name may mean a disk of this node alone, which is nobody's to unmount: on the shared one stands
  * a key of the cluster. Without reservations nothing tells but who may run the instance. */
@@ -101,50 +99,10 @@ static bool any_held(const struct hf_driver_request *request)
     return false;
 }
 
-struct ip {
-    int family; /* 0 = none */
-    uint8_t bytes[16];
-    size_t length;
-};
-
-static struct ip ip_parse(const char *text)
-{
-    struct ip ip = {0};
-    if (inet_pton(AF_INET, text, ip.bytes) == 1) {
-        ip.family = AF_INET;
-        ip.length = 4;
-    } else if (inet_pton(AF_INET6, text, ip.bytes) == 1) {
-        ip.family = AF_INET6;
-        ip.length = 16;
-    }
-    return ip;
-}
-
-static bool ip_is(const struct ip *ip, const struct sockaddr *address)
-{
-    struct sockaddr_in v4;
-    struct sockaddr_in6 v6;
-    if (!address || address->sa_family != ip->family)
-        return false;
-    if (ip->family == AF_INET) {
-        memcpy(&v4, address, sizeof(v4));
-        return memcmp(&v4.sin_addr, ip->bytes, ip->length) == 0;
-    }
-    memcpy(&v6, address, sizeof(v6));
-    return memcmp(&v6.sin6_addr, ip->bytes, ip->length) == 0;
-}
-
 static bool address_is_up(const char *text)
 {
-    struct ip ip = ip_parse(text);
-    struct ifaddrs *all;
-    if (ip.family == 0 || getifaddrs(&all) < 0)
-        return false;
-    bool found = false;
-    for (const struct ifaddrs *one = all; one && !found; one = one->ifa_next)
-        found = ip_is(&ip, one->ifa_addr);
-    freeifaddrs(all);
-    return found;
+    bool up = false;
+    return hf_address_is_up(text, &up) == 0 && up;
 }
 
 static void inspect_engine(const struct hf_driver_request *request, struct hf_driver_reply *reply)

@@ -440,6 +440,49 @@ static void test_same_network(void **state)
     assert_false(hf_address_same_network(&a, &b, 0));
 }
 
+static struct hf_address_row crowd_row(unsigned n)
+{
+    return (struct hf_address_row){.address = {.family = AF_INET,
+                                               .length = 4,
+                                               .bytes = {198, 18, (uint8_t)(n >> 8), (uint8_t)n}},
+                                   .index = if_nametoindex("lo"),
+                                   .prefix = 32};
+}
+
+static void count_crowd(void *count, const struct hf_address_row *row)
+{
+    *(unsigned *)count += row->address.bytes[0] == 198;
+}
+
+/* Many instances start side by side, and the list is longer than one message of the kernel's. */
+static void test_list_while_others_come(void **state)
+{
+    enum { BEFORE = 500, ALL = 1500 };
+    int status = 0;
+    (void)state;
+    for (unsigned n = 0; n < BEFORE; n++) {
+        const struct hf_address_row row = crowd_row(n);
+        assert_int_equal(hf_address_add(&row), 0);
+    }
+    pid_t other = fork();
+    assert_true(other >= 0);
+    for (unsigned n = BEFORE; other == 0; n++) {
+        const struct hf_address_row row = crowd_row(n);
+        if (n == ALL || hf_address_add(&row) < 0)
+            _exit(n != ALL);
+    }
+    unsigned last = BEFORE;
+    for (bool ended = false; !ended;) {
+        unsigned count = 0;
+        ended = waitpid(other, &status, WNOHANG) == other;
+        assert_int_equal(hf_address_list(AF_INET, count_crowd, &count), 0);
+        assert_in_range(count, BEFORE, ALL);
+        last = count;
+    }
+    assert_int_equal(status, 0);
+    assert_int_equal(last, ALL);
+}
+
 #define LAB(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 
 int main(void)
@@ -458,6 +501,7 @@ int main(void)
         LAB(test_neighbours_that_fall_silent),
         LAB(test_one_neighbour_is_enough),
         LAB(test_no_address),
+        LAB(test_list_while_others_come),
         LAB(test_holders_of_an_address),
     };
     if (geteuid() != 0) {

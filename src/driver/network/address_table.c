@@ -90,7 +90,7 @@ int hf_address_list(int family, hf_address_visit_fn visit, void *user)
     request->nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP;
     struct ifaddrmsg *header = mnl_nlmsg_put_extra_header(request, sizeof(*header));
     header->ifa_family = (unsigned char)family;
-    return hf_netlink_ask(NETLINK_ROUTE, request, visit_message, &listing);
+    return hf_netlink_list(request, visit_message, &listing);
 }
 
 /* No route comes with the address, since the interface's own address has brought it; IPv6 does not

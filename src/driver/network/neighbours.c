@@ -112,7 +112,7 @@ static void add_gateways(struct watch *watch)
     struct rtmsg *wanted = mnl_nlmsg_put_extra_header(question, sizeof(*wanted));
     memset(wanted, 0, sizeof(*wanted));
     wanted->rtm_family = (unsigned char)watch->own.family;
-    (void)hf_netlink_ask(NETLINK_ROUTE, question, take_route, watch);
+    (void)hf_netlink_list(question, take_route, watch);
 }
 
 static void find_targets(struct watch *watch)

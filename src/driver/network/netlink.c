@@ -4,8 +4,11 @@
 #include <linux/inet_diag.h>
 #include <netinet/in.h>
 
+#include "base/strbuf.h"
+
 /* Big enough for the longest dump message the kernel makes. */
 #define ROOM 32768
+#define LIST_TRIES 2000 /* each that fails needs a change: more than there can be instances */
 
 static int ask(struct mnl_socket *socket, struct nlmsghdr *request, mnl_cb_t callback, void *user)
 {
@@ -37,6 +40,31 @@ int hf_netlink_ask(int bus, struct nlmsghdr *request, mnl_cb_t callback, void *u
                 : ask(socket, request, callback, user);
     (void)mnl_socket_close(socket);
     return r;
+}
+
+static int keep(const struct nlmsghdr *message, void *list)
+{
+    hf_strbuf_add_bytes(list, message, NLMSG_ALIGN(message->nlmsg_len));
+    return MNL_CB_OK;
+}
+
+/* libmnl reports NLM_F_DUMP_INTR as EINTR. */
+int hf_netlink_list(struct nlmsghdr *request, mnl_cb_t callback, void *user)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP list;
+    hf_strbuf_init(&list);
+    int r = -EINTR;
+    for (int tries = 0; r == -EINTR && tries < LIST_TRIES; tries++) {
+        hf_strbuf_clear(&list);
+        r = hf_netlink_ask(NETLINK_ROUTE, request, keep, &list);
+    }
+    if (r < 0)
+        return r;
+    if (!hf_strbuf_ok(&list))
+        return -ENOMEM;
+    return list.length && mnl_cb_run(list.data, list.length, 0, 0, callback, user) == MNL_CB_ERROR
+               ? -errno
+               : 0;
 }
 
 /* The newer request (SOCK_DIAG_BY_FAMILY) has the kernel walk its table once for each family. */

@@ -14,11 +14,18 @@ static bool in_network(const struct hf_place *place, const struct hf_address_row
     return hf_address_same_network(&row->address, &place->wanted, prefix);
 }
 
+struct search {
+    struct hf_place *place;
+    struct hf_address_link link; /* of the row before, which is mostly the same; index 0 = none */
+};
+
 static void consider(void *user, const struct hf_address_row *row)
 {
-    struct hf_place *place = user;
-    struct hf_address_link link;
-    bool known = hf_address_link(row->index, &link) == 0;
+    struct search *search = user;
+    struct hf_place *place = search->place;
+    bool known =
+        search->link.index == row->index || hf_address_link(row->index, &search->link) == 0;
+    const struct hf_address_link link = search->link;
     if (hf_address_same_network(&row->address, &place->wanted, row->address.length * 8u)) {
         if (!place->present || (known && hf_address_link_carries(&link)))
             place->there = *row;
@@ -41,7 +48,8 @@ int hf_place_look(const struct hf_driver_request *request, struct hf_place *ret)
     memset(ret, 0, sizeof(*ret));
     ret->prefix = request->prefix;
     int r = hf_address_parse(request->address, &ret->wanted);
-    return r < 0 ? r : hf_address_list(ret->wanted.family, consider, ret);
+    return r < 0 ? r
+                 : hf_address_list(ret->wanted.family, consider, &(struct search){.place = ret});
 }
 
 /* The network as people write it: 192.0.2.0/24. */
