@@ -93,6 +93,11 @@ struct hf_examined *hf_notes_examined(const struct hf_notes *notes)
     return notes->examined;
 }
 
+const struct hf_patient *hf_notes_patient(const struct hf_notes *notes)
+{
+    return notes->patient;
+}
+
 static struct noted *noted_of(struct hf_notes *notes, uint16_t i)
 {
     struct noted *noted = &notes->noted[i];

@@ -19,6 +19,7 @@
 #include "core/patience.h"
 #include "daemon/daemon.h"
 #include "daemon/measure/pauses.h"
+#include "daemon/measure/recovery_target.h"
 #include "daemon/round.h"
 #include "driver/heartbeat/rules.h"
 
@@ -79,6 +80,13 @@ static void look_at_steal(struct hf_patient *patient)
     note(patient, hf_pause_of_steal(&patient->steal, stat, sysconf(_SC_CLK_TCK)), "steal time");
 }
 
+/* Of takeover and start. */
+static uint64_t measured_ms(const struct hf_recovery_estimate *expected)
+{
+    return (expected->takeover_samples ? expected->takeover_ms : 0) +
+           (expected->start_samples ? expected->start_ms : 0);
+}
+
 /* What clients would wait for once a takeover has begun. Of a database only what was measured
  * counts: the model's defaults would make an idle one look dear. Of others: their last start.
  * While a probe cannot tell the log, what was known last counts. No writer waits for a copy that is
@@ -95,24 +103,29 @@ static uint64_t cost_ms(const struct hf_patient *patient, uint16_t i)
         return state->instances[i].takeover.timings[HF_TIMING_ENGINE];
     if (!hf_recovery_now(daemon, i, &expected))
         return patient->costs_ms[i];
-    return expected.total_ms - expected.detect_ms -
-           (expected.takeover_samples ? 0 : expected.takeover_ms) -
-           (expected.start_samples ? 0 : expected.start_ms);
+    return expected.total_ms - expected.detect_ms - expected.takeover_ms - expected.start_ms +
+           measured_ms(&expected);
+}
+
+static struct hf_patience_case machine_of(const struct hf_patient *patient)
+{
+    const struct hf_daemon *daemon = patient->daemon;
+    const struct hf_cluster_spec *cluster = &hf_core_state(daemon->core)->spec.cluster;
+    struct hf_patience_case of = {.stated = cluster->patience_stated,
+                                  .stated_ms = cluster->patience_ms,
+                                  .is_virtual = daemon->is_virtual,
+                                  .heartbeat_ms = cluster->heartbeat_ms};
+    for (unsigned k = 0; k < HF_PAUSES_KEPT; k++)
+        of.seen_ms[k] = patient->pauses.kept[k].ms;
+    return of;
 }
 
 /* False: it does not serve here. */
 static bool case_of(const struct hf_patient *patient, uint16_t i, struct hf_patience_case *ret)
 {
-    const struct hf_daemon *daemon = patient->daemon;
-    const struct hf_cluster_spec *cluster = &hf_core_state(daemon->core)->spec.cluster;
     struct hf_local_view here;
-    hf_core_local_view(daemon->core, i, &here);
-    *ret = (struct hf_patience_case){.stated = cluster->patience_stated,
-                                     .stated_ms = cluster->patience_ms,
-                                     .is_virtual = daemon->is_virtual,
-                                     .heartbeat_ms = cluster->heartbeat_ms};
-    for (unsigned k = 0; k < HF_PAUSES_KEPT; k++)
-        ret->seen_ms[k] = patient->pauses.kept[k].ms;
+    hf_core_local_view(patient->daemon->core, i, &here);
+    *ret = machine_of(patient);
     if (here.phase == HF_ONLINE)
         ret->cost_ms = cost_ms(patient, i);
     return here.phase == HF_ONLINE;
@@ -149,17 +162,14 @@ bool hf_patient_follow(struct hf_patient *patient)
     return news;
 }
 
-uint64_t hf_patient_detect_ms(const struct hf_daemon *daemon, uint16_t instance, uint32_t within_ms,
-                              uint64_t detect_ms)
+void hf_patient_at_target(const struct hf_daemon *daemon, uint16_t instance,
+                          struct hf_target_ask *ask)
 {
-    const struct hf_cluster_spec *cluster = &hf_core_state(daemon->core)->spec.cluster;
+    struct hf_patience_case of = machine_of(hf_notes_patient(daemon->notes));
     struct hf_local_view here;
     hf_core_local_view(daemon->core, instance, &here);
-    if (cluster->patience_stated || !here.patience_ms || detect_ms < here.patience_ms)
-        return detect_ms;
-    const struct hf_patience_case of = {
-        .is_virtual = true, .heartbeat_ms = cluster->heartbeat_ms, .cost_ms = within_ms / 2};
-    return detect_ms - here.patience_ms + hf_patience_of(&of).ms;
+    of.cost_ms = measured_ms(&ask->expected);
+    hf_target_await(ask, &of, here.patience_ms);
 }
 
 json_t *hf_patient_json(const struct hf_patient *patient, bool brief)

@@ -9,6 +9,7 @@
 
 struct hf_daemon;
 struct hf_patient;
+struct hf_target_ask;
 
 /* NULL: no memory. What is freed is gone once the loop has run. */
 struct hf_patient *hf_patient_new(struct hf_daemon *daemon, const char *state_dir);
@@ -17,10 +18,9 @@ void hf_patient_free(struct hf_patient *patient);
 /* Each second. True: the others are to be told. */
 bool hf_patient_follow(struct hf_patient *patient);
 
-/* How long a death would go unnoticed if the instance's whole outage were within_ms; detect_ms: how
- * long it does now. They differ where the patience follows the recovery: each gets about half. */
-uint64_t hf_patient_detect_ms(const struct hf_daemon *daemon, uint16_t instance, uint32_t within_ms,
-                              uint64_t detect_ms);
+/* hf_target_await, for an instance that serves on this machine. */
+void hf_patient_at_target(const struct hf_daemon *daemon, uint16_t instance,
+                          struct hf_target_ask *ask);
 
 /* For its notes: "virtual", "pause_ms" and "pause_time_ms" of the longest pause, and in "of", by
  * instance, [patience in ms, enum hf_patience_ground, cost in ms]. brief: without that. */

@@ -71,9 +71,7 @@ static bool ask_of(const struct hf_targets *targets, uint16_t i, struct hf_targe
     if (!hf_recovery_now(targets->daemon, i, &ret->expected))
         return false;
     ret->guessed = !ret->expected.rate_samples;
-    /* Else the budget would shrink as the log grows, and grow with each checkpoint. */
-    ret->expected.detect_ms =
-        hf_patient_detect_ms(targets->daemon, i, ret->within_ms, ret->expected.detect_ms);
+    hf_patient_at_target(targets->daemon, i, ret);
     return true;
 }
 

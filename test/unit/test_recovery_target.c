@@ -128,6 +128,41 @@ static void a_guessed_rate_has_a_margin(void **unused)
     assert_int_equal(p.limit, 100 * MB);
 }
 
+/* On a virtual machine that has so much patience just now. */
+static struct played virtually(const struct hf_patience_case *of, uint16_t patience_ms)
+{
+    struct played p = begin(3000, true);
+    p.ask.expected.detect_ms = 300u + patience_ms;
+    p.ask.expected.start_ms = of->cost_ms - p.ask.expected.takeover_ms;
+    hf_target_await(&p.ask, of, patience_ms);
+    p.rate = 10 * MB;
+    play(&p, 60);
+    return p;
+}
+
+static void patience_and_replay_share_the_target(void **unused)
+{
+    (void)unused;
+    for (uint32_t seen_ms = 0; seen_ms <= 1500; seen_ms += 1500) {
+        for (uint64_t cost_ms = 300; cost_ms <= 750; cost_ms += 50) {
+            struct hf_patience_case of = {
+                .is_virtual = true, .heartbeat_ms = 100, .cost_ms = cost_ms, .seen_ms = {seen_ms}};
+            struct played p = virtually(&of, 500);
+            assert_int_equal(miss(&p), HF_TARGET_KEPT);
+            assert_int_equal(virtually(&of, 4000).limit, p.limit);
+            of.cost_ms += p.limit * 1000 / p.ask.expected.rate;
+            assert_true(300 + hf_patience_of(&of).ms + of.cost_ms <= 3000);
+            of.cost_ms++;
+            assert_true(300 + hf_patience_of(&of).ms + of.cost_ms > 3000);
+        }
+    }
+    const struct hf_patience_case slow = {.is_virtual = true, .heartbeat_ms = 100, .cost_ms = 1200};
+    struct played p = virtually(&slow, 1000);
+    assert_int_equal(miss(&p), HF_TARGET_SHORT);
+    const struct hf_patience_case stated = {.stated = true, .stated_ms = 200, .cost_ms = 500};
+    assert_int_equal(virtually(&stated, 200).limit, 100 * MB);
+}
+
 static void a_disk_that_does_not_keep_up(void **unused)
 {
     (void)unused;
@@ -315,6 +350,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(held_under_load_and_given_back),
         cmocka_unit_test(only_the_default_gives_way),
+        cmocka_unit_test(patience_and_replay_share_the_target),
         cmocka_unit_test(a_guessed_rate_has_a_margin),
         cmocka_unit_test(a_disk_that_does_not_keep_up),
         cmocka_unit_test(a_target_that_no_checkpoint_reaches),

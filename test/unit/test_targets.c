@@ -60,11 +60,10 @@ bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t i, struct hf_recov
     return true;
 }
 
-uint64_t hf_patient_detect_ms(const struct hf_daemon *daemon, uint16_t instance, uint32_t within_ms,
-                              uint64_t detect_ms)
+void hf_patient_at_target(const struct hf_daemon *daemon, uint16_t instance,
+                          struct hf_target_ask *ask)
 {
-    (void)daemon, (void)instance, (void)within_ms;
-    return detect_ms;
+    (void)daemon, (void)instance, (void)ask;
 }
 
 void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *action,

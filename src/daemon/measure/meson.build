@@ -10,5 +10,5 @@ measure_sources = files(
   'takeover_time.c',
 )
 measure_lib = static_library('holdfast-measure', measure_sources, include_directories: includes,
-  implicit_include_directories: false, dependencies: [base, jansson, sqlite])
-measure = declare_dependency(link_with: measure_lib, dependencies: [base, jansson, sqlite])
+  implicit_include_directories: false, dependencies: [base, core, jansson, sqlite])
+measure = declare_dependency(link_with: measure_lib, dependencies: [base, core, jansson, sqlite])

@@ -37,6 +37,35 @@ static uint64_t left_ms(const struct hf_target_ask *ask)
     return gone_ms < ask->within_ms ? ask->within_ms - gone_ms : 0;
 }
 
+static uint64_t least_replay_ms(const struct hf_target_ask *ask)
+{
+    return ask->within_ms / (ask->twice ? 6 : 3);
+}
+
+static uint64_t patience_with(struct hf_patience_case of, uint64_t replay_ms)
+{
+    of.cost_ms += replay_ms;
+    return hf_patience_of(&of).ms;
+}
+
+void hf_target_await(struct hf_target_ask *ask, const struct hf_patience_case *of,
+                     uint16_t patience_ms)
+{
+    if (ask->expected.detect_ms < patience_ms)
+        return;
+    ask->expected.detect_ms -= patience_ms;
+    uint64_t for_both_ms = left_ms(ask), fits_ms = 0;
+    for (uint64_t beyond_ms = for_both_ms + 1; fits_ms + 1 < beyond_ms;) {
+        uint64_t ms = (fits_ms + beyond_ms) / 2;
+        if (ms + patience_with(*of, ms) <= for_both_ms)
+            fits_ms = ms;
+        else
+            beyond_ms = ms;
+    }
+    ask->expected.detect_ms += most(for_both_ms - fits_ms, patience_with(*of, 0));
+    ask->twice = patience_with(*of, ask->within_ms / 3) > patience_with(*of, 0);
+}
+
 static uint64_t replayed_in(const struct hf_target_ask *ask, uint64_t ms)
 {
     return ask->expected.rate / SECOND_MS * ms;
@@ -44,7 +73,7 @@ static uint64_t replayed_in(const struct hf_target_ask *ask, uint64_t ms)
 
 uint64_t hf_target_budget(const struct hf_target_ask *ask)
 {
-    return most(replayed_in(ask, most(left_ms(ask), ask->within_ms / 3)), HF_RECOVERY_LITTLE);
+    return most(replayed_in(ask, most(left_ms(ask), least_replay_ms(ask))), HF_RECOVERY_LITTLE);
 }
 
 static uint64_t limit_of(const struct hf_target *target, const struct hf_target_ask *ask)
@@ -203,7 +232,7 @@ enum hf_target_miss hf_target_miss(const struct hf_target *target, const struct 
 {
     if (left_ms(ask) > 0 && __builtin_popcount(target->over) < OVER_LOOKS)
         return HF_TARGET_KEPT;
-    if (left_ms(ask) < ask->within_ms / 3)
+    if (left_ms(ask) < least_replay_ms(ask))
         return HF_TARGET_SHORT;
     if (limit_of(target, ask) > hf_target_budget(ask))
         return HF_TARGET_COSTLY;

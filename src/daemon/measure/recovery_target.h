@@ -3,7 +3,8 @@
  * (recovery_model.h) stays within a target; when it is told so, and what that costs.
  *
  * budget   the log that is replayed in what the target leaves beside noticing, takeover and start;
- *          in a third of the target at least, for no checkpoint shortens those.
+ *          in a third of the target at least, for no checkpoint shortens those. Where the
+ *          patience follows the recovery, log counts twice, and that third is for both.
  * limit    what the engine is told: from when its log has grown by a quarter of the budget, until
  *          it has been quiet for HF_TARGET_QUIET_MS. A stated target has the budget. The default
  *          has more while the budget would cost too much. By a guessed rate a stated target has
@@ -18,6 +19,7 @@
 #ifndef HF_DAEMON_RECOVERY_TARGET_H
 #define HF_DAEMON_RECOVERY_TARGET_H
 
+#include "core/patience.h"
 #include "daemon/measure/recovery_model.h"
 
 #define HF_TARGET_DEFAULT_MS 3000u
@@ -30,6 +32,7 @@ struct hf_target_ask {
     uint32_t within_ms;
     bool stated;
     bool guessed; /* the rate of replay: no recovery was measured */
+    bool twice;   /* more log is also more patience */
     unsigned processors;
     struct hf_recovery_estimate expected;
 };
@@ -70,6 +73,12 @@ enum hf_target_miss {
     HF_TARGET_LEAST,  /* the engine takes no limit that low */
     HF_TARGET_DISK,   /* checkpoints do not keep up */
 };
+
+/* ask->expected.detect_ms has patience_ms, for the log of this moment: the budget would shrink as
+ * the log grows. This puts in the patience of the most log that keeps the target. of: with the
+ * cost of a takeover that has none. */
+void hf_target_await(struct hf_target_ask *ask, const struct hf_patience_case *of,
+                     uint16_t patience_ms);
 
 uint64_t hf_target_budget(const struct hf_target_ask *ask);
 
