@@ -111,6 +111,21 @@ static void kept_is_not_said_beside_more(void **unused)
     both_say("too slow", false);
 }
 
+static void the_same_is_said_once(void **unused)
+{
+    const struct hf_terminal terminal = {0};
+    (void)unused;
+    look(3000, "{'recovery':{'msgbox':2000}}");
+    json_t *instances = json_object_get(w.status, "instances");
+    json_t *twin = json_deep_copy(json_array_get(instances, MSGBOX));
+    json_object_set_new(twin, "name", json_string("twin"));
+    json_array_append_new(instances, twin);
+    hf_strbuf_clear(&w.status_text);
+    hf_show_status(w.status, &terminal, &w.status_text);
+    says(&w.status_text, "\nmsgbox, twin: recovery within 3 s is kept", true);
+    says(&w.status_text, "\ntwin: ", false);
+}
+
 static void a_guess_is_called_one(void **unused)
 {
     static const char notes[] =
@@ -210,7 +225,7 @@ static void a_failover_beside_what_was_expected(void **unused)
     says(&w.why_text,
          "The failover took 9.1 s from the last sign of life, more than the target of 3 s (the "
          "default). Expected were 9.0 s. Most of it, 8.3 s, was waiting for db1, which might only "
-         "have stood still: timings.patience stated 8 s.",
+         "have stood still: timings.patience stated 8 s, beyond three heartbeats.",
          true);
     says(&w.why_text, "longer than this instance asked", false);
     takeover->cause.number = 10300;
@@ -234,13 +249,10 @@ static void a_failover_beside_what_was_expected(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        SEEN(kept_is_not_said_beside_more),
-        SEEN(a_guess_is_called_one),
-        SEEN(no_verdict_yet),
-        SEEN(what_stands_in_the_way),
-        SEEN(a_patience_that_takes_the_time),
-        SEEN(an_owner_that_is_waited_for),
-        SEEN(a_failover_beside_what_was_expected),
+        SEEN(kept_is_not_said_beside_more), SEEN(the_same_is_said_once),
+        SEEN(a_guess_is_called_one),        SEEN(no_verdict_yet),
+        SEEN(what_stands_in_the_way),       SEEN(a_patience_that_takes_the_time),
+        SEEN(an_owner_that_is_waited_for),  SEEN(a_failover_beside_what_was_expected),
     };
     return cmocka_run_group_tests_name("recovery_words", tests, NULL, NULL);
 }

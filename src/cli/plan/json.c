@@ -133,7 +133,7 @@ static json_t *names_json(const struct hf_plan_input *input, uint64_t nodes)
 static json_t *case_json(const struct hf_plan *plan, const struct hf_plan_case *c, bool brief)
 {
     int64_t ms = 0;
-    bool known = hf_plan_recovery(plan, c, &ms);
+    bool known = c->quorum && hf_plan_recovery(plan, c, &ms);
     json_t *moves = brief && c->kind == HF_PLAN_PAIR ? NULL : moves_json(plan, c);
     return json_pack(
         "{s:s, s:s, s:o, s:b, s:b, s:b, s:b, s:b, s:i, s:o*, s:o, s:o*, s:o}", "kind",

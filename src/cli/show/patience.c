@@ -65,7 +65,8 @@ void hf_show_patience(const json_t *data, const struct hf_terminal *terminal, st
     if (ms <= 0 && !json_is_object(patience))
         return;
     if (takeover_ms > 0)
-        (void)snprintf(takeover, sizeof(takeover), " A takeover would take about %s.",
+        (void)snprintf(takeover, sizeof(takeover),
+                       " Once begun, a takeover would now take about %s.",
                        hf_time_took(takeover_ms).text);
     if (pause_ms > 0)
         (void)snprintf(

@@ -59,10 +59,12 @@ void hf_show_room(const json_t *data, const struct hf_terminal *terminal, struct
     size_t count = rooms ? collect(data, rooms) : 0;
     if (count > 0)
         qsort(rooms, count, sizeof(*rooms), by_share);
-    for (size_t r = 0; r < count && r < SHOWN; r++)
-        hf_strbuf_addf(&text, "%s%s%s%s %.1f of %.1f GiB", r ? ", " : "", rooms[r].whose,
-                       rooms[r].path[0] ? " " : "", rooms[r].path, rooms[r].free / GIB,
-                       rooms[r].size / GIB);
+    for (size_t r = 0; r < count && r < SHOWN; r++) {
+        int digits = rooms[r].size < GIB ? 2 : 1;
+        hf_strbuf_addf(&text, "%s%s%s%s %.*f of %.*f GiB", r ? ", " : "", rooms[r].whose,
+                       rooms[r].path[0] ? " " : "", rooms[r].path, digits, rooms[r].free / GIB,
+                       digits, rooms[r].size / GIB);
+    }
     if (count > SHOWN)
         hf_strbuf_addf(&text, "; %zu more have a larger share", count - SHOWN);
     if (text.length) {

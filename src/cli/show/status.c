@@ -209,26 +209,50 @@ static bool has_line(const json_t *target)
     return hf_json_str(target, "by")[0] || (miss[0] && strcmp(miss, "version") != 0);
 }
 
+/* NULL = it has none. */
+static const json_t *line_of(const json_t *instance)
+{
+    const json_t *target = json_object_get(instance, "recovery_target");
+    const json_t *awaited = json_object_get(instance, "awaited");
+    return json_is_object(awaited) ? awaited : has_line(target) ? target : NULL;
+}
+
+/* Lists of instances, by what their lines say. */
+static json_t *by_line(const json_t *instances)
+{
+    json_t *groups = json_object(), *instance = NULL;
+    size_t i = 0;
+    json_array_foreach(instances, i, instance)
+    {
+        const char *text = hf_json_str(line_of(instance), "text");
+        if (!text[0])
+            continue;
+        if (!json_object_get(groups, text))
+            (void)json_object_set_new(groups, text, json_array());
+        (void)json_array_append(json_object_get(groups, text), instance);
+    }
+    return groups;
+}
+
 static void show_targets(const json_t *data, const struct hf_terminal *terminal,
                          struct hf_strbuf *out)
 {
-    const char *before = "\n";
-    size_t i = 0;
-    json_t *instance = NULL;
-    json_array_foreach(json_object_get(data, "instances"), i, instance)
+    json_t *groups = by_line(json_object_get(data, "instances")), *group = NULL;
+    const char *said = NULL;
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    hf_strbuf_add(out, json_object_size(groups) ? "\n" : "");
+    json_object_foreach(groups, said, group)
     {
-        const json_t *target = json_object_get(instance, "recovery_target");
-        const json_t *awaited = json_object_get(instance, "awaited");
-        const json_t *line = json_is_object(awaited) ? awaited : has_line(target) ? target : NULL;
-        const char *name = hf_json_str(instance, "name");
-        if (!line)
-            continue;
-        hf_strbuf_addf(out, "%s%s: ", before, name);
-        hf_terminal_wrap(terminal, out, hf_terminal_columns(name) + 2, 2,
-                         hf_json_str(line, "text"));
-        show_line(terminal, out, "", hf_json_str(line, "hint"));
-        before = "";
+        hf_strbuf_clear(&text);
+        for (size_t i = 0; i < json_array_size(group); i++)
+            hf_strbuf_addf(&text, "%s%s", i ? ", " : "",
+                           hf_json_str(json_array_get(group, i), "name"));
+        hf_strbuf_addf(&text, ": %s", said);
+        hf_terminal_wrap(terminal, out, 0, 2, text.data);
+        show_line(terminal, out, "", hf_json_str(line_of(json_array_get(group, 0)), "hint"));
     }
+    json_decref(groups);
 }
 
 static void show_warning(const json_t *warning, int64_t now_ms, const struct hf_terminal *terminal,

@@ -75,7 +75,7 @@ static void add_words(const struct failover *one, const char *from, struct hf_st
         hf_strbuf_addf(
             out,
             " %s%.1f s%s waiting for %s, which might only have stood still: "
-            "timings.patience %s %g s.",
+            "timings.patience %s %g s, beyond three heartbeats.",
             2 * one->waited_ms > one->took_ms ? "Most of it, " : "", seconds(one->waited_ms),
             2 * one->waited_ms > one->took_ms ? ", was" : " of it were", from,
             one->told.stated ? "stated" : "(auto) allowed", seconds(one->told.patience_ms));
