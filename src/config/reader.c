@@ -127,6 +127,21 @@ static bool misplaced(struct hf_reader *r, const struct hf_key *keys, const stru
     return last != NULL;
 }
 
+/* `recovery.within`, as documents and messages name a key. */
+static bool dotted(struct hf_reader *r, const struct hf_key *keys, const struct hf_yaml *name)
+{
+    char outer[61];
+    int length = (int)strcspn(name->text, ".");
+    (void)snprintf(outer, sizeof(outer), "%.*s", length, name->text);
+    const struct hf_key *map = name->text[length] ? hf_key_find(keys, outer) : NULL;
+    if (!map || map->kind != HF_KIND_MAP)
+        return false;
+    hf_fault(r, name,
+             "unknown key \"%.60s\".\n  A dot stands for a key inside another: `%s: {%.60s: ...}`.",
+             name->text, map->name, name->text + length + 1);
+    return true;
+}
+
 static void unknown_key(struct hf_reader *r, const struct hf_key *keys, const struct hf_yaml *name)
 {
     const struct hf_key *nearest = hf_key_nearest(keys, name->text);
@@ -145,7 +160,7 @@ static void unknown_key(struct hf_reader *r, const struct hf_key *keys, const st
                  name->text, before, name->text, name->text + before + 1);
         return;
     }
-    if (misplaced(r, keys, name))
+    if (dotted(r, keys, name) || misplaced(r, keys, name))
         return;
     if (nearest) {
         hf_fault(r, name, "unknown key \"%.60s\".\n  Did you mean `%s`?", name->text,

@@ -72,6 +72,10 @@ static void what_to_write(void **unused)
         {"", "recovery: 1s 500m", "Write it like `within: 5s`, or unlimited."},
         {"", "recovery: 0:00:75", "Write it like `within: 5s`, or unlimited."},
         {"", "recovery: 999999999999w", "Write it like `within: 5s`, or unlimited."},
+        {"", "recovery.within: 5s",
+         "A dot stands for a key inside another: `recovery: {within: ...}`."},
+        {"timings.patience: 1s", "",
+         "A dot stands for a key inside another: `timings: {patience: ...}`."},
         {"", "within: 5s", "Did you mean `recovery: {within: 5s}`, here?"},
         {"", "patience: 1s",
          "Did you mean `copies: {patience: 30s}`, here, or `timings: {patience: 500ms}`, at the "
