@@ -5,7 +5,8 @@
  * Else a worker gives the engine its limit, and comes again every few seconds for its counters,
  * until the log rests; at last it gives the engine's own settings back.
  * Failure modes: the worker fails -> said once, shown by status, tried again. An engine that was
- * started before this daemon may have a limit from the last one: it is looked at once.
+ * started before this daemon may have a limit from the last one: it is asked once, and keeps that
+ * until it is quiet.
  */
 #include "daemon/targets.h"
 
@@ -38,6 +39,7 @@ struct kept {
     uint64_t limit; /* that was asked for last */
     bool insists;   /* the same */
     bool may_have;  /* settings of ours */
+    bool adopted;   /* from the last daemon, and it is not known yet whether it has */
     bool failed;    /* how says why */
     int file_error; /* that was at its file in /run: an errno; else 0 */
     bool stays;     /* settings of ours, although they were to be given back */
@@ -103,7 +105,9 @@ static void submit(struct hf_targets *targets, uint16_t i, uint64_t limit, bool 
     hf_daemon_request(targets->daemon, &action, &request);
     request.op = HF_OP_ENGINE_PACE;
     uint64_t rate = kept->target.last.at_ms ? kept->target.rate : limit / 10;
-    request.pace = (struct hf_driver_pace){.limit = limit, .rate = rate, .insist = insist};
+    kept->adopted = kept->adopted && !limit;
+    request.pace = (struct hf_driver_pace){
+        .limit = limit, .rate = rate, .insist = insist, .only_tell = kept->adopted};
     kept->id = action.id;
     kept->limit = limit;
     kept->insists = insist;
@@ -208,7 +212,7 @@ static void begin(struct hf_targets *targets, uint16_t i, bool adopted)
         return;
     targets->kept[i] = calloc(1, sizeof(struct kept));
     if (targets->kept[i])
-        targets->kept[i]->may_have = adopted;
+        targets->kept[i]->may_have = targets->kept[i]->adopted = adopted;
     if (i >= targets->end)
         targets->end = (uint16_t)(i + 1);
 }
@@ -251,6 +255,12 @@ static void paced(struct hf_targets *targets, uint16_t i, const struct hf_driver
     kept->id = 0;
     if (reply->status == HF_DRV_OK && !kept->limit)
         kept->may_have = said->means == HF_PACE_SETTINGS;
+    if (reply->status == HF_DRV_OK && kept->adopted) {
+        kept->adopted = false;
+        kept->target = (struct hf_target){.holds = kept->may_have, .since_ms = kept->asked_ms};
+        if (kept->may_have) /* the next turn has its limit, or gives it back */
+            return;
+    }
     if (reply->status == HF_DRV_OK && reply->log_known) {
         uint64_t *log_bytes = &targets->daemon->recoveries.now[i].log_bytes;
         if (hf_recovery_has_moved(*log_bytes, reply->log_bytes))

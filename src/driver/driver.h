@@ -94,6 +94,7 @@ struct hf_driver_pace {
     uint64_t limit; /* that a recovery may have to replay; 0 = its own settings hold again */
     uint64_t rate;  /* that it writes a second; the next request comes within seconds */
     bool insist;    /* also where the administrator has fixed the setting */
+    bool only_tell; /* whether it has a limit from before (HF_PACE_SETTINGS); nothing is changed */
 };
 
 /* A question to the engine; its first value must be the expected one, if one is stated. */

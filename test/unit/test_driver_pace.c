@@ -337,6 +337,10 @@ static void innodb_writes_ahead(void **state)
     assert_true(reply.log_bytes > 4 * MIB);
     expect_part(reply.text, "all that innodb_io_capacity_max allows");
     assert_string_equal(value(three), "300 300 0.001000");
+    (void)value("SET GLOBAL innodb_io_capacity_max = 200");
+    (void)pace(0, 0, false);
+    assert_string_equal(value(three), "100 200 0.000000");
+    (void)value("SET GLOBAL innodb_io_capacity_max = 300");
     UNTIL(pace(2 * MIB, 8 * MIB, true).log_bytes < 2 * MIB);
     assert_true(pace(2 * MIB, 0, true).pace.written > reply.pace.written);
     (void)pace(0, 0, false);
@@ -346,6 +350,10 @@ static void innodb_writes_ahead(void **state)
     (void)pace(2 * MIB, 0, false);
     (void)value("SET GLOBAL innodb_io_capacity = 250");
     (void)pace(2 * MIB, 0, false);
+    assert_string_equal(value(three), "250 300 0.001000");
+    request.pace = (struct hf_driver_pace){.only_tell = true};
+    hf_mariadb_pace(&request, &reply);
+    assert_int_equal(reply.pace.means, HF_PACE_SETTINGS);
     assert_string_equal(value(three), "250 300 0.001000");
     (void)pace(0, 0, false);
     assert_string_equal(value(three), "250 300 0.000000");

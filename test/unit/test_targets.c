@@ -82,7 +82,7 @@ void hf_pool_submit(struct hf_pool *pool, const struct hf_driver_request *reques
     w.paces += paces;
     w.reads += request->op == HF_OP_ENGINE_WARM;
     w.notes += request->op == HF_OP_ENGINE_REMEMBER;
-    w.limit = paces ? request->pace.limit : w.limit;
+    w.limit = paces && !request->pace.only_tell ? request->pace.limit : w.limit;
 }
 
 void hf_pool_cancel(struct hf_pool *pool, uint64_t id)
@@ -208,6 +208,28 @@ static void an_adopted_engine_is_looked_at_once(void **unused)
     assert_int_equal(w.limit + w.reads, 0);
 }
 
+/* Just after a checkpoint its log says nothing of its load. */
+static void a_limit_outlasts_the_daemon(void **unused)
+{
+    (void)unused;
+    w.limit = 100 * MB;
+    for (int s = 0; s < 60; s++) {
+        pass(1, 0);
+        assert_int_equal(w.limit, 100 * MB);
+    }
+    pass(300, 0);
+    assert_int_equal(w.limit, 0);
+}
+
+static void unlimited_ends_the_last_daemons_limit(void **unused)
+{
+    (void)unused;
+    w.limit = 100 * MB;
+    w.state->spec.instances[MSGBOX].recovery.within_ms = HF_WITHIN_UNLIMITED;
+    pass(11, 0);
+    assert_int_equal(w.limit, 0);
+}
+
 static void a_change_of_the_file_counts_at_once(void **unused)
 {
     struct hf_recovery_spec *spec = &w.state->spec.instances[MSGBOX].recovery;
@@ -315,6 +337,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         PLAYED(nothing_runs_at_rest),
         PLAYED(an_adopted_engine_is_looked_at_once),
+        PLAYED(a_limit_outlasts_the_daemon),
+        PLAYED(unlimited_ends_the_last_daemons_limit),
         PLAYED(a_change_of_the_file_counts_at_once),
         PLAYED(a_failure_is_told),
         PLAYED(a_full_run_is_told_as_that),

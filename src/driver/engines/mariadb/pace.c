@@ -98,6 +98,9 @@ static bool look(struct pace *pace, const char *file)
         uint64_t now = pace->facts[s];
         pace->own[s] = known && (now == one[OURS] || now == one[BEFORE]) ? one[OWN] : now;
     }
+    const uint64_t *capacity = noted + CAPACITY * NOTED, most = pace->facts[CAPACITY_MAX];
+    if (known && pace->facts[CAPACITY] == most && capacity[OURS] > most && capacity[OWN] < most)
+        pace->own[CAPACITY] = capacity[OWN]; /* ours went down with somebody's lower maximum */
     pace->reply->log_known = true;
     pace->reply->log_bytes = pace->facts[LOG];
     pace->reply->pace =
@@ -170,7 +173,7 @@ void hf_mariadb_pace(const struct hf_driver_request *request, struct hf_driver_r
     char file[HF_PACE_TEXT_MAX];
     memset(reply, 0, sizeof(*reply));
     (void)hf_pace_read(request, file);
-    if (!request->pace.limit && !file[0])
+    if (hf_pace_is_answered(request, file, reply))
         return;
     if (connect_to(&pace) && look(&pace, file)) {
         if (request->pace.limit && request->pace.limit < pace.facts[OWN_LIMIT])

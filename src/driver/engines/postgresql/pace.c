@@ -330,7 +330,7 @@ void hf_postgresql_pace(const struct hf_driver_request *request, struct hf_drive
                         .until_ms = hf_driver_eighths(request, hf_monotonic_ms(), 7)};
     memset(reply, 0, sizeof(*reply));
     pace.reached = hf_pace_read(request, pace.file) == 0;
-    if (!request->pace.limit && !pace.file[0])
+    if (hf_pace_is_answered(request, pace.file, reply))
         return;
     hf_connection_init(&pace.connection);
     if (connect_to(&pace)) {

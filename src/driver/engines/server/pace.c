@@ -41,6 +41,14 @@ bool hf_pace_note(const struct hf_driver_request *request, const char *text,
 }
 
 /* Without the user database, which a kill must not wait for. */
+bool hf_pace_is_answered(const struct hf_driver_request *request, const char *text,
+                         struct hf_driver_reply *reply)
+{
+    if (request->pace.only_tell && text[0])
+        reply->pace.means = HF_PACE_SETTINGS;
+    return request->pace.only_tell || (!request->pace.limit && !text[0]);
+}
+
 void hf_pace_forget(const char *instance)
 {
     char path[HF_DRIVER_PATH_MAX];

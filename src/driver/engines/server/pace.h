@@ -20,6 +20,10 @@ int hf_pace_write(const struct hf_driver_request *request, const char *text);
 bool hf_pace_note(const struct hf_driver_request *request, const char *text,
                   struct hf_driver_reply *reply);
 
+/* Whether a request is answered by the text of that file alone, without a session. */
+bool hf_pace_is_answered(const struct hf_driver_request *request, const char *text,
+                         struct hf_driver_reply *reply);
+
 void hf_pace_forget(const char *instance);
 
 /* Whether text is so many numbers with blanks between them. */
