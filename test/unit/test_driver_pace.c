@@ -161,6 +161,37 @@ static void a_limit_comes_and_goes(void **state)
     assert_false(has_file());
 }
 
+/* Nobody reads what the server sends, so it goes on until the connection ends. */
+static PGconn *begin_backup(const char *command)
+{
+    PGconn *backup = connect_standby("pg_basebackup");
+    assert_int_equal(PQsendQuery(backup, command), 1);
+    wait_value("SELECT count(*) FROM pg_stat_replication WHERE state = 'backup'", "1");
+    return backup;
+}
+
+static void end_backup(PGconn *backup)
+{
+    PQfinish(backup);
+    wait_value("SELECT count(*) FROM pg_stat_replication", "0");
+}
+
+static void a_backup_that_fetches_finds_its_log(void **state)
+{
+    (void)state;
+    start("max_wal_size = 1GB\n", "", true);
+    (void)pace(32 * MIB, 10 * MIB, false);
+    wait_value("SHOW wal_keep_size", "128MB");
+    PGconn *backup = begin_backup("BASE_BACKUP (CHECKPOINT 'fast', WAL, MAX_RATE 1024)");
+    (void)pace(32 * MIB, MIB, false);
+    wait_value("SHOW wal_keep_size", "992MB");
+    end_backup(backup);
+    backup = begin_backup("BASE_BACKUP (CHECKPOINT 'fast', MAX_RATE 1024)");
+    (void)pace(32 * MIB, MIB, false);
+    wait_value("SHOW wal_keep_size", "0");
+    end_backup(backup);
+}
+
 static void what_people_state_wins(void **state)
 {
     (void)state;
@@ -362,6 +393,9 @@ static void innodb_writes_ahead(void **state)
     hf_mariadb_remember(&request, &reply);
     assert_int_equal(reply.status, HF_DRV_OK);
     assert_true(is_on_disk("ib_buffer_pool"));
+    assert_string_equal(value("SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE "
+                              "VARIABLE_NAME = 'ABORTED_CLIENTS'"),
+                        "0");
 }
 
 #define SERVER(test) cmocka_unit_test_teardown(test, end_server)
@@ -370,6 +404,7 @@ static int tests(void)
 {
     const struct CMUnitTest all[] = {
         SERVER(a_limit_comes_and_goes),
+        SERVER(a_backup_that_fetches_finds_its_log),
         SERVER(what_people_state_wins),
         SERVER(an_edit_is_not_put_into_force),
         SERVER(no_room_for_the_file),

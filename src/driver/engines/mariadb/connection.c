@@ -27,13 +27,14 @@ void hf_mariadb_init(struct hf_mariadb *connection)
     memset(connection, 0, sizeof(*connection));
 }
 
-/* The library would say goodbye, and wait until that is sent. */
+/* The library says goodbye, or the server would log the connection as aborted. It waits until that
+ * is sent, which is at once only where nothing else is under way. */
 void hf_mariadb_close(struct hf_mariadb *connection)
 {
     if (!connection->client)
         return;
     my_socket fd = mysql_get_socket(connection->client);
-    if (fd != MARIADB_INVALID_SOCKET)
+    if (fd != MARIADB_INVALID_SOCKET && connection->state != HF_MARIADB_IDLE)
         (void)shutdown(fd, SHUT_RDWR);
     mysql_close(connection->client);
     connection->client = NULL;

@@ -5,12 +5,12 @@
  * the server reloads: it then spreads its checkpoints over that much log by itself. Each has it log
  * whole pages again: so, unless people have stated these two, pages are compressed
  * (wal_compression), and checkpoints end sooner (checkpoint_completion_target), which lets them lie
- * further apart. For a standby without a slot old log is kept as long as before (wal_keep_size). To
- * give the settings back, the file is emptied. Other ways: its own setting is as tight -> nothing
- * is done. It was started without that file, or a reload would put edits into force that nobody has
- * asked for yet -> CHECKPOINT before the limit is reached. The setting is fixed (engine.settings,
- * ALTER SYSTEM) -> the same if the request insists, else nothing. Failure modes: no connection, no
- * answer, no file -> HF_DRV_FAILED; what held before holds on.
+ * further apart. For a standby or a backup without a slot old log is kept as long as before
+ * (wal_keep_size). To give the settings back, the file is emptied. Other ways: its own setting is
+ * as tight -> nothing is done. It was started without that file, or a reload would put edits into
+ * force that nobody has asked for yet -> CHECKPOINT before the limit is reached. The setting is
+ * fixed (engine.settings, ALTER SYSTEM) -> the same if the request insists, else nothing. Failure
+ * modes: no connection, no answer, no file -> HF_DRV_FAILED; what held before holds on.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,6 +26,8 @@
 #define LEAST_PERCENT 30u
 #define MOST_PERCENT 90u
 #define STEP_PERCENT 5u
+#define UNSEEN_S 7u /* the next request comes within that */
+#define FOR_STANDBY " # a standby has no slot"
 #define NOT_REACHED "it takes a setting only from its next start on"
 #define GIVEN_BACK "# The server's own settings hold from its next reload on.\n"
 
@@ -52,12 +54,14 @@ enum {
     ON_COMMAND_LINE,
     ALTERED,
     NO_SLOT,
+    FETCHES,
     MAY_COMPRESS,
     MAY_HASTEN,
     FACTS
 };
 
-/* A base backup is no standby, nor is a copy's question to its source. */
+/* A base backup is no standby, nor is a copy's question to its source. One that fetches the log at
+ * its end has WAL among its options; before version 14 those are not told. */
 /* clang-format off */
 static const char facts_question[] =
     "SELECT concat_ws(' ', pg_current_wal_insert_lsn() - '0/0', pg_current_wal_insert_lsn() - "
@@ -67,6 +71,8 @@ static const char facts_question[] =
     "(SELECT count(*) FROM pg_stat_replication r WHERE state <> 'backup' AND "
     "application_name NOT IN ('holdfast', 'pg_basebackup') AND NOT EXISTS "
     "(SELECT FROM pg_replication_slots WHERE active_pid = r.pid)), "
+    "(SELECT count(*) FROM pg_stat_replication r JOIN pg_stat_activity a USING (pid) WHERE "
+    "r.state = 'backup' AND a.query ~ '^$|[[:<:]]WAL[[:>:]]'), "
     OPEN("wal_compression", "'lz4' = ANY (enumvals)") ", "
     OPEN("checkpoint_completion_target", "true") ") "
     "FROM pg_control_checkpoint(), pg_settings WHERE name = 'max_wal_size'";
@@ -238,13 +244,27 @@ static struct limit limit_of(const struct pace *pace)
     return bytes < pace->facts[OWN_LIMIT] ? (struct limit){bytes, (unsigned)percent} : plain;
 }
 
-/* Under load its own settings leave it half of max_wal_size of old log. A standby that was seen may
- * come back; where there is none, nobody's disk is filled for it. */
+/* So much old log stays. Its own settings leave it half of max_wal_size under load, and a backup
+ * all of it. A standby that was seen may come back. Else nobody's disk is filled, but for what a
+ * backup that begins would lose until it is seen: in steps, for each is a reload. */
+static uint64_t kept_of(const struct pace *pace, uint64_t limit, bool standby)
+{
+    uint64_t own = pace->facts[OWN_LIMIT], half = limit < own / 2 ? own / 2 : own - limit;
+    if (pace->facts[FETCHES])
+        return own - limit;
+    if (standby)
+        return half;
+    uint64_t unseen = pace->request->pace.rate * UNSEEN_S, kept = limit;
+    while (kept < unseen && kept < half)
+        kept *= 4;
+    return unseen <= limit ? 0 : kept < half ? kept : half;
+}
+
 static void render(const struct pace *pace, const struct limit *told, char ret[HF_PACE_TEXT_MAX])
 {
     uint64_t limit = told->bytes;
-    uint64_t own = pace->facts[OWN_LIMIT], kept = limit < own / 2 ? own / 2 : own - limit;
-    bool needed = pace->facts[NO_SLOT] || strstr(pace->file, "wal_keep_size");
+    bool standby = pace->facts[NO_SLOT] || strstr(pace->file, FOR_STANDBY);
+    uint64_t kept = kept_of(pace, limit, standby);
     int used =
         snprintf(ret, HF_PACE_TEXT_MAX,
                  "# Written by Holdfast, for recovery.within, while there is need.\n"
@@ -253,9 +273,10 @@ static void render(const struct pace *pace, const struct limit *told, char ret[H
     if (told->percent)
         used += snprintf(ret + used, HF_PACE_TEXT_MAX - (size_t)used,
                          "checkpoint_completion_target = 0.%02u\n", told->percent);
-    if (needed && PQserverVersion(pace->connection.pg) >= 130000 && kept > pace->facts[OWN_KEPT])
+    if (PQserverVersion(pace->connection.pg) >= 130000 && kept > pace->facts[OWN_KEPT])
         (void)snprintf(ret + used, HF_PACE_TEXT_MAX - (size_t)used,
-                       "wal_keep_size = %" PRIu64 "MB\n", kept >> MIB_SHIFT);
+                       "wal_keep_size = %" PRIu64 "MB%s\n", kept >> MIB_SHIFT,
+                       standby ? FOR_STANDBY : "");
 }
 
 static void set(struct pace *pace, const struct limit *told)
