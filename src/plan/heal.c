@@ -266,6 +266,27 @@ static void bring_down(struct healing *h, struct hf_plan_change *change, unsigne
     change->amount[r] = high * unit;
 }
 
+/* A new node is no larger than the largest there is, if that will do: else the first resource that
+ * is brought down is saved at any cost in the last. */
+static void like_the_others(struct healing *h, struct hf_plan_change *change,
+                            int64_t most[HF_RESOURCES])
+{
+    const struct hf_plan_input *input = h->plan->input;
+    struct hf_plan_change like = *change;
+    int64_t units[HF_RESOURCES];
+    for (unsigned r = 0; r < HF_RESOURCES; r++) {
+        int64_t unit = unit_of(r, demanded(input, r)), largest = 0;
+        for (unsigned n = 0; n < input->n_nodes; n++)
+            largest = input->nodes[n].capacity[r] > largest ? input->nodes[n].capacity[r] : largest;
+        units[r] = largest && largest / unit < most[r] ? (largest + unit - 1) / unit : most[r];
+        like.amount[r] = units[r] * unit;
+    }
+    if (!carries(h, &like))
+        return;
+    *change = like;
+    memcpy(most, units, sizeof(units));
+}
+
 /* False: not even with room for everything. */
 static bool least_amount(struct healing *h, struct hf_plan_change *change)
 {
@@ -278,6 +299,8 @@ static bool least_amount(struct healing *h, struct hf_plan_change *change)
     }
     if (!carries(h, change))
         return false;
+    if (change->kind == HF_PLAN_ADD_NODE)
+        like_the_others(h, change, most);
     for (unsigned k = 0; k < HF_RESOURCES && !h->spent; k++)
         bring_down(h, change, order[k], most[order[k]]);
     return !h->spent; /* an amount that is not the least misleads */
