@@ -35,6 +35,8 @@ static void tell(struct sim_world *world, uint8_t n, uint16_t i)
     const struct hf_patience_case of = {.stated = cluster->patience_stated,
                                         .stated_ms = cluster->patience_ms,
                                         .is_virtual = node->is_virtual,
+                                        .bounded = node->bound_ms > 0,
+                                        .bound_ms = node->bound_ms,
                                         .heartbeat_ms = cluster->heartbeat_ms,
                                         .cost_ms = world->disk[i].cost_ms / (little ? 3 : 1),
                                         .seen_ms = {node->seen_ms}};

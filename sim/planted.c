@@ -65,6 +65,8 @@ static const struct directed {
     {HF_PLANT_HEIR_IMPATIENT, sim_trades},
     {HF_PLANT_RECOVERY_IGNORED, sim_trades},
     {HF_PLANT_PAUSES_FORGOTTEN, sim_trades},
+    {HF_PLANT_NEIGHBOUR_UNBOUNDED, sim_trades},
+    {HF_PLANT_STANDBY_NOT_AWAITED, sim_standby_pauses},
     {HF_PLANT_EVERY_PAUSE_AWAITED, sim_trades},
     {HF_PLANT_RING_LOSS_IS_DEATH, sim_swarm_pauses},
     {HF_PLANT_REMOVED_UNHEARD, sim_pair_removal},

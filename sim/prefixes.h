@@ -65,6 +65,9 @@ unsigned sim_storms(struct sim_world *world);
 unsigned sim_trades(struct sim_world *world);
 unsigned sim_swarm_pauses(struct sim_world *world);
 
+/* A node that runs nothing stands still within a stated patience, again and again. */
+unsigned sim_standby_pauses(struct sim_world *world);
+
 /* fences.c, in planted only: an agent that shuts paths; PREEMPT alone; a watchdog that is slow. */
 unsigned sim_assumption_02_fabric(struct sim_world *world);
 unsigned sim_assumption_12_preempt(struct sim_world *world);

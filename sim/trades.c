@@ -21,6 +21,8 @@ struct trade {
     bool is_virtual, switched, beats;
     uint8_t owner; /* 0 is the coordinator */
     uint32_t seen_ms, cost_ms, pause_ms;
+    uint16_t stated_ms; /* timings.patience; 0 = auto */
+    uint32_t other_ms;  /* the cost of a second instance there; then the first states its time */
 };
 
 static struct trade draw(uint64_t seed)
@@ -39,6 +41,8 @@ static struct trade draw(uint64_t seed)
                                     : sim_between(&rng, 50, 2 * trade.cost_ms + 1000));
     if (sim_chance(&rng, 250))
         trade.pause_ms = DEATH_MS;
+    if ((trade.switched || !trade.beats) && sim_chance(&rng, 400))
+        trade.other_ms = (uint32_t)sim_between(&rng, CHEAPEST_MS, 12000);
     return trade;
 }
 
@@ -49,10 +53,14 @@ static bool make(struct sim_world *world, uint64_t seed, const struct trade *tra
     world->node[trade->owner].is_virtual = trade->is_virtual;
     world->node[trade->owner].seen_ms = trade->seen_ms;
     world->disk[0].cost_ms = trade->cost_ms;
+    world->disk[1].cost_ms = trade->other_ms;
+    world->node[trade->owner].bound_ms = trade->other_ms ? (uint16_t)trade->cost_ms : 0;
     if (!sim_bootstrap(world, NODES))
         return false;
     struct hf_spec *spec = world->spec;
     *spec = hf_core_state(world->node[0].core)->spec;
+    spec->cluster.patience_stated = trade->stated_ms > 0;
+    spec->cluster.patience_ms = trade->stated_ms;
     if (!trade->beats)
         spec->cluster.heartbeat_ms = 0;
     if (trade->switched) {
@@ -60,10 +68,12 @@ static bool make(struct sim_world *world, uint64_t seed, const struct trade *tra
         spec->cluster.fencing[0] = HF_FENCING_AGENT;
         hf_agent_spec_init(&spec->cluster.agents[0]);
     }
-    sim_spec_instance(spec, 0, "pg");
-    spec->instances[0].preferred_count = 2;
-    spec->instances[0].preferred[0] = trade->owner;
-    spec->instances[0].preferred[1] = HEIR;
+    for (uint16_t i = 0; i < (trade->other_ms ? 2 : 1); i++) {
+        sim_spec_instance(spec, i, i ? "other" : "pg");
+        spec->instances[i].preferred_count = 2;
+        spec->instances[i].preferred[0] = trade->owner;
+        spec->instances[i].preferred[1] = HEIR;
+    }
     if (!sim_apply(world, spec))
         return false;
     sim_run(world, world->now + sim_between(&world->rng, 6000, 6100) * SIM_MS);
@@ -128,6 +138,44 @@ unsigned sim_trades(struct sim_world *world)
     }
     printf("trades: %u runs, %u violations, at worst %llu %% of the best possible waiting\n", runs,
            bad, (unsigned long long)worst);
+    return bad;
+}
+
+static void pause_standby(struct sim_world *world, uint64_t seed)
+{
+    const struct trade trade = {
+        .switched = seed % 2, .beats = true, .owner = seed / 2 % 2, .stated_ms = 4000};
+    const uint8_t standby = (uint8_t)(seed / 4 % 2 ? HEIR : !trade.owner);
+    if (!make(world, seed, &trade)) {
+        sim_violation(world, "no cluster could be made");
+        return;
+    }
+    uint64_t before = fences(world);
+    for (unsigned pause = 0; pause < 3; pause++) {
+        sim_freeze(world, standby);
+        sim_run(world, world->now + sim_between(&world->rng, 1500, trade.stated_ms) * SIM_MS);
+        sim_thaw(world, standby);
+        sim_run(world, world->now + 10 * SIM_S);
+    }
+    const struct hf_node_state *seen =
+        &hf_core_state(world->node[trade.owner].core)->nodes[standby];
+    if (seen->failure_count || fences(world) != before)
+        sim_violation(world, "I11: the pause of a standby was taken for a failure");
+    sim_power_off(world, standby);
+    sim_run(world, world->now + (trade.stated_ms + 2 * RING_MS) * SIM_MS);
+    if (seen->up)
+        sim_violation(world, "a dead standby is waited for beyond the patience");
+}
+
+unsigned sim_standby_pauses(struct sim_world *world)
+{
+    unsigned bad = 0, runs = 0;
+    while (runs < 40 && !(bad && world->hunting)) {
+        pause_standby(world, ++runs);
+        if (world->violation[0] && !bad++)
+            printf("run %u: %s\n", runs, world->violation);
+    }
+    printf("pauses of a standby: %u runs, %u violations\n", runs, bad);
     return bad;
 }
 

@@ -178,6 +178,7 @@ struct sim_node {
     bool taken_for_off; /* a switch said so, and meant another computer */
     bool is_virtual;    /* a virtual machine */
     uint32_t seen_ms;   /* it has stood still for so long before */
+    uint16_t bound_ms;  /* of all patience here; 0 = none */
     bool port_shut;     /* a fence agent has shut its path to the disks */
     uint8_t watchdog_s; /* its watchdog cannot be quicker; 0 = it does what is stated */
     uint64_t silent_from_us,

@@ -95,6 +95,8 @@
     X(RING_LOSS_IS_DEATH, 0, "a pause that corosync does not bear is taken for a death")           \
     X(RECOVERY_IGNORED, 0, "a long recovery is begun as readily as a short one")                   \
     X(PAUSES_FORGOTTEN, 0, "a machine that stood still before is taken for dead again")            \
+    X(NEIGHBOUR_UNBOUNDED, 0, "a stated recovery time waits for the patience of another")          \
+    X(STANDBY_NOT_AWAITED, 0, "a node that runs nothing is lost within a stated patience")         \
     X(EVERY_PAUSE_AWAITED, 0, "a pause is waited for that costs more than a takeover")             \
     X(EARLY_NEVER_ENDS, 1000, "what was begun early goes on, whatever is decided")                 \
     X(SILENCE_IS_NO_PATH, 1000,                                                                    \

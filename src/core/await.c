@@ -4,7 +4,8 @@
  * Happy path: an owner tells all what patience each of its instances needs (patience.h). The next
  * in line begins only when that is over. A longer pause than corosync bears takes the owner out of
  * the ring: it is not lost for that, the next in line goes on watching, and when it is back in time
- * nothing has happened but two regimes.
+ * nothing has happened but two regimes. A stated patience also holds for a node that owns nothing:
+ * its pauses would else count towards its quarantine.
  * Failure modes: nobody is next in line, or the owner writes and is only cut off - it is lost when
  * the longest patience of what it runs has passed once more, counted from when it left: a node
  * needs about as long to come back into the ring as to drop out of it. An older version neither
@@ -26,6 +27,12 @@ void hf_await_event(struct hf_core *core, const struct hf_event_patience *patien
     local->patience_ms = patience->ms;
 }
 
+static uint32_t silence_ms(const struct hf_core *core, uint32_t patience_ms)
+{
+    uint32_t ms = patience_ms < HF_PATIENCE_MAX_MS ? patience_ms : HF_PATIENCE_MAX_MS;
+    return ms ? ms + HF_PATIENCE_INTERVALS * core->state.spec.cluster.heartbeat_ms : 0;
+}
+
 /* The silence that is borne, by its owner's last report; 0 = no patience. Only what serves has
  * clients who would rather wait; also when it is to move, and its owner has not heard that yet. */
 static uint32_t borne_ms(const struct hf_core *core, uint16_t i)
@@ -34,11 +41,7 @@ static uint32_t borne_ms(const struct hf_core *core, uint16_t i)
     const struct hf_report *report = &core->reports[i];
     bool serves =
         state->wanted && report->phase == HF_ONLINE && report->generation == state->generation;
-    if (!serves || !report->patience_ms)
-        return 0;
-    uint32_t ms =
-        report->patience_ms < HF_PATIENCE_MAX_MS ? report->patience_ms : HF_PATIENCE_MAX_MS;
-    return ms + HF_PATIENCE_INTERVALS * core->state.spec.cluster.heartbeat_ms;
+    return serves ? silence_ms(core, report->patience_ms) : 0;
 }
 
 bool hf_await_bears(const struct hf_core *core, uint16_t i, uint64_t silent_ms)
@@ -46,11 +49,21 @@ bool hf_await_bears(const struct hf_core *core, uint16_t i, uint64_t silent_ms)
     return silent_ms < borne_ms(core, i) && !HF_PLANTED(HEIR_IMPATIENT);
 }
 
+static uint32_t standby_ms(const struct hf_core *core, uint8_t node)
+{
+    const struct hf_cluster_spec *cluster = &core->state.spec.cluster;
+    if (!cluster->patience_stated || core->state.nodes[node].drained ||
+        HF_PLANTED(STANDBY_NOT_AWAITED))
+        return 0;
+    return silence_ms(core, cluster->patience_ms);
+}
+
 uint32_t hf_await_ms(const struct hf_core *core, uint8_t node)
 {
     const struct hf_cut *cut = &core->cut[node];
     bool off = cut->said && (cut->status == HF_STEP_OK || cut->status == HF_STEP_OFF_ALREADY);
     uint32_t longest_ms = 0;
+    bool owns = false;
     if (off || !core->state.nodes[node].up || HF_PLANTED(RING_LOSS_IS_DEATH))
         return 0;
     for (uint16_t i = 0; i < core->state.instance_end; i++) {
@@ -58,8 +71,9 @@ uint32_t hf_await_ms(const struct hf_core *core, uint8_t node)
             continue;
         uint32_t ms = borne_ms(core, i);
         longest_ms = ms > longest_ms ? ms : longest_ms;
+        owns = true;
     }
-    return longest_ms;
+    return owns ? longest_ms : standby_ms(core, node);
 }
 
 void hf_await_run(struct hf_core *core)

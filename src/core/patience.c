@@ -40,7 +40,10 @@ struct hf_patience hf_patience_of(const struct hf_patience_case *of)
     uint64_t most_ms = HF_PLANTED(EVERY_PAUSE_AWAITED) ? UINT64_MAX : cost_ms + signs_ms;
     if (of->is_virtual && !HF_PLANTED(PAUSE_IS_DEATH))
         at_least(&patience, HF_PATIENCE_VIRTUAL_MS, HF_PATIENCE_VIRTUAL);
+    uint16_t bound_ms = of->bound_ms > patience.ms ? of->bound_ms : patience.ms;
     at_least(&patience, longest_within(of, most_ms), HF_PATIENCE_PAUSES);
     at_least(&patience, (least_ms + STEP_MS - 1) / STEP_MS * STEP_MS, HF_PATIENCE_RECOVERY);
+    if (of->bounded && patience.ms > bound_ms && !HF_PLANTED(NEIGHBOUR_UNBOUNDED))
+        return (struct hf_patience){bound_ms, HF_PATIENCE_BOUNDED};
     return patience;
 }

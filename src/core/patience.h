@@ -11,6 +11,9 @@
  * So the patience is the least of this band, or as much of it as bears the pauses that were seen.
  * A physical machine that never stood still gets none: its silence is its death. Nor does one
  * whose takeover costs so little that none is within the band.
+ *
+ * Where all instances of a node are taken over together, each waits for the most patient one. A
+ * recovery time that one of them states bounds the patience of all.
  */
 #ifndef HF_CORE_PATIENCE_H
 #define HF_CORE_PATIENCE_H
@@ -28,6 +31,8 @@ struct hf_patience_case {
     bool stated; /* timings.patience */
     uint16_t stated_ms;
     bool is_virtual;
+    bool bounded; /* by a stated recovery time */
+    uint16_t bound_ms;
     uint32_t heartbeat_ms;
     uint64_t cost_ms;                   /* of a takeover, once it has begun; 0 = not known */
     uint32_t seen_ms[HF_PATIENCE_SEEN]; /* pauses of this machine, in any order; 0 = none */
@@ -41,6 +46,7 @@ enum hf_patience_ground {
     HF_PATIENCE_PAUSES,
     HF_PATIENCE_RECOVERY,
     HF_PATIENCE_CHEAP, /* a physical one that did: a takeover costs less than the signs */
+    HF_PATIENCE_BOUNDED,
 };
 
 struct hf_patience {

@@ -99,6 +99,7 @@ struct hf_recoveries {
     size_t count;
     struct hf_recovery_sample samples[HF_RECOVERY_KEPT]; /* the newest last */
     struct hf_recovery_now now[HF_INSTANCES_MAX];
+    uint16_t patience_ms;    /* the longest of what serves here */
     uint64_t history_count;  /* records already looked at */
     uint64_t config_version; /* the same */
 };
@@ -342,6 +343,8 @@ void hf_recovery_replied(struct hf_daemon *daemon, uint16_t instance,
 void hf_recovery_follow(struct hf_daemon *daemon);
 bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
                      struct hf_recovery_estimate *ret);
+/* Whether it is taken over only with all that its node runs, when that is switched off or lost. */
+bool hf_recovery_waits_for_all(const struct hf_spec *spec, uint16_t instance);
 /* hf_replays_json of this node. */
 json_t *hf_recovery_replays_json(const struct hf_daemon *daemon);
 /* So long this node may stand still, and stays the owner of what it has. */

@@ -37,6 +37,7 @@ struct hf_patient {
     struct hf_steal steal;
     struct hf_pauses pauses;
     struct hf_pause longest;
+    uint16_t bound_ms;                   /* by stated recovery times; HF_PATIENCE_MAX_MS = none */
     uint8_t grounds[HF_INSTANCES_MAX];   /* as they were told */
     uint32_t costs_ms[HF_INSTANCES_MAX]; /* the newest, while it serves here */
 };
@@ -120,19 +121,53 @@ static struct hf_patience_case machine_of(const struct hf_patient *patient)
     return of;
 }
 
+uint16_t hf_patient_at_target(const struct hf_daemon *daemon, struct hf_target_ask *ask)
+{
+    struct hf_patience_case of = machine_of(hf_notes_patient(daemon->notes));
+    of.cost_ms = measured_ms(&ask->expected);
+    return hf_target_await(ask, &of);
+}
+
+/* The patience that an instance's stated time leaves to those that it would wait for. */
+static uint32_t allows_ms(const struct hf_daemon *daemon, uint16_t i)
+{
+    const struct hf_state *state = hf_core_state(daemon->core);
+    struct hf_target_ask ask = {.within_ms = state->spec.instances[i].recovery.within_ms};
+    if (!state->spec.instances[i].name[0] || !ask.within_ms ||
+        ask.within_ms == HF_WITHIN_UNLIMITED ||
+        state->instances[i].owner != hf_core_self(daemon->core) ||
+        !hf_recovery_waits_for_all(&state->spec, i) || hf_copy_acts_as(state, i) == HF_COPY_FOLLOWS)
+        return HF_PATIENCE_MAX_MS;
+    uint32_t ms =
+        hf_recovery_now(daemon, i, &ask.expected) ? hf_patient_at_target(daemon, &ask) : UINT32_MAX;
+    return ms < ask.within_ms / 2 ? ms : ask.within_ms / 2;
+}
+
+static uint16_t bound_ms(const struct hf_daemon *daemon)
+{
+    uint32_t least_ms = HF_PATIENCE_MAX_MS;
+    for (uint16_t i = 0; i < hf_core_state(daemon->core)->instance_end; i++) {
+        uint32_t ms = allows_ms(daemon, i);
+        least_ms = ms < least_ms ? ms : least_ms;
+    }
+    return (uint16_t)least_ms;
+}
+
 /* False: it does not serve here. */
 static bool case_of(const struct hf_patient *patient, uint16_t i, struct hf_patience_case *ret)
 {
     struct hf_local_view here;
     hf_core_local_view(patient->daemon->core, i, &here);
     *ret = machine_of(patient);
+    ret->bounded = patient->bound_ms < HF_PATIENCE_MAX_MS;
+    ret->bound_ms = patient->bound_ms;
     if (here.phase == HF_ONLINE)
         ret->cost_ms = cost_ms(patient, i);
     return here.phase == HF_ONLINE;
 }
 
 /* Also of what is starting here: its first report has a patience then. */
-static bool follow(struct hf_patient *patient, uint16_t i)
+static bool follow(struct hf_patient *patient, uint16_t i, uint16_t *longest_ms)
 {
     struct hf_patience_case of;
     struct hf_local_view here;
@@ -141,6 +176,8 @@ static bool follow(struct hf_patient *patient, uint16_t i)
     hf_core_local_view(patient->daemon->core, i, &here);
     uint8_t ground = serves ? (uint8_t)(now.ground + 1) : 0;
     bool news = ground != patient->grounds[i] || (serves && now.ms != here.patience_ms);
+    if (serves && now.ms > *longest_ms)
+        *longest_ms = now.ms;
     patient->grounds[i] = ground;
     patient->costs_ms[i] = of.cost_ms < UINT32_MAX ? (uint32_t)of.cost_ms : UINT32_MAX;
     struct hf_event event = {.type = HF_EVENT_PATIENCE, .patience = {i, now.ms}};
@@ -156,20 +193,13 @@ bool hf_patient_follow(struct hf_patient *patient)
     look_at_steal(patient);
     patient->longest = hf_pauses_recent(&patient->pauses, hf_wall_ms());
     bool news = patient->longest.wall_ms != before_ms;
+    uint16_t longest_ms = 0;
+    patient->bound_ms = bound_ms(patient->daemon);
     for (uint16_t i = 0; i < state->instance_end; i++)
         if (state->spec.instances[i].name[0])
-            news |= follow(patient, i);
+            news |= follow(patient, i, &longest_ms);
+    patient->daemon->recoveries.patience_ms = longest_ms;
     return news;
-}
-
-void hf_patient_at_target(const struct hf_daemon *daemon, uint16_t instance,
-                          struct hf_target_ask *ask)
-{
-    struct hf_patience_case of = machine_of(hf_notes_patient(daemon->notes));
-    struct hf_local_view here;
-    hf_core_local_view(daemon->core, instance, &here);
-    of.cost_ms = measured_ms(&ask->expected);
-    hf_target_await(ask, &of, here.patience_ms);
 }
 
 json_t *hf_patient_json(const struct hf_patient *patient, bool brief)
@@ -197,6 +227,7 @@ struct hf_patient *hf_patient_new(struct hf_daemon *daemon, const char *state_di
     if (!patient)
         return NULL;
     patient->daemon = daemon;
+    patient->bound_ms = HF_PATIENCE_MAX_MS;
     (void)snprintf(path, sizeof(path), "%s/pauses", state_dir);
     (void)hf_file_text(path, text, sizeof(text));
     hf_pauses_read(&patient->pauses, text);

@@ -19,8 +19,7 @@ void hf_patient_free(struct hf_patient *patient);
 bool hf_patient_follow(struct hf_patient *patient);
 
 /* hf_target_await, for an instance that serves on this machine. */
-void hf_patient_at_target(const struct hf_daemon *daemon, uint16_t instance,
-                          struct hf_target_ask *ask);
+uint16_t hf_patient_at_target(const struct hf_daemon *daemon, struct hf_target_ask *ask);
 
 /* For its notes: "virtual", "pause_ms" and "pause_time_ms" of the longest pause, and in "of", by
  * instance, [patience in ms, enum hf_patience_ground, cost in ms]. brief: without that. */

@@ -136,6 +136,11 @@ static uint64_t detect_ms(const struct hf_state *state, uint16_t instance, uint1
     return interval_ms && disk_ms < ring_ms && early ? disk_ms : ring_ms;
 }
 
+bool hf_recovery_waits_for_all(const struct hf_spec *spec, uint16_t instance)
+{
+    return !hf_spec_reserves(spec, instance) || !spec->cluster.heartbeat_ms;
+}
+
 static bool fenced_alike(const void *spec, const char *one, const char *other)
 {
     uint16_t i = hf_spec_find_instance(spec, one), k = hf_spec_find_instance(spec, other);
@@ -189,8 +194,12 @@ bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t instance,
         return false;
     const struct hf_instance_spec *spec = &state->spec.instances[instance];
     const struct hf_recovery_past past = past_of(daemon);
-    hf_recovery_expect(&past, spec->name, log_bytes, detect_ms(state, instance, here.patience_ms),
-                       ret);
+    bool longer =
+        all->patience_ms > here.patience_ms && hf_recovery_waits_for_all(&state->spec, instance);
+    uint16_t patience_ms = longer ? all->patience_ms : here.patience_ms;
+    hf_recovery_expect(&past, spec->name, log_bytes, detect_ms(state, instance, patience_ms), ret);
+    ret->patience_ms = patience_ms;
+    ret->others_ms = (uint16_t)(patience_ms - here.patience_ms);
     hf_replays_choose(hf_notes_told(daemon->notes), next_of(state, instance), spec->name,
                       hf_engine(spec->engine.type)->word, ret);
     hf_recovery_assume(ret, all->now[instance].likely_rate);

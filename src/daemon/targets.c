@@ -73,7 +73,7 @@ static bool ask_of(const struct hf_targets *targets, uint16_t i, struct hf_targe
     if (!hf_recovery_now(targets->daemon, i, &ret->expected))
         return false;
     ret->guessed = !ret->expected.rate_samples;
-    hf_patient_at_target(targets->daemon, i, ret);
+    (void)hf_patient_at_target(targets->daemon, ret);
     return true;
 }
 
@@ -122,6 +122,9 @@ static const char *miss_of(const struct kept *kept, const struct hf_target_ask *
         return "failed";
     if (kept->target.holds && kept->means == HF_PACE_FIXED && !ask->stated)
         return "fixed";
+    if (!ask->stated && ask->expected.total_ms > ask->within_ms &&
+        ask->expected.total_ms - ask->expected.others_ms <= ask->within_ms)
+        return "others";
     switch (hf_target_miss(&kept->target, ask)) {
     case HF_TARGET_KEPT:
         return NULL;

@@ -101,6 +101,19 @@ static void test_log_that_says_nothing(void **state)
     assert_int_equal(e.rate, HF_RECOVERY_ENOUGH);
 }
 
+/* Segments that were switched early; then one slow start that all are measured against. */
+static void test_no_rate_from_next_to_no_time(void **state)
+{
+    (void)state;
+    took("msgbox", 80 * MIB, 78, NO);
+    assert_int_equal(expect("msgbox", 0).rate_samples, 0);
+    took("main", 0, 999, NO);
+    took("main", 40 * MIB, 1000, NO);
+    assert_int_equal(expect("main", 0).rate, 80 * MIB);
+    took("msgbox", 900 * MIB, 400, NO);
+    assert_int_equal(expect("msgbox", 0).rate, HF_RECOVERY_RATE_MOST);
+}
+
 static void test_own_before_others(void **state)
 {
     (void)state;
@@ -183,8 +196,8 @@ static void test_quicker_than_a_start(void **state)
     took("msgbox", 0, 500, NO);
     took("msgbox", 32 * MIB, 400, NO);
     struct hf_recovery_estimate e = expect("msgbox", 64 * MIB);
-    assert_int_equal(e.rate, 32 * MIB * 1000);
-    assert_int_equal(e.total_ms, 1100 + 300 + 500 + 2);
+    assert_int_equal(e.rate, 160 * MIB); /* half of its time counts */
+    assert_int_equal(e.total_ms, 1100 + 300 + 500 + 400);
 }
 
 static void test_extremes(void **state)
@@ -216,6 +229,7 @@ int main(void)
         cmocka_unit_test_setup(test_defaults, begin),
         cmocka_unit_test_setup(test_measured, begin),
         cmocka_unit_test_setup(test_log_that_says_nothing, begin),
+        cmocka_unit_test_setup(test_no_rate_from_next_to_no_time, begin),
         cmocka_unit_test_setup(test_own_before_others, begin),
         cmocka_unit_test_setup(test_fenced_otherwise, begin),
         cmocka_unit_test_setup(test_another_engine, begin),

@@ -134,7 +134,8 @@ static struct played virtually(const struct hf_patience_case *of, uint16_t patie
     struct played p = begin(3000, true);
     p.ask.expected.detect_ms = 300u + patience_ms;
     p.ask.expected.start_ms = of->cost_ms - p.ask.expected.takeover_ms;
-    hf_target_await(&p.ask, of, patience_ms);
+    p.ask.expected.patience_ms = patience_ms;
+    (void)hf_target_await(&p.ask, of);
     p.rate = 10 * MB;
     play(&p, 60);
     return p;
@@ -159,6 +160,9 @@ static void patience_and_replay_share_the_target(void **unused)
     const struct hf_patience_case slow = {.is_virtual = true, .heartbeat_ms = 100, .cost_ms = 1200};
     struct played p = virtually(&slow, 1000);
     assert_int_equal(miss(&p), HF_TARGET_SHORT);
+    p.least = 300 * MB; /* then most of it is log */
+    play(&p, 60);
+    assert_int_equal(miss(&p), HF_TARGET_DISK);
     const struct hf_patience_case stated = {.stated = true, .stated_ms = 200, .cost_ms = 500};
     assert_int_equal(virtually(&stated, 200).limit, 100 * MB);
 }
@@ -261,11 +265,11 @@ static void compressed_pages_are_replayed_no_faster(void **unused)
     hf_recovery_swells(&likely, p.target.swell);
     assert_in_range(likely.total_ms, 2300, 2700);
     /* One that took a second tells the same of a log of either kind. */
-    const struct hf_recovery_sample sample = {"pg", 1, hf_recovery_swollen(100 * MB, 450),
+    const struct hf_recovery_sample sample = {"pg", 1, hf_recovery_swollen(80 * MB, 450),
                                               HF_RECOVERY_START_MS + 1000, 0};
-    hf_recovery_expect(&(struct hf_recovery_past){.samples = &sample, .count = 1}, "pg", 100 * MB,
-                       0, &measured);
-    assert_int_equal(measured.rate, 450 * MB);
+    hf_recovery_expect(&(struct hf_recovery_past){.samples = &sample, .count = 1}, "pg", 80 * MB, 0,
+                       &measured);
+    assert_int_equal(measured.rate, 360 * MB);
     hf_recovery_swells(&measured, 450);
     assert_int_equal(measured.total_ms, HF_RECOVERY_START_MS + 1000);
 }

@@ -60,10 +60,10 @@ bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t i, struct hf_recov
     return true;
 }
 
-void hf_patient_at_target(const struct hf_daemon *daemon, uint16_t instance,
-                          struct hf_target_ask *ask)
+uint16_t hf_patient_at_target(const struct hf_daemon *daemon, struct hf_target_ask *ask)
 {
-    (void)daemon, (void)instance, (void)ask;
+    (void)daemon, (void)ask;
+    return 0;
 }
 
 void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *action,

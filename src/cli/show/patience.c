@@ -49,6 +49,8 @@ static const char *because(const char *ground)
         {"virtual", ", as virtual machines do"},
         {"pauses", ": it has done so before, and a takeover costs about as much"},
         {"recovery", ": a takeover would cost its clients more than that"},
+        {"bounded", ": all that runs there is taken over together, and a stated recovery.within "
+                    "allows no more"},
     };
     for (size_t w = 0; w < sizeof(words) / sizeof(words[0]); w++)
         if (strcmp(ground, words[w][0]) == 0)

@@ -43,16 +43,19 @@ static uint64_t start_of(const struct asked *asked, const struct hf_recovery_sam
 
 bool hf_recovery_tells_rate(const struct hf_recovery_sample *sample)
 {
-    return sample->log_bytes != HF_RECOVERY_UNKNOWN && sample->log_bytes >= HF_RECOVERY_ENOUGH;
+    return sample->log_bytes != HF_RECOVERY_UNKNOWN && sample->log_bytes >= HF_RECOVERY_ENOUGH &&
+           sample->engine_ms >= HF_RECOVERY_ENOUGH_MS;
 }
 
 static uint64_t rate_of(const struct asked *asked, const struct hf_recovery_sample *sample)
 {
     if (!hf_recovery_tells_rate(sample) || !is_of_its_engine(asked, sample))
         return HF_RECOVERY_UNKNOWN;
-    uint64_t start_ms = asked->start_ms;
-    uint64_t replay_ms = sample->engine_ms > start_ms ? sample->engine_ms - start_ms : 1;
-    return (uint64_t)((double)sample->log_bytes * PERIOD_MS / (double)replay_ms);
+    /* A small difference of two times that scatter would be any rate. */
+    uint64_t start_ms =
+        asked->start_ms < sample->engine_ms / 2 ? asked->start_ms : sample->engine_ms / 2;
+    double rate = (double)sample->log_bytes * PERIOD_MS / (double)(sample->engine_ms - start_ms);
+    return rate < (double)HF_RECOVERY_RATE_MOST ? (uint64_t)rate : HF_RECOVERY_RATE_MOST;
 }
 
 static int by_value(const void *a, const void *b)

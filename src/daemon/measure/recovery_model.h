@@ -39,6 +39,11 @@
 #define HF_RECOVERY_LITTLE (UINT64_C(1) << 20)
 #define HF_RECOVERY_ENOUGH (UINT64_C(16) << 20)
 
+/* A segment that was switched early (archive_timeout) counts whole, and is next to no work: a
+ * quicker recovery tells nothing, and no higher rate is believed. */
+#define HF_RECOVERY_ENOUGH_MS 300u
+#define HF_RECOVERY_RATE_MOST (UINT64_C(400) << 20)
+
 /* Before anything was measured. */
 #define HF_RECOVERY_TAKEOVER_MS 300u
 #define HF_RECOVERY_START_MS 200u
@@ -60,6 +65,7 @@ struct hf_recovery_estimate {
     uint64_t log_bytes;
     uint64_t rate; /* bytes a second */
     uint64_t detect_ms, takeover_ms, start_ms;
+    uint16_t patience_ms, others_ms; /* of detect_ms; of that, what only other instances ask for */
     /* Measurements behind each; 0 = the default. */
     unsigned rate_samples, takeover_samples, start_samples;
 };
@@ -77,7 +83,7 @@ struct hf_recovery_past {
 void hf_recovery_expect(const struct hf_recovery_past *past, const char *instance,
                         uint64_t log_bytes, uint64_t detect_ms, struct hf_recovery_estimate *ret);
 
-/* Whether it had log enough. */
+/* Whether it had log enough, and took long enough. */
 bool hf_recovery_tells_rate(const struct hf_recovery_sample *sample);
 
 /* Puts a rate that another node has measured (replays.h) in the place of this one's. */

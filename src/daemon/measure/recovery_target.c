@@ -42,18 +42,15 @@ static uint64_t least_replay_ms(const struct hf_target_ask *ask)
     return ask->within_ms / (ask->twice ? 6 : 3);
 }
 
-static uint64_t patience_with(struct hf_patience_case of, uint64_t replay_ms)
+static uint16_t patience_with(struct hf_patience_case of, uint64_t replay_ms)
 {
     of.cost_ms += replay_ms;
     return hf_patience_of(&of).ms;
 }
 
-void hf_target_await(struct hf_target_ask *ask, const struct hf_patience_case *of,
-                     uint16_t patience_ms)
+uint16_t hf_target_await(struct hf_target_ask *ask, const struct hf_patience_case *of)
 {
-    if (ask->expected.detect_ms < patience_ms)
-        return;
-    ask->expected.detect_ms -= patience_ms;
+    ask->expected.detect_ms -= ask->expected.patience_ms;
     uint64_t for_both_ms = left_ms(ask), fits_ms = 0;
     for (uint64_t beyond_ms = for_both_ms + 1; fits_ms + 1 < beyond_ms;) {
         uint64_t ms = (fits_ms + beyond_ms) / 2;
@@ -64,6 +61,7 @@ void hf_target_await(struct hf_target_ask *ask, const struct hf_patience_case *o
     }
     ask->expected.detect_ms += most(for_both_ms - fits_ms, patience_with(*of, 0));
     ask->twice = patience_with(*of, ask->within_ms / 3) > patience_with(*of, 0);
+    return patience_with(*of, fits_ms);
 }
 
 static uint64_t replayed_in(const struct hf_target_ask *ask, uint64_t ms)
@@ -232,7 +230,8 @@ enum hf_target_miss hf_target_miss(const struct hf_target *target, const struct 
 {
     if (left_ms(ask) > 0 && __builtin_popcount(target->over) < OVER_LOOKS)
         return HF_TARGET_KEPT;
-    if (left_ms(ask) < least_replay_ms(ask))
+    bool much_log = ask->expected.log_bytes > replayed_in(ask, before_replay_ms(ask));
+    if (left_ms(ask) < least_replay_ms(ask) && !much_log)
         return HF_TARGET_SHORT;
     if (limit_of(target, ask) > hf_target_budget(ask))
         return HF_TARGET_COSTLY;

@@ -74,11 +74,10 @@ enum hf_target_miss {
     HF_TARGET_DISK,   /* checkpoints do not keep up */
 };
 
-/* ask->expected.detect_ms has patience_ms, for the log of this moment: the budget would shrink as
- * the log grows. This puts in the patience of the most log that keeps the target. of: with the
- * cost of a takeover that has none. */
-void hf_target_await(struct hf_target_ask *ask, const struct hf_patience_case *of,
-                     uint16_t patience_ms);
+/* ask->expected.detect_ms has the patience for the log of this moment: the budget would shrink as
+ * the log grows. This puts in the patience of the most log that keeps the target, and returns that.
+ * of: with the cost of a takeover that has no log. */
+uint16_t hf_target_await(struct hf_target_ask *ask, const struct hf_patience_case *of);
 
 uint64_t hf_target_budget(const struct hf_target_ask *ask);
 

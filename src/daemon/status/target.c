@@ -18,7 +18,8 @@ static const struct miss {
     {"over", "more than that is expected just now", NULL, true}, /* no owner tells this one */
     {"disk", "checkpoints do not keep up with its log",
      "Its disk is too slow, or its processors too busy, for so much writing in so short a time: "
-     "state a longer recovery.within, or give it more of what it waits for (iostat -x, top).",
+     "state a longer recovery.within, or give it more of what it waits for (iostat -x, top). Where "
+     "a setting of the server is named as the bound, raise that.",
      true},
     {"least", "its engine takes no limit that low",
      "PostgreSQL begins checkpoints only when a segment of its log is full: state a longer "
@@ -33,6 +34,9 @@ static const struct miss {
      "Remove that setting (ALTER SYSTEM RESET max_wal_size and a reload, or in engine.settings); "
      "or "
      "state recovery.within: a time is kept all the same, unlimited ends this message.",
+     false},
+    {"others", "its node would be waited for as long as another instance there asks",
+     "State recovery.within for this one: that bounds the patience of all that run beside it.",
      false},
     {"failed", "its log cannot be limited",
      "Holdfast asks over the engine's Unix socket, as its "

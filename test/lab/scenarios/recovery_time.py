@@ -1,11 +1,16 @@
 """recovery.within: the limit comes with the load, is given back, and does not travel with the disk."""
 
-from support.world import expect, wait_until
+from support.machines import be_itself, pretend
+from support.world import PATIENT, expect, wait_until
 
 CLUSTER = "quick"
 SOON_S = 60
 ADDRESS = "    address: 10.77.0.101\n"
 SEGMENT = "SELECT pg_logical_emit_message(true, 'x', 'x'); SELECT pg_switch_wal();"
+SLOW = """  slow:
+    engine: {type: ocf, agent: heartbeat/Delay, settings: {startdelay: 4, stopdelay: 0, mondelay: 0}}
+    owners: {preferred: [db1]}
+"""
 
 
 def _state(world, within):
@@ -52,3 +57,30 @@ def test_recovery_time(world):
         found = world.in_node("db3", "grep -l '^ *max_wal_size *=.*MB' /srv/msgbox/data/*.conf", check=False)
         expect(found.rc == 1, f"nothing of the limit is on the disk: {found}")
         expect(_limit(world) == "1GB", "the next owner begins without one")
+
+
+def test_recovery_time_beside_a_patient_neighbour(world):
+    """One without a disk takes long to start; without heartbeats, as under a power switch, all wait for all."""
+    def waits_for_slow():
+        expected = world.cluster.instance("msgbox", "db1")["recovery"]
+        return expected and expected["detect_ms"] > (world.cluster.instance("slow", "db1")["patience_ms"] or 0) > 3000
+
+    def bounded():
+        slow = world.cluster.instance("slow", "db1")
+        return slow["patience"] and slow["patience"]["ground"] == "bounded" and slow["patience_ms"] <= 1000
+
+    text = PATIENT.replace("{", "{heartbeat: 0s, ") + world.yaml
+    world.cluster.apply(text)
+    try:
+        pretend(world.node("db1"), virtual=True)
+        world.cluster.wait_members(3)
+        world.in_node("db1", "mkdir -p /run/resource-agents")      # as systemd-tmpfiles would
+        world.cluster.apply(text + SLOW)
+        world.cluster.wait_online("slow", "db1", SOON_S)
+        wait_until(waits_for_slow, SOON_S, "what msgbox expects has the patience of its neighbour")
+        world.cluster.apply(text.replace(ADDRESS, ADDRESS + "    recovery: 2s\n", 1) + SLOW)
+        wait_until(bounded, SOON_S, "a stated time bounds that patience")
+        world.cluster.run("db2", "offline", "slow", "--yes")
+    finally:
+        be_itself(world.node("db1"))
+        world.cluster.wait_members(3)
