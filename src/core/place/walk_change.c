@@ -35,6 +35,7 @@ static inline int32_t overload(const int16_t *over, const int16_t *add, const in
 {
     int32_t sum = 0;
 
+#pragma GCC unroll 1 /* -O3 would unroll it first, and then not vectorise it */
     for (unsigned k = 0; k < LANES; k++) {
         int16_t x = (int16_t)(over[k] + add[k]);
         x = x > 0 ? x : 0;
