@@ -5,6 +5,7 @@
 #include "core/case.h"
 #include "core/decision.h"
 #include "core/demand.h"
+#include "core/early.h"
 #include "core/heir.h"
 #include "core/inside.h"
 #include "core/lacks.h"
@@ -190,9 +191,13 @@ bool hf_case_room_now(const struct hf_case *v, uint8_t node, struct hf_reason *r
     uint16_t blocker = rival_at(core, v->i, node, true);
     int64_t load[HF_RESOURCES] = {0};
     uint16_t leaver = HF_INSTANCE_NONE;
+    bool early = hf_ahead_at(core, v->i) == node; /* two that change places must not wait */
     for (unsigned k = 0; k < core->order_count; k++) {
         uint16_t j = core->order[k];
-        if (arrange->here[j] != node || j == v->i)
+        /* What began early elsewhere has its room here until that is decided. */
+        bool kept = !early && core->state.instances[j].owner == node &&
+                    hf_ahead_at(core, j) != HF_NODE_NONE;
+        if ((arrange->here[j] != node && !kept) || j == v->i)
             continue;
         if (arrange->node[j] != node)
             leaver = j;

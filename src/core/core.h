@@ -97,7 +97,7 @@ bool hf_core_votes_settled(const struct hf_core *core);
 bool hf_core_removal_settled(const struct hf_core *core);
 /* The node of that name whose removal is decided and not yet settled; HF_NODE_NONE = none. */
 uint8_t hf_core_removal_pending(const struct hf_core *core, const char *name);
-/* The list with a second node and the witness's vote may be written to corosync.conf. */
+/* The list with a second node's vote, and the witness's, may be written to corosync.conf. */
 bool hf_core_second_settled(const struct hf_core *core);
 /* The second node gets no vote before the witness disk has taken a write. */
 bool hf_core_second_waits(const struct hf_core *core);

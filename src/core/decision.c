@@ -238,6 +238,8 @@ bool hf_decision_apply(struct hf_core *core, struct hf_message *message)
         bool meant = hf_state_apply(&core->state, &change, message->head.wall_ms, spec);
         if (vote && meant)
             core->vote_index = core->state.index;
+        if (vote && meant && change.type == HF_CHANGE_NODE_UP && core->quorum.expected == 1)
+            core->uncounted |= hf_bit(change.node);
         if (core->out) {
             bool answer = change.type == HF_CHANGE_REFUSED || change.type == HF_CHANGE_NOTED;
             if (!meant && !answer) {

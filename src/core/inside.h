@@ -71,7 +71,8 @@ struct hf_core {
     uint64_t history; /* raised when the state is replaced by another one's: see hf_core_mark */
     uint64_t persisted_index, ack_wanted, ack_sent;
     uint64_t acked[HF_NODES_MAX];
-    uint64_t vote_index;     /* no vote was added since this decision; it must be durable first */
+    uint64_t vote_index; /* no vote was added since this decision; it must be durable first */
+    uint64_t uncounted;  /* set: nodes that got their vote since corosync expected more than one */
     uint32_t since_snapshot; /* decisions persisted since the last snapshot */
     bool sync_now;           /* the one that is being applied is to be synced at once */
     bool ack_now;            /* and acknowledged: the next one waits for that */

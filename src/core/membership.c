@@ -391,6 +391,8 @@ void hf_quorum_event(struct hf_core *core, const struct hf_event_quorum *quorum)
     if (!quorum->quorate || !same_ring(&core->quorum.ring, &quorum->ring))
         hf_witness_forget(core);
     core->quorum = *quorum;
+    if (quorum->expected > 1)
+        core->uncounted = 0;
 }
 
 void hf_group_down(struct hf_core *core)

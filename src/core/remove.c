@@ -168,7 +168,7 @@ bool hf_removal_known(const struct hf_core *core)
  * A second node brings the witness's vote along: two at once. These two must not count them before
  * the first node cannot forget it, which would go on alone by the list of one.
  */
-bool hf_core_second_settled(const struct hf_core *core)
+static bool second_settled(const struct hf_core *core)
 {
     uint64_t voters = hf_state_voters(&core->state), self = hf_bit(core->config.node);
     if (!hf_state_has_witness(&core->state) || core->quorum.expected != 1 ||
@@ -180,11 +180,19 @@ bool hf_core_second_settled(const struct hf_core *core)
            hf_state_senior(&core->state, voters) == core->config.node;
 }
 
+/* A second node that went as it got its vote may not know of it. By its own list it has none, and
+ * without quorum it is told nothing: counted now, it would leave both without quorum for good. */
+bool hf_core_second_settled(const struct hf_core *core)
+{
+    uint64_t gone = core->uncounted & hf_state_voters(&core->state) & ~hf_up_nodes(core);
+    return second_settled(core) && (!gone || hf_state_has_witness(&core->state));
+}
+
 bool hf_core_votes_settled(const struct hf_core *core)
 {
     unsigned holders = hf_holders(core, core->vote_index);
     unsigned all = hf_count_bits(hf_state_voters(&core->state)) + hf_witness_outlives_pair(core);
-    return hf_core_second_settled(core) &&
+    return second_settled(core) &&
            (holders > core->quorum.expected / 2 || holders == all); /* beside a witness */
 }
 
