@@ -107,8 +107,9 @@ class Lab:
         paths: 2 = a second storage network, and udev and multipathd in the nodes.
         arrays: 2 = array2 as well, with as many data disks, whose numbers go on after the first one's.
         """
-        if not 1 <= nodes <= 64 or not 0 <= luns <= places.LUNS_MAX:
-            raise LabError(f"a lab has 1 to 64 nodes and at most {places.LUNS_MAX} data disks")
+        most = places.NATIVE_LUNS_MAX if on_host else places.LUNS_MAX
+        if not 1 <= nodes <= 64 or not 0 <= luns <= most:
+            raise LabError(f"a lab has 1 to 64 nodes and at most {most} data disks")
         if paths not in (1, 2) or (on_host and paths > 1):
             raise LabError("nodes have one path to the array, or two; native ones have none")
         if arrays not in (1, 2) or (on_host and arrays > 1):

@@ -21,6 +21,7 @@ HOST_NETWORKS = ("public", "mgmt")        # where the machine itself has the add
 AGENT_PORT = 7701
 POWER_PORT = 7790
 LUNS_MAX = 14
+NATIVE_LUNS_MAX = 100
 RUN = Path("/run/holdfast-lab")
 
 

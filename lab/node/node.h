@@ -39,7 +39,7 @@ struct identity {
     bool array;
     bool native;      /* namespaces on the host's kernel */
     char folder[512]; /* native: a folder of the host, in place of the node's disk */
-    char loops[128];  /* native: the loop devices that are the shared disks, "3,4" */
+    char loops[768];  /* native: the loop devices that are the shared disks, "3,4" */
 };
 
 /* identity.c */
