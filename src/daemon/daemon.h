@@ -186,6 +186,7 @@ struct hf_daemon {
     struct hf_names *names;
     struct hf_beats beats;
     struct hf_notes *notes;
+    struct hf_patient *patient; /* lives as long as the notes */
     struct hf_kinds kinds;
     struct hf_asked *asked;
     struct hf_addresses *addresses;

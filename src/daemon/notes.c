@@ -75,7 +75,6 @@ struct hf_notes {
     struct hf_uses_seen *uses;
     struct hf_examined *examined;
     struct hf_looks *looks;
-    struct hf_patient *patient;
     struct noted noted[HF_INSTANCES_MAX];
     json_t *told[HF_NODES_MAX];
     uint64_t members;
@@ -91,11 +90,6 @@ static void is_news(struct hf_notes *notes, unsigned in_s)
 struct hf_examined *hf_notes_examined(const struct hf_notes *notes)
 {
     return notes->examined;
-}
-
-const struct hf_patient *hf_notes_patient(const struct hf_notes *notes)
-{
-    return notes->patient;
 }
 
 static struct noted *noted_of(struct hf_notes *notes, uint16_t i)
@@ -320,7 +314,8 @@ static void tell(struct hf_notes *notes)
         json_t *json = notes_json(notes, brief);
         (void)json_object_set_new(json, "addresses", hf_addresses_json(notes->daemon->addresses));
         (void)json_object_set_new(json, "patience_ms", json_integer(notes->pause_ms));
-        (void)json_object_set_new(json, "patience", hf_patient_json(notes->patient, brief > 1));
+        (void)json_object_set_new(json, "patience",
+                                  hf_patient_json(notes->daemon->patient, brief > 1));
         if (notes->daemon->watchdog.fd >= 0)
             (void)json_object_set_new(json, "watchdog_s",
                                       json_integer(notes->daemon->watchdog.timeout_s));
@@ -386,10 +381,10 @@ void hf_notes_replied(struct hf_notes *notes, uint16_t instance,
     if (reply->status == HF_DRV_OK) {
         bool mended = failure->at_ms && !failure->count && !reply->more &&
                       (started || failure->op == reply->op);
-        if (mended)
+        if (mended) {
             memset(failure, 0, sizeof(*failure));
-        if (mended)
             is_news(notes, 1);
+        }
         return;
     }
     *failure = (struct failure){
@@ -459,7 +454,7 @@ uint16_t hf_notes_data_version(const struct hf_notes *notes, uint16_t instance)
 static void look_at_patience(struct hf_notes *notes)
 {
     uint16_t pause_ms = hf_daemon_pause_ms(notes->daemon);
-    if (hf_patient_follow(notes->patient))
+    if (hf_patient_follow(notes->daemon->patient))
         is_news(notes, 1);
     if (pause_ms != notes->pause_ms)
         is_news(notes, SETTLE_S);
@@ -570,15 +565,15 @@ struct hf_notes *hf_notes_new(struct hf_daemon *daemon, const char *state_dir)
     struct hf_notes *notes = calloc(1, sizeof(*notes));
     if (!notes)
         return NULL;
+    notes->daemon = daemon;
     notes->uses = hf_uses_new(daemon);
     notes->examined = hf_examined_new(daemon);
     notes->looks = hf_looks_new(daemon);
-    notes->patient = hf_patient_new(daemon, state_dir);
-    if (!notes->uses || !notes->examined || !notes->looks || !notes->patient) {
+    daemon->patient = hf_patient_new(daemon, state_dir);
+    if (!notes->uses || !notes->examined || !notes->looks || !daemon->patient) {
         hf_notes_free(notes);
         return NULL;
     }
-    notes->daemon = daemon;
     notes->boot_ms = hf_wall_ms() - hf_boottime_ms();
     notes->seconds = LOOK_S - SETTLE_S; /* a start needs the workers for what runs here */
     (void)snprintf(notes->dir, sizeof(notes->dir), "%s", state_dir);
@@ -596,7 +591,7 @@ void hf_notes_free(struct hf_notes *notes)
     hf_uses_free(notes->uses);
     hf_examined_free(notes->examined);
     hf_looks_free(notes->looks);
-    hf_patient_free(notes->patient);
+    hf_patient_free(notes->daemon->patient);
     json_decref(notes->unseen);
     free(notes);
 }

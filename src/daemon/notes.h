@@ -18,7 +18,6 @@
 struct hf_daemon;
 struct hf_examined;
 struct hf_notes;
-struct hf_patient;
 
 /* state_dir: whose file system is looked at. NULL when memory ran out. */
 struct hf_notes *hf_notes_new(struct hf_daemon *daemon, const char *state_dir);
@@ -52,9 +51,6 @@ bool hf_notes_stops(const struct hf_notes *notes, unsigned node);
 
 /* Its looks at engines; borrowed. */
 struct hf_examined *hf_notes_examined(const struct hf_notes *notes);
-
-/* Its pauses; borrowed. */
-const struct hf_patient *hf_notes_patient(const struct hf_notes *notes);
 
 /* Whether the answer was of such a look. */
 bool hf_notes_looked(struct hf_notes *notes, const struct hf_driver_reply *reply);

@@ -123,7 +123,7 @@ static struct hf_patience_case machine_of(const struct hf_patient *patient)
 
 uint16_t hf_patient_at_target(const struct hf_daemon *daemon, struct hf_target_ask *ask)
 {
-    struct hf_patience_case of = machine_of(hf_notes_patient(daemon->notes));
+    struct hf_patience_case of = machine_of(daemon->patient);
     of.cost_ms = measured_ms(&ask->expected);
     return hf_target_await(ask, &of);
 }

@@ -110,8 +110,8 @@ static json_t *warn_room(json_t *list, const char *whose, const json_t *room, co
                           "%s: %s has inodes for %" PRId64 " more files, of %" PRId64 " (df -i)",
                           whose, path, number(room, "files_free"), number(room, "files"));
     double size = (double)number(room, "bytes"), free = (double)number(room, "free");
-    return hf_warning(list, "disk-fills", "%s: %s has %.1f GiB free of %.1f GiB (%.0f %%)", whose,
-                      path, free / GIB, size / GIB, 100 * free / size);
+    return hf_warning(list, "disk-fills", "%s: %s has %.*f GiB free of %.1f GiB (%.0f %%)", whose,
+                      path, free < GIB / 10 ? 2 : 1, free / GIB, size / GIB, 100 * free / size);
 }
 
 static void warn_rooms(const struct hf_status_input *input, json_t *list, uint16_t i)
