@@ -220,6 +220,11 @@ class Running(unittest.TestCase):
         self.assertEqual(loss(answer, "db3")["recovery_ms"], 900)
         self.assertIsNone(loss(answer, "db1")["recovery_ms"])  # one of them is not known
 
+    def test_no_recovery_without_quorum(self):
+        _, answer = self.run_with(self.status({"msgbox": "db3"}))
+        self.assertEqual(loss(answer, "db3")["recovery_ms"], 900)
+        self.assertIsNone(loss(answer, "db1+db3")["recovery_ms"])
+
     def test_what_was_measured(self):
         """Where the file states nothing, what the cluster says that it counts with. It keeps
         nothing down, unless the policy says that placement goes by it."""

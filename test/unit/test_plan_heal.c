@@ -80,6 +80,28 @@ static void test_add_node(void **state)
     hf_plan_free(plan);
 }
 
+/* Fewer cores would do, if all that is hungry for memory were moved to it. */
+static void test_new_node_is_like_the_others(void **state)
+{
+    (void)state;
+    clear("c");
+    input.reserve = 0;
+    for (char name[] = "a"; name[0] < 'd'; name[0]++)
+        add_node(name, 100 * 1024)->capacity[HF_CPU] = 32000;
+    for (char name[] = "m"; name[0] < 'p'; name[0]++)
+        add_instance(name, 1, 90 * 1024)->demand[HF_CPU] = 1000;
+    for (char name[] = "p"; name[0] < 's'; name[0]++)
+        add_instance(name, 1, 10 * 1024)->demand[HF_CPU] = 15000;
+    struct hf_plan *plan = make();
+    struct hf_plan_heal heal = heal_of(plan);
+    const struct hf_plan_change *node = proposal(&heal, HF_PLAN_ADD_NODE);
+    assert_non_null(node);
+    assert_int_equal(node->amount[HF_MEMORY], 100 * 1024);
+    assert_int_equal(node->amount[HF_CPU], 16000);
+    assert_true(holds_with(node));
+    hf_plan_free(plan);
+}
+
 static void test_grow_node(void **state)
 {
     (void)state;
@@ -288,6 +310,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_grow),
         cmocka_unit_test(test_add_node),
+        cmocka_unit_test(test_new_node_is_like_the_others),
         cmocka_unit_test(test_grow_node),
         cmocka_unit_test(test_add_owner),
         cmocka_unit_test(test_an_owner_that_could_not),

@@ -29,6 +29,7 @@ static struct {
     struct hf_driver_request open[2]; /* id 0 = none */
     unsigned paces, reads, notes, cancels;
     uint64_t limit;
+    uint16_t others_ms;
 } w;
 
 uint64_t __wrap_hf_boottime_ms(void);
@@ -54,6 +55,8 @@ bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t i, struct hf_recov
     *ret = (struct hf_recovery_estimate){.log_bytes = daemon->recoveries.now[i].log_bytes,
                                          .rate = 50 * MB,
                                          .detect_ms = 1000,
+                                         .total_ms = 1000u + w.others_ms,
+                                         .others_ms = w.others_ms,
                                          .rate_samples = !w.guessed};
     hf_recovery_assume(ret, daemon->recoveries.now[i].likely_rate);
     hf_recovery_swells(ret, daemon->recoveries.now[i].swell);
@@ -292,6 +295,18 @@ static void a_setting_that_defeats_the_default_is_told_at_once(void **unused)
     assert_int_equal(w.paces, 2);
 }
 
+static void the_patience_of_others_is_told_as_that(void **unused)
+{
+    (void)unused;
+    start();
+    w.others_ms = 1500;
+    pass(1, 0);
+    expect_told("miss", "(null)");
+    w.others_ms = 8000;
+    pass(1, 0);
+    expect_told("miss", "others");
+}
+
 static void a_limit_that_stays_is_told(void **unused)
 {
     (void)unused;
@@ -343,6 +358,7 @@ int main(void)
         PLAYED(a_failure_is_told),
         PLAYED(a_full_run_is_told_as_that),
         PLAYED(a_setting_that_defeats_the_default_is_told_at_once),
+        PLAYED(the_patience_of_others_is_told_as_that),
         PLAYED(a_limit_that_stays_is_told),
         PLAYED(a_log_of_whole_pages_gets_more_room),
         PLAYED(no_worker_outlives_the_engine),
