@@ -1,6 +1,8 @@
 #include "driver/engines/sqlserver/connection.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
+#include <ifaddrs.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -14,7 +16,6 @@
 #include "base/child.h"
 #include "base/clock.h"
 #include "driver/engines/sqlserver/talker.h"
-#include "driver/network/address.h"
 
 void hf_sqlserver_init(struct hf_sqlserver *connection)
 {
@@ -109,9 +110,22 @@ static enum hf_answer hear(struct hf_sqlserver *connection, uint64_t until_ms,
 
 bool hf_sqlserver_is_local(const char *address)
 {
-    bool up = false;
-    return !address[0] || strncmp(address, "127.", 4) == 0 ||
-           (hf_address_is_up(address, &up) == 0 && up);
+    struct ifaddrs *all = NULL;
+    struct in6_addr wanted;
+    int family = strchr(address, ':') ? AF_INET6 : AF_INET;
+    bool found = !address[0] || strncmp(address, "127.", 4) == 0;
+    if (found || inet_pton(family, address, &wanted) != 1 || getifaddrs(&all) < 0)
+        return found;
+    for (const struct ifaddrs *one = all; one; one = one->ifa_next) {
+        const void *has = one->ifa_addr;
+        if (!has || one->ifa_addr->sa_family != family)
+            continue;
+        found |= family == AF_INET
+                     ? memcmp(&((const struct sockaddr_in *)has)->sin_addr, &wanted, 4) == 0
+                     : memcmp(&((const struct sockaddr_in6 *)has)->sin6_addr, &wanted, 16) == 0;
+    }
+    freeifaddrs(all);
+    return found;
 }
 
 enum hf_answer hf_sqlserver_open(struct hf_sqlserver *connection,
