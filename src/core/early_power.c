@@ -216,7 +216,7 @@ void hf_shots_run(struct hf_core *core)
         heir->yielded = yields;
         core->inherits |= named ? hf_bit(state->owner) : 0;
     }
-    for (uint8_t n = 0; n < core->state.node_end; n++)
+    for (uint8_t n = 0; n < core->state.node_end && n < HF_NODES_MAX; n++)
         watch_shot(core, n);
 }
 
