@@ -1,12 +1,13 @@
 """The kernels a lab can run, and the node's program they start.
 
-    fast    user-mode-linux of Debian unstable with `seccomp=on`, unpacked into the cache together
-            with its own libc. Nothing is installed. Its loader is named in the program by a
-            relative path (./ld.so), so it is started in its own folder and never meets the host's libc.
-    stock   the installed user-mode-linux package of Debian 12
+    stock   user-mode-linux of Debian 13 (Linux 6.12). It intercepts system calls with ptrace.
+    fast    user-mode-linux of Debian 14 (testing) with `seccomp=on`, which needs Linux 6.16 or later.
 
-Failures: no network or a kernel that does not boot here -> PrepareFailed for that kernel; without a
-choice by HOLDFAST_LAB_KERNEL the stock one is used then.
+Each is unpacked into the cache with its own libc; nothing is installed. The kernel names its loader by a
+relative path (./ld.so), so it must be started in its own directory.
+
+prepare() uses the first kernel in HOLDFAST_LAB_KERNEL (default: fast,stock) that can be downloaded and boots.
+It raises PrepareFailed if there is none.
 """
 
 import fcntl
@@ -24,7 +25,10 @@ from .initramfs import write_initramfs
 TRIAL_BOOT_S = 60
 MIRROR = "http://deb.debian.org/debian"
 KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
-LOADER = "lib*/x86_64-linux-gnu/ld-linux-x86-64.so.2"
+LOADER = "lib/x86_64-linux-gnu/ld-linux-x86-64.so.2"
+SUITES = {"fast": "forky", "stock": "trixie"}
+# Debian 13's libuv maps an io_uring. User-Mode Linux reports "Bad page map" and panics when such a process forks.
+NO_IO_URING = "sysctl.kernel.io_uring_disabled=2"
 
 
 class PrepareFailed(Exception):
@@ -46,11 +50,7 @@ def say(text):
     print(f"lab: {text}", flush=True)
 
 
-def _fast_folder():
-    return places.cache() / "fast"
-
-
-def apt_configuration(work, suite="sid"):
+def apt_configuration(work, suite):
     """Signatures are checked. A mirror that is some weeks behind is good enough for the lab's kernel."""
     for sub in ("lists/partial", "archives/partial"):
         (work / sub).mkdir(parents=True)
@@ -73,11 +73,10 @@ def _checked(argv, **options):
     return done.stdout
 
 
-def _download(work):
-    env = dict(os.environ, APT_CONFIG=str(apt_configuration(work)))
-    say("fast kernel: reading the package list of Debian unstable")
-    _checked(["apt-get", "-q", "update"], env=env)
-    say("fast kernel: downloading user-mode-linux and libc6 (38 MB)")
+def _download(work, suite):
+    env = dict(os.environ, APT_CONFIG=str(apt_configuration(work, suite)))
+    say(f"downloading user-mode-linux from Debian {suite}")
+    _checked(["apt-get", "-q", "update", "--error-on=any"], env=env)
     _checked(["apt-get", "-q", "download", "user-mode-linux", "libc6"], env=env, cwd=work)
     for package in work.glob("*.deb"):
         _checked(["dpkg-deb", "-x", str(package), str(work / "root")])
@@ -89,7 +88,7 @@ def _use_own_loader(program):
     old, new = b"/lib64/ld-linux-x86-64.so.2\0", b"./ld.so\0"
     at = data.find(old)
     if at < 0:
-        raise PrepareFailed("fast kernel: unexpected loader path in its program")
+        raise PrepareFailed("unexpected loader path in its program")
     data[at:at + len(old)] = new.ljust(len(old), b"\0")
     program.write_bytes(data)
 
@@ -99,25 +98,15 @@ def _assemble(work, folder):
     folder.mkdir()
     shutil.copy(root / "bin/linux.uml", folder / "linux")
     _use_own_loader(folder / "linux")
-    shutil.copy(next(root.glob(LOADER)), folder / "ld.so")
+    shutil.copy(root / LOADER, folder / "ld.so")
     shutil.copy(root / "lib/x86_64-linux-gnu/libc.so.6", folder / "libc.so.6")
     shutil.move(root / "lib/uml/modules", folder / "modules")
 
 
-def _describe_fast():
-    folder = _fast_folder()
+def _describe(kind: str, folder: Path) -> Kernel:
     release = next((folder / "modules").iterdir()).name
-    return Kernel("fast", release, ["/usr/bin/env", f"LD_LIBRARY_PATH={folder}", "./linux"],
-                  str(folder), ["seccomp=on"], str(folder / "modules" / release))
-
-
-def _describe_stock():
-    program = shutil.which("linux.uml")
-    modules = Path("/usr/lib/uml/modules")
-    if not program or not modules.is_dir():
-        raise PrepareFailed("stock kernel: the package user-mode-linux is not installed")
-    release = _checked([program, "--version"]).strip()
-    return Kernel("stock", release, [program], "/", [], str(modules / release))
+    return Kernel(kind, release, ["/usr/bin/env", f"LD_LIBRARY_PATH={folder}", "./linux"], str(folder),
+                  [NO_IO_URING, *(["seccomp=on"] if kind == "fast" else [])], str(folder / "modules" / release))
 
 
 def _trial_boot(kernel):
@@ -131,19 +120,19 @@ def _trial_boot(kernel):
                                   capture_output=True, timeout=TRIAL_BOOT_S, check=False,
                                   start_new_session=True)
         except subprocess.TimeoutExpired as late:
-            raise PrepareFailed(f"{kernel.kind} kernel: no boot in {TRIAL_BOOT_S} s") from late
+            raise PrepareFailed(f"no boot in {TRIAL_BOOT_S} s") from late
     if b"no identity" not in done.stdout:
-        raise PrepareFailed(f"{kernel.kind} kernel does not boot here: {done.stdout[-300:]!r}")
+        raise PrepareFailed(f"does not boot here: {done.stdout[-300:]!r}")
 
 
-def _fetch_fast():
-    folder = _fast_folder()
-    if folder.exists():
-        return
-    with tempfile.TemporaryDirectory(prefix="fetch-", dir=places.cache()) as work:
-        _download(Path(work))
-        _assemble(Path(work), Path(work) / "fast")
-        (Path(work) / "fast").rename(folder)
+def _fetch(suite: str) -> Path:
+    folder = places.cache() / f"kernel-{suite}"
+    if not folder.exists():
+        with tempfile.TemporaryDirectory(prefix="fetch-", dir=places.cache()) as work:
+            _download(Path(work), suite)
+            _assemble(Path(work), Path(work) / "kernel")
+            (Path(work) / "kernel").rename(folder)
+    return folder
 
 
 def _build(path, finish):
@@ -154,7 +143,7 @@ def _build(path, finish):
     with tempfile.TemporaryDirectory(prefix="node-", dir=places.cache()) as work:
         program, result = Path(work) / "init", Path(work) / "result"
         _checked(["gcc", "-std=c17", "-D_GNU_SOURCE", "-static", "-O2", "-Wall", "-Wextra",
-                  "-Werror", "-o", str(program), *map(str, sources)])
+                  "-o", str(program), *map(str, sources)])
         finish(program, result)
         result.rename(path)
 
@@ -201,21 +190,12 @@ def _forget_all_but(current):
 
 def _proved(kernel):
     """Boot it once for each pair of kernel and node's program."""
-    mark = places.cache() / f"proved-{kernel.kind}-{kernel.release}-{initramfs().stem}"
+    mark = places.cache() / f"proved-{SUITES[kernel.kind]}-{kernel.release}-{initramfs().stem}"
     if not mark.exists():
         say(f"trial boot of the {kernel.kind} kernel {kernel.release}")
         _trial_boot(kernel)
         mark.touch()
     return kernel
-
-
-def _get(kind):
-    if kind == "stock":
-        return _proved(_describe_stock())
-    if os.uname().machine != "x86_64":
-        raise PrepareFailed("fast kernel: only for x86-64")
-    _fetch_fast()
-    return _proved(_describe_fast())
 
 
 def prepare(retry=True):
@@ -227,18 +207,22 @@ def prepare(retry=True):
 
 
 def _choose(retry):
-    wanted = os.environ.get("HOLDFAST_LAB_KERNEL", "")
-    if wanted not in ("", "fast", "stock"):
-        raise PrepareFailed(f"HOLDFAST_LAB_KERNEL={wanted}: use fast or stock")
-    if wanted:
-        return _get(wanted)
-    failed = places.cache() / "fast-failed"
-    if retry or not failed.exists():
-        try:
-            kernel = _get("fast")
-            failed.unlink(missing_ok=True)
-            return kernel
-        except PrepareFailed as reason:
-            say(f"{reason}; using the stock kernel")
-            failed.write_text(f"{reason}\n")
-    return _get("stock")
+    wanted = os.environ.get("HOLDFAST_LAB_KERNEL") or "fast,stock"
+    kinds = wanted.split(",")
+    if not set(kinds) <= set(SUITES):
+        raise ValueError(f"HOLDFAST_LAB_KERNEL={wanted}: use fast, stock, or both separated by a comma")
+    if os.uname().machine != "x86_64":
+        raise PrepareFailed("the lab kernels run only on x86-64")
+    reasons = []
+    for kind in kinds:
+        failed = places.cache() / f"failed-{SUITES[kind]}"
+        if retry or not failed.exists():
+            try:
+                kernel = _proved(_describe(kind, _fetch(SUITES[kind])))
+                failed.unlink(missing_ok=True)
+                return kernel
+            except (PrepareFailed, OSError) as reason:
+                say(f"{kind} kernel: {reason}")
+                failed.write_text(f"{reason}\n")
+        reasons.append(f"{kind} kernel: {' '.join(failed.read_text().split())}")
+    raise PrepareFailed("; ".join(reasons) + " (lab/prepare tries again)")

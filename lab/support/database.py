@@ -10,7 +10,9 @@ import subprocess
 import tempfile
 from pathlib import Path
 
-BIN = "/usr/lib/postgresql/15/bin"
+# The newest installed PostgreSQL server: 15 on Debian 12, 17 on Debian 13, and 0 if there is none.
+VERSION = max((int(server.parts[-3]) for server in Path("/usr/lib/postgresql").glob("[1-9][0-9]/bin/postgres")), default=0)
+BIN = f"/usr/lib/postgresql/{VERSION}/bin"
 
 SETTINGS = """
 shared_buffers = 64MB

@@ -21,8 +21,9 @@ def build():
 
 @functools.cache
 def program(name):
-    """Path of a program that the build made. The released version (tools/released) has some of the same names."""
-    for path in sorted(build().rglob(name)) if build().is_dir() else []:
-        if build() / "released" not in path.parents and path.is_file() and os.access(path, os.X_OK):
-            return str(path)
-    raise NotBuilt(f"{name} is not in {build()}: run `make build` first")
+    """Path of a compiled program. Other builds nested in this one (check, demo, released) are not searched."""
+    for directory in ("src", "test", "sim", "demo"):
+        for path in sorted((build() / directory).rglob(name)):
+            if path.is_file() and os.access(path, os.X_OK):
+                return str(path)
+    raise NotBuilt(f"{name} is not in {build()}: run `make lab` first")
