@@ -1,112 +1,119 @@
-# make demo   installs what is needed, builds, and shows a failover on real kernels
-# make check  installs what is needed, builds, and runs every test
-# make deb    the Debian packages, into build/deb
-# make build  installs what is needed and builds
-# make bench-busy  the power cut of a database that is at work; ARGS=--quick
-# make bench-copies the loss of an array beside a normal takeover
-# make bench-marks  1,000 marks under load, 100 of them restored
-# make bench-poolers  moves and power cuts for the clients of a PgBouncer; ARGS="--moves 1000"
-# make bench-compare  Holdfast beside Pacemaker, ARGS="--runs 5"; installs Pacemaker; the machine must be quiet
-# make bench-rest     what both cost while nothing happens
-# make drill  every failure of the checklist on real kernels, and a report: JSON=FILE HTML=FILE
-# make soak   random faults on real kernels, unattended: FAULTS=200 SEED=N JSON=FILE
-# make guide  three bare machines become a cluster, by the commands of docs/GUIDE.md; it is left running
-# make sim    the simulator, SEEDS=100000 FIRST=1
-# make swarm  a long run of it, SEEDS=2000000 FIRST=1, built for speed
-# make swarm-copies  the same for instances with copies, SEEDS=1000000 FIRST=0, and every order of three faults
-# make fuzz   every fuzzer of test/fuzz for T=60 seconds; installs clang
-# The rest of the build is Meson's: see meson.build.
+# As root on Debian, each target first installs the packages that it needs (tools/packages), with their services
+# disabled. Otherwise it names the packages that are missing.
+#
+# make build          compile Holdfast into BUILD (default: build)
+# make install        install it; PREFIX=/usr/local DESTDIR=
+# make deb            build the Debian packages into build/deb
+# make demo           show a failover; KEEP=1 leaves the cluster running
+# make docs           build the manual as a web site
+# make check          run the tests that every change must pass; CHECK=... selects some
+# make check-full     run all tests; RESUME=1 continues an interrupted run
+# make lab            prepare for lab/up and test/lab/run
+# make guide          set up three lab nodes with the commands of the manual, and leave them running
+# make drill          inject every failure of the checklist and write a report; JSON=FILE HTML=FILE
+# make soak           inject random faults; FAULTS=200 SEED=N JSON=FILE
+# make sim            run the simulator; SEEDS=100000 FIRST=1
+# make swarm          a long simulator run, optimised for this processor; SEEDS=2000000 FIRST=1
+# make swarm-copies   the same for replicas, plus every order of three faults; SEEDS=1000000 FIRST=0
+# make fuzz           run each fuzzer for T=60 seconds
+# make bench          measure failover times; all benchmarks take ARGS=... and need an idle machine
+# make bench-busy     power loss under heavy database load; ARGS=--quick
+# make bench-copies   loss of an array, compared with a normal failover
+# make bench-marks    create 1,000 restore points under load and restore 100
+# make bench-poolers  switchovers and failovers behind PgBouncer; ARGS="--moves 1000"
+# make bench-compare  compare with Pacemaker; ARGS="--runs 5"
+# make bench-rest     compare idle resource use with Pacemaker
 
 BUILD ?= build
-STAGE = $(CURDIR)/$(BUILD)/stage
-LAB_INSTALL = $(STAGE)/usr/local
+PREFIX ?= /usr/local
 
-.PHONY: all build deps browser stage lab demo drill soak guide deb check bench bench-busy bench-poolers bench-compare bench-rest bench-multipath bench-web bench-marks bench-copies sim swarm swarm-copies fuzz clean format
+DIR = $(abspath $(BUILD))
+COMPILE = tools/build $(DIR) $(MESON_OPTIONS)
+IN_LAB = HOLDFAST_BUILD=$(DIR) HOLDFAST_INSTALL=$(DIR)/stage/usr/local
+LAB_PACKAGES = build test-programs demo lab
+LAB_PROGRAMS = $(addprefix test/,hf_client hf_mariadb_client hf_driver_tool holdfastd_next floor_node)
+
+.PHONY: all build install deb demo docs check check-full stage lab guide drill soak sim swarm swarm-copies fuzz format clean
+.PHONY: bench bench-busy bench-poolers bench-marks bench-multipath bench-copies bench-web bench-compare bench-rest
+.NOTPARALLEL:
 
 all: build
 
-deps:
-	@tools/install-packages
+# A new build directory is configured without the tests, which need cmocka.
+build:
+	@tools/install-packages build
+	@$(COMPILE) -Dprefix=$(PREFIX) $(if $(wildcard $(DIR)/build.ninja)$(filter -Dtests=%,$(MESON_OPTIONS)),,-Dtests=false)
 
-$(BUILD)/build.ninja:
-	@meson setup $(BUILD) $(MESON_OPTIONS) >/dev/null
+install: build
+	@DESTDIR=$(abspath $(DESTDIR)) meson install -C $(DIR) --quiet --no-rebuild
 
-build: deps
-	@$(MAKE) --no-print-directory $(BUILD)/build.ninja
-	@steps=$$(ninja -C $(BUILD) -n | grep -c '^\['); \
-		[ "$$steps" -lt 50 ] || echo "building Holdfast: $$steps steps, some minutes the first time"
-	@if [ -t 1 ]; then ninja -C $(BUILD); else ninja -C $(BUILD) --quiet; fi
+deb:
+	@tools/deb $(DIR)/deb
 
-stage: build
-	@DESTDIR=$(STAGE) meson install -C $(BUILD) --quiet --no-rebuild
+demo:
+	@tools/install-packages build
+	@demo/prepare $(DIR)/demo
+	@HOLDFAST_BUILD=$(DIR)/demo HOLDFAST_INSTALL=$(DIR)/demo/stage/usr/local demo/run
+
+docs:
+	@tools/install-packages docs
+	@tools/build-docs
+
+check:
+	@tools/install-packages $(LAB_PACKAGES) check
+	@tools/install-javascript
+	@HOLDFAST_BUILD=$(DIR)/check tools/check $(CHECK)
+
+check-full:
+	@tools/install-packages $(LAB_PACKAGES) check deb docs check-full
+	@tools/install-javascript
+	@HOLDFAST_BUILD=$(DIR)/check tools/check --full $(if $(RESUME),--resume) $(CHECK)
+
+stage:
+	@tools/install-packages $(LAB_PACKAGES)
+	@$(COMPILE) --stage -Dprefix=/usr/local -Dtests=true $(LAB_PROGRAMS)
 
 lab: stage
 	@lab/prepare
 
-demo: lab
-	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) demo/run
+guide: lab
+	@LAB=$(or $(LAB),holdfast) $(IN_LAB) test/guide/run --keep $(ARGS)
 
 drill: lab
-	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) drill/run $(if $(JSON),--json $(JSON)) \
-		$(if $(HTML),--html $(HTML)) $(ARGS)
+	@$(IN_LAB) drill/run $(if $(JSON),--json $(JSON)) $(if $(HTML),--html $(HTML)) $(ARGS)
 
 soak: lab
-	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) drill/soak --faults $(or $(FAULTS),200) \
-		$(if $(SEED),--seed $(SEED)) $(if $(JSON),--json $(JSON)) $(ARGS)
-
-guide: lab
-	@LAB=$(or $(LAB),holdfast) HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) test/guide/run --keep $(ARGS)
-
-# Cockpit is for the lab's nodes only.
-browser: deps
-	@had=$$(dpkg-query -W -f '$${db:Status-Status}' cockpit-ws 2>/dev/null); \
-		tools/install-packages test/console/packages && \
-		{ [ "$$had" = installed ] || systemctl --quiet disable cockpit.socket; }
-	@tools/install-javascript
-
-check: lab browser
-	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) tools/check $(CHECK)
+	@$(IN_LAB) drill/soak --faults $(or $(FAULTS),200) $(if $(SEED),--seed $(SEED)) $(if $(JSON),--json $(JSON)) $(ARGS)
 
 bench: lab
-	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/failover $(ARGS)
+	@$(IN_LAB) bench/failover $(ARGS)
 
-bench-busy: stage
-	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/busy $(ARGS)
+bench-busy bench-poolers bench-marks: stage
+	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
-bench-poolers: stage
-	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/poolers $(ARGS)
-
-bench-multipath: lab
-	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/multipath $(ARGS)
-
-bench-copies: lab
-	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/copies $(ARGS)
-
-bench-web: lab
-	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/web $(ARGS)
-
-bench-marks: stage
-	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/marks $(ARGS)
+bench-multipath bench-copies bench-web: lab
+	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
 bench-compare bench-rest: stage
-	@had=$$(dpkg-query -W -f '$${db:Status-Status}' pacemaker 2>/dev/null); tools/install-packages bench/packages; \
-		[ "$$had" = installed ] || systemctl --quiet disable pacemaker	# it is for the bench's nodes only
-	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) HOLDFAST_INSTALL=$(LAB_INSTALL) bench/$(@:bench-%=%) $(ARGS)
+	@tools/install-packages pacemaker
+	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
-sim: build
-	@$(BUILD)/sim/sim --seeds $(or $(SEEDS),100000) --first $(or $(FIRST),1) --jobs $$(nproc) --progress -
+sim:
+	@tools/install-packages build test-programs
+	@$(COMPILE) -Dtests=true --only sim/sim
+	@$(DIR)/sim/sim --seeds $(or $(SEEDS),100000) --first $(or $(FIRST),1) --jobs $$(nproc) --progress -
 
-swarm: deps
-	@tools/swarm $(BUILD)-swarm $(or $(SEEDS),2000000) $(or $(FIRST),1)
+swarm:
+	@tools/install-packages build test-programs
+	@tools/swarm $(DIR)-swarm $(or $(SEEDS),2000000) $(or $(FIRST),1)
 
-swarm-copies: build
-	@tools/swarm-copies $(BUILD)/sim/copies $(or $(SEEDS),1000000) $(or $(FIRST),0)
-
-deb:
-	@tools/deb $(BUILD)/deb
+swarm-copies:
+	@tools/install-packages build test-programs
+	@$(COMPILE) -Dtests=true --only sim/copies
+	@tools/swarm-copies $(DIR)/sim/copies $(or $(SEEDS),1000000) $(or $(FIRST),0)
 
 fuzz:
-	@HOLDFAST_BUILD=$(CURDIR)/$(BUILD) tools/fuzz --seconds $(or $(T),60) $(ARGS)
+	@HOLDFAST_BUILD=$(DIR) tools/fuzz --seconds $(or $(T),60) $(ARGS)
 
 format:
 	@clang-format -i $$(git ls-files '*.c' '*.h')

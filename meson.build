@@ -1,10 +1,9 @@
 project('holdfast', 'c',
-  version: '0.1.0',
+  version: '0.2.0',
   meson_version: '>= 1.0',
   default_options: [
     'c_std=c17',
     'warning_level=2',
-    'werror=true',
     'buildtype=debugoptimized',
     'b_ndebug=false',
     'b_pie=true',
@@ -87,5 +86,8 @@ else
     subdir('sim')
     subdir('test')
     subdir('test/fuzz')
+  elif get_option('demo')
+    subdir('sim')
+    subdir('demo')
   endif
 endif
