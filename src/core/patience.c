@@ -22,7 +22,7 @@ static uint64_t longest_within(const struct hf_patience_case *of, uint64_t most_
     return HF_PLANTED(PAUSES_FORGOTTEN) ? 0 : longest_ms;
 }
 
-struct hf_patience hf_patience_of(const struct hf_patience_case *of)
+static struct hf_patience for_pauses(const struct hf_patience_case *of)
 {
     struct hf_patience patience = {0, HF_PATIENCE_STEADY};
     if (of->stated)
@@ -45,5 +45,13 @@ struct hf_patience hf_patience_of(const struct hf_patience_case *of)
     at_least(&patience, (least_ms + STEP_MS - 1) / STEP_MS * STEP_MS, HF_PATIENCE_RECOVERY);
     if (of->bounded && patience.ms > bound_ms && !HF_PLANTED(NEIGHBOUR_UNBOUNDED))
         return (struct hf_patience){bound_ms, HF_PATIENCE_BOUNDED};
+    return patience;
+}
+
+struct hf_patience hf_patience_of(const struct hf_patience_case *of)
+{
+    struct hf_patience patience = for_pauses(of);
+    if (of->key_renewal)
+        at_least(&patience, HF_PATIENCE_RENEWAL_MS, HF_PATIENCE_KEY_RENEWAL);
     return patience;
 }

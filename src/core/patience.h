@@ -21,16 +21,18 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define HF_PATIENCE_VIRTUAL_MS 500u /* a snapshot, the end of a migration: always borne */
-#define HF_PATIENCE_COST_MS 300u    /* no takeover is cheaper: sessions end, caches are cold */
-#define HF_PATIENCE_MAX_MS 10000u   /* soon after that its watchdog resets it anyway */
-#define HF_PATIENCE_INTERVALS 3u    /* so many heartbeats of silence are the signs */
+#define HF_PATIENCE_VIRTUAL_MS 500u  /* a snapshot, the end of a migration: always borne */
+#define HF_PATIENCE_COST_MS 300u     /* no takeover is cheaper: sessions end, caches are cold */
+#define HF_PATIENCE_MAX_MS 10000u    /* soon after that its watchdog resets it anyway */
+#define HF_PATIENCE_INTERVALS 3u     /* so many heartbeats of silence are the signs */
+#define HF_PATIENCE_RENEWAL_MS 5000u /* minimum while Corosync switches the cluster key */
 #define HF_PATIENCE_SEEN 24u
 
 struct hf_patience_case {
     bool stated; /* timings.patience */
     uint16_t stated_ms;
     bool is_virtual;
+    bool key_renewal;
     bool bounded; /* by a stated recovery time */
     uint16_t bound_ms;
     uint32_t heartbeat_ms;
@@ -47,6 +49,7 @@ enum hf_patience_ground {
     HF_PATIENCE_RECOVERY,
     HF_PATIENCE_CHEAP, /* a physical one that did: a takeover costs less than the signs */
     HF_PATIENCE_BOUNDED,
+    HF_PATIENCE_KEY_RENEWAL,
 };
 
 struct hf_patience {

@@ -20,6 +20,7 @@
 #include "daemon/daemon.h"
 #include "daemon/measure/pauses.h"
 #include "daemon/measure/recovery_target.h"
+#include "daemon/renew.h"
 #include "daemon/round.h"
 #include "driver/heartbeat/rules.h"
 
@@ -161,6 +162,7 @@ static bool case_of(const struct hf_patient *patient, uint16_t i, struct hf_pati
     *ret = machine_of(patient);
     ret->bounded = patient->bound_ms < HF_PATIENCE_MAX_MS;
     ret->bound_ms = patient->bound_ms;
+    ret->key_renewal = hf_renew_switching(patient->daemon->renew);
     if (here.phase == HF_ONLINE)
         ret->cost_ms = cost_ms(patient, i);
     return here.phase == HF_ONLINE;

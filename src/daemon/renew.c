@@ -25,12 +25,14 @@
 #include "daemon/words/history.h"
 #include "daemon/words/reply.h"
 
-#define READY_S 10u  /* for all to say so */
-#define ANSWER_S 40u /* the command waits no longer */
-#define LONG_S 8u    /* from then on it says what it waits for */
-#define SETTLE_S 3u  /* after a reload: a node that did not follow is out of the ring by then */
-#define QUIET_S 5u   /* without a question, until another node asks */
-#define LONELY_S 8u  /* without quorum, and up to as much more, until the other key is tried */
+#define READY_S 10u   /* for all to say so */
+#define ANSWER_S 40u  /* the command waits no longer */
+#define LONG_S 8u     /* from then on it says what it waits for */
+#define SETTLE_S 3u   /* after a reload: a node that did not follow is out of the ring by then */
+#define QUIET_S 5u    /* without a question, until another node asks */
+#define LONELY_S 8u   /* without quorum, and up to as much more, until the other key is tried */
+#define ANNOUNCE_S 3u /* before the reload: every owner announces its longer failover delay */
+#define SWITCH_S 15u  /* the longer delay ends after this, even if the renewal waits for a node */
 
 static const char magic[4] = {'H', 'F', 'S', 'K'};
 
@@ -55,7 +57,7 @@ struct hf_renew {
         struct hf_key_has has[HF_NODES_MAX];
     } round;
     uint64_t reloading, reloaded, reloaded_members; /* the key; and who was there */
-    unsigned ask_in_s, lonely_s;
+    unsigned ask_in_s, lonely_s, switching_s;
 };
 
 static json_int_t drawn(void)
@@ -350,11 +352,13 @@ static void judge(struct hf_renew *renew)
         if (renew->round.members & hf_bit(n))
             has[count++] = renew->round.has[n];
     struct hf_key_verdict verdict = hf_key_judge(has, count, whole);
+    if (verdict.key && !verdict.in_all)
+        renew->switching_s = SWITCH_S;
     if (!verdict.key) {
         ended(renew, 0);
     } else if (!verdict.in_all) {
         if (take(renew, &verdict) && asker)
-            renew->ask_in_s = 1;
+            renew->ask_in_s = ANNOUNCE_S;
     } else if (renew->round.reloaded != verdict.key) {
         if (asker && hf_group_reload(renew->daemon->group) == 0)
             renew->reloading = verdict.key;
@@ -426,6 +430,8 @@ static void try_other(struct hf_renew *renew)
 void hf_renew_follow(struct hf_renew *renew)
 {
     follow_command(renew);
+    if (renew->switching_s)
+        renew->switching_s--;
     if (!renew->own.next)
         return;
     if (renew->reloaded_members != renew->daemon->members)
@@ -447,6 +453,11 @@ void hf_renew_follow(struct hf_renew *renew)
 bool hf_renew_unfinished(const struct hf_renew *renew)
 {
     return renew->own.next;
+}
+
+bool hf_renew_switching(const struct hf_renew *renew)
+{
+    return renew->own.next && renew->switching_s;
 }
 
 void hf_renew_warn(const struct hf_renew *renew, json_t *warnings)

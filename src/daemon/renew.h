@@ -26,6 +26,11 @@ void hf_renew_reloaded(struct hf_renew *renew, int rc);
 /* False: it is none of ours. */
 bool hf_renew_message(struct hf_renew *renew, unsigned node, const void *data, size_t length);
 
+/* Whether Corosync is about to switch keys, or is doing so. Each node drops the old key without
+ * waiting for the others, so a node that reloads a few milliseconds late loses its membership
+ * until it has switched too. That must not cause a failover. */
+bool hf_renew_switching(const struct hf_renew *renew);
+
 /* This node has two keys. */
 bool hf_renew_unfinished(const struct hf_renew *renew);
 void hf_renew_warn(const struct hf_renew *renew, json_t *warnings);

@@ -51,6 +51,7 @@ static const char *because(const char *ground)
         {"recovery", ": a takeover would cost its clients more than that"},
         {"bounded", ": all that runs there is taken over together, and a stated recovery.within "
                     "allows no more"},
+        {"key-renewal", ", while the cluster key is being renewed"},
     };
     for (size_t w = 0; w < sizeof(words) / sizeof(words[0]); w++)
         if (strcmp(ground, words[w][0]) == 0)

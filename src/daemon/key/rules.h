@@ -1,10 +1,11 @@
 /*
  * rules.h - which key the nodes of a ring go on with, by what each of them has. Pure.
  *
- * Corosync changes its key without a break when all nodes of a ring have the new one in their file
- * as it reloads. Nodes with different keys do not hear each other. So a node keeps both, from when
- * it is offered the new one until all nodes of the cluster run with the same, and nobody goes on to
- * the new one before it is known that all have it. Who has both and no quorum tries the other.
+ * Corosync changes its key without a restart when all nodes of a ring have the new one in their
+ * file as it reloads. Nodes with different keys do not hear each other. So a node keeps both, from
+ * when it is offered the new one until all nodes of the cluster run with the same, and nobody goes
+ * on to the new one before it is known that all have it. Who has both and no quorum tries the
+ * other.
  *
  * A key is named by its print, which is never 0.
  */

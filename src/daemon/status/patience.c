@@ -12,7 +12,7 @@ static const char *const grounds[] = {
     [HF_PATIENCE_STATED] = "stated",     [HF_PATIENCE_STEADY] = "steady",
     [HF_PATIENCE_VIRTUAL] = "virtual",   [HF_PATIENCE_PAUSES] = "pauses",
     [HF_PATIENCE_RECOVERY] = "recovery", [HF_PATIENCE_CHEAP] = "cheap",
-    [HF_PATIENCE_BOUNDED] = "bounded",
+    [HF_PATIENCE_BOUNDED] = "bounded",   [HF_PATIENCE_KEY_RENEWAL] = "key-renewal",
 };
 
 static const json_t *owners_notes(const struct hf_status_input *input, uint16_t instance)
