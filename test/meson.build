@@ -420,7 +420,7 @@ executable('decision', files('../bench/decision.c'), include_directories: includ
 
 # A new kind of engine is one folder and one row: builds a copy that has one.
 # It takes longest, and so begins first.
-test('engine', python, args: files('engine/test_engine.py'), timeout: 900, priority: 10)
+test('engine', python, args: files('engine/test_engine.py'), timeout: 900, priority: 10, suite: 'full')
 
 # What looks at new Python and JavaScript finds what is wrong there.
 test('lint', python, args: files('lint/test_lint.py'), timeout: 300)

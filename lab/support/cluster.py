@@ -23,7 +23,8 @@ INSTANCES = {
 YAML = "/root/cluster.yaml"
 COMMAND_S = 90
 JOIN_S = 60
-TRY_AGAIN = "the membership changed while it was being decided; try again"
+# Survives a host that stalls a node for seconds. A scenario that sets its own timings replaces this line.
+TOLERANT = "timings: {token: 2s, patience: 2s, disk_silence: 5s}\n"
 
 
 class CommandFailed(Exception):
@@ -59,6 +60,8 @@ class Cluster:
 
     def apply(self, text, node="db1", *options):
         """Apply this cluster.yaml; returns what the command said."""
+        if text.count("timings:") > 1:
+            text = text.replace(TOLERANT, "")
         self.lab[node].put(text, YAML)
         return self.run(node, "apply", *options, YAML)
 
@@ -76,11 +79,7 @@ class Cluster:
                                   stdin=stdin.encode())
 
     def run(self, node, *argv, stdin="", timeout=COMMAND_S):
-        """A busy machine may lose a member for a moment: then the command says so, and is given again."""
-        def decided():
-            done = self.attempt(node, *argv, stdin=stdin, timeout=timeout)
-            return done if done.rc == 0 or TRY_AGAIN not in done.err else None
-        return _output(node, argv, wait_until(decided, COMMAND_S, "a membership that stays as it is"))
+        return _output(node, argv, self.attempt(node, *argv, stdin=stdin, timeout=timeout))
 
     def ask(self, node, *argv):
         """A command's --json answer."""
@@ -140,6 +139,15 @@ class Cluster:
                 s and sum(n["state"] == "up" for n in s["nodes"]) == count and (s["cluster"]["current"] or not whole)
                 for s in status)
         wait_until(look, deadline_s, f"{count} nodes up")
+
+    def wait_settled(self, deadline_s: float = JOIN_S) -> None:
+        """Until all running nodes have applied the same decisions, and each has the report of every owner."""
+        def settled() -> bool:
+            views = [self.status(node) for node in self.members()]
+            return (all(view and view["cluster"]["current"] for view in views)
+                    and len({view["cluster"]["decisions"] for view in views}) == 1
+                    and all(i["patience"] for view in views for i in view["instances"] if i["phase"] == "online"))
+        wait_until(settled, deadline_s, "all nodes agree on the cluster state")
 
     def wait_phase(self, name, phase, owner=None, deadline_s=60, node=None):
         def look():

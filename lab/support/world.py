@@ -211,7 +211,7 @@ class World:
     def check_logs(self):
         """A daemon that complained about itself fails the scenario, whatever else was fine."""
         for node in map(self.node, self.cluster.members()):
-            log = self.in_node(node.name, "cat /var/log/holdfastd.log", check=False).out
+            log = self.in_node(node.name, "cat /var/log/holdfastd.log").out
             bad = [line for line in log.splitlines() if any(s in line for s in BAD_SIGNS)]
             expect(not bad, f"{node.name}: holdfastd's log is clean, found: {bad[:1]}")
 

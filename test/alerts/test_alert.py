@@ -190,4 +190,4 @@ class Programs(Case):
         subprocess.run(["flock", "-w", str(DEADLINE_S), self.at / "out/lock", "true"], check=True)
 
 
-unittest.main()
+unittest.main(verbosity=2)

@@ -1,15 +1,18 @@
 #!/usr/bin/python3
 """What `make check` counts and ends: a runner that dies is a failure, never fewer tests, and nothing outlives it."""
 
+import io
 import os
 import re
+import runpy
 import signal
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import unittest
-from concurrent.futures import ThreadPoolExecutor
+from contextlib import redirect_stdout
 from pathlib import Path
 from unittest import mock
 
@@ -17,8 +20,12 @@ sys.dont_write_bytecode = True
 SOURCE = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(SOURCE / "tools"), str(SOURCE / "lab")]
 
+from checking.areas import AREAS  # noqa: E402
+from checking.catalog import scenarios  # noqa: E402
+from checking.job import SLOTS, Job  # noqa: E402
+from checking.output import results_of  # noqa: E402
+from checking.schedule import execute, fits  # noqa: E402
 from holdfast_lab.processors import Seat, choose  # noqa: E402
-from runners import Run, Stopped, Tests  # noqa: E402
 
 DEADLINE_S = 60
 SCENARIOS = [sys.executable, SOURCE / "test/lab/run", "--list"]
@@ -42,143 +49,138 @@ def runs(pid):
         return False
 
 
-class Counted(unittest.TestCase):
-    def ran(self, script, *known):
-        kind = Run().kind("some")
-        kind.known.update(known)
-        kind.counted("sh", "-c", script)
-        kind.close()
-        return kind
+class InDirectory(unittest.TestCase):
+    def setUp(self):
+        self.directory = Path(self.enterContext(tempfile.TemporaryDirectory()))
 
-    def counts(self, script, *known):
-        kind = self.ran(script, *known)
-        return kind.passed, kind.failed, kind.skipped
+    def ran(self, script, **more):
+        return execute(Job("j", ["sh", "-c", script], **more), self.directory / "log", "none", threading.Event())
 
-    def test_what_a_runner_closes_with(self):
-        self.assertEqual(self.counts("echo 7 passed, 0 failed"), (7, 0, 0))
-        self.assertEqual(self.counts("echo 7 passed, 2 failed, 1 skipped; exit 1"), (7, 2, 1))
-        self.assertEqual(self.counts("echo 7 passed, 0 failed; exit 3"), (7, 1, 0))
 
-    def test_one_that_ends_early(self):
-        self.assertEqual(self.counts(f"{GOOD}; kill -9 $$"), (3, 1, 0))
-        self.assertEqual(self.counts(f"{GOOD}; {BAD}; exit 0"), (3, 4, 0))
-        self.assertEqual(self.counts("exit 0"), (0, 1, 0))
-        self.assertEqual(self.counts("exec /nowhere"), (0, 1, 0))
+class Results(InDirectory):
+    def counts(self, script, counted=True, **more):
+        results = [r.result for r in self.ran(script, counted=counted, **more)]
+        return tuple(map(results.count, ("passed", "failed", "skipped")))
 
-    def test_names(self):
-        kind = self.ran(f"{GOOD}; {BAD}; echo 3 passed, 3 failed")
-        self.assertEqual(list(kind.took), ["first", "second", "third", "fourth", "fifth", "sixth"])
-        self.assertEqual(kind.bad, ["fourth", "fifth", "sixth"])
+    def test_exit_status(self):
+        self.assertEqual([self.counts(script, False) for script in ("true", "false", "exit 77", "kill -9 $$")],
+                         [(1, 0, 0), (0, 1, 0), (0, 0, 1), (0, 1, 0)])
 
-    def test_why_a_test_failed_is_kept(self):
-        """For who sees only the end of the output."""
-        more = "echo '  FAILED after 1.0 s: it is:'; echo '| yes |'"
-        kind = self.ran(f"echo 'zero ...'; {more}; {GOOD}; echo 'last ...'; {more}; echo 3 passed, 2 failed")
-        self.assertEqual(kind.why, dict.fromkeys(("zero", "last"), "FAILED after 1.0 s: it is: | yes |"))
+    def test_each_test_is_named(self):
+        results = self.ran(f"{GOOD}; {BAD}; echo 3 passed, 3 failed", counted=True)
+        self.assertEqual([(r.test, r.result) for r in results],
+                         [(f"j:{name}", "passed") for name in ("first", "second", "third")]
+                         + [(f"j:{name}", "failed") for name in ("fourth", "fifth", "sixth")])
+        self.assertEqual(results[3].reason, "after 1.0 s: why")
+
+    def test_no_failure_is_lost(self):
+        self.assertEqual(self.counts(f"{GOOD}; echo 3 passed, 0 failed"), (3, 0, 0))
+        for ending in ("kill -9 $$", "exit 0", "echo 3 passed, 1 failed", "echo 3 passed, 0 failed; exit 3"):
+            self.assertEqual(self.counts(f"{GOOD}; {ending}"), (3, 1, 0), ending)
+        self.assertEqual(self.counts("echo 0 passed, 0 failed"), (0, 1, 0))
+        self.assertEqual(self.counts(f"{GOOD}; echo 3 passed, 0 failed", tests=["first", "other"]), (3, 1, 0))
+        self.assertEqual(self.counts("echo '==1==ERROR: AddressSanitizer: in a child'", False), (0, 1, 0))
 
     def test_times(self):
-        """As the runner says, else since the test before."""
-        kind = Run().kind("some")
-        with mock.patch("runners.time.monotonic", return_value=100.0) as now:
-            tests = Tests(kind)
-            now.return_value = 103.0
-            for line in ("first ...", "  passed in 0.1 s", "ok   second (0.5 s)"):
-                tests.look(line)
-            now.return_value = 105.0
-            for line in ("third: ok (7 s)  of 3", "fourth ...", "  FAILED after 1.0 s: why"):
-                tests.look(line)
-        self.assertEqual(kind.took, {"first": 3.0, "second": 0.5, "third": 7.0, "fourth": 0.0})
+        lines = [(1, "a ..."), (3, "  passed"), (7, "b: ok"), (7, "2 passed, 0 failed")]
+        self.assertEqual([r.seconds for r in results_of(Job("j", [], counted=True), 0, lines, 7)], [3, 4])
 
-    def test_a_known_test_that_did_not_run(self):
-        self.assertEqual(self.counts(f"{GOOD}; echo 3 passed, 0 failed", "first", "second"), (3, 0, 0))
-        kind = self.ran(f"{GOOD}; echo 3 passed, 0 failed", "first", "other")
-        self.assertEqual((kind.passed, kind.failed, kind.bad), (3, 1, ["other did not run"]))
-
-    def test_programs_that_meson_runs(self):
-        """Each by the name that it is known by, whatever suite it is in."""
-        with tempfile.TemporaryDirectory() as folder:
-            Path(folder, "meson.build").write_text("""project('some')
-test('plain', find_program('true'))
-test('of_no_suite', find_program('true'), suite: [])
-test('of_the_host', find_program('false'), suite: 'host')
-""")
-            build = Path(folder, "build")
-            subprocess.run(["meson", "setup", build, folder], check=True, stdout=subprocess.DEVNULL)
-            kind = Run().kind("unit")
-            kind.of_meson(build, "--no-suite", "host")
-            self.assertEqual((kind.passed, kind.failed, kind.bad), (2, 0, []))
-            kind.of_meson(build, "--suite", "host")
-            kind.close()
-            self.assertEqual((kind.passed, kind.failed, kind.bad), (2, 1, ["of_the_host"]))
+    def test_skips_have_reasons(self):
+        (self.directory / "t.py").write_text("import unittest\nclass T(unittest.TestCase):\n"
+                                             " def test_a(self):\n  'Text.'\n  self.skipTest('no disk')\n"
+                                             " def test_b(self): pass\nunittest.main(verbosity=2)\n")
+        for script, counted, name in (
+                ("echo no disk; exit 77", False, "j"),
+                (f"{sys.executable} {self.directory}/t.py", False, "j:test_a"),
+                (r"printf '[ RUN      ] a\nno disk\n[  SKIPPED ] a\n[  SKIPPED ] a\n'", False, "j:a"),
+                (r"printf 'a ...\n  skipped: no disk\n0 passed, 0 failed, 1 skipped'", True, "j:a")):
+            skipped = [(r.test, r.reason) for r in self.ran(script, counted=counted) if r.result != "passed"]
+            self.assertEqual(skipped, [(name, "no disk")])
 
 
-class Ended(unittest.TestCase):
-    def setUp(self):
-        folder = tempfile.TemporaryDirectory()
-        self.addCleanup(folder.cleanup)
-        self.pids = Path(folder.name, "pids")
-        self.script = f"sleep 600 & echo $$ $! >{self.pids}.new; mv {self.pids}.new {self.pids}; wait"
+class Ending(InDirectory):
+    def test_timeout(self):
+        result, = self.ran("sleep 600", timeout_s=0)
+        self.assertEqual((result.result, result.reason), ("failed", "timed out after 0 s"))
 
-    def begun(self):
-        wait_until(self.pids.exists, "it runs")
-        return self.pids.read_text().split()
+    def test_children_end_with_their_job(self):
+        self.ran("sleep 600 & echo $!")
+        wait_until(lambda: not runs(int((self.directory / "log").read_text())), "the child has ended")
 
-    def test_stop_ends_a_runner_and_its_children(self):
-        run = Run()
-        with ThreadPoolExecutor(1) as beside:
-            result = beside.submit(run.kind("some").counted, "sh", "-c", self.script)
-            try:
-                pids = self.begun()
-            finally:
-                run.stop()
-            self.assertIsInstance(result.exception(DEADLINE_S), Stopped)
-        wait_until(lambda: not any(map(runs, pids)), "both have ended")
-        self.assertRaises(Stopped, run.kind("some").counted, "true")
+    def test_jobs_end_with_the_runner(self):
+        for number in (signal.SIGINT, signal.SIGKILL):
+            log = self.directory / f"{number}.log"
+            code = ("from checking.schedule import *; signal.signal(signal.SIGINT, signal.default_int_handler); "
+                    f"run_all([Job('{number}', ['sh', '-c', 'echo $$; exec sleep 600'])], Path('{log.parent}'), print)")
+            with subprocess.Popen([sys.executable, "-B", "-c", code], cwd=SOURCE / "tools", stdout=subprocess.PIPE,
+                                  stderr=subprocess.DEVNULL) as runner:
+                try:
+                    wait_until(lambda: log.exists() and log.read_text(), "the job runs")
+                finally:
+                    runner.send_signal(number)
+                self.assertEqual(runner.stdout.read(), b"", "an interrupted job has no result")
+            wait_until(lambda: not runs(int(log.read_text())), "the job has ended")
 
-    def test_runners_end_when_this_program_is_killed(self):
-        code = f"from runners import Run; Run().kind('some').counted('sh', '-c', {self.script!r})"
-        program = subprocess.Popen([sys.executable, "-B", "-c", code], stdout=subprocess.DEVNULL,
-                                   env={**os.environ, "PYTHONPATH": str(SOURCE / "tools")})
-        try:
-            runner, child = self.begun()
-        finally:
-            program.send_signal(signal.SIGKILL)
-            program.wait()
-        try:
-            wait_until(lambda: not runs(runner), "the runner has ended")
-        finally:
-            os.kill(int(child), signal.SIGKILL)
+
+class Runs(InDirectory):
+    def check(self, scripts, resume=False, source="one", ci="", needs=""):
+        """Returns the exit status, the last line, and the jobs that ran."""
+        ran = self.directory / "ran"
+        ran.write_text("")
+        jobs = [Job(name, ["sh", "-c", f"echo {name} >>{ran}; {script}"], needs=needs)
+                for name, script in scripts.items()]
+        run = runpy.run_path(str(SOURCE / "tools/check"))["run"]
+        with (mock.patch.dict(run.__globals__, source_version=lambda: source, PROBES={"host": lambda: "no root"}),
+              mock.patch.dict(os.environ, CI=ci), redirect_stdout(io.StringIO()) as output):
+            status = run(jobs, self.directory, resume)
+        return status, output.getvalue().splitlines()[-1], sorted(ran.read_text().split())
+
+    def test_resume(self):
+        self.assertEqual(self.check({"a": "true", "b": "false"}), (1, "1 passed, 1 failed", ["a", "b"]))
+        with (self.directory / "results.jsonl").open("a") as record:
+            record.write('{"job": "c", "sou')
+        good = dict.fromkeys("abc", "true")
+        self.assertEqual(self.check(good, True), (1, "2 passed, 1 failed", ["c"]), "a failure is not retried")
+        self.assertEqual(self.check(good, True, "two"), (0, "3 passed, 0 failed", ["b"]))
+        self.assertEqual(self.check({"a": "true"}), (0, "1 passed, 0 failed", ["a"]))
+        self.assertEqual(self.check(good, True), (0, "3 passed, 0 failed", []), "one area leaves the others recorded")
+
+    def test_only_expected_skips_pass_in_ci(self):
+        skips = {"a": "exit 77", "unit/test_driver_watchdog:real": "exit 77"}
+        self.assertEqual(self.check(skips)[:2], (0, "0 passed, 0 failed, 2 skipped"))
+        self.assertEqual(self.check(skips, ci="true")[:2], (1, "0 passed, 1 failed, 1 skipped"))
+
+    def test_host_without_a_feature(self):
+        self.assertEqual(self.check({"a": "false"}, needs="host"), (0, "0 passed, 0 failed, 1 skipped", []))
+
+    def test_capacity(self):
+        plain, alone, host = Job("a", []), Job("b", [], slots=SLOTS), Job("c", [], needs="host")
+        self.assertTrue(fits(alone, []) and fits(host, [plain]))
+        self.assertFalse(fits(alone, [plain]) or fits(plain, [alone]) or fits(host, [host]))
 
 
 class Scenarios(unittest.TestCase):
-    def names(self, *options):
-        done = subprocess.run([*SCENARIOS, *options], capture_output=True, text=True, check=True)
-        return done.stdout.split()
+    full, gate = list(scenarios(True)), list(scenarios(False))
 
-    def test_each_runs_once(self):
-        every = self.names()
-        with tempfile.TemporaryDirectory() as folder:
-            shared, alone = self.names("--share", folder), self.names("--alone")
-            self.assertEqual(self.names("--share", folder, "--backwards"), shared[::-1])
-        self.assertEqual(len(set(every)), len(every))
-        self.assertEqual(sorted(shared + alone), sorted(every))
-
-    def test_each_has_one_kind_of_nodes(self):
-        kernels, native = self.names("--part", "kernels"), self.names("--part", "native")
-        self.assertEqual(sorted(kernels + native), sorted(self.names()))
-        self.assertIn("config_diff", native)
-        self.assertIn("config_diff", self.names("--kernels", "--part", "kernels"))
+    def named(self, variable):
         texts = "".join(path.read_text(encoding="utf-8") for path in (SOURCE / "test/lab/scenarios").glob("*.py"))
-        named = set(re.findall(r'"(\w+)"', " ".join(re.findall(r"^ON_KERNELS = \([^)]*\)", texts, re.M))))
-        self.assertIn("planned_move", named)
-        self.assertEqual(named - set(kernels), set())
+        return set(re.findall(r'"(\w+)"', " ".join(re.findall(rf"^{variable} = \([^)]*\)", texts, re.M))))
 
-    def test_whoever_is_named_runs_alone(self):
-        """What a file writes into ALONE counts: it is a scenario, and the line stands where it is read."""
-        texts = [path.read_text(encoding="utf-8") for path in (SOURCE / "test/lab/scenarios").glob("*.py")]
-        lines = [line for text in texts for line in text.splitlines() if line.startswith("ALONE = ")]
-        named = [name for line in lines for name in re.findall(r'"(\w+)"', line)]
-        self.assertEqual(sorted(self.names("--alone")), sorted(named))
+    def test_full_run_has_each_once(self):
+        every = subprocess.check_output(SCENARIOS, text=True).split()
+        self.assertEqual(sorted(test for job in self.full for test in job.tests), sorted(set(every)))
+
+    def test_gate_covers_each_area(self):
+        self.assertEqual(len({job.name for job in self.gate}), len(self.gate))
+        for area, (_, names) in AREAS.items():
+            self.assertTrue(names)
+            self.assertCountEqual([test for job in self.gate if job.matches(f"cluster/{area}") for test in job.tests],
+                                  names.split())
+
+    def test_declarations_take_effect(self):
+        self.assertIn("planned_move", self.named("ON_KERNELS"))
+        self.assertLess(self.named("ON_KERNELS"), {t for job in self.full if job.needs == "kernels" for t in job.tests})
+        self.assertLessEqual(self.named("ALONE"), {t for job in self.full if job.slots == SLOTS for t in job.tests})
 
 
 class Processors(unittest.TestCase):
@@ -191,24 +193,6 @@ class Processors(unittest.TestCase):
         self.assertIsNone(choose([Seat(1, 0, use=0.1)], {0: 0.5, 1: 0.0}), "nobody waits")
         self.assertIsNone(choose([Seat(1, 0, use=0.3)], {0: 1.0, 1: 0.9}), "it is no better there")
         self.assertIsNone(choose([Seat(1, 0, use=0.3)], {0: 1.0}), "there is no other")
-
-
-class Build(unittest.TestCase):
-    def said(self, steps):
-        """What `make build` says where so many are left; ninja and the packages are stood in for."""
-        with tempfile.TemporaryDirectory() as folder:
-            (Path(folder) / "build.ninja").touch()
-            ninja = Path(folder) / "ninja"
-            ninja.write_text(f"#!/bin/sh\ncase \"$*\" in *-n*) seq -f '[%g/{steps}] x' {steps};; esac\n")
-            ninja.chmod(0o755)
-            done = subprocess.run(["make", "-s", "-o", "deps", "build", f"BUILD={folder}"], cwd=SOURCE, text=True,
-                                  env={**os.environ, "PATH": f"{folder}:{os.environ['PATH']}"},
-                                  capture_output=True, timeout=DEADLINE_S, check=True)
-            return done.stdout
-
-    def test_a_long_build_is_announced(self):
-        self.assertIn("building Holdfast: 700 steps, some minutes", self.said(700))
-        self.assertEqual(self.said(3), "")
 
 
 if __name__ == "__main__":

@@ -379,7 +379,7 @@ def main():
                               env={**os.environ, INSIDE: "1"}, check=False).returncode
     come_inside()
     HOLDFAST, HOLDFASTD, DRIVERS, UNIT = (os.path.abspath(sys.argv.pop(1)) for _ in range(4))
-    unittest.main()
+    unittest.main(verbosity=2)
     return 0
 
 

@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """tools/lint in a small repository of its own: it finds a fault of each kind, and leaves old files alone."""
 
+import json
 import os
 import re
 import shutil
@@ -140,6 +141,21 @@ class Lint(unittest.TestCase):
         self.assert_says("before: ok", "python_lint: wrong", r"  new/a\.py:1: F401",
                          "python_types: ok", *NO_JAVASCRIPT)
 
+    def test_c(self):
+        leak = "#include <stdlib.h>\nint leak(void) { char *p = malloc(1); return p != NULL; }\n"
+        shutil.copy(LINT.parents[1] / ".clang-tidy", self.tree)
+        self.write("tools/lint-before", "old/before.py\nold.c\ntools/lint\n")
+        self.write("old.c", leak)
+        self.write("new.c", "int one(void) { return 1; }\n")
+        Path(self.build.name, "compile_commands.json").write_text(json.dumps(
+            [{"directory": str(self.tree), "file": name, "command": f"cc -c {name}"} for name in ("old.c", "new.c")]))
+        self.assert_says("before: ok", "c_lint: ok", *NO_PYTHON, *NO_JAVASCRIPT)
+        self.write("new.c", leak)
+        done = subprocess.run(["tools/lint"], cwd=self.tree, text=True, capture_output=True,
+                              env={**os.environ, "HOLDFAST_BUILD": self.build.name})
+        self.assertEqual(done.returncode, 1)
+        self.assertRegex(done.stdout, r"new\.c:2:.*clang-analyzer-unix\.Malloc")
+
     @unittest.skipUnless(MODULES.exists(), "needs eslint and tsc: tools/install-javascript")
     def test_javascript(self):
         self.write("new/good.js", GREETING_JS)
@@ -160,4 +176,4 @@ class Lint(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    unittest.main(verbosity=2)

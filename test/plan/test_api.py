@@ -390,4 +390,4 @@ class Tried(Case):
 
 if __name__ == "__main__":
     test_admit.HOLDFAST = str(Path(sys.argv.pop(1)).resolve())
-    unittest.main()
+    unittest.main(verbosity=2)

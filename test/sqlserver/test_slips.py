@@ -171,4 +171,4 @@ if __name__ == "__main__":
             sys.exit(SKIP)
         os.execvpe("unshare", ["unshare", "-mn", sys.executable, "-B", *sys.argv], {**os.environ, INSIDE: "1"})
     HOLDFAST = os.path.abspath(sys.argv.pop(1))
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -21,6 +21,7 @@
 
 #include "daemon/control/impl.h"
 #include "daemon/words/reply.h"
+#include "skip.h"
 
 #define NOBODY 65534
 #define DEADLINE_MS 10000u
@@ -385,7 +386,7 @@ static void refuses_strangers(void **state)
     (void)state;
     struct group *mail = getgrnam("mail");
     if (geteuid() != 0 || !mail)
-        skip();
+        skip_because("needs root and the group mail");
     gid_t gid = mail->gr_gid;
     struct world world;
     char line[2048];
@@ -419,7 +420,7 @@ static void the_user_database_decides_for_logins(void **state)
     struct hf_roles roles;
     struct hf_peer peer = {.uid = NOBODY, .gid = NOBODY, .groups = {0}, .group_count = 1};
     if (geteuid() == NOBODY)
-        skip();
+        skip_because("cannot run as nobody");
     hf_roles_parse("operate: root", "roles", "hf-no-such-group", &roles);
     assert_int_equal(hf_peer_role(&peer, &roles), HF_ROLE_NONE);
     peer.gid = 0; /* newgrp */

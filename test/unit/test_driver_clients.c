@@ -7,6 +7,8 @@
 
 #include <arpa/inet.h>
 #include <cmocka.h>
+
+#include "skip.h"
 #include <errno.h>
 #include <net/if.h>
 #include <netinet/in.h>
@@ -181,7 +183,7 @@ static void tell(int family, const char *address)
     clients.elsewhere = true;
     assert_int_equal(hf_clients_save("msgbox", &clients), 0);
     if (setsockopt(pair.server, IPPROTO_TCP, TCP_REPAIR, &on, sizeof(on)) < 0)
-        skip();
+        skip_because("the kernel refuses TCP_REPAIR");
     assert_int_equal(close(pair.server), 0);
     assert_int_equal(close(pair.listener), 0);
     struct pollfd wait = {.fd = pair.client, .events = POLLIN};

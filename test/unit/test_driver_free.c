@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include <cmocka.h>
+
+#include "skip.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/loop.h>
@@ -274,7 +276,7 @@ static void in_an_overlay(void **unused)
                   "lowerdir=%s/real/a,upperdir=%s/real/b,workdir=%s/real/c none other",
                   root, root, root, root);
     if (r != 0)
-        skip(); /* a kernel without them */
+        skip_because("the kernel lacks a feature that this test sets up");
     unmount_to_free();
 }
 
@@ -328,7 +330,7 @@ static void by_swap(void **unused)
                   "mkswap swap && swapon swap",
                   root);
     if (r != 0)
-        skip();
+        skip_because("the kernel lacks a feature that this test sets up");
     unmount_to_free();
     assert_told("real/swap");
 }

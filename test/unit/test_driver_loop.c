@@ -4,6 +4,8 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+
+#include "skip.h"
 #include <fcntl.h>
 #include <linux/loop.h>
 #include <stdio.h>
@@ -75,7 +77,7 @@ void loop_mount_full(struct loop_disk *disk, const char *folder)
 {
     char path[128];
     if (geteuid() != 0)
-        skip();
+        skip_because("loop devices need root");
     loop_attach(disk, 128);
     char *const make[] = {"mkfs.ext4", "-q", "-m", "50", disk->device, NULL};
     assert_int_equal(run_program(make), 0);

@@ -22,6 +22,8 @@
 
 #include <cmocka.h>
 
+#include "skip.h"
+
 #include <libpq-fe.h>
 
 #include "base/clock.h"
@@ -311,7 +313,7 @@ static void what_was_in_memory_is_read_again(void **state)
     assert_int_equal(fsync(fd), 0);
     assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
     if (in_memory(fd, 0, 4 * MIB) > 0)
-        skip(); /* a file system in memory */
+        skip_because("the temporary directory is in memory");
     assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM), 0);
     assert_int_equal(pread(fd, bytes, MIB, 65 * MIB + MIB / 4), MIB);
     hf_postgresql_remember(&request, &reply);

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include <cmocka.h>
+
+#include "skip.h"
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -322,7 +324,7 @@ static void what_it_keeps_elsewhere(void **unused)
     char folder[] = "/var/lib/hf-test-unit-XXXXXX", file[64];
     (void)unused;
     if (!mkdtemp(folder))
-        skip();
+        skip_because("cannot create a temporary directory");
     ask_for("kept.service", 1000);
     request.disk_count = 1;
     expect_kept("/proc", folder, O_RDWR, true);

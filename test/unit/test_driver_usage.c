@@ -10,6 +10,8 @@
 
 #include <arpa/inet.h>
 #include <cmocka.h>
+
+#include "skip.h"
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -288,7 +290,7 @@ static void counts_connections(int family)
     int first = hf_traffic_look(traffic, &address, 1);
     if (first == -ENOENT || first == -EPROTONOSUPPORT) {
         hf_traffic_free(traffic);
-        skip(); /* a kernel without tcp_diag */
+        skip_because("the kernel has no tcp_diag");
     }
     assert_int_equal(first, 0);
     assert_int_equal(address.in_bytes, 0); /* before the first look nothing counts */

@@ -8,6 +8,8 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+
+#include "skip.h"
 #include <errno.h>
 #include <stdlib.h>
 
@@ -40,7 +42,7 @@ static void real(void **unused)
     struct hf_watchdog second;
     const char *device = getenv("HF_TEST_WATCHDOG");
     if (!device)
-        skip();
+        skip_because("HF_TEST_WATCHDOG names no device that may be armed");
     assert_int_equal(hf_watchdog_open(&dog, device, 30), 0);
     assert_int_equal(dog.timeout_s, 30);
     assert_int_equal(hf_watchdog_pet(&dog), 0);

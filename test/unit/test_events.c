@@ -22,6 +22,8 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+
+#include "skip.h"
 #include <jansson.h>
 
 #include "cli/exits.h"
@@ -396,7 +398,7 @@ static void little_room_test(void **unused)
     struct hf_events *events = NULL;
     struct alone alone;
     if (mount("none", folder, "tmpfs", 0, "size=15m") < 0)
-        skip();
+        skip_because("cannot mount a tmpfs");
     assert_int_equal(hf_events_new(folder, &events), 0);
     alone_new(&alone, hf_events_recorder(events));
     make_cluster(&alone);

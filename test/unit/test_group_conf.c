@@ -5,6 +5,8 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+
+#include "skip.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -256,7 +258,7 @@ static void corosync_accepts(void **state)
     assert_int_equal(hf_durable_file_remove(key_path), 0);
     assert_int_equal(rmdir(folder), 0);
     if (status == 127)
-        skip();
+        skip_because("Corosync is not installed");
     assert_int_equal(status, 0);
 }
 

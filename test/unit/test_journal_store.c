@@ -14,6 +14,8 @@
 #include <unistd.h>
 
 #include <cmocka.h>
+
+#include "skip.h"
 #include <errno.h>
 #include <fcntl.h>
 
@@ -360,7 +362,7 @@ static void mount_small(char *dir, size_t room, const char *size)
     if (mount("none", dir, "tmpfs", 0, size) == 0)
         return;
     (void)rmdir(dir);
-    skip();
+    skip_because("cannot mount a tmpfs");
 }
 
 static void unmount_small(const char *dir)

@@ -9,6 +9,8 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+
+#include "skip.h"
 #include <dirent.h>
 #include <jansson.h>
 #include <stdio.h>
@@ -87,7 +89,7 @@ static void solve_class(const char *class)
     (void)snprintf(path, sizeof(path), "%s/problems/%s", samples(), class);
     DIR *dir = opendir(path);
     if (!dir) {
-        skip();
+        skip_because("no sample problems: set HF_PLANNER_SAMPLES");
         return;
     }
     while ((entry = readdir(dir))) {

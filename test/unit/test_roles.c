@@ -15,6 +15,7 @@
 #include "base/roots.h"
 #include "base/secret.h"
 #include "daemon/control/roles.h"
+#include "skip.h"
 
 #define NOBODY 65534
 
@@ -133,7 +134,7 @@ static void only_roots_file_counts(void **unused)
     struct hf_error error;
     (void)unused;
     if (geteuid() != 0)
-        skip();
+        skip_because("needs root");
     assert_non_null(mkdtemp(folder));
     (void)snprintf(path, sizeof(path), "%s/roles", folder);
     (void)snprintf(link, sizeof(link), "%s/link", folder);

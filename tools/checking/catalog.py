@@ -1,0 +1,130 @@
+"""The jobs of `make check` and `make check-full`, and the two builds that they use."""
+
+import json
+import os
+import secrets
+import subprocess
+from collections import defaultdict
+from collections.abc import Iterator
+from dataclasses import replace
+from pathlib import Path
+
+from .areas import AREAS, area_of
+from .job import SLOTS, SOURCE, Job
+
+BUILD = Path(os.environ.get("HOLDFAST_BUILD", SOURCE / "build/check")).resolve()
+SANITIZED = BUILD.with_name(BUILD.name + "-sanitized")
+# -g1 is enough for stack traces and compiles faster. UBSan's instrumentation causes false conversion warnings.
+OPTIONS = {
+    BUILD: ["-Dwerror=true", "-Dtests=true", "-Ddebug=false", "-Dc_args=-g1"],
+    SANITIZED: ["-Dwerror=true", "-Dtests=true", "-Ddebug=false", "-Doptimization=0", "-Db_sanitize=address,undefined",
+                "-Dc_args=-g1 -Wno-conversion -fno-sanitize-recover=all"],
+}
+PRODUCT = ["--stage", *(f"test/{name}" for name in (
+    "hf_client", "hf_mariadb_client", "hf_driver_tool", "hf_large_cluster", "holdfastd_next"))]
+# For jobs that only compute. The scheduler weighs a session as one group, so nice alone is not enough.
+LOW_PRIORITY = ["sh", "-c", '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"', "sh"]
+KERNEL_SLOTS = 2
+
+
+def static(full: bool) -> Iterator[Job]:
+    for name, tool in (("source", "static-checks"), ("docs", "docs-checks"), ("lint", "lint")):
+        yield Job(f"static/{name}", [*LOW_PRIORITY, f"tools/{tool}"], counted=True, targets={BUILD: PRODUCT})
+    if full:
+        yield Job("static/all-targets", ["ninja", "-C", str(BUILD)], targets={BUILD: ["all"]})
+        yield Job("static/site", ["tools/build-docs"])
+
+
+def meson_tests(build: Path, full: bool) -> Iterator[tuple[Job, bool]]:
+    """Each with whether it is a C program."""
+    tests, targets = (json.loads((build / f"meson-info/intro-{what}.json").read_text(encoding="utf-8"))
+                      for what in ("tests", "targets"))
+    files = {target["id"]: target["filename"] for target in targets}
+    for test in sorted(tests, key=lambda t: -t["priority"]):
+        suites = {suite.partition(":")[2] for suite in test["suite"]}
+        if full or "full" not in suites:
+            needed = [os.path.relpath(file, build) for target in test["depends"] for file in files[target]]
+            compiled = Path(test["cmd"][0]).is_relative_to(build)
+            yield Job(f"{'unit' if compiled else 'programs'}/{test['name']}", test["cmd"],
+                      {**test["env"], "MALLOC_PERTURB_": "165", "UBSAN_OPTIONS": "print_stacktrace=1"},
+                      Path(test["workdir"] or build), test["timeout"], needs="host" if "host" in suites else "",
+                      targets={build: needed if compiled else PRODUCT + needed}), compiled
+
+
+def unit(full: bool) -> Iterator[Job]:
+    yield from (job for job, compiled in meson_tests(SANITIZED, full) if compiled)
+    for job, compiled in meson_tests(BUILD, full):
+        if not compiled:
+            yield job
+        elif full and not job.needs:
+            yield replace(job, name=job.name.replace("unit/", "optimized/"))
+
+
+def simulator(full: bool) -> Iterator[Job]:
+    def job(name: str, program: str, *arguments: object) -> Job:
+        return Job(f"sim/{name}", [*LOW_PRIORITY, str(BUILD / "sim" / program), *map(str, arguments)],
+                   targets={BUILD: [f"sim/{program}"]})
+
+    if full:
+        first = secrets.randbelow(2 ** 31)
+        yield job("planted-faults", "planted")
+        yield job("fresh-seeds", "sim", "--seeds", 10000, "--first", first, "--jobs", 1)
+        yield job("fresh-replica-seeds", "copies", "--seeds", 5000, "--first", first)
+        yield job("replica-fault-orders", "copies", "--orders", "--every", 7)
+        yield job("interrupted-prefixes", "worlds", "prefixes")
+        yield job("small-worlds", "worlds", "small", 2)
+    yield job("fixed-seeds", "sim", "--seeds", 1000, "--first", 1, "--jobs", 1)
+    yield job("fixed-replica-seeds", "copies", "--seeds", 500)
+    yield job("regression-seeds", "sim", "--regressions", "sim/regressions.txt")
+    yield Job("sim/published-result", ["tools/verified", "check"])
+    yield Job("sim/core-purity", ["sh", "-c", 'test/core_purity.sh "$0"/src/core/libholdfast-core.a.p/*.o', str(BUILD)],
+              targets={BUILD: ["src/core/libholdfast-core.a"]})
+    for story in sorted(SOURCE.glob("test/golden/*.txt")):
+        yield job(f"golden/{story.stem}", "golden", story.relative_to(SOURCE))
+
+
+def in_lab(name: str, nodes: str, *argv: str, alone: bool = False) -> Job:
+    return Job(name, list(argv), slots=SLOTS if alone else KERNEL_SLOTS if nodes == "kernels" else 1, needs=nodes,
+               counted=True, targets={BUILD: PRODUCT})
+
+
+def scenarios(full: bool) -> Iterator[Job]:
+    """Each job starts a new cluster: for one scenario, or in a full run for those of one file, in a fixed order."""
+    groups = defaultdict(list)
+    for scenario in json.loads(subprocess.check_output([SOURCE / "test/lab/run", "--json"])):
+        area, nodes = area_of(scenario["file"]), "native" if scenario["native"] else "kernels"
+        if full:
+            name = f"{scenario['file']}/{nodes}{'-alone' if scenario['alone'] else ''}"
+            groups[f"cluster/{area}/{name}", nodes, scenario["alone"]].append(scenario["name"])
+        elif scenario["name"] in AREAS[area][1].split():
+            alone = scenario["alone"] or nodes == "kernels"
+            groups[f"cluster/{area}/{scenario['file']}", nodes, alone].append(scenario["name"])
+    for (name, nodes, alone), tests in groups.items():
+        job = in_lab(name, nodes, "test/lab/run", *([] if full else ["--tolerant"]), *tests, alone=alone)
+        yield replace(job, tests=tests, prepare=("tools/released", str(BUILD)) if "/released" in name else ())
+
+
+def end_to_end(full: bool) -> Iterator[Job]:
+    if not full:
+        yield in_lab("console/smoke", "native", "test/console/run", "--only", "now", "--only", "move_by_dragging")
+        return
+    yield in_lab("console/all", "native", "test/console/run")
+    yield in_lab("lab/native", "native", "lab/selftest-native")
+    yield in_lab("lab/kernels", "kernels", "lab/selftest")
+    yield in_lab("drivers/array", "kernels", "/usr/bin/python3", "test/tool/driver_lab.py",
+                 str(BUILD / "test/hf_driver_tool"))
+    yield replace(in_lab("guide/commands", "kernels", "test/guide/run"), counted=False)
+    yield replace(in_lab("demo/readme", "kernels", "demo/run", "--check", alone=True), counted=False)
+    packages = str(BUILD.with_name(BUILD.name + "-deb"))
+    yield replace(in_lab("package/deb", "kernels", "sh", "-c", 'exec test/deb/run "$0"/holdfast_*.deb', packages),
+                  prepare=("tools/deb", packages))
+
+
+def jobs(full: bool, selectors: list[str]) -> list[Job]:
+    found = [job for part in (static, simulator, unit, end_to_end, scenarios) for job in part(full)]
+    if "nvme" in selectors:         # Only on request: it downloads an emulator and two kernels.
+        found.append(Job("nvme/target", ["test/nvme/run"], slots=SLOTS, counted=True,
+                         targets={BUILD: [*PRODUCT, "test/hf_nvme_tool"]}, prepare=("tools/install-packages", "test/nvme/packages")))
+    # Host tests run one at a time, so they start first.
+    return sorted((job for job in found if not selectors or any(map(job.matches, selectors))),
+                  key=lambda job: job.needs != "host")
