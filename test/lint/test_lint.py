@@ -126,11 +126,11 @@ class Lint(unittest.TestCase):
     def test_the_list_lets_no_new_file_through(self):
         """Not one with the name of an old one that is still there, and not by a line more."""
         self.write("new/before.py", "import os\n")
-        names = [f"old/{number}.py" for number in range(130)]
+        names = [f"old/{number}.py" for number in range(2000)]
         for name in names:
             self.write(name, OLD)
         self.write("tools/lint-before", "\n".join(["old/before.py", "tools/lint", *names]))
-        self.assert_says("before: wrong", "  tools/lint-before:132: grown",
+        self.assert_says("before: wrong", "  tools/lint-before:2002: grown",
                          "python_lint: wrong", r"  new/before\.py:1: F401",
                          "python_types: ok", *NO_JAVASCRIPT)
 

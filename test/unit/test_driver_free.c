@@ -276,7 +276,7 @@ static void in_an_overlay(void **unused)
                   "lowerdir=%s/real/a,upperdir=%s/real/b,workdir=%s/real/c none other",
                   root, root, root, root);
     if (r != 0)
-        skip_because("the kernel lacks a feature that this test sets up");
+        skip_because("cannot mount an overlay");
     unmount_to_free();
 }
 
@@ -330,7 +330,7 @@ static void by_swap(void **unused)
                   "mkswap swap && swapon swap",
                   root);
     if (r != 0)
-        skip_because("the kernel lacks a feature that this test sets up");
+        skip_because("cannot enable a swap file");
     unmount_to_free();
     assert_told("real/swap");
 }
