@@ -50,6 +50,8 @@ install: build
 deb:
 	@tools/deb $(DIR)/deb
 
+# The stock kernel is slower, but it comes from a stable Debian release.
+demo: export HOLDFAST_LAB_KERNEL ?= stock,fast
 demo:
 	@tools/install-packages build
 	@demo/prepare $(DIR)/demo
