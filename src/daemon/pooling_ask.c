@@ -282,6 +282,8 @@ static json_t *refusal_for(const struct hf_pooling_asking *asking, const char *n
                           : hf_control_errorf("pooler", json_string_value(whole),
                                               "%s stays on %s: %s", name, node, text ? text : "");
     json_decref(whole);
+    (void)json_object_set(json_object_get(refusal, "error"), "finding",
+                          json_object_get(obstacle, "code"));
     return refusal;
 }
 

@@ -156,9 +156,10 @@ static void warn(const struct hf_pooling *pooling, json_t *warnings, const json_
             &who, "%s%s", who.length ? ", " : "",
             hf_name_node(&hf_pooling_state(pooling)->spec, (uint8_t)__builtin_ctzll(nodes)));
     bool paused = strcmp(text_at(trouble, "code"), "by-hand") == 0;
-    hf_warning_hint(hf_warning(warnings, paused ? "pooler-paused" : "pooler", "%s (seen from %s)",
-                               text_at(trouble, "text"), who.data),
-                    text_at(trouble, "hint"));
+    json_t *warning = hf_warning(warnings, paused ? "pooler-paused" : "pooler", "%s (seen from %s)",
+                                 text_at(trouble, "text"), who.data);
+    hf_warning_hint(warning, text_at(trouble, "hint"));
+    (void)json_object_set(warning, "finding", json_object_get(trouble, "code"));
 }
 
 void hf_pooling_warn(const struct hf_pooling *pooling, json_t *warnings)

@@ -70,6 +70,12 @@ class Reports(unittest.TestCase):
         self.assertIn("1 of 1 scenarios passed, 1 not run", out)
         self.assertIn("not run: run it as root on db1", out)
 
+    def test_report_without_a_client_claims_no_rows(self):
+        code, out, _ = drill("--report", self.report({**scenario("move"), "counted": False}))
+        self.assertEqual(code, 0)
+        self.assertIn("no rows were counted", out)
+        self.assertNotIn("none lost", out)
+
     def test_nothing_tried_is_no_success(self):
         for scenarios in ([], [scenario("kill", "not run", why="no root")]):
             self.assertEqual(drill("--report", self.report(*scenarios))[0], DRILL_FAILED)

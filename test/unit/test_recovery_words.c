@@ -244,15 +244,40 @@ static void a_failover_beside_what_was_expected(void **unused)
     says(&w.why_text, "The failover", false);
 }
 
+static void failover_delay_and_longest_pause(void **unused)
+{
+    (void)unused;
+    look(0, "{'patience':{'pause_ms':700,'of':{'msgbox':[10000,0]}}}");
+    says(&w.status_text, "\npatience: 10", true);
+    says(&w.why_text, "db3 may stand still for 10", true);
+    says(&w.why_text, "Its longest pause lately was up to 700 ms", true);
+}
+
+static void engine_conditions(void **unused)
+{
+    (void)unused;
+    look(0, "{'conditions':{'msgbox':{'recovers':true,'text':'redo'}}}");
+    both_say("msgbox admits no client on db3: redo", true);
+    w.state->spec.instances[MSGBOX].engine.type = HF_ENGINE_OCF;
+    look(0, "{'conditions':{'msgbox':{'text':'one fan is left'}}}");
+    both_say("may fail soon: one fan is left", true);
+}
+
 #define SEEN(test) cmocka_unit_test_setup_teardown(test, begin, end)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        SEEN(kept_is_not_said_beside_more), SEEN(the_same_is_said_once),
-        SEEN(a_guess_is_called_one),        SEEN(no_verdict_yet),
-        SEEN(what_stands_in_the_way),       SEEN(a_patience_that_takes_the_time),
-        SEEN(an_owner_that_is_waited_for),  SEEN(a_failover_beside_what_was_expected),
+        SEEN(kept_is_not_said_beside_more),
+        SEEN(the_same_is_said_once),
+        SEEN(a_guess_is_called_one),
+        SEEN(no_verdict_yet),
+        SEEN(what_stands_in_the_way),
+        SEEN(a_patience_that_takes_the_time),
+        SEEN(an_owner_that_is_waited_for),
+        SEEN(a_failover_beside_what_was_expected),
+        SEEN(failover_delay_and_longest_pause),
+        SEEN(engine_conditions),
     };
     return cmocka_run_group_tests_name("recovery_words", tests, NULL, NULL);
 }

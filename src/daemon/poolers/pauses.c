@@ -228,6 +228,8 @@ json_t *hf_pause_told(const json_t *note)
         return NULL;
     json_t *told = json_pack("{s:s*, s:o, s:o}", "instance", hf_pause_instance(note), "text",
                              sentence(note), "findings", json_deep_copy(findings));
+    set_number(told, "count", number_at(note, "poolers"));
+    (void)json_object_set_new(told, "resumed", json_boolean(!hf_pause_is_owed(note)));
     if (json_is_true(json_object_get(note, "planned")))
         set_number(told, "longest_wait_ms", number_at(note, "waited_ms"));
     return told;

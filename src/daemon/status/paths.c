@@ -89,5 +89,7 @@ void hf_warn_paths(const struct hf_status_input *input, json_t *list, uint8_t no
                    "holdfastd",
                    name);
     hf_warning_hint(warning, hint);
+    (void)json_object_set_new(warning, "paths", json_integer(count));
+    (void)json_object_set_new(warning, "working", json_integer(working));
     (void)json_object_set_new(warning, "node", hf_json_node(&input->state->spec, node));
 }
