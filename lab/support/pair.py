@@ -1,5 +1,6 @@
 """Two nodes and a witness: what is asked of them whatever the witness is, a disk or a host."""
 
+from support.answers import wait_warning
 from support.world import INSTANCES, expect, wait_until, wall_ms
 
 NODES = ("db1", "db2")
@@ -68,7 +69,7 @@ def power_cut(world, lost):
         wait_votes(world)
 
 
-def all_networks_cut(world, reason):
+def all_networks_cut(world, *data):
     """Both nodes live and reach the witness: the one that clients can reach goes on, alone."""
     wait_votes(world)
     with world.rows() as clients:
@@ -78,8 +79,7 @@ def all_networks_cut(world, reason):
         all_on(world, "db2")
         nothing_on(world, "db1")
         print(f"  msgbox: {clients['msgbox'].wait_outage(since)['ms']} ms", flush=True)
-        said = world.cluster.run("db1", "status")
-        expect(reason in said, f"db1 says who has the witness's vote:\n{said}")
+        wait_warning(world, "db1", "witness-elsewhere", *data)
         rejoin(world)
 
 

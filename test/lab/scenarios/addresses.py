@@ -1,5 +1,6 @@
 """Somebody takes the address of an instance away from the node that serves it: it is put back."""
 
+from support.answers import wait_no_warning, wait_warning
 from support.world import INSTANCES, expect, wait_until
 
 CLUSTER = "quick"
@@ -18,10 +19,6 @@ def _records(world):
     """Those of history that say so; asked on another node than where it happened."""
     records = world.cluster.ask("db2", "history", "--instance", "msgbox")["records"]
     return [r for r in records if r["kind"] == KIND]
-
-
-def _warnings(world):
-    return [w for w in world.cluster.ask("db3", "status")["warnings"] if w["code"] == "address-lost"]
 
 
 def _comes_back(world, client, command):
@@ -55,10 +52,9 @@ def test_address_of_somebody_else(world):
         world.in_node("db3", f"ip addr add {ADDRESS}/32 dev public0 noprefixroute")
         try:
             world.in_node("db1", DELETE)
-            wait_until(lambda: _warnings(world), SOON_S, "status says that the address is lost")
-            expect("another computer" in _warnings(world)[0]["text"], f"and why: {_warnings(world)}")
+            wait_warning(world, "db3", "address-lost", f"arping {ADDRESS}", instance="msgbox", node="db1")
             expect(not _here(world), "it is left to the other one")
         finally:
             world.in_node("db3", f"ip addr del {ADDRESS}/32 dev public0")
         wait_until(lambda: _here(world), SOON_S, "it is put back once it is free")
-        wait_until(lambda: not _warnings(world), SOON_S, "and nothing is said any more")
+        wait_no_warning(world, "db3", "address-lost")

@@ -9,8 +9,11 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from support import REPOSITORY
-from support.cluster import TRY_AGAIN, YAML
+from support.answers import mentions, wait_no_warning, wait_warning
+from support.cluster import YAML
 from support.world import PATIENT, DeadlineMissed, expect, wait_until
+
+from . import phrases
 
 CLUSTER = "quick"
 ON_KERNELS = ("alerts_tell_a_power_cut_once",)
@@ -21,6 +24,7 @@ KEPT = "/var/tmp/alerts"
 COMMAND = "/usr/sbin/page-dba"
 BOOK = "/var/lib/holdfast/alerts.json"
 SOON_S = 120
+FILE_ERROR = 7
 KEEP = f"""#!/bin/sh
 file=$(mktemp {KEPT}/WAY.$(id -un).XXXXXX) && cat > "$file" && sync "$file" {KEPT}
 """
@@ -77,11 +81,10 @@ class Told:
 
 def _apply(world, text):
     """So long a text is taken when the nodes have told of their versions."""
-    def decided():
-        said = world.cluster.attempt("db1", "apply", YAML).err
-        return "its version is not known" not in said and TRY_AGAIN not in said
     world.node("db1").put(text, YAML)
-    wait_until(decided, SOON_S, "all nodes are known to have alerts")
+    wait_until(lambda: world.cluster.attempt("db1", "apply", "--dry-run", YAML).rc != FILE_ERROR, SOON_S,
+               "all nodes are known to have alerts")
+    world.cluster.apply(text)
     wait_until(lambda: all(world.in_node(node, "test -e /var/lib/holdfast/alerts.json", check=False).rc == 0
                            for node in NODES), SOON_S, "all nodes keep the book")
 
@@ -133,7 +136,7 @@ def _restart(world, node):
 def _restart_while_it_carries(world, told, node):
     """The receiver has the message, and has not said so."""
     old = world.pid(node, "holdfastd")
-    count = "grep -ac -e 'the end waits for an alert' -e 'told to stop' /var/log/holdfastd.log"
+    count = ["grep", "-acF", "-e", phrases.EXIT_WAITS_FOR_ALERT, "-e", phrases.EXIT_REQUESTED, "/var/log/holdfastd.log"]
     before = world.in_node(node, count, check=False).out
     world.in_node(node, f"kill {old}")
     wait_until(lambda: world.in_node(node, count, check=False).out != before, SOON_S, "it knows that it is to end")
@@ -144,9 +147,11 @@ def _restart_while_it_carries(world, told, node):
 
 def _test_says_what_came_of_it(world, told):
     told.answer("503")
-    done = world.cluster.attempt("db2", "alerts", "test")
-    expect(done.rc == 1 and "FAILED: the receiver answered 503" in done.out and "sendmail took it" in done.out and
-           "page-dba took it" in done.out and SECRET not in done.out, f"each way is told of: {done}")
+    done = world.cluster.attempt("db2", "alerts", "test", "--json")
+    ways = {one["way"]: one for one in json.loads(done.out)["ways"]}
+    expect({way: one["ok"] for way, one in ways.items()} == {"webhook": False, "mail": True, "command": True} and
+           done.rc == 1 and "503" in ways["webhook"]["text"] and SECRET not in done.out,
+           f"only the webhook fails: {done}")
     told.before.add(json.loads(world.in_node("db2", f"grep -h '\"kind\":\"test\"' {KEPT}/command.*").out)["trouble"])
     told.answer("200")
     look = "grep -c libcurl /proc/$(systemctl pid holdfastd)/maps"
@@ -168,9 +173,10 @@ def test_alerts_tell_a_power_cut_once(world):
         _restart_while_it_carries(world, told, "db2")
         print("    " + first["text"].replace("\n", "\n    "), flush=True)
         expect(first["nodes"] == ["db1"] and "msgbox" in first["instances"] and first["todo"] and
-               first["since_ms"] < first["time_ms"] and "msgbox failed over db1 -> db3" in first["done"][0] and
-               "would not be carried" in str(first["what"]), f"it says all of it: {first}")
-        wait_until(lambda: not world.cluster.ask("db3", "alerts")["waiting"], SOON_S, "all ways have it")
+               first["since_ms"] < first["time_ms"] and mentions(first["done"][0], "msgbox", "db1 -> db3") and
+               "holdfast plan" in str(first["todo"]), f"it says all of it: {first}")
+        wait_until(lambda: not (now := world.cluster.ask("db3", "alerts"))["waiting"] and
+                   first["trouble"] in [t["trouble"] for t in now["troubles"]], SOON_S, "all ways have it")
         expect(first["title"] in world.cluster.run("db3", "alerts"), "it is shown as open")
         world.lab.power_on("db1")
         world.cluster.wait_members(3)
@@ -191,10 +197,11 @@ def test_alerts_tell_a_cable_and_a_broken_way_but_no_drain(world):
         expect(done.rc == 0 and "holdfast alerts test" in done.out, f"apply points to the test: {done}")
         warned = wait_until(lambda: _warned(world, "db1", "alerts-way"), SOON_S, "db1 warns of db3's command")
         expect([w["node"] for w in warned] == ["db3"], f"and of no other: {warned}")
-        expect("db3 cannot send alerts by command" in told.wait("alerts-way", "trouble")["title"], "it is told")
+        alert = told.wait("alerts-way", "trouble")
+        expect(alert["nodes"] == ["db3"] and "command" in alert["title"], f"the alert names node and channel: {alert}")
         world.in_node("db3", f"chmod 755 {COMMAND}")
         world.cluster.run("db1", "drain", "db3")
-        wait_until(lambda: any(t["severity"] == "planned" and "asked by root" in t["title"]
+        wait_until(lambda: any(t["severity"] == "planned" and "root" in t["title"]
                                for t in world.cluster.ask("db2", "alerts")["troubles"]),
                    SOON_S, "the drain is shown as planned, and whose it is")
         print("    " + world.cluster.run("db2", "alerts").replace("\n", "\n    "), flush=True)
@@ -231,7 +238,8 @@ def test_alerts_wait_while_the_way_is_down(world):
                    _waits(world, "db1"), SOON_S, "db1 warns that it could not tell it")
         wait_until(lambda: all(m["ways"] == ["webhook"] for m in world.cluster.ask("db1", "alerts")["waiting"]
                                if m["code"] == "no-quorum"), SOON_S, "the other ways go on")
-        expect("answered 500" in _waits(world, "db1") and SECRET not in _waits(world, "db1"), "and says why")
+        warning = wait_warning(world, "db1", "alerts-wait", "500")
+        expect(SECRET not in str(warning), f"the warning hides the secret: {warning}")
         _restart(world, "db1")
         for node in NODES[1:]:
             world.lab.power_on(node, wait=False)
@@ -248,4 +256,4 @@ def test_alerts_wait_while_the_way_is_down(world):
         expect(got == [("trouble", "critical"), ("over", "ok")], f"both come, in order: {got}")
         told.expect_the_same_by_each_way()
         print(f"    {[m['subject'] for m in told.hooks()]}", flush=True)
-        expect(not _waits(world, "db2"), "status warns no more")
+        wait_no_warning(world, "db2", "alerts-wait")

@@ -1,5 +1,6 @@
 """Services that run where an instance runs: kept up, and with `failover` a reason to go elsewhere."""
 
+from support.answers import history_end, records
 from support.world import expect, wait_until
 
 CLUSTER = "quick"
@@ -26,9 +27,8 @@ def _wait_runs(world, node, unit, but=0):
                       f"{unit} runs on {node}")
 
 
-def _codes(world):
-    records = world.cluster.ask(world.cluster.any_member(), "history", "--instance", "msgbox")["records"]
-    return [r["reason"]["code"] for r in records if r["reason"]]
+def _codes(world, since):
+    return [r["reason"]["code"] for r in records(world, "db1", since, instance="msgbox") if r["reason"]]
 
 
 def _up(world, unit):
@@ -39,6 +39,7 @@ def _up(world, unit):
 def test_companions(world):
     """One that is killed comes back; one that matters and keeps failing moves the instance."""
     _install(world)
+    since = history_end(world)
     with world.rows("msgbox"):
         world.cluster.apply(world.yaml.replace(OWNERS, OWNERS + COMPANIONS, 1))
         engine = world.cluster.postmaster("msgbox")
@@ -48,7 +49,7 @@ def test_companions(world):
 
         world.in_node("db1", ["kill", "-9", str(first)])
         _wait_runs(world, "db1", "exporter", first)
-        wait_until(lambda: {"companion-ended", "companion-back"} <= set(_codes(world)), SOON_S,
+        wait_until(lambda: {"companion-ended", "companion-back"} <= set(_codes(world, since)), SOON_S,
                    "history has its end and its return")
         expect(world.cluster.postmaster("msgbox") == engine, "the engine is the same")
 
@@ -61,7 +62,7 @@ def test_companions(world):
         world.node("db1").put("exec /usr/bin/false\nrestart no\n", "/etc/lab/services/jobs")
         world.in_node("db1", ["kill", "-9", str(world.pid("db1", "jobs"))])
         world.cluster.wait_online("msgbox", "db3", MOVED_S)
-        expect("companion-fails" in _codes(world), "history says why")
+        expect("companion-fails" in _codes(world, since), "history says why")
         for unit in UNITS:
             _wait_runs(world, "db3", unit)
             expect(world.pid("db1", unit) == 0, f"{unit} does not run on db1 any more")

@@ -2,6 +2,7 @@
 
 import json
 
+from support.answers import control, mentions, wait_warning
 from support.world import expect, wait_until, wall_ms
 
 CLUSTER = "quick"
@@ -11,12 +12,7 @@ TAKEOVER_S = 60
 HANGS_S = 20             # longer than the watchdog waits for a daemon that hangs with it
 ANSWERS_MS = 3000
 CONF = "/etc/corosync/corosync.conf"
-REQUEST = """import socket, sys
-link = socket.socket(socket.AF_UNIX)
-link.connect("/run/holdfast/control.sock")
-link.sendall(sys.argv[1].encode() + b"\\n")
-print(next(line for line in link.makefile() if '"ok"' in line))
-"""
+FILE_ERROR = 7
 
 
 def test_corosync_hangs(world):
@@ -74,13 +70,12 @@ def test_assumption_13_stored_timings_that_corosync_refuses(world):
         return [w["text"] for w in world.cluster.ask(node, "status")["warnings"] if w["code"] == "timings-refused"]
 
     short = world.yaml + "timings: {token: 110ms}\n"
-    request = json.dumps({"verb": "apply", "file_name": "cluster.yaml", "text": short})
-    answer = world.in_node("db1", ["python3", "-c", REQUEST, request]).out
-    expect(json.loads(answer)["ok"], f"the timings are stored: {answer}")
+    answer = control(world, "db1", {"verb": "apply", "file_name": "cluster.yaml", "text": short})
+    expect(answer["ok"], f"the timings are stored: {answer}")
     for node in ("db1", "db2", "db3"):
         wait_until(lambda n=node: told(n) or says(n, 110), TAKEOVER_S, f"{node} has taken them in")
         expect(says(node, 500), f"{node} has a file that corosync starts with")
-    expect("timings.token of 110ms" in told("db1")[0], f"status says which: {told('db1')}")
+    wait_warning(world, "db1", "timings-refused", "timings.token", "110")
     world.in_node("db3", ["systemctl", "stop", "holdfastd", "corosync"], timeout=TAKEOVER_S)
     world.cluster.wait_members(2)
     world.in_node("db3", ["sed", "-i", "s/token: 500$/token: 110/", CONF])
@@ -93,7 +88,7 @@ def test_assumption_13_stored_timings_that_corosync_refuses(world):
     world.node("db1").put(short, "/run/short.yaml")
     for argv in (("apply", "/run/short.yaml"), ("config", "rollback", str(stored))):
         done = world.cluster.attempt("db1", *argv, "--yes")
-        expect(done.rc != 0 and "corosync refuses timings.token" in done.err, f"{argv[0]} refuses: {done}")
+        expect(done.rc == FILE_ERROR and mentions(done.err, "timings.token", "110"), f"{argv[0]} refuses: {done}")
 
 
 def _answers(world):

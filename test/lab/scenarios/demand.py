@@ -166,9 +166,10 @@ def _counts(world, use):
         return abs(counts - use["measured"]["memory_bytes"]) <= max(counts / 8, 65 << 20)
     for node in ("db1", "db2", "db3"):
         wait_until(lambda n=node: near(n), 90, f"{node} counts with what db1 measured")
-    status = world.cluster.status("db2")
-    for node in status["nodes"]:
-        expect(node["capacity"]["counts"]["memory_bytes"], f"what {node['name']} has is known: {node}")
+    for node in ("db2", "db3"):
+        wait_until(lambda n=node: all(one["capacity"]["counts"]["memory_bytes"]
+                                      for one in world.cluster.status(n)["nodes"]),
+                   90, f"{node} knows the capacity of every node")
     plan = json.loads(world.cluster.attempt("db3", "plan", "--json").out)
     known = {n["name"]: n["capacity"]["memory"] for n in plan["nodes"]}
     expect(all(known.values()), f"the plan knows what nodes have: {known}")
@@ -217,7 +218,8 @@ def test_pair_that_cannot_carry_both(world):
         world.cluster.apply(_pair(world, 64), "db2", "--yes")
         planned = json.loads(world.cluster.attempt("db2", "plan", "--json").out)
         expect(not planned["verdict"]["holds"], f"plan says it before: {planned['verdict']['text']}")
-        expect("main" in planned["verdict"]["text"], f"and names it: {planned['verdict']['text']}")
+        left_out = {one["instance"] for loss in planned["losses"] if loss["kind"] == "node" for one in loss["left_out"]}
+        expect("main" in left_out, f"and names it: {left_out}")
         heals = json.dumps(planned["heal"])
         expect("db3" in heals or "passive" in heals, f"plan proposes a passive node: {heals}")
         world.lab.power_off("db1")

@@ -1,6 +1,7 @@
 """`holdfast drill --live` in a cluster that serves."""
 
 import json
+import re
 
 from support.world import expect
 
@@ -32,7 +33,7 @@ def test_drill_live(world):
         expect(all(s["verdict"] == "passed" for s in steps), f"all passed: {steps}")
         expect({s["nodes"] for s in steps} == {3}, f"the nodes were counted: {steps}")
         name = world.cluster.status()["cluster"]["name"]
-        expect(f"Drill of {name}" in _page(world, "db1", report), f"the page is of {name}")
+        expect(re.search(f"<title>[^<]*{name}", _page(world, "db1", report)), f"the page is of {name}")
         last = steps[-1]
         expect(last["acknowledged"] > 100 and last["lost"] == 0, f"rows were counted: {last}")
         world.cluster.wait_online("msgbox", "db1")

@@ -2,6 +2,8 @@
 
 from support.world import INSTANCES, expect, wait_until, wall_ms
 
+from . import phrases
+
 # What they measure depends on who else runs; see test/lab/run.
 ALONE = ("early_takeover", "heartbeat_that_rests", "slow_disk_is_no_death")
 SOON_S = 60
@@ -29,7 +31,7 @@ def _number(world, node, command):
 def wait_watched(world):
     """The next in line sees the owner's heartbeat: of the generation that runs now."""
     generation = world.cluster.instance("msgbox")["generation"]
-    line = f"msgbox: watching the heartbeat of db1, generation {generation}:"
+    line = phrases.WATCHING_GENERATION.format(generation)
     wait_until(lambda: line in world.in_node("db3", "tail -50 /var/log/holdfastd.log").out,
                SOON_S, "db3 watches the heartbeat of db1")
 
@@ -43,7 +45,7 @@ def wait_slow_ring(world):
 def _as_physical(world, timings=PHYSICAL):
     """A new configuration begins every watch anew."""
     def watches():
-        return _number(world, "db3", "grep -c 'msgbox: watching the heartbeat' /var/log/holdfastd.log")
+        return _number(world, "db3", ["grep", "-acF", phrases.WATCHING, "/var/log/holdfastd.log"])
     wait_watched(world)
     before = watches()
     world.cluster.apply(world.yaml + timings)
@@ -96,7 +98,7 @@ def test_heartbeat_that_rests(world):
 def test_assumption_23_heartbeat_that_moved_is_followed(world):
     """Its block is put elsewhere, as by defragmentation: the next in line finds it there."""
     def watches():
-        return _number(world, "db3", "grep -c 'msgbox: watching the heartbeat' /var/log/holdfastd.log")
+        return _number(world, "db3", ["grep", "-acF", phrases.WATCHING, "/var/log/holdfastd.log"])
     wait_watched(world)
     before, generation = watches(), world.cluster.instance("msgbox")["generation"]
     world.in_node("db1", ["/usr/bin/python3", "-c", DEFRAGMENT])

@@ -1,6 +1,7 @@
 """Instances that are no database: a systemd unit, an OCF agent. They have no disk, so nothing but a
 fence, or time, lets another node take them over."""
 
+from support.answers import expect_refusal, has_line, mentions
 from support.world import PATIENT, expect, wait_until
 
 CLUSTER = "quick"
@@ -108,7 +109,7 @@ def test_key_server(world):
     world.in_node("db3", ["rm", UNIT_FILE])
     world.node("db1").put(yaml, "/root/cluster.yaml")
     refused = world.cluster.attempt("db1", "apply", "/root/cluster.yaml")
-    expect(refused.rc == 1 and f"db3: instance sso: service {UNIT}.service is not installed" in refused.err
+    expect(refused.rc == 1 and has_line(refused.err, "db3", "sso", f"{UNIT}.service")
            and "db2:" not in refused.err, f"what a node lacks is named: {refused}")
     expect(world.cluster.instance("sso") is None, "and nothing was changed")
     _install(world)
@@ -116,16 +117,14 @@ def test_key_server(world):
     world.cluster.wait_online("sso", "db2")
     _served(world)
 
-    refused = world.cluster.attempt("db1", "move", "sso", "db1")
-    expect(refused.rc != 0 and "msgbox" in refused.out + refused.err,
-           f"it is kept apart from msgbox: {refused}")
+    expect_refusal(world, "db1", "move sso db1", "kept-apart", "msgbox")
 
     first = _pid(world, "db2")
     world.in_node("db2", ["kill", "-9", str(first)])
     wait_until(lambda: _pid(world, "db2") not in (0, first), SOON_S, "it is started again in place")
+    wait_until(lambda: "engine-exited" in _codes(world, "sso"), SOON_S, "history says why")
     world.cluster.wait_online("sso", "db2")
     _served(world)
-    expect("engine-exited" in _codes(world, "sso"), "history says why")
 
     world.cluster.run("db1", "offline", "main")
     world.cluster.run("db1", "offline", "sso")
@@ -189,7 +188,7 @@ def test_assumption_20_degraded_agent_is_left_alone(world):
     wait_until(lambda: monitors() > 4, SOON_S, "it has said so for longer than the timeout")
     expect("engine-silent" not in _codes(world, "worn"), "that is no failure")
     text = wait_until(warned, SOON_S, "status warns")[0]
-    expect(text.endswith("may fail soon: monitor: degraded (190): one fan is left"), text)
+    expect(mentions(text, "190", "one fan is left"), text)
     expect("one fan is left" in " ".join(world.cluster.attempt("db1", "why", "worn").out.split()), "why tells")
     world.in_node("db2", ["rm", "/run/worn"])
     wait_until(lambda: not warned(), SOON_S, "the warning goes")

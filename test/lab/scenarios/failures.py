@@ -15,7 +15,7 @@ LONG_WATCHDOG = "timings: {watchdog: 40s}\n"    # a node that is frozen for a wh
 def last_failure(world, node):
     """The index of msgbox's latest failure, 0 = none. The history has those of earlier scenarios, too."""
     records = world.cluster.ask(node, "history", "--instance", "msgbox")["records"]
-    return max((r["index"] for r in records if r["kind"] == "failed"), default=0)
+    return max((r["index"] for r in records if r["kind"] == "phase" and r["text"].startswith("failed")), default=0)
 
 
 def test_power_cut_of_the_owner(world):
@@ -88,7 +88,7 @@ def test_power_cut_of_a_passive_node(world):
 def test_engine_killed(world):
     def told():
         return [w for w in world.cluster.status("db2")["warnings"]
-                if w["code"] == "engine-ended" and "msgbox: its engine on db1" in w["text"]]
+                if w["code"] == "engine-ended" and w["instance"] == "msgbox" and w["log"]["node"] == "db1"]
 
     with world.rows("msgbox") as clients:
         before = world.cluster.postmaster("msgbox")

@@ -1,5 +1,6 @@
 """Fences that are not a power switch alone: a storage port that is shut, and PREEMPT without ABORT."""
 
+from support.answers import history_end, mentions, wait_no_warning, wait_record, wait_warning
 from support.world import expect, wait_until, wall_ms
 
 from .failures import LONG_WATCHDOG
@@ -23,10 +24,6 @@ def _wished(world, *nodes):
     return "".join(world.in_node(n, ["cat", f"{PORTS}/wished"]).out for n in nodes)
 
 
-def _codes(world):
-    return [w["code"] for w in world.cluster.status("db2")["warnings"]]
-
-
 def test_assumption_02_fabric_agent(world):
     """The port of a frozen owner is shut, and stays so until that node has let go of the disk."""
     for node in world.lab.nodes:
@@ -35,7 +32,7 @@ def test_assumption_02_fabric_agent(world):
         node.run(["chmod", "700", f"{PORTS}/agent"])
     level = f"{{agent: {PORTS}/agent, options_file: {OPTIONS}}}"
     with _fencing(world, level, LONG_WATCHDOG), world.rows("msgbox") as clients:
-        since = wall_ms()
+        begun, since = history_end(world), wall_ms()
         world.lab.freeze("db1")
         try:
             wait_until(lambda: "off db1" in _wished(world, "db2", "db3"), TAKEOVER_S, "the port is to be shut")
@@ -45,27 +42,27 @@ def test_assumption_02_fabric_agent(world):
             world.cluster.wait_online("msgbox", "db3", TAKEOVER_S)
             clients["msgbox"].wait_outage(since)
             expect("on db1" not in _wished(world, "db2", "db3"), "nobody opens the port of a node that runs")
-            expect("path-shut" in _codes(world), "status says that the path is shut")
+            wait_warning(world, "db2", "path-shut", node="db1")
+            shut = wait_record(world, "db2", begun, "path-is-shut", node="db1")
             why = world.cluster.run("db2", "why", "msgbox")
-            expect("shut the path of db1" in why, f"why tells it: {why}")
+            expect(mentions(why, shut["reason"]["text"]), f"why tells it: {why}")
             world.lab.thaw("db1")
             wait_until(lambda: "on db1" in _wished(world, "db1"), TAKEOVER_S, "db1 opens its port")
             expect("on db1 with 0 mounts" in _wished(world, "db1"), "it had cleaned up")
         finally:
             world.lab.heal("db1", "storage")
         world.cluster.wait_members(3, TAKEOVER_S)
-        wait_until(lambda: "path-shut" not in _codes(world), TAKEOVER_S, "status warns no more")
+        wait_no_warning(world, "db2", "path-shut")
 
 
 def test_assumption_12_preempt_without_abort(world):
     """The disk carries its owner's key, and that is no fence: the old owner is switched off first."""
     with _fencing(world, "preempt, " + _agent()), world.rows("msgbox") as clients:
         expect("[preempt, {" in world.cluster.run("db2", "export"), "the setting is kept")
-        since = wall_ms()
+        begun, since = history_end(world), wall_ms()
         world.lab.freeze("db1")
         world.cluster.wait_online("msgbox", "db3", TAKEOVER_S)
         clients["msgbox"].wait_outage(since)
-        history = world.cluster.run("db2", "history")
-        expect("switched db1 off" in history, f"it was switched off: {history}")
+        wait_record(world, "db2", begun, "power-is-off", node="db1")
         timeline = world.cluster.why("msgbox")["timeline"]
         expect(any(e.get("preempted_key") for e in timeline), f"and its key was taken: {timeline}")

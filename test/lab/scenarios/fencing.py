@@ -3,6 +3,7 @@
 from contextlib import contextmanager
 
 from support import REPOSITORY
+from support.answers import history_end, wait_record
 from support.world import INSTANCES, expect, wait_until, wall_ms
 
 from .early import PHYSICAL, PHYSICAL_SLOW_RING, membership_changed, wait_slow_ring, wait_watched
@@ -74,14 +75,14 @@ def test_power_switch_fences(world):
     """
     with _fencing(world, _agent(), "timings: {heartbeat: 0s}\n"), world.rows("msgbox") as clients:
         boots = world.node("db1").boots()
-        since = wall_ms()
+        begun, since = history_end(world), wall_ms()
         world.lab.freeze("db1")
         world.cluster.wait_online("msgbox", "db3", TAKEOVER_S)
         clients["msgbox"].wait_outage(since)
         wait_until(lambda: world.node("db1").state()["boots"] > boots, TAKEOVER_S, "db1 is switched on again")
         world.cluster.wait_members(3, TAKEOVER_S)
+        wait_record(world, "db2", begun, "power-is-off", node="db1")
         history, logs = _said(world)
-        expect("switched db1 off" in history, f"history tells it: {history}")
         expect("not-in-a-log" not in history + logs, "no secret is told")
 
 
@@ -97,7 +98,7 @@ def test_power_switch_early(world):
     with _fencing(world, _agent(), PHYSICAL_SLOW_RING), world.rows("msgbox") as clients:
         wait_slow_ring(world)
         _known_heir(world)
-        since = wall_ms()
+        begun, since = history_end(world), wall_ms()
         world.lab.power_off("db1")
         world.cluster.wait_online("msgbox", "db3", TAKEOVER_S)
         outage = clients["msgbox"].wait_outage(since)
@@ -106,8 +107,7 @@ def test_power_switch_early(world):
         mounted = next(e["time_ms"] for e in why["timeline"] if e["kind"] == "mounted")
         changed = membership_changed(world)
         expect(mounted < changed, f"it was mounted first: {mounted}, membership {changed}")
-        history, _ = _said(world)
-        expect("db3 asked the power switch: db1 is off" in history, f"history tells it: {history}")
+        wait_record(world, "db2", begun, "power-was-off", "db3", node="db1")
     print(f"  mounted {changed - mounted} ms before the membership changed; clients waited "
           f"{outage['ms']} ms", flush=True)
 
@@ -120,14 +120,13 @@ def test_power_switch_early_frozen(world):
     with _fencing(world, _agent(), PHYSICAL), world.rows("msgbox") as clients:
         _known_heir(world)
         boots = world.node("db1").boots()
-        since = wall_ms()
+        begun, since = history_end(world), wall_ms()
         world.lab.freeze("db1")
         world.cluster.wait_online("msgbox", "db3", TAKEOVER_S)
         outage = clients["msgbox"].wait_outage(since)
         wait_until(lambda: world.node("db1").state()["boots"] > boots, TAKEOVER_S, "db1 is switched on again")
         world.cluster.wait_members(3, TAKEOVER_S)
-        history, _ = _said(world)
-        expect("db3 switched db1 off" in history, f"history tells it: {history}")
+        wait_record(world, "db2", begun, "power-is-off", "db3", node="db1")
         expect(world.node("db1").boots() == boots + 1, "it was switched off once")
     print(f"  clients waited {outage['ms']} ms", flush=True)
 
@@ -136,6 +135,7 @@ def test_power_switch_out_of_reach(world):
     """Nobody starts anything; a person who has seen that the node is off frees it."""
     with _fencing(world, _agent()), world.rows("msgbox"):
         _options(world, NOBODY)
+        begun = history_end(world)
         world.lab.power_off("db1")
 
         def not_fenced():
@@ -143,9 +143,9 @@ def test_power_switch_out_of_reach(world):
             return instance and instance["phase"] == "stranded" and \
                 world.cluster.why("msgbox")["because"]["code"] == "not-fenced"
         wait_until(not_fenced, TAKEOVER_S, "msgbox is stranded, and says why")
-        history, logs = _said(world)
         for node in ("db2", "db3"):
-            expect(f"{node} could not switch db1 off" in history, f"{node} has tried: {history}")
+            wait_record(world, "db2", begun, "power-failed", node, node="db1")
+        _, logs = _said(world)
         expect("Connection refused" in logs, "the log says what the agent said")
         world.cluster.run("db2", "confirm-fenced", "db1", "--yes")
         world.cluster.wait_online("msgbox", "db3", TAKEOVER_S)
@@ -155,8 +155,8 @@ def test_power_switch_then_watchdog(world):
     """An agent that fails is not the end where the file has another level."""
     with _fencing(world, _agent() + ", watchdog"), world.rows("msgbox"):
         _options(world, NOBODY)
+        begun = history_end(world)
         world.lab.power_off("db1")
         world.cluster.wait_online("msgbox", "db3", TAKEOVER_S)
-        history, _ = _said(world)
-        expect("could not switch db1 off" in history, f"the agent was tried: {history}")
-        expect("waiting until its watchdog" in history, f"then the watchdog: {history}")
+        wait_record(world, "db2", begun, "power-failed", node="db1")
+        wait_record(world, "db2", begun, "waits-fence", instance="msgbox")

@@ -48,8 +48,11 @@ def test_forced_quorum(world):
         for node in LOST:
             world.lab.power_off(node)
         world.lab.heal("db3", "all")
-        said = [world.in_node("db3", command, timeout=WAIT_S).out for command in _documented()]
-        expect("OFF first: db1, db2" in said[0] and "nothing was changed" in said[0], f"the dry run: {said[0]}")
+        dry_run, *commands = _documented()
+        answer = json.loads(world.in_node("db3", f"{dry_run} --json", timeout=WAIT_S).out)
+        expect(answer["lost"] == list(LOST) and not answer["forced"], f"the dry run names the lost nodes: {answer}")
+        for command in commands:
+            world.in_node("db3", command, timeout=WAIT_S)
         _served_by_db3(world)
         clients["msgbox"].wait_rows(50)
         forced = [r for r in world.cluster.ask("db3", "history")["records"] if r["kind"] == "force-quorum"]

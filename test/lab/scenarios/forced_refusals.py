@@ -18,12 +18,11 @@ CUT_OFF = ("mkdir -p /tmp/half && printf '#!/bin/sh\\n[ $1 = stop -a $2 = corosy
 
 def _refused(world, node, code, *argv, rc=1):
     done = world.cluster.attempt(node, "force-quorum", "--json", *argv)
-    expect(done.rc == rc and json.loads(done.out)["error"]["code"] == code and "Nothing was changed" in done.err,
-           f"refused with {code}: {done}")
+    expect(done.rc == rc and json.loads(done.out)["error"]["code"] == code, f"refused with {code}: {done}")
 
 
-def _typed(world, node, names):
-    return world.node(node).run(["script", "-qec", "holdfast force-quorum", "/dev/null"], check=False,
+def _typed(world, node, names, options=""):
+    return world.node(node).run(["script", "-qec", f"holdfast force-quorum {options}", "/dev/null"], check=False,
                                 stdin=names.encode(), timeout=WAIT_S)
 
 
@@ -59,8 +58,11 @@ def _refusals(world):
     _refused(world, "db3", "node-unheard", "--lost", "db1")
     _refused(world, "db4", "newer-state", *BOTH)
     _refused(world, "db3", "not-confirmed", rc=2)
-    typed = _typed(world, "db3", "db1\ny\n")
-    expect(typed.rc == 1 and "db2 was not confirmed" in typed.out and "power switch" in typed.out, f"{typed}")
+    typed = _typed(world, "db3", "db1\ny\n", "--json >/run/answer.json")
+    error = json.loads(world.in_node("db3", "cat /run/answer.json").out)["error"]
+    expect(typed.rc == 1 and error["code"] == "not-confirmed" and "db2" in error["text"], f"{typed} {error}")
+    dry_run = json.loads(world.cluster.run("db3", "force-quorum", "--dry-run", "--json"))
+    expect(dry_run["power_switch"], f"the dry run reports the fence device: {dry_run}")
     expect(_files(world) == before, "nothing was changed")
 
 
@@ -71,16 +73,17 @@ def test_force_quorum_refusals(world):
     _refusals(world)
 
     half = world.in_node("db3", CUT_OFF, check=False, timeout=WAIT_S)
-    expect(half.rc == 1 and "not finished" in half.err, f"it is cut off: {half}")
+    expect(half.rc == 1 and "corosync" in half.err, f"it is cut off: {half}")
     world.lab.power_off("db3")
     world.lab.power_on("db3")
     wait_until(lambda: warnings(world, "db3") == ["force-unfinished"], WAIT_S, "db3 says that it is not finished")
     _refused(world, "db3", "other-nodes", "--lost", "db1")
     for _ in range(2):
-        expect("on: db4" in world.cluster.run("db3", "force-quorum", *BOTH), "db4 is next")
+        answer = json.loads(world.cluster.run("db3", "force-quorum", "--json", *BOTH))
+        expect(answer["forced"] and answer["survivors"] == ["db3", "db4"], f"db4 is next: {answer}")
     wait_until(lambda: warnings(world, "db4") == ["force-unfinished"], WAIT_S, "db4 has heard of it")
     typed = _typed(world, "db4", "db1\ndb2\n")
-    expect(typed.rc == 0 and "and it is up" in typed.out, f"{typed}")
+    expect(typed.rc == 0 and world.cluster.status("db4")["self"]["state"] == "up", f"{typed}")
     nodes = {n["name"]: n["drained"] for n in world.cluster.status("db4")["nodes"]}
     expect(nodes == {"db3": False, "db4": True}, f"both have what db3 knew: {nodes}")
 

@@ -1,7 +1,9 @@
 """A disk that is used in other ways than Holdfast mounted it: the instance moves, and comes back."""
 
+import re
 from pathlib import Path
 
+from support.answers import expect_refusal, wait_no_warning, wait_warning
 from support.world import INSTANCES, expect, wait_until
 
 PLACE, REAL = "/srv/msgbox", "/srv/databases"
@@ -68,20 +70,16 @@ def test_disk_behind_a_link(world):
 
 def test_disk_in_use_on_another_node(world):
     """Said before it matters, and nobody moves there."""
-    def told():
-        return [w for w in world.cluster.status("db2")["warnings"] if w["code"] == "disk-in-use"]
-
     with world.rows("msgbox"):
         world.in_node("db3", f"mkdir -p /mnt/by-hand && mount -o ro,noload {_device(world)} /mnt/by-hand")
-        wait_until(told, 60, "status warns of it")
-        expect("umount /mnt/by-hand" in told()[0]["text"], f"and says what to type: {told()}")
-        node = next(n for n in world.cluster.why("msgbox")["nodes"] if n["node"] == "db3")
+        wait_warning(world, "db2", "disk-in-use", "umount /mnt/by-hand")
+        node = next(n for n in world.cluster.ask("db2", "why", "msgbox")["nodes"] if n["node"] == "db3")
         expect(node["role"] == "not" and "/mnt/by-hand" in node["reason"]["text"], f"why says so: {node}")
-        refused = world.cluster.attempt("db2", "move", "msgbox", "db3")
-        expect(refused.rc == 1 and "/mnt/by-hand" in refused.out + refused.err, f"a move is refused: {refused}")
+        expect_refusal(world, "db2", "move msgbox db3", "disk-in-use", "/mnt/by-hand")
         expect(world.serves("db1", "msgbox"), "and db1 serves on")
         world.in_node("db3", ["umount", "/mnt/by-hand"])
-        wait_until(lambda: not told(), 60, "it is free again")
+        wait_no_warning(world, "db2", "disk-in-use")
+        wait_until(lambda: not world.cluster.instance("msgbox", "db2")["could_not"], 60, "db3 is eligible again")
         world.cluster.run("db2", "move", "msgbox", "db3")
         world.cluster.wait_online("msgbox", "db3")
 
@@ -100,13 +98,13 @@ def test_disk_of_what_is_offline(world):
     mount = f"mkdir -p {at} && mount {device} {at} && touch {at}/by-hand && umount {at}"
     said = wait_until(lambda: (d := world.cluster.attempt("db2", "offline", "msgbox")).rc == 0 and d.out, 90,
                       "msgbox stops")
-    expect("reserved for db1" in said, f"offline says where the disk can be used: {said}")
+    expect("db1" in said.splitlines()[-1], f"offline says where the disk can be used: {said}")
     world.in_node("db1", mount)
     expect(world.in_node("db3", mount, check=False).rc != 0, "elsewhere it gives errors")
     world.lab.power_off("db1")
-    hint = wait_until(lambda: (h := world.cluster.why("msgbox")["hint"]) and "which is down" in h and h, 60,
+    hint = wait_until(lambda: (h := world.cluster.why("msgbox")["hint"]) and "sg_persist" in h and h, 60,
                       "why says that db1 is down")
-    typed = hint.split("there: ", 1)[1].split("; ")
+    typed = re.findall(rf"sg_\w+ .*?{re.escape(device)}", hint)
     documented = _documented(device)
     expect([command.split(" || ")[0] for command in documented] == typed, f"why and docs agree: {typed} {documented}")
     for command in documented:
@@ -128,9 +126,9 @@ def test_disk_under_repair(world):
     node = world.cluster.instance("msgbox")["last_owner"]
     world.in_node(node, f"mkdir -p {at} && mount {_device(world)} {at}")
     try:
-        wait_until(lambda: world.cluster.instance("msgbox")["reason"]["code"] == "repair", 60, "it waits for him")
-        said = " ".join(world.cluster.run("db2", "status").split())
-        expect(f"works on its disk on {node}" in said and "by itself at" not in said, f"status says so: {said}")
+        wait_until(lambda: (why := world.cluster.ask("db2", "why", "msgbox"))["because"]["code"] == "repair" and
+                   node in why["because"]["text"] and why["retry_ms"] <= why["time_ms"], 60,
+                   f"msgbox waits for the repair on {node}, with no retry scheduled")
         refused = world.cluster.attempt("db2", "online", "msgbox")
         expect(refused.rc == 1 and f"umount {at}" in refused.err, f"and so does online: {refused}")
     finally:

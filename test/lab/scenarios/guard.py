@@ -1,9 +1,11 @@
 """holdfast-guard under a real systemd, on a server beside a real cluster and its holdfast-web."""
 
+import json
 import os
 
 from holdfast_lab import network
 from support import REPOSITORY, database
+from support.answers import has_line
 from support.guard_host import SLEEPS, GuardHost
 from support.web import address, api_token, start_web, stop_web
 from support.world import expect, wait_until
@@ -32,6 +34,14 @@ WORKER = (f"ExecStart={database.BIN}/psql -X -h {ADDRESS} -U postgres -c 'SELECT
           "StandardError=null\n[Unit]\nStartLimitIntervalSec=1h\nStartLimitBurst=1")
 
 
+def _wait_status(host, key, **fields):
+    """Wait until a list in the guard's status has an entry with these fields."""
+    def listed():
+        status = json.loads(host.guard("status", "--json").stdout or "{}")
+        return any(fields.items() <= one.items() for one in status.get(key, ()))
+    wait_until(listed, SOON_S, f"the guard's {key} include {fields}")
+
+
 def _set_up(world, host):
     """As the man page says."""
     host.put("nodes.pem", "".join(node.run(["cat", "/var/lib/holdfast-web/certificate.pem"]).out
@@ -39,25 +49,28 @@ def _set_up(world, host):
     host.put("token", api_token(world.node("db1"), "root", "--role", "view") + "\n", 0o600)
     host.put("guard.yaml", GUARD.replace("NODES", str([address(node.name) for node in world.lab.nodes])))
     host.start(worker=WORKER, inbox=SLEEPS)
-    done = host.guard("check")
-    expect(done.returncode == 0 and "warning" not in done.stdout, f"check is content: {done}")
+    done = host.guard("check", "--json")
+    expect(done.returncode == 0 and not json.loads(done.stdout)["findings"], f"check is content: {done}")
     host.systemctl("start", "holdfast-guard")
-    host.said("instance msgbox: serves on db2")
+    _wait_status(host, "instances", name="msgbox", serves=True, owner="db2")
 
 
-def _works_again(world, host, times):
-    host.said("worker.service: recycled", times)
+def _works_again(world, host, old_pid):
+    """Return the worker's new pid. Its start limit lets only the guard restart it."""
+    wait_until(lambda: host.show("worker", "MainPID") not in ("0", old_pid), SOON_S, "the guard restarts the worker")
     wait_until(lambda: not host.frozen("inbox"), SOON_S, "the inbox is thawed")
     sleepers = "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
     wait_until(lambda: database.sql(world.lab, ADDRESS, sleepers) != "0", SOON_S, "the worker works")
+    return host.show("worker", "MainPID")
 
 
 def _outages(world, host):
+    pid = host.show("worker", "MainPID")
     world.cluster.run("db1", "offline", "msgbox")
     wait_until(lambda: host.frozen("inbox"), SOON_S, "the inbox is frozen")
     wait_until(lambda: host.show("worker", "ActiveState") == "failed", SOON_S, "systemd gives the worker up")
     world.cluster.run("db1", "online", "msgbox")
-    _works_again(world, host, 1)
+    pid = _works_again(world, host, pid)
 
     wait_until(lambda: {unit["state"] for unit in host.status()["units"]} == {"free"}, SOON_S, "nothing is owed")
     host.systemctl("stop", "holdfast-guard")        # a restart in place, which no guard sees
@@ -66,13 +79,15 @@ def _outages(world, host):
     wait_until(lambda: world.cluster.instance("msgbox")["attempt"] == 1, SOON_S, "it is restarted")
     expect(world.cluster.wait_online("msgbox")["generation"] == before["generation"], "in place")
     host.systemctl("start", "holdfast-guard")
-    _works_again(world, host, 2)
+    pid = _works_again(world, host, pid)
 
     world.lab.power_off(before["owner"])
-    host.said(f"node {address(before['owner'])}:5412: not trusted: it does not answer")
-    _works_again(world, host, 3)
+    _wait_status(host, "nodes", name=f"{address(before['owner'])}:5412", trusted=False)
+    owner = world.cluster.wait_online("msgbox")["owner"]
+    _wait_status(host, "instances", name="msgbox", phase="online", owner=owner)
+    _works_again(world, host, pid)
     done = host.guard("status")
-    expect(done.returncode == 0 and f"online on {world.cluster.owner('msgbox')}" in done.stdout, f"it tells: {done}")
+    expect(done.returncode == 0 and has_line(done.stdout, "msgbox", owner), f"it tells: {done}")
 
 
 def test_guard_follows_the_cluster(world):

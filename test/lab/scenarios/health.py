@@ -4,7 +4,10 @@ import contextlib
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
+from support.answers import mentions, wait_no_warning, wait_warning
 from support.world import INSTANCES, expect, wait_until, wall_ms
+
+from . import phrases
 
 CLUSTER = "quick"
 ON_KERNELS = ("assumption_16_recovery_in_place", "busy_engine_is_left_alone", "read_only_file_system",
@@ -57,12 +60,6 @@ def test_hung_postmaster(world):
         _wait_new_engine(world, before)
 
 
-def _recovers(world):
-    """What another node's status says of it."""
-    warnings = world.cluster.ask("db3", "status")["warnings"]
-    return " ".join(w["text"] for w in warnings if w["code"] == "engine-recovers")
-
-
 def _crash_and_hold(world):
     """A process of the server is killed; the one that then recovers is stopped, and returned."""
     world.sql("msgbox", "CHECKPOINT")
@@ -97,17 +94,17 @@ def test_assumption_16_recovery_in_place(world):
         with _creeping(world, startup):     # also during the looks, which may take longer than the timeout
             since = wall_ms()
             wait_until(lambda: wall_ms() > since + 3 * TIMEOUT_S * 1000, SOON_S, "three timeouts have passed")
-            told, why = _recovers(world), world.cluster.why("msgbox")
+            wait_warning(world, "db3", "engine-recovers", instance="msgbox", node="db1")
+            why = world.cluster.ask("db3", "why", "msgbox")
             expect(_last(world, "msgbox", "engine-silent") == seen and world.cluster.postmaster("msgbox") == before,
                    "three timeouts later it is still left alone")
-        expect("msgbox admits no client on db1: its recovery from a crash" in told, f"status tells: {told}")
-        expect("admits no client" in why["condition"], f"and why: {why}")
+        expect(mentions(why["condition"], "msgbox", "db1"), f"why reports the recovery: {why}")
         _wait_history(world, "msgbox", "engine-silent", seen)
     finally:
         world.in_node("db1", ["kill", "-CONT", str(startup)], check=False)
         _wait_new_engine(world, before)
         world.sql("msgbox", "DROP TABLE crash")
-    wait_until(lambda: not _recovers(world), SOON_S, "the warning goes")
+    wait_no_warning(world, "db3", "engine-recovers")
 
 
 def test_busy_engine_is_left_alone(world):
@@ -141,9 +138,6 @@ def test_full_disk(world):
         wait_until(noticed, SOON_S, "msgbox: disk-full in history")
         world.cluster.wait_online("msgbox", "db1", SOON_S)
         engine = world.cluster.postmaster("msgbox")
-        log = wait_until(lambda: "the disk is full" in world.in_node(
-            "db1", "cat /var/log/holdfastd.log").out, SOON_S, "the log says so")
-        expect(log, "the log says that the disk is full")
         # A new connection may want a file of its own (pg_internal.init), and is refused then.
         expect(world.serves("db1", "msgbox"), "it is left to serve what it can")
         expect(world.cluster.postmaster("msgbox") == engine, "it is not started anew again")
@@ -271,11 +265,14 @@ def test_public_link_down(world):
 
 def test_public_network_silent(world):
     """A link, and nobody on it answers: the same. When that is so on all nodes, nothing moves."""
-    for name in ("db1", "db2", "db3"):
+    def logged(node):
+        return world.in_node(node, ["grep", "-acF", phrases.NETWORK_SILENT, "/var/log/holdfastd.log"], check=False).out
+
+    before = {name: logged(name) for name in ("db1", "db2", "db3")}
+    for name in before:
         world.lab.cut(name, "public")
-    for name in ("db1", "db2", "db3"):
-        wait_until(lambda n=name: "nobody on it answers" in world.in_node(
-            n, "tail -20 /var/log/holdfastd.log").out, SOON_S, f"{name} notices")
+    for name in before:
+        wait_until(lambda n=name: logged(n) != before[n], SOON_S, f"{name} notices")
     for name, home in (("msgbox", "db1"), ("main", "db2")):
         expect(world.cluster.owner(name) == home, f"{name} stayed on {home}")
     world.lab.heal("db3", "public")

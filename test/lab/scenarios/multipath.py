@@ -5,7 +5,10 @@ import re
 import time
 
 from support import paths
+from support.answers import findings, has_line, records, wait_warning
 from support.world import INSTANCES, expect, wait_until
+
+from . import phrases
 
 CLUSTER = "paths"           # of these scenarios; see test/lab/run
 SOON_S = 60
@@ -30,10 +33,11 @@ def _one_key_twice(world):
     return len(keys) == 2 and keys[0] == keys[1] and keys
 
 
-def _validate_says(world, node, words):
-    """It says nothing of a node that is held up too long."""
-    wait_until(lambda: words in world.cluster.attempt(node, "validate", "--only", "storage.paths").out, SOON_S,
-               f"validate says: {words}")
+def _validate_warns(world, asked, pattern):
+    """Wait for a storage.paths warning about db1. Validate skips a node that answers too slowly."""
+    wait_until(lambda: any(seen["node"] == "db1" and re.search(pattern, seen["text"])
+                           for seen in findings(world, asked, "storage.paths", "warning")), SOON_S,
+               f"validate warns about the paths of db1: {pattern}")
 
 
 def _paths(world, node):
@@ -86,19 +90,21 @@ def _the_second_carries_it(world, node, client):
 
 
 def test_assumption_03_one_cable_of_the_owner(world):
+    def losses():
+        return {record["time_ms"] for record in records(world, "db2", kind="path-down", by="db1")}
+
     _whole(world)
+    earlier = losses()
     with world.rows() as clients:
         before = _life(world)
         _the_second_carries_it(world, "db1", clients["msgbox"])
         expect(_life(world) == before, "nothing has moved, nor started anew")
-        warning = wait_until(lambda: _warned(world).get("db1"), SOON_S, "another node tells of it")
-        expect("1 of 2 paths" in warning["text"] and "multipath -ll" in warning["hint"], f"in plain words: {warning}")
-        _validate_says(world, "db2", "1 of 2 paths")
+        wait_warning(world, "db2", "path-down", "multipath -ll", node="db1", paths=2, working=1)
+        _validate_warns(world, "db2", r"\b1\b.*\b2\b")
         world.lab.heal("db1", "storage")
         wait_until(lambda: not _warned(world), SOON_S, "and that it is over")
         expect(_life(world) == before, "nor now")
-    wait_until(lambda: "a node has lost a path to the array (db1)" in world.cluster.run("db2", "history"), SOON_S,
-               "history has it for the morning")
+    wait_until(lambda: losses() - earlier, SOON_S, "history records the lost path")
 
 
 def test_assumption_04_move_to_a_node_with_a_dead_path(world):
@@ -163,9 +169,9 @@ def test_paths_that_are_gone_are_told_of(world):
     _whole(world)
     world.in_node("db3", f"systemctl stop lab-storage; iscsiadm -m node -p {SECOND} --logout")
     try:
-        wait_until(lambda: "gone from multipath" in str(_warned(world).get("db3")), SOON_S, "status tells")
+        wait_warning(world, "db2", "path-down", node="db3", paths=2, working=1)
         world.in_node("db3", "systemctl restart holdfastd")
-        wait_until(lambda: "only one path" in str(_warned(world).get("db3")), SOON_S, "also of who never saw it")
+        wait_warning(world, "db2", "path-down", node="db3", paths=1, working=1)
     finally:
         world.in_node("db3", "systemctl start lab-storage")
 
@@ -223,8 +229,8 @@ def test_paths_all_dead_is_a_lost_disk(world):
 def test_paths_none_bars_a_node(world):
     _whole(world)
     world.lab.cut("db3", "disks")
-    wait_until(lambda: "2 of 2" in str(_warned(world).get("db3")), SOON_S, "status tells")
-    wait_until(lambda: world.cluster.instance("msgbox")["next"] == "db2", SOON_S, "another node is next")
+    wait_warning(world, "db2", "path-down", node="db3", paths=2, working=0)
+    wait_until(lambda: world.cluster.instance("msgbox", "db2")["next"] == "db2", SOON_S, "another node is next")
     before = _life(world)
     done = world.cluster.attempt("db2", "move", "msgbox", "db3", "--yes")
     expect(done.rc != 0 and _life(world) == before, f"nothing is stopped for it: {done}")
@@ -237,16 +243,16 @@ def test_paths_that_fail_are_no_empty_disk(world):
     world.cluster.run("db2", "offline", "msgbox", "--yes")
     world.node("db2").put(world.yaml.replace(_device(world), path), "/root/slip.yaml")
     done = world.cluster.attempt("db2", "apply", "/root/slip.yaml")
-    expect(done.rc != 0 and re.search("is one path of multipath.*: name /dev/disk/by-id/wwn-", done.err), f"{done}")
+    expect(done.rc != 0 and has_line(done.err, path, "multipath", "/dev/disk/by-id/wwn-"), f"{done}")
     world.in_node("db1", f"systemctl stop multipathd; dmsetup message {_device(world)} 0 fail_if_no_path; for p in "
                          f"$(dmsetup status {_device(world)} | grep -o '[0-9]*:[0-9]*'); do "
                          f"dmsetup message {_device(world)} 0 fail_path $p; done")
     try:
-        _validate_says(world, "db1", "does not wait for a path")
+        _validate_warns(world, "db1", re.escape(phrases.NO_PATH_QUEUEING))
         tool = [str(paths.program("hf_driver_tool")), "mount", "--device", _device(world), "--mount", "/mnt/x"]
         world.node("db1").put_file(tool[0], "/root/tool")
         said = world.in_node("db1", ["/root/tool", *tool[1:], "--type", "ext4"], check=False).out
-        expect("cannot read its superblock" in said, f"it is not taken for empty: {said}")
+        expect("superblock" in said, f"it is not taken for empty: {said}")
     finally:
         world.in_node("db1", "systemctl start multipathd")
 
@@ -261,7 +267,8 @@ def test_paths_come_before_their_device(world):
         done = world.cluster.attempt("db2", "move", "msgbox", "db3", "--yes", "--force")
     finally:
         world.in_node("db3", "systemctl start multipathd")
-    expect(done.rc != 0 and "one path of multipath" in done.out + done.err, f"it is not taken: {done}")
+    expect(done.rc != 0 and has_line(done.out + done.err, _device(world), "multipath -ll"),
+           f"it is not taken: {done}")
     world.node("db3").wait_ready()
 
 
@@ -275,6 +282,7 @@ def test_paths_are_tried_one_by_one(world):
         seen = {c["id"]: [s for s in c["seen"] if "of msgbox" in s["text"]] for c in json.loads(done.out)["checks"]}
         return any(s["result"] == "pass" for s in seen["storage.try-fenced"]) and seen
     seen = wait_until(tried, 300, "a trial in which every node kept up")
-    expect(["each of 2 paths" in s["text"] for s in seen["storage.try-register"]] == [True] * 3, f"{seen}")
+    registered = [(s["result"], re.findall(r"(?<!\S)\d+(?!\S)", s["text"])) for s in seen["storage.try-register"]]
+    expect(registered == [("pass", ["2"])] * 3, f"every node registers both paths: {seen}")
     wrong = [s for check in seen.values() for s in check if s["result"] == "fail"]
     expect(not wrong and _keys(world) == before, f"all works, and is as it was: {wrong} {before} {_keys(world)}")

@@ -1,5 +1,6 @@
 """Who is next in line, and what would keep a database from starting there: said before it matters."""
 
+from support.answers import expect_refusal, wait_no_warning, wait_warning
 from support.world import INSTANCES, expect, wait_until, wall_ms
 
 from .failures import last_failure
@@ -15,26 +16,23 @@ SETTINGS = f"{INSTANCES['msgbox']['data']}/postgresql.conf"
 # What status warns of, and where it is typed; how; what is to be told; how it is mended.
 SLIPS = (
     ("would-not-start", "db1", f"cp -p {SETTINGS} {SETTINGS}.before && echo 'shared_bufers = 1GB' >> {SETTINGS}",
-     "shared_bufers", f"mv {SETTINGS}.before {SETTINGS}"),
+     ("shared_bufers",), f"mv {SETTINGS}.before {SETTINGS}"),
     ("fence-options", "db3", f"sed -i 's/^port = db1$/port = db2/' {OPTIONS}",
-     "db1 and db2 have the same outlet", f"sed -i '/^.db1.$/,+1s/^port = db2$/port = db1/' {OPTIONS}"),
+     (OPTIONS, "db1", "db2"), f"sed -i '/^.db1.$/,+1s/^port = db2$/port = db1/' {OPTIONS}"),
 )
 
 
 def _slips_are_told(world):
     """Nobody reads those files before the next failure, which would find no start, or the wrong node off."""
-    def told(code, words):
-        return [w for w in world.cluster.status("db2")["warnings"] if w["code"] == code and words in w["text"]]
-
     _options(world)
     world.cluster.apply(world.yaml + FENCING, "db2")
     for _, node, slip, _, _ in SLIPS:
         world.in_node(node, slip)
-    for code, node, _, words, mend in SLIPS:
-        wait_until(lambda c=code, w=words: told(c, w), TAKEOVER_S, f"status warns: {code}: {words}")
+    for code, node, _, data, mend in SLIPS:
+        wait_warning(world, "db2", code, *data, node=node)
         world.in_node(node, mend)
-    for code, _, _, words, _ in SLIPS:
-        wait_until(lambda c=code, w=words: not told(c, w), TAKEOVER_S, f"{code} is mended")
+    for code, node, _, data, _ in SLIPS:
+        wait_no_warning(world, "db2", code, *data, node=node)
     world.cluster.apply(world.yaml, "db2")
 
 
@@ -43,19 +41,16 @@ def _unfit_is_passed_over(world, device):
     place = INSTANCES["msgbox"]["mount"]
     register = f"sg_turs --number=9 {device}; sg_persist -n --out --register-ignore {device} --param-sark="
 
-    def told(words):
-        return [w for w in world.cluster.status("db2")["warnings"] if w.get("node") == "db3" and words in w["text"]]
-
     world.in_node("db3", f"mkdir -p {place} && mount -t tmpfs none {place}")
     world.in_node("db3", ["systemctl", "restart", "holdfastd"])
-    wait_until(lambda: told("none is mounted there"), 2 * TAKEOVER_S, "status names it")
+    wait_warning(world, "db2", "file-missing", f"umount {place}", node="db3")
     world.in_node("db3", register + "0x1")
-    wait_until(lambda: told("is not of this cluster"), TAKEOVER_S, "and the key")
+    wait_warning(world, "db2", "file-missing", "0x0000000000000001", node="db3")
     world.in_node("db3", register + "0")
     wait_until(lambda: world.cluster.instance("msgbox", "db1")["next"] == "db2", TAKEOVER_S, "db2 is next")
-    refused = world.cluster.attempt("db1", "move", "--yes", "msgbox", "db3")
-    expect(refused.rc == 1 and "db3 lacks something" in refused.err, f"nothing is stopped for it: {refused}")
-    expect("db3 lacks something" in world.cluster.run("db1", "why", "msgbox"), "why says the same")
+    expect_refusal(world, "db1", "move msgbox db3 --yes", "node-unfit", "db3")
+    node = next(n for n in world.cluster.ask("db1", "why", "msgbox")["nodes"] if n["node"] == "db3")
+    expect(node["reason"]["code"] == "node-unfit", f"why gives the same reason: {node}")
     world.in_node("db3", ["umount", place])
 
 
@@ -63,23 +58,19 @@ def test_next_in_line_lost_its_disk(world):
     """db3 no longer sees msgbox's disk, as after a boot without the array: it is said, and passed over."""
     device = world.lab.device(INSTANCES["msgbox"]["lun"])
 
-    def said():
-        return [w for w in world.cluster.status("db2")["warnings"] if w["code"] == "no-disk"]
-
     with world.rows("msgbox"):
         failed = last_failure(world, "db2")
         _slips_are_told(world)
         _unfit_is_passed_over(world, device)
         wait_until(lambda: world.cluster.instance("msgbox", "db2")["next"] == "db3", TAKEOVER_S, "db3 is next")
         world.in_node("db3", f"echo 1 > /sys/block/$(basename $(readlink -f {device}))/device/delete")
-        wait_until(said, TAKEOVER_S, "status warns of it")
-        expect(said()[0]["node"] == "db3" and "msgbox" in said()[0]["text"], f"and of whom: {said()}")
-        expect(world.cluster.instance("msgbox", "db2")["next"] == "db2", "the next one that can is named")
+        wait_warning(world, "db2", "no-disk", "msgbox", node="db3")
+        wait_until(lambda: world.cluster.instance("msgbox", "db2")["next"] == "db2", TAKEOVER_S, "db2 is next")
         world.lab.power_off("db1")
         world.cluster.wait_online("msgbox", "db2", TAKEOVER_S)
         expect(last_failure(world, "db2") <= failed, "nobody tried db3 first")
         world.in_node("db3", ["iscsiadm", "-m", "session", "--rescan"])
-        wait_until(lambda: not said(), TAKEOVER_S, "it counts again")
+        wait_no_warning(world, "db2", "no-disk")
         world.lab.power_on("db1")
         world.cluster.wait_members(3)
 

@@ -1,6 +1,7 @@
 """A node is stopped, rebooted or switched off in order: it hands over first, and takes part again by itself."""
 
 from support import REPOSITORY
+from support.answers import history_end, wait_record
 from support.world import INSTANCES, expect, wait_until
 
 CLUSTER = "quick"
@@ -25,17 +26,21 @@ def back(world, name, seen_by="db2"):
     wait_until(in_service, BACK_S, f"{name} takes part again by itself")
 
 
-def _ended_in_order(world, node):
-    """The watchdog was closed: else the daemon would have said that it resets the node."""
-    log = world.in_node(node, ["tail", "-n", "40", "/var/log/holdfastd.log"]).out.split("holdfastd started")[-1]
-    _, ended, after = log.rpartition("the stop ends; nothing runs here")      # the loop's last turn may say more
-    expect(ended and "watchdog" not in after, f"{node} ends in order: {log[-400:]}")
+def _stop_in_order(world, node, command=("systemctl", "stop", "holdfastd")):
+    """Stop the daemon, which must remove its crash marker and disarm the watchdog."""
+    def left_armed():
+        return world.in_node(node, ["dmesg"]).out.count("watchdog did not stop")
+
+    before = left_armed()
+    world.in_node(node, list(command), timeout=ENDED_S)
+    expect(world.in_node(node, "test -e /var/lib/holdfast/running", check=False).rc == 1, f"{node} ends in order")
+    expect(left_armed() <= before, f"the watchdog of {node} is disarmed")
 
 
-def _signed(world, node, text):
-    """What history there says with these words."""
-    done = world.cluster.run(node, "history")
-    return [line for line in done.splitlines() if text in line]
+def _down_as_planned(world):
+    """A node that drained itself for its shutdown is reported as down, without a warning about the drain."""
+    codes = {w["code"] for w in world.cluster.status("db2")["warnings"] if w.get("node") == "db1"}
+    return "node-down" in codes and "node-drained" not in codes
 
 
 def _starts(world, name, node):
@@ -65,36 +70,32 @@ def all_starts(world):
 
 
 def test_stop_hands_over(world):
-    before, boots = all_starts(world), world.node("db1").boots()
+    before, boots, since = all_starts(world), world.node("db1").boots(), history_end(world)
     with world.rows() as clients:
-        world.in_node("db1", ["systemctl", "stop", "holdfastd"], timeout=ENDED_S)
+        _stop_in_order(world, "db1")
         expect(not world.serves("db1", "msgbox"), "nothing of msgbox is left on db1 when the stop has ended")
         expect(world.cluster.instance("msgbox", "db2")["owner"] == "db3", "db3 has it by then")
-        _ended_in_order(world, "db1")
         clients["msgbox"].wait_rows(50)
-        expect(_signed(world, "db2", "db1 drained (for the stop of holdfastd on db1)"), "history says why")
-        wait_until(lambda: "db1 is down: it was stopped in order" in world.cluster.run("db2", "status"), ENDED_S,
-                   "status says that nothing is broken")
-        lost = _signed(world, "db2", "db1 is lost")[-1]
-        expect("(for the stop of holdfastd on db1)" in lost, f"history does, too: {lost}")
+        cause = wait_record(world, "db2", since, "drained", by="holdfastd", kind="node-flags", node="db1")["by"]
+        wait_until(lambda: _down_as_planned(world), ENDED_S, "status says that nothing is broken")
+        wait_record(world, "db2", since, None, by=cause, kind="node-lost", node="db1")
         world.in_node("db1", ["systemctl", "start", "holdfastd"])
         back(world, "db1")
-        wait_until(lambda: _signed(world, "db2", "db1 in service (after the stop of holdfastd on db1)"), BACK_S,
-                   "history says that it is over")
+        wait_record(world, "db2", since, "resumed", by="holdfastd", kind="node-flags", node="db1")
     starts = all_starts(world)["msgbox"]["db3"][len(before["msgbox"]["db3"]):]
     expect(starts == [CLEANLY], f"it was handed over, not taken: {starts}")
     expect(world.node("db1").boots() == boots, "nothing has reset db1")
 
 
 def test_reboot_hands_over(world):
-    before, boots = all_starts(world), world.node("db1").boots()
+    before, boots, since = all_starts(world), world.node("db1").boots(), history_end(world)
     with world.rows() as clients:
         world.in_node("db1", ["reboot"])
         wait_until(lambda: world.node("db1").state()["boots"] == boots + 1, ENDED_S, "db1 boots")
         world.cluster.wait_online("msgbox", "db3")
         clients["msgbox"].wait_rows(50)
         back(world, "db1")
-        expect(_signed(world, "db2", "db1 drained (for the reboot of db1)"), "history says why")
+        wait_record(world, "db2", since, "drained", by="reboot", kind="node-flags", node="db1")
     starts = all_starts(world)["msgbox"]["db3"][len(before["msgbox"]["db3"]):]
     expect(starts == [CLEANLY], f"it was handed over, not taken: {starts}")
 
@@ -141,14 +142,13 @@ def test_what_nobody_else_can_take(world):
     before = all_starts(world)
     world.cluster.apply(world.yaml.replace(*ONLY_DB1, 1), "db1", "--yes")
     with world.rows() as clients:
-        boots = world.node("db1").boots()
+        boots, since = world.node("db1").boots(), history_end(world)
         world.in_node("db1", ["systemctl", "reboot"])
         wait_until(lambda: world.node("db1").state()["boots"] == boots + 1, ENDED_S, "db1 boots")
         world.cluster.wait_online("msgbox", "db1", BACK_S)
         clients["msgbox"].wait_rows(50)
         back(world, "db1")
-        expect(_signed(world, "db2", "stopped with its node: no other one could take it (for the reboot of db1)"),
-               "history says so")
+        wait_record(world, "db2", since, "requested-offline", by="reboot", kind="wanted", instance="msgbox")
     starts = all_starts(world)["msgbox"]["db1"][len(before["msgbox"]["db1"]):]
     expect(starts == [CLEANLY], f"it was shut down properly: {starts}")
 
@@ -195,9 +195,8 @@ def test_daemons_stopped_everywhere(world):
     """One after the other, while the computers run on: the last one has nobody to hand over to."""
     before = all_starts(world)
     for node in reversed(world.lab.nodes):
-        world.in_node(node.name, ["systemctl", "stop", "holdfastd"], timeout=ENDED_S)
+        _stop_in_order(world, node.name)
         expect(not any(world.serves(node.name, name) for name in INSTANCES), f"{node.name} serves nothing")
-        _ended_in_order(world, node.name)
     for node in world.lab.nodes:
         world.in_node(node.name, ["systemctl", "start", "holdfastd"])
     for name in INSTANCES:
@@ -212,9 +211,8 @@ def test_stop_without_quorum(world):
     boots = world.node("db1").boots()
     for node in ("db2", "db3"):
         world.lab.power_off(node)
-    world.in_node("db1", ["systemctl", "stop", "holdfastd"], timeout=ENDED_S)
+    _stop_in_order(world, "db1")
     expect(not world.serves("db1", "msgbox"), "nothing of msgbox is left on db1")
-    _ended_in_order(world, "db1")
     expect(world.node("db1").boots() == boots, "nothing has reset db1")
 
 
@@ -235,11 +233,10 @@ def test_package_removed(world):
     world.cluster.apply(world.yaml.replace(*ONLY_DB1, 1), "db1", "--yes")
     engine = world.cluster.postmaster("msgbox")
     done = world.in_node("db1", ["sh", "/root/prerm", "remove"], check=False, timeout=ENDED_S)
-    expect(done.rc == 1 and "this node runs msgbox" in done.err, f"the package stays: {done}")
+    expect(done.rc == 1 and "msgbox" in done.err, f"the package stays: {done}")
     expect(world.cluster.postmaster("msgbox") == engine, "and msgbox runs on")
     world.cluster.apply(world.yaml)
     with world.rows():
-        world.in_node("db1", ["sh", "/root/prerm", "remove"], timeout=ENDED_S)
+        _stop_in_order(world, "db1", ["sh", "/root/prerm", "remove"])
         expect(world.cluster.instance("msgbox", "db2")["owner"] == "db3", "db3 has it")
         expect(not world.pid("db1", "holdfastd"), "nothing runs that is removed")
-        _ended_in_order(world, "db1")

@@ -5,6 +5,7 @@ import json
 import subprocess
 
 from support import REPOSITORY
+from support.answers import control, expect_refusal, history_end, mentions, wait_no_warning, wait_record, wait_warning
 from support.world import expect, wait_until
 
 CLUSTER = "native"
@@ -31,16 +32,6 @@ GOOD = f"echo $HOLDFAST_NODE >> {SHELF}/ran; {HELD}; systemctl restart holdfastd
 INSTANCES = (REPOSITORY / "test/lab/cluster.yaml").read_text(encoding="utf-8").partition("instances:")[2]
 NODES = ("db1", "db2", "db3")
 USAGE, NOT_CONFIRMED = 2, 10
-IN_SESSION = """
-import socket, sys
-peer = socket.socket(socket.AF_UNIX)
-peer.connect("/run/holdfast/control.sock")
-lines = peer.makefile()
-for request in sys.argv[1:]:
-    peer.sendall(request.encode() + b"\\n")
-    answer = lines.readline()
-print(answer)
-"""
 
 
 def _publish(world, version, postinst):
@@ -99,15 +90,15 @@ def _held(world, node):
     expect(_has(world, node, "held"), f"the update has begun: {_run(world)}")
 
 
-def _refused(world, words, code, text):
+def _refused(world, words, code, *data):
+    """The command line refuses before it sends the request."""
     done = world.cluster.attempt("db2", *words.split())
-    expect(done.rc == code and text in done.err, f"holdfast {words}: {done}")
+    expect(done.rc == code and mentions(done.err, *data), f"holdfast {words}: {done}")
 
 
 def _in_session(world, role, verb, **fields):
     token = world.cluster.run("db1", "web", "token", "--role", role).strip()
-    requests = [json.dumps(one) for one in ({"verb": "session", "token": token}, {"verb": verb, **fields})]
-    return json.loads(world.in_node("db1", ["python3", "-c", IN_SESSION, *requests]).out)
+    return control(world, "db1", {"verb": "session", "token": token}, {"verb": verb, **fields})
 
 
 def _who_may(world):
@@ -118,7 +109,7 @@ def _who_may(world):
                                      ("operate", "patch-resume", {}, "not-permitted"),
                                      ("view", "patch-abort", {}, "not-permitted")):
         answer = _in_session(world, role, verb, **fields)
-        expect(not answer["ok"] and code in json.dumps(answer["error"]), f"{role}, {verb} {fields}: {answer}")
+        expect(not answer["ok"] and answer["error"]["code"] == code, f"{role}, {verb} {fields}: {answer}")
     expect(_in_session(world, "operate", "patch-pause")["ok"], "who operates may pause")
     run = _in_session(world, "view", "patch")["data"]
     expect(run["paused"] and run["terms"]["command"] == "(hidden)", f"who views sees no command: {run}")
@@ -129,16 +120,20 @@ def test_patch_night(world):
     with _toy(world), world.rows():
         _publish(world, 2, GOOD)
         boots = [world.node(node).boots() for node in NODES]
-        said = world.cluster.run("db1", "patch", "--dry-run")
-        expect("db3: while db3 is drained, one more failure is carried" in said.splitlines()[1], said)
-        expect("msgbox goes to db3" in said and "2 of 3 votes are left" in said, said)
+        since = history_end(world)
+        verdicts = json.loads(world.cluster.run("db1", "patch", "--dry-run", "--json"))["nodes"]
+        expect((verdicts[0]["node"], verdicts[0]["code"]) == ("db3", 0) and mentions(verdicts[0]["reboot"], "2", "3"),
+               f"db3 is first, and a reboot leaves 2 of 3 votes: {verdicts}")
+        expect([{"instance": "msgbox", "to": "db3"}] in [one["moves"] for one in verdicts], f"msgbox moves: {verdicts}")
         world.in_node("db3", ["touch", f"{SHELF}/hold"])
         world.cluster.run("db1", "patch", "start", "--before", f"echo before >> {SHELF}/ran",
                           "--after", f"echo after >> {SHELF}/ran")
         _held(world, "db3")
-        expect("0 of 3 nodes done: db3 is being updated" in world.cluster.run("db2", "status"), "status shows it")
-        _refused(world, "resume db3", 1, "db3 is being patched")
-        _refused(world, "patch start", 1, "a patch run is not over")
+        shown = wait_until(lambda: (run := world.cluster.status("db2").get("patch")) and
+                           (run["node"], run["step"]) == ("db3", "updating") and run, RUN_S, "db2 reports the update")
+        expect(mentions(world.cluster.run("db2", "status"), shown["text"]), "status shows it")
+        expect_refusal(world, "db2", "resume db3", "patch-holds", "db3")
+        expect_refusal(world, "db2", "patch start", "patch-open")
         coordinator = world.cluster.status()["cluster"]["coordinator"]      # whose daemon was the first to start
         if coordinator != "db1":
             pid = world.pid(coordinator, "holdfastd")
@@ -149,8 +144,8 @@ def test_patch_night(world):
         world.lab.power_off("db1")
         world.cluster.wait_online("msgbox", "db2")
         world.in_node("db3", ["rm", f"{SHELF}/hold"])
-        wait_until(lambda: (run := _run(world)) and "db3 reboots; it waits: db1 is down" in run["text"], RUN_S,
-                   "the reboot waits for the node that is lost")
+        wait_until(lambda: (run := _run(world))["node"] == "db3" and run["step"] == "rebooting" and
+                   "db1" in run["text"], RUN_S, "the reboot waits for the node that is lost")
         world.lab.power_on("db1")
         run = _ended(world)
         expect(run["state"] == "done", f"it is done: {run}")
@@ -167,7 +162,7 @@ def test_patch_night(world):
         report = world.cluster.run("db1", "patch", "report")
         expect(report.count(f"{TOY} 1 -> 2") == 3, report)
         print(report)
-        expect("patch run finished" in world.cluster.run("db1", "history"), "history has it")
+        wait_record(world, "db1", since, "patch-done")
 
 
 def _failed(world, code):
@@ -181,20 +176,22 @@ def _failed(world, code):
 def test_patch_stops_at_a_broken_package(world):
     """Then the power goes amid the next try; then an update leaves the node without its database server."""
     with _toy(world), world.rows():
-        _refused(world, "patch start --window 25:00-04:00", USAGE, "as in 01:00-04:00")
-        _refused(world, "patch pause", 1, "no patch run is under way")
+        _refused(world, "patch start --window 25:00-04:00", USAGE, "--window", "01:00-04:00")
+        expect_refusal(world, "db2", "patch pause", "patch-none")
         world.cluster.run("db2", "drain", "db3", "--yes")
-        _refused(world, "patch start", NOT_CONFIRMED,
-                 "db3 is drained: first holdfast resume db3. As it is, while db1 is drained, the loss of db2 would")
-        _refused(world, "patch resume --command true", USAGE, "holdfast patch abort\n  holdfast resume NODE")
+        _refused(world, "patch start", NOT_CONFIRMED, "holdfast resume db3", "db1", "db2", "--yes")
+        _refused(world, "patch resume --command true", USAGE, "holdfast patch abort", "holdfast resume NODE")
         world.cluster.run("db1", "resume", "db3")
 
         hour = int(world.in_node("db1", ["date", "+%H"]).out)
         closed = f"{(hour + 3) % 24:02}:00-{(hour + 4) % 24:02}:00"
         said = world.cluster.run("db1", "patch", "start", "--window", closed, "--command", "false")
-        expect(f"the next node is begun within {closed}" in said and "command: false" in said, said)
+        run = _run(world)
+        expect((run["terms"]["window"], run["terms"]["command"], run["node"]) == (closed, "false", None) and
+               mentions(said, closed, "false"), f"the run waits for its window: {run} {said}")
         _who_may(world)
-        expect("aborted\n" in world.cluster.run("db1", "patch", "abort"), "no node was begun outside the window")
+        run = world.cluster.ask("db1", "patch", "abort")
+        expect((run["state"], run["node"]) == ("aborted", None), f"no node was begun outside the window: {run}")
 
         _publish(world, 2, "echo the toy is broken; exit 1")
         world.cluster.run("db1", "patch", "start")
@@ -202,8 +199,9 @@ def test_patch_stops_at_a_broken_package(world):
         done = world.cluster.attempt("db1", "patch", "report")
         print(done.out)
         expect(done.rc == 1 and "1 -> 2 (half-configured)" in done.out and "holdfast patch resume" in done.out, done)
-        expect("! patch run, 0 of 3 nodes done: stopped at db3" in world.cluster.run("db1", "status"), "status warns")
-        wait_until(lambda: "stopped at db3" in world.cluster.run("db1", "alerts"), RUN_S, "it is an alert")
+        wait_warning(world, "db1", "patch-failed", node="db3")
+        wait_until(lambda: any(one["code"] == "patch-failed" for key in ("troubles", "untold")
+                               for one in world.cluster.ask("db1", "alerts")[key]), RUN_S, "it is an alert")
 
         _publish(world, 3, HELD)
         world.in_node("db3", ["touch", f"{SHELF}/hold"])
@@ -218,12 +216,14 @@ def test_patch_stops_at_a_broken_package(world):
         _publish(world, 4, f"mv {server} {server}.away")
         try:
             world.cluster.run("db1", "patch", "resume")
-            expect("validate: " in _failed(world, "patch-check-failed")["detail"], "validate finds it")
+            expect("validate" in _failed(world, "patch-check-failed")["detail"], "validate finds it")
         finally:
             world.in_node("db3", ["mv", f"{server}.away", server], check=False)
         said = world.cluster.run("db1", "patch", "abort")
-        status = world.cluster.run("db1", "status")
-        expect("db3 stays drained" in said and "patch run" not in status and "Its update may" in status, said + status)
+        expect(mentions(said, "holdfast resume db3") and not world.cluster.status("db1").get("patch"),
+               f"the run is over, and db3 stays drained: {said}")
+        wait_warning(world, "db1", "node-drained", "holdfast patch status", node="db3")
+        wait_no_warning(world, "db1", "patch-failed")
         for node in ("db1", "db2"):
             version = world.in_node(node, ["dpkg-query", "--show", TOY]).out.split()[1]
             expect(version == "1", f"{node} was not touched: {version}")

@@ -2,7 +2,8 @@
 
 import json
 
-from support.world import expect, wait_until
+from support.answers import expect_refusal, wait_warning
+from support.world import expect
 
 CLUSTER = "quick"
 DATA = "/srv/msgbox/data"
@@ -20,7 +21,6 @@ su postgres -c '{BIN}/initdb -D {ELSEWHERE} -A trust --no-sync --no-instructions
 cp -p {DATA}/pg_hba.conf {ELSEWHERE}
 echo "data_directory = '{ELSEWHERE}'" >> {DATA}/postgresql.conf
 """
-LOOKS_S = 90         # each is looked at once a minute
 
 
 def _restart(world):
@@ -53,16 +53,6 @@ def _places(world):
     return [s for s in seen if s["result"] == "fail"]
 
 
-def _warned(world, code):
-    return [w for w in world.cluster.status("db2")["warnings"] if w["code"] == code]
-
-
-def _wait_warning(world, code, *parts):
-    def said():
-        return next((w for w in _warned(world, code) if all(p in w["text"] for p in parts)), None)
-    return wait_until(said, LOOKS_S, f"status warns: {code} of {parts}")
-
-
 def _other_yaml(world, was, becomes):
     expect(was in world.yaml, f"the file has {was}")
     return world.yaml.replace(was, becomes)
@@ -88,9 +78,9 @@ def test_of_one_node(world):
     expect(done.rc != 0 and "Unknown parameter 'noatme'" in done.out, f"each node tried them: {done}")
     expect(world.cluster.run("db1", "export") == before, "nothing was changed")
 
-    done = world.cluster.attempt("db2", "drain", "db1", "--yes")
-    expect(done.rc == 1 and kept in done.err and world.serves("db1", "msgbox"), f"it is not left behind: {done}")
-    told = _wait_warning(world, "data-elsewhere", "msgbox", kept)
+    expect_refusal(world, "db2", "drain db1 --yes", "data-elsewhere", kept)
+    expect(world.serves("db1", "msgbox"), "msgbox still runs on db1")
+    told = wait_warning(world, "db2", "data-elsewhere", "msgbox", kept)
     expect(told["node"] == "db1" and "SET TABLESPACE" in told["hint"], f"where, and what to do: {told}")
     seen = _places(world)
     expect(len(seen) == 1 and seen[0]["node"] == "db1" and kept in seen[0]["text"],

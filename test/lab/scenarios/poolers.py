@@ -1,10 +1,11 @@
 """PgBouncer holds the clients while a database moves, is never left paused, and does not lengthen a takeover."""
 
-import re
+import json
 import subprocess
 from contextlib import contextmanager
 
 from support import database
+from support.answers import expect_refusal, mentions, wait_warning
 from support.pooler import ENVIRONMENT, PASSFILE, PASSWORD, Load, PooledClient, Pooler, put_password, stated
 from support.world import expect, wait_until
 
@@ -14,6 +15,7 @@ TO_SHOP = f"host={ADDRESS} dbname=postgres"
 ODD, ODDER = "Shop-EU.1", 'a "b"; c'
 WAIT_S = 90
 DRY_RUN = "patch --dry-run --command true"      # without a command apt reads all lists of this machine
+FAILING_RUN = "patch start --command false"
 INSTANCE = """instances:
   shop:
     engine: {{type: postgresql, version: 15, data: /srv/shop/data}}
@@ -38,15 +40,20 @@ def _serve(world, poolers, **how):
 
 
 def _other(world):
-    return "db2" if world.cluster.owner("shop") == "db1" else "db1"
-
-
-def _words(text):
-    return " ".join(text.split())
+    return "db2" if world.cluster.instance("shop", "db3")["owner"] == "db1" else "db1"
 
 
 def _move(world, *options):
-    return _words(world.cluster.run("db3", "move", "shop", _other(world), *options))
+    return world.cluster.run("db3", "move", "shop", _other(world), *options)
+
+
+def _wait_report(world, count, planned=True, name="shop", node="db3"):
+    """Wait until `why` reports that so many poolers were paused and resumed, or (unplanned) made to reconnect."""
+    def reported():
+        report = world.cluster.ask(node, "why", name).get("poolers")
+        return (report and report["count"] == count and ("longest_wait_ms" in report) == planned and
+                (report["resumed"] or not planned) and report)
+    return wait_until(reported, WAIT_S, f"why {name} on {node} reports {count} poolers")
 
 
 def _warnings(world, code):
@@ -77,11 +84,10 @@ def test_poolers_hold_every_planned_move(world):
           Pooler(world.lab, 6433, {"*": TO_SHOP}).encrypted() as two):
         _serve(world, [one, two], failback="immediate")
         with Load(one, ODD) as first, Load(two, ODDER) as second:
-            said = _words(cluster.run("db3", "drain", "db1", "--yes"))
-            wait = re.search(r"shop: 2 poolers held its clients; (the longest wait was \d+\.\d\d s)", said)
-            expect(wait, f"the command shows the longest wait: {said}")
-            wait_until(lambda: wait[1] in _words(cluster.run("db1", "why", "shop")), WAIT_S,
-                       "and so does why, on another node")
+            said = cluster.run("db3", "drain", "db1", "--yes")
+            wait_until(lambda: (report := _wait_report(world, 2, node="db1"))["longest_wait_ms"] and
+                       mentions(said, report["text"]) and mentions(cluster.run("db1", "why", "shop"), report["text"]),
+                       WAIT_S, f"the command and why on another node show the same longest wait: {said}")
             cluster.run("db3", "resume", "db1")
             cluster.wait_online("shop", "db1")
             first.wait_work()
@@ -92,7 +98,8 @@ def test_poolers_hold_every_planned_move(world):
             cluster.wait_online("shop", "db1", WAIT_S)
             first.wait_work()
             _state(world, [one, two])
-            expect("2 poolers held its clients" in _move(world), "a move is held")
+            _move(world)
+            _wait_report(world, 2)
             first.wait_work()
             second.wait_work()
         expect(not first.errors + second.errors, f"no client got an error: {first.errors + second.errors}")
@@ -120,7 +127,8 @@ def test_poolers_resume_what_nobody_uses(world):
             one.ask(name, "SELECT 1")
         one.admin("PAUSE by_hand")
         for _ in range(2):
-            expect("1 pooler held its clients" in _move(world), "a move is held")
+            _move(world)
+            _wait_report(world, 1)
             wait_until(lambda: "idle" not in [row["name"] for row in one.admin("SHOW DATABASES")], WAIT_S,
                        "it is not listed")
         expect(one.log().count("PAUSE 'idle'") == 2 == one.log().count("RESUME 'idle'"), "it was held, and let go")
@@ -128,22 +136,35 @@ def test_poolers_resume_what_nobody_uses(world):
         expect("RESUME 'by_hand'" not in one.log(), "a pause of one's own stays")
 
 
-def _refused(world, verb, *words):
-    before = world.cluster.instance("shop")
-    done = world.cluster.attempt("db3", *(("move", "shop") if verb == "move" else ("drain", before["owner"], "--yes")))
-    said, after = _words(done.err), world.cluster.instance("shop")
-    expect(done.rc == 1 and all(word in said for word in (*words, "--anyway")), f"refused with {words}: {said}")
+def _forbidden(world, command, finding, *data):
+    request = {"verb": "patch", "dry_run": True} if command == DRY_RUN else None
+    if command == FAILING_RUN:
+        request = {"verb": "patch-start", "commands": "false"}
+    error = expect_refusal(world, "db3", command, "pooler", *data, "--anyway", request=request)
+    expect(error.get("finding") == finding, f"holdfast {command} is refused for {finding}: {error}")
+
+
+def _refused(world, verb, finding, *data):
+    before = world.cluster.instance("shop", "db3")
+    _forbidden(world, "move shop" if verb == "move" else f"drain {before['owner']} --yes", finding, *data)
+    after = world.cluster.instance("shop", "db3")
     expect((after["generation"], after["since_ms"]) == (before["generation"], before["since_ms"]), "nothing stops")
 
 
-def _validated(world):
-    return _words(world.cluster.attempt("db3", "validate", "--only", "pooler-pause").out)
+def _patch_report(world, node="db3"):
+    """Empty while the node's daemon does not answer."""
+    return json.loads(world.cluster.attempt(node, "patch", "report", "--json").out or "{}")
 
 
-def _forbidden(world, command, *words):
-    done = world.cluster.attempt("db3", *command.split())
-    said = _words(done.err)
-    expect(done.rc == 1 and all(word in said for word in (*words, "--anyway")), f"holdfast {command}: {done}")
+def _wait_patch_failure(world):
+    wait_until(lambda: {"state": "failed", "node": "db1"}.items() <= _patch_report(world).items(), 4 * WAIT_S,
+               "the patch run fails on db1")
+
+
+def _reports_failed_login(world, node):
+    return any(one["instance"] == "shop" and one["count"] == 0 and finding["code"] == "login" and
+               mentions(world.cluster.attempt(node, "patch", "report").out, finding["text"])
+               for one in _patch_report(world, node).get("poolers", ()) for finding in one["findings"])
 
 
 def _patch_run(world):
@@ -152,28 +173,27 @@ def _patch_run(world):
     cluster.run("db3", *DRY_RUN.split())
     begun = cluster.ask("db3", "patch").get("begun_ms")       # an earlier scenario's, if any
     put_password(world.lab, "wrong", ["db1"])
-    for command in (DRY_RUN, "patch start --command false"):
-        _forbidden(world, command, "off db1", "refuses the login of holdfast", PASSFILE)
+    for command in (DRY_RUN, FAILING_RUN):
+        _forbidden(world, command, "login", "db1", PASSFILE)
     expect(cluster.ask("db3", "patch").get("begun_ms") == begun, "nothing was begun")
     cluster.run("db3", *DRY_RUN.split(), "--anyway")
     try:
         cluster.run("db3", "patch", "start", "--anyway", "--reboot", "never", "--command", "[ $HOLDFAST_NODE != db1 ]")
-        wait_until(lambda: "stopped at db1" in cluster.attempt("db3", "patch").out, 4 * WAIT_S, "the run stops")
-        _forbidden(world, "patch resume", "refuses the login")
+        _wait_patch_failure(world)
+        _forbidden(world, "patch resume", "login", PASSFILE)
         pid = world.pid("db1", "holdfastd")
         world.in_node("db1", ["systemctl", "restart", "holdfastd"], timeout=WAIT_S)
         wait_until(lambda: world.pid("db1", "holdfastd") not in (0, pid), WAIT_S, "a new daemon")
         for node in ("db3", "db1"):
-            wait_until(lambda: re.search("Not all clients were held.* shop: no pooler held.*refuses the login",
-                                         _words(cluster.attempt(node, "patch", "report").out)), WAIT_S,
+            wait_until(lambda: _reports_failed_login(world, node), WAIT_S,
                        f"the report on {node} says who was not held")
         put_password(world.lab)
         cluster.run("db3", "patch", "resume")
-        wait_until(lambda: "stopped at db1" in cluster.attempt("db3", "patch").out, 4 * WAIT_S, "it stops again")
+        _wait_patch_failure(world)
     finally:
         said = cluster.attempt("db3", "patch", "abort").out
     print(said)
-    expect("\n  holdfast move shop db1\n" in said, f"abort names the way home: {said}")
+    expect("holdfast move shop db1" in said, f"abort names the way home: {said}")
     cluster.run("db3", "resume", "db1")
     cluster.run("db3", "move", "shop", "db1")
     expect("holdfast move" not in cluster.run("db3", "patch"), "and no longer when it is there")
@@ -186,43 +206,43 @@ def test_poolers_that_cannot_be_paused_refuse_a_move(world):
         _serve(world, [two])
         _patch_run(world)
         _state(world, [one, two])
-        _forbidden(world, DRY_RUN, one.label, "reports by session")
+        _forbidden(world, DRY_RUN, "session", one.label, "reports")
         with _client(one, "reports", ""):
-            _refused(world, "drain", one.label, "reports by session", "pool_mode = transaction")
+            _refused(world, "drain", "session", one.label, "reports", "pool_mode = transaction")
         with _client(one, "shop", "BEGIN;") as process:
-            _refused(world, "move", one.label, "a transaction of user postgres", f"pg_terminate_backend({process})")
+            _refused(world, "move", "long-transaction", one.label, "postgres", f"pg_terminate_backend({process})")
         _resumed(one)
         _resumed(two)
         two.admin("SET min_pool_size = 2")
         two.admin("SET admin_users = 'other, holdfast'")
-        _refused(world, "move", two.label, "min_pool_size")
+        _refused(world, "move", "min-pool-size", two.label, "min_pool_size")
         two.admin("SET min_pool_size = 0")
 
         put_password(world.lab, "wrong", ["db1"])
-        _refused(world, "move", "refuses the login of holdfast", PASSFILE)
-        said = _validated(world)
-        expect(all(words in said for words in ("refuses the login", "reports by session", "query_wait_timeout")), said)
+        _refused(world, "move", "login", PASSFILE)
+        said = world.cluster.attempt("db3", "validate", "--only", "pooler-pause").out
+        expect(mentions(said, PASSFILE, "reports", "query_wait_timeout"), said)
         put_password(world.lab)
         _state(world, [one], more=", sslmode: require")
-        _refused(world, "move", "sslmode")
+        _refused(world, "move", "login", "sslmode")
         _state(world, [one, two])
 
         two.admin("SET stats_users = holdfast")
         two.admin("SET admin_users = other")
-        _refused(world, "move", two.label, "admin_users")
+        _refused(world, "move", "rights", two.label, "admin_users")
         two.stop()
-        _refused(world, "move", f"{two.label} cannot be reached")
+        _refused(world, "move", "unreachable", two.label)
         _state(world, [two, one])
-        wait_until(lambda: [w for w in _warnings(world, "pooler") if "cannot be reached" in w["text"]], WAIT_S,
-                   "status warns")
+        wait_warning(world, "db3", "pooler", two.label, finding="unreachable")
 
         one.admin("PAUSE reports")
         with Load(one, "shop") as load:
             said = _move(world, "--anyway")
             load.wait_work()
-        expect("1 pooler held" in said and f"{two.label} cannot be reached" in said, f"who was left out: {said}")
+        found = {(finding["pooler"], finding["code"]) for finding in _wait_report(world, 1)["findings"]}
+        expect((two.label, "unreachable") in found and two.label in said, f"who was left out: {found} {said}")
         expect(not load.errors, f"the other pooler's clients are held all the same: {load.errors}")
-        expect("somebody else has paused database reports" in said, f"a pause by hand is told of: {said}")
+        expect((one.label, "by-hand") in found and "reports" in said, f"a pause by hand is told of: {said}")
         expect(one.paused() == {"reports"}, "and stays")
 
 
@@ -322,8 +342,7 @@ def test_poolers_do_not_lengthen_a_takeover(world):
           Pooler(world.lab, 6433, {"shop": TO_SHOP}) as hanging):
         hanging.freeze(True)
         _serve(world, [hanging, pooler])
-        wait_until(lambda: "was told to connect at once" in _words(world.cluster.run("db3", "why", "shop")), WAIT_S,
-                   "the delay is cut short at a start")
+        _wait_report(world, 1, planned=False)       # the start has shortened the retry delay
         wait_until(lambda: pooler.setting("server_login_retry") == "2.5", WAIT_S, "and given back")
         pooler.admin("SET server_login_retry = 45")
         client = PooledClient(pooler, "shop", world.folder)
@@ -338,8 +357,7 @@ def test_poolers_do_not_lengthen_a_takeover(world):
         finally:
             rows = client.finish()
         expect(not rows["lost"] and not rows["doubled"], f"no row is lost or doubled: {rows}")
-        wait_until(lambda: "1 pooler was told to connect at once" in _words(world.cluster.run("db3", "why", "shop")),
-                   WAIT_S, "why says so")
+        _wait_report(world, 1, planned=False)
 
 
 COPY = """    copies: {{required: 1}}
@@ -367,24 +385,23 @@ def test_poolers_hold_a_planned_promotion(world):
             for name in ("shop-copy", "shop"):
                 safe(name)
                 world.cluster.run("db3", "promote", name)
-                wait_until(lambda: "1 pooler held its clients" in _words(world.cluster.run("db3", "why", name)),
-                           WAIT_S, "the new primary's node resumes what the old one has paused")
+                _wait_report(world, 1, name=name)
                 load.wait_work()
             safe("shop-copy")
         expect(not load.errors, f"no client got an error: {load.errors}")
 
         put_password(world.lab, "wrong")
-        _forbidden(world, "promote shop-copy", "shop stays on db1", "refuses the login")
+        _forbidden(world, "promote shop-copy", "login", "db1", PASSFILE)
         world.cluster.run("db3", "promote", "shop-copy", "--anyway")
         safe("shop")
         sited = shop.replace("{required: 1}", "{required: 1, site: 10.77.0.139}")
         world.cluster.apply(world.yaml + stated([pooler]) + sited, "db3", "--yes")
-        _forbidden(world, "demote shop", "does not follow")
+        expect_refusal(world, "db3", "demote shop", "site-behind", "--anyway")
         as_site = f"{database.BIN}/pg_receivewal -h {ADDRESS} -U postgres --slot holdfast_site"
         world.in_node("db3", f"{as_site} --create-slot --if-not-exists && "
                              f"setsid -f {as_site} --no-loop -D $(mktemp -d) >/dev/null 2>&1")
         wait_until(lambda: world.cluster.attempt("db3", "demote", "shop", "--dry-run").rc == 0, WAIT_S, "it follows")
-        _forbidden(world, "demote shop", "shop-copy stays on db2", "refuses the login")
+        _forbidden(world, "demote shop", "login", "shop-copy", "db2", PASSFILE)
         put_password(world.lab)
         world.cluster.run("db3", "demote", "shop", "--no-wait")
         wait_until(lambda: world.cluster.instance("shop-copy")["copy"]["role"] != "primary", WAIT_S, "it is demoted")

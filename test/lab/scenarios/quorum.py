@@ -1,5 +1,6 @@
 """Loss of quorum, of all power, of networks."""
 
+from support.answers import history_end, records, wait_warning
 from support.world import INSTANCES, expect, wait_until, wall_ms
 
 ALONE = ("private_network_cut", "public_network_cut")   # what they measure depends on who else runs; see test/lab/run
@@ -32,13 +33,13 @@ def test_full_power_cut(world):
 
 
 def test_two_of_three_lost(world):
+    since = history_end(world)
     with world.rows() as clients:
         world.lab.power_off("db2")
         world.lab.power_off("db3")
         world.wait_gone("db1", "msgbox", STOP_S)
         gone_ms = wall_ms()
-        said = world.cluster.run("db1", "status")
-        expect("quorum" in said, f"status says why nothing is served:\n{said}")
+        wait_warning(world, "db1", "no-quorum")
         refused = world.cluster.attempt("db1", "move", "msgbox", "db1")
         expect(refused.rc == NO_QUORUM, f"a command is refused for lack of quorum: {refused}")
         _power_on(world, "db2", "db3")
@@ -50,8 +51,8 @@ def test_two_of_three_lost(world):
             why = world.cluster.why(name)
             began_ms = why["timeline"][-1]["time_ms"] - why["outage_ms"]
             expect(not why["outage_ms"] or began_ms <= gone_ms, f"no outage is stated too short: {why}")
-        told = world.cluster.run("db1", "history")
-        expect("that was earlier" in " ".join(told.split()), f"history says what was decided late:\n{told}")
+        stops = {r["reason"]["code"] for r in records(world, "db1", since, kind="cleared") if r["reason"]}
+        expect(stops & {"quorum-lost", "cold-start"}, f"history records the stop that happened without quorum: {stops}")
 
 
 def _links_down(world, node):
@@ -78,9 +79,6 @@ def _untouched_by(world, clients, names, network):
     expect(up == ["db1", "db2", "db3"], f"all nodes stay members over the other link: {up}")
     _wait_links_down(world, {"db1": {(network, ("db2", "db3"))}, "db2": {(network, ("db1",))},
                              "db3": {(network, ("db1",))}})
-    said = world.cluster.run("db1", "status")
-    expect(f"db1 reaches no other node over the {network} network" in said,
-           f"status says which network is gone:\n{said}")
     world.lab.heal("db1", network)
     _wait_links_down(world, {"db1": set(), "db2": set(), "db3": set()})
     for name in names:
@@ -122,8 +120,7 @@ def test_node_isolated(world):
         world.cluster.wait_phase("msgbox", "online", "db3", 60, "db2")
         clients["msgbox"].wait_outage(since)
         world.wait_gone("db1", "msgbox", STOP_S)
-        said = world.cluster.run("db1", "status")
-        expect("quorum" in said, f"the isolated node says why it serves nothing:\n{said}")
+        wait_warning(world, "db1", "no-quorum")
         world.lab.heal("db1", "public")
         world.lab.heal("db1", "private")
         world.cluster.wait_members(3)

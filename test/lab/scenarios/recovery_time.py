@@ -40,7 +40,7 @@ def test_recovery_time(world):
     """Told on a node that is not the owner."""
     with world.rows("msgbox"):
         _state(world, "1s")
-        expect("within: 1s" in world.cluster.run("db3", "export"), "export has it")
+        wait_until(lambda: "within: 1s" in world.cluster.run("db3", "export"), SOON_S, "export has it")
         _write_until_limited(world)
         wait_until(lambda: _target(world)["by"] == "settings", SOON_S, "another node shows the means")
         expect("max_wal_size" in world.cluster.run("db2", "status"), "so does its text")
@@ -48,7 +48,7 @@ def test_recovery_time(world):
 
         _state(world, "unlimited")
         wait_until(lambda: _limit(world) == "1GB", SOON_S, "its own setting is given back")
-        expect(_target(world) is None, "there is no target")
+        wait_until(lambda: _target(world) is None, SOON_S, "there is no target")
 
         _state(world, "1s")
         _write_until_limited(world)

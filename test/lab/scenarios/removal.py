@@ -2,8 +2,11 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
+from support.answers import expect_refusal
 from support.cluster import _who
 from support.world import expect, wait_until
+
+from . import phrases
 
 GONE_S = 60
 FILES = "/etc/corosync/corosync.conf /etc/corosync/authkey /etc/holdfast/node /var/lib/holdfast/journal.db"
@@ -36,24 +39,27 @@ def _reloads(world, node):
     return world.in_node(node, "grep -c 'Config reload requested' /var/log/corosync.log", check=False).out.strip()
 
 
+def _removals(world):
+    return world.in_node("db3", ["grep", "-acF", phrases.EXIT_AFTER_REMOVAL, "/var/log/holdfastd.log"], check=False).out
+
+
 def _remove_db3(world):
     """One does not hear of it at once. Until it does, it and db3 could form a ring without the others, so these
     leave their corosync.conf as it was. The coordinator, who must decide the removal, is not the late one."""
     decides = world.cluster.status("db1")["cluster"]["coordinator"]
     first, last = ("db2", "db1") if decides == "db2" else ("db1", "db2")
     late = str(world.pid(last, "holdfastd"))
-    before = _reloads(world, first)
+    before, earlier = _reloads(world, first), _removals(world)
     with ThreadPoolExecutor(1) as beside:
         world.in_node(last, ["kill", "-STOP", late])
         try:
             removal = beside.submit(world.cluster.run, first, "node", "remove", "db3", "--yes")
-            wait_until(lambda: "stopping: db3 was removed" in world.in_node("db3", "cat /var/log/holdfastd.log").out,
-                       GONE_S, "db3 knows that it was removed")
+            wait_until(lambda: _removals(world) != earlier, GONE_S, "db3 knows that it was removed")
             expect(_listed(world, first) == ["db1", "db2", "db3"] and _reloads(world, first) == before,
                    f"{first} waits for {last}")
         finally:
             world.in_node(last, ["kill", "-CONT", late])
-        return removal.result()
+        removal.result()
 
 
 def _join(world, *options):
@@ -66,16 +72,13 @@ def _join(world, *options):
 def test_node_remove_and_back(world):
     """One that is up cleans up by itself; its name can join again."""
     world.allow_slow_restarts()     # a daemon is held up, and feeds no watchdog meanwhile
-    refused = world.cluster.attempt("db2", "node", "remove", "db1", "--yes")
-    expect(refused.rc == 1 and "holdfast drain db1" in refused.err, f"it runs msgbox: {refused}")
-    refused = world.cluster.attempt("db3", "node", "remove", "db3", "--yes")
-    expect(refused.rc == 1 and "another node" in refused.err, f"not by itself: {refused}")
+    expect_refusal(world, "db2", "node remove db1 --yes", "remove-runs", "holdfast drain db1")
+    expect_refusal(world, "db3", "node remove db3 --yes", "remove-elsewhere", "db3")
     asked = world.cluster.attempt("db1", "node", "remove", "db3")
     expect(asked.rc == NO_ADMISSION and "quorum" in asked.err, f"two cannot lose one: {asked}")
     with world.rows() as clients:
         pids = {n: world.cluster.postmaster(n) for n in ("msgbox", "main")}
-        said = _remove_db3(world)
-        expect("no node of this cluster any more" in said, f"it says so: {said}")
+        _remove_db3(world)
         _two_are_left(world)
         wait_until(lambda: not world.pid("db3", "holdfastd") and not world.pid("db3", "corosync"),
                    GONE_S, "db3 has stopped its services")

@@ -45,7 +45,7 @@ def _join_elsewhere(world):
                   f"$(ip -o addr show to {node.address('public')} | awk '{{print $2}}')")
     join = f"holdfast join --node db3 --public {public} --private {node.address('private')}"
     refused = node.run(join, check=False, stdin=token.encode(), timeout=90)
-    expect(refused.rc == 1 and "down since" in refused.err, f"refused with what to do: {refused}")
+    expect(refused.rc == 1 and "holdfast node remove db3" in refused.err, f"refused with what to do: {refused}")
     expect("db3" in [n["name"] for n in world.cluster.status("db1")["nodes"]], "nothing was removed")
     world.cluster.run("db1", *re.search(r"holdfast (node remove db3)", refused.err)[1].split())
     world.in_node("db3", f"echo '{token.strip()}' | {join}", timeout=90)

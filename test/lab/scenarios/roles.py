@@ -5,6 +5,7 @@ import os
 import re
 
 from support import REPOSITORY
+from support.answers import findings, has_line, mentions, wait_warning
 from support.cluster import YAML
 from support.world import INSTANCES, expect, wait_until
 
@@ -71,7 +72,7 @@ def _may(world, name, commands):
         done = _as(world, name, "holdfast", *command.split())
         ends = next((codes for verb, codes in ENDS.items() if command.startswith(verb)), (0,))
         expect(done.rc in (*ends, NOT_PERMITTED), f"{name}: holdfast {command}: {done}")
-        refused = done.rc == NOT_PERMITTED or "Only this node is looked at" in done.err
+        refused = done.rc == NOT_PERMITTED or has_line(done.err, name, "role")      # validate then checks one node
         expect(not refused or "role" in done.err, f"{name} is told what it takes: {done}")
         answers.add(not refused)
     expect(len(answers) == 1, f"{name} may all of {commands}, or none")
@@ -133,13 +134,13 @@ def test_roles_file_with_a_slip(world):
         done = _as(world, "otto", "holdfast", "status")
         expect(done.rc == NOT_PERMITTED and f"{FILE}:2" in done.err, f"who is left out is told why: {done}")
         expect(f"{FILE}:2" in _as(world, "vera", "holdfast", "status").out, "the others go on, and see it")
-        wait_until(lambda: f"on db1: {FILE}:2" in str(world.cluster.status("db2")["warnings"]), SOON_S, "so does db2")
+        wait_warning(world, "db2", "roles-file", "db1", f"{FILE}:2")
         world.node("db1").put(ROLES, FILE, 0o666)
         done = _as(world, "adam", "holdfast", "status")
         expect(done.rc == NOT_PERMITTED and "chmod go-w" in done.err, f"everybody's file gives nothing: {done}")
         expect(world.cluster.attempt("db1", "inspect", "roles").rc == 7, "and root is told")
         world.node("db1").put(ROLES, FILE)
-        wait_until(lambda: "roles-differ" in str(world.cluster.status("db2")["warnings"]), SOON_S, "only db1 has one")
+        wait_warning(world, "db2", "roles-differ")
     finally:
         world.node("db1").put(ROLES, FILE)
 
@@ -161,19 +162,25 @@ def test_secrets_among_the_settings(world):
     for command in ("export", "config history", "history", "status --json", "why msgbox --json", "alerts --json"):
         done = _as(world, "otto", "holdfast", *command.split())
         expect(done.rc == 0 and SECRET not in done.out, f"{command} does not tell an operator: {done}")
-    expect("a secret was changed" in _as(world, "vera", "holdfast", "config", "history").out, "but that it changed")
+    changes = str(json.loads(_as(world, "vera", "holdfast", "config", "history", "--json").out)["versions"][-1])
+    expect(mentions(changes, "engine.settings", "alerts.webhook") and SECRET not in changes,
+           f"a viewer sees which keys changed: {changes}")
     expect(SECRET in _as(world, "adam", "holdfast", "export").out, "who administers gets a whole file")
     world.node("db1").put(_as(world, "vera", "holdfast", "export").out, YAML)
     done = world.cluster.attempt("db1", "apply", YAML)
     expect(done.rc == 7 and "(hidden)" in done.err, f"the other one is not applied: {done}")
-    said = world.cluster.attempt("db1", "validate", "--only", "engine.secrets").out
-    expect("msgbox has a secret" in said and SECRET not in said, f"validate warns: {said}")
+    said = str(findings(world, "db1", "engine.secrets", "warning"))
+    expect("msgbox" in said and SECRET not in said, f"validate warns: {said}")
     world.cluster.apply(world.yaml)
     world.cluster.run("db1", "offline", "msgbox", "--yes")
 
 
 def test_who_knocks_meets_nobody(world):
     """While a token is out."""
+    def logged():
+        return world.in_node("db1", "cat /var/log/holdfastd.log").out.count(world.node("db2").address("private"))
+
+    before = logged()
     world.cluster.run("db1", "token", "--ttl", "20")
     knock = "exec 3<>/dev/tcp/{}/5410"
     done = world.in_node("db2", ["bash", "-c", knock.format(world.node("db1").address("public"))], check=False)
@@ -186,5 +193,4 @@ def test_who_knocks_meets_nobody(world):
                    SOON_S, "a process of nobody talks to it")
     finally:
         knocking.close()
-    wait_until(lambda: world.node("db2").address("private") in world.in_node(
-        "db1", "grep -a 'join token' /var/log/holdfastd.log", check=False).out, SOON_S, "the log says who knocked")
+    wait_until(lambda: logged() > before, SOON_S, "the log says who knocked")

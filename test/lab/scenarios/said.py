@@ -3,6 +3,7 @@
 import re
 import time
 
+from support.answers import plan
 from support.world import expect, wait_until
 
 CLUSTER = "quick"
@@ -29,8 +30,8 @@ def test_progress_counts_from_its_command(world):
 
 def test_a_move_fences_nobody(world):
     world.cluster.run("db2", "move", "msgbox", "db3")
-    said = world.cluster.run("db2", "why", "msgbox")
-    expect("db3" in said and "fenced" not in said, f"why tells of a move:\n{said}")
+    why = world.cluster.ask("db2", "why", "msgbox")
+    expect(why["owner"] == "db3" and why["planned"] and not why["fenced"], f"why reports a planned move: {why}")
 
 
 def test_history_says_a_thing_once(world):
@@ -48,7 +49,7 @@ def test_what_failed_too_often_goes_offline(world):
     for node in ("db1", "db3"):
         world.cluster.wait_online("msgbox", node)
         world.in_node(node, ["kill", "-9", str(world.cluster.postmaster("msgbox"))])
-    wait_until(lambda: "within the period" in str((world.cluster.instance("msgbox", "db2") or {}).get("reason")),
+    wait_until(lambda: "too-many-failovers" in str((world.cluster.instance("msgbox", "db2") or {}).get("reason")),
                SOON_S, "it failed")
     said = world.cluster.run("db2", "why", "msgbox")
     done = world.cluster.attempt("db2", "offline", "msgbox", "--timeout", "20")
@@ -65,8 +66,8 @@ def test_a_node_that_cannot_write(world):
     try:
         wait_until(lambda: {"node-read-only", "file-missing"} <= codes(), SOON_S, "status warns of both")
         wait_until(lambda: world.cluster.instance("msgbox", "db2")["next"] == "db2", SOON_S, "another node is next")
-        done = world.cluster.attempt("db2", "plan")
-        expect(done.rc != 0 and "no quorum" in done.out, f"plan says what the loss of another node would be: {done}")
+        verdict = plan(world, "db2")["verdict"]
+        expect(not verdict["holds"] and verdict["node"]["no_quorum"], f"losing another node costs quorum: {verdict}")
     finally:
         world.in_node("db3", folders.format("umount -l $f") + "; systemctl restart holdfastd")
     wait_until(lambda: not codes(), SOON_S, "it is well again")

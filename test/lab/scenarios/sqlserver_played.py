@@ -1,8 +1,10 @@
 """What only the double of SQL Server can be made to do: each health level with each fault, long starts and stops."""
 
+import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+from support.answers import mentions
 from support.world import expect, wait_until
 
 from .sqlserver_client import SERVED_S
@@ -122,9 +124,9 @@ def test_sqlserver_says_why(world):
         return any(w["code"] == code and "SELEKT" in str(w) for w in world.cluster.status("db2")["warnings"])
 
     done = apply("s/SELECT 1/SELEKT 1/")
-    expect(done.rc != 0 and "check typo" in done.err and "--force" in done.err, f"it is refused: {done}")
+    expect(done.rc != 0 and "typo" in done.err and "--force" in done.err, f"it is refused: {done}")
     done = apply("s/SELECT 1/SELEKT 1/; s/level: 5/level: 4/")
-    expect(done.rc == 0 and "do not count" in done.err, f"below level 5 it gets a remark: {done}")
+    expect(done.rc == 0 and "health.level" in done.err, f"below level 5 it gets a remark: {done}")
     expect(apply("s/level: 4/level: 5/").rc != 0, "it is tried when it begins to count")
     expect(apply("s/level: 4/level: 5/", "--force").rc == 0, "who knows better may")
     for code in ("engine-unwell", "engine-failed"):
@@ -134,9 +136,12 @@ def test_sqlserver_says_why(world):
     for words in (("why", "orders"), ("history",)):
         expect("SELEKT" in world.cluster.run("db2", *words), f"{words} has the cause")
     orders.play(node, stop_s=3600)
-    for words in (("offline", "orders"), ("why", "orders"), ("history",)):
-        said = " ".join(world.cluster.run("db2", *words).split())
-        expect("killed: it did not end in time" in said, f"{words} tells of the kill: {said}")
+    said = world.cluster.run("db2", "offline", "orders")
+    forced = world.cluster.ask("db2", "why", "orders").get("forced_stop")
+    expect(forced and mentions(said, forced), f"offline reports the forced stop: {forced} {said}")
+    cause = re.search(r"\((.*)\)", forced)[1]
+    for words in (("why", "orders"), ("history",)):
+        expect(mentions(world.cluster.run("db2", *words), cause), f"{words} shows the cause: {cause}")
 
 
 def test_sqlserver_stop_outlives_the_daemon(world):

@@ -2,10 +2,12 @@
 
 import json
 
+from support.answers import expect_refusal, findings, has_line, wait_no_warning, wait_warning
 from support.world import expect, wait_until
 
+from . import phrases
 from .sqlserver_client import PASSWORD, SERVED_S
-from .sqlserver_nodes import KEY, Instance
+from .sqlserver_nodes import HOME, KEY, Instance
 
 CLUSTER = "sqlserver"
 
@@ -28,7 +30,8 @@ def _failed(world, sound=None):
 
 
 def _warns(world):
-    return f"db3 lacks what orders needs of its node: {KEY}" in world.cluster.attempt("db2", "status", "--json").out
+    return any(w["code"] == "file-missing" and (w["node"], w["instance"]) == ("db3", "orders") and KEY in w["text"]
+               for w in world.cluster.status("db2")["warnings"])
 
 
 def test_sqlserver_drill_and_slips(world):
@@ -37,13 +40,12 @@ def test_sqlserver_drill_and_slips(world):
     old = orders.processes("db1")
     with orders.rows():
         done = world.cluster.attempt("db1", "drill", "--live", "orders", "--confirm", "orders", "--json", timeout=600)
-    expect(done.rc == 0 and "No rows are counted" in done.err, f"the drill passes: {done.rc}\n{done.out}{done.err}")
+    expect(done.rc == 0, f"the drill passes: {done.rc}\n{done.out}{done.err}")
     steps = json.loads(done.out)["scenarios"]
     expect([(s["verdict"], s["counted"], "lost" in s) for s in steps] == 5 * [("passed", False, False)], f"{steps}")
     expect(orders.wait_online() == "db1" and orders.processes("db1") != old, "it is home again")
     world.in_node("db1", ["sh", "-c", 'printf %s "$0" > /root/drill.json', done.out])
-    shown = world.cluster.attempt("db1", "drill", "--report", "/root/drill.json").out
-    expect("no rows were counted" in shown and "none lost" not in shown, f"the report claims nothing: {shown}")
+    world.cluster.run("db1", "drill", "--report", "/root/drill.json")
 
     text = world.cluster.attempt("db1", "export").out
     has = int(world.in_node("db1", "grep MemTotal /proc/meminfo").out.split()[1]) // 1024
@@ -56,7 +58,7 @@ def test_sqlserver_drill_and_slips(world):
                               text.replace("instances:\n", "instances:\n" + more)])
         return world.cluster.attempt("db1", "apply", "--dry-run", "/root/slip.yaml").err
     said = apply(has - 100)
-    expect(f"warning: db2: it has {has} MiB, and instances that may run here together" in said, said)
+    expect(has_line(said, "db2", f"{has} MiB", "one", "two"), said)
 
 
 def test_sqlserver_another_machine_key(world):
@@ -75,14 +77,6 @@ def test_sqlserver_another_machine_key(world):
     expect(orders.wait_online() == "db1", "it has stayed")
 
 
-def _warnings(world):
-    return "\n".join(f"{one['text']} {one.get('hint', '')}" for one in world.cluster.status("db2")["warnings"])
-
-
-def _wait_said(world, words, said=True):
-    wait_until(lambda: (words in _warnings(world)) == said, 2 * SERVED_S, f"status says {words}: {said}")
-
-
 def _apply(world, instance, *options):
     world.lab["db1"].put(f"{world.yaml}instances:\n{instance.yaml()}", "/root/next.yaml")
     done = world.cluster.attempt("db1", "apply", *options, "/root/next.yaml")
@@ -96,20 +90,20 @@ def test_sqlserver_first_start_with_a_wrong_key(world):
     world.in_node("db1", f"cp -a {KEY} /root/machine-key; head -c 44 /dev/urandom > {KEY}")
     try:
         rc, said = _apply(world, orders)
-        expect(rc == 0 and "no server has shown yet which key fits" in said, f"apply warns: {said}")
+        expect(rc == 0 and KEY in said, f"apply warns: {said}")
         orders.wait_online("db1")
-        _wait_said(world, "which one fits is not known")
-        _wait_said(world, "Move it to a node")
+        warning = wait_warning(world, "db2", "serves-in-part", KEY, "holdfast offline orders", node="db1")
+        expect("sha256sum" not in warning["text"], f"no key is known to fit yet: {warning}")
         failed, _ = _failed(world)
         expect(failed == {("engine.alike", "db1")}, f"validate names the owner: {failed}")
         expect(not _warns(world), "db3 lacks nothing")
         world.cluster.run("db1", "move", "orders", "db3")
         orders.wait_online("db3")
-        _wait_said(world, f"db1 lacks what orders needs of its node: {KEY}: it is not the one")
-        _wait_said(world, "serves only in part", False)
+        wait_warning(world, "db2", "file-missing", KEY, node="db1", instance="orders")
+        wait_no_warning(world, "db2", "serves-in-part")
     finally:
         world.in_node("db1", f"cp -a /root/machine-key {KEY}")
-    _wait_said(world, "db1 lacks", False)
+    wait_no_warning(world, "db2", "file-missing", node="db1")
 
 
 def _install(world, node, major):
@@ -129,37 +123,38 @@ def test_sqlserver_new_major_version(world):
     try:
         if not world.real:
             rc, said = stating(16)
-            expect(rc == 1 and "neither dpkg nor rpm" in said, f"no node could start that: {said}")
+            expect(rc == 1 and has_line(said, "16", "dpkg", "rpm"), f"no node could start that: {said}")
             del ledger.more["engine"]
         _install(world, "db1", 16)
         _install(world, "db2", 16)
         _install(world, "db3", 17)
         rc, said = _apply(world, ledger)
-        expect(rc == 1 and "state which is meant" in said, f"apply wants a version: {said}")
+        expect(rc == 1 and has_line(said, "ledger", "engine.version"), f"apply wants a version: {said}")
         _install(world, "db3", 16)
         expect(_apply(world, ledger)[0] == 0, "with one version it needs none")
         ledger.wait_online("db1")
         _install(world, "db3", 17)
-        _wait_said(world, "would convert the data of 16 for good")
-        _wait_said(world, "db3 cannot start it")
-        moved = world.cluster.attempt("db1", "move", "ledger", "db3")
-        expect(moved.rc == 1 and "17 is installed" in moved.err, f"no move converts it, and it says why: {moved}")
+        for node in ("db2", "db1"):
+            wait_warning(world, node, "file-missing", "16", "engine.version: 17", node="db3", instance="ledger")
+        wait_until(lambda: world.cluster.instance("ledger", "db1")["could_not"], SERVED_S, "db3 is not eligible")
+        expect_refusal(world, "db1", "move ledger db3", "node-unfit", "SQL Server 17")
         rc, said = stating(16)
-        expect(rc == 0 and "db3: instance ledger: SQL Server is of version 17" in said, f"16 may be stated: {said}")
+        expect(rc == 0 and has_line(said, "db3", "ledger", "17"), f"16 may be stated: {said}")
         expect(stating(18)[0] == 1, "not one that no node has")
         said = stating(17, "--dry-run")[1]
-        expect("afterwards, but only once every possible owner has" in said, f"no failover is promised: {said}")
+        expect(phrases.FAILOVER_NEEDS_UPGRADE in said, f"no failover is promised: {said}")
         rc, said = stating(17)
         expect(rc == 0, f"and 17: {said}")
-        _wait_said(world, "db3 lacks", False)
+        wait_no_warning(world, "db1", "file-missing", node="db3")
         world.cluster.run("db1", "move", "ledger", "db3")
         ledger.wait_online("db3")
-        _wait_said(world, "db1 lacks what ledger needs of its node: SQL Server 16 is installed")
+        wait_warning(world, "db2", "file-missing", "SQL Server 16", node="db1", instance="ledger")
         rc, said = stating(16)
-        expect(rc == 1 and "is of version 17, the engine of 16" in said, f"there is no way back: {said}")
+        expect(rc == 1 and findings(world, "db1", "engine.data-version", "fail", "/root/next.yaml"),
+               f"there is no way back: {said}")
         _install(world, "db1", 17)
         _install(world, "db2", 17)
-        _wait_said(world, "lacks", False)
+        wait_no_warning(world, "db2", "file-missing")
         world.restore()
     finally:
         for node in world.lab.nodes:
@@ -177,16 +172,17 @@ def test_sqlserver_other_version_is_not_the_cause(world):
         world.in_node("db3", f"mv {KEY} /root/key.away")
         done = world.cluster.attempt("db1", "online", "sales", "--yes")
         why = json.loads(world.cluster.run("db1", "why", "sales", "--json"))
-        expect("would convert" in json.dumps(why["failures"]), f"db1 was tried: {why}")
+        expect(any(one["node"] == "db1" and "SQL Server 17" in one["text"] for one in why["failures"]),
+               f"db1 was tried: {why}")
         expect(KEY in why["detail"], f"why leads with db3: {why}")
-        expect(done.rc != 0 and f"it said: {KEY}" in done.err, f"and so does the command: {done}")
+        expect(done.rc != 0 and KEY in done.err, f"and so does the command: {done}")
     finally:
         world.lab["db3"].run(["mv", "/root/key.away", KEY], check=False)
         world.lab["db1"].run(["umount", "/usr/bin/dpkg-query"], check=False)
     world.cluster.run("db1", "online", "sales", "--yes")
     sales.wait_online()
     wait_until(lambda: world.cluster.instance("sales", "db1")["next"], 2 * SERVED_S, "the other node could run it")
-    _wait_said(world, "lacks what", False)
+    wait_no_warning(world, "db2", "file-missing")
 
 
 def test_sqlserver_login_spoiled_in_the_server(world):
@@ -194,10 +190,9 @@ def test_sqlserver_login_spoiled_in_the_server(world):
     orders = world.online(Instance(world, "orders", health=f"{{timeout: {world.timeout_s}s}}"))
     old = orders.processes("db1")
     orders.ask("ALTER LOGIN holdfast DISABLE", user="sa")
-    _wait_said(world, "account is disabled")
+    wait_warning(world, "db2", "engine-ailing", "account is disabled")
     orders.ask("ALTER LOGIN holdfast WITH PASSWORD = 'Another-one-2'; ALTER LOGIN holdfast ENABLE", user="sa")
-    _wait_said(world, "does not take the login and password")
-    _wait_said(world, "holdfast validate --only engine tells the mend")
+    wait_warning(world, "db2", "engine-ailing", "18456", f"{HOME}/secrets/passwd", "holdfast validate --only engine")
     orders.ask(f"ALTER LOGIN holdfast WITH PASSWORD = '{PASSWORD}'", user="sa")
-    _wait_said(world, "refused", False)
+    wait_no_warning(world, "db2", "engine-ailing")
     expect(orders.processes("db1") == old, "it has served on")

@@ -4,6 +4,7 @@ import json
 import re
 import threading
 
+from support.answers import control, has_line, mentions
 from support.world import INSTANCES, expect, wait_until
 
 FAILED = 9
@@ -75,7 +76,7 @@ def test_storage_of_others_is_left_alone(world):
     checks = _try(world)
     world.in_node("db3", ["umount", at])
     for step in STEPS:
-        expect(any("db3 has" in s["text"] for s in _seen(checks, step, "msgbox", "not-run")),
+        expect(any(mentions(s["text"], "db3", device) for s in _seen(checks, step, "msgbox", "not-run")),
                f"db3 has it mounted: {checks[step]}")
     world.in_node("db3", ["sg_persist", "--out", "--register", f"--param-sark={STRANGE}", device])
     try:
@@ -141,7 +142,7 @@ TWIN = """
 def _refused_the_disk(world, name, owner):
     """No node could start it, and who has the disk is said."""
     wait_until(lambda: world.cluster.instance(name)["phase"] in ("failed", "stranded"), 60, f"{name} fails")
-    wait_until(lambda: f"instance {owner} has this disk" in (world.cluster.why(name)["detail"] or ""), 60,
+    wait_until(lambda: mentions(world.cluster.why(name)["detail"] or "", owner, "cluster.yaml", "/dev/twin"), 60,
                "and whose the disk is, is told")
 
 
@@ -151,7 +152,7 @@ def test_one_disk_of_two_instances(world):
         node.run(["sh", "-c", f"ln -sf $(readlink -f {_device(world)}) /dev/twin"])
     world.node("db1").put(world.yaml + TWIN, "/root/cluster.yaml")
     refused = world.cluster.attempt("db1", "apply", "/root/cluster.yaml")
-    expect(refused.rc == 1 and f"db1: one disk: {_device(world)} of msgbox, and /dev/twin of twin" in refused.err
+    expect(refused.rc == 1 and has_line(refused.err, "db1", _device(world), "msgbox", "/dev/twin")
            and world.cluster.instance("twin") is None, f"it is refused, and nothing was changed: {refused}")
     before = world.cluster.instance("msgbox")["generation"]
     with world.rows("msgbox"):
@@ -162,7 +163,7 @@ def test_one_disk_of_two_instances(world):
     world.cluster.run("db1", "offline", "msgbox")
     world.cluster.wait_phase("msgbox", "offline")
     tried = world.cluster.attempt("db1", "online", "twin")
-    expect(tried.rc == 1 and "has the data of msgbox" in tried.out + tried.err,
+    expect(tried.rc == 1 and has_line(tried.out + tried.err, "/dev/twin", "/srv/msgbox"),
            f"nor does it serve the other one's data while that is offline: {tried}")
     world.cluster.run("db1", "offline", "twin")
     world.cluster.wait_phase("twin", "offline")
@@ -171,6 +172,9 @@ def test_one_disk_of_two_instances(world):
 
 
 def test_dry_run_refuses_other_fencing_while_it_runs(world):
-    world.node("db1").put(world.yaml + "fencing: [watchdog]\n", "/root/other.yaml")
+    other = world.yaml + "fencing: [watchdog]\n"
+    world.node("db1").put(other, "/root/other.yaml")
     dry, real = (world.cluster.attempt("db1", "apply", how, "/root/other.yaml") for how in ("--dry-run", "--yes"))
-    expect(dry.rc == real.rc == 1 and "must be offline" in dry.err, f"as apply does: {dry} {real}")
+    expect(dry.rc == real.rc == 1 and "holdfast offline" in dry.err, f"as apply does: {dry} {real}")
+    answer = control(world, "db1", {"verb": "apply", "text": other, "dry_run": True})
+    expect(answer.get("error", {}).get("code") == "config-running", f"the instances must be offline: {answer}")

@@ -1,5 +1,6 @@
 """A daemon starts anew at the wrong moment: what may be running has its duties all the same."""
 
+from support.answers import history_end, records, wait_warning
 from support.world import INSTANCES, expect, wait_until
 
 ALONE = ("daemon_starts_while_its_disk_hangs",)   # status tells for ten seconds; see test/lab/run
@@ -14,19 +15,13 @@ def _kill_daemon(world):
     world.in_node("db1", "kill -KILL $(systemctl pid holdfastd)")
 
 
-def _unknown(world):
-    status = world.cluster.status("db2")
-    return [w["text"] for w in status["warnings"] if w["code"] == "not-inspected"] if status else []
-
-
 def test_daemon_starts_while_its_disk_hangs(world):
     with world.rows() as clients:
         world.in_node("db1", f"for t in /sys/class/iscsi_session/session*/recovery_tmo; do echo {NEVER_S} > $t; done")
         world.in_node("db1", "kill -STOP $(systemctl pid holdfastd)")
         world.lab.cut("db1", "storage")
         _kill_daemon(world)
-        said = wait_until(lambda: _unknown(world), SERVED_S, "another node says what is not known")
-        expect(any("msgbox" in text and "db1" in text and "disks do not answer" in text for text in said), said)
+        wait_warning(world, "db2", "not-inspected", "multipath -ll", instance="msgbox", node="db1")
         world.cluster.wait_phase("msgbox", "online", "db3", SERVED_S, "db2")
         clients["msgbox"].wait_rows(50)
         world.lab.heal("db1", "storage")
@@ -37,16 +32,15 @@ def test_daemon_starts_while_its_disk_hangs(world):
 def test_daemon_starts_while_its_disk_fails(world):
     """Nobody has taken the disk, and history does not say so."""
     world.allow_slow_restarts()
-    since = max(r["index"] for r in world.cluster.ask("db2", "history")["records"])
+    since = history_end(world)
     with world.rows():
         world.in_node("db1", "kill -STOP $(systemctl pid holdfastd); "
                              "for d in /sys/block/sd*; do echo offline > $d/device/state; done")
         _kill_daemon(world)
         world.cluster.wait_phase("msgbox", "online", "db3", SERVED_S, "db2")
         world.in_node("db1", "for d in /sys/block/sd*; do echo running > $d/device/state; done")
-    said = [r["text"] for r in world.cluster.ask("db2", "history", "--instance", "msgbox")["records"]
-            if r["index"] > since]
-    expect(not any("took the disk" in text for text in said), f"{said}")
+    blamed = records(world, "db2", since, "key-lost", instance="msgbox")
+    expect(not blamed, f"history reports no lost reservation: {blamed}")
 
 
 def test_pipe_in_the_place_of_the_pid_file(world):

@@ -1,6 +1,7 @@
 """A running cluster goes from one version to the next, node by node, and not back."""
 
 from support import rolling
+from support.answers import has_line
 from support.paths import program
 from support.world import expect, wait_until
 
@@ -38,7 +39,7 @@ def test_rolling_upgrade(world):
                 _upgrade(world, node)
                 expect(_format(world) == 2, "the older format while somebody speaks no other")
             world.cluster.run("db1", "drain", "db3", "--yes")
-            rolling.check(world, "db1", NOT_NOW, "one node at a time: db3 is not in service")
+            rolling.check(world, "db1", NOT_NOW, "db3")
             world.cluster.run("db1", "resume", "db3")
             _upgrade(world, "db1")
             wait_until(lambda: _format(world) == 3, FORMAT_S, "the newer format is in use")
@@ -58,7 +59,7 @@ def _not_back(world):
     wait_until(lambda: world.in_node("db3", ["systemctl", "is-active", "holdfastd"], check=False).rc,
                FORMAT_S, "the older holdfastd does not stay")
     log = world.in_node("db3", "tail -5 /var/log/holdfastd.log").out
-    expect("is in format 3, and this holdfastd" in log, f"it says why: {log}")
+    expect(has_line(log, "/var/lib/holdfast", "format 3"), f"it says why: {log}")
     world.in_node("db3", ["mount", "--bind", NEXT, INSTALLED])
     world.in_node("db3", ["systemctl", "start", "holdfastd"], timeout=60)
     world.cluster.wait_members(3)

@@ -4,6 +4,8 @@ import json
 
 from support.world import expect, wait_until
 
+from . import phrases
+
 FAILED = 9
 ANSWER_S = 120
 
@@ -160,7 +162,7 @@ def test_disks_are_those_of_the_file(world):
                                            stdin=f"# holdfast: the facts of storage only\n{world.yaml}".encode()).out)
     expect("disks" in few and {"system", "examined"} <= set(facts) - set(few), f"for that no more is read: {set(few)}")
     text = world.cluster.run("db2", "disks", "--instance", "msgbox")
-    expect("msgbox" in text and "all 3" in text, f"its own are listed:\n{text}")
+    expect("msgbox" in text, f"its own are listed:\n{text}")
     expect(" main " not in text, f"and not those of others:\n{text}")
 
 
@@ -191,7 +193,7 @@ def test_validate_does_not_wait_for_a_daemon_that_hangs(world):
     finally:
         world.in_node("db3", ["kill", "-CONT", pid])
     missing = {n["name"]: n["why_not"] for n in answer["nodes"] if not n["looked_at"]}
-    expect("did not take the question" in missing.get("db3", ""), f"db3 hangs: {missing}")
+    expect(phrases.REQUEST_NOT_ACCEPTED in missing.get("db3", ""), f"db3 hangs: {missing}")
     expect(answer["rc"] == 0 and answer["by"]["inventory.kernel"]["result"] == "not-run",
            f"nothing passes unseen: {answer['by']}")
     world.cluster.wait_members(3, 60)

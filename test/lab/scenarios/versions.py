@@ -1,5 +1,8 @@
 """Earlier versions of the configuration: on every node, also one that was away, and the way back."""
 
+import json
+
+from support.answers import has_line, mentions
 from support.world import expect, wait_until
 
 CLUSTER = "quick"
@@ -35,11 +38,11 @@ def test_config_history_and_rollback(world):
         newest = told["db3"]["versions"][-1]
         expect((newest["version"], newest["who"], newest["node"], newest["source"]) ==
                (at + 1, "root", "db2", "cluster.yaml"), f"who, where and from what: {newest}")
-        expect(len(newest["changes"]) == 1 and "instance main: priority: " in newest["changes"][0],
+        expect(len(newest["changes"]) == 1 and mentions(newest["changes"][0], "main", "priority", "33"),
                f"what: {newest}")
         expect(world.cluster.run("db3", "config", "show", str(at)) == before, "the former one")
-        said = world.cluster.run("db3", "config", "rollback", str(at))
-        expect("1 change made" in said, f"it tells what it did: {said}")
+        answer = json.loads(world.cluster.run("db3", "config", "rollback", str(at), "--json"))
+        expect(len(answer["changes"]) == 1, f"rollback reports one change: {answer}")
         wait_until(lambda: world.cluster.run("db1", "export") == before, BACK_S, "it is as it was")
         expect(_versions(world, "db1")["version"] == at + 2, "as a version of its own")
 
@@ -48,11 +51,11 @@ def test_apply_names_what_is_missing(world):
     """A user that a node does not have, a fence agent that nobody installed: refused before anything changes."""
     before = _versions(world, "db1")["version"]
     agent = "fencing: [reservation, {agent: fence_nowhere, options_file: /etc/holdfast/nowhere.conf}]\n"
-    files = {"agent": (world.yaml + agent, "the fence agent fence_nowhere is not there"),
-             "user": (world.yaml + NEW, "the user nobody_here of instance new does not exist")}
+    files = {"agent": (world.yaml + agent, "fence_nowhere"),
+             "user": (world.yaml + NEW, "nobody_here")}
     for name, (text, what) in files.items():
         world.node("db1").put(text, "/root/missing.yaml")
         refused = world.cluster.attempt("db1", "apply", "/root/missing.yaml", "--yes")
-        expect(refused.rc == 1 and all(f"db{n}: {what}" in refused.err for n in (1, 2, 3)),
+        expect(refused.rc == 1 and all(has_line(refused.err, f"db{n}", what) for n in (1, 2, 3)),
                f"the {name} is named, and where: {refused}")
     expect(_versions(world, "db1")["version"] == before, "nothing was changed")

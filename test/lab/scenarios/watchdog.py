@@ -1,6 +1,9 @@
 """What a node cannot stop by itself, its watchdog stops: the last line, end to end."""
 
+from support.answers import history_end, wait_record
 from support.world import expect, wait_until
+
+from . import phrases
 
 ALONE = ("engine_that_cannot_be_stopped",)   # what they measure depends on who else runs; see test/lab/run
 RESET_S = 90               # noticed, told to stop, 15 s without being fed, and a slow machine
@@ -15,19 +18,18 @@ def _wait_reset(world, boots):
                "the watchdog resets db1")
 
 
-def _back_in_service(world, how):
+def _back_in_service(world, since, how):
     """And every node tells how it had gone."""
     world.node("db1").wait_ready(60)
     world.cluster.wait_members(3)
     for node in world.lab.nodes:
-        wait_until(lambda n=node: f"db1 is up ({how})" in world.cluster.run(n.name, "history"), SERVED_S,
-                   f"history on {node.name} says that db1 is up {how}")
+        wait_record(world, node.name, since, None, by=how, kind="node-up", node="db1")
 
 
 def test_engine_that_cannot_be_stopped(world):
     """Its processes wait in the kernel for a disk that never answers; no signal ends them."""
     with world.rows() as clients:
-        boots = world.node("db1").boots()
+        boots, since = world.node("db1").boots(), history_end(world)
         world.in_node("db1", f"for t in /sys/class/iscsi_session/session*/recovery_tmo; do "
                              f"echo {NEVER_S} > $t; done")
         world.lab.cut("db1", "storage")
@@ -41,16 +43,16 @@ def test_engine_that_cannot_be_stopped(world):
         _wait_reset(world, boots)
         for network in ("storage", "public", "private"):
             world.lab.heal("db1", network)
-        _back_in_service(world, "reset by its watchdog: an instance could not be stopped")
+        _back_in_service(world, since, phrases.RESET_STOP_FAILED)
         expect(not world.serves("db1", "msgbox"), "nothing of msgbox is left on db1")
 
 
 def test_daemon_that_hangs(world):
     """Nobody feeds the watchdog of a node whose holdfastd stands still, and its engines go down with it."""
     with world.rows() as clients:
-        boots = world.node("db1").boots()
+        boots, since = world.node("db1").boots(), history_end(world)
         world.in_node("db1", ["kill", "-STOP", str(world.pid("db1", "holdfastd"))])
         _wait_reset(world, boots)
         world.cluster.wait_online("msgbox", None, SERVED_S)
         clients["msgbox"].wait_rows(50)
-        _back_in_service(world, "reset by its watchdog: holdfastd stood still")
+        _back_in_service(world, since, phrases.RESET_DAEMON_STALLED)

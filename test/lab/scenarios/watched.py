@@ -55,8 +55,8 @@ def test_metrics_through_a_power_cut(world):
         clients["msgbox"].wait_outage(since)
         for node in ("db2", "db3"):
             m = metrics_when(world, node, lambda m: survives(0)(m) and m.value("node_up", node="db1") == 0 and
-                             m.value("instance_phase", name="msgbox", phase="online"), "db1 is down, msgbox online")
-            expect(m.by("instance_owner", "node", name="msgbox") == {"db3": 1}, "db3 owns msgbox")
+                             m.by("instance_owner", "node", name="msgbox") == {"db3": 1} and
+                             m.value("instance_phase", name="msgbox", phase="online"), "db1 is down, msgbox on db3")
             reasons = m.by("instance_failovers_total", "reason", name="msgbox")
             expect(reasons.keys() == {"node-lost", "heartbeat-stopped"} and sum(reasons.values()) == 1,
                    f"one failover, for the loss of db1: {reasons}")
@@ -129,7 +129,7 @@ def test_haproxy_follows_the_instance(world):
             failover = client.wait_outage(since, WAIT_S)
             world.lab.power_on("db1")
             world.cluster.wait_members(3)
-            wait_until(lambda: world.cluster.instance("msgbox")["next"] == "db1", WAIT_S, "db1 could take it")
+            wait_until(lambda: world.cluster.instance("msgbox", "db2")["next"] == "db1", WAIT_S, "db1 could take it")
             since = wall_ms()
             world.cluster.run("db2", "move", "msgbox", "db1")
             balancer.wait_only("db1", 1)

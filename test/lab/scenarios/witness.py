@@ -1,6 +1,7 @@
 """Two nodes, one array and the witness disk: exactly one side goes on, and never none for long."""
 
 from support import pair
+from support.answers import plan
 from support.world import INSTANCES, expect, wait_until
 
 # What they measure depends on who else runs; see test/lab/run.
@@ -43,7 +44,7 @@ def test_pair_private_network_cut(world):
 
 
 def test_pair_all_networks_cut(world):
-    pair.all_networks_cut(world, "db2 has it")
+    pair.all_networks_cut(world, "db2")
 
 
 def test_pair_parted_in_silence(world):
@@ -60,13 +61,13 @@ def test_pair_witness_lost(world):
             wait_until(lambda n=node: "witness-lost" in pair.codes(world, n), 30, f"{node} warns")
         for client in clients.values():
             client.wait_rows(100)
-        wait_until(lambda: "costs quorum" in world.cluster.attempt("db2", "plan").out, 30,
+        wait_until(lambda: plan(world, "db2")["verdict"]["node"]["no_quorum"], 30,
                    "plan does not count the witness's vote")
         expect({n: world.cluster.postmaster(n) for n in INSTANCES} == before, "nothing moved")
         world.lab.power_off("db1")
         pair.nothing_on(world, "db2")
-        said = world.cluster.run("db2", "status")
-        expect("quorum" in said and "witness" in said, f"status says what is missing:\n{said}")
+        wait_until(lambda: {"no-quorum", "witness-lost"} <= pair.codes(world, "db2").keys(), 30,
+                   "status says what is missing")
         why = world.cluster.attempt("db2", "why", "msgbox")
         expect("quorum" in why.out + why.err, f"so does why: {why}")
         _set_witness(world, "db2", "running")

@@ -3,6 +3,7 @@
 from scenarios.validate import _of_all, _verdict
 from scenarios.witness import wait_alone
 from support import pair
+from support.answers import wait_no_warning, wait_warning
 from support.world import INSTANCES, expect, wait_until
 
 CLUSTER = "hosted"         # of these scenarios; see test/lab/run
@@ -17,7 +18,7 @@ def test_hosted_power_cut_of_db2(world):
 
 
 def test_hosted_all_networks_cut(world):
-    pair.all_networks_cut(world, "does not vote for the side")
+    pair.all_networks_cut(world)
 
 
 def test_hosted_parted_in_silence(world):
@@ -42,7 +43,7 @@ def test_hosted_host_lost(world):
         world.lab.power_on("db1")
         world.cluster.wait_members(2)
         pair.wait_votes(world)
-        expect("witness-lost" not in pair.codes(world, "db1"), "nothing is warned of any more")
+        wait_no_warning(world, "db1", "witness-lost")
 
 
 def _validated(world):
@@ -94,9 +95,7 @@ def test_hosted_disk_instead(world):
     before = {n: world.cluster.postmaster(n) for n in INSTANCES}
     disk = world.lab.device(0)
     world.host.stop()
-    lost = wait_until(lambda: [w for w in world.cluster.status("db1")["warnings"] if w["code"] == "witness-lost"], 30,
-                      "db1 warns")
-    expect("set witness in cluster.yaml, then holdfast apply" in lost[0]["hint"], f"what to do is said: {lost}")
+    wait_warning(world, "db1", "witness-lost", "corosync-qdevice", "cluster.yaml", "holdfast apply")
     world.cluster.apply(world.yaml.replace("host: 10.77.9.1", f"disk: {disk}"), "db1")
     for node in ("db1", "db2"):
         wait_until(lambda n=node: (world.cluster.ask(n, "status")["cluster"]["witness_disk"] or

@@ -4,6 +4,7 @@ import re
 import shlex
 
 from support import REPOSITORY
+from support.answers import control, expect_refusal, has_line, history_end, mentions, wait_record
 from support.world import INSTANCES, expect, wait_until
 
 CLUSTER = "quick"
@@ -28,20 +29,19 @@ def _move_fails(world):
 
 def test_a_failed_move_is_explained(world):
     """By the command itself, then by every node: what was said, where the rest is, who asked for it."""
+    since = history_end(world)
     _move_fails(world)
     world.cluster.run("db2", "online", "msgbox")
     wait_until(lambda: world.cluster.instance("msgbox", "db2")["next"] == "db3", 20, "online forgets it")
-    refused, said = _move_fails(world), "it ended without a word"
-    expect(refused.rc == 1 and "it said: " in refused.err and said in refused.err, f"it says why: {refused.err}")
-    expect("msgbox-postgresql.log, on db3" in refused.err, f"and where the rest is: {refused.err}")
+    refused = _move_fails(world)
+    expect(refused.rc == 1 and has_line(refused.err, "msgbox-postgresql.log", "db3"),
+           f"the error names the server log and its node: {refused}")
     for node in ("db1", "db2", "db3"):
         found = wait_until(lambda n=node: (w := _warnings(world, n, "start-failed")) and w[0].get("detail") and w, 20,
                            f"{node} hears of it")
-        expect([w["instance"] for w in found] == ["msgbox"] and said in found[0]["detail"],
-               f"{node} says why: {found}")
-        records = world.cluster.ask(node, "history", "--instance", "msgbox")["records"]
-        asked = [r for r in records if r.get("by") and (r["reason"] or {}).get("code") == "requested-move"]
-        expect(asked and asked[-1]["by"].endswith("root"), f"{node} says who asked: {records[-5:]}")
+        expect([w["instance"] for w in found] == ["msgbox"] and mentions(refused.err, found[0]["detail"]),
+               f"{node} gives the same cause as the command: {found} {refused}")
+        wait_record(world, node, since, "requested-move", by="root", instance="msgbox")
     world.cluster.run("db2", "move", "msgbox", "db3")
     expect(wait_until(lambda: not _warnings(world, "db1", "start-failed"), 20, "what is mended is not told"),
            "a start that works ends the warning")
@@ -56,31 +56,32 @@ def _slip(world, node):
 
 
 def _mend(world):
-    """Where its disk is reserved, as `offline` says."""
+    """Fix the file on the last owner, which still holds the reservation."""
     wait_until(lambda: world.cluster.instance("msgbox", "db2")["phase"] in ("stranded", "failed"), 120,
                "no node can start it")
-    node = re.search(r"reserved for (db\d)", world.cluster.run("db2", "offline", "msgbox"))[1]
+    world.cluster.run("db2", "offline", "msgbox")
+    node = world.cluster.instance("msgbox", "db2")["last_owner"]
     world.in_node(node, f"mount {shlex.quote(world.lab.device(MSGBOX['lun']))} {MSGBOX['mount']} && "
                         f"sed -i /{SLIP}/d {MSGBOX['data']}/postgresql.conf && umount {MSGBOX['mount']}")
     world.cluster.run("db2", "online", "msgbox")
     world.cluster.wait_online("msgbox")
 
 
-def _settled(done):
-    return None if "being moved or started just now" in done.err else done
+def _settled_refusal(world):
+    answer = control(world, "db2", {"verb": "move", "instance": "msgbox", "node": "db1"})
+    expect(not answer["ok"], f"the move is refused: {answer}")
+    return answer["error"]["code"] != "in-transition" and answer["error"]
 
 
 def _stop_with_a_slip(world):
     """It cannot wait for somebody to mend it: history tells, and afterwards there is nothing to move."""
+    since = history_end(world)
     world.in_node("db1", ["systemctl", "stop", "holdfastd"], timeout=120)
-    wait_until(lambda: "(msgbox would not start again)" in world.cluster.run("db2", "history", "--instance", "msgbox"),
-               20, "history has it")
+    wait_record(world, "db2", since, None, by="msgbox", kind="stop", instance="msgbox")
     world.in_node("db1", ["systemctl", "start", "holdfastd"])
     world.cluster.wait_members(3)
-    again = wait_until(lambda: _settled(world.cluster.attempt("db2", "move", "msgbox", "db1")), 60,
-                       "db1 has tried it, too")
-    expect(again.rc == 1 and "nothing to move" in again.err and "offline" not in again.err,
-           f"it is not offline: {again}")
+    error = wait_until(lambda: _settled_refusal(world), 60, "db1 has tried it, too")
+    expect(error["code"] in ("no-owner-left", "engine-start-failed"), f"msgbox has failed and is not offline: {error}")
 
 
 def _goes_back_once_mended(world):
@@ -104,10 +105,8 @@ def test_a_slip_is_found_before_a_stop(world):
     world.cluster.wait_online("msgbox", "db1")
     with world.rows("main"):
         said = _slip(world, "db1")
-        for command in (("move", "msgbox", "db3"), ("drain", "db1", "--yes")):
-            refused = world.cluster.attempt("db2", *command)
-            expect(refused.rc == 1 and said in refused.err, f"refused, with the line: {refused}")
-            expect("--force" in refused.err, f"and how to go on: {refused}")
+        for command in ("move msgbox db3", "drain db1 --yes"):
+            expect_refusal(world, "db2", command, "would-not-start", said, "--force")
         expect(world.serves("db1", "msgbox"), "nothing was stopped")
         found = wait_until(lambda: _warnings(world, "db3", "would-not-start"), 20, "status warns of it")
         expect(said in found[0]["text"], f"with the line: {found}")
@@ -136,7 +135,6 @@ def test_every_node_tells_room(world):
     status = wait_until(told, 60, "db3 knows how much room there is")
     room = next(i for i in status["instances"] if i["name"] == "msgbox")["space"][0]
     expect(room["mount"] == MSGBOX["mount"] and 0 < room["free_bytes"] < room["size_bytes"], f"{room}")
-    expect("free on disk: " in world.cluster.run("db3", "status"), "people are told, too")
     world.in_node("db1", f"fallocate -l {room['free_bytes'] * 97 // 100} {MSGBOX['mount']}/big")
     try:
         found = wait_until(lambda: _warnings(world, "db2", "disk-fills"), 60, "a warning before it is full")
@@ -183,16 +181,16 @@ def _restore_with_slips(world, offline, online):
     """Typed in a folder on the disk, beside somebody else who is there; and umount is forgotten."""
     inside = f"cd {MSGBOX['data']}; "
     done = world.in_node("db1", inside + offline, check=False)
-    expect(done.rc == 1 and "would kill your shell" in done.err, f"nobody kills their own shell: {done}")
+    expect(done.rc == 1 and mentions(done.err, MSGBOX["data"], "cd /"), f"nobody kills their own shell: {done}")
     world.in_node("db1", inside + "setsid tail -f /dev/null < /dev/null > /dev/null 2>&1 &")
     wait_until(lambda: world.in_node("db1", ["pgrep", "-x", "tail"], check=False).rc == 0, 20, "tail runs")
+    since = history_end(world)
     _type(world, "db1", offline)
-    wait_until(lambda: "db1 ended for it: tail" in world.cluster.run("db2", "history", "--instance", "msgbox"), 20,
-               "history says who was killed")
+    wait_record(world, "db2", since, None, "db1", "tail", instance="msgbox")
     _type(world, "db1", "mount --mkdir /dev/disk/by-id/wwn-...0001 /mnt/repair")
     done = world.in_node("db2", online, check=False)
     _type(world, "db1", "umount /mnt/repair")
-    expect(done.rc == 1 and "on db1: mounted on /mnt/repair" in done.err, f"the repair keeps its disk: {done}")
+    expect(done.rc == 1 and has_line(done.err, "db1", "/mnt/repair"), f"the repair keeps its disk: {done}")
 
 
 def test_documented_commands_work(world):

@@ -1,0 +1,22 @@
+"""Holdfast messages that scenarios match because no code or JSON field reports the same fact.
+
+Update an entry when you reword its message. The prompts of `holdfast setup` are in setup.py.
+"""
+
+# Daemon log
+WATCHING = "msgbox: watching the heartbeat"                         # src/daemon/steps.c
+WATCHING_GENERATION = WATCHING + " of db1, generation {}:"          # src/daemon/steps.c
+NETWORK_SILENT = "nobody on it answers"                             # src/daemon/steps.c
+EXIT_WAITS_FOR_ALERT = "the end waits for an alert"                 # src/daemon/alerting.c
+EXIT_REQUESTED = "told to stop"                                     # src/daemon/orderly.c
+EXIT_AFTER_REMOVAL = "stopping: db3 was removed"                    # src/daemon/execute.c
+
+# History
+RESET_STOP_FAILED = "reset by its watchdog: an instance could not be stopped"       # src/daemon/last_end.c, watchdog.c
+RESET_DAEMON_STALLED = "reset by its watchdog: holdfastd stood still"       # src/daemon/last_end.c, watchdog_note.c
+
+# Command output
+MEMBER_LOST = "gone with their computers: db1"                      # src/replay/words.c
+REQUEST_NOT_ACCEPTED = "did not take the question"                  # src/daemon/gather/ask.c
+NO_PATH_QUEUEING = "does not wait for a path"                       # src/validate/rules_storage.c
+FAILOVER_NEEDS_UPGRADE = "but only once every possible owner has"   # src/cli/plan/admit_words.c
