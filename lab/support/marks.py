@@ -14,6 +14,7 @@ from .world import expect, wait_until
 
 FOLDER = "/mnt/backup"
 SERVED_S = 120
+REFUSED, NOT_ARCHIVED, BAD_FILE, CHECK_FAILED = 1, 6, 7, 9      # exit codes
 SUMS = "SELECT w, count(*), max(s) FROM steps GROUP BY w"
 TABLE = "CREATE TABLE steps (w INT, s BIGINT, PRIMARY KEY (w, s))"
 
@@ -53,13 +54,13 @@ umount MOUNT"""}
 OPEN_TREE, MOVE_MOUNT, HERE, CLONE, EMPTY_PATH, NEW_MOUNTS = 428, 429, -100, 1, 4, 0x20000
 
 
-def _attach(source: Path, pid: str) -> None:
+def _attach(source: Path, pid: str, target: str) -> None:
     """In a process of its own, which ends in the node's mounts."""
     libc = ctypes.CDLL(None, use_errno=True)
     tree = libc.syscall(OPEN_TREE, HERE, bytes(source), CLONE)
-    above = os.open(f"/proc/{pid}/root{os.path.dirname(FOLDER)}", os.O_PATH)
+    above = os.open(f"/proc/{pid}/root{os.path.dirname(target)}", os.O_PATH)
     if (tree < 0 or libc.setns(os.open(f"/proc/{pid}/ns/mnt", os.O_RDONLY), NEW_MOUNTS) < 0 or
-            libc.syscall(MOVE_MOUNT, tree, b"", above, os.path.basename(FOLDER).encode(), EMPTY_PATH) < 0):
+            libc.syscall(MOVE_MOUNT, tree, b"", above, os.path.basename(target).encode(), EMPTY_PATH) < 0):
         raise OSError(ctypes.get_errno(), "mounting the shared folder")
 
 
@@ -74,9 +75,23 @@ def _is_first(pid: str) -> bool:
 
 def _mounts_of(pid: str) -> str:
     try:
-        return os.readlink(f"/proc/{pid}/ns/mnt") if os.path.isdir(f"/proc/{pid}/root{FOLDER}") else ""
+        return os.readlink(f"/proc/{pid}/ns/mnt")
     except OSError:
         return ""
+
+
+def attach(world: Any, node: str, source: Path | str, target: str) -> None:
+    """Mounts a directory of the host in a native node, until the node's next boot."""
+    mounts = world.in_node(node, "readlink /proc/self/ns/mnt").out.strip()
+    pid = next(pid for pid in os.listdir("/proc") if pid.isdigit() and _mounts_of(pid) == mounts and _is_first(pid))
+    subprocess.run(["true"], preexec_fn=lambda: _attach(Path(source), pid, target), check=True)
+
+
+def refused(world: Any, named: str, *argv: str, code: int = REFUSED, stdin: str = "") -> None:
+    """The command exits with this code, and its output contains `named`: a name, a path or a key."""
+    done = world.cluster.attempt("db3", *argv, stdin=stdin, timeout=SERVED_S)
+    expect(done.rc == code and named in done.err + done.out,
+           f"holdfast {' '.join(argv)} exits with {code} and names {named}: {done}")
 
 
 class Shipped:
@@ -100,10 +115,7 @@ class Shipped:
 
     def mount(self, *nodes: str) -> None:
         for name in nodes or [node.name for node in self.world.lab.nodes]:
-            mounts = self.world.in_node(name, "readlink /proc/self/ns/mnt").out.strip()
-            pid = next(pid for pid in os.listdir("/proc")
-                       if pid.isdigit() and _mounts_of(pid) == mounts and _is_first(pid))
-            subprocess.run(["true"], preexec_fn=lambda: _attach(self.shared, pid), check=True)
+            attach(self.world, name, self.shared, FOLDER)
 
     def yaml(self, top: str, ship: str = "folder") -> str:
         return f"{self.world.yaml}{top}\ninstances:\n" + "".join(f"""  {one.name}:
@@ -124,6 +136,11 @@ class Shipped:
 
     def warnings(self, code: str) -> list[str]:
         return [w["text"] for w in (self.cluster.status() or {}).get("warnings", []) if w["code"] == code]
+
+    def listed(self, point: str, instance: str) -> Any:
+        """An instance's entry in a restore point, from `holdfast marks`."""
+        entries = self.cluster.ask("db3", "marks", point)["marks"][0]["instances"]
+        return next(one for one in entries if one["name"] == instance)
 
     def wait_based(self) -> None:
         def based() -> bool:
@@ -200,6 +217,19 @@ class Writers:
                 self.acknowledged[writer] += 1
             else:
                 self.ended.wait(0.5)
+
+    def expect_none_lost(self) -> None:
+        """The running instances contain every acknowledged row."""
+        wanted = {f"{w}:{s}" for w, last in enumerate(self.acknowledged) for s in range(1, last + 1)}
+        query = "SELECT concat(w, ':', s) FROM steps"
+        for one in self.instances:
+            if one.kind == "mariadb":
+                argv = ["mariadb", "--no-defaults", "-NB", "-h", one.address, "-u", "app", "hf", "-e", query]
+                rows = self.lab.client_run(argv, capture_output=True, text=True, timeout=SERVED_S).stdout
+            else:
+                rows = database.sql(self.lab, one.address, query)
+            wanted -= set(rows.split())
+        expect(not wanted, f"no acknowledged row is lost: {sorted(wanted)}")
 
     def wait_more(self) -> None:
         before = list(self.acknowledged)

@@ -3,25 +3,55 @@
 Failure: an Expectation says which step was refused, or what moved without being asked to.
 """
 
+import hashlib
+import json
+import subprocess
+import unittest
 from collections.abc import Callable, Set
+from pathlib import Path
 
+from . import REPOSITORY, paths
 from .world import World, expect, wait_until
 
 PLANNED = {"drained", "resumed"}
 HISTORY = "200"
 RUNS_S = 60
+BUILD_S = 900
+SKIPPED = 77
 
 
-def check(world: World, node: str, wanted: int, said: str) -> None:
-    done = world.cluster.attempt("db1", "upgrade-check", node)
-    expect(done.rc == wanted and said in done.out, f"upgrade-check {node}: {wanted}, {said}: {done}")
+def release(commit: str) -> str:
+    """Builds a release if necessary and returns its installation. Skips the test if the history lacks the commit."""
+    done = subprocess.run(["nice", REPOSITORY / "tools/released", paths.build(), commit], text=True, timeout=BUILD_S,
+                          capture_output=True, check=False)
+    if done.returncode == SKIPPED:
+        raise unittest.SkipTest(done.stderr.strip())
+    expect(done.returncode == 0, done.stderr.strip())
+    return done.stdout.strip()
+
+
+def expect_runs(world: World, node: str, product: str) -> None:
+    """Compares checksums, because two releases report the same version number."""
+    program = hashlib.sha256(Path(product, "sbin/holdfastd").read_bytes()).hexdigest()
+    running = world.in_node(node, "sha256sum < /proc/$(systemctl pid holdfastd)/exe").out
+    expect(running.split()[0] == program, f"{node} runs {product}")
+
+
+def check(world: World, node: str, wanted: int, named: str) -> None:
+    """Expects this exit code. `named` is the command that is advised next, or the id of a failed check."""
+    done = world.cluster.attempt("db1", "upgrade-check", node, "--json")
+    expect(done.rc == wanted, f"upgrade-check {node} exits with {wanted}: {done}")
+    answer = json.loads(done.out)
+    answer = answer.get("data", answer)
+    found = answer["next"] if answer["safe"] else json.dumps([c for c in answer["checks"] if not c["good"]])
+    expect(named in found, f"upgrade-check {node} names {named}: {answer}")
 
 
 def turn(world: World, node: str, install: Callable[[str], object]) -> None:
     """One node's turn: drained, install(node), restarted, resumed."""
-    check(world, node, 0, f"next: holdfast drain {node}")
+    check(world, node, 0, f"holdfast drain {node}")
     world.cluster.run(node, "drain", node, "--yes")
-    check(world, node, 0, "install the new version")
+    check(world, node, 0, "systemctl restart holdfastd")
     install(node)
     restart(world, node)
     wait_until(lambda: _whole(world, node), RUNS_S, f"upgrade-check sends {node} back into service")

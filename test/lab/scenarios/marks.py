@@ -1,44 +1,47 @@
 """Log shipping, marks and restores, on native nodes: PostgreSQL on two nodes, and MariaDB."""
 
+import json
+import re
 from concurrent.futures import ThreadPoolExecutor
 
 from support import database
-from support.marks import FOLDER, LEFT, ORDERS, RIGHT, SERVED_S, Shipped, Writers, expect_consistent, mark
+from support.marks import (CHECK_FAILED, FOLDER, LEFT, ORDERS, REFUSED, RIGHT, SERVED_S, Shipped, Writers,
+                           expect_consistent, mark, refused)
 from support.world import expect, wait_until
 
 CLUSTER = "native"
 SHIPPING = f"shipping: {{folder: {FOLDER}}}"
 REST_S = 0.02
+LOG_FILE = re.compile(r"\b([0-9A-F]{24}|\d+\.\d{6})\b")        # a WAL segment or a binary log
 STARTED = "SELECT pg_postmaster_start_time()"
 
 
-def refused(world, words, *argv, node="db3"):
-    done = world.cluster.attempt(node, *argv, timeout=SERVED_S)
-    expect(done.rc != 0 and words in done.err + done.out, f"holdfast {' '.join(argv)} says '{words}': {done}")
-
-
 def _not_mounted(world, shipped):
-    wait_until(lambda: sum("is not mounted" in text for text in shipped.warnings("shipping-fails")) == 3, SERVED_S,
+    wait_until(lambda: sum(FOLDER in text for text in shipped.warnings("shipping-fails")) == 3, SERVED_S,
                "status says that the folder is not mounted")
-    refused(world, "is not mounted", "validate", "--only", "storage.shipping")
+    refused(world, FOLDER, "validate", "--only", "storage.shipping", code=CHECK_FAILED)
     expect(not world.in_node("db2", f"ls -A {FOLDER}").out, "nothing was written below the mount point")
 
 
 def _refusals(world, shipped, last):
     restore = ("restore", "--to", last.name, "--into")
-    refused(world, "is a mark Before.Upgrade-1 already", "mark", "Before.Upgrade-1")
-    refused(world, "there is no instance 'lefft'", "mark", "x", "--only", "lefft")
-    refused(world, "there is no mark nowhere", "restore", "--to", "nowhere", "--into", "/srv/spare/x")
-    refused(world, "is not empty", *restore, "/etc")
-    refused(world, "is on a disk of an instance", *restore, "/srv/left/x")
+    refused(world, "Before.Upgrade-1", "mark", "Before.Upgrade-1")
+    refused(world, "lefft", "mark", "x", "--only", "lefft")
+    refused(world, "nowhere", "restore", "--to", "nowhere", "--into", "/srv/spare/x")
+    refused(world, "/etc", *restore, "/etc")
+    world.in_node("db3", "mkdir -p /srv/left")
+    refused(world, "/srv/left/x", *restore, "/srv/left/x")
     world.in_node("db3", "mkdir /srv/spare/small && mount -t tmpfs -o size=8m none /srv/spare/small")
-    refused(world, "not enough room", *restore, "/srv/spare/small")
+    refused(world, "/srv/spare/small", *restore, "/srv/spare/small")
+    written = world.in_node("db3", "ls -d /etc/left /srv/left/x /srv/spare/x /srv/spare/small/*", check=False).out
+    expect(not written, f"a refused restore writes nothing: {written}")
     world.in_node("db3", "umount /srv/spare/small")
     for one in last.answer["instances"]:
         file = shipped.home / one["name"] / "log" / one["file"]
         file.rename(shipped.shared / "aside")
-        refused(world, f"{one['file']} is missing", *restore, "/srv/spare/x")
-        expect(f"{one['name']}: log not shipped" in world.cluster.run("db3", "marks"), "marks says so, too")
+        refused(world, one["file"], *restore, "/srv/spare/x")
+        expect(shipped.listed(last.name, one["name"])["shipped"] is False, "marks reports the missing file")
+        expect(f"{one['name']}: " in world.cluster.run("db3", "marks"), "the table names the instance")
         (shipped.shared / "aside").rename(file)
 
 
@@ -50,7 +53,7 @@ def _power_cut_amid_a_mark(world, shipped, writers):
         wait_until(lambda: world.in_node("db1", ["pgrep", "-f", "holdfast-ship part"], check=False).rc == 0, SERVED_S,
                    "the mark has begun")
         world.lab.power_off("db2")
-        expect("no mark was made" in asked.result().err, f"no mark: {asked.result()}")
+        expect(asked.result().rc == REFUSED, f"no mark: {asked.result()}")
     for one in (RIGHT, ORDERS):
         world.cluster.wait_online(one.name, "db3", SERVED_S)
     writers.wait_more()
@@ -64,12 +67,14 @@ def _without_a_cluster(world, shipped, made):
     listed = world.in_node("db3", f"{alone} marks {made.name} --file /root/cluster.yaml").out
     print(listed, flush=True)
     expect("recovery_target_lsn" in listed and "mariadb-binlog" in listed and "in-doubt" in listed, "lines by hand")
-    told = world.in_node("db3", f"{alone} restore --to {made.name} --into /srv/spare/kept --file /root/cluster.yaml "
-                         "--only left --port 6500 --query 'SHOW archive_mode'", timeout=SERVED_S).out
-    print(told, flush=True)
-    expect("    off\n" in told and "roll back: in-doubt" in told, "it archives nothing; what is prepared is told")
+    restore = f"{alone} restore --to {made.name} --file /root/cluster.yaml --only left --query 'SHOW archive_mode'"
+    text = world.in_node("db3", f"{restore} --into /srv/spare/text", timeout=SERVED_S).out
+    expect({"off", "in-doubt"} <= set(text.split()), f"the text has the result and the prepared transaction: {text}")
+    report = world.in_node("db3", f"{restore} --into /srv/spare/kept --port 6500 --json", timeout=SERVED_S).out
+    left, = json.loads(report)["instances"]
+    expect((left["answers"][0]["rows"], left["prepared"], left["port"]) == ([["off"]], ["in-doubt"], 6500), left)
     world.in_node("db3", [f"{database.BIN}/pg_isready", "-h", "127.0.0.1", "-p", "6500"])
-    world.in_node("db3", ["kill", told.split("to end it: kill ")[1].split()[0]])
+    world.in_node("db3", ["kill", str(left["pid"])])
 
 
 def test_marks_folder(world):
@@ -90,7 +95,9 @@ def test_marks_folder(world):
         _power_cut_amid_a_mark(world, shipped, writers)
         second = mark(shipped, writers, "after", node="db1")
     idle = mark(shipped, writers, "idle", "--only", "left,right,orders")
-    wait_until(lambda: "last mark: idle" in world.cluster.run("db1", "status"), SERVED_S, "status has the newest mark")
+    wait_until(lambda: (shipped.shipping().get("mark") or {}).get("name") == "idle", SERVED_S,
+               "status has the newest mark")
+    expect("idle" in world.cluster.run("db1", "status"), "the text of status names the newest mark")
     for made in (first, second, idle):
         expect_consistent(shipped, made)
     expect(database.sql(world.lab, LEFT.address, STARTED) == started, "no freeze was taken for a failure")
@@ -113,15 +120,15 @@ def test_marks_schedule(world):
     shipped.wait_based()
     oldest = min((shipped.home / "left/base").glob("2*"))
 
-    def drill():
-        return shipped.shipping().get("drill") or {}
-    wait_until(lambda: drill().get("time_ms") and not drill()["fault"], SERVED_S, "a drill passes")
-    first = drill()["mark"]
-    wait_until(lambda: "restore drill: passed" in world.cluster.run("db2", "status"), SERVED_S,
+    def passed(node):
+        drill = (world.cluster.status(node) or {}).get("shipping", {}).get("drill") or {}
+        return drill.get("time_ms") and not drill["fault"] and drill["mark"]
+    first = wait_until(lambda: passed("db1"), SERVED_S, "a drill passes")
+    wait_until(lambda: (name := passed("db2")) and name in world.cluster.run("db2", "status"), SERVED_S,
                "every node's status has it")
     world.cluster.apply(shipped.yaml(top.replace("fetch: cp ", "fetch: cp /lost"), "commands"))
-    wait_until(lambda: any("could not be fetched" in text for text in shipped.warnings("drill-failed")), SERVED_S,
-               "a drill fails, and says why")
+    wait_until(lambda: any(LOG_FILE.search(text) for text in shipped.warnings("drill-failed")), SERVED_S,
+               "a drill fails, and names the file that it could not fetch")
     wait_until(lambda: not oldest.exists() and not (shipped.home / f"holdfast.marks/{first}.json").exists(), SERVED_S,
                "what is too old is removed")
     store.chmod(0o755)

@@ -2,7 +2,8 @@
 
 from support import database
 from support.arrays import LOGIN, RULE
-from support.marks import FOLDER, LEFT, ORDERS, SERVED_S, SETTINGS, Shipped, Writers, expect_consistent, mark
+from support.marks import (BAD_FILE, FOLDER, LEFT, ORDERS, SERVED_S, SETTINGS, Shipped, Writers, expect_consistent,
+                           mark, refused)
 from support.world import expect, wait_until
 
 CLUSTER = "native"
@@ -24,7 +25,7 @@ def _yaml(world, shipped, more=""):
 {more}""" for one, (disk, node) in COPIES.items())
 
 
-def _prepare(world):
+def prepare(world):
     """The login of copies, in data that no server has yet."""
     for node in world.lab.nodes:
         node.put("copier\nsecret\n", LOGIN, 0o600)
@@ -46,16 +47,16 @@ def _copy(world, name):
     return (world.cluster.instance(name, "db3") or {}).get("copy") or {}
 
 
-def _wait_safe(world, suffix):
+def wait_safe(world, suffix):
     for one in COPIES:
         wait_until(lambda: _copy(world, one.name + suffix).get("safe"), SERVED_S, f"{one.name}{suffix} is a safe copy")
         world.cluster.wait_phase(one.name + suffix, "online", deadline_s=SERVED_S, node="db3")
 
 
-def _swap(world):
+def swap(world):
     for one in COPIES:
         world.cluster.run("db3", "promote", f"{one.name}-copy", timeout=SERVED_S)
-    _wait_safe(world, "")
+    wait_safe(world, "")
 
 
 def _lose_their_disks(world):
@@ -65,7 +66,7 @@ def _lose_their_disks(world):
         wait_until(lambda: _copy(world, one.name).get("role") == "primary", SERVED_S, f"{one.name} is promoted")
 
 
-def _promote(world, shipped, how):
+def promote(world, shipped, how):
     before = {one["name"]: one["base_ms"] for one in shipped.shipping()["instances"]}
     how(world)
 
@@ -75,25 +76,24 @@ def _promote(world, shipped, how):
     wait_until(based, SERVED_S, "each ships, and has a base backup from after the promotion")
 
 
-def _refused(world, words, *argv, **more):
-    done = world.cluster.attempt("db3", *argv, **more)
-    expect(done.rc != 0 and words in done.err, f"holdfast {' '.join(argv)} says '{words}': {done}")
+def start(world, shipped):
+    world.cluster.apply(_yaml(world, shipped))
+    wait_safe(world, "-copy")
+    shipped.wait_based()
 
 
 def test_marks_across_promotions(world):
     shipped = Shipped(world, *COPIES)
     shipped.mount()
-    _prepare(world)
-    _refused(world, "State it at left", "apply", "-", "--yes", stdin=_yaml(world, shipped, "    ship: folder\n"))
-    world.cluster.apply(_yaml(world, shipped))
-    _wait_safe(world, "-copy")
-    shipped.wait_based()
-    _refused(world, "it is a copy, and is marked as left", "mark", "x", "--only", "left-copy")
+    prepare(world)
+    refused(world, "ship", "apply", "-", "--yes", code=BAD_FILE, stdin=_yaml(world, shipped, "    ship: folder\n"))
+    start(world, shipped)
+    refused(world, "left-copy", "mark", "x", "--only", "left-copy")
     made = []
     with Writers(world.lab, shipped.instances, 2, REST_S) as writers:
-        for name, how in (("before", None), ("swapped", _swap), ("lost", _lose_their_disks)):
+        for name, how in (("before", None), ("swapped", swap), ("lost", _lose_their_disks)):
             if how:
-                _promote(world, shipped, how)
+                promote(world, shipped, how)
             writers.wait_more()
             made.append(mark(shipped, writers, name))
             expect(not made[-1].answer["left_out"], f"no copy is missed: {made[-1].answer}")

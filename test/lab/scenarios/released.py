@@ -1,21 +1,17 @@
-"""A cluster that the released version made goes on with today's build, node by node, while it serves.
+"""A cluster that release 05d1683 made goes on with today's build, node by node, while it serves.
 
 tools/released builds that version out of the history. Nodes take both ways of docs/OPERATIONS.md, drained
 and in place, one of them also back again; and a node that still has the released version loses its power.
 """
 
-import hashlib
-import subprocess
-import time
-from pathlib import Path
-
 from scenarios import mariadb
 from scenarios.validate import _disks_of_all
-from support import REPOSITORY, paths, rolling
+from support import rolling
 from support.world import INSTANCES, expect, wait_until
 
 CLUSTER = "released"
-BUILD_S = 900
+RELEASE = "05d1683"
+BAD_FILE = 7
 SOON_S = 60
 NODES = ("db1", "db2", "db3")
 ENGINES = ("msgbox", mariadb.INSTANCE)
@@ -23,17 +19,8 @@ ADDRESS = f"    address: {INSTANCES['msgbox']['address']}\n"
 # A busy machine may need long to restart a daemon, and to let it hear of its quorum.
 PATIENT = "timings: {daemon_grace: 12s, quorum_loss_stop: 12s}\n"
 ASKED_FOR = {*rolling.PLANNED, "requested-move", "node-lost", "heartbeat-stopped"}       # moves and power cuts
+LONG_ALERTS = f"alerts: {{webhook: 'http://127.0.0.1:9/{'a' * 200}'}}\n"
 TOLD = ("index", "time_ms", "kind", "instance", "node", "from", "generation")
-
-
-def _build():
-    """Where the released version is installed; made at the first call."""
-    begin = time.monotonic()
-    done = subprocess.run(["nice", REPOSITORY / "tools/released", paths.build()], text=True, timeout=BUILD_S,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
-    expect(done.returncode == 0, done.stdout.strip())
-    print(f"  the released version was there after {time.monotonic() - begin:.1f} s", flush=True)
-    return done.stdout.splitlines()[-1]
 
 
 def _stated(world, priority=""):
@@ -54,13 +41,6 @@ def _make_cluster(world, released):
 
 
 # -- what is asked at each step
-
-def _runs(world, node, product):
-    """The node's daemon is this product's."""
-    program = hashlib.sha256(Path(product, "sbin/holdfastd").read_bytes()).hexdigest()
-    said = world.in_node(node, "sha256sum < /proc/$(systemctl pid holdfastd)/exe").out
-    expect(said.split()[0] == program, f"{node} runs {product}")
-
 
 def _works(world, told, leads):
     """All nodes say the same, and have then what one of them is told. Who gets another version leads last."""
@@ -116,7 +96,7 @@ def _in_place(world, node, product):
     wait_until(lambda: world.cluster.attempt(node, "upgrade-check", node).rc == 0, SOON_S,
                f"{node} may go, say the new command line and the daemon of before")
     rolling.restart(world, node)
-    _runs(world, node, product)
+    rolling.expect_runs(world, node, product)
     expect(all(engines) and _processes(world) == engines, f"{node} has a new daemon, and the engines go on")
 
 
@@ -126,7 +106,7 @@ def _power_cut(world, node, name, product):
     world.cluster.wait_online(name, "db3")
     world.lab.power_on(node)
     world.cluster.wait_members(3)
-    _runs(world, node, product)
+    rolling.expect_runs(world, node, product)
 
 
 def _move(world, name, node):
@@ -134,13 +114,18 @@ def _move(world, name, node):
     world.cluster.wait_online(name, node)
 
 
+def _refused_for_old_nodes(world, text, key, *options):
+    """The error names the key and a node that is not upgraded, which an error in the file itself would not."""
+    done = world.cluster.attempt("db1", "apply", "-", "--yes", *options, stdin=text)
+    expect(done.rc == BAD_FILE and key in done.err and ("db2" in done.err or "db3" in done.err), done)
+
+
 def _alerts(world):
     """db1 has them. The others keep a short text without knowing it, and are spared a long one."""
     world.cluster.apply("alerts: {command: /usr/bin/true}\n" + _stated(world))
-    expect("true took it" in world.cluster.run("db1", "alerts", "test"), "they work beside released nodes")
-    long = f"alerts: {{webhook: 'http://127.0.0.1:9/{'a' * 200}'}}\n" + _stated(world)
-    done = world.cluster.attempt("db1", "apply", "-", "--yes", stdin=long)
-    expect(done.rc == 7 and "all nodes are up and upgraded" in done.err, f"more is refused: {done}")
+    ways = world.cluster.ask("db1", "alerts", "test")["ways"]
+    expect([(way["way"], way["ok"]) for way in ways] == [("command", True)], f"alerts work beside old nodes: {ways}")
+    _refused_for_old_nodes(world, LONG_ALERTS + _stated(world), "alerts")
     _works(world, "db2", leads="db2")
     expect("/usr/bin/true" in world.cluster.run("db1", "export"), "what db2 applies leaves them as they are")
     world.cluster.apply(_stated(world))
@@ -150,14 +135,13 @@ def _new_kind(world):
     """db1 knows it. The daemons of the others would end."""
     more = ("  new:\n    engine: {type: sqlserver, data: /srv/new/data}\n    address: 10.77.0.199\n    online: false\n"
             "    disks: [{device: /dev/disk/by-id/wwn-0x6001405a11ce0999, mount: /srv/new}]\n")
-    done = world.cluster.attempt("db1", "apply", "-", "--yes", "--force", stdin=_stated(world) + more)
-    expect(done.rc == 7 and "runs an older version, which knows no engine of type sqlserver" in done.err, done)
+    _refused_for_old_nodes(world, _stated(world) + more, "sqlserver", "--force")
 
 
 def _upgrade(world, released, today):
     """Each version leads the other, adopts the other's engines, and takes over from it."""
     rolling.turn(world, "db1", lambda node: _read_alone(world, node, today))
-    _runs(world, "db1", today)
+    rolling.expect_runs(world, "db1", today)
     _alerts(world)
     _new_kind(world)
     _disks_of_all(world, "db1")     # they answer a question for storage alone
@@ -168,7 +152,7 @@ def _upgrade(world, released, today):
     _power_cut(world, "db2", mariadb.INSTANCE, released)
     _move(world, mariadb.INSTANCE, "db2")
     _in_place(world, "db1", today)
-    void = "grep -c 'another version has fed the watchdog' /var/log/holdfastd.log"
+    void = "grep -iw watchdog /var/log/holdfastd.log | grep -ciw version"      # this log entry has no code
     expect(world.in_node("db1", void, check=False).out == "1\n", "what it promised before it went back is void")
     rolling.restart(world, "db1")
     expect(world.in_node("db1", void).out == "1\n", "what it promises to its own next start holds")
@@ -182,14 +166,14 @@ def _newest_format(world):
 
 
 def test_released_version_is_upgraded(world):
-    released, today = _build(), world.lab.config()["install"]
+    released, today = rolling.release(RELEASE), world.lab.config()["install"]
     with world.other_version():
         _make_cluster(world, released)
         first, begun, kept = world.cluster.run("db1", "export"), rolling.newest(world), _kept(world, "db1")
         with world.rows("msgbox"), mariadb.rows(world):
             _upgrade(world, released, today)
             for node in NODES:
-                _runs(world, node, today)
+                rolling.expect_runs(world, node, today)
                 _expect_kept(world, node, kept)
             wait_until(lambda: _newest_format(world), SOON_S, "the newest format that all speak is in use")
             world.cluster.run("db2", "config", "rollback", str(kept[1][-1][0]), "--yes")
