@@ -62,7 +62,7 @@ docs:
 check:
 	@tools/install-packages $(LAB_PACKAGES) check
 	@tools/install-javascript
-	@HOLDFAST_BUILD=$(DIR)/check tools/check $(CHECK)
+	@HOLDFAST_BUILD=$(DIR)/check tools/check $(if $(RESUME),--resume) $(CHECK)
 
 check-full:
 	@tools/install-packages $(LAB_PACKAGES) check deb docs check-full
