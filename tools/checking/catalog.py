@@ -22,14 +22,12 @@ OPTIONS = {
 }
 PRODUCT = ["--stage", *(f"test/{name}" for name in (
     "hf_client", "hf_mariadb_client", "hf_driver_tool", "hf_large_cluster", "holdfastd_next"))]
-# For jobs that only compute. The scheduler weighs a session as one group, so nice alone is not enough.
-LOW_PRIORITY = ["sh", "-c", '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"', "sh"]
 KERNEL_SLOTS = 2
 
 
 def static(full: bool) -> Iterator[Job]:
     for name, tool in (("source", "static-checks"), ("docs", "docs-checks"), ("lint", "lint")):
-        yield Job(f"static/{name}", [*LOW_PRIORITY, f"tools/{tool}"], counted=True, targets={BUILD: PRODUCT})
+        yield Job(f"static/{name}", [f"tools/{tool}"], counted=True, targets={BUILD: PRODUCT})
     if full:
         yield Job("static/all-targets", ["ninja", "-C", str(BUILD)], targets={BUILD: ["all"]})
         yield Job("static/site", ["tools/build-docs"])
@@ -62,7 +60,7 @@ def unit(full: bool) -> Iterator[Job]:
 
 def simulator(full: bool) -> Iterator[Job]:
     def job(name: str, program: str, *arguments: object) -> Job:
-        return Job(f"sim/{name}", [*LOW_PRIORITY, str(BUILD / "sim" / program), *map(str, arguments)],
+        return Job(f"sim/{name}", [str(BUILD / "sim" / program), *map(str, arguments)],
                    targets={BUILD: [f"sim/{program}"]})
 
     if full:
