@@ -1,10 +1,8 @@
 """An instance with a copy on another disk: it is made, waited for, lost, promoted, and made anew."""
 
-import json
-
 from support.world import expect, wait_until, wall_ms
 
-from .copies_family import LOGIN, SOON_S, Family
+from .copies_family import LOGIN, NOT_CONFIRMED, REFUSED, SOON_S, Family
 
 CLUSTER = "native"
 ALONE = ("copy_whose_node_is_silent",)       # it has the default token
@@ -39,9 +37,10 @@ def test_copy_takes_the_place_of_a_lost_disk(world):
         family.wait("orders", "is kept", role="kept", owner=None)
         world.lab.renew(family.lun("orders"))
         refused = family.attempt("online", "orders")
-        expect(refused.rc != 0 and "recopy" in refused.err, f"what was superseded does not serve: {refused}")
-        expect("no changes" in world.cluster.apply(family.yaml()).lower() or
-               family.of("orders-copy")["role"] == "primary", "the file of the first day changes nothing")
+        expect(refused.rc == REFUSED and family.refusal("online", instance="orders") == "is-kept" and
+               "recopy" in refused.err, f"the former primary does not start: {refused}")
+        world.cluster.apply(family.yaml())
+        expect(family.of("orders-copy")["role"] == "primary", "the original file does not undo the promotion")
         refused = family.attempt("apply", "-", "--yes", stdin=family.yaml(["orders"]))
         expect(refused.rc != 0, f"nor is it left without who serves for it: {refused}")
         world.in_node("db2", ["systemctl", "restart", "holdfastd"], timeout=60)
@@ -61,8 +60,9 @@ def test_copy_that_is_lost(world):
     with family.rows() as client:
         family.signal_copy("orders-copy", "STOP")
         wait_until(lambda: family.sql("SELECT count(*) FROM pg_stat_replication") == "0", SOON_S, "it is found silent")
+        wait_until(family.waits_for_copy, SOON_S, "commits wait for the replica")
         rows = client.rows()
-        expect(family.waits_for_copy() and family.of("orders-copy")["safe"], "commits wait for it")
+        expect(family.of("orders-copy")["safe"], "the replica stays synchronized")
         family.copies = "preferred: 1"
         expect(client.rows() == rows, "none is acknowledged")
         world.cluster.apply(family.yaml())
@@ -76,7 +76,8 @@ def test_copy_that_is_lost(world):
     world.cluster.wait_phase("orders", "stranded", deadline_s=SOON_S)
     world.in_node("db2", ["kill", "-KILL", family.stopped])
     refused = family.attempt("promote", "orders-copy")
-    expect(refused.rc != 0 and family.of("orders-copy")["role"] == "copy", f"a person must accept the loss: {refused}")
+    expect(refused.rc == NOT_CONFIRMED and family.of("orders-copy")["role"] == "copy",
+           f"a person must accept the loss: {refused}")
     family.promote_with_loss("orders-copy")
     family.sql("CREATE TABLE after AS SELECT 1")
 
@@ -158,7 +159,8 @@ def test_copy_on_a_new_disk_is_not_taken_for_made(world):
     family.run("online", "orders-copy", "--no-wait")
     family.wait("orders-copy", "is not made any more", made=False)
     refused = family.attempt("promote", "orders-copy")
-    expect("has not been copied to its end" in refused.err, f"it is not promoted: {refused}")
+    expect(refused.rc == REFUSED and family.refusal("promote", instance="orders-copy") == "copy-not-made",
+           f"it is not promoted: {refused}")
     family.put_login()
     family.wait_safe("orders-copy")
 
@@ -183,8 +185,8 @@ def test_copy_never_fills_its_source(world):
     family.copies = ""
     world.cluster.apply(family.yaml(["orders"]), "db1", "--yes")
     wait_until(lambda: world.cluster.instance("orders")["copy"] is None, SOON_S, "it is an instance like any other")
-    expect(family.sql("SELECT count(*) || current_setting('synchronous_standby_names') FROM pg_replication_slots") ==
-           "0", "nothing of the copy is left in its server")
+    left = "SELECT count(*) || current_setting('synchronous_standby_names') FROM pg_replication_slots"
+    wait_until(lambda: family.sql(left) == "0", SOON_S, "the primary has no slot or setting for the replica")
 
 
 def test_copy_that_is_ahead(world):
@@ -206,8 +208,8 @@ def test_copy_that_is_ahead(world):
                          f"rm /tmp/before; echo 1 > {group}/cgroup.kill; echo 0 > {group}/cgroup.freeze")
     kept = family.wait("orders-copy", "is kept", role="kept")
     expect(kept["reason"]["code"] == "copy-ahead", f"it is said to be ahead: {kept['reason']}")
-    wait_until(lambda: "orders-copy" in json.dumps(family.cluster.ask("db3", "status")["warnings"]), SOON_S,
-               "another node warns of it")
+    family.wait_warning("copy-ahead", "orders-copy", node="db3")
+    family.wait_leads("orders")
     expect(family.sql("SELECT count(*) FROM kept") == "0", "its source has lost them, and serves")
 
 
@@ -219,7 +221,7 @@ def test_copy_set_up_with_slips(world):
            "chown -R postgres /mnt/data && umount /mnt"
     world.in_node("db3", late)
     world.cluster.apply(family.yaml(), "db1", "--force", "--yes")
-    wait_until(lambda: "copies.credentials" in family.run("status"), SOON_S, "status says what is wrong")
+    wait_until(lambda: "copies.credentials" in family.run("status"), SOON_S, "status names the key to check")
     kept = family.wait("orders-late", "is kept", role="kept", owner=None)
     expect(kept["reason"]["code"] == "copy-foreign", f"data that is no copy is not removed: {kept['reason']}")
     mended = wall_ms()
@@ -230,7 +232,7 @@ def test_copy_set_up_with_slips(world):
            f"that it waited does not count as the start of its server: {start}")
     family.run("recopy", "orders-late", "--yes")
     family.wait("orders-late", "is made", made=True, phase="online")
-    expect("a copy of it has to make room" in " ".join(family.run("status").split()), "no node is free")
+    family.wait_warning("no-next", "orders")
     family.sql("CREATE TABLE wrong AS SELECT 1")
     flushed = "SELECT count(*) FROM pg_stat_replication WHERE flush_lsn >= '{}'".format(
         family.sql("SELECT pg_current_wal_flush_lsn()"))
@@ -240,9 +242,12 @@ def test_copy_set_up_with_slips(world):
     secret = world.in_node("db2", f"tail -1 {LOGIN} > /tmp/secret; grep -lsFf /tmp/secret /var/log/holdfastd.log "
                                   "/var/log/holdfast/* /proc/[0-9]*/cmdline /run/holdfast/*/*.conf", check=False).out
     expect(not secret, f"the password stands in no log or command line: {secret}")
+    family.wait_safe("orders-copy")
+    happened = _since(family, "orders-copy")
     family.sql("ALTER SYSTEM SET synchronous_commit = local")
     family.sql("SELECT pg_reload_conf()")
     family.wait("orders-copy", "is not safe when commits do not wait", safe=False)
-    family.wait("orders-copy", "says why", stand="out",
-                not_safe="a setting of orders keeps its commits from waiting for copies")
-    wait_until(lambda: "synchronous_commit is neither" in (family.of("orders")["text"] or ""), SOON_S, "and which")
+    wait_until(lambda: (now := family.of("orders-copy"))["stand"] == "out" and now["not_safe"], SOON_S,
+               "status gives a reason")
+    expect("copy-defied" in happened(), f"the reason is a setting of the primary: {happened()}")
+    family.wait_warning("copy-amiss", "orders", "synchronous_commit")

@@ -9,13 +9,6 @@ LIMITS = {"max_worker_processes": 12, "max_wal_senders": 14, "max_prepared_trans
           "max_locks_per_transaction": 128}
 
 
-def _told(family, name, words):
-    def said():
-        return any(w["code"] == "copy-amiss" and w["instance"] == name and words in w["text"]
-                   for w in family.cluster.ask("db1", "status")["warnings"])
-    wait_until(said, SOON_S, f"status warns of {name}: {words}")
-
-
 def _restart_with(family, node, settings):
     for name, value in settings.items():
         family.sql(f"ALTER SYSTEM SET {name} = {value}")
@@ -27,17 +20,17 @@ def test_copy_gets_the_limits_of_its_source(world):
     family = Family(world).begin()
     with family.rows() as client:
         _restart_with(family, "db3", {"max_connections": 60})
-        _told(family, "orders-copy", "its source's max_connections: 60 only")
+        family.wait_warning("copy-amiss", "orders-copy", "max_connections: 60")
         family.sql("CREATE TABLE later ()")
         wait_until(lambda: family.sql("SELECT to_regclass('later')", "orders-copy"), SOON_S, "its replay goes on")
         family.sql("SELECT pg_wal_replay_pause()", "orders-copy")
-        _told(family, "orders-copy", "its replay was paused")
+        family.wait_warning("copy-amiss", "orders-copy", "pg_wal_replay_resume")
         family.sql("SELECT pg_wal_replay_resume()", "orders-copy")
         client.wait_rows(30, SOON_S)
         world.lab.destroy(family.lun("orders"))
         family.wait_leads("orders-copy")
     expect(family.sql("SHOW max_connections") == "60", "it serves with what its source had")
-    _told(family, "orders-copy", "max_connections: 60")
+    family.wait_warning("copy-amiss", "orders-copy", "max_connections: 60")
 
 
 def test_copy_meets_higher_limits_in_its_promotion(world):
@@ -64,7 +57,7 @@ def test_copy_takes_a_new_password(world):
     family = Family(world).begin()
     with family.rows() as client:
         family.sql("ALTER ROLE copier PASSWORD 'another'")
-        _told(family, "orders-copy", "could not log in to its source again")
+        family.wait_warning("copy-amiss", "orders-copy", "copies.credentials")
         family.put_login("another")
         family.run("move", "orders", "db3", "--yes")
         client.wait_rows(30, SOON_S)

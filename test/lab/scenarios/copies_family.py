@@ -1,6 +1,6 @@
 """What the scenarios with copies share: an instance and those that follow it, on native nodes."""
 
-import re
+import json
 from contextlib import contextmanager
 
 from support import database
@@ -20,6 +20,43 @@ MEMBER = """  {name}:
     owners: {{preferred: [{node}]}}
     failure: {{failovers: unlimited, restarts: unlimited}}
 {more}"""
+REFUSED, NOT_CONFIRMED = 1, 10      # exit codes
+CONTROL = """import socket, sys
+with socket.socket(socket.AF_UNIX) as daemon:
+    daemon.connect("/run/holdfast/control.sock")
+    daemon.sendall(sys.argv[1].encode() + b"\\n")
+    print(daemon.makefile().readline())
+"""
+
+
+def refusal(world, node, verb, **fields):
+    """The error code of a control request, or None if it is accepted. The command line does not print the code."""
+    request = json.dumps({"verb": verb, **fields})
+    return json.loads(world.in_node(node, ["python3", "-c", CONTROL, request]).out).get("error", {}).get("code")
+
+
+def accept_loss(cluster, node, name):
+    """Promote with the loss that the dry run reports. The figure can change between the two commands."""
+    def promoted():
+        expect(cluster.attempt(node, "promote", name).rc != 0, "the promotion needs --lose")
+        dry = cluster.attempt(node, "promote", name, "--dry-run", "--json")
+        loss = dry.rc == 0 and data_of(dry)["lose"]
+        return loss and cluster.attempt(node, "promote", name, "--lose", loss).rc == 0
+    wait_until(promoted, SOON_S, "the reported loss is accepted")
+
+
+def data_of(done):
+    answer = json.loads(done.out)
+    return answer.get("data", answer)
+
+
+def wait_warning(cluster, node, code, name, *identifiers):
+    """Wait for a warning about an instance that mentions these settings, commands or objects."""
+    def found():
+        return next((w for w in (cluster.status(node) or {}).get("warnings", [])
+                     if (w["code"], w.get("instance")) == (code, name) and
+                     all(one in json.dumps(w) for one in identifiers)), None)
+    return wait_until(found, SOON_S, f"the warning {code} for {name} {identifiers}")
 
 
 class Family:
@@ -99,11 +136,14 @@ class Family:
     def attempt(self, *argv, **options):
         return self.cluster.attempt(self.cluster.any_member(), *argv, **options)
 
+    def refusal(self, verb, **fields):
+        return refusal(self.world, self.cluster.any_member(), verb, **fields)
+
+    def wait_warning(self, code, name, *identifiers, node=None):
+        return wait_warning(self.cluster, node, code, name, *identifiers)
+
     def promote_with_loss(self, name):
-        def promoted():
-            loss = re.search(r"--lose (?:'([^']+)'|\"([^\"]+)\"|(\S+))", self.attempt("promote", name).err)
-            return loss and self.attempt("promote", name, "--lose", next(filter(None, loss.groups()))).rc == 0
-        wait_until(promoted, SOON_S, "the loss that it shows is taken")
+        accept_loss(self.cluster, self.cluster.any_member(), name)
         self.wait_leads(name)
 
     @contextmanager

@@ -4,10 +4,9 @@ import json
 
 from support.world import expect, wait_until
 
-from .copies_family import SOON_S, Family
+from .copies_family import NOT_CONFIRMED, SOON_S, Family, data_of
 
 CLUSTER = "native"
-PASSING = {"commits-wait", "copy-cut-off", "copy-amiss"}    # a required copy is safe also while it seeks its source
 
 
 def _codes(status):
@@ -15,42 +14,54 @@ def _codes(status):
 
 
 def _nothing_fails(family):
-    done = family.attempt("validate", "--only", "engine,network.virtual-address")
-    expect(" 0 failed, 0 with warnings" in done.out, f"a family fails no check: {done.out}")
+    done = family.attempt("validate", "--only", "engine,network.virtual-address", "--json")
+    summary = data_of(done)["summary"]
+    expect(summary["pass"] and not summary["fail"] and not summary["warn"], f"no check fails or warns: {done.out}")
+
+
+def _wait_plan(family, promotion, replica):
+    expected = [{"instance": "orders", "promotion": promotion, "copy": replica}]
+    wait_until(lambda: data_of(family.attempt("plan", "--json"))["arrays"] == expected, SOON_S,
+               f"the plan has {expected}")
+
+
+def _safe_column(family):
+    """The words in the replica's row of the status table, after name, role and primary."""
+    rows = [line.split() for line in family.run("status").splitlines()]
+    return next([word for word in row[3:] if word.islower()] for row in rows
+                if row[:1] == ["orders-copy"] and row[2:3] == ["orders"])
 
 
 def test_copies_are_drilled_and_their_loss_is_told(world):
     family = Family(world).begin()
     _nothing_fails(family)
-    expect("orders: orders-copy is promoted by itself" in family.attempt("plan").out, "the plan knows the copy")
-    expect("promoted" not in family.run("databases"), "the copy's address is for reading")
+    _wait_plan(family, "itself", "orders-copy")
+    mentions = family.run("databases").count("orders-copy")
     done = family.attempt("drill", "--live", "orders", "--confirm", "orders", "--json", timeout=400)
     steps = json.loads(done.out)["scenarios"]
     expect([(s["name"], s["verdict"]) for s in steps[:2]] == [("swap", "passed"), ("swap-back", "passed")] and
            done.rc == 0 and steps[-1]["lost"] == 0, f"it is swapped with its copy and back: {done}")
     family.wait_safe("orders-copy")
-    status = wait_until(lambda: (now := world.cluster.status()) and not _codes(now) & PASSING and now, SOON_S,
-                        f"no warning of {PASSING}")
-    codes = _codes(status)
-    expect(codes <= {"engine-ended"}, f"nothing else is warned of: {codes}")
-    expect(family.attempt("offline", "orders-copy").rc == 10, "a required copy is not stopped unasked")
+    wait_until(lambda: (now := world.cluster.status()) and _codes(now) <= {"engine-ended"}, SOON_S,
+               "no warning is left except engine-ended")
+    expect(family.attempt("offline", "orders-copy").rc == NOT_CONFIRMED, "a required copy is not stopped unasked")
     family.run("offline", "orders-copy", "--yes")
     family.sql("CREATE TABLE lost ()")
     world.lab.destroy(family.lun("orders"))
     family.wait("orders", "is given up", phase="stranded")
-    loss = world.cluster.ask("db1", "promote", "orders-copy", "--dry-run")["lose"]
+    loss = world.cluster.ask("db1", "promote", "orders-copy", "--dry-run")
     refused = family.attempt("promote", "orders-copy", "--lose", "nothing")
-    expect(loss.startswith("up to ") and refused.rc == 10 and "--lose 'up to " in refused.err,
+    expect(loss["seconds"] and refused.rc == NOT_CONFIRMED and "--lose '" in refused.err,
            f"another figure is refused: {refused}")
     family.run("promote", "orders-copy", "--lose", refused.err.split("--lose '")[1].split("'")[0])
     expect(family.sql("SELECT to_regclass('lost') IS NULL") == "t", "it serves, without that commit")
-    expect("orders-copy is promoted: the address of orders leads to it" in family.run("databases"),
-           "who looks for an address for reading is told")
+    expect(family.run("databases").count("orders-copy") > mentions,
+           "databases adds a note about the promoted replica")
     world.lab.renew(family.lun("orders"))
     _nothing_fails(family)
     family.run("offline", "orders-copy", "--yes")       # it alone is kept, as holdfast-promote(1) says
     refused = family.attempt("apply", "-", "--yes", stdin=family.yaml(["orders"]).replace("required: 1", ""))
-    expect("To keep only orders-copy" in refused.err, f"the way on is named: {refused}")
+    expect(refused.rc != 0 and "holdfast-promote" in refused.err, f"the way on is named: {refused}")
     family.copies = ""
     world.cluster.apply(family.yaml(["orders-copy"]).replace(family.address_of("orders-copy"), family.address), "db1",
                         "--yes")
@@ -61,8 +72,8 @@ def test_copies_are_drilled_and_their_loss_is_told(world):
 def test_copy_that_cannot_run_is_not_counted_on(world):
     """One that is required stays safe, for commits wait; but nothing could be promoted."""
     family = Family(world).begin()
+    running = _safe_column(family)
     world.lab.destroy(family.lun("orders-copy"))
     family.wait("orders-copy", "is given up", phase="stranded", safe=True)
-    expect("yes, but not running" in family.run("status"), "status says both")
-    planned = family.attempt("plan").out
-    expect("orders: it has no copy that runs now" in planned, f"the plan promises nothing: {planned}")
+    wait_until(lambda: len(_safe_column(family)) > len(running), SOON_S, "the status table qualifies its answer")
+    _wait_plan(family, "none", None)

@@ -1,12 +1,10 @@
 """A database at two sites, each a cluster of its own: swapped and back, lost and regained, with a delay."""
 
-import re
-
 from support import database
 from support.client import RowClient
 from support.world import expect, wait_until
 
-from .copies_family import LOGIN, PASSWORD, RULES, SETTINGS, SOON_S
+from .copies_family import LOGIN, PASSWORD, REFUSED, RULES, SETTINGS, SOON_S, accept_loss, data_of, refusal, wait_warning
 
 CLUSTER = "sites"
 HERE, THERE = "db1", "db2"
@@ -74,13 +72,7 @@ def _begin(world):
 
 
 def _promote_with_loss(world, site):
-    def promoted():
-        said = world.cluster.attempt(site, "promote", "orders")
-        expect(said.rc != 0, "it is not promoted without a word of the loss")
-        loss = re.search(r"--lose (?:'([^']+)'|\"([^\"]+)\"|(\S+))", said.err)
-        return loss and world.cluster.attempt(site, "promote", "orders", "--lose",
-                                              next(filter(None, loss.groups()))).rc == 0
-    wait_until(promoted, SOON_S, "the loss that it shows is taken")
+    accept_loss(world.cluster, site, "orders")
     _wait(world, site, "primary")
 
 
@@ -109,11 +101,12 @@ def test_site_is_lost_and_regained(world):
     _swap(world, HERE, THERE)
     _swap(world, THERE, HERE)
     world.cluster.run(HERE, "demote", "orders")
-    wait_until(lambda: "nothing is lost" in world.cluster.attempt(THERE, "promote", "orders", "--dry-run").out,
-               SOON_S, "the other site has heard of the demotion")
+    wait_until(lambda: (dry := world.cluster.attempt(THERE, "promote", "orders", "--dry-run", "--json")).rc == 0 and
+               data_of(dry)["lose"] is None, SOON_S, "the other site has heard of the demotion")
     world.cluster.run(HERE, "promote", "orders")        # taken back: what the other site has heard is not so any more
     refused = world.cluster.attempt(THERE, "promote", "orders")
-    expect(refused.rc != 0 and "demote" in refused.err, f"not while the other site serves: {refused}")
+    expect(refused.rc == REFUSED and refusal(world, THERE, "promote", instance="orders") == "other-site-serves" and
+           "demote" in refused.err, f"not while the other site serves: {refused}")
     _sql(world, HERE, "CREATE TABLE before AS SELECT 1")
     _caught_up(world, THERE, HERE)
     expect(_runs(world, HERE), "a server that runs is seen")
@@ -122,14 +115,15 @@ def test_site_is_lost_and_regained(world):
     _sql(world, THERE, "CREATE TABLE meanwhile AS SELECT * FROM before")
     world.lab.cut(THERE, "public")
     world.lab.power_on(HERE)
-    wait_until(lambda: "other site" in world.cluster.attempt(HERE, "status").out and
-               world.cluster.instance("orders", HERE)["phase"] == "recovering", SOON_S, "it waits, and says why")
+    wait_warning(world.cluster, HERE, "site-unheard", "orders")
+    _wait(world, HERE, "primary", "recovering")
     expect(not _runs(world, HERE), "no server is started without an answer")
     refused = world.cluster.attempt(THERE, "demote", "orders")      # the first site has nothing of meanwhile
-    expect(refused.rc != 0 and "does not follow" in refused.err, f"not while nobody could take its place: {refused}")
+    expect(refused.rc == REFUSED and refusal(world, THERE, "demote", instance="orders") == "site-behind",
+           f"not while nobody could take its place: {refused}")
     world.cluster.run(THERE, "demote", "orders", "--anyway")
     world.lab.heal(THERE, "public")
-    wait_until(lambda: "was demoted" in world.cluster.attempt(HERE, "status").out, SOON_S, "it goes on waiting")
+    wait_warning(world.cluster, HERE, "site-unheard", "orders", "recopy")
     expect(not _runs(world, HERE), "nor while the site that has served since is a copy")
     _promote_with_loss(world, THERE)
     kept = _wait(world, HERE, "kept", "offline")
@@ -139,6 +133,8 @@ def test_site_is_lost_and_regained(world):
     _swap(world, THERE, HERE)
     expect(_sql(world, HERE, "SELECT count(*) FROM meanwhile") == "1", "the first site has all that the other took")
     history = world.cluster.run(HERE, "history")
-    expect("promoted" in history and " days" not in history, f"a promotion is timed from its command: {history}")
+    records = world.cluster.ask(HERE, "history")["records"]
+    expect(any(r["reason"] and r["reason"]["code"] == "site-promoted" for r in records) and " days" not in history,
+           f"a promotion is timed from its command: {history}")
     expect(world.cluster.instance("orders", HERE)["copy"]["wanted"] == 0, "it misses no safe copy")
     _delay(world)
