@@ -16,7 +16,7 @@ def _codes(status):
 def _nothing_fails(family):
     done = family.attempt("validate", "--only", "engine,network.virtual-address", "--json")
     summary = data_of(done)["summary"]
-    expect(summary["pass"] and not summary["fail"] and not summary["warn"], f"no check fails or warns: {done.out}")
+    expect(summary["pass"] and not summary["fail"] and not summary["warning"], f"no check fails or warns: {done.out}")
 
 
 def _wait_plan(family, promotion, replica):
