@@ -70,7 +70,7 @@ static const char *why_not(const char *what)
 
 static bool is_of_copies(uint16_t reason)
 {
-    return reason >= HF_REASON_COPY_SAFE && reason <= HF_REASON_ASKS_SITE;
+    return reason >= HF_REASON_COPY_SAFE && reason <= HF_REASON_SWITCHOVER_UNDONE;
 }
 
 static void look(struct found *found, uint64_t times, const char *kind, const char *word)

@@ -478,6 +478,9 @@ void sim_driver_answer(struct sim_world *world, const struct sim_event *event)
         .took_ms = (uint32_t)((world->now - pending->begun) / SIM_MS),
         .generation = pending->found,
         .preempted = pending->key,
+        .position = pending->step == HF_STEP_ENGINE_STOP
+                        ? sim_family_position(world, pending->instance)
+                        : 0,
         .text = pending->status == HF_STEP_ENGINE_EXIT ? "FATAL: could not start" : NULL};
     struct sim_real *real = &node->real[pending->instance];
     bool started = pending->step == HF_STEP_ENGINE_START && answer.step.status == HF_STEP_OK;

@@ -43,6 +43,7 @@ struct sim_server {
     uint8_t told;      /* whom its stream wants it to wait for */
     uint64_t id, source_id, incarnation;
     uint32_t said;
+    uint64_t position; /* last reported in a switchover */
     uint64_t kept_up_us[HF_MEMBERS_MAX];
     struct hf_copy_step main, side; /* of the steps under way */
     uint64_t edition;
@@ -81,6 +82,8 @@ void sim_array_lies(struct sim_world *world, uint16_t i);
 /* family_steps.c. Begin: true = that was all. */
 bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action *action);
 void sim_family_effect(struct sim_world *world, struct sim_pending *pending);
+/* The log position that drivers report for a member; 0 for any other instance. */
+uint64_t sim_family_position(const struct sim_world *world, uint16_t i);
 void sim_family_streams(struct sim_world *world);
 
 /* family_plan.c */

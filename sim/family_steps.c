@@ -173,6 +173,22 @@ static void start(struct sim_world *world, struct sim_pending *pending)
         take_writes(world, pending->node, pending->instance);
 }
 
+uint64_t sim_family_position(const struct sim_world *world, uint16_t i)
+{
+    return sim_is_member(world, i) ? sim_log_rows(&world->family->member[i].log) + 1u : 0;
+}
+
+/* A clean shutdown sends the rest of the log to the connected replicas. */
+static void send_rest(struct sim_family *family, const struct sim_server *server, uint16_t i)
+{
+    for (unsigned k = 0; k < family->count; k++) {
+        struct sim_member *replica = &family->member[k];
+        if (server->connected >> k & 1 && replica->edition && !replica->cut &&
+            sim_log_within(&replica->log, &family->member[i].log))
+            replica->log = family->member[i].log;
+    }
+}
+
 void sim_family_effect(struct sim_world *world, struct sim_pending *pending)
 {
     uint8_t n = pending->node;
@@ -186,6 +202,8 @@ void sim_family_effect(struct sim_world *world, struct sim_pending *pending)
                          hf_copy_leader(hf_core_state(world->node[n].core), i) == i;
     if (pending->step == HF_STEP_ADDRESS_DOWN && server->side.silence)
         real->ready = false;
+    if (pending->step == HF_STEP_ENGINE_STOP)
+        send_rest(world->family, server, i);
     if (pending->step == HF_STEP_ENGINE_START && real->engine)
         start(world, pending);
     if (pending->step == HF_STEP_PROMOTE && (!real->engine || !sim_disk_works(world, n, i)))
@@ -230,10 +248,12 @@ static uint32_t of_copy(const struct sim_world *world, uint8_t n, uint16_t i)
     return copy->log_gone ? HF_SAID_LOG_GONE : 0;
 }
 
-static void answer(struct sim_world *world, uint8_t n, uint64_t id, uint8_t status, uint32_t said)
+static void answer(struct sim_world *world, uint8_t n, uint64_t id, uint8_t status, uint32_t said,
+                   uint64_t position)
 {
     struct hf_event event = {.type = HF_EVENT_STEP};
-    event.step = (struct hf_event_step){.id = id, .more = true, .status = status, .found = said};
+    event.step = (struct hf_event_step){
+        .id = id, .more = true, .status = status, .found = said, .position = position};
     sim_step(world, n, &event);
 }
 
@@ -245,16 +265,18 @@ static void streams_of(struct sim_world *world, uint8_t n, uint16_t i)
     if (server->source_id && server->source_id == core->local[i].copy.source_id &&
         !sim_disk_hangs(world, n, leader))
         answer(world, n, server->source_id,
-               sim_disk_seen(world, n, leader) ? HF_STEP_OK : HF_STEP_DISK_IO, 0);
+               sim_disk_seen(world, n, leader) ? HF_STEP_OK : HF_STEP_DISK_IO, 0, 0);
     if (!world->node[n].daemon || !server->id || server->id != core->local[i].copy.id ||
         !sim_server_runs(world, n, i))
         return;
     uint32_t said =
         server->role == HF_COPY_PRIMARY ? of_primary(world, n, i) : of_copy(world, n, i);
-    if (said == server->said)
+    uint64_t position = hf_copy_switchover(&core->state, i) ? sim_family_position(world, i) : 0;
+    if (said == server->said && position == server->position)
         return;
+    server->position = position;
     server->said = said;
-    answer(world, n, server->id, HF_STEP_OK, said);
+    answer(world, n, server->id, HF_STEP_OK, said, position);
 }
 
 void sim_family_streams(struct sim_world *world)

@@ -201,6 +201,32 @@ static void site_lost_in_promotion(struct sim_world *world, unsigned variant)
     pass(world, 30000);
 }
 
+/* The replica is disconnected just before a switchover and lacks the primary's last row. In odd
+ * variants the primary's node also fails while it stops. */
+static void switchover_rolls_back(struct sim_world *world, unsigned variant)
+{
+    uint8_t owner = member(world, PRIMARY)->owner, asked = member(world, COPY)->owner;
+    world->family->member[COPY].cut = true;
+    sim_family_work(world);
+    (void)sim_ask(world, asked, HF_VERB_PROMOTE, COPY, HF_NODE_NONE, NULL);
+    for (unsigned ms = 0; ms < 400 && !hf_copy_switchover(sim_state_of(world), COPY); ms++)
+        pass(world, 1);
+    if (!hf_copy_switchover(sim_state_of(world), COPY))
+        sim_violation(world, "setup: no switchover has begun");
+    if (variant % 2)
+        sim_power_off(world, owner);
+    pass(world, 30000);
+    if (member(world, PRIMARY)->copy.role != HF_COPY_PRIMARY ||
+        member(world, PRIMARY)->phase != HF_ONLINE)
+        sim_violation(world, "I12: a switchover to a replica that lacks rows was not rolled back");
+    world->family->member[COPY].cut = false;
+    pass(world, 10000);
+    ask(world, asked, HF_VERB_PROMOTE, COPY, HF_NODE_NONE);
+    pass(world, 10000);
+    if (member(world, COPY)->copy.role != HF_COPY_PRIMARY)
+        sim_violation(world, "I12: a switchover to a replica that has all rows failed");
+}
+
 /* Of two copies one is enough, and each in turn is cut off while it is the one. */
 static void spare_copy_waits(struct sim_world *world, unsigned variant)
 {
@@ -266,7 +292,8 @@ unsigned sim_family_stories(struct sim_world *world)
                    {"the last daemon is behind", last_daemon_behind},
                    {"the last daemon is forced", last_daemon_forced},
                    {"the copy fails everywhere", copy_fails_everywhere},
-                   {"the site is lost in a promotion", site_lost_in_promotion}};
+                   {"the site is lost in a promotion", site_lost_in_promotion},
+                   {"a switchover rolls back", switchover_rolls_back}};
     for (unsigned variant = 0; variant < VARIANTS; variant++) {
         for (unsigned s = 0; s < sizeof(stories) / sizeof(stories[0]); s++) {
             if (goes_wrong(world, stories[s].name, stories[s].tell, variant))

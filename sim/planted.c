@@ -123,6 +123,7 @@ static const struct directed {
     {HF_PLANT_PROMOTED_UNASKED, sim_families},
     {HF_PLANT_NAMED_BEFORE_LEFT, sim_families},
     {HF_PLANT_SITE_NOT_ASKED, sim_families},
+    {HF_PLANT_SWITCHOVER_UNVERIFIED, sim_families},
 };
 
 #define DIRECTED (sizeof(directed) / sizeof(directed[0]))

@@ -2,6 +2,8 @@
 #ifndef HF_BASE_FAMILY_H
 #define HF_BASE_FAMILY_H
 
+#include <stdint.h>
+
 #define HF_MEMBERS_MAX 4u
 
 enum hf_copy_role {
@@ -33,7 +35,11 @@ enum hf_copy_data {
 #define HF_SAID_AHEAD (1u << 18)            /* which its source had, and lost in a crash */
 #define HF_SAID_FOREIGN (1u << 19)          /* its disk holds what is no copy of its source */
 #define HF_SAID_SOURCE_GONE (1u << 20)      /* the primary's disk does not answer its node */
+#define HF_SAID_VERIFIES (1u << 21)         /* its daemon reports positions in a switchover */
 _Static_assert(HF_MEMBERS_MAX <= 4, "four bits for each thing that is said of members");
+
+/* The final log position of a primary that did not shut down cleanly. No replica reaches it. */
+#define HF_POSITION_UNKNOWN UINT64_MAX
 
 /* So begins the text of a start that gets no further by itself. */
 #define HF_COPY_WAITS "it waits for "

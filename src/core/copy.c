@@ -38,6 +38,13 @@ enum hf_copy_role hf_copy_acts_as(const struct hf_state *state, uint16_t i)
     return waits ? HF_COPY_FOLLOWS : (enum hf_copy_role)copy->role;
 }
 
+uint64_t hf_copy_switchover(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_copy_state *lead = &state->instances[hf_copy_leader(state, i)].copy;
+    bool target = lead->turn == HF_TURN_GIVES_WAY && lead->planned && lead->successor == i;
+    return target ? lead->turn_order : 0;
+}
+
 uint8_t hf_copy_awaited(const struct hf_state *state, uint16_t i)
 {
     uint16_t members[HF_MEMBERS_MAX];

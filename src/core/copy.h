@@ -98,6 +98,8 @@ unsigned hf_copy_members(const struct hf_state *state, uint16_t instance,
                          uint16_t ret[HF_MEMBERS_MAX]);
 /* As what it is to run now: a promotion counts once it is durable. */
 enum hf_copy_role hf_copy_acts_as(const struct hf_state *state, uint16_t instance);
+/* The turn_order of the switchover that is about to promote this replica; 0 = none. */
+uint64_t hf_copy_switchover(const struct hf_state *state, uint16_t instance);
 /* Set of the members for which the primary is to wait; how many it is to have of them. */
 uint8_t hf_copy_awaited(const struct hf_state *state, uint16_t instance);
 unsigned hf_copy_wanted(const struct hf_state *state, uint16_t instance);

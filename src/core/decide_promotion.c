@@ -17,7 +17,8 @@
 #include "core/node_set.h"
 #include "core/request.h"
 
-#define MARGIN_MS 2000u /* beyond the time in which a node without quorum has stopped */
+#define MARGIN_MS 2000u   /* beyond the time in which a node without quorum has stopped */
+#define CATCH_UP_MS 5000u /* for the replica to apply the last record of a stopped primary */
 
 static bool is_ready(const struct hf_family *f, uint16_t i)
 {
@@ -165,15 +166,43 @@ static bool promote(const struct hf_family *f)
     return f->lead->copy.forced ? let_serve(f, &change) : hf_family_propose(f, &change, false);
 }
 
+static bool stay(const struct hf_family *f, enum hf_reason_code code)
+{
+    struct hf_change change =
+        hf_family_change(f->leader, HF_COPY_STAY, code, f->lead->copy.successor);
+    return hf_family_propose(f, &change, false);
+}
+
+/* The safe set covers only commits that waited for the replica. A switchover must keep the others
+ * too, so the replica has to apply the primary's last record. If an older daemon takes part, there
+ * are no positions to compare and the safe set alone decides. */
+static bool finish_switchover(const struct hf_family *f)
+{
+    const struct hf_gave_way *gave = &f->core->gave_way[f->leader];
+    const struct hf_report *replica = hf_family_report(f, f->lead->copy.successor);
+    if (gave->order != f->lead->copy.turn_order)
+        return stay(f, HF_REASON_SWITCHOVER_UNDONE);
+    if (!gave->position)
+        return gave->unverifiable ? promote(f) : stay(f, HF_REASON_SWITCHOVER_UNDONE);
+    if (replica &&
+        (!(replica->copy_said & HF_SAID_VERIFIES) || replica->copy_position >= gave->position))
+        return promote(f);
+    if (f->core->now_ms >= gave->position_ms + CATCH_UP_MS)
+        return stay(f, HF_REASON_SWITCHOVER_UNDONE);
+    hf_wake_at(f->core, gave->position_ms + CATCH_UP_MS);
+    return false;
+}
+
 bool hf_decide_turn(const struct hf_family *f)
 {
     struct hf_change change =
         hf_family_change(f->leader, HF_COPY_GO, HF_REASON_NONE, HF_INSTANCE_NONE);
     if (f->lead->copy.turn == HF_TURN_PROMOTED)
         return hf_is_durable(f->core, f->root->order) && let_serve(f, &change);
-    if (!is_called_off(f))
-        return has_given_way(f) && promote(f);
-    change =
-        hf_family_change(f->leader, HF_COPY_STAY, HF_REASON_PROMOTION_OFF, f->lead->copy.successor);
-    return hf_family_propose(f, &change, false);
+    if (is_called_off(f))
+        return stay(f, HF_REASON_PROMOTION_OFF);
+    if (!has_given_way(f))
+        return false;
+    return f->lead->copy.planned && !HF_PLANTED(SWITCHOVER_UNVERIFIED) ? finish_switchover(f)
+                                                                       : promote(f);
 }

@@ -108,6 +108,7 @@ struct hf_event_step {
         uint64_t place;          /* heartbeat: where it stands on the disk */
         uint64_t silent_ms; /* heartbeat watch: see enum hf_step; key watch: it rests so long */
     };
+    uint64_t position; /* copies: log applied by a replica; engine stop: the final position */
     bool mounted, address_up, engine_running, key_held; /* inspect */
     const char *text;                                   /* what the driver said, or NULL */
 };

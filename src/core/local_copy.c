@@ -84,6 +84,8 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
     ret.silence = step == HF_STEP_ADDRESS_DOWN && local->kill && local->engine_up;
     if (step == HF_STEP_ENGINE_START || step == HF_STEP_COPIES) {
         local->copy.subject = subject(core, i, ret.role);
+        local->copy.switchover = hf_copy_switchover(&core->state, i);
+        local->copy.position = 0;
         say(local, 0);
     }
     bool begins =
@@ -105,7 +107,8 @@ static void watch_copies(struct hf_core *core, uint16_t i, uint8_t role)
     struct hf_local *local = &core->local[i];
     if (role == HF_COPY_PRIMARY && may_be_outdated(core, i))
         return; /* its server is let off nobody */
-    if (local->copy.subject != subject(core, i, role) || role == HF_COPY_NONE)
+    if (local->copy.subject != subject(core, i, role) || role == HF_COPY_NONE ||
+        local->copy.switchover != hf_copy_switchover(&core->state, i))
         hf_emit_cancel(core, &local->copy.id);
     if (local->copy.id || role == HF_COPY_NONE || !may_begin(core, local))
         return;
@@ -220,6 +223,12 @@ void hf_local_copy_started(struct hf_core *core, uint16_t i, const struct hf_eve
         say(&core->local[i], (uint32_t)step->found);
 }
 
+void hf_local_copy_stopped(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
+{
+    core->local[i].copy.switchover = core->state.instances[i].copy.turn_order;
+    core->local[i].copy.position = step->position;
+}
+
 void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
 {
     struct hf_local *local = &core->local[i];
@@ -229,6 +238,10 @@ void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_
         return;
     if (id == &local->copy.id) {
         say(local, ok && step->more ? (uint32_t)step->found : 0);
+        if (ok && local->copy.switchover && step->position > local->copy.position) {
+            local->copy.position = step->position;
+            local->report = true;
+        }
         if (ok && step->found >= HF_SAID_OTHER_SITE)
             hf_keep_text(local->text, step->text);
     } else {
@@ -273,8 +286,14 @@ void hf_local_copy_report(const struct hf_core *core, uint16_t i, struct hf_repo
     report->copy_said = local->copy.said | (local->copy.source_gone ? HF_SAID_SOURCE_GONE : 0);
     if (local->copy.source_gone && !(report->flags & HF_REPORT_EARLY))
         report->noticed_ms = core->wall_ms;
-    if (copy->turn == HF_TURN_GIVES_WAY && has_given_way(local))
+    if (copy->turn == HF_TURN_GIVES_WAY && has_given_way(local)) {
+        bool stopped_here = local->copy.switchover == copy->turn_order;
         report->gave_way = copy->turn_order;
+        report->copy_position = stopped_here ? local->copy.position : HF_POSITION_UNKNOWN;
+    } else if (copy->role == HF_COPY_FOLLOWS) {
+        report->copy_said |= HF_SAID_VERIFIES;
+        report->copy_position = local->copy.switchover ? local->copy.position : 0;
+    }
 }
 
 void hf_local_copy_told(struct hf_core *core, uint8_t node, const struct hf_report *report)
@@ -283,6 +302,13 @@ void hf_local_copy_told(struct hf_core *core, uint8_t node, const struct hf_repo
     if (report->gave_way && report->gave_way != gave->order)
         *gave = (struct hf_gave_way){.order = report->gave_way};
     gave->nodes = report->gave_way ? gave->nodes | hf_bit(node) : gave->nodes & ~hf_bit(node);
+    if (!report->gave_way || report->copy_position == HF_POSITION_UNKNOWN)
+        return;
+    gave->unverifiable |= !report->copy_position;
+    if (report->copy_position > gave->position) {
+        gave->position = report->copy_position;
+        gave->position_ms = core->now_ms;
+    }
 }
 
 void hf_local_copy_decided(struct hf_core *core, const struct hf_change *change)

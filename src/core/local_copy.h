@@ -16,6 +16,8 @@ void hf_local_copy_unwatch(struct hf_core *core, uint16_t i);
 void hf_local_copy_adopted(struct hf_core *core, uint16_t i);
 void hf_local_promoted(struct hf_core *core, uint16_t i, const struct hf_event_step *step);
 void hf_local_copy_started(struct hf_core *core, uint16_t i, const struct hf_event_step *step);
+/* Records the final log position after a planned stop. */
+void hf_local_copy_stopped(struct hf_core *core, uint16_t i, const struct hf_event_step *step);
 /* An answer that may be of one of its streams. */
 void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_step *step);
 

@@ -115,6 +115,8 @@ static void removed(struct hf_core *core, uint16_t i, enum hf_step kind,
         local->kill = true;
         return;
     }
+    if (kind == HF_STEP_ENGINE_STOP)
+        hf_local_copy_stopped(core, i, step);
     if (kind == HF_STEP_RELEASE) {
         /* A disk that does not answer cannot be written either; its key goes with the next owner.
          */

@@ -53,6 +53,7 @@ static const struct hf_field report_rows[] = {
     HF_U32(R, 65, copy_said),
     HF_U64(R, 66, copy_order),
     HF_U64(R, 67, gave_way),
+    HF_U64(R, 68, copy_position),
 };
 HF_TABLE(hf_table_report, R, report_rows);
 #undef R

@@ -122,6 +122,7 @@ struct hf_report {
     uint32_t copy_said;         /* of a member of a family: HF_SAID_*, */
     uint64_t copy_order;        /* and of what (local_copy.c) */
     uint64_t gave_way;          /* nothing of it serves here, since it was told so (turn_order) */
+    uint64_t copy_position;     /* in a switchover: final (primary) or applied (replica) */
 };
 
 /* The first record of a snapshot. */

@@ -94,12 +94,16 @@ struct hf_local_copy {
     uint64_t id, source_id, retry_ms;
     uint64_t source_ok_ms; /* the primary's disk answered */
     uint64_t forced_epoch; /* of the root: in it a person has done without a majority */
+    uint64_t switchover;   /* turn_order of the switchover that position belongs to; 0 = none */
+    uint64_t position;     /* see hf_report.copy_position */
     bool source_fails, source_gone;
 };
 
 /* Who has said that nothing of a leader that gives way serves there. */
 struct hf_gave_way {
     uint64_t order, nodes;
+    uint64_t position, position_ms; /* final log position (0 = none), and when it was reported */
+    bool unverifiable;              /* an older daemon, or the engine, cannot report positions */
 };
 
 struct hf_local {

@@ -312,7 +312,10 @@
       "one that stays, or take them out of the file, too")                                         \
     X(CONFIG_NO_PRIMARY, "config-no-primary",                                                      \
       "%i is not the primary, and needs copies.site; 'holdfast promote %i' first")                 \
-    X(ASKS_SITE, "asks-other-site", "it is started anew, and asks the other site before it serves")
+    X(ASKS_SITE, "asks-other-site",                                                                \
+      "it is started anew, and asks the other site before it serves")                              \
+    X(SWITCHOVER_UNDONE, "switchover-rolled-back",                                                 \
+      "the switchover was rolled back: %i did not confirm the primary's last log record")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,

@@ -14,7 +14,7 @@
 #include "daemon/words/reply.h"
 
 #define SETTLE_S 3u
-#define AT_ONCE 64u /* members in a message: each takes less than 900 bytes */
+#define AT_ONCE 32u /* members in a message: each takes less than 1800 bytes */
 
 static const char magic[4] = {'H', 'F', 'C', 'F'};
 
@@ -59,10 +59,27 @@ static void put_progress(json_t *json, const struct hf_driver_copies *said, cons
     put(json, "source_position", said->source_position);
 }
 
+static void put_readiness(json_t *json, const struct hf_driver_copies *said)
+{
+    put(json, "rules_sum", said->rules_sum);
+    put(json, "settings_sum", said->settings_sum);
+    if (said->applied) {
+        put(json, "unapplied", said->unapplied);
+        put(json, "apply_lag_ms", said->apply_lag_ms);
+        (void)json_object_set_new(json, "readers_block", json_boolean(said->readers_block));
+    }
+    if (said->unprotected[0])
+        (void)json_object_set_new(json, "unprotected", hf_control_text(said->unprotected));
+    if (said->not_replicated[0])
+        (void)json_object_set_new(json, "not_replicated", hf_control_text(said->not_replicated));
+}
+
 static bool is_news(const json_t *now, const json_t *told)
 {
     const char *key = NULL;
     json_t *value = NULL;
+    if (json_object_size(now) != json_object_size(told))
+        return true;
     json_object_foreach((json_t *)(uintptr_t)now, key, value)
     {
         if (strcmp(key, "at_ms") != 0 && strcmp(key, "heard_ms") != 0 &&
@@ -91,6 +108,7 @@ bool hf_figures_note(struct hf_figures *figures, const struct hf_state *state, u
     bool same =
         hf_figure(before, "edition") == now->copy.edition && hf_figure(before, "role") == role;
     put_progress(json, said, same ? before : NULL, role == HF_COPY_FOLLOWS);
+    put_readiness(json, said);
     put(json, "at_ms", wall_ms);
     put(json, "rested_ms", said->rested_ms);
     put(json, "role", role);

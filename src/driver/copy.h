@@ -28,6 +28,9 @@ struct hf_driver_copy {
     char also[48];         /* address up, down, announce, keep: a second one; "" = none */
     char former[64];       /* who led before: its clients are told, too */
     bool silence;          /* address down: its engine gets the kill first */
+    /* This replica is the target of a switchover: its stream ends readers that block replay, and
+     * reports every change of `applied` at once. */
+    bool switchover;
 };
 
 /* A copy that streams tries its login so often: it needs it at its source's next takeover. */
@@ -44,6 +47,28 @@ static inline bool hf_copy_is_held(uint64_t since_ms, uint64_t now_ms)
     return now_ms >= since_ms + HF_COPY_HELD_MS && now_ms < since_ms + HF_COPY_HELD_MOST_MS;
 }
 
+#define HF_COPY_SWITCHOVER_LOOK_MS 5u
+#define HF_COPY_LIST_MAX 160u
+
+/* Measures how long received log waits until it is applied. Starts zeroed. */
+struct hf_apply_timer {
+    uint64_t position, since_ms, last_ms;
+};
+
+/* Call at every poll; returns apply_lag_ms. */
+static inline uint64_t hf_apply_lag_ms(struct hf_apply_timer *timer, uint64_t received,
+                                       uint64_t applied, uint64_t now_ms)
+{
+    uint64_t waited_ms = timer->position ? now_ms - timer->since_ms : 0;
+    if (applied >= received) {
+        *timer = (struct hf_apply_timer){0};
+        return 0;
+    }
+    if (applied >= timer->position)
+        *timer = (struct hf_apply_timer){received, now_ms, waited_ms};
+    return waited_ms > timer->last_ms ? waited_ms : timer->last_ms;
+}
+
 /* HF_OP_ENGINE_COPIES: when `said` has changed, at each look while one is `held`, and every second.
  * The text says what is amiss. */
 struct hf_driver_copies {
@@ -58,6 +83,17 @@ struct hf_driver_copies {
     uint64_t transactions; /* that have written, so far; of a copy: as far as it has applied them */
     uint64_t applied_ms; /* of a copy, wall clock of its source: the last commit that it applied */
     uint64_t heard_ms;   /* wall clock: it last had all that its source had; 0 = not known */
+    /* Replica: how far the log is applied, in a unit of the engine's choice that only grows.
+     * HF_OP_ENGINE_STOP of a primary: the value that a replica reaches with the last record, or
+     * HF_POSITION_UNKNOWN. 0 = the engine does not report it. */
+    uint64_t applied;
+    uint64_t unapplied;    /* replica: bytes received and not yet applied */
+    uint64_t apply_lag_ms; /* replica: how long received log waits until it is applied */
+    bool readers_block;    /* replica: replay waits for readers, which a switchover ends */
+    uint64_t rules_sum, settings_sum; /* checksums of access rules and settings; 0 = not known */
+    /* Primary: lists such as "database app (synchronous_commit=local)"; "" = none. */
+    char unprotected[HF_COPY_LIST_MAX];    /* a promotion can lose their commits: a warning */
+    char not_replicated[HF_COPY_LIST_MAX]; /* never reach a replica, by design: a note */
     struct {
         bool streams;
         uint64_t behind;      /* bytes of log that it lacks, */

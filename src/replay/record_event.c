@@ -19,19 +19,22 @@ _Static_assert(HF_EVENT_TYPES <= TYPE_MASK, "the type of an event fits its bits"
 #define STEP_ENGINE 8u
 #define STEP_KEY 16u
 #define STEP_TEXT 32u
+#define STEP_POSITION 64u
 
 static void put_step(struct hf_writer_buf *out, const struct hf_event_step *step)
 {
     unsigned flags = (step->more ? STEP_MORE : 0) | (step->mounted ? STEP_MOUNTED : 0) |
                      (step->address_up ? STEP_ADDRESS : 0) |
                      (step->engine_running ? STEP_ENGINE : 0) | (step->key_held ? STEP_KEY : 0) |
-                     (step->text ? STEP_TEXT : 0);
+                     (step->text ? STEP_TEXT : 0) | (step->position ? STEP_POSITION : 0);
     hf_write_u8(out, (uint8_t)flags);
     hf_write_u8(out, step->status);
     hf_put_varint(out, step->id);
     hf_put_varint(out, step->took_ms);
     hf_put_varint(out, step->generation);
     hf_put_varint(out, step->found);
+    if (step->position)
+        hf_put_varint(out, step->position);
     if (step->text) {
         hf_put_varint(out, strlen(step->text) + 1);
         hf_write_bytes(out, step->text, strlen(step->text) + 1);
@@ -53,6 +56,7 @@ static bool get_step(struct hf_reader_buf *in, struct hf_event_step *step)
     step->took_ms = (uint32_t)hf_get_varint(in);
     step->generation = (uint32_t)hf_get_varint(in);
     step->found = hf_get_varint(in);
+    step->position = flags & STEP_POSITION ? hf_get_varint(in) : 0;
     if (!(flags & STEP_TEXT))
         return true;
     uint64_t length = hf_get_varint(in);

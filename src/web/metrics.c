@@ -46,6 +46,9 @@ static const struct field of_copy[] = {
 static const struct field of_lag[] = {
     {"copy_lag_bytes", "bytes", 1, "Log of its source that the copy lacks."},
     {"copy_lag_seconds", "ms", 1000, "Since the copy last had all that its source had."},
+    {"copy_apply_lag_bytes", "apply_bytes", 1,
+     "Log that the replica received and has not applied."},
+    {"copy_apply_lag_seconds", "apply_ms", 1000, "How long received log waits to be applied."},
 };
 
 static const struct field of_primary[] = {

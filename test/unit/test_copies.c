@@ -519,12 +519,60 @@ static void what_was_kept_is_discarded_only_by_its_name(void **unused)
     HAS(ask(HF_CONTROL_RECOPY, MSGBOX, "msgbox", false), "code", "waits-for");
 }
 
+static void a_switchover_needs_a_replica_that_keeps_up(void **unused)
+{
+    (void)unused;
+    struct hf_driver_copies replica = {.applied = 1, .unapplied = 4096, .apply_lag_ms = 40000};
+    now_ms += 10000;
+    tell(COPY, replica, "");
+    assert_string_equal(str(ask(HF_CONTROL_PROMOTE, COPY, "", false), "code"), "copy-cut-off");
+    replica.streams = true;
+    tell(COPY, replica, "");
+    assert_string_equal(str(ask(HF_CONTROL_PROMOTE, COPY, "", false), "code"), "copy-apply-lag");
+    const json_t *lag = json_object_get(json_object_get(instance("standby"), "copy"), "lag");
+    assert_int_equal(hf_figure(lag, "apply_bytes"), 4096);
+    assert_int_equal(hf_figure(lag, "apply_ms"), 40000);
+    assert_non_null(warning("copy-apply-lag"));
+    state->spec.instances[COPY].copies.delay_ms = 60000;
+    assert_null(warning("copy-apply-lag"));
+    replica.readers_block = true;
+    tell(COPY, replica, "");
+    assert_null(ask(HF_CONTROL_PROMOTE, COPY, "", false));
+    replica.unapplied = 1u << 30;
+    tell(COPY, replica, "");
+    assert_string_equal(str(ask(HF_CONTROL_PROMOTE, COPY, "", false), "code"), "copy-apply-lag");
+}
+
+static void what_a_promotion_loses_is_reported(void **unused)
+{
+    (void)unused;
+    tell(COPY, (struct hf_driver_copies){.streams = true, .rules_sum = 1, .settings_sum = 1}, "");
+    tell(MSGBOX,
+         (struct hf_driver_copies){.unprotected = "database app",
+                                   .not_replicated = "slot cdc",
+                                   .rules_sum = 2,
+                                   .settings_sum = 2},
+         "");
+    HAS(warning("copy-unprotected"), "text", "database app");
+    assert_non_null(warning("copy-rules-differ"));
+    const json_t *caveats = json_object_get(ask(HF_CONTROL_PROMOTE, COPY, "", true), "caveats");
+    assert_int_equal(json_array_size(caveats), 4);
+    HAS(by(caveats, "code", "not-replicated"), "text", "slot cdc");
+    tell(MSGBOX, (struct hf_driver_copies){.rules_sum = 1}, "");
+    assert_int_equal(json_array_size(keep(hf_copies_caveats(input(), COPY))), 0);
+    assert_int_equal(json_array_size(keep(hf_status_warnings_json(input()))), 0);
+    state->spec.instances[MSGBOX].possible = 1u << DB3;
+    assert_non_null(warning("copy-cannot-watch"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_family_at_rest),
+        TEST(a_switchover_needs_a_replica_that_keeps_up),
+        TEST(what_a_promotion_loses_is_reported),
         TEST(figures_are_told_when_they_change_or_age),
         TEST(a_copy_that_is_down_is_no_outage),
         TEST(commits_wait_for_a_required_copy),

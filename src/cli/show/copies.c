@@ -12,13 +12,14 @@ static bool is(const json_t *copy, const char *role)
 }
 
 /* "0", "12.4 MiB, 3 s" */
-static void lag_text(const json_t *lag, char *text, size_t room)
+static void lag_text(const json_t *lag, const char *bytes_key, const char *ms_key, char *text,
+                     size_t room)
 {
-    int64_t bytes = hf_json_int(lag, "bytes"), ms = hf_json_int(lag, "ms");
+    int64_t bytes = hf_json_int(lag, bytes_key), ms = hf_json_int(lag, ms_key);
     char amount[32] = "";
     if (bytes >= 1 << 20)
         (void)snprintf(amount, sizeof(amount), "%.1f MiB", (double)bytes / (1 << 20));
-    else if (json_is_integer(json_object_get(lag, "bytes")))
+    else if (json_is_integer(json_object_get(lag, bytes_key)))
         (void)snprintf(amount, sizeof(amount), bytes ? "%d KiB" : "%d",
                        (int)((bytes + 1023) / 1024));
     (void)snprintf(text, room, "%s%s%s", amount, amount[0] && ms >= 1000 ? ", " : "",
@@ -55,21 +56,35 @@ static void show_member(const json_t *instance, const json_t *copy, struct hf_ta
             delay_ms ? ", later by " : "", delay_ms ? hf_time_period(delay_ms).text : "");
     hf_table_cell(table, HF_PLAIN, text);
     show_safety(copy, strcmp(hf_json_str(instance, "phase"), "online") == 0, table);
-    lag_text(json_object_get(copy, "lag"), text, sizeof(text));
+    lag_text(json_object_get(copy, "lag"), "bytes", "ms", text, sizeof(text));
     hf_table_cell(table, HF_PLAIN, text);
+    lag_text(json_object_get(copy, "lag"), "apply_bytes", "apply_ms", text, sizeof(text));
+    hf_table_cell(table, HF_PLAIN, text);
+}
+
+static void show_caveats(const json_t *instance, const struct hf_terminal *terminal,
+                         struct hf_strbuf *out)
+{
+    const json_t *caveats = json_object_get(json_object_get(instance, "copy"), "caveats");
+    for (size_t k = 0; k < json_array_size(caveats); k++) {
+        char text[512];
+        (void)snprintf(text, sizeof(text), "%s: %s", hf_json_str(instance, "name"),
+                       hf_json_str(json_array_get(caveats, k), "text"));
+        hf_terminal_wrap(terminal, out, 0, 2, text);
+    }
 }
 
 void hf_show_copies(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out)
 {
     static const struct hf_table_column columns[] = {
-        {"COPIES", 0}, {"ROLE", 0}, {"FOLLOWS", 1}, {"SAFE", 0}, {"BEHIND", 2}};
+        {"COPIES", 0}, {"ROLE", 0}, {"FOLLOWS", 1}, {"SAFE", 0}, {"BEHIND", 2}, {"UNAPPLIED", 2}};
     struct hf_table *table = NULL;
     size_t i = 0;
     json_t *instance = NULL;
     json_array_foreach(json_object_get(data, "instances"), i, instance)
     {
         const json_t *copy = json_object_get(instance, "copy");
-        if (json_is_object(copy) && (table || (table = hf_table_new(columns, 5))))
+        if (json_is_object(copy) && (table || (table = hf_table_new(columns, 6))))
             show_member(instance, copy, table);
     }
     if (!table)
@@ -77,6 +92,10 @@ void hf_show_copies(const json_t *data, const struct hf_terminal *terminal, stru
     hf_strbuf_add(out, "\n");
     hf_table_render(table, terminal, out);
     hf_table_free(table);
+    json_array_foreach(json_object_get(data, "instances"), i, instance)
+    {
+        show_caveats(instance, terminal, out);
+    }
 }
 
 void hf_show_copy_story(const json_t *data, const struct hf_terminal *terminal,

@@ -110,6 +110,13 @@ static int ask(struct command *command, const json_t *told)
     return HF_EXIT_REFUSED;
 }
 
+static void print_caveats(const json_t *told)
+{
+    const json_t *caveats = json_object_get(told, "caveats");
+    for (size_t k = 0; k < json_array_size(caveats); k++)
+        (void)fprintf(stderr, "note: %s\n", hf_json_str(json_array_get(caveats, k), "text"));
+}
+
 /* Without a terminal it is sent as it is: the daemon's refusal has the option. */
 static int run(struct command *command)
 {
@@ -119,6 +126,8 @@ static int run(struct command *command)
     int code = foresee(command, &reply);
     bool asks = !command->lose && hf_json_str(told_in(reply), "lose")[0] && !options->json &&
                 isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
+    if (code == HF_EXIT_OK)
+        print_caveats(told_in(reply));
     if (code == HF_EXIT_OK && options->dry_run)
         code = foretell(command, reply);
     else if (code == HF_EXIT_OK && asks)

@@ -15,6 +15,10 @@
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
+#define FIGURES_LATE_MS 3000u /* figures can be this much older than the state */
+#define APPLY_LAG_MAX_MS 3000u
+#define BLOCKED_MAX (UINT64_C(64) << 20) /* log that is applied quickly once readers are ended */
+
 struct ask {
     const struct hf_status_input *input;
     const struct hf_state *state;
@@ -111,6 +115,35 @@ static json_t *promote_unsafe(struct ask *ask)
     return NULL;
 }
 
+static bool is_recent(const struct ask *ask, uint64_t since_ms)
+{
+    return ask->input->wall_ms < since_ms + FIGURES_LATE_MS;
+}
+
+/* Avoids the outage of a switchover that would be rolled back. Without current figures the
+ * switchover starts: the core verifies it in any case. */
+static json_t *check_switchover(struct ask *ask)
+{
+    const json_t *replica = hf_copies_now(ask->input, ask->i);
+    uint64_t lag_ms = hf_figure(replica, "apply_lag_ms");
+    bool connecting = is_recent(ask, ask->one->copy.since_ms) ||
+                      is_recent(ask, ask->one->since_ms) || is_recent(ask, ask->lead->since_ms);
+    bool disconnected = replica && !connecting && !hf_figure_says(replica, "streams");
+    bool only_blocked =
+        hf_figure_says(replica, "readers_block") && hf_figure(replica, "unapplied") <= BLOCKED_MAX;
+    const char *hint = "The primary was not stopped. Run holdfast status to see the cause.";
+    ask->settles = disconnected || (lag_ms > APPLY_LAG_MAX_MS && !only_blocked);
+    if (!ask->settles)
+        return NULL;
+    if (disconnected)
+        return hf_control_errorf("copy-cut-off", hint,
+                                 "cannot switch over: %s is not replicating from %s", ask->name,
+                                 ask->lead_name);
+    return hf_control_errorf("copy-apply-lag", hint,
+                             "cannot switch over: %s is %llu s behind in applying the log",
+                             ask->name, (unsigned long long)(lag_ms / 1000));
+}
+
 static json_t *promote(struct ask *ask)
 {
     const struct hf_copy_state *copy = &ask->one->copy;
@@ -129,8 +162,13 @@ static json_t *promote(struct ask *ask)
         return promote_unsafe(ask);
     if (serves && ask->one->phase != HF_ONLINE)
         return refuse(ask, HF_REASON_IN_TRANSITION, ask->i);
-    hf_strbuf_addf(&ask->text, "%s is safe, and serves in place of %s: nothing is lost. %s %s.",
-                   ask->name, ask->lead_name, ask->lead_name,
+    json_t *refusal = serves ? check_switchover(ask) : NULL;
+    if (refusal)
+        return refusal;
+    json_auto_t *caveats = hf_copies_caveats(ask->input, ask->i);
+    hf_strbuf_addf(&ask->text, "%s is safe, and serves in place of %s%s. %s %s.", ask->name,
+                   ask->lead_name, json_array_size(caveats) ? "" : ": nothing is lost",
+                   ask->lead_name,
                    serves ? "is stopped first, so its clients connect anew, and follows afterwards"
                           : "is set aside with its data");
     if (ask->request->force)
@@ -233,6 +271,8 @@ static json_t *with_loss(const struct ask *ask, json_t *answer)
 {
     json_t *error = json_object_get(answer, "error");
     json_t *part = error ? error : json_object_get(answer, "data");
+    if (ask->request->verb == HF_CONTROL_PROMOTE)
+        (void)json_object_set_new(part, "caveats", hf_copies_caveats(ask->input, ask->i));
     if (ask->rested_ms)
         (void)json_object_set_new(
             part, "rested_ago_ms",
@@ -338,9 +378,13 @@ json_t *hf_copy_verb_end(const struct hf_control_follow *follow, const struct hf
     if (state->instances[leader].copy.turn != HF_TURN_NONE)
         return NULL;
     if (promotes && leader != i) {
+        const struct hf_history_record *stayed = hf_copies_newest(state, leader, HF_COPY_STAY);
+        char why[HF_ERROR_TEXT_MAX] = "";
+        if (stayed)
+            (void)hf_reason_text(&stayed->reason, &state->spec, why, sizeof(why));
         (void)snprintf(text, sizeof(text), "All that is known of it: holdfast why %s", name);
-        return hf_control_errorf("not-promoted", text, "%s was not promoted; %s is the primary",
-                                 name, state->spec.instances[leader].name);
+        return hf_control_errorf("not-promoted", text, "%s was not promoted; %s is the primary%s%s",
+                                 name, state->spec.instances[leader].name, why[0] ? "; " : "", why);
     }
     if (!now->wanted || (hf_gave_up(now) && state->index > follow->decisions + 1))
         return hf_control_follow_failed(state, i);

@@ -156,7 +156,42 @@ static json_t *lag_json(const struct hf_status_input *input, uint16_t i)
     json_t *ms = copy->stand == HF_STAND_SAFE || level ? json_integer(0)
                  : heard_ms ? json_integer((json_int_t)(at_ms > heard_ms ? at_ms - heard_ms : 0))
                             : json_null();
-    return json_pack("{s:o, s:o}", "bytes", bytes, "ms", ms);
+    return json_pack("{s:o, s:o, s:O?, s:O?}", "bytes", bytes, "ms", ms, "apply_bytes",
+                     json_object_get(own, "unapplied"), "apply_ms",
+                     json_object_get(own, "apply_lag_ms"));
+}
+
+bool hf_copies_differ(const struct hf_status_input *input, uint16_t i, const char *key)
+{
+    uint64_t own = hf_figure(hf_copies_last(input, i), key);
+    uint64_t primary = hf_figure(hf_copies_last(input, hf_copy_leader(input->state, i)), key);
+    return own && primary && own != primary;
+}
+
+static void add_caveat(json_t *list, const char *code, const char *text, const char *what)
+{
+    if (what)
+        (void)json_array_append_new(list, json_pack("{s:s, s:o}", "code", code, "text",
+                                                    json_sprintf("%s %s.", text, what)));
+}
+
+json_t *hf_copies_caveats(const struct hf_status_input *input, uint16_t i)
+{
+    uint16_t leader = hf_copy_leader(input->state, i);
+    const json_t *primary = hf_copies_last(input, leader);
+    const char *name = input->state->spec.instances[leader].name;
+    json_t *list = json_array();
+    if (input->state->instances[i].copy.role != HF_COPY_FOLLOWS)
+        return list;
+    add_caveat(list, "unprotected", "Not protected by the replica:",
+               json_string_value(json_object_get(primary, "unprotected")));
+    add_caveat(list, "not-replicated", "A promotion does not carry over:",
+               json_string_value(json_object_get(primary, "not_replicated")));
+    if (hf_copies_differ(input, i, "rules_sum"))
+        add_caveat(list, "rules-differ", "The replica's access rules differ from those of", name);
+    if (hf_copies_differ(input, i, "settings_sum"))
+        add_caveat(list, "settings-differ", "The replica's settings differ from those of", name);
+    return list;
 }
 
 const char *hf_copies_start_text(const struct hf_status_input *input, uint16_t i)
@@ -215,6 +250,7 @@ json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
                         hf_control_text(spec->site[0] ? spec->site : NULL), "unsure",
                         state->instances[root].copy.unsure, "promotions",
                         (json_int_t)state->instances[root].copy.term));
+    (void)json_object_set_new(json, "caveats", hf_copies_caveats(input, i));
     return json;
 }
 

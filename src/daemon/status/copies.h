@@ -45,6 +45,12 @@ bool hf_copies_wanted(const struct hf_instance_state *instance);
 void hf_copies_say_unsafe(const struct hf_status_input *input, uint16_t instance,
                           struct hf_strbuf *out);
 
+/* What a promotion of this replica would lose or change: an array of {code, text}. */
+json_t *hf_copies_caveats(const struct hf_status_input *input, uint16_t instance);
+
+/* Whether the replica and its primary both report this checksum, with different values. */
+bool hf_copies_differ(const struct hf_status_input *input, uint16_t instance, const char *key);
+
 /* "copy" of an instance in status and why; null: it is in no family. */
 json_t *hf_copies_json(const struct hf_status_input *input, uint16_t instance);
 
@@ -68,6 +74,10 @@ void hf_copies_loss(const struct hf_status_input *input, uint16_t instance, stru
 void hf_warn_copies(const struct hf_status_input *input, json_t *list, uint16_t instance);
 
 /* ---- copies_why.c ---- */
+
+/* The newest record of that change of an instance; NULL = history has none. */
+const struct hf_history_record *hf_copies_newest(const struct hf_state *state, uint16_t instance,
+                                                 enum hf_copy_change what);
 
 /* Adds "copy", with a "story" of sentences, to the answer of why. */
 void hf_copies_why(const struct hf_status_input *input, uint16_t instance, json_t *why);

@@ -8,6 +8,7 @@
 #include "daemon/words/reply.h"
 
 #define MOMENT_MS 3000u /* what passes within that is on its way */
+#define APPLY_LAG_MS 30000u
 #define MIB (UINT64_C(1) << 20)
 #define SLOT_MUCH (1024 * MIB)
 #define SLOT_LITTLE (64 * MIB)
@@ -138,6 +139,38 @@ static void warn_following(const struct of *of)
     }
 }
 
+/* What would delay or prevent the promotion of a running replica. */
+static void warn_readiness(const struct of *of)
+{
+    const struct hf_spec *spec = &of->state->spec;
+    const struct hf_instance_spec *primary = &spec->instances[hf_copy_leader(of->state, of->i)];
+    const json_t *own = hf_copies_now(of->input, of->i);
+    uint64_t lag_ms = hf_figure(own, "apply_lag_ms");
+    if (lag_ms >= (uint64_t)spec->instances[of->i].copies.delay_ms + APPLY_LAG_MS)
+        (void)about(of,
+                    hf_warning(of->list, "copy-apply-lag",
+                               "%s is more than %u s late in applying the log it received",
+                               of->name, APPLY_LAG_MS / 1000),
+                    hf_figure_says(own, "readers_block")
+                        ? "Readers block replay. End the long transactions on the replica."
+                        : "Check the replica's server log and load.");
+    if (own && hf_copies_differ(of->input, of->i, "rules_sum"))
+        (void)about(of,
+                    hf_warning(of->list, "copy-rules-differ",
+                               "the access rules of %s differ from those of %s", of->name,
+                               primary->name),
+                    "A promotion changes who can log in. Copy the primary's rules to the replica "
+                    "and reload it.");
+    if (of->now->copy.stand == HF_STAND_SAFE && of->now->owner != HF_NODE_NONE &&
+        !(hf_spec_possible(spec, primary) >> of->now->owner & 1))
+        (void)about(of,
+                    hf_warning(of->list, "copy-cannot-watch",
+                               "%s is not promoted automatically if all nodes of %s fail", of->name,
+                               primary->name),
+                    "The replica's node cannot check the primary's disk. Add that node to the "
+                    "primary's owners.possible, or run holdfast promote after such a failure.");
+}
+
 /* ---- The primary ---- */
 
 static bool can_be_durable(const struct hf_state *state)
@@ -233,6 +266,17 @@ static void warn_slots(const struct of *of)
     }
 }
 
+static void warn_unprotected(const struct of *of)
+{
+    const char *list =
+        json_string_value(json_object_get(hf_copies_now(of->input, of->i), "unprotected"));
+    if (list)
+        (void)about(of,
+                    hf_warning(of->list, "copy-unprotected", "replicas of %s do not protect: %s",
+                               of->name, list),
+                    "A promotion can lose their commits. Change the listed settings or objects.");
+}
+
 static void warn_primary(const struct of *of)
 {
     const char *amiss = hf_copies_amiss(of->input, of->i);
@@ -246,6 +290,7 @@ static void warn_primary(const struct of *of)
         return;
     if (!warn_waits(of))
         warn_few(of);
+    warn_unprotected(of);
     if (amiss[0])
         (void)about(of, hf_warning(of->list, "copy-amiss", "%s: %s", of->name, amiss), NULL);
 }
@@ -355,5 +400,7 @@ void hf_warn_copies(const struct hf_status_input *input, json_t *list, uint16_t 
         warn_unsure(&of);
     else
         warn_primary(&of);
+    if (copy->role == HF_COPY_FOLLOWS)
+        warn_readiness(&of);
     warn_slots(&of);
 }

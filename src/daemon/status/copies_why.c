@@ -48,9 +48,8 @@ bool hf_copies_say_unpromoted(const struct hf_status_input *input, uint16_t i,
     return true;
 }
 
-/* The newest record of that change of an instance; NULL = history has none. */
-static const struct hf_history_record *newest(const struct hf_state *state, uint16_t i,
-                                              enum hf_copy_change what)
+const struct hf_history_record *hf_copies_newest(const struct hf_state *state, uint16_t i,
+                                                 enum hf_copy_change what)
 {
     for (uint64_t n = 1; n <= state->history_count && n <= HF_HISTORY_MAX; n++) {
         const struct hf_history_record *record =
@@ -82,12 +81,12 @@ static void tell_record(const struct hf_state *state, const struct hf_history_re
 
 static void tell_promotion(const struct hf_state *state, uint16_t leader, json_t *story)
 {
-    const struct hf_history_record *promoted = newest(state, leader, HF_COPY_PROMOTE);
+    const struct hf_history_record *promoted = hf_copies_newest(state, leader, HF_COPY_PROMOTE);
     if (!promoted || state->instances[leader].copy.role != HF_COPY_PRIMARY)
         return;
     const struct hf_history_record *gave =
         promoted->reason.instance != leader
-            ? newest(state, promoted->reason.instance, HF_COPY_GIVE_WAY)
+            ? hf_copies_newest(state, promoted->reason.instance, HF_COPY_GIVE_WAY)
             : NULL;
     bool by_itself = gave && gave->reason.code == HF_REASON_GIVES_WAY;
     if (gave)
@@ -103,7 +102,7 @@ static void tell_copy(const struct hf_status_input *input, uint16_t i, json_t *s
 {
     const struct hf_state *state = input->state;
     const struct hf_copy_state *copy = &state->instances[i].copy;
-    const struct hf_history_record *left = newest(state, i, HF_COPY_STAND);
+    const struct hf_history_record *left = hf_copies_newest(state, i, HF_COPY_STAND);
     uint16_t leader = hf_copy_leader(state, i);
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
