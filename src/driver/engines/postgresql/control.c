@@ -10,6 +10,7 @@
  * each in the machine's own order. Other versions are not read. The server writes the file as one
  * sector.
  */
+#include "base/clock.h"
 #include "base/theirs.h"
 #include "driver/engines/postgresql/postgresql.h"
 
@@ -18,11 +19,14 @@
 #include <limits.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define OLDEST_FORMAT 1100u
 #define NEWEST_FORMAT 1899u
+#define ASK_MS 10000u
 
 struct head {
     uint64_t system;
@@ -60,9 +64,47 @@ int hf_postgresql_read_control(const struct hf_driver_engine *engine,
         return -EPROTONOSUPPORT;
     ret->stopped = head.state == STOPPED;
     ret->crashed = head.state == STOPPING || head.state == RECOVERING || head.state == RUNNING;
+    ret->running = head.state == RUNNING;
     ret->redo = head.redo;
     ret->timeline = head.timeline;
     ret->system = head.system;
     ret->catalogue = head.catalogue;
     return 0;
+}
+
+bool hf_postgresql_controldata(const struct hf_driver_engine *engine, char *ret, size_t size)
+{
+    struct hf_server_command command = {0};
+    unsigned version;
+    return hf_postgresql_read_version(engine, &version) == 0 &&
+           hf_server_add(&command, "/usr/lib/postgresql/%u/bin/pg_controldata", version) &&
+           hf_server_add(&command, "%s", engine->data) &&
+           hf_server_ask_program(&command, engine->user, hf_monotonic_ms() + ASK_MS, ret, size) ==
+               0;
+}
+
+static const char *value_of(const char *text, const char *label)
+{
+    const char *at = strstr(text, label);
+    return at ? at + strlen(label) + strspn(at + strlen(label), " ") : "";
+}
+
+int hf_postgresql_ask_control(const struct hf_driver_engine *engine,
+                              struct hf_postgresql_control *ret)
+{
+    char text[8192];
+    unsigned high, low;
+    int r = hf_postgresql_read_control(engine, ret);
+    if (r != -EPROTONOSUPPORT || !hf_postgresql_controldata(engine, text, sizeof(text)) ||
+        sscanf(value_of(text, "checkpoint's REDO location:"), "%X/%X", &high, &low) != 2)
+        return r;
+    const char *state = value_of(text, "Database cluster state:");
+    *ret = (struct hf_postgresql_control){
+        .stopped = strncmp(state, "shut down\n", 10) == 0,
+        .running = strncmp(state, "in production\n", 14) == 0,
+        .redo = (uint64_t)high << 32 | low,
+        .timeline = (uint32_t)strtoul(value_of(text, "checkpoint's TimeLineID:"), NULL, 10),
+        .system = strtoull(value_of(text, "Database system identifier:"), NULL, 10),
+    };
+    return ret->system ? 0 : r;
 }

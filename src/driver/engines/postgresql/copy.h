@@ -29,6 +29,8 @@ int hf_postgresql_copies_write(const struct hf_driver_request *request, const ch
 /* A session of its own server, in which no commit waits. */
 bool hf_postgresql_own_session(const struct hf_driver_request *request,
                                struct hf_connection *connection, uint64_t until_ms);
+/* Runs a statement on an open or closed session; closes a session that does not answer in time. */
+bool hf_postgresql_own_ask(struct hf_connection *own, const char *statement, uint64_t until_ms);
 /* Whether its own server has got the signal. */
 bool hf_postgresql_signal(const struct hf_driver_request *request, int number);
 
@@ -50,6 +52,43 @@ enum hf_copy_replay hf_postgresql_limits_watch(const struct hf_driver_request *r
                                                struct hf_connection *own);
 /* For people, what its server was given; "" = nothing. */
 void hf_postgresql_limits_tell(struct hf_connection *own, char *ret, size_t size);
+
+/* copy_inherited.c. Removes recovery and replication settings from postgresql.auto.conf of a
+ * stopped standby, and overrides them on its command line. Returns 0 or a negative errno. */
+int hf_postgresql_disinherit(const struct hf_driver_request *request,
+                             struct hf_server_command *command, struct hf_error *error);
+/* The same for a running standby. False: it does not answer, or it has a recovery target and was
+ * told to shut down, because only a restart clears one. */
+bool hf_postgresql_disinherit_running(const struct hf_driver_request *request,
+                                      struct hf_connection *own);
+
+/* copy_replay.c */
+#define HF_WAL_DAMAGED_FILE "holdfast.wal-damaged"
+enum hf_replay_wait { HF_WAIT_OTHER, HF_WAIT_WAL, HF_WAIT_READERS };
+/* SQL expression: what the startup process waits for, as enum hf_replay_wait. */
+#define HF_REPLAY_WAIT_SQL                                                                         \
+    "coalesce((SELECT CASE WHEN wait_event IN ('RecoveryWalStream', 'RecoveryWalAll', "            \
+    "'RecoveryRetrieveRetryInterval') THEN 1 WHEN wait_event_type IN ('Lock', 'BufferPin') "       \
+    "OR wait_event LIKE 'RecoveryConflict%' THEN 2 END FROM pg_stat_get_activity(NULL) "           \
+    "WHERE backend_type = 'startup'), 0)"
+#define HF_END_READERS_SQL                                                                         \
+    "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE backend_type = "          \
+    "'client backend' AND xact_start IS NOT NULL AND application_name <> 'holdfast'"
+/* Waits until a standby has applied every complete record that it received. False: see own->text.
+ */
+bool hf_postgresql_replay_all(const struct hf_driver_request *request, struct hf_connection *own,
+                              uint64_t until_ms);
+
+/* copy_audit.c. Starts zeroed; the caller closes `scan` at the end. */
+struct hf_audit {
+    uint64_t next_ms, next_scan_ms;
+    struct hf_connection scan;
+    char database[64]; /* being scanned for unlogged tables; "" = none */
+    char found[HF_COPY_LIST_MAX], unlogged[HF_COPY_LIST_MAX], slots[HF_COPY_LIST_MAX];
+};
+/* Call at every poll. Keeps the checksums and lists in copies up to date. */
+void hf_postgresql_audit(const struct hf_driver_request *request, struct hf_connection *own,
+                         struct hf_audit *audit, struct hf_driver_copies *copies);
 
 /* copy_source.c: another server, over a replication connection. */
 struct hf_source {

@@ -22,9 +22,10 @@
 #define LOOK_MS 100u
 #define TELL_MS 1000u
 #define STILL_MS 2000u
+#define SETTINGS_MS 10000u
 #define STUCK_MS 10000u
 
-enum { RECEIVER, RECEIVED, REPLAYED, TIMELINE, SOURCE_END, HEARD_MS, APPLIED_MS, XID, FACTS };
+enum { RECEIVER, RECEIVED, REPLAYED, TIMELINE, SOURCE_END, HEARD_MS, APPLIED_MS, XID, WAIT, FACTS };
 
 #define MS(time) "coalesce((extract(epoch FROM " time ") * 1000)::bigint, 0)"
 
@@ -34,7 +35,9 @@ static const char question[] =
     "coalesce(greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - '0/0', 0), "
     "coalesce(pg_last_wal_replay_lsn() - '0/0', 0), coalesce(received_tli, 0), "
     "coalesce(latest_end_lsn - '0/0', 0), " MS("last_msg_receipt_time") ", "
-    MS("pg_last_xact_replay_timestamp()") ", txid_snapshot_xmax(txid_current_snapshot())) "
+    MS("pg_last_xact_replay_timestamp()") ", txid_snapshot_xmax(txid_current_snapshot()), "
+    "CASE WHEN pg_last_wal_receive_lsn() > pg_last_wal_replay_lsn() THEN " HF_REPLAY_WAIT_SQL
+    " ELSE 0 END) "
     "FROM (SELECT WHERE pg_is_in_recovery()) copy LEFT JOIN pg_stat_wal_receiver w "
     "ON status = 'streaming'";
 /* clang-format on */
@@ -50,6 +53,9 @@ struct follow {
     struct hf_connection main;
     struct hf_source source;
     struct hf_driver_reply reply;
+    struct hf_audit audit;
+    struct hf_apply_timer timer;
+    uint64_t settings_ms; /* next check for settings that override ours */
     uint64_t facts[FACTS];
     uint64_t system, timeline;
     uint64_t moved_ms, source_ms; /* its replay advanced; the source is asked next */
@@ -69,20 +75,19 @@ static bool ask(struct follow *f, const char *statement)
     return false;
 }
 
-static bool write_settings(struct follow *f)
+static void write_settings(struct follow *f)
 {
     struct hf_error error;
-    return hf_postgresql_copies_write(f->request, NULL, &error) <= 0 ||
-           hf_postgresql_signal(f->request, SIGHUP);
+    if (hf_postgresql_copies_write(f->request, NULL, &error) > 0)
+        (void)hf_postgresql_signal(f->request, SIGHUP);
 }
 
 static bool connect_to(struct follow *f)
 {
     struct hf_postgresql_control control;
-    if (hf_postgresql_read_control(&f->request->engine, &control) == 0)
+    if (hf_postgresql_ask_control(&f->request->engine, &control) == 0)
         f->system = control.system;
-    if (!write_settings(f) ||
-        !hf_postgresql_own_session(f->request, &f->main, hf_monotonic_ms() + ASK_MS))
+    if (!hf_postgresql_own_session(f->request, &f->main, hf_monotonic_ms() + ASK_MS))
         return false;
     hf_postgresql_limits_tell(&f->main, f->raised, sizeof(f->raised));
     return f->main.pg && ask(f, question);
@@ -93,6 +98,20 @@ static void conclude(struct follow *f, uint32_t verdict, const char *text)
     f->verdict = verdict;
     if (verdict)
         hf_cut(f->reply.text, sizeof(f->reply.text), "%s", text);
+}
+
+/* While replay waits for more WAL, the unapplied rest is an incomplete record. */
+static void measure_replay(struct follow *f, uint64_t now_ms)
+{
+    struct hf_driver_copies *copies = &f->reply.copies;
+    bool level = f->facts[WAIT] == HF_WAIT_WAL || f->facts[REPLAYED] >= f->facts[RECEIVED];
+    copies->applied = f->facts[REPLAYED];
+    copies->unapplied = level ? 0 : f->facts[RECEIVED] - copies->applied;
+    copies->apply_lag_ms =
+        hf_apply_lag_ms(&f->timer, copies->applied + copies->unapplied, copies->applied, now_ms);
+    copies->readers_block = f->facts[WAIT] == HF_WAIT_READERS;
+    if (copies->readers_block && f->request->copy.switchover)
+        (void)hf_postgresql_own_ask(&f->main, HF_END_READERS_SQL, now_ms + ASK_MS);
 }
 
 /* One that is turned away is there for a moment, too: it counts from the second look on. */
@@ -111,6 +130,7 @@ static bool look(struct follow *f, uint64_t now_ms)
         f->moved_ms = now_ms;
     if (f->receiver && f->receiver == f->facts[RECEIVER])
         f->got = f->facts[RECEIVED];
+    measure_replay(f, now_ms);
     copies->position = f->facts[RECEIVED];
     copies->transactions = f->facts[XID];
     copies->applied_ms = f->facts[APPLIED_MS];
@@ -166,13 +186,16 @@ static void ask_source(struct follow *f, uint64_t now_ms)
         return;
     if (!f->source.until_ms) {
         f->asked_ms = hf_wall_ms();
-        (void)write_settings(f);
+        if (!f->facts[RECEIVER])
+            write_settings(f);
         hf_source_init(&f->source, f->request, f->request->copy.source);
     }
     enum hf_answer answer = hf_source_look(&f->source, now_ms + LOOK_MS / 2);
     if (answer == HF_ANSWER_NOT_YET)
         return;
     bool answered = answer == HF_ANSWER_YES, foreign = f->system && f->source.system != f->system;
+    if (answered) /* a working connection is given up only for a login that works */
+        write_settings(f);
     copies->source_serves = answered && f->source.serves;
     copies->source_rests = answered && !f->source.serves && !foreign;
     copies->rested_ms = copies->source_rests && f->request->copy.leads ? f->asked_ms : 0;
@@ -212,6 +235,9 @@ static void tend(struct follow *f)
         break;
     }
     hf_cut(f->reply.text, sizeof(f->reply.text), "%s", amiss);
+    if (hf_monotonic_ms() >= f->settings_ms && hf_postgresql_disinherit_running(request, &f->main))
+        f->settings_ms = hf_monotonic_ms() + SETTINGS_MS;
+    hf_postgresql_audit(request, &f->main, &f->audit, &f->reply.copies);
     if (f->main.pg)
         hf_postgresql_tend_slots(
             request, &f->main, request->copy.leads && !f->reply.copies.source_serves, 0, &f->reply);
@@ -222,26 +248,28 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
 {
     static struct follow f;
     uint64_t told_ms = 0;
+    bool switchover = request->copy.switchover;
     f = (struct follow){.request = request, .reply.more = true};
     hf_connection_init(&f.main);
     hf_source_init(&f.source, request, request->copy.source);
     for (bool heard = true; heard;) {
         uint64_t now_ms = hf_monotonic_ms();
-        uint64_t rested_ms = f.reply.copies.rested_ms;
+        uint64_t rested_ms = f.reply.copies.rested_ms, applied = f.reply.copies.applied;
         bool streamed = f.reply.copies.streams;
-        if (!f.verdict && look(&f, now_ms))
+        if (!f.verdict && look(&f, now_ms) && !switchover)
             ask_source(&f, now_ms);
         if (streamed != f.reply.copies.streams)
             f.source_ms = 0;
         if (now_ms >= told_ms + TELL_MS || f.verdict != f.reply.copies.said ||
-            rested_ms != f.reply.copies.rested_ms) {
-            if (f.main.pg && !f.verdict)
+            rested_ms != f.reply.copies.rested_ms ||
+            (switchover && applied != f.reply.copies.applied)) {
+            if (f.main.pg && !f.verdict && !switchover)
                 tend(&f);
             f.reply.copies.said = f.verdict;
             heard = send(user, &f.reply) >= 0;
             told_ms = now_ms;
         }
-        hf_process_sleep(now_ms + LOOK_MS);
+        hf_process_sleep(now_ms + (switchover ? HF_COPY_SWITCHOVER_LOOK_MS : LOOK_MS));
     }
     hf_connection_close(&f.main);
     hf_source_close(&f.source);

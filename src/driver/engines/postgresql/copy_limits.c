@@ -35,13 +35,8 @@ static bool run(const struct hf_server_command *command, const char *user, char 
 /* Their places in the file differ from version to version. 0: this one does not have it. */
 static bool read_needed(const struct hf_driver_engine *engine, unsigned long ret[HF_COPY_LIMITS])
 {
-    struct hf_server_command command = {0};
     char text[8192];
-    unsigned version;
-    if (hf_postgresql_read_version(engine, &version) < 0 ||
-        !hf_server_add(&command, "/usr/lib/postgresql/%u/bin/pg_controldata", version) ||
-        !hf_server_add(&command, "%s", engine->data) ||
-        !run(&command, engine->user, text, sizeof(text)))
+    if (!hf_postgresql_controldata(engine, text, sizeof(text)))
         return false;
     for (unsigned k = 0; k < HF_COPY_LIMITS; k++) {
         const char *at = strstr(text, limits[k].line);

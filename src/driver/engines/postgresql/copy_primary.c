@@ -39,6 +39,7 @@ struct lead {
     const struct hf_driver_request *request;
     struct hf_connection main, probe;
     struct hf_source site;
+    struct hf_audit audit;
     struct hf_driver_reply reply;
     struct hf_strbuf question;
     uint64_t facts[FIRST_OTHER + EACH * OTHERS];
@@ -284,6 +285,7 @@ static uint32_t one_round(struct lead *lead, bool all)
         prove(lead, now_ms + 40);
     if (all && lead->main.pg)
         hf_postgresql_tend_slots(lead->request, &lead->main, copy->site[0], spared, &lead->reply);
+    hf_postgresql_audit(lead->request, &lead->main, &lead->audit, &lead->reply.copies);
     if (!lead->reply.text[0])
         hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", lead->raised);
     return said | ask_site(lead, now_ms);
@@ -316,6 +318,7 @@ void hf_postgresql_lead(const struct hf_driver_request *request, hf_driver_reply
     }
     hf_connection_close(&lead.main);
     hf_connection_close(&lead.probe);
+    hf_connection_close(&lead.audit.scan);
     hf_source_close(&lead.site);
     hf_strbuf_release(&lead.question);
 }

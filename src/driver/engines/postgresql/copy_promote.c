@@ -2,9 +2,9 @@
  * copy_promote.c - a copy that runs takes writes from now on.
  *
  * Happy path: slots for the other members, so that they find the log from before; the settings of a
- * primary; pg_promote, which replays all that was received; the note that it is a copy goes. Of a
- * primary nothing is left to do. Failure modes: no answer, or its replay stands still for the whole
- * deadline -> HF_DRV_FAILED.
+ * primary; all received WAL is applied (copy_replay.c); pg_promote; the note that it is a copy
+ * goes. Of a primary nothing is left to do. Failure modes: no answer, or its replay stands still
+ * for the whole deadline -> HF_DRV_FAILED.
  */
 #include <stdio.h>
 #include <string.h>
@@ -44,19 +44,26 @@ static bool promote(const struct hf_driver_request *request, struct hf_connectio
         return false;
     if (!own->value[0])
         return true;
+    if (!hf_postgresql_disinherit_running(request, own))
+        return false;
     make_slots(&request->copy, own, until_ms);
     if (hf_postgresql_copies_write(request, NULL, &error) < 0) {
         (void)snprintf(own->text, sizeof(own->text), "%.199s", error.text);
         return false;
     }
-    if (!own->pg || !ask(own, "SELECT pg_reload_conf(), pg_promote(false)", until_ms))
+    if (!hf_postgresql_own_ask(own, "SELECT pg_reload_conf()", until_ms) ||
+        !hf_postgresql_replay_all(request, own, until_ms) ||
+        !hf_postgresql_own_ask(own, "SELECT pg_promote(false)", until_ms))
         return false;
     for (unsigned looks = 1; own->pg && ask(own, waits, until_ms) && hf_monotonic_ms() < until_ms;
          looks++) {
         if (!own->value[0])
             return true;
-        if (looks % LOOKS_A_WATCH == 0)
+        if (looks % LOOKS_A_WATCH == 0) {
             (void)hf_postgresql_limits_watch(request, own);
+            (void)hf_postgresql_own_ask(own, HF_END_READERS_SQL " AND " HF_REPLAY_WAIT_SQL " = 2",
+                                        until_ms);
+        }
         hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
     }
     return false;

@@ -153,6 +153,10 @@ int hf_postgresql_copies_write(const struct hf_driver_request *request, const ch
         r = add_following(request, &out, error);
     else if (copy->role == HF_COPY_PRIMARY)
         add_leading(request, began ? began : was ? was + strlen(BEGAN) : "", &out);
+    /* During a promotion, the values in postgresql.conf must not come back into effect. */
+    if (copy->role == HF_COPY_PRIMARY && strstr(before, "primary_conninfo"))
+        hf_strbuf_add(&out, "primary_conninfo = ''\nrecovery_min_apply_delay = 0\n"
+                            "wal_retrieve_retry_interval = 100ms\n");
     if (r < 0 || (hf_strbuf_ok(&out) && !strcmp(out.data, before)))
         return r;
     r = write_own(request, HF_COPIES_FILE, &out, error);
@@ -180,6 +184,14 @@ bool hf_postgresql_own_session(const struct hf_driver_request *request,
                                    until_ms);
     if (answer != HF_ANSWER_YES)
         hf_connection_close(connection);
+    return answer == HF_ANSWER_YES;
+}
+
+bool hf_postgresql_own_ask(struct hf_connection *own, const char *statement, uint64_t until_ms)
+{
+    enum hf_answer answer = own->pg ? hf_connection_ask(own, statement, until_ms) : HF_ANSWER_ERROR;
+    if (answer == HF_ANSWER_NOT_YET)
+        hf_connection_close(own);
     return answer == HF_ANSWER_YES;
 }
 

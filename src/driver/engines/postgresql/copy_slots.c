@@ -1,8 +1,9 @@
 /*
  * copy_slots.c - a slot keeps log for a copy, and must never fill the disk for one that is dead.
  *
- * Only Holdfast's own slots are touched. One that keeps too much is dropped; its copy finds that
- * the log is gone when it is back, and is made anew. Failure modes: no answer - the next look.
+ * On a primary, only Holdfast's own slots are touched. One that keeps too much is dropped; its copy
+ * finds that the log is gone when it is back, and is made anew. Failure modes: no answer - the next
+ * look.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -18,8 +19,8 @@
 static const char question[] =
     "SELECT concat_ws(' ', slot_name, active::int, greatest(0, CASE WHEN pg_is_in_recovery() THEN "
     "pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END - restart_lsn)) FROM "
-    "pg_replication_slots WHERE slot_type = 'physical' AND slot_name ~ '^" HF_COPY_PREFIX
-    "(site$|[0-9]+_)'";
+    "pg_replication_slots WHERE (slot_type = 'physical' AND slot_name ~ '^" HF_COPY_PREFIX
+    "(site$|[0-9]+_)') OR (pg_is_in_recovery() AND NOT active)";
 
 static void drop(struct hf_connection *connection, const char *name, bool active)
 {
@@ -32,6 +33,13 @@ static void drop(struct hf_connection *connection, const char *name, bool active
                    name);
     if (connection->state == HF_CONNECTION_IDLE)
         (void)hf_connection_ask(connection, statement, hf_monotonic_ms() + 10 * ASK_MS);
+}
+
+static bool is_ours(const char *name)
+{
+    int end = 0;
+    (void)sscanf(name, HF_COPY_PREFIX "%*[0-9]_%n", &end);
+    return end > 0 || strcmp(name, HF_COPY_SITE) == 0;
 }
 
 /* Its place in hf_driver_copies.of; beyond that: nobody follows through it. */
@@ -62,13 +70,14 @@ void hf_postgresql_tend_slots(const struct hf_driver_request *request,
         if (sscanf(strsep(&rest, "\n"), "%63[a-z0-9_] %d %" SCNu64, name, &active, &kept) != 3)
             continue;
         unsigned k = whose(&request->copy, name, site_follows);
+        /* A slot that a former primary had for an application holds WAL that nobody will fetch. */
+        bool wanted = k <= HF_MEMBERS_MAX || !is_ours(name);
         if (k <= HF_MEMBERS_MAX)
             reply->copies.of[k].kept = kept;
-        if (k <= HF_MEMBERS_MAX &&
-            (spared >> k & 1 || !hf_copy_keeps_too_much(request, folder, kept)))
+        if (wanted && (spared >> k & 1 || !hf_copy_keeps_too_much(request, folder, kept)))
             continue;
         drop(connection, name, active);
-        if (k <= HF_MEMBERS_MAX)
+        if (wanted)
             hf_cut(reply->text, sizeof(reply->text),
                    "the slot %s kept %" PRIu64 " MiB of log, too much for its disk, and is dropped",
                    name, kept >> 20);

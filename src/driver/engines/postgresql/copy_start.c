@@ -32,10 +32,10 @@ struct start {
     struct hf_error error;
 };
 
-static bool has_signal(const struct hf_driver_engine *engine)
+static bool has_file(const struct hf_driver_engine *engine, const char *name)
 {
     char path[HF_DRIVER_PATH_MAX + 32];
-    (void)snprintf(path, sizeof(path), "%s/" SIGNAL, engine->data);
+    (void)snprintf(path, sizeof(path), "%s/%s", engine->data, name);
     return hf_theirs_access(engine->user, path, F_OK) == 0;
 }
 
@@ -130,7 +130,7 @@ static bool make(struct start *start, enum hf_copy_found found)
     int version = PQserverVersion(start->source.connection.pg) / 10000;
     hf_source_close(&start->source);
     if (found == HF_FOUND_OTHER && request->copy.data != HF_DATA_DISCARD &&
-        hf_postgresql_read_control(&request->engine, &control) == 0 &&
+        hf_postgresql_ask_control(&request->engine, &control) == 0 &&
         control.system != start->source.system)
         return fail(start, HF_SAID_FOREIGN, "it is a copy of another database");
     if (hf_copy_data_begin(request, &user, &start->error) < 0 || back_up(start, version) < 0 ||
@@ -143,7 +143,7 @@ static bool prepare_copy(struct start *start)
 {
     const struct hf_driver_request *request = start->request;
     enum hf_copy_found found = hf_copy_data_look(request);
-    if ((found == HF_FOUND_COPY || found == HF_FOUND_OTHER) && !has_signal(&request->engine))
+    if ((found == HF_FOUND_COPY || found == HF_FOUND_OTHER) && !has_file(&request->engine, SIGNAL))
         found = HF_FOUND_OWN; /* it has taken writes since */
     if (found == HF_FOUND_COPY)
         return true;
@@ -186,8 +186,15 @@ static bool prepare_primary(struct start *start, bool *ret_promote)
     *ret_promote = found == HF_FOUND_COPY || found == HF_FOUND_OTHER;
     if (found == HF_FOUND_HALF)
         return fail(start, 0, "it was not copied to its end, and has nothing to serve");
-    if (!request->copy.unsure || hf_postgresql_read_control(&request->engine, &control) < 0)
+    if (*ret_promote && has_file(&request->engine, HF_WAL_DAMAGED_FILE))
+        return fail(
+            start, 0,
+            "received WAL cannot be applied; promote another member, or delete " HF_WAL_DAMAGED_FILE
+            " to accept the loss");
+    if (!request->copy.unsure)
         return true;
+    if (hf_postgresql_ask_control(&request->engine, &control) < 0)
+        return fail(start, 0, "cannot read pg_control, which is needed to check the other site");
     return ask_site(start, &control);
 }
 

@@ -3,10 +3,13 @@ engine_dependencies += pq
 driver_sources += files(
   'connection.c',
   'control.c',
+  'copy_audit.c',
   'copy_follow.c',
+  'copy_inherited.c',
   'copy_limits.c',
   'copy_primary.c',
   'copy_promote.c',
+  'copy_replay.c',
   'copy_settings.c',
   'copy_slots.c',
   'copy_source.c',

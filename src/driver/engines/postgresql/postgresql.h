@@ -106,6 +106,7 @@ void hf_postgresql_make_temporary(const struct hf_driver_request *request,
 struct hf_postgresql_control {
     bool stopped;       /* by a shutdown with its checkpoint: there is nothing to recover */
     bool crashed;       /* it runs, or ended without one: a start recovers from redo on */
+    bool running;       /* it has not begun a shutdown checkpoint */
     uint64_t redo;      /* position in the log, in bytes */
     uint32_t timeline;  /* of that; 0 = not known */
     uint32_t catalogue; /* its version */
@@ -116,6 +117,14 @@ struct hf_postgresql_control {
  */
 int hf_postgresql_read_control(const struct hf_driver_engine *engine,
                                struct hf_postgresql_control *ret);
+
+/* The same, but for an unknown layout pg_controldata gives stopped, running, redo, timeline and
+ * system. */
+int hf_postgresql_ask_control(const struct hf_driver_engine *engine,
+                              struct hf_postgresql_control *ret);
+
+/* The output of pg_controldata; false if it failed. */
+bool hf_postgresql_controldata(const struct hf_driver_engine *engine, char *ret, size_t size);
 
 /* The server's whole command line. Returns 0 or -EINVAL with the reason in error. */
 int hf_postgresql_command(const struct hf_driver_request *request, unsigned version,

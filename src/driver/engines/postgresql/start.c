@@ -22,15 +22,19 @@
 #include "base/clock.h"
 #include "base/theirs.h"
 #include "driver/engines/postgresql/copy.h"
+#include "driver/engines/server/copy.h"
 #include "driver/engines/server/pace.h"
 #include "driver/engines/server/start.h"
+
+#define ADMIT_MS 4000u /* for a standby to accept the session that promotes it */
 
 /* As the last server left it. */
 struct control {
     struct hf_postgresql_collected collected; /* as it was before */
     struct hf_postgresql_control before;
     bool known;
-    bool promote; /* it begins as a copy */
+    bool promote;       /* it begins as a copy */
+    uint64_t signal_ms; /* when to promote by signal */
     struct hf_copy_raised raised;
     char began[48]; /* what a primary tells its copies of this start */
 };
@@ -62,11 +66,14 @@ static enum hf_driver_status choose_version(struct hf_server_start *start, unsig
 
 static enum hf_driver_status find(struct hf_server_start *start)
 {
+    const struct control *control = start->own;
     unsigned version = 0;
     enum hf_driver_status status = choose_version(start, &version);
     if (status != HF_DRV_OK)
         return status;
     int r = hf_postgresql_command(start->request, version, &start->command, &start->error);
+    if (r == 0 && (start->request->copy.role == HF_COPY_FOLLOWS || control->promote))
+        r = hf_postgresql_disinherit(start->request, &start->command, &start->error);
     return r < 0 ? hf_server_fail(start, r) : HF_DRV_OK;
 }
 
@@ -137,6 +144,7 @@ static enum hf_driver_status prepare(struct hf_server_start *start)
     hf_postgresql_find_collected(&start->request->engine, &control->collected);
     /* For what recoveries take (daemon/recovery.h): without it that is not measured, no more. */
     control->known = hf_postgresql_read_control(&start->request->engine, &control->before) == 0;
+    control->signal_ms = hf_monotonic_ms() + ADMIT_MS;
     start->more = more;
     return watch_data(start);
 }
@@ -148,15 +156,30 @@ static void drain(int inotify)
         continue;
 }
 
+/* A standby that restarts during a transaction with over 64 subtransactions accepts no session
+ * until that transaction ends. As with pg_ctl promote, it replays all its WAL first. */
+static void promote_by_signal(struct hf_server_start *start)
+{
+    struct control *control = start->own;
+    if (!control->promote || hf_monotonic_ms() < control->signal_ms)
+        return;
+    control->signal_ms = hf_monotonic_ms() + ADMIT_MS;
+    if (hf_copy_data_touch(start->request, "promote") == 0)
+        (void)hf_process_signal(start->pidfd, SIGUSR1);
+}
+
 static bool serves(struct hf_server_start *start)
 {
     const struct control *control = start->own;
     struct hf_postgresql_pidfile file;
     struct hf_driver_reply promoted = {0};
     drain(start->news);
-    if (hf_postgresql_read_pidfile(&start->request->engine, &file) < 0 || file.pid != start->pid ||
-        !file.serving)
+    if (hf_postgresql_read_pidfile(&start->request->engine, &file) < 0 || file.pid != start->pid)
         return false;
+    if (!file.serving) {
+        promote_by_signal(start);
+        return false;
+    }
     if (control->promote)
         hf_postgresql_promote(start->request, &promoted);
     return promoted.status == HF_DRV_OK;

@@ -5,16 +5,26 @@
  * SIGINT, which ends the sessions and shuts down. No connection or a slow checkpoint -> SIGINT; it
  * hangs -> SIGQUIT (immediate, recovery at the next start). Where poolers hold the clients, that
  * CHECKPOINT is an operation of its own, before they do.
+ *
+ * Clients are refused during the shutdown, so a stuck archiver or WAL consumer is not waited for.
  */
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "driver/engines/postgresql/connection.h"
+#include "driver/engines/postgresql/copy.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/server/stop.h"
+#include "driver/process/cgroup.h"
 #include "driver/process/process.h"
+
+#define POLL_MS 500u
+#define SENDER_MS 3000u
+#define ARCHIVER_MS 5000u /* for one WAL segment */
+#define TITLE_MAX 256u
 
 static const char long_transactions[] =
     "SELECT pg_catalog.string_agg(pid || ':' || age || ' ', '') FROM (SELECT pid, "
@@ -62,12 +72,112 @@ void hf_postgresql_settle(const struct hf_driver_request *request, struct hf_dri
         hf_reply_fail(reply, HF_DRV_NO_ANSWER, 0, "it made no checkpoint in time");
 }
 
+/* Gets a line "PID NAME" for each WAL sender that does not serve one of Holdfast's replicas. */
+static void list_consumers(const struct hf_driver_request *request, struct hf_strbuf *ret)
+{
+    uint64_t until_ms = hf_monotonic_ms() + POLL_MS;
+    struct hf_connection own;
+    hf_connection_init(&own);
+    (void)hf_postgresql_own_session(request, &own, until_ms);
+    own.rows = ret;
+    (void)hf_postgresql_own_ask(
+        &own,
+        "SELECT pid || ' ' || application_name FROM pg_stat_get_activity(NULL) WHERE backend_type "
+        "= 'walsender' AND application_name !~ '^" HF_COPY_PREFIX "'",
+        until_ms);
+    hf_connection_close(&own);
+}
+
+static void end_consumers(const char *instance, const char *lines, char how[HF_DRIVER_TEXT_MAX])
+{
+    for (const char *end; (end = strchr(lines, '\n')) != NULL; lines = end + 1) {
+        pid_t pid = (pid_t)strtol(lines, NULL, 10);
+        int pidfd = hf_process_pidfd(pid);
+        bool ours = false;
+        if (pidfd < 0)
+            continue;
+        if (hf_cgroup_contains(instance, pid, &ours) == 0 && ours &&
+            hf_process_signal(pidfd, SIGTERM) == 0)
+            (void)snprintf(how, HF_DRIVER_TEXT_MAX,
+                           "killed a WAL sender that blocked the shutdown: pid %.*s",
+                           (int)(end - lines), lines);
+        (void)close(pidfd);
+    }
+}
+
+/* Finds a process of the instance by a part of its title. */
+static bool find_title(const char *instance, const char *part, char ret[TITLE_MAX])
+{
+    char pids[4096];
+    char *rest = hf_cgroup_read(instance, "cgroup.procs", pids, sizeof(pids)) > 0 ? pids : NULL;
+    while (rest && *rest) {
+        hf_server_title((pid_t)strtol(strsep(&rest, "\n"), NULL, 10), ret, TITLE_MAX);
+        if (strstr(ret, part))
+            return true;
+    }
+    return false;
+}
+
+struct shutdown {
+    struct hf_strbuf consumers;
+    uint64_t senders_ms, archiver_ms; /* they have been waited for since then */
+    char archiver[TITLE_MAX];         /* its title names the segment */
+};
+
+/* The time of the shutdown checkpoint counts against nobody. After it, SIGQUIT loses nothing. */
+static void unblock(const struct hf_server_stop *stop, struct shutdown *state,
+                    char how[HF_DRIVER_TEXT_MAX])
+{
+    const char *instance = stop->request->instance;
+    struct hf_postgresql_control control = {0};
+    uint64_t now_ms = hf_monotonic_ms();
+    char title[TITLE_MAX];
+    (void)hf_postgresql_ask_control(&stop->request->engine, &control);
+    if (!control.running && !control.stopped)
+        state->senders_ms = now_ms;
+    if (state->consumers.length && now_ms >= state->senders_ms + SENDER_MS)
+        end_consumers(instance, state->consumers.data, how);
+    if (!control.stopped || !find_title(instance, ": archiver ", title))
+        return;
+    if (strcmp(title, state->archiver) != 0) {
+        memcpy(state->archiver, title, sizeof(title));
+        state->archiver_ms = now_ms;
+    }
+    if (now_ms >= state->archiver_ms + ARCHIVER_MS &&
+        !find_title(instance, ": walsender ", title) &&
+        hf_process_signal(stop->pidfd, SIGQUIT) == 0)
+        (void)snprintf(how, HF_DRIVER_TEXT_MAX,
+                       "killed the archiver: archive_command blocked the shutdown");
+}
+
+static bool stop_fast(const struct hf_server_stop *stop, char how[HF_DRIVER_TEXT_MAX])
+{
+    struct shutdown state = {0};
+    uint64_t until_ms = hf_server_stop_eighths(stop, 6);
+    hf_strbuf_init(&state.consumers);
+    if (hf_monotonic_ms() + SENDER_MS < until_ms)
+        list_consumers(stop->request, &state.consumers);
+    state.senders_ms = hf_monotonic_ms();
+    bool ended = hf_server_stop_signal(stop, SIGINT, 0);
+    while (!ended && hf_monotonic_ms() < until_ms) {
+        uint64_t next_ms = hf_monotonic_ms() + POLL_MS;
+        ended = hf_process_wait(stop->pidfd, next_ms < until_ms ? next_ms : until_ms) == 0;
+        if (!ended)
+            unblock(stop, &state, how);
+    }
+    hf_strbuf_release(&state.consumers);
+    return ended;
+}
+
 static const char *rungs(const struct hf_server_stop *stop)
 {
+    static char how[HF_DRIVER_TEXT_MAX];
     bool checkpointed =
         stop->request->settled || checkpoint(stop->request, hf_server_stop_eighths(stop, 3), NULL);
-    if (hf_server_stop_signal(stop, SIGINT, 6))
-        return checkpointed ? "fast stop after a checkpoint" : "fast stop without a checkpoint";
+    (void)snprintf(how, sizeof(how), "fast stop %s a checkpoint",
+                   checkpointed ? "after" : "without");
+    if (stop_fast(stop, how))
+        return how;
     return hf_server_stop_signal(stop, SIGQUIT, 7) ? "immediate stop: the fast stop took too long"
                                                    : "killed: the immediate stop took too long";
 }
@@ -79,4 +189,10 @@ void hf_postgresql_stop(const struct hf_driver_request *request, struct hf_drive
                     ? hf_server_main_process(request->instance, 0)
                     : hf_postgresql_find_pid(&request->engine, request->instance);
     hf_server_stop(request, pid, rungs, reply);
+    if (request->stop_mode == HF_STOP_KILL || request->copy.role != HF_COPY_PRIMARY)
+        return;
+    /* The shutdown checkpoint is the last record, and it starts at its own redo position. */
+    struct hf_postgresql_control control;
+    bool clean = hf_postgresql_ask_control(&request->engine, &control) == 0 && control.stopped;
+    reply->copies.applied = clean ? control.redo + 1 : HF_POSITION_UNKNOWN;
 }

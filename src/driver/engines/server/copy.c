@@ -172,6 +172,11 @@ int hf_copy_data_touch(const struct hf_driver_request *request, const char *name
     return as_user(request, put, name, "", NULL);
 }
 
+int hf_copy_data_write(const struct hf_driver_request *request, const char *name, const char *text)
+{
+    return as_user(request, put, name, text, NULL);
+}
+
 int hf_copy_data_begin(const struct hf_driver_request *request, const struct hf_process_user *user,
                        struct hf_error *error)
 {

@@ -34,6 +34,9 @@ int hf_copy_data_promoted(const struct hf_driver_request *request);
 /* Makes an empty file of the data directory, synced. */
 int hf_copy_data_touch(const struct hf_driver_request *request, const char *name);
 
+/* Replaces a file of the data directory atomically, synced. */
+int hf_copy_data_write(const struct hf_driver_request *request, const char *name, const char *text);
+
 /* Removes all that is there. */
 int hf_copy_data_begin(const struct hf_driver_request *request, const struct hf_process_user *user,
                        struct hf_error *error);

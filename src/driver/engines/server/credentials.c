@@ -36,7 +36,7 @@ static int read_secret(const char *path, char *ret, size_t size)
     return r;
 }
 
-/* Blanks belong to it; the line end of Windows does not. */
+/* Blanks belong to a password; the line end of Windows does not. */
 static bool take_line(char **rest, char *ret)
 {
     const char *line = strsep(rest, "\n");
@@ -47,6 +47,18 @@ static bool take_line(char **rest, char *ret)
         return false;
     (void)snprintf(ret, HF_CREDENTIAL_MAX, "%.*s", (int)length, line);
     return true;
+}
+
+/* Blanks around a login are a typing error. False if nothing else is left. */
+static bool trim(char *login)
+{
+    const char *first = login + strspn(login, " \t");
+    size_t length = strlen(first);
+    while (length > 0 && strchr(" \t", first[length - 1]))
+        length--;
+    memmove(login, first, length);
+    login[length] = '\0';
+    return length > 0;
 }
 
 int hf_credentials_read(const struct hf_driver_engine *engine, struct hf_credentials *ret,
@@ -63,7 +75,8 @@ int hf_credentials_read(const struct hf_driver_engine *engine, struct hf_credent
     }
     size_t length = (size_t)r;
     char *rest = hf_encoding_to_utf8(&text, &length) == 0 ? text : NULL;
-    bool whole = take_line(&rest, ret->login) && take_line(&rest, ret->password) &&
+    bool whole = take_line(&rest, ret->login) && trim(ret->login) &&
+                 take_line(&rest, ret->password) &&
                  (!rest || !rest[strspn(rest, " \t\r\n")]); /* with more it is another secret */
     explicit_bzero(text, malloc_usable_size(text));
     free(text);

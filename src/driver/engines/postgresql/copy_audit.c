@@ -1,0 +1,142 @@
+/*
+ * copy_audit.c - finds what a promotion would lose or change.
+ *
+ * Every member reports checksums of its access rules and ALTER SYSTEM settings. A primary also
+ * lists asynchronous databases and roles, tablespaces, replication slots and unlogged tables.
+ * The last need a connection to each database; that scan advances a little at each poll, so that it
+ * does not delay the detection of a failed replica. A failed query keeps the previous result.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/cut.h"
+#include "driver/engines/postgresql/copy.h"
+#include "driver/engines/server/pace.h"
+
+#define ASK_MS 2000u
+#define AUDIT_MS 5000u
+#define SCAN_MS 60000u
+#define SCAN_STEP_MS 5u
+
+/* clang-format off */
+#define CHECKSUM(text) "1 + hashtext(coalesce(" text ", ''))::bigint + 2147483648"
+
+static const char sums[] =
+    "SELECT concat_ws(' ', (SELECT "
+    CHECKSUM("string_agg((type, database, user_name, address, netmask, auth_method, "
+             "options)::text, '')")
+    " FROM pg_hba_file_rules), (SELECT "
+    CHECKSUM("string_agg((name, setting)::text, '' ORDER BY name)")
+    " FROM pg_file_settings WHERE sourcefile LIKE '%/postgresql.auto.conf' AND name !~* "
+    "'^(recovery_|primary_|restore_|archive_cleanup|promote_|hot_standby|max_standby_|"
+    "wal_receiver_|wal_retrieve_|synchronous_standby)'))";
+
+static const char unprotected[] =
+    "SELECT string_agg(what, ', ' ORDER BY what) FROM ("
+    "SELECT concat_ws(' ', 'database ' || datname, 'role ' || rolname, '(' || line || ')') "
+    "FROM pg_db_role_setting LEFT JOIN pg_database d ON d.oid = setdatabase "
+    "LEFT JOIN pg_roles r ON r.oid = setrole, unnest(setconfig) line "
+    "WHERE line ~* '^synchronous_commit=(off|local|remote_write|false|no|0)$' "
+    "AND current_setting('synchronous_standby_names') <> '' "
+    "UNION ALL SELECT 'tablespace ' || spcname || ' (outside the data directory)' "
+    "FROM pg_tablespace WHERE pg_tablespace_location(oid) LIKE '/%') list(what)";
+
+static const char slots[] =
+    "SELECT string_agg('replication slot ' || slot_name, ', ' ORDER BY slot_name) "
+    "FROM pg_replication_slots WHERE NOT temporary AND slot_name !~ '^" HF_COPY_PREFIX "'";
+
+static const char unlogged[] =
+    "SET search_path = pg_catalog; SET statement_timeout = '10s'; "
+    "SELECT string_agg(format('rows of unlogged table %I.%s', current_database(), oid::regclass), "
+    "', ' ORDER BY oid) FROM pg_class WHERE relpersistence = 'u' AND relkind = 'r'";
+/* clang-format on */
+
+static bool ask(struct hf_connection *own, const char *statement)
+{
+    return hf_postgresql_own_ask(own, statement, hf_monotonic_ms() + ASK_MS);
+}
+
+/* ret may be the same as first. A list that does not fit ends with "...". */
+static void join(char ret[HF_COPY_LIST_MAX], const char *first, const char *second)
+{
+    char all[2 * HF_COPY_LIST_MAX];
+    hf_cut(all, sizeof(all), "%s%s%s", first, first[0] && second[0] ? ", " : "", second);
+    hf_cut(ret, HF_COPY_LIST_MAX, "%.*s%s", (int)HF_COPY_LIST_MAX - 4, all,
+           strlen(all) > HF_COPY_LIST_MAX - 4 ? "..." : "");
+}
+
+static void next_database(struct hf_connection *own, struct hf_audit *audit)
+{
+    char name[2 * sizeof(audit->database)], statement[320];
+    (void)PQescapeStringConn(own->pg, name, audit->database, strlen(audit->database), NULL);
+    (void)snprintf(statement, sizeof(statement),
+                   "SELECT datname FROM pg_database WHERE datallowconn AND NOT datistemplate AND "
+                   "datname > '%s' ORDER BY 1 LIMIT 1",
+                   name);
+    bool answered = ask(own, statement);
+    hf_cut(audit->database, sizeof(audit->database), "%s", answered ? own->value : "");
+    if (audit->database[0])
+        return;
+    if (answered)
+        memcpy(audit->unlogged, audit->found, sizeof(audit->unlogged));
+    audit->found[0] = '\0';
+    audit->next_scan_ms = hf_monotonic_ms() + SCAN_MS;
+}
+
+static enum hf_answer open_scan(const struct hf_driver_request *request, struct hf_audit *audit,
+                                uint64_t until_ms)
+{
+    char directory[HF_DRIVER_PATH_MAX];
+    struct hf_process_user user;
+    if (audit->scan.state >= HF_CONNECTION_IDLE)
+        return HF_ANSWER_YES;
+    if (hf_server_directory(request->instance, directory, sizeof(directory)) < 0 ||
+        hf_process_find_user(request->engine.user, &user) < 0 || hf_process_borrow(&user) < 0)
+        return HF_ANSWER_ERROR;
+    audit->scan.database = audit->database;
+    enum hf_answer answer = hf_connection_open(&audit->scan, directory, request->engine.port,
+                                               request->engine.user, until_ms);
+    hf_process_give_back();
+    return answer;
+}
+
+static void scan(const struct hf_driver_request *request, struct hf_connection *own,
+                 struct hf_audit *audit)
+{
+    uint64_t until_ms = hf_monotonic_ms() + SCAN_STEP_MS;
+    if (audit->database[0]) {
+        enum hf_answer answer = open_scan(request, audit, until_ms);
+        if (answer == HF_ANSWER_YES)
+            answer = hf_connection_ask(&audit->scan, unlogged, until_ms);
+        if (answer == HF_ANSWER_NOT_YET)
+            return;
+        if (answer == HF_ANSWER_YES)
+            join(audit->found, audit->found, audit->scan.value);
+        hf_connection_close(&audit->scan);
+    }
+    next_database(own, audit);
+}
+
+void hf_postgresql_audit(const struct hf_driver_request *request, struct hf_connection *own,
+                         struct hf_audit *audit, struct hf_driver_copies *copies)
+{
+    uint64_t now_ms = hf_monotonic_ms(), numbers[2];
+    bool primary = request->copy.role == HF_COPY_PRIMARY;
+    if (!own->pg || request->copy.count < 2)
+        return;
+    if (primary && now_ms >= audit->next_scan_ms)
+        scan(request, own, audit);
+    if (now_ms >= audit->next_ms) {
+        audit->next_ms = now_ms + AUDIT_MS;
+        if (ask(own, sums) && hf_pace_numbers(own->value, numbers, 2)) {
+            copies->rules_sum = numbers[0];
+            copies->settings_sum = numbers[1];
+        }
+        if (primary && ask(own, unprotected))
+            join(copies->unprotected, own->value, "");
+        if (primary && ask(own, slots))
+            join(audit->slots, own->value, "");
+    }
+    join(copies->not_replicated, audit->slots, audit->unlogged);
+}
