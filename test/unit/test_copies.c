@@ -538,6 +538,9 @@ static void a_switchover_needs_a_replica_that_keeps_up(void **unused)
     replica.readers_block = true;
     tell(COPY, replica, "");
     assert_null(ask(HF_CONTROL_PROMOTE, COPY, "", false));
+    tell(MSGBOX, (struct hf_driver_copies){.said = HF_SAID_SILENT(1)}, "");
+    assert_string_equal(str(ask(HF_CONTROL_PROMOTE, COPY, "", false), "code"), "copy-cut-off");
+    tell(MSGBOX, (struct hf_driver_copies){0}, "");
     replica.unapplied = 1u << 30;
     tell(COPY, replica, "");
     assert_string_equal(str(ask(HF_CONTROL_PROMOTE, COPY, "", false), "code"), "copy-apply-lag");

@@ -120,6 +120,17 @@ static bool is_recent(const struct ask *ask, uint64_t since_ms)
     return ask->input->wall_ms < since_ms + FIGURES_LATE_MS;
 }
 
+/* A replica whose receiver hangs still reports that it streams. */
+static bool primary_finds_it_silent(const struct ask *ask)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    for (unsigned k = 0, count = hf_copy_members(ask->state, ask->i, members); k < count; k++) {
+        if (members[k] == ask->i)
+            return hf_figure(hf_copies_now(ask->input, ask->leader), "said") & HF_SAID_SILENT(k);
+    }
+    return false;
+}
+
 /* Avoids the outage of a switchover that would be rolled back. Without current figures the
  * switchover starts: the core verifies it in any case. */
 static json_t *check_switchover(struct ask *ask)
@@ -128,7 +139,8 @@ static json_t *check_switchover(struct ask *ask)
     uint64_t lag_ms = hf_figure(replica, "apply_lag_ms");
     bool connecting = is_recent(ask, ask->one->copy.since_ms) ||
                       is_recent(ask, ask->one->since_ms) || is_recent(ask, ask->lead->since_ms);
-    bool disconnected = replica && !connecting && !hf_figure_says(replica, "streams");
+    bool disconnected = replica && !connecting &&
+                        (!hf_figure_says(replica, "streams") || primary_finds_it_silent(ask));
     bool only_blocked =
         hf_figure_says(replica, "readers_block") && hf_figure(replica, "unapplied") <= BLOCKED_MAX;
     const char *hint = "The primary was not stopped. Run holdfast status to see the cause.";

@@ -54,6 +54,38 @@ def test_copy_takes_the_place_of_a_lost_disk(world):
         expect("copy-anew" not in happened(), f"after a planned swap it follows with what it has: {happened()}")
 
 
+def test_switchover_is_verified(world):
+    """Commits that did not wait for the replica survive a switchover that is rolled back, refused, then completed."""
+    family = Family(world).begin()
+    family.sql("SELECT pg_create_physical_replication_slot('consumer', true)")
+    family.sql("CREATE TABLE t (n int); CREATE ROLE batch; ALTER ROLE batch SET synchronous_commit = local")
+    family.wait_warning("copy-unprotected", "orders", "synchronous_commit")
+    happened = _since(family, "orders")
+    family.sql("SELECT pg_wal_replay_pause()", "orders-copy")
+    expect(family.attempt("promote", "orders-copy").rc == REFUSED, "a replica that does not replay is not promoted")
+    family.wait_leads("orders")
+    expect("switchover-rolled-back" in happened(), f"the switchover was rolled back: {happened()}")
+    family.sql("SELECT pg_wal_replay_resume()", "orders-copy")
+    family.sql("ALTER ROLE copier NOLOGIN")
+
+    def refused():
+        family.sql("SELECT pg_terminate_backend(pid) FROM pg_stat_replication")
+        return family.refusal("promote", instance="orders-copy", dry_run=True) == "copy-cut-off"
+    wait_until(refused, SOON_S, "a disconnected replica is refused")
+    family.sql("SET synchronous_commit = local; INSERT INTO t SELECT generate_series(1, 500); ALTER ROLE copier LOGIN")
+    family.wait("orders-copy", "is connected", streams=True)
+    done = family.attempt("promote", "orders-copy")
+    expect(done.rc == 0 and "consumer" in done.err, f"the switchover names the slot that stays behind: {done}")
+    expect(family.sql("SELECT count(*) FROM t") == "500", "no row is lost")
+    family.wait_safe("orders")
+
+    def released():
+        family.sql(FILL)
+        slot = ["test", "-e", "/srv/orders/data/pg_replslot/consumer"]
+        return world.in_node(family.of("orders")["owner"], slot, check=False).rc != 0
+    wait_until(released, SOON_S, "that slot is dropped before it fills the former primary's disk")
+
+
 def test_copy_that_is_lost(world):
     """required: commits wait, and it stays safe. preferred: they go on, and it is not promoted by itself."""
     family = Family(world).begin()
