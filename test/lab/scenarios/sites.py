@@ -4,7 +4,8 @@ from support import database
 from support.client import RowClient
 from support.world import expect, wait_until
 
-from .copies_family import LOGIN, PASSWORD, REFUSED, RULES, SETTINGS, SOON_S, accept_loss, data_of, refusal, wait_warning
+from .copies_family import (LOGIN, PASSWORD, REFUSED, RULES, SETTINGS, SOON_S, accept_loss, data_of, refusal,
+                            wait_warning)
 
 CLUSTER = "sites"
 HERE, THERE = "db1", "db2"
