@@ -1,5 +1,6 @@
 """MariaDB with a copy: no acknowledged row is lost, though the copy had only received it when it lost its power."""
 
+import json
 import re
 from concurrent.futures import ThreadPoolExecutor
 
@@ -10,6 +11,7 @@ from support.world import expect, wait_until
 CLUSTER = "native"
 SOON_S = 90
 WRITERS = 5
+EXIT_FILE = 7
 LOGIN = "/etc/holdfast/copies.login"
 SOURCE, COPY = "orders", "orders-copy"
 ADDRESS = "10.77.0.121"
@@ -67,6 +69,17 @@ def _wait(world, name, **fields):
     return wait_until(look, SOON_S, f"{name} has {fields}")
 
 
+def _warnings(world, code, name):
+    """The warnings with that code about one instance, as JSON texts in which to look for identifiers."""
+    warnings = (world.cluster.status() or {}).get("warnings", [])
+    return [json.dumps(one) for one in warnings if one["code"] == code and one.get("instance") == name]
+
+
+def _reasons(world, name):
+    records = world.cluster.ask(world.cluster.any_member(), "history", "--instance", name)["records"]
+    return [(record["reason"]["code"], record["time_ms"]) for record in records if record["reason"]]
+
+
 def _client(name, statement):
     return ["mariadb", "--no-defaults", "-N", f"--socket=/run/holdfast/{name}/mariadb.sock", "-e", statement]
 
@@ -88,20 +101,21 @@ def _swap(world, client, to, other):
 
 def _hold_back(world, client, source=SOURCE, copy=COPY):
     """The copy acknowledges rows, and applies none of them."""
-    owner = _wait(world, copy, safe=True)["owner"]
+    owner = _wait(world, copy, safe=True, phase="online")["owner"]
     world.in_node(owner, ["setsid", "-f", "sh", "-c", '"$@" >/dev/null 2>&1', "-",
                           *_client(copy, "LOCK TABLES hf.hf_rows READ; SELECT SLEEP(600)")])
     wait_until(lambda: "SLEEP(600)" in _sql(world, copy, "SHOW PROCESSLIST"), SOON_S, "its table is locked")
-    client.wait_rows(100, SOON_S)
     count = "SELECT COUNT(*) FROM hf.hf_rows"
-    expect(int(_sql(world, source, count)) >= int(_sql(world, copy, count)) + 50, "it has rows to apply")
+    wait_until(lambda: int(_sql(world, source, count)) >= int(_sql(world, copy, count)) + 50, SOON_S,
+               "it has rows to apply")
+    client.wait_rows(50, SOON_S)
     return owner
 
 
 def _do_without(world, client):
     """Commits go on without a copy that is only preferred, and silent; it is not safe then."""
     world.cluster.apply(_yaml(world).replace("required: 1", "preferred: 1"))
-    owner = _wait(world, COPY, safe=True)["owner"]
+    owner = _wait(world, COPY, safe=True, phase="online")["owner"]
     pid = world.in_node(owner, ["cat", f"/run/holdfast/{COPY}/mariadb.pid"]).out.strip()
     world.in_node(owner, ["kill", "-STOP", pid])
     client.wait_rows(30, SOON_S)
@@ -113,12 +127,12 @@ def _do_without(world, client):
 def test_copy_of_mariadb(world):
     cluster, lab = world.cluster, world.lab
     _prepare(world)
-    for text, said in ((_yaml(world, (SOURCE, COPY, "third")), "whichever replica answers first"),
-                       (_yaml(world, copies=", site: 10.88.0.1"), "site")):
+    for text, key in ((_yaml(world, (SOURCE, COPY, "third")), SOURCE),
+                      (_yaml(world, copies=", site: 10.88.0.1"), "site")):
         refused = cluster.attempt("db1", "apply", "-", "--yes", stdin=text)
-        expect(refused.rc != 0 and said in refused.err, f"what cannot keep the promise is refused: {refused}")
+        expect(refused.rc == EXIT_FILE and key in refused.err, f"what cannot keep the promise is refused: {refused}")
     cluster.apply(_yaml(world))
-    wait_until(lambda: "hf.old.f is a FLOAT" in " ".join(cluster.run("db1", "status").split()), SOON_S,
+    wait_until(lambda: any("hf.old.f" in one for one in _warnings(world, "engine-starts", COPY)), SOON_S,
                "what a dump would round is not copied")
     _sql(world, SOURCE, "SET system_versioning_alter_history = KEEP; ALTER TABLE hf.old MODIFY f DOUBLE; "
                         "UPDATE hf.old SET f = 2")
@@ -159,8 +173,11 @@ def test_copy_of_mariadb(world):
     found = client.finish()
     print(f"  {found['acknowledged']} rows acknowledged", flush=True)
     expect(found["lost"] == 0 and found["doubled"] == 0, f"no row is lost or doubled: {found}")
+    before = set(_reasons(world, COPY))
     _sql(world, SOURCE, "SET GLOBAL rpl_semi_sync_master_timeout = 1000")
-    wait_until(lambda: not _wait(world, COPY)["safe"], SOON_S, "a server that would give up waiting has no safe copy")
+    # Holdfast resets the timeout and resynchronizes the replica, so polling its status could miss the change.
+    wait_until(lambda: "copy-defied" in dict(set(_reasons(world, COPY)) - before), SOON_S,
+               "a server that would give up waiting has no safe copy")
 
 
 def _write(world):
@@ -201,6 +218,7 @@ def test_copy_of_mariadb_comes_back(world):
     _lose_with_its_answer(world, "db2")
     expect(world.in_node("db1", ["cat", f"/run/holdfast/{SOURCE}/mariadb.pid"]).out == engine, "its source runs on")
     wait_until(lambda: _sql(world, COPY, "SELECT COUNT(*) FROM hf.more") == str(2 * WRITERS), SOON_S, "it has them")
+    _wait(world, COPY, streams=True, text=None)
     _sql(world, SOURCE, "ALTER USER copier IDENTIFIED BY 'other'")
-    wait_until(lambda: "could not log in to its source again" in (_wait(world, COPY)["text"] or ""), SOON_S,
+    wait_until(lambda: any("copier" in one for one in _warnings(world, "copy-amiss", COPY)), SOON_S,
                "a password that was changed is told of before it is needed")

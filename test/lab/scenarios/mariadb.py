@@ -91,7 +91,7 @@ def _faults(world, client):
     wait_until(lambda: engine(world, "db2") not in (0, first), SERVED_S, "it is started again in place")
     world.cluster.wait_online(INSTANCE, "db2", SERVED_S)
     client.wait_rows(50, SERVED_S)
-    expect("engine-exited" in _codes(world), "history says why")
+    wait_until(lambda: "engine-exited" in _codes(world), SERVED_S, "history says why")
 
     world.lab.power_off("db2")
     world.cluster.wait_online(INSTANCE, "db3", SERVED_S)
