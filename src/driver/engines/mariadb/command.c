@@ -148,10 +148,15 @@ bool hf_mariadb_names_log(const struct hf_driver_engine *engine)
 }
 
 /* A log that is shipped or followed must be there, and the server would name it after its node. A
- * name that my.cnf gives it stays. */
+ * name that my.cnf gives it stays. Rows are logged because the result of a statement can depend on
+ * settings and temporary tables that a replica or a restored server does not have. */
 static bool add_binary_log(const struct hf_driver_engine *engine, struct hf_server_command *command)
 {
-    if ((!engine->ship[0] && !engine->copied) || hf_mariadb_names_log(engine))
+    if (!engine->ship[0] && !engine->copied)
+        return true;
+    if (!hf_server_add(command, "--binlog-format=ROW"))
+        return false;
+    if (hf_mariadb_names_log(engine))
         return true;
     return hf_server_add(command, "--log-bin=" HF_MARIADB_BINLOG) &&
            (!engine->copied || hf_server_add(command, "--max-binlog-size=64M"));

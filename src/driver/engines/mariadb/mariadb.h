@@ -14,6 +14,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include <jansson.h>
 #include <mysql.h>
 
 #include "driver/driver.h"
@@ -83,6 +84,33 @@ void hf_mariadb_name(char *key);
 
 /* The value of such a name among "key = value" lines. */
 bool hf_mariadb_find_setting(const char *settings, const char *key, char *ret, size_t size);
+
+/* The options in data/my.cnf, overridden by "key = value" settings, as a new object of strings.
+ * Returns NULL if the file exists and cannot be read. */
+json_t *hf_mariadb_options(const char *user, const char *data, const char *settings);
+
+/* Appends a line of an option file. A server that does not know the option ignores it. */
+void hf_mariadb_option_line(const char *name, const char *value, struct hf_strbuf *out);
+
+/* Writes and syncs data/name as that user. Returns 0 or a negative errno. */
+int hf_mariadb_write_file(const char *user, const char *data, const char *name, const char *text);
+
+/* Options that affect the result of a statement. A comma precedes and follows every name. */
+#define HF_MARIADB_RESULT_OPTIONS                                                                  \
+    ",block_encryption_mode,character_set_server,collation_server,default_regex_flags,"            \
+    "default_storage_engine,default_time_zone,default_week_format,div_precision_increment,"        \
+    "explicit_defaults_for_timestamp,ft_max_word_len,ft_min_word_len,group_concat_max_len,"        \
+    "innodb_autoinc_lock_mode,innodb_compression_default,innodb_default_row_format,"               \
+    "innodb_file_per_table,innodb_ft_enable_stopword,innodb_ft_max_token_size,"                    \
+    "innodb_ft_min_token_size,innodb_strict_mode,lc_time_names,max_heap_table_size,"               \
+    "max_recursive_iterations,max_sort_length,max_sp_recursion_depth,mysql56_temporal_format,"     \
+    "old_mode,old_passwords,sql_mode,standard_compliant_cte,system_versioning_alter_history,"      \
+    "thread_stack,"
+
+/* SQL: the name of the option that sets a row of information_schema.system_variables. */
+#define HF_MARIADB_OPTION_NAME                                                                     \
+    "CASE variable_name WHEN 'TIME_ZONE' THEN 'default_time_zone' WHEN 'TX_ISOLATION' THEN "       \
+    "'transaction_isolation' ELSE LOWER(variable_name) END"
 
 /*
  * One connection over the instance's socket, every wait bounded: as engines/postgresql/connection.h

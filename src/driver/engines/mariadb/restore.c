@@ -51,7 +51,8 @@ void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const cha
     if (base[0])
         hf_ship_add(lines, "cp -a %s DATA", quoted.data);
     hf_ship_add(lines, "mariadb-backup --prepare --target-dir=DATA");
-    hf_ship_add(lines, "# start the server; DATA/*_binlog_info has the number FIRST and START");
+    hf_ship_add(lines, "# start the server with the instance's settings; DATA/*_binlog_info has "
+                       "the number FIRST and START");
     hf_ship_add(lines, "# the files: %s%s",
                 ship->by_commands ? hf_ship_text(ship->order, "fetch") : ship->home,
                 ship->by_commands ? "" : "/log");
@@ -80,7 +81,7 @@ json_t *hf_mariadb_restored(const struct hf_ship *ship, const json_t *cut, unsig
                                          "innodb-flush-log-at-trx-commit=2"};
     const char *program = hf_mariadb_program();
     json_t *argv = json_pack("[s]", program ? program : "mariadbd");
-    hf_ship_add(argv, "--defaults-file=%s/data/backup-my.cnf", ship->into);
+    hf_ship_add(argv, "--defaults-file=%s/my.cnf", ship->into);
     hf_ship_add(argv, "--datadir=%s/data", ship->into);
     hf_ship_add(argv, "--tmpdir=%s", ship->into);
     hf_ship_add(argv, "--socket=%s/" HF_MARIADB_SOCKET, ship->into);
@@ -175,6 +176,14 @@ static int fetch(struct hf_ship *ship, const struct span *span, unsigned number,
                         span->line, follows ? number : number - 1);
 }
 
+static int split(struct hf_ship *ship, struct span *span, unsigned number)
+{
+    unsigned long long whole = LLONG_MAX;
+    return hf_mariadb_split(
+        ship, hf_ship_path("%s/binlog/" HF_MARIADB_SHIPPED, ship->into, span->line, number).text,
+        number == span->first ? span->from : 4, number == span->last ? &span->to : &whole);
+}
+
 static int replay(struct hf_ship *ship, const struct span *span)
 {
     char words[700];
@@ -191,6 +200,9 @@ static int replay(struct hf_ship *ship, const struct span *span)
         hf_ship_add(reader, HF_MARIADB_SHIPPED, span->line, n);
     hf_ship_add(player, "--socket=%s/" HF_MARIADB_SOCKET, ship->into);
     hf_ship_add(player, "--user=%s", ship->user);
+    /* A session may have changed these to get its DDL accepted, which the log does not record. */
+    hf_ship_add(player, "--init-command=SET innodb_strict_mode = 0, "
+                        "system_versioning_alter_history = KEEP");
     pid_t reads = hf_ship_start(
         ship, &(struct hf_ship_program){reader, folder.text, .out = ends[1], .errors = said});
     pid_t plays = hf_ship_start(
@@ -213,6 +225,10 @@ int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut)
     (void)hf_theirs_mkdir(ship->user, folder.text, 0700);
     for (unsigned n = span.first; r == 0 && n <= span.last; n++)
         r = fetch(ship, &span, n, &closed);
+    for (unsigned n = span.first; r == 0 && n <= span.last; n++)
+        r = split(ship, &span, n);
+    if (r == 0)
+        r = hf_mariadb_restore_settings(ship, cut);
     if (r == 0)
         r = hf_ship_run(ship, ship->into,
                         json_pack("[s, s, s, o]", "mariadb-backup", "--no-defaults", "--prepare",

@@ -29,13 +29,29 @@ static struct {
     uint64_t offset;
 } log_now;
 
+/* A process works on one instance, so it has one connection. */
+static struct {
+    MYSQL *client;
+    pid_t owner;
+} session;
+
+/* Without this the server logs "Aborted connection" after every job. */
+static void disconnect(void)
+{
+    if (session.client && session.owner == getpid())
+        mysql_close(session.client);
+    session.client = NULL;
+}
+
 int hf_mariadb_ship_open(struct hf_ship *ship, const char *socket, const char *account,
                          const char *database)
 {
     unsigned no_files = 0;
-    if (ship->connection)
-        mysql_close(ship->connection);
-    MYSQL *client = ship->connection = mysql_init(NULL);
+    if (!session.owner)
+        (void)atexit(disconnect);
+    disconnect();
+    session.owner = getpid();
+    MYSQL *client = ship->connection = session.client = mysql_init(NULL);
     if (!client)
         return hf_ship_fail(ship, "out of memory");
     (void)mysql_options(client, MYSQL_OPT_LOCAL_INFILE, &no_files);
@@ -195,19 +211,20 @@ static int switch_file(struct hf_ship *ship, json_t *record, bool *ret_changed)
     return r < 0 ? r : find_log(ship);
 }
 
-/* Where the administrator has stated no expiry, nobody else removes them. */
+/* Removes archived files after the server's expiry, or after a day if it has none. From 11.4 on, a
+ * server does not apply its own expiry unless a replica is connected. */
 static void purge(struct hf_ship *ship, unsigned next)
 {
     json_auto_t *rows = json_array();
     struct stat found;
-    uint64_t before_s = (hf_wall_ms() - PURGE_MS) / 1000;
-    if (hf_theirs_stat(ship->user, path_of(next).text, &found) < 0)
+    if (hf_theirs_stat(ship->user, path_of(next).text, &found) < 0 ||
+        hf_mariadb_ship_ask(ship, "SELECT CEIL(@@expire_logs_days * 86400)", rows) < 0)
         return;
+    uint64_t expiry_s = strtoull(hf_ship_cell(rows, 0, 0), NULL, 10);
+    uint64_t before_s = hf_wall_ms() / 1000 - (expiry_s ? expiry_s : PURGE_MS / 1000);
     if ((uint64_t)found.st_mtime < before_s)
         before_s = (uint64_t)found.st_mtime;
-    if (hf_mariadb_ship_ask(ship, "SELECT @@expire_logs_days = 0", rows) == 0 &&
-        hf_ship_cell(rows, 0, 0)[0] == '1' &&
-        hf_mariadb_ship_ask(ship, "SET time_zone = '+00:00'", NULL) == 0)
+    if (hf_mariadb_ship_ask(ship, "SET time_zone = '+00:00'", NULL) == 0)
         (void)hf_mariadb_ship_ask(ship,
                                   hf_ship_path("PURGE BINARY LOGS BEFORE FROM_UNIXTIME(%llu)",
                                                (unsigned long long)before_s)
@@ -306,6 +323,8 @@ static int seal(struct hf_ship *ship, json_t *ret)
         r = hf_mariadb_ship_ask(ship, "FLUSH LOCAL BINARY LOGS", NULL);
     if (r == 0)
         r = hf_mariadb_ship_ask(ship, "SELECT @@lower_case_table_names", rows);
+    if (r == 0)
+        r = hf_mariadb_record_settings(ship, ret);
     if (r < 0)
         return r;
     tell_point(ship, ret);

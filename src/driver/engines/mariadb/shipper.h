@@ -23,6 +23,14 @@ int hf_mariadb_ship_ask(struct hf_ship *ship, const char *statement, json_t *row
 /* What follows the last dot of a file's name; 0 = no number. */
 unsigned hf_mariadb_file_number(const char *name);
 
+/* Adds "settings" to a cut; writes into/my.cnf for the server that is restored to a cut. */
+int hf_mariadb_record_settings(struct hf_ship *ship, json_t *cut);
+int hf_mariadb_restore_settings(struct hf_ship *ship, const json_t *cut);
+
+/* Splits very large statements between two offsets of a file. Moves *to by the bytes inserted. */
+int hf_mariadb_split(struct hf_ship *ship, const char *path, unsigned long long from,
+                     unsigned long long *to);
+
 void hf_mariadb_needs(const json_t *cut, const char *first, json_t *files);
 void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const char *base,
                         json_t *lines);

@@ -1,0 +1,50 @@
+/*
+ * restore_settings.c - gives a restored server the settings that affect replay and query results.
+ *
+ * A restore point records their values. For an older restore point they come from the my.cnf of its
+ * base backup and the current engine.settings. Other settings are left out: paths could point into
+ * the production instance, and memory sizes might not fit beside it.
+ */
+#include <string.h>
+
+#include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/mariadb/shipper.h"
+
+int hf_mariadb_record_settings(struct hf_ship *ship, json_t *cut)
+{
+    /* For a variable without an option of the same name, the default is just its initial value. */
+    struct hf_ship_path query = hf_ship_path(
+        "SELECT " HF_MARIADB_OPTION_NAME " AS name, global_value FROM "
+        "information_schema.system_variables WHERE command_line_argument IS NULL OR NOT "
+        "global_value <=> default_value HAVING FIND_IN_SET(name, '%s')",
+        HF_MARIADB_RESULT_OPTIONS);
+    json_auto_t *rows = json_array(), *settings = json_object();
+    int r = hf_mariadb_ship_ask(ship, query.text, rows);
+    for (size_t n = 0; n < json_array_size(rows); n++)
+        hf_ship_set_text(settings, hf_ship_cell(rows, n, 0), hf_ship_cell(rows, n, 1));
+    return r < 0 ? r : json_object_set(cut, "settings", settings);
+}
+
+int hf_mariadb_restore_settings(struct hf_ship *ship, const json_t *cut)
+{
+    struct hf_ship_path data = hf_ship_path("%s/data", ship->into);
+    const char *current = hf_ship_text(json_object_get(ship->order, "settings"), ship->name), *name;
+    json_auto_t *settings = json_incref(json_object_get(cut, "settings"));
+    const json_t *value;
+    struct hf_strbuf HF_STRBUF_CLEANUP file;
+    hf_strbuf_init(&file);
+    if (!settings)
+        settings = hf_mariadb_options(ship->user, data.text, current);
+    if (!settings)
+        return hf_ship_fail(ship, "my_print_defaults cannot read %s/my.cnf", data.text);
+    hf_strbuf_addf(&file, "!include %s/backup-my.cnf\n[mysqld]\n", data.text);
+    json_object_foreach(settings, name, value)
+    {
+        if (json_is_string(value) &&
+            strstr(HF_MARIADB_RESULT_OPTIONS, hf_ship_path(",%s,", name).text))
+            hf_mariadb_option_line(name, json_string_value(value), &file);
+    }
+    int r = hf_strbuf_ok(&file) ? hf_mariadb_write_file(ship->user, ship->into, "my.cnf", file.data)
+                                : -ENOMEM;
+    return r < 0 ? hf_ship_fail(ship, "cannot write %s/my.cnf: %s", ship->into, strerror(-r)) : 0;
+}

@@ -1,0 +1,223 @@
+/* Archiving and restore against a real MariaDB server: a restore returns the source's values. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "driver/engines/mariadb/shipper.h"
+#include "test_driver_mariadb_server.h"
+
+static const struct hf_shipper *const shipper = &hf_mariadb_shipper;
+static struct hf_driver_request source;
+static struct hf_ship_path home;
+static json_t *order;
+
+static const char *sql(const char *statement)
+{
+    static char value[64];
+    mariadb_query(&source, statement, value, sizeof(value), NULL);
+    return value;
+}
+
+static struct hf_ship_path at_home(const char *name)
+{
+    return hf_ship_path("%s/%s", home.text, name);
+}
+
+/* Runs a job in a process of its own, as holdfast-ship does, and returns its changes to data. */
+static json_t *job(int (*work)(struct hf_ship *ship, json_t *data), json_t *data)
+{
+    (void)fflush(NULL);
+    pid_t pid = fork();
+    if (pid == 0) {
+        struct hf_ship ship;
+        hf_ship_init(&ship, order);
+        bool failed = shipper->connect(&ship) < 0 || work(&ship, data) < 0 ||
+                      json_dump_file(data, at_home("result").text, 0) < 0;
+        if (failed)
+            print_error("%s\n", ship.error.text);
+        if (ship.server && kill(ship.server, SIGKILL) == 0)
+            (void)hf_ship_wait(ship.server);
+        exit(failed);
+    }
+    json_decref(data);
+    assert_int_equal(hf_ship_wait(pid), 0);
+    return json_load_file(at_home("result").text, 0, NULL);
+}
+
+static int back_up(struct hf_ship *ship, json_t *data)
+{
+    (void)data;
+    return shipper->base(ship, at_home("base").text);
+}
+
+static int archive(struct hf_ship *ship, json_t *data)
+{
+    (void)data;
+    return shipper->push(ship);
+}
+
+static int mark(struct hf_ship *ship, json_t *cut)
+{
+    bool failed = shipper->aim(ship) < 0 || shipper->cut(ship) < 0 || shipper->seal(ship, cut) < 0;
+    return failed ? -1 : shipper->push(ship);
+}
+
+static int restore(struct hf_ship *ship, json_t *data)
+{
+    static struct hf_ship_path into;
+    into = at_home("restore-XXXXXX");
+    ship->into = mkdtemp(into.text);
+    if (shipper->unpack(ship, at_home("base").text) < 0 ||
+        shipper->recover(ship, json_object_get(data, "cut")) < 0)
+        return -1;
+    return shipper->query(ship, hf_ship_text(data, "query"), json_object_get(data, "rows"));
+}
+
+static void expect_restored(json_t *cut, const char *query, const char *value)
+{
+    json_auto_t *data =
+        job(restore, json_pack("{s:O, s:s, s:[]}", "cut", cut, "query", query, "rows"));
+    assert_string_equal(hf_ship_cell(json_object_get(data, "rows"), 0, 0), value);
+}
+
+static struct hf_mariadb session; /* has a temporary table that is older than the base backup */
+
+static void in_session(const char *statement)
+{
+    if (hf_mariadb_ask(&session, statement, hf_monotonic_ms() + 120000) != HF_ANSWER_YES)
+        fail_msg("%s: %s", statement, session.text);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    source = mariadb_request();
+    home = hf_ship_path("%s/archive", servers_folder());
+    (void)snprintf(source.engine.ship, sizeof(source.engine.ship), "commands");
+    mariadb_settings(&source, "innodb_log_file_size = 16M\ndefault_week_format = 3");
+    mariadb_write(hf_ship_path("%s/my.cnf", source.engine.data).text,
+                  "[mariadb]\ndiv-precision-increment = 8\nbinlog_format = MIXED\n"
+                  "default_time_zone = +02:00\nmax_connections = 40\n");
+    run((const char *[]){"install", "-d", "-o", SERVER_USER, home.text, NULL});
+    order = json_pack("{s:s, s:s, s:s, s:s, s:s, s:o, s:o, s:{s:s}}", "name", "a", "serves",
+                      source.instance, "user", SERVER_USER, "data", source.engine.data, "way",
+                      "commands", "archive", json_sprintf("cp %%p %s/%%f", home.text), "fetch",
+                      json_sprintf("cp %s/%%f %%p", home.text), "settings", "a",
+                      source.engine.settings);
+    (void)mariadb_must_start(&source);
+    sql("GRANT ALL ON *.* TO " SERVER_USER "@localhost IDENTIFIED VIA unix_socket");
+    sql("CREATE DATABASE d");
+    mariadb_query(&source, "CREATE TEMPORARY TABLE d.scratch SELECT 7 AS n", NULL, 0, &session);
+    json_decref(job(back_up, json_object()));
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    hf_mariadb_close(&session);
+    json_decref(order);
+    return mariadb_end(state);
+}
+
+static void jobs_close_their_connection(void **state)
+{
+    (void)state;
+    json_decref(job(shipper->look, json_object()));
+    uint64_t until_ms = hf_monotonic_ms() + 30000;
+    while (strcmp(sql("SELECT COUNT(*) FROM information_schema.processlist"), "2") != 0)
+        assert_true(hf_monotonic_ms() < until_ms);
+    assert_string_equal(sql("SELECT variable_value FROM information_schema.global_status "
+                            "WHERE variable_name = 'ABORTED_CLIENTS'"),
+                        "0");
+}
+
+static void statements_replay_with_the_settings(void **state)
+{
+    const char *query = "SELECT CONCAT_WS(' ', v, @@time_zone, @@max_connections) FROM d.calc";
+    (void)state;
+    sql("CREATE TABLE d.calc (v TEXT)");
+    sql("SET GLOBAL binlog_format = MIXED");
+    sql("INSERT INTO d.calc VALUES (CONCAT(WEEK('2026-12-23'), ' ', 1 / 3))");
+    sql("SET GLOBAL binlog_format = ROW, GLOBAL time_zone = '+03:00'");
+    json_auto_t *cut = job(mark, json_object());
+    expect_restored(cut, query, "52 0.33333333 +03:00 151");
+    (void)json_object_del(cut, "settings"); /* as in a restore point of an earlier version */
+    expect_restored(cut, query, "52 0.33333333 +02:00 151");
+}
+
+static void session_state_is_not_needed(void **state)
+{
+    (void)state;
+    in_session("SET innodb_strict_mode = 0, default_week_format = 0");
+    in_session("SELECT CONCAT('CREATE TABLE d.wide (', GROUP_CONCAT('c', seq, ' VARCHAR(60)'), "
+               "') CHARSET latin1') INTO @wide FROM d.seq_1_to_200");
+    in_session("EXECUTE IMMEDIATE @wide");
+    in_session("INSERT INTO d.wide (c1, c2) SELECT n, WEEK('2026-12-23') FROM d.scratch");
+    json_auto_t *cut = job(mark, json_object());
+    expect_restored(cut, "SELECT CONCAT(c1, ' ', c2) FROM d.wide", "7 51");
+}
+
+/* One statement logs 36 MB of rows for two tables, and is replayed as three BINLOG commands. */
+static void large_statements_replay_in_pieces(void **state)
+{
+    (void)state;
+    sql("CREATE TABLE d.big (n INT PRIMARY KEY, v MEDIUMTEXT)");
+    sql("CREATE TABLE d.audit (n INT PRIMARY KEY)");
+    sql("CREATE TRIGGER d.t AFTER INSERT ON d.big FOR EACH ROW INSERT INTO d.audit SET n = NEW.n");
+    in_session("INSERT INTO d.big SELECT seq, REPEAT('x', 100000) FROM d.seq_1_to_360");
+    sql("INSERT INTO d.big VALUES (0, 'last')");
+    json_auto_t *cut = job(mark, json_object());
+    expect_restored(
+        cut, "SELECT CONCAT(COUNT(*), ' ', SUM(LENGTH(v))) FROM d.big JOIN d.audit USING (n)",
+        "361 36000004");
+
+    struct hf_ship ship = {.user = SERVER_USER};
+    struct hf_ship_path file = at_home(hf_ship_text(cut, "file"));
+    assert_int_equal(hf_mariadb_split(&ship, file.text, 4, &(unsigned long long){LLONG_MAX}), 0);
+    const char *count = "test $(mariadb-binlog --no-defaults --verify-binlog-checksum $0 | "
+                        "grep -c STMT_END_F) = 4";
+    run((const char *[]){"sh", "-c", count, file.text, NULL});
+}
+
+/* The server does not rotate its log after the expiry is set, so only Holdfast can apply it. */
+static void archived_logs_expire(void **state)
+{
+    struct hf_ship_path first = hf_ship_path("%s/binlog.000001", source.engine.data);
+    (void)state;
+    sql("FLUSH LOCAL BINARY LOGS");
+    run((const char *[]){"touch", "-d", "2 hours ago", first.text, NULL});
+    json_decref(job(archive, json_object()));
+    sql("FLUSH LOCAL BINARY LOGS");
+    assert_int_equal(access(first.text, F_OK), 0);
+    sql("SET GLOBAL binlog_expire_logs_seconds = 3600");
+    json_decref(job(archive, json_object()));
+    assert_string_equal(sql("SHOW BINARY LOGS"), "binlog.000002");
+}
+
+static int all(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(jobs_close_their_connection),
+        cmocka_unit_test(statements_replay_with_the_settings),
+        cmocka_unit_test(session_state_is_not_needed),
+        cmocka_unit_test(large_statements_replay_in_pieces),
+        cmocka_unit_test(archived_logs_expire),
+    };
+    return cmocka_run_group_tests(tests, set_up, tear_down);
+}
+
+int main(void)
+{
+    if (geteuid() != 0 || !hf_mariadb_program())
+        return 77;
+    return servers_supervise(all);
+}
