@@ -222,3 +222,17 @@ def test_copy_of_mariadb_comes_back(world):
     _sql(world, SOURCE, "ALTER USER copier IDENTIFIED BY 'other'")
     wait_until(lambda: any("copier" in one for one in _warnings(world, "copy-amiss", COPY)), SOON_S,
                "a password that was changed is told of before it is needed")
+    _crash_with_myisam(world)
+
+
+def _crash_with_myisam(world):
+    """A replica that may have lost MyISAM rows is not synchronized, and commits do not hang on it."""
+    _sql(world, SOURCE, "CREATE TABLE hf.words ENGINE = MyISAM SELECT seq FROM hf.seq_1_to_1000")
+    wait_until(lambda: any("hf.words" in one for one in _warnings(world, "copy-unprotected", SOURCE)), SOON_S,
+               "the table is reported")
+    wait_until(lambda: _sql(world, COPY, "SHOW TABLES FROM hf LIKE 'words'"), SOON_S, "the replica has the table")
+    world.in_node(_wait(world, COPY, safe=True)["owner"], f"kill -9 $(cat /run/holdfast/{COPY}/mariadb.pid)")
+    _wait(world, COPY, role="kept", safe=False)
+    wait_until(lambda: any("hf.words" in one for one in _warnings(world, "copy-kept", COPY)), SOON_S,
+               "the warning names the table")
+    _sql(world, SOURCE, "INSERT INTO hf.more VALUES (0)")

@@ -22,6 +22,17 @@
     "information_schema.PROCESSLIST WHERE "
 #define HF_MARIADB_END_THEM ") DO KILL CONNECTION one.ID; END FOR; END"
 
+#define HF_MARIADB_OF_USERS                                                                        \
+    "table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
+/* SQL: a list of the columns that a dump would round to six digits, or NULL. */
+#define HF_MARIADB_FLOATS                                                                          \
+    "(SELECT GROUP_CONCAT(table_schema, '.', table_name, '.', column_name SEPARATOR ', ' LIMIT "   \
+    "10) "                                                                                         \
+    "FROM information_schema.columns JOIN information_schema.tables USING (table_schema, "         \
+    "table_name) "                                                                                 \
+    "WHERE data_type = 'float' AND numeric_scale IS NULL AND engine IS NOT NULL "                  \
+    "AND " HF_MARIADB_OF_USERS ")"
+
 /* copy_settings.c. Adds what a member's server needs, behind all that people have stated. */
 bool hf_mariadb_copy_arguments(const struct hf_driver_request *request,
                                struct hf_server_command *command);
@@ -46,9 +57,39 @@ unsigned hf_mariadb_source_port(const struct hf_driver_request *request);
 enum hf_source_said hf_mariadb_source_open(const struct hf_driver_request *request,
                                            unsigned connect_s, unsigned answer_s, MYSQL **ret,
                                            struct hf_error *error);
-bool hf_mariadb_source_refuses(const struct hf_driver_request *request, struct hf_error *error);
+/* Runs a query with two columns. Returns a new object of strings, or NULL if the query fails. */
+json_t *hf_mariadb_source_pairs(MYSQL *source, const char *query);
 /* Those of that login, if the source answers at once. */
 void hf_mariadb_source_end_senders(const struct hf_driver_request *request);
+
+/* copy_config.c. Returns the options that a replica inherits, or NULL if the query fails. */
+json_t *hf_mariadb_config_fetch(MYSQL *source);
+/* Saves the existing my.cnf before the data directory is emptied; writes the new one afterwards. */
+bool hf_mariadb_config_save(const struct hf_driver_request *request, struct hf_error *error);
+bool hf_mariadb_config_write(const struct hf_driver_request *request, json_t *config,
+                             struct hf_error *error);
+/* Lists the settings in which the replica differs from the primary. */
+void hf_mariadb_config_compare(struct hf_mariadb *own, const struct hf_driver_request *request,
+                               MYSQL *source, struct hf_strbuf *out);
+
+/* copy_events.c. Gives each event of the replica the status that it has on the primary. */
+void hf_mariadb_events_sync(struct hf_mariadb *own, const struct hf_driver_request *request,
+                            MYSQL *source);
+/* Whether my.cnf or engine.settings turns the event scheduler on; starts the scheduler if so. */
+bool hf_mariadb_events_configured(const struct hf_driver_engine *engine);
+void hf_mariadb_events_start(struct hf_mariadb *own, const struct hf_driver_request *request);
+
+/* copy_schema.c. The latest findings on a primary. Starts zeroed; the caller closes connection. */
+struct hf_mariadb_schema {
+    struct hf_mariadb connection;
+    uint64_t due_ms, began_ms, took_ms;
+    char unprotected[HF_COPY_LIST_MAX], advice[HF_DRIVER_TEXT_MAX];
+};
+
+/* Starts or continues the periodic check. Blocks for a few milliseconds at most. */
+void hf_mariadb_schema_poll(struct hf_mariadb_schema *schema, const char *instance);
+/* Before a replica starts: whether it crashed while it had a table that is not crash-safe. */
+bool hf_mariadb_may_have_lost_rows(const struct hf_driver_engine *engine, struct hf_error *error);
 
 /* copy_relay.c: the last transaction of each domain. */
 #define HF_GTID_DOMAINS 8u
@@ -65,29 +106,42 @@ struct hf_gtids {
 bool hf_gtids_add(struct hf_gtids *set, const char *text);
 bool hf_gtids_cover(const struct hf_gtids *set, const struct hf_gtids *other);
 uint64_t hf_gtids_sum(const struct hf_gtids *set);
+/* The value for hf_driver_copies.applied, which is never 0. */
+uint64_t hf_gtids_position(const struct hf_gtids *set);
 void hf_gtids_text(const struct hf_gtids *set, char ret[HF_GTID_TEXT]);
 
 struct hf_relay {
     char file[64]; /* of the first whole transaction that is not applied; "" = there is none */
     uint64_t offset;
-    struct hf_gtids last; /* what it has once all whole ones are */
+    struct hf_gtids last;    /* what it has once all whole ones are */
+    struct hf_gtids pending; /* the last transactions that are not applied */
+    bool conflict; /* a local transaction took the sequence number of one that is not applied */
+    bool open;     /* the log does not end with a shutdown */
 };
 
+/* applied and logged are those of struct hf_replica. */
 int hf_mariadb_relay_read(const struct hf_driver_engine *engine, const struct hf_gtids *applied,
-                          struct hf_relay *ret, struct hf_error *error);
+                          const struct hf_gtids *logged, struct hf_relay *ret,
+                          struct hf_error *error);
 
 /* copy_replica.c. False: the text of own says why. */
 struct hf_replica {
     bool receives, connects, applies, level;
+    bool locked; /* the SQL thread waits for a lock */
     unsigned receive_error;
     char receive_text[400], apply_text[200];
-    struct hf_gtids applied;
+    struct hf_gtids received, applied; /* Gtid_IO_Pos, gtid_slave_pos */
+    struct hf_gtids logged;            /* gtid_binlog_pos, which includes local transactions */
 };
 
 bool hf_mariadb_replica_look(struct hf_mariadb *own, const struct hf_driver_request *request,
                              struct hf_replica *ret);
-/* Applies all that it has got, and follows from there. */
-bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_request *request);
+/* Applies all that it has got, and follows from there. Sets *ret_forked if a local transaction
+ * prevents that. */
+bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_request *request,
+                              bool *ret_forked);
+/* Ends all client sessions, whose locks could block the SQL thread. */
+void hf_mariadb_end_readers(struct hf_mariadb *own, const struct hf_driver_request *request);
 
 /* copy_purge.c. needed: somebody may still ask for older files. Returns the bytes of all. */
 uint64_t hf_mariadb_purge(const struct hf_driver_request *request, bool needed);

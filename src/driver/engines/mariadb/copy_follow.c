@@ -17,6 +17,8 @@
 #define LOOK_MS 250u
 #define TELL_MS 1000u
 #define AGAIN_MS 2000u
+#define READERS_MS 100u
+#define BRIEF_S 1u
 #define PURGE_MS 10000u
 
 /* Whoever changed one of these by hand has taken from it what it promises. */
@@ -27,7 +29,9 @@ struct follow {
     const struct hf_driver_request *request;
     struct hf_mariadb own;
     struct hf_driver_reply reply;
-    uint64_t again_ms, purge_ms, login_ms;
+    uint64_t again_ms, purge_ms, login_ms, events_ms, readers_ms;
+    struct hf_apply_timer timer;
+    char events[32]; /* checksum of the events and their status */
 };
 
 /* One number stands for all that a source refuses; these words of it are not translated. */
@@ -49,13 +53,62 @@ static uint32_t say(struct follow *f, uint32_t verdict, const char *text)
     return verdict;
 }
 
-static void try_login(struct follow *f, uint64_t now_ms)
+static void check_source(struct follow *f, uint64_t now_ms)
 {
     struct hf_error error;
+    struct hf_strbuf HF_STRBUF_CLEANUP names;
+    MYSQL *source;
+    hf_strbuf_init(&names);
     f->login_ms = now_ms + HF_COPY_LOGIN_MS;
     f->reply.text[0] = '\0';
-    if (hf_mariadb_source_refuses(f->request, &error))
+    enum hf_source_said said =
+        hf_mariadb_source_open(f->request, BRIEF_S, BRIEF_S, &source, &error);
+    if (said == HF_SOURCE_ADMITS) {
+        hf_mariadb_events_sync(&f->own, f->request, source);
+        hf_mariadb_config_compare(&f->own, f->request, source, &names);
+    }
+    mysql_close(source);
+    if (said == HF_SOURCE_REFUSES)
         hf_cut(f->reply.text, sizeof(f->reply.text), HF_COPY_LOCKED_OUT "%s", error.text);
+    else if (names.length)
+        hf_cut(f->reply.text, sizeof(f->reply.text),
+               "these settings differ from the primary's (check my.cnf, then restart the server "
+               "that is out of date): %s",
+               names.data);
+}
+
+static bool events_changed(struct follow *f, uint64_t now_ms)
+{
+    static const char checksum[] =
+        "SELECT SUM(CRC32(CONCAT(db, name, status, modified))) FROM mysql.event";
+    if (now_ms < f->events_ms)
+        return false;
+    f->events_ms = now_ms + TELL_MS;
+    if (!hf_mariadb_do(&f->own, f->request, checksum, now_ms + AGAIN_MS) ||
+        !strcmp(f->events, f->own.value))
+        return false;
+    hf_cut(f->events, sizeof(f->events), "%s", f->own.value);
+    return true;
+}
+
+static void note_progress(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
+{
+    struct hf_driver_copies *copies = &f->reply.copies;
+    copies->transactions = hf_gtids_sum(&replica->applied);
+    copies->applied = hf_gtids_position(&replica->applied);
+    copies->apply_lag_ms =
+        hf_apply_lag_ms(&f->timer, hf_gtids_position(&replica->received), copies->applied, now_ms);
+    copies->readers_block = replica->locked;
+}
+
+/* The SQL thread's state does not show a wait for a row lock, so lag counts as well. */
+static void hurry(struct follow *f, uint64_t now_ms)
+{
+    const struct hf_driver_copies *copies = &f->reply.copies;
+    if (now_ms < f->readers_ms || (!copies->readers_block && copies->apply_lag_ms < TELL_MS))
+        return;
+    hf_mariadb_end_readers(&f->own, f->request);
+    f->readers_ms = now_ms + READERS_MS;
 }
 
 static uint32_t one_round(struct follow *f, uint64_t now_ms)
@@ -71,18 +124,25 @@ static uint32_t one_round(struct follow *f, uint64_t now_ms)
                 (replica.receives || replica.connects) &&
                 replica.receive_error != ER_ACCESS_DENIED_ERROR;
     copies->streams = copies->source_serves = replica.receives && replica.applies;
-    copies->transactions = hf_gtids_sum(&replica.applied);
+    note_progress(f, &replica, now_ms);
     if (copies->streams && replica.level)
         copies->heard_ms = hf_wall_ms() - AGAIN_MS; /* so long a silent source goes unnoticed */
+    if (f->request->copy.switchover) {
+        hurry(f, now_ms);
+        return say(f, 0, replica.apply_text);
+    }
     if (verdict_of(&replica))
         return say(f, verdict_of(&replica), replica.receive_text);
-    if (copies->streams && (!streamed || now_ms >= f->login_ms))
-        try_login(f, now_ms);
+    if (copies->streams && (!streamed || now_ms >= f->login_ms || events_changed(f, now_ms)))
+        check_source(f, now_ms);
     else if (!copies->streams && replica.receive_text[0])
         (void)say(f, 0, replica.receive_text);
     if (!runs && now_ms >= f->again_ms) {
-        if (!hf_mariadb_replica_begin(&f->own, f->request))
+        bool forked = false;
+        if (!hf_mariadb_replica_begin(&f->own, f->request, &forked))
             (void)say(f, 0, f->own.text);
+        if (forked)
+            return HF_SAID_FORKED;
         f->again_ms = hf_monotonic_ms() + AGAIN_MS;
     }
     if (copies->streams && now_ms >= f->purge_ms) {
@@ -96,19 +156,20 @@ void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_
 {
     struct follow f = {.request = request, .reply.more = true};
     uint64_t told_ms = 0;
+    bool switchover = request->copy.switchover;
     hf_mariadb_init(&f.own);
     /* The start that made it was cut short, and its server went on. */
     if (hf_copy_data_look(request) == HF_FOUND_HALF)
         f.reply.copies.said = say(&f, HF_SAID_LOG_GONE, "it was not copied to its end");
     for (bool heard = true; heard;) {
-        uint64_t now_ms = hf_monotonic_ms();
+        uint64_t now_ms = hf_monotonic_ms(), applied = f.reply.copies.applied;
         if (!f.reply.copies.said)
             f.reply.copies.said = one_round(&f, now_ms);
-        if (now_ms >= told_ms + TELL_MS) {
+        if (now_ms >= told_ms + TELL_MS || (switchover && applied != f.reply.copies.applied)) {
             heard = send(user, &f.reply) >= 0;
             told_ms = now_ms;
         }
-        hf_process_sleep(now_ms + LOOK_MS);
+        hf_process_sleep(now_ms + (switchover ? HF_COPY_SWITCHOVER_LOOK_MS : LOOK_MS));
     }
     hf_mariadb_close(&f.own);
 }

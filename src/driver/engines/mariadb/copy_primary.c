@@ -45,12 +45,15 @@ static const char question[] =
 struct lead {
     const struct hf_driver_request *request;
     struct hf_mariadb main, probe;
+    struct hf_mariadb_schema schema;
     struct hf_driver_reply reply;
     uint64_t facts[FACTS];
     unsigned other;                /* which member its copy is */
     bool told, streams, filters;   /* the server was; its copy does; the binary log does */
     bool looked, proved, answered; /* at its filters; the copy is; the commit of the proof was */
     uint64_t acked, unacked;       /* commits: at the last look; when the proof began */
+    uint64_t unacked_before;       /* UNACKED at the previous check; UINT64_MAX = none */
+    bool skipped;                  /* a commit succeeded without an acknowledgement */
     uint64_t sender;               /* the last one that was level while commits came through */
     uint64_t moved_ms, level_ms, alone_ms, purge_ms;
 };
@@ -79,6 +82,19 @@ static bool look(struct lead *lead)
            hf_pace_numbers(lead->main.value, lead->facts, FACTS);
 }
 
+/* KILL QUERY ends the wait of a whole commit group, and the server reports success to its clients.
+ * The replica can count as synchronized before this stream has a proof, for example after the
+ * primary has moved. The finding holds until the cluster reacts, which restarts the stream. */
+static bool skipped_wait(struct lead *lead)
+{
+    uint64_t unacked = lead->facts[UNACKED];
+    lead->skipped |=
+        unacked > lead->unacked_before || (lead->proved && unacked && unacked != lead->unacked);
+    /* Commits that were under way when the wait was turned on count as unacknowledged too. */
+    lead->unacked_before = lead->facts[WAITING] || !lead->streams ? unacked : UINT64_MAX;
+    return lead->skipped;
+}
+
 static const char *defiance(struct lead *lead, uint64_t now_ms)
 {
     const uint64_t *facts = lead->facts;
@@ -94,10 +110,11 @@ static const char *defiance(struct lead *lead, uint64_t now_ms)
                "there";
     if (!lead->request->copy.awaited)
         return facts[ENABLED] ? "rpl_semi_sync_master_enabled was set by hand" : NULL;
-    if (!facts[ENABLED] || !facts[STRICT] || !facts[ON] ||
-        (lead->proved && facts[UNACKED] != lead->unacked && facts[UNACKED]))
+    if (!facts[ENABLED] || !facts[STRICT] || !facts[ON])
         return "commits did not wait for its copy: leave rpl_semi_sync_master_* and sync_binlog "
                "alone";
+    if (skipped_wait(lead))
+        return "a commit succeeded without waiting for the replica, for example after KILL QUERY";
     return NULL;
 }
 
@@ -176,6 +193,15 @@ static void tend(struct lead *lead, uint32_t said, uint64_t now_ms)
     lead->reply.copies.of[lead->other].kept = near ? 0 : bytes;
 }
 
+static void check_schema(struct lead *lead)
+{
+    struct hf_driver_reply *reply = &lead->reply;
+    hf_mariadb_schema_poll(&lead->schema, lead->request->instance);
+    memcpy(reply->copies.unprotected, lead->schema.unprotected, sizeof(reply->copies.unprotected));
+    if (!reply->text[0])
+        hf_cut(reply->text, sizeof(reply->text), "%s", lead->schema.advice);
+}
+
 static uint32_t one_round(struct lead *lead, bool all)
 {
     lead->reply.copies.held = 0;
@@ -197,12 +223,16 @@ static uint32_t one_round(struct lead *lead, bool all)
     uint32_t said = why ? HF_SAID_DEFIED : HF_SAID_IN_FORCE | judge_copy(lead, now_ms);
     if (all)
         tend(lead, said, now_ms);
+    check_schema(lead);
     return said;
 }
 
 void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
-    struct lead lead = {.request = request, .reply.more = true, .other = !request->copy.self};
+    struct lead lead = {.request = request,
+                        .reply.more = true,
+                        .other = !request->copy.self,
+                        .unacked_before = UINT64_MAX};
     uint64_t told_ms = 0;
     hf_mariadb_init(&lead.main);
     hf_mariadb_init(&lead.probe);
@@ -223,4 +253,5 @@ void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn
     }
     hf_mariadb_close(&lead.main);
     hf_mariadb_close(&lead.probe);
+    hf_mariadb_close(&lead.schema.connection);
 }

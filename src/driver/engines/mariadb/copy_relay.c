@@ -23,7 +23,15 @@
 #define QUERY_HEAD 13u /* the length of the database's name at 8, that of the variables at 11 */
 #define STANDALONE 1u  /* one statement, and no COMMIT */
 #define CHECKSUM 4u
-enum { QUERY = 2, XID = 16, XA_PREPARE = 38, GTID = 162, ENCRYPTION = 164, PACKED_QUERY = 165 };
+enum {
+    QUERY = 2,
+    STOP = 3,
+    XID = 16,
+    XA_PREPARE = 38,
+    GTID = 162,
+    ENCRYPTION = 164,
+    PACKED_QUERY = 165
+};
 
 static uint64_t number_in(const struct hf_gtids *set, uint32_t domain)
 {
@@ -59,6 +67,24 @@ bool hf_gtids_add(struct hf_gtids *set, const char *text)
     return true;
 }
 
+static bool merge(struct hf_gtids *set, const struct hf_gtids *other)
+{
+    for (unsigned k = 0; k < other->count; k++) {
+        if (!put(set, other->of[k]))
+            return false;
+    }
+    return true;
+}
+
+static bool contains(const struct hf_gtids *set, struct hf_gtid one)
+{
+    for (unsigned k = 0; k < set->count; k++) {
+        if (set->of[k].domain == one.domain)
+            return set->of[k].server == one.server && set->of[k].number == one.number;
+    }
+    return false;
+}
+
 bool hf_gtids_cover(const struct hf_gtids *set, const struct hf_gtids *other)
 {
     for (unsigned k = 0; k < other->count; k++) {
@@ -76,6 +102,11 @@ uint64_t hf_gtids_sum(const struct hf_gtids *set)
     return sum;
 }
 
+uint64_t hf_gtids_position(const struct hf_gtids *set)
+{
+    return hf_gtids_sum(set) + 1;
+}
+
 void hf_gtids_text(const struct hf_gtids *set, char ret[HF_GTID_TEXT])
 {
     size_t used = 0;
@@ -88,6 +119,7 @@ void hf_gtids_text(const struct hf_gtids *set, char ret[HF_GTID_TEXT])
 
 struct reader {
     struct hf_relay *found;
+    const struct hf_gtids *logged;
     const char *name;
     bool within, standalone; /* a transaction, which began there */
     struct hf_gtid gtid;
@@ -110,10 +142,32 @@ static bool says(const uint8_t *event, size_t length, const char *word)
     return (length == end || length == end + CHECKSUM) && !memcmp(event + at, word, strlen(word));
 }
 
+/* After a crash, gtid_slave_pos can lag behind the binary log. Only an identical GTID in that log
+ * proves that a transaction, and with it every earlier one, was applied: a statement that is run on
+ * the replica takes the next sequence number too, under another server id. */
+static int end_transaction(struct reader *r)
+{
+    struct hf_relay *found = r->found;
+    if (contains(r->logged, r->gtid)) {
+        found->file[0] = '\0';
+        found->pending.count = 0;
+        found->conflict = false;
+    } else if (number_in(&found->last, r->gtid.domain) < r->gtid.number) {
+        if (!found->file[0]) {
+            memcpy(found->file, r->file, sizeof(r->file));
+            found->offset = r->offset;
+        }
+        found->conflict |= number_in(r->logged, r->gtid.domain) >= r->gtid.number;
+        (void)put(&found->pending, r->gtid); /* has no more domains than last */
+    }
+    return put(&found->last, r->gtid) ? 0 : -E2BIG;
+}
+
 /* whole: all of the event is here; one that is longer is no COMMIT. */
 static int take(struct reader *r, const uint8_t *event, size_t length, bool whole, uint64_t offset)
 {
     uint8_t kind = event[4];
+    r->found->open = kind != STOP;
     if (kind == ENCRYPTION)
         return -ENOKEY;
     if (kind == GTID && length >= HEAD + 13) {
@@ -131,11 +185,7 @@ static int take(struct reader *r, const uint8_t *event, size_t length, bool whol
     if (!r->within || !ends)
         return 0;
     r->within = false;
-    if (!r->found->file[0] && number_in(&r->found->last, r->gtid.domain) < r->gtid.number) {
-        memcpy(r->found->file, r->file, sizeof(r->file));
-        r->found->offset = r->offset;
-    }
-    return put(&r->found->last, r->gtid) ? 0 : -E2BIG;
+    return end_transaction(r);
 }
 
 static FILE *open_file(const struct hf_driver_engine *engine, const char *name)
@@ -154,6 +204,7 @@ static int read_file(const struct hf_driver_engine *engine, struct reader *reade
 {
     uint8_t event[1024];
     struct stat found;
+    reader->found->open = true;
     FILE *file = open_file(engine, reader->name);
     if (!file)
         return errno == ENOENT && !reader->found->file[0] ? 0 : -errno;
@@ -176,10 +227,11 @@ static int read_file(const struct hf_driver_engine *engine, struct reader *reade
 }
 
 int hf_mariadb_relay_read(const struct hf_driver_engine *engine, const struct hf_gtids *applied,
-                          struct hf_relay *ret, struct hf_error *error)
+                          const struct hf_gtids *logged, struct hf_relay *ret,
+                          struct hf_error *error)
 {
     char line[HF_DRIVER_PATH_MAX + 80];
-    struct reader reader = {.found = ret, .name = HF_MARIADB_RELAY ".index"};
+    struct reader reader = {.found = ret, .logged = logged, .name = HF_MARIADB_RELAY ".index"};
     *ret = (struct hf_relay){.last = *applied};
     FILE *index = open_file(engine, reader.name);
     int r = index || errno == ENOENT ? 0 : -errno;
@@ -191,6 +243,8 @@ int hf_mariadb_relay_read(const struct hf_driver_engine *engine, const struct hf
     }
     if (r == 0 && index && ferror(index))
         r = -EIO;
+    if (r == 0 && !merge(&ret->last, logged))
+        r = -E2BIG;
     if (index)
         (void)fclose(index);
     if (r < 0)

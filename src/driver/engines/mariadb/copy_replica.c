@@ -45,6 +45,11 @@ static bool fail(struct hf_mariadb *own, const char *text)
     return false;
 }
 
+void hf_mariadb_end_readers(struct hf_mariadb *own, const struct hf_driver_request *request)
+{
+    (void)ask(own, request, end_readers);
+}
+
 static void take_status(void *user, const char *column, const char *value)
 {
     struct hf_replica *replica = user;
@@ -55,6 +60,10 @@ static void take_status(void *user, const char *column, const char *value)
         replica->applies = !strcmp(value, "Yes");
     } else if (!strcmp(column, "Seconds_Behind_Master")) {
         replica->level = !strcmp(value, "0");
+    } else if (!strcmp(column, "Slave_SQL_Running_State")) {
+        replica->locked = strstr(value, "Waiting for") && strstr(value, " lock");
+    } else if (!strcmp(column, "Gtid_IO_Pos")) {
+        (void)hf_gtids_add(&replica->received, value);
     } else if (!strcmp(column, "Last_IO_Errno")) {
         replica->receive_error = (unsigned)strtoul(value, NULL, 10);
     } else if (!strcmp(column, "Last_IO_Error")) {
@@ -79,7 +88,7 @@ bool hf_mariadb_replica_look(struct hf_mariadb *own, const struct hf_driver_requ
     for (unsigned p = 0; answered && p < 2; p++) {
         answered = ask(own, request, positions[p]);
         if (answered && (strlen(own->value) + 1 >= sizeof(own->value) ||
-                         !hf_gtids_add(&ret->applied, own->value)))
+                         !hf_gtids_add(p ? &ret->logged : &ret->applied, own->value)))
             return fail(own, "it has more than 8 domains of GTIDs");
     }
     return answered;
@@ -90,6 +99,8 @@ static bool apply(struct hf_mariadb *own, const struct hf_driver_request *reques
 {
     char statement[320];
     struct hf_replica now;
+    if (!relay->file[0])
+        return true;
     (void)snprintf(statement, sizeof(statement),
                    "CHANGE MASTER TO MASTER_HOST = '%s', MASTER_USE_GTID = no, "
                    "RELAY_LOG_FILE = '%s', RELAY_LOG_POS = %" PRIu64,
@@ -99,7 +110,7 @@ static bool apply(struct hf_mariadb *own, const struct hf_driver_request *reques
     if (!ask(own, request, statement) || !ask(own, request, "START SLAVE SQL_THREAD"))
         return false;
     while (hf_mariadb_replica_look(own, request, &now)) {
-        if (hf_gtids_cover(&now.applied, &relay->last))
+        if (hf_gtids_cover(&now.applied, &relay->pending))
             return hf_mariadb_do(own, request, "STOP SLAVE", hf_monotonic_ms() + STOP_MS);
         if (!now.applies) {
             hf_cut(own->text, sizeof(own->text), "it cannot apply its relay log (recopy it): %s",
@@ -111,19 +122,17 @@ static bool apply(struct hf_mariadb *own, const struct hf_driver_request *reques
     return false;
 }
 
-static bool drain(struct hf_mariadb *own, const struct hf_driver_request *request,
-                  struct hf_gtids *ret)
+static bool stop_replica(struct hf_mariadb *own, const struct hf_driver_request *request,
+                         struct hf_relay *ret)
 {
     struct hf_replica now;
-    struct hf_relay relay;
     struct hf_error error;
     if (!hf_mariadb_do(own, request, "STOP SLAVE", hf_monotonic_ms() + STOP_MS) ||
         !ask(own, request, faithful) || !hf_mariadb_replica_look(own, request, &now))
         return false;
-    if (hf_mariadb_relay_read(&request->engine, &now.applied, &relay, &error) < 0)
+    if (hf_mariadb_relay_read(&request->engine, &now.applied, &now.logged, ret, &error) < 0)
         return fail(own, error.text);
-    *ret = relay.last;
-    return !relay.file[0] || apply(own, request, &relay);
+    return true;
 }
 
 static bool name_source(struct hf_mariadb *own, const struct hf_driver_request *request)
@@ -153,33 +162,51 @@ static bool name_source(struct hf_mariadb *own, const struct hf_driver_request *
     return named;
 }
 
-bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_request *request)
+bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_request *request,
+                              bool *ret_forked)
 {
-    struct hf_gtids applied;
+    struct hf_relay relay;
     char text[HF_GTID_TEXT], statement[HF_GTID_TEXT + 40];
-    if (!drain(own, request, &applied))
+    if (!stop_replica(own, request, &relay))
+        return false;
+    *ret_forked = relay.conflict;
+    if (relay.conflict)
+        return fail(own, "a statement that was run on the replica took a GTID of the primary");
+    if (!apply(own, request, &relay))
         return false;
     hf_mariadb_source_end_senders(request);
-    hf_gtids_text(&applied, text);
+    hf_gtids_text(&relay.last, text);
     (void)snprintf(statement, sizeof(statement), "SET GLOBAL gtid_slave_pos = '%s'", text);
     return ask(own, request, statement) && name_source(own, request) &&
            ask(own, request, "SET GLOBAL rpl_semi_sync_slave_enabled = 1") &&
            ask(own, request, "START SLAVE");
 }
 
+/* The relay log may be the only record of acknowledged commits, so a promotion applies it even if a
+ * local statement such as ANALYZE TABLE has taken a sequence number. */
+static bool drain(struct hf_mariadb *own, const struct hf_driver_request *request)
+{
+    struct hf_relay relay;
+    return stop_replica(own, request, &relay) &&
+           (!relay.conflict || ask(own, request, "SET GLOBAL gtid_strict_mode = 0")) &&
+           apply(own, request, &relay) && ask(own, request, "SET GLOBAL gtid_strict_mode = 1");
+}
+
 static bool promote(struct hf_mariadb *own, const struct hf_driver_request *request)
 {
-    struct hf_gtids applied;
     enum hf_copy_found found = hf_copy_data_look(request);
     if (found == HF_FOUND_HALF)
         return fail(own, "it was not copied to its end");
     if (found != HF_FOUND_COPY && found != HF_FOUND_OTHER)
         return ask(own, request, "SELECT 1");
-    (void)ask(own, request, end_readers);
-    return drain(own, request, &applied) && ask(own, request, "RESET SLAVE ALL") &&
-           ask(own, request, "SET GLOBAL rpl_semi_sync_slave_enabled = 0") &&
-           hf_mariadb_await(own, request, hf_monotonic_ms() + ASK_MS) &&
-           ask(own, request, "SET GLOBAL read_only = 0") &&
+    hf_mariadb_end_readers(own, request);
+    bool writable = drain(own, request) && ask(own, request, "RESET SLAVE ALL") &&
+                    ask(own, request, "SET GLOBAL rpl_semi_sync_slave_enabled = 0") &&
+                    hf_mariadb_await(own, request, hf_monotonic_ms() + ASK_MS) &&
+                    ask(own, request, "SET GLOBAL read_only = 0");
+    if (writable)
+        hf_mariadb_events_start(own, request);
+    return writable &&
            (hf_copy_data_promoted(request) == 0 || fail(own, "its data directory takes no writes"));
 }
 

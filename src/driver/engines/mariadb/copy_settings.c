@@ -47,6 +47,9 @@ bool hf_mariadb_copy_arguments(const struct hf_driver_request *request,
         fits = hf_server_add(command, "--%s", of_all[a]);
     for (size_t a = 0; fits && is_copy && a < sizeof(of_copy) / sizeof(of_copy[0]); a++)
         fits = hf_server_add(command, "--%s", of_copy[a]);
+    /* A named time zone is unknown until the dump has filled the time zone tables. */
+    if (fits && !leads && hf_copy_data_look(request) == HF_FOUND_HALF)
+        fits = hf_server_add(command, "--default-time-zone=SYSTEM");
     return fits;
 }
 

@@ -46,12 +46,17 @@ enum hf_source_said hf_mariadb_source_open(const struct hf_driver_request *reque
     return denied ? HF_SOURCE_REFUSES : HF_SOURCE_SILENT;
 }
 
-bool hf_mariadb_source_refuses(const struct hf_driver_request *request, struct hf_error *error)
+json_t *hf_mariadb_source_pairs(MYSQL *source, const char *query)
 {
-    MYSQL *source;
-    enum hf_source_said said = hf_mariadb_source_open(request, BRIEF_S, BRIEF_S, &source, error);
-    mysql_close(source);
-    return said == HF_SOURCE_REFUSES;
+    if (mysql_query(source, "SET NAMES utf8mb4, sql_mode = ''") != 0 ||
+        mysql_query(source, query) != 0)
+        return NULL;
+    MYSQL_RES *result = mysql_store_result(source);
+    json_t *pairs = result && mysql_num_fields(result) == 2 ? json_object() : NULL;
+    for (MYSQL_ROW row; pairs && (row = mysql_fetch_row(result)) != NULL;)
+        (void)json_object_set_new(pairs, row[0], json_string(row[1]));
+    mysql_free_result(result);
+    return pairs;
 }
 
 /* Everybody may end the sessions of his own login. */

@@ -9,6 +9,7 @@
  */
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/clock.h"
@@ -21,19 +22,16 @@
 #define AGAIN_MS 1000u
 #define ASK_MS 30000u
 
-#define OF_USERS "table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
-
 /* What speaks against copying it. Of other engines a dump is of no one moment; and it has a FLOAT
  * as the server prints it. */
 static const char objection[] =
     "SELECT IF(NOT @@log_bin, 'it was started without a binary log: move it once', "
-    "IF(@@encrypt_binlog, 'remove encrypt_binlog', COALESCE((SELECT CONCAT(table_schema, '.', "
-    "table_name, ' does not survive a crash: ALTER TABLE ... ENGINE=InnoDB') FROM "
-    "information_schema.tables WHERE engine IN ('MyISAM', 'Aria') AND " OF_USERS " LIMIT 1), "
-    "(SELECT CONCAT(table_schema, '.', table_name, '.', column_name, ' is a FLOAT, of which a copy "
-    "would get six digits: ALTER TABLE ... MODIFY ... DOUBLE') FROM information_schema.columns "
-    "JOIN information_schema.tables USING (table_schema, table_name) WHERE data_type = 'float' AND "
-    "numeric_scale IS NULL AND engine IS NOT NULL AND " OF_USERS " LIMIT 1), '')))";
+    "IF(@@encrypt_binlog, 'remove encrypt_binlog', CONCAT_WS('; ', (SELECT CONCAT('convert these "
+    "tables to InnoDB: ', GROUP_CONCAT(table_schema, '.', table_name SEPARATOR ', ' LIMIT 10)) "
+    "FROM "
+    "information_schema.tables WHERE engine IN ('MyISAM', 'Aria') AND " HF_MARIADB_OF_USERS "), "
+    "CONCAT('change these FLOAT columns to DOUBLE (a dump rounds them): ', " HF_MARIADB_FLOATS
+    "))))";
 
 /* A dump leaves out, without a word, what its login may not see. */
 static const char rights[] =
@@ -49,6 +47,7 @@ struct start {
     void *user;
     struct hf_process_user owner;
     struct hf_error error;
+    json_t *config; /* the options that a new replica inherits */
     uint32_t said;
     bool loads, promotes; /* once its server answers */
     bool serves;
@@ -71,6 +70,13 @@ static bool has_none(struct start *start, MYSQL *source, const char *question)
         (void)fail(start, 0, row && row[0] ? row[0] : mysql_error(source));
     mysql_free_result(result);
     return none;
+}
+
+static bool fetch_config(struct start *start, MYSQL *source)
+{
+    json_decref(start->config);
+    start->config = hf_mariadb_config_fetch(source);
+    return start->config || fail(start, 0, mysql_error(source));
 }
 
 static bool write_login(struct start *start, const struct hf_credentials *login)
@@ -99,6 +105,7 @@ static bool source_answers(struct start *start)
     bool in = hf_mariadb_source_open(request, connect_s, answer_s, &source, &start->error) ==
                   HF_SOURCE_ADMITS &&
               has_none(start, source, rights) && has_none(start, source, objection) &&
+              fetch_config(start, source) &&
               hf_mariadb_copy_login(request, &login, &start->error) >= 0 &&
               write_login(start, &login);
     explicit_bzero(&login, sizeof(login));
@@ -146,8 +153,11 @@ static bool install(struct start *start)
     (void)hf_server_add(&command, "--skip-test-db");
     (void)hf_server_add(&command, "--skip-name-resolve");
     for (size_t s = 0; s < sizeof(lasting) / sizeof(lasting[0]); s++) {
+        const char *inherited = json_string_value(json_object_get(start->config, lasting[s]));
         if (hf_mariadb_find_setting(engine->settings, lasting[s], value, sizeof(value)))
             (void)hf_server_add(&command, "--%s=%s", lasting[s], value);
+        else if (inherited)
+            (void)hf_server_add(&command, "--%s=%s", lasting[s], inherited);
     }
     return hf_copy_data_run(start->request, &command, NULL, start->send, start->user,
                             &start->error) == 0;
@@ -160,23 +170,32 @@ static bool make(struct start *start)
         return fail(start, 0, "its user does not exist on this node");
     start->loads = true;
     return is_on_its_disk(start) && wait_for_source(start) &&
+           hf_mariadb_config_save(request, &start->error) &&
            hf_copy_data_begin(request, &start->owner, &start->error) == 0 && install(start) &&
-           hf_copy_data_end(request, &start->error) == 0;
+           hf_copy_data_end(request, &start->error) == 0 &&
+           hf_mariadb_config_write(request, start->config, &start->error);
 }
 
-static bool play_dump(struct start *start)
+static const char *const everything[] = {"--all-databases",
+                                         "--single-transaction",
+                                         "--master-data=1",
+                                         "--gtid",
+                                         "--routines",
+                                         "--events",
+                                         "--hex-blob",
+                                         "--dump-history",
+                                         "--max-allowed-packet=1G",
+                                         "--default-character-set=utf8mb4",
+                                         "--ignore-table=mysql.gtid_slave_pos",
+                                         NULL};
+
+/* Loaded first, because an event cannot be created before its time zone exists. */
+static const char *const time_zones[] = {
+    "--skip-lock-tables",        "mysql", "time_zone", "time_zone_name", "time_zone_transition",
+    "time_zone_transition_type", NULL};
+
+static bool play_dump(struct start *start, const char *const *arguments)
 {
-    static const char *const how[] = {"all-databases",
-                                      "single-transaction",
-                                      "master-data=1",
-                                      "gtid",
-                                      "routines",
-                                      "events",
-                                      "hex-blob",
-                                      "dump-history",
-                                      "max-allowed-packet=1G",
-                                      "default-character-set=utf8mb4",
-                                      "ignore-table=mysql.gtid_slave_pos"};
     const struct hf_driver_request *request = start->request;
     struct hf_server_command dump = {0}, play = {0};
     char folder[HF_DRIVER_PATH_MAX];
@@ -185,17 +204,31 @@ static bool play_dump(struct start *start)
     (void)hf_server_add(&dump, "--defaults-file=%s/" LOGIN_FILE, folder);
     (void)hf_server_add(&dump, "--host=%s", request->copy.source);
     (void)hf_server_add(&dump, "--port=%u", hf_mariadb_source_port(request));
-    for (size_t h = 0; h < sizeof(how) / sizeof(how[0]); h++)
-        (void)hf_server_add(&dump, "--%s", how[h]);
+    for (; *arguments; arguments++)
+        (void)hf_server_add(&dump, "%s", *arguments);
     (void)hf_server_add(&play, "mariadb");
     (void)hf_server_add(&play, "--no-defaults");
     (void)hf_server_add(&play, "--binary-mode");
     (void)hf_server_add(&play, "--comments");
+    (void)hf_server_add(&play, "--database=mysql");
     (void)hf_server_add(&play, "--max-allowed-packet=1G");
     (void)hf_server_add(&play, "--socket=%s/" HF_MARIADB_SOCKET, folder);
     (void)hf_server_add(&play, "--user=%s", request->engine.user);
-    (void)hf_server_add(&play, "--init-command=SET sql_log_bin = 0, max_statement_time = 0");
+    (void)hf_server_add(&play, "--init-command=SET sql_log_bin = 0, max_statement_time = 0, "
+                               "autocommit = 1, innodb_strict_mode = 0, wait_timeout = 86400");
     return hf_copy_data_pipe(request, &dump, &play, start->send, start->user, &start->error) == 0;
+}
+
+/* Restores the two settings that were overridden while the dump was loaded. */
+static bool end_load(const struct start *start, struct hf_mariadb *own, unsigned long packet_bytes)
+{
+    const char *zone = json_string_value(json_object_get(start->config, "default_time_zone"));
+    struct hf_strbuf HF_STRBUF_CLEANUP sql;
+    hf_strbuf_init(&sql);
+    hf_strbuf_addf(&sql, "SET GLOBAL max_allowed_packet = %lu, GLOBAL time_zone = ", packet_bytes);
+    hf_mariadb_quote(zone ? zone : "SYSTEM", &sql);
+    return hf_strbuf_ok(&sql) &&
+           hf_mariadb_do(own, start->request, sql.data, hf_monotonic_ms() + ASK_MS);
 }
 
 /* Its binary log begins where the dump was taken. To set one of these variables straight
@@ -208,15 +241,19 @@ static bool load(struct start *start)
     const struct hf_driver_request *request = start->request;
     struct hf_mariadb own;
     hf_mariadb_init(&own);
-    bool done = hf_mariadb_do(&own, request, "SET GLOBAL max_allowed_packet = 1073741824",
-                              hf_monotonic_ms() + ASK_MS);
-    if (done && !play_dump(start)) {
+    bool done =
+        hf_mariadb_do(&own, request, "SELECT @@max_allowed_packet", hf_monotonic_ms() + ASK_MS);
+    unsigned long packet_bytes = strtoul(own.value, NULL, 10);
+    done = done && hf_mariadb_do(&own, request, "SET GLOBAL max_allowed_packet = 1073741824",
+                                 hf_monotonic_ms() + ASK_MS);
+    if (done && !(play_dump(start, time_zones) && play_dump(start, everything))) {
         hf_mariadb_close(&own);
         return false;
     }
     hf_mariadb_close(&own); /* it may have been idle for too long */
     for (size_t t = 0; done && t < sizeof(then) / sizeof(then[0]); t++)
         done = hf_mariadb_do(&own, request, then[t], hf_monotonic_ms() + ASK_MS);
+    done = done && end_load(start, &own, packet_bytes);
     hf_mariadb_close(&own);
     return done ? hf_copy_data_sync(request, &start->error) == 0 &&
                       hf_copy_data_note(request, &start->error) == 0
@@ -245,6 +282,10 @@ static bool prepare(struct start *start)
         start->promotes = is_copy;
         return found != HF_FOUND_HALF ||
                fail(start, 0, "it was not copied to its end, and has nothing to serve");
+    }
+    if (found == HF_FOUND_COPY && hf_mariadb_may_have_lost_rows(&request->engine, &start->error)) {
+        start->said = HF_SAID_FOREIGN;
+        return false;
     }
     if (found == HF_FOUND_COPY)
         return true;
@@ -288,9 +329,10 @@ void hf_mariadb_start_member(const struct hf_driver_request *request, hf_driver_
         hf_mariadb_start(request, pass_on, &start);
         if (start.serves)
             finish(&start);
-        return;
+    } else {
+        hf_reply_fail(&refused, HF_DRV_FAILED, 0, "%s", start.error.text);
+        refused.copies.said = start.said;
+        (void)send(user, &refused);
     }
-    hf_reply_fail(&refused, HF_DRV_FAILED, 0, "%s", start.error.text);
-    refused.copies.said = start.said;
-    (void)send(user, &refused);
+    json_decref(start.config);
 }

@@ -28,6 +28,9 @@ static const char unwritten[] = "SELECT VARIABLE_VALUE FROM information_schema.G
                                 "WHERE VARIABLE_NAME='INNODB_BUFFER_POOL_PAGES_DIRTY'";
 static const char quick[] = "SET GLOBAL innodb_fast_shutdown=2";
 
+/* The position after the last commit. The rungs have no access to the reply. */
+static uint64_t final_position;
+
 /* Until little is unwritten. HF_ANSWER_NOT_YET: its time is over. */
 static enum hf_answer write_pages(struct hf_mariadb *connection, uint64_t until_ms)
 {
@@ -90,6 +93,11 @@ static bool hands_over(const struct hf_server_stop *stop)
     if (may && own.value[0] == '1') {
         may = hf_mariadb_do(&own, stop->request, "BACKUP STAGE START", until_ms) &&
               hf_mariadb_do(&own, stop->request, "BACKUP STAGE BLOCK_COMMIT", until_ms);
+        struct hf_gtids last = {0};
+        if (may && hf_mariadb_do(&own, stop->request, "SELECT @@gtid_binlog_pos", until_ms) &&
+            hf_gtids_add(&last, own.value))
+            final_position = hf_gtids_position(&last);
+        may = may && own.state == HF_MARIADB_IDLE; /* closing the session unblocks commits */
         if (may && hf_mariadb_do(&own, stop->request, "SHUTDOWN WAIT FOR ALL SLAVES", until_ms))
             (void)hf_process_wait(stop->pidfd, hf_server_stop_eighths(stop, 7));
     }
@@ -107,10 +115,16 @@ static const char *rungs(const struct hf_server_stop *stop)
     const char *how = prepare(stop);
     if (stop->request->engine.copied && !hands_over(stop))
         return "killed: commits may have been waiting for its copy";
-    return hf_server_stop_signal(stop, SIGTERM, 7) ? how : "killed: the stop took too long";
+    if (hf_server_stop_signal(stop, SIGTERM, 7))
+        return how;
+    final_position = HF_POSITION_UNKNOWN;
+    return "killed: the stop took too long";
 }
 
 void hf_mariadb_stop(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
+    final_position = HF_POSITION_UNKNOWN;
     hf_server_stop(request, hf_server_main_process(request->instance, 0), rungs, reply);
+    if (request->copy.role == HF_COPY_PRIMARY)
+        reply->copies.applied = final_position;
 }

@@ -1,0 +1,121 @@
+/* copy_schema.c - finds tables, columns and events that a replica does not fully protect. */
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/clock.h"
+#include "base/cut.h"
+#include "base/theirs.h"
+#include "driver/engines/mariadb/copy.h"
+
+#define EVERY_MS 10000u
+#define REST_FACTOR 100u /* with many tables, the query runs 1 % of the time */
+#define REST_MAX_MS 600000u
+#define WAIT_MS 10u
+
+static const char query[] =
+    "SET STATEMENT max_statement_time = 0 FOR SELECT "
+    "(SELECT GROUP_CONCAT('table ', table_schema, '.', table_name, ' (', engine, ')' "
+    "ORDER BY table_schema, table_name SEPARATOR ', ' LIMIT 10) FROM information_schema.tables "
+    "WHERE "
+    "engine IN ('MyISAM', 'Aria', 'CSV', 'ARCHIVE', 'MEMORY') AND " HF_MARIADB_OF_USERS
+    ") AS unprotected, "
+    "CONCAT_WS('; ', "
+    "(SELECT CONCAT('replication disabled these events (use ALTER EVENT to enable or disable "
+    "them): ', "
+    "GROUP_CONCAT(db, '.', name SEPARATOR ', ' LIMIT 5)) FROM mysql.event WHERE status = "
+    "'SLAVESIDE_DISABLED'), "
+    "IF(@@global.binlog_format = 'ROW', NULL, 'binlog_format is not ROW, so the replica can get "
+    "different values'), "
+    "CONCAT('the replica cannot be rebuilt until these FLOAT columns are DOUBLE: "
+    "', " HF_MARIADB_FLOATS ")) AS advice";
+
+static void take_cell(void *user, const char *column, const char *value)
+{
+    struct hf_mariadb_schema *schema = user;
+    if (!strcmp(column, "unprotected"))
+        hf_cut(schema->unprotected, sizeof(schema->unprotected), "%s", value);
+    else
+        hf_cut(schema->advice, sizeof(schema->advice), "%s", value);
+}
+
+void hf_mariadb_schema_poll(struct hf_mariadb_schema *schema, const char *instance)
+{
+    struct hf_mariadb *own = &schema->connection;
+    uint64_t now_ms = hf_monotonic_ms();
+    if (now_ms < schema->due_ms)
+        return;
+    if (own->state == HF_MARIADB_CLOSED)
+        schema->began_ms = now_ms;
+    own->each = take_cell;
+    own->user = schema;
+    enum hf_answer answer = own->state < HF_MARIADB_IDLE
+                                ? hf_mariadb_open(own, instance, now_ms + WAIT_MS)
+                                : HF_ANSWER_YES;
+    if (answer == HF_ANSWER_YES)
+        answer = hf_mariadb_ask(own, query, now_ms + WAIT_MS);
+    if (answer == HF_ANSWER_NOT_YET) {
+        schema->took_ms = now_ms - schema->began_ms;
+        return;
+    }
+    if (answer == HF_ANSWER_ERROR)
+        hf_cut(schema->advice, sizeof(schema->advice), "cannot check the tables: %s", own->text);
+    hf_mariadb_close(own);
+    uint64_t rest_ms = EVERY_MS + REST_FACTOR * schema->took_ms;
+    schema->due_ms = now_ms + (rest_ms < REST_MAX_MS ? rest_ms : REST_MAX_MS);
+    schema->took_ms = 0;
+}
+
+struct search {
+    const struct hf_driver_engine *engine;
+    char table[128];
+};
+
+static void search_database(struct search *search, const char *database)
+{
+    static const char *const suffixes[] = {".MYD", ".MAD", ".CSV", ".ARZ"};
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof(path), "%s/%s", search->engine->data, database);
+    DIR *directory = hf_theirs_opendir(search->engine->user, path);
+    if (!directory)
+        return;
+    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;) {
+        const char *name = entry->d_name, *suffix = strrchr(name, '.');
+        if (suffix && name[0] != '#' &&
+            hf_server_key_in(suffix, suffixes, sizeof(suffixes) / sizeof(suffixes[0])))
+            hf_cut(search->table, sizeof(search->table), "%s.%.*s", database, (int)(suffix - name),
+                   name);
+    }
+    (void)closedir(directory);
+}
+
+static int search_data(void *argument)
+{
+    struct search *search = argument;
+    DIR *data = hf_theirs_opendir(search->engine->user, search->engine->data);
+    if (!data)
+        return -1;
+    for (const struct dirent *entry; !search->table[0] && (entry = readdir(data)) != NULL;) {
+        const char *name = entry->d_name;
+        if (!strchr(name, '.') && strcmp(name, "mysql") != 0 && strcmp(name, "sys") != 0)
+            search_database(search, name);
+    }
+    (void)closedir(data);
+    return 0;
+}
+
+bool hf_mariadb_may_have_lost_rows(const struct hf_driver_engine *engine, struct hf_error *error)
+{
+    struct search search = {.engine = engine};
+    const struct hf_gtids none = {0};
+    struct hf_relay relay;
+    (void)hf_theirs_do(engine->user, search_data, &search);
+    if (!search.table[0] ||
+        (hf_mariadb_relay_read(engine, &none, &none, &relay, error) == 0 && !relay.open))
+        return false;
+    hf_error_set(error,
+                 "table %s may have lost rows when the replica crashed: convert all tables to "
+                 "InnoDB on the primary, then run holdfast recopy",
+                 search.table);
+    return true;
+}

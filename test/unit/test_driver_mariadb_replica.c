@@ -1,0 +1,319 @@
+/* A real MariaDB primary and its replica. Each test continues with the pair that the last one left.
+ */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "driver/engines/mariadb/copy.h"
+#include "driver/ship/ship.h"
+#include "test_driver_mariadb_server.h"
+
+#define DEADLINE_MS 60000u
+#define SEMI_SYNC(name)                                                                            \
+    "SELECT variable_value FROM information_schema.global_status WHERE variable_name = "           \
+    "'RPL_SEMI_SYNC_MASTER_" name "'"
+
+static struct hf_driver_request primary, replica;
+
+static const char *sql(const struct hf_driver_request *server, const char *statement)
+{
+    static char value[64];
+    mariadb_query(server, statement, value, sizeof(value), NULL);
+    return value;
+}
+
+static void wait_for(const struct hf_driver_request *server, const char *query, const char *value)
+{
+    for (uint64_t until_ms = hf_monotonic_ms() + DEADLINE_MS; strcmp(sql(server, query), value);) {
+        if (hf_monotonic_ms() > until_ms)
+            fail_msg("%s: \"%s\" instead of \"%s\"", query, sql(server, query), value);
+        hf_process_sleep(hf_monotonic_ms() + 20);
+    }
+}
+
+typedef bool (*condition_fn)(const struct hf_driver_reply *reply);
+
+struct watch {
+    condition_fn done;
+    uint64_t until_ms;
+    struct hf_driver_reply last;
+};
+
+static int take_reply(void *user, const struct hf_driver_reply *reply)
+{
+    struct watch *watch = user;
+    watch->last = *reply;
+    if (hf_monotonic_ms() > watch->until_ms)
+        fail_msg("timed out; said %#x: %s", reply->copies.said, reply->text);
+    return watch->done && watch->done(reply) ? -1 : 0;
+}
+
+/* Runs the server's stream until a reply meets the condition. */
+static struct hf_driver_reply stream_until(const struct hf_driver_request *server,
+                                           condition_fn done)
+{
+    struct watch watch = {.done = done, .until_ms = hf_monotonic_ms() + DEADLINE_MS};
+    (server == &primary ? hf_mariadb_lead : hf_mariadb_follow)(server, take_reply, &watch);
+    return watch.last;
+}
+
+static struct hf_driver_reply start(const struct hf_driver_request *server)
+{
+    struct watch watch = {.until_ms = hf_monotonic_ms() + 2 * DEADLINE_MS};
+    hf_mariadb_start_member(server, take_reply, &watch);
+    return watch.last;
+}
+
+static void expect_ok(struct hf_driver_reply reply)
+{
+    if (reply.status != HF_DRV_OK)
+        fail_msg("%s", reply.text);
+}
+
+static bool streams(const struct hf_driver_reply *reply)
+{
+    return reply->copies.streams || reply->copies.said;
+}
+
+static bool is_proved(const struct hf_driver_reply *reply)
+{
+    return reply->copies.said & HF_SAID_PROVED(replica.copy.self);
+}
+
+static void synchronize(void)
+{
+    expect_ok(start(&replica));
+    assert_int_equal(stream_until(&replica, streams).copies.said, 0);
+    primary.copy.awaited = 1u << replica.copy.self;
+    (void)stream_until(&primary, is_proved);
+    struct hf_ship_path position = hf_ship_path("%s", sql(&primary, "SELECT @@gtid_binlog_pos"));
+    wait_for(&replica, "SELECT @@gtid_slave_pos", position.text);
+}
+
+/* Promotes the replica of a stopped primary, and exchanges the two requests. */
+static void promote(void)
+{
+    struct hf_driver_request former = primary;
+    struct hf_driver_reply reply;
+    primary = replica;
+    replica = former;
+    primary.copy.role = HF_COPY_PRIMARY;
+    primary.copy.switchover = false;
+    replica.copy.role = HF_COPY_FOLLOWS;
+    replica.copy.data = HF_DATA_ADOPT;
+    replica.copy.awaited = 0;
+    replica.copy.edition++;
+    hf_mariadb_promote(&primary, &reply);
+    expect_ok(reply);
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    primary = mariadb_request();
+    mariadb_settings(&primary, "innodb_log_file_size = 8M\nskip_name_resolve = ON");
+    primary.engine.copied = true;
+    primary.copy = (struct hf_driver_copy){
+        .role = HF_COPY_PRIMARY, .count = 2, .members = {"a", "b"}, .source = "127.0.0.3"};
+    replica = primary;
+    replica.copy.role = HF_COPY_FOLLOWS;
+    replica.copy.self = 1;
+    replica.instance[strlen(replica.instance) - 1] = 'b';
+    (void)snprintf(replica.address, sizeof(replica.address), "127.0.0.3");
+    (void)snprintf(replica.copy.source, sizeof(replica.copy.source), "127.0.0.2");
+    (void)snprintf(replica.engine.data, sizeof(replica.engine.data), "%s/b", servers_folder());
+    mariadb_write(hf_ship_path("%s/my.cnf", primary.engine.data).text,
+                  "[mysqld]\ncharacter_set_server = utf8mb4\nsql_mode =\nmax_allowed_packet = 64M\n"
+                  "max_connections = 400\nlong_query_time = 3\nevent_scheduler\n"
+                  "transaction_isolation = READ-COMMITTED\nslow_query_log_file = original.log\n");
+    expect_ok(start(&primary));
+    sql(&primary, "GRANT SELECT, SHOW VIEW, TRIGGER, EVENT, BINLOG MONITOR, REPLICATION SLAVE ON "
+                  "*.* TO " SERVER_USER);
+    sql(&primary, "INSERT INTO mysql.time_zone VALUES (1, 'N')");
+    sql(&primary, "INSERT INTO mysql.time_zone_name VALUES ('Test', 1)");
+    sql(&primary, "INSERT INTO mysql.time_zone_transition_type VALUES (1, 0, 7200, 0, 'T')");
+    sql(&primary, "SET GLOBAL time_zone = 'Test'");
+    sql(&primary, "CREATE DATABASE d");
+    sql(&primary, "CREATE TABLE d.t (n INT PRIMARY KEY)");
+    synchronize();
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    (void)mariadb_stop(&replica, HF_STOP_KILL);
+    (void)mariadb_stop(&primary, HF_STOP_KILL);
+    return 0;
+}
+
+static void settings_are_inherited_and_compared(void **state)
+{
+    (void)state;
+    assert_string_equal(sql(&replica, "SELECT CONCAT_WS(',', @@character_set_server, @@sql_mode, "
+                                      "@@max_allowed_packet, @@max_connections, @@long_query_time, "
+                                      "@@time_zone, @@event_scheduler)"),
+                        "utf8mb4,,67108864,400,3.000000,Test,OFF");
+    assert_string_equal(stream_until(&replica, streams).text, "");
+    sql(&primary, "SET GLOBAL default_week_format = 3");
+    expect_part(stream_until(&replica, streams).text, "default_week_format");
+}
+
+static bool lags(const struct hf_driver_reply *reply)
+{
+    return reply->copies.apply_lag_ms >= 500 && reply->copies.readers_block;
+}
+
+static uint64_t final_position;
+
+static bool has_applied_all(const struct hf_driver_reply *reply)
+{
+    return reply->copies.applied == final_position;
+}
+
+static void a_switchover_applies_the_backlog(void **state)
+{
+    struct hf_mariadb reader;
+    (void)state;
+    mariadb_query(&replica, "LOCK TABLES d.t READ", NULL, 0, &reader);
+    sql(&primary, "INSERT INTO d.t VALUES (1)");
+    uint64_t applied = stream_until(&replica, lags).copies.applied;
+    final_position = mariadb_stop(&primary, HF_STOP_PLANNED).copies.applied;
+    assert_int_equal(final_position, applied + 1);
+    replica.copy.switchover = true;
+    assert_int_equal(stream_until(&replica, has_applied_all).copies.apply_lag_ms, 0);
+    hf_mariadb_close(&reader);
+    promote();
+    synchronize();
+}
+
+static bool has_text(const struct hf_driver_reply *reply)
+{
+    return reply->text[0];
+}
+
+static bool knows_events(const struct hf_driver_reply *reply)
+{
+    (void)reply;
+    return !strcmp(sql(&replica, "SELECT GROUP_CONCAT(status ORDER BY name) FROM mysql.event"),
+                   "DISABLED,ENABLED");
+}
+
+static void events_run_after_a_promotion(void **state)
+{
+    (void)state;
+    sql(&primary, "GRANT ALL ON d.* TO 'app'");
+    sql(&primary, "CREATE TABLE d.ticks (who TEXT, host TEXT)");
+    sql(&primary, "CREATE DEFINER = 'app' EVENT d.`ti``ck` ON SCHEDULE EVERY 1 SECOND DO "
+                  "INSERT INTO d.ticks VALUES (CURRENT_USER(), @@report_host)");
+    sql(&primary, "CREATE EVENT d.paused ON SCHEDULE EVERY 1 SECOND DISABLE DO DELETE FROM d.t");
+    (void)stream_until(&replica, knows_events);
+    sql(&primary, "CREATE EVENT d.late ON SCHEDULE EVERY 1 SECOND DISABLE DO DELETE FROM d.t");
+    expect_ok(mariadb_stop(&primary, HF_STOP_PLANNED));
+    promote();
+    wait_for(&primary, "SELECT who FROM d.ticks WHERE host = @@report_host", "app@%");
+    assert_string_equal(sql(&primary, "SELECT COUNT(*) FROM d.t"), "1");
+    expect_part(stream_until(&primary, has_text).text, "d.late");
+    sql(&primary, "DROP EVENT d.late");
+    sql(&primary, "DROP EVENT d.`ti``ck`");
+    wait_for(&primary, "SELECT COUNT(*) FROM information_schema.processlist WHERE user = 'app'",
+             "0");
+    synchronize();
+}
+
+static void a_local_statement_hides_no_commit(void **state)
+{
+    (void)state;
+    sql(&replica, "STOP SLAVE SQL_THREAD");
+    sql(&replica, "ANALYZE TABLE d.t");
+    sql(&primary, "INSERT INTO d.t VALUES (2)");
+    sql(&primary, "INSERT INTO d.t VALUES (3)");
+    assert_int_equal(stream_until(&replica, streams).copies.said, HF_SAID_FORKED);
+    assert_true(mariadb_stop(&primary, HF_STOP_KILL).copies.applied == HF_POSITION_UNKNOWN);
+    promote();
+    assert_string_equal(sql(&primary, "SELECT GROUP_CONCAT(n ORDER BY n) FROM d.t"), "1,2,3");
+}
+
+static void a_rebuild_saves_the_option_file(void **state)
+{
+    (void)state;
+    replica.copy.data = HF_DATA_DISCARD;
+    synchronize();
+    run((const char *[]){"sh", "-c", "grep -q original.log $0/holdfast.copy.my.cnf.*",
+                         replica.engine.data, NULL});
+    assert_string_equal(sql(&replica, "SELECT @@max_allowed_packet"), "67108864");
+    assert_string_equal(stream_until(&replica, streams).text, "");
+}
+
+static bool is_unprotected(const struct hf_driver_reply *reply)
+{
+    return reply->copies.unprotected[0];
+}
+
+static void a_crash_with_myisam_tables_stops_the_replica(void **state)
+{
+    (void)state;
+    expect_ok(mariadb_stop(&replica, HF_STOP_KILL)); /* harmless with InnoDB tables */
+    synchronize();
+    sql(&primary, "CREATE TABLE d.words (weight FLOAT) ENGINE = MyISAM");
+    struct hf_driver_reply reply = stream_until(&primary, is_unprotected);
+    expect_part(reply.copies.unprotected, "d.words");
+    expect_part(reply.text, "d.words.weight");
+    wait_for(&replica, "SHOW TABLES FROM d LIKE 'words'", "words");
+    expect_ok(mariadb_stop(&replica, HF_STOP_PLANNED));
+    synchronize();
+    expect_ok(mariadb_stop(&replica, HF_STOP_KILL));
+    for (unsigned attempt = 0; attempt < 2; attempt++) {
+        reply = start(&replica);
+        assert_int_equal(reply.copies.said, HF_SAID_FOREIGN);
+        expect_part(reply.text, "d.words");
+    }
+}
+
+static struct hf_mariadb writer;
+
+static bool kill_until_defied(const struct hf_driver_reply *reply)
+{
+    static unsigned defied;
+    sql(&primary, hf_ship_path("KILL QUERY %lu", mysql_thread_id(writer.client)).text);
+    defied += (reply->copies.said & HF_SAID_DEFIED) != 0;
+    return defied == 2; /* the finding outlasts one reply */
+}
+
+static void a_killed_wait_is_reported(void **state)
+{
+    (void)state;
+    mariadb_query(&primary, "SELECT 1", NULL, 0, &writer);
+    assert_int_equal(hf_mariadb_ask(&writer, "INSERT INTO d.t VALUES (4)", 0), HF_ANSWER_NOT_YET);
+    wait_for(&primary, SEMI_SYNC("WAIT_SESSIONS"), "1");
+    (void)stream_until(&primary, kill_until_defied);
+    hf_mariadb_close(&writer);
+}
+
+static int all(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(settings_are_inherited_and_compared),
+        cmocka_unit_test(a_switchover_applies_the_backlog),
+        cmocka_unit_test(events_run_after_a_promotion),
+        cmocka_unit_test(a_local_statement_hides_no_commit),
+        cmocka_unit_test(a_rebuild_saves_the_option_file),
+        cmocka_unit_test(a_crash_with_myisam_tables_stops_the_replica),
+        cmocka_unit_test(a_killed_wait_is_reported),
+    };
+    return cmocka_run_group_tests(tests, set_up, tear_down);
+}
+
+int main(void)
+{
+    if (geteuid() != 0 || !hf_mariadb_program())
+        return 77;
+    return servers_supervise(all);
+}
