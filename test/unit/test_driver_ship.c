@@ -79,6 +79,76 @@ static void retention_spares_what_a_mark_needs(void **state)
     assert_true(hf_retention_keeps(&hf_postgresql_shipper, spans, "00000002.history"));
 }
 
+static void expect_kept(const char *bases_text, const char *cuts_text, const char *kept)
+{
+    json_auto_t *bases = json_of(bases_text), *cuts = json_of(cuts_text);
+    hf_retention_correct_dates(bases, 100);
+    json_decref(hf_retention(bases, cuts, 50));
+    for (size_t b = 0; kept[b]; b++)
+        assert_int_equal(json_object_get(json_array_get(bases, b), "kept") != NULL, kept[b] == 'y');
+}
+
+static void a_damaged_backup_replaces_none(void **state)
+{
+    (void)state;
+    expect_kept("[{'time_ms': 1}, {'time_ms': 2}, {'time_ms': 3, 'damaged': 'f'}]", "[]", "nyy");
+    expect_kept(
+        "[{'position': 1}, {'position': 2}, {'position': 3, 'damaged': 'f'}, {'position': 5}]",
+        "[{'position': 4}]", "nyyy");
+}
+
+static void wrong_dates_do_not_mislead_retention(void **state)
+{
+    (void)state;
+    expect_kept("[{'time_ms': 40}, {'time_ms': 60}, {'time_ms': 1}]", "[]", "yyy");
+    expect_kept("[{'time_ms': 9000}, {'time_ms': 40}, {'time_ms': 60}]", "[]", "nyy");
+}
+
+static void the_retention_clock_does_not_jump(void **state)
+{
+    json_auto_t *clock = json_of("{'time_ms': 1000}");
+    (void)state;
+    assert_int_equal(hf_retention_advance(clock, "a", 10, 1000), 1000);
+    assert_int_equal(hf_retention_advance(clock, "a", 20, 1010), 1010);
+    assert_int_equal(hf_retention_advance(clock, "a", 30, 900000), 1030);
+    assert_int_equal(hf_retention_advance(clock, "b", 5000, 900000), 1030); /* after a failover */
+    assert_int_equal(hf_retention_advance(clock, "b", 5010, 7), 7);
+    assert_int_equal(hf_retention_advance(clock, "b", 5020, 1040), 1040);
+}
+
+/* Bit rot changes no timestamp. Here, the last pass is dated after the change instead. */
+static void a_full_pass_finds_silent_corruption(void **state)
+{
+    char home[] = "/tmp/holdfast-ship-XXXXXX";
+    struct hf_ship ship;
+    (void)state;
+    assert_non_null(mkdtemp(home));
+    json_auto_t *order =
+        json_pack("{s:s, s:s, s:s}", "home", home, "user", "root", "type", "mariadb");
+    json_auto_t *point = json_of("{'line': 1, 'file': '1.000001'}"),
+                *other = json_of("{'line': 2, 'file': '1.000001'}");
+    struct hf_ship_path log = hf_ship_path("%s/log", home);
+    struct hf_verifier HF_VERIFIER_CLEANUP verifier;
+    hf_ship_init(&ship, order);
+    hf_verifier_init(&verifier, &ship, HF_VERIFY_QUICK);
+    assert_int_equal(hf_store_make(&ship, log.text, 0700), 0);
+    assert_int_equal(
+        hf_store_make(&ship, hf_ship_path("%s/" HF_SHIP_CHECKSUMS, log.text).text, 0700), 0);
+    assert_int_equal(hf_verify_log(&verifier, NULL, point), HF_LOG_PENDING);
+    assert_int_equal(hf_ship_write(point, log.text, "1.000001", false, NULL), 0);
+    assert_int_equal(hf_verify_pass(&verifier, HF_VERIFY_ALL), 0);
+    assert_int_equal(hf_ship_write(other, log.text, "1.000001", true, NULL), 0);
+    static const enum hf_verify_mode modes[] = {HF_VERIFY_CHANGED, HF_VERIFY_ALL,
+                                                HF_VERIFY_CHANGED};
+    for (size_t m = 0; m < 3; m++) {
+        hf_ship_set_number(verifier.last, "began_s", INT64_MAX);
+        assert_int_equal(hf_verify_pass(&verifier, modes[m]), 0);
+        assert_int_equal(hf_verify_log(&verifier, NULL, point),
+                         m ? HF_LOG_DAMAGED : HF_LOG_COMPLETE);
+    }
+    assert_int_equal(hf_ship_remove(home), 0);
+}
+
 /* Timeline 2 left 1 within its third file of 1 MiB; the old server wrote on. */
 static void a_restore_follows_timelines(void **state)
 {
@@ -182,6 +252,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_file_is_never_replaced),
         cmocka_unit_test(retention_spares_what_a_mark_needs),
+        cmocka_unit_test(a_damaged_backup_replaces_none),
+        cmocka_unit_test(wrong_dates_do_not_mislead_retention),
+        cmocka_unit_test(the_retention_clock_does_not_jump),
+        cmocka_unit_test(a_full_pass_finds_silent_corruption),
         cmocka_unit_test(a_restore_follows_timelines),
         cmocka_unit_test(slips_in_the_file_are_told),
         cmocka_unit_test_teardown(a_freeze_ends_by_itself, remove_group),

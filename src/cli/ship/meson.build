@@ -1,4 +1,5 @@
 cli_sources += files(
+  'clock.c',
   'drill.c',
   'look.c',
   'part.c',
@@ -6,5 +7,6 @@ cli_sources += files(
   'retention.c',
   'store.c',
   'tidy.c',
+  'verify.c',
 )
 ship_sources = files('main.c')

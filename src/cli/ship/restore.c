@@ -28,9 +28,39 @@
 #define PLAIN "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/._-+"
 #define SOCKET_FOLDER_MAX 90u             /* a socket's path has 107 bytes */
 #define SPARE_BYTES (UINT64_C(128) << 20) /* of each: what a server makes at its start */
+#define LOCK_WAIT_MS 60000u
+#define LOCK_POLL_MS 100u
 
 /* ---- Before anything is written. A task has "order", "cut", "base", "into", "port", "bytes". ----
  */
+
+static void progress(const struct hf_ship *ship, const char *text)
+{
+    if (json_is_true(json_object_get(ship->order, "progress")))
+        (void)fprintf(stderr, "%s: %s\n", ship->name, text);
+}
+
+/* Suspends retention. The restore proceeds without the lock if necessary: the directory may be
+ * read-only, or the file server may still hold the lock of a node that was lost. */
+static void lock_backups(const struct hf_ship *ship, json_t *task)
+{
+    uint64_t until_ms = hf_monotonic_ms() + LOCK_WAIT_MS;
+    int lock;
+    while ((lock = hf_store_lock(ship, false)) == -EWOULDBLOCK && hf_monotonic_ms() < until_ms)
+        hf_process_sleep(hf_monotonic_ms() + LOCK_POLL_MS);
+    if (lock >= 0)
+        hf_ship_set_number(task, "lock", (uint64_t)lock);
+    else
+        progress(ship, "warning: cannot lock the backups, so retention is not suspended");
+}
+
+static void free_tasks(json_t **tasks)
+{
+    for (size_t t = 0; t < json_array_size(*tasks); t++)
+        if (json_object_get(json_array_get(*tasks, t), "lock"))
+            (void)close((int)hf_ship_number(json_array_get(*tasks, t), "lock"));
+    json_decref(*tasks);
+}
 
 static int plan_one(struct hf_ship *ship, json_t *task)
 {
@@ -45,22 +75,25 @@ static int plan_one(struct hf_ship *ship, json_t *task)
         return hf_ship_fail(ship, "its log went by commands, and shipping.fetch is not stated");
     if (!hf_store_has_bases(ship))
         return 0;
+    struct hf_verifier HF_VERIFIER_CLEANUP verifier;
+    hf_verifier_init(&verifier, ship, HF_VERIFY_RESTORE);
+    lock_backups(ship, task);
+    progress(ship, "verifying the backup");
     json_auto_t *bases = hf_store_bases(ship);
-    const json_t *base = hf_base_for(bases, cut);
+    const json_t *base = hf_verify_base_for(&verifier, bases, cut);
     if (!base)
         return bases ? hf_ship_fail(ship,
                                     "%s/base has no base backup from which the mark can be reached",
                                     ship->home)
                      : -EIO;
-    struct hf_store_log needed;
-    if (hf_store_log(ship, base, cut, &needed) < 0)
-        return -EIO;
-    if (needed.missing[0])
-        return hf_ship_fail(ship,
-                            "the log file %s/log/%s is missing: it was not shipped, or removed",
-                            ship->home, needed.missing);
+    if (json_object_get(base, "damaged"))
+        return hf_ship_fail(ship, "the base backup file %s %s", hf_ship_text(base, "damaged"),
+                            hf_ship_text(base, "problem"));
+    if (hf_verify_log(&verifier, base, cut) != HF_LOG_COMPLETE)
+        return hf_ship_fail(ship, "the archived log file %s %s", verifier.file.text,
+                            verifier.problem);
     hf_ship_set_text(task, "base", hf_ship_text(base, "path"));
-    hf_ship_set_number(task, "bytes", needed.bytes + (uint64_t)hf_ship_number(base, "bytes"));
+    hf_ship_set_number(task, "bytes", verifier.log_bytes + (uint64_t)hf_ship_number(base, "bytes"));
     return 0;
 }
 
@@ -160,12 +193,6 @@ static int make_scratch(struct hf_ship *ship, const char *into, const json_t *ta
 }
 
 /* ---- In an instance's own process ---- */
-
-static void progress(const struct hf_ship *ship, const char *text)
-{
-    if (json_is_true(json_object_get(ship->order, "progress")))
-        (void)fprintf(stderr, "%s: %s\n", ship->name, text);
-}
 
 static int move_in(struct hf_ship *ship)
 {
@@ -337,7 +364,8 @@ int hf_job_restore(struct hf_ship *ship, json_t *ret)
 {
     char into[PATH_MAX];
     json_auto_t *mark = hf_store_mark(ship, hf_ship_text(ship->order, "mark"));
-    json_auto_t *tasks = json_array(), *results = json_array();
+    __attribute__((cleanup(free_tasks))) json_t *tasks = json_array();
+    json_auto_t *results = json_array();
     int r = mark ? find_scratch(ship, hf_ship_text(ship->order, "into"), into) : -ENOENT;
     (void)umask(0022);
     if (r < 0 || (r = plan(ship, mark, into, tasks)) < 0 ||

@@ -3,7 +3,7 @@
 
 #include "cli/ship/jobs.h"
 
-static bool serves(const json_t *base, const json_t *cut)
+bool hf_base_serves(const json_t *base, const json_t *cut)
 {
     json_int_t line = hf_ship_number(base, "line"), end = hf_ship_number(base, "position");
     json_int_t left =
@@ -15,9 +15,21 @@ static bool serves(const json_t *base, const json_t *cut)
 json_t *hf_base_for(const json_t *bases, const json_t *cut)
 {
     for (size_t b = json_array_size(bases); b-- > 0;)
-        if (serves(json_array_get(bases, b), cut))
+        if (hf_base_serves(json_array_get(bases, b), cut))
             return json_array_get(bases, b);
     return NULL;
+}
+
+void hf_retention_correct_dates(json_t *bases, uint64_t now_ms)
+{
+    uint64_t latest_ms = 0;
+    for (size_t b = 0; b < json_array_size(bases); b++) {
+        uint64_t time_ms = (uint64_t)hf_ship_number(json_array_get(bases, b), "time_ms");
+        if (time_ms < latest_ms)
+            hf_ship_set_number(json_array_get(bases, b), "time_ms", latest_ms);
+        else if (time_ms <= now_ms)
+            latest_ms = time_ms;
+    }
 }
 
 static void keep(json_t *spans, json_t *base, const char *last)
@@ -33,12 +45,18 @@ json_t *hf_retention(json_t *bases, const json_t *cuts, uint64_t since_ms)
     bool covered = false;
     for (size_t b = json_array_size(bases); !covered && b-- > 0;) {
         keep(spans, json_array_get(bases, b), NULL);
-        covered = (uint64_t)hf_ship_number(json_array_get(bases, b), "time_ms") <= since_ms;
+        covered = (uint64_t)hf_ship_number(json_array_get(bases, b), "time_ms") <= since_ms &&
+                  !json_object_get(json_array_get(bases, b), "damaged");
     }
     for (size_t c = 0; c < json_array_size(cuts); c++) {
-        json_t *base = hf_base_for(bases, json_array_get(cuts, c));
-        if (base)
+        covered = false;
+        for (size_t b = json_array_size(bases); !covered && b-- > 0;) {
+            json_t *base = json_array_get(bases, b);
+            if (!hf_base_serves(base, json_array_get(cuts, c)))
+                continue;
             keep(spans, base, hf_ship_text(json_array_get(cuts, c), "file"));
+            covered = !json_object_get(base, "damaged");
+        }
     }
     return spans;
 }

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -94,11 +95,18 @@ json_t *hf_store_mark(struct hf_ship *ship, const char *name)
     return mark;
 }
 
+/* Base backups are numbered since version 0.2, so their order does not depend on the clock. */
+static bool is_later(const json_t *a, const json_t *b)
+{
+    const char *key =
+        hf_ship_number(a, "number") != hf_ship_number(b, "number") ? "number" : "time_ms";
+    return hf_ship_number(a, key) > hf_ship_number(b, key);
+}
+
 static void insert_by_time(json_t *list, json_t *one)
 {
     size_t at = json_array_size(list);
-    while (at > 0 &&
-           hf_ship_number(json_array_get(list, at - 1), "time_ms") > hf_ship_number(one, "time_ms"))
+    while (at > 0 && is_later(json_array_get(list, at - 1), one))
         at--;
     (void)json_array_insert_new(list, at, one);
 }
@@ -154,41 +162,17 @@ json_t *hf_store_bases(struct hf_ship *ship)
     return bases;
 }
 
-struct search {
-    const char *home;
-    const json_t *files;
-    struct hf_store_log *log;
-};
-
-static int find_files(void *argument)
+int hf_store_lock(const struct hf_ship *ship, bool exclusive)
 {
-    const struct search *search = argument;
-    struct hf_store_log *log = search->log;
-    struct stat found;
-    for (size_t f = 0; f < json_array_size(search->files); f++) {
-        const char *file = json_string_value(json_array_get(search->files, f));
-        if (stat(hf_ship_path("%s/log/%s", search->home, file).text, &found) == 0) {
-            log->bytes += (uint64_t)found.st_blocks * 512;
-            log->gap = log->missing[0] != '\0';
-        } else if (!log->missing[0]) {
-            (void)snprintf(log->missing, sizeof(log->missing), "%s", file);
-        }
-    }
-    return 0;
-}
-
-int hf_store_log(struct hf_ship *ship, const json_t *base, const json_t *point,
-                 struct hf_store_log *ret)
-{
-    const struct hf_shipper *shipper = hf_store_shipper(ship);
-    json_auto_t *files = json_array();
-    *ret = (struct hf_store_log){0};
-    if (!shipper || !base || ship->by_commands)
-        return 0;
-    shipper->needs(point, hf_ship_text(base, "first"), files);
-    return hf_theirs_do(ship->user, find_files, &(struct search){ship->home, files, ret}) < 0
-               ? hf_ship_fail(ship, "%s/log: %s", ship->home, strerror(errno))
-               : 0;
+    int fd = hf_theirs_open(ship->user, hf_ship_path("%s/.lock", ship->home).text,
+                            O_CREAT | (exclusive ? O_RDWR : O_RDONLY), 0600);
+    if (fd < 0)
+        return -errno;
+    if (flock(fd, LOCK_NB | (exclusive ? LOCK_EX : LOCK_SH)) == 0)
+        return fd;
+    int r = -errno;
+    (void)close(fd);
+    return r;
 }
 
 /* ---- A mark, for people ---- */
@@ -204,14 +188,11 @@ static json_t *known_of(struct hf_ship *ship, json_t *known)
 }
 
 /* A store behind commands is not asked: log is shipped in order, so a later mark tells. */
-static json_t *is_shipped(struct hf_ship *ship, const json_t *base, const json_t *cut,
+static json_t *is_shipped(const struct hf_ship *ship, enum hf_log_state log, const json_t *cut,
                           json_t *known)
 {
-    struct hf_ship_path file = hf_ship_path("%s/log/%s", ship->home, hf_ship_text(cut, "file"));
-    struct hf_store_log log;
     if (!ship->by_commands)
-        return json_boolean(hf_theirs_access(ship->user, file.text, F_OK) == 0 &&
-                            hf_store_log(ship, base, cut, &log) == 0 && !log.missing[0]);
+        return json_boolean(log == HF_LOG_COMPLETE);
     if (json_is_true(json_object_get(cut, "shipped")))
         (void)json_object_set(known, "line", json_object_get(cut, "line"));
     return json_equal(json_object_get(known, "line"), json_object_get(cut, "line")) ? json_true()
@@ -235,21 +216,36 @@ static json_t *describe_cut(const json_t *cluster, const char *name, const json_
     const struct hf_shipper *shipper = hf_store_shipper(&ship);
     json_t *known = known_of(&ship, all), *lines = json_array();
     bool own = hf_store_has_bases(&ship);
-    const json_t *base = own ? hf_base_for(json_object_get(known, "bases"), cut) : NULL;
+    struct hf_verifier HF_VERIFIER_CLEANUP verifier;
+    hf_verifier_init(&verifier, &ship, HF_VERIFY_QUICK);
+    const json_t *base =
+        own ? hf_verify_base_for(&verifier, json_object_get(known, "bases"), cut) : NULL;
+    enum hf_log_state log = hf_verify_log(&verifier, base, cut);
+    const char *damaged = log == HF_LOG_DAMAGED
+                              ? verifier.file.text
+                              : json_string_value(json_object_get(base, "damaged"));
+    json_t *shipped = is_shipped(&ship, log, cut, known);
     if (shipper && !own)
         hf_ship_add(lines, "# a base backup from before the mark: %s",
                     hf_ship_text(order, "unpack"));
     if (shipper && (base || !own))
         shipper->by_hand(&ship, cut, hf_ship_text(base, "path"), lines);
     return json_pack(
-        "{s:s, s:o, s:o, s:o, s:I, s:o, s:s?, s:o, s:o}", "name", name, "type",
+        "{s:s, s:o, s:o, s:o, s:I, s:o, s:s?, s:o, s:o, s:s?, s:O}", "name", name, "type",
         hf_ship_string(hf_ship_text(cut, "type")), "at", hf_ship_string(hf_ship_text(cut, "at")),
         "file", hf_ship_string(hf_ship_text(cut, "file")), "frozen_ms",
-        hf_ship_number(cut, "frozen_ms"), "shipped", is_shipped(&ship, base, cut, known), "base",
+        hf_ship_number(cut, "frozen_ms"), "shipped", shipped, "base",
         !own   ? "shipping.unpack"
         : base ? hf_ship_text(base, "path")
                : NULL,
-        "prepared", last_cells(json_object_get(cut, "prepared")), "by_hand", lines);
+        "prepared", last_cells(json_object_get(cut, "prepared")), "by_hand", lines, "damaged",
+        damaged, "restorable", damaged || (own && !base) ? json_false() : shipped);
+}
+
+bool hf_store_restorable(const json_t *cluster, const char *name, const json_t *cut, json_t *known)
+{
+    json_auto_t *described = describe_cut(cluster, name, cut, known);
+    return json_is_true(json_object_get(described, "restorable"));
 }
 
 static json_t *describe(const json_t *cluster, json_t *mark, json_t *known)
@@ -284,20 +280,18 @@ int hf_job_list(struct hf_ship *ship, json_t *ret)
 }
 
 /* Another node has shipped what this one must see: that shows that the folder is one. */
-static int check_restorable(struct hf_ship *ship, const json_t *mark, const json_t *described)
+static int check_restorable(struct hf_ship *ship, const json_t *described)
 {
     const json_t *list = json_object_get(described, "instances");
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *one = json_array_get(list, i);
         const char *name = hf_ship_text(one, "name");
-        const json_t *cut = json_object_get(json_object_get(mark, "instances"), name);
-        if (json_is_true(json_object_get(cut, "shipped")) &&
-            json_is_false(json_object_get(one, "shipped")))
-            return hf_ship_fail(ship,
-                                "%s: this node does not see all log since its base backup in "
-                                "%s/%s/log. Mount the same folder on all nodes; if files are gone, "
-                                "a new base backup follows within 5 minutes",
-                                name, ship->home, name);
+        if (hf_ship_text(one, "damaged")[0])
+            return hf_ship_fail(
+                ship,
+                "%s: the backup file %s is missing or damaged. Check that all nodes mount the same "
+                "directory. If they do, a new base backup starts within 5 minutes",
+                name, hf_ship_text(one, "damaged"));
         if (!hf_ship_text(one, "base")[0])
             return hf_ship_fail(ship,
                                 "%s: it has no base backup yet from which this could be restored: "
@@ -317,7 +311,7 @@ int hf_job_record(struct hf_ship *ship, json_t *ret)
         (r = hf_store_make(ship, folder.text, 0755)) < 0)
         return r;
     json_auto_t *known = json_object(), *described = describe(ship->order, mark, known);
-    if ((r = check_restorable(ship, mark, described)) < 0)
+    if ((r = check_restorable(ship, described)) < 0)
         return r;
     r = hf_ship_write(mark, folder.text, hf_ship_path("%s.json", name).text, false, &ship->error);
     if (r == -EEXIST)

@@ -95,6 +95,8 @@ static void add_list(const char *before, const json_t *list, const char *between
 static const char *lack_of(const json_t *instance)
 {
     const json_t *shipped = json_object_get(instance, "shipped");
+    if (hf_json_str(instance, "damaged")[0])
+        return "backup damaged";
     return json_is_false(shipped)              ? "log not shipped"
            : !hf_json_str(instance, "base")[0] ? "no base backup"
            : json_is_true(shipped)             ? NULL
@@ -122,6 +124,8 @@ void hf_show_mark(const json_t *mark, bool by_hand, struct hf_strbuf *out)
         hf_strbuf_addf(out, "%s: at %s, stood still for %s; %s\n", hf_json_str(one, "name"),
                        hf_json_str(one, "at"), hf_time_took(hf_json_int(one, "frozen_ms")).text,
                        lack_of(one) ? lack_of(one) : "log shipped");
+        if (hf_json_str(one, "damaged")[0])
+            hf_strbuf_addf(out, "  missing or damaged: %s\n", hf_json_str(one, "damaged"));
         add_list("  prepared just after it: ", json_object_get(one, "prepared"), ", ", out);
         if (by_hand)
             add_list("  by hand, into an empty folder DATA, as the engine's user:\n    ",

@@ -62,6 +62,7 @@ static const struct row {
     {"shipping-behind", NULL, STANDS_APART},
     {"shipping-room", NULL, STANDS_APART},
     {"backup-fails", NULL, STANDS_APART},
+    {"backup-damaged", NULL, STANDS_APART},
     {"mark-failed", NULL, STANDS_APART},
     {"drill-failed", NULL, STANDS_APART},
     {"data-elsewhere", NULL, STANDS_APART},

@@ -55,7 +55,8 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t i)
          (const char *[]){"lag_ms", "waiting_bytes", "last", "shipped_ms", "free_bytes", "fault",
                           NULL});
     take(json, told_of(input, "tidy", i),
-         (const char *[]){"used_bytes", "bases", "base_ms", "oldest_ms", NULL});
+         (const char *[]){"used_bytes", "bases", "base_ms", "oldest_ms", "verified_ms", "damaged",
+                          NULL});
     return json;
 }
 
@@ -105,6 +106,14 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
         about(hf_warning(list, "backup-fails", "%s: no base backup, or no retention: %s", name,
                          text_of(tidy, "fault")),
               "instance", name, "It is tried again by itself.");
+    const json_t *damaged = json_object_get(tidy, "damaged"), *first = json_array_get(damaged, 0);
+    if (first)
+        about(hf_warning(list, "backup-damaged", "%s: the backup file %s %s%s", name,
+                         text_of(first, "file"), text_of(first, "problem"),
+                         json_array_size(damaged) > 1 ? ", and other files are damaged too" : ""),
+              "instance", name,
+              "Check the backup storage. `holdfast marks` shows the affected restore points. "
+              "Holdfast takes a new base backup if the newest one is affected.");
     if (number(look, "lag_ms") >= BEHIND_MS || (waiting > 0 && waiting >= left / 2))
         about(hf_warning(list, "shipping-behind",
                          "%s: %lld MiB of its log wait to be shipped, for up to %lld min; its disk "

@@ -107,6 +107,16 @@ static int compare(int from, const char *path)
     return r;
 }
 
+static int copy_verified(int from, int to, const char *path)
+{
+    int r = copy_bytes(from, to);
+    if (r < 0 || fsync(to) < 0)
+        return r < 0 ? r : -errno;
+    (void)posix_fadvise(to, 0, 0, POSIX_FADV_DONTNEED);
+    r = compare(from, path);
+    return r == -EEXIST ? -EIO : r;
+}
+
 static int sync_one(const char *path)
 {
     int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -141,7 +151,8 @@ int hf_ship_put(const char *from, const char *folder, const char *name, struct h
         return r;
     }
     int fd = mkostemp(draft.text, O_CLOEXEC);
-    r = fd < 0 ? -errno : finish(fd, copy_bytes(source, fd), draft.text, path.text, false);
+    r = fd < 0 ? -errno
+               : finish(fd, copy_verified(source, fd, draft.text), draft.text, path.text, false);
     if (r == -EEXIST)
         r = compare(source, path.text);
     (void)close(source);
@@ -154,7 +165,7 @@ int hf_ship_put(const char *from, const char *folder, const char *name, struct h
                      path.text);
     else if (r < 0)
         hf_error_set(error, "%s: %s", path.text, strerror(-r));
-    return r;
+    return r < 0 ? r : hf_ship_record_checksum(path.text, folder, name, error);
 }
 
 int hf_ship_write(const json_t *json, const char *folder, const char *name, bool replace,

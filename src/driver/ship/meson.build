@@ -1,4 +1,5 @@
 driver_sources += files(
+  'checksum.c',
   'files.c',
   'freeze.c',
   'run.c',

@@ -25,6 +25,10 @@
 
 #define HF_SHIP_SWITCH_S 60 /* a log file with something in it is finished after so long */
 
+struct hf_ship_path {
+    char text[PATH_MAX];
+};
+
 struct hf_ship {
     const json_t *order; /* daemon/words/orders.h; borrowed, as are its texts below */
     const char *name, *user, *data;
@@ -49,6 +53,12 @@ struct hf_shipper {
     int (*push)(struct hf_ship *ship);
     int (*point)(struct hf_ship *ship, json_t *ret); /* where its log ends now */
     int (*base)(struct hf_ship *ship, const char *folder);
+
+    /* The engine's own checks, as its user; either may be NULL. The second returns the name of a
+     * corrupt file in the base backup, or "". */
+    bool (*log_is_corrupt)(struct hf_ship *ship, const char *path);
+    struct hf_ship_path (*base_is_corrupt)(struct hf_ship *ship, const char *path,
+                                           const json_t *base);
 
     /* A mark: aim while it runs, cut while it is frozen, seal after the thaw. Seal finishes the log
      * file, and succeeds only if this very server has the log up to the cut on its disk. */
@@ -100,10 +110,6 @@ void hf_ship_set_text(json_t *object, const char *key, const char *text);
 void hf_ship_set_number(json_t *object, const char *key, uint64_t number);
 __attribute__((format(printf, 2, 3))) void hf_ship_add(json_t *list, const char *format, ...);
 
-struct hf_ship_path {
-    char text[PATH_MAX];
-};
-
 /* One that is too long is "", which no call takes. */
 __attribute__((format(printf, 1, 2))) struct hf_ship_path hf_ship_path(const char *format, ...);
 
@@ -113,7 +119,8 @@ __attribute__((format(printf, 1, 2))) struct hf_ship_path hf_ship_path(const cha
 int hf_ship_mounted(const char *folder, struct hf_error *error);
 
 /* Copies a file into a folder, whole and synced or not at all. One of that name that is there
- * stays: fine when it has the same bytes, else -EEXIST. Runs of zeros take no room. */
+ * stays: fine when it has the same bytes, else -EEXIST. Runs of zeros take no room. The copy
+ * is read back and compared, and hf_ship_record_checksum is called for it. */
 int hf_ship_put(const char *from, const char *folder, const char *name, struct hf_error *error);
 
 /* Likewise JSON, which everybody may read; replace: one of that name gives way. */
@@ -130,6 +137,21 @@ json_t *hf_ship_names(const char *user, const char *folder);
 uint64_t hf_ship_size(const char *path);
 int hf_ship_remove(const char *path);
 int hf_ship_sync(const char *path);
+
+/* ---- checksum.c ---- */
+
+#define HF_SHIP_CHECKSUMS ".checksums"
+
+/* Returns "bytes" and "sha256" of a file, or NULL with errno. */
+json_t *hf_ship_checksum(const char *path);
+
+/* The same for every file below a directory, by relative path. */
+json_t *hf_ship_checksums(const char *directory);
+
+/* Stores the checksum of `from` as directory/HF_SHIP_CHECKSUMS/name, if that subdirectory exists.
+ */
+int hf_ship_record_checksum(const char *from, const char *directory, const char *name,
+                            struct hf_error *error);
 
 /* ---- run.c ---- */
 

@@ -55,6 +55,7 @@ def test_release_with_replicas_is_upgraded(world):
             replicas.promote(world, shipped, replicas.swap)     # to the replicas that the release created
             writers.wait_more()
     writers.expect_none_lost()
+    expect(not shipped.warnings("backup-damaged"), "the backups of the release pass verification")
     after = mark(shipped, writers, "after")
     expect(all(rows.values()) and _restored_rows(shipped, before) == rows, "both versions restore the same rows")
     for point in (during, after):

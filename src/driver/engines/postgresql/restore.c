@@ -121,6 +121,8 @@ int hf_postgresql_unpack(struct hf_ship *ship, const char *base)
     json_auto_t *names = hf_ship_names(NULL, base);
     hf_strbuf_init(&map);
     int r = untar(ship, base, "base.tar", hf_ship_path("%s/data", ship->into).text);
+    if (r == 0)
+        r = hf_postgresql_verify_unpacked(ship, base);
     for (size_t n = 0; r == 0 && n < json_array_size(names); n++) {
         const char *name = json_string_value(json_array_get(names, n));
         int digits = (int)strspn(name, "0123456789");
@@ -150,12 +152,11 @@ json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, un
                                          "archive_cleanup_command=",
                                          "recovery_min_apply_delay=0",
                                          "max_logical_replication_workers=0"};
-    char version[16] = "";
     const char *key;
     json_t *argv = json_array(), *value;
-    (void)hf_theirs_text(ship->user, hf_ship_path("%s/data/PG_VERSION", ship->into).text, version,
-                         sizeof(version));
-    hf_ship_add(argv, "/usr/lib/postgresql/%lu/bin/postgres", strtoul(version, NULL, 10));
+    hf_ship_add(
+        argv, "%s",
+        hf_postgresql_tool(ship, hf_ship_path("%s/data", ship->into).text, "postgres").text);
     hf_ship_add(argv, "--data_directory=%s/data", ship->into);
     hf_ship_add(argv, "--config_file=%s/empty.conf", ship->into);
     hf_ship_add(argv, "--ident_file=%s/empty.conf", ship->into);
@@ -243,8 +244,12 @@ int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut)
         return r;
     json_t *argv = hf_postgresql_restored(ship, cut, 0);
     add_fetch(ship, &fetch);
-    hf_ship_add(argv, "--restore_command=(%s) || { s=$?; echo " NOT_FETCHED "%%f >&2; exit $s; }",
-                fetch.data);
+    /* Recovery reads ahead, and would fail on a truncated segment that it does not need. */
+    const char *last = hf_ship_text(cut, "file");
+    hf_ship_add(argv,
+                "--restore_command=case %%f in *.history) ;; *) [ %%f '>' '%.*s' ] && exit 1;; "
+                "esac; (%s) || { s=$?; echo " NOT_FETCHED "%%f >&2; exit $s; }",
+                (int)strspn(last, "0123456789ABCDEF"), last, fetch.data);
     for (size_t o = 0; o < sizeof(others) / sizeof(others[0]); o++)
         hf_ship_add(argv, "--recovery_target%s=", others[o]);
     hf_ship_add(argv, "--recovery_target_lsn=%s", hf_ship_text(cut, "at"));

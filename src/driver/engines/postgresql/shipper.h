@@ -19,4 +19,26 @@ json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, un
 int hf_postgresql_reach(struct hf_ship *ship, unsigned port, const char *database);
 int hf_postgresql_query(struct hf_ship *ship, const char *statement, json_t *rows);
 
+/* ---- ship_verify.c ---- */
+
+/* XLogLongPageHeaderData, at the start of each WAL segment. */
+struct hf_segment_header {
+    uint8_t page_header[24];
+    uint64_t system;
+    uint32_t segment_bytes, page_bytes;
+};
+
+/* Returns false if the segment cannot be read or has the wrong size. */
+bool hf_postgresql_read_segment(const char *user, const char *path, struct hf_segment_header *ret);
+bool hf_postgresql_is_segment(const char *name);
+
+/* The path of a program of the major version that this data directory has. */
+struct hf_ship_path hf_postgresql_tool(const struct hf_ship *ship, const char *data,
+                                       const char *name);
+
+bool hf_postgresql_log_is_corrupt(struct hf_ship *ship, const char *path);
+struct hf_ship_path hf_postgresql_base_is_corrupt(struct hf_ship *ship, const char *path,
+                                                  const json_t *base);
+int hf_postgresql_verify_unpacked(struct hf_ship *ship, const char *base);
+
 #endif

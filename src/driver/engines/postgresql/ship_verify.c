@@ -1,0 +1,81 @@
+/* ship_verify.c - checks WAL segments and base backups with pg_waldump, tar and pg_verifybackup. */
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/theirs.h"
+#include "driver/engines/postgresql/shipper.h"
+
+struct hf_ship_path hf_postgresql_tool(const struct hf_ship *ship, const char *data,
+                                       const char *name)
+{
+    char version[16] = "";
+    (void)hf_theirs_text(ship->user, hf_ship_path("%s/PG_VERSION", data).text, version,
+                         sizeof(version));
+    return hf_ship_path("/usr/lib/postgresql/%lu/bin/%s", strtoul(version, NULL, 10), name);
+}
+
+bool hf_postgresql_is_segment(const char *name)
+{
+    return strspn(name, "0123456789ABCDEF") == 24 && !name[24];
+}
+
+bool hf_postgresql_read_segment(const char *user, const char *path, struct hf_segment_header *ret)
+{
+    int fd = hf_theirs_open(user, path, O_RDONLY, 0);
+    if (fd < 0)
+        return false;
+    bool complete = read(fd, ret, sizeof(*ret)) == (ssize_t)sizeof(*ret) &&
+                    lseek(fd, 0, SEEK_END) == (off_t)ret->segment_bytes;
+    (void)close(fd);
+    return complete;
+}
+
+/* Only an invalid record counts. pg_waldump also fails for a segment of another major version, and
+ * for one that holds no complete record. hf_ship_become has selected its English messages. */
+bool hf_postgresql_log_is_corrupt(struct hf_ship *ship, const char *path)
+{
+    struct hf_segment_header header;
+    if (!hf_postgresql_is_segment(basename(path)))
+        return false;
+    if (!hf_postgresql_read_segment(ship->user, path, &header))
+        return true;
+    struct hf_ship_path tool = hf_postgresql_tool(ship, ship->data, "pg_waldump");
+    return hf_ship_run(ship, NULL, json_pack("[s, s, s]", tool.text, "--quiet", path)) < 0 &&
+           strstr(ship->error.text, "error in WAL record");
+}
+
+/* The layout ends with the OIDs of the tablespaces, each of which has its own tar file. */
+struct hf_ship_path hf_postgresql_base_is_corrupt(struct hf_ship *ship, const char *path,
+                                                  const json_t *base)
+{
+    struct hf_ship_path names =
+        hf_ship_path("base%s", strchrnul(hf_ship_text(base, "layout"), ' '));
+    for (char *rest = names.text; rest;) {
+        struct hf_ship_path name = hf_ship_path("%s.tar", strsep(&rest, " "));
+        struct stat found;
+        json_auto_t *argv = json_pack("[s, s, s]", "tar", "-tf", name.text);
+        if (strcmp(name.text, "base.tar") == 0)
+            hf_ship_add(argv, "global/pg_control"); /* the last member */
+        if (hf_theirs_stat(ship->user, hf_ship_path("%s/%s", path, name.text).text, &found) < 0 ||
+            !found.st_size || hf_ship_run(ship, path, json_incref(argv)) < 0)
+            return name;
+    }
+    return (struct hf_ship_path){""};
+}
+
+/* Versions before 13 write no manifest. Tablespaces are not linked until recovery starts. */
+int hf_postgresql_verify_unpacked(struct hf_ship *ship, const char *base)
+{
+    struct hf_ship_path data = hf_ship_path("%s/data", ship->into);
+    struct hf_ship_path manifest = hf_ship_path("%s/backup_manifest", base);
+    if (hf_theirs_access(ship->user, manifest.text, F_OK) < 0)
+        return 0;
+    int r = hf_ship_run(
+        ship, NULL,
+        json_pack("[s, s, s, s, s, s]", hf_postgresql_tool(ship, data.text, "pg_verifybackup").text,
+                  "--no-parse-wal", "--ignore=pg_tblspc", "-m", manifest.text, data.text));
+    return r < 0 ? hf_ship_fail(ship, "%s/base.tar failed verification: %s", base, ship->error.text)
+                 : 0;
+}

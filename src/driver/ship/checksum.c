@@ -1,0 +1,80 @@
+/* checksum.c - the size and SHA-256 checksum of backup files, as JSON. */
+#include <fcntl.h>
+#include <ftw.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <gnutls/crypto.h>
+#include <gnutls/gnutls.h>
+
+#include "driver/ship/ship.h"
+
+#define DIGEST_BYTES 32u
+#define OPEN_DIRECTORIES 16
+
+static json_t *checksum_of(int fd)
+{
+    static char block[1u << 18];
+    uint8_t digest[DIGEST_BYTES];
+    char hex[2 * DIGEST_BYTES + 1];
+    gnutls_hash_hd_t hash;
+    json_int_t bytes = 0;
+    ssize_t n;
+    if (gnutls_hash_init(&hash, GNUTLS_DIG_SHA256) < 0)
+        return NULL;
+    for (; (n = read(fd, block, sizeof(block))) > 0; bytes += n) {
+        (void)gnutls_hash(hash, block, (size_t)n);
+        (void)posix_fadvise(fd, bytes, n, POSIX_FADV_DONTNEED); /* spare the database's cache */
+    }
+    gnutls_hash_deinit(hash, digest);
+    for (size_t b = 0; b < DIGEST_BYTES; b++)
+        (void)snprintf(hex + 2 * b, 3, "%02x", digest[b]);
+    return n < 0 ? NULL : json_pack("{s:I, s:s}", "bytes", bytes, "sha256", hex);
+}
+
+json_t *hf_ship_checksum(const char *path)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (fd < 0)
+        return NULL;
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* read the storage, not the cache */
+    json_t *checksum = checksum_of(fd);
+    (void)close(fd);
+    return checksum;
+}
+
+static struct {
+    json_t *checksums;
+    size_t prefix;
+} walk;
+
+static int add_file(const char *path, const struct stat *found, int kind, struct FTW *where)
+{
+    (void)found, (void)where;
+    if (kind == FTW_D || kind == FTW_SL)
+        return 0;
+    return json_object_set_new(walk.checksums, path + walk.prefix, hf_ship_checksum(path));
+}
+
+json_t *hf_ship_checksums(const char *directory)
+{
+    json_auto_t *checksums = json_object();
+    walk.checksums = checksums;
+    walk.prefix = strlen(directory) + 1;
+    return nftw(directory, add_file, OPEN_DIRECTORIES, FTW_PHYS) == 0 ? json_incref(checksums)
+                                                                      : NULL;
+}
+
+int hf_ship_record_checksum(const char *from, const char *directory, const char *name,
+                            struct hf_error *error)
+{
+    struct hf_ship_path checksums = hf_ship_path("%s/" HF_SHIP_CHECKSUMS, directory);
+    if (access(checksums.text, F_OK) < 0 && errno == ENOENT)
+        return 0;
+    json_auto_t *checksum = hf_ship_checksum(from);
+    if (checksum)
+        return hf_ship_write(checksum, checksums.text, name, true, error);
+    hf_error_set(error, "%s: %s", from, strerror(errno));
+    return -EIO;
+}
