@@ -45,6 +45,14 @@ struct kept {
     struct chore look, tidy;
 };
 
+/* Every member may be a former primary, so the job backlog runs after each of its starts. */
+struct backlog {
+    char name[HF_NAME_MAX];
+    uint32_t generation, attempt;
+    uint16_t serving;
+    struct chore chore;
+};
+
 struct list {
     struct hf_daemon *daemon;
     struct hf_job *job;
@@ -54,6 +62,7 @@ struct list {
 struct hf_shipping {
     struct hf_marking *marking;
     struct kept *kept[HF_INSTANCES_MAX];
+    struct backlog backlogs[HF_INSTANCES_MAX];
     uint16_t end; /* none from here on */
     struct chore drill;
     struct list lists[LISTS];
@@ -80,7 +89,8 @@ static const char *program(void)
 
 json_t *hf_shipping_order(const struct hf_daemon *daemon, uint16_t instance)
 {
-    return hf_order_instance(hf_core_state(daemon->core), instance, program());
+    const struct hf_state *state = hf_core_state(daemon->core);
+    return hf_order_instance(state, instance, hf_order_serving(state, instance), program());
 }
 
 void hf_shipping_command(const struct hf_daemon *daemon, uint16_t instance, char *ret, size_t size)
@@ -258,6 +268,34 @@ static void follow_instance(struct hf_daemon *daemon, uint16_t i)
         keep(daemon, i, *kept);
 }
 
+static void follow_backlog(struct hf_daemon *daemon, uint16_t i)
+{
+    const struct hf_state *state = hf_core_state(daemon->core);
+    struct backlog *backlog = &daemon->shipping->backlogs[i];
+    struct hf_local_view view = {.phase = HF_OFFLINE};
+    uint16_t root = hf_copy_root(state, i), serving = hf_order_serving(state, root);
+    if (state->spec.instances[i].name[0] && state->spec.instances[root].ship != HF_SHIP_NO &&
+        !hf_order_follows(state, root))
+        hf_core_local_view(daemon->core, i, &view);
+    if (view.phase != HF_ONLINE || view.generation != backlog->generation ||
+        state->instances[i].attempt != backlog->attempt || serving != backlog->serving)
+        drop(&backlog->chore, hf_job_cancel);
+    if (view.phase != HF_ONLINE)
+        return;
+    if (!backlog->chore.began_ms) {
+        *backlog =
+            (struct backlog){.generation = view.generation,
+                             .attempt = state->instances[i].attempt,
+                             .serving = serving,
+                             .chore = {.daemon = daemon, .name = backlog->name, .word = "backlog"}};
+        memcpy(backlog->name, state->spec.instances[i].name, HF_NAME_MAX);
+    }
+    if (is_due(&backlog->chore))
+        begin(&backlog->chore, hf_order_instance(state, root, i, program()), LOOK_MOST_MS);
+    if (hf_boottime_ms() >= backlog->chore.told_ms + MINUTE_MS)
+        tell(&backlog->chore);
+}
+
 static void follow_drill(struct hf_daemon *daemon, struct chore *drill)
 {
     const struct hf_state *state = hf_core_state(daemon->core);
@@ -286,8 +324,10 @@ void hf_shipping_follow(struct hf_daemon *daemon)
         return;
     if (shipping->end < state->instance_end)
         shipping->end = state->instance_end;
-    for (uint16_t i = 0; i < shipping->end; i++)
+    for (uint16_t i = 0; i < shipping->end; i++) {
         follow_instance(daemon, i);
+        follow_backlog(daemon, i);
+    }
     follow_drill(daemon, &shipping->drill);
     if (shipping->config_version && shipping->config_version != state->config_version)
         json_object_clear(shipping->told); /* of other instances or another folder, perhaps */
@@ -374,8 +414,10 @@ void hf_shipping_free(struct hf_daemon *daemon)
     struct hf_shipping *shipping = daemon->shipping;
     if (!shipping)
         return;
-    for (uint16_t i = 0; i < shipping->end; i++)
+    for (uint16_t i = 0; i < shipping->end; i++) {
         let_go(&shipping->kept[i], hf_job_abandon);
+        drop(&shipping->backlogs[i].chore, hf_job_abandon);
+    }
     for (unsigned l = 0; l < LISTS; l++)
         hf_job_abandon(shipping->lists[l].job);
     drop(&shipping->drill, hf_job_abandon);

@@ -15,6 +15,7 @@
 int hf_job_look(struct hf_ship *ship, json_t *ret);
 int hf_job_tidy(struct hf_ship *ship, json_t *ret);
 int hf_job_part(struct hf_ship *ship, json_t *ret);
+int hf_job_backlog(struct hf_ship *ship, json_t *ret); /* also of a replica */
 
 /* Of the cluster. Record: "mark" is written. List: the one named "mark", or the newest "count". */
 int hf_job_record(struct hf_ship *ship, json_t *ret);
@@ -57,6 +58,14 @@ bool hf_store_restorable(const json_t *cluster, const char *name, const json_t *
 /* Locks the instance's backups without waiting: shared for a restore, exclusive for retention.
  * Returns the descriptor that holds the lock, -EWOULDBLOCK, or another negative errno. */
 int hf_store_lock(const struct hf_ship *ship, bool exclusive);
+
+/* ---- backlog.c ---- */
+
+/* For each former primary with unarchived log files: "first", "last", and the note's "path". */
+json_t *hf_backlog_notes(const struct hf_ship *ship);
+
+/* Whether a restore needs one of those files. base: NULL if it is not known. */
+bool hf_backlog_blocks(struct hf_ship *ship, const json_t *base, const json_t *cut);
 
 /* ---- verify.c ---- */
 

@@ -18,6 +18,8 @@ static int look_at_folder(struct hf_ship *ship, json_t *ret)
         hf_ship_set_number(ret, "free_bytes", room.free);
         hf_ship_set_number(ret, "size_bytes", room.size);
     }
+    json_auto_t *notes = hf_backlog_notes(ship);
+    (void)json_object_set(ret, "backlog", json_array_get(notes, 0));
     return ship->by_commands ? 0 : r; /* then it is the base backups' trouble */
 }
 

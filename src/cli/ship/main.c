@@ -16,17 +16,21 @@
 static const struct {
     const char *word;
     int (*run)(struct hf_ship *ship, json_t *ret);
-} jobs[] = {{"look", hf_job_look},     {"tidy", hf_job_tidy}, {"part", hf_job_part},
-            {"record", hf_job_record}, {"list", hf_job_list}, {"drill", hf_job_drill}};
+} jobs[] = {{"look", hf_job_look},      {"tidy", hf_job_tidy}, {"part", hf_job_part},
+            {"record", hf_job_record},  {"list", hf_job_list}, {"drill", hf_job_drill},
+            {"backlog", hf_job_backlog}};
 
+/* The archive_command of PostgreSQL, which runs in the data directory. */
 static int put(const char *folder, const char *home, const char *file)
 {
-    struct hf_error error;
-    const char *name = strrchr(file, '/') ? strrchr(file, '/') + 1 : file;
-    if (hf_ship_mounted(folder, &error) == 0 &&
-        hf_ship_put(file, hf_ship_path("%s/log", home).text, name, &error) == 0)
+    struct hf_ship ship;
+    json_auto_t *order = json_pack("{s:s, s:s, s:s, s:s}", "type", "postgresql", "data", ".",
+                                   "folder", folder, "home", home);
+    hf_ship_init(&ship, order);
+    const struct hf_shipper *shipper = hf_store_shipper(&ship);
+    if (shipper && shipper->put(&ship, file) == 0)
         return HF_EXIT_OK;
-    (void)fprintf(stderr, "holdfast-ship: %s\n", error.text);
+    (void)fprintf(stderr, "holdfast-ship: %s\n", ship.error.text);
     return HF_EXIT_REFUSED;
 }
 

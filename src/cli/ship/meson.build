@@ -1,4 +1,5 @@
 cli_sources += files(
+  'backlog.c',
   'clock.c',
   'drill.c',
   'look.c',

@@ -224,7 +224,8 @@ static json_t *describe_cut(const json_t *cluster, const char *name, const json_
     const char *damaged = log == HF_LOG_DAMAGED
                               ? verifier.file.text
                               : json_string_value(json_object_get(base, "damaged"));
-    json_t *shipped = is_shipped(&ship, log, cut, known);
+    json_t *shipped =
+        hf_backlog_blocks(&ship, base, cut) ? json_false() : is_shipped(&ship, log, cut, known);
     if (shipper && !own)
         hf_ship_add(lines, "# a base backup from before the mark: %s",
                     hf_ship_text(order, "unpack"));

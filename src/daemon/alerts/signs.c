@@ -63,6 +63,8 @@ static const struct row {
     {"shipping-room", NULL, STANDS_APART},
     {"backup-fails", NULL, STANDS_APART},
     {"backup-damaged", NULL, STANDS_APART},
+    {"archive-backlog", NULL, STANDS_APART},
+    {"archive-command-replaced", NULL, STANDS_APART},
     {"mark-failed", NULL, STANDS_APART},
     {"drill-failed", NULL, STANDS_APART},
     {"data-elsewhere", NULL, STANDS_APART},

@@ -106,6 +106,14 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
         about(hf_warning(list, "backup-fails", "%s: no base backup, or no retention: %s", name,
                          text_of(tidy, "fault")),
               "instance", name, "It is tried again by itself.");
+    if (text_of(look, "replaced_command")[0])
+        about(hf_warning(list, "archive-command-replaced",
+                         "%s: `ship` overrides the archive_command in %s, so the backups that rely "
+                         "on that command receive no WAL",
+                         name, text_of(look, "replaced_command")),
+              "instance", name,
+              "To continue those backups, set `ship: commands` and put the command in "
+              "shipping.archive. Otherwise, remove the setting.");
     const json_t *damaged = json_object_get(tidy, "damaged"), *first = json_array_get(damaged, 0);
     if (first)
         about(hf_warning(list, "backup-damaged", "%s: the backup file %s %s%s", name,
@@ -126,13 +134,42 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
               "instance", name, "Make room there, or shorten shipping.keep.");
 }
 
+/* The member reports its backlog. If it cannot, the primary still sees the member's note. */
+static void warn_backlog(const struct hf_status_input *input, json_t *list, uint16_t i)
+{
+    const char *name = input->state->spec.instances[i].name;
+    uint16_t root = hf_copy_root(input->state, i);
+    if (!name[0] || input->state->spec.instances[root].ship == HF_SHIP_NO)
+        return;
+    const json_t *own = told(input, "backlog", name);
+    const json_t *note = json_object_get(told_of(input, "look", i), "backlog");
+    const char *fault = text_of(own, "fault");
+    if (fault[0] || number(own, "files"))
+        about(hf_warning(list, "archive-backlog",
+                         "%s: WAL from before a switchover is not archived yet%s%s", name,
+                         fault[0] ? ": " : "", fault),
+              "instance", name,
+              "Later restore points need this WAL. Fix the archive, and do not rebuild this "
+              "replica until the warning has cleared.");
+    else if (note)
+        about(hf_warning(list, "archive-backlog",
+                         "%s: a former primary has not archived WAL %s to %s (recorded in %s)",
+                         name, text_of(note, "first"), text_of(note, "last"),
+                         text_of(note, "path")),
+              "instance", name,
+              "Keep the former primary online. If its data is lost, take a new base backup and "
+              "then remove that file.");
+}
+
 void hf_warn_shipping(const struct hf_status_input *input, json_t *list)
 {
     const struct hf_shipping_spec *spec = &input->state->spec.cluster.shipping;
     if (!input->shipping || !hf_status_current(input))
         return;
-    for (uint16_t i = 0; i < input->state->instance_end; i++)
+    for (uint16_t i = 0; i < input->state->instance_end; i++) {
         warn_instance(input, list, i);
+        warn_backlog(input, list, i);
+    }
     const json_t *schedule = told(input, "schedule", ""), *drill = told(input, "drill", "");
     if (spec->mark_ms && text_of(schedule, "fault")[0])
         about(hf_warning(list, "mark-failed", "the last mark of the schedule was not made: %s",

@@ -92,11 +92,11 @@ static void add_word(const char *text, struct hf_strbuf *out)
     hf_strbuf_add(out, "' ");
 }
 
-json_t *hf_order_instance(const struct hf_state *state, uint16_t instance, const char *program)
+json_t *hf_order_instance(const struct hf_state *state, uint16_t instance, uint16_t member,
+                          const char *program)
 {
     const struct hf_instance_spec *spec = &state->spec.instances[instance];
-    const struct hf_instance_spec *serving =
-        &state->spec.instances[hf_order_serving(state, instance)];
+    const struct hf_instance_spec *serving = &state->spec.instances[member];
     const struct hf_engine *engine = hf_engine(serving->engine.type);
     json_auto_t *cluster = shared(&state->spec.cluster);
     json_auto_t *part = json_pack("{s:s, s:s, s:s}", "type", engine->word, "user",

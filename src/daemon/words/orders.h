@@ -29,7 +29,8 @@ json_t *hf_order_cluster(const struct hf_spec *spec);
 /* For an instance that a mark names: part has "type", "user" and "way". */
 json_t *hf_order_marked(const json_t *cluster, const char *name, const json_t *part);
 
-/* program: the path of holdfast-ship. */
-json_t *hf_order_instance(const struct hf_state *state, uint16_t instance, const char *program);
+/* program: the path of holdfast-ship. member: whose server and data are meant. */
+json_t *hf_order_instance(const struct hf_state *state, uint16_t instance, uint16_t member,
+                          const char *program);
 
 #endif

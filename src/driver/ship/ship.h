@@ -54,6 +54,14 @@ struct hf_shipper {
     int (*point)(struct hf_ship *ship, json_t *ret); /* where its log ends now */
     int (*base)(struct hf_ship *ship, const char *folder);
 
+    /* Only for a server with its own archiver. `put` stores a file in the backup directory.
+     * `unarchived` appends the files that a former primary will not archive: "path", "flag" (the
+     * file that marks it as waiting) and "unused" (it may be moved). `spool` is relative to the
+     * data. */
+    int (*put)(struct hf_ship *ship, const char *path);
+    int (*unarchived)(struct hf_ship *ship, json_t *files);
+    const char *spool;
+
     /* The engine's own checks, as its user; either may be NULL. The second returns the name of a
      * corrupt file in the base backup, or "". */
     bool (*log_is_corrupt)(struct hf_ship *ship, const char *path);

@@ -152,15 +152,19 @@ BY_PGBACKREST = f"""shipping:
   unpack: pgbackrest --stanza=%i --pg1-path=%d --type=lsn --target=%l restore"""
 
 
-def test_marks_pgbackrest(world):
-    shipped = Shipped(world, LEFT)
-    shipped.mount()
+def back_up_with_pgbackrest(world):
     for node in world.lab.nodes:
         node.put(PGBACKREST, "/etc/pgbackrest.conf", 0o644)
     world.in_node("db1", f"install -d -o postgres -g postgres {FOLDER}/repo")
-    shipped.start(BY_PGBACKREST, "commands")
     for verb in ("stanza-create", "backup"):
         world.in_node("db1", f"cd /; runuser -u postgres -- pgbackrest --stanza=left {verb}", timeout=SERVED_S)
+
+
+def test_marks_pgbackrest(world):
+    shipped = Shipped(world, LEFT)
+    shipped.mount()
+    shipped.start(BY_PGBACKREST, "commands")
+    back_up_with_pgbackrest(world)
     with Writers(world.lab, shipped.instances, 1, REST_S) as writers:
         writers.wait_more()
         made = mark(shipped, writers, "stored")

@@ -12,8 +12,8 @@ COPIES = {LEFT: (2, "db2"), ORDERS: (4, "db1")}     # disk and node
 GRANTS = "SELECT, SHOW VIEW, TRIGGER, EVENT, BINLOG MONITOR, REPLICATION SLAVE"
 
 
-def _yaml(world, shipped, more=""):
-    text = shipped.yaml(f"shipping: {{folder: {FOLDER}}}")
+def configuration(world, shipped, more="", top=f"shipping: {{folder: {FOLDER}}}", ship="folder"):
+    text = shipped.yaml(top, ship)
     # One that is only preferred is not safe once it is half a second late, and is not promoted then.
     text = text.replace("    ship:", f"    copies: {{credentials: {LOGIN}, required: 1, patience: 2s}}\n    ship:")
     return text + "".join(f"""  {one.name}-copy:
@@ -22,10 +22,10 @@ def _yaml(world, shipped, more=""):
     disks: [{{device: {world.lab.device(disk)}, mount: /srv/{one.name}-copy}}]
     address: 10.77.0.{120 + disk}
     owners: {{preferred: [{node}]}}
-{more}""" for one, (disk, node) in COPIES.items())
+{more}""" for one, (disk, node) in COPIES.items() if one in shipped.instances)
 
 
-def prepare(world):
+def prepare(world, shipped):
     """The login of copies, in data that no server has yet."""
     for node in world.lab.nodes:
         node.put("copier\nsecret\n", LOGIN, 0o600)
@@ -36,6 +36,8 @@ echo '{RULE}' >> /srv/left/data/pg_hba.conf
 echo "CREATE ROLE copier REPLICATION LOGIN PASSWORD 'secret'" |
   runuser -u postgres -- {database.BIN}/postgres --single -D /srv/left/data postgres
 umount /srv/left""", timeout=SERVED_S, check=True)
+    if ORDERS not in shipped.instances:
+        return
     world.node("db2").run(f"""set -e; mount {world.lab.device(ORDERS.disk)} /srv/orders
 printf '%s\\n' 'FLUSH PRIVILEGES;' "CREATE USER copier IDENTIFIED BY 'secret';" 'GRANT {GRANTS} ON *.* TO copier;' |
   runuser -u mysql -- mariadbd --no-defaults --datadir=/srv/orders/data --innodb-log-file-size=8M --bootstrap
@@ -47,16 +49,16 @@ def _copy(world, name):
     return (world.cluster.instance(name, "db3") or {}).get("copy") or {}
 
 
-def wait_safe(world, suffix):
-    for one in COPIES:
+def wait_safe(world, suffix, instances=COPIES):
+    for one in instances:
         wait_until(lambda: _copy(world, one.name + suffix).get("safe"), SERVED_S, f"{one.name}{suffix} is a safe copy")
         world.cluster.wait_phase(one.name + suffix, "online", deadline_s=SERVED_S, node="db3")
 
 
-def swap(world):
-    for one in COPIES:
+def swap(world, instances=COPIES):
+    for one in instances:
         world.cluster.run("db3", "promote", f"{one.name}-copy", timeout=SERVED_S)
-    wait_safe(world, "")
+    wait_safe(world, "", instances)
 
 
 def _lose_their_disks(world):
@@ -77,7 +79,7 @@ def promote(world, shipped, how):
 
 
 def start(world, shipped):
-    world.cluster.apply(_yaml(world, shipped))
+    world.cluster.apply(configuration(world, shipped))
     wait_safe(world, "-copy")
     shipped.wait_based()
 
@@ -85,8 +87,9 @@ def start(world, shipped):
 def test_marks_across_promotions(world):
     shipped = Shipped(world, *COPIES)
     shipped.mount()
-    prepare(world)
-    refused(world, "ship", "apply", "-", "--yes", code=BAD_FILE, stdin=_yaml(world, shipped, "    ship: folder\n"))
+    prepare(world, shipped)
+    refused(world, "ship", "apply", "-", "--yes", code=BAD_FILE,
+            stdin=configuration(world, shipped, "    ship: folder\n"))
     start(world, shipped)
     refused(world, "left-copy", "mark", "x", "--only", "left-copy")
     made = []

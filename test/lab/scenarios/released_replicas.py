@@ -42,7 +42,7 @@ def test_release_with_replicas_is_upgraded(world):
         _create_cluster(world, released)
         shipped = Shipped(world, *replicas.COPIES)
         shipped.mount()
-        replicas.prepare(world)
+        replicas.prepare(world, shipped)
         replicas.start(world, shipped)
         with Writers(world.lab, shipped.instances, 2, replicas.REST_S) as writers:
             writers.wait_more()

@@ -26,6 +26,7 @@ driver_sources += files(
   'rules.c',
   'settings.c',
   'ship.c',
+  'ship_continuity.c',
   'ship_verify.c',
   'slips.c',
   'start.c',

@@ -55,20 +55,30 @@ void hf_postgresql_needs(const json_t *cut, const char *first, json_t *files)
     }
 }
 
-/* As restore_command takes it. */
-static void add_fetch(const struct hf_ship *ship, struct hf_strbuf *out)
+static void add_copy(const struct hf_ship *ship, const char *suffix, struct hf_strbuf *out)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP folder;
     hf_strbuf_init(&folder);
-    if (ship->by_commands) {
-        hf_strbuf_add(out, hf_ship_text(ship->order, "fetch"));
-        return;
-    }
     hf_ship_quote(ship->home, &folder);
     hf_strbuf_add(out, "cp ");
     for (const char *c = folder.data; *c; c++)
         hf_strbuf_addf(out, "%s%c", *c == '%' ? "%" : "", *c);
-    hf_strbuf_add(out, "/log/%f %p");
+    hf_strbuf_addf(out, "/log/%%f%s %%p", suffix);
+}
+
+/* As restore_command takes it. */
+static void add_fetch(const struct hf_ship *ship, const json_t *cut, struct hf_strbuf *out)
+{
+    if (ship->by_commands) {
+        hf_strbuf_add(out, hf_ship_text(ship->order, "fetch"));
+        return;
+    }
+    struct hf_ship_path suffix = hf_postgresql_history_suffix(ship, cut);
+    if (suffix.text[0]) {
+        add_copy(ship, suffix.text, out);
+        hf_strbuf_add(out, " 2>/dev/null || ");
+    }
+    add_copy(ship, "", out);
 }
 
 void hf_postgresql_by_hand(const struct hf_ship *ship, const json_t *cut, const char *base,
@@ -84,7 +94,7 @@ void hf_postgresql_by_hand(const struct hf_ship *ship, const json_t *cut, const 
         hf_ship_add(lines,
                     "# each OID.tar beside it into a new folder, named in DATA/tablespace_map");
     hf_strbuf_clear(&text);
-    add_fetch(ship, &text);
+    add_fetch(ship, cut, &text);
     for (const char *c = text.data; *c; c++)
         hf_strbuf_addf(&quoted, "%.*s%c", *c == '\'' || *c == '\\', c, *c);
     hf_ship_add(lines, "touch DATA/recovery.signal");
@@ -243,7 +253,7 @@ int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut)
     if (r < 0 || (r = write_history(ship, cut)) < 0)
         return r;
     json_t *argv = hf_postgresql_restored(ship, cut, 0);
-    add_fetch(ship, &fetch);
+    add_fetch(ship, cut, &fetch);
     /* Recovery reads ahead, and would fail on a truncated segment that it does not need. */
     const char *last = hf_ship_text(cut, "file");
     hf_ship_add(argv,

@@ -123,6 +123,33 @@ static void tell_fault(const struct hf_ship *ship, const char *file, json_t *ret
                          .text);
 }
 
+/* The checkpointer enforces archive_timeout. If it went to sleep while the server was starting, it
+ * sleeps for the whole checkpoint_timeout. SIGUSR1 only wakes it, whereas a reload would also
+ * apply pending edits of the configuration. */
+static void wake_checkpointer(struct hf_ship *ship)
+{
+    json_auto_t *rows = json_array();
+    (void)hf_postgresql_ship_ask(
+        ship, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'", rows);
+    pid_t pid = (pid_t)number(rows, 0);
+    if (pid > 0)
+        (void)kill(pid, SIGUSR1);
+}
+
+/* Reports only where the command is set, because it may contain a password. */
+static void find_replaced_command(struct hf_ship *ship, json_t *ret)
+{
+    json_auto_t *rows = json_array();
+    (void)hf_postgresql_ship_ask(ship,
+                                 "SELECT setting, sourcefile || ':' || sourceline, setting ~ "
+                                 "'^(|:|cd [.]|(/usr)?(/bin/)?true)$' FROM pg_file_settings WHERE "
+                                 "lower(name) = 'archive_command' ORDER BY seqno DESC LIMIT 1",
+                                 rows);
+    if (hf_ship_cell(rows, 0, 2)[0] == 'f' &&
+        strcmp(hf_ship_cell(rows, 0, 0), hf_ship_text(ship->order, "command")) != 0)
+        hf_ship_set_text(ret, "replaced_command", hf_ship_cell(rows, 0, 1));
+}
+
 static int look(struct hf_ship *ship, json_t *ret)
 {
     json_auto_t *rows = json_array();
@@ -146,6 +173,8 @@ static int look(struct hf_ship *ship, json_t *ret)
     hf_ship_set_number(ret, "shipped_ms", number(rows, 3));
     if (hf_ship_cell(rows, 0, 4)[0] == 't')
         tell_fault(ship, hf_ship_cell(rows, 0, 5), ret);
+    wake_checkpointer(ship);
+    find_replaced_command(ship, ret);
     return 0;
 }
 
@@ -291,6 +320,9 @@ const struct hf_shipper hf_postgresql_shipper = {
     .look = look,
     .point = point,
     .base = base,
+    .put = hf_postgresql_put,
+    .unarchived = hf_postgresql_unarchived,
+    .spool = "pg_wal/holdfast-backlog",
     .log_is_corrupt = hf_postgresql_log_is_corrupt,
     .base_is_corrupt = hf_postgresql_base_is_corrupt,
     .aim = aim,

@@ -19,6 +19,14 @@ json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, un
 int hf_postgresql_reach(struct hf_ship *ship, unsigned port, const char *database);
 int hf_postgresql_query(struct hf_ship *ship, const char *statement, json_t *rows);
 
+/* ---- ship_continuity.c ---- */
+
+int hf_postgresql_put(struct hf_ship *ship, const char *path);
+int hf_postgresql_unarchived(struct hf_ship *ship, json_t *files);
+
+/* What hf_postgresql_put appended to the name of this cut's history file, or "". */
+struct hf_ship_path hf_postgresql_history_suffix(const struct hf_ship *ship, const json_t *cut);
+
 /* ---- ship_verify.c ---- */
 
 /* XLogLongPageHeaderData, at the start of each WAL segment. */
