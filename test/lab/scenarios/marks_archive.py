@@ -2,7 +2,7 @@
 
 from scenarios import marks, marks_copies as replicas
 from support import database
-from support.marks import FOLDER, LEFT, NOT_ARCHIVED, SERVED_S, TABLE, Shipped, Writers, expect_consistent, mark
+from support.marks import LEFT, NOT_ARCHIVED, SERVED_S, TABLE, Shipped, Writers, expect_consistent, mark
 from support.world import expect, wait_until
 
 CLUSTER = "native"
