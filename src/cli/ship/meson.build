@@ -1,4 +1,6 @@
 cli_sources += files(
+  'backlog.c',
+  'clock.c',
   'drill.c',
   'look.c',
   'part.c',
@@ -6,5 +8,6 @@ cli_sources += files(
   'retention.c',
   'store.c',
   'tidy.c',
+  'verify.c',
 )
 ship_sources = files('main.c')

@@ -42,7 +42,7 @@ def test_release_with_replicas_is_upgraded(world):
         _create_cluster(world, released)
         shipped = Shipped(world, *replicas.COPIES)
         shipped.mount()
-        replicas.prepare(world)
+        replicas.prepare(world, shipped)
         replicas.start(world, shipped)
         with Writers(world.lab, shipped.instances, 2, replicas.REST_S) as writers:
             writers.wait_more()
@@ -55,6 +55,7 @@ def test_release_with_replicas_is_upgraded(world):
             replicas.promote(world, shipped, replicas.swap)     # to the replicas that the release created
             writers.wait_more()
     writers.expect_none_lost()
+    expect(not shipped.warnings("backup-damaged"), "the backups of the release pass verification")
     after = mark(shipped, writers, "after")
     expect(all(rows.values()) and _restored_rows(shipped, before) == rows, "both versions restore the same rows")
     for point in (during, after):
