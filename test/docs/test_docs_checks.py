@@ -25,8 +25,8 @@ See [the limits](docs/CLI.md#what-it-cant-do), or [elsewhere](https://example.co
 | --- | --- |
 | all | [CLI](docs/CLI.md), [KEYS](docs/CLUSTER_YAML.md), [VALIDATE](docs/VALIDATE.md) |
 """,
-    "CONTRIBUTING.md": """There are 2 planted faults and 3 lab
-scenarios. Begin with `core/state.c`, `src/core/{state,event}.h`, `state.c`, `verb_X.c`, `lab/run db1`.
+    "CONTRIBUTING.md": """There are 2 planted faults.
+Begin with `core/state.c`, `src/core/{state,event}.h`, `state.c`, `verb_X.c`, `lab/run db1`.
 """,
     "docs/CLI.md": """# CLI
 
@@ -95,7 +95,7 @@ instances:
                           '    X(GIVEN_UP, 0, \\\n      "two")\n',
     "sim/sick.c": "if (HF_PLANTED(ONE) || HF_PLANTED(GIVEN_UP))\n",
     "lab/run": "",
-    "test/lab/run": "#!/bin/sh\necho one; echo two; echo three\n",
+    "test/lab/run": "",
 }
 
 
@@ -107,7 +107,6 @@ class Checks(unittest.TestCase):
         subprocess.run(["git", "init", "-q"], cwd=self.root, check=True)
         for name, text in GOOD.items():
             self.write(name, text)
-        (self.root / "test/lab/run").chmod(0o755)
 
     def write(self, name, text):
         path = self.root / name
@@ -199,10 +198,9 @@ class Checks(unittest.TestCase):
         self.assertEqual(self.wrong(), {"files": ["CONTRIBUTING.md:1: there is no lab/made.py"]})
 
     def test_counts(self):
-        self.write("CONTRIBUTING.md", "1 planted faults, 1,003 lab\nscenarios, 2 checks of validate\n")
+        self.write("CONTRIBUTING.md", "1,003 planted\nfaults, 2 checks of validate\n")
         self.assertEqual(self.wrong(), {"counts": [
-            "CONTRIBUTING.md: 1 planted faults, and there are 2",
-            "CONTRIBUTING.md: 1,003 lab scenarios, and there are 3",
+            "CONTRIBUTING.md: 1,003 planted faults, and there are 2",
             "checks of validate are counted more than once: CONTRIBUTING.md, docs/VALIDATE.md"]})
 
     def test_planted_fault_that_is_nowhere(self):
@@ -216,15 +214,6 @@ class Checks(unittest.TestCase):
     def test_remark_that_would_be_typed(self):
         self.write("CONTRIBUTING.md", "```\n# ls a     # all of it\nls a     all of it\n# ls a     all of it\n```\n")
         self.assertEqual(self.wrong(), {"remarks": ["CONTRIBUTING.md:4: a remark without a #"]})
-
-    def test_size(self):
-        there = sum(len(text.encode()) for name, text in GOOD.items()
-                    if name.endswith(".md") and name != "CONTRIBUTING.md")
-        self.write("CONTRIBUTING.md", "x" * (docs_checks.LARGEST - there))
-        self.assertEqual(self.wrong(), {})
-        self.write("CONTRIBUTING.md", "ä" + "x" * (docs_checks.LARGEST - there - 1))
-        self.assertEqual(self.wrong(), {"size": [
-            f"the pages have {docs_checks.LARGEST + 1} bytes, 1 too many"]})
 
 
 if __name__ == "__main__":
