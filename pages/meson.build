@@ -30,7 +30,7 @@ endforeach
 python_build = find_program('/usr/bin/python3', 'python3')
 man_pages = custom_target('man', output: pages, install: true, install_dir: man_folders,
   build_by_default: true, depend_files: prose,
-  input: ['man.py', tables, '../docs/CLUSTER_YAML.md'],
+  input: ['man.py', tables, '../docs/reference/configuration-rules.md'],
   command: [python_build, '@INPUT0@', '@INPUT1@', meson.current_source_dir() / 'prose', '@INPUT2@',
     '@OUTDIR@', pages])
 

@@ -109,9 +109,6 @@ int hf_config_keys(hf_config_key_fn *fn, void *userdata);
 /* Appends the settings that degraded.settings of a postgresql instance may state: "a, b". */
 void hf_config_degraded_settings(struct hf_strbuf *out);
 
-/* The key reference of docs/CLUSTER_YAML.md, in Markdown. 0 or -ENOMEM. */
-int hf_config_reference(struct hf_strbuf *out);
-
 /* The first IPv4 address of the public network, from .101 on, that nothing in the configuration
  * has; whether somebody else has it is not known. ret has HF_ADDRESS_MAX bytes. False: there is
  * none. */

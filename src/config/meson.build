@@ -31,7 +31,6 @@ config_sources = files(
   'parse.c',
   'read.c',
   'reader.c',
-  'reference.c',
   'sample.c',
   'schema.c',
   'schema_alerts.c',

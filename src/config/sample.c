@@ -2,7 +2,11 @@
  * A cluster.yaml to start from. Required keys stand as they are; the others are commented out with
  * "#" and no space after it, so that removing the "#" puts one in force.
  */
+#include <string.h>
+
 #include "config/kind.h"
+
+#define COMMENT_COLUMNS 88u
 
 static void add_keys(const struct hf_key *keys, unsigned indent, bool quiet, struct hf_strbuf *out);
 
@@ -10,6 +14,22 @@ static void add_keys(const struct hf_key *keys, unsigned indent, bool quiet, str
 static void add_indent(unsigned indent, bool quiet, struct hf_strbuf *out)
 {
     hf_strbuf_addf(out, "%*s%s", (int)indent, "", quiet ? "#" : "");
+}
+
+/* Writes text as comment lines, wrapped between words. */
+static void add_comment(const char *text, unsigned indent, struct hf_strbuf *out)
+{
+    while (*text) {
+        size_t length = strcspn(text, " ");
+        while (text[length]) {
+            size_t longer = length + 1 + strcspn(text + length + 1, " ");
+            if (longer > COMMENT_COLUMNS)
+                break;
+            length = longer;
+        }
+        hf_strbuf_addf(out, "%*s# %.*s\n", (int)indent, "", (int)length, text);
+        text += length + strspn(text + length, " ");
+    }
 }
 
 /* A list of maps: one entry, its keys that have an example in one line. */
@@ -44,7 +64,7 @@ static void add_entities(const struct hf_key *key, unsigned indent, struct hf_st
 static void add_key(const struct hf_key *key, unsigned indent, bool quiet, struct hf_strbuf *out)
 {
     quiet |= !key->required && !key->shown;
-    hf_strbuf_addf(out, "%*s# %s\n", (int)indent, "", key->doc);
+    add_comment(key->doc, indent, out);
     if (key->kind == HF_KIND_NODES || key->kind == HF_KIND_INSTANCES)
         add_entities(key, indent, out);
     else if (key->kind == HF_KIND_LIST)
@@ -70,7 +90,7 @@ int hf_config_sample(struct hf_strbuf *out)
 {
     hf_strbuf_add(out,
                   "# A Holdfast cluster. Keys after a # have their default or are not stated;\n"
-                  "# remove the # to set one. docs/CLUSTER_YAML.md explains each.\n\n");
+                  "# remove the # to set one. man cluster.yaml explains each.\n\n");
     add_keys(hf_cluster_keys, 0, false, out);
     return hf_strbuf_ok(out) ? 0 : -ENOMEM;
 }

@@ -13,7 +13,9 @@ const struct hf_key hf_copies_keys[] = {
      .max = HF_COPIES_MAX,
      .engines = HF_CAN_COPY,
      .example = "1",
-     .doc = "commits wait for so many, however long"},
+     .doc =
+         "minimum number of synchronous replicas, enforced once they have caught up. If too few "
+         "respond, commits block without a timeout. Taking a failed replica offline releases them"},
     {.name = "preferred",
      .kind = HF_KIND_NUMBER,
      COPIES(preferred),
@@ -21,7 +23,8 @@ const struct hf_key hf_copies_keys[] = {
      .max = HF_COPIES_MAX,
      .engines = HF_CAN_COPY,
      .example = "1",
-     .doc = "and for so many while they keep up"},
+     .doc = "number of replicas that are synchronous while they keep up. The primary continues "
+            "without a replica that lags or fails, unless copies.required needs it"},
     {.name = "credentials",
      .kind = HF_KIND_PATH,
      COPIES(credentials),
@@ -29,7 +32,8 @@ const struct hf_key hf_copies_keys[] = {
      .unset = "none",
      .engines = HF_CAN_COPY,
      .example = "/etc/holdfast/msgbox.copies",
-     .doc = "file on each node: the login of copies, then its password"},
+     .doc = "file with the replication user on its first line and the password on its second. It "
+            "must exist on each node, readable only by root"},
     {.name = "patience",
      .kind = HF_KIND_DURATION,
      COPIES(patience_ms),
@@ -38,7 +42,8 @@ const struct hf_key hf_copies_keys[] = {
      .unset = "timings.disk_silence",
      .engines = HF_CAN_COPY,
      .example = "30s",
-     .doc = "so long its array may be gone before a copy is promoted"},
+     .doc =
+         "time to wait for the primary's lost storage before a synchronized replica is promoted"},
     {.name = "delay",
      .kind = HF_KIND_DURATION,
      COPIES(delay_ms),
@@ -48,7 +53,8 @@ const struct hf_key hf_copies_keys[] = {
      .unset = "none",
      .engines = HF_COPIES_FAR,
      .example = "1h",
-     .doc = "as a copy it applies commits so much later"},
+     .doc = "time by which this replica delays applying commits. A delayed replica is never "
+            "promoted automatically"},
     {.name = "site",
      .kind = HF_KIND_ADDRESS,
      COPIES(site),
@@ -56,13 +62,14 @@ const struct hf_key hf_copies_keys[] = {
      .unset = "none",
      .engines = HF_COPIES_FAR,
      .example = "10.88.0.101",
-     .doc = "its address in another cluster"},
+     .doc = "virtual IP address of this instance in the cluster at the other site"},
     {.name = "follows_site",
      .kind = HF_KIND_SWITCH,
      COPIES(site_copy),
      .unset = "false",
      .engines = HF_COPIES_FAR,
      .example = "true",
-     .doc = "it begins as the copy of that"},
+     .doc = "whether this instance starts out as the replica of copies.site. Set it at the "
+            "disaster recovery site"},
     {0},
 };

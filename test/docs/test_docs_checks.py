@@ -19,30 +19,31 @@ loader.exec_module(docs_checks)
 
 GOOD = {
     "README.md": """# Product
-See [the limits](docs/CLI.md#what-it-cant-do), or [elsewhere](https://example.com/none).
+See [the limits](docs/reference/commands.md#what-it-cant-do), or [elsewhere](https://example.com/none).
 
 | for | read |
 | --- | --- |
-| all | [CLI](docs/CLI.md), [KEYS](docs/CLUSTER_YAML.md), [VALIDATE](docs/VALIDATE.md) |
+| all | [the manual](docs/index.md) |
 """,
+    "docs/index.md": "[Reference](reference/README.md)\n",
+    "docs/reference/README.md": "[a](commands.md) [b](cluster-yaml.md) [c](validation.md) [d](exit-codes.md)\n"
+                                "[e](reasons.md) [f](warnings.md)\n",
+    "docs/reference/exit-codes.md": "| 0 | done |\n| 12 | not |\n",
+    "docs/reference/reasons.md": "| `retry`, `node-lost` | Unlike `stays`. |\n",
+    "docs/reference/warnings.md": "| `no-disk` | A disk is missing. |\n",
+    "src/core/reason.h": 'X(RETRY, "retry", "") X(NODE_LOST, "node-lost", "")\n',
+    "src/daemon/warn.c": 'hf_warning(list, "no-disk", "text");\n',
     "CONTRIBUTING.md": """There are 2 planted faults.
 Begin with `core/state.c`, `src/core/{state,event}.h`, `state.c`, `verb_X.c`, `lab/run db1`.
 """,
-    "docs/CLI.md": """# CLI
+    "docs/reference/commands.md": """# CLI
 
-| verb | |
+| Command | |
 | --- | --- |
 | `move INSTANCE \\| all` | move it |
 | `help` | |
 
 `--force`, `-f`: also then.
-
-## Exit codes
-
-| code | |
-| --- | --- |
-| 0 | done |
-| 12 | not |
 
 ## What it can't do
 
@@ -51,7 +52,7 @@ db1# holdfast move a --force        # and `holdfast-move` is a page
 $ usermod -aG holdfast anna
 ```
 """,
-    "docs/CLUSTER_YAML.md": """# Keys
+    "docs/reference/cluster-yaml.md": """# Keys
 `timings.token` is short, `timings: {token: 1s}` long, `network.mtu` no key; `passwd:` is elsewhere.
 
 ```yaml
@@ -69,7 +70,7 @@ instances:
 | `engine.settings` | map |
 | `failback` | {window: ...} |
 """,
-    "docs/VALIDATE.md": """There are 2 checks of validate.
+    "docs/reference/validation.md": """There are 2 checks of validate.
 
 | network | holds when |
 | --- | --- |
@@ -141,20 +142,20 @@ class Checks(unittest.TestCase):
         self.assertIn("  could not be checked: src/ has no exits.h", lines)
 
     def test_exit_codes(self):
-        self.change("docs/CLI.md", "| 12 | not |", "| 13 | not |\n| 0 | again |")
+        self.change("docs/reference/exit-codes.md", "| 12 | not |", "| 13 | not |\n| 0 | again |")
         self.assertEqual(self.wrong(), {"exit_codes": [
-            "docs/CLI.md has no exit code 12", "docs/CLI.md: no exit code is 13",
-            "docs/CLI.md has exit code 0 twice"]})
+            "docs/reference/exit-codes.md has no exit code 12", "docs/reference/exit-codes.md: no exit code is 13",
+            "docs/reference/exit-codes.md has exit code 0 twice"]})
 
     def test_verb_not_told(self):
         self.change("src/cli/verbs/verbs.c", '{.name = "help"},',
                     '{.name = "help"}, {.name = "why"}, {"--all", 0},')
         self.assertEqual(self.wrong(), {"verbs_told": [
-            "docs/CLI.md does not have --all", "docs/CLI.md does not have why"]})
+            "docs/reference/commands.md does not have --all", "docs/reference/commands.md does not have why"]})
 
     def test_verb_that_does_not_exist(self):
-        self.change("docs/CLI.md", "| `help` | |", "| `help`, `fly NODE` | |")
-        self.assertEqual(self.wrong(), {"verbs_exist": ["docs/CLI.md: no verb is fly"]})
+        self.change("docs/reference/commands.md", "| `help` | |", "| `help`, `fly NODE` | |")
+        self.assertEqual(self.wrong(), {"verbs_exist": ["docs/reference/commands.md: no verb is fly"]})
 
     def test_command_that_does_not_exist(self):
         self.write("CONTRIBUTING.md",
@@ -175,15 +176,32 @@ class Checks(unittest.TestCase):
 
     def test_links(self):
         self.write("CONTRIBUTING.md", "[a](docs/NONE.md)\n"
-                                      "[b](docs/CLI.md#none) [c](#none) [d](docs/CLI.md#exit-codes)\n")
+                                      "[b](docs/reference/commands.md#none) [c](#none) "
+                                      "[d](docs/reference/commands.md#cli)\n")
         self.assertEqual(self.wrong(), {"links": [
             "CONTRIBUTING.md:1: docs/NONE.md leads nowhere",
-            "CONTRIBUTING.md:2: docs/CLI.md#none leads nowhere",
+            "CONTRIBUTING.md:2: docs/reference/commands.md#none leads nowhere",
             "CONTRIBUTING.md:2: #none leads nowhere"]})
 
     def test_page_that_no_table_has(self):
         self.write("docs/NEW.md", "# New\n")
-        self.assertEqual(self.wrong(), {"table_of_pages": ["README.md: its table has no docs/NEW.md"]})
+        self.assertEqual(self.wrong(), {"table_of_pages": ["docs/index.md does not list docs/NEW.md"]})
+
+    def test_readme_without_the_index(self):
+        self.change("README.md", "(docs/index.md)", "")
+        self.assertEqual(self.wrong(), {"table_of_pages": ["README.md does not link to docs/index.md"]})
+
+    def test_undocumented_codes(self):
+        self.change("src/core/reason.h", '"retry"', '"stays"')
+        self.change("src/daemon/warn.c", '"no-disk"', 'disk ? "no-disk" : "no-server"')
+        self.assertEqual(self.wrong(), {"codes": ["docs/reference/reasons.md has no row for stays",
+                                                  "docs/reference/warnings.md has no row for no-server"]})
+
+    def test_blocks_in_numbered_steps(self):
+        self.write("CONTRIBUTING.md", "1. Edit:\n\n   ```yaml\n   timing: 1\n   ```\n\n"
+                                      "   ```\n   holdfast fly\n   ```\n")
+        self.assertEqual(self.wrong(), {"keys": ["CONTRIBUTING.md:4: cluster.yaml has no timing"],
+                                        "verbs_exist": ["CONTRIBUTING.md:8: no verb is fly"]})
 
     def test_files(self):
         self.write("CONTRIBUTING.md", "`core/{state,gone}.h`, `gone.c`, `test/gone`, `src/core/g*.c`, "
@@ -201,15 +219,15 @@ class Checks(unittest.TestCase):
         self.write("CONTRIBUTING.md", "1,003 planted\nfaults, 2 checks of validate\n")
         self.assertEqual(self.wrong(), {"counts": [
             "CONTRIBUTING.md: 1,003 planted faults, and there are 2",
-            "checks of validate are counted more than once: CONTRIBUTING.md, docs/VALIDATE.md"]})
+            "checks of validate are counted more than once: CONTRIBUTING.md, docs/reference/validation.md"]})
 
     def test_planted_fault_that_is_nowhere(self):
         self.change("sim/sick.c", "HF_PLANTED(ONE)", "HF_PLANTED(ONES)")
         self.assertEqual(self.wrong(), {"planted_faults": ["planted.h: ONE is nowhere in the code"]})
 
     def test_check_without_a_row(self):
-        self.change("docs/VALIDATE.md", "`mtu`, ", "")
-        self.assertEqual(self.wrong(), {"validate_rows": ["docs/VALIDATE.md has no row for network.mtu"]})
+        self.change("docs/reference/validation.md", "`mtu`, ", "")
+        self.assertEqual(self.wrong(), {"validate_rows": ["docs/reference/validation.md has no row for network.mtu"]})
 
     def test_remark_that_would_be_typed(self):
         self.write("CONTRIBUTING.md", "```\n# ls a     # all of it\nls a     all of it\n# ls a     all of it\n```\n")

@@ -82,6 +82,15 @@ class Man(unittest.TestCase):
         self.assertEqual(set(shown_keys), set(rows))
         self.assertGreaterEqual(len(shown_keys), len(rows))
 
+    def test_generated_reference_is_current(self):
+        root = Path(__file__).resolve().parents[2]
+        with tempfile.TemporaryDirectory() as directory:
+            subprocess.run([root / "pages/reference.py", PAGES / "tables.json", directory], check=True, timeout=60)
+            generated = {page.name: page.read_bytes() for page in Path(directory).iterdir()}
+        self.assertIn("commands.md", generated)
+        stale = [name for name, text in generated.items() if text != (root / "docs/reference" / name).read_bytes()]
+        self.assertEqual(stale, [], "run tools/update-reference")
+
     def test_no_warning(self):
         every = sorted(PAGES.glob("*.[158]"))
         self.assertEqual(len(every), len(TABLES["verbs"]) + 5)

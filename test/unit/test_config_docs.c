@@ -1,6 +1,5 @@
 /*
- * The examples parse, the sample parses, and docs/CLUSTER_YAML.md has the current key reference.
- * Runs in the source directory. HF_UPDATE=1 in the environment rewrites the reference.
+ * The examples, the sample and the example in the manual parse. Runs in the source directory.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -13,8 +12,7 @@
 
 #include "config/config.h"
 
-#define GUIDE "docs/CLUSTER_YAML.md"
-#define MARK "with HF_UPDATE=1 -->\n"
+#define GUIDE "docs/reference/configuration-rules.md"
 
 static struct hf_spec *spec;
 static struct hf_config_errors *errors;
@@ -103,6 +101,9 @@ static void test_sample(void **state)
     hf_strbuf_init(&full);
     assert_int_equal(hf_config_sample(&sample), 0);
     parse("sample.yaml", sample.data, sample.length);
+    for (const char *line = sample.data; *line; line += strcspn(line, "\n") + 1)
+        if (strncmp(line + strspn(line, " "), "# ", 2) == 0)
+            assert_in_range(strcspn(line, "\n"), 3, 100);
     for (const char *c = sample.data; *c; c++)
         if (*c != '#' || c[1] == ' ' || stays_out(c))
             hf_strbuf_add_bytes(&full, c, 1);
@@ -111,31 +112,6 @@ static void test_sample(void **state)
     parse("full.yaml", full.data, full.length);
     assert_int_equal(spec->instances[0].failback, HF_FAILBACK_WINDOW);
     assert_int_equal(spec->instances[0].together_with[0], 2);
-}
-
-static void write_file(const char *path, const struct hf_strbuf *text)
-{
-    FILE *file = fopen(path, "we");
-    assert_non_null(file);
-    assert_int_equal(fwrite(text->data, 1, text->length, file), text->length);
-    assert_int_equal(fclose(file), 0);
-}
-
-static void test_reference(void **state)
-{
-    (void)state;
-    struct hf_strbuf HF_STRBUF_CLEANUP guide;
-    struct hf_strbuf HF_STRBUF_CLEANUP wanted;
-    hf_strbuf_init(&wanted);
-    read_file(GUIDE, &guide);
-    const char *mark = strstr(guide.data, MARK);
-    assert_non_null(mark);
-    hf_strbuf_add_bytes(&wanted, guide.data, (size_t)(mark - guide.data) + strlen(MARK));
-    assert_int_equal(hf_config_reference(&wanted), 0);
-    if (getenv("HF_UPDATE"))
-        write_file(GUIDE, &wanted);
-    else
-        assert_string_equal(guide.data, wanted.data);
 }
 
 /* The first file of the guide is a file. */
@@ -156,7 +132,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_examples),
         cmocka_unit_test(test_sample),
-        cmocka_unit_test(test_reference),
         cmocka_unit_test(test_guide),
     };
     return cmocka_run_group_tests_name("config documents", tests, setup, teardown);

@@ -72,9 +72,9 @@ static const struct bad syntax[] = {
 
 static const struct bad values[] = {
     {"x: 1\n", "1:1: unknown key \"x\".\n"
-               "1:1: cluster is missing: the name of the cluster; part of reservation keys and of every report.\n"
-               "1:1: networks is missing: the networks that all nodes share.\n"
-               "1:1: nodes is missing: the computers of the cluster."},
+               "1:1: cluster is missing: name of the cluster, used in reservation keys and reports.\n"
+               "1:1: networks is missing: networks that connect all nodes.\n"
+               "1:1: nodes is missing: hosts that form the cluster, by node name."},
     {NET "nodes: {}\n", "3:8: nodes is empty."},
     {NET "nodes:\n", "3:7: nodes must be a map from names to their keys."},
     {NET "nodes: [n1]\n", "3:8: nodes must be a map from names to their keys."},
@@ -83,7 +83,7 @@ static const struct bad values[] = {
     {NET "nodes: {n1: {public: 10.0.0.1\xc2\xa0}}\n", "3:22: node n1: public begins or ends with a character that nobody sees."},
     {NET "nodes: {1n: {public: 10.0.0.1}}\n", "3:9: node: name \"1n\" is not a name."},
     {NET "nodes: {n1: {public: 10.0.0.1}, n1: {public: 10.0.0.2}}\n", "3:33: node: name n1 stands twice; the first is on line 3."},
-    {NET "nodes: {n1: {}}\n", "3:13: node n1: public is missing: its own address in the public network."},
+    {NET "nodes: {n1: {}}\n", "3:13: node n1: public is missing: the node's own IP address in the public network."},
     {NET "nodes: {n1: }\n", "3:13: node n1: must be a map of keys and values."},
     {NET "nodes: {n1: {public: 10.0.0.1, role: idle}}\n", "3:38: node n1: role \"idle\" is not known."},
     {NET "nodes: {n1: {public: 10.0.0.1, site: a b}}\n", "3:38: node n1: site \"a b\" is not a word."},
@@ -137,11 +137,11 @@ static const struct bad values[] = {
 };
 
 static const struct bad instances[] = {
-    {BODY "  a: {}\n", "8:6: instance a: engine is missing: the server itself."},
-    {BODY "  a: {engine: {}}\n", "8:15: instance a: engine.type is missing: what kind of server this is."},
+    {BODY "  a: {}\n", "8:6: instance a: engine is missing: the database server or service that the instance runs."},
+    {BODY "  a: {engine: {}}\n", "8:15: instance a: engine.type is missing: type of database server or service."},
     {BODY "  a: {engine: {type: oracle}}\n", "8:22: instance a: engine.type \"oracle\" is not known."},
-    {BODY "  a: {engine: {type: postgresql}}\n", "8:15: instance a: engine.data is missing: data directory, on a disk of the instance."},
-    {BODY "  a: {engine: {type: service}}\n", "8:15: instance a: engine.unit is missing: systemd unit, not enabled on any node."},
+    {BODY "  a: {engine: {type: postgresql}}\n", "8:15: instance a: engine.data is missing: data directory, on one of the instance's disks."},
+    {BODY "  a: {engine: {type: service}}\n", "8:15: instance a: engine.unit is missing: systemd unit to run; it must not be enabled on any node."},
     {BODY "  a: {engine: {type: ocf}}\n", "8:15: instance a: engine.agent is missing: OCF resource agent as provider/type."},
     {BODY "  a: {engine: {type: ocf, agent: redis}}\n", "8:34: instance a: engine.agent \"redis\" is not an OCF agent."},
     {BODY "  a: {engine: {type: service, unit: x}}\n", "8:37: instance a: engine.unit \"x\" is not a systemd service."},
@@ -184,7 +184,7 @@ static const struct bad instances[] = {
     {ONE "    disks: [{device: /dev/disk/by-id/wwn-0x6001405a11ce0001}]\n  b:\n    engine: {type: service, unit: b.service}\n    disks: [{device: /dev/disk/by-id/scsi-36001405a11ce0001-part1}]\n", "13:22: instance b: disk scsi-36001405a11ce0001-part1 is already used by instance a (line 10)."},
     {ONE "    disks:\n", "10:11: instance a: disks has no value."},
     {ONE "    disks: [{device: /dev/x, type: ntfs}]\n", "10:36: instance a: disks.type \"ntfs\" is not known."},
-    {ONE "    disks: [{mount: /srv/x}]\n", "10:13: instance a: disks.device is missing: shared disk, by a name that is the same on all nodes and after every boot."},
+    {ONE "    disks: [{mount: /srv/x}]\n", "10:13: instance a: disks.device is missing: path of the shared disk; it must be the same on all nodes and after every boot."},
     {ONE "    disks: [{device: /dev/x, options: noatime}]\n", "10:39: instance a: mount options without a mount point."},
     {ONE "    disks: [{device: /dev/x, mount: /m, options: a b}]\n", "10:50: instance a: disks.options \"a b\" is not a list of mount options."},
     {ONE "    disks: [{device: /dev/1}, {device: /dev/2}, {device: /dev/3}, {device: /dev/4}, {device: /dev/5}]\n", "10:12: instance a: disks has 5 entries; at most 4 are possible."},
@@ -248,7 +248,7 @@ static const struct bad relations[] = {
 };
 
 static const struct bad networks[] = {
-    {"cluster: c\nnetworks: {}\nnodes: {n1: {public: 10.0.0.1}}\n", "2:11: networks.public is missing: carries clients and a corosync link.\n"
+    {"cluster: c\nnetworks: {}\nnodes: {n1: {public: 10.0.0.1}}\n", "2:11: networks.public is missing: network for clients and for one Corosync link.\n"
      "3:22: node n1: public has an address, but there is no public network."},
     {"cluster: c\nnetworks: {public: {subnet: 10.0.0.0}}\nnodes: {n1: {public: 10.0.0.1}}\n", "2:29: networks.public.subnet \"10.0.0.0\" is not a subnet."},
     {"cluster: c\nnetworks: {public: {subnet: 10.0.0.0/33}}\nnodes: {n1: {public: 10.0.0.1}}\n", "2:29: networks.public.subnet \"10.0.0.0/33\" is not a subnet."},

@@ -563,14 +563,14 @@ static void ids_are_unique_and_the_table_is_documented(void **state)
 {
     size_t count = 0;
     const struct hf_check *checks = hf_checks(&count);
-    char *page = file_text(HF_SOURCE_ROOT "/docs/VALIDATE.md");
+    char *page = file_text(HF_SOURCE_ROOT "/docs/reference/validation.md");
     (void)state;
     for (size_t k = 0; k < count; k++) {
         for (size_t j = 0; j < k; j++)
             assert_string_not_equal(checks[k].id, checks[j].id);
         assert_true(checks[k].title[0] && checks[k].why[0] && checks[k].advice[0]);
         if (!is_documented(page, checks[k].id))
-            fail_msg("docs/VALIDATE.md lacks %s", checks[k].id);
+            fail_msg("docs/reference/validation.md lacks %s", checks[k].id);
     }
     free(page);
 }
