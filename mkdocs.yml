@@ -9,3 +9,5 @@ theme:
   highlightjs: false    # It would be loaded from the internet.
 markdown_extensions:
   - toc: {permalink: true}
+  - pymdownx.superfences    # Code blocks inside numbered steps.
+  - pymdownx.highlight: {use_pygments: false}
