@@ -53,11 +53,8 @@ def on_config(config: dict[str, Any]) -> None:
 
 
 def on_page_markdown(markdown: str, **_: Any) -> str:
-    """Indents list continuations by four spaces, which Python-Markdown requires and CommonMark does not."""
-    def indent(item: re.Match[str]) -> str:
-        return item[0].replace("\n   ", "\n    ")
-    markdown = markdown.replace("|\n<!--", "|\n\n<!--")    # A comment must not directly follow a table.
-    return re.sub(r"^\d\. .*(?:\n+   .*)*", indent, markdown, flags=re.M)
+    """Separates a comment from the table before it, which would otherwise gain an empty row."""
+    return markdown.replace("|\n<!--", "|\n\n<!--")
 
 
 def on_post_page(output: str, **_: Any) -> str:
