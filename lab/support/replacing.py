@@ -1,17 +1,17 @@
-"""A dead node's place is taken by another computer, with the commands of docs/OPERATIONS.md as they stand there."""
+"""A dead node's place is taken by another computer, with the commands of docs/how-to/replace-node.md."""
 
 import re
 from pathlib import Path
 
 from .world import World, expect
 
-PAGE = Path(__file__).resolve().parents[2] / "docs/OPERATIONS.md"
+PAGE = Path(__file__).resolve().parents[2] / "docs/how-to/replace-node.md"
 LINE = re.compile(r"^(db\d)# (.*?)(?:  +# .*)?$", re.MULTILINE)
 
 
 def documented() -> list[tuple[str, str]]:
     """(node, command) of the page: db3 is dead, db1 is a member."""
-    section = PAGE.read_text(encoding="utf-8").split("### Replacing a node", 1)[1].split("\n### ", 1)[0]
+    section = PAGE.read_text(encoding="utf-8").split("## Replace a node", 1)[1].split("\n## ", 1)[0]
     return LINE.findall(section)
 
 

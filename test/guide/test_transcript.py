@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""How a page of commands and outputs is read (support/transcript.py), and that docs/GUIDE.md is one."""
+"""How a page of commands and outputs is read (support/transcript.py), and that the tutorial is one."""
 
 import sys
 import unittest
@@ -56,7 +56,7 @@ class Pages(unittest.TestCase):
         self.assertTrue(fits(["a", "...", "c"], ["a", "c"]))
 
     def test_the_guide_can_be_typed(self):
-        guide = steps((REPOSITORY / "docs/GUIDE.md").read_text(encoding="utf-8"))
+        guide = steps((REPOSITORY / "docs/tutorial/first-cluster.md").read_text(encoding="utf-8"))
         commands = [s for s in guide if isinstance(s, Command)]
         self.assertGreater(len(commands), 20)
         self.assertTrue(all(c.node in ("db1", "db2", "db3", "every") for c in commands))

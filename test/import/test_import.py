@@ -214,7 +214,7 @@ class NothingIsLostInSilence(unittest.TestCase):
         self.assertNotIn("Several on a node", self.imported(fci())[2])
         said = self.imported(fci("A") + fci("B").replace('id="g"', 'id="h"').replace('id="f"', 'id="e"'))[2]
         self.assertRegex(said, "B: it is another SQL Server beside A / .*engine.port.*memorylimitmb.*Several on a node")
-        self.assertIn("## Several on a node", (HERE.parents[1] / "docs/SQLSERVER.md").read_text())
+        self.assertIn("## Several on a node", (HERE.parents[1] / "docs/how-to/sql-server.md").read_text())
 
 
 class Import(unittest.TestCase):

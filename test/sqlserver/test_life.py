@@ -127,7 +127,8 @@ class Life(unittest.TestCase):
         self.assertEqual(double.ask("SELECT 1"), [(1,)])
 
     def test_the_statements_of_the_manual(self):
-        block = (Path(__file__).parents[2] / "docs/SQLSERVER.md").read_text().split("```sql\n")[1].split("```")[0]
+        page = (Path(__file__).parents[2] / "docs/how-to/sql-server.md").read_text()
+        block = page.split("```sql\n")[1].split("```")[0]
         double = self.double.start()
         double.ask(block.replace("'...'", f"'{PASSWORD}'"))
         double.ask("CREATE DATABASE later")

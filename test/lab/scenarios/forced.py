@@ -6,14 +6,14 @@ from pathlib import Path
 from support.forced import join_as_new, wait_fenced, wait_no_quorum
 from support.world import INSTANCES, expect, wait_until
 
-PAGE = Path(__file__).resolve().parents[3] / "docs/OPERATIONS.md"
+PAGE = Path(__file__).resolve().parents[3] / "docs/how-to/force-quorum.md"
 CLUSTER = "forced"
 LOST = ("db1", "db2")
 WAIT_S = 120
 
 
 def _documented():
-    section = PAGE.read_text(encoding="utf-8").split("### A majority never returns", 1)[1].split("\n### ", 1)[0]
+    section = PAGE.read_text(encoding="utf-8").split("## Steps", 1)[1].split("\n## ", 1)[0]
     return [line[5:].split("  #")[0].strip() for line in section.splitlines() if line.startswith("db3# ")]
 
 

@@ -87,9 +87,9 @@ def test_disk_in_use_on_another_node(world):
 
 
 def _documented(device):
-    """What docs/OPERATIONS.md says to type to clear a reservation."""
-    text = (Path(__file__).resolve().parents[3] / "docs/OPERATIONS.md").read_text()
-    block = text.split("### A foreign key", 1)[1].split("```", 2)[1]
+    """What docs/how-to/troubleshooting.md says to type to clear a reservation."""
+    text = (Path(__file__).resolve().parents[3] / "docs/how-to/troubleshooting.md").read_text()
+    block = text.split("## A disk has a foreign reservation", 1)[1].split("```", 2)[1]
     lines = [line.removeprefix("# ").split("  #")[0].strip() for line in block.strip().splitlines()]
     return [line.replace("/dev/disk/by-id/wwn-...0001", device) for line in lines if line.startswith("sg_")]
 

@@ -9,7 +9,8 @@ from support.world import INSTANCES, expect, wait_until
 
 from .free_disk import _documented as cleared
 
-PAGE = Path(__file__).resolve().parents[3] / "docs/OPERATIONS.md"
+PAGE = Path(__file__).resolve().parents[3] / "docs/how-to/restore.md"
+GROW_PAGE = PAGE.with_name("grow-storage.md")
 COUNTED_S = 60
 
 
@@ -68,8 +69,8 @@ def test_burnt_node_is_replaced(world):
 
 
 def _restore(device):
-    """What docs/OPERATIONS.md says to type to put a directory back, on this disk."""
-    block = PAGE.read_text(encoding="utf-8").split("### Restoring a backup", 1)[1].split("```", 2)[1]
+    """What docs/how-to/restore.md says to type to put a directory back, on this disk."""
+    block = PAGE.read_text(encoding="utf-8").split("## Replace files on the disk", 1)[1].split("```", 2)[1]
     lines = [line.removeprefix("# ").split("  #")[0].strip() for line in block.strip().splitlines()]
     return [line.replace("/dev/disk/by-id/wwn-...0001", device) for line in lines]
 
@@ -79,7 +80,7 @@ def _enlarge(world, device):
     def blocks():
         return int(world.in_node("db1", "stat -f -c %b /srv/msgbox").out)
     before = blocks()
-    for command in re.findall(r"`(echo 1 > /sys/block/[^`]*|resize2fs [^`]*)`", PAGE.read_text(encoding="utf-8")):
+    for command in re.findall(r"`(echo 1 > /sys/block/[^`]*|resize2fs [^`]*)`", GROW_PAGE.read_text(encoding="utf-8")):
         world.in_node("db1", command.replace("DISK", "$(basename $(readlink -f DEVICE))").replace("DEVICE", device))
     expect(blocks() > before, "its file system has grown")
 

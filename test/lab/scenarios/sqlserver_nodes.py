@@ -224,10 +224,11 @@ class Instance:
 
 
 class ByTheManual(Instance):
-    """Its disk is made by the commands of step 4 in docs/SQLSERVER.md."""
+    """Its disk is made by the commands of step 4 in docs/how-to/sql-server.md."""
 
     def make_disk(self):
-        step = (REPOSITORY / "docs/SQLSERVER.md").read_text(encoding="utf-8").split("**4.")[1].split("```")[1]
+        page = (REPOSITORY / "docs/how-to/sql-server.md").read_text(encoding="utf-8")
+        step = page.split("### 4.")[1].split("```")[1]
         typed = re.sub(r"/dev/disk/\S+", self.device, re.sub(r"^# ", "", step, flags=re.M))
         self.lab[MAKER].run(f"set -e; mkfs.ext4 -q -F {self.device}; tar -xf {TEMPLATE} -C {HOME}/data\n{typed}\n"
                             f"rm -r {HOME}/data.old")

@@ -147,9 +147,14 @@ def test_every_node_tells_room(world):
     wait_until(lambda: not _warnings(world, "db2", "disk-fills"), 60, "the warning ends")
 
 
+def _guides():
+    """The text of all how-to guides."""
+    return "".join(page.read_text(encoding="utf-8") for page in sorted(REPOSITORY.glob("docs/how-to/*.md")))
+
+
 def _documented(title):
-    """The commands of a section of OPERATIONS.md, for the disk of msgbox."""
-    page = (REPOSITORY / "docs/OPERATIONS.md").read_text(encoding="utf-8")
+    """The commands of a section of a how-to guide, for the disk of msgbox."""
+    page = _guides()
     section = re.search(rf"^###? {title}\n(.*?)^##", page, re.M | re.S)[1]
     block = re.search(r"^```\n(.*?)^```", section, re.M | re.S)[1]
     return [line.removeprefix("# ") for line in block.splitlines()]
@@ -167,12 +172,12 @@ def _type(world, node, command):
 
 def _type_what_changes_nothing(world):
     """The blocks on the configuration and on reports, and what the text between them says to look at."""
-    page = (REPOSITORY / "docs/OPERATIONS.md").read_text(encoding="utf-8")
+    page = _guides()
     looks = ("holdfast config diff cluster.yaml", "holdfast config history", "corosync-cfgtool -s",
              "corosync-quorumtool -s", "ip -br link", "holdfastd --version", "sg_persist -n -k DEVICE")
     expect(all(f"`{look}`" in page for look in looks), "the page has them")
     newest = world.in_node("db1", "ls /var/lib/holdfast/events | grep '^[0-9]*$' | tail -1").out.strip()
-    for command in (*_documented("Changing the configuration"), *_documented("Reporting what went wrong"), *looks):
+    for command in (*_documented("Apply a change"), *_documented("Collect the event logs"), *looks):
         meant = command.replace("00000007", newest).replace("14:00", "$(date +%H:%M)")
         if not command.startswith("vi "):
             _type(world, "db1", "cd /root && " + meant.replace("DEVICE", world.lab.device(MSGBOX["lun"])))
@@ -197,16 +202,16 @@ def _restore_with_slips(world, offline, online):
 
 def test_documented_commands_work(world):
     """A backup comes back on the last owner; the disk is cleared, and then mounted, on another node."""
-    restore = _documented("Restoring a backup")
+    restore = _documented("Replace files on the disk")
     expect([c.split()[0] for c in restore] == ["holdfast", "mount", "umount", "holdfast"], f"{restore}")
-    repair = _documented("The file system needs repair")
+    repair = _documented("A file system needs repair")
     expect(repair[1].startswith("e2fsck"), f"{repair}")
     _restore_with_slips(world, restore[0], restore[-1])
-    for command in (*restore[1:], *repair, *_documented("Passwords and settings")):
+    for command in (*restore[1:], *repair, *_documented("Connect on the owner")):
         _type(world, "db1", command)
     world.cluster.wait_online("msgbox", "db1")
     _type_what_changes_nothing(world)
-    clear = _documented("A foreign key")
+    clear = _documented("A disk has a foreign reservation")
     _type(world, "db1", "holdfast offline msgbox")
     for command in clear[:-1]:
         _type(world, "db3", command)
