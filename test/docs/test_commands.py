@@ -56,7 +56,7 @@ ALIKE = {
     "systemctl enable --now holdfast-web": ("lab/support/web.py", "systemctl enable --now holdfast-web"),
     "holdfast web token --role view > token": (LAB + "web.py", '"--role", "view"'),
     "holdfast status": ("lab/support/cluster.py", '"status"'),
-    "holdfast why msgbox": (LAB + "words.py", '"why"'),
+    "holdfast why msgbox": (LAB + "engines.py", '"why"'),
     "holdfast history": (LAB + "roles.py", '"history"'),
     "holdfast marks": (LAB + "marks.py", '"marks"'),
     "holdfast drain db3": ("test/plan/test_admit.py", '"drain"'),
