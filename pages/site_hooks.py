@@ -58,6 +58,7 @@ def on_page_markdown(markdown: str, **_: Any) -> str:
 
 
 def on_post_page(output: str, **_: Any) -> str:
-    """Lets table cells wrap. The theme keeps each on one line."""
+    """Gives tables the theme's style, but lets their cells wrap."""
+    output = output.replace("<table>", '<table class="docutils">')
     return output.replace("</head>", "<style>td{white-space:normal!important}"
                                      ".wy-nav-content{max-width:70em}</style></head>")
