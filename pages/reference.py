@@ -11,6 +11,7 @@ import re
 import sys
 from collections.abc import Iterable, Iterator, Sequence
 from itertools import groupby
+from operator import itemgetter
 from pathlib import Path
 from typing import Any
 
@@ -122,7 +123,7 @@ def configuration_page(tables: Record) -> Iterator[str]:
     yield from introduction
     yield ("[Configuration rules](configuration-rules.md) has an example file and explains the column "
            "*On change*. A required key inside an optional map is required only if the map is present.")
-    for section, keys in groupby(tables["keys"], lambda key: key["section"]):
+    for section, keys in groupby(tables["keys"], itemgetter("section")):
         title, _, place = section.partition(", ")
         yield f"## {title}"
         if place:

@@ -43,7 +43,7 @@ static const struct row rows[] = {
      "cluster c: edition: enterprise -> standard (nothing restarts)\n"
      "cluster c: witness.disk: none -> /dev/w (nothing restarts)\n"
      "cluster c: fencing: [reservation, watchdog] -> [{agent: f, options_file: /f}] (nothing restarts)\n"
-     "cluster c: policy.survive: not stated -> 1 (nothing restarts)\n"
+     "cluster c: policy.survive: none -> 1 (nothing restarts)\n"
      "cluster c: timings.token: 500ms -> 1s (nothing restarts)\n"},
     {"timings: {patience: auto}\n" NODES, "timings: {patience: 0s}\n" NODES,
      "cluster c: timings.patience: auto -> 0s (nothing restarts)\n"},
