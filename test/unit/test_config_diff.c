@@ -49,10 +49,10 @@ static const struct row rows[] = {
      "cluster c: timings.patience: auto -> 0s (nothing restarts)\n"},
     {PG(""), NODES "instances: {a: {engine: {type: postgresql, data: /srv/b/d, version: 15, port: 7, user: u, settings: {x: y}},"
                    " disks: [{device: /dev/a, mount: /srv/b}]}}\n",
-     "instance a: engine.version: what fits its data -> 15 (applies at the next start of a)\n"
+     "instance a: engine.version: version of the data -> 15 (applies at the next start of a)\n"
      "instance a: engine.data: /srv/a/d -> /srv/b/d (a must be taken offline first)\n"
-     "instance a: engine.port: the engine's own -> 7 (a must be taken offline first)\n"
-     "instance a: engine.user: the engine's own -> u (a must be taken offline first)\n"
+     "instance a: engine.port: engine default -> 7 (a must be taken offline first)\n"
+     "instance a: engine.user: engine default -> u (a must be taken offline first)\n"
      "instance a: engine.settings: none -> {x: y} (applies at the next start of a)\n"
      "instance a: disks: [{device: /dev/a, mount: /srv/a}] -> [{device: /dev/a, mount: /srv/b}] (a must be taken offline first)\n"},
     {SVC(""), PG(""),
@@ -70,7 +70,7 @@ static const struct row rows[] = {
      "instance a: owners.preferred: none -> [n1] (nothing restarts)\n"
      "instance a: priority: from databases -> 3 (nothing restarts)\n"
      "instance a: demand.cpu: measured -> 2 (nothing restarts)\n"
-     "instance a: degraded.cpu: as demand -> 1 (nothing restarts)\n"
+     "instance a: degraded.cpu: same as demand -> 1 (nothing restarts)\n"
      "instance a: failback: never -> immediate (nothing restarts)\n"
      "instance a: health.level: 3 -> 2 (nothing restarts)\n"
      "instance a: failure.retry: 1h -> 2h (nothing restarts)\n"
