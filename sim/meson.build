@@ -19,7 +19,7 @@ endif
 # Thousands of seeds are run in each check: optimised whatever the build type. Assertions are checks and
 # stay. Optimising while linking makes a seed a quarter faster and each of the four links take 20 s: tools/swarm
 # asks for it, with b_lto.
-fast = get_option('b_sanitize') == 'none' ? ['optimization=3'] : []
+fast = get_option('b_sanitize') == 'none' and not get_option('demo') ? ['optimization=3'] : []
 sim_includes = [includes, include_directories('.')]
 
 sim_lib = static_library('holdfast-sim', world_sources, core_sources, place_sources, replay_sources, core_identity,

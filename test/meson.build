@@ -54,6 +54,8 @@ unit_tests = {
   'test_driver_fit': [driver],
   'test_driver_owned': [driver],
   'test_driver_mariadb_places': [driver],
+  'test_driver_mariadb_replica': [driver],
+  'test_driver_mariadb_restore': [driver],
   'test_driver_pace': [driver],
   'test_driver_places': [driver],
   'test_driver_postgresql_files': [driver],
@@ -62,6 +64,7 @@ unit_tests = {
   'test_driver_postgresql_log': [driver],
   'test_driver_postgresql_profile': [driver],
   'test_driver_postgresql_recovery': [driver],
+  'test_driver_postgresql_replica': [driver],
   'test_driver_reservation': [driver],
   'test_driver_shared': [driver],
   'test_driver_trial': [pr],
@@ -163,6 +166,8 @@ helpers = {
   'test_driver_mariadb': files('unit/test_driver_mariadb_server.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_mariadb_files': files('unit/test_driver_mariadb_server.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_mariadb_places': files('unit/test_driver_places_disk.c', 'unit/test_driver_postgresql_server.c'),
+  'test_driver_mariadb_replica': files('unit/test_driver_mariadb_server.c', 'unit/test_driver_postgresql_server.c'),
+  'test_driver_mariadb_restore': files('unit/test_driver_mariadb_server.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_pace': files('unit/test_driver_mariadb_server.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_places': files('unit/test_driver_places_disk.c', 'unit/test_driver_postgresql_server.c'),
   'test_driver_postgresql': files('unit/test_driver_postgresql_server.c'),
@@ -171,6 +176,7 @@ helpers = {
   'test_driver_postgresql_log': files('unit/test_driver_postgresql_server.c'),
   'test_driver_postgresql_profile': files('unit/test_driver_postgresql_server.c'),
   'test_driver_postgresql_recovery': files('unit/test_driver_postgresql_server.c'),
+  'test_driver_postgresql_replica': files('unit/test_driver_postgresql_server.c'),
   'test_driver_fit': files('unit/test_driver_loop.c'),
   'test_fence_files': files('../src/daemon/fence_files.c'),
   'test_lacks': files('../src/daemon/lacks.c', '../src/daemon/uses.c'),
@@ -342,6 +348,9 @@ test('docs_commands', python, args: [files('docs/test_commands.py'), holdfast.fu
   timeout: 300, suite: 'host', is_parallel: false)
 
 test('demo', python, args: files('demo/test_readme.py'), timeout: 60)
+
+test('install_packages', python, args: files('demo/test_install_packages.py'), timeout: 300, suite: 'host',
+  is_parallel: false)
 
 test('history', python, args: [files('history/test_history.py'), holdfast.full_path()], depends: holdfast,
   timeout: 60)

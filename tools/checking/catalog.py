@@ -112,7 +112,10 @@ def end_to_end(full: bool) -> Iterator[Job]:
     yield in_lab("drivers/array", "kernels", "/usr/bin/python3", "test/tool/driver_lab.py",
                  str(BUILD / "test/hf_driver_tool"))
     yield replace(in_lab("guide/commands", "kernels", "test/guide/run"), counted=False)
-    yield replace(in_lab("demo/readme", "kernels", "demo/run", "--check", alone=True), counted=False)
+    yield replace(in_lab("demo/readme", "kernels", "env", "HOLDFAST_LAB_KERNEL=stock,fast", "demo/run", "--check", alone=True),
+                  counted=False)
+    yield replace(in_lab("demo/fallbacks", "native", "test/demo/test_fallbacks.py", alone=True), counted=False,
+                  targets={BUILD: [*PRODUCT, "sim/golden"]})
     packages = str(BUILD.with_name(BUILD.name + "-deb"))
     yield replace(in_lab("package/deb", "kernels", "sh", "-c", 'exec test/deb/run "$0"/holdfast_*.deb', packages),
                   prepare=("tools/deb", packages))

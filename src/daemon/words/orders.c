@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/secret.h"
 #include "base/strbuf.h"
 
 #define DAY_MS UINT64_C(86400000)
@@ -43,6 +44,24 @@ static json_t *shared(const struct hf_cluster_spec *cluster)
                      (json_int_t)s->drill_ms, "scratch", s->scratch);
 }
 
+/* engine.settings by instance, without secrets, for restore points that do not record settings. */
+static json_t *settings_of(const struct hf_spec *spec)
+{
+    json_t *all = json_object();
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *one = &spec->instances[i];
+        if (!one->name[0] || !one->engine.settings[0])
+            continue;
+        char text[HF_SETTINGS_MAX], *rest = memcpy(text, one->engine.settings, sizeof(text));
+        struct hf_strbuf HF_STRBUF_CLEANUP out;
+        hf_strbuf_init(&out);
+        for (const char *line; (line = strsep(&rest, "\n")) != NULL;)
+            hf_strbuf_addf(&out, "%s\n", hf_secrets_in(line) ? "" : line);
+        (void)json_object_set_new(all, one->name, json_string(out.data));
+    }
+    return all;
+}
+
 json_t *hf_order_cluster(const struct hf_spec *spec)
 {
     json_t *order = shared(&spec->cluster), *mounts = json_array();
@@ -51,6 +70,7 @@ json_t *hf_order_cluster(const struct hf_spec *spec)
             if (spec->instances[i].disks[d].mount[0])
                 (void)json_array_append_new(mounts, json_string(spec->instances[i].disks[d].mount));
     (void)json_object_set_new(order, "mounts", mounts);
+    (void)json_object_set_new(order, "settings", settings_of(spec));
     return order;
 }
 
