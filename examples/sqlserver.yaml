@@ -1,4 +1,4 @@
-# Two instances of SQL Server on two nodes; after a failure one node runs both (docs/SQLSERVER.md).
+# Two instances of SQL Server on two nodes; after a failure one node runs both (docs/how-to/sql-server.md).
 cluster: sql
 edition: standard                      # at most two possible owners an instance
 networks:

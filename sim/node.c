@@ -369,7 +369,8 @@ static bool feed(struct sim_world *world, uint8_t n)
 }
 
 /* Nothing on a node knows of time in which its clock stood still, and no watchdog fences it then
- * (docs/FENCING.md). The world keeps to what is assumed: that time does not put the reset off. */
+ * (docs/concepts/fencing.md). The world keeps to what is assumed: that time does not put the reset
+ * off. */
 static uint64_t starved_us(const struct sim_world *world, const struct sim_node *node)
 {
     bool after = node->unfed_us >= node->woke_us && node->unfed_us < node->woke_us + UNAWARE_US;

@@ -1,4 +1,4 @@
-# A folder is a layer: each builds libraries that link only what it may (docs/ARCHITECTURE.md).
+# A folder is a layer: each builds libraries that link only what it may (docs/internals/architecture.md).
 
 subdir('base')
 subdir('core')

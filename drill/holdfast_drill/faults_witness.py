@@ -1,4 +1,4 @@
-"""Two nodes and a witness disk: what the third vote is for, and what is left without it (docs/WITNESS.md)."""
+"""Two nodes and a witness disk: what the third vote is for, and what is left without it (docs/internals/witness.md)."""
 
 from contextlib import contextmanager
 

@@ -4,7 +4,7 @@
 
 Nothing has failed yet after one of these, and `holdfast status` has the time to say what the next
 failure would do. `undo` works whatever happened meanwhile: where the instance is not served any more its
-disk is mounted by hand, as docs/OPERATIONS.md says.
+disk is mounted by hand, as docs/how-to/restore.md says.
 """
 
 import re

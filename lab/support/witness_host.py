@@ -2,7 +2,7 @@
 
 It listens at 10.77.9.1, in the management network, which is never cut. Its files are in the test's
 folder: /etc/corosync of this machine is not touched. The certificates are made by the tools and in
-the order of docs/WITNESS.md.
+the order of docs/how-to/witness.md.
 
 Failure: a program that refuses raises CalledProcessError with what it said; one that does not listen
 in time, DeadlineMissed.

@@ -54,7 +54,8 @@ static int unreachable(struct client *client, const char *path, int cause)
     return HF_CLIENT_UNREACHABLE;
 }
 
-/* The daemon learns from the name of this end for whom root asks (docs/CONTROL.md). */
+/* The daemon learns from the name of this end for whom root asks
+ * (docs/reference/control-protocol.md). */
 static void name_caller(int fd)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};

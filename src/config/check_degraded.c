@@ -17,9 +17,10 @@ static void unknown(struct hf_reader *r, const struct hf_yaml *entry)
     if (nearest)
         hf_strbuf_addf(&names, "Did you mean %s?", nearest->name);
     else
-        hf_strbuf_add(&names, "What says how much a server uses can stand here, such as "
-                              "shared_buffers or work_mem (docs/CLUSTER_YAML.md lists them);\n  "
-                              "other settings belong into engine.settings.");
+        hf_strbuf_add(&names,
+                      "What says how much a server uses can stand here, such as "
+                      "shared_buffers or work_mem (docs/reference/cluster-yaml.md lists them);\n  "
+                      "other settings belong into engine.settings.");
     hf_fault(r, entry->key,
              "degraded.settings: \"%.60s\" is not a setting that a degraded profile can state.\n"
              "  %s",

@@ -4,7 +4,7 @@
  * Each round it is worked out from the state: what has a place, what needs one, and where that is
  * to be. Where the simple rule (owners.h: the next owner down the list) finds a place for all, that
  * is the answer; where it leaves something out, the optimiser (place/place.h) is asked, and its
- * answer counts when it serves more. docs/PLACEMENT.md, "What the coordinator does with it", has
+ * answer counts when it serves more. docs/internals/placement.md has
  * the rules. Nothing here is remembered but the answer to the very same question.
  */
 #ifndef HF_CORE_ARRANGE_H
@@ -16,7 +16,8 @@
 
 /* Budget of one question to the optimiser, in its steps; a decision asks up to six. Large is what
  * has more than so many pairs of a node and an instance: there all else takes its time, too, and a
- * decision is to be made within some 10 ms (docs/PLACEMENT.md; measured by bench/decision). */
+ * decision is to be made within some 10 ms (docs/internals/placement.md; measured by
+ * bench/decision). */
 #define HF_ARRANGE_STEPS 300000u
 #define HF_ARRANGE_STEPS_LARGE 100000u
 #define HF_ARRANGE_LARGE 4096u

@@ -3,7 +3,7 @@
  *
  * Happy path: what is online here has a stream that writes its heartbeat; where that stands on the
  * disk is told to all. Whoever is next in line for an instance (heir.c) has a stream that reads it,
- * and hears when the owner is dead by all signs (docs/HEARTBEAT.md).
+ * and hears when the owner is dead by all signs (docs/internals/heartbeat.md).
  * Failure modes: a stream ends by itself - another one is begun after a while; until then there is
  * no second sign, and corosync says who is dead.
  */

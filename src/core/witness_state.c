@@ -7,7 +7,7 @@
  * node's state, reads first what stands there, and begins anew with it when it is newer.
  * Failure modes: it does not answer - this node is as without quorum until it does, and asks again;
  * it cannot be written - it counts for nothing, and a command that needs it is answered
- * "interrupted" after GIVE_UP_MS. docs/WITNESS.md says why this is enough.
+ * "interrupted" after GIVE_UP_MS. docs/internals/witness.md says why this is enough.
  */
 #include "core/witness_state.h"
 #include "base/assert.h"

@@ -1,7 +1,7 @@
 /*
- * alerting.h - alerts (docs/ALERTS.md): the voice (alerts/voice.h) joined to the group, the disk
- * and the program that carries letters out. Without `alerts:` none of it exists: daemon->alerting
- * is NULL, which every function here takes.
+ * alerting.h - alerts (docs/how-to/alerts.md): the voice (alerts/voice.h) joined to the group, the
+ * disk and the program that carries letters out. Without `alerts:` none of it exists:
+ * daemon->alerting is NULL, which every function here takes.
  */
 #ifndef HF_DAEMON_ALERTING_H
 #define HF_DAEMON_ALERTING_H

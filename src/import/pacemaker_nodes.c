@@ -252,7 +252,7 @@ static void write_witness(struct hf_importing *importing, const struct networks 
     if (!off)
         hf_import_left(importing, networks->witness, 0,
                        "Nothing while the cluster keeps its name; else make new ones: "
-                       "docs/WITNESS.md.",
+                       "docs/how-to/witness.md.",
                        "the nodes' certificates for the witness host bear the cluster's name");
 }
 
@@ -280,7 +280,7 @@ static void write_fencing(struct hf_importing *importing)
             is_one_of(type, by_watchdog))
             continue;
         if (strncmp(type, "fence_", 6) != 0 || (agent && strcmp(agent, type) != 0)) {
-            hf_import_lost(importing, id, line, "See `fencing` in docs/CLUSTER_YAML.md.",
+            hf_import_lost(importing, id, line, "See `fencing` in docs/reference/cluster-yaml.md.",
                            "the fence device %s was not taken over", type);
             continue;
         }

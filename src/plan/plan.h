@@ -2,9 +2,10 @@
  * plan.h - what if a node fails: can the nodes that are left carry what must move to them?
  *
  * For each loss (one node, a site, two nodes) the placement is worked out anew by the optimiser of
- * core/place/place.h, so the answer is an exact packing and not a count of slots. docs/PLANNING.md
- * has the rules. Pure: nothing here reads a file, a clock or a socket, and the same input gives the
- * same plan. It allocates; every function that can run out of memory says so.
+ * core/place/place.h, so the answer is an exact packing and not a count of slots.
+ * docs/concepts/capacity.md has the rules. Pure: nothing here reads a file, a clock or a socket,
+ * and the same input gives the same plan. It allocates; every function that can run out of memory
+ * says so.
  *
  * Units are those of core/spec.h: millicores, MiB, Mbit/s, operations a second. Nodes and instances
  * are numbered without gaps, in the order of the file.

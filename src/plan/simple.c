@@ -1,9 +1,9 @@
 /*
- * The coordinator's simple rule (docs/PLACEMENT.md): in the order of their importance, each that
- * needs a place takes the first node of its list that may have it and has room; nothing that runs
- * is touched. It is quick, and where it serves all, that is what happens. What no node could have
- * even alone is no reason to search; and where a group was begun on a node without room for the
- * rest of it, a second attempt gives groups their place as a whole.
+ * The coordinator's simple rule (docs/internals/placement.md): in the order of their importance,
+ * each that needs a place takes the first node of its list that may have it and has room; nothing
+ * that runs is touched. It is quick, and where it serves all, that is what happens. What no node
+ * could have even alone is no reason to search; and where a group was begun on a node without room
+ * for the rest of it, a second attempt gives groups their place as a whole.
  */
 #include <stdlib.h>
 #include <string.h>

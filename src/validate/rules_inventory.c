@@ -120,7 +120,7 @@ const struct hf_check hf_checks_inventory[] = {
      "Gather the facts again.", .node = one_age, .section = "clock.time_ms"},
     {"inventory.holdfast", "Every node has the same version of Holdfast",
      "Nodes of two versions side by side are for the time of an upgrade only.",
-     "Install the same version everywhere, node by node (docs/OPERATIONS.md).",
+     "Install the same version everywhere, node by node (docs/how-to/upgrade-holdfast.md).",
      .alike = {"holdfast", "Holdfast", HF_RESULT_WARNING}},
     {"inventory.kernel", "Every node runs the same kernel",
      "Disk drivers and networks behave differently from kernel to kernel; a fault then depends on "

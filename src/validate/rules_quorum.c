@@ -378,7 +378,8 @@ const struct hf_check hf_checks_quorum[] = {
      .run = hf_rule_witness_service},
     {"quorum.witness-certificate", "Every node has a certificate for the witness host",
      "Without it corosync-qnetd refuses the node, and without TLS it believes anybody.",
-     "corosync-qdevice-net-certutil -Q -n CLUSTER HOST NODE...; docs/WITNESS.md has the steps.",
+     "corosync-qdevice-net-certutil -Q -n CLUSTER HOST NODE...; docs/how-to/witness.md has the "
+     "steps.",
      .run = hf_rule_witness_certificate},
     {"quorum.conf-alike", "corosync.conf lists the same nodes everywhere",
      "Nodes with different lists do not hear each other.", REJOIN, .run = conf_alike},

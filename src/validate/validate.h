@@ -3,7 +3,7 @@
  *
  * Pure: the rules read the facts (facts.h) and the specification, and nothing else. The same input
  * gives the same outcome. Every check is one row of a table: id, title, why it matters, what to
- * do, and what it looks at. docs/VALIDATE.md lists them.
+ * do, and what it looks at. docs/reference/validation.md lists them.
  */
 #ifndef HF_VALIDATE_VALIDATE_H
 #define HF_VALIDATE_VALIDATE_H

@@ -1,4 +1,5 @@
-/* holdfast-web - metrics, health addresses, API and console of a node. See docs/WATCHING.md. */
+/* holdfast-web - metrics, health addresses, API and console of a node. See docs/reference/api.md.
+ */
 #include <fcntl.h>
 #include <getopt.h>
 #include <grp.h>

@@ -116,7 +116,8 @@ static json_t *responses(void)
                   "properties", "ok", "type", "boolean", "error", error);
     return json_pack(
         "{s:o, s:o}", "done",
-        response("`data` as docs/CONTROL.md has it for the verb; `events`: what came before",
+        response("`data` as docs/reference/control-protocol.md has it for the verb; `events`: what "
+                 "came before",
                  "application/json", done),
         "refused",
         response("400 a slip in the request, 401 no session, 403 role or origin, 404 no such name, "

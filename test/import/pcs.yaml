@@ -24,7 +24,7 @@ instances:
 
 # Left to do, or to know:
 # - qnetd.example.com: the nodes' certificates for the witness host bear the cluster's name
-#     Nothing while the cluster keeps its name; else make new ones: docs/WITNESS.md.
+#     Nothing while the cluster keeps its name; else make new ones: docs/how-to/witness.md.
 # - ipmi-pg1: fence_ipmilan: its options and passwords go into /etc/holdfast/fence.conf
 #     Write its options, as in the CIB, into that file on every node, for root only.
 # - monitor: how resources were watched was left out

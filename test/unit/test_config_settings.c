@@ -150,7 +150,8 @@ static void test_hints(void **state)
          "f:8:27: instance a: degraded.settings: \"lc_messages\" is not a setting that a degraded "
          "profile can state.\n"
          "  What says how much a server uses can stand here, such as shared_buffers or work_mem "
-         "(docs/CLUSTER_YAML.md lists them);\n  other settings belong into engine.settings."},
+         "(docs/reference/cluster-yaml.md lists them);\n  other settings belong into "
+         "engine.settings."},
     };
     (void)state;
     struct hf_spec *spec = calloc(1, sizeof(*spec));

@@ -145,7 +145,7 @@ static struct values best_of_all(const int8_t *from, uint64_t up)
     }
 }
 
-/* The last level is not always proved with degraded demands (docs/PLACEMENT.md). */
+/* The last level is not always proved with degraded demands (docs/internals/placement.md). */
 static bool any_degraded(void)
 {
     for (unsigned i = 0; i < input.n_instances; i++)

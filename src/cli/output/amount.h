@@ -1,6 +1,6 @@
 /*
- * amount.h - what is measured of instances and nodes (docs/CONTROL.md, demand), as columns of a
- * table for people.
+ * amount.h - what is measured of instances and nodes (docs/reference/control-protocol.md, demand),
+ * as columns of a table for people.
  */
 #ifndef HF_CLI_AMOUNT_H
 #define HF_CLI_AMOUNT_H

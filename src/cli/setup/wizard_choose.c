@@ -15,7 +15,7 @@
 #define UNASKED "/unasked" /* until the question for the mount point */
 /* Nobody is led to make a file system over data. */
 #define PREPARE                                                                                    \
-    "if it is empty, make a file system and a database on it first (docs/GUIDE.md, The databases)"
+    "if it is empty, make a file system and a database on it first (docs/how-to/postgresql.md)"
 
 /* What a new instance is made from; questions are named INSTANCE.KEY. */
 struct making {

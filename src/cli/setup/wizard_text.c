@@ -13,7 +13,7 @@ static const struct {
      "# Every key there is: holdfast sample, and cluster.yaml(5).\n"},
     {"networks:", "\n# Clients come over the public network; the nodes talk over both.\n"},
     {"witness:",
-     "\n# One more vote, for the side that reaches this disk first (docs/WITNESS.md).\n"},
+     "\n# One more vote, for the side that reaches this disk first (docs/how-to/witness.md).\n"},
     {"nodes:",
      "\n# A passive node runs nothing in normal times: it is the room for what a failure moves.\n"
      "# Nodes come and go with `holdfast node add` and `holdfast node remove`.\n"},

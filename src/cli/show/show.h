@@ -11,7 +11,7 @@
 #include "base/strbuf.h"
 #include "cli/output/terminal.h"
 
-/* data of the reply to status, why, history (docs/CONTROL.md). */
+/* data of the reply to status, why, history (docs/reference/control-protocol.md). */
 void hf_show_status(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out);
 void hf_show_why(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out);
 void hf_show_history(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out);
@@ -23,7 +23,7 @@ void hf_show_demand(const json_t *data, const struct hf_terminal *terminal, stru
 const char *hf_show_record_subject(const json_t *record);
 void hf_show_record_text(const json_t *record, char *text, size_t room);
 
-/* What verb_replay collected (docs/CLI.md, replay). */
+/* What verb_replay collected (docs/reference/commands.md, replay). */
 void hf_show_replay(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out);
 
 /* One event line of something that is waited for; start_ms: wall clock of its beginning. */

@@ -4,7 +4,7 @@
 #include "base/assert.h"
 #include "core/place/workspace.h"
 
-/* Inside the optimiser: what its files share. docs/PLACEMENT.md explains the parts. */
+/* Inside the optimiser: what its files share. docs/internals/placement.md explains the parts. */
 
 #define HF_PLACE_NORM_ONE ((int64_t)1 << 20) /* the largest node, in a resource */
 #define HF_PLACE_UNIT ((int64_t)1 << 30)     /* one unit of the objective, in prices */

@@ -9,7 +9,8 @@
  *
  * In order of importance: serve the highest priority class, then the next; move or stop as few
  * running instances as possible; keep passive nodes free; honour preferred owners; keep the fullest
- * resource of any node as low as possible. docs/PLACEMENT.md has the model and the proofs.
+ * resource of any node as low as possible. docs/internals/placement.md has the model and the
+ * proofs.
  *
  * Pure: no system call, no clock, no allocation. The same problem and budget give the same result.
  */

@@ -1,6 +1,6 @@
 /*
  * Depth first search for a placement within limits. Complete: when it ends without a placement and
- * without running out of steps, there is none (docs/PLACEMENT.md says why).
+ * without running out of steps, there is none (docs/internals/placement.md says why).
  */
 
 #include "core/place/impl.h"

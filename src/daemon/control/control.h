@@ -1,10 +1,10 @@
 /*
  * control.h - the Unix socket on which programs, holdfast first, talk to this node's daemon.
  *
- * Line-delimited JSON, one object a line; docs/CONTROL.md describes it. The socket is open to all,
- * so that the refusal is ours and says what to do: root, the daemon's own user and who has a role
- * (roles.h) may connect; the kernel names the peer. Group look-ups may ask a directory service, so
- * they run in a thread, one at a time, and never hold up the loop.
+ * Line-delimited JSON, one object a line; docs/reference/control-protocol.md describes it. The
+ * socket is open to all, so that the refusal is ours and says what to do: root, the daemon's own
+ * user and who has a role (roles.h) may connect; the kernel names the peer. Group look-ups may ask
+ * a directory service, so they run in a thread, one at a time, and never hold up the loop.
  *
  * Everything is bounded: connections, the size of a request, the time without a request, the bytes
  * and the time that a reader may lag. One request at a time is handled per connection; its

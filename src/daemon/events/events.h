@@ -1,10 +1,11 @@
 /*
  * events.h - the event log of a daemon: what its core is given and asks for, on this node's disk.
  *
- * STATE_DIR/events/NNNNNNNN, read by `holdfast replay` (docs/REPLAY.md). Recording a step is a copy
- * into memory; a process of its own writes (writer.h). Failure modes: the disk hangs or is
- * full - events are lost, counted, and the log goes on with a checkpoint when there is room again;
- * the writer ends - it is started anew; nothing of that ever holds up the daemon or stops it.
+ * STATE_DIR/events/NNNNNNNN, read by `holdfast replay` (docs/internals/replay.md). Recording a step
+ * is a copy into memory; a process of its own writes (writer.h). Failure modes: the disk hangs or
+ * is full - events are lost, counted, and the log goes on with a checkpoint when there is room
+ * again; the writer ends - it is started anew; nothing of that ever holds up the daemon or stops
+ * it.
  */
 #ifndef HF_DAEMON_EVENTS_H
 #define HF_DAEMON_EVENTS_H

@@ -1,5 +1,5 @@
 /*
- * gather.h - the facts of all nodes, for `holdfast validate` (docs/VALIDATE.md).
+ * gather.h - the facts of all nodes, for `holdfast validate` (docs/reference/validation.md).
  *
  * Who is asked multicasts ASK. Every daemon, this one as well, says at once that it HEARD, what its
  * clock says, and which of its readings will be the answer; has its facts read by a program

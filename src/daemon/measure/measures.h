@@ -49,7 +49,8 @@ struct hf_measures_question {
 };
 
 /* {"instances":[{"name","measured":{...}|null,"rows":[{"start_ms","cpu_milli":{"samples","p50",
- * "p95","p99","max"},...}]}]}, rows oldest first (docs/CONTROL.md). NULL: -EIO, or no memory. */
+ * "p95","p99","max"},...}]}]}, rows oldest first (docs/reference/control-protocol.md). NULL: -EIO,
+ * or no memory. */
 json_t *hf_measures_json(sqlite3 *db, const struct hf_measures_question *question);
 
 /* Each instance of which there are rows, in order. Returns 0 or -EIO. */

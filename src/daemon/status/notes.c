@@ -127,7 +127,7 @@ static void warn_rooms(const struct hf_status_input *input, json_t *list, uint16
         hf_warning_hint(warning, "A full disk ends its service, and it does not move away from "
                                  "that. Drop or truncate what is not needed as a client of the "
                                  "database, never by deleting its files; or enlarge the disk, "
-                                 "which it serves through (docs/OPERATIONS.md).");
+                                 "which it serves through (docs/how-to/grow-storage.md).");
         (void)json_object_set_new(warning, "instance", hf_json_instance(&input->state->spec, i));
     }
 }

@@ -1,9 +1,9 @@
 /*
  * status.h - the answers to status and why, from the replicated state.
  *
- * Pure: the state and the time come in, JSON goes out (docs/CONTROL.md describes it). All times are
- * wall clock, ms since 1970; nothing is shown that is not known. Each returns a new value, or NULL
- * when memory ran out.
+ * Pure: the state and the time come in, JSON goes out (docs/reference/control-protocol.md describes
+ * it). All times are wall clock, ms since 1970; nothing is shown that is not known. Each returns a
+ * new value, or NULL when memory ran out.
  */
 #ifndef HF_DAEMON_STATUS_H
 #define HF_DAEMON_STATUS_H

@@ -40,7 +40,7 @@ static const struct miss {
      false},
     {"failed", "its log cannot be limited",
      "Holdfast asks over the engine's Unix socket, as its "
-     "administrator (docs/INSTANCES.md), and tries again.",
+     "administrator (see its page in docs/how-to), and tries again.",
      false},
     {"version", "its owner runs an older Holdfast",
      "Upgrade that node, or move the instance to one that is.", false},

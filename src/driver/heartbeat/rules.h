@@ -4,8 +4,8 @@
  * Two signs: the counter that it writes on the shared disk, and the answers of its kernel to echo
  * questions. The watcher looks, asks when it is told to, and notes what comes; the verdict follows.
  * A heartbeat that rests (pace.h) is silent with the one that leads, where that is watched here
- * too. The simulator runs the same rules (docs/HEARTBEAT.md). Times: any clock that only grows;
- * when it does not, or the watcher was away, it begins anew.
+ * too. The simulator runs the same rules (docs/internals/heartbeat.md). Times: any clock that only
+ * grows; when it does not, or the watcher was away, it begins anew.
  */
 #ifndef HF_DRIVER_HEARTBEAT_RULES_H
 #define HF_DRIVER_HEARTBEAT_RULES_H

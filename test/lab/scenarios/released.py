@@ -1,6 +1,6 @@
 """A cluster that release 05d1683 made goes on with today's build, node by node, while it serves.
 
-tools/released builds that version out of the history. Nodes take both ways of docs/OPERATIONS.md, drained
+tools/released builds that version out of the history. Nodes take both ways of docs/how-to/upgrade-holdfast.md, drained
 and in place, one of them also back again; and a node that still has the released version loses its power.
 """
 

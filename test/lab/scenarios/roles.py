@@ -1,4 +1,4 @@
-"""Who may do what: each cell of the table in docs/SECURITY.md is tried. HF_UPDATE=1 writes the table."""
+"""Who may do what: each cell of the table in docs/reference/roles.md is tried. HF_UPDATE=1 writes the table."""
 
 import json
 import os
@@ -10,7 +10,7 @@ from support.cluster import YAML
 from support.world import INSTANCES, expect, wait_until
 
 CLUSTER = "quick"
-PAGE = REPOSITORY / "docs/SECURITY.md"
+PAGE = REPOSITORY / "docs/reference/roles.md"
 BEGIN, END = "<!-- who may do what -->\n", "<!-- end of who may do what -->\n"
 FILE = "/etc/holdfast/roles"
 ROLES = "view: hf-view\noperate: hf-operate\nadminister: hf-administer\n"
@@ -124,7 +124,7 @@ def test_who_may_do_what(world):
     if os.environ.get("HF_UPDATE"):
         PAGE.write_text(before + BEGIN + table + END + after, encoding="utf-8")
     else:
-        expect(table == stated, f"docs/SECURITY.md says who may do what; it is:\n{table}")
+        expect(table == stated, f"docs/reference/roles.md says who may do what; it is:\n{table}")
 
 
 def test_roles_file_with_a_slip(world):

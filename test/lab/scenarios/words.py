@@ -1,4 +1,4 @@
-"""What is said is so: the cause of a failure, who asked, how much room there is, and the commands of OPERATIONS.md."""
+"""What is said is so: the cause of a failure, who asked, how much room there is, and the manual's commands."""
 
 import re
 import shlex

@@ -1,7 +1,7 @@
 /*
  * unit.h - services of systemd: what one is doing, starting it, ending it.
  *
- * Happy path: `systemctl` asks systemd (docs/DEPENDENCIES.md says why that program and no library).
+ * Happy path: `systemctl` asks systemd (README.md says why that program and no library).
  * Each call is a child with a deadline. The calls that change something return 0 when it is done,
  * and a positive value with a text when systemd said no.
  * Failure modes (negative errno): -ENOENT there is no systemctl on this node; -ETIMEDOUT systemd
