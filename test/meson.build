@@ -377,7 +377,7 @@ test('disks', python, args: [files('validate/test_disks.py'), holdfast.full_path
   depends: holdfast, timeout: 120)
 
 test('databases', python, args: [files('databases/test_databases.py'), holdfast.full_path()],
-  depends: holdfast, timeout: 300)
+  depends: holdfast, timeout: 300, suite: 'full')
 
 test('config', python, args: [files('config/test_config.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)

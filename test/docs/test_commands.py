@@ -198,4 +198,4 @@ class Typed(unittest.TestCase):
 
 if __name__ == "__main__":
     HOLDFAST = sys.argv.pop(1)
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "driver/engines/mariadb/mariadb.h"
+#include "skip.h"
 #include "test_driver_places_disk.h"
 
 static struct hf_driver_request mariadb(const char *file, const char *settings)
@@ -73,7 +74,7 @@ static void test_tables_of_mariadb(void **state)
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     (void)state;
     if (!hf_mariadb_program())
-        skip();
+        skip_because("MariaDB is not installed");
     hf_strbuf_init(&out);
     shell("mkdir %s/data/shop && printf %s/data/x.ibd > %s/data/shop/near.isl", disk, disk, disk);
     assert_int_equal(hf_engine_examine(&request, HF_EXAMINE_PLACES, 0, &out), 0);
@@ -97,7 +98,7 @@ static void test_mariadb_is_not_started(void **state)
     struct hf_driver_reply reply = {0};
     (void)state;
     if (!hf_mariadb_program())
-        skip();
+        skip_because("MariaDB is not installed");
     shell("mkdir %s/shop && ln -s %s/shop %s/data/shop && ln -s /etc/my.cnf %s/data/x.cnf", own,
           own, disk, disk);
     hf_mariadb_start(&request, keep, &reply);

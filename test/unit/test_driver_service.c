@@ -293,6 +293,8 @@ static pid_t serve(const char *folder, int flags)
     assert_int_equal(pipe(ready), 0);
     pid_t pid = fork();
     if (pid == 0) {
+        (void)close(STDOUT_FILENO); /* these may be open on a log file */
+        (void)close(STDERR_FILENO);
         bool works = chdir(folder) == 0 && open("kept", flags | O_CREAT, 0600) >= 0 &&
                      chdir(flags == O_RDWR ? folder : "/") == 0 && write(ready[1], "!", 1) == 1;
         while (works)

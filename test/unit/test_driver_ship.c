@@ -5,6 +5,8 @@
 #include <stdint.h>
 
 #include <cmocka.h>
+
+#include "skip.h"
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -218,7 +220,7 @@ static void a_freeze_ends_by_itself(void **state)
     (void)state;
     (void)snprintf(group, sizeof(group), "test-freeze-%d", getpid());
     if (hf_cgroup_make(group) < 0)
-        skip();
+        skip_because("cannot create a control group");
     int guard = hf_freeze_guard(group, 10 * PATIENT_MS);
     assert_true(hf_freeze(guard) == 0 && is_frozen());
     assert_true(hf_thaw(guard) >= 0 && !is_frozen());

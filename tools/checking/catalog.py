@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
+from holdfast_lab import host
+
 from .areas import AREAS, area_of
 from .job import SLOTS, SOURCE, Job
 
@@ -22,6 +24,8 @@ OPTIONS = {
 }
 PRODUCT = ["--stage", *(f"test/{name}" for name in (
     "hf_client", "hf_mariadb_client", "hf_driver_tool", "hf_large_cluster", "holdfastd_next"))]
+MEMORY_CHECKS = {"MALLOC_PERTURB_": "165", "ASAN_OPTIONS": "allocator_may_return_null=1",
+                 "UBSAN_OPTIONS": "print_stacktrace=1"}
 KERNEL_SLOTS = 2
 
 
@@ -38,13 +42,15 @@ def meson_tests(build: Path, full: bool) -> Iterator[tuple[Job, bool]]:
     tests, targets = (json.loads((build / f"meson-info/intro-{what}.json").read_text(encoding="utf-8"))
                       for what in ("tests", "targets"))
     files = {target["id"]: target["filename"] for target in targets}
+    # A namespace that another job creates would otherwise inherit a test's mounts and keep them busy.
+    isolated = [] if host.why_no_namespaces() else ["unshare", "--mount"]
     for test in sorted(tests, key=lambda t: -t["priority"]):
         suites = {suite.partition(":")[2] for suite in test["suite"]}
         if full or "full" not in suites:
             needed = [os.path.relpath(file, build) for target in test["depends"] for file in files[target]]
             compiled = Path(test["cmd"][0]).is_relative_to(build)
-            yield Job(f"{'unit' if compiled else 'programs'}/{test['name']}", test["cmd"],
-                      {**test["env"], "MALLOC_PERTURB_": "165", "UBSAN_OPTIONS": "print_stacktrace=1"},
+            yield Job(f"{'unit' if compiled else 'programs'}/{test['name']}", isolated + test["cmd"],
+                      {**test["env"], **MEMORY_CHECKS},
                       Path(test["workdir"] or build), test["timeout"], needs="host" if "host" in suites else "",
                       targets={build: needed if compiled else PRODUCT + needed}), compiled
 
