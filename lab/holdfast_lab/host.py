@@ -19,7 +19,8 @@ OVERLAY = "mkdir l u w; mount -t overlay -o lowerdir=l,upperdir=u,workdir=w over
 def _why_not(feature: str, script: str, directory: str = "/") -> str | None:
     """Runs the script in new namespaces, which take whatever it creates with them."""
     try:
-        done = subprocess.run([*NAMESPACES, "sh", "-ec", script], cwd=directory, capture_output=True, text=True, check=False)
+        done = subprocess.run([*NAMESPACES, "sh", "-ec", script], cwd=directory, capture_output=True, text=True,
+                              check=False)
     except OSError as error:
         return f"{feature} are unavailable ({error})"
     return f"{feature} are unavailable ({' '.join(done.stderr.split())})" if done.returncode else None
@@ -71,6 +72,7 @@ def why_no_native() -> str | None:
     try:
         places.cache().mkdir(parents=True, exist_ok=True)
         with tempfile.TemporaryDirectory(prefix="probe-", dir=places.cache()) as directory:
-            return _why_no_loop_devices(directory) or _why_no_control_groups() or _why_not("overlay mounts", OVERLAY, directory)
+            return (_why_no_loop_devices(directory) or _why_no_control_groups()
+                    or _why_not("overlay mounts", OVERLAY, directory))
     except OSError as error:
         return f"the lab's cache directory is unusable ({error})"

@@ -25,7 +25,7 @@ class Fallbacks(unittest.TestCase):
             (cache / f"kernel-{suite}/linux").symlink_to("/bin/false")
         for compiled in (kernel.initramfs(), kernel.node_program()):
             (cache / compiled.name).symlink_to(compiled)
-        env = {**os.environ, "HOLDFAST_LAB_CACHE": str(cache), "LAB": os.environ.get("LAB", "demo-fallback"), "KEEP": ""}
+        env = {**os.environ, "HOLDFAST_LAB_CACHE": str(cache), "LAB": os.environ.get("LAB", "fallback"), "KEEP": ""}
         done = subprocess.run([*prefix, REPOSITORY / "demo/run"], env=env, capture_output=True, text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         result = json.loads(done.stdout.splitlines()[-1])
@@ -39,7 +39,8 @@ class Fallbacks(unittest.TestCase):
         self.assertEqual(result["present"], result["acknowledged"])
 
     def test_simulator_without_loop_devices(self):
-        _, output = self.demo("simulated", "unshare", "--mount", "sh", "-ec", 'mount --bind /dev/null /dev/loop-control; "$0"')
+        _, output = self.demo("simulated", "unshare", "--mount", "sh", "-ec",
+                              'mount --bind /dev/null /dev/loop-control; "$0"')
         self.assertIn("loop devices", output)
 
     def test_simulator_in_a_container(self):

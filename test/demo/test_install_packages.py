@@ -17,7 +17,13 @@ sys.path[:0] = [str(REPOSITORY / "lab")]
 from holdfast_lab import host, wait_until  # noqa: E402
 
 POLICY = "usr/sbin/policy-rc.d"
-INIT = "#!/bin/sh\n### BEGIN INIT INFO\n# Provides: {0}\n# Default-Start: 2 3 4 5\n# Default-Stop: 0 1 6\n### END INIT INFO\n"
+INIT = """#!/bin/sh
+### BEGIN INIT INFO
+# Provides: {0}
+# Default-Start: 2 3 4 5
+# Default-Stop: 0 1 6
+### END INIT INFO
+"""
 POSTINST = """#!/bin/sh -e
 deb-systemd-helper enable {0}.service {0}.socket {0}.timer
 update-rc.d {0} defaults
@@ -46,7 +52,8 @@ class Installer(unittest.TestCase):
         self.root = self.work / "root"
         for name in ("root", "upper", "work"):
             (self.work / name).mkdir()
-        run("mount", "-t", "overlay", "test", "-o", f"lowerdir=/,upperdir={self.work}/upper,workdir={self.work}/work", self.root)
+        run("mount", "-t", "overlay", "test",
+            "-o", f"lowerdir=/,upperdir={self.work}/upper,workdir={self.work}/work", self.root)
         for name in ("run", "tmp", "etc/apt", "var/lib", "var/cache"):
             run("mount", "-t", "tmpfs", "test", self.root / name)
         run("mount", "--bind", "/dev", self.root / "dev")
@@ -75,7 +82,8 @@ class Installer(unittest.TestCase):
             write(tree / f"usr/lib/systemd/system/{name}.{kind}", f"[Install]\nWantedBy={target}.target\n")
         run("dpkg-deb", "-Znone", "-b", tree, deb)
         with (self.root / "tmp/Packages").open("a") as index:
-            index.write(f"{control}Filename: {deb.name}\nSize: {deb.stat().st_size}\nSHA256: {run('sha256sum', deb)[:64]}\n\n")
+            index.write(f"{control}Filename: {deb.name}\nSize: {deb.stat().st_size}\n"
+                        f"SHA256: {run('sha256sum', deb)[:64]}\n\n")
 
     def active(self):
         patterns = ("etc/systemd/system/*/hf-*", "etc/rc?.d/S??hf-*", "etc/cron.d/hf-*", "run/hf-*.started")
@@ -83,7 +91,8 @@ class Installer(unittest.TestCase):
 
     def start(self, wanted="hf-old\nhf-new", user="0", prefix=()):
         write(self.root / "tmp/list", wanted + "\n")
-        return subprocess.Popen([*prefix, "chroot", f"--userspec={user}", self.root, "/tmp/tools/install-packages", "/tmp/list"],
+        return subprocess.Popen([*prefix, "chroot", f"--userspec={user}", self.root,
+                                 "/tmp/tools/install-packages", "/tmp/list"],
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, start_new_session=True,
                                 env={"PATH": "/usr/sbin:/usr/bin"})
 
@@ -141,7 +150,8 @@ class Installer(unittest.TestCase):
     def test_other_distribution(self):
         (self.root / "etc/os-release").unlink()
         write(self.root / "etc/os-release", "ID=fedora\n")
-        write(self.root / "usr/sbin/dpkg-query", '#!/bin/sh\n[ -n "$HOLDFAST_TEST_NAMESPACE" ] && exec /usr/bin/dpkg-query "$@"\n')
+        write(self.root / "usr/sbin/dpkg-query",
+              '#!/bin/sh\n[ -n "$HOLDFAST_TEST_NAMESPACE" ] && exec /usr/bin/dpkg-query "$@"\n')
         present = "hf-shell # command: sh\nhf-libc # header: stdio.h"
         self.finish(self.start(present), 0, [])
         output = self.finish(self.start(present + "\nhf-dependency # library: hf-absent"), 1, [])
@@ -158,4 +168,5 @@ if __name__ == "__main__":
         print(f"skipped: {reason}")
         sys.exit(77)
     os.environ["HOLDFAST_TEST_NAMESPACE"] = "1"
-    os.execvp("unshare", ["unshare", "--mount", "--net", "--pid", "--mount-proc", "--kill-child", sys.executable, *sys.argv])
+    os.execvp("unshare", ["unshare", "--mount", "--net", "--pid", "--mount-proc", "--kill-child",
+                          sys.executable, *sys.argv])
