@@ -86,6 +86,7 @@ def test_offline_and_online(world):
 
 
 def _version(world):
+    world.cluster.wait_settled()
     return world.cluster.status()["cluster"]["config_version"]
 
 

@@ -35,6 +35,7 @@ def test_export_makes_the_same_cluster(world):
     world.cluster.apply(before, "db2")
     for name in INSTANCES:
         world.cluster.wait_online(name, None, 90)
+    world.cluster.wait_settled()
     for node in world.lab.nodes:
         expect(world.cluster.run(node.name, "export") == before, f"{node.name}: the same cluster")
     expect(world.sql("msgbox", "SELECT n FROM kept") == "7", "with the data on its disks")

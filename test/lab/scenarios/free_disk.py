@@ -23,7 +23,7 @@ def _device(world):
 
 
 def _stop(world):
-    wait_until(lambda: world.cluster.attempt("db2", "offline", "msgbox").rc == 0, 90, "msgbox stops")
+    return world.cluster.run("db2", "offline", "msgbox")
 
 
 def _everywhere(world, command):
@@ -96,8 +96,7 @@ def test_disk_of_what_is_offline(world):
     """It stays reserved: offline and why say for whom, and what to type when that node is gone."""
     device, at = _device(world), "/mnt/by-hand"
     mount = f"mkdir -p {at} && mount {device} {at} && touch {at}/by-hand && umount {at}"
-    said = wait_until(lambda: (d := world.cluster.attempt("db2", "offline", "msgbox")).rc == 0 and d.out, 90,
-                      "msgbox stops")
+    said = _stop(world)
     expect("db1" in said.splitlines()[-1], f"offline says where the disk can be used: {said}")
     world.in_node("db1", mount)
     expect(world.in_node("db3", mount, check=False).rc != 0, "elsewhere it gives errors")

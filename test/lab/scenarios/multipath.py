@@ -69,7 +69,12 @@ def _warned(world):
 
 
 def _life(world):
-    return {name: (world.cluster.instance(name)["generation"], world.cluster.postmaster(name)) for name in INSTANCES}
+    """As seen by db2, which receives the commands: another node may not have applied the last move yet."""
+    def life(name):
+        now = world.cluster.instance(name, "db2")
+        pid = world.in_node(now["owner"], ["head", "-1", f"{INSTANCES[name]['data']}/postmaster.pid"]).out
+        return now["generation"], int(pid)
+    return {name: life(name) for name in INSTANCES}
 
 
 def _no_write_was_refused(world, node):
@@ -101,10 +106,10 @@ def test_assumption_03_one_cable_of_the_owner(world):
         expect(_life(world) == before, "nothing has moved, nor started anew")
         wait_warning(world, "db2", "path-down", "multipath -ll", node="db1", paths=2, working=1)
         _validate_warns(world, "db2", r"\b1\b.*\b2\b")
+        wait_until(lambda: losses() - earlier, 2 * SOON_S, "history records the lost path, at most once a minute")
         world.lab.heal("db1", "storage")
         wait_until(lambda: not _warned(world), SOON_S, "and that it is over")
         expect(_life(world) == before, "nor now")
-    wait_until(lambda: losses() - earlier, SOON_S, "history records the lost path")
 
 
 def test_assumption_04_move_to_a_node_with_a_dead_path(world):
@@ -113,7 +118,8 @@ def test_assumption_04_move_to_a_node_with_a_dead_path(world):
     with world.rows() as clients:
         world.lab.cut("db3", "second")
         world.cluster.run("db2", "move", "msgbox", "db3", "--yes")
-        expect(world.cluster.owner("msgbox") == "db3" and len(_keys(world)) == 1, "it runs there, over one path")
+        expect(world.cluster.instance("msgbox", "db2")["owner"] == "db3" and len(_keys(world)) == 1,
+               "it runs there, over one path")
         before = _life(world)
         wait_until(lambda: "offline" in world.in_node("db3", "cat /sys/block/sd*/device/state").out, SOON_S,
                    "the path is given up")

@@ -42,9 +42,9 @@ def _seen(checks, step, name, result):
 
 def _offline(world, name="msgbox"):
     """Its keys: the disk stays reserved for its last owner."""
-    # A busy machine may lose a member for a moment; then the command says so, and is given again.
-    wait_until(lambda: world.cluster.attempt("db1", "offline", name).rc == 0, 90, f"{name} may stop")
+    world.cluster.run("db1", "offline", name)
     wait_until(lambda: world.cluster.instance(name)["phase"] == "offline", 60, f"{name} offline")
+    world.cluster.wait_settled()
     return _keys(world)
 
 

@@ -33,6 +33,7 @@ def test_config_history_and_rollback(world):
         world.cluster.apply(changed, "db2")
         world.lab.power_on("db3")
         world.cluster.wait_members(3)
+        world.cluster.wait_settled()
         told = {node: _versions(world, node) for node in ("db1", "db2", "db3")}
         expect(told["db1"] == told["db2"] == told["db3"], f"the same on all nodes: {told}")
         newest = told["db3"]["versions"][-1]
