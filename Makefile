@@ -50,6 +50,8 @@ install: build
 deb:
 	@tools/deb $(DIR)/deb
 
+# The stock kernel is slower, but it comes from a stable Debian release.
+demo: export HOLDFAST_LAB_KERNEL ?= stock,fast
 demo:
 	@tools/install-packages build
 	@demo/prepare $(DIR)/demo
@@ -62,7 +64,7 @@ docs:
 check:
 	@tools/install-packages $(LAB_PACKAGES) check
 	@tools/install-javascript
-	@HOLDFAST_BUILD=$(DIR)/check tools/check $(CHECK)
+	@HOLDFAST_BUILD=$(DIR)/check tools/check $(if $(RESUME),--resume) $(CHECK)
 
 check-full:
 	@tools/install-packages $(LAB_PACKAGES) check deb docs check-full

@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
+from holdfast_lab import host
+
 from .areas import AREAS, area_of
 from .job import SLOTS, SOURCE, Job
 
@@ -22,14 +24,14 @@ OPTIONS = {
 }
 PRODUCT = ["--stage", *(f"test/{name}" for name in (
     "hf_client", "hf_mariadb_client", "hf_driver_tool", "hf_large_cluster", "holdfastd_next"))]
-# For jobs that only compute. The scheduler weighs a session as one group, so nice alone is not enough.
-LOW_PRIORITY = ["sh", "-c", '{ echo 19 >/proc/self/autogroup; } 2>/dev/null; exec nice -n 19 "$@"', "sh"]
+MEMORY_CHECKS = {"MALLOC_PERTURB_": "165", "ASAN_OPTIONS": "allocator_may_return_null=1",
+                 "UBSAN_OPTIONS": "print_stacktrace=1"}
 KERNEL_SLOTS = 2
 
 
 def static(full: bool) -> Iterator[Job]:
     for name, tool in (("source", "static-checks"), ("docs", "docs-checks"), ("lint", "lint")):
-        yield Job(f"static/{name}", [*LOW_PRIORITY, f"tools/{tool}"], counted=True, targets={BUILD: PRODUCT})
+        yield Job(f"static/{name}", [f"tools/{tool}"], counted=True, targets={BUILD: PRODUCT})
     if full:
         yield Job("static/all-targets", ["ninja", "-C", str(BUILD)], targets={BUILD: ["all"]})
         yield Job("static/site", ["tools/build-docs"])
@@ -40,13 +42,15 @@ def meson_tests(build: Path, full: bool) -> Iterator[tuple[Job, bool]]:
     tests, targets = (json.loads((build / f"meson-info/intro-{what}.json").read_text(encoding="utf-8"))
                       for what in ("tests", "targets"))
     files = {target["id"]: target["filename"] for target in targets}
+    # A namespace that another job creates would otherwise inherit a test's mounts and keep them busy.
+    isolated = [] if host.why_no_namespaces() else ["unshare", "--mount"]
     for test in sorted(tests, key=lambda t: -t["priority"]):
         suites = {suite.partition(":")[2] for suite in test["suite"]}
         if full or "full" not in suites:
             needed = [os.path.relpath(file, build) for target in test["depends"] for file in files[target]]
             compiled = Path(test["cmd"][0]).is_relative_to(build)
-            yield Job(f"{'unit' if compiled else 'programs'}/{test['name']}", test["cmd"],
-                      {**test["env"], "MALLOC_PERTURB_": "165", "UBSAN_OPTIONS": "print_stacktrace=1"},
+            yield Job(f"{'unit' if compiled else 'programs'}/{test['name']}", isolated + test["cmd"],
+                      {**test["env"], **MEMORY_CHECKS},
                       Path(test["workdir"] or build), test["timeout"], needs="host" if "host" in suites else "",
                       targets={build: needed if compiled else PRODUCT + needed}), compiled
 
@@ -62,7 +66,7 @@ def unit(full: bool) -> Iterator[Job]:
 
 def simulator(full: bool) -> Iterator[Job]:
     def job(name: str, program: str, *arguments: object) -> Job:
-        return Job(f"sim/{name}", [*LOW_PRIORITY, str(BUILD / "sim" / program), *map(str, arguments)],
+        return Job(f"sim/{name}", [str(BUILD / "sim" / program), *map(str, arguments)],
                    targets={BUILD: [f"sim/{program}"]})
 
     if full:
@@ -114,7 +118,10 @@ def end_to_end(full: bool) -> Iterator[Job]:
     yield in_lab("drivers/array", "kernels", "/usr/bin/python3", "test/tool/driver_lab.py",
                  str(BUILD / "test/hf_driver_tool"))
     yield replace(in_lab("guide/commands", "kernels", "test/guide/run"), counted=False)
-    yield replace(in_lab("demo/readme", "kernels", "demo/run", "--check", alone=True), counted=False)
+    yield replace(in_lab("demo/readme", "kernels", "env", "HOLDFAST_LAB_KERNEL=stock,fast", "demo/run", "--check", alone=True),
+                  counted=False)
+    yield replace(in_lab("demo/fallbacks", "native", "test/demo/test_fallbacks.py", alone=True), counted=False,
+                  targets={BUILD: [*PRODUCT, "sim/golden"]})
     packages = str(BUILD.with_name(BUILD.name + "-deb"))
     yield replace(in_lab("package/deb", "kernels", "sh", "-c", 'exec test/deb/run "$0"/holdfast_*.deb', packages),
                   prepare=("tools/deb", packages))
