@@ -29,7 +29,7 @@ static bool find(const char *lines, const char *before, const char *word, char r
 {
     char begin[64];
     size_t length = (size_t)snprintf(begin, sizeof(begin), "%s%s ", before, word);
-    for (const char *line = lines; line && line[0]; line = strchr(line + 1, '\n')) {
+    for (const char *line = lines; line && line[0]; line = strchr(line, '\n')) {
         line += line[0] == '\n';
         if (strncmp(line, begin, length) != 0)
             continue;
