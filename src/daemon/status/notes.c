@@ -340,7 +340,7 @@ void hf_status_add_newest(const struct hf_status_input *input, uint16_t instance
     for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
         const json_t *failure = failure_on(input, instance, n);
         int64_t at_ms = number(failure, "time_ms");
-        if (!failure || at_ms + SKEW_MS < (int64_t)since_ms)
+        if (!failure || (at_ms < INT64_MAX - SKEW_MS && at_ms + SKEW_MS < (int64_t)since_ms))
             continue;
         bool alike = is_of_version(failure) == is_of_version(newest);
         if (newest && (alike ? at_ms < number(newest, "time_ms") : is_of_version(failure)))
