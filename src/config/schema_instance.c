@@ -192,7 +192,7 @@ static const struct hf_key owner_keys[] = {
      INSTANCE(preferred),
      .unset = "none",
      .example = "[db1, db3]",
-     .doc = "nodes in order of preference. A failover chooses the first available one"},
+     .doc = "nodes in order of preference. A failover chooses the next available one in the list"},
     {0},
 };
 
