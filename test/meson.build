@@ -203,14 +203,22 @@ helpers = {
   'test_place_tight': files('../bench/planner_gen.c', '../bench/planner_tight.c'),
 }
 
-# Those of the suite host run servers, mounts or networks of this computer: one at a time.
+# test_driver_mariadb_files loads this into a server that has no sanitizer.
+mariadb_plugin = shared_module('mariadb_plugin', 'unit/mariadb_plugin.c', name_prefix: '',
+  c_args: '-fno-sanitize=all', link_args: '-fno-sanitize=all', override_options: 'b_sanitize=none')
+
+# Tests in the suite "host" use the host's servers, mounts or networks, and run one at a time.
+# Tests in the suite "full" are slow, and run only in make check-full.
+slow = ['test_place_tight', 'test_plan', 'test_plan_heal']
 foreach name, libraries : unit_tests
   program = executable(name, 'unit' / name + '.c', helpers.get(name, []),
     include_directories: [includes, include_directories('unit', '../bench')],
     c_args: ['-Wno-conversion', '-DHF_SOURCE_ROOT="' + meson.project_source_root() + '"'],
     dependencies: [libraries, cmocka])
   test(name, program, timeout: 300, workdir: meson.project_source_root(),
-    suite: name.startswith('test_driver') ? 'host' : [], is_parallel: not name.startswith('test_driver'))
+    depends: name == 'test_driver_mariadb_files' ? mariadb_plugin : [],
+    suite: (name.startswith('test_driver') ? ['host'] : []) + (name in slow ? ['full'] : []),
+    is_parallel: not name.startswith('test_driver'))
 endforeach
 
 # Who says what when, in drawn worlds; the rule is built once more, with its planted faults.
@@ -252,9 +260,6 @@ test('test_sim_guide', guide_test, timeout: 300)
 events_test = executable('test_events', 'unit/test_events.c', 'unit/test_driver_loop.c', include_directories: includes,
   c_args: '-Wno-conversion', dependencies: [events, cli, jansson, cmocka])
 test('test_events', events_test, timeout: 300)
-
-# For test_driver_mariadb_files, which looks for it beside itself.
-shared_module('mariadb_plugin', 'unit/mariadb_plugin.c', name_prefix: '')
 
 # Programs that lab and integration tests use.
 executable('hf_client', 'tool/hf_client.c', 'tool/hf_client_ledger.c', 'tool/hf_client_link.c',

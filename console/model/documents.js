@@ -1,4 +1,5 @@
-// What the console reads of the cluster's answers: docs/reference/control-protocol.md, holdfast-plan(1), holdfast-api(1).
+// What the console reads of the cluster's answers: docs/reference/control-protocol.md,
+// holdfast-plan(1), holdfast-api(1).
 
 /**
  * @typedef {{code: string, text: string}} Reason

@@ -11,8 +11,10 @@
 
 #include <cmocka.h>
 
+#include "base/other_version.h"
 #include "daemon/status/said.h"
 #include "daemon/status/status.h"
+#include "daemon/status/warning.h"
 #include "daemon/words/hint.h"
 #include "test_control_world.h"
 
@@ -249,6 +251,60 @@ static void what_a_check_keeps_down_has_a_way_out(void **unused)
     free(state);
 }
 
+/* The warning with this code after db2 has sent the report. The caller owns it. */
+static json_t *warning_for(const char *report, const char *code)
+{
+    struct hf_state *state = world_new();
+    struct hf_status_input input = world_input(state);
+    state->node_end = DB3 + 1;
+    json_t *notes[HF_NODES_MAX] = {[DB2] = told(report), [DB3] = told("{\"paths_most\":2}")};
+    input.notes = notes;
+    json_t *list = hf_status_warnings_json(&input);
+    json_t *warning = json_deep_copy(by(list, "code", code));
+    assert_non_null(warning);
+    json_decref(list);
+    json_decref(notes[DB2]);
+    json_decref(notes[DB3]);
+    free(state);
+    return warning;
+}
+
+static void lost_paths_are_counted(void **unused)
+{
+    static const struct {
+        int paths, working;
+        const char *down, *text;
+    } cases[] = {
+        {2, 1, "sdb", "1 of 2 paths to the disks of msgbox (sdb)"},
+        {2, 0, "sdb, sdc", "2 of 2 paths"},
+        {2, 1, "", "gone from multipath"},
+        {1, 1, "", "only one path"},
+    };
+    (void)unused;
+    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
+        char report[200];
+        (void)snprintf(report, sizeof(report),
+                       "{\"paths\":{\"/dev/a\":{\"of\":\"msgbox\",\"count\":%d,\"working\":%d,"
+                       "\"down\":\"%s\"}}}",
+                       cases[c].paths, cases[c].working, cases[c].down);
+        json_t *warning = warning_for(report, "path-down");
+        assert_int_equal(json_integer_value(json_object_get(warning, "paths")), cases[c].paths);
+        assert_int_equal(json_integer_value(json_object_get(warning, "working")), cases[c].working);
+        assert_non_null(strstr(str(warning, "text"), cases[c].text));
+        json_decref(warning);
+    }
+}
+
+static void another_major_version_prevents_a_start(void **unused)
+{
+    (void)unused;
+    json_t *warning = warning_for("{\"engines\":{\"msgbox\":{\"lacks\":[\"17" HF_OTHER_VERSION
+                                  "16 is needed\"]}}}",
+                                  "file-missing");
+    assert_non_null(strstr(str(warning, "hint"), "db2 cannot start it"));
+    json_decref(warning);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -259,6 +315,8 @@ int main(void)
         cmocka_unit_test(what_a_check_keeps_down_has_a_way_out),
         cmocka_unit_test(patience_is_the_instances_own),
         cmocka_unit_test(patience_is_as_the_owner_told),
+        cmocka_unit_test(lost_paths_are_counted),
+        cmocka_unit_test(another_major_version_prevents_a_start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

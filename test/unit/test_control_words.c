@@ -10,7 +10,6 @@
 #include <cmocka.h>
 #include <stdio.h>
 
-#include "base/other_version.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/hint.h"
 #include "daemon/words/history.h"
@@ -565,60 +564,6 @@ static void history_says_whom_a_token_is_for(void **unused)
     json_decref(history);
 }
 
-/* The warning with this code after db2 has sent the report. The caller owns it. */
-static json_t *warning_for(const char *report, const char *code)
-{
-    struct hf_state *state = world_new();
-    struct hf_status_input input = world_input(state);
-    state->node_end = DB3 + 1;
-    json_t *notes[HF_NODES_MAX] = {[DB2] = told(report), [DB3] = told("{\"paths_most\":2}")};
-    input.notes = notes;
-    json_t *list = hf_status_warnings_json(&input);
-    json_t *warning = json_deep_copy(by(list, "code", code));
-    assert_non_null(warning);
-    json_decref(list);
-    json_decref(notes[DB2]);
-    json_decref(notes[DB3]);
-    free(state);
-    return warning;
-}
-
-static void lost_paths_are_counted(void **unused)
-{
-    static const struct {
-        int paths, working;
-        const char *down, *text;
-    } cases[] = {
-        {2, 1, "sdb", "1 of 2 paths to the disks of msgbox (sdb)"},
-        {2, 0, "sdb, sdc", "2 of 2 paths"},
-        {2, 1, "", "gone from multipath"},
-        {1, 1, "", "only one path"},
-    };
-    (void)unused;
-    for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
-        char report[200];
-        (void)snprintf(report, sizeof(report),
-                       "{\"paths\":{\"/dev/a\":{\"of\":\"msgbox\",\"count\":%d,\"working\":%d,"
-                       "\"down\":\"%s\"}}}",
-                       cases[c].paths, cases[c].working, cases[c].down);
-        json_t *warning = warning_for(report, "path-down");
-        assert_int_equal(json_integer_value(json_object_get(warning, "paths")), cases[c].paths);
-        assert_int_equal(json_integer_value(json_object_get(warning, "working")), cases[c].working);
-        assert_non_null(strstr(str(warning, "text"), cases[c].text));
-        json_decref(warning);
-    }
-}
-
-static void another_major_version_prevents_a_start(void **unused)
-{
-    (void)unused;
-    json_t *warning = warning_for("{\"engines\":{\"msgbox\":{\"lacks\":[\"17" HF_OTHER_VERSION
-                                  "16 is needed\"]}}}",
-                                  "file-missing");
-    assert_non_null(strstr(str(warning, "hint"), "db2 cannot start it"));
-    json_decref(warning);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -630,8 +575,6 @@ int main(void)
         cmocka_unit_test(an_outage_counts_from_the_loss),
         cmocka_unit_test(what_was_down_is_started),
         cmocka_unit_test(disks_in_use),
-        cmocka_unit_test(lost_paths_are_counted),
-        cmocka_unit_test(another_major_version_prevents_a_start),
         cmocka_unit_test(what_a_failover_would_lose_or_miss),
         cmocka_unit_test(a_slip_in_the_options_of_fence_agents),
         cmocka_unit_test(engines_that_would_not_start_again),

@@ -31,7 +31,8 @@ static const char *sql(const struct hf_driver_request *server, const char *state
 
 static void wait_for(const struct hf_driver_request *server, const char *query, const char *value)
 {
-    for (uint64_t until_ms = hf_monotonic_ms() + DEADLINE_MS; strcmp(sql(server, query), value);) {
+    for (uint64_t until_ms = hf_monotonic_ms() + DEADLINE_MS;
+         strcmp(sql(server, query), value) != 0;) {
         if (hf_monotonic_ms() > until_ms)
             fail_msg("%s: \"%s\" instead of \"%s\"", query, sql(server, query), value);
         hf_process_sleep(hf_monotonic_ms() + 20);

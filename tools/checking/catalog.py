@@ -32,6 +32,8 @@ KERNEL_SLOTS = 2
 def static(full: bool) -> Iterator[Job]:
     for name, tool in (("source", "static-checks"), ("docs", "docs-checks"), ("lint", "lint")):
         yield Job(f"static/{name}", [f"tools/{tool}"], counted=True, targets={BUILD: PRODUCT})
+    yield Job("static/lab-node", ["gcc", "-std=c17", "-D_GNU_SOURCE", "-O2", "-Wall", "-Wextra", "-Werror",
+                                  "-o", str(BUILD / "lab-node"), *map(str, sorted(SOURCE.glob("lab/node/*.c")))])
     if full:
         yield Job("static/all-targets", ["ninja", "-C", str(BUILD)], targets={BUILD: ["all"]})
         yield Job("static/site", ["tools/build-docs"])
@@ -118,8 +120,8 @@ def end_to_end(full: bool) -> Iterator[Job]:
     yield in_lab("drivers/array", "kernels", "/usr/bin/python3", "test/tool/driver_lab.py",
                  str(BUILD / "test/hf_driver_tool"))
     yield replace(in_lab("guide/commands", "kernels", "test/guide/run"), counted=False)
-    yield replace(in_lab("demo/readme", "kernels", "env", "HOLDFAST_LAB_KERNEL=stock,fast", "demo/run", "--check", alone=True),
-                  counted=False)
+    yield replace(in_lab("demo/readme", "kernels", "demo/run", "--check", alone=True), counted=False,
+                  env={"HOLDFAST_LAB_KERNEL": "stock,fast"})
     yield replace(in_lab("demo/fallbacks", "native", "test/demo/test_fallbacks.py", alone=True), counted=False,
                   targets={BUILD: [*PRODUCT, "sim/golden"]})
     packages = str(BUILD.with_name(BUILD.name + "-deb"))
@@ -131,7 +133,8 @@ def jobs(full: bool, selectors: list[str]) -> list[Job]:
     found = [job for part in (static, simulator, unit, end_to_end, scenarios) for job in part(full)]
     if "nvme" in selectors:         # Only on request: it downloads an emulator and two kernels.
         found.append(Job("nvme/target", ["test/nvme/run"], slots=SLOTS, counted=True,
-                         targets={BUILD: [*PRODUCT, "test/hf_nvme_tool"]}, prepare=("tools/install-packages", "test/nvme/packages")))
+                         targets={BUILD: [*PRODUCT, "test/hf_nvme_tool"]},
+                         prepare=("tools/install-packages", "test/nvme/packages")))
     # Host tests run one at a time, so they start first.
     return sorted((job for job in found if not selectors or any(map(job.matches, selectors))),
                   key=lambda job: job.needs != "host")

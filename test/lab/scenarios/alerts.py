@@ -147,6 +147,10 @@ def _restart_while_it_carries(world, told, node):
 
 def _test_says_what_came_of_it(world, told):
     told.answer("503")
+    text = world.cluster.attempt("db3", "alerts", "test")
+    expect(text.rc == 1 and all(word in text.out for word in ("503", "sendmail", "page-dba")) and
+           SECRET not in text.out, f"the text names each channel and no secret: {text}")
+    told.before.add(json.loads(world.in_node("db3", f"grep -h '\"kind\":\"test\"' {KEPT}/command.*").out)["trouble"])
     done = world.cluster.attempt("db2", "alerts", "test", "--json")
     ways = {one["way"]: one for one in json.loads(done.out)["ways"]}
     expect({way: one["ok"] for way, one in ways.items()} == {"webhook": False, "mail": True, "command": True} and

@@ -51,6 +51,7 @@ def test_forced_quorum(world):
         dry_run, *commands = _documented()
         answer = json.loads(world.in_node("db3", f"{dry_run} --json", timeout=WAIT_S).out)
         expect(answer["lost"] == list(LOST) and not answer["forced"], f"the dry run names the lost nodes: {answer}")
+        expect("db1, db2" in world.in_node("db3", dry_run, timeout=WAIT_S).out, "so does its text")
         for command in commands:
             world.in_node("db3", command, timeout=WAIT_S)
         _served_by_db3(world)

@@ -121,6 +121,7 @@ def test_patch_night(world):
         _publish(world, 2, GOOD)
         boots = [world.node(node).boots() for node in NODES]
         since = history_end(world)
+        expect(mentions(world.cluster.run("db1", "patch", "--dry-run"), "msgbox", *NODES), "the text lists the plan")
         verdicts = json.loads(world.cluster.run("db1", "patch", "--dry-run", "--json"))["nodes"]
         expect((verdicts[0]["node"], verdicts[0]["code"]) == ("db3", 0) and mentions(verdicts[0]["reboot"], "2", "3"),
                f"db3 is first, and a reboot leaves 2 of 3 votes: {verdicts}")
