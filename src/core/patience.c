@@ -51,7 +51,7 @@ static struct hf_patience for_pauses(const struct hf_patience_case *of)
 struct hf_patience hf_patience_of(const struct hf_patience_case *of)
 {
     struct hf_patience patience = for_pauses(of);
-    if (of->key_renewal)
-        at_least(&patience, HF_PATIENCE_RENEWAL_MS, HF_PATIENCE_KEY_RENEWAL);
+    if (of->key_renewal) /* a node that Corosync drops is back after about three token timeouts */
+        at_least(&patience, HF_PATIENCE_MAX_MS, HF_PATIENCE_KEY_RENEWAL);
     return patience;
 }

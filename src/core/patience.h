@@ -21,11 +21,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define HF_PATIENCE_VIRTUAL_MS 500u  /* a snapshot, the end of a migration: always borne */
-#define HF_PATIENCE_COST_MS 300u     /* no takeover is cheaper: sessions end, caches are cold */
-#define HF_PATIENCE_MAX_MS 10000u    /* soon after that its watchdog resets it anyway */
-#define HF_PATIENCE_INTERVALS 3u     /* so many heartbeats of silence are the signs */
-#define HF_PATIENCE_RENEWAL_MS 5000u /* minimum while Corosync switches the cluster key */
+#define HF_PATIENCE_VIRTUAL_MS 500u /* a snapshot, the end of a migration: always borne */
+#define HF_PATIENCE_COST_MS 300u    /* no takeover is cheaper: sessions end, caches are cold */
+#define HF_PATIENCE_MAX_MS 10000u   /* soon after that its watchdog resets it anyway */
+#define HF_PATIENCE_INTERVALS 3u    /* so many heartbeats of silence are the signs */
 #define HF_PATIENCE_SEEN 24u
 
 struct hf_patience_case {

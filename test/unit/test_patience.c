@@ -35,9 +35,8 @@ static void test_each_ground(void **state)
     expect((of){.is_virtual = true, .cost_ms = UINT64_MAX}, 10000, HF_PATIENCE_RECOVERY);
     expect((of){.stated = true, .is_virtual = true, .cost_ms = 3000}, 0, HF_PATIENCE_STATED);
     expect((of){.stated = true, .stated_ms = 4000}, 4000, HF_PATIENCE_STATED);
-    expect((of){.key_renewal = true}, 5000, HF_PATIENCE_KEY_RENEWAL);
-    expect((of){.key_renewal = true, .stated = true}, 5000, HF_PATIENCE_KEY_RENEWAL);
-    expect((of){.key_renewal = true, .stated = true, .stated_ms = 8000}, 8000, HF_PATIENCE_STATED);
+    expect((of){.key_renewal = true}, 10000, HF_PATIENCE_KEY_RENEWAL);
+    expect((of){.key_renewal = true, .stated = true}, 10000, HF_PATIENCE_KEY_RENEWAL);
 }
 
 /* The worst are a pause that ends just after the waiting, and a death; each may begin anywhere
