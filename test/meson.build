@@ -413,11 +413,11 @@ test('sqlserver_slips', python, depends: holdfast, timeout: 600,
   args: ['-B', files('sqlserver/test_slips.py'), holdfast.full_path()])
 
 test('sqlserver_driver', python, args: ['-B', files('sqlserver/test_driver.py')], depends: driver_tool,
-  env: {'HF_DRIVER_TOOL': driver_tool.full_path()}, timeout: 900)
+  env: {'HF_DRIVER_TOOL': driver_tool.full_path()}, timeout: 900, suite: 'full')
 
 test('sqlserver_life', python, args: files('sqlserver/test_life.py'), timeout: 300)
 
-test('sqlserver_real', python, args: ['-B', files('sqlserver/test_real.py')], timeout: 900, suite: 'host',
+test('sqlserver_real', python, args: ['-B', files('sqlserver/test_real.py')], timeout: 900, suite: ['host', 'full'],
   is_parallel: false)
 
 # What bench/ needs: the floor, the planner's own problems, the coordinator's decisions.

@@ -23,7 +23,8 @@ AREAS = {
     "replicas": ("copies* arrays sites", "copy_takes_the_place_of_a_lost_disk"),
     "backups": ("marks*", "marks_folder"),
     "applications": ("poolers guard strings", "poolers_hold_every_planned_move"),
-    "monitoring": ("alerts watched web", "haproxy_follows_the_instance alerts_wait_while_the_way_is_down"),
+    "alerts": ("alerts", "alerts_tell_a_cable_and_a_broken_way_but_no_drain"),
+    "monitoring": ("watched web", "haproxy_follows_the_instance"),
     "security": ("keys roles", "key_is_renewed who_may_do_what"),
     "upgrade": ("upgrade released* patch", "rolling_upgrade"),
 }
