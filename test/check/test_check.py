@@ -130,7 +130,7 @@ class Runs(InDirectory):
         jobs = [Job(name, ["sh", "-c", f"echo {name} >>{ran}; {script}"], needs=needs)
                 for name, script in scripts.items()]
         run = runpy.run_path(str(SOURCE / "tools/check"))["run"]
-        with (mock.patch.dict(run.__globals__, source_version=lambda: source, PROBES={"host": lambda: "no root"}),
+        with (mock.patch.dict(run.__globals__, source_version=lambda: source, why_not=lambda _: "no root"),
               mock.patch.dict(os.environ, CI=ci), redirect_stdout(io.StringIO()) as output):
             status = run(jobs, self.directory, resume)
         return status, output.getvalue().splitlines()[-1], sorted(ran.read_text().split())
