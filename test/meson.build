@@ -209,7 +209,8 @@ mariadb_plugin = shared_module('mariadb_plugin', 'unit/mariadb_plugin.c', name_p
 
 # Tests in the suite "host" use the host's servers, mounts or networks, and run one at a time.
 # Tests in the suite "full" are slow, and run only in make check-full.
-slow = ['test_place_tight', 'test_plan', 'test_plan_heal']
+slow = ['test_driver_mariadb_files', 'test_driver_mariadb_replica', 'test_driver_shared',
+  'test_place_tight', 'test_plan', 'test_plan_heal']
 foreach name, libraries : unit_tests
   program = executable(name, 'unit' / name + '.c', helpers.get(name, []),
     include_directories: [includes, include_directories('unit', '../bench')],
@@ -236,7 +237,7 @@ test('test_cli_verbs', cli_only, workdir: meson.project_source_root())
 replay_test = executable('test_replay', 'unit/test_replay.c', core_identity,
   include_directories: sim_includes, c_args: small + '-Wno-conversion', link_with: sim_lib,
   dependencies: [base, cmocka], override_options: fast)
-test('test_replay', replay_test, timeout: 300)
+test('test_replay', replay_test, timeout: 300, suite: 'full')
 
 # With a clock of its own.
 targets_test = executable('test_targets', 'unit/test_targets.c', 'unit/test_control_world.c', '../src/daemon/targets.c',
@@ -289,7 +290,7 @@ setup_verbs = executable('setup_verbs', 'tool/setup_verbs.c', include_directorie
 python = find_program('/usr/bin/python3', 'python3')
 test('group', python, args: [files('group/test_group.py'), group_peer.full_path(),
     render_conf.full_path()], depends: [group_peer, render_conf],
-  timeout: 300, suite: 'host', is_parallel: false)
+  timeout: 300, suite: ['host', 'full'], is_parallel: false)
 test('group_removal', python, args: [files('group/test_removal.py'), group_peer.full_path(),
     render_conf.full_path()], depends: [group_peer, render_conf],
   timeout: 300, suite: 'host', is_parallel: false)
@@ -331,7 +332,7 @@ test('drill', python, args: [files('drill/test_drill.py'), holdfast.full_path()]
 test('systemd', python, args: [files('systemd/test_systemd.py'), holdfastd.full_path(),
     meson.project_build_root() / 'holdfastd.service', driver_tool.full_path(), holdfast.full_path()],
   depends: [holdfastd, driver_tool, holdfast],
-  timeout: 300, suite: 'host', is_parallel: false)
+  timeout: 300, suite: ['host', 'full'], is_parallel: false)
 
 test('guards', python, args: [files('guards/test_guards.py'), holdfast.full_path(), holdfastd.full_path(),
     driver_tool.full_path(), meson.project_build_root() / 'holdfastd.service'],

@@ -13,7 +13,7 @@ import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
 from . import database
-from holdfast_lab import DeadlineMissed, NodeGone, wait_until
+from holdfast_lab import DeadlineMissed, NodeGone, places, wait_until
 
 INSTANCES = {
     "msgbox": {"lun": 1, "mount": "/srv/msgbox", "data": "/srv/msgbox/data",
@@ -40,11 +40,15 @@ class Cluster:
 
     # -- set-up
 
-    def prepare_disks(self):
-        """File systems and empty databases, as a person would make them."""
+    def prepare_disks(self, unused=False):
+        """File systems and empty databases. unused: the lab is new, so the array's files can be written directly."""
         def prepare(instance, node):
             i = INSTANCES[instance]
-            database.prepare(self.lab[node], self.lab.device(i["lun"]), i["mount"])
+            if unused and not self.lab.config()["native"]:
+                database.write_image(places.disk_folder(self.lab.name) / f"lun{i['lun']}.img")
+                self.lab[node].run(["mkdir", "-p", i["mount"]])
+            else:
+                database.prepare(self.lab[node], self.lab.device(i["lun"]), i["mount"])
         with ThreadPoolExecutor() as side_by_side:
             list(side_by_side.map(prepare, INSTANCES, ("db1", "db2")))
 

@@ -50,6 +50,14 @@ def prepare(node, device, mount, subnet="10.77.0.0/24", settings=SETTINGS):
              stdin=_empty_database(subnet, settings))
 
 
+def write_image(image: Path, subnet: str = "10.77.0.0/24") -> None:
+    """Like prepare(), but directly in the file of a LUN that no node has used yet. Saves seconds with lab kernels."""
+    with tempfile.TemporaryDirectory(prefix="holdfast-image-") as root:
+        subprocess.run(["tar", "-xzm", "-C", root], input=_empty_database(subnet, SETTINGS), check=True)
+        subprocess.run(["mkfs.ext4", "-q", "-F", "-E", "lazy_itable_init=0,lazy_journal_init=0", "-m", "0",
+                        "-d", root, image], stdin=subprocess.DEVNULL, check=True)
+
+
 def sql(lab, address, statement, timeout=30, connect_s=0):
     """Run one statement through the instance's address; returns its output."""
     done = lab.client_run([f"{BIN}/psql", "-X", "-A", "-t", "-h", address, "-U", "postgres", "-d",

@@ -62,7 +62,7 @@ class World:
             if self.host:
                 self.host.start()
                 self.host.certify(self.cluster.name)
-            self.cluster.prepare_disks()
+            self.cluster.prepare_disks(unused=self.paths == 1)     # multipathd holds the disks open and cached
             if not bare:
                 self.cluster.init()
                 self.cluster.apply(self.yaml)

@@ -135,6 +135,7 @@ def jobs(full: bool, selectors: list[str]) -> list[Job]:
         found.append(Job("nvme/target", ["test/nvme/run"], slots=SLOTS, counted=True,
                          targets={BUILD: [*PRODUCT, "test/hf_nvme_tool"]},
                          prepare=("tools/install-packages", "test/nvme/packages")))
-    # Host tests run one at a time, so they start first.
+    # Host tests run one at a time, so they start first. With long timeouts, native labs can overlap the unit tests.
+    first = ("host",) if full else ("host", "native")
     return sorted((job for job in found if not selectors or any(map(job.matches, selectors))),
-                  key=lambda job: job.needs != "host")
+                  key=lambda job: job.needs not in first)
