@@ -64,12 +64,12 @@ docs:
 check:
 	@tools/install-packages $(LAB_PACKAGES) check
 	@tools/install-javascript
-	@HOLDFAST_BUILD=$(DIR)/check tools/check $(if $(RESUME),--resume) $(CHECK)
+	@HOLDFAST_BUILD=$(DIR)/check tools/check $(if $(filter-out 0 no false,$(RESUME)),--resume) $(CHECK)
 
 check-full:
 	@tools/install-packages $(LAB_PACKAGES) check deb docs check-full
 	@tools/install-javascript
-	@HOLDFAST_BUILD=$(DIR)/check tools/check --full $(if $(RESUME),--resume) $(CHECK)
+	@HOLDFAST_BUILD=$(DIR)/check tools/check --full $(if $(filter-out 0 no false,$(RESUME)),--resume) $(CHECK)
 
 stage:
 	@tools/install-packages $(LAB_PACKAGES)

@@ -89,6 +89,8 @@ static void solve_class(const char *class)
     (void)snprintf(path, sizeof(path), "%s/problems/%s", samples(), class);
     DIR *dir = opendir(path);
     if (!dir) {
+        if (getenv("HF_PLANNER_SAMPLES"))
+            fail_msg("cannot open %s", path);
         skip_because("no sample problems: set HF_PLANNER_SAMPLES");
         return;
     }

@@ -38,7 +38,8 @@ def progress(job: Job, results: list[Result], log: Path) -> None:
 
 def summary(results: list[Result], notes: list[str]) -> int:
     """Returns the exit status."""
-    print("\nSlowest tests:", *map(line_of, sorted(results, key=lambda r: -r.seconds)[:SLOWEST]), sep="\n")
+    if slow := sorted((r for r in results if r.seconds >= 1), key=lambda r: -r.seconds):
+        print("\nSlowest tests:", *map(line_of, slow[:SLOWEST]), sep="\n")
     for kind in ("skipped", "failed"):
         if some := [line_of(r) for r in results if r.result == kind]:
             print(f"\n{kind.capitalize()}:", *some, sep="\n")
