@@ -10,7 +10,7 @@ from pathlib import Path
 
 REAL = Path(__file__).resolve().with_name("real")
 # Whatever this machine has there is hidden. A server that is started all the same leaves a trace.
-OWN_OPT = 'mount -t tmpfs none /opt && eval "$0" && exec "$@"'
+OWN_OPT = f'{Path(__file__).resolve().with_name("empty-directories")} /opt && eval "$0" && exec "$@"'
 A_SERVER = "mkdir -p /opt/mssql/bin && echo 'touch $PWD/started' > /opt/mssql/bin/sqlservr && chmod +x /opt/mssql/bin/*"
 
 

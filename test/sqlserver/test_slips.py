@@ -60,8 +60,8 @@ def checked(*instances):
 
 
 def setUpModule():
-    subprocess.run(["sh", "-ec", "for folder in /run /var/opt /opt /srv; do mount -t tmpfs -o mode=755 none $folder; "
-                    f"done; mkdir {CONF.parent}"], check=True)
+    subprocess.run([Path(__file__).with_name("empty-directories"), "/run", "/var/opt", "/opt", "/srv"], check=True)
+    CONF.parent.mkdir()
 
 
 class Slips(unittest.TestCase):

@@ -114,8 +114,8 @@ def start_server():
 
 
 def setUpModule():
-    sh(f"""for folder in /run /var/opt /var/log; do mount -t tmpfs -o mode=755 none $folder; done
-        cp -r {HERE} /run/double; chmod -R a+rX /run/double; mount -t tmpfs -o mode=755 none /opt
+    sh(f"""{HERE}/empty-directories /run /var/opt /var/log /opt
+        cp -r {HERE} /run/double; chmod -R a+rX /run/double
         mkdir -p /opt/mssql/bin {HOME}/data {HOME}/units {NODES}; ln -s /run/double/sqlservr /opt/mssql/bin/
         mount -t tmpfs none {HOME}/data; chown {USER} {HOME} {HOME}/data
         hostname db1; ip link set lo up; ip address add {ADDRESS} dev lo""")
