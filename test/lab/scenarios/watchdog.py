@@ -49,6 +49,8 @@ def test_engine_that_cannot_be_stopped(world):
 
 def test_daemon_that_hangs(world):
     """Nobody feeds the watchdog of a node whose holdfastd stands still, and its engines go down with it."""
+    # A lab node reboots within seconds. With longer timeouts it would be back before it is declared lost.
+    world.cluster.apply(world.yaml + "timings: {token: 500ms, patience: 500ms}\n")
     with world.rows() as clients:
         boots, since = world.node("db1").boots(), history_end(world)
         world.in_node("db1", ["kill", "-STOP", str(world.pid("db1", "holdfastd"))])
