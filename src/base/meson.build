@@ -1,6 +1,7 @@
 base_sources = files(
   'assert.c',
   'child.c',
+  'child_uv.c',
   'clock.c',
   'cut.c',
   'encoding.c',
@@ -16,6 +17,7 @@ base_sources = files(
   'strbuf.c',
   'theirs.c',
 )
+# Only programs that use child_uv.h have to link libuv.
 base_lib = static_library('holdfast-base', base_sources, include_directories: includes,
-  implicit_include_directories: false)
+  implicit_include_directories: false, dependencies: uv.partial_dependency(compile_args: true))
 base = declare_dependency(link_with: base_lib, include_directories: includes)
