@@ -123,6 +123,21 @@ class Lint(unittest.TestCase):
         self.write("tools/lint-before", "old/earlier.py\ntools/lint\n")
         self.assert_says("before: ok", *NO_PYTHON, *NO_JAVASCRIPT)
 
+    def test_follow_moves(self):
+        """A moved file stays exempt; a new file that takes the name of a deleted one does not."""
+        self.write("old/deleted.py", GREETING)
+        listed = self.write("tools/lint-before", "# old\nold/before.py\nold/deleted.py\ntools/lint\n")
+        self.git("add", ".")
+        self.git("-c", "user.name=test", "-c", "user.email=test@example.org", "commit", "-m", "start")
+        self.write("new/deleted.py", "import os\n")
+        self.git("mv", "old/before.py", "new/renamed.py")
+        self.git("rm", "old/deleted.py")
+        self.git("add", ".")
+        subprocess.run(["tools/lint", "--follow-moves"], cwd=self.tree, check=True)
+        self.assertEqual(listed.read_text(), "# old\nnew/renamed.py\ntools/lint\n")
+        self.assert_says("before: ok", "python_lint: wrong", r"  new/deleted\.py:1: F401",
+                         "python_types: ok", *NO_JAVASCRIPT)
+
     def test_the_list_lets_no_new_file_through(self):
         """Not one with the name of an old one that is still there, and not by a line more."""
         self.write("new/before.py", "import os\n")
