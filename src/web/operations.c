@@ -35,17 +35,16 @@ static void add_set(struct hf_web_operation *operation, unsigned set)
 static struct hf_web_operation of_verb(enum hf_control_verb verb)
 {
     const struct hf_control_verb_row *row = &hf_control_verbs[verb];
-    bool judged = row->may & HF_GIVEN(OVERRIDE_SURVIVE) || verb == HF_CONTROL_RESUME;
     struct hf_web_operation operation = {.word = row->word,
                                          .text = row->text,
                                          .role =
                                              verb == HF_CONTROL_LOGIN ? HF_ROLE_NONE : row->role,
                                          .reads = row->effect == HF_VERB_READS,
-                                         .way = judged ? HF_WEB_JUDGES : HF_WEB_SOCKET};
+                                         .way = row->planned ? HF_WEB_JUDGES : HF_WEB_SOCKET};
     add_set(&operation, row->must);
     operation.required = operation.count;
-    add_set(&operation, row->may | (judged ? HF_GIVEN(DRY_RUN) : 0));
-    if (judged)
+    add_set(&operation, row->may | (row->planned ? HF_GIVEN(DRY_RUN) : 0));
+    if (row->planned)
         add(&operation, &yes);
     if (verb == HF_CONTROL_APPLY)
         add(&operation, &edits);

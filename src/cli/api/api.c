@@ -12,17 +12,6 @@
 
 #define LONG_MS 120000 /* of what waits for all nodes */
 
-static const char *const judged[] = {"move",   "online", "offline", "drain",
-                                     "resume", "remove", "apply",   NULL};
-static const char *const slow[] = {"facts", "trial", "renew-key", "remove", "test-alerts", NULL};
-
-static bool is_one_of(const json_t *request, const char *const *verbs)
-{
-    while (*verbs && strcmp(*verbs, hf_json_str(request, "verb")) != 0)
-        verbs++;
-    return *verbs != NULL;
-}
-
 json_t *hf_api_no_memory(void)
 {
     return hf_control_error("out-of-memory", "out of memory", NULL);
@@ -47,7 +36,8 @@ static int wait_ms(const json_t *request)
 {
     if (hf_json_true(request, "follow") || strcmp(hf_json_str(request, "verb"), "subscribe") == 0)
         return -1;
-    return is_one_of(request, slow) ? LONG_MS : HF_CLIENT_WAIT_MS;
+    const struct hf_control_verb_row *row = hf_control_verb_find(hf_json_str(request, "verb"));
+    return row && row->slow ? LONG_MS : HF_CLIENT_WAIT_MS;
 }
 
 /* The first line of the text says what is wrong, the others what to do. */
@@ -104,5 +94,6 @@ json_t *hf_api_answer(const json_t *request)
 {
     if (strcmp(hf_json_str(request, "verb"), "plan") == 0)
         return hf_api_plan(request);
-    return is_one_of(request, judged) ? hf_api_action(request) : hf_api_pass(request);
+    const struct hf_control_verb_row *row = hf_control_verb_find(hf_json_str(request, "verb"));
+    return row && row->planned ? hf_api_action(request) : hf_api_pass(request);
 }

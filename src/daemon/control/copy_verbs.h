@@ -6,7 +6,7 @@
 
 static inline bool hf_is_copy_verb(enum hf_control_verb verb)
 {
-    return verb == HF_CONTROL_PROMOTE || verb == HF_CONTROL_DEMOTE || verb == HF_CONTROL_RECOPY;
+    return hf_control_verbs[verb].replication;
 }
 
 /* The answer to a request that is not for the core: a dry run, or a refusal. NULL: it is, with

@@ -29,7 +29,7 @@ void hf_control_follow_begin(struct hf_control_follow *follow, enum hf_control_v
         follow->generation = state->instances[instance].generation;
         follow->leader = hf_copy_leader(state, instance);
     }
-    if (hf_is_copy_verb(verb) && verb != HF_CONTROL_RECOPY)
+    if (hf_control_verbs[verb].changes_primary)
         follow->carried[follow->leader / 64] |= 1ull << (follow->leader % 64);
     for (uint16_t i = 0; verb == HF_CONTROL_DRAIN && i < HF_INSTANCES_MAX; i++)
         if (state->spec.instances[i].name[0] && state->instances[i].owner == node)
@@ -233,54 +233,19 @@ static json_t *end_of_resume(const struct hf_control_follow *follow, const struc
 static json_t *end_of(const struct hf_control_follow *follow, const struct hf_status_input *input)
 {
     const struct hf_state *state = input->state;
-    switch (follow->verb) {
-    case HF_CONTROL_MOVE:
+    if (follow->verb == HF_CONTROL_MOVE)
         return end_of_move(follow, state);
-    case HF_CONTROL_ONLINE:
+    if (follow->verb == HF_CONTROL_ONLINE)
         return hf_stale_annotate(state, follow->instance, follow->generation,
                                  end_of_online(follow, state));
-    case HF_CONTROL_OFFLINE:
+    if (follow->verb == HF_CONTROL_OFFLINE)
         return end_of_offline(follow, state);
-    case HF_CONTROL_DRAIN:
+    if (follow->verb == HF_CONTROL_DRAIN)
         return end_of_drain(follow, input);
-    case HF_CONTROL_RESUME:
+    if (follow->verb == HF_CONTROL_RESUME)
         return end_of_resume(follow, state);
-    case HF_CONTROL_PROMOTE:
-    case HF_CONTROL_DEMOTE:
-    case HF_CONTROL_RECOPY:
+    if (hf_is_copy_verb(follow->verb))
         return hf_copy_verb_end(follow, state);
-    case HF_CONTROL_STATUS:
-    case HF_CONTROL_SUBSCRIBE:
-    case HF_CONTROL_WHY:
-    case HF_CONTROL_HISTORY:
-    case HF_CONTROL_DEMAND:
-    case HF_CONTROL_EXPORT:
-    case HF_CONTROL_FACTS:
-    case HF_CONTROL_TRIAL:
-    case HF_CONTROL_VERSIONS:
-    case HF_CONTROL_REMOVE:
-    case HF_CONTROL_APPLY:
-    case HF_CONTROL_TOKEN:
-    case HF_CONTROL_CONFIRM_FENCED:
-    case HF_CONTROL_RENEW_KEY:
-    case HF_CONTROL_SERVING:
-    case HF_CONTROL_WEB_LINK:
-    case HF_CONTROL_WEB_TOKEN:
-    case HF_CONTROL_LOGIN:
-    case HF_CONTROL_SESSION:
-    case HF_CONTROL_LOGOUT:
-    case HF_CONTROL_ALERTS:
-    case HF_CONTROL_MARK:
-    case HF_CONTROL_MARKS:
-    case HF_CONTROL_TEST_ALERTS:
-    case HF_CONTROL_PATCH:
-    case HF_CONTROL_PATCH_START:
-    case HF_CONTROL_PATCH_PAUSE:
-    case HF_CONTROL_PATCH_RESUME:
-    case HF_CONTROL_PATCH_ABORT:
-    case HF_CONTROL_VERBS:
-        break;
-    }
     return hf_control_ok(NULL);
 }
 

@@ -39,13 +39,11 @@ static int refuse_verb(const char *given, struct hf_error *error)
 static int find_verb(const json_t *json, enum hf_control_verb *ret, struct hf_error *error)
 {
     const char *word = json_string_value(json_object_get(json, "verb"));
-    for (int i = 0; word && i < HF_CONTROL_VERBS; i++) {
-        if (strcmp(word, hf_control_verbs[i].word) == 0) {
-            *ret = (enum hf_control_verb)i;
-            return 0;
-        }
-    }
-    return refuse_verb(word, error);
+    const struct hf_control_verb_row *row = word ? hf_control_verb_find(word) : NULL;
+    if (!row)
+        return refuse_verb(word, error);
+    *ret = (enum hf_control_verb)(row - hf_control_verbs);
+    return 0;
 }
 
 /* A name goes into messages and file names: printable, no blanks, bounded. */

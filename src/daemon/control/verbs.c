@@ -1,5 +1,8 @@
 #include "daemon/control/verbs.h"
 
+#include <string.h>
+
+#include "core/event.h"
 #include "core/limits.h"
 
 const struct hf_control_field_row hf_control_fields[HF_CONTROL_FIELDS] = {
@@ -62,98 +65,16 @@ const struct hf_control_field_row hf_control_fields[HF_CONTROL_FIELDS] = {
 #define ADMITTED (WAITING | HF_GIVEN(OVERRIDE_SURVIVE)) /* cli/plan/admit.h */
 
 const struct hf_control_verb_row hf_control_verbs[HF_CONTROL_VERBS] = {
-    [HF_CONTROL_STATUS] = {"status", HF_ROLE_VIEW, HF_VERB_READS, 0, 0,
-                           "Show the status of the cluster, its nodes and its instances"},
-    [HF_CONTROL_SUBSCRIBE] = {"subscribe", HF_ROLE_VIEW, HF_VERB_OF_SOCKET, 0, HF_GIVEN(INSTANCE),
-                              "Stream changes as they happen"},
-    [HF_CONTROL_WHY] = {"why", HF_ROLE_VIEW, HF_VERB_READS, HF_GIVEN(INSTANCE), 0,
-                        "Explain the state and placement of an instance"},
-    [HF_CONTROL_HISTORY] = {"history", HF_ROLE_VIEW, HF_VERB_READS, 0,
-                            HF_GIVEN(INSTANCE) | HF_GIVEN(COUNT),
-                            "List cluster decisions and who requested them"},
-    [HF_CONTROL_DEMAND] = {"demand", HF_ROLE_VIEW, HF_VERB_READS, 0,
-                           HF_GIVEN(INSTANCE) | HF_GIVEN(COUNT) | HF_GIVEN(PER),
-                           "Show the resource usage of instances, as measured on this node"},
-    [HF_CONTROL_EXPORT] = {"export", HF_ROLE_VIEW, HF_VERB_READS, 0,
-                           HF_GIVEN(VERSION) | HF_GIVEN(FOR_NOW) | HF_GIVEN(NODE),
-                           "Export the configuration as a file"},
-    [HF_CONTROL_VERSIONS] = {"versions", HF_ROLE_VIEW, HF_VERB_READS, 0, HF_GIVEN(COUNT),
-                             "List configuration versions"},
-    [HF_CONTROL_APPLY] = {"apply", HF_ROLE_ADMINISTER, HF_VERB_ACTS, HF_GIVEN(TEXT),
-                          HF_GIVEN(FILE_NAME) | HF_GIVEN(DRY_RUN) | HF_GIVEN(FORCE) |
-                              HF_GIVEN(OVERRIDE_SURVIVE),
-                          "Apply a configuration file"},
-    [HF_CONTROL_TOKEN] = {"token", HF_ROLE_ADMINISTER, HF_VERB_ACTS, 0,
-                          HF_GIVEN(NODE) | HF_GIVEN(TTL_S) | HF_GIVEN(PUBLIC),
-                          "Create a join token for one node"},
-    [HF_CONTROL_RENEW_KEY] = {"renew-key", HF_ROLE_ADMINISTER, HF_VERB_ACTS, 0, 0,
-                              "Replace the cluster key and end all web sessions"},
-    [HF_CONTROL_MOVE] = {"move", HF_ROLE_OPERATE, HF_VERB_ACTS, HF_GIVEN(INSTANCE),
-                         HF_GIVEN(NODE) | ADMITTED | HF_GIVEN(ANYWAY),
-                         "Move an instance to another node"},
-    [HF_CONTROL_ONLINE] = {"online", HF_ROLE_OPERATE, HF_VERB_ACTS, HF_GIVEN(INSTANCE),
-                           ADMITTED | HF_GIVEN(REFUSE_OLDER), "Start an instance"},
-    [HF_CONTROL_OFFLINE] = {"offline", HF_ROLE_OPERATE, HF_VERB_ACTS, HF_GIVEN(INSTANCE), ADMITTED,
-                            "Stop an instance and keep it stopped"},
-    [HF_CONTROL_DRAIN] = {"drain", HF_ROLE_OPERATE, HF_VERB_ACTS, HF_GIVEN(NODE),
-                          ADMITTED | HF_GIVEN(ANYWAY),
-                          "Move all instances off a node and keep it empty"},
-    [HF_CONTROL_RESUME] = {"resume", HF_ROLE_OPERATE, HF_VERB_ACTS, HF_GIVEN(NODE),
-                           WAITING | HF_GIVEN(ANYWAY), "Return a node to service"},
-    [HF_CONTROL_PROMOTE] =
-        {"promote", HF_ROLE_OPERATE, HF_VERB_ACTS, HF_GIVEN(INSTANCE),
-         WAITING | HF_GIVEN(DRY_RUN) | HF_GIVEN(LOSE) | HF_GIVEN(ANYWAY),
-         "Promote a replica to primary; accepting data loss requires the administer role"},
-    [HF_CONTROL_DEMOTE] = {"demote", HF_ROLE_OPERATE, HF_VERB_ACTS, HF_GIVEN(INSTANCE),
-                           WAITING | HF_GIVEN(DRY_RUN) | HF_GIVEN(ANYWAY),
-                           "Make this site a replica of the other site"},
-    [HF_CONTROL_RECOPY] = {"recopy", HF_ROLE_ADMINISTER, HF_VERB_ACTS, HF_GIVEN(INSTANCE),
-                           WAITING | HF_GIVEN(DRY_RUN) | HF_GIVEN(LOSE),
-                           "Discard the data of a replica and rebuild it"},
-    [HF_CONTROL_FACTS] = {"facts", HF_ROLE_OPERATE, HF_VERB_ACTS, 0,
-                          HF_GIVEN(TEXT) | HF_GIVEN(STORAGE_ONLY),
-                          "Collect the data for holdfast validate from all nodes"},
-    [HF_CONTROL_TRIAL] = {"trial", HF_ROLE_ADMINISTER, HF_VERB_ACTS, HF_GIVEN(INSTANCE), 0,
-                          "Test persistent reservations on an instance's disks"},
-    [HF_CONTROL_REMOVE] = {"remove", HF_ROLE_ADMINISTER, HF_VERB_ACTS, HF_GIVEN(NODE),
-                           HF_GIVEN(FORCE) | HF_GIVEN(OVERRIDE_SURVIVE),
-                           "Remove a node from the cluster"},
-    [HF_CONTROL_CONFIRM_FENCED] = {"confirm-fenced", HF_ROLE_ADMINISTER, HF_VERB_ACTS,
-                                   HF_GIVEN(NODE), HF_GIVEN(FORCE),
-                                   "Confirm that a lost node is powered off"},
-    [HF_CONTROL_PATCH] = {"patch", HF_ROLE_VIEW, HF_VERB_READS, 0, HF_GIVEN(DRY_RUN),
-                          "Show the progress and results of the latest patch run"},
-    [HF_CONTROL_PATCH_START] = {"patch-start", HF_ROLE_ADMINISTER, HF_VERB_ACTS, 0,
-                                HF_GIVEN(COMMANDS) | HF_GIVEN(REBOOT) | HF_GIVEN(WINDOW) |
-                                    HF_GIVEN(DESPITE) | HF_GIVEN(REBOOT_S) | HF_GIVEN(UPDATE_S) |
-                                    HF_GIVEN(ANYWAY),
-                                "Update all nodes, one at a time"},
-    [HF_CONTROL_PATCH_PAUSE] = {"patch-pause", HF_ROLE_OPERATE, HF_VERB_ACTS, 0, 0,
-                                "Pause the patch run before the next node"},
-    [HF_CONTROL_PATCH_RESUME] = {"patch-resume", HF_ROLE_ADMINISTER, HF_VERB_ACTS, 0,
-                                 HF_GIVEN(DESPITE) | HF_GIVEN(ANYWAY),
-                                 "Resume a paused or failed patch run"},
-    [HF_CONTROL_PATCH_ABORT] = {"patch-abort", HF_ROLE_OPERATE, HF_VERB_ACTS, 0, 0,
-                                "Abort the patch run"},
-    [HF_CONTROL_SERVING] = {"serving", HF_ROLE_VIEW, HF_VERB_READS, 0, 0,
-                            "List the instances that the responding node is running"},
-    [HF_CONTROL_WEB_LINK] = {"web-link", HF_ROLE_VIEW, HF_VERB_OF_SOCKET, 0,
-                             HF_GIVEN(LASTS_S) | HF_GIVEN(ROLE), "Create a single-use login token"},
-    [HF_CONTROL_WEB_TOKEN] = {"web-token", HF_ROLE_VIEW, HF_VERB_OF_SOCKET, 0,
-                              HF_GIVEN(LASTS_S) | HF_GIVEN(ROLE), "Create an API session token"},
-    [HF_CONTROL_LOGIN] = {"login", HF_ROLE_VIEW, HF_VERB_ACTS, HF_GIVEN(TOKEN), 0,
-                          "Exchange a login token for a session"},
-    [HF_CONTROL_SESSION] = {"session", HF_ROLE_VIEW, HF_VERB_OF_SOCKET, HF_GIVEN(TOKEN), 0,
-                            "Authenticate this connection with a session token"},
-    [HF_CONTROL_LOGOUT] = {"logout", HF_ROLE_VIEW, HF_VERB_ACTS, 0,
-                           HF_GIVEN(TOKEN) | HF_GIVEN(USER) | HF_GIVEN(ALL),
-                           "End a session on all nodes"},
-    [HF_CONTROL_MARK] = {"mark", HF_ROLE_OPERATE, HF_VERB_ACTS, HF_GIVEN(MARK), HF_GIVEN(ONLY),
-                         "Create a consistent restore point across all archived instances"},
-    [HF_CONTROL_MARKS] = {"marks", HF_ROLE_VIEW, HF_VERB_READS, 0, HF_GIVEN(MARK) | HF_GIVEN(COUNT),
-                          "List restore points and the backups that they need"},
-    [HF_CONTROL_ALERTS] = {"alerts", HF_ROLE_VIEW, HF_VERB_READS, 0, 0,
-                           "List open incidents and queued alerts"},
-    [HF_CONTROL_TEST_ALERTS] = {"test-alerts", HF_ROLE_OPERATE, HF_VERB_ACTS, 0, 0,
-                                "Send a test alert from this node through each configured channel"},
+#define VERB(id, name, role, effect, ...)                                                          \
+    {name, HF_ROLE_##role, HF_VERB_##effect, .text = __VA_ARGS__},
+#include "daemon/control/verbs.def"
+#undef VERB
 };
+
+const struct hf_control_verb_row *hf_control_verb_find(const char *word)
+{
+    for (unsigned v = 0; v < HF_CONTROL_VERBS; v++)
+        if (strcmp(word, hf_control_verbs[v].word) == 0)
+            return &hf_control_verbs[v];
+    return NULL;
+}

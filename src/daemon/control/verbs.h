@@ -11,43 +11,9 @@
 #include "daemon/control/roles.h"
 
 enum hf_control_verb {
-    HF_CONTROL_STATUS,
-    HF_CONTROL_SUBSCRIBE,
-    HF_CONTROL_WHY,
-    HF_CONTROL_HISTORY,
-    HF_CONTROL_DEMAND,
-    HF_CONTROL_EXPORT,
-    HF_CONTROL_APPLY,
-    HF_CONTROL_TOKEN,
-    HF_CONTROL_MOVE,
-    HF_CONTROL_ONLINE,
-    HF_CONTROL_OFFLINE,
-    HF_CONTROL_DRAIN,
-    HF_CONTROL_RESUME,
-    HF_CONTROL_CONFIRM_FENCED,
-    HF_CONTROL_FACTS,
-    HF_CONTROL_TRIAL,
-    HF_CONTROL_VERSIONS,
-    HF_CONTROL_REMOVE,
-    HF_CONTROL_RENEW_KEY,
-    HF_CONTROL_SERVING,
-    HF_CONTROL_WEB_LINK,
-    HF_CONTROL_WEB_TOKEN,
-    HF_CONTROL_LOGIN,
-    HF_CONTROL_SESSION,
-    HF_CONTROL_LOGOUT,
-    HF_CONTROL_ALERTS,
-    HF_CONTROL_TEST_ALERTS,
-    HF_CONTROL_PATCH,
-    HF_CONTROL_PATCH_START,
-    HF_CONTROL_PATCH_PAUSE,
-    HF_CONTROL_PATCH_RESUME,
-    HF_CONTROL_PATCH_ABORT,
-    HF_CONTROL_MARK,
-    HF_CONTROL_MARKS,
-    HF_CONTROL_PROMOTE,
-    HF_CONTROL_DEMOTE,
-    HF_CONTROL_RECOPY,
+#define VERB(id, ...) HF_CONTROL_##id,
+#include "daemon/control/verbs.def"
+#undef VERB
     HF_CONTROL_VERBS
 };
 
@@ -112,9 +78,18 @@ struct hf_control_verb_row {
     enum hf_control_effect effect;
     unsigned must, may; /* sets of fields; the verb itself is understood */
     const char *text;
+    uint8_t core_verb;    /* the enum hf_verb that it submits to the core, or HF_VERB_NONE */
+    bool planned;         /* the API computes its effect on fault tolerance first (cli/api) */
+    bool slow;            /* it waits for other nodes or services, so the API allows more time */
+    bool replication;     /* copy_verbs.c checks it and decides when it has finished */
+    bool changes_primary; /* it also affects the primary of the named instance */
+    bool stops_instance;  /* it always stops the named instance */
 };
 
 extern const struct hf_control_field_row hf_control_fields[HF_CONTROL_FIELDS];
 extern const struct hf_control_verb_row hf_control_verbs[HF_CONTROL_VERBS];
+
+/* Returns NULL if no command has this name. */
+const struct hf_control_verb_row *hf_control_verb_find(const char *word);
 
 #endif
