@@ -247,7 +247,7 @@ def main(tables, prose_folder, guide, folder, *wanted):
     if set(made) != set(wanted):
         odd = sorted(set(made) ^ set(wanted))
         sys.exit(f"man.py: pages/meson.build and the command table differ: {', '.join(odd)}\n"
-                 "  Add the command to pages/meson.build and write prose/COMMAND.txt.")
+                 '  Each row of src/cli/verbs.def must start a line with VERB("NAME".')
     for name, page in made.items():
         (Path(folder) / name).write_text(page.text(), encoding="utf-8")
 

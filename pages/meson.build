@@ -5,10 +5,12 @@ tables_program = executable('holdfast-tables', 'tables.c', include_directories: 
 tables = custom_target('tables', output: 'tables.json', capture: true,
   command: tables_program)
 
-verbs = ['status', 'why', 'history', 'demand', 'move', 'online', 'offline', 'drain', 'resume', 'apply', 'export', 'sample',
-  'config', 'import', 'databases', 'disks', 'setup', 'init', 'node', 'token', 'key', 'web', 'join', 'confirm-fenced', 'force-quorum', 'upgrade-check', 'patch', 'drill', 'replay', 'inspect', 'validate', 'plan', 'place',
-  'mark', 'marks', 'restore',
-  'promote', 'demote', 'recopy', 'switchover', 'reinit', 'alerts', 'api', 'help', 'version']
+verbs = []
+foreach line : import('fs').read('../src/cli/verbs.def').split('\n')
+  if line.startswith('VERB(')
+    verbs += line.split('"')[1]
+  endif
+endforeach
 pages = ['holdfast.1']
 folders = ['man1']
 prose = files('prose/holdfast.txt', 'prose/holdfastd.txt', 'prose/holdfast-web.txt', 'prose/cluster.yaml.txt')

@@ -43,57 +43,12 @@ static int elsewhere(int argc, char **argv)
     return HF_EXIT_REFUSED;
 }
 
-int verb_disks(int argc, char **argv)
-{
-    return elsewhere(argc, argv);
-}
-
-int verb_drill(int argc, char **argv)
-{
-    return elsewhere(argc, argv);
-}
-
-int verb_force_quorum(int argc, char **argv)
-{
-    return elsewhere(argc, argv);
-}
-
-int verb_import(int argc, char **argv)
-{
-    return elsewhere(argc, argv);
-}
-
-int verb_inspect(int argc, char **argv)
-{
-    return elsewhere(argc, argv);
-}
-
-int verb_join(int argc, char **argv)
-{
-    return elsewhere(argc, argv);
-}
-
-int verb_mark(int argc, char **argv)
-{
-    return elsewhere(argc, argv);
-}
-
-int verb_marks(int argc, char **argv)
-{
-    return elsewhere(argc, argv);
-}
-
-int verb_restore(int argc, char **argv)
-{
-    return elsewhere(argc, argv);
-}
-
-int verb_setup(int argc, char **argv)
-{
-    return elsewhere(argc, argv);
-}
-
-int verb_validate(int argc, char **argv)
-{
-    return elsewhere(argc, argv);
-}
+/* These definitions keep the linker from taking the real functions out of the library. */
+#define IN_MAIN(function)
+#define IN_ALL(function)                                                                           \
+    int function(int argc, char **argv)                                                            \
+    {                                                                                              \
+        return elsewhere(argc, argv);                                                              \
+    }
+#define VERB(name, function, program, ...) IN_##program(function)
+#include "cli/verbs.def"

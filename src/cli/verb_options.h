@@ -1,4 +1,4 @@
-/* verb_options.h - help for the options that several commands share. Only verbs.c includes it. */
+/* verb_options.h - help for the options that several commands in verbs.def share. */
 #ifndef HF_CLI_VERB_OPTIONS_H
 #define HF_CLI_VERB_OPTIONS_H
 

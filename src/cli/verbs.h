@@ -61,49 +61,8 @@ const char *hf_verb_examples(const char *name);
 /* Appends what `holdfast help VERB` says. */
 void hf_verb_help(const struct hf_verb *verb, struct hf_strbuf *out);
 
-int verb_api(int argc, char **argv);
-int verb_alerts(int argc, char **argv);
-int verb_config(int argc, char **argv);
-int verb_databases(int argc, char **argv);
-int verb_disks(int argc, char **argv);
-int verb_import(int argc, char **argv);
-int verb_init(int argc, char **argv);
-int verb_join(int argc, char **argv);
-int verb_patch(int argc, char **argv);
-int verb_mark(int argc, char **argv);
-int verb_marks(int argc, char **argv);
-int verb_restore(int argc, char **argv);
-int verb_place(int argc, char **argv);
-int verb_plan(int argc, char **argv);
-int verb_validate(int argc, char **argv);
-int verb_node(int argc, char **argv);
-int verb_key(int argc, char **argv);
-int verb_web(int argc, char **argv);
-int verb_token(int argc, char **argv);
-int verb_apply(int argc, char **argv);
-int verb_export(int argc, char **argv);
-int verb_sample(int argc, char **argv);
-int verb_setup(int argc, char **argv);
-int verb_upgrade_check(int argc, char **argv);
-int verb_status(int argc, char **argv);
-int verb_move(int argc, char **argv);
-int verb_switchover(int argc, char **argv);
-int verb_online(int argc, char **argv);
-int verb_offline(int argc, char **argv);
-int verb_promote(int argc, char **argv);
-int verb_demote(int argc, char **argv);
-int verb_recopy(int argc, char **argv);
-int verb_drain(int argc, char **argv);
-int verb_resume(int argc, char **argv);
-int verb_history(int argc, char **argv);
-int verb_demand(int argc, char **argv);
-int verb_why(int argc, char **argv);
-int verb_confirm_fenced(int argc, char **argv);
-int verb_force_quorum(int argc, char **argv);
-int verb_drill(int argc, char **argv);
-int verb_replay(int argc, char **argv);
-int verb_inspect(int argc, char **argv);
-int verb_help(int argc, char **argv);
-int verb_version(int argc, char **argv);
+#define VERB(name, function, ...) int function(int argc, char **argv);
+#include "cli/verbs.def"
+#undef VERB
 
 #endif

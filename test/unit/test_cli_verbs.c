@@ -20,69 +20,28 @@
 #include "cli/plan/admit.h"
 #include "cli/verbs.h"
 
-/* Verbs of other files; the table refers to them. */
-#define VERB(name)                                                                                 \
-    int name(int argc, char **argv)                                                                \
-    {                                                                                              \
-        (void)argc;                                                                                \
-        (void)argv;                                                                                \
-        return 0;                                                                                  \
-    }                                                                                              \
-    struct stand_in
-VERB(verb_api);
-VERB(verb_config);
-VERB(verb_databases);
-VERB(verb_disks);
-VERB(verb_drill);
-VERB(verb_force_quorum);
-VERB(verb_import);
-VERB(verb_init);
-VERB(verb_join);
-VERB(verb_patch);
-VERB(verb_mark);
-VERB(verb_marks);
-VERB(verb_restore);
-VERB(verb_place);
-VERB(verb_plan);
-VERB(verb_replay);
-VERB(verb_sample);
-VERB(verb_setup);
-VERB(verb_upgrade_check);
-VERB(verb_validate);
-
-#define INSPECTS(name)                                                                             \
-    int name(const char *what)                                                                     \
-    {                                                                                              \
-        (void)what;                                                                                \
-        return 0;                                                                                  \
-    }                                                                                              \
-    struct stand_in
-INSPECTS(hf_inspect_facts);
-INSPECTS(hf_inspect_settings);
-INSPECTS(hf_inspect_trial);
-INSPECTS(hf_inspect_network_names);
-
-int hf_admit(const char *verb, const struct hf_options *options)
+/* The linker substitutes these for the admission checks, which have their own tests. */
+int __wrap_hf_admit(const char *verb, const struct hf_options *options)
 {
     (void)verb;
     (void)options;
     return HF_EXIT_OK;
 }
 
-void hf_settings_tell(const char *verb, const char *text, size_t length)
+void __wrap_hf_settings_tell(const char *verb, const char *text, size_t length)
 {
     (void)verb, (void)text, (void)length;
 }
 
 /* As the engines say it of a text that has this. */
-int hf_settings_try(const char *verb, const char *text, size_t length)
+int __wrap_hf_settings_try(const char *verb, const char *text, size_t length)
 {
     (void)verb;
     return memmem(text, length, "shared_bufers", 13) ? HF_EXIT_FILE : HF_EXIT_OK;
 }
 
-int hf_admit_file(const char *verb, const char *name, const struct hf_options *options,
-                  const char *text, size_t length, json_t **ret_json)
+int __wrap_hf_admit_file(const char *verb, const char *name, const struct hf_options *options,
+                         const char *text, size_t length, json_t **ret_json)
 {
     (void)verb;
     (void)name;
@@ -93,10 +52,10 @@ int hf_admit_file(const char *verb, const char *name, const struct hf_options *o
     return HF_EXIT_OK;
 }
 
-int hf_admit_file_alone(const struct hf_options *options, const char *text, size_t length,
-                        json_t **ret_json)
+int __wrap_hf_admit_file_alone(const struct hf_options *options, const char *text, size_t length,
+                               json_t **ret_json)
 {
-    return hf_admit_file("apply", "", options, text, length, ret_json);
+    return __wrap_hf_admit_file("apply", "", options, text, length, ret_json);
 }
 
 struct said {
