@@ -240,9 +240,11 @@ alerts_world_test = executable('test_alerts_world', 'unit/test_alerts_world.c', 
   dependencies: [base, jansson, cmocka])
 test('test_alerts_world', alerts_world_test, timeout: 300)
 
-# Stands in for the verbs of other rooms.
-cli_only = executable('test_cli_verbs', 'unit/test_cli_verbs.c', cli_verbs_sources,
-  include_directories: includes, c_args: '-Wno-conversion', dependencies: [roles, web_address, core, jansson, cmocka])
+# The commands against a scripted daemon, without the admission checks.
+cli_only = executable('test_cli_verbs', 'unit/test_cli_verbs.c',
+  link_args: ['-Wl,--wrap=hf_admit,--wrap=hf_admit_file,--wrap=hf_admit_file_alone',
+    '-Wl,--wrap=hf_settings_tell,--wrap=hf_settings_try'],
+  include_directories: includes, c_args: '-Wno-conversion', dependencies: [cli, cmocka])
 test('test_cli_verbs', cli_only, workdir: meson.project_source_root())
 
 # Logs of a failover in the simulated world, replayed, cut off, damaged.

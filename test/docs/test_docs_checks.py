@@ -76,11 +76,11 @@ instances:
 | --- | --- |
 | `mtu`, `link` | they are alike |
 """,
-    "src/cli/verbs/verbs.c": """
+    "src/cli/verbs.def": """
 #define FORCE { \\
         "--force", "-f", NULL, "anyway"}
-    {.name = "move", .options = OPTIONS(FORCE)},
-    {.name = "help"},
+    VERB("move", .options = OPTIONS(FORCE))
+    VERB("help")
 """,
     "src/cli/exits.h": '    X(OK, 0, "done") \\\n    X(DRILL_FAILED, 12, "not")\n',
     "src/cli/verb_move.c": "",
@@ -148,8 +148,8 @@ class Checks(unittest.TestCase):
             "docs/reference/exit-codes.md has exit code 0 twice"]})
 
     def test_verb_not_told(self):
-        self.change("src/cli/verbs/verbs.c", '{.name = "help"},',
-                    '{.name = "help"}, {.name = "why"}, {"--all", 0},')
+        self.change("src/cli/verbs.def", 'VERB("help")',
+                    'VERB("help") VERB("why") {"--all", 0},')
         self.assertEqual(self.wrong(), {"verbs_told": [
             "docs/reference/commands.md does not have --all", "docs/reference/commands.md does not have why"]})
 

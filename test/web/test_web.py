@@ -207,8 +207,8 @@ class Api(WebTest):
         self.start()
         described = self.ask("/api/v1/openapi.json", session=None).json
         jsonschema.Draft4Validator(json.loads(SCHEMA.read_text())).validate(described)
-        table = (REPOSITORY / "src/daemon/control/verbs.c").read_text()
-        verbs = set(re.findall(r'\{"([a-z-]+)",\s+HF_ROLE_\w+,\s+HF_VERB_(?:READS|ACTS)', table))
+        table = (REPOSITORY / "src/daemon/control/verbs.def").read_text()
+        verbs = set(re.findall(r'VERB\(\w+, "([a-z-]+)", \w+, (?:READS|ACTS)', table))
         self.assertEqual({path[1:] for path in described["paths"]}, verbs | {"plan", "events", "peers"})
         for path, methods in described["paths"].items():
             for method in ("get", "post"):
