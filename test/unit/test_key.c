@@ -13,8 +13,8 @@
 
 #include <cmocka.h>
 
-#include "daemon/key/files.h"
-#include "daemon/key/seal.h"
+#include "daemon/modules/key_renewal/files.h"
+#include "daemon/modules/key_renewal/seal.h"
 #include "group/durable_file.h"
 
 #define OLD 1u
@@ -29,7 +29,7 @@ struct world {
     unsigned count, seed;
     enum slip slip;
     struct node {
-        struct hf_key_has has;
+        struct hf_key_set has;
         uint64_t runs, reloaded;
         bool on, cut_off;
     } node[NODES_MAX];
@@ -67,11 +67,11 @@ static void reload(struct world *world, struct node **ring, unsigned count)
             ring[m]->runs = ring[m]->has.in_file;
 }
 
-/* What daemon/renew.c does when that node asks. */
+/* What key_renewal.c does when that node asks. */
 static void turn(struct world *world, unsigned n)
 {
     struct node *ring[NODES_MAX], *asker = &world->node[n];
-    struct hf_key_has has[NODES_MAX];
+    struct hf_key_set has[NODES_MAX];
     unsigned count = ring_of(world, n, ring);
     bool whole = count == world->count;
     if (!asker->on || !asker->has.next)
@@ -86,8 +86,8 @@ static void turn(struct world *world, unsigned n)
     }
     for (unsigned m = 0; m < count; m++)
         has[m] = ring[m]->has;
-    struct hf_key_verdict verdict =
-        hf_key_judge(has, count, whole || world->slip == GOES_ON_UNSURE);
+    struct hf_key_choice verdict =
+        hf_key_choose(has, count, whole || world->slip == GOES_ON_UNSURE);
     bool ends = verdict.in_all && asker->reloaded == verdict.key && asker->runs == verdict.key;
     for (unsigned m = 0; verdict.key && !verdict.in_all && m < count; m++) {
         if (lives(world, ring[m]) && ring[m]->has.next)
@@ -102,7 +102,7 @@ static void turn(struct world *world, unsigned n)
     for (unsigned m = 0;
          verdict.key && ends && (whole || world->slip == FORGETS_EARLY) && m < count; m++)
         if (lives(world, ring[m]))
-            ring[m]->has = (struct hf_key_has){.in_file = ring[m]->has.in_file};
+            ring[m]->has = (struct hf_key_set){.in_file = ring[m]->has.in_file};
 }
 
 static void switch_on(struct node *node)
@@ -117,7 +117,7 @@ static void begin(struct world *world)
         struct node *node = &world->node[n];
         *node = (struct node){.has.in_file = OLD, .runs = OLD, .on = true};
         if (lives(world, node) && !chance(world, world->risk)) /* or its disk is full */
-            node->has = (struct hf_key_has){OLD, OLD, NEW, false};
+            node->has = (struct hf_key_set){OLD, OLD, NEW, false};
     }
 }
 
@@ -191,12 +191,12 @@ static void without_a_fault_nobody_is_parted(void **unused)
 
 static void only_its_node_opens_a_box(void **unused)
 {
-    struct hf_key_opener ours, other;
+    struct hf_key_pair ours, other;
     uint8_t key[HF_COROSYNC_KEY_BYTES], opened[HF_COROSYNC_KEY_BYTES];
-    char lock[HF_KEY_LOCK_TEXT], box[HF_KEY_BOX_TEXT];
+    char lock[HF_KEY_PUBLIC_TEXT], box[HF_KEY_BOX_TEXT];
     (void)unused;
     assert_int_equal(hf_corosync_key_make(key), 0);
-    assert_true(hf_key_opener_make(&other, lock) && hf_key_opener_make(&ours, lock));
+    assert_true(hf_key_pair_make(&other, lock) && hf_key_pair_make(&ours, lock));
     assert_true(hf_key_seal(key, lock, box) && hf_key_open(&ours, box, opened));
     assert_memory_equal(key, opened, sizeof(key));
     assert_false(hf_key_open(&other, box, opened));
@@ -209,8 +209,9 @@ static void both_are_kept_until_they_are_forgotten(void **unused)
 {
     char folder[] = "/tmp/hf_key.XXXXXX", path[64];
     uint8_t old[128] = {1}, new[HF_COROSYNC_KEY_BYTES] = {2};
-    uint64_t before = hf_key_print(old, sizeof(old)), next = hf_key_print(new, sizeof(new));
-    struct hf_key_has has;
+    uint64_t before = hf_key_fingerprint(old, sizeof(old)),
+             next = hf_key_fingerprint(new, sizeof(new));
+    struct hf_key_set has;
     (void)unused;
     assert_non_null(mkdtemp(folder));
     (void)snprintf(path, sizeof(path), "%s/authkey", folder);

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "config/config.h"
-#include "daemon/poolers/pauses.h"
+#include "daemon/modules/poolers/record.h"
 #include "daemon/poolers/task.h"
 #include "driver/pooler/inside.h"
 
@@ -90,8 +90,9 @@ static void what_is_held_is_owed_until_it_is_reached(void **unused)
     json_t *none JSON_CLEANUP = json_array();
     json_t *unstated JSON_CLEANUP = hf_pause_released(half, none, 2);
     (void)unused;
-    assert_true(hf_pause_is_owed(half) && !hf_pause_is_open(half) && json_object_get(half, "owed"));
-    assert_false(hf_pause_is_owed(done) || hf_pause_is_owed(unstated));
+    assert_true(hf_pause_needs_resume(half) && !hf_pause_is_open(half) &&
+                json_object_get(half, "owed"));
+    assert_false(hf_pause_needs_resume(done) || hf_pause_needs_resume(unstated));
     assert_true(hf_pause_is_newer(half, begun) && hf_pause_is_newer(done, again));
     assert_false(hf_pause_is_newer(again, done) || hf_pause_is_newer(begun, done));
     assert_true(hf_pause_is_newer(next, done));

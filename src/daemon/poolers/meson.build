@@ -1,5 +1,4 @@
 poolers_sources = files(
-  'pauses.c',
   'task.c',
 )
 poolers_lib = static_library('holdfast-poolers', poolers_sources, include_directories: includes,

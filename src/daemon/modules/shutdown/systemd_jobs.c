@@ -1,4 +1,4 @@
-#include "daemon/orderly_jobs.h"
+#include "daemon/modules/shutdown/systemd_jobs.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -7,7 +7,7 @@ struct job {
     char unit[64], type[24];
 };
 
-/* A line is "NUMBER UNIT TYPE STATE". A longer name is none of ours. */
+/* Parses "NUMBER UNIT TYPE STATE". The units of interest all fit the buffer. */
 static const char *next_job(const char *line, struct job *ret)
 {
     const char *end = strchr(line, '\n');
@@ -19,7 +19,7 @@ static const char *next_job(const char *line, struct job *ret)
     return end ? end + 1 : line + length;
 }
 
-static const char *way_down(const struct job *job)
+static const char *host_action(const struct job *job)
 {
     static const struct {
         const char *unit, *what;
@@ -38,22 +38,22 @@ static const char *way_down(const struct job *job)
     return NULL;
 }
 
-enum hf_orderly_end hf_orderly_end(const char *jobs, const char **ret_what)
+enum hf_shutdown_kind hf_shutdown_kind(const char *jobs, const char **ret_what)
 {
-    enum hf_orderly_end end = HF_ORDERLY_SIGNAL;
+    enum hf_shutdown_kind end = HF_SHUTDOWN_SIGNAL;
     struct job job;
-    *ret_what = HF_ORDERLY_STOPPED;
+    *ret_what = HF_SHUTDOWN_DAEMON_ONLY;
     while (*jobs) {
         jobs = next_job(jobs, &job);
-        const char *what = way_down(&job);
+        const char *what = host_action(&job);
         if (what)
             *ret_what = what;
-        if (strcmp(job.unit, HF_ORDERLY_UNIT) != 0)
+        if (strcmp(job.unit, HF_SHUTDOWN_UNIT) != 0)
             continue;
         if (strcmp(job.type, "stop") == 0)
-            end = HF_ORDERLY_STOP;
+            end = HF_SHUTDOWN_STOP;
         else if (strstr(job.type, "restart"))
-            end = HF_ORDERLY_RESTART;
+            end = HF_SHUTDOWN_RESTART;
     }
     return end;
 }

@@ -1,0 +1,482 @@
+/*
+ * shutdown.c - moves instances away before the daemon stops, and resumes the node at its next
+ * start.
+ *
+ * On SIGTERM, systemd's job list shows whether this is a stop. If so, the node drains itself and
+ * exits once its instances have moved. On a restart, or if systemd does not respond, the daemon
+ * exits immediately and the next one adopts the running servers.
+ *
+ * Without quorum, the core stops the instances (core/local.c). If a resource cannot be stopped, the
+ * daemon exits with the watchdog armed. Each change to the cluster is first recorded on disk
+ * (undo.h), so it is also undone after a crash.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "daemon/modules/alerts/alerts.h"
+#include "daemon/modules/audit/audit.h"
+#include "daemon/modules/node_report/node_report.h"
+#include "daemon/modules/requests/requests.h"
+#include "daemon/modules/restart_check/restart_check.h"
+#include "daemon/modules/shutdown/systemd_jobs.h"
+#include "daemon/modules/shutdown/undo.h"
+#include "daemon/modules/watchdog/watchdog.h"
+#include "daemon/words/json.h"
+#include "driver/engines/service/unit_order.h"
+
+#define ASK_MS 10000u
+#define WRITE_S 10u   /* a stalled system disk must not prevent the handover */
+#define MOVES_S 10u   /* for another node to make room */
+#define ARRIVES_S 60u /* for moved instances to start */
+#define VOTE_S 20u    /* for the other nodes to begin their shutdown too */
+#define UNCLEAN_S 60u /* for resources that failed to stop */
+#define AWAY_S 5u     /* without membership; longer than a ring change */
+#define IDLE_S 120u   /* longest wait once nothing runs here */
+#define LIMIT_S 840u  /* less than TimeoutStopSec of the unit */
+
+struct shutdown {
+    struct hf_host *host;
+    struct hf_shutdown_undo undo;
+    char path[HF_PATH_MAX];
+    char by[128];
+    struct hf_task *systemctl;
+    unsigned writes, writing_s; /* unfinished writes of the undo file, and their duration */
+    bool drain_saved, drain_submitted;
+    uint16_t stop_saved; /* instance that is in the file but not yet submitted */
+    bool signalled, active, host_stops;
+    bool busy, refused; /* a request is pending; one was refused since the last tick */
+    bool ever_refused;
+    bool exiting; /* waiting only for alerts to be sent */
+    bool waits_logged;
+    unsigned seconds, stalled_s, away_s, idle_s, unclean_s;
+    uint64_t owned[HF_INSTANCES_MAX / 64]; /* instances that were here when the shutdown began */
+};
+
+static const struct hf_state *state_of(const struct shutdown *shutdown)
+{
+    return hf_core_state(shutdown->host->core);
+}
+
+static uint8_t self_of(const struct shutdown *shutdown)
+{
+    return hf_core_self(shutdown->host->core);
+}
+
+static void schedule(struct hf_host *host);
+
+static void saved(void *user, int rc)
+{
+    struct shutdown *shutdown = user;
+    if (rc < 0)
+        hf_log("cannot write %s: %s; if this node stays drained, run: holdfast resume %s",
+               shutdown->path, uv_strerror(rc), shutdown->host->node.name);
+    shutdown->writes--;
+    schedule(shutdown->host);
+}
+
+static void save_undo(struct shutdown *shutdown)
+{
+    char *text = hf_shutdown_undo_text(&shutdown->undo);
+    shutdown->writes++;
+    hf_host_persist(shutdown->host, shutdown->path, text, 0600, saved, shutdown);
+    free(text);
+}
+
+static void request_ended(struct shutdown *shutdown, bool ok)
+{
+    shutdown->busy = false;
+    shutdown->refused = !ok;
+    shutdown->ever_refused |= !ok;
+}
+
+static void answered(struct hf_host *host, const struct hf_command *command,
+                     const struct hf_action *action)
+{
+    struct shutdown *shutdown = HF_STATE(host, shutdown);
+    hf_audit_decided(host, &action->reason, command->follow.instance, command->after, shutdown->by);
+    request_ended(shutdown, action->ok);
+}
+
+static void submit(struct shutdown *shutdown, enum hf_verb verb, uint16_t instance)
+{
+    struct hf_command *command = hf_command_new(shutdown->host, 0);
+    if (!command) {
+        request_ended(shutdown, false);
+        return;
+    }
+    uint8_t node = instance == HF_INSTANCE_NONE ? self_of(shutdown) : HF_NODE_NONE;
+    struct hf_event_request request = {
+        .verb = (uint8_t)verb, .force = true, .instance = instance, .node = node};
+    command->answered = answered;
+    command->follow.instance = instance;
+    shutdown->busy = true;
+    hf_command_submit(shutdown->host, command, &request);
+}
+
+static void explain(struct shutdown *shutdown, const char *when)
+{
+    const char *what = shutdown->undo.what[0] ? shutdown->undo.what : HF_SHUTDOWN_DAEMON_ONLY;
+    (void)snprintf(shutdown->by, sizeof(shutdown->by), "%s %s %s", when, what,
+                   shutdown->host->node.name);
+}
+
+enum held { HELD_NOTHING, HELD_UNCLEAN, HELD_SOMETHING };
+
+/* An instance that was not inspected might be here. With a hung disk, that never changes. */
+static enum held held(const struct shutdown *shutdown)
+{
+    const struct hf_state *state = state_of(shutdown);
+    enum held most = HELD_NOTHING;
+    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
+        struct hf_local_view view;
+        hf_core_local_view(shutdown->host->core, i, &view);
+        bool unknown = state->spec.instances[i].name[0] && !view.inspected;
+        bool here = view.engine_up || view.mounted || view.address_up || view.acquired;
+        if (here && !view.unclean)
+            return HELD_SOMETHING;
+        if (here || unknown)
+            most = HELD_UNCLEAN;
+    }
+    return most;
+}
+
+static void exit_now(struct shutdown *shutdown)
+{
+    hf_restart_check_leave(shutdown->host);
+    hf_watchdog_exit(shutdown->host,
+                     shutdown->active ? "shutdown finished" : "received a stop request");
+    hf_host_stop(shutdown->host);
+}
+
+static void exit_after_alerts(struct shutdown *shutdown)
+{
+    shutdown->exiting = true;
+    if (hf_alerts_leave(shutdown->host))
+        exit_now(shutdown);
+}
+
+/* ---- Handing over ---- */
+
+/* The first call saves the intention. The next one, after the write, submits the request. */
+static void drain(struct shutdown *shutdown)
+{
+    if (shutdown->drain_saved) {
+        shutdown->drain_saved = false;
+        shutdown->drain_submitted = true;
+        submit(shutdown, HF_VERB_DRAIN, HF_INSTANCE_NONE);
+        return;
+    }
+    shutdown->undo.drained = shutdown->drain_saved = true;
+    shutdown->undo.after = state_of(shutdown)->index;
+    save_undo(shutdown);
+}
+
+/* If an administrator made the same change during the write, it must not be undone. */
+static void drop_superseded(struct shutdown *shutdown)
+{
+    const struct hf_state *state = state_of(shutdown);
+    uint16_t i = shutdown->stop_saved;
+    if (shutdown->drain_saved && !shutdown->drain_submitted &&
+        state->nodes[self_of(shutdown)].drained) {
+        shutdown->undo.drained = shutdown->drain_saved = false;
+        save_undo(shutdown);
+    }
+    if (i != HF_INSTANCE_NONE && !state->instances[i].wanted) {
+        shutdown->stop_saved = HF_INSTANCE_NONE;
+        hf_shutdown_undo_drop(&shutdown->undo, state->spec.instances[i].name);
+        save_undo(shutdown);
+    }
+}
+
+/* Takes an instance offline if no other node can run it, and sets it online again once the stop is
+ * decided, so that the first eligible node starts it. Returns true while that is in progress. */
+static bool stop_if_stranded(struct shutdown *shutdown, uint16_t i)
+{
+    const struct hf_state *state = state_of(shutdown);
+    const struct hf_instance_state *now = &state->instances[i];
+    const char *name = state->spec.instances[i].name;
+    bool recorded = hf_shutdown_undo_has(&shutdown->undo, name);
+    bool leaves = now->owner != self_of(shutdown) || now->goal == HF_GOAL_STOP;
+    if (recorded && !now->wanted) {
+        if (leaves)
+            submit(shutdown, HF_VERB_ONLINE, i);
+        return true;
+    }
+    if (recorded && leaves) {
+        hf_shutdown_undo_drop(&shutdown->undo, name);
+        save_undo(shutdown);
+    }
+    if (leaves || !now->wanted)
+        return false;
+    if (hf_core_next(shutdown->host->core, i) != HF_NODE_NONE && shutdown->stalled_s < MOVES_S)
+        return false;
+    if (recorded) {
+        shutdown->stop_saved = HF_INSTANCE_NONE;
+        submit(shutdown, HF_VERB_OFFLINE, i);
+        return true;
+    }
+    hf_log("%s: stopping the instance because no other node can take over", name);
+    hf_shutdown_undo_add(&shutdown->undo, name);
+    shutdown->stop_saved = i;
+    save_undo(shutdown);
+    return true;
+}
+
+static bool stop_stranded(struct shutdown *shutdown)
+{
+    const struct hf_state *state = state_of(shutdown);
+    for (uint16_t i = 0; i < state->instance_end; i++)
+        if (state->spec.instances[i].name[0] && stop_if_stranded(shutdown, i))
+            return true;
+    return false;
+}
+
+/* Whether an instance is still here or, with `arrives`, is still starting on its new node. */
+static bool is_moving(const struct shutdown *shutdown, bool arrives)
+{
+    const struct hf_state *state = state_of(shutdown);
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        const struct hf_instance_state *now = &state->instances[i];
+        bool owned = shutdown->owned[i / 64] >> (i % 64) & 1;
+        bool starts = now->owner != HF_NODE_NONE && now->phase != HF_ONLINE;
+        if (now->owner == self_of(shutdown) || (arrives && owned && starts))
+            return true;
+    }
+    return false;
+}
+
+/* Finds a node that runs instances and needs this host's vote. A node that is also shutting down
+ * always counts, so that it does not depend on how soon a witness votes. */
+static uint8_t who_needs_vote(const struct shutdown *shutdown)
+{
+    const struct hf_state *state = state_of(shutdown);
+    struct hf_status_input input;
+    hf_modules_describe(shutdown->host, &input);
+    bool enough = input.view.votes > input.view.expected / 2 + 1;
+    uint8_t found = HF_NODE_NONE;
+    for (uint16_t i = 0; i < state->instance_end && shutdown->host_stops; i++) {
+        uint8_t owner = state->instances[i].owner;
+        if (owner == HF_NODE_NONE || !state->nodes[owner].up)
+            continue;
+        found = enough ? HF_NODE_NONE : owner;
+        if (hf_report_stops(shutdown->host, owner))
+            return owner;
+    }
+    return found;
+}
+
+/* When all hosts shut down together, the last one needs quorum to stop its instances cleanly. */
+static bool vote_is_needed(struct shutdown *shutdown)
+{
+    uint8_t node = who_needs_vote(shutdown);
+    if (node == HF_NODE_NONE ||
+        (!hf_report_stops(shutdown->host, node) && shutdown->idle_s >= VOTE_S))
+        return false;
+    if (!shutdown->waits_logged)
+        hf_log("delaying shutdown: without this node, %s could lose quorum before its instances "
+               "have stopped cleanly",
+               hf_name_node(&state_of(shutdown)->spec, node));
+    shutdown->waits_logged = true;
+    return true;
+}
+
+static bool is_member(const struct shutdown *shutdown)
+{
+    return hf_core_condition(shutdown->host->core) == HF_CORE_MEMBER;
+}
+
+static bool is_finished(struct shutdown *shutdown)
+{
+    enum held here = held(shutdown);
+    if (here != HELD_NOTHING)
+        return here == HELD_UNCLEAN && shutdown->unclean_s >= UNCLEAN_S;
+    if (!is_member(shutdown))
+        return shutdown->away_s >= AWAY_S;
+    return !is_moving(shutdown, shutdown->idle_s < ARRIVES_S) && !vote_is_needed(shutdown);
+}
+
+static void hand_over(struct shutdown *shutdown)
+{
+    bool member = is_member(shutdown);
+    if (shutdown->seconds >= LIMIT_S || shutdown->idle_s >= IDLE_S) {
+        exit_now(shutdown);
+        return;
+    }
+    drop_superseded(shutdown);
+    bool writing = shutdown->writes && shutdown->writing_s < WRITE_S;
+    if (member && (shutdown->busy || shutdown->refused || writing))
+        return;
+    /* A node that is joining or was removed cannot be drained. */
+    bool idle = held(shutdown) == HELD_NOTHING && !is_moving(shutdown, false);
+    if (member && !state_of(shutdown)->nodes[self_of(shutdown)].drained &&
+        !(idle && shutdown->ever_refused))
+        drain(shutdown);
+    else if ((!member || !stop_stranded(shutdown)) && is_finished(shutdown))
+        exit_after_alerts(shutdown);
+}
+
+/* Whether an administrator drained the node after the shutdown did. */
+static bool was_drained_again(const struct shutdown *shutdown)
+{
+    const struct hf_state *state = state_of(shutdown);
+    uint64_t kept = state->history_count < HF_HISTORY_MAX ? state->history_count : HF_HISTORY_MAX;
+    unsigned drains = 0;
+    for (uint64_t n = 1; n <= kept; n++) {
+        const struct hf_history_record *record =
+            &state->history[(state->history_count - n) % HF_HISTORY_MAX];
+        if (record->index <= shutdown->undo.after)
+            break;
+        drains += record->reason.code == HF_REASON_DRAINED && record->node == self_of(shutdown) &&
+                  record->type == HF_CHANGE_NODE_FLAGS;
+    }
+    return drains > 1;
+}
+
+/* The audit records cover a host that lost its file or was replaced. A quarantined node stays
+ * drained, because resuming would also end the quarantine. */
+static bool must_resume(const struct shutdown *shutdown)
+{
+    const struct hf_node_state *now = &state_of(shutdown)->nodes[self_of(shutdown)];
+    if (!now->drained || now->quarantined)
+        return false;
+    return (shutdown->undo.drained && !was_drained_again(shutdown)) ||
+           hf_audit_stopped(shutdown->host, self_of(shutdown));
+}
+
+static void undo_shutdown(struct shutdown *shutdown)
+{
+    const struct hf_state *state = state_of(shutdown);
+    struct hf_shutdown_undo *undo = &shutdown->undo;
+    if (shutdown->busy || shutdown->refused || !is_member(shutdown))
+        return;
+    if (must_resume(shutdown)) {
+        submit(shutdown, HF_VERB_RESUME, HF_INSTANCE_NONE);
+        return;
+    }
+    if (!undo->drained && !undo->stopped_count)
+        return;
+    undo->drained = false;
+    while (undo->stopped_count) {
+        uint16_t i = hf_spec_find_instance(&state->spec, undo->stopped[0]);
+        if (i != HF_INSTANCE_NONE && !state->instances[i].wanted) {
+            submit(shutdown, HF_VERB_ONLINE, i);
+            return;
+        }
+        hf_shutdown_undo_drop(undo, undo->stopped[0]);
+    }
+    save_undo(shutdown);
+}
+
+static void advance(void *user)
+{
+    struct shutdown *shutdown = user;
+    if (shutdown->host->stopping)
+        return;
+    if (shutdown->active)
+        hand_over(shutdown);
+    else
+        undo_shutdown(shutdown);
+}
+
+static void schedule(struct hf_host *host)
+{
+    struct shutdown *shutdown = HF_STATE(host, shutdown);
+    if (host->stopping)
+        return;
+    if (shutdown->active || shutdown->undo.drained || shutdown->undo.stopped_count ||
+        state_of(shutdown)->nodes[self_of(shutdown)].drained)
+        hf_host_timer(host, advance, shutdown, 0);
+}
+
+static void tick(struct hf_host *host)
+{
+    struct shutdown *shutdown = HF_STATE(host, shutdown);
+    shutdown->refused = false;
+    if (shutdown->exiting && !shutdown->host->stopping)
+        exit_after_alerts(shutdown);
+    if (shutdown->active) {
+        enum held here = held(shutdown);
+        bool moves = false;
+        for (uint16_t i = 0; i < state_of(shutdown)->instance_end; i++)
+            moves |= state_of(shutdown)->instances[i].owner == self_of(shutdown) &&
+                     state_of(shutdown)->instances[i].goal == HF_GOAL_STOP;
+        shutdown->seconds++;
+        shutdown->writing_s = shutdown->writes ? shutdown->writing_s + 1 : 0;
+        shutdown->stalled_s = moves ? 0 : shutdown->stalled_s + 1;
+        shutdown->away_s = is_member(shutdown) ? 0 : shutdown->away_s + 1;
+        shutdown->unclean_s = here == HELD_UNCLEAN ? shutdown->unclean_s + 1 : 0;
+        shutdown->idle_s = here == HELD_NOTHING ? shutdown->idle_s + 1 : 0;
+    }
+    schedule(shutdown->host);
+}
+
+/* ---- Signals ---- */
+
+static void begin(struct shutdown *shutdown, const char *what)
+{
+    const struct hf_state *state = state_of(shutdown);
+    for (uint16_t i = 0; i < state->instance_end; i++)
+        if (state->instances[i].owner == self_of(shutdown))
+            shutdown->owned[i / 64] |= UINT64_C(1) << (i % 64);
+    (void)snprintf(shutdown->undo.what, sizeof(shutdown->undo.what), "%s", what);
+    explain(shutdown, "for"); /* with "the ..." this encodes HF_FINDING_NODE_SHUTDOWN */
+    shutdown->active = true;
+    shutdown->host_stops = strcmp(what, HF_SHUTDOWN_DAEMON_ONLY) != 0;
+    hf_log("received a stop request; moving instances to other nodes %s", shutdown->by);
+    hf_restart_check_stop(shutdown->host);
+    hf_report_stop(shutdown->host);
+    hf_unit_order_ends(true);
+    schedule(shutdown->host);
+}
+
+static void jobs_listed(void *user, int status, const char *output)
+{
+    struct shutdown *shutdown = user;
+    const char *what = "";
+    if (status != 0 && status != -ENOENT) /* ENOENT: the host has no systemd */
+        hf_log("cannot determine from systemd whether this is a stop or a restart; instances will "
+               "not be moved");
+    if (status == 0 && hf_shutdown_kind(output, &what) == HF_SHUTDOWN_STOP)
+        begin(shutdown, what);
+    else
+        exit_after_alerts(shutdown);
+}
+
+/* A second signal ends the daemon immediately. */
+static void terminate(struct hf_host *host)
+{
+    struct shutdown *shutdown = HF_STATE(host, shutdown);
+    static const char *const jobs[] = {"systemctl", "list-jobs", "--no-legend", "--no-pager", NULL};
+    if (shutdown->signalled || shutdown->host->leaving) {
+        exit_now(shutdown);
+        return;
+    }
+    shutdown->signalled = true;
+    struct hf_task_options options = {
+        .argv = jobs, .timeout_ms = ASK_MS, .done = jobs_listed, .user = shutdown};
+    hf_host_run(host, &shutdown->systemctl, &options);
+}
+
+static int open_module(struct hf_host *host)
+{
+    struct shutdown *shutdown = HF_STATE(host, shutdown);
+    shutdown->stop_saved = HF_INSTANCE_NONE;
+    (void)snprintf(shutdown->path, sizeof(shutdown->path), "%s/stopped", host->state_dir);
+    int rc = hf_shutdown_undo_read(shutdown->path, &shutdown->undo);
+    if (rc == -EINVAL)
+        hf_log("cannot read %s; if this node is drained, run: holdfast resume %s", shutdown->path,
+               host->node.name);
+    explain(shutdown, "after");
+    hf_unit_order_ends(false);
+    return 0;
+}
+
+const struct hf_module hf_shutdown_module = {
+    .size = sizeof(struct shutdown),
+    .open = open_module,
+    .tick = tick,
+    .terminate = terminate,
+    .stepped = schedule,
+};
