@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "daemon/alerts/voice.h"
 #include "daemon/status/verdict.h"
 #include "daemon/words/json.h"
@@ -16,12 +17,6 @@
 #define NAMES_MAX 16u
 #define PARTS "parts" /* of a head, for its end: {code, name, count, log} of each sign */
 #define SINCE_MAX_MS (UINT64_C(366) * 24 * 3600 * 1000)
-
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
-}
 
 static uint64_t number_of(const json_t *object, const char *key)
 {
@@ -89,7 +84,7 @@ static const json_t *item_of(const struct hf_desk *desk, const struct hf_sign *s
 {
     while (*at < json_array_size(desk->items)) {
         const json_t *item = json_array_get(desk->items, (*at)++);
-        if (strcmp(text_of(item, "sign"), sign->code) == 0 &&
+        if (strcmp(hf_json_text(item, "sign"), sign->code) == 0 &&
             hf_subjects_has(&sign->of, (unsigned)number_of(item, "subject")))
             return item;
     }
@@ -111,9 +106,9 @@ static json_t *headline_of(const struct hf_desk *desk, const struct hf_sign *sig
 {
     const json_t *first = first_item(desk, sign);
     unsigned count = hf_subjects_count(&sign->of);
-    return json_object_get(first, "headline") ? line("%s", text_of(first, "headline"))
-           : count > 1 ? line("%s (and %u more)", text_of(first, "text"), count - 1)
-                       : line("%s", text_of(first, "text"));
+    return json_object_get(first, "headline") ? line("%s", hf_json_text(first, "headline"))
+           : count > 1 ? line("%s (and %u more)", hf_json_text(first, "text"), count - 1)
+                       : line("%s", hf_json_text(first, "text"));
 }
 
 /* Only what is served elsewhere has failed over. NULL = nothing is. */
@@ -155,7 +150,7 @@ static json_t *cause_of(const struct hf_desk *desk, const struct hf_sign *const 
 {
     for (unsigned s = 0; s < count; s++)
         if (json_object_get(first_item(desk, signs[s]), "cause"))
-            return line("%s", text_of(first_item(desk, signs[s]), "cause"));
+            return line("%s", hf_json_text(first_item(desk, signs[s]), "cause"));
     return NULL;
 }
 
@@ -178,10 +173,11 @@ static json_t *log_of(const struct hf_desk *desk, uint64_t subject)
     for (size_t at = 0; at < json_array_size(desk->items); at++) {
         const json_t *item = json_array_get(desk->items, at), *log = json_object_get(item, "log");
         bool former = json_object_get(item, "former") && number_of(item, "former") == subject;
-        const char *of = text_of(log, "of")[0] ? text_of(log, "of") : text_of(item, "instance");
-        if ((former || number_of(item, "subject") == subject) && text_of(log, "path")[0])
-            return line("Read the log of %s on %s: %s", of, text_of(log, "node"),
-                        text_of(log, "path"));
+        const char *of =
+            hf_json_text(log, "of")[0] ? hf_json_text(log, "of") : hf_json_text(item, "instance");
+        if ((former || number_of(item, "subject") == subject) && hf_json_text(log, "path")[0])
+            return line("Read the log of %s on %s: %s", of, hf_json_text(log, "node"),
+                        hf_json_text(log, "path"));
     }
     return NULL;
 }
@@ -272,7 +268,7 @@ static json_t *body_json(const struct hf_desk *desk, const json_t *head, const c
                          const char *severity)
 {
     json_t *body = json_pack("{s:o, s:s, s:s, s:o, s:I, s:[], s:[], s:[]}", "id",
-                             line("%s-%s", text_of(head, "trouble"), kind), "kind", kind,
+                             line("%s-%s", hf_json_text(head, "trouble"), kind), "kind", kind,
                              "severity", severity, "node", hf_control_text(desk->node), "time_ms",
                              (json_int_t)desk->wall_ms, "what", "done", "todo");
     (void)json_object_update_missing(body, (json_t *)(uintptr_t)head);
@@ -284,12 +280,12 @@ static void add_done(const struct hf_desk *desk, const json_t *item, json_t *bod
 {
     uint64_t node = number_of(item, "subject") - HF_INSTANCES_MAX;
     uint64_t retry_ms = number_of(item, "retry_ms");
-    put_text(body, "done", line("%s", text_of(item, "done")));
+    put_text(body, "done", line("%s", hf_json_text(item, "done")));
     if (node < HF_NODES_MAX && !desk->state->nodes[node].up && desk->state->nodes[node].fenced)
         put_text(body, "done", line("%s is fenced", desk->state->spec.nodes[node].name));
     if (retry_ms > desk->wall_ms)
         put_text(body, "done",
-                 line("%s will be retried in %" PRIu64 " s", text_of(item, "instance"),
+                 line("%s will be retried in %" PRIu64 " s", hf_json_text(item, "instance"),
                       (retry_ms - desk->wall_ms + 999) / 1000));
 }
 
@@ -298,17 +294,17 @@ static void add_sign(const struct hf_desk *desk, const struct hf_sign *sign, jso
     struct hf_subjects told = {{0}};
     size_t at = 0;
     for (const json_t *item; (item = item_of(desk, sign, &at)) != NULL;) {
-        const char *detail = text_of(item, "detail");
+        const char *detail = hf_json_text(item, "detail");
         if (hf_subjects_count(&told) == EACH_MAX)
             break;
         if (!hf_subjects_count(&told)) {
-            put_text(body, "todo", line("%s", text_of(item, "hint")));
+            put_text(body, "todo", line("%s", hf_json_text(item, "hint")));
             put_text(body, "todo", log_of(desk, number_of(item, "subject")));
         }
-        put_text(body, "what", line("%s", text_of(item, "headline")));
+        put_text(body, "what", line("%s", hf_json_text(item, "headline")));
         hf_subjects_add(&told, (unsigned)number_of(item, "subject"));
         put_text(body, "what",
-                 line("%s%s%s", text_of(item, "text"), detail[0] ? ": " : "", detail));
+                 line("%s%s%s", hf_json_text(item, "text"), detail[0] ? ": " : "", detail));
         add_done(desk, item, body);
     }
     unsigned rest = hf_subjects_count(&sign->of) - hf_subjects_count(&told);
@@ -361,18 +357,17 @@ static bool is_of_service(const json_t *head)
     static const char *const codes[] = {HF_SIGN_NOT_SERVED, HF_SIGN_FAILOVER, HF_SIGN_RESTARTED,
                                         "cold-start"};
     for (size_t c = 0; c < sizeof(codes) / sizeof(codes[0]); c++)
-        if (strcmp(text_of(head, "code"), codes[c]) == 0)
+        if (strcmp(hf_json_text(head, "code"), codes[c]) == 0)
             return true;
-    return hf_code_severity(text_of(head, "code")) == HF_SEVERITY_CRITICAL;
+    return hf_code_severity(hf_json_text(head, "code")) == HF_SEVERITY_CRITICAL;
 }
 
 /* When people took it offline. */
 static bool was_served(const struct hf_state *state, uint16_t i)
 {
     bool asked = false;
-    for (uint64_t n = 1; n <= state->history_count && n <= HF_HISTORY_MAX; n++) {
-        const struct hf_history_record *record =
-            &state->history[(state->history_count - n) % HF_HISTORY_MAX];
+    const struct hf_history_record *record;
+    for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++) {
         uint8_t type = record->instance == i ? record->type : HF_CHANGE_NONE;
         if (asked &&
             (type == HF_CHANGE_PHASE || type == HF_CHANGE_ASSIGN || type == HF_CHANGE_RESTART ||
@@ -394,7 +389,7 @@ static json_t *add_offline(const struct hf_desk *desk, const json_t *head, json_
         uint16_t i = name ? hf_spec_find_instance(&desk->state->spec, name) : HF_INSTANCE_NONE;
         if (i == HF_INSTANCE_NONE || desk->state->instances[i].wanted)
             continue;
-        if (hf_code_severity(text_of(head, "code")) != HF_SEVERITY_CRITICAL &&
+        if (hf_code_severity(hf_json_text(head, "code")) != HF_SEVERITY_CRITICAL &&
             was_served(desk->state, i)) {
             title = both(title, line("%s was taken offline", name));
             continue;
@@ -430,7 +425,7 @@ static json_t *end_of(const struct hf_desk *desk, const json_t *part)
         {"link-down:private", "on the private network again"},
     };
     const struct hf_spec *spec = &desk->state->spec;
-    const char *code = text_of(part, "code"), *name = text_of(part, "name");
+    const char *code = hf_json_text(part, "code"), *name = hf_json_text(part, "name");
     char more[32] = "", stem[HF_CODE_MAX];
     (void)snprintf(stem, sizeof(stem), "%.*s", (int)strcspn(code, ":"), code);
     const char *resolved = hf_warning_resolved(stem);
@@ -451,7 +446,7 @@ static json_t *end_of(const struct hf_desk *desk, const json_t *part)
 /* Takes over title. */
 static void retitle(json_t *body, json_t *title)
 {
-    json_t *before = line("Original alert: \"%s\"", text_of(body, "title"));
+    json_t *before = line("Original alert: \"%s\"", hf_json_text(body, "title"));
     put_text(body, "what", json_incref(title));
     put_text(body, "what", before);
     if (title)
@@ -467,9 +462,9 @@ static void add_end(const struct hf_desk *desk, bool over, const struct hf_troub
     for (size_t at = 0; over && at < json_array_size(parts); at++) {
         const json_t *part = json_array_get(parts, at);
         if (!offline ||
-            hf_spec_find_node(&desk->state->spec, text_of(part, "name")) != HF_NODE_NONE)
+            hf_spec_find_node(&desk->state->spec, hf_json_text(part, "name")) != HF_NODE_NONE)
             title = both(title, end_of(desk, part));
-        put_text(body, "todo", line("%s", text_of(part, "log")));
+        put_text(body, "todo", line("%s", hf_json_text(part, "log")));
     }
     if (!over && !offline)
         put_text(body, "what", line("The affected instances are available again."));
@@ -494,7 +489,8 @@ static void add_end(const struct hf_desk *desk, bool over, const struct hf_troub
 static void add_worse(const struct hf_desk *desk, const struct hf_watch *watch,
                       const struct hf_book *book, const json_t *head, json_t *body)
 {
-    (void)json_object_set_new(body, "id", line("%s-%" PRIu64, text_of(body, "id"), book->last));
+    (void)json_object_set_new(body, "id",
+                              line("%s-%" PRIu64, hf_json_text(body, "id"), book->last));
     retitle(body, headline_of(desk, watch->fresh));
     add_places(desk, head, body);
     add_fresh(desk, watch, body);
@@ -531,7 +527,7 @@ json_t *hf_letter_body(void *user, enum hf_letter_kind kind, const struct hf_tro
 json_t *hf_letter_quorum_head(void *user, const struct hf_watch *watch, uint64_t number)
 {
     const struct hf_desk *desk = user;
-    const char *text = text_of(json_array_get(desk->items, 0), "text");
+    const char *text = hf_json_text(json_array_get(desk->items, 0), "text");
     (void)number;
     json_t *head = head_json(desk, line("%s-quorum-%" PRIu64, desk->cluster, desk->state->index),
                              HF_SIGN_NO_QUORUM,
@@ -557,8 +553,8 @@ json_t *hf_letter_quorum_body(void *user, enum hf_letter_kind kind,
         return body;
     }
     for (size_t at = 0; at < json_array_size(desk->items); at++) {
-        put_text(body, "what", line("%s", text_of(json_array_get(desk->items, at), "text")));
-        put_text(body, "todo", line("%s", text_of(json_array_get(desk->items, at), "hint")));
+        put_text(body, "what", line("%s", hf_json_text(json_array_get(desk->items, at), "text")));
+        put_text(body, "todo", line("%s", hf_json_text(json_array_get(desk->items, at), "hint")));
     }
     put_text(
         body, "what",

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/json.h"
 #include "daemon/alerts/voice.h"
 #include "daemon/status/said.h"
 #include "daemon/status/verdict.h"
@@ -16,92 +17,51 @@
 #define OFTEN 3u             /* restarts, or failovers */
 #define TELLERS_MAX 3u       /* of one cable */
 #define SWITCHOVER_MS 60000u /* for the former primary to return as a replica */
-#define NOT_SERVED HF_SIGN_NOT_SERVED
 #define RESTARTED HF_SIGN_RESTARTED
-#define LINK_DOWN "link-down"
-#define STANDS_APART (HF_SIGN_APART | HF_SIGN_SEEN)
+#define HF_SIGN_SELF NULL
 
-/* A code that is not here is a sign of its own name, which a node has seen. */
+/* The traits in warnings.def. Those from OWN on are not stored in the book. */
+enum {
+    EXPLAINS = HF_SIGN_EXPLAINS,
+    FOLLOWS = HF_SIGN_FOLLOWS,
+    SEEN = HF_SIGN_SEEN,
+    PLANNED = HF_SIGN_PLANNED,
+    APART = HF_SIGN_APART,
+    OWN = 1 << 16,        /* only the reporting node knows it, although it names an instance */
+    SHARED = 1 << 17,     /* every node knows it, although it names no node or instance */
+    QUORUM = 1 << 18,     /* covered by the alert about quorum */
+    SWITCHOVER = 1 << 19, /* expected for a short time after a switchover */
+};
+
+/* The warnings, then the codes that only alerts use. */
 static const struct row {
     const char *code;
     const char *sign; /* NULL = the code; several codes of one sign are one trouble going on */
     unsigned traits;
 } rows[] = {
-    {"stranded", NOT_SERVED, HF_SIGN_EXPLAINS},
-    {"failed", NOT_SERVED, HF_SIGN_EXPLAINS},
-    {"offline", NOT_SERVED, HF_SIGN_EXPLAINS},
-    {"promotion-waits", NOT_SERVED, HF_SIGN_EXPLAINS},
-    {"site-unheard", NOT_SERVED, HF_SIGN_EXPLAINS},
-    {"copy-in-doubt", NOT_SERVED, HF_SIGN_EXPLAINS},
-    {"data-older", NULL, HF_SIGN_APART},
-    {"disk-lvm", NULL, STANDS_APART},
-    {"copy-ahead", NULL, HF_SIGN_APART},
-    {"copy-down", NULL, HF_SIGN_EXPLAINS},
-    {"copy-kept", NULL, HF_SIGN_EXPLAINS},
-    {"superseded", NULL, HF_SIGN_EXPLAINS},
-    {"copies-few", NULL, HF_SIGN_FOLLOWS},
-    {"no-promotion", NULL, HF_SIGN_FOLLOWS},
-    {"node-down", HF_SIGN_NODE_DOWN, HF_SIGN_EXPLAINS},
-    {"node-stops", HF_SIGN_DRAINED, HF_SIGN_EXPLAINS | HF_SIGN_PLANNED},
-    {"not-synced", HF_SIGN_NODE_DOWN, HF_SIGN_EXPLAINS},
-    {HF_SIGN_DRAINED, NULL, HF_SIGN_EXPLAINS | HF_SIGN_PLANNED},
-    {"node-quarantined", NULL, HF_SIGN_EXPLAINS},
-    {"no-disk", NULL, HF_SIGN_EXPLAINS | HF_SIGN_SEEN},
-    {"no-server", NULL, HF_SIGN_EXPLAINS | HF_SIGN_SEEN},
-    {"last-vote", NULL, HF_SIGN_FOLLOWS},
-    {"no-next", NULL, HF_SIGN_FOLLOWS},
-    {"path-shut", NULL, HF_SIGN_FOLLOWS},
-    {"size-waits", NULL, HF_SIGN_FOLLOWS | HF_SIGN_SEEN},
-    {HF_SIGN_NOT_CARRIED, NULL, HF_SIGN_FOLLOWS | HF_SIGN_SEEN},
-    {"companion-down", NULL, 0},
-    {"engine-ended", RESTARTED, 0},
-    {"engine-failed", RESTARTED, 0},
+#define HF_WARNING(id, name, severity, sign, traits, resolved) {name, HF_SIGN_##sign, traits},
+#include "base/warnings.def"
+#undef HF_WARNING
     {RESTARTED, NULL, 0},
     {RESTARTED ":often", NULL, HF_SIGN_WORSE},
-    {LINK_DOWN, NULL, 0},
-    {"disk-fills", NULL, STANDS_APART},
-    {"shipping-fails", NULL, STANDS_APART},
-    {"shipping-behind", NULL, STANDS_APART},
-    {"shipping-room", NULL, STANDS_APART},
-    {"backup-fails", NULL, STANDS_APART},
-    {"backup-damaged", NULL, STANDS_APART},
-    {"archive-backlog", NULL, STANDS_APART},
-    {"archive-command-replaced", NULL, STANDS_APART},
-    {"mark-failed", NULL, STANDS_APART},
-    {"drill-failed", NULL, STANDS_APART},
-    {"data-elsewhere", NULL, STANDS_APART},
-    {"not-durable", NULL, STANDS_APART},
-    {"would-not-start", NULL, STANDS_APART},
-    {"fence-options", NULL, STANDS_APART},
-    {"timings-refused", NULL, STANDS_APART},
-    {"roles-file", NULL, STANDS_APART},
-    {"roles-group", NULL, STANDS_APART},
-    {"roles-differ", NULL, STANDS_APART},
-    {"pooler", NULL, STANDS_APART},
-    {"pooler-paused", NULL, STANDS_APART},
-    {"alerts-way", NULL, STANDS_APART},
-    {"patch-failed", NULL, HF_SIGN_APART},
-    {"alerts-wait", NULL, HF_SIGN_APART},
-    {"alerts-not-kept", NULL, HF_SIGN_APART},
     {HF_SIGN_FAILOVER, NULL, HF_SIGN_EVENT},
     {HF_SIGN_WANDERS, NULL, HF_SIGN_WORSE},
     {"cold-start", NULL, HF_SIGN_EVENT | HF_SIGN_AFTER_STOP},
 };
 
-static const char *text_of(const json_t *warning, const char *key)
+static struct row row_of(const char *code)
 {
-    const char *text = json_string_value(json_object_get(warning, key));
-    return text ? text : "";
+    for (size_t r = 0; r < sizeof(rows) / sizeof(rows[0]); r++)
+        if (strcmp(rows[r].code, code) == 0)
+            return rows[r];
+    return (struct row){code, NULL, HF_SIGN_SEEN};
 }
 
 static bool is_own(const json_t *warning)
 {
-    const char *code = text_of(warning, "code");
-    if (strcmp(code, "unclean") == 0 || strcmp(code, "size-waits") == 0)
-        return true;
-    return !json_object_get(warning, "node") && !json_object_get(warning, "instance") &&
-           strcmp(code, "last-vote") != 0 && strncmp(code, "roles-", 6) != 0 &&
-           strncmp(code, "pooler", 6) != 0;
+    unsigned traits = row_of(hf_json_text(warning, "code")).traits;
+    return traits & OWN || (!json_object_get(warning, "node") &&
+                            !json_object_get(warning, "instance") && !(traits & SHARED));
 }
 
 json_t *hf_signs_own(json_t *warnings)
@@ -120,18 +80,10 @@ json_t *hf_signs_own(json_t *warnings)
     return own;
 }
 
-static struct row row_of(const char *code)
-{
-    for (size_t r = 0; r < sizeof(rows) / sizeof(rows[0]); r++)
-        if (strcmp(rows[r].code, code) == 0)
-            return rows[r];
-    return (struct row){code, NULL, HF_SIGN_SEEN};
-}
-
 /* Each network, and each way for alerts, is a sign of its own. */
 static void name_sign(struct row row, const json_t *warning, char ret[HF_CODE_MAX])
 {
-    const char *which = text_of(warning, json_object_get(warning, "way") ? "way" : "network");
+    const char *which = hf_json_text(warning, json_object_get(warning, "way") ? "way" : "network");
     (void)snprintf(ret, HF_CODE_MAX, "%s%s%s", row.sign ? row.sign : row.code, which[0] ? ":" : "",
                    which);
 }
@@ -144,22 +96,14 @@ static json_t *add_as(struct hf_sight *sight, struct row row, json_t *warning, u
     json_t *item = row.code[0] ? json_copy(warning) : NULL;
     if (!item)
         return NULL;
-    hf_scene_add(&sight->scene, sign, row.traits, subject);
+    hf_scene_add(&sight->scene, sign, row.traits & (OWN - 1), subject);
     (void)json_object_update_new(item, json_pack("{s:s, s:i}", "sign", sign, "subject", subject));
     return json_array_append_new(sight->items, item) == 0 ? item : NULL;
 }
 
 static void add(struct hf_sight *sight, json_t *warning, unsigned subject)
 {
-    (void)add_as(sight, row_of(text_of(warning, "code")), warning, subject);
-}
-
-/* The n-th newest, from 0; NULL = history has it no more. */
-static const struct hf_history_record *record_of(const struct hf_state *state, uint64_t n)
-{
-    return n < state->history_count && n < HF_HISTORY_MAX
-               ? &state->history[(state->history_count - 1 - n) % HF_HISTORY_MAX]
-               : NULL;
+    (void)add_as(sight, row_of(hf_json_text(warning, "code")), warning, subject);
 }
 
 /* ---- Planned work ---- */
@@ -167,7 +111,7 @@ static const struct hf_history_record *record_of(const struct hf_state *state, u
 const struct hf_history_record *hf_signs_drain(const struct hf_state *state, uint8_t node)
 {
     const struct hf_history_record *record;
-    for (uint64_t n = 0; (record = record_of(state, n)) != NULL; n++)
+    for (uint64_t n = 0; (record = hf_history_at(state, n)) != NULL; n++)
         if (record->type == HF_CHANGE_NODE_FLAGS && record->node == node &&
             record->reason.code == HF_REASON_DRAINED)
             break;
@@ -179,7 +123,7 @@ static bool is_planned(const struct hf_state *state, const char *code, uint8_t n
 {
     struct row row = row_of(code);
     return row.traits & HF_SIGN_PLANNED ||
-           (state->nodes[node].drained && (strcmp(code, "node-awaited") == 0 ||
+           (state->nodes[node].drained && (hf_warning_find(code) == HF_WARNING_NODE_AWAITED ||
                                            (row.sign && strcmp(row.sign, HF_SIGN_NODE_DOWN) == 0)));
 }
 
@@ -188,10 +132,10 @@ static void add_planned(struct hf_sight *sight, const struct hf_state *state, js
 {
     json_t *item = add_as(sight, row_of(HF_SIGN_DRAINED), warning, HF_SUBJECT_NODE(node));
     const struct hf_history_record *drain = hf_signs_drain(state, node), *record;
-    const char *by = text_of(warning, "by");
+    const char *by = hf_json_text(warning, "by");
     char done[HF_ERROR_TEXT_MAX], moved[64] = "";
     unsigned count = 0;
-    for (uint64_t n = 0; (record = record_of(state, n)) != drain; n++)
+    for (uint64_t n = 0; (record = hf_history_at(state, n)) != drain; n++)
         count += record->type == HF_CHANGE_ASSIGN && record->node2 == node &&
                  record->reason.code == HF_REASON_DRAINED;
     if (count)
@@ -201,9 +145,9 @@ static void add_planned(struct hf_sight *sight, const struct hf_state *state, js
                    by[0] ? " by " : "", by, moved);
     if (state->nodes[node].drained)
         (void)json_object_set_new(item, "done", hf_control_text(done));
-    if (by[0] && strcmp(text_of(warning, "code"), HF_SIGN_DRAINED) == 0)
+    if (by[0] && hf_warning_is(warning, HF_WARNING_NODE_DRAINED))
         (void)json_object_set_new(
-            item, "text", json_sprintf("%s (requested by %s)", text_of(warning, "text"), by));
+            item, "text", json_sprintf("%s (requested by %s)", hf_json_text(warning, "text"), by));
 }
 
 /* ---- Cables ---- */
@@ -234,7 +178,7 @@ static void add_cable(struct hf_sight *sight, const struct hf_state *state, cons
     for (unsigned others = 0; others < 2; others++)
         for (size_t at = 0; at < json_array_size(sight->links) && added < TELLERS_MAX; at++) {
             json_t *warning = json_array_get(sight->links, at);
-            if (strcmp(text_of(warning, "network"), network) != 0 ||
+            if (strcmp(hf_json_text(warning, "network"), network) != 0 ||
                 !(others ? ends_of(state, warning) >> node & 1 : teller_of(warning) == node))
                 continue;
             add(sight, warning, HF_SUBJECT_NODE(node));
@@ -257,12 +201,13 @@ static void add_cables(struct hf_sight *sight, const struct hf_state *state,
                        const struct hf_book *book, const char *network)
 {
     char sign[HF_CODE_MAX];
-    (void)snprintf(sign, sizeof(sign), LINK_DOWN ":%s", network);
+    (void)snprintf(sign, sizeof(sign), "%s:%s", hf_warning_name(HF_WARNING_LINK_DOWN), network);
     uint64_t down[HF_NODES_MAX] = {0}, held = held_nodes(book, sign), taken = 0;
     unsigned up = 0;
     for (size_t at = 0; at < json_array_size(sight->links); at++) {
         const json_t *warning = json_array_get(sight->links, at);
-        uint64_t ends = strcmp(text_of(warning, "network"), network) ? 0 : ends_of(state, warning);
+        uint64_t ends =
+            strcmp(hf_json_text(warning, "network"), network) ? 0 : ends_of(state, warning);
         down[teller_of(warning)] |= ends;
         for (; ends; ends &= ends - 1)
             down[__builtin_ctzll(ends)] |= UINT64_C(1) << teller_of(warning);
@@ -295,20 +240,11 @@ void hf_sight_close(struct hf_sight *sight, const struct hf_state *state,
 
 /* ---- Warnings ---- */
 
-/* What a node without the state says of quorum is for the other book. */
-static bool is_of_quorum(const json_t *warning)
-{
-    const char *code = text_of(warning, "code");
-    return strcmp(code, "no-quorum") == 0 || strcmp(code, "no-corosync") == 0 ||
-           strcmp(code, "witness-elsewhere") == 0;
-}
-
 static bool follows_switchover(const struct hf_state *state, const char *code, uint16_t i,
                                uint64_t wall_ms)
 {
     struct hf_promotion promotion;
-    return (strcmp(code, "copies-few") == 0 || strcmp(code, "copy-cut-off") == 0 ||
-            strcmp(code, "archive-backlog") == 0) &&
+    return row_of(code).traits & SWITCHOVER &&
            hf_promotion_before(state, hf_copy_leader(state, i), state->history_count, &promotion) &&
            promotion.planned && wall_ms - promotion.lost_ms < SWITCHOVER_MS;
 }
@@ -318,7 +254,7 @@ static bool follows_switchover(const struct hf_state *state, const char *code, u
 static void add_warning(struct hf_sight *sight, const struct hf_state *state, json_t *warning,
                         unsigned subject)
 {
-    struct row row = row_of(text_of(warning, "code"));
+    struct row row = row_of(hf_json_text(warning, "code"));
     char sign[HF_CODE_MAX];
     if (subject < HF_INSTANCES_MAX &&
         follows_switchover(state, row.code, (uint16_t)subject, sight->scene.wall_ms)) {
@@ -326,7 +262,7 @@ static void add_warning(struct hf_sight *sight, const struct hf_state *state, js
         return;
     }
     if (hf_warning_severity(state, warning) == HF_SEVERITY_CRITICAL) {
-        row.traits |= strcmp(row.code, "not-synced") != 0 ? HF_SIGN_GRAVE : 0;
+        row.traits |= !hf_warning_is(warning, HF_WARNING_NOT_SYNCED) ? HF_SIGN_GRAVE : 0;
     } else if (hf_code_severity(row.code) == HF_SEVERITY_CRITICAL) {
         (void)snprintf(sign, sizeof(sign), "%s:replica", row.code);
         row.sign = sign;
@@ -339,21 +275,22 @@ void hf_sight_add(struct hf_sight *sight, const struct hf_state *state, const js
 {
     for (size_t at = 0; at < json_array_size(warnings); at++) {
         json_t *warning = json_array_get(warnings, at);
-        const char *instance = text_of(warning, "instance"), *named = text_of(warning, "node");
+        const char *instance = hf_json_text(warning, "instance"),
+                   *named = hf_json_text(warning, "node");
         uint16_t i = instance[0] ? hf_spec_find_instance(&state->spec, instance) : HF_INSTANCE_NONE;
         uint8_t n = named[0] ? hf_spec_find_node(&state->spec, named) : node;
-        if (strcmp(text_of(warning, "code"), "engine-starts") == 0)
+        if (hf_warning_is(warning, HF_WARNING_ENGINE_STARTS))
             continue; /* why it starts is told, if that is news */
-        if (strcmp(text_of(warning, "code"), HF_SIGN_NOT_CARRIED) == 0)
+        if (hf_warning_is(warning, HF_WARNING_NOT_CARRIED))
             n = HF_NODE_NONE; /* whoever has worked it out */
         bool of_node = i == HF_INSTANCE_NONE && n != HF_NODE_NONE;
-        if (of_node && strcmp(text_of(warning, "code"), LINK_DOWN) == 0) {
+        if (of_node && hf_warning_is(warning, HF_WARNING_LINK_DOWN)) {
             json_t *link = json_copy(warning);
             (void)json_object_set_new(link, "teller", json_integer(n));
             (void)json_array_append_new(sight->links, link);
-        } else if (of_node && is_planned(state, text_of(warning, "code"), n))
+        } else if (of_node && is_planned(state, hf_json_text(warning, "code"), n))
             add_planned(sight, state, warning, n);
-        else if (!is_of_quorum(warning))
+        else if (!(row_of(hf_json_text(warning, "code")).traits & QUORUM))
             add_warning(sight, state, warning,
                         i != HF_INSTANCE_NONE ? i
                         : n != HF_NODE_NONE   ? HF_SUBJECT_NODE(n)
@@ -420,8 +357,8 @@ static void add_takeover(struct hf_sight *sight, const struct hf_state *state, u
     json_t *list = json_array();
     hf_cause_text(cause, &state->spec, why, sizeof(why));
     bool promoted = cause->code == HF_REASON_PROMOTED || cause->code == HF_REASON_PROMOTED_UNSAFE;
-    json_t *warning =
-        hf_warning(list, code, "%s was %s: %s", name, promoted ? "promoted" : "interrupted", why);
+    json_t *warning = hf_warning_named(list, code, "%s was %s: %s", name,
+                                       promoted ? "promoted" : "interrupted", why);
     (void)snprintf(hint, sizeof(hint), "For a timeline, run: holdfast why %s", name);
     hf_warning_hint(warning, hint);
     (void)json_object_update_new(warning,
@@ -484,7 +421,7 @@ unsigned hf_signs_restarts(const struct hf_state *state, uint16_t instance, uint
     unsigned kept = 0, recorded = 0;
     for (unsigned r = 0; r < now->restart_count; r++)
         kept += now->restarts[r] >= since_ms;
-    for (uint64_t n = 0; (record = record_of(state, n)) && record->wall_ms >= since_ms; n++)
+    for (uint64_t n = 0; (record = hf_history_at(state, n)) && record->wall_ms >= since_ms; n++)
         recorded += record->type == HF_CHANGE_RESTART && record->instance == instance &&
                     !hf_reason_planned(record->reason.code);
     return kept > recorded ? kept : recorded;
@@ -504,8 +441,9 @@ static void add_restart(struct hf_sight *sight, const struct hf_state *state, ui
         return;
     json_t *list = json_array();
     add(sight,
-        hf_warning(list, RESTARTED ":often", "%s keeps failing: %u restarts within %u minutes",
-                   state->spec.instances[i].name, times, (unsigned)(HF_STATUS_ENDED_MS / 60000)),
+        hf_warning_named(
+            list, RESTARTED ":often", "%s keeps failing: %u restarts within %u minutes",
+            state->spec.instances[i].name, times, (unsigned)(HF_STATUS_ENDED_MS / 60000)),
         i);
     json_decref(list);
 }
@@ -517,7 +455,7 @@ static void add_wandering(struct hf_sight *sight, const struct hf_state *state)
     struct hf_subjects asked = {{0}}; /* people have said what they want since */
     const struct hf_history_record *record;
     json_t *list = json_array();
-    for (uint64_t n = 0; (record = record_of(state, n)) != NULL &&
+    for (uint64_t n = 0; (record = hf_history_at(state, n)) != NULL &&
                          record->wall_ms + HF_STATUS_ENDED_MS > sight->scene.wall_ms;
          n++) {
         uint16_t i = record->instance;
@@ -529,10 +467,10 @@ static void add_wandering(struct hf_sight *sight, const struct hf_state *state)
     for (uint16_t i = 0; i < state->instance_end; i++)
         if (times[i] >= OFTEN && state->spec.instances[i].name[0])
             add(sight,
-                hf_warning(list, HF_SIGN_WANDERS,
-                           "%s keeps failing: %u failovers within %u minutes",
-                           state->spec.instances[i].name, times[i],
-                           (unsigned)(HF_STATUS_ENDED_MS / 60000)),
+                hf_warning_named(list, HF_SIGN_WANDERS,
+                                 "%s keeps failing: %u failovers within %u minutes",
+                                 state->spec.instances[i].name, times[i],
+                                 (unsigned)(HF_STATUS_ENDED_MS / 60000)),
                 i);
     json_decref(list);
 }

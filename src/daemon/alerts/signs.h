@@ -7,7 +7,6 @@
 #include "daemon/alerts/rule.h"
 
 #define HF_SIGN_FAILOVER "failover"
-#define HF_SIGN_NOT_CARRIED "not-carried"
 #define HF_SIGN_NOT_SERVED "not-served"
 #define HF_SIGN_RESTARTED "restarted"
 #define HF_SIGN_WANDERS HF_SIGN_RESTARTED ":" HF_SIGN_FAILOVER /* it fails wherever it runs */

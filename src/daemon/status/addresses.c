@@ -20,13 +20,13 @@ void hf_warn_address(const struct hf_status_input *input, json_t *list, uint16_t
     const char *node = hf_name_node(spec, owner);
     bool removed = json_is_true(json_object_get(one, "removed")),
          used = json_is_true(json_object_get(one, "used"));
-    json_t *warning =
-        hf_warning(list, "address-lost", "%s: clients cannot %s the instance: %s %s %s: %s",
-                   own->name, removed || used ? "reliably reach" : "reach", own->address,
-                   used      ? "is also used by"
-                   : removed ? "keeps disappearing from"
-                             : "cannot be restored on",
-                   used ? "another host" : node, why);
+    json_t *warning = hf_warning(list, HF_WARNING_ADDRESS_LOST,
+                                 "%s: clients cannot %s the instance: %s %s %s: %s", own->name,
+                                 removed || used ? "reliably reach" : "reach", own->address,
+                                 used      ? "is also used by"
+                                 : removed ? "keeps disappearing from"
+                                           : "cannot be restored on",
+                                 used ? "another host" : node, why);
     if (used)
         (void)snprintf(hint, sizeof(hint),
                        "Find the other host (on %s: arping %s) and remove the address from it. The "

@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "base/finding.h"
+#include "base/finding_wire.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
 struct words {
-    const char *code;
+    enum hf_warning_code code;
     char text[HF_ERROR_TEXT_MAX], hint[HF_ERROR_TEXT_MAX];
 };
 
@@ -26,13 +26,11 @@ static bool find(const struct hf_status_input *input, uint16_t instance, struct 
         return false;
     const char *node = hf_name_node(&input->state->spec, now->owner);
     if (starts) {
-        char shown[HF_ERROR_TEXT_MAX];
-        hf_finding_copy(shown, sizeof(shown), said);
-        hf_finding_render(shown, sizeof(shown));
-        ret->code = "engine-starts";
+        struct hf_finding found = hf_finding_get(one, "text", 0);
+        ret->code = HF_WARNING_ENGINE_STARTS;
         (void)snprintf(ret->text, sizeof(ret->text), "%s is starting on %s: %.256s", spec->name,
-                       node, shown);
-        bool waits = hf_finding_is(said, HF_FINDING_START_BLOCKED);
+                       node, found.text);
+        bool waits = found.code == HF_FINDING_START_BLOCKED;
         (void)snprintf(ret->hint, sizeof(ret->hint), "%s",
                        waits ? "Startup continues automatically once the cause is fixed."
                              : "Wait: a move or restart would begin the startup again. Holdfast "
@@ -40,7 +38,7 @@ static bool find(const struct hf_status_input *input, uint16_t instance, struct 
         return true;
     }
     if (json_is_true(json_object_get(one, "counts"))) {
-        ret->code = "engine-unwell";
+        ret->code = HF_WARNING_ENGINE_UNWELL;
         (void)snprintf(ret->text, sizeof(ret->text), "%s reports an error on %s: %.256s",
                        spec->name, node, said);
         (void)snprintf(ret->hint, sizeof(ret->hint),
@@ -50,7 +48,7 @@ static bool find(const struct hf_status_input *input, uint16_t instance, struct 
         return true;
     }
     bool recovers = json_is_true(json_object_get(one, "recovers"));
-    ret->code = recovers ? "engine-recovers" : "engine-ailing";
+    ret->code = recovers ? HF_WARNING_ENGINE_RECOVERS : HF_WARNING_ENGINE_AILING;
     (void)snprintf(
         ret->text, sizeof(ret->text),
         recovers ? "%s is not accepting connections on %s: %.256s"

@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "daemon/status/copies.h"
+#include "daemon/words/json.h"
 
 #define MARGIN_MS 2000u /* beyond the time in which a node without quorum has stopped */
 
@@ -44,9 +45,8 @@ static uint64_t ended_ms(const struct hf_state *state, uint16_t primary)
 {
     const struct hf_history_record *first = NULL, *second = NULL;
     uint64_t margin_ms = state->spec.cluster.quorum_loss_stop_ms + MARGIN_MS;
-    for (uint64_t n = 1; n <= state->history_count && n <= HF_HISTORY_MAX; n++) {
-        const struct hf_history_record *record =
-            &state->history[(state->history_count - n) % HF_HISTORY_MAX];
+    const struct hf_history_record *record;
+    for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++) {
         if (record->instance != primary || !is_of_service(record))
             continue;
         if (record->type == HF_CHANGE_PHASE && record->phase == HF_ONLINE)

@@ -61,9 +61,9 @@ static void warn_kept(const struct of *of)
     if (superseded || own)
         (void)hf_reason_text(reason, &of->state->spec, text, sizeof(text));
     json_t *warning = hf_warning(of->list,
-                                 ahead        ? "copy-ahead"
-                                 : superseded ? "superseded"
-                                              : "copy-kept",
+                                 ahead        ? HF_WARNING_COPY_AHEAD
+                                 : superseded ? HF_WARNING_SUPERSEDED
+                                              : HF_WARNING_COPY_KEPT,
                                  "%s is stopped: %s", of->name, text);
     hf_warning_advise(about(of, warning, NULL), superseded || own ? reason : &kept,
                       &of->state->spec, of->i);
@@ -123,19 +123,21 @@ static void warn_following(const struct of *of)
         (void)snprintf(hint, sizeof(hint), "Run at one of the two sites: holdfast promote %s",
                        of->name);
         (void)about(of,
-                    hf_warning(of->list, "no-primary",
+                    hf_warning(of->list, HF_WARNING_NO_PRIMARY,
                                "%s has no primary: it is a read-only replica at both sites",
                                of->name),
                     hint);
     } else if (!hf_figure_says(own, "streams")) {
         advise_cut_off(of, own, site, hint);
         said(about(of,
-                   hf_warning(of->list, "copy-cut-off", "%s is not replicating from %s", of->name,
+                   hf_warning(of->list, HF_WARNING_COPY_CUT_OFF, "%s is not replicating from %s",
+                              of->name,
                               site ? "the other site" : of->state->spec.instances[leader].name),
                    hint),
              amiss);
     } else if (amiss[0]) {
-        (void)about(of, hf_warning(of->list, "copy-amiss", "%s: %s", of->name, amiss), NULL);
+        (void)about(of, hf_warning(of->list, HF_WARNING_COPY_AMISS, "%s: %s", of->name, amiss),
+                    NULL);
     }
 }
 
@@ -150,13 +152,14 @@ static void warn_readiness(const struct of *of)
         (hf_copies_differ(of->input, of->i, "rules_sum") ||
          hf_copies_differ(of->input, of->i, "settings_sum")))
         (void)about(of,
-                    hf_warning(of->list, "copy-amiss", "%s cannot copy the configuration of %s: %s",
-                               of->name, primary->name, sync_error),
+                    hf_warning(of->list, HF_WARNING_COPY_AMISS,
+                               "%s cannot copy the configuration of %s: %s", of->name,
+                               primary->name, sync_error),
                     NULL);
     uint64_t lag_ms = hf_figure(own, "apply_lag_ms");
     if (lag_ms >= (uint64_t)spec->instances[of->i].copies.delay_ms + APPLY_LAG_MS)
         (void)about(of,
-                    hf_warning(of->list, "copy-apply-lag",
+                    hf_warning(of->list, HF_WARNING_COPY_APPLY_LAG,
                                "%s is more than %u s late in applying the log it received",
                                of->name, APPLY_LAG_MS / 1000),
                     hf_figure_says(own, "readers_block")
@@ -165,7 +168,7 @@ static void warn_readiness(const struct of *of)
                         : "Check the replica's server log and load.");
     if (own && hf_copies_differ(of->input, of->i, "rules_sum"))
         (void)about(of,
-                    hf_warning(of->list, "copy-rules-differ",
+                    hf_warning(of->list, HF_WARNING_COPY_RULES_DIFFER,
                                "the access rules of %s differ from those of %s", of->name,
                                primary->name),
                     "A promotion changes who can log in. Run holdfast status to see why the rules "
@@ -173,7 +176,7 @@ static void warn_readiness(const struct of *of)
     if (of->now->copy.stand == HF_STAND_SAFE && of->now->owner != HF_NODE_NONE &&
         !(hf_spec_possible(spec, primary) >> of->now->owner & 1))
         (void)about(of,
-                    hf_warning(of->list, "copy-cannot-watch",
+                    hf_warning(of->list, HF_WARNING_COPY_CANNOT_WATCH,
                                "%s is not promoted automatically if all nodes of %s fail", of->name,
                                primary->name),
                     "The replica's node cannot check the primary's disk. Add that node to the "
@@ -223,8 +226,8 @@ static bool warn_waits(const struct of *of)
         (void)about(
             of,
             hf_warning(
-                of->list, "commits-wait", "commits on %s are blocked waiting for %s, %s", of->name,
-                name,
+                of->list, HF_WARNING_COMMITS_WAIT, "commits on %s are blocked waiting for %s, %s",
+                of->name, name,
                 required
                     ? "which is not responding and is needed for copies.required"
                     : "until a majority of nodes can record that the replica is not synchronized"),
@@ -256,8 +259,9 @@ static void warn_few(const struct of *of)
     }
     (void)about(
         of,
-        hf_warning(of->list, "copies-few", "%s has %u synchronized replica%s but should have %u%s",
-                   of->name, safe, safe == 1 ? "" : "s", wanted,
+        hf_warning(of->list, HF_WARNING_COPIES_FEW,
+                   "%s has %u synchronized replica%s but should have %u%s", of->name, safe,
+                   safe == 1 ? "" : "s", wanted,
                    safe ? ""
                         : ": if its disk fails now, no replica will be promoted automatically"),
         why.length
@@ -273,7 +277,7 @@ static void warn_slots(const struct of *of)
         if (kept < SLOT_LITTLE || (kept < SLOT_MUCH && kept < least_free(of) / 4))
             continue;
         (void)about(of,
-                    hf_warning(of->list, "copy-log-kept",
+                    hf_warning(of->list, HF_WARNING_COPY_LOG_KEPT,
                                "%s is retaining %llu MiB of transaction log for %s", of->name,
                                (unsigned long long)(kept / MIB),
                                k < of->count ? of->state->spec.instances[of->members[k]].name
@@ -289,8 +293,8 @@ static void warn_unprotected(const struct of *of)
         json_string_value(json_object_get(hf_copies_now(of->input, of->i), "unprotected"));
     if (list)
         (void)about(of,
-                    hf_warning(of->list, "copy-unprotected", "replicas of %s do not protect: %s",
-                               of->name, list),
+                    hf_warning(of->list, HF_WARNING_COPY_UNPROTECTED,
+                               "replicas of %s do not protect: %s", of->name, list),
                     "A promotion can lose commits that use the listed settings or tables. Reset "
                     "the settings, or convert the MariaDB tables to InnoDB.");
 }
@@ -303,14 +307,15 @@ static void warn_primary(const struct of *of)
     hf_strbuf_init(&text);
     hf_strbuf_init(&hint);
     if (hf_copies_say_unpromoted(of->input, of->i, &text, &hint))
-        (void)about(of, hf_warning(of->list, "no-promotion", "%s", text.data), hint.data);
+        (void)about(of, hf_warning(of->list, HF_WARNING_NO_PROMOTION, "%s", text.data), hint.data);
     if (of->now->phase != HF_ONLINE)
         return;
     if (!warn_waits(of))
         warn_few(of);
     warn_unprotected(of);
     if (amiss[0])
-        (void)about(of, hf_warning(of->list, "copy-amiss", "%s: %s", of->name, amiss), NULL);
+        (void)about(of, hf_warning(of->list, HF_WARNING_COPY_AMISS, "%s: %s", of->name, amiss),
+                    NULL);
 }
 
 /* ---- On the way to another primary ---- */
@@ -337,9 +342,9 @@ static void warn_gives_way(const struct of *of)
         return;
     json_t *warning =
         lost == HF_NODE_NONE
-            ? hf_warning(of->list, "promotion-waits",
+            ? hf_warning(of->list, HF_WARNING_PROMOTION_WAITS,
                          "%s will be promoted as soon as %s has stopped", next, of->name)
-            : hf_warning(of->list, "promotion-waits",
+            : hf_warning(of->list, HF_WARNING_PROMOTION_WAITS,
                          "%s will be promoted once the lost node %s can no longer be running %s",
                          next, of->state->spec.nodes[lost].name, of->name);
     if (lost != HF_NODE_NONE)
@@ -353,7 +358,7 @@ static void warn_promoted(const struct of *of)
         return;
     since(about(of,
                 hf_warning(
-                    of->list, "promotion-waits",
+                    of->list, HF_WARNING_PROMOTION_WAITS,
                     "%s will accept writes once a majority of nodes has recorded its promotion",
                     of->name),
                 "Start more nodes. If they are permanently lost, run: holdfast force-quorum"),
@@ -374,7 +379,7 @@ static void warn_unsure(const struct of *of)
                    "the one that was promoted last (this site: %s).",
                    of->name, when);
     said(about(of,
-               hf_warning(of->list, "site-unheard",
+               hf_warning(of->list, HF_WARNING_SITE_UNHEARD,
                           "%s is waiting for the other site (%s) to confirm that it was not "
                           "promoted while this cluster was down",
                           of->name, of->state->spec.instances[of->members[0]].copies.site),
@@ -386,8 +391,9 @@ static void warn_in_doubt(const struct of *of)
 {
     char text[HF_ERROR_TEXT_MAX];
     (void)hf_reason_text(&of->now->reason, &of->state->spec, text, sizeof(text));
-    (void)about(of, hf_warning(of->list, "copy-in-doubt", "%s is not running: %s", of->name, text),
-                NULL);
+    (void)about(
+        of, hf_warning(of->list, HF_WARNING_COPY_IN_DOUBT, "%s is not running: %s", of->name, text),
+        NULL);
 }
 
 void hf_warn_copies(const struct hf_status_input *input, json_t *list, uint16_t i)

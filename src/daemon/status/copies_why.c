@@ -54,9 +54,8 @@ bool hf_copies_say_unpromoted(const struct hf_status_input *input, uint16_t i,
 const struct hf_history_record *hf_copies_newest(const struct hf_state *state, uint16_t i,
                                                  enum hf_copy_change what)
 {
-    for (uint64_t n = 1; n <= state->history_count && n <= HF_HISTORY_MAX; n++) {
-        const struct hf_history_record *record =
-            &state->history[(state->history_count - n) % HF_HISTORY_MAX];
+    const struct hf_history_record *record;
+    for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++) {
         if (record->type == HF_CHANGE_COPY && record->phase == what && record->instance == i)
             return record;
     }

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "base/finding.h"
+#include "base/finding_wire.h"
 #include "base/strbuf.h"
 #include "daemon/status/said.h"
 #include "daemon/status/warning.h"
@@ -14,25 +14,24 @@
 #include "daemon/words/reply.h"
 #include "driver/reply.h"
 
-static const json_t *told(const struct hf_status_input *input, uint16_t instance, uint8_t node,
-                          const char *word)
+static const json_t *told(const struct hf_status_input *input, uint16_t instance, uint8_t node)
 {
     const json_t *engines = json_object_get(hf_status_notes_of(input, node), "engines");
     const char *name = input->state->spec.instances[instance].name;
-    return json_object_get(json_object_get(engines, name), word);
+    return json_object_get(engines, name);
 }
 
 #define SOON "Fix this soon: other nodes do not have this data, so move and drain are refused. "
 
-static const char *advice(const char *text)
+static const char *advice(enum hf_finding_code code)
 {
-    if (hf_finding_is(text, HF_FINDING_DATA_MISSING))
+    if (code == HF_FINDING_DATA_MISSING)
         return "This data is currently unavailable to clients. Move the instance back first; "
                "`holdfast history` shows where it ran.";
-    if (strstr(text, "the tablespace ") == text)
+    if (code == HF_FINDING_TABLESPACE_LOCAL)
         return SOON "You can move tables while the server is running: ALTER TABLE ... SET "
                     "TABLESPACE pg_default; then DROP TABLESPACE.";
-    if (strstr(text, "the table ") == text)
+    if (code == HF_FINDING_TABLE_LOCAL)
         return SOON
             "Copy the rows into a table without DATA DIRECTORY, then drop the original table.";
     return SOON "Take the instance offline, move the files, and correct the setting or link.";
@@ -43,45 +42,29 @@ static void warn_elsewhere(const struct hf_status_input *input, json_t *list, ui
 {
     const struct hf_spec *spec = &input->state->spec;
     uint8_t owner = input->state->instances[i].owner;
-    size_t at = 0;
-    json_t *one = NULL;
-    json_array_foreach(told(input, i, owner, "elsewhere"), at, one)
-    {
-        const char *text = json_string_value(one);
-        char shown[HF_ERROR_TEXT_MAX];
-        hf_finding_copy(shown, sizeof(shown),
-                        text ? text : "some data is outside the instance's disks");
-        hf_finding_render(shown, sizeof(shown));
+    const json_t *engine = told(input, i, owner);
+    for (size_t at = 0; at < json_array_size(json_object_get(engine, "elsewhere")); at++) {
+        struct hf_finding found = hf_finding_get(engine, "elsewhere", at);
+        const char *shown =
+            found.text[0] ? found.text : "some data is outside the instance's disks";
         json_t *warning =
-            hf_warning(list, "data-elsewhere", "%s: %s", spec->instances[i].name, shown);
-        hf_warning_hint(warning, advice(text ? text : ""));
+            hf_warning(list, HF_WARNING_DATA_ELSEWHERE, "%s: %s", spec->instances[i].name, shown);
+        hf_warning_hint(warning, advice(found.code));
         (void)json_object_set_new(warning, "instance", hf_json_instance(spec, i));
         (void)json_object_set_new(warning, "node", hf_json_node(spec, owner));
     }
 }
 
-/* A setting and its path, and none of the things of driver/fit.c. */
-static bool is_of_a_file(const char *text)
+/* Returns the codes that occur, one bit each. */
+static unsigned say_lacks(const json_t *engine, struct hf_strbuf *out)
 {
-    const char *second = strchr(text, ' ');
-    return second && second[1] == '/' && strstr(text, "folder ") != text &&
-           strstr(text, "disk ") != text;
-}
-
-/* True: a file is among it. */
-static bool say_lacks(const json_t *lacks, struct hf_strbuf *out)
-{
-    size_t at = 0;
-    json_t *one = NULL;
-    bool files = false;
-    json_array_foreach(lacks, at, one)
-    {
-        const char *text = json_string_value(one);
-        if (text)
-            hf_strbuf_addf(out, "%s%s", out->length ? "; " : "", text);
-        files |= text && is_of_a_file(text);
+    unsigned codes = 0;
+    for (size_t at = 0; at < json_array_size(json_object_get(engine, "lacks")); at++) {
+        struct hf_finding found = hf_finding_get(engine, "lacks", at);
+        hf_strbuf_addf(out, "%s%s", out->length && found.text[0] ? "; " : "", found.text);
+        codes |= 1U << found.code;
     }
-    return files;
+    return codes;
 }
 
 void hf_said_add_lacks(const json_t *notes, const char *instance, json_t *error)
@@ -89,7 +72,7 @@ void hf_said_add_lacks(const json_t *notes, const char *instance, json_t *error)
     struct hf_strbuf HF_STRBUF_CLEANUP names;
     const json_t *engine = json_object_get(json_object_get(notes, "engines"), instance);
     hf_strbuf_init(&names);
-    (void)say_lacks(json_object_get(engine, "lacks"), &names);
+    (void)say_lacks(engine, &names);
     if (names.length)
         (void)json_object_set_new(error, "detail", hf_control_text(names.data));
 }
@@ -100,17 +83,17 @@ static void warn_lacks(const struct hf_status_input *input, json_t *list, uint16
     struct hf_strbuf HF_STRBUF_CLEANUP names;
     char hint[HF_ERROR_TEXT_MAX];
     hf_strbuf_init(&names);
-    bool files = say_lacks(told(input, i, n, "lacks"), &names);
+    unsigned codes = say_lacks(told(input, i, n), &names);
     if (!names.length)
         return;
     json_t *warning =
-        hf_warning(list, "file-missing", "%s does not meet the requirements of %s: %s",
+        hf_warning(list, HF_WARNING_FILE_MISSING, "%s does not meet the requirements of %s: %s",
                    spec->nodes[n].name, spec->instances[i].name, names.data);
     int length = snprintf(hint, sizeof(hint), "Until this is fixed, %s %s.", spec->nodes[n].name,
-                          hf_finding_is(names.data, HF_FINDING_OTHER_VERSION)
+                          codes >> HF_FINDING_OTHER_VERSION & 1
                               ? "cannot start the instance"
                               : "is used only when no other node is available");
-    if (files)
+    if (codes >> HF_FINDING_FILE_MISSING & 1)
         (void)snprintf(hint + length, sizeof(hint) - (size_t)length,
                        " Copy each file from %s with the same owner and mode, or keep it in the "
                        "data directory.",

@@ -7,7 +7,7 @@
 
 #include "base/engine.h"
 #include "base/error.h"
-#include "base/finding.h"
+#include "base/finding_wire.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 
@@ -24,18 +24,19 @@ static const json_t *told(const struct hf_status_input *input, uint16_t i)
 static void warn_in_part(const struct hf_status_input *input, json_t *list, uint16_t i)
 {
     const struct hf_spec *spec = &input->state->spec;
-    const char *text = json_string_value(json_object_get(told(input, i), "in_part"));
-    if (!text)
+    struct hf_finding found = hf_finding_get(told(input, i), "in_part", 0);
+    if (!found.text[0])
         return;
-    json_t *warning = hf_warning(list, "serves-in-part", "%s is only partially available: %s",
-                                 spec->instances[i].name, text);
+    json_t *warning =
+        hf_warning(list, HF_WARNING_SERVES_IN_PART, "%s is only partially available: %s",
+                   spec->instances[i].name, found.text);
     char of_node[HF_ERROR_TEXT_MAX];
     (void)snprintf(of_node, sizeof(of_node),
                    "Move the instance to a node without this problem (`holdfast validate --only "
                    "engine` compares the nodes). Or fix the current node, then run: holdfast "
                    "offline %s; holdfast online %s",
                    spec->instances[i].name, spec->instances[i].name);
-    hf_warning_hint(warning, hf_finding_is(text, HF_FINDING_NODE_SPECIFIC)
+    hf_warning_hint(warning, found.code == HF_FINDING_NODE_SPECIFIC
                                  ? of_node
                                  : "This can happen after a restore. Fix it on the current node; "
                                    "moving the instance does not help.");
@@ -56,9 +57,10 @@ void hf_warn_examined(const struct hf_status_input *input, json_t *list, uint16_
     if (!text)
         return;
     json_t *warning =
-        loses ? hf_warning(list, "not-durable",
+        loses ? hf_warning(list, HF_WARNING_NOT_DURABLE,
                            "%s could lose acknowledged commits in a failure: %s", name, text)
-              : hf_warning(list, "would-not-start", "%s would not start again: %s", name, text);
+              : hf_warning(list, HF_WARNING_WOULD_NOT_START, "%s would not start again: %s", name,
+                           text);
     (void)snprintf(
         hint, sizeof(hint),
         "%s Fix this on %s%s. For details, run: holdfast validate --only engine",

@@ -27,9 +27,10 @@ static json_t *warn_shut(const struct hf_status_input *input, json_t *list, uint
     const char *name = input->state->spec.nodes[n].name;
     bool back = input->view.members >> n & 1;
     char hint[HF_ERROR_TEXT_MAX];
-    json_t *warning = hf_warning(list, "path-shut", "storage access for %s %s blocked by %s", name,
-                                 back || node->power_level & HF_PATH_SURE ? "is" : "might be",
-                                 agent ? agent->program : "a fence agent");
+    json_t *warning =
+        hf_warning(list, HF_WARNING_PATH_SHUT, "storage access for %s %s blocked by %s", name,
+                   back || node->power_level & HF_PATH_SURE ? "is" : "might be",
+                   agent ? agent->program : "a fence agent");
     if (!agent || agent->leave_off)
         (void)snprintf(hint, sizeof(hint),
                        "Restore access manually, but only after %s has been reset or has unmounted "
@@ -53,10 +54,8 @@ static json_t *warn_shut(const struct hf_status_input *input, json_t *list, uint
 /* The last that was done about its power was to give up its path. */
 static bool was_left_shut(const struct hf_state *state, uint8_t n)
 {
-    uint64_t kept = state->history_count < HF_HISTORY_MAX ? state->history_count : HF_HISTORY_MAX;
-    for (uint64_t k = 1; k <= kept; k++) {
-        const struct hf_history_record *record =
-            &state->history[(state->history_count - k) % HF_HISTORY_MAX];
+    const struct hf_history_record *record;
+    for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++) {
         if (record->type == HF_CHANGE_POWER && record->node == n)
             return record->reason.code == HF_REASON_PATH_LEFT_SHUT ||
                    record->choice.code == HF_REASON_PATH_LEFT_SHUT;
@@ -81,7 +80,7 @@ static json_t *warn_path(const struct hf_status_input *input, json_t *list, uint
     if (!was_left_shut(input->state, n) || !lacks_a_disk(input, n))
         return NULL;
     json_t *warning =
-        hf_warning(list, "path-shut",
+        hf_warning(list, HF_WARNING_PATH_SHUT,
                    "storage access for %s was blocked by a fence agent and has not been restored",
                    input->state->spec.nodes[n].name);
     hf_warning_hint(
@@ -100,7 +99,7 @@ static json_t *warn_watchdog(const struct hf_status_input *input, json_t *list, 
     char hint[HF_ERROR_TEXT_MAX];
     if (has_s <= 0 || !wanted_s || has_s == wanted_s || !state->nodes[n].up)
         return NULL;
-    json_t *warning = hf_warning(list, "watchdog-time",
+    json_t *warning = hf_warning(list, HF_WARNING_WATCHDOG_TIME,
                                  "the watchdog on %s does not support a timeout of %lld s: it "
                                  "resets the node after %lld s, %s",
                                  state->spec.nodes[n].name, wanted_s, has_s,

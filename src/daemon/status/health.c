@@ -5,17 +5,18 @@
 #include "daemon/status/warning.h"
 
 static const struct problem {
-    const char *code, *text, *hint;
+    enum hf_warning_code code;
+    const char *text, *hint;
 } problems[] = {
-    {"connections-fail", "rejects all new connections",
+    {HF_WARNING_CONNECTIONS_FAIL, "rejects all new connections",
      "Read the server log in /var/log/holdfast on that node."},
-    {"connections-full", "has no capacity for new connections",
+    {HF_WARNING_CONNECTIONS_FULL, "has no capacity for new connections",
      "Close idle sessions, or raise the limit that was reached, such as max_connections."},
-    {"not-responding", "is not responding to health checks",
+    {HF_WARNING_NOT_RESPONDING, "is not responding to health checks",
      "Check the load on that node, and read the server log in /var/log/holdfast."},
-    {"commits-blocked", "cannot commit",
+    {HF_WARNING_COMMITS_BLOCKED, "cannot commit",
      "Fix what is blocking commits on the database server. A failover would not fix it."},
-    {"health-unchecked", "rejects the health check, so its health is unknown",
+    {HF_WARNING_HEALTH_UNCHECKED, "rejects the health check, so its health is unknown",
      "Allow the database administrator account to log in through the Unix socket."},
 };
 
@@ -31,18 +32,19 @@ static void warn_clients(const struct hf_status_input *input, json_t *warnings, 
     const json_t *note = json_object_get(note_of(input, now->owner, "probe"), name);
     if (!note)
         note = json_object_get(note_of(input, now->owner, "disk"), name);
-    const char *code = json_string_value(json_object_get(note, "code"));
     const char *text = json_string_value(json_object_get(note, "text"));
-    if (now->phase != HF_ONLINE || !code || !text)
+    if (now->phase != HF_ONLINE || !text)
         return;
-    if (strcmp(code, "commits-blocked") == 0 &&
-        (now->copy.role == HF_COPY_FOLLOWS || hf_warnings_have(warnings, "commits-wait", name)))
+    if (hf_warning_is(note, HF_WARNING_COMMITS_BLOCKED) &&
+        (now->copy.role == HF_COPY_FOLLOWS ||
+         hf_warnings_have(warnings, HF_WARNING_COMMITS_WAIT, name)))
         return;
     const char *node = input->state->spec.nodes[now->owner].name;
     for (size_t p = 0; p < sizeof(problems) / sizeof(problems[0]); p++)
-        if (strcmp(problems[p].code, code) == 0)
-            (void)json_object_update_new(hf_warning(warnings, code, "%s on %s %s%s%s", name, node,
-                                                    problems[p].text, text[0] ? ": " : "", text),
+        if (hf_warning_is(note, problems[p].code))
+            (void)json_object_update_new(hf_warning(warnings, problems[p].code, "%s on %s %s%s%s",
+                                                    name, node, problems[p].text,
+                                                    text[0] ? ": " : "", text),
                                          json_pack("{s:s, s:s, s:s}", "instance", name, "node",
                                                    node, "hint", problems[p].hint));
 }
@@ -50,7 +52,7 @@ static void warn_clients(const struct hf_status_input *input, json_t *warnings, 
 static void warn_web(json_t *warnings, const char *node)
 {
     json_t *warning = hf_warning(
-        warnings, "web-down",
+        warnings, HF_WARNING_WEB_DOWN,
         "holdfast-web is not running on %s, so load balancer health checks of that node fail",
         node);
     hf_warning_hint(warning, "On that node, run: systemctl start holdfast-web. If you do not use "

@@ -8,7 +8,8 @@
 #include <string.h>
 
 #include "base/error.h"
-#include "base/finding.h"
+#include "base/finding_wire.h"
+#include "base/json.h"
 #include "daemon/status/said.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
@@ -25,21 +26,10 @@ const json_t *hf_status_notes_of(const struct hf_status_input *input, uint8_t no
     return input->notes && node < HF_NODES_MAX ? input->notes[node] : NULL;
 }
 
-static int64_t number(const json_t *object, const char *key)
-{
-    return (int64_t)json_integer_value(json_object_get(object, key));
-}
-
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
-}
-
 uint64_t hf_status_up_since(const struct hf_status_input *input, uint8_t node)
 {
     uint64_t since_ms = input->state->nodes[node].since_ms;
-    int64_t boot_ms = number(hf_status_notes_of(input, node), "boot_ms");
+    int64_t boot_ms = hf_json_int(hf_status_notes_of(input, node), "boot_ms");
     bool later = input->state->nodes[node].up && boot_ms > 0 && (uint64_t)boot_ms > since_ms;
     return later ? (uint64_t)boot_ms : since_ms;
 }
@@ -47,8 +37,8 @@ uint64_t hf_status_up_since(const struct hf_status_input *input, uint8_t node)
 json_t *hf_status_recovery_ms(const struct hf_status_input *input, uint16_t instance)
 {
     const json_t *notes = hf_status_notes_of(input, input->state->instances[instance].owner);
-    int64_t ms =
-        number(json_object_get(notes, "recovery"), input->state->spec.instances[instance].name);
+    int64_t ms = hf_json_int(json_object_get(notes, "recovery"),
+                             input->state->spec.instances[instance].name);
     return ms > 0 && hf_status_current(input) ? json_integer((json_int_t)ms) : json_null();
 }
 
@@ -56,14 +46,14 @@ json_t *hf_status_recovery_ms(const struct hf_status_input *input, uint16_t inst
 
 static bool is_room(const json_t *room)
 {
-    return number(room, "bytes") > 0 && number(room, "free") >= 0;
+    return hf_json_int(room, "bytes") > 0 && hf_json_int(room, "free") >= 0;
 }
 
 static json_t *room_json(const json_t *room, const char *key)
 {
-    return json_pack("{s:o, s:I, s:I}", key, hf_control_text(text_of(room, key)), "size_bytes",
-                     (json_int_t)number(room, "bytes"), "free_bytes",
-                     (json_int_t)number(room, "free"));
+    return json_pack("{s:o, s:I, s:I}", key, hf_control_text(hf_json_text(room, key)), "size_bytes",
+                     (json_int_t)hf_json_int(room, "bytes"), "free_bytes",
+                     (json_int_t)hf_json_int(room, "free"));
 }
 
 static json_t *rooms_of(const struct hf_status_input *input, uint16_t instance)
@@ -93,25 +83,27 @@ json_t *hf_status_node_room_json(const struct hf_status_input *input, uint8_t no
 
 static bool is_low(const json_t *room)
 {
-    int64_t free = number(room, "free");
-    return is_room(room) && free < LOW_BYTES && free < number(room, "bytes") / 100 * LOW_PERCENT;
+    int64_t free = hf_json_int(room, "free");
+    return is_room(room) && free < LOW_BYTES &&
+           free < hf_json_int(room, "bytes") / 100 * LOW_PERCENT;
 }
 
 static bool has_few_files(const json_t *room)
 {
-    int64_t free = number(room, "files_free");
-    return free < LOW_FILES && free * 100 < number(room, "files") * LOW_PERCENT;
+    int64_t free = hf_json_int(room, "files_free");
+    return free < LOW_FILES && free * 100 < hf_json_int(room, "files") * LOW_PERCENT;
 }
 
 static json_t *warn_room(json_t *list, const char *whose, const json_t *room, const char *path)
 {
     if (!is_low(room))
-        return hf_warning(list, "disk-fills",
+        return hf_warning(list, HF_WARNING_DISK_FILLS,
                           "%s: %s has only %" PRId64 " free inodes out of %" PRId64 " (df -i)",
-                          whose, path, number(room, "files_free"), number(room, "files"));
-    double size = (double)number(room, "bytes"), free = (double)number(room, "free");
-    return hf_warning(list, "disk-fills", "%s: %s has %.*f GiB free of %.1f GiB (%.0f %%)", whose,
-                      path, free < GIB / 10 ? 2 : 1, free / GIB, size / GIB, 100 * free / size);
+                          whose, path, hf_json_int(room, "files_free"), hf_json_int(room, "files"));
+    double size = (double)hf_json_int(room, "bytes"), free = (double)hf_json_int(room, "free");
+    return hf_warning(list, HF_WARNING_DISK_FILLS, "%s: %s has %.*f GiB free of %.1f GiB (%.0f %%)",
+                      whose, path, free < GIB / 10 ? 2 : 1, free / GIB, size / GIB,
+                      100 * free / size);
 }
 
 static void warn_rooms(const struct hf_status_input *input, json_t *list, uint16_t i)
@@ -123,7 +115,7 @@ static void warn_rooms(const struct hf_status_input *input, json_t *list, uint16
     {
         if (!is_low(room) && !has_few_files(room))
             continue;
-        json_t *warning = warn_room(list, name, room, text_of(room, "mount"));
+        json_t *warning = warn_room(list, name, room, hf_json_text(room, "mount"));
         hf_warning_hint(warning,
                         "A full disk causes an outage that a failover cannot fix. Drop or truncate "
                         "unneeded data with SQL; never delete database files. Or enlarge the disk, "
@@ -137,7 +129,7 @@ static void warn_stops(const struct hf_status_input *input, json_t *list, uint8_
     if (!json_is_true(json_object_get(hf_status_notes_of(input, node), "stops")))
         return;
     const struct hf_spec *spec = &input->state->spec;
-    json_t *warning = hf_warning(list, "node-stops",
+    json_t *warning = hf_warning(list, HF_WARNING_NODE_STOPS,
                                  "%s is shutting down and is moving its instances to other nodes",
                                  spec->nodes[node].name);
     (void)json_object_set_new(warning, "node", hf_json_node(spec, node));
@@ -146,10 +138,11 @@ static void warn_stops(const struct hf_status_input *input, json_t *list, uint8_
 static void warn_outlets(const struct hf_status_input *input, json_t *list, uint8_t node)
 {
     const struct hf_spec *spec = &input->state->spec;
-    const char *text = text_of(hf_status_notes_of(input, node), "outlets");
+    const char *text = hf_json_text(hf_status_notes_of(input, node), "outlets");
     if (!text[0])
         return;
-    json_t *warning = hf_warning(list, "fence-options", "on %s: %s", spec->nodes[node].name, text);
+    json_t *warning =
+        hf_warning(list, HF_WARNING_FENCE_OPTIONS, "on %s: %s", spec->nodes[node].name, text);
     hf_warning_hint(warning,
                     "Fix the file on that node, then run: holdfast validate --only quorum");
     (void)json_object_set_new(warning, "node", hf_json_node(spec, node));
@@ -157,7 +150,7 @@ static void warn_outlets(const struct hf_status_input *input, json_t *list, uint
 
 static void warn_read_only(json_t *list, const struct hf_spec *spec, uint8_t node, const char *path)
 {
-    json_t *warning = hf_warning(list, "node-read-only",
+    json_t *warning = hf_warning(list, HF_WARNING_NODE_READ_ONLY,
                                  "%s: %s is read-only, so the node's quorum vote is unreliable",
                                  spec->nodes[node].name, path);
     hf_warning_hint(warning,
@@ -181,7 +174,7 @@ void hf_warn_node_notes(const struct hf_status_input *input, json_t *list, uint8
     warn_outlets(input, list, node);
     const json_t *room = json_object_get(hf_status_notes_of(input, node), "room");
     char hint[HF_ERROR_TEXT_MAX];
-    const char *path = text_of(room, "path");
+    const char *path = hf_json_text(room, "path");
     if (json_is_true(json_object_get(room, "read_only")))
         warn_read_only(list, spec, node, path);
     if (!is_low(room) && !has_few_files(room))
@@ -206,10 +199,16 @@ static const json_t *failure_on(const struct hf_status_input *input, uint16_t in
     json_t *failure = NULL;
     json_array_foreach(json_object_get(hf_status_notes_of(input, node), "failures"), i, failure)
     {
-        if (strcmp(text_of(failure, "instance"), name) == 0 && text_of(failure, "what")[0])
+        if (strcmp(hf_json_text(failure, "instance"), name) == 0 &&
+            hf_json_text(failure, "what")[0])
             return failure;
     }
     return NULL;
+}
+
+static const char *failure_text(const json_t *failure)
+{
+    return hf_finding_get(failure, "text", 0).text;
 }
 
 json_t *hf_status_failures_json(const struct hf_status_input *input, uint16_t instance)
@@ -221,10 +220,10 @@ json_t *hf_status_failures_json(const struct hf_status_input *input, uint16_t in
             (void)json_array_append_new(list,
                                         json_pack("{s:o, s:I, s:s, s:o, s:s}", "node",
                                                   hf_json_node(&input->state->spec, n), "time_ms",
-                                                  (json_int_t)number(failure, "time_ms"), "what",
-                                                  text_of(failure, "what"), "text",
-                                                  hf_control_text(text_of(failure, "text")), "log",
-                                                  text_of(failure, "log")));
+                                                  (json_int_t)hf_json_int(failure, "time_ms"),
+                                                  "what", hf_json_text(failure, "what"), "text",
+                                                  hf_control_text(failure_text(failure)), "log",
+                                                  hf_json_text(failure, "log")));
     }
     return list;
 }
@@ -236,8 +235,8 @@ json_t *hf_status_rejections_json(const struct hf_status_input *input, uint16_t 
     size_t i = 0;
     json_array_foreach(list, i, one)
     {
-        uint8_t node = hf_spec_find_node(&input->state->spec, text_of(one, "node"));
-        const char *text = text_of(failure_on(input, instance, node), "text");
+        uint8_t node = hf_spec_find_node(&input->state->spec, hf_json_text(one, "node"));
+        const char *text = failure_text(failure_on(input, instance, node));
         if (text[0])
             (void)json_object_set_new(one, "detail", hf_control_text(text));
     }
@@ -246,7 +245,17 @@ json_t *hf_status_rejections_json(const struct hf_status_input *input, uint16_t 
 
 static bool is_of_version(const json_t *failure)
 {
-    return hf_finding_is(text_of(failure, "text"), HF_FINDING_OTHER_VERSION);
+    return hf_finding_get(failure, "text", 0).code == HF_FINDING_OTHER_VERSION;
+}
+
+/* The node whose report has the failure that the cluster state quotes, or HF_NODE_NONE. */
+static uint8_t failed_last(const struct hf_status_input *input, uint16_t instance)
+{
+    const char *begin = input->state->instances[instance].detail;
+    for (uint8_t n = 0; begin[0] && n < HF_NODES_MAX; n++)
+        if (strncmp(failure_text(failure_on(input, instance, n)), begin, strlen(begin)) == 0)
+            return n;
+    return HF_NODE_NONE;
 }
 
 /* A node with another version is tried last, and its refusal is not why the instance is down. The
@@ -256,11 +265,13 @@ static uint8_t failed_before(const struct hf_status_input *input, uint16_t insta
     const struct hf_instance_state *now = &input->state->instances[instance];
     const json_t *newest = NULL;
     uint8_t node = HF_NODE_NONE;
-    for (uint8_t n = 0; hf_finding_is(now->detail, HF_FINDING_OTHER_VERSION) && n < HF_NODES_MAX;
-         n++) {
+    const json_t *last = failure_on(input, instance, failed_last(input, instance));
+    bool version =
+        last ? is_of_version(last) : hf_finding_stored_is(now->detail, HF_FINDING_OTHER_VERSION);
+    for (uint8_t n = 0; version && n < HF_NODES_MAX; n++) {
         const json_t *failure = failure_on(input, instance, n);
         if (!failure || !(now->excluded >> n & 1) || is_of_version(failure) ||
-            number(failure, "time_ms") < number(newest, "time_ms"))
+            hf_json_int(failure, "time_ms") < hf_json_int(newest, "time_ms"))
             continue;
         newest = failure;
         node = n;
@@ -274,7 +285,7 @@ const char *hf_said_detail(const struct hf_status_input *input, uint16_t instanc
     if (node == HF_NODE_NONE)
         return input->state->instances[instance].detail;
     const json_t *failure = failure_on(input, instance, node);
-    return text_of(failure, text_of(failure, "text")[0] ? "text" : "what");
+    return hf_json_text(failure, failure_text(failure)[0] ? "text" : "what");
 }
 
 /* The state keeps the beginning of what was said last, and not where; the node that said it has
@@ -283,21 +294,16 @@ static const char *said_last(const struct hf_status_input *input, uint16_t insta
                              const char **ret_log, uint8_t *ret_node)
 {
     const char *begin = input->state->instances[instance].detail;
-    *ret_log = "";
     *ret_node = failed_before(input, instance);
     if (*ret_node != HF_NODE_NONE) {
-        *ret_log = text_of(failure_on(input, instance, *ret_node), "log");
+        *ret_log = hf_json_text(failure_on(input, instance, *ret_node), "log");
         return hf_said_detail(input, instance);
     }
-    for (uint8_t n = 0; begin[0] && n < HF_NODES_MAX; n++) {
-        const json_t *failure = failure_on(input, instance, n);
-        const char *text = text_of(failure, "text");
-        if (strncmp(text, begin, strlen(begin)) != 0)
-            continue;
-        *ret_log = text_of(failure, "log");
-        *ret_node = n;
-        return text;
-    }
+    *ret_node = failed_last(input, instance);
+    const json_t *failure = failure_on(input, instance, *ret_node);
+    *ret_log = hf_json_text(failure, "log");
+    if (failure)
+        return failure_text(failure);
     const char *cause = hf_said_cause(input, instance);
     return strncmp(cause, begin, strlen(begin)) == 0 ? cause : begin;
 }
@@ -318,12 +324,12 @@ void hf_status_add_said(const struct hf_status_input *input, uint16_t instance, 
 static void add_failure(const struct hf_spec *spec, uint8_t node, const json_t *failure,
                         json_t *json)
 {
-    const char *text = text_of(failure, "text");
+    const char *text = failure_text(failure);
     (void)json_object_set_new(json, "detail",
-                              hf_control_text(text[0] ? text : text_of(failure, "what")));
-    (void)json_object_set_new(
-        json, "log",
-        json_pack("{s:o, s:s}", "node", hf_json_node(spec, node), "path", text_of(failure, "log")));
+                              hf_control_text(text[0] ? text : hf_json_text(failure, "what")));
+    (void)json_object_set_new(json, "log",
+                              json_pack("{s:o, s:s}", "node", hf_json_node(spec, node), "path",
+                                        hf_json_text(failure, "log")));
 }
 
 void hf_warning_failure(const struct hf_status_input *input, uint16_t instance, uint8_t node,
@@ -343,11 +349,11 @@ void hf_status_add_newest(const struct hf_status_input *input, uint16_t instance
     uint8_t node = HF_NODE_NONE;
     for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
         const json_t *failure = failure_on(input, instance, n);
-        int64_t at_ms = number(failure, "time_ms");
+        int64_t at_ms = hf_json_int(failure, "time_ms");
         if (!failure || (at_ms < INT64_MAX - SKEW_MS && at_ms + SKEW_MS < (int64_t)since_ms))
             continue;
         bool alike = is_of_version(failure) == is_of_version(newest);
-        if (newest && (alike ? at_ms < number(newest, "time_ms") : is_of_version(failure)))
+        if (newest && (alike ? at_ms < hf_json_int(newest, "time_ms") : is_of_version(failure)))
             continue;
         newest = failure;
         node = n;
@@ -359,10 +365,8 @@ void hf_status_add_newest(const struct hf_status_input *input, uint16_t instance
 /* That its engine ended was why something was done; else it followed from what was. */
 static bool ended_by_itself(const struct hf_state *state, uint16_t i, uint8_t node, int64_t at_ms)
 {
-    uint64_t kept = state->history_count < HF_HISTORY_MAX ? state->history_count : HF_HISTORY_MAX;
-    for (uint64_t n = 1; n <= kept; n++) {
-        const struct hf_history_record *record =
-            &state->history[(state->history_count - n) % HF_HISTORY_MAX];
+    const struct hf_history_record *record;
+    for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++) {
         if ((int64_t)record->wall_ms + SKEW_MS < at_ms)
             return false;
         if (record->instance == i && record->reason.node == node &&
@@ -375,10 +379,8 @@ static bool ended_by_itself(const struct hf_state *state, uint16_t i, uint8_t no
 /* Who puts it online again has mended it, or sees what becomes of it. */
 static bool put_online_since(const struct hf_state *state, uint16_t i, int64_t at_ms)
 {
-    uint64_t kept = state->history_count < HF_HISTORY_MAX ? state->history_count : HF_HISTORY_MAX;
-    for (uint64_t n = 1; n <= kept; n++) {
-        const struct hf_history_record *record =
-            &state->history[(state->history_count - n) % HF_HISTORY_MAX];
+    const struct hf_history_record *record;
+    for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++) {
         if ((int64_t)record->wall_ms <= at_ms + SKEW_MS)
             return false;
         if (record->instance == i && record->type == HF_CHANGE_WANTED &&
@@ -401,8 +403,9 @@ static json_t *warn_ended(const struct hf_status_input *input, json_t *list, uin
         (void)snprintf(then, sizeof(then), "and was restarted%s", times > 1 ? " each time" : "");
     else
         (void)snprintf(then, sizeof(then), "and now runs on %s", hf_name_node(spec, owner));
-    return hf_warning(list, "engine-ended", "%s: the server on %s exited unexpectedly%s %s",
-                      spec->instances[i].name, spec->nodes[n].name, often, then);
+    return hf_warning(list, HF_WARNING_ENGINE_ENDED,
+                      "%s: the server on %s exited unexpectedly%s %s", spec->instances[i].name,
+                      spec->nodes[n].name, often, then);
 }
 
 static void warn_failure(const struct hf_status_input *input, json_t *list, uint16_t i, uint8_t n)
@@ -411,19 +414,20 @@ static void warn_failure(const struct hf_status_input *input, json_t *list, uint
     const json_t *failure = failure_on(input, i, n);
     const char *name = spec->instances[i].name, *node = spec->nodes[n].name;
     const char *owner = hf_name_node(spec, input->state->instances[i].owner);
-    int64_t ended = number(failure, "ended"), at_ms = number(failure, "time_ms");
+    int64_t ended = hf_json_int(failure, "ended"), at_ms = hf_json_int(failure, "time_ms");
     uint64_t most_ms = ended > 0 ? HF_STATUS_ENDED_MS : FAILED_MS;
     if (!failure || input->wall_ms > (uint64_t)at_ms + most_ms ||
         (ended > 0 ? !ended_by_itself(input->state, i, n, at_ms)
                    : put_online_since(input->state, i, at_ms)))
         return;
-    json_t *warning =
-        ended > 0 ? warn_ended(input, list, i, n, ended)
-                  : hf_warning(list, "start-failed", "%s failed on %s: %s; it is now running on %s",
-                               name, node, text_of(failure, "what"), owner);
+    json_t *warning = ended > 0 ? warn_ended(input, list, i, n, ended)
+                                : hf_warning(list, HF_WARNING_START_FAILED,
+                                             "%s failed on %s: %s; it is now running on %s", name,
+                                             node, hf_json_text(failure, "what"), owner);
     if (ended > 0)
         (void)json_object_set_new(
-            warning, "log", json_pack("{s:s, s:s}", "node", node, "path", text_of(failure, "log")));
+            warning, "log",
+            json_pack("{s:s, s:s}", "node", node, "path", hf_json_text(failure, "log")));
     else
         add_failure(spec, n, failure, warning);
     if (ended <= 0)

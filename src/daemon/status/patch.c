@@ -173,7 +173,7 @@ void hf_warn_patch(const struct hf_status_input *input, json_t *list)
         return;
     json_t *text = text_json(state), *detail = hf_control_text(run->detail);
     json_t *warning =
-        hf_warning(list, "patch-failed", "%s%s%s", text ? json_string_value(text) : "",
+        hf_warning(list, HF_WARNING_PATCH_FAILED, "%s%s%s", text ? json_string_value(text) : "",
                    run->detail[0] ? ": " : "", detail ? json_string_value(detail) : "");
     (void)json_object_set_new(warning, "hint", hint_json(state));
     (void)json_object_set_new(warning, "since_ms", json_integer((json_int_t)run->ended_ms));

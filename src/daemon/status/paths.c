@@ -5,17 +5,12 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/json.h"
 #include "base/strbuf.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 
 #define NAMED_MAX 6u
-
-static const char *text_of(const json_t *disk, const char *key)
-{
-    const char *text = json_string_value(json_object_get(disk, key));
-    return text ? text : "";
-}
 
 static json_int_t number_of(const json_t *disk, const char *key)
 {
@@ -41,7 +36,7 @@ static const json_t *gather(json_t *told, bool singles, struct hf_strbuf *whose,
     unsigned count = 0;
     json_object_foreach(told, device, disk)
     {
-        const char *of = text_of(disk, "of"), *paths = text_of(disk, "down");
+        const char *of = hf_json_text(disk, "of"), *paths = hf_json_text(disk, "down");
         if (!singles && number_of(disk, "working") == number_of(disk, "count"))
             continue;
         if (!worst || number_of(disk, "working") < number_of(worst, "working"))
@@ -74,10 +69,10 @@ void hf_warn_paths(const struct hf_status_input *input, json_t *list, uint8_t no
     long long working = number_of(worst, "working"), count = number_of(worst, "count");
     json_t *warning =
         working == count
-            ? hf_warning(list, "path-down",
+            ? hf_warning(list, HF_WARNING_PATH_DOWN,
                          "%s has only one path to the disks of %s, while other nodes have more",
                          name, whose.data)
-            : hf_warning(list, "path-down",
+            : hf_warning(list, HF_WARNING_PATH_DOWN,
                          "%s has lost %lld of %lld paths to the disks of %s (%s): %s", name,
                          count - working, count, whose.data,
                          down.length ? down.data : "no longer listed by multipath",

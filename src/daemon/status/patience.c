@@ -97,7 +97,7 @@ void hf_warn_awaited(const struct hf_status_input *input, json_t *list, uint8_t 
 {
     if (!input->awaits_ms[node])
         return;
-    json_t *warning = hf_warning(list, "node-awaited",
+    json_t *warning = hf_warning(list, HF_WARNING_NODE_AWAITED,
                                  "%s is not responding and might be paused. Its instances will "
                                  "fail over when the failover delay expires",
                                  input->state->spec.nodes[node].name);

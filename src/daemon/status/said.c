@@ -12,13 +12,11 @@
 /* The next older record of the instance; *n: how many were passed, 0 at first. NULL = none. */
 static const struct hf_history_record *older(const struct hf_state *state, uint16_t i, uint64_t *n)
 {
-    while (*n < state->history_count && *n < HF_HISTORY_MAX) {
-        const struct hf_history_record *record =
-            &state->history[(state->history_count - ++*n) % HF_HISTORY_MAX];
-        if (record->instance == i)
-            return record;
-    }
-    return NULL;
+    const struct hf_history_record *record;
+    do
+        record = hf_history_at(state, (*n)++);
+    while (record && record->instance != i);
+    return record;
 }
 
 static const char *beside(const struct hf_status_input *input,
@@ -118,8 +116,8 @@ void hf_warn_engine_failed(const struct hf_status_input *input, json_t *list, ui
         (void)snprintf(often, sizeof(often), " %u times within %u minutes", times,
                        (unsigned)(HF_STATUS_ENDED_MS / 60000));
     json_t *warning =
-        hf_warning(list, "engine-failed", "%s failed%s and is running again on %s: %s", spec->name,
-                   often, hf_name_node(&state->spec, state->instances[i].owner), why);
+        hf_warning(list, HF_WARNING_ENGINE_FAILED, "%s failed%s and is running again on %s: %s",
+                   spec->name, often, hf_name_node(&state->spec, state->instances[i].owner), why);
     const char *text = beside(input, last, false);
     if (text[0])
         (void)json_object_set_new(warning, "detail", hf_control_text(text));

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/orders.h"
 
@@ -19,12 +20,6 @@ static json_t *told(const struct hf_status_input *input, const char *word, const
 static json_int_t number(const json_t *object, const char *key)
 {
     return json_integer_value(json_object_get(object, key));
-}
-
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
 }
 
 /* What an owner said counts while it serves. */
@@ -96,43 +91,44 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
     const char *name = input->state->spec.instances[i].name;
     const json_t *look = told_of(input, "look", i), *tidy = told_of(input, "tidy", i);
     json_int_t waiting = number(look, "waiting_bytes"), left = number(look, "source_free_bytes");
-    if (text_of(look, "fault")[0])
-        about(hf_warning(list, "shipping-fails", "%s: log archiving is failing: %s", name,
-                         text_of(look, "fault")),
+    if (hf_json_text(look, "fault")[0])
+        about(hf_warning(list, HF_WARNING_SHIPPING_FAILS, "%s: log archiving is failing: %s", name,
+                         hf_json_text(look, "fault")),
               "instance", name,
               "Unarchived log files accumulate on the instance's disk and would be lost with it. "
               "Archiving resumes automatically once the cause is fixed.");
-    else if (text_of(tidy, "fault")[0])
-        about(hf_warning(list, "backup-fails",
+    else if (hf_json_text(tidy, "fault")[0])
+        about(hf_warning(list, HF_WARNING_BACKUP_FAILS,
                          "%s: the base backup or the cleanup of old backups failed: %s", name,
-                         text_of(tidy, "fault")),
+                         hf_json_text(tidy, "fault")),
               "instance", name, "Holdfast retries automatically.");
-    if (text_of(look, "replaced_command")[0])
-        about(hf_warning(list, "archive-command-replaced",
+    if (hf_json_text(look, "replaced_command")[0])
+        about(hf_warning(list, HF_WARNING_ARCHIVE_COMMAND_REPLACED,
                          "%s: `ship` overrides the archive_command in %s, so the backups that rely "
                          "on that command receive no WAL",
-                         name, text_of(look, "replaced_command")),
+                         name, hf_json_text(look, "replaced_command")),
               "instance", name,
               "To continue those backups, set `ship: commands` and put the command in "
               "shipping.archive. Otherwise, remove the setting.");
     const json_t *damaged = json_object_get(tidy, "damaged"), *first = json_array_get(damaged, 0);
     if (first)
-        about(hf_warning(list, "backup-damaged", "%s: the backup file %s %s%s", name,
-                         text_of(first, "file"), text_of(first, "problem"),
+        about(hf_warning(list, HF_WARNING_BACKUP_DAMAGED, "%s: the backup file %s %s%s", name,
+                         hf_json_text(first, "file"), hf_json_text(first, "problem"),
                          json_array_size(damaged) > 1 ? ", and other files are damaged too" : ""),
               "instance", name,
               "Check the backup storage. `holdfast marks` shows the affected restore points. "
               "Holdfast takes a new base backup if the newest one is affected.");
     if (number(look, "lag_ms") >= BEHIND_MS || (waiting > 0 && waiting >= left / 2))
-        about(hf_warning(list, "shipping-behind",
+        about(hf_warning(list, HF_WARNING_SHIPPING_BEHIND,
                          "%s: %lld MiB of transaction log has been waiting to be archived for up "
                          "to %lld min; the instance's disk has %lld MiB free",
                          name, MIB(waiting), (long long)number(look, "lag_ms") / 60000, MIB(left)),
               "instance", name,
               "Check the archive storage. The server stops if its disk fills up.");
     if (number(look, "free_bytes") < number(look, "size_bytes") / 10)
-        about(hf_warning(list, "shipping-room", "%s: the archive directory has only %lld MiB free",
-                         name, MIB(number(look, "free_bytes"))),
+        about(hf_warning(list, HF_WARNING_SHIPPING_ROOM,
+                         "%s: the archive directory has only %lld MiB free", name,
+                         MIB(number(look, "free_bytes"))),
               "instance", name, "Free up space in shipping.folder, or shorten shipping.keep.");
 }
 
@@ -145,27 +141,27 @@ static void warn_backlog(const struct hf_status_input *input, json_t *list, uint
         return;
     const json_t *own = told(input, "backlog", name);
     const json_t *note = json_object_get(told_of(input, "look", i), "backlog");
-    const char *fault = text_of(own, "fault");
+    const char *fault = hf_json_text(own, "fault");
     if (fault[0] || number(own, "files"))
-        about(hf_warning(list, "archive-backlog",
+        about(hf_warning(list, HF_WARNING_ARCHIVE_BACKLOG,
                          "%s: WAL from before a switchover is not archived yet%s%s", name,
                          fault[0] ? ": " : "", fault),
               "instance", name,
               "Later restore points need this WAL. Fix the archive, and do not rebuild this "
               "replica until the warning has cleared.");
     else if (json_object_get(note, "missing"))
-        about(hf_warning(list, "backup-damaged",
+        about(hf_warning(list, HF_WARNING_BACKUP_DAMAGED,
                          "%s: WAL %s to %s is missing or corrupt in the archive (recorded in %s)",
-                         name, text_of(note, "first"), text_of(note, "last"),
-                         text_of(note, "path")),
+                         name, hf_json_text(note, "first"), hf_json_text(note, "last"),
+                         hf_json_text(note, "path")),
               "instance", name,
               "Archive the segments if you still have them. Otherwise take a new base backup, and "
               "then remove that file.");
     else if (note)
-        about(hf_warning(list, "archive-backlog",
+        about(hf_warning(list, HF_WARNING_ARCHIVE_BACKLOG,
                          "%s: a former primary has not archived WAL %s to %s (recorded in %s)",
-                         name, text_of(note, "first"), text_of(note, "last"),
-                         text_of(note, "path")),
+                         name, hf_json_text(note, "first"), hf_json_text(note, "last"),
+                         hf_json_text(note, "path")),
               "instance", name,
               "Keep the former primary online. If its data is lost, take a new base backup and "
               "then remove that file.");
@@ -181,14 +177,15 @@ void hf_warn_shipping(const struct hf_status_input *input, json_t *list)
         warn_backlog(input, list, i);
     }
     const json_t *schedule = told(input, "schedule", ""), *drill = told(input, "drill", "");
-    if (spec->mark_ms && text_of(schedule, "fault")[0])
-        about(hf_warning(list, "mark-failed", "the last scheduled restore point failed: %s",
-                         text_of(schedule, "fault")),
-              "node", text_of(schedule, "node"), "Holdfast retries within a minute.");
-    if (spec->drill_ms && text_of(drill, "fault")[0])
-        about(hf_warning(list, "drill-failed", "the restore drill failed: %s",
-                         text_of(drill, "fault")),
-              "node", text_of(drill, "node"),
+    if (spec->mark_ms && hf_json_text(schedule, "fault")[0])
+        about(hf_warning(list, HF_WARNING_MARK_FAILED,
+                         "the last scheduled restore point failed: %s",
+                         hf_json_text(schedule, "fault")),
+              "node", hf_json_text(schedule, "node"), "Holdfast retries within a minute.");
+    if (spec->drill_ms && hf_json_text(drill, "fault")[0])
+        about(hf_warning(list, HF_WARNING_DRILL_FAILED, "the restore drill failed: %s",
+                         hf_json_text(drill, "fault")),
+              "node", hf_json_text(drill, "node"),
               "A real restore might fail too; test one with `holdfast restore`. The drill is "
               "repeated within an hour.");
 }

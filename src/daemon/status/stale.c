@@ -14,7 +14,8 @@ static void warn_older(const struct hf_status_input *input, json_t *list, uint16
     uint64_t since_ms = input->state->instances[i].stamp.older_ms;
     if (!since_ms || input->wall_ms >= since_ms + WARN_MS || since_ms >= input->wall_ms + WARN_MS)
         return;
-    json_t *warning = hf_warning(list, "data-older", "%s " STARTED_OLDER, spec->instances[i].name);
+    json_t *warning =
+        hf_warning(list, HF_WARNING_DATA_OLDER, "%s " STARTED_OLDER, spec->instances[i].name);
     hf_warning_hint(warning, "This is expected after a restore; rebuild any replicas with holdfast "
                              "recopy. Otherwise, take the instance offline and check its disks. "
                              "This warning lasts 15 minutes.");
@@ -39,7 +40,7 @@ static void warn_volume(const struct hf_status_input *input, json_t *list, uint1
     for (unsigned d = 0; d < instance->disk_count; d++) {
         if (!is_volume(input, i, instance->disks[d].device))
             continue;
-        json_t *warning = hf_warning(list, "disk-lvm",
+        json_t *warning = hf_warning(list, HF_WARNING_DISK_LVM,
                                      "%s is on an LVM logical volume (%s), which is not supported",
                                      instance->name, instance->disks[d].device);
         hf_warning_hint(warning, "Copy the data to a whole LUN. Until then, do not run pvmove or "

@@ -225,7 +225,7 @@ json_t *hf_status_target_json(const struct hf_status_input *input, uint16_t inst
 }
 
 static void warn(const struct hf_status_input *input, json_t *list, uint16_t instance,
-                 const char *code, const char *text, const char *hint)
+                 enum hf_warning_code code, const char *text, const char *hint)
 {
     const struct hf_spec *spec = &input->state->spec;
     json_t *warning = hf_warning(list, code, "%s: %s", spec->instances[instance].name, text);
@@ -247,7 +247,7 @@ static void warn_stays(const struct hf_status_input *input, json_t *list, uint16
                    edited ? "the transaction log is still limited by"
                           : "the server's original settings cannot be restored:",
                    how ? how : "?");
-    warn(input, list, instance, "recovery-limit-stays", text,
+    warn(input, list, instance, HF_WARNING_RECOVERY_LIMIT_STAYS, text,
          edited ? "Holdfast does not reload the server while you have pending configuration edits. "
                   "When they are ready, run SELECT pg_reload_conf(); which also removes the limit."
          : file_hint(told)
@@ -265,6 +265,6 @@ void hf_warn_target(const struct hf_status_input *input, json_t *list, uint16_t 
         warn_stays(input, list, instance);
     } else if (target.stated && target.word && strcmp(target.word, "over") != 0) {
         add_words(&target, &text);
-        warn(input, list, instance, "recovery-not-kept", text.data, hint_of(&target));
+        warn(input, list, instance, HF_WARNING_RECOVERY_NOT_KEPT, text.data, hint_of(&target));
     }
 }

@@ -43,7 +43,7 @@ static void warn(const struct hf_status_input *input, json_t *list, uint16_t i, 
     bool disks = strcmp(why, "disks") == 0;
     char hint[2 * HF_NAME_MAX + 128];
     json_t *warning = hf_warning(
-        list, "not-inspected",
+        list, HF_WARNING_NOT_INSPECTED,
         "%s: the instance's state on %s has been unknown since holdfastd started there: %s. %s",
         spec->instances[i].name, name,
         disks ? "its disks are not responding" : "the status check fails or hangs",

@@ -3,20 +3,20 @@
 
 #include <string.h>
 
+#include "base/json.h"
 #include "daemon/status/copies.h"
 #include "daemon/words/json.h"
 
 static const char *const words[] = {"ok", "warning", "critical"};
 
 static const struct row {
-    const char *code;
     enum hf_severity severity;
     const char *resolved;
 } rows[] = {
-#define HF_WARNING(code, severity, resolved) {code, HF_SEVERITY_##severity, resolved},
-#include "daemon/status/warnings.def"
+    {HF_SEVERITY_WARNING, NULL},
+#define HF_WARNING(id, name, severity, sign, traits, resolved) {HF_SEVERITY_##severity, resolved},
+#include "base/warnings.def"
 #undef HF_WARNING
-    {NULL, HF_SEVERITY_WARNING, NULL},
 };
 
 struct health {
@@ -30,23 +30,14 @@ struct verdict {
     uint16_t down; /* explains the cluster's severity if no warning does */
 };
 
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
-}
-
 static const struct row *row_of(const char *code)
 {
-    const struct row *row = rows;
-    while (row->code && strcmp(row->code, code) != 0)
-        row++;
-    return row;
+    return &rows[hf_warning_find(code)];
 }
 
 static uint16_t instance_of(const struct hf_state *state, const json_t *warning)
 {
-    const char *name = text_of(warning, "instance");
+    const char *name = hf_json_text(warning, "instance");
     return name[0] ? hf_spec_find_instance(&state->spec, name) : HF_INSTANCE_NONE;
 }
 
@@ -64,9 +55,9 @@ enum hf_severity hf_code_severity(const char *code)
 
 enum hf_severity hf_warning_severity(const struct hf_state *state, const json_t *warning)
 {
-    const char *code = text_of(warning, "code");
+    const char *code = hf_json_text(warning, "code");
     enum hf_severity severity = row_of(code)->severity;
-    if (severity != HF_SEVERITY_CRITICAL || strcmp(code, "no-primary") == 0)
+    if (severity != HF_SEVERITY_CRITICAL || hf_warning_is(warning, HF_WARNING_NO_PRIMARY))
         return severity;
     uint16_t i = instance_of(state, warning);
     return i == HF_INSTANCE_NONE ? severity : outage_severity(state, i);
@@ -77,12 +68,12 @@ const char *hf_warning_resolved(const char *code)
     return row_of(code)->resolved;
 }
 
-bool hf_warnings_have(const json_t *warnings, const char *code, const char *instance)
+bool hf_warnings_have(const json_t *warnings, enum hf_warning_code code, const char *instance)
 {
     for (size_t at = 0; at < json_array_size(warnings); at++) {
         const json_t *warning = json_array_get(warnings, at);
-        if (strcmp(text_of(warning, "code"), code) == 0 &&
-            (!instance || strcmp(text_of(warning, "instance"), instance) == 0))
+        if (hf_warning_is(warning, code) &&
+            (!instance || strcmp(hf_json_text(warning, "instance"), instance) == 0))
             return true;
     }
     return false;
@@ -138,7 +129,7 @@ static void judge(const struct hf_status_input *input, const json_t *warnings, s
         if (i == HF_INSTANCE_NONE)
             continue;
         (void)worsen(&ret->instances[i], severity, warning);
-        if (row_of(text_of(warning, "code"))->severity == HF_SEVERITY_CRITICAL)
+        if (row_of(hf_json_text(warning, "code"))->severity == HF_SEVERITY_CRITICAL)
             ret->instances[i].available = false;
     }
     /* An instance that is starting or moving has no warning, but clients cannot use it. */
@@ -168,7 +159,7 @@ static json_t *cluster_json(const struct health *health)
 static json_t *summary(const struct hf_state *state, const struct verdict *verdict)
 {
     if (verdict->cluster.warning)
-        return json_string(text_of(verdict->cluster.warning, "text"));
+        return json_string(hf_json_text(verdict->cluster.warning, "text"));
     if (verdict->cluster.severity == HF_SEVERITY_OK)
         return json_null();
     return json_sprintf("%s is unavailable", state->spec.instances[verdict->down].name);
@@ -233,7 +224,8 @@ void hf_verdict_serving(const struct hf_status_input *input, const json_t *warni
         (void)json_object_set_new(one, "health", instance_json(&verdict.instances[meant]));
         /* A full or blocked primary stays in the load balancer, where its sessions can continue. */
         if (!verdict.instances[meant].available &&
-            hf_warnings_have(warnings, "connections-fail", state->spec.instances[meant].name))
+            hf_warnings_have(warnings, HF_WARNING_CONNECTIONS_FAIL,
+                             state->spec.instances[meant].name))
             (void)json_object_set_new(one, "here", json_false());
         if (state->instances[i].copy.role != HF_COPY_NONE)
             (void)json_object_set_new(one, "replicas", replicas_json(input, &verdict, i));

@@ -2,6 +2,7 @@
 #ifndef HF_DAEMON_STATUS_VERDICT_H
 #define HF_DAEMON_STATUS_VERDICT_H
 
+#include "base/warning_code.h"
 #include "daemon/status/status.h"
 
 #define HF_HEALTH_NOTE "health" /* key in a node's notes; see daemon/health.h */
@@ -18,7 +19,7 @@ enum hf_severity hf_warning_severity(const struct hf_state *state, const json_t 
 const char *hf_warning_resolved(const char *code);
 
 /* Whether the list has that code, for the named instance or, with NULL, at all. */
-bool hf_warnings_have(const json_t *warnings, const char *code, const char *instance);
+bool hf_warnings_have(const json_t *warnings, enum hf_warning_code code, const char *instance);
 
 /* Appends the warnings that follow from the nodes' health notes. */
 void hf_warn_health(const struct hf_status_input *input, json_t *warnings);

@@ -12,7 +12,7 @@ void hf_warn_votes(const struct hf_status_input *input, json_t *list)
     uint32_t needed = view->expected / 2 + 1;
     if (view->condition != HF_CORE_MEMBER || here < 2 || !view->votes || view->votes > needed)
         return;
-    json_t *warning = hf_warning(list, "last-vote",
+    json_t *warning = hf_warning(list, HF_WARNING_LAST_VOTE,
                                  "one more node failure would stop all instances: %u of %u votes "
                                  "are present, and quorum requires %u",
                                  view->votes, view->expected, needed);

@@ -20,9 +20,9 @@ static void warn_names(const struct hf_status_input *input, json_t *list, uint8_
         const char *why = json_string_value(json_object_get(one, "why"));
         if (!name || !where || !why)
             continue;
-        json_t *warning = hf_warning(list, "name-not-kept", "%s cannot update %s in %s: %s",
-                                     input->state->spec.nodes[n].name,
-                                     name[0] ? name : "the network names", where, why);
+        json_t *warning = hf_warning(
+            list, HF_WARNING_NAME_NOT_KEPT, "%s cannot update %s in %s: %s",
+            input->state->spec.nodes[n].name, name[0] ? name : "the network names", where, why);
         hf_warning_hint(warning, "Holdfast retries automatically. Until then, clients might reach "
                                  "the instance only by IP address. Check `names` in cluster.yaml.");
         (void)json_object_set_new(warning, "node", hf_json_node(&input->state->spec, n));
@@ -32,8 +32,9 @@ static void warn_names(const struct hf_status_input *input, json_t *list, uint8_
 static void warn_timings(const struct hf_status_input *input, json_t *list)
 {
     if (input->timings_refused && input->timings_refused[0])
-        hf_warning_hint(hf_warning(list, "timings-refused", "%s: %s is using the default instead",
-                                   input->timings_refused, input->self_name),
+        hf_warning_hint(hf_warning(list, HF_WARNING_TIMINGS_REFUSED,
+                                   "%s: %s is using the default instead", input->timings_refused,
+                                   input->self_name),
                         "Raise or remove the value in cluster.yaml, then run `holdfast apply`. Do "
                         "this before restarting a node with an older Holdfast version, where "
                         "corosync would fail to start.");
@@ -44,7 +45,7 @@ static void warn_self(const struct hf_status_input *input, json_t *list)
     const char *name = input->self_name;
     switch (input->view.condition) {
     case HF_CORE_NO_GROUP:
-        hf_warning_hint(hf_warning(list, "no-corosync",
+        hf_warning_hint(hf_warning(list, HF_WARNING_NO_COROSYNC,
                                    "%s: corosync is not responding; this node is out of the "
                                    "cluster and cannot run instances",
                                    name),
@@ -52,7 +53,7 @@ static void warn_self(const struct hf_status_input *input, json_t *list)
         break;
     case HF_CORE_NO_QUORUM:
         hf_warning_hint(
-            hf_warning(list, "no-quorum",
+            hf_warning(list, HF_WARNING_NO_QUORUM,
                        "%s has no quorum: it has %u of %u votes, so it cannot run instances or "
                        "make changes",
                        name, input->view.votes, input->view.expected),
@@ -60,7 +61,7 @@ static void warn_self(const struct hf_status_input *input, json_t *list)
             "-s`). If a majority is permanently lost, run: holdfast force-quorum --dry-run");
         break;
     case HF_CORE_JOINING:
-        hf_warning_hint(hf_warning(list, "not-synced",
+        hf_warning_hint(hf_warning(list, HF_WARNING_NOT_SYNCED,
                                    "%s has quorum but has not received the cluster state yet",
                                    name),
                         "This normally takes a second or two. If it persists, run: journalctl -u "
@@ -72,7 +73,7 @@ static void warn_self(const struct hf_status_input *input, json_t *list)
     char tilt[HF_ERROR_TEXT_MAX];
     (void)hf_reason_text(&input->view.tilt, &input->state->spec, tilt, sizeof(tilt));
     if (input->view.tilted)
-        hf_warning_hint(hf_warning(list, hf_reason_word(input->view.tilt.code), "%s", tilt),
+        hf_warning_hint(hf_warning(list, HF_WARNING_CLOCK_JUMPED, "%s", tilt),
                         "If this happens again, check whether the host is overloaded or its "
                         "virtual machine is being suspended.");
 }
@@ -98,7 +99,8 @@ static void warn_node(const struct hf_status_input *input, json_t *list, uint8_t
     json_t *warning = NULL;
     bool stopped = input->stopped >> n & 1;
     if (!node->up && stopped) {
-        warning = hf_warning(list, "node-down", "%s is down: it was shut down cleanly", name);
+        warning =
+            hf_warning(list, HF_WARNING_NODE_DOWN, "%s is down: it was shut down cleanly", name);
         hf_warning_hint(warning, "The node rejoins automatically when it starts.");
         (void)json_object_set_new(warning, "since_ms", json_integer((json_int_t)node->since_ms));
         (void)json_object_set_new(warning, "node", hf_json_node(spec, n));
@@ -106,7 +108,8 @@ static void warn_node(const struct hf_status_input *input, json_t *list, uint8_t
         char text[HF_ERROR_TEXT_MAX];
         struct hf_reason reason = why_down(input, n);
         (void)hf_reason_text(&reason, spec, text, sizeof(text));
-        warning = hf_warning(list, "node-down", "%s is down%s%s", name, text[0] ? ": " : "", text);
+        warning = hf_warning(list, HF_WARNING_NODE_DOWN, "%s is down%s%s", name,
+                             text[0] ? ": " : "", text);
         hf_warning_advise(warning, &reason, spec, HF_INSTANCE_NONE);
         (void)json_object_set_new(warning, "since_ms", json_integer((json_int_t)node->since_ms));
         (void)json_object_set_new(warning, "node", hf_json_node(spec, n));
@@ -118,8 +121,9 @@ static void warn_node(const struct hf_status_input *input, json_t *list, uint8_t
         return;
     struct hf_reason reason = hf_reason_node(code, n);
     warning =
-        hf_warning(list, hf_reason_word((uint16_t)code), "%s is %s and does not accept instances",
-                   name, node->quarantined ? "quarantined after repeated failures" : "drained");
+        hf_warning(list, node->quarantined ? HF_WARNING_NODE_QUARANTINED : HF_WARNING_NODE_DRAINED,
+                   "%s is %s and does not accept instances", name,
+                   node->quarantined ? "quarantined after repeated failures" : "drained");
     const struct hf_patch_run *run = &input->state->patch;
     if (!node->quarantined && hf_patch_is_open(run) && run->node == n && run->drained)
         hf_warning_hint(warning,
@@ -178,11 +182,11 @@ static void warn_network(const struct hf_status_input *input, json_t *list, unsi
     name_nodes(spec, without, &names, nodes);
     if (without == others && json_array_size(nodes) > 1)
         warning = hf_warning(
-            list, "link-down",
+            list, HF_WARNING_LINK_DOWN,
             "%s cannot reach any other node over the %s network; only the %s one is working",
             input->self_name, word, left);
     else
-        warning = hf_warning(list, "link-down",
+        warning = hf_warning(list, HF_WARNING_LINK_DOWN,
                              "the %s network between %s and %s is down; only the %s one is working",
                              word, input->self_name, names.data, left);
     hf_warning_hint(
@@ -224,8 +228,11 @@ static void warn_not_served(const struct hf_status_input *input, json_t *list, u
     (void)hf_reason_text(&now->reason, &state->spec, text, sizeof(text));
     const char *word = phase == HF_OFFLINE ? "offline but should be online" : hf_phase_word(phase);
     bool copy = now->copy.role == HF_COPY_FOLLOWS; /* nobody's commits are turned away for that */
+    enum hf_warning_code code = phase == HF_STRANDED ? HF_WARNING_STRANDED
+                                : phase == HF_FAILED ? HF_WARNING_FAILED
+                                                     : HF_WARNING_OFFLINE;
     tell_more(input, i,
-              hf_warning(list, copy ? "copy-down" : hf_phase_word(phase), "%s%s is %s%s%s",
+              hf_warning(list, copy ? HF_WARNING_COPY_DOWN : code, "%s%s is %s%s%s",
                          state->spec.instances[i].name, copy ? " (a replica)" : "", word,
                          text[0] ? ": " : "", text));
 }
@@ -253,7 +260,7 @@ static void warn_no_next(const struct hf_status_input *input, json_t *list, uint
     const char *name = state->spec.instances[i].name;
     bool displaces = copy_has_its_node(state, i);
     json_t *warning = hf_warning(
-        list, "no-next", "%s has no %snode to fail over to: if %s fails, %s", name,
+        list, HF_WARNING_NO_NEXT, "%s has no %snode to fail over to: if %s fails, %s", name,
         displaces ? "free " : "", hf_name_node(&state->spec, now->owner),
         displaces ? "one of its replicas must give up its node" : "the instance will be down");
     char hint[HF_NAME_MAX + 64];
@@ -273,7 +280,7 @@ static void warn_unclean(const struct hf_status_input *input, json_t *list, uint
     const struct hf_spec *spec = &input->state->spec;
     struct hf_reason reason = hf_reason_node(HF_REASON_NODE_UNCLEAN, input->self);
     json_t *warning = hf_warning(
-        list, "unclean",
+        list, HF_WARNING_UNCLEAN,
         "%s: %s has not finished cleaning up after the instance and cannot run it until then",
         spec->instances[i].name, input->self_name);
     hf_warning_advise(warning, &reason, spec, i);
@@ -291,11 +298,11 @@ static void warn_size(const struct hf_status_input *input, json_t *list, uint16_
     if (!waits[0])
         return;
     json_t *warning = hf_status_degraded(input, i)
-                          ? hf_warning(list, "size-waits",
+                          ? hf_warning(list, HF_WARNING_SIZE_WAITS,
                                        "%s shares %s with other instances, but its degraded "
                                        "profile is only partly applied: %s",
                                        name, owner, waits)
-                          : hf_warning(list, "size-waits",
+                          : hf_warning(list, HF_WARNING_SIZE_WAITS,
                                        "%s is alone on %s and returns to its normal settings %s",
                                        name, owner, waits);
     char hint[2 * HF_NAME_MAX + 128];
@@ -318,7 +325,7 @@ static void warn_companions(const struct hf_state *state, json_t *list, uint16_t
         const char *unit = spec->companions[c].unit;
         if (!(now->companions_down >> c & 1))
             continue;
-        json_t *warning = hf_warning(list, "companion-down",
+        json_t *warning = hf_warning(list, HF_WARNING_COMPANION_DOWN,
                                      "%s: companion service %s is not running on %s; retrying",
                                      spec->name, unit, owner);
         (void)snprintf(hint, sizeof(hint), "On %s, run: journalctl -u %s -n 50", owner, unit);
@@ -360,15 +367,16 @@ static void warn_witness(const struct hf_status_input *input, json_t *list)
     if ((!cluster->witness_disk[0] && !host[0]) || !seen || !seen->text[0])
         return;
     if (!seen->answers)
-        hf_warning_hint(hf_warning(list, "witness-lost", "witness %s, as seen from %s: %s%s",
-                                   host[0] ? host : "disk", input->self_name, seen->text,
+        hf_warning_hint(hf_warning(list, HF_WARNING_WITNESS_LOST,
+                                   "witness %s, as seen from %s: %s%s", host[0] ? host : "disk",
+                                   input->self_name, seen->text,
                                    quorate ? "; another failure could cause a loss of quorum" : ""),
                         lost_witness_hint(input, quorate));
     else if (!quorate && (!seen->votes || seen->behind))
-        (void)hf_warning(list, "witness-elsewhere", "witness %s: %s", host[0] ? host : "disk",
-                         seen->text);
+        (void)hf_warning(list, HF_WARNING_WITNESS_ELSEWHERE, "witness %s: %s",
+                         host[0] ? host : "disk", seen->text);
     else if (quorate && seen->unwritten[0] && (one || hf_state_on_witness(input->state)))
-        (void)hf_warning(list, "witness-unwritten",
+        (void)hf_warning(list, HF_WARNING_WITNESS_UNWRITTEN,
                          "witness disk: cannot write the cluster state: %s; %s", seen->unwritten,
                          one ? "a second node cannot get a vote until this is fixed"
                              : "changes will be refused while one node is down");

@@ -7,7 +7,7 @@
 #include "daemon/words/hint.h"
 #include "daemon/words/reply.h"
 
-json_t *hf_warning(json_t *list, const char *code, const char *format, ...)
+json_t *hf_warning_named(json_t *list, const char *code, const char *format, ...)
 {
     char text[HF_ERROR_TEXT_MAX];
     va_list args;

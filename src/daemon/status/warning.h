@@ -2,11 +2,15 @@
 #ifndef HF_DAEMON_STATUS_WARNING_H
 #define HF_DAEMON_STATUS_WARNING_H
 
+#include "base/warning_code.h"
 #include "daemon/status/status.h"
 
 /* Appends {"code","text"} and returns it, borrowed, for more fields. */
-__attribute__((format(printf, 3, 4))) json_t *hf_warning(json_t *list, const char *code,
-                                                         const char *format, ...);
+#define hf_warning(list, code, ...) hf_warning_named(list, hf_warning_name(code), __VA_ARGS__)
+
+/* The same for an event that only alerts report, which has no enum hf_warning_code. */
+__attribute__((format(printf, 3, 4))) json_t *hf_warning_named(json_t *list, const char *code,
+                                                               const char *format, ...);
 
 /* What a person can do: for the reason, if there is something; or as it stands. */
 void hf_warning_advise(json_t *warning, const struct hf_reason *reason, const struct hf_spec *spec,

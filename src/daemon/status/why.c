@@ -141,9 +141,8 @@ static const char *short_device(const char *device)
 static uint64_t asked_online_ms(const struct hf_state *state, uint16_t i)
 {
     const struct hf_takeover *takeover = &state->instances[i].takeover;
-    for (uint64_t n = 1; n <= state->history_count && n <= HF_HISTORY_MAX; n++) {
-        const struct hf_history_record *record =
-            &state->history[(state->history_count - n) % HF_HISTORY_MAX];
+    const struct hf_history_record *record;
+    for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++) {
         if (record->instance == i && record->type == HF_CHANGE_WANTED &&
             record->reason.code == HF_REASON_REQUESTED_ONLINE &&
             record->wall_ms <= takeover->decided_ms)

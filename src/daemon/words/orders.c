@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/secret.h"
 #include "base/strbuf.h"
 
@@ -25,12 +26,6 @@ bool hf_order_follows(const struct hf_state *state, uint16_t instance)
 {
     enum hf_copy_role role = hf_copy_acts_as(state, hf_order_serving(state, instance));
     return role != HF_COPY_NONE && role != HF_COPY_PRIMARY;
-}
-
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
 }
 
 static json_t *shared(const struct hf_cluster_spec *cluster)
@@ -91,15 +86,16 @@ json_t *hf_order_marked(const json_t *cluster, const char *name, const json_t *p
 {
     static const char *const commands[] = {"archive", "fetch", "unpack"};
     json_t *order = json_copy((json_t *)(uintptr_t)cluster);
-    bool by_commands = strcmp(text_of(part, "way"), "commands") == 0;
+    bool by_commands = strcmp(hf_json_text(part, "way"), "commands") == 0;
     for (size_t c = 0; c < sizeof(commands) / sizeof(commands[0]); c++)
         (void)json_object_set_new(
-            order, commands[c], with_name(by_commands ? text_of(cluster, commands[c]) : "", name));
+            order, commands[c],
+            with_name(by_commands ? hf_json_text(cluster, commands[c]) : "", name));
     (void)json_object_update_new(
         order, json_pack("{s:s, s:s, s:s, s:s, s:s, s:o}", "name", name, "type",
-                         text_of(part, "type"), "user", text_of(part, "user"), "way",
-                         text_of(part, "way"), "cluster_home", text_of(cluster, "home"), "home",
-                         json_sprintf("%s/%s", text_of(cluster, "home"), name)));
+                         hf_json_text(part, "type"), "user", hf_json_text(part, "user"), "way",
+                         hf_json_text(part, "way"), "cluster_home", hf_json_text(cluster, "home"),
+                         "home", json_sprintf("%s/%s", hf_json_text(cluster, "home"), name)));
     return order;
 }
 
@@ -127,13 +123,13 @@ json_t *hf_order_instance(const struct hf_state *state, uint16_t instance, uint1
     hf_strbuf_init(&put);
     add_word(program, &put);
     hf_strbuf_add(&put, "put ");
-    add_word(text_of(order, "folder"), &put);
-    add_word(text_of(order, "home"), &put);
+    add_word(hf_json_text(order, "folder"), &put);
+    add_word(hf_json_text(order, "home"), &put);
     hf_strbuf_add(&put, "%p");
     (void)json_object_update_new(
         order,
         json_pack("{s:s, s:s, s:i, s:s}", "serves", serving->name, "data", serving->engine.data,
                   "port", serving->engine.port ? serving->engine.port : engine->port, "command",
-                  spec->ship == HF_SHIP_COMMANDS ? text_of(order, "archive") : put.data));
+                  spec->ship == HF_SHIP_COMMANDS ? hf_json_text(order, "archive") : put.data));
     return order;
 }

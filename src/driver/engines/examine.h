@@ -38,10 +38,11 @@ static inline bool hf_examined_for_people(const struct hf_driver_request *reques
     return request->op != HF_OP_ENGINE_LOOK && request->op != HF_OP_ENGINE_RECHECK;
 }
 
-/* Adds a line for each thing that was found. 0: it was looked at; -ENOENT: there is nothing to look
+/* Adds a line for each thing that was found, tagged with its finding code (hf_strbuf_tag).
+ * 0: it was looked at; -ENOENT: there is nothing to look
  * at here now (no program, no mounted disk, no running server); or another negative errno.
- * Where the request is of no operation (hf_examined_for_people), a line with HF_STATED_UNKNOWN says
- * what could not be looked at. */
+ * Where the request is of no operation (hf_examined_for_people), a line with HF_FINDING_UNKNOWN
+ * says what could not be looked at. */
 int hf_engine_examine(const struct hf_driver_request *request, enum hf_examination what,
                       uint64_t until_ms, struct hf_strbuf *out);
 

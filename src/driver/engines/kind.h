@@ -3,7 +3,7 @@
  * each row of base/engines.def.
  *
  * start: one reply or more (driver.h); the last one says whether it serves. stop: the ladder up to
- * the kill; a planned one that had to use force says "killed: why" or "immediate stop: why". probe:
+ * the kill; a planned one that had to use force replies with HF_FINDING_FORCED_STOP. probe:
  * a stream. resize: NULL = it has one size; HF_DRV_OK: text = what waits for the next start and
  * why, "" = nothing; it never restarts the engine. inspect: sets inspect.engine_running, and
  * engine_pid when there is a main process whose end is the engine's. examine: as hf_engine_examine;

@@ -20,8 +20,8 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/cut.h"
 #include "base/file.h"
-#include "base/finding.h"
 
 /* ---- Whether anything has changed ---- */
 
@@ -109,15 +109,19 @@ static uint64_t print_of(const struct hf_driver_engine *engine)
 
 /* ---- The look ---- */
 
-/* Several findings are one line. */
+/* Several findings become one line, with the first specific code. */
 static void tell(struct hf_strbuf *found, struct hf_driver_reply *reply)
 {
     size_t length = found->length;
     while (length > 0 && found->data[length - 1] == '\n')
         found->data[--length] = '\0';
-    for (char *at = found->data; length > 0 && (at = strchr(at, '\n')) != NULL;)
+    reply->finding = hf_strbuf_tag_of(found, found->data);
+    for (char *at = found->data; (at = strchr(at, '\n')) != NULL;) {
         *at = ';';
-    hf_finding_copy(reply->text, sizeof(reply->text), length ? found->data : "");
+        if (reply->finding == HF_FINDING_OTHER)
+            reply->finding = hf_strbuf_tag_of(found, at + 1);
+    }
+    hf_cut(reply->text, sizeof(reply->text), "%s", found->data);
 }
 
 static void look_at_places(const struct hf_driver_request *request, uint64_t until_ms,
@@ -129,11 +133,13 @@ static void look_at_places(const struct hf_driver_request *request, uint64_t unt
     if (hf_engine_examine(request, HF_EXAMINE_PLACES, until_ms, &found) < 0)
         return;
     char *lines = found.length ? found.data : NULL;
-    while ((line = strsep(&lines, "\n")) != NULL && !hf_finding_is(line, HF_FINDING_DATA_LOCAL)) {
+    while ((line = strsep(&lines, "\n")) != NULL &&
+           hf_finding_severity(hf_strbuf_tag_of(&found, line)) != HF_FINDING_IS_DATA_LOSS) {
     }
     reply->recheck.whole = !line;
     reply->recheck.stays = line;
-    hf_finding_copy(reply->text, sizeof(reply->text), line ? line : "");
+    reply->finding = line ? hf_strbuf_tag_of(&found, line) : HF_FINDING_OTHER;
+    hf_cut(reply->text, sizeof(reply->text), "%s", line ? line : "");
 }
 
 /* It serves on with the files that it has, and a start makes new ones. */
