@@ -91,7 +91,7 @@ unit_tests = {
   'test_fence_agents': [agent],
   'test_fence_files': [config, control, agent],
   'test_file': [base],
-  'test_finding': [base],
+  'test_finding': [base, jansson],
   'test_guard': [guard],
   'test_guard_settings': [guard],
   'test_name': [base],

@@ -22,7 +22,7 @@ const SAME_MS = 1000;
 const KINDS = {
     "everything": () => true,
     "failures": record => record.planned === false || isFailover(record) || FAILURES.has(record.kind)
-        || /^(failed|stranded)$/.test(record.text) || / quarantined$/.test(record.text)
+        || /^(failed|stranded)$/.test(record.text)
         || (record.kind !== "refused" && FAULT.test(record.reason?.code ?? "")),
     "starts and moves": record => record.planned !== undefined,
     "commands": record => Boolean(record.by),

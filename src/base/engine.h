@@ -61,6 +61,7 @@ struct hf_engine_owned {
  * These names and separators are a wire format that released nodes parse: do not reword them.
  */
 #define HF_STATED_IS " is "
+#define HF_STATED_UNKNOWN " cannot be told: "
 #define HF_STATED_MISSING " lacks: "
 #define HF_STATED_FITS " that fits is "   /* a server has opened all of the data with that */
 #define HF_STATED_FAILS " that fails is " /* and with that it could not */

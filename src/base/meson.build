@@ -9,6 +9,7 @@ base_sources = files(
   'error.c',
   'file.c',
   'finding.c',
+  'finding_wire.c',
   'hosts_file.c',
   'name.c',
   'pages.c',
@@ -16,6 +17,7 @@ base_sources = files(
   'secret.c',
   'strbuf.c',
   'theirs.c',
+  'warning_code.c',
 )
 # Only programs that use child_uv.h have to link libuv.
 base_lib = static_library('holdfast-base', base_sources, include_directories: includes,

@@ -16,12 +16,13 @@ void hf_strbuf_release(struct hf_strbuf *buf)
 {
     if (buf->data != empty)
         free(buf->data);
+    free(buf->tags);
     hf_strbuf_init(buf);
 }
 
 void hf_strbuf_clear(struct hf_strbuf *buf)
 {
-    buf->length = 0;
+    buf->length = buf->tag_count = 0;
     buf->failed = false;
     if (buf->data != empty)
         buf->data[0] = '\0';
@@ -77,4 +78,24 @@ void hf_strbuf_addf(struct hf_strbuf *buf, const char *format, ...)
         buf->length += (size_t)length;
     }
     va_end(again);
+}
+
+struct hf_strbuf *hf_strbuf_tag(struct hf_strbuf *buf, unsigned tag)
+{
+    unsigned char *tags = realloc(buf->tags, buf->length + 1);
+    buf->failed |= !tags;
+    if (!tags)
+        return buf;
+    while (buf->tag_count < buf->length)
+        tags[buf->tag_count++] = 0;
+    tags[buf->length] = (unsigned char)tag;
+    buf->tags = tags;
+    buf->tag_count = buf->length + 1;
+    return buf;
+}
+
+unsigned hf_strbuf_tag_of(const struct hf_strbuf *buf, const char *line)
+{
+    size_t offset = (size_t)(line - buf->data);
+    return offset < buf->tag_count ? buf->tags[offset] : 0;
 }

@@ -139,7 +139,7 @@ static void warn_way(const struct hf_alerting *alerting, const struct hf_spec *s
         (void)snprintf(dropped, sizeof(dropped), " (%llu older alerts were discarded)",
                        (unsigned long long)backlog.dropped);
     json_t *warning = hf_warning(
-        warnings, "alerts-wait", "%u alert%s for delivery by %s%s; last error on %s: %s",
+        warnings, HF_WARNING_ALERTS_WAIT, "%u alert%s for delivery by %s%s; last error on %s: %s",
         backlog.count, backlog.count == 1 ? " is queued" : "s are queued", hf_way_word(way),
         dropped, hf_name_node(spec, (uint8_t)backlog.node), backlog.why);
     hf_warning_hint(warning,
@@ -156,7 +156,7 @@ static void warn_unkept(const struct hf_alerting *alerting, const struct hf_spec
         const struct hf_word *word = hf_voice_word(alerting->voice, n);
         if (!word || !word->unkept[0])
             continue;
-        json_t *warning = hf_warning(warnings, "alerts-not-kept", "%s cannot write %s: %s",
+        json_t *warning = hf_warning(warnings, HF_WARNING_ALERTS_NOT_KEPT, "%s cannot write %s: %s",
                                      hf_name_node(spec, n), alerting->path, word->unkept);
         hf_warning_hint(warning, "Alerts are still sent, and the other nodes store the queue. Free "
                                  "some space or repair that file system.");

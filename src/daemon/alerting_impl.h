@@ -53,7 +53,6 @@ void hf_alerting_desk(struct hf_daemon *daemon, struct hf_desk *ret);
 void hf_alerting_signs(const struct hf_alerting *alerting, json_t *warnings);
 
 /* alerting_ways.c: once a second; this node's warnings of its ways; those of all nodes. */
-#define HF_ALERT_WAY_CODE "alerts-way"
 void hf_alert_ways_follow(struct hf_alerting *alerting, unsigned ways, uint64_t now_ms);
 void hf_alert_ways_own(const struct hf_alerting *alerting, json_t *warnings);
 void hf_alert_ways_warn(const struct hf_alerting *alerting, json_t *warnings);

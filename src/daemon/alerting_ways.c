@@ -49,8 +49,9 @@ void hf_alert_ways_own(const struct hf_alerting *alerting, json_t *warnings)
         const char *fault = alerting->looks[way].fault;
         if (!fault[0])
             continue;
-        json_t *warning = hf_warning(warnings, HF_ALERT_WAY_CODE, "%s cannot send alerts by %s: %s",
-                                     alerting->daemon->node.name, hf_way_word(way), fault);
+        json_t *warning =
+            hf_warning(warnings, HF_WARNING_ALERTS_WAY, "%s cannot send alerts by %s: %s",
+                       alerting->daemon->node.name, hf_way_word(way), fault);
         hf_warning_hint(warning, "Every node must be able to send alerts. Fix that node or "
                                  "cluster.yaml, then run on that node: holdfast alerts test");
         (void)json_object_update_new(warning, json_pack("{s:s, s:o}", "way", hf_way_word(way),
@@ -66,7 +67,7 @@ void hf_alert_ways_warn(const struct hf_alerting *alerting, json_t *warnings)
         for (size_t at = 0; word && at < json_array_size(word->sees); at++) {
             json_t *seen = json_array_get(word->sees, at);
             const char *code = json_string_value(json_object_get(seen, "code"));
-            if (!code || strcmp(code, HF_ALERT_WAY_CODE) != 0)
+            if (!code || hf_warning_find(code) != HF_WARNING_ALERTS_WAY)
                 continue;
             json_t *warning = json_copy(seen);
             (void)json_object_set_new(warning, "node", hf_json_node(spec, n));

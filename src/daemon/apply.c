@@ -7,6 +7,7 @@
 #include "base/pages.h"
 #include "base/secret.h"
 #include "base/strbuf.h"
+#include "base/warning_code.h"
 #include "config/config.h"
 #include "daemon/fence_files.h"
 #include "daemon/words/reply.h"
@@ -156,10 +157,10 @@ json_t *hf_apply_json(json_t *changes, const struct hf_spec *spec)
     json_t *data = json_pack("{s:O}", "changes", changes);
     hf_strbuf_init(&doubt);
     if (hf_config_doubts_patience(spec, &doubt))
-        (void)json_object_set_new(data, "warnings",
-                                  json_pack("[{s:s, s:o, s:s}]", "code", "patience-long", "text",
-                                            hf_control_text(doubt.data), "hint",
-                                            HF_CONFIG_PATIENCE_ADVICE));
+        (void)json_object_set_new(
+            data, "warnings",
+            json_pack("[{s:s, s:o, s:s}]", "code", hf_warning_name(HF_WARNING_PATIENCE_LONG),
+                      "text", hf_control_text(doubt.data), "hint", HF_CONFIG_PATIENCE_ADVICE));
     return data;
 }
 

@@ -16,7 +16,7 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
-#include "base/finding.h"
+#include "base/finding_wire.h"
 #include "daemon/daemon.h"
 #include "daemon/gather/said.h"
 #include "daemon/status/said.h"
@@ -345,11 +345,11 @@ static void tell_stop(json_t *record)
 static void follow_stop(json_t *stopped, json_t *record, const char *kind, const char *by)
 {
     const char *node = text_of(record, "node");
-    if (strcmp(kind, "wanted") == 0 && hf_finding_is(by, HF_FINDING_NODE_SHUTDOWN))
+    if (strcmp(kind, "wanted") == 0 && hf_finding_stored_is(by, HF_FINDING_NODE_SHUTDOWN))
         tell_stop(record);
     if (strcmp(kind, "node-lost") == 0 && json_object_get(stopped, node))
         (void)json_object_set(record, "by", json_object_get(stopped, node));
-    else if (strcmp(kind, "node-flags") == 0 && hf_finding_is(by, HF_FINDING_NODE_SHUTDOWN))
+    else if (strcmp(kind, "node-flags") == 0 && hf_finding_stored_is(by, HF_FINDING_NODE_SHUTDOWN))
         (void)json_object_set_new(stopped, node, json_string(by));
     else if (strcmp(kind, "node-flags") == 0 || strcmp(kind, "node-up") == 0)
         (void)json_object_del(stopped, node);
@@ -436,7 +436,7 @@ bool hf_asked_stopped(const struct hf_asked *asked, uint8_t node)
                                  (json_int_t)record->wall_ms);
         const json_t *one = find(asked, same, hf_reason_word(record->reason.code));
         json_decref(same);
-        return one && hf_finding_is(text_of(one, "by"), HF_FINDING_NODE_SHUTDOWN);
+        return one && hf_finding_stored_is(text_of(one, "by"), HF_FINDING_NODE_SHUTDOWN);
     }
     return false;
 }

@@ -22,13 +22,6 @@ static uint16_t reason_of(uint32_t status)
     return status <= HF_DRV_FAILED ? reasons[status] : HF_REASON_NONE;
 }
 
-/* engines/kind.h; a kill that was asked for says no more than that word. */
-static bool is_forced(const char *text)
-{
-    return (strncmp(text, "killed", 6) == 0 && text[6]) ||
-           strncmp(text, "immediate stop:", 15) == 0;
-}
-
 bool hf_causes_replied(struct hf_causes *causes, struct hf_asked *asked, uint16_t instance,
                        const struct hf_driver_reply *reply)
 {
@@ -41,7 +34,8 @@ bool hf_causes_replied(struct hf_causes *causes, struct hf_asked *asked, uint16_
         memset(all, 0, sizeof(causes->of[instance]));
     if (one && (one->reason = reason_of(reply->status)) != HF_REASON_NONE)
         memcpy(one->text, reply->text, sizeof(one->text));
-    if (reply->op != HF_OP_ENGINE_STOP || reply->status != HF_DRV_OK || !is_forced(reply->text))
+    if (reply->op != HF_OP_ENGINE_STOP || reply->status != HF_DRV_OK ||
+        reply->finding != HF_FINDING_FORCED_STOP)
         return false;
     hf_asked_forced(asked, instance, reply->text);
     return true;

@@ -6,12 +6,15 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/finding_wire.h"
+#include "daemon/words/reply.h"
 #include "driver/driver.h"
 
 struct hf_condition {
-    bool recovers;                 /* from a crash; else it serves, and may fail soon */
-    bool starts;                   /* the same, and is not online yet */
-    bool counts;                   /* it is a failure when it lasts */
+    bool recovers; /* from a crash; else it serves, and may fail soon */
+    bool starts;   /* the same, and is not online yet */
+    bool counts;   /* it is a failure when it lasts */
+    enum hf_finding_code finding;
     char text[HF_DRIVER_TEXT_MAX]; /* "" = it is well */
 };
 
@@ -20,7 +23,7 @@ struct hf_condition {
 static inline bool hf_condition_note(struct hf_condition *told, unsigned level,
                                      const struct hf_driver_reply *reply)
 {
-    struct hf_condition now = {0};
+    struct hf_condition now = {.finding = reply->finding};
     bool probe = reply->op == HF_OP_ENGINE_PROBE;
     if (!probe && reply->op != HF_OP_ENGINE_START && reply->op != HF_OP_ENGINE_STOP)
         return false;
@@ -35,6 +38,14 @@ static inline bool hf_condition_note(struct hf_condition *told, unsigned level,
     bool news = strcmp(now.text, told->text) != 0 || now.counts != told->counts;
     *told = now;
     return news;
+}
+
+static inline json_t *hf_condition_json(const struct hf_condition *one)
+{
+    json_t *json =
+        json_pack("{s:b, s:b, s:b, s:o}", "starts", one->starts, "recovers", one->recovers,
+                  "counts", one->counts, "text", hf_control_text(one->text));
+    return hf_finding_attach(json, "text", one->finding);
 }
 
 #endif

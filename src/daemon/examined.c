@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/finding.h"
+#include "base/finding_wire.h"
 #include "daemon/daemon.h"
 #include "daemon/round.h"
 #include "daemon/words/reply.h"
@@ -30,6 +30,7 @@ struct one {
     uint64_t print;         /* 0 = all of it is to be looked at */
     unsigned looks;         /* since that was done */
     bool loses, in_part;
+    enum hf_finding_code finding;
     char text[HF_DRIVER_TEXT_MAX];
     char stays[HF_DRIVER_TEXT_MAX]; /* what a move would leave behind, by the last look */
 };
@@ -69,12 +70,11 @@ static struct one *one_of(struct hf_examined *examined, uint16_t i)
 /* What a move would leave on the node of these notes (looks.h); "" = nothing. */
 static const char *stays(const json_t *notes, const char *name)
 {
-    const json_t *all =
-        json_object_get(json_object_get(json_object_get(notes, "engines"), name), "elsewhere");
-    for (size_t k = 0; k < json_array_size(all); k++) {
-        const char *text = json_string_value(json_array_get(all, k));
-        if (text && !hf_finding_is(text, HF_FINDING_DATA_MISSING))
-            return text;
+    const json_t *engine = json_object_get(json_object_get(notes, "engines"), name);
+    for (size_t k = 0; k < json_array_size(json_object_get(engine, "elsewhere")); k++) {
+        struct hf_finding found = hf_finding_get(engine, "elsewhere", k);
+        if (found.text[0] && found.code != HF_FINDING_DATA_MISSING)
+            return found.text;
     }
     return "";
 }
@@ -152,20 +152,23 @@ static bool would_not_start(const struct one *one)
     return one->text[0] && !one->loses && !one->in_part;
 }
 
-const char *hf_examined_slip(const struct hf_examined *examined, uint16_t i)
+struct hf_finding hf_examined_slip(const struct hf_examined *examined, uint16_t i)
 {
     if (would_not_start(&examined->of[i]))
-        return examined->of[i].text;
+        return (struct hf_finding){HF_FINDING_OTHER, examined->of[i].text};
     if (examined->of[i].stays[0])
-        return examined->of[i].stays;
-    return examined->whole[i] ? "" : stays_here(examined, i);
+        return (struct hf_finding){HF_FINDING_DATA_LOCAL, examined->of[i].stays};
+    return (struct hf_finding){HF_FINDING_DATA_LOCAL,
+                               examined->whole[i] ? "" : stays_here(examined, i)};
 }
 
-const char *hf_examined_told(const json_t *notes, const char *name)
+struct hf_finding hf_examined_told(const json_t *notes, const char *name)
 {
     const json_t *one = json_object_get(json_object_get(notes, "examined"), name);
     const char *text = json_string_value(json_object_get(one, "text"));
-    return text && !json_is_true(json_object_get(one, "loses")) ? text : stays(notes, name);
+    return text && !json_is_true(json_object_get(one, "loses"))
+               ? (struct hf_finding){HF_FINDING_OTHER, text}
+               : (struct hf_finding){HF_FINDING_DATA_LOCAL, stays(notes, name)};
 }
 
 /* ---- A stop of this node ---- */
@@ -251,6 +254,7 @@ bool hf_examined_looked(struct hf_examined *examined, const struct hf_driver_rep
     *ret_news = strcmp(one->text, text) != 0;
     (void)snprintf(one->text, sizeof(one->text), "%s", text);
     one->print = reply->recheck.print;
+    one->finding = reply->finding;
     one->loses = reply->recheck.loses;
     one->in_part = reply->recheck.in_part;
     if (*ret_news)
@@ -270,9 +274,10 @@ json_t *hf_examined_json(const struct hf_examined *examined)
         const struct one *one = &examined->of[i];
         if (one->text[0] && runs_here(examined, i))
             (void)json_object_set_new(all, one->name,
-                                      json_pack("{s:b, s:o}", "loses", one->loses,
-                                                one->in_part ? "in_part" : "text",
-                                                hf_control_text(one->text)));
+                                      hf_finding_attach(json_pack("{s:b, s:o}", "loses", one->loses,
+                                                                  one->in_part ? "in_part" : "text",
+                                                                  hf_control_text(one->text)),
+                                                        "in_part", one->finding));
     }
     return all;
 }

@@ -35,10 +35,10 @@ bool hf_examined_ask(struct hf_examined *examined, uint16_t instance);
 
 /* Why it is not to be moved, as far as is known: it would not start again, or leave data behind.
  * "" = nothing speaks against it. */
-const char *hf_examined_slip(const struct hf_examined *examined, uint16_t instance);
+struct hf_finding hf_examined_slip(const struct hf_examined *examined, uint16_t instance);
 
 /* The same by what its owner told last (notes.h); the text is of those notes. */
-const char *hf_examined_told(const json_t *notes, const char *name);
+struct hf_finding hf_examined_told(const json_t *notes, const char *name);
 
 /* What runs here will be stopped whatever is found: then that stands in the log, and in history. */
 void hf_examined_stop(struct hf_examined *examined);

@@ -46,16 +46,16 @@ static json_t *warning_of(const struct hf_forced *forced, json_t *list)
     json_t *warning;
     if (note->stage == HF_FORCE_BEGUN) {
         warning = hf_warning(
-            list, "force-unfinished",
+            list, HF_WARNING_FORCE_UNFINISHED,
             "force-quorum was started on %s but not finished, so the node cannot run instances",
             self);
     } else if (note->survivors & hf_bit(hf_core_self(forced->daemon->core))) {
-        warning = hf_warning(list, "force-unfinished",
+        warning = hf_warning(list, HF_WARNING_FORCE_UNFINISHED,
                              "quorum was forced on another surviving node but not yet on %s, so "
                              "the node cannot run instances",
                              self);
     } else {
-        warning = hf_warning(list, "fenced-for-good",
+        warning = hf_warning(list, HF_WARNING_FENCED_FOR_GOOD,
                              "%s is fenced: quorum was forced on %s without it. The fenced node "
                              "cannot run instances or make changes, even if other nodes are up",
                              self, first);

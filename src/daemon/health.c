@@ -16,34 +16,35 @@
 #define WEB_LOCK "/run/holdfast-web/address" /* see web/address.h */
 
 /* The errors are described in driver/engines/server/probe.h. */
-static const char *probe_code(const struct hf_driver_reply *reply)
+static enum hf_warning_code probe_code(const struct hf_driver_reply *reply)
 {
     switch (reply->error) {
     case ECONNREFUSED:
-        return "connections-fail";
+        return HF_WARNING_CONNECTIONS_FAIL;
     case EUSERS:
-        return "connections-full";
+        return HF_WARNING_CONNECTIONS_FULL;
     case ETIMEDOUT:
-        return "not-responding";
+        return HF_WARNING_NOT_RESPONDING;
     case EROFS:
-        return "commits-blocked";
+        return HF_WARNING_COMMITS_BLOCKED;
     case EACCES:
-        return "health-unchecked";
+        return HF_WARNING_HEALTH_UNCHECKED;
     default:
-        return NULL;
+        return HF_WARNING_NONE;
     }
 }
 
-/* A NULL code clears the problem. */
-static void record(struct hf_daemon *daemon, json_t **problems, const char *name, const char *code,
-                   const char *text)
+/* HF_WARNING_NONE clears the problem. */
+static void record(struct hf_daemon *daemon, json_t **problems, const char *name,
+                   enum hf_warning_code code, const char *text)
 {
     if (!code) {
         if (json_object_del(*problems, name) == 0)
             hf_notes_news(daemon->notes);
         return;
     }
-    json_t *problem = json_pack("{s:s, s:o}", "code", code, "text", hf_control_text(text));
+    json_t *problem =
+        json_pack("{s:s, s:o}", "code", hf_warning_name(code), "text", hf_control_text(text));
     if (!*problems)
         *problems = json_object();
     if (!json_equal(problem, json_object_get(*problems, name)))
@@ -61,14 +62,14 @@ void hf_health_replied(struct hf_daemon *daemon, uint16_t instance,
     if (reply->op == HF_OP_ENGINE_PROBE && reply->more) {
         record(daemon, &health->probe, spec->name, probe_code(reply), reply->text);
         if (spec->health.level < 3) /* no disk check will clear it */
-            record(daemon, &health->disk, spec->name, NULL, NULL);
+            record(daemon, &health->disk, spec->name, HF_WARNING_NONE, NULL);
     } else if (reply->op == HF_OP_DISK_CHECK) {
         bool full = reply->status == HF_DRV_DISK_FULL || reply->status == HF_DRV_DISK_CRAMMED;
-        record(daemon, &health->disk, spec->name, full ? "commits-blocked" : NULL,
-               "a disk is full");
+        record(daemon, &health->disk, spec->name,
+               full ? HF_WARNING_COMMITS_BLOCKED : HF_WARNING_NONE, "a disk is full");
     } else if (reply->op == HF_OP_ENGINE_START || reply->op == HF_OP_ENGINE_STOP) {
-        record(daemon, &health->probe, spec->name, NULL, NULL);
-        record(daemon, &health->disk, spec->name, NULL, NULL);
+        record(daemon, &health->probe, spec->name, HF_WARNING_NONE, NULL);
+        record(daemon, &health->disk, spec->name, HF_WARNING_NONE, NULL);
     }
 }
 

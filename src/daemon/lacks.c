@@ -88,7 +88,7 @@ static void tell(struct hf_daemon *daemon, uint16_t i, uint8_t what)
 
 void hf_lacks_restarts(struct hf_daemon *daemon, uint16_t i, bool looked)
 {
-    bool slip = hf_examined_slip(hf_notes_examined(daemon->notes), i)[0];
+    bool slip = hf_examined_slip(hf_notes_examined(daemon->notes), i).text[0];
     uint8_t what = !looked || slip ? HF_LACKS_RESTART : 0;
     if (what != daemon->lacks[i] && (!looked || runs_here(daemon, i)))
         tell(daemon, i, what);

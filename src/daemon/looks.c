@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/finding_wire.h"
 #include "daemon/daemon.h"
 #include "daemon/round.h"
 #include "daemon/words/reply.h"
@@ -288,8 +289,8 @@ static void take_line(const struct hf_looks *looks, const struct hf_driver_reply
         list = json_array();
         (void)json_object_set_new(looks->now, word, list);
     }
-    if (reply->text[0])
-        (void)json_array_append_new(list, hf_control_text(reply->text));
+    if (reply->text[0] && json_array_append_new(list, hf_control_text(reply->text)) == 0)
+        (void)hf_finding_attach(looks->now, word, reply->finding);
 }
 
 static void log_news(const struct hf_looks *looks, const struct seen *was)
@@ -303,8 +304,8 @@ static void log_news(const struct hf_looks *looks, const struct seen *was)
         json_t *one = NULL;
         if (!says[about] || json_equal(list, json_object_get(was->found, words[about])))
             continue;
-        json_array_foreach(list, at, one)
-            hf_log("%s: %s: %s", was->name, says[about], json_string_value(one));
+        json_array_foreach(list, at, one) hf_log("%s: %s: %s", was->name, says[about],
+                                                 hf_finding_get(looks->now, words[about], at).text);
     }
 }
 

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/finding_wire.h"
 #include "core/hash.h"
 #include "daemon/condition.h"
 #include "daemon/daemon.h"
@@ -44,6 +45,7 @@ struct failure {
     uint32_t op;    /* enum hf_driver_op */
     uint32_t count; /* of ends without having been asked to, since it last was started on purpose */
     uint64_t spec;  /* hash of its configuration then */
+    enum hf_finding_code finding;
     char what[96];
     char text[HF_DRIVER_TEXT_MAX];
 };
@@ -251,10 +253,10 @@ static void add_failure(const struct hf_instance_spec *spec, const struct failur
     if (!failure->at_ms)
         return;
     log_of(spec, failure->op, log, sizeof(log));
-    (void)json_array_append_new(
-        list, json_pack("{s:s, s:I, s:i, s:s, s:o, s:s}", "instance", spec->name, "time_ms",
-                        (json_int_t)failure->at_ms, "ended", (int)failure->count, "what",
-                        failure->what, "text", hf_control_text(failure->text), "log", log));
+    json_t *json = json_pack("{s:s, s:I, s:i, s:s, s:o, s:s}", "instance", spec->name, "time_ms",
+                             (json_int_t)failure->at_ms, "ended", (int)failure->count, "what",
+                             failure->what, "text", hf_control_text(failure->text), "log", log);
+    (void)json_array_append_new(list, hf_finding_attach(json, "text", failure->finding));
 }
 
 static json_t *own_room_json(const struct hf_notes *notes)
@@ -298,10 +300,7 @@ static json_t *conditions_json(struct hf_notes *notes, int brief)
     for (uint16_t i = 0; i < state->instance_end; i++) {
         const struct hf_condition *one = &noted_of(notes, i)->condition;
         if (one->text[0] && brief < 2)
-            (void)json_object_set_new(all, state->spec.instances[i].name,
-                                      json_pack("{s:b, s:b, s:b, s:o}", "starts", one->starts,
-                                                "recovers", one->recovers, "counts", one->counts,
-                                                "text", hf_control_text(one->text)));
+            (void)json_object_set_new(all, state->spec.instances[i].name, hf_condition_json(one));
     }
     return all;
 }
@@ -393,6 +392,7 @@ void hf_notes_replied(struct hf_notes *notes, uint16_t instance,
     *failure = (struct failure){
         .at_ms = hf_wall_ms(),
         .op = reply->op,
+        .finding = reply->finding,
         .spec = hf_hash_instance_spec(hf_core_state(notes->daemon->core), instance)};
     bool vague = reply->status == HF_DRV_FAILED;
     (void)snprintf(failure->what, sizeof(failure->what), "%s%s%s",

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/finding.h"
+#include "base/finding_wire.h"
 #include "daemon/daemon.h"
 #include "daemon/examined.h"
 #include "daemon/gather/said.h"
@@ -137,20 +137,18 @@ static void go_on(struct hf_rehearse *rehearse, struct waiting *waiting)
     json_decref(command);
 }
 
-static json_t *refusal_for(const char *name, const char *text)
+static json_t *refusal_for(const char *name, struct hf_finding found)
 {
-    char shown[HF_ERROR_TEXT_MAX];
-    hf_finding_copy(shown, sizeof(shown), text);
-    hf_finding_render(shown, sizeof(shown));
-    if (hf_finding_is(text, HF_FINDING_DATA_LOCAL))
+    if (hf_finding_severity(found.code) == HF_FINDING_IS_DATA_LOSS)
         return hf_control_errorf("data-elsewhere",
                                  "Move the data to a shared disk first. With --force, the instance "
                                  "moves without that data and might not start on any node.",
-                                 "cannot move %s: %s", name, shown);
+                                 "cannot move %s: %s", name, found.text);
     return hf_control_errorf("would-not-start",
                              "Fix the problem first. With --force, the instance stops and cannot "
                              "start on any node until the problem is fixed.",
-                             "cannot move %s because it would not start again: %s", name, shown);
+                             "cannot move %s because it would not start again: %s", name,
+                             found.text);
 }
 
 /* A node that is too busy to look has not withdrawn what status says. */
@@ -161,9 +159,9 @@ static void end_unanswered(struct hf_rehearse *rehearse, struct waiting *waiting
     json_t *node = NULL;
     json_object_foreach(waiting->left, name, node)
     {
-        const char *text = hf_examined_told(told[json_integer_value(node)], name);
-        if (text[0]) {
-            refuse(rehearse, waiting, refusal_for(name, text));
+        struct hf_finding found = hf_examined_told(told[json_integer_value(node)], name);
+        if (found.text[0]) {
+            refuse(rehearse, waiting, refusal_for(name, found));
             return;
         }
     }
@@ -171,7 +169,7 @@ static void end_unanswered(struct hf_rehearse *rehearse, struct waiting *waiting
 }
 
 static void take_answer(struct hf_rehearse *rehearse, unsigned node, const char *name,
-                        const char *text)
+                        struct hf_finding found)
 {
     for (unsigned w = 0; w < WAITING_MAX; w++) {
         struct waiting *waiting = &rehearse->waiting[w];
@@ -179,8 +177,8 @@ static void take_answer(struct hf_rehearse *rehearse, unsigned node, const char 
         if (!asked || json_integer_value(asked) != node)
             continue;
         (void)json_object_del(waiting->left, name);
-        if (text[0])
-            refuse(rehearse, waiting, refusal_for(name, text));
+        if (found.text[0])
+            refuse(rehearse, waiting, refusal_for(name, found));
         else if (!json_object_size(waiting->left))
             go_on(rehearse, waiting);
     }
@@ -208,9 +206,10 @@ void hf_rehearse_closed(struct hf_rehearse *rehearse, uint64_t connection)
 
 /* ---- Being asked ---- */
 
-static void answer(struct hf_rehearse *rehearse, const char *name, const char *text)
+static void answer(struct hf_rehearse *rehearse, const char *name, struct hf_finding found)
 {
-    (void)tell(rehearse, json_pack("{s:s, s:o}", "looked", name, "text", hf_control_text(text)));
+    json_t *json = json_pack("{s:s, s:o}", "looked", name, "text", hf_control_text(found.text));
+    (void)tell(rehearse, hf_finding_attach(json, "text", found.code));
 }
 
 static void be_asked(struct hf_rehearse *rehearse, json_t *ask)
@@ -225,7 +224,7 @@ static void be_asked(struct hf_rehearse *rehearse, json_t *ask)
         if (hf_examined_ask(hf_notes_examined(rehearse->daemon->notes), i))
             rehearse->asked[i] = true;
         else
-            answer(rehearse, name, "");
+            answer(rehearse, name, (struct hf_finding){.text = ""});
     }
 }
 
@@ -247,7 +246,7 @@ bool hf_rehearse_message(struct hf_rehearse *rehearse, unsigned node, const void
     const char *looked = json_string_value(json_object_get(json, "looked"));
     const char *text = json_string_value(json_object_get(json, "text"));
     if (looked && text)
-        take_answer(rehearse, node, looked, text);
+        take_answer(rehearse, node, looked, hf_finding_get(json, "text", 0));
     else
         be_asked(rehearse, json_object_get(json, "ask"));
     json_decref(json);

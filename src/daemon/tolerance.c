@@ -112,17 +112,17 @@ bool hf_tolerance_pending(const struct hf_daemon *daemon)
 void hf_tolerance_warn(struct hf_daemon *daemon, json_t *warnings)
 {
     struct hf_tolerance *tolerance = &daemon->health.tolerance;
-    bool explained = hf_warnings_have(warnings, "last-vote", NULL) ||
-                     hf_warnings_have(warnings, "no-next", NULL) ||
-                     hf_warnings_have(warnings, "would-not-start", NULL) ||
-                     hf_warnings_have(warnings, "data-elsewhere", NULL);
+    bool explained = hf_warnings_have(warnings, HF_WARNING_LAST_VOTE, NULL) ||
+                     hf_warnings_have(warnings, HF_WARNING_NO_NEXT, NULL) ||
+                     hf_warnings_have(warnings, HF_WARNING_WOULD_NOT_START, NULL) ||
+                     hf_warnings_have(warnings, HF_WARNING_DATA_ELSEWHERE, NULL);
     if (tolerance->explained && !explained) /* the answer predates the repair */
         tolerance->asked_layout = tolerance->answer_layout = 0;
     tolerance->explained = explained;
     const char *problem = problem_of(tolerance);
     if (!problem[0] || !layout_of(daemon) || hf_tolerance_pending(daemon) || explained)
         return;
-    hf_warning_hint(hf_warning(warnings, "not-carried", "%s one more node failure: %s",
+    hf_warning_hint(hf_warning(warnings, HF_WARNING_NOT_CARRIED, "%s one more node failure: %s",
                                json_is_true(json_object_get(tolerance->answer, "ok"))
                                    ? "the cluster would not tolerate"
                                    : "cannot determine whether the cluster would tolerate",

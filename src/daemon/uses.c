@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/finding_wire.h"
 #include "daemon/daemon.h"
 #include "daemon/round.h"
 #include "daemon/words/reply.h"
@@ -24,6 +25,7 @@
 struct seen {
     char name[HF_NAME_MAX]; /* another instance's when the name is */
     bool here, written;
+    enum hf_finding_code finding;
     char text[HF_DRIVER_TEXT_MAX];
     uint16_t version; /* of its data, as who has it mounted tells; 0 = not known */
     bool settled;     /* it was read here, and its engine has served ever since */
@@ -168,6 +170,7 @@ bool hf_uses_looked(struct hf_uses_seen *seen, const struct hf_driver_reply *rep
         return true;
     hf_core_local_view(seen->daemon->core, i, &view);
     *ret_news = note_text(one, reply->text);
+    one->finding = reply->finding;
     one->written = reply->uses.written;
     /* Where nothing is mounted, the folder may be that of another server. */
     *ret_news |= view.mounted && note_version(one, reply->uses.data_version);
@@ -213,9 +216,11 @@ json_t *hf_uses_json(const struct hf_uses_seen *seen)
     json_t *all = json_object();
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
         if (is_current(seen, i))
-            (void)json_object_set_new(all, seen->of[i].name,
-                                      json_pack("{s:b, s:o}", "here", seen->of[i].here, "text",
-                                                hf_control_text(seen->of[i].text)));
+            (void)json_object_set_new(
+                all, seen->of[i].name,
+                hf_finding_attach(json_pack("{s:b, s:o}", "here", seen->of[i].here, "text",
+                                            hf_control_text(seen->of[i].text)),
+                                  "text", seen->of[i].finding));
     return all;
 }
 

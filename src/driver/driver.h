@@ -222,7 +222,7 @@ void hf_each_address(const struct hf_driver_request *request,
                      void (*does)(const struct hf_driver_request *, struct hf_driver_reply *),
                      struct hf_driver_reply *reply);
 void hf_disk_room(const struct hf_driver_request *request, struct hf_driver_reply *reply);
-/* Its text says who, and how each is ended, or HF_DRIVER_DISK_OF; "" = nobody. */
+/* Its text says who, and how each is ended, or HF_FINDING_DISK_TAKEN; "" = nobody. */
 void hf_disk_uses(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_disk_writers(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 /* Whether one of them is mounted for writing on this node, or a program has it open so. */

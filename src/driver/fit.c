@@ -122,9 +122,11 @@ static void look_at_log(const struct hf_driver_request *request, struct hf_strbu
         (statvfs(HF_SERVER_LOGS, &space) < 0 && statvfs("/var/log", &space) < 0))
         return;
     if (space.f_flag & ST_RDONLY)
-        hf_strbuf_addf(out, "folder %s: %s\n", HF_SERVER_LOGS, strerror(EROFS));
+        hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_DIRECTORY), "directory %s: %s\n",
+                       HF_SERVER_LOGS, strerror(EROFS));
     else if (space.f_files && !space.f_ffree && access(log, F_OK) < 0)
-        hf_strbuf_addf(out, "folder %s: no free inode for the server log\n", HF_SERVER_LOGS);
+        hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_DIRECTORY),
+                       "directory %s: no free inode for the server log\n", HF_SERVER_LOGS);
 }
 
 /* A server that cannot write beside its socket does not start. */
@@ -133,7 +135,8 @@ static void look_at_space(struct hf_strbuf *out)
     struct statvfs space;
     if (statvfs(HF_SERVER_RUN, &space) == 0 &&
         ((space.f_blocks && !space.f_bavail) || (space.f_files && !space.f_favail)))
-        hf_strbuf_addf(out, "folder %s: %s\n", HF_SERVER_RUN, strerror(ENOSPC));
+        hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_DIRECTORY), "directory %s: %s\n",
+                       HF_SERVER_RUN, strerror(ENOSPC));
 }
 
 /* Rights from there on come with a disk. */
@@ -159,7 +162,8 @@ static bool is_closed(const struct hf_driver_request *request, const struct hf_p
             return false;
         if (hf_theirs_access(user->name, folder, X_OK) == 0 || errno != EACCES)
             continue;
-        hf_strbuf_addf(out, "folder %s: permission denied for user %s (chmod o+x %s)\n", folder,
+        hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_DIRECTORY),
+                       "directory %s: permission denied for user %s (chmod o+x %s)\n", folder,
                        user->name, folder);
         return true;
     }

@@ -11,24 +11,23 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/cut.h"
 #include "driver/engines/examine.h"
 #include "driver/fit.h"
 
-static int say(enum hf_look_about about, const char *line, hf_driver_reply_fn send, void *user)
+static void tell(enum hf_look_about about, struct hf_strbuf *found, hf_driver_reply_fn send,
+                 void *user)
 {
-    struct hf_driver_reply reply = {.status = HF_DRV_OK, .more = true};
-    reply.look.about = about;
-    hf_finding_copy(reply.text, sizeof(reply.text), line);
-    return send(user, &reply);
-}
-
-static void tell(enum hf_look_about about, char *lines, hf_driver_reply_fn send, void *user)
-{
+    struct hf_driver_reply reply = {.status = HF_DRV_OK, .more = true, .look.about = about};
+    char *lines = found->data;
     const char *line;
-    int r = about == HF_LOOK_NEEDS ? say(about, "", send, user) : 0;
-    while (r == 0 && (line = strsep(&lines, "\n")) != NULL)
+    int r = about == HF_LOOK_NEEDS ? send(user, &reply) : 0;
+    while (r == 0 && (line = strsep(&lines, "\n")) != NULL) {
+        reply.finding = hf_strbuf_tag_of(found, line);
+        hf_cut(reply.text, sizeof(reply.text), "%s", line);
         if (line[0])
-            r = say(about, line, send, user);
+            r = send(user, &reply);
+    }
 }
 
 /* All is found before the first reply: with that the worker's deadline ends. */
@@ -52,9 +51,9 @@ void hf_engine_look(const struct hf_driver_request *request, hf_driver_reply_fn 
     if (asked)
         hf_fit_tell(request, &needs);
     if (r == 0)
-        tell(request->here ? HF_LOOK_ELSEWHERE : HF_LOOK_LACKS, found.data, send, user);
+        tell(request->here ? HF_LOOK_ELSEWHERE : HF_LOOK_LACKS, &found, send, user);
     if (asked)
-        tell(HF_LOOK_NEEDS, needs.data, send, user);
+        tell(HF_LOOK_NEEDS, &needs, send, user);
     if (r < 0)
         hf_reply_fail(&last, HF_DRV_FAILED, r, "cannot check whether %s is ready for a failover",
                       request->instance);

@@ -166,6 +166,7 @@ struct hf_driver_reply {
             uint32_t others;    /* how many other nodes answered meanwhile */
         } heartbeat_watch;
     };
+    uint32_t finding;              /* enum hf_finding_code of the text */
     char text[HF_DRIVER_TEXT_MAX]; /* for people: what happened, "" = nothing to add */
 };
 

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 
 #include "base/encoding.h"
-#include "base/finding.h"
 #include "validate/rules.h"
 
 #define CHECKS_MAX 160u
@@ -131,13 +130,19 @@ static void add_seen(struct hf_run *run, enum hf_result result, const char *node
     }
     out->seen = more;
     struct hf_seen *seen = &more[out->n_seen++];
-    *seen = (struct hf_seen){.result = result};
+    *seen = (struct hf_seen){.result = result, .about = run->about};
     (void)snprintf(seen->node, sizeof(seen->node), "%s", node);
     (void)vsnprintf(seen->text, sizeof(seen->text), format, args);
-    hf_finding_render(seen->text, sizeof(seen->text));
     hf_encoding_clean(seen->text); /* it has what files and programs of a node say */
     out->result = result > out->result ? result : out->result;
     out->n_seen -= repeats(out);
+}
+
+void hf_about(struct hf_run *run, const struct hf_instance_spec *instance)
+{
+    run->about = (struct hf_seen_about){0};
+    if (instance)
+        memcpy(run->about.instance, instance->name, sizeof(run->about.instance));
 }
 
 void hf_saw(struct hf_run *run, enum hf_result result, const char *node, const char *format, ...)

@@ -254,6 +254,7 @@ void hf_each_owner(struct hf_run *run, const char *path, hf_owner_fn *fn)
         for (unsigned n = 0; n < HF_NODES_MAX; n++) {
             const json_t *facts =
                 hf_owners(run, instance) >> n & 1 ? section_of(run, n, path) : NULL;
+            hf_about(run, instance);
             if (facts)
                 fn(run, instance, n, facts);
         }
@@ -276,6 +277,7 @@ struct disk_look {
 static void look_at(struct hf_run *run, const struct hf_instance_spec *instance,
                     const struct hf_disk_spec *disk, uint64_t nodes, const struct disk_look *look)
 {
+    hf_about(run, instance);
     if (look->whole)
         look->whole(run, instance, disk, nodes);
     for (unsigned n = 0; n < HF_NODES_MAX && look->there; n++) {

@@ -14,10 +14,14 @@ struct hf_run {
     const struct hf_validate_input *in;
     const struct hf_spec *spec;
     struct hf_outcome *out;
-    bool failed; /* memory ran out */
+    struct hf_seen_about about; /* copied into each result; see hf_about */
+    bool failed;                /* memory ran out */
 };
 
 #define HF_VALUE_MAX 160
+
+/* Resets run->about: the following results concern this instance, or none if it is NULL. */
+void hf_about(struct hf_run *run, const struct hf_instance_spec *instance);
 
 /* Says what was seen. node: "" = of the whole. */
 __attribute__((format(printf, 4, 5))) void hf_saw(struct hf_run *run, enum hf_result result,

@@ -55,6 +55,7 @@ static void each_copy(struct hf_run *run,
 {
     HF_EACH_INSTANCE(run, i, instance)
     {
+        hf_about(run, instance);
         if (instance->copies.follows)
             fn(run, instance, hf_source_of(run->spec, instance));
     }
@@ -153,6 +154,7 @@ void hf_rule_copy_login(struct hf_run *run)
 {
     HF_EACH_INSTANCE(run, i, instance)
     {
+        hf_about(run, instance);
         if (instance->copies.credentials[0])
             judge_logins(run, instance);
     }

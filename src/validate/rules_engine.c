@@ -63,6 +63,8 @@ static const char *other_major(const struct hf_run *run, const json_t *facts,
     return NULL;
 }
 
+#define OTHERS_RUN_IT "; until this is fixed, only other nodes can run the instance"
+
 static void one_installed(struct hf_run *run, const struct hf_instance_spec *instance, unsigned n,
                           const json_t *facts)
 {
@@ -75,13 +77,14 @@ static void one_installed(struct hf_run *run, const struct hf_instance_spec *ins
                   engine->package          ? engine->package
                   : engine->advice.package ? engine->advice.package
                                            : "for the database server");
+    run->about.partial = other_major(run, facts, instance);
     bool untold = has && !hf_fact_text(has, "version")[0] && engine->package;
     if (untold && instance->engine.version) {
         hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
                "instance %s: version %u is required, but neither dpkg nor rpm reports a version "
                "for the package %s%s",
                instance->name, (unsigned)instance->engine.version, engine->package,
-               other_major(run, facts, instance) ? HF_SEEN_OTHERS_RUN_IT : "");
+               other_major(run, facts, instance) ? OTHERS_RUN_IT : "");
         hf_advise(run, "Install the package %s, or remove engine.version from cluster.yaml.",
                   engine->package);
     } else if (untold)
@@ -99,7 +102,7 @@ static void one_installed(struct hf_run *run, const struct hf_instance_spec *ins
     else if (other_major(run, facts, instance))
         hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
                "instance %s: %s version %s is installed, but version %lld is "
-               "required" HF_SEEN_OTHERS_RUN_IT,
+               "required" OTHERS_RUN_IT,
                instance->name, engine->name, other_major(run, facts, instance),
                (long long)major_of(run, instance));
     else if (engine->package && !instance->engine.version)

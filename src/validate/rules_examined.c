@@ -5,14 +5,13 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "base/finding.h"
+#include "base/finding_wire.h"
 #include "validate/rules.h"
 
-static const json_t *texts_of(const struct hf_run *run, const struct hf_instance_spec *instance,
-                              unsigned n, const char *what)
+static const json_t *examined(const struct hf_run *run, const struct hf_instance_spec *instance,
+                              unsigned n)
 {
-    const json_t *all = hf_fact(run->in->facts[n], "examined");
-    return json_object_get(json_object_get(all, instance->name), what);
+    return json_object_get(hf_fact(run->in->facts[n], "examined"), instance->name);
 }
 
 static void advise_durable(struct hf_run *run, const struct hf_engine *engine)
@@ -20,21 +19,13 @@ static void advise_durable(struct hf_run *run, const struct hf_engine *engine)
     hf_advise(run, "%s", engine->advice.durable ? engine->advice.durable : HF_REMOVE_SETTING);
 }
 
-/* A setting and its path, and none of the things of driver/fit.c. */
-static bool is_of_a_file(const char *text)
+static void advise_lack(struct hf_run *run, enum hf_finding_code code)
 {
-    const char *second = strchr(text, ' ');
-    return second && second[1] == '/' && strstr(text, "folder ") != text &&
-           strstr(text, "disk ") != text;
-}
-
-static void advise_lack(struct hf_run *run, const char *text)
-{
-    if (is_of_a_file(text))
+    if (code == HF_FINDING_FILE_MISSING)
         hf_advise(run,
                   "Copy the file from the node that runs the instance, keeping its ownership and "
                   "mode. Alternatively, move it into the data directory and update the setting.");
-    else if (strstr(text, ", and the node has "))
+    else if (code == HF_FINDING_LOW_MEMORY)
         hf_advise(
             run,
             "Reduce the server's buffers so that they fit into the memory of the smallest node.");
@@ -43,10 +34,10 @@ static void advise_lack(struct hf_run *run, const char *text)
 }
 
 static void advise(struct hf_run *run, const struct hf_engine *engine, const char *what,
-                   const char *text)
+                   enum hf_finding_code code)
 {
     if (strcmp(what, "lacks") == 0) {
-        advise_lack(run, text);
+        advise_lack(run, code);
     } else if (strcmp(what, "durable") == 0) {
         advise_durable(run, engine);
     } else if (strcmp(what, "settings") == 0 && engine->advice.settings) {
@@ -59,19 +50,17 @@ static void advise(struct hf_run *run, const struct hf_engine *engine, const cha
 static bool tell(struct hf_run *run, const struct hf_instance_spec *instance, unsigned n,
                  const char *what, enum hf_result result, const char *fine)
 {
-    const json_t *texts = texts_of(run, instance, n, what);
-    size_t i = 0;
-    json_t *one = NULL;
-    json_array_foreach(texts, i, one)
-    {
-        const char *text = json_string_value(one) ? json_string_value(one) : "?";
-        size_t minor = hf_finding_is(text, HF_FINDING_MINOR) ? strlen(HF_STATED_MINOR) : 0;
-        enum hf_result is = minor || hf_finding_is(text, HF_FINDING_DOUBTFUL) ? HF_RESULT_WARNING
-                            : hf_finding_is(text, HF_FINDING_UNKNOWN)         ? HF_RESULT_NOT_RUN
-                                                                              : result;
-        hf_saw(run, is, hf_node_name(run, n), "instance %s: %s", instance->name, text + minor);
+    const json_t *texts = json_object_get(examined(run, instance, n), what);
+    for (size_t i = 0; i < json_array_size(texts); i++) {
+        struct hf_finding found = hf_finding_get(examined(run, instance, n), what, i);
+        enum hf_finding_severity severity = hf_finding_severity(found.code);
+        enum hf_result is = severity == HF_FINDING_IS_WARNING       ? HF_RESULT_WARNING
+                            : severity == HF_FINDING_IS_NOT_CHECKED ? HF_RESULT_NOT_RUN
+                                                                    : result;
+        hf_saw(run, is, hf_node_name(run, n), "instance %s: %s", instance->name,
+               found.text[0] ? found.text : "?");
         if (is == HF_RESULT_FAIL)
-            advise(run, hf_engine(instance->engine.type), what, text);
+            advise(run, hf_engine(instance->engine.type), what, found.code);
     }
     if (texts && json_array_size(texts) == 0)
         hf_saw(run, HF_RESULT_PASS, hf_node_name(run, n), "instance %s: %s", instance->name, fine);
@@ -144,11 +133,11 @@ void hf_rule_engine_needs(struct hf_run *run)
     hf_each_owner(run, "examined", has_needs);
 }
 
-static bool is_taken(const json_t *rights)
+static bool is_taken(const json_t *facts)
 {
-    const char *first = json_string_value(json_array_get(rights, 0));
-    return rights && !hf_finding_is(first, HF_FINDING_LOGIN_REFUSED) &&
-           !hf_finding_is(first, HF_FINDING_UNKNOWN);
+    enum hf_finding_code first = hf_finding_get(facts, "rights", 0).code;
+    return json_object_get(facts, "rights") && first != HF_FINDING_LOGIN_REFUSED &&
+           first != HF_FINDING_UNKNOWN;
 }
 
 /* It is tried only where the server runs, and the others are compared with that: whoever answers at
@@ -168,7 +157,7 @@ static void try_login(struct hf_run *run, const struct hf_instance_spec *instanc
                 instance->name);
         tried |= tell(run, instance, n, "rights", HF_RESULT_FAIL,
                       "the login works and has the required privileges");
-        taken = is_taken(texts_of(run, instance, n, "rights")) ? n : taken;
+        taken = is_taken(examined(run, instance, n)) ? n : taken;
     }
     hf_compare_logins(run, instance, taken);
     if (!tried)

@@ -70,6 +70,7 @@ static void one_installed(struct hf_run *run, const struct hf_instance_spec *ins
 {
     struct wanted wanted;
     for (unsigned k = 0; wants(instance, k, &wanted); k++) {
+        run->about.companion = strcmp(wanted.kind, "companion") == 0;
         const char *user = first_user(run, instance, &wanted, facts);
         if (user)
             hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),

@@ -145,6 +145,7 @@ void hf_rule_engine_alike(struct hf_run *run)
     HF_EACH_INSTANCE(run, i, instance)
     {
         const struct hf_engine_alike *alike = hf_engine(instance->engine.type)->alike;
+        hf_about(run, instance);
         if (!alike[0].what)
             hf_saw(run, HF_RESULT_PASS, "", "instance %s has no machine key or edition to compare",
                    instance->name);

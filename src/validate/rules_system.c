@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/warning_code.h"
 #include "validate/rules.h"
 
 #define CLOCKS_MS 1000
@@ -163,7 +164,7 @@ static const char *rounding(const struct hf_run *run, unsigned n)
     const json_t *warning;
     json_array_foreach(hf_fact(run->in->status, "warnings"), k, warning)
     {
-        if (strcmp(hf_fact_text(warning, "code"), "watchdog-time") == 0 &&
+        if (hf_warning_is(warning, HF_WARNING_WATCHDOG_TIME) &&
             strcmp(hf_fact_text(warning, "node"), hf_node_name(run, n)) == 0)
             return hf_fact_text(warning, "text");
     }

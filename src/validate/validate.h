@@ -26,13 +26,15 @@ const char *hf_result_word(enum hf_result result);
 #define HF_SEEN_MAX 448u
 
 /* One thing that was seen. */
-/* So ends a failure of one node that leaves the instance others: apply only tells it. */
-#define HF_SEEN_OTHERS_RUN_IT "; until this is fixed, only other nodes can run the instance"
-
 struct hf_seen {
     enum hf_result result;
     char node[HF_NAME_MAX]; /* "" = of the cluster, or the configuration */
     char text[HF_SEEN_MAX];
+    struct hf_seen_about {
+        char instance[HF_NAME_MAX]; /* "" = none */
+        bool companion;             /* concerns a companion service of the instance */
+        bool partial; /* other nodes can still run the instance, so apply only warns */
+    } about;
 };
 
 struct hf_validate_input {

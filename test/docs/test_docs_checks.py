@@ -32,7 +32,7 @@ See [the limits](docs/reference/commands.md#what-it-cant-do), or [elsewhere](htt
     "docs/reference/reasons.md": "| `retry`, `node-lost` | Unlike `stays`. |\n",
     "docs/reference/warnings.md": "| `no-disk` | A disk is missing. |\n",
     "src/core/reason.h": 'X(RETRY, "retry", "") X(NODE_LOST, "node-lost", "")\n',
-    "src/daemon/warn.c": 'hf_warning(list, "no-disk", "text");\n',
+    "src/base/warnings.def": 'HF_WARNING(NO_DISK, "no-disk")\n',
     "CONTRIBUTING.md": """There are 2 planted faults.
 Begin with `core/state.c`, `src/core/{state,event}.h`, `state.c`, `verb_X.c`, `lab/run db1`.
 """,
@@ -193,7 +193,7 @@ class Checks(unittest.TestCase):
 
     def test_undocumented_codes(self):
         self.change("src/core/reason.h", '"retry"', '"stays"')
-        self.change("src/daemon/warn.c", '"no-disk"', 'disk ? "no-disk" : "no-server"')
+        self.change("src/base/warnings.def", '"no-disk"', '"no-disk") HF_WARNING(NO_SERVER, "no-server"')
         self.assertEqual(self.wrong(), {"codes": ["docs/reference/reasons.md has no row for stays",
                                                   "docs/reference/warnings.md has no row for no-server"]})
 

@@ -186,7 +186,7 @@ static void service_that_is_back_is_told_before_the_node_is(void **unused)
 
 static json_t *see(const char *code, const char *text, const char *instance)
 {
-    json_t *warning = hf_warning(seen, code, "%s", text);
+    json_t *warning = hf_warning_named(seen, code, "%s", text);
     if (instance)
         json_object_set_new(warning, "instance", json_string(instance));
     return warning;
@@ -292,7 +292,7 @@ static void miss(uint8_t node, const char *network, const char *ends)
     json_array_clear(links[node]);
     if (ends)
         json_object_update_new(
-            hf_warning(links[node], "link-down", "db%d misses %s", node + 1, network),
+            hf_warning(links[node], HF_WARNING_LINK_DOWN, "db%d misses %s", node + 1, network),
             json_pack("{s:s, s:o}", "network", network, "nodes", json_loads(ends, 0, NULL)));
 }
 
@@ -493,8 +493,8 @@ static void a_book_is_bounded_and_tells_nothing_twice(void **unused)
 static void a_node_passes_on_what_only_it_sees(void **unused)
 {
     (void)unused;
-    hf_warning(seen, "link-down", "own");
-    hf_warning(seen, "last-vote", "of all");
+    hf_warning(seen, HF_WARNING_LINK_DOWN, "own");
+    hf_warning(seen, HF_WARNING_LAST_VOTE, "of all");
     see("unclean", "own", "main");
     see("stranded", "of all", "main");
     json_t *own = hf_signs_own(seen);

@@ -136,11 +136,13 @@ static void a_forced_stop_is_told(void **unused)
     decide(HF_CHANGE_GOAL_STOP, HF_STOPPING, HF_REASON_REQUESTED_OFFLINE);
     assert_false(reply(HF_OP_ENGINE_STOP, HF_DRV_OK, "killed"));
     assert_false(reply(HF_OP_ENGINE_STOP, HF_DRV_OK, "fast stop after a checkpoint"));
-    assert_true(reply(HF_OP_ENGINE_STOP, HF_DRV_OK, "immediate stop: too long"));
+    struct hf_driver_reply forced = {
+        .op = HF_OP_ENGINE_STOP, .finding = HF_FINDING_FORCED_STOP, .text = "too long"};
+    assert_true(hf_causes_replied(&causes, NULL, MSGBOX, &forced));
     decide(HF_CHANGE_CLEARED, HF_OFFLINE, HF_REASON_REQUESTED_OFFLINE);
     state->instances[MSGBOX].wanted = false;
     state->instances[MSGBOX].owner = HF_NODE_NONE;
-    expect_why("forced_stop", "msgbox did not stop cleanly (immediate stop: too long)");
+    expect_why("forced_stop", "msgbox did not stop cleanly (too long)");
     json_t *end = hf_control_follow_end(&follow, &input);
     assert_non_null(strstr(str(json_object_get(end, "data"), "text"), "did not stop cleanly"));
     json_decref(end);

@@ -300,9 +300,10 @@ static void lost_paths_are_counted(void **unused)
 static void another_major_version_prevents_a_start(void **unused)
 {
     (void)unused;
-    json_t *warning = warning_for("{\"engines\":{\"msgbox\":{\"lacks\":[\"17" HF_OTHER_VERSION
-                                  "16 is needed\"]}}}",
-                                  "file-missing");
+    json_t *warning =
+        warning_for("{\"engines\":{\"msgbox\":{\"lacks\":[\"17 is installed on this node, and "
+                    "16 is needed\"]}}}",
+                    "file-missing");
     assert_non_null(strstr(str(warning, "hint"), "db2 cannot start the instance"));
     json_decref(warning);
 }

@@ -10,6 +10,7 @@
 #include <cmocka.h>
 #include <stdio.h>
 
+#include "base/finding_wire.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/hint.h"
 #include "daemon/words/history.h"
@@ -324,7 +325,7 @@ static void what_a_failover_would_lose_or_miss(void **unused)
     json_t *warnings = hf_status_warnings_json(&input);
     const json_t *lost = by(warnings, "code", "data-elsewhere");
     assert_string_equal(str(lost, "text"), "msgbox: the tablespace /a leads to /b on no disk of "
-                                           "the instance: a failover would lose it");
+                                           "the instance: a takeover would lose it");
     assert_non_null(strstr(str(lost, "hint"), "SET TABLESPACE"));
     const json_t *missing = by(warnings, "code", "file-missing");
     assert_string_equal(str(missing, "text"),
@@ -478,7 +479,10 @@ static void a_disk_that_another_instance_has(void **unused)
     struct hf_state *state = world_new();
     struct hf_status_input input = world_input(state);
     json_t *notes[HF_NODES_MAX] = {0};
-    notes[DB2] = told("{\"uses\":{\"msgbox\":{\"here\":false,\"text\":\"the disk of main\"}}}");
+    notes[DB2] = told(
+        "{\"uses\":{\"msgbox\":{\"here\":false,\"text\":\"the disk belongs to instance main\"}}}");
+    hf_finding_attach(json_object_get(json_object_get(notes[DB2], "uses"), "msgbox"), "text",
+                      HF_FINDING_DISK_TAKEN);
     input.notes = notes;
     json_t *warnings = hf_status_warnings_json(&input);
     const json_t *warning = by(warnings, "code", "disk-taken");
@@ -495,7 +499,7 @@ static void a_disk_that_another_instance_has(void **unused)
     json_decref(why);
     json_t *refusal = hf_status_refuse_move(&input, MSGBOX, DB2);
     char *all = json_dumps(json_object_get(refusal, "error"), 0);
-    assert_non_null(strstr(all, "the disk of main"));
+    assert_non_null(strstr(all, "instance main"));
     assert_null(strstr(all, "Release the disk"));
     free(all);
     json_decref(refusal);

@@ -135,7 +135,7 @@ static void the_folders_above(void **unused)
     assert_int_equal(mkdir("/run/db", 0750), 0);
     assert_int_equal(mkdir("/run/db/erp", 0700), 0); /* the disk covers it */
     assert_int_equal(symlink("/run/db/erp", PLACE), 0);
-    expect_told("folder /run/db: permission denied for user nobody");
+    expect_told("directory /run/db: permission denied for user nobody");
     assert_int_equal(chmod("/run/db", 0751), 0);
     expect_told(NULL);
 }

@@ -362,7 +362,7 @@ static void looked_at_before(void **unused)
     (void)snprintf(other.instance, sizeof(other.instance), "main");
     (void)snprintf(other.devices[0], sizeof(other.devices[0]), "%s", request.disks[0].device);
     hf_owned_tell(0, &other); /* what uses it is that instance's, and not to be ended */
-    assert_string_equal(look(false), HF_DRIVER_DISK_OF "main");
+    assert_string_equal(look(false), "the disk belongs to instance main");
     memset(&other, 0, sizeof(other));
     hf_owned_tell(0, &other);
     request.node = 0;

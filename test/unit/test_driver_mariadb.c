@@ -222,6 +222,7 @@ static void test_hanging_server_is_killed(void **state)
     struct hf_driver_reply reply = mariadb_stop(&request, HF_STOP_PLANNED);
     assert_int_equal(reply.status, HF_DRV_OK);
     assert_string_equal(reply.text, "killed: the shutdown timed out");
+    assert_int_equal(reply.finding, HF_FINDING_FORCED_STOP);
     assert_false(server_runs(&request));
 }
 

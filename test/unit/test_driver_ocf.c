@@ -259,6 +259,7 @@ static void stop_that_fails(void **unused)
     struct hf_driver_reply reply = run(HF_OP_ENGINE_STOP);
     assert_int_equal(reply.status, HF_DRV_OK);
     assert_string_equal(reply.text, "killed: the resource agent could not stop the service");
+    assert_int_equal(reply.finding, HF_FINDING_FORCED_STOP);
     wait_gone(pid);
     ask_for("good", 20000);
     assert_int_equal(run(HF_OP_ENGINE_START).status, HF_DRV_OK);

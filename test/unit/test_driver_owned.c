@@ -251,13 +251,11 @@ static void a_disk_in_use_is_an_instances(void **state)
     snprintf(a.disks[a.disk_count++].device, HF_DRIVER_PATH_MAX, DISK);
     tell(0, "a", 1, 1, false, 10, DISK);
     tell(1, "b", 2, 5, true, 11, alias);
-    hf_uses_explain(&a, DISK, text, sizeof(text));
-    assert_null(strstr(text, HF_DRIVER_DISK_OF));
+    assert_int_equal(hf_uses_explain(&a, DISK, text, sizeof(text)), HF_FINDING_OTHER);
     tell(1, "b", 1, 5, true, 11, alias);
-    hf_uses_explain(&a, DISK, text, sizeof(text));
-    assert_string_equal(text, HF_DRIVER_DISK_OF "b");
-    hf_uses_explain(&a, OTHER, text, sizeof(text));
-    assert_null(strstr(text, HF_DRIVER_DISK_OF));
+    assert_int_equal(hf_uses_explain(&a, DISK, text, sizeof(text)), HF_FINDING_DISK_TAKEN);
+    assert_string_equal(text, "the disk belongs to instance b");
+    assert_int_equal(hf_uses_explain(&a, OTHER, text, sizeof(text)), HF_FINDING_OTHER);
     hf_disk_uses(&a, &reply); /* nothing holds it, so there is nothing to tell */
     assert_string_equal(reply.text, "");
 }

@@ -148,6 +148,7 @@ static void test_a_mount_in_the_data(void **state)
 struct heard {
     char text[3][2048]; /* by enum hf_look_about */
     struct hf_driver_reply last;
+    unsigned codes; /* one bit for each finding code */
 };
 
 static int hear(void *user, const struct hf_driver_reply *reply)
@@ -155,6 +156,7 @@ static int hear(void *user, const struct hf_driver_reply *reply)
     struct heard *heard = user;
     char *text = heard->text[reply->look.about];
     heard->last = *reply;
+    heard->codes |= reply->text[0] ? 1U << reply->finding : 0;
     if (reply->more && reply->text[0])
         (void)snprintf(text + strlen(text), sizeof(heard->text[0]) - strlen(text), "%s\n",
                        reply->text);
@@ -269,7 +271,7 @@ static void test_tablespace_with_tables(void **state)
         assert_int_equal(server_stop(&request, HF_STOP_KILL).status, HF_DRV_OK);
         expect_refusal(&request, "the tablespace", "/fast");
         shell("rm -r %s/fast", own);
-        expect_refusal(&request, "the tablespace", "stayed on a node that served before");
+        expect_refusal(&request, "the tablespace", "was left on a previous owner");
         shell("install -d -o " SERVER_USER " -m 700 %s/fast", own);
         expect_refusal(&request, "the tablespace", "/fast");
     }
@@ -300,20 +302,24 @@ static void test_looks_at_what_runs(void **state)
     assert_contains(heard.text[HF_LOOK_ELSEWHERE], "the write-ahead log");
 }
 
-/* The finding is longer than a reply, and its code comes after the path. */
+/* The finding is longer than a reply, and the path contains a marker of released nodes. */
 static void test_long_path_keeps_its_code(void **state)
 {
     struct hf_driver_request request = with_tablespace(own);
     struct hf_driver_reply reply = {0};
     (void)state;
     server_must_stop(&request);
-    shell("to=%s/$(printf %%0250d 0); cd %s/data && mv pg_wal $to && ln -s $to pg_wal", own, disk);
+    shell("to=\"%s/0 a takeover would lose it $(printf %%0220d 0)\"; cd %s/data && mv pg_wal "
+          "\"$to\" && ln -s \"$to\" pg_wal",
+          own, disk);
     request.here = true;
     hf_engine_recheck(&request, &reply);
-    assert_true(hf_finding_is(reply.text, HF_FINDING_DATA_LOCAL));
+    assert_int_equal(reply.finding, HF_FINDING_DATA_LOCAL);
     shell("rm -r %s/0*", own);
     struct heard heard = look(&request, true, "");
-    assert_true(hf_finding_is(heard.text[HF_LOOK_ELSEWHERE], HF_FINDING_DATA_MISSING));
+    assert_int_equal(heard.codes, 1U << HF_FINDING_DATA_MISSING);
+    hf_engine_recheck(&request, &reply);
+    assert_false(reply.recheck.stays);
 }
 
 static int hear_and_end(void *user, const struct hf_driver_reply *reply)

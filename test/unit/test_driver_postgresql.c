@@ -399,6 +399,7 @@ static void test_stopped_postmaster_is_killed(void **state)
     struct hf_driver_reply reply = server_stop(&request, HF_STOP_PLANNED);
     assert_int_equal(reply.status, HF_DRV_OK);
     assert_string_equal(reply.text, "killed: the immediate stop took too long");
+    assert_int_equal(reply.finding, HF_FINDING_FORCED_STOP);
     assert_in_range(reply.took_ms, 1, 1500);
     assert_false(server_runs(&request));
 }
@@ -415,6 +416,7 @@ static void test_immediate_stop(void **state)
     struct hf_driver_reply reply = server_stop(&request, HF_STOP_PLANNED);
     assert_int_equal(reply.status, HF_DRV_OK);
     assert_string_equal(reply.text, "immediate stop: the fast stop took too long");
+    assert_int_equal(reply.finding, HF_FINDING_FORCED_STOP);
     assert_in_range(reply.took_ms, 1, 2400);
     assert_false(server_runs(&request));
 }

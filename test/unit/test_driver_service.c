@@ -182,7 +182,7 @@ static void what_is_not_stopped_is_killed(void **unused)
     (void)unused;
     ask_for("stubborn.service", 20000);
     pid_t pid = run(HF_OP_ENGINE_START).pid;
-    assert_string_equal(run(HF_OP_ENGINE_STOP).text, "killed: the unit did not stop on request");
+    assert_int_equal(run(HF_OP_ENGINE_STOP).finding, HF_FINDING_FORCED_STOP);
     wait_gone(pid);
 }
 

@@ -118,10 +118,10 @@ struct hf_examined *hf_notes_examined(const struct hf_notes *notes)
     return NULL;
 }
 
-const char *hf_examined_slip(const struct hf_examined *examined, uint16_t instance)
+struct hf_finding hf_examined_slip(const struct hf_examined *examined, uint16_t instance)
 {
     (void)examined, (void)instance;
-    return slip;
+    return (struct hf_finding){.text = slip};
 }
 
 bool hf_notes_pathless(const struct hf_notes *notes, const char *device)

@@ -186,11 +186,12 @@ enum hf_driver_status hf_disk_status(int error)
     return error ? HF_DRV_IO : HF_DRV_OK;
 }
 
-void hf_uses_explain(const struct hf_driver_request *request, const char *device, char *ret,
-                     size_t size)
+enum hf_finding_code hf_uses_explain(const struct hf_driver_request *request, const char *device,
+                                     char *ret, size_t size)
 {
     (void)request, (void)device, (void)size;
     ret[0] = '\0';
+    return HF_FINDING_OTHER;
 }
 
 /* All nodes are in this process: the drivers are told anew whenever a worker goes on. */

@@ -159,7 +159,7 @@ static void what_is_known_holds_without_an_answer(void **state)
 {
     (void)state;
     assert_true(command(MOVE));
-    looked(SLIP, 5);
+    looked("cannot read /etc/a takeover would lose it", 5);
     expect_refusal("would-not-start");
     assert_true(command(DRAIN));
     seconds(8);
@@ -175,7 +175,7 @@ static void tell_elsewhere(const char *text)
 static void no_data_is_left_behind(void **state)
 {
     (void)state;
-    tell_elsewhere("the table /var/a: " HF_DRIVER_STAYS);
+    tell_elsewhere("the table /var/a: a takeover would lose it");
     assert_true(command(DRAIN));
     assert_true(world.looks[0].here);
     looked("", 5);
@@ -185,7 +185,8 @@ static void no_data_is_left_behind(void **state)
     looked("", 5);
     assert_int_equal(world.gone_on, 1);
     world.whole = false;
-    tell_elsewhere("the table /var/a: " HF_DRIVER_STAYED); /* it may go back there */
+    tell_elsewhere(
+        "the table /var/a: it stayed on a node that served before"); /* it may go back there */
     assert_true(command(MOVE));
     looked("", 5);
     assert_int_equal(world.gone_on, 2);
@@ -200,7 +201,7 @@ static void what_was_just_put_elsewhere(void **state)
     assert_true(command(MOVE));
     assert_true(world.look_count == 1 && world.looks[0].here);
     world.stays = true;
-    looked("the table /var/a: " HF_DRIVER_STAYS, 0);
+    looked("any wording, /var/it stayed on a node that served before", 0);
     expect_refusal("data-elsewhere");
     seconds(1);
     assert_string_equal(known("msgbox"), "(null)"); /* it would start again */

@@ -59,7 +59,8 @@ static const char *verdict(const char *code, const char *instance)
     serving = hf_status_serving_json(&input);
     json_t *warnings = json_object_get(status, "warnings");
     if (code)
-        json_object_set_new(hf_warning(warnings, code, "text"), "instance", json_string(instance));
+        json_object_set_new(hf_warning_named(warnings, code, "text"), "instance",
+                            json_string(instance));
     hf_warn_health(&input, warnings);
     hf_verdict_status(&input, status);
     hf_verdict_serving(&input, warnings, serving);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/pages.h"
+#include "base/warning_code.h"
 #include "cli/answer.h"
 #include "cli/api/api.h"
 #include "cli/json_get.h"
@@ -99,7 +100,7 @@ static json_t *refuse_tied(const struct sight *sight, const char *name, const ch
     json_array_foreach(json_object_get(sight->status, "warnings"), k, warning)
     {
         const char *tied = hf_json_str(warning, "instance");
-        bool ties = hf_plan_is_tie(warning) || is(warning, "code", "disk-in-use");
+        bool ties = hf_plan_is_tie(warning) || hf_warning_is(warning, HF_WARNING_DISK_IN_USE);
         if (!ties || sight->request->force || !is(warning, "node", owner) ||
             (name[0] && strcmp(tied, name) != 0))
             continue;

@@ -126,21 +126,16 @@ static bool names_news(const struct hf_spec *before, const struct hf_spec *after
     return false;
 }
 
-/* Of the instance that a finding speaks of, if any: "... instance msgbox ...". */
+/* Of the instance that a finding speaks of, if any. */
 static void tell_line(const struct hf_admit_text *file, const struct hf_check *check,
-                      const char *text)
+                      const struct hf_seen_about *about)
 {
-    static const char word[] = "instance ";
-    const char *at = strstr(text, word);
-    char name[HF_NAME_MAX];
-    if (!at)
+    if (!about->instance[0])
         return;
-    at += strlen(word);
-    (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(at, " :,"), at);
     const char *key = strstr(check->id, "storage.") ? "disks"
-                      : strstr(at, ": companion ")  ? "companions"
+                      : about->companion            ? "companions"
                                                     : "engine";
-    unsigned line = hf_config_line(file->text, file->length, name, key);
+    unsigned line = hf_config_line(file->text, file->length, about->instance, key);
     if (line)
         (void)fprintf(stderr, "%s:%u: ", file->name, line);
 }
@@ -157,10 +152,10 @@ static unsigned tell_failures(const struct hf_admit_text *file, const struct hf_
             (void)fprintf(stderr, "holdfast %s: some nodes cannot run this configuration:\n",
                           file->verb);
         (void)fputs("  ", stderr);
-        tell_line(file, outcome->check, seen->text);
+        tell_line(file, outcome->check, &seen->about);
         (void)fprintf(stderr, "%s%s%s\n", seen->node, seen->node[0] ? ": " : "", seen->text);
         told++;
-        *grave += !strstr(seen->text, HF_SEEN_OTHERS_RUN_IT);
+        *grave += !seen->about.partial;
     }
     if (told)
         (void)fprintf(stderr, "  %s\n", hf_outcome_advice(outcome));

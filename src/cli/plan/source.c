@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/warning_code.h"
 #include "cli/answer.h"
 #include "cli/json_get.h"
 #include "cli/read_file.h"
@@ -140,8 +141,8 @@ void hf_plan_take_status(const json_t *data, struct hf_plan_input *input)
 
 bool hf_plan_is_tie(const json_t *warning)
 {
-    const char *code = hf_json_str(warning, "code");
-    return strcmp(code, "would-not-start") == 0 || strcmp(code, "data-elsewhere") == 0;
+    return hf_warning_is(warning, HF_WARNING_WOULD_NOT_START) ||
+           hf_warning_is(warning, HF_WARNING_DATA_ELSEWHERE);
 }
 
 /* Whether all votes that are there are those of nodes. */
@@ -163,9 +164,9 @@ void hf_plan_take_ties(const json_t *data, struct hf_plan_input *input)
     {
         int i = hf_plan_find_instance(input, hf_json_str(warning, "instance"));
         int node = hf_plan_find_node(input, hf_json_str(warning, "node"));
-        if (node >= 0 && strcmp(hf_json_str(warning, "code"), "node-read-only") == 0)
+        if (node >= 0 && hf_warning_is(warning, HF_WARNING_NODE_READ_ONLY))
             input->nodes[node].frail = true;
-        if (strcmp(hf_json_str(warning, "code"), "witness-lost") == 0)
+        if (hf_warning_is(warning, HF_WARNING_WITNESS_LOST))
             input->witness_lost = only_nodes_vote(data);
         for (unsigned n = 0; i >= 0 && hf_plan_is_tie(warning) && n < input->n_nodes; n++)
             if ((int)n != input->instances[i].now)

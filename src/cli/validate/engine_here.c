@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/finding_wire.h"
 #include "cli/validate/source.h"
 #include "config/config.h"
 #include "daemon/words/reply.h"
@@ -40,18 +41,9 @@ static void fill(const struct hf_instance_spec *spec, struct hf_driver_request *
     }
 }
 
-static json_t *texts(char *lines)
-{
-    json_t *list = json_array();
-    const char *line;
-    while ((line = strsep(&lines, "\n")) != NULL)
-        if (line[0])
-            (void)json_array_append_new(list, hf_control_text(line));
-    return list;
-}
-
-static json_t *examine(const struct hf_driver_request *request, enum hf_examination what,
-                       uint64_t until_ms)
+/* Sets facts[key] to the list of findings, unless the check cannot run. */
+static void examine(const struct hf_driver_request *request, enum hf_examination what,
+                    uint64_t until_ms, json_t *facts, const char *key)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP lines;
     hf_strbuf_init(&lines);
@@ -59,10 +51,14 @@ static json_t *examine(const struct hf_driver_request *request, enum hf_examinat
     uint64_t most_ms = now_ms + (what == HF_EXAMINE_CHECKS ? CHECKS_MS : EACH_MS);
     uint64_t end_ms = until_ms && until_ms < most_ms ? until_ms : most_ms;
     if (now_ms >= end_ms || hf_engine_examine(request, what, end_ms, &lines) != 0)
-        return NULL;
+        return;
     if (what == HF_EXAMINE_LACKS)
         hf_fit_server(request, &lines);
-    return texts(lines.data);
+    (void)json_object_set_new(facts, key, json_array());
+    for (char *rest = lines.data, *line; (line = strsep(&rest, "\n")) != NULL;)
+        if (line[0] &&
+            json_array_append_new(json_object_get(facts, key), hf_control_text(line)) == 0)
+            (void)hf_finding_attach(facts, key, hf_strbuf_tag_of(&lines, line));
 }
 
 /* "# msgbox reads hba_file /etc/..." (daemon/facts.c) */
@@ -95,9 +91,8 @@ json_t *hf_engine_here(void *user, const struct hf_instance_spec *spec, uint64_t
     for (unsigned what = 0; what < sizeof(words) / sizeof(words[0]); what++) {
         if (what == HF_EXAMINE_CHECKS) /* these have sessions of their own, and may count them */
             hf_engine_examine_together(&request, false);
-        json_t *found = words[what] ? examine(&request, (enum hf_examination)what, until_ms) : NULL;
-        if (found)
-            (void)json_object_set_new(said, words[what], found);
+        if (words[what])
+            examine(&request, (enum hf_examination)what, until_ms, said, words[what]);
     }
     hf_engine_examine_together(&request, false);
     return said;
@@ -107,5 +102,7 @@ json_t *hf_engine_takes(const struct hf_instance_spec *spec)
 {
     struct hf_driver_request request;
     fill(spec, &request);
-    return examine(&request, HF_EXAMINE_SETTINGS, 0);
+    json_t *facts = json_object();
+    examine(&request, HF_EXAMINE_SETTINGS, 0, facts, "settings");
+    return facts;
 }

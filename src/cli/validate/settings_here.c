@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/finding_wire.h"
 #include "base/pages.h"
 #include "cli/control_client.h"
 #include "cli/exits.h"
@@ -75,18 +76,17 @@ static bool try_one(const struct hf_instance_spec *new, const struct hf_instance
     json_t *one = NULL;
     const struct hf_engine *engine = hf_engine(new->engine.type);
     bool fine = true;
-    json_array_foreach(says, i, one)
+    json_array_foreach(json_object_get(says, "settings"), i, one)
     {
-        const char *text = json_string_value(one);
-        if (!text || has(said, one))
+        struct hf_finding found = hf_finding_get(says, "settings", i);
+        if (has(json_object_get(said, "settings"), one))
             continue;
-        bool doubt = hf_finding_is(text, HF_FINDING_DOUBTFUL);
+        bool doubt = hf_finding_severity(found.code) == HF_FINDING_IS_WARNING;
         if (doubt)
-            (void)fprintf(stderr, "warning: instance %s: %s\n", new->name,
-                          text + strlen(HF_STATED_DOUBT));
+            (void)fprintf(stderr, "warning: instance %s: %s\n", new->name, found.text);
         else
             (void)fprintf(stderr, "instance %s: %s rejects the settings: %s\n", new->name,
-                          engine->name, text);
+                          engine->name, found.text);
         fine &= doubt;
     }
     if (!fine && engine->advice.settings)

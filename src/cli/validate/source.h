@@ -61,8 +61,7 @@ json_t *hf_facts_here(const struct hf_spec *spec, const char *text);
  * text. */
 json_t *hf_engine_here(void *user, const struct hf_instance_spec *spec, uint64_t until_ms);
 
-/* What it says against the settings of an instance, a list of texts; NULL: it could not be asked.
- */
+/* What it says against the settings of an instance, as findings under "settings". */
 json_t *hf_engine_takes(const struct hf_instance_spec *spec);
 
 /* `holdfast inspect settings [FILE]` (settings_here.c): an exit code. */

@@ -67,10 +67,10 @@ void hf_use_command(const struct hf_use *use, char *ret, size_t size);
 /* All that is to be found of who uses a device, processes too; never empty. */
 void hf_uses_tell(dev_t number, char *ret, size_t size);
 
-/* The same for who would take a device for the request's instance: HF_DRIVER_DISK_OF when another
- * one has it. */
-void hf_uses_explain(const struct hf_driver_request *request, const char *device, char *ret,
-                     size_t size);
+/* The same for who would take a device for the request's instance: HF_FINDING_DISK_TAKEN when
+ * another one has it. */
+enum hf_finding_code hf_uses_explain(const struct hf_driver_request *request, const char *device,
+                                     char *ret, size_t size);
 
 /* Adds to a list of such texts. */
 __attribute__((format(printf, 3, 4))) void hf_uses_add(char *text, size_t size, const char *format,

@@ -193,17 +193,19 @@ void hf_uses_tell(dev_t number, char *ret, size_t size)
             "held by the kernel, possibly in a mount namespace without processes (lsns -t mnt)");
 }
 
-void hf_uses_explain(const struct hf_driver_request *request, const char *device, char *ret,
-                     size_t size)
+enum hf_finding_code hf_uses_explain(const struct hf_driver_request *request, const char *device,
+                                     char *ret, size_t size)
 {
     struct hf_owned other;
     dev_t number = 0;
-    if (hf_owned_here(request, device, &other))
-        (void)snprintf(ret, size, HF_DRIVER_DISK_OF "%s", other.instance);
+    bool taken = hf_owned_here(request, device, &other);
+    if (taken)
+        (void)snprintf(ret, size, "the disk belongs to instance %s", other.instance);
     else if (hf_disk_number(device, &number) == 0)
         hf_uses_tell(number, ret, size);
     else
         (void)snprintf(ret, size, "cannot determine what is using the disk");
+    return taken ? HF_FINDING_DISK_TAKEN : HF_FINDING_OTHER;
 }
 
 /* What a stop ends at once need not be told. Swap may take minutes: its pages need another place.
@@ -231,6 +233,7 @@ void hf_disk_uses(const struct hf_driver_request *request, struct hf_driver_repl
         }
         hf_uses_find(number, &uses);
         if (uses.count > 0 || hf_uses_has_filesystem(number))
-            hf_uses_explain(request, request->disks[i].device, reply->text, sizeof(reply->text));
+            reply->finding = hf_uses_explain(request, request->disks[i].device, reply->text,
+                                             sizeof(reply->text));
     }
 }

@@ -525,7 +525,7 @@ static void warn(struct hf_host *host, json_t *warnings)
         return;
     hf_warning_hint(
         hf_warning(
-            warnings, "key-unfinished",
+            warnings, HF_WARNING_KEY_UNFINISHED,
             "the cluster key renewal is not finished%s%s; the old key is kept until it finishes",
             away ? ": waiting for " : "", away ? first_of(renewal, away) : ""),
         "The renewal finishes automatically when all nodes are up. If a node is permanently lost, "

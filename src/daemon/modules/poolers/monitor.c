@@ -152,7 +152,7 @@ static void warn(const struct hf_poolers *poolers, json_t *warnings, const json_
             &who, "%s%s", who.length ? ", " : "",
             hf_name_node(&hf_poolers_state(poolers)->spec, (uint8_t)__builtin_ctzll(nodes)));
     bool paused = hf_json_is(problem, "code", "by-hand");
-    json_t *warning = hf_warning(warnings, paused ? "pooler-paused" : "pooler",
+    json_t *warning = hf_warning(warnings, paused ? HF_WARNING_POOLER_PAUSED : HF_WARNING_POOLER,
                                  "%s (reported by %s)", hf_json_text(problem, "text"), who.data);
     hf_warning_hint(warning, hf_json_text(problem, "hint"));
     (void)json_object_set(warning, "finding", json_object_get(problem, "code"));
@@ -165,9 +165,9 @@ void hf_poolers_warn(struct hf_host *host, json_t *warnings)
         const json_t *owed = json_object_get(target->record, "owed");
         if (!owed)
             continue;
-        json_t *warning =
-            hf_warning(warnings, "pooler-paused", "clients of %s might still be paused: %s",
-                       target->name, hf_json_text(owed, "text"));
+        json_t *warning = hf_warning(warnings, HF_WARNING_POOLER_PAUSED,
+                                     "clients of %s might still be paused: %s", target->name,
+                                     hf_json_text(owed, "text"));
         (void)json_object_set_new(warning, "instance", json_string(target->name));
         hf_warning_hint(warning, "Holdfast keeps retrying. To release the clients now, run RESUME "
                                  "DATABASE in the pooler's admin console.");

@@ -133,7 +133,8 @@ static bool wait_for_source(struct start *start)
     while (start->send(start->user, waiting) >= 0) {
         if (source_answers(start))
             return true;
-        hf_cut(waiting->text, sizeof(waiting->text), HF_COPY_WAITS "the primary: %s",
+        waiting->finding = HF_FINDING_START_BLOCKED;
+        hf_cut(waiting->text, sizeof(waiting->text), "waiting for the primary: %s",
                start->error.text);
         hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
     }

@@ -154,7 +154,7 @@ static void look_at_table(struct hf_server_places *places, const char *database,
     const char *end = strrchr(entry->d_name, '.');
     (void)snprintf(name, sizeof(name), "%s/%s", database, entry->d_name);
     if (entry->d_type == DT_LNK)
-        hf_server_places_look(places, "the table", name);
+        hf_server_places_check(places, HF_FINDING_TABLE_LOCAL, "the table", name, false);
     if (!end || strcmp(end, ".isl") != 0)
         return;
     (void)snprintf(folder, sizeof(folder), "%s/%s", places->request->engine.data, database);
@@ -163,7 +163,7 @@ static void look_at_table(struct hf_server_places *places, const char *database,
         return;
     path[strcspn(path, "\r\n")] = '\0';
     if (path[0] == '/')
-        hf_server_places_look_made(places, "the table", path);
+        hf_server_places_check(places, HF_FINDING_TABLE_LOCAL, "the table", path, true);
 }
 
 static void look_at_database(struct hf_server_places *places, const char *database)

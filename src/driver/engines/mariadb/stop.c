@@ -110,16 +110,19 @@ static const char *rungs(const struct hf_server_stop *stop)
     if (is_starting(stop)) {
         bool ended = hf_process_signal(stop->pidfd, SIGTERM) == -ESRCH ||
                      hf_process_wait(stop->pidfd, hf_monotonic_ms() + STARTING_MS) == 0;
-        return ended ? "stopped during startup" : "killed during startup";
+        return ended ? "stopped during startup"
+                     : hf_server_stop_forced(stop, "killed during startup");
     }
     const char *how = prepare(stop);
     if (stop->request->engine.copied && !hands_over(stop))
-        return "killed: a normal shutdown could have acknowledged commits that the replica has not "
-               "received";
+        return hf_server_stop_forced(
+            stop,
+            "killed: a normal shutdown could have acknowledged commits that the replica has not "
+            "received");
     if (hf_server_stop_signal(stop, SIGTERM, 7))
         return how;
     final_position = HF_POSITION_UNKNOWN;
-    return "killed: the shutdown timed out";
+    return hf_server_stop_forced(stop, "killed: the shutdown timed out");
 }
 
 void hf_mariadb_stop(const struct hf_driver_request *request, struct hf_driver_reply *reply)

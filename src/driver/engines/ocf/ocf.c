@@ -156,7 +156,7 @@ static void start(const struct hf_driver_request *request, hf_driver_reply_fn se
 
 /* `stop` also after a kill: an agent may have more to take away than processes. */
 static int end(const struct hf_driver_request *request, struct hf_ocf_agent *agent, uint64_t now,
-               const char **how)
+               const char **how, struct hf_driver_reply *reply)
 {
     bool kill = request->stop_mode == HF_STOP_KILL;
     if (kill)
@@ -165,6 +165,7 @@ static int end(const struct hf_driver_request *request, struct hf_ocf_agent *age
     int code = hf_ocf_call(agent, "stop", hf_driver_eighths(request, now, 6));
     if (code == HF_OCF_SUCCESS)
         return HF_OCF_SUCCESS;
+    reply->finding = HF_FINDING_FORCED_STOP;
     *how = "killed: the resource agent could not stop the service";
     (void)hf_cgroup_kill(request->instance, KILL_MS);
     code = hf_ocf_call(agent, "monitor", hf_driver_eighths(request, now, 7));
@@ -179,7 +180,7 @@ static void stop(const struct hf_driver_request *request, struct hf_driver_reply
     const char *how = "the resource agent is unavailable on this node; the service was killed";
     int code = HF_OCF_SUCCESS;
     if (open_agent(request, &agent, &error) == 0)
-        code = end(request, &agent, now, &how);
+        code = end(request, &agent, now, &how, reply);
     int left_ms = hf_left_ms(hf_driver_eighths(request, now, 8));
     int r = hf_cgroup_kill(request->instance, left_ms > 100 ? (uint32_t)left_ms : 100u);
     if (code != HF_OCF_SUCCESS) {

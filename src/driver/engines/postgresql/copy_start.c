@@ -48,8 +48,9 @@ static bool wait_for(struct start *start, const char *address, const char *what,
             (!slot || hf_source_slot(&start->source, true)))
             return true;
         hf_source_close(&start->source);
-        r = hf_copy_tell(start->send, start->user, HF_COPY_WAITS "%s: %s", what,
-                         start->source.text);
+        struct hf_driver_reply reply = {.more = true, .finding = HF_FINDING_START_BLOCKED};
+        hf_reply_fail(&reply, HF_DRV_RECOVERS, 0, "waiting for %s: %s", what, start->source.text);
+        r = start->send(start->user, &reply);
         hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
     }
     return fail(start, 0, "the start was cancelled");

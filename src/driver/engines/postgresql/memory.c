@@ -54,7 +54,7 @@ void hf_postgresql_need_memory(const struct hf_postgresql_memory *asked, struct 
     if (out->length == before)
         hf_server_need_memory("shared_buffers plus the memory for max_connections", all, out);
     if (is_on(asked->huge_pages) && huge_bytes() < all)
-        hf_strbuf_addf(out,
+        hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_LOW_MEMORY),
                        "huge_pages is on: the server needs more than %.0f MiB of huge pages, and "
                        "the node has %.0f MiB; raise vm.nr_hugepages\n",
                        all / MIB, huge_bytes() / MIB);

@@ -49,10 +49,12 @@ static bool one_link(void *user, const char *name)
     char path[PATH_MAX];
     (void)snprintf(path, sizeof(path), "%s/%s/%s", walk->places->request->engine.data, walk->folder,
                    name);
+    bool tablespace = strcmp(walk->folder, "pg_tblspc") == 0;
     if (!hf_server_places_has(walk->places, path) &&
-        !(strcmp(walk->folder, "pg_tblspc") == 0 &&
-          hf_postgresql_is_temporary(walk->places->request, name)))
-        hf_server_places_look(walk->places, walk->what, path);
+        !(tablespace && hf_postgresql_is_temporary(walk->places->request, name)))
+        hf_server_places_check(walk->places,
+                               tablespace ? HF_FINDING_TABLESPACE_LOCAL : HF_FINDING_DATA_LOCAL,
+                               walk->what, path, false);
     return true;
 }
 

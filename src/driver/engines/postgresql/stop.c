@@ -101,13 +101,16 @@ static bool terminate(const char *instance, pid_t pid)
     return sent;
 }
 
-static void end_consumers(const char *instance, const char *lines, char how[HF_DRIVER_TEXT_MAX])
+static void end_consumers(const struct hf_server_stop *stop, const char *lines,
+                          char how[HF_DRIVER_TEXT_MAX])
 {
     for (const char *end; (end = strchr(lines, '\n')) != NULL; lines = end + 1) {
-        if (terminate(instance, (pid_t)strtol(lines, NULL, 10)))
-            (void)snprintf(how, HF_DRIVER_TEXT_MAX,
-                           "killed a WAL sender that blocked the shutdown: pid %.*s",
-                           (int)(end - lines), lines);
+        if (!terminate(stop->request->instance, (pid_t)strtol(lines, NULL, 10)))
+            continue;
+        stop->reply->finding = HF_FINDING_FORCED_STOP;
+        (void)snprintf(how, HF_DRIVER_TEXT_MAX,
+                       "killed a WAL sender that blocked the shutdown: pid %.*s",
+                       (int)(end - lines), lines);
     }
 }
 
@@ -156,7 +159,7 @@ static void unblock(const struct hf_server_stop *stop, struct shutdown *state,
     if (!control.running && !control.stopped)
         state->senders_ms = now_ms;
     if (state->consumers.length && now_ms >= state->senders_ms + SENDER_MS)
-        end_consumers(instance, state->consumers.data, how);
+        end_consumers(stop, state->consumers.data, how);
     if (!control.stopped)
         return;
     if (!find_title(instance, ": archiver ", title)) {
@@ -171,8 +174,9 @@ static void unblock(const struct hf_server_stop *stop, struct shutdown *state,
     if (now_ms >= state->archiver_ms + ARCHIVER_MS &&
         !find_title(instance, ": walsender ", title) &&
         hf_process_signal(stop->pidfd, SIGQUIT) == 0)
-        (void)snprintf(how, HF_DRIVER_TEXT_MAX,
-                       "killed the archiver: archive_command blocked the shutdown");
+        (void)snprintf(how, HF_DRIVER_TEXT_MAX, "%s",
+                       hf_server_stop_forced(
+                           stop, "killed the archiver: archive_command blocked the shutdown"));
 }
 
 static bool stop_fast(const struct hf_server_stop *stop, char how[HF_DRIVER_TEXT_MAX])
@@ -204,6 +208,7 @@ static const char *rungs(const struct hf_server_stop *stop)
                    checkpointed ? "after" : "without");
     if (stop_fast(stop, how))
         return how;
+    stop->reply->finding = HF_FINDING_FORCED_STOP;
     return hf_server_stop_signal(stop, SIGQUIT, 7) ? "immediate stop: the fast stop took too long"
                                                    : "killed: the immediate stop took too long";
 }

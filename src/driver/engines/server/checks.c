@@ -23,7 +23,8 @@ int hf_server_try_checks(const struct hf_driver_request *request, hf_check_passe
             continue;
         if (hurried && hf_monotonic_ms() >= until_ms)
             hf_strbuf_addf(
-                out, "whether check %s passes" HF_STATED_UNKNOWN "the time limit was reached\n",
+                hf_strbuf_tag(out, HF_FINDING_UNKNOWN),
+                "whether check %s passes cannot be determined: the time limit was reached\n",
                 check->name);
         else
             hf_strbuf_addf(out, "%s\n", text);

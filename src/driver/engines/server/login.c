@@ -33,8 +33,8 @@ void hf_server_examine_login(const struct hf_driver_request *request, struct hf_
     explicit_bzero(&credentials, sizeof(credentials));
     if (r == -ENOENT && hf_server_comes_along(request, path))
         hf_strbuf_addf(
-            out,
-            "whether %s exists" HF_STATED_UNKNOWN
+            hf_strbuf_tag(out, HF_FINDING_UNKNOWN),
+            "whether %s exists cannot be determined: "
             "the file is on one of the instance's disks, which only the owner node has mounted\n",
             path);
     else if (r == -ENOENT)

@@ -52,7 +52,7 @@ static bool leads_through_link(const char *user, const char *path)
     return false;
 }
 
-void hf_server_named_place(const struct hf_driver_request *request, const char *begin,
+void hf_server_named_place(const struct hf_driver_request *request, enum hf_finding_code code,
                            const char *setting, const char *path, struct hf_strbuf *out)
 {
     char folder[PATH_MAX];
@@ -67,10 +67,10 @@ void hf_server_named_place(const struct hf_driver_request *request, const char *
         first = first || !mount[0] ? first : mount;
     }
     if (first)
-        hf_strbuf_addf(out,
-                       "%ssetting %s: %s is outside the instance's disks and would be unavailable "
+        hf_strbuf_addf(hf_strbuf_tag(out, code),
+                       "setting %s: %s is outside the instance's disks and would be unavailable "
                        "after a failover; use a path under %s\n",
-                       begin, setting, path, first);
+                       setting, path, first);
 }
 
 void hf_server_doubt_places(const struct hf_driver_request *request, const char *const *names,
@@ -83,7 +83,7 @@ void hf_server_doubt_places(const struct hf_driver_request *request, const char 
     while (hf_server_next_setting(&rest, &setting, NULL) > 0)
         for (size_t k = 0; k < count; k++)
             if (hf_engine_same_setting(setting.key, names[k]))
-                hf_server_named_place(request, HF_STATED_DOUBT, names[k], setting.value, out);
+                hf_server_named_place(request, HF_FINDING_DOUBTFUL, names[k], setting.value, out);
 }
 
 static void need_one(const struct hf_driver_request *request, const char *what, const char *path,
@@ -95,10 +95,11 @@ static void need_one(const struct hf_driver_request *request, const char *what, 
         return;
     int error = hf_theirs_access(user.name, path, R_OK) < 0 ? errno : 0;
     if (error)
-        hf_strbuf_addf(out, "%s %s: %s%s%s\n", what, path, strerror(error),
-                       error == EACCES ? " for " : "", error == EACCES ? user.name : "");
+        hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_FILE_MISSING), "%s %s: %s%s%s\n", what, path,
+                       strerror(error), error == EACCES ? " for " : "",
+                       error == EACCES ? user.name : "");
     else if (hf_server_is_open_key(what, path, &user))
-        hf_strbuf_addf(out,
+        hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_FILE_MISSING),
                        "%s %s: the file must be owned by %s or root and not be accessible to other "
                        "users (chmod 600)\n",
                        what, path, user.name);
@@ -183,8 +184,9 @@ void hf_server_need_memory(const char *what, double bytes, struct hf_strbuf *out
         return;
     double has = ((double)node.totalram + (double)node.totalswap) * node.mem_unit;
     if (bytes > has)
-        hf_strbuf_addf(out, "%s is %.0f MiB, and the node has only %.0f MiB of memory and swap\n",
-                       what, bytes / MIB, has / MIB);
+        hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_LOW_MEMORY),
+                       "%s is %.0f MiB, and the node has only %.0f MiB of memory and swap\n", what,
+                       bytes / MIB, has / MIB);
 }
 
 /* Leaves ret as it is where they do not have it. */

@@ -14,10 +14,10 @@
 /* Whether it is below a mount point of the instance. */
 bool hf_server_comes_along(const struct hf_driver_request *request, const char *path);
 
-/* A place that a setting names for what the server writes for good: a line, which begins so, where
+/* A place that a setting names for what the server writes for good: a line with that code where
  * it is below no mount point of the instance. None needs to be mounted; so what is relative, or
  * leads through a link, is left to the start (places.h). */
-void hf_server_named_place(const struct hf_driver_request *request, const char *begin,
+void hf_server_named_place(const struct hf_driver_request *request, enum hf_finding_code code,
                            const char *setting, const char *path, struct hf_strbuf *out);
 
 /* The same, as doubts, of those of engine.settings that have one of these names. */

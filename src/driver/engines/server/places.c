@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/encoding.h"
 #include "base/theirs.h"
 
 /* A kernel that does not tell (before 5.8) is believed. */
@@ -86,7 +87,8 @@ static void resolve(const char *user, const char *path, char *ret)
         ret[0] = '\0';
 }
 
-static void look(struct hf_server_places *places, const char *what, const char *path, bool was_made)
+void hf_server_places_check(struct hf_server_places *places, enum hf_finding_code code,
+                            const char *what, const char *path, bool was_made)
 {
     char full[PATH_MAX], real[PATH_MAX];
     bool whole = path[0] == '/';
@@ -98,19 +100,18 @@ static void look(struct hf_server_places *places, const char *what, const char *
     resolve(user, full, real);
     bool missing =
         (was_made || real[0]) && hf_theirs_access(user, full, F_OK) < 0 && errno == ENOENT;
-    hf_strbuf_addf(places->out, "%s %s %s%s outside the instance's disks: %s. Move it under %s\n",
-                   what, full, real[0] ? "points to " : "is", real[0] ? real : "",
-                   missing ? HF_DRIVER_STAYED : HF_DRIVER_STAYS, places->mount);
+    hf_encoding_clean(full); /* a newline would split the finding */
+    hf_encoding_clean(real);
+    hf_strbuf_addf(hf_strbuf_tag(places->out, missing ? HF_FINDING_DATA_MISSING : code),
+                   "%s %s %s%s outside the instance's disks: %s. Move it under %s\n", what, full,
+                   real[0] ? "points to " : "is", real[0] ? real : "",
+                   missing ? "it was left on a previous owner" : "a failover would lose it",
+                   places->mount);
 }
 
 void hf_server_places_look(struct hf_server_places *places, const char *what, const char *path)
 {
-    look(places, what, path, false);
-}
-
-void hf_server_places_look_made(struct hf_server_places *places, const char *what, const char *path)
-{
-    look(places, what, path, true);
+    hf_server_places_check(places, HF_FINDING_DATA_LOCAL, what, path, false);
 }
 
 int hf_server_files(const struct hf_driver_request *request, hf_server_ask_fn ask,

@@ -32,9 +32,10 @@ int hf_server_places_begin(struct hf_server_places *places, const struct hf_driv
  * counts where it would be made. what: how people call it. */
 void hf_server_places_look(struct hf_server_places *places, const char *what, const char *path);
 
-/* The same of a file that a server has made: where it is missing, another node has it. */
-void hf_server_places_look_made(struct hf_server_places *places, const char *what,
-                                const char *path);
+/* The same with the code to report for local data. was_made: the server created the file, so a
+ * missing one is on another node. */
+void hf_server_places_check(struct hf_server_places *places, enum hf_finding_code code,
+                            const char *what, const char *path, bool was_made);
 
 /* Whether it is on one of its disks, without a word. */
 bool hf_server_places_has(const struct hf_server_places *places, const char *path);

@@ -23,11 +23,19 @@ bool hf_server_stop_signal(const struct hf_server_stop *stop, int signal, unsign
            (r == 0 && hf_process_wait(stop->pidfd, hf_server_stop_eighths(stop, eighths)) == 0);
 }
 
+const char *hf_server_stop_forced(const struct hf_server_stop *stop, const char *how)
+{
+    stop->reply->finding = HF_FINDING_FORCED_STOP;
+    return how;
+}
+
 static const char *descend(const struct hf_server_stop *stop, hf_server_rungs_fn rungs)
 {
     if (stop->request->stop_mode == HF_STOP_KILL)
         return "killed";
-    return stop->pidfd < 0 ? "killed: the server's main process was not found" : rungs(stop);
+    return stop->pidfd < 0
+               ? hf_server_stop_forced(stop, "killed: the server's main process was not found")
+               : rungs(stop);
 }
 
 /* Also after a good stop: an archive command may be left over. */
@@ -46,7 +54,7 @@ static void empty_cgroup(const struct hf_server_stop *stop, const char *how,
 void hf_server_stop(const struct hf_driver_request *request, pid_t pid, hf_server_rungs_fn rungs,
                     struct hf_driver_reply *reply)
 {
-    struct hf_server_stop stop = {.request = request, .pidfd = -1};
+    struct hf_server_stop stop = {.request = request, .reply = reply, .pidfd = -1};
     stop.began_ms = hf_monotonic_ms();
     memset(reply, 0, sizeof(*reply));
     reply->id = request->id;

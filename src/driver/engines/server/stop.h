@@ -15,6 +15,7 @@
 
 struct hf_server_stop {
     const struct hf_driver_request *request;
+    struct hf_driver_reply *reply;
     uint64_t began_ms;
     int pidfd; /* of the main process */
 };
@@ -25,6 +26,9 @@ typedef const char *(*hf_server_rungs_fn)(const struct hf_server_stop *stop);
 /* pid: of the main process, 0 = it does not run. */
 void hf_server_stop(const struct hf_driver_request *request, pid_t pid, hf_server_rungs_fn rungs,
                     struct hf_driver_reply *reply);
+
+/* Records that a planned stop had to use force. Returns how. */
+const char *hf_server_stop_forced(const struct hf_server_stop *stop, const char *how);
 
 /* The time when that many eighths of the deadline are over. */
 uint64_t hf_server_stop_eighths(const struct hf_server_stop *stop, unsigned count);

@@ -14,17 +14,18 @@ void hf_server_version_judge(const struct hf_driver_request *request, unsigned h
     if (!has)
         return;
     if (stated && has != stated)
-        hf_strbuf_addf(out, "%s %u" HF_OTHER_VERSION "engine.version requires %u\n", name, has,
-                       stated);
+        hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_OTHER_VERSION),
+                       "%s %u is installed on this node, and engine.version requires %u\n", name,
+                       has, stated);
     else if (has < ran)
-        hf_strbuf_addf(out,
-                       "%s %u" HF_OTHER_VERSION
-                       "the data was last used by version %u; upgrade the server on this node\n",
+        hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_OTHER_VERSION),
+                       "%s %u is installed on this node, and the data was last used by version %u; "
+                       "upgrade the server on this node\n",
                        name, has, ran);
     else if (!stated && ran && has > ran)
-        hf_strbuf_addf(out,
-                       "%s %u" HF_OTHER_VERSION
-                       "would irreversibly upgrade the data from version %u. Use a node with "
+        hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_OTHER_VERSION),
+                       "%s %u is installed on this node, and would irreversibly upgrade the data "
+                       "from version %u. Use a node with "
                        "version %u, or take a backup and set engine.version: %u\n",
                        name, has, ran, ran, has);
 }

@@ -56,7 +56,7 @@ static bool prepare(const char *name, uint64_t until_ms, struct hf_driver_reply 
     if (r < 0)
         hf_reply_fail(reply, HF_DRV_BUSY, -r, "cannot clean up after a previous start: %.200s",
                       text);
-    return r == 0;
+    return r >= 0;
 }
 
 static void launch(const char *name, uint64_t until_ms, struct hf_driver_reply *reply)
@@ -107,6 +107,10 @@ static void stop(const struct hf_driver_request *request, struct hf_driver_reply
     uint64_t ask_ms = request->stop_mode == HF_STOP_KILL ? now : hf_driver_eighths(request, now, 6);
     r = hf_unit_stop(request->engine.unit, ask_ms, hf_driver_eighths(request, now, 7), reply->text,
                      sizeof(reply->text));
+    if (r == HF_UNIT_KILLED) {
+        reply->finding = HF_FINDING_FORCED_STOP;
+        r = 0;
+    }
     reply->status = r == 0 ? HF_DRV_OK : r == -EBUSY ? HF_DRV_BUSY : HF_DRV_FAILED;
     reply->error = -r;
 }

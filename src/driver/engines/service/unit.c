@@ -148,6 +148,7 @@ int hf_unit_stop(const char *name, uint64_t ask_ms, uint64_t until_ms, char *tex
     bool asks = hf_left_ms(ask_ms) > 0;
     int r = asks ? ask_to_stop(name, ask_ms, text, size) : -ETIMEDOUT;
     const char *how = "stopped";
+    bool forced = asks && r != 0;
     if (r != 0) {
         /* The stop is on its way, so that it is not started again when it dies. */
         (void)ask("stop", "--no-block", name, at_most(until_ms, LOOK_MS), text, size);
@@ -162,5 +163,5 @@ int hf_unit_stop(const char *name, uint64_t ask_ms, uint64_t until_ms, char *tex
         (void)snprintf(text, size, "%s, but some of its processes are still running", how);
     else
         (void)snprintf(text, size, "%s: systemd is not responding: %s", name, strerror(-r));
-    return r;
+    return r == 0 && forced ? HF_UNIT_KILLED : r;
 }

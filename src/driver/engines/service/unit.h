@@ -41,7 +41,8 @@ int hf_unit_start(const char *name, uint64_t until_ms, char *text, size_t size);
 int hf_unit_stop_soon(const char *name, uint64_t until_ms);
 
 /* Ends it: asked to until ask_ms, killed then. 0: no process of it is left. -EBUSY: some cannot be
- * killed. */
+ * killed. HF_UNIT_KILLED: as 0, but the unit ignored the request to stop. */
+enum { HF_UNIT_KILLED = 1 };
 int hf_unit_stop(const char *name, uint64_t ask_ms, uint64_t until_ms, char *text, size_t size);
 
 /* Makes "x.service is failed (exit-code)" of what was seen. */

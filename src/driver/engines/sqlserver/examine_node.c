@@ -156,7 +156,7 @@ void hf_sqlserver_folders_check(const struct hf_driver_request *request, struct 
     for (size_t k = 0; hf_examined_for_people(request) && k < sizeof(keys) / sizeof(keys[0]); k++) {
         stated_or_nodes(request, keys[k], value);
         hf_sqlserver_outside(request, value, path, sizeof(path));
-        hf_server_named_place(request, "", keys[k], path, out);
+        hf_server_named_place(request, HF_FINDING_OTHER, keys[k], path, out);
     }
 }
 
@@ -177,8 +177,8 @@ static void lacks_memory(const struct hf_driver_request *request, struct hf_strb
     long has = sysconf(_SC_PHYS_PAGES) / (1048576 / sysconf(_SC_PAGESIZE));
     stated_or_nodes(request, HF_SQLSERVER_MEMORY, value);
     if (has > 0 && strtod(value, NULL) > (double)has)
-        hf_strbuf_addf(out, HF_SQLSERVER_MEMORY " is %.20s MiB, and the node has %ld MiB\n", value,
-                       has);
+        hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_LOW_MEMORY),
+                       HF_SQLSERVER_MEMORY " is %.20s MiB, and the node has %ld MiB\n", value, has);
 }
 
 /* ---- The edition ---- */

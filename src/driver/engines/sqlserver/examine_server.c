@@ -49,7 +49,7 @@ static int tell_unknown(const struct hf_sqlserver *connection,
 {
     if (!hf_examined_for_people(request))
         return -EIO;
-    hf_strbuf_addf(out, "%s" HF_STATED_UNKNOWN "%s\n", what,
+    hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_UNKNOWN), "%s cannot be determined: %s\n", what,
                    is_refused(connection) ? "the server refuses the login"
                    : connection->text[0]  ? connection->text
                                           : "timed out waiting for the server");
@@ -148,7 +148,7 @@ static void tell_no_checkpoint(const struct hf_sqlserver_row *row, void *user)
 {
     const char *login = row->values[1];
     hf_strbuf_add(
-        user, HF_STATED_MINOR
+        hf_strbuf_tag(user, HF_FINDING_MINOR),
         "the monitoring login cannot run CHECKPOINT, so shutdowns take longer. Run: USE ");
     hf_sqlserver_add_name(user, row->values[0]);
     hf_strbuf_add(user, "; IF USER_ID(");
@@ -166,7 +166,8 @@ static void tell_no_checkpoint(const struct hf_sqlserver_row *row, void *user)
 static void tell_refusal(const struct hf_sqlserver *connection,
                          const struct hf_driver_request *request, struct hf_strbuf *out)
 {
-    hf_strbuf_addf(out, HF_STATED_REFUSED " of %s (error %u): %s\n",
+    hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_LOGIN_REFUSED),
+                   "the server refuses the login of %s (error %u): %s\n",
                    hf_credentials_path(&request->engine), connection->error,
                    connection->error == HF_SQLSERVER_LOGIN_FAILED
                        ? "correct the credentials file (spaces are significant), or run CREATE "
@@ -203,8 +204,9 @@ int hf_sqlserver_rights(const struct hf_driver_request *request, uint64_t until_
     if (r == -ENOENT || (told && r == 0))
         return r;
     if (!has_credentials(request))
-        hf_strbuf_add(out,
-                      "the login's permissions" HF_STATED_UNKNOWN "no credentials are available\n");
+        hf_strbuf_add(
+            hf_strbuf_tag(out, HF_FINDING_UNKNOWN),
+            "the login's permissions cannot be determined: no credentials are available\n");
     else if (is_refused(&connection))
         tell_refusal(&connection, request, out);
     else
@@ -265,7 +267,7 @@ static void look_at_file(const struct hf_sqlserver_row *row, void *user)
         *at = '/';
     hf_sqlserver_outside(places->request, own, path, sizeof(path));
     if (path[0] == '/') /* else at a URL */
-        hf_server_places_look_made(places, what, path);
+        hf_server_places_check(places, HF_FINDING_DATA_LOCAL, what, path, true);
 }
 
 /* tempdb is made anew at each start. Without the right there is no error, and no row. */
@@ -281,7 +283,8 @@ static int look_at_files(struct hf_sqlserver *connection, struct hf_server_place
         return r;
     r = each_row(connection, "SELECT SUSER_NAME()", until_ms, keep_row, &login);
     if (r == 0) {
-        hf_strbuf_add(places->out, WHERE HF_STATED_UNKNOWN);
+        hf_strbuf_add(hf_strbuf_tag(places->out, HF_FINDING_UNKNOWN),
+                      WHERE " cannot be determined: ");
         add_grant(places->out, "VIEW ANY DEFINITION", login.values[0]);
         hf_strbuf_add(places->out, "\n");
     }
@@ -301,7 +304,8 @@ int hf_sqlserver_places(const struct hf_driver_request *request, uint64_t until_
         r = look_at_files(&connection, &places, until_ms);
     hf_sqlserver_close(&connection);
     if (r == -ENOENT && hf_examined_for_people(request))
-        hf_strbuf_add(out, WHERE HF_STATED_UNKNOWN "the server is not running\n");
+        hf_strbuf_add(hf_strbuf_tag(out, HF_FINDING_UNKNOWN),
+                      WHERE " cannot be determined: the server is not running\n");
     else if (r < 0)
         (void)tell_unknown(&connection, request, WHERE, out);
     return 0;

@@ -177,8 +177,10 @@ void hf_sqlserver_key_serves(const struct hf_driver_request *request, struct hf_
     if (hf_sqlserver_log_key(request) <= 0)
         return;
     read_record(request, &keys);
-    hf_strbuf_add(out, "SQL Server cannot decrypt its service master key with " KEY_FILE);
-    hf_strbuf_add(out, hf_server_comes_along(request, KEY_FILE) ? ": " : HF_STATED_OF_NODE);
+    bool shared = hf_server_comes_along(request, KEY_FILE);
+    hf_strbuf_addf(hf_strbuf_tag(out, shared ? HF_FINDING_OTHER : HF_FINDING_NODE_SPECIFIC),
+                   "SQL Server cannot decrypt its service master key with " KEY_FILE "%s: ",
+                   shared ? "" : " of this node");
     if (keys.fits[0])
         hf_strbuf_addf(out, "a different key worked before (sha256sum: %s...)", keys.fits);
     else

@@ -140,10 +140,8 @@ static void check_one(const struct hf_driver_request *request,
             key);
     else if (!known && !documented && hf_examined_for_people(request))
         hf_strbuf_addf(
-            out,
-            HF_STATED_DOUBT
-            "setting %s: not a documented mssql.conf key; SQL Server ignores unknown keys",
-            key);
+            hf_strbuf_tag(out, HF_FINDING_DOUBTFUL),
+            "setting %s: not a documented mssql.conf key; SQL Server ignores unknown keys", key);
     else
         return;
     if (nearest && !documented)

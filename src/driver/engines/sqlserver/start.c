@@ -80,6 +80,7 @@ static enum hf_driver_status check_version(struct hf_server_start *start)
     hf_server_version_judge(start->request, has, ran, &why);
     if (!why.length)
         return HF_DRV_OK;
+    start->reply.finding = HF_FINDING_OTHER_VERSION;
     return hf_server_refuse(start, HF_DRV_NO_ENGINE, 0, "%.*s%s", (int)why.length - 1, why.data,
                             has < ran && (!stated || has == stated)
                                 ? ". If you restored older files, remove " HF_SQLSERVER_VERSION_FILE

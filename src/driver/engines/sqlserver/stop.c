@@ -85,7 +85,7 @@ static const char *rungs(const struct hf_server_stop *stop)
     const char *how = prepare(stop);
     return hf_sqlserver_end(stop->request->instance, hf_server_stop_eighths(stop, 7))
                ? how
-               : "killed: the server did not shut down in time";
+               : hf_server_stop_forced(stop, "killed: the server did not shut down in time");
 }
 
 void hf_sqlserver_stop(const struct hf_driver_request *request, struct hf_driver_reply *reply)
