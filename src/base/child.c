@@ -49,24 +49,6 @@ static void close_fd(int *fd)
 
 /* ---- In the child. The parent may have threads, so this code must not allocate. ---- */
 
-void hf_child_signals(void)
-{
-    struct sigaction normal = {.sa_handler = SIG_DFL};
-    for (int s = 1; s < NSIG; s++)
-        (void)sigaction(s, &normal, NULL);
-    sigset_t none;
-    (void)sigemptyset(&none);
-    (void)sigprocmask(SIG_SETMASK, &none, NULL);
-}
-
-int hf_child_keep(int fd)
-{
-    if (fd == HF_CHILD_FD ? fcntl(fd, F_SETFD, FD_CLOEXEC) < 0
-                          : dup3(fd, HF_CHILD_FD, O_CLOEXEC) < 0)
-        return -errno;
-    return close_range(HF_CHILD_FD + 1, ~0U, 0) < 0 ? -errno : 0;
-}
-
 static void set_signals(struct launch *launch)
 {
     if (!(launch->spec->flags & HF_CHILD_INHERIT)) {
@@ -142,7 +124,7 @@ static const char *set_up(struct launch *launch)
     if (spec->name)
         (void)prctl(PR_SET_NAME, spec->name);
     if (spec->environment)
-        environ = (char **)(uintptr_t)spec->environment;
+        environ = (char **)spec->environment;
     return NULL;
 }
 
@@ -163,7 +145,7 @@ _Noreturn static void child_main(struct launch *launch)
         _exit(failure ? HF_CHILD_NOT_RUN : spec->run(spec->user, launch->streams[HF_CHILD_FD]));
     const char *program = spec->program ? spec->program : spec->argv[0];
     if (!failure)
-        (void)(strchr(program, '/') ? execv : execvp)(program, (char **)(uintptr_t)spec->argv);
+        (void)(strchr(program, '/') ? execv : execvp)(program, (char **)spec->argv);
     int error = errno ? errno : EIO;
     (void)snprintf(text, sizeof(text), "cannot run %s: %s%s\n", program, strerrordesc_np(error),
                    error == ENOENT && !failure ? ": install it on this node" : "");

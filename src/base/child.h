@@ -107,7 +107,4 @@ int hf_child_read(const struct hf_child_spec *spec, uint64_t until_ms, char *tex
 /* Returns 0 when fd (a channel or pidfd) is readable, -ETIMEDOUT or another negative errno. */
 int hf_child_poll(int fd, uint64_t until_ms);
 
-void hf_child_signals(void);
-int hf_child_keep(int fd);
-
 #endif

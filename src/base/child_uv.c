@@ -6,6 +6,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "base/clock.h"
+
 struct hf_uv_child {
     struct hf_child process;
     struct hf_uv_child_options options; /* cleared when cancelled */
@@ -14,6 +16,7 @@ struct hf_uv_child {
     struct hf_strbuf received, pending;
     size_t sent;      /* bytes of pending */
     unsigned handles; /* not closed yet */
+    int events;       /* polled on the channel; 0: polling must be restarted */
     int status, error;
 };
 
@@ -106,11 +109,13 @@ static void flush(struct hf_uv_child *child)
     child->sent += n > 0 ? (size_t)n : 0;
     if (child->sent == text->length || (n < 0 && errno != EAGAIN)) {
         explicit_bzero(text->data, text->length);
-        hf_strbuf_clear(text);
+        hf_strbuf_release(text);
         child->sent = 0;
     }
-    (void)uv_poll_start(&child->channel, UV_READABLE | (text->length ? UV_WRITABLE : 0),
-                        on_channel);
+    int events = UV_READABLE | (text->length ? UV_WRITABLE : 0);
+    if (events != child->events)
+        (void)uv_poll_start(&child->channel, events, on_channel);
+    child->events = events;
 }
 
 static void on_channel(uv_poll_t *poll, int status, int events)
@@ -118,6 +123,8 @@ static void on_channel(uv_poll_t *poll, int status, int events)
     struct hf_uv_child *child = poll->data;
     char bytes[16384];
     /* libuv stops polling on an error, but output may remain to be read. flush restarts it. */
+    if (status < 0)
+        child->events = 0;
     if (status < 0 || events & UV_WRITABLE)
         flush(child);
     ssize_t n = read(child->process.fd, bytes, sizeof(bytes));
@@ -160,13 +167,15 @@ int hf_uv_child_start(uv_loop_t *loop, const struct hf_uv_child_options *options
     if (options->timeout_ms)
         (void)uv_timer_start(&child->timer, on_deadline, options->timeout_ms, 0);
     r = watch(child, &child->exit, child->process.pidfd, on_exited);
-    if (r == 0 && child->process.fd >= 0)
-        r = watch(child, &child->channel, child->process.fd, on_channel);
-    if (r < 0)
+    if (r < 0) {
         hf_uv_child_cancel(child);
-    else
-        *ret = child;
-    return r;
+        return r;
+    }
+    r = child->process.fd < 0 ? 0 : watch(child, &child->channel, child->process.fd, on_channel);
+    if (r < 0)
+        fail(child, r); /* done reports the error once the child is gone */
+    *ret = child;
+    return 0;
 }
 
 void hf_uv_child_send(struct hf_uv_child *child, const void *data, size_t length)
@@ -197,9 +206,17 @@ void hf_uv_child_cancel(struct hf_uv_child *child)
 
 void hf_uv_child_abandon(struct hf_uv_child *child)
 {
+    hf_uv_child_kill(child);
+    hf_uv_child_close(child, 0);
+}
+
+void hf_uv_child_close(struct hf_uv_child *child, unsigned wait_ms)
+{
     if (!child)
         return;
-    hf_uv_child_cancel(child);
-    (void)hf_child_wait(&child->process, 0);
+    child->options = (struct hf_uv_child_options){0};
+    close_channel(child);
+    close_handle(&child->timer);
     close_handle(&child->exit);
+    (void)hf_child_wait(&child->process, hf_monotonic_ms() + wait_ms);
 }

@@ -1,5 +1,5 @@
 /*
- * child_uv.h - runs a child process (child.h) from a libuv loop, without ever waiting for it.
+ * child_uv.h - runs a child process (child.h) from a libuv loop.
  *
  * To capture output, set spec.out (or spec.fd for a function) to HF_CHILD_PIPE. For a dialog, use
  * HF_CHILD_STREAM with hf_uv_child_send and the output callback. All callbacks are optional, get
@@ -46,5 +46,8 @@ void hf_uv_child_cancel(struct hf_uv_child *child);
 
 /* The same without reaping, for shutdown: the loop can end even if the child is stuck. */
 void hf_uv_child_abandon(struct hf_uv_child *child);
+
+/* Like abandon, but closes the channel instead of killing, and blocks for up to wait_ms. */
+void hf_uv_child_close(struct hf_uv_child *child, unsigned wait_ms);
 
 #endif

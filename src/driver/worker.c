@@ -8,10 +8,10 @@
 #include <string.h>
 #include <sys/pidfd.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/child.h"
 #include "driver/backlog.h"
 #include "driver/disk/board.h"
 #include "driver/disk/owned.h"
@@ -44,9 +44,7 @@ struct worker {
     struct hf_pool *pool;
     struct worker *next;
     enum worker_state state;
-    pid_t pid;
-    int pidfd;
-    int socket;
+    struct hf_child process;
     uint64_t id; /* of the request it works on */
     uint32_t op; /* SHARED: the kind */
     struct hf_shared *streams;
@@ -83,10 +81,10 @@ static void on_closed(uv_handle_t *handle)
     HF_ASSERT(worker->handles > 0);
     if (--worker->handles > 0)
         return;
-    if (worker->socket >= 0)
-        (void)close(worker->socket);
-    if (worker->pidfd >= 0)
-        (void)close(worker->pidfd);
+    if (worker->process.fd >= 0)
+        (void)close(worker->process.fd);
+    if (worker->process.pidfd >= 0)
+        (void)close(worker->process.pidfd);
     while (worker->streams)
         hf_shared_remove(&worker->streams, worker->streams);
     free(worker);
@@ -116,7 +114,7 @@ static void drop(struct worker *worker)
 /* Ends a worker. It is reaped when it has ended, which may be never: uninterruptible sleep. */
 static void lose(struct worker *worker)
 {
-    HF_ASSERT(worker->state != WORKER_FAILED && worker->pid > 0);
+    HF_ASSERT(worker->state != WORKER_FAILED && worker->process.pid > 0);
     bool shared = worker->state == WORKER_SHARED;
     if (worker->state == WORKER_LOST)
         return;
@@ -124,8 +122,8 @@ static void lose(struct worker *worker)
     (void)uv_timer_stop(&worker->timer);
     (void)uv_poll_stop(&worker->io);
     if (shared) /* it closes the files of all disks first */
-        (void)shutdown(worker->socket, SHUT_RDWR);
-    (void)pidfd_send_signal(worker->pidfd, shared ? SIGCONT : SIGKILL, NULL, 0);
+        (void)shutdown(worker->process.fd, SHUT_RDWR);
+    (void)pidfd_send_signal(worker->process.pidfd, shared ? SIGCONT : SIGKILL, NULL, 0);
 }
 
 static void answer_for(struct worker *worker, enum hf_driver_status status, int error,
@@ -153,9 +151,10 @@ static void on_deadline(uv_timer_t *timer)
         return;
     }
     HF_ASSERT(worker->state == WORKER_BUSY); /* nobody else has a deadline */
-    (void)snprintf(
-        text, sizeof(text), "%s did not finish within %u ms; worker process %d was killed",
-        hf_driver_op_name((enum hf_driver_op)worker->op), worker->deadline_ms, (int)worker->pid);
+    (void)snprintf(text, sizeof(text),
+                   "%s did not finish within %u ms; worker process %d was killed",
+                   hf_driver_op_name((enum hf_driver_op)worker->op), worker->deadline_ms,
+                   (int)worker->process.pid);
     lose(worker);
     answer_for(worker, HF_DRV_TIMEOUT, ETIMEDOUT, text);
 }
@@ -178,7 +177,7 @@ static void on_unused(uv_timer_t *timer)
 /* After each change of a shared worker's streams, and when its socket has room again. */
 static void tell_shared(struct worker *worker)
 {
-    bool told = hf_shared_send(&worker->streams, worker->socket);
+    bool told = hf_shared_send(&worker->streams, worker->process.fd);
     (void)uv_poll_start(&worker->io, told ? UV_READABLE : UV_READABLE | UV_WRITABLE, on_readable);
     if (worker->streams)
         (void)uv_timer_stop(&worker->timer);
@@ -227,7 +226,7 @@ static void take_reply(struct worker *worker, const struct hf_driver_reply *repl
 static bool receive(struct worker *worker)
 {
     struct hf_driver_reply reply;
-    ssize_t n = recv(worker->socket, &reply, sizeof(reply), MSG_DONTWAIT);
+    ssize_t n = recv(worker->process.fd, &reply, sizeof(reply), MSG_DONTWAIT);
     if (n == (ssize_t)sizeof(reply)) {
         reply.text[sizeof(reply.text) - 1] = '\0'; /* a worker may have become another user */
         take_reply(worker, &reply);
@@ -253,14 +252,15 @@ static void on_readable(uv_poll_t *io, int status, int events)
 /* The exit status for people. */
 static void describe_end(const struct worker *worker, char *ret, size_t size)
 {
-    int status = 0;
+    struct hf_child ended = worker->process;
+    int status = hf_child_wait(&ended, 0);
     const char *name = hf_driver_op_name((enum hf_driver_op)worker->op);
-    if (waitpid(worker->pid, &status, WNOHANG) == worker->pid && WIFSIGNALED(status))
+    if (ended.signal)
         (void)snprintf(ret, size, "the worker process for %s was killed by signal %d", name,
-                       WTERMSIG(status));
+                       ended.signal);
     else
         (void)snprintf(ret, size, "the worker process for %s ended with exit status %d", name,
-                       WEXITSTATUS(status));
+                       status);
 }
 
 static void move_streams(struct worker *worker);
@@ -285,38 +285,10 @@ static void on_end(uv_poll_t *end, int status, int events)
         move_streams(worker);
 }
 
-/* Forks. In the child it does not return. */
-static int start_process(struct worker *worker, bool spare)
+static int run_worker(void *spare, int fd)
 {
-    int pair[2];
-    pid_t daemon = getpid();
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
-        return -errno;
-    worker->pid = fork();
-    if (worker->pid == 0)
-        hf_worker_main(pair[1], daemon, pool_runner, spare ? pool_warm : NULL);
-    int error = errno;
-    (void)close(pair[1]);
-    if (worker->pid < 0) {
-        (void)close(pair[0]);
-        return -error;
-    }
-    worker->socket = pair[0];
-    return 0;
-}
-
-/* A process that cannot be watched is of no use. */
-static int open_pidfd(struct worker *worker)
-{
-    worker->pidfd = pidfd_open(worker->pid, 0);
-    if (worker->pidfd >= 0)
-        return 0;
-    int r = -errno;
-    (void)kill(worker->pid, SIGKILL);
-    (void)waitpid(worker->pid, NULL, 0);
-    (void)close(worker->socket);
-    worker->socket = -1;
-    return r;
+    (void)fd;
+    hf_worker_main(pool_runner, *(const bool *)spare ? pool_warm : NULL);
 }
 
 static void add_handle(struct worker *worker, void **data)
@@ -330,8 +302,8 @@ static struct worker *new_worker(struct hf_pool *pool)
     struct worker *worker = calloc(1, sizeof(*worker));
     HF_ASSERT(worker);
     worker->pool = pool;
-    worker->pidfd = -1;
-    worker->socket = -1;
+    worker->process.pidfd = -1;
+    worker->process.fd = -1;
     worker->next = pool->workers;
     pool->workers = worker;
     HF_ASSERT(uv_timer_init(pool->loop, &worker->timer) == 0);
@@ -350,10 +322,10 @@ static struct worker *new_failed(struct hf_pool *pool, int error)
 static void watch_process(struct worker *worker)
 {
     uv_loop_t *loop = worker->pool->loop;
-    HF_ASSERT(worker->socket >= 0 && worker->pidfd >= 0);
-    HF_ASSERT(uv_poll_init(loop, &worker->io, worker->socket) == 0);
+    HF_ASSERT(worker->process.fd >= 0 && worker->process.pidfd >= 0);
+    HF_ASSERT(uv_poll_init(loop, &worker->io, worker->process.fd) == 0);
     add_handle(worker, &worker->io.data);
-    HF_ASSERT(uv_poll_init(loop, &worker->end, worker->pidfd) == 0);
+    HF_ASSERT(uv_poll_init(loop, &worker->end, worker->process.pidfd) == 0);
     add_handle(worker, &worker->end.data);
     HF_ASSERT(uv_poll_start(&worker->io, UV_READABLE, on_readable) == 0);
     HF_ASSERT(uv_poll_start(&worker->end, UV_READABLE, on_end) == 0);
@@ -363,9 +335,11 @@ static void watch_process(struct worker *worker)
 static struct worker *fork_worker(struct hf_pool *pool, bool spare)
 {
     struct worker *worker = new_worker(pool);
-    int r = start_process(worker, spare);
-    if (r == 0)
-        r = open_pidfd(worker);
+    const struct hf_child_spec spec = {.run = run_worker,
+                                       .user = &spare,
+                                       .fd = HF_CHILD_PACKETS,
+                                       .flags = HF_CHILD_TIED | HF_CHILD_PIDFD};
+    int r = hf_child_spawn(&spec, &worker->process);
     worker->state = spare && pool_warm ? WORKER_WARMING : WORKER_FREE;
     if (r < 0)
         worker->state = WORKER_FAILED;
@@ -399,7 +373,7 @@ static struct worker *find_free(const struct hf_pool *pool)
 static bool hand_over(struct worker *worker, const void *message, size_t length)
 {
     HF_ASSERT(worker->state == WORKER_FREE);
-    if (send(worker->socket, message, length, MSG_NOSIGNAL | MSG_DONTWAIT) == (ssize_t)length) {
+    if (send(worker->process.fd, message, length, MSG_NOSIGNAL | MSG_DONTWAIT) == (ssize_t)length) {
         worker->state = WORKER_BUSY;
         return true;
     }
@@ -552,10 +526,10 @@ int hf_pool_new(uv_loop_t *loop, unsigned spare, hf_pool_reply_fn reply, void *u
 /* Reaps a killed worker; one that does not end in time is left to the init process. */
 static void reap(const struct worker *worker, uint64_t end_ms)
 {
-    struct pollfd p = {.fd = worker->pidfd, .events = POLLIN};
+    struct pollfd p = {.fd = worker->process.pidfd, .events = POLLIN};
     uint64_t now = uv_hrtime() / 1000000;
     if (poll(&p, 1, now < end_ms ? (int)(end_ms - now) : 0) > 0)
-        (void)waitpid(worker->pid, NULL, WNOHANG);
+        (void)hf_child_wait(&(struct hf_child){.pid = worker->process.pid}, 0);
 }
 
 static void on_pool_closed(uv_handle_t *handle)

@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -13,29 +12,11 @@
 #include "base/child.h"
 #include "driver/shared.h"
 
-/* The worker dies with the daemon. What it forks itself does not: the kernel clears that. */
-static void die_with(pid_t daemon)
-{
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != daemon)
-        _exit(0);
-}
-
 static void set_name(const char *what)
 {
     char name[16];
     (void)snprintf(name, sizeof(name), "hf:%s", what);
     (void)prctl(PR_SET_NAME, name);
-}
-
-void hf_worker_become(int socket, pid_t daemon, const char *name)
-{
-    HF_ASSERT(socket >= 0 && daemon > 0);
-    die_with(daemon);
-    hf_child_signals();
-    if (hf_child_keep(socket) < 0)
-        _exit(1);
-    set_name(name);
 }
 
 /* hf_driver_reply_fn: blocks while the daemon does not read. */
@@ -57,12 +38,11 @@ static _Noreturn void share(const void *message, hf_pool_runner_fn runner)
     hf_shared_main((enum hf_driver_op)kind, runner);
 }
 
-_Noreturn void hf_worker_main(int socket, pid_t daemon, hf_pool_runner_fn runner,
-                              hf_pool_warm_fn warm)
+_Noreturn void hf_worker_main(hf_pool_runner_fn runner, hf_pool_warm_fn warm)
 {
     static struct hf_driver_request request;
     HF_ASSERT(runner);
-    hf_worker_become(socket, daemon, warm ? "warms up" : "spare");
+    set_name(warm ? "warms up" : "spare");
     if (warm) {
         warm();
         if (send_reply(NULL, &(struct hf_driver_reply){0}) < 0)

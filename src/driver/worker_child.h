@@ -9,17 +9,10 @@
 #ifndef HF_DRIVER_WORKER_CHILD_H
 #define HF_DRIVER_WORKER_CHILD_H
 
-#include <sys/types.h>
-
 #include "driver/worker.h"
 
-/* The clean state, right after fork in a child of the daemon: it dies with it, keeps the standard
- * streams and the socket, which becomes HF_CHILD_FD (base/child.h), and is listed as "hf:name". */
-void hf_worker_become(int socket, pid_t daemon, const char *name);
-
-/* To be called right after fork in the child; socket is its end of a SOCK_SEQPACKET pair. warm:
- * NULL = there is a request already. */
-_Noreturn void hf_worker_main(int socket, pid_t daemon, hf_pool_runner_fn runner,
-                              hf_pool_warm_fn warm);
+/* Runs in a child whose HF_CHILD_FD is a SOCK_SEQPACKET socket. warm: NULL if a request is already
+ * waiting. */
+_Noreturn void hf_worker_main(hf_pool_runner_fn runner, hf_pool_warm_fn warm);
 
 #endif

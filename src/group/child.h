@@ -36,10 +36,6 @@ struct hf_group_child_options {
 int hf_group_child_start(uv_loop_t *loop, const struct hf_group_child_options *options,
                          struct hf_group_child **ret);
 
-/* Kills the child; done is called when it is gone, which may be never (a process that hangs in the
- * kernel). NULL is fine; not after done. */
-void hf_group_child_kill(struct hf_group_child *child);
-
 /* Kills the child and forgets it; done is not called. For the end of the process: a child that is
  * not gone at once is reaped by whoever inherits it. NULL is fine; not after done. */
 void hf_group_child_cancel(struct hf_group_child *child);

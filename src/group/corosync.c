@@ -232,9 +232,10 @@ static int connect_all(struct hf_group *group, const char **why)
 
 /* ---- states ---- */
 
-static void probe_done(void *user, int result)
+static void probe_done(void *user, int result, const struct hf_strbuf *out)
 {
     struct hf_group *group = user;
+    (void)out;
     HF_ASSERT(group->state == HF_GROUP_PROBING);
     group->probe = NULL;
     const char *why = "corosync is running but is not accepting connections yet";
@@ -260,15 +261,12 @@ static void reconnect_due(uv_timer_t *timer)
         rest(group, "corosync is not running");
         return;
     }
-    const struct hf_group_child_options options = {
-        .run = probe_run,
+    const struct hf_uv_child_options options = {
+        .spec = {.run = probe_run, .user = group, .name = "holdfast-probe", .flags = HF_CHILD_TIED},
         .done = probe_done,
-        .user = group,
-        .output = -1,
-        .name = "holdfast-probe",
         .timeout_ms = PROBE_TIMEOUT_MS,
     };
-    if (hf_group_child_start(group->loop, &options, &group->probe) < 0) {
+    if (hf_uv_child_start(group->loop, &options, &group->probe) < 0) {
         rest(group, "cannot fork a process to test the connection to corosync");
         return;
     }
@@ -352,8 +350,8 @@ void hf_group_free(struct hf_group *group)
     if (!group)
         return;
     HF_ASSERT(group->calling == 0);
-    hf_group_child_cancel(group->probe);
-    hf_group_child_cancel(group->reload);
+    hf_uv_child_abandon(group->probe);
+    hf_uv_child_abandon(group->reload);
     hf_links_free(group->links);
     disconnect(group);
     group->closing = 2;

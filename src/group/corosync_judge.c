@@ -1,18 +1,13 @@
 /* Asks `corosync -t`. A refusal counts only when the same file is taken with other timings. */
 #include "group/corosync_judge.h"
 
-#include <fcntl.h>
 #include <inttypes.h>
-#include <poll.h>
-#include <signal.h>
-#include <spawn.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "base/clock.h"
 #include "group/corosync_conf.h"
 
@@ -21,81 +16,25 @@
 
 enum answer { TAKEN, REFUSED, NONE };
 
-static int trial_file(uint32_t token_ms, uint32_t consensus_ms)
+static enum answer ask(uint32_t token_ms, uint32_t consensus_ms, char said[SAID_MAX])
 {
+    /* Where `make install` and packages put it; only root has these in PATH. */
+    static const char *const programs[] = {"/usr/local/sbin/corosync", "/usr/sbin/corosync"};
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
     hf_corosync_conf_trial(token_ms, consensus_ms, &text);
-    int fd = hf_strbuf_ok(&text) ? memfd_create("corosync.conf", MFD_CLOEXEC) : -1;
-    if (fd < 0 || write(fd, text.data, text.length) == (ssize_t)text.length)
-        return fd;
-    (void)close(fd);
-    return -1;
-}
-
-/* Where packages and `make install` put it: who is not root has neither in PATH. */
-static pid_t start(int file, int out)
-{
-    static const char *const programs[] = {"/usr/local/sbin/corosync", "/usr/sbin/corosync"};
-    static const char *const argv[] = {"corosync", "-t", "-c", "/proc/self/fd/0", NULL};
-    static const char *const environment[] = {"LC_ALL=C", NULL};
-    const char *program = programs[access(programs[0], X_OK) != 0];
-    posix_spawn_file_actions_t actions;
-    pid_t pid = -1;
-    if (posix_spawn_file_actions_init(&actions) != 0)
-        return -1;
-    bool started = posix_spawn_file_actions_adddup2(&actions, file, STDIN_FILENO) == 0 &&
-                   posix_spawn_file_actions_adddup2(&actions, out, STDOUT_FILENO) == 0 &&
-                   posix_spawn_file_actions_adddup2(&actions, out, STDERR_FILENO) == 0 &&
-                   posix_spawn(&pid, program, &actions, NULL, (char *const *)(uintptr_t)argv,
-                               (char *const *)(uintptr_t)environment) == 0;
-    (void)posix_spawn_file_actions_destroy(&actions);
-    return started ? pid : -1;
-}
-
-/* False: it did not come to an end. */
-static bool read_all(int fd, char said[SAID_MAX])
-{
-    uint64_t until_ms = hf_monotonic_ms() + TRY_MS;
-    struct pollfd poller = {.fd = fd, .events = POLLIN};
-    size_t length = 0;
-    while (length < SAID_MAX - 1 && poll(&poller, 1, hf_left_ms(until_ms)) > 0) {
-        ssize_t got = read(fd, said + length, SAID_MAX - 1 - length);
-        if (got <= 0)
-            return got == 0;
-        length += (size_t)got;
-        said[length] = '\0';
-    }
-    return false;
-}
-
-static enum answer answer_of(pid_t pid, int fd, char said[SAID_MAX])
-{
-    int status = 0;
-    if (!read_all(fd, said))
-        (void)kill(pid, SIGKILL);
-    if (waitpid(pid, &status, 0) != pid || !WIFEXITED(status))
+    if (!hf_strbuf_ok(&text))
         return NONE;
-    return WEXITSTATUS(status) == 0 ? TAKEN : REFUSED;
-}
-
-static enum answer ask(uint32_t token_ms, uint32_t consensus_ms, char said[SAID_MAX])
-{
-    int ends[2];
-    said[0] = '\0';
-    int file = trial_file(token_ms, consensus_ms);
-    if (file < 0)
-        return NONE;
-    if (pipe2(ends, O_CLOEXEC) < 0) {
-        (void)close(file);
-        return NONE;
-    }
-    pid_t pid = start(file, ends[1]);
-    (void)close(file);
-    (void)close(ends[1]);
-    enum answer answer = pid < 0 ? NONE : answer_of(pid, ends[0], said);
-    (void)close(ends[0]);
-    return answer;
+    const struct hf_child_spec spec = {.program = programs[access(programs[0], X_OK) != 0],
+                                       .argv = HF_ARGV("corosync", "-t", "-c", "/proc/self/fd/0"),
+                                       .environment = HF_ARGV("LC_ALL=C"),
+                                       .input = text.data,
+                                       .out = HF_CHILD_PIPE,
+                                       .err = HF_CHILD_PIPE,
+                                       .output_max = SAID_MAX,
+                                       .flags = HF_CHILD_CONFIRM};
+    int status = hf_child_read(&spec, hf_monotonic_ms() + TRY_MS, said, SAID_MAX);
+    return status == 0 ? TAKEN : status < 0 || status > 128 ? NONE : REFUSED;
 }
 
 static void take_words(const char *said, struct hf_error *why)

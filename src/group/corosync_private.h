@@ -18,7 +18,7 @@
 #include <corosync/votequorum.h>
 #include <sys/types.h>
 
-#include "group/child.h"
+#include "base/child_uv.h"
 #include "group/group.h"
 #include "group/links.h"
 #include "group/send_queue.h"
@@ -40,8 +40,8 @@ struct hf_group {
     uv_timer_t reconnect; /* RESTING: the next attempt; UP: carries a failure out of a send */
     uv_timer_t retry;     /* UP and messages wait: try to send again */
     unsigned closing;     /* of these two, when freed */
-    struct hf_group_child *probe;
-    struct hf_group_child *reload;
+    struct hf_uv_child *probe;
+    struct hf_uv_child *reload;
     struct hf_links *links;
 
     /* Each 0 = not open. */

@@ -28,9 +28,10 @@ static int reload_run(void *user, int output)
     return error == CS_ERR_TRY_AGAIN ? EAGAIN : EINVAL;
 }
 
-static void reload_done(void *user, int result)
+static void reload_done(void *user, int result, const struct hf_strbuf *out)
 {
     struct hf_group *group = user;
+    (void)out;
     group->reload = NULL;
     if (result != 0) {
         group->recounted_votes = 0;
@@ -45,15 +46,15 @@ int hf_group_reload(struct hf_group *group)
 {
     if (group->reload)
         return -EBUSY;
-    const struct hf_group_child_options options = {
-        .run = reload_run,
+    const struct hf_uv_child_options options = {
+        .spec = {.run = reload_run,
+                 .user = group,
+                 .name = "holdfast-reload",
+                 .flags = HF_CHILD_TIED},
         .done = reload_done,
-        .user = group,
-        .output = -1,
-        .name = "holdfast-reload",
         .timeout_ms = RELOAD_TIMEOUT_MS,
     };
-    return hf_group_child_start(group->loop, &options, &group->reload);
+    return hf_uv_child_start(group->loop, &options, &group->reload);
 }
 
 /*

@@ -11,13 +11,13 @@
 #ifndef HF_GROUP_LINKS_H
 #define HF_GROUP_LINKS_H
 
-#include "group/child.h"
+#include "base/child_uv.h"
 #include "group/group.h"
 
 struct hf_links;
 
 struct hf_links_options {
-    hf_group_child_run_fn run; /* the child: says what it sees with hf_links_say, until killed */
+    hf_child_fn run; /* the child: says what it sees with hf_links_say, until killed */
     /* As hf_group_callbacks.links; told only what differs from what was told last. */
     void (*told)(void *user, const struct hf_group_links *links, const char *why);
     void *user;         /* of both */

@@ -8,7 +8,6 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 #include <sys/un.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "group/talk.h"
@@ -85,14 +84,8 @@ static void ask(const struct hf_qdevice_host *host, struct hf_qdevice_seen *ret)
 
 static void systemctl(const char *verb)
 {
-    char *const argv[] = {"systemctl", "--no-block", (char *)(uintptr_t)verb, SERVICE, NULL};
-    pid_t pid = fork();
-    if (pid == 0) {
-        (void)execvp(argv[0], argv);
-        _exit(127);
-    }
-    if (pid > 0)
-        (void)waitpid(pid, NULL, 0);
+    const struct hf_child_spec spec = {.argv = HF_ARGV("systemctl", "--no-block", verb, SERVICE)};
+    (void)hf_child_run(&spec, HF_CHILD_FOREVER, NULL);
 }
 
 static int run(void *user, int output)
@@ -174,7 +167,7 @@ void hf_qdevice_want(struct hf_qdevice *qdevice, const struct hf_qdevice_host *h
     qdevice->stops = !host->name[0];
     qdevice->host = *host;
     if (qdevice->talk.child)
-        hf_group_child_kill(qdevice->talk.child); /* the next one is started when it is gone */
+        hf_uv_child_kill(qdevice->talk.child); /* the next one is started when it is gone */
     else
         (void)uv_timer_start(&qdevice->restart, start_due, 0, 0);
 }

@@ -30,9 +30,10 @@ static int listen_to(struct hf_talk *talk, uv_loop_t *loop, int fd)
     return uv_poll_start(ear, UV_READABLE | UV_DISCONNECT, readable);
 }
 
-static void child_gone(void *user, int result)
+static void child_gone(void *user, int result, const struct hf_strbuf *out)
 {
     struct hf_talk *talk = user;
+    (void)out;
     talk->child = NULL;
     talk->options.done(talk->options.user, result);
 }
@@ -50,14 +51,13 @@ int hf_talk_begin(struct hf_talk *talk, uv_loop_t *loop, const struct hf_talk_op
     talk->options = *options;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
         return -errno;
-    const struct hf_group_child_options child = {
-        .run = child_run,
-        .done = child_gone,
-        .user = talk,
-        .output = ends[1],
-        .name = options->name,
-    };
-    int rc = hf_group_child_start(loop, &child, &talk->child);
+    const struct hf_uv_child_options child = {.spec = {.run = child_run,
+                                                       .user = talk,
+                                                       .name = options->name,
+                                                       .fd = ends[1],
+                                                       .flags = HF_CHILD_TIED},
+                                              .done = child_gone};
+    int rc = hf_uv_child_start(loop, &child, &talk->child);
     (void)close(ends[1]);
     if (rc == 0)
         return listen_to(talk, loop, ends[0]);
@@ -99,12 +99,12 @@ void hf_talk_leave(struct hf_talk *talk)
 void hf_talk_kill(struct hf_talk *talk)
 {
     hf_talk_leave(talk);
-    hf_group_child_kill(talk->child);
+    hf_uv_child_kill(talk->child);
 }
 
 void hf_talk_cancel(struct hf_talk *talk)
 {
     hf_talk_leave(talk);
-    hf_group_child_cancel(talk->child);
+    hf_uv_child_abandon(talk->child);
     talk->child = NULL;
 }

@@ -1,6 +1,6 @@
 /*
- * talk.h - a child process (child.h) that talks with the daemon for as long as it lives, in records
- * over a pair of sockets.
+ * talk.h - a child process (base/child_uv.h) that talks with the daemon for as long as it lives, in
+ * records over a pair of sockets.
  *
  * Happy path: begin; heard is called when a record may be there, and takes them with hf_talk_take;
  * done is called when the child is gone, and may begin the next one. The child sees the end of its
@@ -15,11 +15,11 @@
 #include <stddef.h>
 #include <uv.h>
 
-#include "group/child.h"
+#include "base/child_uv.h"
 
 struct hf_talk_options {
-    hf_group_child_run_fn run; /* in the child; output is its socket */
-    hf_group_child_done_fn done;
+    hf_child_fn run; /* in the child; output is its socket */
+    void (*done)(void *user, int status);
     void (*heard)(void *user);
     void *user;       /* of all three */
     const char *name; /* as ps shows it, at most 15 bytes */
@@ -27,8 +27,8 @@ struct hf_talk_options {
 
 struct hf_talk {
     struct hf_talk_options options;
-    struct hf_group_child *child; /* may be one that was killed and is not gone yet */
-    uv_poll_t *ear;               /* NULL = nobody listens */
+    struct hf_uv_child *child; /* may be one that was killed and is not gone yet */
+    uv_poll_t *ear;            /* NULL = nobody listens */
     int fd;
 };
 

@@ -183,10 +183,10 @@ static void reap(struct hf_guard *g)
     struct hf_error fault;
     for (unsigned u = 0; u < g->settings.count; u++) {
         struct hf_guard_work *work = &g->work[u];
-        if (!work->job.pid || !hf_guard_job_over(&work->job, g->world.now_ms, &fault))
+        if (!work->job.child.pid || !hf_guard_job_over(&work->job, g->world.now_ms, &fault))
             continue;
         int r = work->resets ? restart(g, u) : 0;
-        if (!work->job.pid)
+        if (!work->job.child.pid)
             finish(g, u, r < 0 ? strerror(-r) : fault.text);
     }
 }
@@ -273,7 +273,7 @@ static int64_t turn(struct hf_guard *g)
     int r = hf_guard_publish(g);
     tell(g, LOG_WARNING, "status", "%s", r < 0 ? strerror(-r) : "");
     for (unsigned u = 0; u < w->count; u++)
-        if (g->work[u].job.pid && g->work[u].job.until_ms < wake_ms)
+        if (g->work[u].job.child.pid && g->work[u].job.until_ms < wake_ms)
             wake_ms = g->work[u].job.until_ms;
     return wake_ms;
 }

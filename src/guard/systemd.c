@@ -7,16 +7,11 @@
  */
 #include "guard/systemd.h"
 
-#include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/pidfd.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -30,41 +25,23 @@
 /* What it says goes into a file in memory, which never makes it wait. out: -1 = there as well. */
 static int spawn(struct hf_guard_job *job, const char *const *argv, int out, int64_t within_ms)
 {
-    posix_spawn_file_actions_t files;
-    posix_spawnattr_t how;
-    sigset_t none;
-    job->output = memfd_create("said", MFD_CLOEXEC);
-    if (job->output < 0)
-        return -errno;
-    (void)sigemptyset(&none);
-    (void)posix_spawnattr_init(&how);
-    (void)posix_spawnattr_setsigmask(&how, &none);
-    (void)posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETPGROUP);
-    (void)posix_spawn_file_actions_init(&files);
-    (void)posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    (void)posix_spawn_file_actions_adddup2(&files, out < 0 ? job->output : out, STDOUT_FILENO);
-    (void)posix_spawn_file_actions_adddup2(&files, job->output, STDERR_FILENO);
-    int r = posix_spawnp(&job->pid, argv[0], &files, &how, (char *const *)(uintptr_t)argv, environ);
-    (void)posix_spawn_file_actions_destroy(&files);
-    (void)posix_spawnattr_destroy(&how);
+    const struct hf_child_spec spec = {.argv = argv,
+                                       .in = HF_CHILD_NULL,
+                                       .out = out < 0 ? HF_CHILD_MEMORY : out,
+                                       .err = HF_CHILD_MEMORY,
+                                       .flags =
+                                           HF_CHILD_GROUP | HF_CHILD_NO_SIGPIPE | HF_CHILD_CONFIRM};
+    int r = hf_child_spawn(&spec, &job->child);
     job->until_ms = (int64_t)hf_monotonic_ms() + within_ms;
-    if (r != 0) {
-        job->pid = 0;
-        (void)close(job->output);
-    }
-    return -r;
+    return r;
 }
 
-bool hf_guard_job_over(struct hf_guard_job *job, int64_t now_ms, struct hf_error *error)
+static void finish(struct hf_guard_job *job, int status, struct hf_error *error)
 {
-    int status = 0;
     char said[400] = "";
-    bool runs = waitpid(job->pid, &status, WNOHANG) == 0;
-    if (runs && now_ms < job->until_ms)
-        return false;
-    if (runs && kill(job->pid, SIGKILL) == 0)
-        (void)waitpid(job->pid, &status, 0);
-    if (pread(job->output, said, sizeof(said) - 1, 0) > 0)
+    bool runs = status == -ETIMEDOUT;
+    (void)hf_child_stop(&job->child);
+    if (pread(job->child.fd, said, sizeof(said) - 1, 0) > 0)
         said[strcspn(said, "\n")] = '\0';
     hf_encoding_clean(said);
     hf_error_set(error, "%s",
@@ -72,18 +49,16 @@ bool hf_guard_job_over(struct hf_guard_job *job, int64_t now_ms, struct hf_error
                  : status == 0 ? ""
                  : said[0]     ? said
                                : "the command failed with no output");
-    (void)close(job->output);
-    job->pid = 0;
-    return true;
+    (void)close(job->child.fd);
 }
 
-static void wait_for(struct hf_guard_job *job, struct hf_error *error)
+bool hf_guard_job_over(struct hf_guard_job *job, int64_t now_ms, struct hf_error *error)
 {
-    struct pollfd end = {.fd = pidfd_open(job->pid, 0), .events = POLLIN};
-    while (!hf_guard_job_over(job, (int64_t)hf_monotonic_ms(), error))
-        (void)poll(&end, 1, end.fd < 0 ? 10 : hf_left_ms((uint64_t)job->until_ms));
-    if (end.fd >= 0)
-        (void)close(end.fd);
+    int status = hf_child_wait(&job->child, 0);
+    if (status == -ETIMEDOUT && now_ms < job->until_ms)
+        return false;
+    finish(job, status, error);
+    return true;
 }
 
 static bool read_facts(int fd, unsigned count, struct hf_guard_shown *ret)
@@ -109,7 +84,7 @@ bool hf_guard_look(const struct hf_guard_settings *settings, struct hf_guard_sho
     if (r < 0)
         hf_error_set(error, "systemctl: %s", strerror(-r));
     else
-        wait_for(&job, error);
+        finish(&job, hf_child_wait(&job.child, (uint64_t)job.until_ms), error);
     if (!error->text[0] && !read_facts(out, settings->count, ret))
         hf_error_set(error, "cannot parse the output of `systemctl show`");
     if (out >= 0)

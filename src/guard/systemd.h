@@ -4,13 +4,11 @@
 #ifndef HF_GUARD_SYSTEMD_H
 #define HF_GUARD_SYSTEMD_H
 
-#include <sys/types.h>
-
+#include "base/child.h"
 #include "guard/facts.h"
 
 struct hf_guard_job {
-    pid_t pid; /* 0: none runs */
-    int output;
+    struct hf_child child;
     int64_t until_ms;
 };
 

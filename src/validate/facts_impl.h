@@ -2,6 +2,7 @@
 #ifndef HF_VALIDATE_FACTS_IMPL_H
 #define HF_VALIDATE_FACTS_IMPL_H
 
+#include "base/child.h"
 #include "validate/facts.h"
 
 #define HF_FACTS_LINE 512
@@ -48,14 +49,6 @@ void hf_facts_version(const char *text, char *version, size_t size);
 /* The version that a program prints for an option, or NULL. */
 json_t *hf_facts_program_version(const struct hf_facts_source *source, const char *program,
                                  const char *option);
-
-/* Starts a program of this machine, and waits for its end until a time of CLOCK_MONOTONIC. */
-struct hf_program {
-    int pid; /* or a negative errno */
-    int out;
-};
-void hf_program_start(struct hf_program *program, const char *const argv[]);
-int hf_program_finish(struct hf_program *program, uint64_t until_ms, struct hf_strbuf *out);
 
 /* Name of this node in the specification, or what it calls itself; never NULL. */
 void hf_facts_self(const struct hf_facts_source *source, const struct hf_spec *spec, char *name,
@@ -129,7 +122,7 @@ struct hf_facts_aside {
     void (*put)(json_t *facts, const struct hf_facts_source *source, const struct hf_spec *spec);
     const struct hf_facts_source *source;
     const struct hf_spec *spec;
-    struct hf_program program;
+    struct hf_child child;
 };
 void hf_facts_aside_begin(struct hf_facts_aside *aside);
 void hf_facts_aside_end(struct hf_facts_aside *aside, json_t *facts);

@@ -3,13 +3,8 @@
  * which it is killed: a hanging answer is a missing fact, not a hanging validation.
  */
 #include <errno.h>
-#include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -34,80 +29,24 @@ static bool find(const char *name, char *path, size_t size)
     return false;
 }
 
-static int spawn(struct hf_program *program, const char *path, const char *const argv[], int out)
-{
-    char *environment[] = {"LC_ALL=C", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", NULL};
-    posix_spawn_file_actions_t actions;
-    int rc = posix_spawn_file_actions_init(&actions);
-    if (rc != 0)
-        return -rc;
-    rc = posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    if (rc == 0)
-        rc = posix_spawn_file_actions_adddup2(&actions, out, STDOUT_FILENO);
-    if (rc == 0)
-        rc = posix_spawn_file_actions_adddup2(&actions, out, STDERR_FILENO);
-    pid_t pid = -1;
-    if (rc == 0)
-        rc = posix_spawn(&pid, path, &actions, NULL, (char *const *)(uintptr_t)argv, environment);
-    (void)posix_spawn_file_actions_destroy(&actions);
-    program->pid = pid;
-    return -rc;
-}
-
-void hf_program_start(struct hf_program *program, const char *const argv[])
+static int start(const char *const argv[], struct hf_child *ret)
 {
     char path[256];
-    int pipes[2];
-    *program = (struct hf_program){.pid = -ENOENT, .out = -1};
-    if (!find(argv[0], path, sizeof(path)))
-        return;
-    if (pipe2(pipes, O_CLOEXEC) < 0) {
-        program->pid = -errno;
-        return;
-    }
-    int rc = spawn(program, path, argv, pipes[1]);
-    close(pipes[1]);
-    program->out = pipes[0];
-    if (rc == 0)
-        return;
-    close(pipes[0]);
-    *program = (struct hf_program){.pid = rc, .out = -1};
+    const struct hf_child_spec spec = {.program = path,
+                                       .argv = argv,
+                                       .environment = HF_CHILD_C_ENVIRONMENT,
+                                       .in = HF_CHILD_NULL,
+                                       .out = HF_CHILD_PIPE,
+                                       .err = HF_CHILD_PIPE,
+                                       .output_max = OUTPUT_MAX,
+                                       .flags = HF_CHILD_INHERIT | HF_CHILD_CONFIRM};
+    return find(argv[0], path, sizeof(path)) ? hf_child_spawn(&spec, ret) : -ENOENT;
 }
 
-/* Reads to the end of the output; false: the time was over. */
-static bool read_all(int fd, uint64_t until_ms, struct hf_strbuf *out)
+static int finish(struct hf_child *child, uint64_t until_ms, struct hf_strbuf *out)
 {
-    char piece[4096];
-    for (;;) {
-        struct pollfd poller = {.fd = fd, .events = POLLIN};
-        int left = hf_left_ms(until_ms);
-        int r = left > 0 ? poll(&poller, 1, left) : 0;
-        if (r < 0 && errno == EINTR)
-            continue;
-        if (r <= 0)
-            return false;
-        ssize_t got = read(fd, piece, sizeof(piece));
-        if (got <= 0)
-            return got == 0;
-        if (out->length < OUTPUT_MAX)
-            hf_strbuf_add_bytes(out, piece, (size_t)got);
-    }
-}
-
-int hf_program_finish(struct hf_program *program, uint64_t until_ms, struct hf_strbuf *out)
-{
-    int code = 0;
-    if (program->pid < 0)
-        return program->pid;
-    bool ended = read_all(program->out, until_ms, out);
-    if (!ended)
-        (void)kill(program->pid, SIGKILL);
-    while (waitpid(program->pid, &code, 0) < 0 && errno == EINTR)
-        ;
-    close(program->out);
-    if (!ended)
-        return -ETIMEDOUT;
-    return WIFEXITED(code) ? WEXITSTATUS(code) : -EIO;
+    int status = hf_child_finish(child, until_ms, out);
+    return status > 0 && child->signal ? -EIO : status;
 }
 
 static uint64_t deadline(const struct hf_facts_source *source)
@@ -121,9 +60,9 @@ int hf_facts_run(const struct hf_facts_source *source, const char *const argv[],
 {
     if (source->run)
         return source->run(source->user, argv, out);
-    struct hf_program program;
-    hf_program_start(&program, argv);
-    return hf_program_finish(&program, deadline(source), out);
+    struct hf_child child;
+    int r = start(argv, &child);
+    return r < 0 ? r : finish(&child, deadline(source), out);
 }
 
 /* At most so many at once, so that a large cluster does not flood its own networks. */
@@ -132,16 +71,17 @@ int hf_facts_run(const struct hf_facts_source *source, const char *const argv[],
 void hf_facts_run_all(const struct hf_facts_source *source, const char *const (*argv)[16],
                       unsigned count, struct hf_strbuf *out, int *status)
 {
-    struct hf_program programs[AT_ONCE];
+    struct hf_child programs[AT_ONCE];
     for (unsigned k = 0; source->run && k < count; k++)
         status[k] = source->run(source->user, argv[k], &out[k]);
     for (unsigned first = 0; !source->run && first < count; first += AT_ONCE) {
         unsigned some = count - first < AT_ONCE ? count - first : AT_ONCE;
         for (unsigned k = 0; k < some; k++)
-            hf_program_start(&programs[k], argv[first + k]);
+            status[first + k] = start(argv[first + k], &programs[k]);
         uint64_t until_ms = deadline(source);
         for (unsigned k = 0; k < some; k++)
-            status[first + k] = hf_program_finish(&programs[k], until_ms, &out[first + k]);
+            if (status[first + k] == 0)
+                status[first + k] = finish(&programs[k], until_ms, &out[first + k]);
     }
 }
 

@@ -1,19 +1,17 @@
 #include "web/ask.h"
 
-#include <signal.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/un.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
 
 #include "base/assert.h"
+#include "base/child.h"
 #include "base/strbuf.h"
 #include "web/route.h"
 
@@ -38,7 +36,7 @@ struct hf_ask {
     bool begun, shows_session, reused;
     struct bufferevent *buffers;
     struct event *timer;
-    pid_t pid;
+    struct hf_child child;
     json_t *failure; /* to be told when the timer runs */
     struct hf_strbuf line;
 };
@@ -92,12 +90,8 @@ static void hang_up(struct hf_ask *ask)
 {
     if (ask->buffers)
         bufferevent_free(ask->buffers);
-    if (ask->pid > 0) {
-        (void)kill(ask->pid, SIGKILL);
-        (void)waitpid(ask->pid, NULL, 0);
-    }
+    (void)hf_child_stop(&ask->child);
     ask->buffers = NULL;
-    ask->pid = 0;
 }
 
 void hf_ask_cancel(struct hf_ask *ask)
@@ -223,10 +217,10 @@ static void on_event(struct bufferevent *buffers, short what, void *user)
     (void)buffers;
     if (what & BEV_EVENT_WRITING || try_again(ask))
         return;
-    fail(ask, ask->pid ? hf_web_error("internal", "See: journalctl -u holdfast-web",
-                                      "holdfast api exited without a response")
-                       : hf_web_error("no-daemon", LOOK,
-                                      "holdfastd closed the connection without a response"));
+    fail(ask, ask->child.pid ? hf_web_error("internal", "See: journalctl -u holdfast-web",
+                                            "holdfast api exited without a response")
+                             : hf_web_error("no-daemon", LOOK,
+                                            "holdfastd closed the connection without a response"));
 }
 
 /* ---- Beginning ---- */
@@ -244,40 +238,29 @@ static int open_socket(const char *path)
     return r;
 }
 
-static int spawn(struct hf_ask *ask, int fd)
+static int open_program(struct hf_ask *ask)
 {
     char socket[PATH_MAX], session[HF_WEB_SESSION_MAX + 32];
     (void)snprintf(socket, sizeof(socket), "HOLDFAST_SOCKET=%s", ask->web->socket);
     (void)snprintf(session, sizeof(session), "HOLDFAST_SESSION=%s",
                    ask->session ? ask->session : "");
-    char *words[] = {(char[]){"holdfast"}, (char[]){"api"}, NULL};
-    char *environment[] = {(char[]){"PATH=/usr/sbin:/usr/bin:/sbin:/bin"}, socket,
-                           ask->session ? session : NULL, NULL};
-    posix_spawn_file_actions_t files;
-    (void)posix_spawn_file_actions_init(&files);
-    (void)posix_spawn_file_actions_adddup2(&files, fd, STDIN_FILENO);
-    (void)posix_spawn_file_actions_adddup2(&files, fd, STDOUT_FILENO);
-    (void)posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
-    int r = -posix_spawn(&ask->pid, ask->web->program, &files, NULL, words, environment);
-    (void)posix_spawn_file_actions_destroy(&files);
+    const struct hf_child_spec spec = {
+        .program = ask->web->program,
+        .argv = HF_ARGV("holdfast", "api"),
+        .environment =
+            HF_ARGV("PATH=/usr/sbin:/usr/bin:/sbin:/bin", socket, ask->session ? session : NULL),
+        .in = HF_CHILD_STREAM,
+        .out = HF_CHILD_STREAM,
+        .flags = HF_CHILD_NO_SIGPIPE | HF_CHILD_CONFIRM};
+    int r = hf_child_spawn(&spec, &ask->child);
     if (r < 0)
-        ask->pid = 0;
-    else if (ask->question.lane != HF_LANE_ACTION)
-        (void)setpriority(PRIO_PROCESS, (id_t)ask->pid, STEP_BACK);
-    return r;
-}
-
-static int open_program(struct hf_ask *ask)
-{
-    int ends[2];
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) < 0)
-        return -errno;
-    int r = spawn(ask, ends[1]);
-    (void)close(ends[1]);
-    if (r == 0 && evutil_make_socket_nonblocking(ends[0]) == 0)
-        return ends[0];
-    (void)close(ends[0]);
-    return r < 0 ? r : -EIO;
+        return r;
+    if (ask->question.lane != HF_LANE_ACTION)
+        (void)setpriority(PRIO_PROCESS, (id_t)ask->child.pid, STEP_BACK);
+    if (evutil_make_socket_nonblocking(ask->child.fd) == 0)
+        return ask->child.fd;
+    (void)close(ask->child.fd);
+    return -EIO;
 }
 
 static bool open_buffers(struct hf_ask *ask)
@@ -308,7 +291,7 @@ static void begin(struct hf_ask *ask)
     if (!open_buffers(ask))
         return;
     struct evbuffer *output = bufferevent_get_output(ask->buffers);
-    ask->shows_session = ask->session && !ask->pid;
+    ask->shows_session = ask->session && !ask->child.pid;
     if (ask->shows_session) /* by its form (route.c) it needs no escapes */
         (void)evbuffer_add_printf(output, "{\"verb\":\"session\",\"token\":\"%s\"}\n",
                                   ask->session);

@@ -103,8 +103,9 @@ static int drop_place(void **unused)
     (void)snprintf(command, sizeof(command), "/var/log/holdfast/%s-ocf.log", group);
     (void)unlink(command);
     const char *const argv[] = {"/bin/rm", "-rf", root, NULL};
-    return hf_command_run(&(struct hf_command){.argv = argv, .output = -1},
-                          hf_monotonic_ms() + 10000);
+    char output[1];
+    return hf_command_read(&(struct hf_command){.argv = argv, .output = -1},
+                           hf_monotonic_ms() + 10000, output, sizeof(output));
 }
 
 /* Replies; a stream ends when a status other than those before has come, or after most. */

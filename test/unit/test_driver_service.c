@@ -74,8 +74,9 @@ static int drop_place(void **unused)
 {
     (void)unused;
     const char *const argv[] = {"/bin/rm", "-rf", root, NULL};
-    return hf_command_run(&(struct hf_command){.argv = argv, .output = -1},
-                          hf_monotonic_ms() + 10000);
+    char output[1];
+    return hf_command_read(&(struct hf_command){.argv = argv, .output = -1},
+                           hf_monotonic_ms() + 10000, output, sizeof(output));
 }
 
 static void ask_for(const char *unit, uint32_t deadline_ms)

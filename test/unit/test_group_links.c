@@ -221,7 +221,7 @@ static void ticked(uv_timer_t *timer)
     ((struct world *)timer->data)->ticks++;
 }
 
-static struct world *begin(hf_group_child_run_fn run, uint64_t silent_ms)
+static struct world *begin(hf_child_fn run, uint64_t silent_ms)
 {
     struct world *world = calloc(1, sizeof(*world));
     assert_non_null(world);
@@ -334,7 +334,7 @@ static void one_that_never_says_anything_is_replaced(void **unused)
     finish(world);
 }
 
-static void replaced_unheard(hf_group_child_run_fn run, uint64_t silent_ms, const char *why)
+static void replaced_unheard(hf_child_fn run, uint64_t silent_ms, const char *why)
 {
     struct world *world = begin(run, silent_ms);
     RUN_UNTIL(world, world->known == 1);

@@ -45,12 +45,12 @@ pid_t fork(void)
     return pid;
 }
 
-int uv_read_start(uv_stream_t *stream, uv_alloc_cb room, uv_read_cb got)
+int uv_poll_init(uv_loop_t *loop, uv_poll_t *poll, int fd)
 {
-    int (*real)(uv_stream_t *, uv_alloc_cb, uv_read_cb) =
-        (int (*)(uv_stream_t *, uv_alloc_cb, uv_read_cb))dlsym(RTLD_NEXT, "uv_read_start");
-    if (!deaf)
-        return real(stream, room, got);
+    int (*real)(uv_loop_t *, uv_poll_t *, int) =
+        (int (*)(uv_loop_t *, uv_poll_t *, int))dlsym(RTLD_NEXT, "uv_poll_init");
+    if (!deaf || uv_guess_handle(fd) != UV_NAMED_PIPE)
+        return real(loop, poll, fd);
     deaf = false;
     return UV_ENOTCONN;
 }
@@ -93,8 +93,10 @@ static void test_one_writer(void **state)
     hangs = 1;
     deaf = true;
     assert_int_equal(kill(writers[0], SIGKILL), 0);
-    (void)uv_run(&loop, UV_RUN_DEFAULT); /* until there is a new one that is heard */
-    assert_int_equal(lost, 1);
+    (void)uv_run(&loop, UV_RUN_DEFAULT); /* each restart stops the loop */
+    assert_false(is_there(writers[0]));
+    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    assert_int_equal(lost, 2);
     assert_int_equal(count, 3);
     assert_false(is_there(writers[0]));
     assert_false(is_there(writers[1]));

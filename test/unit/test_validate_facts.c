@@ -4,13 +4,13 @@
  */
 #include <errno.h>
 #include <setjmp.h>
-#include <signal.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -533,14 +533,12 @@ static void an_empty_node_falls_over_nothing(void **state)
 static void a_program_that_hangs_is_given_up(void **state)
 {
     const char *const argv[] = {"sleep", "60", NULL};
-    struct hf_program program;
+    struct hf_facts_source source = {.root = "", .until_ms = hf_monotonic_ms() + 20};
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     (void)state;
     hf_strbuf_init(&out);
-    hf_program_start(&program, argv);
-    assert_true(program.pid > 0);
-    assert_int_equal(hf_program_finish(&program, hf_monotonic_ms() + 20, &out), -ETIMEDOUT);
-    assert_int_equal(kill(program.pid, 0), -1);
+    assert_int_equal(hf_facts_run(&source, argv, &out), -ETIMEDOUT);
+    assert_int_equal(waitpid(-1, NULL, WNOHANG), -1);
 }
 
 static void a_program_answers(void **state)

@@ -8,19 +8,14 @@
 #include <ctype.h>
 #include <fcntl.h>
 #include <grp.h>
-#include <poll.h>
 #include <pwd.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/child.h"
+#include "base/clock.h"
 #include "base/roots.h"
 #include "cli/alert/alert.h"
 #include "cli/json_get.h"
@@ -65,31 +60,6 @@ bool hf_alert_become(const char *user, struct hf_error *said)
     return false;
 }
 
-static void execute(const char *const argv[], int in, int out)
-{
-    hf_child_signals();
-    if (setpgid(0, 0) == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
-        dup2(in, STDIN_FILENO) >= 0 && dup2(out, STDOUT_FILENO) >= 0 &&
-        dup2(out, STDERR_FILENO) >= 0)
-        (void)execv(argv[0], (char *const *)(uintptr_t)argv);
-    (void)dprintf(out, "cannot execute the program: %s\n", strerror(errno));
-    _exit(127);
-}
-
-/* Its status as waitpid has it; -1: it did not end in time. */
-static int wait_for(pid_t pid, int wait_ms)
-{
-    struct pollfd end = {.fd = (int)syscall(SYS_pidfd_open, pid, 0), .events = POLLIN};
-    int status = -1;
-    if (end.fd >= 0 && poll(&end, 1, wait_ms) == 1)
-        (void)waitpid(pid, &status, 0);
-    else
-        (void)kill(-pid, SIGKILL);
-    if (end.fd >= 0)
-        (void)close(end.fd);
-    return status;
-}
-
 static const char *last_line(int out, char text[LINE_BYTES])
 {
     off_t end = lseek(out, 0, SEEK_CUR);
@@ -101,10 +71,11 @@ static const char *last_line(int out, char text[LINE_BYTES])
     return strrchr(text, '\n') ? strrchr(text, '\n') + 1 : text;
 }
 
-static void tell(const char *program, int status, int out, struct hf_error *said)
+static void tell(const char *program, int status, const struct hf_child *child,
+                 struct hf_error *said)
 {
     char text[LINE_BYTES];
-    const char *line = last_line(out, text), *name = strrchr(program, '/') + 1;
+    const char *line = last_line(child->fd, text), *name = strrchr(program, '/') + 1;
     const char *user = getenv("USER") ? getenv("USER") : "this user";
     if (status == 0)
         hf_error_set(said, "%s accepted the alert", name);
@@ -112,9 +83,8 @@ static void tell(const char *program, int status, int out, struct hf_error *said
         hf_error_set(said, "%s timed out and was killed", name);
     else
         hf_error_set(said, "%s, run as %s, %s %d%s%s", name, user,
-                     WIFEXITED(status) ? "exited with status" : "was killed by signal",
-                     WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status),
-                     line[0] ? ": " : "", line);
+                     !child->signal ? "exited with status" : "was killed by signal",
+                     child->signal ? child->signal : status, line[0] ? ": " : "", line);
 }
 
 static bool may_run(const char *program, struct hf_error *said)
@@ -146,23 +116,22 @@ bool hf_alert_run(const json_t *order, const char *const argv[], const char *inp
 {
     if (!may_run(argv[0], said) || !hf_alert_become(hf_json_str(order, "user"), said))
         return false;
-    int in = memfd_create("alert", MFD_CLOEXEC);
-    int out = memfd_create("output", MFD_CLOEXEC | MFD_ALLOW_SEALING);
-    bool ready = pwrite(in, input, strlen(input), 0) == (ssize_t)strlen(input) &&
-                 ftruncate(out, OUTPUT_MAX) == 0 && fcntl(out, F_ADD_SEALS, F_SEAL_GROW) == 0;
-    pid_t pid = ready ? fork() : -1;
-    int status = -1;
-    if (pid == 0)
-        execute(argv, in, out);
-    if (pid < 0) {
-        hf_error_set(said, "cannot start %s: %s", argv[0], strerror(errno));
-    } else {
-        (void)setpgid(pid, pid);
-        status = wait_for(pid, hf_alert_wait_ms(order));
-        tell(argv[0], status, out, said);
+    const struct hf_child_spec spec = {.argv = argv,
+                                       .input = input,
+                                       .out = HF_CHILD_MEMORY,
+                                       .err = HF_CHILD_MEMORY,
+                                       .output_max = OUTPUT_MAX,
+                                       .flags = HF_CHILD_TIED | HF_CHILD_GROUP};
+    struct hf_child child;
+    int status = hf_child_spawn(&spec, &child);
+    if (status < 0) {
+        hf_error_set(said, "cannot start %s: %s", argv[0], strerror(-status));
+        return false;
     }
-    (void)close(in);
-    (void)close(out);
+    status = hf_child_wait(&child, hf_monotonic_ms() + (uint64_t)hf_alert_wait_ms(order));
+    hf_child_kill(&child);
+    tell(argv[0], status, &child, said);
+    (void)close(child.fd);
     return status == 0;
 }
 

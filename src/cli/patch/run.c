@@ -1,53 +1,23 @@
 /* run.c - the programs that a patch run starts. Nobody can answer them: they read /dev/null. */
 #include <errno.h>
-#include <fcntl.h>
-#include <spawn.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "cli/patch/patch.h"
 
 #define LAST_BYTES 160
 
-static int start(const char *const argv[], int out, pid_t *ret)
+static int run(const char *const argv[], int fd, struct hf_strbuf *out)
 {
-    posix_spawn_file_actions_t actions;
-    int rc = posix_spawn_file_actions_init(&actions);
-    if (rc != 0)
-        return -rc;
-    rc = posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-    if (rc == 0)
-        rc = posix_spawn_file_actions_adddup2(&actions, out, STDOUT_FILENO);
-    if (rc == 0)
-        rc = posix_spawnp(ret, argv[0], &actions, NULL, (char *const *)(uintptr_t)argv, environ);
-    (void)posix_spawn_file_actions_destroy(&actions);
-    return -rc;
-}
-
-static int end_of(pid_t pid)
-{
-    int status = 0;
-    while (waitpid(pid, &status, 0) < 0)
-        if (errno != EINTR)
-            return -errno;
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+    const struct hf_child_spec spec = {
+        .argv = argv, .in = HF_CHILD_NULL, .out = fd, .flags = HF_CHILD_INHERIT | HF_CHILD_CONFIRM};
+    return hf_child_run(&spec, HF_CHILD_FOREVER, out);
 }
 
 int hf_patch_capture(const char *const argv[], struct hf_strbuf *out)
 {
-    char bytes[4096];
-    int ends[2];
-    pid_t pid = 0;
-    ssize_t got = 0;
-    if (pipe2(ends, O_CLOEXEC) != 0)
-        return -errno;
-    int rc = start(argv, ends[1], &pid);
-    (void)close(ends[1]);
-    while (rc == 0 && ((got = read(ends[0], bytes, sizeof(bytes))) > 0 || (got && errno == EINTR)))
-        hf_strbuf_add_bytes(out, bytes, got > 0 ? (size_t)got : 0);
-    (void)close(ends[0]);
-    rc = rc == 0 ? end_of(pid) : rc;
+    int rc = run(argv, HF_CHILD_PIPE, out);
     return hf_strbuf_ok(out) ? rc : -ENOMEM;
 }
 
@@ -73,9 +43,7 @@ int hf_patch_shell(const char *command, struct hf_strbuf *said)
 {
     const char *const argv[] = {"/bin/sh", "-c", command, NULL};
     off_t from = lseek(STDERR_FILENO, 0, SEEK_END);
-    pid_t pid = 0;
-    int rc = start(argv, STDERR_FILENO, &pid);
-    rc = rc == 0 ? end_of(pid) : rc;
+    int rc = run(argv, STDERR_FILENO, NULL);
     add_last_words(from, said);
     return rc;
 }

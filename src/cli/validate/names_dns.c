@@ -13,18 +13,16 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "cli/json_get.h"
 
 #define TTL_S 60
 #define SAID_MAX 2048
 #define NAME_BYTES 256
 #define OBSTACLES_MAX NAME_BYTES /* two a label */
-#define NOT_INSTALLED 127
 
 struct update {
     const char *server, *key_file, *address, *kind;
@@ -38,45 +36,13 @@ struct obstacle {
     const char *is; /* for people */
 };
 
-static int input_of(const struct hf_strbuf *text)
-{
-    int fd = memfd_create("nsupdate", MFD_CLOEXEC);
-    bool good = fd >= 0 && hf_strbuf_ok(text) &&
-                write(fd, text->data, text->length) == (ssize_t)text->length &&
-                lseek(fd, 0, SEEK_SET) == 0;
-    if (!good && fd >= 0)
-        (void)close(fd);
-    return good ? fd : -1;
-}
-
 /* Its exit status; -1: it could not be started, or was ended. */
 static int run(const char *const argv[], const struct hf_strbuf *text, char said[SAID_MAX])
 {
-    int ends[2], status = -1, input = input_of(text);
-    size_t length = 0;
-    said[0] = '\0';
-    if (input < 0)
-        return -1;
-    if (pipe2(ends, O_CLOEXEC) < 0) {
-        (void)close(input);
-        return -1;
-    }
-    pid_t pid = fork();
-    if (pid == 0) {
-        (void)dup2(input, STDIN_FILENO);
-        (void)dup2(ends[1], STDOUT_FILENO);
-        (void)dup2(ends[1], STDERR_FILENO);
-        (void)execvp(argv[0], (char *const *)(uintptr_t)argv);
-        _exit(NOT_INSTALLED);
-    }
-    (void)close(ends[1]);
-    (void)close(input);
-    for (ssize_t got; (got = read(ends[0], said + length, SAID_MAX - 1 - length)) > 0;)
-        length += (size_t)got;
-    (void)close(ends[0]);
-    said[length] = '\0';
-    return pid > 0 && waitpid(pid, &status, 0) == pid && WIFEXITED(status) ? WEXITSTATUS(status)
-                                                                           : -1;
+    const struct hf_child_spec spec = {
+        .argv = argv, .input = text->data, .out = HF_CHILD_PIPE, .err = HF_CHILD_PIPE};
+    int status = hf_strbuf_ok(text) ? hf_child_read(&spec, HF_CHILD_FOREVER, said, SAID_MAX) : -1;
+    return status < 0 || status > 128 ? -1 : status;
 }
 
 /* One message; with conditions alone it changes nothing. */
@@ -135,7 +101,7 @@ static void tell_failure(const struct update *update, int status, struct hf_strb
 {
     if (status < 0)
         hf_strbuf_add(why, "nsupdate could not be started or did not finish");
-    else if (status == NOT_INSTALLED)
+    else if (status == HF_CHILD_NOT_RUN)
         hf_strbuf_add(why, "nsupdate is not installed; run `apt install bind9-dnsutils`");
     else
         take_reason(update->said, update->key_file, why);

@@ -1,46 +1,18 @@
 #include "cli/validate/settings.h"
 
-#include <errno.h>
-#include <spawn.h>
 #include <stdio.h>
-#include <string.h>
-#include <sys/mman.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
+#include "base/child.h"
 #include "cli/exits.h"
-
-extern char **environ;
-
-/* Ourselves, with the text on standard input. Its exit status, or -1. */
-static int run(int text)
-{
-    char *const argv[] = {(char[]){"holdfast"}, (char[]){"inspect"}, (char[]){"settings"},
-                          (char[]){"-"}, NULL};
-    posix_spawn_file_actions_t actions;
-    pid_t pid = -1;
-    int status = 0;
-    if (posix_spawn_file_actions_init(&actions) != 0)
-        return -1;
-    int r = posix_spawn_file_actions_adddup2(&actions, text, STDIN_FILENO);
-    if (r == 0)
-        r = posix_spawn(&pid, "/proc/self/exe", &actions, NULL, argv, environ);
-    (void)posix_spawn_file_actions_destroy(&actions);
-    while (r == 0 && waitpid(pid, &status, 0) < 0)
-        r = errno == EINTR ? 0 : errno;
-    return r == 0 && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-}
 
 static int ask(const char *text, size_t length)
 {
-    int fd = memfd_create("configuration", MFD_CLOEXEC);
-    int status =
-        fd >= 0 && write(fd, text, length) == (ssize_t)length && lseek(fd, 0, SEEK_SET) == 0
-            ? run(fd)
-            : -1;
-    if (fd >= 0)
-        (void)close(fd);
-    return status;
+    const struct hf_child_spec spec = {.program = "/proc/self/exe",
+                                       .argv = HF_ARGV("holdfast", "inspect", "settings", "-"),
+                                       .input = length ? text : "",
+                                       .input_length = length,
+                                       .flags = HF_CHILD_INHERIT | HF_CHILD_CONFIRM};
+    return hf_child_run(&spec, HF_CHILD_FOREVER, NULL);
 }
 
 void hf_settings_tell(const char *verb, const char *text, size_t length)

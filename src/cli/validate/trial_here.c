@@ -7,13 +7,12 @@
  */
 #include <errno.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "base/clock.h"
 #include "cli/exits.h"
 #include "cli/json_get.h"
@@ -24,8 +23,8 @@
 
 struct one {
     const char *device;
-    pid_t pid;
-    int fd;
+    const struct hf_trial *trial;
+    struct hf_child child;
     bool heard;
     struct hf_trial_said said[HF_TRIAL_STEPS];
 };
@@ -74,34 +73,25 @@ static bool take_task(const json_t *task, struct hf_trial *ret)
 
 /* ---- Trying ---- */
 
-static void start(const struct hf_trial *trial, struct one *one)
+static int run(void *user, int fd)
 {
-    int ends[2];
-    struct hf_trial own = *trial;
-    one->pid = -1;
-    one->fd = -1;
-    if (pipe(ends) < 0)
-        return;
-    one->pid = fork();
-    if (one->pid == 0) {
-        hf_trial_run(&own, one->device);
-        _exit(write(ends[1], own.said, sizeof(own.said)) == (ssize_t)sizeof(own.said) ? 0 : 1);
-    }
-    (void)close(ends[1]);
-    one->fd = ends[0];
+    const struct one *one = user;
+    struct hf_trial own = *one->trial;
+    hf_trial_run(&own, one->device);
+    return write(fd, own.said, sizeof(own.said)) == (ssize_t)sizeof(own.said) ? 0 : 1;
 }
 
 /* What it says is smaller than a pipe holds, and comes at once. */
 static void finish(struct one *one, uint64_t until_ms)
 {
-    struct pollfd wait = {.fd = one->fd, .events = POLLIN};
+    struct pollfd wait = {.fd = one->child.fd, .events = POLLIN};
     uint64_t now_ms = hf_boottime_ms();
-    if (one->fd >= 0 && poll(&wait, 1, now_ms < until_ms ? (int)(until_ms - now_ms) : 0) == 1)
-        one->heard = read(one->fd, one->said, sizeof(one->said)) == (ssize_t)sizeof(one->said);
-    if (!one->heard && one->pid > 0)
-        (void)kill(one->pid, SIGKILL);
-    if (one->heard && one->pid > 0)
-        (void)waitpid(one->pid, NULL, 0);
+    if (one->child.fd >= 0 && poll(&wait, 1, now_ms < until_ms ? (int)(until_ms - now_ms) : 0) == 1)
+        one->heard =
+            read(one->child.fd, one->said, sizeof(one->said)) == (ssize_t)sizeof(one->said);
+    if (one->heard)
+        (void)hf_child_wait(&one->child, HF_CHILD_FOREVER);
+    hf_child_kill(&one->child);
 }
 
 static json_t *result_of(const char *instance, const struct one *one)
@@ -131,7 +121,9 @@ static json_t *try_all(const struct hf_trial *trial, const json_t *task)
     for (size_t d = 0; d < count; d++) {
         const char *device = json_string_value(json_array_get(devices, d));
         disks[d].device = device ? device : "";
-        start(trial, &disks[d]);
+        disks[d].trial = trial;
+        const struct hf_child_spec spec = {.run = run, .user = &disks[d], .fd = HF_CHILD_PIPE};
+        (void)hf_child_spawn(&spec, &disks[d].child);
     }
     for (size_t d = 0; d < count; d++) {
         finish(&disks[d], until_ms);

@@ -8,13 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/child.h"
+#include "base/clock.h"
 #include "daemon/events/writer.h"
 
 #define CLOSE_WAIT_MS 2000
@@ -25,7 +24,8 @@ struct hf_events {
     struct hf_events_ring *ring;
     char dir[1024];
     int wake; /* to the writer; -1 = there is none */
-    pid_t pid;
+    struct hf_child writer;
+    pid_t daemon;
     unsigned wait; /* seconds until it is tried again, 0 = it works */
     int told;      /* errno that was told last */
     char text[1200];
@@ -56,17 +56,14 @@ static bool sink(void *user, bool begins, const uint8_t *head, size_t head_lengt
     return true;
 }
 
-static _Noreturn void writer_process(const struct hf_events *events, int wake, pid_t daemon)
+static int run_writer(void *user, int wake)
 {
-    hf_child_signals();
-    (void)prctl(PR_SET_NAME, "holdfast-events");
+    const struct hf_events *events = user;
     (void)setpriority(PRIO_PROCESS, 0, 10);
-    if (hf_child_keep(wake) < 0)
-        _exit(1);
-    int parent = (int)syscall(SYS_pidfd_open, daemon, 0);
-    if (getppid() != daemon)
-        _exit(1);
-    _exit(hf_events_writer(events->ring, HF_CHILD_FD, parent, events->dir));
+    int parent = (int)syscall(SYS_pidfd_open, events->daemon, 0);
+    if (getppid() != events->daemon)
+        return 1;
+    return hf_events_writer(events->ring, wake, parent, events->dir);
 }
 
 static int writer_start(struct hf_events *events)
@@ -79,11 +76,10 @@ static int writer_start(struct hf_events *events)
     atomic_store(&events->ring->asleep, false);
     atomic_store(&events->ring->dozes, false);
     atomic_store(&events->ring->problem, 0);
-    pid_t daemon = getpid();
-    events->pid = fork();
-    if (events->pid == 0)
-        writer_process(events, ends[0], daemon);
-    int rc = events->pid < 0 ? -errno : 0;
+    events->daemon = getpid();
+    const struct hf_child_spec spec = {
+        .run = run_writer, .user = events, .name = "holdfast-events", .fd = ends[0]};
+    int rc = hf_child_spawn(&spec, &events->writer);
     (void)close(ends[0]);
     if (rc == 0 && fcntl(ends[1], F_SETFL, O_NONBLOCK) == 0)
         events->wake = ends[1];
@@ -119,12 +115,7 @@ static void stop_writer(struct hf_events *events, int wait_ms)
         return;
     (void)close(events->wake);
     events->wake = -1;
-    int pidfd = (int)syscall(SYS_pidfd_open, events->pid, 0);
-    struct pollfd poll_fd = {.fd = pidfd, .events = POLLIN};
-    if (pidfd >= 0 && poll(&poll_fd, 1, wait_ms) == 1)
-        (void)waitpid(events->pid, NULL, 0);
-    if (pidfd >= 0)
-        (void)close(pidfd);
+    (void)hf_child_wait(&events->writer, hf_monotonic_ms() + (uint64_t)wait_ms);
 }
 
 /* A log that has no end is taken for one of a daemon that crashed. */
@@ -185,7 +176,7 @@ const char *hf_events_check(struct hf_events *events)
 {
     if (!events)
         return NULL;
-    if (events->wake >= 0 && waitpid(events->pid, NULL, WNOHANG) == events->pid)
+    if (events->wake >= 0 && hf_child_wait(&events->writer, 0) != -ETIMEDOUT)
         return writer_ended(events);
     if (events->wait) {
         if (--events->wait == 0)

@@ -15,8 +15,6 @@
 
 #include "base/strbuf.h"
 
-#define HF_GATHER_PROGRAM_MS 20000u
-
 struct hf_gather_program;
 
 /* why: NULL when out is the whole answer; else what is wrong, for people. Valid during the call.

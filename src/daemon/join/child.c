@@ -1,14 +1,12 @@
 #include "daemon/join/child.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <grp.h>
 #include <poll.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/bytes.h"
@@ -17,9 +15,8 @@
 #include "daemon/join/tls.h"
 #include "daemon/join/wire.h"
 
-#define CLIENT_FD 3
-#define DAEMON_FD 4
-#define CHILD_NAME "hf:join"
+#define CLIENT_FD STDIN_FILENO
+#define DAEMON_FD HF_CHILD_FD
 #define NOBODY 65534
 
 /* Writes a frame to the daemon, with an optional byte in front. The daemon reads always. */
@@ -109,32 +106,6 @@ static int talk(const struct hf_join_token *tokens, unsigned token_count)
     return result;
 }
 
-/* Keeps only standard files, the joiner and the daemon; in particular not the listener. */
-static void keep_descriptors(int client, int daemon)
-{
-    int high_client = fcntl(client, F_DUPFD, 10);
-    int high_daemon = fcntl(daemon, F_DUPFD, 10);
-    if (high_client < 0 || high_daemon < 0)
-        _exit(HF_JOIN_CHILD_BROKEN);
-    if (dup2(high_client, CLIENT_FD) < 0 || dup2(high_daemon, DAEMON_FD) < 0)
-        _exit(HF_JOIN_CHILD_BROKEN);
-    (void)close_range(DAEMON_FD + 1, ~0U, 0);
-}
-
-/* The tokens wait in the socketpair: nothing else of the daemon's memory comes along. */
-_Noreturn static void child_begin(int client, int daemon, pid_t parent)
-{
-    char *const argv[] = {(char[]){CHILD_NAME}, NULL}, *const environment[] = {NULL};
-    hf_child_signals();
-    (void)signal(SIGPIPE, SIG_IGN);
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() != parent)
-        _exit(HF_JOIN_CHILD_BROKEN);
-    keep_descriptors(client, daemon);
-    (void)execve("/proc/self/exe", argv, environment);
-    _exit(HF_JOIN_CHILD_BROKEN);
-}
-
 /* Others who are nobody cannot look into it, and it can start nothing. */
 static bool become_nobody(void)
 {
@@ -150,40 +121,11 @@ static bool become_nobody(void)
 void hf_join_child_main(const char *name)
 {
     struct hf_join_token tokens[HF_JOIN_TOKENS_MAX];
-    if (!name || strcmp(name, CHILD_NAME) != 0)
+    if (!name || strcmp(name, HF_JOIN_CHILD_NAME) != 0)
         return;
-    (void)prctl(PR_SET_NAME, CHILD_NAME);
+    (void)prctl(PR_SET_NAME, HF_JOIN_CHILD_NAME);
     if (!become_nobody() ||
         read_daemon(DAEMON_FD, tokens, sizeof(tokens), hf_monotonic_ms() + HF_JOIN_REQUEST_MS) < 0)
         _exit(HF_JOIN_CHILD_BROKEN);
     _exit(talk(tokens, HF_JOIN_TOKENS_MAX));
-}
-
-int hf_join_child_fork(int client, const struct hf_join_token tokens[HF_JOIN_TOKENS_MAX],
-                       pid_t *pid)
-{
-    int pair[2];
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0) {
-        int rc = -errno;
-        close(client);
-        return rc;
-    }
-    sigset_t all;
-    sigset_t before;
-    sigfillset(&all);
-    sigprocmask(SIG_SETMASK, &all, &before);
-    pid_t parent = getpid();
-    ssize_t size = (ssize_t)(HF_JOIN_TOKENS_MAX * sizeof(*tokens));
-    *pid = send(pair[0], tokens, (size_t)size, MSG_DONTWAIT) == size ? fork() : -1;
-    if (*pid == 0)
-        child_begin(client, pair[1], parent);
-    int rc = *pid < 0 ? -errno : pair[0];
-    sigprocmask(SIG_SETMASK, &before, NULL);
-    close(client);
-    close(pair[1]);
-    if (rc < 0)
-        close(pair[0]);
-    else
-        (void)fcntl(pair[0], F_SETFL, O_NONBLOCK);
-    return rc;
 }

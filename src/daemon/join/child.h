@@ -9,8 +9,6 @@
 #ifndef HF_DAEMON_JOIN_CHILD_H
 #define HF_DAEMON_JOIN_CHILD_H
 
-#include <sys/types.h>
-
 #include "daemon/join/join.h"
 #include "daemon/join/token.h"
 
@@ -25,12 +23,8 @@
 #define HF_JOIN_CONFIRM_MS 60000 /* its time to write its files and start its services */
 #define HF_JOIN_TOTAL_MS 140000  /* then the daemon kills the child */
 
-/*
- * Starts this program anew, whose main() hands over to hf_join_child_main. client is closed in the
- * parent in every case. Returns the daemon's end of the socketpair (non-blocking) and *pid, or a
- * negative errno.
- */
-int hf_join_child_fork(int client, const struct hf_join_token tokens[HF_JOIN_TOKENS_MAX],
-                       pid_t *pid);
+/* The daemon executes itself under this name, with the joiner's socket as standard input, and sends
+ * the tokens. main() then calls hf_join_child_main. */
+#define HF_JOIN_CHILD_NAME "hf:join"
 
 #endif

@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
+#include "base/child_uv.h"
 #include "daemon/join/join.h"
 #include "daemon/join/token.h"
 
@@ -44,20 +45,14 @@ struct hf_join_server {
 struct hf_join_conn {
     struct hf_join_server *server;
     struct hf_join_conn *next;
-    pid_t pid;
-    int pidfd;
-    uv_poll_t exit;
-    uv_timer_t deadline;
-    uv_pipe_t pipe;
-    unsigned open; /* handles not closed yet */
-    bool ended;    /* the child is gone */
-    bool asked;    /* the request was given to the daemon ... */
-    bool answered; /* ... and the daemon has answered */
-    bool accepted; /* with a bundle */
-    int token;     /* -1 = none yet */
+    struct hf_uv_child *child; /* NULL once it is gone */
+    bool ended;                /* the server has processed its exit */
+    bool asked;                /* the request was given to the daemon ... */
+    bool answered;             /* ... and the daemon has answered */
+    bool accepted;             /* with a bundle */
+    int token;                 /* -1 = none yet */
     char peer[HF_JOIN_ADDRESS_MAX];
     struct hf_join_request request;
-    struct hf_strbuf input;
 };
 
 /* conn.c */

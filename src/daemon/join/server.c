@@ -197,8 +197,11 @@ int hf_join_server_token(struct hf_join_server *server, const char *node, unsign
 unsigned hf_join_server_withdraw(struct hf_join_server *server)
 {
     unsigned count = 0;
-    for (struct hf_join_conn *conn = server->conns; conn; conn = conn->next)
+    for (struct hf_join_conn *conn = server->conns, *next = NULL; conn; conn = next) {
         hf_join_conn_kill(conn);
+        next = conn->next;
+        hf_join_conn_release(conn);
+    }
     for (unsigned i = 0; i < HF_JOIN_TOKENS_MAX; i++) {
         count += server->tokens[i].id[0] != '\0';
         token_drop(server, i);
@@ -242,7 +245,7 @@ void hf_join_server_free(struct hf_join_server *server)
     for (struct hf_join_conn *conn = server->conns; conn; conn = next) {
         next = conn->next;
         hf_join_conn_kill(conn);
-        hf_join_conn_release(conn); /* one that only waited for its answer */
+        hf_join_conn_release(conn);
     }
     for (unsigned i = 0; i < HF_JOIN_LISTENERS_MAX; i++)
         hf_join_listener_close(&server->listeners[i]);

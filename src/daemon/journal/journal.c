@@ -2,19 +2,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/socket.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/assert.h"
-#include "base/child.h"
+#include "base/child_uv.h"
 #include "daemon/journal/ballast.h"
 #include "daemon/journal/store.h"
 #include "daemon/journal/writer.h"
@@ -28,17 +22,9 @@ struct hf_journal {
     struct hf_journal_callbacks callbacks;
     void *user;
     char dir[1024];
-    uv_pipe_t *pipe; /* NULL: no writer now */
-    pid_t pid;       /* 0: none that was not waited for */
+    pid_t daemon;
+    struct hf_uv_child *writer; /* NULL: not running */
     uv_timer_t *restart;
-    struct hf_frame_reply reply; /* being received */
-    size_t received;
-};
-
-struct write {
-    uv_write_t request;
-    struct hf_frame frame;
-    uint8_t bytes[];
 };
 
 int hf_journal_load(const char *dir, hf_journal_record_fn record, void *user,
@@ -130,134 +116,58 @@ static void free_handle(uv_handle_t *handle)
     free(handle);
 }
 
-static void reap(pid_t pid)
+/* The next writer starts only after this one has exited, so two never share the journal. */
+static void writer_ended(void *user, int status, const struct hf_strbuf *out)
 {
-    while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
-        ;
-}
-
-/* Its end is not waited for: it may hang with its disk. */
-static void drop_writer(struct hf_journal *journal)
-{
-    HF_ASSERT(journal->pid > 0);
-    uv_close((uv_handle_t *)journal->pipe, free_handle);
-    journal->pipe = NULL;
-    (void)kill(journal->pid, SIGKILL);
-}
-
-/* Whether the one that was dropped has ended: two would write one journal. */
-static bool is_gone(struct hf_journal *journal)
-{
-    if (journal->pid && waitpid(journal->pid, NULL, WNOHANG) == 0)
-        return false;
-    journal->pid = 0;
-    return true;
-}
-
-static void writer_ended(struct hf_journal *journal)
-{
-    if (!journal->pipe)
-        return;
-    drop_writer(journal);
+    struct hf_journal *journal = user;
+    (void)status, (void)out;
+    journal->writer = NULL;
     journal->callbacks.problem(journal->user, "the journal writer process exited; restarting it");
     (void)uv_timer_start(journal->restart, restart_now, RESTART_MS, 0);
 }
 
-static void start_allocation(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
+static size_t take_reply(void *user, const char *data, size_t length)
 {
-    struct hf_journal *journal = handle->data;
-    (void)suggested;
-    HF_ASSERT(journal->received < sizeof(journal->reply));
-    buf->base = (char *)&journal->reply + journal->received;
-    buf->len = sizeof(journal->reply) - journal->received;
+    const struct hf_journal *journal = user;
+    struct hf_frame_reply reply;
+    if (length < sizeof(reply))
+        return 0;
+    memcpy(&reply, data, sizeof(reply));
+    reply.problem[sizeof(reply.problem) - 1] = '\0';
+    if (reply.problem[0])
+        journal->callbacks.problem(journal->user, reply.problem);
+    else if (reply.has_demand && journal->callbacks.demand)
+        journal->callbacks.demand(journal->user, &reply.demand);
+    else if (!reply.has_demand)
+        journal->callbacks.synced(journal->user, reply.index);
+    return sizeof(reply);
 }
 
-static void take_reply(struct hf_journal *journal)
+static int run_writer(void *user, int fd)
 {
-    journal->received = 0;
-    journal->reply.problem[sizeof(journal->reply.problem) - 1] = '\0';
-    if (journal->reply.problem[0])
-        journal->callbacks.problem(journal->user, journal->reply.problem);
-    else if (journal->reply.has_demand && journal->callbacks.demand)
-        journal->callbacks.demand(journal->user, &journal->reply.demand);
-    else if (!journal->reply.has_demand)
-        journal->callbacks.synced(journal->user, journal->reply.index);
+    const struct hf_journal *journal = user;
+    return getppid() == journal->daemon ? hf_journal_writer(fd, journal->dir) : 1;
 }
 
-static void got_bytes(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
-{
-    struct hf_journal *journal = stream->data;
-    (void)buf;
-    if (got < 0) {
-        writer_ended(journal);
-        return;
-    }
-    journal->received += (size_t)got;
-    if (journal->received == sizeof(journal->reply))
-        take_reply(journal);
-}
-
-static _Noreturn void writer_process(int fd, const char *dir, pid_t parent)
-{
-    hf_child_signals();
-    (void)signal(SIGPIPE, SIG_IGN);
-    (void)prctl(PR_SET_NAME, "holdfast-journ");
-    /* What was given to it is still written when the daemon dies: it ends at the end of its input.
-     */
-    if (getppid() != parent)
-        _exit(1);
-    if (hf_child_keep(fd) < 0)
-        _exit(1);
-    _exit(hf_journal_writer(HF_CHILD_FD, dir));
-}
-
-/* Forks; *ret_fd is the daemon's end of the socket. Returns the pid or a negative errno. */
-static pid_t writer_fork(const struct hf_journal *journal, int *ret_fd)
-{
-    int pair[2];
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
-        return -errno;
-    pid_t parent = getpid();
-    pid_t pid = fork();
-    if (pid == 0)
-        writer_process(pair[1], journal->dir, parent);
-    int error = errno;
-    (void)close(pair[1]);
-    if (pid < 0)
-        (void)close(pair[0]);
-    *ret_fd = pair[0];
-    return pid < 0 ? -error : pid;
-}
-
+/* If the daemon dies, the writer still writes what it has received. */
 static int writer_start(struct hf_journal *journal)
 {
-    int fd = -1;
-    HF_ASSERT(!journal->pipe && !journal->pid);
-    uv_pipe_t *pipe = malloc(sizeof(*pipe));
-    pid_t pid = pipe ? writer_fork(journal, &fd) : -ENOMEM;
-    if (pid < 0) {
-        free(pipe);
-        return pid;
-    }
-    (void)uv_pipe_init(journal->loop, pipe, 0);
-    pipe->data = journal;
-    journal->pipe = pipe;
-    journal->pid = pid;
-    journal->received = 0;
-    int rc = uv_pipe_open(pipe, fd);
-    if (rc < 0)
-        (void)close(fd);
-    else
-        rc = uv_read_start((uv_stream_t *)pipe, start_allocation, got_bytes);
-    if (rc < 0)
-        drop_writer(journal);
-    return rc;
+    const struct hf_uv_child_options options = {.spec = {.run = run_writer,
+                                                         .user = journal,
+                                                         .name = "holdfast-journ",
+                                                         .fd = HF_CHILD_STREAM,
+                                                         .flags = HF_CHILD_NO_SIGPIPE},
+                                                .output = take_reply,
+                                                .done = writer_ended};
+    HF_ASSERT(!journal->writer);
+    journal->daemon = getpid();
+    return hf_uv_child_start(journal->loop, &options, &journal->writer);
 }
 
 static void restart_now(uv_timer_t *timer)
 {
     struct hf_journal *journal = timer->data;
-    if (!is_gone(journal) || writer_start(journal) < 0)
+    if (writer_start(journal) < 0)
         (void)uv_timer_start(timer, restart_now, RESTART_MS, 0);
     else
         journal->callbacks.lost(journal->user);
@@ -288,55 +198,30 @@ int hf_journal_new(uv_loop_t *loop, const char *dir, const struct hf_journal_cal
     return 0;
 }
 
-/* The writer ends when it has written everything; a disk that hangs is not waited for. */
-static void wait_for_writer(pid_t pid)
-{
-    int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
-    struct pollfd poll_fd = {.fd = pidfd, .events = POLLIN};
-    if (pidfd >= 0 && poll(&poll_fd, 1, CLOSE_WAIT_MS) == 1)
-        reap(pid);
-    if (pidfd >= 0)
-        (void)close(pidfd);
-}
-
 void hf_journal_free(struct hf_journal *journal)
 {
     if (!journal)
         return;
     if (journal->restart)
         uv_close((uv_handle_t *)journal->restart, free_handle);
-    if (journal->pipe) {
-        uv_close((uv_handle_t *)journal->pipe, free_handle);
-        wait_for_writer(journal->pid);
-    } else {
-        (void)is_gone(journal);
-    }
+    hf_uv_child_close(journal->writer, CLOSE_WAIT_MS);
     free(journal);
-}
-
-static void written(uv_write_t *request, int status)
-{
-    (void)status;
-    free(request);
 }
 
 static void send_frame(struct hf_journal *journal, enum hf_frame_kind kind, uint64_t index,
                        const void *bytes, size_t length)
 {
     HF_ASSERT(length <= HF_FRAME_MAX); /* the writer takes no more, and ends */
-    if (!journal->pipe)
-        return;
-    struct write *write = malloc(sizeof(*write) + length);
-    if (!write) {
-        writer_ended(journal);
+    struct hf_frame *frame = malloc(sizeof(*frame) + length);
+    if (!frame) {
+        hf_uv_child_kill(journal->writer);
         return;
     }
-    write->frame = (struct hf_frame){(uint32_t)kind, (uint32_t)length, index};
+    *frame = (struct hf_frame){(uint32_t)kind, (uint32_t)length, index};
     if (length)
-        memcpy(write->bytes, bytes, length);
-    uv_buf_t buf = uv_buf_init((char *)&write->frame, (unsigned)(sizeof(write->frame) + length));
-    if (uv_write(&write->request, (uv_stream_t *)journal->pipe, &buf, 1, written) < 0)
-        free(write);
+        memcpy(frame + 1, bytes, length);
+    hf_uv_child_send(journal->writer, frame, sizeof(*frame) + length);
+    free(frame);
 }
 
 void hf_journal_append(struct hf_journal *journal, uint64_t index, const void *bytes, size_t length,

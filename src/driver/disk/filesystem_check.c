@@ -2,15 +2,12 @@
 
 #include <blkid/blkid.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "driver/disk/disk.h"
 
 #define EXT4_SUPERBLOCK 1024
@@ -132,36 +129,19 @@ static int ext4_marked(int fd, bool *ret)
     return 0;
 }
 
-_Noreturn static void become_e2fsck(const char *device)
-{
-    char *const environment[] = {(char[]){"PATH=/usr/sbin:/usr/bin:/sbin:/bin"}, NULL};
-    char *const arguments[] = {(char[]){"e2fsck"}, (char[]){"-p"}, (char *)(uintptr_t)device, NULL};
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    int null = open("/dev/null", O_RDWR);
-    if (null >= 0) {
-        (void)dup2(null, STDIN_FILENO);
-        (void)dup2(null, STDOUT_FILENO);
-        (void)dup2(null, STDERR_FILENO);
-    }
-    (void)execve("/usr/sbin/e2fsck", arguments, environment);
-    (void)execve("/sbin/e2fsck", arguments, environment);
-    _exit(127);
-}
-
 /* Returns the exit status of e2fsck -p, 127 when there is none, or a negative errno. */
 static int run_e2fsck(const char *device)
 {
-    int status;
-    pid_t pid = _Fork();
-    if (pid < 0)
-        return -errno;
-    if (pid == 0)
-        become_e2fsck(device);
-    while (waitpid(pid, &status, 0) < 0) {
-        if (errno != EINTR)
-            return -errno;
-    }
-    return WIFEXITED(status) ? WEXITSTATUS(status) : -EINTR;
+    const struct hf_child_spec spec = {.argv = HF_ARGV("e2fsck", "-p", device),
+                                       .environment = HF_CHILD_C_ENVIRONMENT,
+                                       .in = HF_CHILD_NULL,
+                                       .out = HF_CHILD_NULL,
+                                       .err = HF_CHILD_NULL,
+                                       .flags = HF_CHILD_TIED};
+    struct hf_child child;
+    int r = hf_child_spawn(&spec, &child);
+    r = r < 0 ? r : hf_child_wait(&child, HF_CHILD_FOREVER);
+    return child.signal ? -EINTR : r;
 }
 
 static bool repair_ext4(const struct hf_driver_disk *disk, struct hf_driver_reply *reply)

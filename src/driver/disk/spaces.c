@@ -5,16 +5,15 @@
 #include <fcntl.h>
 #include <linux/nsfs.h>
 #include <sched.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
+
+#include "base/child.h"
 
 ino_t hf_space_of(pid_t pid)
 {
@@ -101,30 +100,31 @@ static int unmount_one(int mount, const char *path, int flags)
     return umount2(path, flags | UMOUNT_NOFOLLOW) < 0 ? -errno : 0;
 }
 
-/* Ends with the errno as its status. */
-_Noreturn static void unmount_inside(pid_t pid, int mount, const char *path, int flags)
+struct unmount {
+    pid_t pid;
+    int mount, flags;
+    const char *path;
+};
+
+/* Returns 0 or a positive errno. */
+static int unmount_inside(void *user, int fd)
 {
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    int space = open_of(pid, "ns/mnt", O_RDONLY), root = open_of(pid, "root", O_PATH);
+    const struct unmount *what = user;
+    (void)fd;
+    int space = open_of(what->pid, "ns/mnt", O_RDONLY), root = open_of(what->pid, "root", O_PATH);
     if (space < 0 || root < 0 || setns(space, CLONE_NEWNS) < 0 || fchdir(root) < 0 ||
         chroot(".") < 0)
-        _exit(errno);
+        return errno;
     (void)close(root);
-    _exit(-unmount_one(mount, path, flags));
+    return -unmount_one(what->mount, what->path, what->flags);
 }
 
 int hf_space_unmount(pid_t pid, int mount, const char *path, int flags)
 {
-    int status;
+    struct unmount what = {pid, mount, flags, path};
+    struct hf_child_spec spec = {.run = unmount_inside, .user = &what, .flags = HF_CHILD_TIED};
     if (pid == 0)
         return unmount_one(mount, path, flags);
-    pid_t child = _Fork();
-    if (child < 0)
-        return -errno;
-    if (child == 0)
-        unmount_inside(pid, mount, path, flags);
-    while (waitpid(child, &status, 0) < 0)
-        if (errno != EINTR)
-            return -errno;
-    return WIFEXITED(status) ? -WEXITSTATUS(status) : -EINTR;
+    int r = hf_child_run(&spec, HF_CHILD_FOREVER, NULL);
+    return r == -EIO ? -EINTR : -abs(r);
 }

@@ -1,17 +1,11 @@
 #include "driver/measure/meter.h"
 
 #include <errno.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
-#include <sys/socket.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
-#include "driver/worker_child.h"
+#include "base/child_uv.h"
 
 #define RESTART_MS 1000u
 #define FREE_WAIT_MS 200
@@ -22,18 +16,10 @@ struct hf_meter {
     uint32_t interval_ms;
     hf_meter_sample_fn sample;
     void *user;
-    uv_pipe_t *pipe; /* NULL: no process now */
-    pid_t pid;       /* 0: none that was not waited for */
+    struct hf_uv_child *child; /* NULL: not running */
     uv_timer_t *restart;
-    struct hf_meter_sample received;
-    size_t received_bytes;
     struct hf_meter_target *targets;
     unsigned count, room;
-};
-
-struct note {
-    uv_write_t request;
-    struct hf_meter_target target;
 };
 
 static void free_handle(uv_handle_t *handle)
@@ -41,98 +27,59 @@ static void free_handle(uv_handle_t *handle)
     free(handle);
 }
 
-static void written(uv_write_t *request, int status)
-{
-    (void)status;
-    free(request);
-}
-
 /* A note that cannot be sent is not lost: the process gets all of them when it is started anew. */
 static void send_target(struct hf_meter *meter, const struct hf_meter_target *target)
 {
-    struct note *note = meter->pipe ? malloc(sizeof(*note)) : NULL;
-    if (!note)
-        return;
-    note->target = *target;
-    uv_buf_t buf = uv_buf_init((char *)&note->target, sizeof(note->target));
-    if (uv_write(&note->request, (uv_stream_t *)meter->pipe, &buf, 1, written) < 0)
-        free(note);
+    hf_uv_child_send(meter->child, target, sizeof(*target));
 }
 
 static void start_again(uv_timer_t *timer);
 
-static void process_ended(struct hf_meter *meter)
+static void process_ended(void *user, int status, const struct hf_strbuf *out)
 {
-    uv_close((uv_handle_t *)meter->pipe, free_handle);
-    meter->pipe = NULL;
-    (void)kill(meter->pid, SIGKILL);
+    struct hf_meter *meter = user;
+    (void)status, (void)out;
+    meter->child = NULL;
     (void)uv_timer_start(meter->restart, start_again, RESTART_MS, 0);
 }
 
-static void give_room(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
+static size_t take_sample(void *user, const char *data, size_t length)
 {
-    struct hf_meter *meter = handle->data;
-    (void)suggested;
-    buf->base = (char *)&meter->received + meter->received_bytes;
-    buf->len = sizeof(meter->received) - meter->received_bytes;
+    const struct hf_meter *meter = user;
+    struct hf_meter_sample sample;
+    if (length < sizeof(sample))
+        return 0;
+    memcpy(&sample, data, sizeof(sample));
+    sample.instance[sizeof(sample.instance) - 1] = '\0';
+    meter->sample(meter->user, &sample);
+    return sizeof(sample);
 }
 
-static void got_bytes(uv_stream_t *stream, ssize_t got, const uv_buf_t *buf)
+static int run(void *user, int fd)
 {
-    struct hf_meter *meter = stream->data;
-    (void)buf;
-    if (got < 0) {
-        process_ended(meter);
-        return;
-    }
-    meter->received_bytes += (size_t)got;
-    if (meter->received_bytes < sizeof(meter->received))
-        return;
-    meter->received_bytes = 0;
-    meter->received.instance[sizeof(meter->received.instance) - 1] = '\0';
-    meter->sample(meter->user, &meter->received);
+    const struct hf_meter *meter = user;
+    (void)fd;
+    hf_meter_main(meter->public_address, meter->interval_ms);
 }
 
 static int start_process(struct hf_meter *meter)
 {
-    int pair[2];
-    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
-        return -errno;
-    pid_t daemon = getpid();
-    pid_t pid = fork();
-    if (pid == 0) {
-        hf_worker_become(pair[1], daemon, "meter");
-        hf_meter_main(meter->public_address, meter->interval_ms);
-    }
-    int rc = pid < 0 ? -errno : 0;
-    (void)close(pair[1]);
-    uv_pipe_t *pipe = rc ? NULL : malloc(sizeof(*pipe));
-    if (!pipe) {
-        (void)close(pair[0]); /* the process ends with it */
-        meter->pid = rc ? 0 : pid;
-        return rc ? rc : -ENOMEM;
-    }
-    (void)uv_pipe_init(meter->loop, pipe, 0);
-    (void)uv_pipe_open(pipe, pair[0]);
-    pipe->data = meter;
-    meter->pipe = pipe;
-    meter->pid = pid;
-    meter->received_bytes = 0;
+    const struct hf_uv_child_options options = {.spec = {.run = run,
+                                                         .user = meter,
+                                                         .name = "hf:meter",
+                                                         .fd = HF_CHILD_STREAM,
+                                                         .flags = HF_CHILD_TIED},
+                                                .output = take_sample,
+                                                .done = process_ended};
+    int rc = hf_uv_child_start(meter->loop, &options, &meter->child);
     for (unsigned t = 0; t < meter->count; t++)
         send_target(meter, &meter->targets[t]);
-    return uv_read_start((uv_stream_t *)pipe, give_room, got_bytes);
+    return rc;
 }
 
-/* The old process is waited for without standing still: it may be inside the kernel. */
 static void start_again(uv_timer_t *timer)
 {
-    struct hf_meter *meter = timer->data;
-    if (meter->pid && waitpid(meter->pid, NULL, WNOHANG) == 0) {
-        (void)uv_timer_start(timer, start_again, RESTART_MS, 0);
-        return;
-    }
-    meter->pid = 0;
-    if (start_process(meter) < 0)
+    if (start_process(timer->data) < 0)
         (void)uv_timer_start(timer, start_again, RESTART_MS, 0);
 }
 
@@ -162,27 +109,14 @@ int hf_meter_new(uv_loop_t *loop, const char *public_address, uint32_t interval_
     return 0;
 }
 
-static void end_process(pid_t pid)
-{
-    int pidfd = pidfd_open(pid, 0);
-    (void)kill(pid, SIGKILL);
-    struct pollfd end = {.fd = pidfd, .events = POLLIN};
-    if (pidfd >= 0 && poll(&end, 1, FREE_WAIT_MS) == 1)
-        (void)waitpid(pid, NULL, 0);
-    if (pidfd >= 0)
-        (void)close(pidfd);
-}
-
 void hf_meter_free(struct hf_meter *meter)
 {
     if (!meter)
         return;
     if (meter->restart)
         uv_close((uv_handle_t *)meter->restart, free_handle);
-    if (meter->pipe)
-        uv_close((uv_handle_t *)meter->pipe, free_handle);
-    if (meter->pid)
-        end_process(meter->pid);
+    hf_uv_child_kill(meter->child);
+    hf_uv_child_close(meter->child, FREE_WAIT_MS);
     free(meter->targets);
     free(meter);
 }

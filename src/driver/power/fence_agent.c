@@ -12,16 +12,9 @@
  */
 #include "driver/power/fence_agent.h"
 
-#include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <sys/prctl.h>
-#include <sys/syscall.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/child.h"
@@ -34,50 +27,6 @@
 void hf_agent_path(const char *program, char *path, size_t room)
 {
     (void)snprintf(path, room, "%s%s", program[0] == '/' ? "" : "/usr/sbin/", program);
-}
-
-/* Its standard input: the options, and what it is to do. */
-static int make_input(const struct hf_agent *agent, const char *action)
-{
-    char line[64];
-    int length = snprintf(line, sizeof(line), "action=%s\n", action);
-    int fd = memfd_create("fence-options", MFD_CLOEXEC);
-    if (fd < 0)
-        return -errno;
-    if (write(fd, agent->options.lines, agent->options.length) == (ssize_t)agent->options.length &&
-        write(fd, line, (size_t)length) == length && lseek(fd, 0, SEEK_SET) == 0)
-        return fd;
-    int r = -errno;
-    (void)close(fd);
-    return r;
-}
-
-/* It cannot grow beyond a limit, whatever an agent says. */
-static int make_output(void)
-{
-    int fd = memfd_create("fence-said", MFD_CLOEXEC | MFD_ALLOW_SEALING);
-    if (fd >= 0 && ftruncate(fd, SAID_MAX) == 0 && fcntl(fd, F_ADD_SEALS, F_SEAL_GROW) == 0)
-        return fd;
-    int r = -errno;
-    if (fd >= 0)
-        (void)close(fd);
-    return r;
-}
-
-_Noreturn static void become_agent(const char *path, int input, int output, pid_t parent)
-{
-    static char *const environment[] = {
-        (char *)(uintptr_t) "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
-        (char *)(uintptr_t) "LANG=C.UTF-8", (char *)(uintptr_t) "HOME=/root", NULL};
-    char *const argv[] = {(char *)(uintptr_t)path, NULL};
-    hf_child_signals();
-    (void)setsid();
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (getppid() == parent && dup2(input, STDIN_FILENO) >= 0 && dup2(output, STDOUT_FILENO) >= 0 &&
-        dup2(output, STDERR_FILENO) >= 0 && close_range(3, ~0u, CLOSE_RANGE_CLOEXEC) == 0)
-        (void)execve(path, argv, environment);
-    (void)dprintf(STDERR_FILENO, "%s: %s\n", path, strerror(errno));
-    _exit(127);
 }
 
 /* The last line with something in it. */
@@ -99,53 +48,29 @@ static void keep_last_line(struct hf_agent *agent, int output)
     hf_encoding_clean(agent->said);
 }
 
-static enum hf_agent_answer answer_of(int status, const char *action)
-{
-    if (!WIFEXITED(status))
-        return HF_AGENT_FAILED;
-    if (WEXITSTATUS(status) == 2 && strcmp(action, "status") == 0)
-        return HF_AGENT_OFF;
-    return WEXITSTATUS(status) == 0 ? HF_AGENT_DONE : HF_AGENT_FAILED;
-}
-
-/* Whether it has ended by then. */
-static bool ends(pid_t pid, uint64_t until_ms)
-{
-    int pidfd = (int)syscall(SYS_pidfd_open, pid, 0), n = -1;
-    struct pollfd wait = {.fd = pidfd, .events = POLLIN};
-    do {
-        uint64_t now = hf_monotonic_ms();
-        n = pidfd < 0 ? -1 : poll(&wait, 1, now < until_ms ? (int)(until_ms - now) : 0);
-    } while (n < 0 && errno == EINTR);
-    if (pidfd >= 0)
-        (void)close(pidfd);
-    return n > 0;
-}
-
 /* One run of an agent. */
 struct question {
     const char *action;
-    pid_t pid; /* -1 = it was not started */
-    int output;
-    int status; /* of waitpid */
+    struct hf_child child;
+    int status; /* negative until it has ended */
 };
 
 static enum hf_agent_answer wait_for(struct question *question, uint64_t until_ms)
 {
-    pid_t pid = question->pid;
-    bool ended = ends(pid, until_ms);
-    (void)kill(-pid, SIGKILL); /* also what it started and left behind */
-    if (!ended)
-        (void)kill(pid, SIGKILL);
-    while (waitpid(pid, &question->status, 0) < 0 && errno == EINTR)
-        continue;
-    return ended ? answer_of(question->status, question->action) : HF_AGENT_LATE;
+    int ended = hf_child_poll(question->child.pidfd, until_ms);
+    (void)close(question->child.pidfd);
+    question->status = hf_child_stop(&question->child); /* also kills what it left running */
+    if (ended < 0)
+        return HF_AGENT_LATE;
+    if (question->status == 2 && strcmp(question->action, "status") == 0)
+        return HF_AGENT_OFF;
+    return question->status == 0 ? HF_AGENT_DONE : HF_AGENT_FAILED;
 }
 
 static struct question put(struct hf_agent *agent, const char *action)
 {
-    char path[160];
-    struct question question = {.action = action, .pid = -1, .output = -1};
+    char path[160], input[sizeof(agent->options.lines) + 64];
+    struct question question = {.action = action, .status = -1};
     struct hf_error error;
     hf_agent_path(agent->program, path, sizeof(path));
     if (geteuid() == 0 && hf_roots_alone(path, &error) == -EPERM) {
@@ -153,16 +78,22 @@ static struct question put(struct hf_agent *agent, const char *action)
                        error.text);
         return question;
     }
-    int input = make_input(agent, action);
-    question.output = make_output();
-    pid_t parent = getpid();
-    question.pid = input < 0 || question.output < 0 ? -1 : _Fork();
-    if (question.pid == 0)
-        become_agent(path, input, question.output, parent);
-    if (question.pid < 0)
+    size_t length = agent->options.length;
+    memcpy(input, agent->options.lines, length);
+    length += (size_t)snprintf(input + length, sizeof(input) - length, "action=%.50s\n", action);
+    const struct hf_child_spec spec = {
+        .argv = HF_ARGV(path),
+        .environment = HF_ARGV("PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin",
+                               "LANG=C.UTF-8", "HOME=/root"),
+        .input = input,
+        .input_length = length,
+        .out = HF_CHILD_MEMORY,
+        .err = HF_CHILD_MEMORY,
+        .output_max = SAID_MAX,
+        .flags = HF_CHILD_TIED | HF_CHILD_SESSION | HF_CHILD_PIDFD};
+    if (hf_child_spawn(&spec, &question.child) < 0)
         (void)snprintf(agent->said, sizeof(agent->said), "cannot start %.130s", path);
-    if (input >= 0)
-        (void)close(input);
+    explicit_bzero(input, length);
     return question;
 }
 
@@ -171,15 +102,14 @@ static enum hf_agent_answer hear(struct hf_agent *agent, struct question *questi
                                  uint64_t until_ms, char *all)
 {
     enum hf_agent_answer answer = HF_AGENT_FAILED;
-    if (question->pid > 0) {
+    if (question->child.pid > 0) {
         answer = wait_for(question, until_ms);
-        keep_last_line(agent, question->output);
-        off_t length = lseek(question->output, 0, SEEK_CUR);
-        if (all && (length < 0 || pread(question->output, all, (size_t)length, 0) < 0))
+        keep_last_line(agent, question->child.fd);
+        off_t length = lseek(question->child.fd, 0, SEEK_CUR);
+        if (all && (length < 0 || pread(question->child.fd, all, (size_t)length, 0) < 0))
             answer = HF_AGENT_FAILED;
+        (void)close(question->child.fd);
     }
-    if (question->output >= 0)
-        (void)close(question->output);
     return answer;
 }
 
@@ -194,8 +124,7 @@ static enum hf_agent_answer ask(struct hf_agent *agent, const char *action, uint
  * start it, or broke down in it, has told nothing. */
 static bool has_told(const struct question *question, const char *all)
 {
-    return question->pid > 0 && WIFEXITED(question->status) &&
-           WEXITSTATUS(question->status) < 126 &&
+    return question->status >= 0 && question->status < 126 &&
            (!strstr(all, "<resource-agent") || strstr(all, "</resource-agent>"));
 }
 
@@ -205,7 +134,7 @@ bool hf_agent_meet(struct hf_agent *agent, uint64_t until_ms, struct hf_agent_tr
     struct hf_agent bare = {.program = agent->program};
     char *all = calloc(1, SAID_MAX + 1);
     struct question metadata = put(&bare, "metadata");
-    struct question status = {.pid = -1, .output = -1};
+    struct question status = {.status = -1};
     if (ret_status)
         status = put(agent, "status");
     (void)hear(&bare, &metadata, until_ms, all);

@@ -4,12 +4,8 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
-#include <linux/close_range.h>
-#include <linux/sched.h>
-#include <poll.h>
 #include <pwd.h>
 #include <sched.h>
-#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +14,6 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -31,27 +26,12 @@
 #define ENVIRONMENT_MAX 16
 #define FIRST_MS 1000u
 
-/* What the engine's process reports through the pipe: first that it lives, then perhaps a failure.
- */
-enum step { STEP_ALIVE, STEP_CGROUP, STEP_STREAMS, STEP_VIEW, STEP_USER, STEP_EXEC };
-
-struct message {
-    int32_t step;
-    int32_t value; /* an errno */
-};
-
-/* All that the grandchild needs, made before the fork; and what the child leaves here. */
 struct launch {
     const struct hf_process_spec *spec;
-    char *environment[ENVIRONMENT_MAX + 1];
+    const char *environment[ENVIRONMENT_MAX + 1];
     char lines[3][320];
     int procs_fd;
-    int cgroup_fd; /* the cgroup's folder, -1 = cannot be had */
-    int log_fd;
-    int null_fd;
-    int report_fd;
-    pid_t pid; /* of the grandchild, or -1 */
-    int error; /* and why */
+    bool in_cgroup; /* the process starts there */
 };
 
 void hf_process_sleep(uint64_t until_ms)
@@ -122,18 +102,12 @@ static void build_environment(struct launch *launch)
     (void)snprintf(launch->lines[2], sizeof(launch->lines[2]), "PATH=%s", HF_PROCESS_PATH);
     for (size_t i = 0; i < 3; i++)
         launch->environment[n++] = launch->lines[i];
-    launch->environment[n++] = (char *)(uintptr_t) "LANG=C.UTF-8";
+    launch->environment[n++] = "LANG=C.UTF-8";
     for (const char *const *more = launch->spec->more; more && *more; more++) {
         HF_ASSERT(n < ENVIRONMENT_MAX);
-        launch->environment[n++] = (char *)(uintptr_t)*more;
+        launch->environment[n++] = *more;
     }
     launch->environment[n] = NULL;
-}
-
-static int report(int fd, enum step step, int value)
-{
-    struct message message = {.step = (int32_t)step, .value = value};
-    return write(fd, &message, sizeof(message)) == (ssize_t)sizeof(message) ? 0 : -1;
 }
 
 void hf_process_be_ordinary(int oom_score_adj)
@@ -162,200 +136,71 @@ static int take_user(const struct hf_process_user *user)
     return setresuid(user->uid, user->uid, user->uid);
 }
 
-static int take_streams(const struct launch *launch)
+static const char *prepare_engine(void *user)
 {
-    if (dup2(launch->null_fd, STDIN_FILENO) < 0 || dup2(launch->log_fd, STDOUT_FILENO) < 0 ||
-        dup2(launch->log_fd, STDERR_FILENO) < 0)
-        return -1;
-    return close_range(3, ~0u, CLOSE_RANGE_CLOEXEC);
-}
-
-/* The grandchild: becomes the engine, or says at which step it could not. */
-_Noreturn static void become_engine(const struct launch *launch, bool in_cgroup)
-{
-    enum step step = STEP_EXEC;
-    (void)report(launch->report_fd, STEP_ALIVE, 0);
-    hf_child_signals();
+    const struct launch *launch = user;
     hf_process_be_ordinary(launch->spec->oom_score_adj);
     (void)umask(0077);
-    if (!in_cgroup && hf_cgroup_enter(launch->procs_fd) < 0)
-        step = STEP_CGROUP;
-    else if (take_streams(launch) < 0 || chdir("/") < 0)
-        step = STEP_STREAMS;
-    else if (launch->spec->view && hf_view_enter(launch->spec->view) < 0)
-        step = STEP_VIEW;
-    else if (take_user(launch->spec->user) < 0)
-        step = STEP_USER;
-    else
-        (void)execve(launch->spec->argv[0], launch->spec->argv, launch->environment);
-    (void)report(launch->report_fd, step, errno);
-    _exit(127);
+    if (!launch->in_cgroup && hf_cgroup_enter(launch->procs_fd) < 0)
+        return "cannot join its cgroup";
+    if (launch->spec->view && hf_view_enter(launch->spec->view) < 0)
+        return "cannot mount its private directory";
+    return take_user(launch->spec->user) < 0 ? "cannot switch to the configured user" : NULL;
 }
 
-/*
- * Forks are made with _Fork: fork(3) runs what libraries registered with pthread_atfork, and
- * libuv's handler closes the descriptor numbers of the daemon's signal pipe, which mean other files
- * in a worker.
- */
-
-/* A fork that is born in the cgroup: to move a process there later costs the kernel some 10 ms. */
-static pid_t fork_into(int cgroup_fd)
+/* Some kernels cannot start a process in a cgroup, and 6.10 and later kill it if the cgroup was
+ * killed before. The process then starts in our cgroup and moves. */
+static int launch_engine(struct launch *launch, int log, struct hf_child *ret)
 {
-    struct clone_args args = {.flags = CLONE_INTO_CGROUP,
-                              .exit_signal = SIGCHLD,
-                              .cgroup = (uint64_t)(unsigned)cgroup_fd};
-    return cgroup_fd < 0 ? -1 : (pid_t)syscall(SYS_clone3, &args, sizeof(args));
-}
-
-/*
- * A grandchild in a session of its own, whose parent has ended: the engine has none here. The child
- * between is a vfork: it uses this process's memory, which stands still meanwhile, so only one copy
- * of it is made, and the pid needs no pipe. It touches nothing but launch.
- */
-static int fork_orphan(struct launch *launch, bool in_cgroup)
-{
-    launch->pid = -1;
-    launch->error = 0;
-    pid_t child = vfork();
-    if (child == 0) {
-        (void)setsid();
-        pid_t pid = in_cgroup ? fork_into(launch->cgroup_fd) : _Fork();
-        if (pid == 0)
-            become_engine(launch, in_cgroup);
-        launch->error = pid < 0 ? errno : 0;
-        launch->pid = pid;
-        _exit(0);
+    struct hf_child_spec spec = {.argv = (const char *const *)launch->spec->argv,
+                                 .environment = launch->environment,
+                                 .prepare = prepare_engine,
+                                 .user = launch,
+                                 .directory = "/",
+                                 .in = HF_CHILD_NULL,
+                                 .out = log,
+                                 .err = log,
+                                 .flags = HF_CHILD_DETACH | HF_CHILD_CONFIRM | HF_CHILD_PIDFD};
+    spec.cgroup = hf_cgroup_open(launch->spec->instance, "", O_PATH | O_DIRECTORY);
+    if (spec.cgroup > 0) {
+        launch->in_cgroup = true;
+        int r = hf_child_spawn(&spec, ret);
+        (void)close(spec.cgroup);
+        if (r == 0 || ret->failure[0])
+            return r;
     }
-    if (child < 0)
-        return -errno;
-    while (waitpid(child, NULL, 0) < 0 && errno == EINTR)
-        continue;
-    return launch->pid > 0 ? 0 : launch->error ? -launch->error : -ECHILD;
-}
-
-static bool read_message(int fd, struct message *ret)
-{
-    ssize_t n;
-    do
-        n = read(fd, ret, sizeof(*ret));
-    while (n < 0 && errno == EINTR);
-    return n == (ssize_t)sizeof(*ret);
-}
-
-static int explain(const struct hf_process_spec *spec, const struct message *message,
-                   struct hf_error *error)
-{
-    static const char *const what[] = {[STEP_ALIVE] = "was not started",
-                                       [STEP_CGROUP] = "cannot join its cgroup",
-                                       [STEP_STREAMS] = "cannot redirect output to its log file",
-                                       [STEP_VIEW] = "cannot mount its private directory",
-                                       [STEP_USER] = "cannot switch to the configured user",
-                                       [STEP_EXEC] = "cannot be executed"};
-    HF_ASSERT(message->step >= STEP_ALIVE && message->step <= STEP_EXEC);
-    hf_error_set(error, "%s %s: %s", spec->argv[0], what[message->step], strerror(message->value));
-    return message->value > 0 ? -message->value : -EIO;
-}
-
-/* Reads what the grandchild tells until it has closed the pipe, by exec or exit. -ECHILD: it did
- * not even begin. */
-static int collect(const struct launch *launch, int fd, int *ret_pidfd, struct hf_error *error)
-{
-    struct message message;
-    if (!read_message(fd, &message))
-        return -ECHILD;
-    int pidfd = hf_process_pidfd(launch->pid);
-    if (read_message(fd, &message)) {
-        if (pidfd >= 0)
-            (void)close(pidfd);
-        return explain(launch->spec, &message, error);
-    }
-    if (pidfd < 0)
-        hf_error_set(error, "%s exited immediately: %s", launch->spec->argv[0], strerror(-pidfd));
-    else
-        *ret_pidfd = pidfd;
-    return pidfd < 0 ? pidfd : 0;
-}
-
-static int fork_and_collect(struct launch *launch, bool in_cgroup, int *ret_pidfd,
-                            struct hf_error *error)
-{
-    int ends[2];
-    if (pipe2(ends, O_CLOEXEC) < 0)
-        return -errno;
-    launch->report_fd = ends[1];
-    int r = fork_orphan(launch, in_cgroup);
-    (void)close(ends[1]);
-    if (r < 0)
-        hf_error_set(error, "cannot fork %s: %s", launch->spec->argv[0], strerror(-r));
-    else
-        r = collect(launch, ends[0], ret_pidfd, error);
-    (void)close(ends[0]);
-    return r;
-}
-
-/* There are kernels (6.10 and later) that kill what is born into a cgroup that was killed before,
- * and some that cannot do it: then it is born here, and goes there. */
-static int launch_engine(struct launch *launch, int *ret_pidfd, struct hf_error *error)
-{
-    int r = fork_and_collect(launch, true, ret_pidfd, error);
-    bool born = launch->pid > 0 && r != -ECHILD;
-    return born ? r : fork_and_collect(launch, false, ret_pidfd, error);
-}
-
-static int open_folder_of(int fd)
-{
-    char link[64];
-    char path[PATH_MAX];
-    (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", fd);
-    ssize_t n = readlink(link, path, sizeof(path) - 1);
-    if (n <= 0)
-        return -1;
-    path[n] = '\0';
-    *strrchr(path, '/') = '\0';
-    return open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
-}
-
-static int open_all(struct launch *launch, struct hf_error *error)
-{
-    const struct hf_process_spec *spec = launch->spec;
-    int r = hf_cgroup_open_procs(spec->instance, &launch->procs_fd);
-    if (r < 0) {
-        hf_error_set(error, "cannot open the cgroup of %s: %s", spec->instance, strerror(-r));
-        return r;
-    }
-    launch->cgroup_fd = open_folder_of(launch->procs_fd);
-    launch->log_fd = hf_process_open_log(spec->log, launch->spec->user);
-    if (launch->log_fd < 0) {
-        hf_error_set(error, "cannot open log file %s: %s", spec->log, strerror(-launch->log_fd));
-        return launch->log_fd;
-    }
-    launch->null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
-    return launch->null_fd < 0 ? -errno : 0;
-}
-
-static void close_all(struct launch *launch)
-{
-    const int fds[] = {launch->procs_fd, launch->cgroup_fd, launch->log_fd, launch->null_fd};
-    for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++) {
-        if (fds[i] >= 0)
-            (void)close(fds[i]);
-    }
+    launch->in_cgroup = false;
+    spec.cgroup = 0;
+    return hf_child_spawn(&spec, ret);
 }
 
 int hf_process_start(const struct hf_process_spec *spec, pid_t *ret_pid, int *ret_pidfd,
                      struct hf_error *error)
 {
     HF_ASSERT(spec->argv[0] && spec->argv[0][0] == '/');
-    struct launch launch = {
-        .spec = spec, .procs_fd = -1, .cgroup_fd = -1, .log_fd = -1, .null_fd = -1, .pid = -1};
-    hf_error_set(error, "cannot start %s", spec->argv[0]);
+    struct launch launch = {.spec = spec};
+    struct hf_child child;
     build_environment(&launch);
-    int r = open_all(&launch, error);
-    if (r == 0)
-        r = launch_engine(&launch, ret_pidfd, error);
-    if (r == 0)
-        *ret_pid = launch.pid;
-    close_all(&launch);
+    int r = hf_cgroup_open_procs(spec->instance, &launch.procs_fd);
+    if (r < 0) {
+        hf_error_set(error, "cannot open the cgroup of %s: %s", spec->instance, strerror(-r));
+        return r;
+    }
+    int log = hf_process_open_log(spec->log, spec->user);
+    r = log < 0 ? log : launch_engine(&launch, log, &child);
+    (void)close(launch.procs_fd);
+    if (log < 0) {
+        hf_error_set(error, "cannot open log file %s: %s", spec->log, strerror(-r));
+        return r;
+    }
+    (void)close(log);
+    if (r < 0) {
+        hf_error_set(error, "%s %s: %s", spec->argv[0],
+                     child.failure[0] ? child.failure : "cannot be started", strerror(-r));
+        return r;
+    }
+    *ret_pid = child.pid;
+    *ret_pidfd = child.pidfd;
     return r;
 }
 
@@ -372,16 +217,7 @@ int hf_process_signal(int pidfd, int signal)
 
 int hf_process_wait(int pidfd, uint64_t until_ms)
 {
-    struct pollfd wait = {.fd = pidfd, .events = POLLIN};
-    for (;;) {
-        int n = poll(&wait, 1, hf_left_ms(until_ms));
-        if (n > 0)
-            return 0;
-        if (n == 0)
-            return -ETIMEDOUT;
-        if (errno != EINTR)
-            return -errno;
-    }
+    return hf_child_poll(pidfd, until_ms);
 }
 
 static int parent_death_signal(void)

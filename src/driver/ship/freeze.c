@@ -60,28 +60,32 @@ static int guard_it(const char *instance, uint32_t deadline_ms)
     return write(freeze, "0", 1) == 1 ? r : -errno;
 }
 
+struct guard {
+    const char *instance;
+    uint32_t deadline_ms;
+};
+
+static int run_guard(void *user, int fd)
+{
+    const struct guard *guard = user;
+    sigset_t all;
+    (void)fd;
+    (void)sigfillset(&all);
+    (void)sigprocmask(SIG_BLOCK, &all, NULL);
+    (void)close_range(STDIN_FILENO, STDERR_FILENO, 0);
+    tell(guard_it(guard->instance, guard->deadline_ms));
+    return 0;
+}
+
+/* In its own session, the guard survives when the job is killed. */
 int hf_freeze_guard(const char *instance, uint32_t deadline_ms)
 {
-    int ends[2];
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
-        return -errno;
-    pid_t pid = fork();
-    if (pid == 0) {
-        sigset_t all;
-        (void)sigfillset(&all);
-        (void)sigprocmask(SIG_BLOCK, &all, NULL);
-        (void)setsid(); /* whoever kills the job leaves it */
-        if (hf_child_keep(ends[1]) == 0) {
-            (void)close_range(STDIN_FILENO, STDERR_FILENO, 0);
-            tell(guard_it(instance, deadline_ms));
-        }
-        _exit(0);
-    }
-    int r = pid < 0 ? -errno : ends[0];
-    (void)close(ends[1]);
-    if (pid < 0)
-        (void)close(ends[0]);
-    return r;
+    struct guard guard = {instance, deadline_ms};
+    const struct hf_child_spec spec = {
+        .run = run_guard, .user = &guard, .fd = HF_CHILD_PACKETS, .flags = HF_CHILD_SESSION};
+    struct hf_child child;
+    int r = hf_child_spawn(&spec, &child);
+    return r < 0 ? r : child.fd;
 }
 
 /* A guard that has ended has left its answer. */

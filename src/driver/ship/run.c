@@ -5,14 +5,10 @@
  * server that was asked to stay outlives its starter.
  */
 #include <fcntl.h>
-#include <linux/close_range.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/child.h"
@@ -21,36 +17,23 @@
 #define LAST_BYTES 600
 #define LAST_LINES 4
 
-_Noreturn static void become(const struct hf_ship_program *program, char **argv, pid_t starter)
-{
-    int null = open("/dev/null", O_RDONLY | O_CLOEXEC);
-    hf_child_signals();
-    if (program->stays)
-        (void)setsid();
-    else if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != starter)
-        _exit(127);
-    if (dup2(program->in ? program->in : null, STDIN_FILENO) >= 0 &&
-        dup2(program->out ? program->out : program->errors, STDOUT_FILENO) >= 0 &&
-        dup2(program->errors, STDERR_FILENO) >= 0 &&
-        chdir(program->folder ? program->folder : "/") == 0 &&
-        close_range(3, ~0u, CLOSE_RANGE_CLOEXEC) == 0)
-        (void)execvp(argv[0], argv);
-    (void)dprintf(program->errors, "cannot run %s: %s%s\n", argv[0], strerror(errno),
-                  errno == ENOENT ? ": install it on this node" : "");
-    _exit(127);
-}
-
 pid_t hf_ship_start(struct hf_ship *ship, const struct hf_ship_program *program)
 {
     size_t count = json_array_size(program->argv);
-    char **argv = calloc(count + 1, sizeof(*argv));
+    const char **argv = calloc(count + 1, sizeof(*argv));
     for (size_t a = 0; argv && a < count; a++)
-        argv[a] = (char *)(uintptr_t)json_string_value(json_array_get(program->argv, a));
-    pid_t starter = getpid(), pid = argv && count && program->errors > 0 ? fork() : -1;
-    if (pid == 0)
-        become(program, argv, starter);
-    if (pid < 0)
-        pid = hf_ship_fail(ship, "cannot start a backup or restore command: %s", strerror(errno));
+        argv[a] = json_string_value(json_array_get(program->argv, a));
+    const struct hf_child_spec spec = {.argv = argv,
+                                       .directory = program->folder ? program->folder : "/",
+                                       .in = program->in ? program->in : HF_CHILD_NULL,
+                                       .out = program->out ? program->out : program->errors,
+                                       .err = program->errors,
+                                       .flags = program->stays ? HF_CHILD_SESSION : HF_CHILD_TIED};
+    struct hf_child child = {0};
+    int r = argv && count && program->errors > 0 ? hf_child_spawn(&spec, &child) : -errno;
+    pid_t pid = child.pid;
+    if (!pid)
+        pid = hf_ship_fail(ship, "cannot start a backup or restore command: %s", strerror(-r));
     free(argv);
     json_decref(program->argv);
     return pid;
@@ -58,11 +41,8 @@ pid_t hf_ship_start(struct hf_ship *ship, const struct hf_ship_program *program)
 
 int hf_ship_wait(pid_t pid)
 {
-    int status = 0;
-    while (waitpid(pid, &status, 0) < 0)
-        if (errno != EINTR)
-            return 127;
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+    int status = hf_child_wait(&(struct hf_child){.pid = pid}, HF_CHILD_FOREVER);
+    return status < 0 ? HF_CHILD_NOT_RUN : status;
 }
 
 void hf_ship_last_words(int fd, char *ret, size_t size)
@@ -154,7 +134,7 @@ int hf_ship_start_server(struct hf_ship *ship, json_t *argv, bool stays)
 
 bool hf_ship_server_ended(struct hf_ship *ship)
 {
-    if (ship->server && waitpid(ship->server, NULL, WNOHANG) != 0)
+    if (hf_child_wait(&(struct hf_child){.pid = ship->server}, 0) != -ETIMEDOUT)
         ship->server = 0;
     return !ship->server;
 }

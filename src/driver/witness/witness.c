@@ -1,16 +1,14 @@
 #include "driver/witness/witness.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/child.h"
 #include "base/clock.h"
-#include "driver/worker_child.h"
 
 #define CHECK_MS 500u
 
@@ -18,8 +16,7 @@ struct hf_witness {
     uv_loop_t *loop;
     struct hf_witness_options options;
     uv_poll_t *pipe; /* NULL: no process that is listened to */
-    int fd;
-    pid_t pid; /* 0: none that was not waited for */
+    struct hf_child child;
     uv_timer_t *check;
     uint64_t heard_ms;  /* of the loop */
     uint64_t looked_ms; /* of CLOCK_BOOTTIME, as the process has it: its last look began */
@@ -39,19 +36,18 @@ static void end_process(struct hf_witness *witness)
 {
     if (witness->pipe) {
         uv_close((uv_handle_t *)witness->pipe, free_handle);
-        (void)close(witness->fd);
+        (void)close(witness->child.fd);
     }
     witness->pipe = NULL;
     witness->writing = false;
     witness->reading = 0;
-    if (witness->pid)
-        (void)kill(witness->pid, SIGKILL);
+    hf_child_kill(&witness->child);
 }
 
 static void give(struct hf_witness *witness, const struct hf_witness_order *order)
 {
     if (witness->pipe)
-        (void)send(witness->fd, order, sizeof(*order), MSG_DONTWAIT | MSG_NOSIGNAL);
+        (void)send(witness->child.fd, order, sizeof(*order), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 static void take(struct hf_witness *witness, struct hf_witness_report *report)
@@ -76,7 +72,7 @@ static void readable(uv_poll_t *pipe, int status, int events)
     (void)events;
     while (witness->pipe == pipe) {
         struct hf_witness_report report;
-        ssize_t got = recv(witness->fd, &report, sizeof(report), MSG_DONTWAIT);
+        ssize_t got = recv(witness->child.fd, &report, sizeof(report), MSG_DONTWAIT);
         if (got < 0 && (errno == EAGAIN || errno == EINTR))
             return;
         if (got == (ssize_t)sizeof(report))
@@ -97,30 +93,29 @@ static int listen_to(struct hf_witness *witness, int fd)
     }
     pipe->data = witness;
     witness->pipe = pipe;
-    witness->fd = fd;
     return uv_poll_start(pipe, UV_READABLE | UV_DISCONNECT, readable);
+}
+
+static int run(void *user, int fd)
+{
+    struct hf_witness *witness = user;
+    (void)fd;
+    hf_witness_main(&witness->options, witness->shared);
 }
 
 static int start_process(struct hf_witness *witness)
 {
-    int pair[2];
-    HF_ASSERT(witness->pid == 0); /* two would write the same sign of life */
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
-        return -errno;
-    pid_t daemon = getpid();
-    pid_t pid = fork();
-    if (pid == 0) {
-        hf_worker_become(pair[1], daemon, "witness");
-        hf_witness_main(&witness->options, witness->shared);
-    }
-    int rc = pid < 0 ? -errno : 0;
-    (void)close(pair[1]);
-    if (rc == 0) {
-        witness->pid = pid;
-        rc = listen_to(witness, pair[0]);
-    }
-    if (rc < 0 && !witness->pipe)
-        (void)close(pair[0]);
+    const struct hf_child_spec spec = {.run = run,
+                                       .user = witness,
+                                       .name = "hf:witness",
+                                       .fd = HF_CHILD_PACKETS,
+                                       .flags = HF_CHILD_TIED};
+    HF_ASSERT(witness->child.pid == 0); /* two would write the same sign of life */
+    int rc = hf_child_spawn(&spec, &witness->child);
+    if (rc == 0)
+        rc = listen_to(witness, witness->child.fd);
+    if (!witness->pipe)
+        hf_child_collect(&witness->child, NULL);
     if (rc == 0 && witness->ring.members)
         give(witness, &witness->ring);
     return rc;
@@ -143,11 +138,8 @@ static void check(uv_timer_t *timer)
     /* One that hangs is left alone for a while: the next would hang as well. */
     if (witness->pipe && quiet_ms >= HF_WITNESS_HELD_MS)
         end_process(witness);
-    if (witness->pipe)
+    if (witness->pipe || hf_child_wait(&witness->child, 0) == -ETIMEDOUT)
         return;
-    if (witness->pid && waitpid(witness->pid, NULL, WNOHANG) == 0)
-        return;
-    witness->pid = 0;
     witness->heard_ms = uv_now(witness->loop);
     (void)start_process(witness);
 }
@@ -185,8 +177,7 @@ void hf_witness_free(struct hf_witness *witness)
     if (!witness)
         return;
     end_process(witness);
-    if (witness->pid)
-        (void)waitpid(witness->pid, NULL, WNOHANG);
+    (void)hf_child_wait(&witness->child, 0);
     uv_close((uv_handle_t *)witness->check, free_handle);
     (void)munmap(witness->shared, 2 * HF_WITNESS_STATE_MAX);
     free(witness);

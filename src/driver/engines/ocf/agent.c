@@ -156,7 +156,7 @@ static void prepare(const struct hf_ocf_agent *agent, const char *action, uint32
 }
 
 int hf_ocf_begin(struct hf_ocf_agent *agent, const char *action, uint32_t interval_ms,
-                 uint64_t until_ms, struct hf_command_child *ret)
+                 uint64_t until_ms, struct hf_child *ret)
 {
     struct call call;
     static const struct hf_process_user root = {.name = "root"};
@@ -175,13 +175,9 @@ int hf_ocf_begin(struct hf_ocf_agent *agent, const char *action, uint32_t interv
 
 int hf_ocf_call(struct hf_ocf_agent *agent, const char *action, uint64_t until_ms)
 {
-    struct hf_command_child child;
+    struct hf_child child;
     int r = hf_ocf_begin(agent, action, 0, until_ms, &child);
-    if (r < 0)
-        return r;
-    r = hf_command_wait(&child, until_ms);
-    hf_command_kill(&child);
-    return r;
+    return r < 0 ? r : hf_child_finish(&child, until_ms, NULL);
 }
 
 const char *hf_ocf_code_text(int code)

@@ -68,7 +68,7 @@ int hf_ocf_agent_init(struct hf_ocf_agent *agent, const struct hf_driver_request
 
 /* The caller lets it run until until_ms at least. interval_ms: of a recurring monitor, else 0. */
 int hf_ocf_begin(struct hf_ocf_agent *agent, const char *action, uint32_t interval_ms,
-                 uint64_t until_ms, struct hf_command_child *ret);
+                 uint64_t until_ms, struct hf_child *ret);
 int hf_ocf_call(struct hf_ocf_agent *agent, const char *action, uint64_t until_ms);
 
 /* What the standard calls an exit code; for a negative errno what that says. */

@@ -105,7 +105,7 @@ static int call_start(struct hf_ocf_agent *agent, uint64_t until_ms, hf_driver_r
                       void *user)
 {
     const struct hf_driver_reply goes_on = {.status = HF_DRV_OK, .more = true};
-    struct hf_command_child child;
+    struct hf_child child;
     uint32_t advised_ms;
     (void)hf_ocf_advised_ms(agent, "start", hf_monotonic_ms() + (uint64_t)hf_left_ms(until_ms) / 4,
                             &advised_ms);
@@ -114,10 +114,10 @@ static int call_start(struct hf_ocf_agent *agent, uint64_t until_ms, hf_driver_r
     int code = hf_ocf_begin(agent, "start", 0, last_ms, &child);
     if (code < 0)
         return code;
-    code = hf_command_wait(&child, until_ms);
+    code = hf_child_wait(&child, until_ms);
     if (code == -ETIMEDOUT && last_ms > until_ms && send(user, &goes_on) == 0)
-        code = hf_command_wait(&child, last_ms);
-    hf_command_kill(&child);
+        code = hf_child_wait(&child, last_ms);
+    (void)hf_child_stop(&child);
     return code;
 }
 
@@ -197,12 +197,12 @@ struct probe {
     const char *instance;
     uint32_t interval_ms;
     struct hf_ocf_agent agent;
-    bool advised;                  /* its metadata was read */
-    uint32_t advised_ms;           /* for a monitor; 0 = it does not say */
-    struct hf_command_child child; /* a monitor that has not answered yet, */
-    uint64_t until_ms;             /* how long it may take, */
-    bool found_processes;          /* and whether the instance had some when it began */
-    bool has_server;               /* it had, when it last ran: they are what serves */
+    bool advised;          /* its metadata was read */
+    uint32_t advised_ms;   /* for a monitor; 0 = it does not say */
+    struct hf_child child; /* a monitor that has not answered yet, */
+    uint64_t until_ms;     /* how long it may take, */
+    bool found_processes;  /* and whether the instance had some when it began */
+    bool has_server;       /* it had, when it last ran: they are what serves */
 };
 
 static bool has_processes(const char *instance)
@@ -230,7 +230,7 @@ static enum hf_driver_status judge(struct probe *probe, int code)
     }
     if (code == -ETIMEDOUT && hf_monotonic_ms() < probe->until_ms)
         return HF_DRV_SLOW;
-    hf_command_kill(&probe->child);
+    (void)hf_child_stop(&probe->child);
     if (code != HF_OCF_NOT_RUNNING && (!probe->has_server || has_processes(probe->instance)))
         return HF_DRV_NO_ANSWER;
     probe->has_server = false;
@@ -241,7 +241,7 @@ static void ask(struct probe *probe, uint64_t turn_ms, struct hf_driver_reply *r
 {
     int code = probe->child.pid == 0 ? begin_monitor(probe) : 0;
     if (code == 0)
-        code = hf_command_wait(&probe->child, turn_ms);
+        code = hf_child_wait(&probe->child, turn_ms);
     *reply = (struct hf_driver_reply){.more = true, .status = judge(probe, code)};
     if (reply->status != HF_DRV_OK)
         fail(reply, reply->status, &probe->agent, "monitor", code);
@@ -282,7 +282,7 @@ static void probe(const struct hf_driver_request *request, hf_driver_reply_fn se
         if (probe.child.pid == 0)
             rest(&probe, turn_ms);
     }
-    hf_command_kill(&probe.child);
+    (void)hf_child_stop(&probe.child);
 }
 
 /* Without its disk nothing of it runs, and agents that miss their files there say anything. */

@@ -251,7 +251,7 @@ static bool listen_to(int fd, struct output *out)
 }
 
 static int begin(const struct hf_driver_request *request, const struct hf_server_command *command,
-                 struct hf_command how, struct hf_command_child *ret)
+                 struct hf_command how, struct hf_child *ret)
 {
     const char *argv[HF_SERVER_ARGS_MAX + 8];
     struct hf_process_user user;
@@ -278,7 +278,7 @@ int hf_copy_data_run(const struct hf_driver_request *request,
                      hf_driver_reply_fn send, void *user, struct hf_error *error)
 {
     struct output out = {.progress = progress, .news_ms = hf_monotonic_ms(), .far = "starting"};
-    struct hf_command_child child = {0};
+    struct hf_child child = {0};
     uint64_t told_ms = 0, patience_ms = 10ull * request->deadline_ms;
     int ends[2] = {-1, -1};
     int r = pipe2(ends, O_CLOEXEC) < 0
@@ -294,8 +294,8 @@ int hf_copy_data_run(const struct hf_driver_request *request,
     }
     (void)close(ends[0]);
     if (r == 0)
-        r = hf_command_wait(&child, hf_monotonic_ms() + request->deadline_ms);
-    hf_command_kill(&child);
+        r = hf_child_wait(&child, hf_monotonic_ms() + request->deadline_ms);
+    (void)hf_child_stop(&child);
     if (r != 0)
         hf_error_set(error, "cannot build the replica: %s",
                      out.said[0] ? out.said : strerror(r < 0 ? -r : EIO));
@@ -332,7 +332,7 @@ int hf_copy_data_pipe(const struct hf_driver_request *request,
                       struct hf_error *error)
 {
     struct output out = {.news_ms = hf_monotonic_ms()};
-    struct hf_command_child children[2] = {{0}};
+    struct hf_child children[2] = {{0}};
     int said[2] = {-1, -1}, data[2] = {-1, -1};
     int r = pipe2(said, O_CLOEXEC) < 0 || pipe2(data, O_CLOEXEC) < 0 ? -errno : 0;
     if (r == 0 && writer)
@@ -350,8 +350,8 @@ int hf_copy_data_pipe(const struct hf_driver_request *request,
     (void)close(said[0]);
     for (unsigned c = 0; c < 2; c++) {
         if (r == 0 && children[c].pid)
-            r = hf_command_wait(&children[c], hf_monotonic_ms() + request->deadline_ms);
-        hf_command_kill(&children[c]);
+            r = hf_child_wait(&children[c], hf_monotonic_ms() + request->deadline_ms);
+        (void)hf_child_stop(&children[c]);
     }
     if (r != 0)
         hf_error_set(error, "cannot build the replica: %s",

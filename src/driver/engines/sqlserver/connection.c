@@ -3,13 +3,9 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -26,10 +22,8 @@ void hf_sqlserver_close(struct hf_sqlserver *connection)
 {
     if (connection->state == HF_SQLSERVER_CLOSED)
         return;
-    (void)kill(connection->talker, SIGKILL);
-    (void)close(connection->fd);
-    while (waitpid(connection->talker, NULL, 0) < 0 && errno == EINTR)
-        continue;
+    (void)hf_child_stop(&connection->talker);
+    (void)close(connection->talker.fd);
     connection->state = HF_SQLSERVER_CLOSED;
 }
 
@@ -44,48 +38,39 @@ static enum hf_answer fail(struct hf_sqlserver *connection, enum hf_sqlserver_fa
     return HF_ANSWER_ERROR;
 }
 
-/* With _Fork, for the reason in process/process.c. Returns 0 or a negative errno. */
+struct target {
+    const struct hf_driver_request *request;
+    const char *database;
+};
+
+static int run_talker(void *user, int fd)
+{
+    const struct target *target = user;
+    (void)fd;
+    hf_sqlserver_talk(target->request, target->database);
+}
+
 static int begin(struct hf_sqlserver *connection, const struct hf_driver_request *request)
 {
-    int ends[2];
-    pid_t parent = getpid();
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
-        return -errno;
-    pid_t pid = _Fork();
-    if (pid == 0) {
-        hf_child_signals();
-        (void)signal(SIGPIPE, SIG_IGN);
-        (void)prctl(PR_SET_NAME, "hf:tds");
-        if (prctl(PR_SET_PDEATHSIG, SIGKILL) < 0 || getppid() != parent ||
-            hf_child_keep(ends[1]) < 0)
-            _exit(1);
-        hf_sqlserver_talk(request, connection->database);
-    }
-    int r = pid < 0 ? -errno : 0;
-    (void)close(ends[1]);
-    if (r < 0) {
-        (void)close(ends[0]);
-        return r;
-    }
-    connection->talker = pid;
-    connection->fd = ends[0];
-    connection->state = HF_SQLSERVER_OPENING;
-    return 0;
+    const struct hf_child_spec spec = {.run = run_talker,
+                                       .user = &(struct target){request, connection->database},
+                                       .name = "hf:tds",
+                                       .fd = HF_CHILD_PACKETS,
+                                       .flags = HF_CHILD_TIED | HF_CHILD_NO_SIGPIPE};
+    int r = hf_child_spawn(&spec, &connection->talker);
+    if (r == 0)
+        connection->state = HF_SQLSERVER_OPENING;
+    return r;
 }
 
 /* The next thing that the talker tells. */
 static enum hf_answer hear(struct hf_sqlserver *connection, uint64_t until_ms,
                            struct hf_sqlserver_row *ret)
 {
-    struct pollfd wait = {.fd = connection->fd, .events = POLLIN};
     struct hf_talk talk;
-    int n;
-    do
-        n = poll(&wait, 1, hf_left_ms(until_ms));
-    while (n < 0 && errno == EINTR);
-    if (n == 0)
+    if (hf_child_poll(connection->talker.fd, until_ms) == -ETIMEDOUT)
         return HF_ANSWER_NOT_YET;
-    if (recv(connection->fd, &talk, sizeof(talk), MSG_DONTWAIT) != (ssize_t)sizeof(talk))
+    if (recv(connection->talker.fd, &talk, sizeof(talk), MSG_DONTWAIT) != (ssize_t)sizeof(talk))
         return fail(connection, HF_SQLSERVER_UNREACHED, "the SQL Server client process exited", 0);
     if (talk.news == HF_TALK_ROW && connection->state == HF_SQLSERVER_ASKING) {
         *ret = talk.row;
@@ -153,7 +138,7 @@ enum hf_answer hf_sqlserver_next(struct hf_sqlserver *connection, const char *st
             return fail(connection, HF_SQLSERVER_OURS, "the SQL statement is empty or too long", 0);
         connection->rows = 0;
         connection->value[0] = '\0';
-        if (send(connection->fd, statement, length, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
+        if (send(connection->talker.fd, statement, length, MSG_NOSIGNAL | MSG_DONTWAIT) < 0)
             return fail(connection, HF_SQLSERVER_UNREACHED, "the connection was lost", errno);
         connection->state = HF_SQLSERVER_ASKING;
     }

@@ -13,6 +13,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
+#include "base/child.h"
 #include "base/strbuf.h"
 #include "driver/driver.h"
 #include "driver/engines/server/answer.h"
@@ -44,8 +45,7 @@ struct hf_sqlserver_row {
 
 struct hf_sqlserver {
     enum hf_sqlserver_state state;
-    pid_t talker;
-    int fd;
+    struct hf_child talker;
     const char *database; /* the caller's, set before it is opened; NULL or "" = master */
     enum hf_sqlserver_fault fault;
     unsigned error;

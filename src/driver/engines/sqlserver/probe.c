@@ -338,7 +338,7 @@ static int awaited(const struct hf_sqlserver *connection)
 {
     bool busy =
         connection->state == HF_SQLSERVER_OPENING || connection->state == HF_SQLSERVER_ASKING;
-    return busy ? connection->fd : -1;
+    return busy ? connection->talker.fd : -1;
 }
 
 static void await(const struct probe *probe)

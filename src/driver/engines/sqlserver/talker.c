@@ -9,7 +9,6 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <sybdb.h>
@@ -105,15 +104,18 @@ static void load(void)
         give_up(HF_SQLSERVER_NO_LIBRARY, dlerror());
 }
 
+static int try_library(void *user, int fd)
+{
+    (void)user, (void)fd;
+    return dlopen(LIBRARY, RTLD_LAZY | RTLD_LOCAL) ? 0 : 1;
+}
+
+/* A failed fork says nothing about the library. */
 bool hf_sqlserver_can_talk(void)
 {
-    int status = 0;
-    pid_t pid = _Fork();
-    if (pid == 0)
-        _exit(dlopen(LIBRARY, RTLD_LAZY | RTLD_LOCAL) ? 0 : 1);
-    while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-        continue;
-    return status == 0;
+    struct hf_child child;
+    return hf_child_spawn(&(struct hf_child_spec){.run = try_library}, &child) < 0 ||
+           hf_child_wait(&child, HF_CHILD_FOREVER) == 0;
 }
 
 /* The library reads no further file once it has found its server in one. It checks no certificate
