@@ -85,6 +85,7 @@ unit_tests = {
   'test_config_copies': [cli],
   'test_copies': [alerts, control, gather],
   'test_promote_caveats': [control],
+  'test_child': [base, uv],
   'test_clock': [base],
   'test_cut': [base],
   'test_encoding': [base],

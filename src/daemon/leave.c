@@ -10,8 +10,6 @@
  * A node that was away when it was removed never hears of it: alone, it has no quorum.
  */
 #include <stdio.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "base/child.h"
 #include "daemon/daemon.h"
@@ -54,15 +52,8 @@ void hf_leave_follow(struct hf_daemon *daemon)
 
 static void systemctl(char *verb, char *service, char *other)
 {
-    char *const argv[] = {"systemctl", verb, service, other, NULL};
-    int status = 0;
-    pid_t pid = fork();
-    if (pid == 0) {
-        hf_child_signals();
-        (void)execvp(argv[0], argv);
-        _exit(127);
-    }
-    if (pid < 0 || waitpid(pid, &status, 0) != pid || status != 0)
+    const struct hf_child_spec spec = {.argv = HF_ARGV("systemctl", verb, service, other)};
+    if (hf_child_run(&spec, HF_CHILD_FOREVER, NULL) != 0)
         hf_log("`systemctl %s %s` failed; run it manually", verb, service);
 }
 

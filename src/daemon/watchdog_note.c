@@ -4,7 +4,6 @@
 #include <poll.h>
 #include <stdbool.h>
 #include <stdio.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -20,9 +19,10 @@ static void note(const char *path, const char *boot, const char *why)
     (void)hf_durable_file_write(path, text, (size_t)length, 0600);
 }
 
-static void watch(const char *path, const char *boot)
+static int watch(void *user, int fd)
 {
-    struct pollfd daemon = {.fd = HF_CHILD_FD, .events = POLLIN};
+    const char *const *texts = user, *path = texts[0], *boot = texts[1];
+    struct pollfd daemon = {.fd = fd, .events = POLLIN};
     uint32_t silence_ms = 0;
     for (uint64_t feeds = 0;; feeds++) {
         bool late = poll(&daemon, 1, silence_ms ? (int)silence_ms : -1) == 0;
@@ -35,26 +35,17 @@ static void watch(const char *path, const char *boot)
     }
     if (silence_ms)
         note(path, boot, "holdfastd did not restart");
+    return 0;
 }
 
 int hf_watchdog_note_start(const char *path, const char *boot)
 {
-    int pair[2];
-    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) < 0)
-        return -errno;
-    pid_t pid = fork();
-    if (pid == 0) {
-        hf_child_signals();
-        (void)prctl(PR_SET_NAME, "hf:watchdog");
-        if (hf_child_keep(pair[1]) == 0)
-            watch(path, boot);
-        _exit(0);
-    }
-    int r = pid < 0 ? -errno : pair[0];
-    (void)close(pair[1]);
-    if (pid < 0)
-        (void)close(pair[0]);
-    return r;
+    const char *texts[] = {path, boot};
+    const struct hf_child_spec spec = {
+        .run = watch, .user = texts, .name = "hf:watchdog", .fd = HF_CHILD_PACKETS};
+    struct hf_child child;
+    int r = hf_child_spawn(&spec, &child);
+    return r < 0 ? r : child.fd;
 }
 
 void hf_watchdog_note_fed(int fd, uint32_t silence_ms)

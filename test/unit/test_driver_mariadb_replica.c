@@ -373,12 +373,12 @@ static void obstacles_are_listed_together(void **state)
 
 static int receive_backup(void)
 {
-    struct hf_command_child receiver;
+    struct hf_child receiver;
     int input = hf_mariadb_backup_receive(&replica, &receiver);
     assert_true(input >= 0);
     assert_int_equal(read(input, &(char){0}, 1), 0);
     (void)close(input);
-    return hf_command_wait(&receiver, hf_monotonic_ms() + DEADLINE_MS);
+    return hf_child_wait(&receiver, hf_monotonic_ms() + DEADLINE_MS);
 }
 
 static void a_wrong_key_or_failed_backup_is_detected(void **state)

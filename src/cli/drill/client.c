@@ -5,14 +5,12 @@
 #include <inttypes.h>
 #include <libpq-fe.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "base/clock.h"
 
 enum {
@@ -33,8 +31,7 @@ struct note {
 };
 
 struct hf_drill_client {
-    pid_t pid;
-    int from; /* notes of the process */
+    struct hf_child child; /* sends notes */
     char *conninfo;
     char table[TABLE_MAX];
     struct note seen;
@@ -134,11 +131,12 @@ static void write_rows(PGconn *conn, const char *table, int to, struct note *not
     }
 }
 
-_Noreturn static void write_for_ever(const char *conninfo, const char *table, int to)
+_Noreturn static int write_for_ever(void *user, int to)
 {
+    const struct hf_drill_client *client = user;
+    const char *conninfo = client->conninfo, *table = client->table;
     struct note note = {.last_ms = (int64_t)hf_wall_ms()};
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    (void)signal(SIGPIPE, SIG_IGN);
+    (void)fcntl(to, F_SETFL, O_NONBLOCK);
     for (bool made = false;;) {
         PGconn *conn = connect_within(conninfo, CONNECT_MS);
         bool good = conn && PQstatus(conn) == CONNECTION_OK;
@@ -155,30 +153,21 @@ _Noreturn static void write_for_ever(const char *conninfo, const char *table, in
 
 int hf_drill_client_start(const char *conninfo, struct hf_drill_client **ret)
 {
-    int ends[2];
     struct hf_drill_client *client = calloc(1, sizeof(*client));
-    char *copy = client ? strdup(conninfo) : NULL;
-    if (!copy || pipe2(ends, O_CLOEXEC | O_NONBLOCK) < 0) {
-        int error = copy ? errno : ENOMEM;
-        free(copy);
-        free(client);
-        return -error;
-    }
-    client->conninfo = copy;
+    if (!client)
+        return -ENOMEM;
+    const struct hf_child_spec spec = {.run = write_for_ever,
+                                       .user = client,
+                                       .fd = HF_CHILD_PIPE,
+                                       .flags =
+                                           HF_CHILD_INHERIT | HF_CHILD_TIED | HF_CHILD_NO_SIGPIPE};
+    client->conninfo = strdup(conninfo);
     (void)snprintf(client->table, sizeof(client->table), "holdfast_drill_%d", (int)getpid());
-    client->pid = fork();
-    if (client->pid == 0) {
-        (void)close(ends[0]);
-        write_for_ever(conninfo, client->table, ends[1]);
-    }
-    int error = errno;
-    (void)close(ends[1]);
-    client->from = ends[0];
-    if (client->pid < 0) {
-        (void)close(ends[0]);
-        free(copy);
+    int r = client->conninfo ? hf_child_spawn(&spec, &client->child) : -ENOMEM;
+    if (r < 0) {
+        free(client->conninfo);
         free(client);
-        return -error;
+        return r;
     }
     *ret = client;
     return 0;
@@ -188,8 +177,8 @@ int hf_drill_client_start(const char *conninfo, struct hf_drill_client **ret)
 static bool take(struct hf_drill_client *client, int wait_ms)
 {
     struct note note;
-    struct pollfd fd = {.fd = client->from, .events = POLLIN};
-    if (poll(&fd, 1, wait_ms) <= 0 || read(client->from, &note, sizeof(note)) != sizeof(note))
+    struct pollfd fd = {.fd = client->child.fd, .events = POLLIN};
+    if (poll(&fd, 1, wait_ms) <= 0 || read(client->child.fd, &note, sizeof(note)) != sizeof(note))
         return false;
     if (note.gap_ms < client->seen.gap_ms) {
         note.gap_ms = client->seen.gap_ms;
@@ -269,11 +258,9 @@ struct hf_drill_count hf_drill_client_end(struct hf_drill_client *client)
     struct hf_drill_count count = {0};
     if (!client)
         return count;
-    (void)kill(client->pid, SIGKILL);
-    while (waitpid(client->pid, NULL, 0) < 0 && errno == EINTR) {
-    }
+    (void)hf_child_stop(&client->child);
     take_all(client);
-    (void)close(client->from);
+    (void)close(client->child.fd);
     count.acknowledged = client->seen.rows;
     count.present = client->seen.rows ? look_for_rows(client) : 0;
     free(client->conninfo);

@@ -9,14 +9,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/bytes.h"
+#include "base/child.h"
 #include "base/clock.h"
 #include "base/mark.h"
 #include "cli/exits.h"
@@ -45,8 +44,7 @@ struct job {
     const struct hf_disk_spec *disk; /* NULL = the witness */
     uint16_t instance;
     uint8_t *found;
-    pid_t pid;
-    int end; /* a pipe that the process holds open */
+    enum hf_force_disk (*work)(const struct job *job);
 };
 
 typedef enum hf_force_disk (*work_fn)(const struct job *job);
@@ -104,24 +102,11 @@ static bool read_block(int fd, uint64_t at, uint8_t ret[BLOCK])
 static uint64_t last_number(char *const argv[])
 {
     char text[1024];
-    size_t length = 0;
-    int ends[2], status = 0;
-    pid_t pid = pipe2(ends, O_CLOEXEC) < 0 ? -1 : fork();
-    if (pid < 0)
+    const struct hf_child_spec spec = {
+        .argv = (const char *const *)argv, .out = HF_CHILD_PIPE, .err = HF_CHILD_NULL};
+    int status = hf_child_read(&spec, HF_CHILD_FOREVER, text, sizeof(text));
+    if (status < 0 || status == HF_CHILD_NOT_RUN)
         return NO_TOOL;
-    if (pid == 0) {
-        (void)dup2(ends[1], STDOUT_FILENO);
-        (void)dup2(open("/dev/null", O_WRONLY), STDERR_FILENO);
-        (void)execvp(argv[0], argv);
-        _exit(127);
-    }
-    (void)close(ends[1]);
-    for (ssize_t got; (got = read(ends[0], text + length, sizeof(text) - 1 - length)) > 0;)
-        length += (size_t)got;
-    (void)close(ends[0]);
-    if (waitpid(pid, &status, 0) == pid && WIFEXITED(status) && WEXITSTATUS(status) == 127)
-        return NO_TOOL;
-    text[length] = '\0';
     const char *last = strstr(text, "daddr is ");
     return strtoull(last ? last + strlen("daddr is ") : text, NULL, 10);
 }
@@ -226,48 +211,34 @@ static enum hf_force_disk take(const struct job *job)
 
 /* ---- All disks ---- */
 
-static void start(struct job *job, work_fn work)
+static int run_job(void *user, int fd)
 {
-    int ends[2];
-    job->pid = -1;
-    if (pipe2(ends, O_CLOEXEC) < 0)
-        return;
-    job->pid = fork();
-    if (job->pid == 0) {
-        (void)close(STDOUT_FILENO); /* who reads that is not to wait for one that hangs */
-        (void)open("/dev/null", O_WRONLY);
-        _exit((int)work(job));
-    }
-    (void)close(ends[1]);
-    job->end = ends[0];
-    if (job->pid < 0)
-        (void)close(ends[0]);
-}
-
-static void finish(const struct job *job, uint64_t until_ms, enum hf_force_disk late)
-{
-    struct pollfd end = {.fd = job->end, .events = POLLIN};
-    int status = 0;
-    *job->found = HF_FORCE_DISK_FAILED;
-    if (job->pid < 0)
-        return;
-    if (poll(&end, 1, hf_left_ms(until_ms)) != 1) {
-        (void)kill(job->pid, SIGKILL);
-        *job->found = (uint8_t)late;
-    } else if (waitpid(job->pid, &status, 0) == job->pid && WIFEXITED(status)) {
-        *job->found = (uint8_t)WEXITSTATUS(status);
-    }
-    (void)close(job->end);
+    const struct job *job = user;
+    (void)fd;
+    return (int)job->work(job);
 }
 
 static void run_all(struct job *jobs, unsigned count, work_fn work)
 {
     uint64_t until_ms = hf_monotonic_ms() + LATE_MS;
+    struct hf_child children[AT_ONCE];
     (void)fflush(NULL);
-    for (unsigned k = 0; k < count; k++)
-        start(&jobs[k], work);
-    for (unsigned k = 0; k < count; k++)
-        finish(&jobs[k], until_ms, work == look ? HF_FORCE_DISK_GONE : HF_FORCE_DISK_FAILED);
+    for (unsigned k = 0; k < count; k++) {
+        /* A child that hangs must not keep our standard output open. */
+        const struct hf_child_spec spec = {
+            .run = run_job, .user = &jobs[k], .out = HF_CHILD_NULL, .flags = HF_CHILD_INHERIT};
+        jobs[k].work = work;
+        (void)hf_child_spawn(&spec, &children[k]);
+    }
+    for (unsigned k = 0; k < count; k++) {
+        int status = hf_child_wait(&children[k], until_ms);
+        hf_child_kill(&children[k]);
+        if (status == -ETIMEDOUT && work == look)
+            status = HF_FORCE_DISK_GONE;
+        else if (status < 0 || status == HF_CHILD_NOT_RUN)
+            status = HF_FORCE_DISK_FAILED;
+        *jobs[k].found = (uint8_t)status;
+    }
 }
 
 static void each_disk(struct hf_force *force, work_fn work)
@@ -283,7 +254,7 @@ static void each_disk(struct hf_force *force, work_fn work)
             if (work == take &&
                 (!hf_force_takes(state, i) || force->disks[i][d] == HF_FORCE_DISK_GONE))
                 continue;
-            jobs[count++] = (struct job){force, &spec->disks[d], i, &force->disks[i][d], -1, -1};
+            jobs[count++] = (struct job){force, &spec->disks[d], i, &force->disks[i][d], NULL};
             if (count < AT_ONCE)
                 continue;
             run_all(jobs, count, work);

@@ -7,12 +7,21 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "base/clock.h"
 #include "cli/ship/jobs.h"
 
 #define RESULT "holdfast.drill"
 #define AGAIN_MS UINT64_C(3600000)
 #define WAIT_MS 10000u
+
+static int remove_as_owner(void *path, int fd)
+{
+    struct stat found;
+    (void)fd;
+    return lstat(path, &found) < 0 || setgid(found.st_gid) < 0 || setuid(found.st_uid) < 0 ||
+           hf_ship_remove(path) < 0;
+}
 
 /* Each instance's folder is emptied by its owner, who may have put links into it. */
 static void clear(const char *into)
@@ -21,13 +30,8 @@ static void clear(const char *into)
     for (size_t n = 0; n < json_array_size(names); n++) {
         struct hf_ship_path path =
             hf_ship_path("%s/%s", into, json_string_value(json_array_get(names, n)));
-        struct stat found;
-        pid_t pid = lstat(path.text, &found) == 0 ? fork() : -1;
-        if (pid == 0)
-            _exit(setgid(found.st_gid) < 0 || setuid(found.st_uid) < 0 ||
-                  hf_ship_remove(path.text) < 0);
-        if (pid > 0)
-            (void)hf_ship_wait(pid);
+        const struct hf_child_spec spec = {.run = remove_as_owner, .user = path.text};
+        (void)hf_child_run(&spec, HF_CHILD_FOREVER, NULL);
         (void)rmdir(path.text);
     }
     (void)rmdir(into);

@@ -13,12 +13,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <sys/mount.h>
-#include <sys/prctl.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "base/clock.h"
 #include "base/theirs.h"
 #include "cli/ship/jobs.h"
@@ -332,20 +331,19 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
     return 0;
 }
 
-_Noreturn static void work(const json_t *task, const json_t *mark, int report)
+static int work(void *user, int report)
 {
+    const json_t *const *inputs = user, *task = inputs[0], *mark = inputs[1];
     struct hf_ship ship;
     json_t *result = json_object();
     uint64_t began_ms = hf_monotonic_ms();
-    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    (void)signal(SIGPIPE, SIG_IGN);
     hf_ship_init(&ship, json_object_get(task, "order"));
     ship.into = hf_ship_text(task, "into");
     if (restore_one(&ship, task, mark, result) < 0)
         hf_ship_set_text(result, "fault", ship.error.text);
     hf_ship_set_number(result, "took_ms", hf_monotonic_ms() - began_ms);
     char *text = json_dumps(result, JSON_COMPACT);
-    _exit(text && dprintf(report, "%s", text) > 0 ? 0 : 1);
+    return text && dprintf(report, "%s", text) > 0 ? 0 : 1;
 }
 
 /* ---- All of them ---- */
@@ -387,11 +385,15 @@ int hf_job_restore(struct hf_ship *ship, json_t *ret)
     for (size_t t = 0; t < json_array_size(tasks); t++) {
         json_t *task = json_array_get(tasks, t);
         (void)json_object_set(task, "time_ms", json_object_get(mark, "time_ms"));
-        int report = memfd_create("report", MFD_CLOEXEC);
-        pid_t pid = report < 0 ? -1 : fork();
-        if (pid == 0)
-            work(task, mark, report);
-        (void)json_object_update_new(task, json_pack("{s:i, s:i}", "pid", pid, "report", report));
+        const struct hf_child_spec spec = {.run = work,
+                                           .user = (const json_t *[]){task, mark},
+                                           .fd = HF_CHILD_MEMORY,
+                                           .flags = HF_CHILD_INHERIT | HF_CHILD_TIED |
+                                                    HF_CHILD_NO_SIGPIPE};
+        struct hf_child child;
+        (void)hf_child_spawn(&spec, &child);
+        (void)json_object_update_new(task,
+                                     json_pack("{s:i, s:i}", "pid", child.pid, "report", child.fd));
     }
     for (size_t t = 0; t < json_array_size(tasks); t++) {
         json_t *result = collect(json_array_get(tasks, t));

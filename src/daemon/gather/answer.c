@@ -7,6 +7,8 @@
  * A trial of disks is answered in the same way, by itself: it has to begin with those of the other
  * nodes, whoever reads facts meanwhile.
  */
+#include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -78,10 +80,20 @@ void hf_gather_was_sent(struct hf_gather *gather, const struct hf_gather_message
         rest(answer);
 }
 
-static void was_read(void *user, const struct hf_strbuf *out, const char *why)
+#define OUT_MAX (HF_GATHER_PART_BYTES * HF_GATHER_PARTS_MAX)
+
+static void was_read(void *user, int status, const struct hf_strbuf *out)
 {
     struct hf_gather_answer *answer = user;
-    if (why)
+    char why[80] = "out of memory";
+    answer->program = NULL;
+    if (status == -ETIMEDOUT)
+        return; /* already reported */
+    if (status == -EFBIG)
+        (void)snprintf(why, sizeof(why), "the validation data exceeds %u bytes", OUT_MAX);
+    else if (status != -ENOMEM)
+        (void)snprintf(why, sizeof(why), "the validation process exited with status %d", status);
+    if (status)
         send_reason(answer, why);
     else if (out->length == 0)
         send_reason(answer, "the node returned no validation data");
@@ -89,18 +101,28 @@ static void was_read(void *user, const struct hf_strbuf *out, const char *why)
         send_all(answer, out->data, out->length, true);
 }
 
-static void program_gone(void *user)
+static void timed_out(void *answer)
 {
-    struct hf_gather_answer *answer = user;
-    answer->program = NULL;
+    send_reason(answer, "validation timed out: a disk or program is hung");
 }
 
 /* Runs the program with that input, which is freed. */
 static void run(struct hf_gather_answer *answer, const char *const argv[], char *input,
                 uint32_t timeout_ms)
 {
-    int rc = hf_gather_program_start(answer->gather->loop, argv, input, timeout_ms, was_read,
-                                     program_gone, answer, &answer->program);
+    const struct hf_uv_child_options options = {
+        .spec = {.argv = argv,
+                 .environment = HF_CHILD_C_ENVIRONMENT,
+                 .user = answer,
+                 .input = input,
+                 .out = HF_CHILD_PIPE,
+                 .err = HF_CHILD_NULL,
+                 .output_max = OUT_MAX,
+                 .flags = HF_CHILD_SESSION | HF_CHILD_CONFIRM},
+        .timeout_ms = timeout_ms,
+        .late = timed_out,
+        .done = was_read};
+    int rc = hf_uv_child_start(answer->gather->loop, &options, &answer->program);
     free(input);
     if (rc < 0)
         send_reason(answer,
@@ -224,8 +246,8 @@ void hf_gather_answer_init(struct hf_gather *gather)
 void hf_gather_answer_end(struct hf_gather *gather)
 {
     forget_next(&gather->facts);
-    hf_gather_program_cancel(gather->facts.program);
-    hf_gather_program_cancel(gather->trial.program);
+    hf_uv_child_abandon(gather->facts.program);
+    hf_uv_child_abandon(gather->trial.program);
     hf_strbuf_release(&gather->facts.text);
     hf_strbuf_release(&gather->trial.text);
 }

@@ -2,11 +2,13 @@
 #ifndef HF_DAEMON_GATHER_IMPL_H
 #define HF_DAEMON_GATHER_IMPL_H
 
+#include "base/child_uv.h"
 #include "base/strbuf.h"
 #include "core/limits.h"
 #include "daemon/gather/gather.h"
-#include "daemon/gather/program.h"
 #include "daemon/gather/wire.h"
+
+#define HF_GATHER_PROGRAM_MS 20000u
 
 /* What one node has said to a question so far. */
 struct hf_gather_heard {
@@ -43,8 +45,8 @@ struct hf_gather_answer {
     unsigned next_count;
     bool good; /* text: facts; else why there are none */
     struct hf_strbuf text;
-    uint16_t part;                     /* on its way, when state is SENDS */
-    struct hf_gather_program *program; /* also one that was killed and has not ended */
+    uint16_t part;               /* on its way, when state is SENDS */
+    struct hf_uv_child *program; /* also one that was killed and has not ended */
 };
 
 /* Numbers of trials have this bit, so that they are none of readings. */

@@ -159,15 +159,14 @@ enum hf_transfer_result {
 void hf_mariadb_backup_offer(const struct hf_driver_request *request);
 /* Starts a receiver, which exits with an hf_transfer_result. Returns a pipe with the backup, or a
  * negative errno. */
-int hf_mariadb_backup_receive(const struct hf_driver_request *request,
-                              struct hf_command_child *ret);
+int hf_mariadb_backup_receive(const struct hf_driver_request *request, struct hf_child *ret);
 
 /* copy_backup.c. The caller sets send, user and waiting, and zeroes the rest. */
 struct hf_mariadb_backup {
     hf_driver_reply_fn send;
     void *user;
     struct hf_driver_reply waiting; /* sent every second until data arrives */
-    struct hf_command_child receiver;
+    struct hf_child receiver;
     int input;
     char position[HF_GTID_TEXT]; /* of the unpacked backup */
 };

@@ -59,7 +59,7 @@ static bool is_possible(const struct hf_driver_request *request, MYSQL *source,
 
 void hf_mariadb_backup_close(struct hf_mariadb_backup *backup)
 {
-    hf_command_kill(&backup->receiver);
+    (void)hf_child_stop(&backup->receiver);
     if (backup->input > 0)
         (void)close(backup->input);
     backup->input = 0;
@@ -69,7 +69,7 @@ void hf_mariadb_backup_close(struct hf_mariadb_backup *backup)
 static bool end_transfer(const struct hf_driver_request *request, struct hf_mariadb_backup *backup,
                          struct hf_error *error)
 {
-    int result = hf_command_wait(&backup->receiver, hf_monotonic_ms() + EXIT_MS);
+    int result = hf_child_wait(&backup->receiver, hf_monotonic_ms() + EXIT_MS);
     hf_mariadb_backup_close(backup);
     if (result == HF_TRANSFER_UNREACHABLE)
         hf_error_set(error, "cannot connect to %s port %d", request->copy.source,

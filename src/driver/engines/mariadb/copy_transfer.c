@@ -10,10 +10,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -91,16 +89,6 @@ static gnutls_session_t handshake(int fd, unsigned side, void *credentials)
     set_timeout(fd, SO_SNDTIMEO, SEND_S);
     gnutls_record_set_timeout(session, RECEIVE_S * 1000);
     return session;
-}
-
-/* Prepares a forked process, which keeps fd as HF_CHILD_FD. Workers must use _Fork, because libuv's
- * fork handler closes descriptor numbers that they have reused. */
-static bool enter_child(int fd, const char *address)
-{
-    hf_child_signals();
-    hf_process_be_ordinary(0);
-    (void)prctl(PR_SET_NAME, "hf:backup");
-    return hf_child_keep(fd) == 0 && derive_key(address);
 }
 
 /* ---- Primary ---- */
@@ -181,30 +169,40 @@ static void serve(const struct hf_driver_request *request)
     const char *const argv[] = {"/usr/bin/env",  "--chdir",  directory,           "mariadb-backup",
                                 "--no-defaults", "--backup", "--stream=xbstream", "--socket",
                                 socket.text,     "--user",   ship.user,           NULL};
-    struct hf_command_child backup;
+    struct hf_child backup;
     int r = hf_command_begin(&(struct hf_command){.argv = argv, .output = log, .writes = ends[1]},
                              &backup);
     (void)close(ends[1]);
     if (r == 0 && send_output(session, ends[0], server) &&
-        hf_command_wait(&backup, hf_monotonic_ms() + SEND_S * 1000ull) == 0)
+        hf_child_wait(&backup, hf_monotonic_ms() + SEND_S * 1000ull) == 0)
         (void)gnutls_bye(session, GNUTLS_SHUT_WR);
+}
+
+static const char *sender_address(const struct hf_driver_request *request)
+{
+    return request->copy.listens[1][0] ? request->copy.listens[1] : request->address;
+}
+
+static int run_sender(void *request, int fd)
+{
+    (void)fd;
+    hf_process_be_ordinary(0);
+    if (derive_key(sender_address(request)))
+        serve(request);
+    return 0;
 }
 
 void hf_mariadb_backup_offer(const struct hf_driver_request *request)
 {
-    const char *address = request->copy.listens[1][0] ? request->copy.listens[1] : request->address;
-    int listener = open_socket(address, true);
-    if (listener < 0)
+    const struct hf_child_spec spec = {.run = run_sender,
+                                       .user = (void *)request,
+                                       .name = "hf:backup",
+                                       .fd = open_socket(sender_address(request), true),
+                                       .flags = HF_CHILD_DETACH};
+    if (spec.fd < 0)
         return; /* a sender is already running */
-    pid_t child = _Fork();
-    if (child == 0) {
-        if (_Fork() == 0 && enter_child(listener, address))
-            serve(request);
-        _exit(0);
-    }
-    (void)close(listener);
-    if (child > 0)
-        (void)hf_ship_wait(child);
+    (void)hf_child_spawn(&spec, &(struct hf_child){0});
+    (void)close(spec.fd);
 }
 
 /* ---- Replica ---- */
@@ -238,24 +236,23 @@ static enum hf_transfer_result receive(const char *address)
     }
 }
 
-int hf_mariadb_backup_receive(const struct hf_driver_request *request, struct hf_command_child *ret)
+static int run_receiver(void *user, int fd)
 {
+    const struct hf_driver_request *request = user;
     struct hf_ship ship = {.user = request->engine.user};
-    int ends[2];
-    if (pipe2(ends, O_CLOEXEC) < 0)
-        return -errno;
-    pid_t pid = _Fork();
-    if (pid == 0) {
-        bool ready = enter_child(ends[1], request->copy.source) && hf_ship_become(&ship) == 0 &&
-                     prctl(PR_SET_PDEATHSIG, SIGKILL) == 0;
-        _exit(ready ? (int)receive(request->copy.source) : HF_TRANSFER_DENIED);
-    }
-    int pidfd = pid < 0 ? -errno : hf_process_pidfd(pid);
-    *ret = (struct hf_command_child){pid, pidfd};
-    (void)close(ends[1]);
-    if (pidfd >= 0)
-        return ends[0];
-    (void)close(ends[0]);
-    hf_command_kill(ret);
-    return pidfd;
+    (void)fd;
+    hf_process_be_ordinary(0);
+    bool ready = derive_key(request->copy.source) && hf_ship_become(&ship) == 0;
+    return ready ? (int)receive(request->copy.source) : HF_TRANSFER_DENIED;
+}
+
+int hf_mariadb_backup_receive(const struct hf_driver_request *request, struct hf_child *ret)
+{
+    const struct hf_child_spec spec = {.run = run_receiver,
+                                       .user = (void *)request,
+                                       .name = "hf:backup",
+                                       .fd = HF_CHILD_PIPE,
+                                       .flags = HF_CHILD_TIED};
+    int r = hf_child_spawn(&spec, ret);
+    return r < 0 ? r : ret->fd;
 }

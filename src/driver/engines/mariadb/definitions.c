@@ -6,10 +6,8 @@
  * process that runs as the engine's user syncs these files as soon as the server closes them.
  */
 #include <fcntl.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/inotify.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
 #include "base/child.h"
@@ -59,14 +57,15 @@ static void watch_all(struct watcher *watcher)
         watch_database(watcher, json_string_value(json_array_get(names, n)));
 }
 
-static void run(const struct hf_driver_engine *engine)
+static int run(void *user, int fd)
 {
+    const struct hf_driver_engine *engine = user;
     struct watcher watcher = {engine, json_object()};
     struct inotify_event event;
     char events[4096];
     int top = add_watch(engine->data, IN_CREATE);
     watch_all(&watcher);
-    for (ssize_t length; (length = read(HF_CHILD_FD, events, sizeof(events))) > 0;) {
+    for (ssize_t length; (length = read(fd, events, sizeof(events))) > 0;) {
         for (size_t at = 0; at < (size_t)length; at += sizeof(event) + event.len) {
             const char *name = events + at + sizeof(event);
             memcpy(&event, events + at, sizeof(event));
@@ -81,19 +80,26 @@ static void run(const struct hf_driver_engine *engine)
                 watch_database(&watcher, name);
         }
     }
+    return 0;
+}
+
+static const char *switch_user(void *user)
+{
+    const struct hf_driver_engine *engine = user;
+    return hf_ship_become(&(struct hf_ship){.user = engine->user}) < 0 ? "cannot switch user"
+                                                                       : NULL;
 }
 
 pid_t hf_mariadb_sync_definitions(const struct hf_driver_engine *engine)
 {
-    struct hf_ship ship = {.user = engine->user};
-    pid_t parent = getpid();
-    pid_t child = _Fork(); /* libuv's fork handler would close descriptors of the worker */
-    if (child != 0)
-        return child;
-    hf_child_signals();
-    (void)prctl(PR_SET_NAME, "hf:sync");
-    if (hf_child_keep(inotify_init1(IN_CLOEXEC)) == 0 && hf_ship_become(&ship) == 0 &&
-        prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == parent)
-        run(engine);
-    _exit(0);
+    const struct hf_child_spec spec = {.run = run,
+                                       .prepare = switch_user,
+                                       .user = (void *)engine,
+                                       .name = "hf:sync",
+                                       .fd = inotify_init1(IN_CLOEXEC),
+                                       .flags = HF_CHILD_TIED};
+    struct hf_child child;
+    int r = hf_child_spawn(&spec, &child);
+    (void)close(spec.fd);
+    return r < 0 ? r : child.pid;
 }

@@ -6,12 +6,12 @@
 #include "driver/engines/mariadb/mariadb.h"
 
 #include <limits.h>
-#include <signal.h>
 #include <stdio.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <mysqld_error.h>
+
+#include "base/child.h"
 
 static const char log_question[] = "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS "
                                    "WHERE VARIABLE_NAME='INNODB_CHECKPOINT_AGE'";
@@ -145,8 +145,7 @@ void hf_mariadb_probe(const struct hf_driver_request *request, hf_driver_reply_f
     }
     pid_t syncer = hf_mariadb_sync_definitions(&request->engine);
     hf_server_probe(request, &kind, connections, send, user);
-    if (syncer > 0 && kill(syncer, SIGKILL) == 0)
-        (void)waitpid(syncer, NULL, 0);
+    (void)hf_child_stop(&(struct hf_child){.pid = syncer});
 }
 
 int hf_mariadb_try_checks(const struct hf_driver_request *request, uint64_t until_ms,
