@@ -45,7 +45,8 @@ static const struct hf_key network_keys[] = {
      .kind = HF_KIND_MAP,
      .shown = true,
      .keys = private_keys,
-     .doc = "network for a second Corosync link, so that no node is lost when one network fails"},
+     .doc = "network for the second Corosync link. A running cluster requires it; only a file "
+            "for holdfast plan can omit it"},
     {0},
 };
 

@@ -43,7 +43,7 @@ const struct hf_key hf_copies_keys[] = {
      .engines = HF_CAN_COPY,
      .example = "30s",
      .doc = "time to wait for the primary's failed storage to recover before a synchronized "
-            "replica is promoted"},
+            "replica is promoted. If unset, an I/O error ends the wait immediately"},
     {.name = "delay",
      .kind = HF_KIND_DURATION,
      COPIES(delay_ms),
