@@ -1,14 +1,20 @@
-/*
- * execute.c - carries out what the core asked for, in its order. Nothing here calls the core back:
- * answers come later, from the loop.
- */
+/* execute.c - runs a step of the core and performs its actions in order. No action calls the core
+ * back: answers come later, from the loop. */
+#include <errno.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "base/assert.h"
 #include "daemon/daemon.h"
+#include "daemon/events/events.h"
+#include "daemon/journal/journal.h"
+#include "daemon/modules/watchdog/watchdog.h"
+#include "daemon/steps/reply.h"
+#include "driver/worker.h"
 
-void hf_daemon_snapshot(struct hf_daemon *daemon)
+void hf_daemon_snapshot(void *user)
 {
+    struct hf_daemon *daemon = user;
     static uint8_t bytes[HF_MESSAGE_MAX];
     uint32_t cursor = 0;
     size_t length;
@@ -18,31 +24,19 @@ void hf_daemon_snapshot(struct hf_daemon *daemon)
     hf_journal_snapshot_end(daemon->journal, hf_core_mark(daemon->core));
 }
 
-/*
- * Nothing is wrong here but the version: the end is an orderly one, and nobody starts it again.
- * With nothing running here the computer need not be reset.
- */
-static void too_old(struct hf_daemon *daemon)
-{
-    if (!hf_daemon_holds_anything(daemon))
-        (void)hf_daemon_watchdog_close(daemon);
-    daemon->stopping = daemon->too_old = true;
-    uv_stop(&daemon->loop);
-}
-
 static void halt(struct hf_daemon *daemon, const struct hf_action *action)
 {
     uint16_t code = action->reason.code;
     char text[512];
     (void)hf_reason_text(&action->reason, &hf_core_state(daemon->core)->spec, text, sizeof(text));
     hf_log("stopping: %s", text);
-    if (code == HF_REASON_NODE_REMOVED) {
-        hf_leave_begin(daemon);
-        return;
-    }
-    if (code != HF_REASON_FORMAT_TOO_NEW && code != HF_REASON_CONFIG_UNREADABLE)
+    daemon->host.leaving = code == HF_REASON_NODE_REMOVED;
+    daemon->too_old = code == HF_REASON_FORMAT_TOO_NEW || code == HF_REASON_CONFIG_UNREADABLE;
+    if (!daemon->host.leaving && !daemon->too_old)
         abort();
-    too_old(daemon);
+    (void)hf_watchdog_release(&daemon->host);
+    if (daemon->too_old)
+        hf_host_stop(&daemon->host);
 }
 
 static const uint8_t *bytes_of(const struct hf_daemon *daemon, const struct hf_action *action)
@@ -58,43 +52,21 @@ static void multicast(struct hf_daemon *daemon, const struct hf_action *action)
         hf_log("cannot send a cluster message: %s", uv_strerror(rc));
 }
 
-static void start_step(struct hf_daemon *daemon, const struct hf_action *action)
-{
-    struct hf_driver_request request;
-    HF_ASSERT(action->id && action->step < HF_STEPS);
-    hf_daemon_request(daemon, action, &request);
-    if (action->step == HF_STEP_ENGINE_START)
-        hf_notes_needs(daemon->notes, action->instance, request.needs, sizeof(request.needs));
-    if (action->step == HF_STEP_ENGINE_STOP || action->step == HF_STEP_ENGINE_KILL) {
-        hf_engine_watch_stop(daemon, action->instance);
-        hf_targets_end(daemon->targets, action->instance);
-        hf_warmth_end(daemon->warmth, action->instance);
-    }
-    if (action->step == HF_STEP_PROMOTE && daemon->clients[action->instance]) {
-        hf_pool_cancel(daemon->pool, daemon->clients[action->instance]); /* of another address */
-        daemon->clients[action->instance] = 0;
-    }
-    if (!hf_pooling_step(daemon->pooling, action, &request))
-        hf_pool_submit(daemon->pool, &request);
-}
-
 static void execute(struct hf_daemon *daemon, const struct hf_action *action)
 {
+    HF_NOTIFY(&daemon->host, action, &daemon->host, action);
     switch ((enum hf_action_type)action->type) {
     case HF_ACTION_MULTICAST:
         multicast(daemon, action);
         return;
     case HF_ACTION_STEP:
-        start_step(daemon, action);
+        if (hf_action_stops_server(action))
+            hf_server_watch_stop(&daemon->host, action->instance);
+        hf_modules_start_step(&daemon->host, action);
         return;
     case HF_ACTION_CANCEL:
         hf_pool_cancel(daemon->pool, action->id);
-        hf_beats_cancelled(daemon, action->id);
-        hf_pooling_cancelled(daemon->pooling, action->id);
-        return;
-    case HF_ACTION_REPLY:
-        hf_pooling_decided(daemon->pooling, action->id, action->ok);
-        hf_daemon_reply(daemon, action);
+
         return;
     case HF_ACTION_PERSIST:
         hf_journal_append(daemon->journal, action->id, bytes_of(daemon, action), action->length,
@@ -104,10 +76,9 @@ static void execute(struct hf_daemon *daemon, const struct hf_action *action)
         hf_daemon_snapshot(daemon);
         return;
     case HF_ACTION_WITNESS_READ:
-        hf_daemon_witness_read(daemon, action);
-        return;
+
     case HF_ACTION_WITNESS_WRITE:
-        hf_daemon_witness_write(daemon, action);
+    case HF_ACTION_REPLY: /* modules perform these */
         return;
     case HF_ACTION_HALT:
         halt(daemon, action);
@@ -118,9 +89,75 @@ static void execute(struct hf_daemon *daemon, const struct hf_action *action)
     HF_ASSERT(!"a known action");
 }
 
-void hf_daemon_execute(struct hf_daemon *daemon)
+static void execute_all(struct hf_daemon *daemon)
 {
     HF_ASSERT(daemon->actions->count <= HF_ACTIONS_MAX);
-    for (uint32_t a = 0; a < daemon->actions->count && !daemon->stopping && !daemon->leaving; a++)
+    for (uint32_t a = 0;
+         a < daemon->actions->count && !daemon->host.stopping && !daemon->host.leaving; a++)
         execute(daemon, &daemon->actions->list[a]);
+}
+
+static void woken(uv_timer_t *timer)
+{
+    struct hf_daemon *daemon = timer->data;
+    struct hf_event event = {.type = HF_EVENT_TICK};
+    hf_host_submit(&daemon->host, &event);
+}
+
+static void set_wake(struct hf_daemon *daemon, uint64_t now_ms)
+{
+    uint64_t at = daemon->actions->wake_ms;
+    if (at == UINT64_MAX) {
+        (void)uv_timer_stop(&daemon->wake);
+        return;
+    }
+    uv_update_time(&daemon->loop);
+    (void)uv_timer_start(&daemon->wake, woken, at > now_ms ? at - now_ms : 0, 0);
+}
+
+/* As /etc/localtime said when the daemon started, summer time included. */
+static int32_t utc_offset_s(uint64_t wall_ms)
+{
+    time_t seconds = (time_t)(wall_ms / 1000);
+    struct tm local;
+    return localtime_r(&seconds, &local) ? (int32_t)local.tm_gmtoff : 0;
+}
+
+void hf_host_submit(struct hf_host *host, struct hf_event *event)
+{
+    struct hf_daemon *daemon = hf_daemon_of(host);
+    if (daemon->host.stopping)
+        return;
+    event->now_ms = hf_boottime_ms();
+    event->wall_ms = hf_host_wall_ms(&daemon->host);
+    event->utc_offset_s = utc_offset_s(event->wall_ms);
+    if (daemon->events)
+        hf_recorder_event(hf_events_recorder(daemon->events), daemon->core, event);
+    hf_core_step(daemon->core, event, daemon->actions);
+    if (daemon->events)
+        hf_recorder_result(hf_events_recorder(daemon->events), event, daemon->actions);
+    uint64_t now_ms = event->now_ms;
+    HF_NOTIFY(host, decided, host);
+    execute_all(daemon);
+    set_wake(daemon, now_ms);
+    hf_modules_stepped(host);
+}
+
+/* After the core knows of it: the end is told with the generation that the core has for it then. */
+static void watch_engine(struct hf_host *host, uint16_t instance,
+                         const struct hf_driver_reply *reply)
+{
+    if (reply->op == HF_OP_ENGINE_START && reply->pid > 0)
+        hf_server_watch_start(host, instance, reply->pid);
+    else if (reply->op == HF_OP_INSPECT && !reply->more && reply->inspect.engine_pid > 0)
+        hf_server_watch_start(host, instance, reply->inspect.engine_pid);
+}
+
+void hf_daemon_replied(void *user, const struct hf_driver_reply *reply)
+{
+    bool progress = reply->op == HF_OP_ENGINE_START && reply->status == HF_DRV_RECOVERS;
+    if (hf_modules_reply(user, reply) || progress)
+        return;
+    hf_step_replied(user, reply);
+    watch_engine(user, (uint16_t)reply->id, reply);
 }

@@ -6,6 +6,7 @@
  * would have the computer reset, again and again.
  */
 #include "daemon/daemon.h"
+#include "daemon/journal/journal.h"
 
 static bool look(void *user, bool snapshot, const uint8_t *bytes, size_t length)
 {

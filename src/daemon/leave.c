@@ -15,39 +15,21 @@
 #include "daemon/daemon.h"
 #include "daemon/forced/note.h"
 #include "daemon/journal/ballast.h"
+#include "daemon/modules/alerts/alerts.h"
+#include "daemon/modules/routes/routes.h"
 #include "group/corosync_conf.h"
 #include "group/durable_file.h"
 
 #define ALONE_TICKS 10u /* seconds in which the others should have dropped it */
 
-/* Or may hold: what was not looked at yet counts. */
-bool hf_daemon_holds_anything(struct hf_daemon *daemon)
-{
-    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
-        struct hf_local_view view;
-        hf_core_local_view(daemon->core, i, &view);
-        bool unknown = hf_core_state(daemon->core)->spec.instances[i].name[0] && !view.inspected;
-        if (view.engine_up || view.mounted || unknown)
-            return true;
-    }
-    return false;
-}
-
-void hf_leave_begin(struct hf_daemon *daemon)
-{
-    if (!hf_daemon_holds_anything(daemon))
-        (void)hf_daemon_watchdog_close(daemon);
-    daemon->leaving = 1;
-}
-
 void hf_leave_follow(struct hf_daemon *daemon)
 {
-    uint64_t self = 1ull << (daemon->node.id - 1);
-    if (!daemon->leaving || (daemon->members & ~self && daemon->leaving++ < ALONE_TICKS))
+    struct hf_host *host = &daemon->host;
+    uint64_t self = 1ull << (host->node.id - 1);
+    if (host->members & ~self && ++daemon->leaving_s < ALONE_TICKS)
         return;
-    hf_dead_ends_remove(daemon);
-    daemon->stopping = true;
-    uv_stop(&daemon->loop);
+    hf_routes_remove(host);
+    hf_host_stop(host);
 }
 
 static void systemctl(char *verb, char *service, char *other)

@@ -2,12 +2,12 @@
 #include <getopt.h>
 #include <malloc.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 
 #include "daemon/arguments.h"
 #include "daemon/daemon.h"
+#include "daemon/join/join.h"
 #include "driver/disk/paths_keep.h"
 
 #ifndef HF_VERSION

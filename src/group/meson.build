@@ -4,7 +4,6 @@ group_conf_sources = files(
   'durable_file.c',
 )
 group_sources = files(
-  'child.c',
   'corosync.c',
   'corosync_cpg.c',
   'corosync_hurry.c',

@@ -7,8 +7,8 @@
 #include "base/clock.h"
 #include "validate/facts_impl.h"
 
-/* For all programs together: who asked a daemon for the facts waits 20 s (daemon/gather/program.h),
- * and facts with gaps are better than none. */
+/* For all programs together: who asked a daemon for the facts waits 20 s
+ * (daemon/modules/facts/program.h), and facts with gaps are better than none. */
 #define PROGRAMS_MS 15000
 
 /* A section that could not be read is not there. */

@@ -8,7 +8,8 @@
 
 #include "validate/facts_impl.h"
 
-#define NAMES_BYTES_MAX 131072u /* of an answer that may have 2 MiB (daemon/gather/wire.h) */
+#define NAMES_BYTES_MAX 131072u /* of an answer that may have 2 MiB (daemon/modules/facts/wire.h)  \
+                                 */
 #define DEPTH_MAX 3u            /* /dev/disk/by-path/..., /dev/GROUP/VOLUME */
 
 struct devices {

@@ -1,15 +1,15 @@
 /*
- * What other nodes say of alerts (daemon/alerts): whatever it is, the voice goes on, and all that
- * it says, keeps and carries is JSON that it reads again.
+ * What other nodes say of alerts (daemon/modules/alerts): whatever it is, the voice goes on, and
+ * all that it says, keeps and carries is JSON that it reads again.
  *
  * Input: messages of node 1, a line each.
  */
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/alerts/letter.h"
-#include "daemon/alerts/parts.h"
-#include "daemon/alerts/voice.h"
+#include "daemon/modules/alerts/letter.h"
+#include "daemon/modules/alerts/parts.h"
+#include "daemon/modules/alerts/voice.h"
 #include "target.h"
 
 static json_t *said;

@@ -9,8 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/gather/gather.h"
-#include "daemon/gather/wire.h"
+#include "daemon/modules/facts/gather.h"
+#include "daemon/modules/facts/wire.h"
 #include "target.h"
 
 #define MEMBERS 7ull

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/gather/said.h"
+#include "daemon/modules/facts/said.h"
 #include "daemon/status/status.h"
 #include "target.h"
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "daemon/control/parse.h"
-#include "daemon/session/ticket.h"
+#include "daemon/modules/sessions/ticket.h"
 #include "target.h"
 #include "web/health.h"
 

@@ -6,13 +6,13 @@ executable('fuzz_seeds', 'seeds.c', 'check_state.c', 'wire.c', 'world.c', includ
   c_args: '-Wno-conversion', dependencies: control, build_by_default: false)
 
 fuzz_targets = {
-  'alerts': {'uses': [alerts]},
-  'clients': {'uses': [gather]},
+  'alerts': {'uses': [daemon_modules]},
+  'clients': {'uses': [daemon_modules]},
   'config': {'uses': [config]},
   'control': {'uses': [control]},
   'core': {'uses': [control], 'with': files('check_state.c', 'wire.c', 'world.c'),
     'mutator': files('mutate_core.c', 'mutate_wire.c')},
-  'gather': {'uses': [gather]},
+  'gather': {'uses': [daemon_modules]},
   'guard': {'uses': [guard]},
   'import': {'uses': [importer]},
   'join': {'uses': [join_common, group_conf], 'mutator': files('mutate_join.c')},
@@ -21,10 +21,10 @@ fuzz_targets = {
   'message': {'uses': [core], 'mutator': files('mutate_message.c', 'mutate_wire.c', 'wire.c')},
   'nvme': {'uses': [pr]},
   'place': {'uses': [cli]},
-  'said': {'uses': [control, gather]},
+  'said': {'uses': [control, daemon_modules]},
   'snapshot': {'uses': [control], 'with': files('check_state.c', 'wire.c'),
     'mutator': files('mutate_series.c', 'mutate_wire.c')},
-  'web': {'uses': [web, control, session]},
+  'web': {'uses': [web, control, daemon_modules]},
 }
 
 foreach name, target : fuzz_targets

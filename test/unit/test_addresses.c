@@ -15,7 +15,7 @@
 #include "daemon/addresses.h"
 #include "daemon/asked.h"
 #include "daemon/daemon.h"
-#include "daemon/gather/said.h"
+#include "daemon/modules/facts/said.h"
 #include "daemon/words/history.h"
 #include "driver/network/guard.h"
 #include "driver/network/news.h"

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "daemon/alerts/letter.h"
-#include "daemon/alerts/parts.h"
+#include "daemon/modules/alerts/letter.h"
+#include "daemon/modules/alerts/parts.h"
 #include "daemon/status/warning.h"
 #include "test_health_world.h"
 

@@ -1,9 +1,9 @@
-/* A world for voices (daemon/alerts/voice.h): nodes, a group with an agreed order, disks, and
- * receivers that note what they take. */
+/* A world for voices (daemon/modules/alerts/voice.h): nodes, a group with an agreed order, disks,
+ * and receivers that note what they take. */
 #ifndef TEST_ALERTS_NET_H
 #define TEST_ALERTS_NET_H
 
-#include "daemon/alerts/voice.h"
+#include "daemon/modules/alerts/voice.h"
 
 #define NET_NODES 5u
 #define NET_STEP_MS 250u

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "daemon/alerts/planted.h"
+#include "daemon/modules/alerts/planted.h"
 #include "test_alerts_net.h"
 
 #define EPISODES 5u

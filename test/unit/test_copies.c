@@ -7,10 +7,10 @@
 
 #include <cmocka.h>
 
-#include "daemon/alerts/signs.h"
 #include "daemon/control/copy_verbs.h"
 #include "daemon/figures.h"
-#include "daemon/gather/said.h"
+#include "daemon/modules/alerts/signs.h"
+#include "daemon/modules/facts/said.h"
 #include "daemon/status/copies.h"
 #include "daemon/words/json.h"
 #include "driver/driver.h"

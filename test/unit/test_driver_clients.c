@@ -23,7 +23,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "daemon/gather/clients_wire.h"
+#include "daemon/modules/clients/clients_wire.h"
 #include "driver/network/clients.h"
 
 static struct hf_clients clients, again;

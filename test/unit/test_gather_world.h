@@ -18,9 +18,9 @@
 #include <cmocka.h>
 #include <uv.h>
 
-#include "daemon/gather/gather.h"
-#include "daemon/gather/program.h"
-#include "daemon/gather/wire.h"
+#include "daemon/modules/facts/gather.h"
+#include "daemon/modules/facts/program.h"
+#include "daemon/modules/facts/wire.h"
 
 #define NODES 3u
 #define ALL 7ull

@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "base/engine.h"
-#include "daemon/gather/said.h"
 #include "daemon/kinds.h"
+#include "daemon/modules/facts/said.h"
 #include "group/group.h"
 
 static struct hf_spec from, to;

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "daemon/daemon.h"
-#include "daemon/gather/program.h"
+#include "daemon/modules/facts/program.h"
 
 static struct hf_state state;
 static struct hf_daemon node;

@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "daemon/gather/said.h"
-#include "daemon/session/ended.h"
+#include "daemon/modules/facts/said.h"
+#include "daemon/modules/sessions/ended.h"
 
 #define LONGEST_MS 1000000u
 

@@ -10,7 +10,7 @@
 #include "cli/json_get.h"
 #include "cli/validate/source.h"
 
-/* The daemons give each other 55 s (daemon/gather/gather.h). */
+/* The daemons give each other 55 s (daemon/modules/facts/gather.h). */
 #define WAIT_MS 70000
 
 struct listener {

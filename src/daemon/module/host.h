@@ -8,7 +8,7 @@
 
 #include <jansson.h>
 
-#include "base/strbuf.h"
+#include "base/child.h"
 #include "core/core.h"
 #include "daemon/control/control.h"
 #include "daemon/join/node_file.h"
@@ -19,7 +19,7 @@ struct hf_host {
     const struct hf_core *core;
     struct hf_control *control;
     struct hf_node_file node;
-    const char *state_dir, *socket_path, *watchdog_path;
+    const char *state_dir, *socket_path;
     uint64_t members;    /* nodes whose daemons are in the group */
     uint64_t ring_nodes; /* nodes in Corosync's ring, with or without a daemon */
     bool is_virtual;
@@ -78,9 +78,16 @@ struct hf_task_options {
 
 /* *slot is set until the process has gone. That is before done, unless the task timed out: a
  * process can be stuck in the kernel. A task with `line` is done only when it has gone. */
-void hf_host_run(struct hf_host *host, struct hf_task **slot, const struct hf_task_options *options);
+void hf_host_run(struct hf_host *host, struct hf_task **slot,
+                 const struct hf_task_options *options);
 void hf_task_write(struct hf_task *task, const char *line);
 void hf_task_cancel(struct hf_task **slot); /* kills it without a callback; *slot can be NULL */
+
+/* The output of a task as JSON, or NULL if it failed. */
+static inline json_t *hf_task_json(int status, const char *output)
+{
+    return status == 0 ? json_loads(output, 0, NULL) : NULL;
+}
 
 /* The path of one of Holdfast's programs. Valid until the next call. */
 const char *hf_host_program(const char *name);

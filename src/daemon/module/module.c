@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/assert.h"
+#include "daemon/words/reply.h"
 
 #define ID_SHIFT 56U
 

@@ -12,6 +12,7 @@
 #include "daemon/module/host.h"
 #include "daemon/module/message.h"
 #include "daemon/status/status.h"
+#include "group/group.h"
 
 struct hf_group_links;
 
@@ -22,9 +23,9 @@ struct hf_module {
     /* Size of the module's state, or 0. The state starts with a `struct hf_host *`, which is set
      * before open. The rest is zeroed. It outlives the closing of libuv handles in it. */
     size_t size;
-    int (*open)(struct hf_host *host);   /* a negative errno stops the daemon */
-    void (*close)(struct hf_host *host); /* the host cancels timers and tasks itself */
-    void (*tick)(struct hf_host *host);  /* once a second */
+    int (*open)(struct hf_host *host);       /* a negative errno stops the daemon */
+    void (*close)(struct hf_host *host);     /* the host cancels timers and tasks itself */
+    void (*tick)(struct hf_host *host);      /* once a second */
     void (*terminate)(struct hf_host *host); /* SIGTERM or SIGINT arrived */
 
     /* For each step of the core: decided, then each action, each new history record, and stepped.
@@ -90,12 +91,18 @@ void *hf_module_state(const struct hf_host *host, const struct hf_module *module
 uint64_t hf_module_id(const struct hf_host *host, const struct hf_module *module);
 
 /* Calls a hook of every module that has it: HF_NOTIFY(host, warn, host, warnings). */
-#define HF_NOTIFY(host, hook, ...)                                                 \
-    do {                                                                           \
-        for (const struct hf_module *const *each = (host)->modules; *each; each++) \
-            if ((*each)->hook)                                                     \
-                (*each)->hook(__VA_ARGS__);                                        \
+#define HF_NOTIFY(host, hook, ...)                                                                 \
+    do {                                                                                           \
+        for (const struct hf_module *const *each = (host)->modules; *each; each++)                 \
+            if ((*each)->hook)                                                                     \
+                (*each)->hook(__VA_ARGS__);                                                        \
     } while (0)
+
+static inline bool hf_action_stops_server(const struct hf_action *action)
+{
+    return action->type == HF_ACTION_STEP &&
+           (action->step == HF_STEP_ENGINE_STOP || action->step == HF_STEP_ENGINE_KILL);
+}
 
 /* Collects the input of `status` from the core and all modules. */
 void hf_modules_describe(struct hf_host *host, struct hf_status_input *ret);
@@ -106,9 +113,10 @@ void hf_modules_command(struct hf_host *host, const struct hf_module *after, uin
 
 /* For implementations of the host. The table ends with NULL. */
 int hf_modules_open(struct hf_host *host, const struct hf_module *const *table);
-void hf_modules_free(struct hf_host *host); /* after the close hooks */
+void hf_modules_free(struct hf_host *host);    /* after the close hooks */
 void hf_modules_stepped(struct hf_host *host); /* calls history and stepped */
 void hf_modules_start_step(struct hf_host *host, const struct hf_action *action);
-bool hf_modules_reply(struct hf_host *host, const struct hf_driver_reply *reply); /* false: for the core */
+bool hf_modules_reply(struct hf_host *host,
+                      const struct hf_driver_reply *reply); /* false: for the core */
 
 #endif

@@ -17,6 +17,6 @@ RESET_DAEMON_STALLED = "reset by its watchdog: holdfastd stalled"           # sr
 
 # Command output
 MEMBER_LOST = "nodes down: db1"                                     # src/replay/words.c
-REQUEST_NOT_ACCEPTED = "did not acknowledge the request"            # src/daemon/gather/ask.c
+REQUEST_NOT_ACCEPTED = "did not acknowledge the request"            # src/daemon/modules/facts/ask.c
 NO_PATH_QUEUEING = "does not queue I/O"                             # src/validate/rules_storage.c
 FAILOVER_NEEDS_UPGRADE = "is installed on every possible owner"     # src/cli/plan/admit_words.c

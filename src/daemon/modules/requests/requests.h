@@ -30,6 +30,10 @@ struct hf_command {
 struct hf_command *hf_command_new(struct hf_host *host, uint64_t connection);
 struct hf_command *hf_command_find(struct hf_host *host, uint64_t id);
 
+/* These look up a name. If it does not exist, they answer the connection and return HF_*_NONE. */
+uint16_t hf_command_instance(struct hf_host *host, uint64_t connection, const char *name);
+uint8_t hf_command_node(struct hf_host *host, uint64_t connection, const char *name);
+
 /* The answer can arrive before this returns. command is NULL if nobody needs the answer. */
 void hf_command_submit(struct hf_host *host, struct hf_command *command,
                        const struct hf_event_request *request);

@@ -1,0 +1,4 @@
+module_sources += files(
+  'fence_files.c',
+  'subnets.c',
+)

@@ -1,0 +1,78 @@
+/*
+ * server_watch.c - tells at once when an engine's main process ends: its pidfd becomes readable.
+ */
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "daemon/host/daemon.h"
+#include "daemon/module/system.h"
+
+struct hf_server_watch {
+    uv_poll_t poll; /* first: the handle is the watch */
+    struct hf_host *host;
+    uint16_t instance;
+    uint32_t generation;
+    int pidfd;
+};
+
+static void closed(uv_handle_t *handle)
+{
+    struct hf_server_watch *watch = (struct hf_server_watch *)handle;
+    (void)close(watch->pidfd);
+    free(watch);
+}
+
+void hf_server_watch_stop(struct hf_host *host, uint16_t instance)
+{
+    struct hf_server_watch **slot = &hf_daemon_of(host)->watches[instance];
+    if (!*slot)
+        return;
+    uv_close((uv_handle_t *)*slot, closed);
+    *slot = NULL;
+}
+
+static void tell_exit(struct hf_host *host, uint16_t instance, uint32_t generation)
+{
+    struct hf_event event = {.type = HF_EVENT_EXITED};
+    event.exited.instance = instance;
+    event.exited.generation = generation;
+    hf_server_watch_stop(host, instance);
+    hf_host_submit(host, &event);
+}
+
+/* One that ends while it starts, or is started anew for another reason, does not end by itself. */
+static void exited(uv_poll_t *poll, int status, int events)
+{
+    struct hf_server_watch *watch = (struct hf_server_watch *)poll;
+    struct hf_local_view local;
+    (void)status;
+    (void)events;
+    hf_core_local_view(watch->host->core, watch->instance, &local);
+    if (local.phase == HF_ONLINE)
+        HF_NOTIFY(watch->host, exited, watch->host, watch->instance);
+    tell_exit(watch->host, watch->instance, watch->generation);
+}
+
+void hf_server_watch_start(struct hf_host *host, uint16_t instance, pid_t pid)
+{
+    hf_server_watch_stop(host, instance);
+    struct hf_local_view local;
+    hf_core_local_view(host->core, instance, &local);
+
+    int pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
+    struct hf_server_watch *watch = pidfd >= 0 ? malloc(sizeof(*watch)) : NULL;
+    if (!watch) {
+        if (pidfd >= 0)
+            (void)close(pidfd);
+        tell_exit(host, instance, local.generation); /* it is gone already */
+        return;
+    }
+    watch->host = host;
+    watch->instance = instance;
+    watch->pidfd = pidfd;
+    (void)uv_poll_init(hf_host_loop(host), &watch->poll, pidfd);
+    (void)uv_poll_start(&watch->poll, UV_READABLE, exited);
+    watch->generation = local.generation;
+    hf_daemon_of(host)->watches[instance] = watch;
+}

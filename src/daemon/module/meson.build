@@ -1,0 +1,4 @@
+module_sources += files(
+  'message.c',
+  'module.c',
+)

@@ -1,0 +1,4 @@
+module_sources += files(
+  'backups.c',
+  'restore_points.c',
+)

@@ -1,0 +1,129 @@
+/*
+ * clients.c - shares the lists of clients of what runs here, and keeps those of the others.
+ *
+ * Happy path: a stream of a worker looks at the connections of each instance that is online here,
+ * and answers when the list is another one; then, and when somebody new is in the group, the list
+ * is sent to all. What the owner of an instance sends is kept in a file for whoever takes over.
+ * Failure modes: the list cannot be had, sent or kept: clients find out by themselves; said once.
+ */
+#include <string.h>
+
+#include "daemon/module/module.h"
+#include "daemon/modules/clients/clients_wire.h"
+#include "daemon/words/json.h"
+
+#define LOOK_MS 1000u
+
+struct watches {
+    struct hf_host *host;
+    uint64_t clients[HF_INSTANCES_MAX]; /* stream that looks at the clients of it, 0 = none */
+    uint64_t clients_last;              /* number of the newest of them */
+    bool clients_failed;                /* logged: the newest answer was a failure */
+};
+
+static void share(struct hf_host *host, uint16_t i)
+{
+    static struct hf_clients clients;
+    static uint8_t data[HF_CLIENTS_MESSAGE_MAX];
+    const char *name = hf_core_state(host->core)->spec.instances[i].name;
+    if (!name[0] || hf_clients_load(name, &clients) < 0 || clients.elsewhere)
+        return;
+    (void)hf_message_send_binary(host, data, hf_clients_write(name, &clients, data));
+}
+
+static void watch(struct hf_host *host, uint16_t i)
+{
+    struct watches *watches = HF_STATE(host, clients);
+    const struct hf_action look = {.step = HF_STEP_PROBE,
+                                   .instance = i,
+                                   .node = HF_NODE_NONE,
+                                   .interval_ms = LOOK_MS,
+                                   .id = hf_module_id(host, &hf_clients_module) |
+                                         ++watches->clients_last << 16 | i};
+    struct hf_driver_request request;
+    hf_host_request(host, &look, &request);
+    request.op = HF_OP_CLIENTS;
+    watches->clients[i] = look.id;
+    hf_host_driver_start(host, &request);
+}
+
+/* Once a second: what is online here is looked at, and nothing else. */
+static void on_tick(struct hf_host *host)
+{
+    struct watches *watches = HF_STATE(host, clients);
+    const struct hf_state *state = hf_core_state(host->core);
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        struct hf_local_view here;
+        hf_core_local_view(host->core, i, &here);
+        bool wanted = here.phase == HF_ONLINE && here.address_up &&
+                      state->spec.instances[i].name[0] && hf_family_address(state, i)[0] &&
+                      (state->instances[i].copy.role == HF_COPY_NONE ||
+                       state->instances[i].phase == HF_ONLINE);
+        if (wanted && !watches->clients[i]) {
+            watch(host, i);
+        } else if (!wanted && watches->clients[i]) {
+            hf_host_driver_cancel(host, watches->clients[i]);
+            watches->clients[i] = 0;
+        }
+    }
+}
+
+static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
+{
+    struct watches *watches = HF_STATE(host, clients);
+
+    if (reply->id != watches->clients[i])
+        return;
+    if (!reply->more)
+        watches->clients[i] = 0;
+    if (reply->status == HF_DRV_OK)
+        share(host, i);
+    else if (!watches->clients_failed)
+        hf_log(
+            "cannot track client connections, so they will not be reset after a failover: %s: %s",
+            hf_driver_status_text((enum hf_driver_status)reply->status), reply->text);
+    watches->clients_failed = reply->status != HF_DRV_OK;
+}
+
+static void on_members(struct hf_host *host)
+{
+    struct watches *watches = HF_STATE(host, clients);
+    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
+        if (watches->clients[i])
+            share(host, i);
+    }
+}
+
+static void on_binary(struct hf_host *host, unsigned node, const void *data, size_t length)
+{
+    static struct hf_clients clients;
+    char name[HF_DRIVER_NAME_MAX];
+    const struct hf_state *state = hf_core_state(host->core);
+
+    if (node == hf_core_self(host->core) || !hf_clients_read(data, length, name, &clients))
+        return;
+    uint16_t i = hf_spec_find_instance(&state->spec, name);
+    if (i != HF_INSTANCE_NONE && state->instances[i].owner == node)
+        (void)hf_clients_save(name, &clients);
+}
+
+/* A promoted replica gets another address. */
+static void on_action(struct hf_host *host, const struct hf_action *action)
+{
+    struct watches *watches = HF_STATE(host, clients);
+    if (action->type != HF_ACTION_STEP || action->step != HF_STEP_PROMOTE ||
+        !watches->clients[action->instance])
+        return;
+    hf_host_driver_cancel(host, watches->clients[action->instance]);
+    watches->clients[action->instance] = 0;
+}
+
+const struct hf_module hf_clients_module = {
+    .size = sizeof(struct watches),
+    .tag = "HFSC",
+    .tick = on_tick,
+    .action = on_action,
+    .reply = on_reply,
+    .members = on_members,
+    .binary = on_binary,
+};

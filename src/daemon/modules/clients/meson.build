@@ -1,0 +1,4 @@
+module_sources += files(
+  'clients.c',
+  'clients_wire.c',
+)

@@ -1,0 +1,182 @@
+/* commands.c - the commands that act on instances and nodes, and `why` and `history`. */
+#include <string.h>
+
+#include "daemon/control/copy_verbs.h"
+#include "daemon/modules/audit/audit.h"
+#include "daemon/modules/commands/internal.h"
+#include "daemon/modules/node_report/node_report.h"
+#include "daemon/modules/poolers/poolers.h"
+#include "daemon/words/reply.h"
+
+#define ON_NODES (HF_COMMAND(DRAIN) | HF_COMMAND(RESUME) | HF_COMMAND(CONFIRM_FENCED))
+
+/* What is known to end without service is not begun. */
+static bool refused(struct hf_host *host, uint64_t connection,
+                    const struct hf_control_request *request, uint16_t i, uint8_t node)
+{
+    struct hf_status_input input;
+    json_t *refusal = NULL;
+    hf_modules_describe(host, &input);
+    /* It is drained already, for its stop, and would end that by itself when it is back. */
+    if (request->verb == HF_CONTROL_DRAIN && hf_report_stops(host, node) &&
+        hf_audit_stopped(host, node))
+        refusal = hf_control_errorf(
+            "node-stops", "To keep the node drained after it restarts, drain it once it is down.",
+            "%s is shutting down and will return to service when it starts again", request->node);
+    else if (!request->force && request->verb == HF_CONTROL_MOVE)
+        refusal = hf_status_refuse_move(&input, i, node);
+    else if (!request->force && request->verb == HF_CONTROL_DRAIN)
+        refusal = hf_status_refuse_drain(&input, node);
+    if (!refusal)
+        refusal = hf_standing_refuse(input.state, input.self,
+                                     hf_control_pid(host->control, connection), request);
+    if (refusal)
+        hf_host_answer(host, connection, refusal);
+    return refusal != NULL;
+}
+
+static void command_on_instance(struct hf_host *host, uint64_t connection,
+                                const struct hf_control_request *request, enum hf_verb verb)
+{
+    uint16_t i = hf_command_instance(host, connection, request->instance);
+    uint8_t node = HF_NODE_NONE;
+    if (i == HF_INSTANCE_NONE)
+        return;
+    if (request->node[0] &&
+        (node = hf_command_node(host, connection, request->node)) == HF_NODE_NONE)
+        return;
+    if (refused(host, connection, request, i, node))
+        return;
+    struct hf_command *command = hf_command_new(host, connection);
+    if (!command)
+        return;
+    command->follows = request->follow;
+    hf_control_follow_begin(&command->follow, request->verb, i, node, hf_core_state(host->core));
+    struct hf_event_request out = {
+        .verb = (uint8_t)verb, .force = request->force, .instance = i, .node = node};
+    if (request->refuse_older)
+        memcpy(out.text, HF_STAMP_REFUSE_OLDER, sizeof(HF_STAMP_REFUSE_OLDER));
+    hf_poolers_submit(host, command, request, &out);
+}
+
+static void command_on_node(struct hf_host *host, uint64_t connection,
+                            const struct hf_control_request *request, enum hf_verb verb)
+{
+    uint8_t node = hf_command_node(host, connection, request->node);
+    if (node == HF_NODE_NONE || refused(host, connection, request, HF_INSTANCE_NONE, node))
+        return;
+    struct hf_command *command = hf_command_new(host, connection);
+    if (!command)
+        return;
+    command->follows = request->follow;
+    hf_control_follow_begin(&command->follow, request->verb, HF_INSTANCE_NONE, node,
+                            hf_core_state(host->core));
+    bool anew =
+        verb == HF_VERB_DRAIN && !(host->members >> node & 1) && hf_audit_stopped(host, node);
+    command->anew = anew ? HF_ANEW_RESUMES : HF_ANEW_NO;
+    hf_poolers_submit(host, command, request,
+                      &(struct hf_event_request){.verb = (uint8_t)(anew ? HF_VERB_RESUME : verb),
+                                                 .force = request->force,
+                                                 .instance = HF_INSTANCE_NONE,
+                                                 .node = node});
+}
+
+static void command_on_replica(struct hf_host *host, uint64_t connection,
+                               const struct hf_control_request *request, uint16_t i)
+{
+    struct hf_status_input input;
+    struct hf_event_request out = {.verb = (uint8_t)hf_control_verbs[request->verb].core_verb,
+                                   .force = request->force,
+                                   .instance = i,
+                                   .node = HF_NODE_NONE};
+    if (i == HF_INSTANCE_NONE)
+        return;
+    hf_modules_describe(host, &input);
+    json_t *answer = hf_copy_verb_judge(&input, request, i, out.text);
+    if (!answer)
+        answer = hf_standing_refuse(input.state, input.self,
+                                    hf_control_pid(host->control, connection), request);
+    if (answer) {
+        hf_host_answer(host, connection, answer);
+        return;
+    }
+    struct hf_command *command = hf_command_new(host, connection);
+    if (!command)
+        return;
+    if (out.verb == HF_VERB_PROMOTE && out.text[0])
+        hf_log("promote %s: %s accepted the data loss: %s", request->instance,
+               hf_control_user(host->control, connection), out.text);
+    command->follows = request->follow;
+    hf_control_follow_begin(&command->follow, request->verb, i, HF_NODE_NONE, input.state);
+    hf_poolers_submit(host, command, request, &out);
+}
+
+static void answer_history(struct hf_host *host, uint64_t connection,
+                           const struct hf_control_request *request)
+{
+    uint16_t i = HF_INSTANCE_NONE;
+    if (request->instance[0] &&
+        (i = hf_command_instance(host, connection, request->instance)) == HF_INSTANCE_NONE)
+        return;
+    json_t *history = hf_history_json(hf_core_state(host->core), i, request->count);
+    hf_audit_sign(host, history);
+    hf_audit_add_undecided(host, history, request);
+    hf_host_answer(host, connection, hf_control_ok(history));
+}
+
+static void answer_why(struct hf_host *host, uint64_t connection,
+                       const struct hf_control_request *request)
+{
+    struct hf_status_input input;
+    uint16_t i = hf_command_instance(host, connection, request->instance);
+    if (i == HF_INSTANCE_NONE)
+        return;
+    hf_modules_describe(host, &input);
+    json_t *why = hf_why_json(&input, i);
+    hf_poolers_why(host, i, why);
+    hf_host_answer(host, connection, hf_control_ok(why));
+}
+
+/* Whoever looks later for why a failure was not carried finds it in the log. */
+static void log_override(const char *user, const struct hf_control_request *request)
+{
+    const char *subject = request->instance[0] ? request->instance
+                          : request->node[0]   ? request->node
+                                               : request->file_name;
+    hf_log("%s %s: %s overrides policy.survive", hf_control_verb_word(request->verb), subject,
+           user[0] ? user : "an administrator");
+}
+
+static bool on_intercept(struct hf_host *host, uint64_t connection, const json_t *json,
+                         const struct hf_control_request *request)
+{
+    (void)json;
+    if (request->override_survive)
+        log_override(hf_control_user(host->control, connection), request);
+    return false;
+}
+
+static void on_command(struct hf_host *host, uint64_t connection,
+                       const struct hf_control_request *request)
+{
+
+    if (request->verb == HF_CONTROL_WHY)
+        answer_why(host, connection, request);
+    else if (request->verb == HF_CONTROL_HISTORY)
+        answer_history(host, connection, request);
+    else if (hf_is_copy_verb(request->verb))
+        command_on_replica(host, connection, request,
+                           hf_command_instance(host, connection, request->instance));
+    else if (ON_NODES >> request->verb & 1)
+        command_on_node(host, connection, request, hf_control_verbs[request->verb].core_verb);
+    else
+        command_on_instance(host, connection, request, hf_control_verbs[request->verb].core_verb);
+}
+
+const struct hf_module hf_commands_module = {
+    .commands = ON_NODES | HF_COMMAND(WHY) | HF_COMMAND(HISTORY) | HF_COMMAND(MOVE) |
+                HF_COMMAND(ONLINE) | HF_COMMAND(OFFLINE) | HF_COMMAND(PROMOTE) |
+                HF_COMMAND(DEMOTE) | HF_COMMAND(RECOPY),
+    .intercept = on_intercept,
+    .command = on_command,
+};

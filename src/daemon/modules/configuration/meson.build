@@ -1,0 +1,5 @@
+module_sources += files(
+  'apply.c',
+  'configuration.c',
+  'versions.c',
+)

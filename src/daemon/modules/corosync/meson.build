@@ -1,0 +1,4 @@
+module_sources += files(
+  'corosync.c',
+  'timings.c',
+)

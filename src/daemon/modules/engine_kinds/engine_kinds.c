@@ -1,0 +1,86 @@
+/* engine_kinds.c - tracks the engine types that each node supports. A daemon exits if the
+ * configuration has a type that it lacks, so `apply` refuses a type until all nodes have it. */
+#include "daemon/modules/engine_kinds/engine_kinds.h"
+
+#include "base/engine.h"
+#include "daemon/words/reply.h"
+#include "group/group.h"
+
+#define HF_KINDS_UNSAID 4u /* supported by a version that does not report */
+
+struct hf_kinds {
+    struct hf_host *host;
+    uint64_t members;
+    uint8_t said[HF_NODES_MAX]; /* 0 = nothing */
+};
+
+static void on_members(struct hf_host *host)
+{
+    struct hf_kinds *kinds = HF_STATE(host, engine_kinds);
+
+    uint64_t came = host->members & ~kinds->members;
+    kinds->members = host->members;
+    for (unsigned n = 0; n < HF_NODES_MAX; n++)
+        if (came >> n & 1)
+            kinds->said[n] = 0;
+    if (came)
+        (void)hf_message_send(host, &hf_engine_kinds_module,
+                              json_pack("{s:i}", "kinds", (int)HF_ENGINE_KINDS));
+}
+
+static void on_message(struct hf_host *host, unsigned node, json_t *json)
+{
+    struct hf_kinds *kinds = HF_STATE(host, engine_kinds);
+
+    json_int_t count = json_integer_value(json_object_get(json, "kinds"));
+    if (count > 0 && count <= UINT8_MAX)
+        kinds->said[node] = (uint8_t)count;
+}
+
+/* The instance whose kind came last; NULL: it has none. */
+static const struct hf_instance_spec *newest(const struct hf_spec *spec)
+{
+    const struct hf_instance_spec *found = NULL;
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *one = &spec->instances[i];
+        if (one->name[0] && (!found || one->engine.type > found->engine.type))
+            found = one;
+    }
+    return found;
+}
+
+/* Where such a kind is in force already there is nobody left to spare. */
+json_t *hf_kinds_refuse(struct hf_host *host, const struct hf_spec *from, const struct hf_spec *to,
+                        uint8_t self, bool force)
+{
+    struct hf_kinds *kinds = HF_STATE(host, engine_kinds);
+    const struct hf_instance_spec *had = newest(from), *has = newest(to);
+    if (!has || has->engine.type < HF_KINDS_UNSAID || (had && had->engine.type >= has->engine.type))
+        return NULL;
+    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+        bool up = kinds->members >> n & 1;
+        if (n == self || !from->nodes[n].name[0] || kinds->said[n] > has->engine.type ||
+            (!up && force))
+            continue;
+        return hf_control_errorf(
+            "bad-file", NULL,
+            "instance %s: %s %s engine type %s, so holdfastd would exit on that node.\n"
+            "  %s",
+            has->name, from->nodes[n].name,
+            up ? "runs an older version that does not support"
+               : "is down and might run a version that does not support",
+            hf_engine(has->engine.type)->word,
+            up ? "Upgrade Holdfast on all nodes first."
+               : "Apply the file when the node is up. Use --force only if the node has this "
+                 "version or will be upgraded before it starts.");
+    }
+    return NULL;
+}
+
+const struct hf_module hf_engine_kinds_module = {
+    .size = sizeof(struct hf_kinds),
+    .tag = "HFSE",
+    .disconnected = on_members,
+    .members = on_members,
+    .message = on_message,
+};

@@ -1,0 +1,52 @@
+/* condition.h - what a driver says of an engine that has not failed, and is not well: for the notes
+ * (notes.h), from which status/condition.c reads it. */
+#ifndef HF_DAEMON_MODULES_FAILURES_CONDITION_H
+#define HF_DAEMON_MODULES_FAILURES_CONDITION_H
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/finding_wire.h"
+#include "daemon/words/reply.h"
+#include "driver/driver.h"
+
+struct hf_condition {
+    bool recovers; /* from a crash; else it serves, and may fail soon */
+    bool starts;   /* the same, and is not online yet */
+    bool counts;   /* it is a failure when it lasts */
+    enum hf_finding_code finding;
+    char text[HF_DRIVER_TEXT_MAX]; /* "" = it is well */
+};
+
+/* Silence changes nothing; an answer, a start or a stop ends it. level: of its health. Returns
+ * whether it is news. */
+static inline bool hf_condition_note(struct hf_condition *told, unsigned level,
+                                     const struct hf_driver_reply *reply)
+{
+    struct hf_condition now = {.finding = reply->finding};
+    bool probe = reply->op == HF_OP_ENGINE_PROBE;
+    if (!probe && reply->op != HF_OP_ENGINE_START && reply->op != HF_OP_ENGINE_STOP)
+        return false;
+    now.starts = !probe && reply->status == HF_DRV_RECOVERS;
+    now.recovers = probe && reply->probe.recovers;
+    now.counts = reply->status == HF_DRV_UNWELL || reply->status == HF_DRV_CHECK_FAILED ||
+                 (reply->status == HF_DRV_EXHAUSTED && level >= 4);
+    if (now.starts || now.recovers || now.counts || (probe && reply->status == HF_DRV_AILING))
+        (void)snprintf(now.text, sizeof(now.text), "%s", reply->text);
+    else if (probe && (reply->status == HF_DRV_NO_ANSWER || reply->status == HF_DRV_SLOW))
+        return false;
+    bool news = strcmp(now.text, told->text) != 0 || now.counts != told->counts;
+    *told = now;
+    return news;
+}
+
+static inline json_t *hf_condition_json(const struct hf_condition *one)
+{
+    json_t *json =
+        json_pack("{s:b, s:b, s:b, s:o}", "starts", one->starts, "recovers", one->recovers,
+                  "counts", one->counts, "text", hf_control_text(one->text));
+    return hf_finding_attach(json, "text", one->finding);
+}
+
+#endif

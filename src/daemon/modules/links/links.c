@@ -1,0 +1,63 @@
+/*
+ * links.c - what corosync says of the networks to the other nodes: kept for status, and logged.
+ */
+#include "daemon/module/module.h"
+
+struct networks {
+    struct hf_host *host;
+    struct hf_status_links links;
+    uint64_t links_down[HF_STATUS_NETWORKS]; /* as last logged, by network; bit = node */
+    bool links_lost;                         /* logged as not known */
+};
+
+static void log_node(struct hf_host *host, uint8_t n)
+{
+    struct networks *networks = HF_STATE(host, links);
+    const struct hf_status_links *now = &networks->links;
+    const char *name = hf_core_state(host->core)->spec.nodes[n].name;
+    uint64_t bit = UINT64_C(1) << n, both = bit;
+    bool differs = false;
+    for (unsigned network = 0; network < HF_STATUS_NETWORKS; network++) {
+        both &= now->known[network];
+        differs |= ((~now->up[network] ^ networks->links_down[network]) & bit) != 0;
+    }
+    if (!both || !differs)
+        return;
+    for (unsigned network = 0; network < HF_STATUS_NETWORKS; network++)
+        networks->links_down[network] =
+            (networks->links_down[network] & ~bit) | (~now->up[network] & bit);
+    hf_log("network links to %s (node %u): private %s, public %s", name[0] ? name : "a node",
+           n + 1u, now->up[HF_STATUS_PRIVATE] & bit ? "up" : "down",
+           now->up[HF_STATUS_PUBLIC] & bit ? "up" : "down");
+}
+
+static void on_links(struct hf_host *host, const struct hf_group_links *links, const char *why)
+{
+    struct networks *networks = HF_STATE(host, links);
+    uint64_t known = 0;
+    _Static_assert(HF_STATUS_NETWORKS == HF_GROUP_LINKS_MAX, "a link is a network");
+    for (unsigned network = 0; network < HF_STATUS_NETWORKS; network++) {
+        networks->links.known[network] = links->known[network];
+        networks->links.up[network] = links->up[network];
+        known |= links->known[network];
+    }
+    for (uint8_t n = 0; n < HF_NODES_MAX; n++)
+        log_node(host, n);
+    if (why)
+        hf_log("cannot read the state of the network links to other nodes: %s; retrying", why);
+    else if (known && networks->links_lost)
+        hf_log("the state of the network links to other nodes is available again");
+    networks->links_lost = why || (networks->links_lost && !known);
+}
+
+static void on_describe(struct hf_host *host, struct hf_status_input *input)
+{
+    struct networks *networks = HF_STATE(host, links);
+    input->links = &networks->links;
+}
+
+const struct hf_module hf_links_module = {
+    .size = sizeof(struct networks),
+    .links = on_links,
+    .describe = on_describe,
+};

@@ -1,0 +1,117 @@
+/* logging.c - writes decisions, driver failures and this node's membership to the daemon's log. */
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/clock.h"
+#include "base/encoding.h"
+#include "core/reason.h"
+#include "daemon/module/module.h"
+#include "daemon/words/history.h"
+
+struct logged {
+    struct hf_host *host;
+    uint8_t said[3][HF_INSTANCES_MAX];     /* status last logged: probe, disk check, heartbeat */
+    enum hf_core_condition condition;      /* as last logged */
+    enum hf_core_condition seen_condition; /* a second ago */
+};
+
+static void on_history(struct hf_host *host, const struct hf_history_record *record)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    char what[256], reason[512], choice[512];
+    (void)hf_reason_text(&record->reason, &state->spec, reason, sizeof(reason));
+    hf_choice_text(&record->choice, &record->reason, &state->spec, choice, sizeof(choice));
+    hf_record_text(state, record, what, sizeof(what));
+    const char *name =
+        record->instance < HF_INSTANCES_MAX ? state->spec.instances[record->instance].name : "";
+    if (strcmp(reason, what) == 0)
+        reason[0] = '\0';
+    hf_log("%s%s%s%s%s%s%s", name, name[0] ? ": " : "", what, reason[0] ? ": " : "", reason,
+           choice[0] ? "; " : "", choice);
+}
+
+static const char *condition_text(enum hf_core_condition condition)
+{
+    switch (condition) {
+    case HF_CORE_NO_GROUP:
+        return "no connection to corosync";
+    case HF_CORE_NO_QUORUM:
+        return "no quorum: this node cannot make changes and will stop its instances";
+    case HF_CORE_JOINING:
+        return "quorum reached; waiting for the cluster state";
+    case HF_CORE_MEMBER:
+        return "this node is a member of the cluster";
+    }
+    return "";
+}
+
+static void on_tick(struct hf_host *host)
+{
+    struct logged *logged = HF_STATE(host, logging);
+    struct hf_core_view view;
+    hf_core_view(host->core, &view);
+    bool lasts = view.condition == logged->seen_condition;
+    logged->seen_condition = view.condition;
+    if (!lasts || view.condition == logged->condition)
+        return;
+    logged->condition = view.condition;
+    hf_log("%s", condition_text(view.condition));
+}
+
+/* What the streams of health say is logged when it changes; that an engine does not answer yet is
+ * no news. */
+static bool is_news(struct hf_host *host, uint16_t instance, const struct hf_driver_reply *reply)
+{
+    struct logged *logged = HF_STATE(host, logging);
+    bool probe = reply->op == HF_OP_ENGINE_PROBE, beat = reply->op == HF_OP_HEARTBEAT;
+    if (reply->op == HF_OP_DISK_ANSWERS) /* ten a second; a promotion says what came of it */
+        return false;
+    if (!probe && !beat && reply->op != HF_OP_DISK_CHECK)
+        return reply->status != HF_DRV_OK;
+    uint8_t *said = &logged->said[probe ? 0 : beat ? 2 : 1][instance];
+    bool changed = *said != reply->status;
+    *said = (uint8_t)reply->status;
+    return changed && reply->status != HF_DRV_OK && reply->status != HF_DRV_NO_ANSWER;
+}
+
+/* What the watch over another node's heartbeat says: once of each. */
+static void log_heartbeat(struct hf_host *host, uint16_t instance,
+                          const struct hf_driver_reply *reply)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    const char *name = state->spec.instances[instance].name;
+    uint8_t owner = state->instances[instance].owner;
+    if (reply->status == HF_DRV_OK && owner < HF_NODES_MAX)
+        hf_log("%s: watching the heartbeat of %s, generation %u: this node is the failover target",
+               name, state->spec.nodes[owner].name, state->instances[instance].generation);
+    else if (reply->text[0])
+        hf_log("%s: %s", name, reply->text);
+}
+
+static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_driver_reply *reply)
+{
+    if (reply->op == HF_OP_HEARTBEAT_WATCH) {
+        log_heartbeat(host, instance, reply);
+        return;
+    }
+    if (reply->op == HF_OP_ENGINE_START && reply->status == HF_DRV_RECOVERS)
+        return;
+    bool says = reply->op == HF_OP_COMPANIONS || reply->op == HF_OP_UNMOUNT ||
+                reply->op == HF_OP_ENGINE_START; /* also when all is well */
+    bool news = (says && reply->text[0]) || is_news(host, instance, reply);
+    if (!news)
+        return;
+    hf_log("%s: %s: %s%s%s", hf_core_state(host->core)->spec.instances[instance].name,
+           hf_driver_op_name((enum hf_driver_op)reply->op),
+           hf_driver_status_text((enum hf_driver_status)reply->status), reply->text[0] ? ": " : "",
+           reply->text);
+}
+
+const struct hf_module hf_logging_module = {
+    .size = sizeof(struct logged),
+    .tick = on_tick,
+    .history = on_history,
+    .observe = on_observe,
+};

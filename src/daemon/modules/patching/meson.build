@@ -1,0 +1,4 @@
+module_sources += files(
+  'commands.c',
+  'patching.c',
+)

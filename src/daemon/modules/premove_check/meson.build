@@ -1,0 +1,4 @@
+module_sources += files(
+  'premove_check.c',
+  'stopped.c',
+)

@@ -1,0 +1,58 @@
+/* stopped.c - the databases that a command stops for a moment, so that they can be asked before. */
+#include <string.h>
+
+#include "core/relation.h"
+#include "daemon/modules/premove_check/premove_check.h"
+
+static unsigned rank(const struct hf_instance_spec *spec, uint8_t node)
+{
+    unsigned p = 0;
+    while (p < spec->preferred_count && spec->preferred[p] != node)
+        p++;
+    return p;
+}
+
+static bool serves(const struct hf_state *state, uint16_t i)
+{
+    return state->instances[i].phase == HF_ONLINE && state->instances[i].owner < HF_NODES_MAX;
+}
+
+/* By itself, not because of what it is kept together with. */
+static bool is_sent_away(const struct hf_state *state, const struct hf_control_request *request,
+                         uint16_t i)
+{
+    const struct hf_instance_spec *spec = &state->spec.instances[i];
+    uint8_t owner = state->instances[i].owner,
+            node = hf_spec_find_node(&state->spec, request->node);
+    if (!serves(state, i))
+        return false;
+    if (request->verb == HF_CONTROL_MOVE)
+        return strcmp(spec->name, request->instance) == 0 && owner != node;
+    if (request->verb == HF_CONTROL_DRAIN)
+        return owner == node;
+    return request->verb == HF_CONTROL_RESUME && node != HF_NODE_NONE &&
+           spec->failback == HF_FAILBACK_IMMEDIATE && rank(spec, node) < rank(spec, owner);
+}
+
+json_t *hf_stopped_by(const struct hf_state *state, const struct hf_control_request *request)
+{
+    static struct hf_relations relations;
+    uint16_t all[HF_INSTANCES_MAX];
+    bool goes[HF_INSTANCES_MAX] = {false}; /* by the leader of its group */
+    unsigned count = 0;
+    json_t *stopped = json_object();
+    for (uint16_t i = 0; i < state->instance_end; i++)
+        if (state->spec.instances[i].name[0])
+            all[count++] = i;
+    hf_relations_init(&relations, &state->spec, all, count);
+    for (unsigned k = 0; k < count; k++)
+        goes[relations.leader[all[k]]] |= is_sent_away(state, request, all[k]);
+    for (unsigned k = 0; k < count; k++) {
+        const struct hf_instance_spec *spec = &state->spec.instances[all[k]];
+        if (goes[relations.leader[all[k]]] && serves(state, all[k]) &&
+            hf_engine(spec->engine.type)->is & HF_IS_DATABASE)
+            (void)json_object_set_new(stopped, spec->name,
+                                      json_integer(state->instances[all[k]].owner));
+    }
+    return stopped;
+}

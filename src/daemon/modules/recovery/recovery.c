@@ -1,0 +1,275 @@
+/*
+ * recovery.c - collects what takeovers take, for measure/recovery_model.h.
+ *
+ * Happy path: the driver says how much log the start of an engine replayed and how long it took;
+ * when the instance is online, that and the takeover's own time become one measurement, kept in
+ * the journal. Every member notes the time of every takeover after a lost node; only the node where
+ * the engine started knows about its log, and tells the others its rate. The probe of an engine
+ * that serves tells how much log a recovery would replay now. Failure modes: what is not known is
+ * left out, and the model's defaults stand in; measurements that cannot be read are told in the log
+ * and begin anew.
+ */
+#include "daemon/modules/recovery/recovery.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "core/owners.h"
+#include "daemon/journal/journal.h"
+#include "daemon/measure/replays.h"
+#include "daemon/measure/takeover_time.h"
+#include "daemon/module/system.h"
+#include "daemon/modules/node_report/node_report.h"
+#include "driver/heartbeat/rules.h"
+#include "group/corosync_conf.h"
+
+#define REPORT_S 10u
+
+struct hf_recoveries {
+    struct hf_host *host;
+    unsigned seconds;
+    uint64_t reported_ms[HF_INSTANCES_MAX]; /* 0 = unknown */
+    size_t count;
+    struct hf_recovery_sample samples[HF_RECOVERY_KEPT]; /* the newest last */
+    struct hf_recovery_now now[HF_INSTANCES_MAX];
+    uint16_t patience_ms; /* the longest of what serves here */
+
+    uint64_t config_version;
+};
+
+static void add(struct hf_recoveries *all, const struct hf_recovery_sample *sample)
+{
+    if (all->count == HF_RECOVERY_KEPT)
+        memmove(all->samples, all->samples + 1, --all->count * sizeof(*sample));
+    all->samples[all->count++] = *sample;
+}
+
+static void loaded(void *user, const struct hf_recovery_sample *sample)
+{
+    add(user, sample);
+}
+
+static int on_open(struct hf_host *host)
+{
+    struct hf_recoveries *all = HF_STATE(host, recovery);
+    struct hf_error error = {""};
+    if (hf_journal_load_recoveries(host->state_dir, loaded, all, &error) < 0)
+        hf_log("%s; using default recovery time estimates", error.text);
+    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
+        all->now[i].log_bytes = HF_RECOVERY_UNKNOWN;
+    return 0;
+}
+
+static uint64_t known(const struct hf_driver_reply *reply)
+{
+    return reply->log_known ? reply->log_bytes : HF_RECOVERY_UNKNOWN;
+}
+
+static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_driver_reply *reply)
+{
+    struct hf_recoveries *all = HF_STATE(host, recovery);
+    struct hf_recovery_now *now = &all->now[instance];
+    if (reply->status != HF_DRV_OK)
+        return;
+    if (reply->op == HF_OP_ENGINE_PROBE && hf_recovery_has_moved(now->log_bytes, known(reply)))
+        hf_report_changed(host);
+    if (reply->op == HF_OP_ENGINE_PROBE)
+        now->log_bytes = known(reply);
+    if (reply->op != HF_OP_ENGINE_START || reply->more)
+        return;
+    struct hf_local_view here;
+    hf_core_local_view(host->core, instance, &here);
+    *now = (struct hf_recovery_now){
+        here.generation, known(reply), reply->took_ms, HF_RECOVERY_UNKNOWN, 0, 0};
+    hf_report_changed(host);
+}
+
+/* As its last owner told it. */
+static uint32_t swell_of(struct hf_host *host, uint16_t i)
+{
+    const struct hf_past_told *told = &hf_report_past(host)->told[i][0];
+    return strcmp(told->name, hf_core_state(host->core)->spec.instances[i].name) == 0 ? told->swell
+                                                                                      : 0;
+}
+
+static void note(struct hf_host *host, const struct hf_history_record *record)
+{
+    struct hf_recoveries *all = HF_STATE(host, recovery);
+    const struct hf_state *state = hf_core_state(host->core);
+    const struct hf_instance_state *instance = &state->instances[record->instance];
+    struct hf_recovery_now *now = &all->now[record->instance];
+    bool here = instance->owner == hf_core_self(host->core) && now->generation != 0 &&
+                now->generation == record->generation;
+    struct hf_recovery_sample sample = {
+        .wall_ms = record->wall_ms,
+        .log_bytes = here ? hf_recovery_swollen(now->replayed, swell_of(host, record->instance))
+                          : HF_RECOVERY_UNKNOWN,
+        .engine_ms = here ? now->engine_ms : HF_RECOVERY_UNKNOWN,
+        .takeover_ms = hf_takeover_time_ms(state, record->instance, record->number),
+    };
+    memcpy(sample.instance, state->spec.instances[record->instance].name, sizeof(sample.instance));
+    now->generation = 0; /* each start is noted once */
+    if (sample.log_bytes == HF_RECOVERY_UNKNOWN && sample.takeover_ms == HF_RECOVERY_UNKNOWN)
+        return;
+    add(all, &sample);
+    hf_journal_recovery(hf_host_journal(host), &sample);
+    if (hf_recovery_tells_rate(&sample))
+        hf_report_changed(host);
+}
+
+static void on_history(struct hf_host *host, const struct hf_history_record *record)
+{
+    if (record->type == HF_CHANGE_PHASE && record->phase == HF_ONLINE &&
+        record->instance < HF_INSTANCES_MAX)
+        note(host, record);
+}
+
+/* How long its death goes unnoticed: the next in line sees it first, where there can be one. */
+static uint64_t detect_ms(const struct hf_state *state, uint16_t instance, uint16_t pause_ms)
+{
+    const struct hf_spec *spec = &state->spec;
+    bool early =
+        hf_spec_reserves(spec, instance) || state->instances[instance].heir != HF_NODE_NONE;
+    uint32_t ring_ms = hf_corosync_detect_ms(spec->cluster.token_ms, spec->cluster.consensus_ms);
+    uint32_t interval_ms = spec->cluster.heartbeat_ms;
+    uint64_t disk_ms = hf_heartbeat_patience_ms(interval_ms, pause_ms, 0);
+    ring_ms += pause_ms ? (uint32_t)disk_ms : 0; /* core/await.c */
+    return interval_ms && disk_ms < ring_ms && early ? disk_ms : ring_ms;
+}
+
+bool hf_recovery_waits_for_all(const struct hf_spec *spec, uint16_t instance)
+{
+    return !hf_spec_reserves(spec, instance) || !spec->cluster.heartbeat_ms;
+}
+
+static bool fenced_alike(const void *spec, const char *one, const char *other)
+{
+    uint16_t i = hf_spec_find_instance(spec, one), k = hf_spec_find_instance(spec, other);
+    return k != HF_INSTANCE_NONE && hf_spec_reserves(spec, i) == hf_spec_reserves(spec, k);
+}
+
+static bool same_engine(const void *user, const char *one, const char *other)
+{
+    const struct hf_spec *spec = user;
+    if (strcmp(one, other) == 0)
+        return true;
+    uint16_t i = hf_spec_find_instance(spec, one), k = hf_spec_find_instance(spec, other);
+    return k != HF_INSTANCE_NONE &&
+           spec->instances[i].engine.type == spec->instances[k].engine.type;
+}
+
+static const char *engine_of(const void *user, const char *instance)
+{
+    const struct hf_spec *spec = user;
+    uint16_t i = hf_spec_find_instance(spec, instance);
+    return i == HF_INSTANCE_NONE ? NULL : hf_engine(spec->instances[i].engine.type)->word;
+}
+
+static struct hf_recovery_past past_of(struct hf_host *host)
+{
+    struct hf_recoveries *all = HF_STATE(host, recovery);
+    return (struct hf_recovery_past){all->samples, all->count, fenced_alike, same_engine,
+                                     &hf_core_state(host->core)->spec};
+}
+
+static uint8_t next_of(const struct hf_state *state, uint16_t instance)
+{
+    uint8_t heir = state->instances[instance].heir;
+    return heir != HF_NODE_NONE ? heir : hf_owners_next(state, instance);
+}
+
+bool hf_recovery_now(struct hf_host *host, uint16_t instance, struct hf_recovery_estimate *ret)
+{
+    struct hf_recoveries *all = HF_STATE(host, recovery);
+    const struct hf_state *state = hf_core_state(host->core);
+
+    uint64_t log_bytes = all->now[instance].log_bytes;
+    struct hf_local_view here;
+    hf_core_local_view(host->core, instance, &here);
+    if (here.phase != HF_ONLINE || log_bytes == HF_RECOVERY_UNKNOWN)
+        return false;
+    const struct hf_instance_spec *spec = &state->spec.instances[instance];
+    const struct hf_recovery_past past = past_of(host);
+    bool longer =
+        all->patience_ms > here.patience_ms && hf_recovery_waits_for_all(&state->spec, instance);
+    uint16_t patience_ms = longer ? all->patience_ms : here.patience_ms;
+    hf_recovery_expect(&past, spec->name, log_bytes, detect_ms(state, instance, patience_ms), ret);
+    ret->patience_ms = patience_ms;
+    ret->others_ms = (uint16_t)(patience_ms - here.patience_ms);
+    hf_replays_choose(hf_report_all(host), next_of(state, instance), spec->name,
+                      hf_engine(spec->engine.type)->word, ret);
+    hf_recovery_assume(ret, all->now[instance].likely_rate);
+    hf_recovery_swells(ret, all->now[instance].swell);
+    return true;
+}
+
+static uint64_t expected_ms(struct hf_host *host, uint16_t instance)
+{
+    struct hf_recovery_estimate expected;
+    return hf_recovery_now(host, instance, &expected) ? expected.total_ms : 0;
+}
+
+static void on_tick(struct hf_host *host)
+{
+    struct hf_recoveries *all = HF_STATE(host, recovery);
+    const struct hf_state *state = hf_core_state(host->core);
+    if (all->config_version != state->config_version)
+        hf_report_changed(host); /* the timings are part of the estimate */
+    all->config_version = state->config_version;
+    if (all->seconds++ % REPORT_S != 0)
+        return;
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        uint64_t now = expected_ms(host, i), before = all->reported_ms[i];
+        if (!now != !before || (now > before ? now - before : before - now) > before / 8 + 100)
+            hf_report_changed(host);
+    }
+}
+
+static void on_report(struct hf_host *host, json_t *report)
+{
+    struct hf_recoveries *all = HF_STATE(host, recovery);
+    const struct hf_state *state = hf_core_state(host->core);
+    const struct hf_recovery_past past = past_of(host);
+    json_t *times = json_object();
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        all->reported_ms[i] = expected_ms(host, i);
+        if (all->reported_ms[i])
+            (void)json_object_set_new(times, state->spec.instances[i].name,
+                                      json_integer((json_int_t)all->reported_ms[i]));
+    }
+    (void)json_object_set_new(report, "recovery", times);
+    (void)json_object_set_new(report, HF_REPLAYS_NOTE, hf_replays_json(&past, engine_of));
+}
+
+static bool estimate(void *host, uint16_t instance, struct hf_recovery_estimate *ret)
+{
+    return hf_recovery_now(host, instance, ret);
+}
+
+static void on_describe(struct hf_host *host, struct hf_status_input *input)
+{
+    (void)host;
+    input->recovery = estimate;
+}
+
+struct hf_recovery_now *hf_recovery_of(struct hf_host *host, uint16_t instance)
+{
+    struct hf_recoveries *all = HF_STATE(host, recovery);
+    return &all->now[instance];
+}
+
+void hf_recovery_set_delay(struct hf_host *host, uint16_t longest_ms)
+{
+    struct hf_recoveries *all = HF_STATE(host, recovery);
+    all->patience_ms = longest_ms;
+}
+
+const struct hf_module hf_recovery_module = {
+    .size = sizeof(struct hf_recoveries),
+    .open = on_open,
+    .tick = on_tick,
+    .history = on_history,
+    .observe = on_observe,
+    .report = on_report,
+    .describe = on_describe,
+};

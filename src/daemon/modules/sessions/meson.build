@@ -1,0 +1,5 @@
+module_sources += files(
+  'ended.c',
+  'sessions.c',
+  'ticket.c',
+)

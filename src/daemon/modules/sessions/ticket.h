@@ -1,0 +1,37 @@
+/*
+ * ticket.h - a session as a text that the person keeps and that every node can check:
+ *
+ *     hf1.BODY.SEAL      JSON, and its HMAC by a key derived from the cluster's; both base64url
+ *
+ * No node stores it, so it outlives the node that made it. A new key of the cluster ends all.
+ */
+#ifndef HF_DAEMON_MODULES_SESSIONS_TICKET_H
+#define HF_DAEMON_MODULES_SESSIONS_TICKET_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#define HF_TICKET_TEXT_MAX 1024u /* bytes, its NUL included */
+#define HF_TICKET_ID_TEXT 33u
+
+struct hf_ticket {
+    char id[HF_TICKET_ID_TEXT];
+    char account[128]; /* in the user database, which decides the role each time */
+    char name[64];     /* for history: "anna as root" */
+    char role[16];     /* the most that it gives */
+    uint64_t round;    /* among the logouts: ended.h */
+    uint64_t until_ms; /* wall clock */
+};
+
+/* 128 bits that nobody can guess, in hex. */
+bool hf_ticket_draw(char ret[HF_TICKET_ID_TEXT]);
+
+/* False: a name is not UTF-8, or memory ran out. */
+bool hf_ticket_write(const struct hf_ticket *ticket, const uint8_t *key, size_t key_length,
+                     char ret[HF_TICKET_TEXT_MAX]);
+
+/* Of any text: whether it was written with this key. Its time is the caller's to judge. */
+bool hf_ticket_read(const char *text, const uint8_t *key, size_t key_length, struct hf_ticket *ret);
+
+#endif

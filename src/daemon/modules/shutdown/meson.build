@@ -1,0 +1,5 @@
+module_sources += files(
+  'shutdown.c',
+  'systemd_jobs.c',
+  'undo.c',
+)

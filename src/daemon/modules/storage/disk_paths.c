@@ -1,0 +1,162 @@
+#include "daemon/modules/storage/disk_paths.h"
+
+#include <string.h>
+
+#include "base/strbuf.h"
+#include "daemon/module/host.h"
+#include "daemon/words/history.h"
+#include "driver/disk/disk.h"
+#include "driver/disk/kin.h"
+#include "driver/disk/paths.h"
+
+#define REST_S 60u
+#define AT_ONCE 8u   /* instances */
+#define TOLD_MAX 32u /* disks: one cable is enough for all of them */
+
+/* One that has been dead for long is taken out of the table: what the disk once had counts. */
+static json_int_t most_of(struct hf_disk_paths *all, const char *device, unsigned count)
+{
+    json_int_t most = json_integer_value(json_object_get(all->most, device));
+    if (count > most)
+        (void)json_object_set_new(all->most, device, json_integer(most = count));
+    return most;
+}
+
+/* NULL: all work. */
+static json_t *lacking_json(struct hf_disk_paths *all, const char *of, const char *device)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP down;
+    struct hf_paths paths;
+    dev_t number;
+    unsigned working = 0;
+    hf_strbuf_init(&down);
+    if (hf_disk_number(device, &number) < 0 || !hf_paths_is_mapped(number) ||
+        hf_paths_read(number, &paths) < 0 || !paths.map)
+        return NULL;
+    for (unsigned p = 0; p < paths.count; p++) {
+        if (paths.list[p].down || paths.list[p].failed)
+            hf_strbuf_addf(&down, "%s%s", down.length ? ", " : "", paths.list[p].name);
+        else
+            working++;
+    }
+    json_int_t most = most_of(all, device, paths.count);
+    all->highest = paths.count > all->highest ? paths.count : all->highest;
+    if (working == most && most != 1)
+        return NULL;
+    return json_pack("{s:s, s:I, s:i, s:s}", "of", of, "count", most, "working", (int)working,
+                     "down", down.length ? down.data : "");
+}
+
+/* Returns whether the answer has changed. */
+static bool check_volume(struct hf_disk_paths *all, const char *device)
+{
+    struct hf_kin_line line;
+    dev_t number;
+    line.count = 0;
+    if (hf_disk_number(device, &number) == 0 && hf_paths_is_mapped(number))
+        hf_kin_read(device, &line);
+    if (!hf_kin_uses_lvm(&line))
+        return json_object_del(all->volumes, device) == 0;
+    return !json_object_get(all->volumes, device) && json_object_size(all->volumes) < TOLD_MAX &&
+           json_object_set_new(all->volumes, device, json_true()) == 0;
+}
+
+static bool look(struct hf_disk_paths *all, const char *of, const char *device)
+{
+    json_t *was = json_object_get(all->lacking, device), *now = lacking_json(all, of, device);
+    bool full = !was && json_object_size(all->lacking) >= TOLD_MAX;
+    bool news = !full && (was || now) && !json_equal(was, now);
+    if (news && now) {
+        hf_log("%s: %lld of %lld storage paths are working", device,
+               (long long)json_integer_value(json_object_get(now, "working")),
+               (long long)json_integer_value(json_object_get(now, "count")));
+        (void)json_object_set(all->lacking, device, now);
+    } else if (news) {
+        hf_log("%s: all storage paths are working again", device);
+        (void)json_object_del(all->lacking, device);
+    }
+    json_decref(now);
+    return check_volume(all, device) || news;
+}
+
+static bool is_stated(const struct hf_spec *spec, const char *device)
+{
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
+        for (unsigned d = 0; spec->instances[i].name[0] && d < spec->instances[i].disk_count; d++)
+            if (strcmp(spec->instances[i].disks[d].device, device) == 0)
+                return true;
+    return strcmp(spec->cluster.witness_disk, device) == 0;
+}
+
+static bool forget_others(struct hf_disk_paths *all, const struct hf_spec *spec)
+{
+    const char *device;
+    json_t *one;
+    void *next;
+    bool news = false;
+    json_object_foreach_safe(all->lacking, next, device, one)
+    {
+        if (is_stated(spec, device))
+            continue;
+        news = true;
+        (void)json_object_del(all->most, device);
+        (void)json_object_del(all->lacking, device);
+    }
+    return news;
+}
+
+bool hf_disk_paths_follow(struct hf_disk_paths *paths, const struct hf_spec *spec)
+{
+    if (!paths->lacking)
+        paths->lacking = json_object();
+    if (!paths->volumes)
+        paths->volumes = json_object();
+    if (!paths->most)
+        paths->most = json_object();
+    bool news = forget_others(paths, spec);
+    if (spec->cluster.witness_disk[0])
+        news |= look(paths, "", spec->cluster.witness_disk);
+    for (unsigned k = 0, done = 0; k < HF_INSTANCES_MAX && done < AT_ONCE; k++) {
+        const struct hf_instance_spec *instance = &spec->instances[paths->next];
+        paths->next = (paths->next + 1) % HF_INSTANCES_MAX;
+        done += instance->name[0] && instance->disk_count;
+        for (unsigned d = 0; instance->name[0] && d < instance->disk_count; d++)
+            news |= look(paths, instance->name, instance->disks[d].device);
+    }
+    return news;
+}
+
+static json_int_t number_of(const json_t *disk, const char *key)
+{
+    return json_integer_value(json_object_get(disk, key));
+}
+
+bool hf_disk_paths_none(const struct hf_disk_paths *paths, const char *device)
+{
+    const json_t *disk = json_object_get(paths->lacking, device);
+    return disk && !number_of(disk, "working");
+}
+
+const char *hf_disk_paths_deed(struct hf_disk_paths *paths)
+{
+    const char *device;
+    json_t *disk;
+    bool down = false;
+    json_object_foreach(paths->lacking, device, disk)
+    {
+        down |= number_of(disk, "working") < number_of(disk, "count");
+    }
+    paths->rest_s -= paths->rest_s > 0;
+    if (down == paths->down || (down && paths->rest_s))
+        return NULL;
+    paths->down = down;
+    paths->rest_s = down ? REST_S : paths->rest_s;
+    return down ? HF_DEED_PATH_DOWN : HF_DEED_PATH_BACK;
+}
+
+void hf_disk_paths_end(struct hf_disk_paths *paths)
+{
+    json_decref(paths->lacking);
+    json_decref(paths->most);
+    json_decref(paths->volumes);
+}

@@ -1,0 +1,4 @@
+module_sources += files(
+  'disk_paths.c',
+  'storage.c',
+)

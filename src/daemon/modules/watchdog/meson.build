@@ -1,0 +1,5 @@
+module_sources += files(
+  'last_boot.c',
+  'note.c',
+  'watchdog.c',
+)

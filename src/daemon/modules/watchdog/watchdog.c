@@ -1,0 +1,229 @@
+/*
+ * watchdog.c - the watchdog of this node, with the time that the configuration says.
+ *
+ * Happy path: it is fed once a second while the core keeps its promises. Each feeding of a member
+ * promises the others: a member still after quorum_loss_stop, or serving nothing, or reset after
+ * the watchdog's time more. That outlives the daemon, in a file that goes with the computer's
+ * memory. Opening a watchdog feeds it, so the next daemon sets it to the time that is left.
+ * A daemon of the first release feeds it and keeps no such file: so who ends in order leaves a link
+ * to nowhere in the place of the socket, and a promise is void when that link has been removed.
+ * Failure modes: no such file, or a watchdog that cannot do that time -> the whole time anew.
+ */
+#include "daemon/modules/watchdog/watchdog.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "daemon/modules/node_report/node_report.h"
+#include "daemon/modules/watchdog/internal.h"
+#include "driver/process/process.h"
+
+#define PROMISE "/run/holdfast/.promise"
+#define LATE_MS 2000u /* a watchdog that was to fire has by then */
+
+struct promise {
+    uint64_t promised_ms, reset_ms; /* when the watchdog is to have reset this node; 0 = none */
+    unsigned linked;
+};
+
+/* Not module state: the device is opened before the core and the modules exist. */
+static struct hf_watchdog device;
+static unsigned configured_s; /* UINT_MAX = not yet known */
+static uint64_t inherited_ms; /* the previous daemon's promise (hf_core_promise_ms), or 0 */
+
+/* Or may hold: what was not looked at yet counts. */
+static bool holds_anything(struct hf_host *host)
+{
+    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
+        struct hf_local_view view;
+        hf_core_local_view(host->core, i, &view);
+        bool unknown = hf_core_state(host->core)->spec.instances[i].name[0] && !view.inspected;
+        if (view.engine_up || view.mounted || unknown)
+            return true;
+    }
+    return false;
+}
+
+static struct promise read_promise(void)
+{
+    char text[64];
+    struct promise promise = {0};
+    if (hf_file_text(PROMISE, text, sizeof(text)) <= 0 ||
+        sscanf(text, "%" SCNu64 " %" SCNu64 " %u", &promise.promised_ms, &promise.reset_ms,
+               &promise.linked) < 2)
+        return (struct promise){0};
+    return promise;
+}
+
+/* Always of one length, so that it is written in place. */
+static void write_promise(uint64_t promised_ms, uint64_t reset_ms, bool linked)
+{
+    int fd = open(PROMISE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return;
+    if (dprintf(fd, "%020" PRIu64 " %020" PRIu64 " %d\n", promised_ms, reset_ms, linked) < 0)
+        (void)unlink(PROMISE);
+    (void)close(fd);
+}
+
+/* This daemon will remove the link, too. */
+static struct promise take_over_promise(const char *socket_path)
+{
+    struct promise promise = read_promise();
+    char target[2];
+    if (!promise.linked)
+        return promise;
+    if (readlink(socket_path, target, sizeof(target)) < 0) {
+        hf_log("a different holdfastd version used the watchdog last; using the full watchdog "
+               "timeout");
+        (void)unlink(PROMISE);
+        return (struct promise){0};
+    }
+    write_promise(promise.promised_ms, promise.reset_ms, false);
+    return promise;
+}
+
+static void on_close(struct hf_host *host)
+{
+    struct hf_last_end *last = HF_STATE(host, watchdog);
+    struct promise promise = device.fd < 0 ? (struct promise){0} : read_promise();
+    if (promise.reset_ms && symlink(".no-daemon", host->socket_path) == 0)
+        write_promise(promise.promised_ms, promise.reset_ms, true);
+    hf_last_end_close(last);
+}
+
+const struct hf_watchdog *hf_watchdog_begin(struct hf_host *host, const char *path)
+{
+    device = HF_WATCHDOG_NONE;
+    configured_s = UINT_MAX;
+    struct promise promise = *path ? take_over_promise(host->socket_path) : (struct promise){0};
+    uint64_t reset_ms = promise.reset_ms, now_ms = hf_boottime_ms();
+    inherited_ms = promise.promised_ms;
+    uint64_t left_s = reset_ms > now_ms ? (reset_ms - now_ms) / 1000 : 0;
+    if (reset_ms && !left_s && now_ms < reset_ms + LATE_MS)
+        hf_process_sleep(hf_monotonic_ms() + reset_ms + LATE_MS - now_ms);
+    int rc = *path ? hf_watchdog_open(&device, path, HF_WATCHDOG_FIRST_S) : -ENOENT;
+    if (rc == 0 && left_s && left_s < HF_WATCHDOG_FIRST_S)
+        (void)hf_watchdog_set(&device, (unsigned)left_s);
+    if (rc < 0)
+        hf_log("no watchdog is available (%s: %s); this node cannot reset itself if it fails to "
+               "stop an instance in time",
+               *path ? path : "none configured", uv_strerror(rc));
+    return &device;
+}
+
+static int disarm(void)
+{
+    int rc = hf_watchdog_disarm(&device);
+    if (rc == 0)
+        (void)unlink(PROMISE);
+    return rc;
+}
+
+void hf_watchdog_starting(void)
+{
+    if (!inherited_ms || hf_boottime_ms() <= inherited_ms)
+        (void)hf_watchdog_pet(&device);
+}
+
+/* The watchdog's time is part of the configuration: the other nodes count on it. */
+static void follow(struct hf_host *host, const struct hf_cluster_spec *cluster)
+{
+    unsigned wanted = (cluster->watchdog_ms + 999) / 1000;
+    if (device.fd < 0 || !cluster->public_subnet[0] || wanted == configured_s)
+        return;
+    int rc = wanted ? hf_watchdog_set(&device, wanted) : disarm();
+    if (rc < 0)
+        hf_log("cannot set the watchdog timeout to %u s: %s; it remains %u s", wanted,
+               uv_strerror(rc), device.timeout_s);
+    else if (wanted && wanted != device.timeout_s)
+        hf_log("the watchdog does not support a timeout of %u s; using %u s", wanted,
+               device.timeout_s);
+    configured_s = wanted;
+    hf_report_changed(host);
+}
+
+static void renew_promise(struct hf_host *host, const struct hf_cluster_spec *cluster,
+                          uint64_t now_ms)
+{
+    uint64_t promise_ms = hf_core_promise_ms(host->core, now_ms);
+    if (device.fd < 0 || !cluster->public_subnet[0])
+        return;
+    if (promise_ms)
+        write_promise(promise_ms, promise_ms + device.timeout_s * UINT64_C(1000), false);
+    else if (!holds_anything(host))
+        (void)unlink(PROMISE);
+}
+
+static void on_tick(struct hf_host *host)
+{
+    struct hf_last_end *last = HF_STATE(host, watchdog);
+    const struct hf_cluster_spec *cluster = &hf_core_state(host->core)->spec.cluster;
+    uint64_t now_ms = hf_boottime_ms();
+    hf_last_end_follow(last);
+    if (hf_core_may_feed_watchdog(host->core, now_ms, inherited_ms)) {
+        follow(host, cluster);
+        (void)hf_watchdog_pet(&device);
+        renew_promise(host, cluster, now_ms);
+        hf_last_end_fed(last);
+    } else if (hf_core_may_feed_watchdog(host->core, now_ms, 0)) {
+        hf_log("holdfastd was down for too long; the watchdog will not be fed until this node "
+               "rejoins the cluster or has stopped its instances");
+    } else {
+        hf_log("an instance that must stop is still running; the watchdog will reset this node");
+        hf_last_end_unfed(last, "an instance could not be stopped");
+    }
+}
+
+int hf_watchdog_release(struct hf_host *host)
+{
+    return holds_anything(host) ? 0 : disarm();
+}
+
+void hf_watchdog_exit(struct hf_host *host, const char *event)
+{
+    struct hf_last_end *last = HF_STATE(host, watchdog);
+    bool holds = holds_anything(host);
+    int rc = hf_watchdog_release(host);
+    hf_log("%s%s", event,
+           holds ? "; instances are still running on this node: restart holdfastd soon, or the "
+                   "watchdog will reset the node"
+                 : "; no instances are running on this node");
+    if (holds)
+        hf_last_end_unfed(last, "holdfastd did not restart");
+    else
+        hf_host_persist(host, last->path, NULL, 0, NULL, NULL);
+    if (rc < 0)
+        hf_log("cannot disarm the watchdog (%s): it will reset this node in %u s unless holdfastd "
+               "restarts or the host shuts down first",
+               uv_strerror(rc), device.timeout_s);
+}
+
+static void on_report(struct hf_host *host, json_t *report)
+{
+    (void)host;
+    if (device.fd >= 0)
+        (void)json_object_set_new(report, "watchdog_s", json_integer(device.timeout_s));
+}
+
+static int on_open(struct hf_host *host)
+{
+    struct hf_last_end *last = HF_STATE(host, watchdog);
+    last->device = &device;
+    hf_last_end_open(last, host->state_dir);
+    return 0;
+}
+
+const struct hf_module hf_watchdog_module = {
+    .size = sizeof(struct hf_last_end),
+    .open = on_open,
+    .close = on_close,
+    .tick = on_tick,
+    .report = on_report,
+};

@@ -1,0 +1,5 @@
+module_sources += files(
+  'qdevice.c',
+  'state.c',
+  'witness.c',
+)

@@ -1,0 +1,88 @@
+#include "daemon/steps/family.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "daemon/words/json.h"
+
+#define SET(to, from) (void)snprintf(to, sizeof(to), "%s", from)
+
+/* With its slot: two names may differ in a dash alone. */
+static void name_member(const struct hf_state *state, uint16_t i, char ret[64])
+{
+    (void)snprintf(ret, 64, HF_COPY_PREFIX "%u_%.40s", i, state->spec.instances[i].name);
+    for (char *dash = strchr(ret, '-'); dash; dash = strchr(dash, '-'))
+        *dash = '_';
+}
+
+static void name_former(const struct hf_state *state, uint16_t i, struct hf_driver_copy *copy)
+{
+    const struct hf_reason *choice = &state->instances[i].takeover.choice;
+    if (choice->code == HF_REASON_PROMOTED_IN_PLACE && choice->instance < HF_INSTANCES_MAX)
+        SET(copy->former, state->spec.instances[choice->instance].name);
+}
+
+/* What is removed or looked for is all that it may have had, but for what is the leader's here. */
+static void fill_addresses(const struct hf_state *state, uint8_t self,
+                           const struct hf_action *action, struct hf_driver_request *request)
+{
+    struct hf_driver_copy *copy = &request->copy;
+    uint16_t i = action->instance, leader = hf_copy_leader(state, i);
+    const char *own = copy->listens[0], *shared = copy->listens[1];
+    bool has = leader == i && (copy->role == HF_COPY_PRIMARY || copy->site[0]);
+    if (action->step == HF_STEP_ADDRESS_DOWN || action->step == HF_STEP_INSPECT)
+        has = leader == i || state->instances[leader].owner != self;
+    if (action->step == HF_STEP_INSPECT && leader != i && copy->role == HF_COPY_FOLLOWS)
+        has = false;
+    (void)snprintf(request->address, sizeof(request->address), "%.47s", has ? shared : own);
+    if (has)
+        memcpy(copy->also, own, sizeof(copy->also));
+    if (has && leader == i)
+        name_former(state, i, copy);
+}
+
+void hf_family_request(const struct hf_state *state, uint8_t self, const struct hf_action *action,
+                       struct hf_driver_request *request)
+{
+    uint16_t i = action->instance, members[HF_MEMBERS_MAX];
+    const struct hf_copy_state *own = &state->instances[i].copy;
+    struct hf_driver_copy *copy = &request->copy;
+    if (own->role == HF_COPY_NONE)
+        return;
+    copy->count = (uint8_t)hf_copy_members(state, i, members);
+    const struct hf_instance_spec *root = &state->spec.instances[members[0]];
+    for (uint8_t k = 0; k < copy->count; k++) {
+        name_member(state, members[k], copy->members[k]);
+        const struct hf_instance_spec *member = &state->spec.instances[members[k]];
+        for (unsigned d = 0; d < member->disk_count; d++)
+            SET(copy->mounts[k * HF_DRIVER_DISKS_MAX + d], member->disks[d].mount);
+        copy->self = members[k] == i ? k : copy->self;
+    }
+    copy->role = action->copy.role ? action->copy.role : (uint8_t)hf_copy_acts_as(state, i);
+    copy->awaited = action->copy.awaited;
+    copy->silence = action->copy.silence;
+    copy->switchover = hf_copy_switchover(state, i) != 0;
+    copy->data = own->data;
+    copy->edition = own->edition;
+    copy->made = own->made;
+    copy->delay_ms = state->spec.instances[i].copies.delay_ms;
+    copy->leads = hf_copy_leader(state, i) == i;
+    copy->unsure = state->instances[members[0]].copy.unsure;
+    copy->site_ms = state->instances[members[0]].copy.site_ms;
+    SET(copy->site, root->copies.site);
+    SET(copy->source,
+        copy->leads && own->role == HF_COPY_FOLLOWS ? root->copies.site : root->address);
+    SET(copy->credentials, root->copies.credentials);
+    SET(copy->listens[0], i == members[0] ? "" : state->spec.instances[i].address);
+    SET(copy->listens[1], root->address);
+    uint16_t reader = hf_family_reader(state, i);
+    copy->has_reader = reader == i;
+    /* Cleaning up after one member must not take the address from another on this node. */
+    if (reader == i || reader == HF_INSTANCE_NONE || state->instances[reader].owner != self)
+        SET(copy->reader, root->copies.reader);
+    request->prefix = root->prefix;
+    request->engine.copied = true;
+    if (!request->engine.settings[0])
+        SET(request->engine.settings, root->engine.settings);
+    fill_addresses(state, self, action, request);
+}

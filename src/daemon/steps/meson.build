@@ -1,0 +1,6 @@
+host_sources += files(
+  'family.c',
+  'owned.c',
+  'reply.c',
+  'request.c',
+)

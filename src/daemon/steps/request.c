@@ -1,0 +1,234 @@
+/* request.c - converts a step of the core to a driver request. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/assert.h"
+#include "config/config.h"
+#include "core/force.h"
+#include "daemon/module/module.h"
+#include "daemon/status/status.h"
+#include "daemon/steps/family.h"
+#include "daemon/steps/owned.h"
+#include "driver/heartbeat/block.h"
+
+static const enum hf_driver_op ops[HF_STEPS] = {
+    [HF_STEP_INSPECT] = HF_OP_INSPECT,
+    [HF_STEP_ACQUIRE] = HF_OP_ACQUIRE,
+    [HF_STEP_RELEASE] = HF_OP_RELEASE,
+    [HF_STEP_KEY_WATCH] = HF_OP_KEY_WATCH,
+    [HF_STEP_MOUNT] = HF_OP_MOUNT,
+    [HF_STEP_UNMOUNT] = HF_OP_UNMOUNT,
+    [HF_STEP_ADDRESS_UP] = HF_OP_ADDRESS_UP,
+    [HF_STEP_ADDRESS_DOWN] = HF_OP_ADDRESS_DOWN,
+    [HF_STEP_ANNOUNCE] = HF_OP_ANNOUNCE,
+    [HF_STEP_ENGINE_START] = HF_OP_ENGINE_START,
+    [HF_STEP_ENGINE_STOP] = HF_OP_ENGINE_STOP,
+    [HF_STEP_ENGINE_KILL] = HF_OP_ENGINE_STOP,
+    [HF_STEP_PROBE] = HF_OP_ENGINE_PROBE,
+    [HF_STEP_RESIZE] = HF_OP_ENGINE_RESIZE,
+    [HF_STEP_DISK_CHECK] = HF_OP_DISK_CHECK,
+    [HF_STEP_NETWORK] = HF_OP_NETWORK,
+    [HF_STEP_COMPANIONS] = HF_OP_COMPANIONS,
+    [HF_STEP_COMPANIONS_STOP] = HF_OP_COMPANIONS_STOP,
+    [HF_STEP_HEARTBEAT] = HF_OP_HEARTBEAT,
+    [HF_STEP_HEARTBEAT_WATCH] = HF_OP_HEARTBEAT_WATCH,
+    [HF_STEP_POWER_OFF] = HF_OP_POWER_OFF,
+    [HF_STEP_POWER_ON] = HF_OP_POWER_ON,
+    [HF_STEP_COPIES] = HF_OP_ENGINE_COPIES,
+    [HF_STEP_SOURCE_DISK] = HF_OP_DISK_ANSWERS,
+    [HF_STEP_PROMOTE] = HF_OP_ENGINE_PROMOTE,
+    [HF_STEP_STAMP] = HF_OP_STAMP,
+};
+
+static void copy(char *to, size_t room, const char *from)
+{
+    int length = snprintf(to, room, "%s", from);
+    HF_ASSERT(length >= 0 && (size_t)length < room);
+}
+
+static void fill_disks(const struct hf_instance_spec *spec, struct hf_driver_request *ret)
+{
+    _Static_assert(HF_DISKS_MAX <= HF_DRIVER_DISKS_MAX, "all of them go along");
+    HF_ASSERT(spec->disk_count <= HF_DISKS_MAX);
+    ret->disk_count = spec->disk_count;
+    for (unsigned d = 0; d < spec->disk_count; d++) {
+        struct hf_driver_disk *disk = &ret->disks[d];
+        copy(disk->device, sizeof(disk->device), spec->disks[d].device);
+        copy(disk->mount, sizeof(disk->mount), spec->disks[d].mount);
+        copy(disk->options, sizeof(disk->options), spec->disks[d].options);
+        copy(disk->type, sizeof(disk->type), spec->disks[d].type == HF_FS_XFS ? "xfs" : "ext4");
+    }
+}
+
+static void fill_engine(const struct hf_engine_spec *spec, struct hf_driver_engine *ret)
+{
+    copy(ret->type, sizeof(ret->type), hf_engine(spec->type)->word);
+    ret->version = spec->version;
+    ret->port = hf_config_engine_port(spec);
+    copy(ret->data, sizeof(ret->data), spec->data);
+    copy(ret->user, sizeof(ret->user), hf_config_engine_user(spec));
+    copy(ret->unit, sizeof(ret->unit), spec->unit);
+    copy(ret->settings, sizeof(ret->settings), spec->settings);
+}
+
+/* An engine that cannot degrade would not know what to do with its profile. */
+static void fill_degraded(const struct hf_instance_spec *spec, bool degraded,
+                          struct hf_driver_request *ret)
+{
+    if (!(hf_engine(spec->engine.type)->is & HF_CAN_DEGRADE))
+        return;
+    copy(ret->engine.degraded, sizeof(ret->engine.degraded), spec->degraded_settings);
+    ret->degraded = degraded;
+}
+
+static void fill_health(const struct hf_health_spec *spec, struct hf_driver_request *ret)
+{
+    ret->health_level = spec->level;
+    _Static_assert(HF_CHECKS_MAX <= HF_DRIVER_CHECKS_MAX, "all of them go along");
+    HF_ASSERT(spec->check_count <= HF_CHECKS_MAX);
+    ret->check_count = spec->check_count;
+    for (unsigned c = 0; c < spec->check_count; c++) {
+        struct hf_driver_check *check = &ret->checks[c];
+        copy(check->name, sizeof(check->name), spec->checks[c].name);
+        copy(check->database, sizeof(check->database), spec->checks[c].database);
+        copy(check->query, sizeof(check->query), spec->checks[c].query);
+        copy(check->expect, sizeof(check->expect), spec->checks[c].expect);
+    }
+}
+
+static void fill_companions(const struct hf_instance_spec *spec, struct hf_driver_request *ret)
+{
+    _Static_assert(HF_COMPANIONS_MAX <= HF_DRIVER_COMPANIONS_MAX, "all of them go along");
+    HF_ASSERT(spec->companion_count <= HF_COMPANIONS_MAX);
+    ret->companion_count = spec->companion_count;
+    for (unsigned c = 0; c < spec->companion_count; c++)
+        copy(ret->companions[c], sizeof(ret->companions[c]), spec->companions[c].unit);
+}
+
+/* The nodes after this one, around the circle: with many nodes each is asked by some. */
+static void fill_network(const struct hf_spec *spec, uint8_t self, struct hf_driver_request *ret)
+{
+    copy(ret->address, sizeof(ret->address), spec->nodes[self].public_address);
+    for (unsigned k = 1; k < HF_NODES_MAX && ret->peer_count < HF_DRIVER_PEERS_MAX; k++) {
+        const struct hf_node_spec *peer = &spec->nodes[(self + k) % HF_NODES_MAX];
+        if (peer->name[0] && peer->public_address[0])
+            copy(ret->peers[ret->peer_count++], HF_DRIVER_ADDRESS_MAX, peer->public_address);
+    }
+}
+
+/* The owner whose heartbeat is watched, with its addresses on both networks. */
+static void fill_owner(const struct hf_spec *spec, const struct hf_action *action,
+                       struct hf_driver_request *ret)
+{
+    if (action->node >= HF_NODES_MAX)
+        return;
+    const struct hf_node_spec *owner = &spec->nodes[action->node];
+    ret->owner = (uint16_t)(action->node + 1);
+    ret->place = action->place;
+    if (owner->private_address[0])
+        copy(ret->peers[ret->peer_count++], HF_DRIVER_ADDRESS_MAX, owner->private_address);
+    if (owner->public_address[0])
+        copy(ret->peers[ret->peer_count++], HF_DRIVER_ADDRESS_MAX, owner->public_address);
+}
+
+/* Who is asked whether this node is not the one that is cut off, around the circle from it. */
+static void fill_others(const struct hf_state *state, uint8_t self, uint8_t owner,
+                        struct hf_driver_request *ret)
+{
+    uint64_t voters = hf_state_voters(state);
+    for (unsigned k = 1; k < HF_NODES_MAX && ret->other_count < HF_DRIVER_OTHERS_MAX; k++) {
+        unsigned n = (self + k) % HF_NODES_MAX;
+        if (n == owner || !(voters >> n & 1))
+            continue;
+        char(*both)[HF_DRIVER_ADDRESS_MAX] = ret->others[ret->other_count++];
+        copy(both[0], HF_DRIVER_ADDRESS_MAX, state->spec.nodes[n].private_address);
+        copy(both[1], HF_DRIVER_ADDRESS_MAX, state->spec.nodes[n].public_address);
+    }
+}
+
+/* What tells a dead owner from a watcher, or a disk, that is not well. */
+static void fill_watch(const struct hf_core *core, const struct hf_action *action,
+                       struct hf_driver_request *ret)
+{
+    const struct hf_state *state = hf_core_state(core);
+    uint16_t beside;
+    fill_others(state, hf_core_self(core), action->node, ret);
+    if (hf_spec_reserves(&state->spec, action->instance) ||
+        !hf_core_beside(core, &beside, &ret->beside_place))
+        return;
+    unsigned disk = hf_heartbeat_disk(ret->beside_place);
+    if (disk < state->spec.instances[beside].disk_count)
+        copy(ret->beside_device, sizeof(ret->beside_device),
+             state->spec.instances[beside].disks[disk].device);
+}
+
+/* The reason says whose power, the generation by which fencing level. */
+static void fill_power(const struct hf_spec *spec, const struct hf_action *action,
+                       struct hf_driver_request *ret)
+{
+    const struct hf_agent_spec *agent = hf_spec_agent(&spec->cluster, action->generation);
+    HF_ASSERT(agent && action->reason.node < HF_NODES_MAX);
+    copy(ret->agent, sizeof(ret->agent), agent->program);
+    copy(ret->agent_options, sizeof(ret->agent_options), agent->options_file);
+    copy(ret->target, sizeof(ret->target), spec->nodes[action->reason.node].name);
+    ret->path = action->path;
+}
+
+/* Whether this node has nothing to do with the instance. */
+static bool is_barred(const struct hf_state *state, uint16_t i, uint8_t self)
+{
+    return state->instances[i].owner != self &&
+           !(hf_spec_possible(&state->spec, &state->spec.instances[i]) >> self & 1);
+}
+
+void hf_host_request(struct hf_host *host, const struct hf_action *action,
+                     struct hf_driver_request *ret)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    memset(ret, 0, sizeof(*ret));
+    ret->id = action->id;
+    ret->op = ops[action->step];
+    ret->deadline_ms = action->deadline_ms;
+    ret->interval_ms = action->interval_ms;
+    if (action->step == HF_STEP_POWER_OFF || action->step == HF_STEP_POWER_ON) {
+        fill_power(&state->spec, action, ret);
+        return;
+    }
+    if (action->instance >= HF_INSTANCES_MAX) {
+        fill_network(&state->spec, hf_core_self(host->core), ret);
+        return;
+    }
+    hf_daemon_tell_owned(state);
+    const struct hf_instance_spec *spec = &state->spec.instances[action->instance];
+    ret->slot = action->instance;
+    ret->generation = action->generation;
+    ret->stamp = action->stamp;
+    ret->node = (uint16_t)(hf_core_self(host->core) + 1);
+    ret->cluster_tag = hf_state_tag(state);
+    ret->mark = state->forced;
+    copy(ret->instance, sizeof(ret->instance), spec->name);
+    /* Where the key is no fence, an unmount has to see that the kernel has let go of the disk. */
+    ret->no_abort = !hf_spec_reserves(&state->spec, action->instance);
+    ret->reserve = hf_spec_keyed(&state->spec, action->instance) &&
+                   !(ret->no_abort && action->step == HF_STEP_UNMOUNT);
+    ret->wanted = state->instances[action->instance].wanted;
+    ret->barred = is_barred(state, action->instance, hf_core_self(host->core));
+    uint16_t leader = hf_copy_leader(state, action->instance);
+    fill_disks(action->step == HF_STEP_SOURCE_DISK ? &state->spec.instances[leader] : spec, ret);
+    copy(ret->address, sizeof(ret->address), spec->address);
+    ret->prefix = spec->prefix;
+
+    fill_engine(&spec->engine, &ret->engine);
+    ret->engine.paced = spec->recovery.within_ms != HF_WITHIN_UNLIMITED;
+    HF_NOTIFY(host, prepare, host, action, ret);
+    fill_degraded(spec, action->degraded, ret);
+    fill_health(&spec->health, ret);
+    fill_companions(spec, ret);
+    fill_owner(&state->spec, action, ret);
+    hf_family_request(state, hf_core_self(host->core), action, ret);
+    if (action->step == HF_STEP_HEARTBEAT_WATCH)
+        fill_watch(host->core, action, ret);
+    bool kill =
+        action->step == HF_STEP_ENGINE_KILL || (action->step == HF_STEP_UNMOUNT && action->kill);
+    ret->stop_mode = kill ? HF_STOP_KILL : HF_STOP_PLANNED;
+}
