@@ -76,6 +76,14 @@ class Reports(unittest.TestCase):
         self.assertIn("no rows were counted", out)
         self.assertNotIn("none lost", out)
 
+    def test_step_without_its_own_count_shows_no_rows(self):
+        step = {key: value for key, value in scenario("move").items() if key not in ("acknowledged", "present")}
+        page = self.folder / "drill.html"
+        _, out, _ = drill("--report", self.report(step, scenario("back")), "--html", page)
+        self.assertNotIn(" 0 of 0", out)
+        self.assertIn("100 of 100", out)
+        self.assertNotIn("<td>0</td><td>0</td>", page.read_text())
+
     def test_nothing_tried_is_no_success(self):
         for scenarios in ([], [scenario("kill", "not run", why="no root")]):
             self.assertEqual(drill("--report", self.report(*scenarios))[0], DRILL_FAILED)

@@ -78,10 +78,18 @@ static bool ready(PGconn *conn, short events, uint64_t end_ms)
     return left > 0 && poll(&fd, 1, left) > 0;
 }
 
+/* The drill stops and kills the server on purpose, so its notices are expected. */
+static void ignore_notice(void *user, const char *message)
+{
+    (void)user;
+    (void)message;
+}
+
 static PGconn *connect_within(const char *conninfo, unsigned wait_ms)
 {
     uint64_t begin_ms = hf_monotonic_ms();
     PGconn *conn = PQconnectStart(conninfo);
+    (void)PQsetNoticeProcessor(conn, ignore_notice, NULL);
     PostgresPollingStatusType step = PGRES_POLLING_WRITING;
     while (conn && PQstatus(conn) != CONNECTION_BAD && step != PGRES_POLLING_OK &&
            step != PGRES_POLLING_FAILED) {

@@ -35,6 +35,10 @@ static void row(const json_t *scenario, size_t number, struct hf_strbuf *out)
         hf_strbuf_add(out, "<td colspan=\"3\">not counted</td></tr>\n");
         return;
     }
+    if (!json_object_get(scenario, "acknowledged")) {
+        hf_strbuf_add(out, "<td>-</td><td>-</td><td>-</td></tr>\n");
+        return;
+    }
     hf_strbuf_addf(out, "<td>%" PRId64 "</td><td>%" PRId64 "</td><td%s>%" PRId64 "</td></tr>\n",
                    hf_json_int(scenario, "acknowledged"), hf_json_int(scenario, "present"),
                    hf_json_int(scenario, "lost") ? " class=\"fail\"" : "",

@@ -82,8 +82,10 @@ static void add_row(struct hf_table *table, const json_t *scenario)
     bool bad = hf_json_int(scenario, "lost") || hf_json_int(scenario, "doubled");
     (void)snprintf(text, sizeof(text), "%" PRId64 " of %" PRId64, hf_json_int(scenario, "present"),
                    hf_json_int(scenario, "acknowledged"));
+    /* A live drill has one count for all steps, in its last scenario. */
+    bool has_count = hf_drill_counted(scenario) && json_object_get(scenario, "acknowledged");
     hf_table_cell(table, bad ? HF_RED : HF_PLAIN,
-                  verdict_of(scenario) == NOT_RUN || !hf_drill_counted(scenario) ? "" : text);
+                  verdict_of(scenario) == NOT_RUN || !has_count ? "" : text);
     hf_table_cell(table, HF_PLAIN, hf_json_str(scenario, "seen"));
 }
 
