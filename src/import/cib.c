@@ -92,7 +92,9 @@ static const xmlNode *resolve(struct reading *reading, const xmlNode *node)
     const xmlNode *found = of_id(reading, node, "id-ref");
     if (found && strcmp((const char *)found->name, (const char *)node->name) == 0)
         return found;
-    unread(reading, node, "the id-ref does not refer to a matching element",
+    unread(reading, node,
+           "the id-ref does not refer to a matching element in the CIB, so these settings were not "
+           "imported",
            "Add the intended settings to cluster.yaml.");
     return node;
 }
@@ -105,7 +107,7 @@ static void take_pairs(struct reading *reading, const xmlNode *parent, const cha
     {
         const xmlNode *from = is(one, set) ? resolve(reading, one) : NULL;
         if (child(from, "rule")) {
-            unread(reading, from, "these values depend on a rule and were not imported",
+            unread(reading, from, "these values depend on a Pacemaker rule and were not imported",
                    "Add the values that should apply to cluster.yaml.");
             continue;
         }

@@ -101,15 +101,15 @@ static void tell_parts(struct hf_importing *importing)
         else if (part->role == HF_PART_INITIATOR)
             hf_import_lost(
                 importing, id, line_of(resource),
-                "Make every node log in at boot (iscsiadm -m node -o update -n node.startup -v "
-                "automatic). The disk reservation lets only the owner write.",
+                "Make every node log in to the iSCSI target at boot (iscsiadm -m node -o update -n "
+                "node.startup -v automatic). The disk reservation lets only the owner write.",
                 "this resource logs in to the iSCSI target on the active node; Holdfast does not "
                 "manage iSCSI sessions");
         else if (part->role == HF_PART_NOT_NEEDED)
-            hf_import_left(
-                importing, id, line_of(resource),
-                "No action needed: Holdfast monitors the networks and announces failovers.",
-                "%s was not imported", type);
+            hf_import_left(importing, id, line_of(resource),
+                           "No action needed: Holdfast monitors the networks and announces virtual "
+                           "IP addresses after a failover.",
+                           "%s was not imported", type);
         else if (part->role <= HF_PART_VOLUME && !hf_import_leader(importing, part->set))
             hf_import_lost(importing, id, line_of(resource),
                            "Add the resource to the instance that needs it, or to a new instance "

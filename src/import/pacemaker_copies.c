@@ -66,9 +66,9 @@ void hf_import_write_copy(struct hf_writing *writing)
     hf_import_write_owners(writing);
     importing->out->instances++;
     hf_import_lost(importing, id, line,
-                   "Replace each FILL-IN device with a shared disk, preferably on separate arrays, "
-                   "and move the primary's data to the first. Holdfast creates the replica. Put "
-                   "the replication login in the file named by copies.credentials.",
+                   "Replace each FILL-IN placeholder with a shared disk, preferably on separate "
+                   "arrays, and move the existing data to the primary's disk. Holdfast creates the "
+                   "replica. Put the replication login in the file named by copies.credentials.",
                    "this promotable resource, with data on each node, was converted to the primary "
                    "%s and the replica %s-copy",
                    name, name);

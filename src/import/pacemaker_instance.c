@@ -287,8 +287,8 @@ static void write_address(struct hf_writing *writing)
         if (count++ > 0) {
             hf_import_lost(
                 writing->importing, hf_cib_text(part->resource, "id"), line_of(part->resource),
-                "Point its clients to the first address, or assign this address to a separate "
-                "instance.",
+                "Point the clients of this address to the instance's virtual IP address, or assign "
+                "this address to a separate instance.",
                 "%s is a second address, but an instance has only one virtual IP address", address);
             continue;
         }

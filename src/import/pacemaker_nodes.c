@@ -256,7 +256,8 @@ static void write_witness(struct hf_importing *importing, const struct networks 
         hf_import_left(
             importing, networks->witness, 0,
             "If you rename the cluster, create new certificates; see docs/how-to/witness.md.",
-            "the nodes' certificates for the witness host contain the cluster name");
+            "the nodes' certificates for the witness host (corosync-qnetd) are valid only for the "
+            "current cluster name");
 }
 
 /* ---- Fencing ---- */
@@ -315,7 +316,7 @@ void hf_import_write_cluster(struct hf_importing *importing, const char *corosyn
         networks.count = 0;
         hf_import_left(importing, "corosync.conf", 0,
                        "Use /etc/corosync/corosync.conf from a node of this cluster.",
-                       "the file was ignored because it does not list every node in the CIB");
+                       "corosync.conf was ignored because it does not list every node in the CIB");
     }
     hf_import_name(hf_cib_text(properties, "cluster-name"), name);
     hf_strbuf_addf(out, "cluster: %s\n",

@@ -90,7 +90,7 @@ static bool tell_part(struct hf_importing *importing, const struct hf_part *part
                        "enabled=false of the monitor operation was not imported");
     else if (!watched && hf_part_is_engine(part->role))
         hf_import_left(importing, id, line_of(part->resource),
-                       "No action needed. To ignore failures as before, " UNWATCHED,
+                       "No action needed. To ignore failures as Pacemaker did, " UNWATCHED,
                        "the resource had no monitor operation; Holdfast will monitor it, and "
                        "restart or move it on failure");
     return watched;

@@ -154,7 +154,7 @@ static void tell_rest(struct hf_importing *importing, const json_t *resource, co
                        config);
     if (lost->length)
         hf_import_lost(importing, id, line, "Add the equivalent settings under engine.settings.",
-                       "cannot import these options of start_opt:%s", lost->data);
+                       "cannot import these options of the parameter start_opt:%s", lost->data);
     hf_import_tell_params(importing, resource, read, own);
 }
 

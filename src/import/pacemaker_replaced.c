@@ -135,10 +135,10 @@ static void tell_parameter(struct hf_importing *importing, const json_t *resourc
     if (!value[0] || is_usual(parameter, value))
         return;
     if (parameter == with_data)
-        hf_import_lost(
-            importing, id, line, parameter->advice,
-            "%s is %s, which is on a shared disk; engine.data was guessed from this path",
-            parameter->name, value);
+        hf_import_lost(importing, id, line, parameter->advice,
+                       "%s is %s, which is on a shared disk; the data directory (engine.data) was "
+                       "guessed from this path",
+                       parameter->name, value);
     else if (!parameter->key)
         hf_import_lost(importing, id, line, parameter->advice, "cannot import %s: %s",
                        parameter->name, hf_is_secret("", value) ? HF_SECRET_HIDDEN : value);

@@ -135,7 +135,9 @@ void hf_import_write_owners(struct hf_writing *writing)
     hf_strbuf_add(writing->out, "}\n");
     if (best > stickiness(writing)) {
         hf_strbuf_add(writing->out, "    failback: immediate  ");
-        hf_import_comment(writing->out, "the location score exceeds resource-stickiness");
+        hf_import_comment(
+            writing->out,
+            "Pacemaker moved it back too: the location score exceeds resource-stickiness");
     }
 }
 
@@ -160,8 +162,8 @@ static void add_relation(struct hf_writing *writing, struct relations *relations
         relations->others[relations->count++] = place;
     else
         hf_import_lost(writing->importing, writing->found->name, 0,
-                       "List only the most important instances. Indirect start dependencies apply "
-                       "automatically.",
+                       "Keep only the most important constraints in cluster.yaml. If A starts "
+                       "after B and B after C, A does not need to list C.",
                        "the instance has constraints with more than %u instances; the constraint "
                        "with %s was not imported",
                        HF_RELATIONS_MAX, other->name);
@@ -228,17 +230,20 @@ static void tell_location(struct hf_importing *importing, const json_t *constrai
     const char *node = hf_cib_text(constraint, "node"), *rsc = hf_cib_text(constraint, "rsc");
     if (is_leftover(constraint))
         hf_import_left(importing, id, line_of(constraint),
-                       "No action needed. If the move was meant to be permanent, set `owners`.",
+                       "No action needed. If the move was meant to be permanent, list that node in "
+                       "the instance's `owners.preferred`.",
                        "this constraint is left over from a manual move and was not imported");
     else if (strcmp(rule, "network") == 0)
         hf_import_left(importing, id, line_of(constraint),
                        "No action needed: instances move off a node that loses the public network.",
                        "a rule restricts %s to nodes with network connectivity", rsc);
     else if (strcmp(rule, "other") == 0)
-        hf_import_lost(importing, id, line_of(constraint), "Set `owners` for the instance.",
+        hf_import_lost(importing, id, line_of(constraint),
+                       "List the nodes that may run the instance under `owners` in cluster.yaml.",
                        "the location rule for %s was not imported", rsc);
     else if (!rsc[0] || !node[0])
-        hf_import_lost(importing, id, line_of(constraint), "Set `owners` for the instances.",
+        hf_import_lost(importing, id, line_of(constraint),
+                       "List the nodes that may run each instance under `owners` in cluster.yaml.",
                        "this constraint was not imported because it covers several resources or "
                        "names no node");
     else if (node_of(importing, node) == HF_NODES_MAX)
@@ -253,20 +258,25 @@ static void tell_order(struct hf_importing *importing, const json_t *constraint)
     if (is_start_order(constraint))
         return;
     if (action[0])
-        hf_import_lost(importing, id, line_of(constraint),
-                       "Check whether `after` on one of the instances is sufficient.",
-                       "this constraint orders a %s action, but `after` orders only starts",
-                       action);
+        hf_import_lost(
+            importing, id, line_of(constraint),
+            "If a start order is sufficient, set it with the `after` key in cluster.yaml.",
+            "this constraint orders a %s action, but Holdfast can order only starts (with the "
+            "`after` key)",
+            action);
     else if (json_is_true(json_object_get(constraint, "loose")))
-        hf_import_lost(importing, id, line_of(constraint), "Set `after` for the instances.",
+        hf_import_lost(importing, id, line_of(constraint),
+                       "Set the start order of the instances with the `after` key in cluster.yaml.",
                        "this constraint contains an unordered resource set and was not imported");
     else if (strcasecmp(hf_cib_text(constraint, "order_kind"), "Serialize") == 0)
         hf_import_left(importing, id, line_of(constraint),
-                       "If one instance cannot start without the other, set `after`.",
+                       "If one instance cannot start without the other, list the other under its "
+                       "`after` key in cluster.yaml.",
                        "this constraint only prevents simultaneous starts and was not imported");
     else
         hf_import_left(importing, id, line_of(constraint),
-                       "If one instance cannot start without the other, set `after`.",
+                       "If one instance cannot start without the other, list the other under its "
+                       "`after` key in cluster.yaml.",
                        "this optional order constraint was not imported");
 }
 

@@ -12,7 +12,7 @@
 #include "replay/words.h"
 
 /* A power cut soon after the log was begun leaves this, often without a single byte. */
-#define CUT_BEFORE_ALL "the file is truncated before its first event: no event was synced to disk"
+#define CUT_BEFORE_ALL "the file is truncated before its first event, so there is nothing to replay"
 
 struct player {
     struct hf_play *play;
@@ -62,8 +62,8 @@ static bool first_difference(struct player *player, struct hf_log_result *record
             hf_action_text(&theirs, spec, left, sizeof(left));
         if (here)
             hf_action_text(&ours, spec, right, sizeof(right));
-        hf_error_set(&player->play->difference, "action %u: recorded: %s; replayed: %s", a, left,
-                     right);
+        hf_error_set(&player->play->difference, "action %u differs: recorded: %s; replayed: %s", a,
+                     left, right);
         return true;
     }
 }
@@ -77,7 +77,7 @@ static int different(struct player *player, const struct hf_reader_buf *theirs,
                         player->play->event_text, sizeof(player->play->event_text));
     if (!hf_get_result(&a, player->clock.now_ms, &recorded) ||
         !hf_get_result(&b, player->clock.now_ms, &own))
-        return damaged(player, "invalid result record");
+        return damaged(player, "the event log has an invalid result record");
     if (first_difference(player, &recorded, &own))
         return HF_PLAYED_DIFFERENT;
     hf_error_set(&player->play->difference,
@@ -94,7 +94,7 @@ static int compare(struct player *player, const struct hf_reader_buf *theirs)
 {
     struct hf_writer_buf out = {player->own, sizeof(player->own), 0, false, HF_FORMAT_ALL};
     if (!player->open)
-        return damaged(player, "result record without a preceding event");
+        return damaged(player, "the event log has a result record without a preceding event");
     hf_put_result(&out, player->actions, player->clock.now_ms);
     struct hf_reader_buf ours = {player->own, out.length, 1, false, HF_FORMAT_ALL};
     player->open = false;
@@ -148,7 +148,7 @@ static int take_event(struct player *player, struct hf_reader_buf *in)
     struct hf_log_idle idle;
     bool has_spec;
     if (!hf_get_event(in, &event, &player->clock, &idle, &has_spec))
-        return damaged(player, "invalid event record");
+        return damaged(player, "the event log has an invalid event record");
     if (idle.idle) {
         int rc = compare_idle(player, &idle);
         if (rc != HF_PLAYED_IDENTICAL)
@@ -157,7 +157,7 @@ static int take_event(struct player *player, struct hf_reader_buf *in)
     player->event = event;
     if (has_spec) {
         if (!player->spec || !hf_spec_image_valid(player->spec))
-            return damaged(player, "invalid configuration in a command record");
+            return damaged(player, "the event log has a command with an invalid configuration");
         player->event.request.spec = player->spec;
     }
     player->clock = (struct hf_log_clock){player->event.now_ms, player->event.wall_ms,
@@ -179,7 +179,7 @@ static int take_spec(struct player *player, struct hf_reader_buf *in)
     if (!player->spec)
         return -ENOMEM;
     if (!hf_sparse_read(in, (uint8_t *)player->spec, sizeof(*player->spec)))
-        return damaged(player, "invalid configuration in a command record");
+        return damaged(player, "the event log has a command with an invalid configuration");
     return HF_PLAYED_IDENTICAL;
 }
 
@@ -187,16 +187,17 @@ static int take_restore(struct player *player, struct hf_reader_buf *in)
 {
     bool snapshot = hf_read_u8(in) != 0, taken = hf_read_u8(in) != 0;
     if (in->bad || player->begun || player->play->header.beginning != HF_LOG_FROM_START)
-        return damaged(player, "unexpected journal record");
+        return damaged(player, "the event log has a cluster state record in an unexpected place");
     const uint8_t *bytes = in->bytes + in->at;
     size_t length = in->length - in->at;
     bool ok = snapshot ? hf_core_restore_snapshot(player->core, bytes, length)
                        : hf_core_restore_decision(player->core, bytes, length);
     if (ok == taken)
         return HF_PLAYED_IDENTICAL;
-    hf_error_set(&player->play->difference,
-                 "at startup, a journal record was %s in the recording but %s in the replay",
-                 taken ? "accepted" : "rejected", ok ? "accepted" : "rejected");
+    hf_error_set(
+        &player->play->difference,
+        "at startup, a stored cluster state record was %s in the recording but %s in the replay",
+        taken ? "accepted" : "rejected", ok ? "accepted" : "rejected");
     return HF_PLAYED_DIFFERENT;
 }
 
@@ -204,7 +205,7 @@ static int take_image(struct player *player, struct hf_reader_buf *in)
 {
     if (player->begun || player->play->header.beginning != HF_LOG_FROM_CHECKPOINT ||
         !hf_sparse_read(in, (uint8_t *)player->core, hf_core_image_size()))
-        return damaged(player, "invalid checkpoint record");
+        return damaged(player, "the event log has an invalid state snapshot");
     return HF_PLAYED_IDENTICAL;
 }
 
@@ -212,12 +213,11 @@ static int take_begin(struct player *player, struct hf_reader_buf *in)
 {
     struct hf_log_begin begun;
     if (player->begun || !hf_get_begin(in, &begun))
-        return damaged(player, "invalid start record");
+        return damaged(player, "the event log has an invalid start record");
     bool image = player->play->header.beginning == HF_LOG_FROM_CHECKPOINT;
     if (image && !hf_core_image_valid(player->core))
-        return refuse(
-            player,
-            "the checkpoint at the start of the file is not valid for this version of Holdfast");
+        return refuse(player, "the state snapshot at the start of the file is not valid for this "
+                              "version of Holdfast");
     const struct hf_state *state = hf_core_state(player->core);
     player->begun = true;
     if (state->epoch == begun.epoch && state->index == begun.index && state->hash == begun.hash)
@@ -243,9 +243,9 @@ static int take_header(struct player *player, struct hf_reader_buf *in)
     bool fits = hf_identity_same_layout(&own, &play->header.identity);
     if (!fits && play->header.beginning == HF_LOG_FROM_CHECKPOINT) {
         hf_error_set(&play->difference,
-                     "the file begins with a checkpoint from another version (holdfastd %s, layout "
-                     "%016llx; this program uses layout %016llx). Replay it with that version of "
-                     "holdfast, or use an event log that begins at daemon startup",
+                     "the file begins with a state snapshot from another version (holdfastd %s, "
+                     "layout %016llx; this program uses layout %016llx). Replay it with that "
+                     "version of holdfast, or use an event log that begins at daemon startup",
                      play->header.version, (unsigned long long)play->header.identity.layout,
                      (unsigned long long)own.layout);
         return HF_PLAYED_REFUSED;
@@ -262,7 +262,7 @@ static int take(struct player *player, struct hf_reader_buf *in)
         return take_header(player, in);
     uint8_t kind = hf_read_u8(in);
     if (!player->begun && kind != HF_LOG_RESTORE && kind != HF_LOG_IMAGE && kind != HF_LOG_BEGIN)
-        return damaged(player, "event before the start record");
+        return damaged(player, "the event log has an event before its start record");
     switch ((enum hf_log_kind)kind) {
     case HF_LOG_HEADER:
         break;
@@ -282,7 +282,7 @@ static int take(struct player *player, struct hf_reader_buf *in)
         player->play->ended = true;
         return HF_PLAYED_IDENTICAL;
     }
-    return damaged(player, "unknown record type");
+    return damaged(player, "the event log has an unknown record type");
 }
 
 static int play_all(struct player *player)

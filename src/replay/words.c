@@ -5,8 +5,8 @@
 #include "base/strbuf.h"
 
 static const char *const steps[HF_STEPS] = {
-    [HF_STEP_STAMP] = "writing the data stamp",
-    [HF_STEP_INSPECT] = "inspecting the local state",
+    [HF_STEP_STAMP] = "updating the file that detects outdated data",
+    [HF_STEP_INSPECT] = "checking what runs on this node",
     [HF_STEP_ACQUIRE] = "acquiring the disk reservation",
     [HF_STEP_RELEASE] = "releasing the disk reservation",
     [HF_STEP_KEY_WATCH] = "monitoring the reservation key",
@@ -19,7 +19,7 @@ static const char *const steps[HF_STEPS] = {
     [HF_STEP_ENGINE_STOP] = "stopping the server",
     [HF_STEP_ENGINE_KILL] = "killing the server",
     [HF_STEP_PROBE] = "checking the health",
-    [HF_STEP_RESIZE] = "changing the resource profile",
+    [HF_STEP_RESIZE] = "switching between normal and degraded settings",
     [HF_STEP_DISK_CHECK] = "checking write access to the disks",
     [HF_STEP_NETWORK] = "monitoring the public network",
     [HF_STEP_COMPANIONS] = "supervising the companion services",
@@ -40,9 +40,9 @@ static const char *const statuses[HF_STEP_STATUSES] = {
     [HF_STEP_DISK_MISSING] = "the disk is missing",
     [HF_STEP_DISK_IO] = "the disk is not responding",
     [HF_STEP_NO_RESERVATIONS] = "the disk does not support reservations",
-    [HF_STEP_NEWER] = "a newer owner has reserved the disk",
+    [HF_STEP_NEWER] = "another node has since reserved the disk",
     [HF_STEP_FOREIGN] = "the disk is reserved from outside this cluster",
-    [HF_STEP_KEY_LOST] = "the reservation key was lost",
+    [HF_STEP_KEY_LOST] = "this node lost its disk reservation",
     [HF_STEP_FS_WRONG] = "the file system is not of the configured type",
     [HF_STEP_FS_CORRUPT] = "the file system needs repair",
     [HF_STEP_BUSY] = "in use",
@@ -224,7 +224,7 @@ static bool add_event(struct hf_strbuf *out, const struct hf_event *event,
     case HF_EVENT_WITNESS:
         return add_witness(out, &event->witness);
     case HF_EVENT_PERSISTED:
-        hf_strbuf_addf(out, "journal synced on this node up to position %llu",
+        hf_strbuf_addf(out, "cluster state written to this node's disk up to position %llu",
                        (unsigned long long)event->persisted.mark);
         return false;
     case HF_EVENT_TYPES:

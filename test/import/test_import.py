@@ -210,7 +210,7 @@ class NothingIsLostInSilence(unittest.TestCase):
         for mount in ("/srv/b/data", "/srv/b/", "/srv"):
             text, lost, _ = self.imported(fci(working_dir="/srv/b/", disk={"directory": mount}))
             self.assertIn("data: /srv/b/data,", text)
-            self.assertIn("engine.data was guessed", lost)
+            self.assertIn("(engine.data) was guessed", lost)
 
     def test_several_servers(self):
         self.assertNotIn("Several on a node", self.imported(fci())[2])

@@ -237,8 +237,8 @@ static int lead(struct hf_force *force, uint64_t lost)
                                "  Run holdfast status to see what the nodes are waiting for.");
     if (!force->note.mark)
         return hf_force_refuse(force, "failed",
-                               "cannot force quorum again: the forced-quorum counter in the "
-                               "reservation keys has reached its maximum\n"
+                               "cannot force quorum again: it has already been forced the maximum "
+                               "number of times for this cluster\n"
                                "  Create a new cluster from the output of `holdfast export`.");
     int rc = hf_forced_prove(&force->note, HF_COROSYNC_KEY_PATH);
     return rc == 0 ? HF_EXIT_OK

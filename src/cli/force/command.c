@@ -109,7 +109,8 @@ static int tell(const struct hf_force *force, const struct wish *wish, json_t *p
 {
     if (code != HF_EXIT_OK) {
         (void)fprintf(stderr, "holdfast force-quorum: %s\n%s\n", force->error.text,
-                      code == HF_EXIT_TIMED_OUT ? "Quorum was forced despite this timeout."
+                      code == HF_EXIT_TIMED_OUT ? "Quorum was forced; only the wait for this node "
+                                                  "to come up timed out. Check holdfast status."
                       : begun
                           ? "The operation is incomplete. Fix the error and run the command again."
                           : "Nothing was changed.");

@@ -122,7 +122,7 @@ static int write_journal(struct hf_force *force)
     if (state->forced != force->note.mark)
         return hf_force_refuse(
             force, "journal",
-            "the journal records a more recent forced quorum than " HF_DAEMON_STATE
+            "this node's cluster state records a more recent forced quorum than " HF_DAEMON_STATE
             "/" HF_FORCED_FILE "; remove that file and try again");
     asked.index = state->index;
     (void)snprintf(asked.code, sizeof(asked.code), "%s", hf_reason_word(HF_REASON_QUORUM_FORCED));

@@ -84,11 +84,12 @@ static void show_instance(const json_t *one, struct hf_strbuf *out)
                      ? "UNAVAILABLE until a replica is promoted or this storage returns: "
                      : "UNAVAILABLE, and its data is lost unless this storage returns: ",
                  json_object_get(one, "disks_gone"), NULL))
-        hf_strbuf_add(out, "; the lost nodes cannot be fenced from that storage now");
+        hf_strbuf_add(out, "; that storage is unreachable, so the lost nodes cannot be blocked "
+                           "from writing to it");
     else if (hf_json_true(one, "in_doubt"))
         hf_strbuf_add(out, "stays OFFLINE because a replica may have been promoted. Start it with "
-                           "holdfast online, or promote the replica. Then take replicas without a "
-                           "remaining node offline and remove them from cluster.yaml");
+                           "holdfast online, or promote the replica. If a replica has no surviving "
+                           "node to run on, take it offline and remove it from cluster.yaml");
     else if (!hf_json_true(one, "owners_lost"))
         hf_strbuf_add(out, hf_json_true(one, "wanted") ? "will be started" : "stays offline");
     else
@@ -97,8 +98,10 @@ static void show_instance(const json_t *one, struct hf_strbuf *out)
         hf_strbuf_add(out, "; it stays OFFLINE because all of its possible owners are lost");
     if (!hf_json_true(one, "reserved"))
         hf_strbuf_add(out, "; NO DISK RESERVATION protects its data");
-    (void)add_list(out, "; debugfs or xfs_db is missing, so the disk heartbeat was not checked on ",
-                   json_object_get(one, "heartbeat_unread"), NULL);
+    (void)add_list(
+        out,
+        "; debugfs or xfs_db is missing, so writes by the lost nodes could not be ruled out on ",
+        json_object_get(one, "heartbeat_unread"), NULL);
     hf_strbuf_add(out, "\n");
 }
 
@@ -132,10 +135,11 @@ void hf_force_show(const json_t *plan, struct hf_strbuf *out)
             ". They show no network or disk activity,\n"
             "but they could still be running. Verify that they are powered off or destroyed.\n");
     if (unreserved)
-        hf_strbuf_add(out, "Without a disk reservation, a lost node that is running and cannot "
-                           "reach a surviving node\n"
-                           "starts the instance a second time. THIS DESTROYS THE DATABASE. Keep "
-                           "the lost nodes off, or disconnect their storage.\n");
+        hf_strbuf_add(
+            out,
+            "Without a disk reservation, a lost node that is in fact still running can start the\n"
+            "same instance on the same disk. THIS DESTROYS THE DATABASE. Keep the lost nodes off, "
+            "or disconnect their storage.\n");
     if (hf_json_true(plan, "power_switch"))
         hf_strbuf_add(out, "The lost nodes have the fence device's password and could power off a "
                            "surviving node. Change the password.\n");

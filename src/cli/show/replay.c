@@ -20,7 +20,7 @@ static void show_head(const json_t *data, const struct hf_terminal *terminal, st
                    start ? "daemon start" : "a snapshot of the daemon's state");
     hf_strbuf_addf(out, " to %s\n", hf_time_stamp(hf_json_int(data, "ends_ms")).text);
     if (lost)
-        hf_strbuf_addf(out, "%lld earlier events could not be recorded\n", (long long)lost);
+        hf_strbuf_addf(out, "earlier events that could not be recorded: %lld\n", (long long)lost);
     if (json_is_true(json_object_get(data, "other_version")))
         hf_terminal_wrap(terminal, out, 0, 0,
                          "This event log was recorded by another Holdfast version, so replayed "
