@@ -2,6 +2,7 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "cli/answer.h"
@@ -13,7 +14,22 @@ struct progress {
     struct hf_terminal terminal;
     bool json;
     int64_t start_ms; /* wall clock of the first event, 0 = none came yet */
+    int64_t shown_ms; /* wall clock of the last line shown */
+    json_t *shown;    /* the last line of each instance, without its time */
 };
+
+/* The daemon also sends an event when only a field that is not shown has changed. */
+static bool repeats(struct progress *progress, const json_t *line)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    const char *name = hf_json_str(line, "name");
+    hf_strbuf_init(&text);
+    hf_show_event(line, hf_json_int(line, "time_ms"), &progress->terminal, &text);
+    if (!text.length || strcmp(text.data, hf_json_str(progress->shown, name)) == 0)
+        return true;
+    (void)json_object_set_new(progress->shown, name, json_string(text.data));
+    return false;
+}
 
 static bool on_line(void *user, const json_t *line)
 {
@@ -22,9 +38,16 @@ static bool on_line(void *user, const json_t *line)
     hf_strbuf_init(&out);
     if (progress->json)
         return true;
+    int64_t time_ms = hf_json_int(line, "time_ms");
     if (progress->start_ms == 0)
-        progress->start_ms = hf_json_int(line, "time_ms");
-    hf_show_event(line, progress->start_ms, &progress->terminal, &out);
+        progress->start_ms = time_ms;
+    if (repeats(progress, line))
+        return true;
+    /* Events arrive in order, but their times come from the clocks of different nodes. */
+    if (time_ms > progress->shown_ms)
+        progress->shown_ms = time_ms;
+    hf_show_event(line, progress->start_ms - (progress->shown_ms - time_ms), &progress->terminal,
+                  &out);
     return hf_answer_print(&out) == HF_EXIT_OK;
 }
 
@@ -81,7 +104,8 @@ int hf_follow_run(json_t *request, const struct hf_options *options, const char 
                   const char *thing)
 {
     struct hf_error error = {0};
-    struct progress progress = {.terminal = hf_terminal_get(), .json = options->json};
+    struct progress progress = {
+        .terminal = hf_terminal_get(), .json = options->json, .shown = json_object()};
     json_t *reply = NULL;
     bool asks = hf_json_true(request, "refuse_older");
     if (options->force)
@@ -100,6 +124,7 @@ int hf_follow_run(json_t *request, const struct hf_options *options, const char 
     if (tells)
         (void)sigaction(SIGINT, &before, NULL);
     json_decref(request);
+    json_decref(progress.shown);
     if (r == 0) {
         bool older = asks && hf_json_true(json_object_get(reply, "error"), "data_older");
         int code = finish(reply, !options->no_wait, options->json);
