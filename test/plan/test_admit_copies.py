@@ -18,7 +18,7 @@ class Required(test_admit.Case):
         with self.daemon(status=status) as daemon:
             code, _, err = test_admit.holdfast(daemon.path, "offline", "archive")
             self.assertEqual((code, daemon.acted()), (10, []), err)
-            self.assertIn("Commits would continue without it", err)
+            self.assertIn("the primary would not wait for it", err)
             self.assertEqual(test_admit.holdfast(daemon.path, "offline", "archive", "--yes")[0], test_admit.OK)
 
     def offline_of_the_primary(self, source):

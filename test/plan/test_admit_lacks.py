@@ -35,7 +35,7 @@ class CouldNot(test_admit.Case):
         for name, alone in (("archive", True), ("main", False)):
             with self.daemon(text=text, status=test_admit.status_of(stopped=(name,))) as daemon:
                 code, _, err = test_admit.holdfast(daemon.path, "online", name)
-                self.assertEqual((code, f"Only {name} itself" in err), (test_admit.NOT_CONFIRMED, alone), err)
+                self.assertEqual((code, f"affects only {name}," in err), (test_admit.NOT_CONFIRMED, alone), err)
             Path(daemon.path).unlink()
 
     def test_plan_and_drain(self):

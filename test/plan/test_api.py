@@ -261,7 +261,7 @@ class DryRun(Case):
             more = f"    owners: {{preferred: [db3, db2]}}\n    failback: {failback}\n"
             data = self.dry("resume", {"node": "db3"}, text=ROOMY.replace("  main:\n", "  main:\n" + more),
                             status=status_of(drained=("db3",)))
-            self.assertEqual((self.clients, "main moves back to db3 during its failback window" in data["text"]),
+            self.assertEqual((self.clients, "main moves back to db3 during its failback time window" in data["text"]),
                              (clients, failback == WINDOW))
 
     def test_remove(self):

@@ -49,8 +49,8 @@ static void fail_back(struct outlook *outlook, const struct hf_api_cluster *clus
             hf_plan_act_move(input, i, node);
         else if (spec->instances[slot].failback == HF_FAILBACK_WINDOW)
             hf_strbuf_addf(outlook->text,
-                           "%s moves back to %s during its failback window, immediately if the "
-                           "window is open.\n",
+                           "%s moves back to %s during its failback time window, or immediately if "
+                           "that window is open now.\n",
                            one->name, input->nodes[node].name);
     }
     free(spec);

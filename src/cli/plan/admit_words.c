@@ -102,16 +102,18 @@ void hf_admit_say_worse(const struct hf_admit_action *action, const struct hf_ad
                            "original primary would lose service. To switch back first, run "
                            "holdfast promote for the original primary.\n");
     if (plans->bares)
-        hf_strbuf_add(out, "  this replica is needed for copies.required. Commits would continue "
-                           "without it, and would be lost if the primary's storage array failed\n");
+        hf_strbuf_add(out, "  this replica is needed for copies.required. While it is offline, the "
+                           "primary would not wait for it, so any new commits could be lost if the "
+                           "primary's storage array failed\n");
     for (unsigned k = 0; k < compared->n_worse && k < LOSSES_TOLD; k++)
         say_loss(plans->after, &compared->worse[k], out);
     if (compared->n_worse > LOSSES_TOLD)
-        hf_strbuf_addf(out, "  and %u more failure scenarios\n", compared->n_worse - LOSSES_TOLD);
+        hf_strbuf_addf(out, "  other affected failure scenarios: %u\n",
+                       compared->n_worse - LOSSES_TOLD);
     if (risks_only_itself(action, plans))
         hf_strbuf_addf(out,
-                       "  Only %s itself would be left without a node, and it is not running now. "
-                       "Confirm to start it.\n",
+                       "  The risk affects only %s, which is not running now; no other instance "
+                       "would lose its node. Confirm to start it.\n",
                        action->options->arguments[0]);
 }
 

@@ -38,7 +38,7 @@ static void heat_cell(const struct hf_plan *plan, const struct hf_plan_case *c, 
     struct hf_plan_fullest fullest;
     char text[16] = "x";
     int width = width_of(plan->input->nodes[n].name);
-    bool left = hf_plan_left(plan->input, c) >> n & 1;
+    bool left = c->quorum && (hf_plan_left(plan->input, c) >> n & 1);
     bool known = left && hf_plan_fullest(plan, c, (uint64_t)1 << n, &fullest);
     if (known)
         (void)snprintf(text, sizeof(text), fullest.permille ? "%d%c" : "%d",
@@ -105,7 +105,7 @@ void hf_plan_show_heat(const struct hf_plan_report *report, const struct hf_term
         show_block(report, terminal, labels, n, end, out);
         n = end;
     }
-    hf_strbuf_add(out, "c CPU, m memory, n network, d disk I/O, x node unavailable, ? unknown\n");
+    hf_strbuf_add(out, "c CPU, m memory, n network, d disk I/O, x down or no quorum, ? unknown\n");
 }
 
 /* ---- Topologies ---- */
@@ -137,7 +137,7 @@ static void topology_row(struct hf_table *table, const char *name, const struct 
     char text[120];
     hf_table_cell(table, HF_PLAIN, name);
     if (needed && !t->possible) {
-        hf_table_cell(table, HF_RED, "adding nodes cannot help");
+        hf_table_cell(table, HF_RED, "no number of nodes is enough");
         for (unsigned k = 0; k < 5; k++)
             hf_table_cell(table, HF_PLAIN, "-");
         return;

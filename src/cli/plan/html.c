@@ -101,7 +101,8 @@ static void loss(const struct hf_plan_report *report, const struct hf_plan_case 
         hf_plan_say_moves(report->plan, c, 0, &text);
     column(text.data, out);
     hf_strbuf_clear(&text);
-    if (hf_plan_fullest(report->plan, c, hf_plan_left(report->plan->input, c), &fullest)) {
+    if (c->quorum &&
+        hf_plan_fullest(report->plan, c, hf_plan_left(report->plan->input, c), &fullest)) {
         hf_strbuf_addf(&text, "%s %s ", report->plan->input->nodes[fullest.node].name,
                        hf_plan_resource(fullest.resource));
         hf_plan_say_permille(fullest.permille, &text);
@@ -129,10 +130,11 @@ static void losses(const struct hf_plan_report *report, bool pairs, struct hf_st
 
 static void heat(const struct hf_plan *plan, struct hf_strbuf *out)
 {
-    hf_strbuf_add(
-        out, "<h2>Heat maps</h2>\n"
-             "<p class=\"dim\">Each row is a failure and each column is a node. Values are "
-             "percentages of the node's capacity. Grey means that the node is unavailable.</p>\n");
+    hf_strbuf_add(out,
+                  "<h2>Heat maps</h2>\n"
+                  "<p class=\"dim\">Each row is a failure and each column is a node. Values are "
+                  "percentages of the node's capacity. Grey means that the node is unavailable or "
+                  "has no quorum.</p>\n");
     hf_strbuf_add(out, "<h3>Most heavily used resource</h3>\n");
     hf_plan_svg_heat(plan, HF_RESOURCES, out);
     for (unsigned r = 0; r < HF_RESOURCES; r++) {
@@ -162,7 +164,7 @@ static void topology(const char *name, const struct hf_plan_topology *t, bool po
     hf_strbuf_add(out, "<tr>");
     column(name, out);
     if (!possible) {
-        hf_strbuf_add(out, "<td colspan=\"6\">adding nodes cannot help</td></tr>\n");
+        hf_strbuf_add(out, "<td colspan=\"6\">no number of nodes is enough</td></tr>\n");
         return;
     }
     hf_strbuf_addf(out, "<td>%u: %u active, %u passive%s</td>", t->active + t->passive, t->active,

@@ -107,7 +107,7 @@ static void say_fullest(const struct hf_plan *plan, const struct hf_plan_case *c
                         struct hf_strbuf *out)
 {
     struct hf_plan_fullest fullest;
-    if (!hf_plan_fullest(plan, c, hf_plan_left(plan->input, c), &fullest))
+    if (!c->quorum || !hf_plan_fullest(plan, c, hf_plan_left(plan->input, c), &fullest))
         return;
     hf_strbuf_addf(out, "%s %s ", plan->input->nodes[fullest.node].name,
                    hf_plan_resource(fullest.resource));
@@ -190,7 +190,7 @@ static void show_losses(const struct hf_plan_report *report, const struct hf_ter
     hf_table_render(table, terminal, out);
     hf_table_free(table);
     if (hidden)
-        hf_strbuf_addf(out, "%u tolerated two-node failures are not shown (use --all)\n", hidden);
+        hf_strbuf_addf(out, "tolerated two-node failures not shown: %u (use --all)\n", hidden);
     if (!recovery)
         hf_strbuf_add(out, report->live
                                ? "expected recovery times: not known yet\n"

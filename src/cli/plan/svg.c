@@ -106,7 +106,7 @@ static void heat_cell(const struct hf_plan *plan, const struct hf_plan_case *c, 
                       unsigned resource, int x, int y, struct hf_strbuf *out)
 {
     struct hf_plan_fullest fullest = {n, resource, -1};
-    if (!(hf_plan_left(plan->input, c) >> n & 1)) {
+    if (!c->quorum || !(hf_plan_left(plan->input, c) >> n & 1)) {
         hf_strbuf_addf(out, "<rect class=\"gone\" x=\"%d\" y=\"%d\" width=\"%d\" height=\"%d\"/>",
                        x, y, CELL_W - 2, CELL_H - 2);
         return;

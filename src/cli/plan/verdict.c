@@ -211,7 +211,7 @@ void hf_plan_say_unknown(const struct hf_plan_verdict *v, struct hf_strbuf *out)
         return;
     hf_strbuf_add(out, "incomplete data: ");
     if (v->unknown_demands)
-        hf_strbuf_addf(out, "%u instance%s ha%s no configured demand (assumed to be zero)",
+        hf_strbuf_addf(out, "%u instance%s ha%s no configured resource demand (assumed to be zero)",
                        v->unknown_demands, v->unknown_demands == 1 ? "" : "s",
                        v->unknown_demands == 1 ? "s" : "ve");
     if (v->unknown_demands && v->unknown_capacities)

@@ -178,7 +178,7 @@ void hf_plan_say_no_quorum(const struct hf_plan *plan, const struct hf_plan_case
 {
     unsigned left = hf_plan_votes_left(plan->input, c->lost);
     if (!hf_plan_left(plan->input, c))
-        hf_strbuf_add(out, "all instances: no node remains");
+        hf_strbuf_add(out, "all instances are down: no node remains");
     else
         hf_strbuf_addf(out, "all instances: no quorum (%u of %u votes left, %u needed)", left,
                        plan->votes, plan->needed);
@@ -295,7 +295,8 @@ void hf_plan_say_why(const struct hf_plan *plan, const struct hf_plan_left_out *
                        other);
         return;
     case HF_PLAN_NOT_FOUND:
-        hf_strbuf_add(out, "the search found no placement for the instance, but one may exist");
+        hf_strbuf_add(
+            out, "the search for a node with enough capacity stopped early; such a node may exist");
         return;
     }
 }
@@ -366,8 +367,8 @@ static void say_kind(const struct hf_plan *plan, const struct hf_plan_change *ch
         hf_strbuf_add(out, "add a passive node");
         hf_strbuf_add(out, has_amounts(change) ? " with " : "");
         say_amounts(change, "", out);
-        hf_strbuf_add(out, input->standard ? ", as a possible owner of every instance that has "
-                                             "fewer than two (the limit with edition: standard)"
+        hf_strbuf_add(out, input->standard ? ", and allow it to run every instance that has only "
+                                             "one possible owner (edition: standard allows two)"
                                            : ", as a possible owner of all instances");
         return;
     }
