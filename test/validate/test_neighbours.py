@@ -148,7 +148,8 @@ class Neighbours(unittest.TestCase):
         pooler("10.77.0.101", "server_login_retry = 1\n")
         self.assertIn("waits 1 s", self.seen("system.pooler", "pass")[0])
         pooler("110.77.0.101,keys.example.test.org")
-        self.assertIn("no PgBouncer", self.seen("system.pooler", "pass")[0])
+        self.assertIn("no PgBouncer", self.seen("system.pooler", "not-run")[0])
+        self.seen("system.pooler-pause", "not-run")
 
 
 def isolate(folder):
