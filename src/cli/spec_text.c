@@ -22,7 +22,7 @@ static int parse(const char *verb, const char *file_name, const char *text, size
     for (unsigned e = 0; e < errors->count; e++)
         (void)fprintf(stderr, "%s\n", errors->items[e].text);
     if (errors->left_out)
-        (void)fprintf(stderr, "%u more errors are not shown\n", errors->left_out);
+        (void)fprintf(stderr, "additional errors not shown: %u\n", errors->left_out);
     return HF_EXIT_FILE;
 }
 

@@ -34,8 +34,8 @@ static void keep_apart(struct hf_reader *r, unsigned i, unsigned other)
         copy->apart_from[copy->apart_count++] = (uint16_t)other;
     else
         hf_fault(r, hf_check_at(r->instances[i], "apart_from"),
-                 "apart_from has the maximum number of entries, but this replica needs one more to "
-                 "avoid sharing a node with %s.\n"
+                 "the apart_from list is full, so Holdfast cannot add the entry that keeps this "
+                 "replica off the node of %s.\n"
                  "  Remove one instance from the list, and add this replica to that instance's "
                  "apart_from instead.",
                  with->name);

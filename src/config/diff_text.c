@@ -16,8 +16,11 @@ void hf_config_effect_text(const struct hf_config_change *change, struct hf_strb
                        name);
         break;
     case HF_EFFECT_NEXT_START:
-        hf_strbuf_addf(out, "applies at the next start of %s",
-                       change->entity == HF_CONFIG_INSTANCE ? name : "each affected instance");
+        /* Only replicas log in with the credentials, so the primary needs no restart. */
+        hf_strbuf_addf(
+            out, "applies at the next start of %s%s",
+            change->key && strcmp(change->key, "copies.credentials") == 0 ? "each replica of " : "",
+            change->entity == HF_CONFIG_INSTANCE ? name : "each affected instance");
         break;
     case HF_EFFECT_OFFLINE:
         hf_strbuf_addf(out, "%s must be taken offline first", name);

@@ -103,9 +103,9 @@ static const struct hf_key policy_keys[] = {
      CLUSTER(measured),
      .choices = measured_uses,
      .example = "planned",
-     .doc = "where measured resource use and node capacity replace unset values: `planned` in "
-            "holdfast plan only, `counts` also when choosing a node for an instance, `shown` "
-            "nowhere (display only)"},
+     .doc = "how measurements are used when `demand` or `capacity` is not set. With `shown` they "
+            "are only displayed, with `planned` holdfast plan uses them, and with `counts` they "
+            "also decide which node runs an instance"},
     {.name = "reserve",
      .kind = HF_KIND_NUMBER,
      CLUSTER(reserve_percent),
@@ -122,8 +122,8 @@ static const struct hf_key quarantine_keys[] = {
      .min = 0,
      .max = HF_RESTARTS_KEPT,
      .example = "3",
-     .doc = "number of failures within quarantine.period after which a node is quarantined until "
-            "holdfast resume. 0 disables quarantine"},
+     .doc = "number of failures within quarantine.period after which a node is quarantined: it "
+            "receives no instances until you run holdfast resume. 0 disables quarantine"},
     {.name = "period",
      .kind = HF_KIND_DURATION,
      CLUSTER(quarantine_period_ms),
@@ -260,14 +260,14 @@ const struct hf_key hf_cluster_keys[] = {
      .effect = HF_EFFECT_FIXED,
      .unset = "none",
      .example = "bts-prod",
-     .doc = "name of the cluster, used in reservation keys and reports"},
+     .doc = "name of the cluster, used in disk reservation keys and reports"},
     {.name = "edition",
      .kind = HF_KIND_CHOICE,
      CLUSTER(edition),
      .choices = edition_names,
      .example = "enterprise",
-     .doc = "with standard, an instance may have at most two possible owners; enterprise has no "
-            "such limit"},
+     .doc = "limits how many nodes may run each instance: two with `standard`, any number with "
+            "`enterprise`"},
     {.name = "networks",
      .kind = HF_KIND_MAP,
      .required = true,
@@ -315,7 +315,7 @@ const struct hf_key hf_cluster_keys[] = {
      .kind = HF_KIND_MAP,
      .keys = hf_shipping_keys,
      .doc = "base backups and archiving of WAL or binary logs. Enable them for an instance with "
-            "its ship key"},
+            "its `ship` setting"},
     {.name = "marks",
      .kind = HF_KIND_MAP,
      .keys = hf_marks_keys,

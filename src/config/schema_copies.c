@@ -13,9 +13,9 @@ const struct hf_key hf_copies_keys[] = {
      .max = HF_COPIES_MAX,
      .engines = HF_CAN_COPY,
      .example = "1",
-     .doc =
-         "minimum number of synchronous replicas, enforced once they have caught up. If too few "
-         "respond, commits block without a timeout. Taking a failed replica offline releases them"},
+     .doc = "minimum number of synchronous replicas, enforced once they have caught up. If too few "
+            "respond, commits block without a timeout. Taking a failed replica offline unblocks "
+            "the commits"},
     {.name = "preferred",
      .kind = HF_KIND_NUMBER,
      COPIES(preferred),

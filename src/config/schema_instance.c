@@ -441,7 +441,7 @@ const struct hf_key hf_instance_keys[] = {
      .kind = HF_KIND_LIST,
      INSTANCE(databases),
      .max = HF_DATABASES_MAX,
-     .beyond = UNLISTED("the databases that matter least to the instance's priority"),
+     .beyond = UNLISTED("the least important databases"),
      .keys = database_keys,
      COUNT(database_count),
      .stride = sizeof(struct hf_database_spec),

@@ -208,7 +208,8 @@
     X(RESTARTED_UNLIMITED, "restarted-unlimited",                                                  \
       "restarting the server on %n (failure.restarts is unlimited)")                               \
     X(FENCE_IN_DOUBT, "fence-in-doubt",                                                            \
-      "%n might have restarted while these nodes had no quorum, so it must be fenced again")       \
+      "%n might have restarted while the rest of the cluster had no quorum, so it must be fenced " \
+      "again")                                                                                     \
     X(GOES_BACK, "goes-back", "the instance returns to %n, where it last ran")                     \
     X(NODE_NO_DISK, "node-no-disk", "the instance's disk is not visible on %n")                    \
     X(NODE_NO_SERVER, "node-no-server", "the server software is not installed on %n")              \

@@ -32,7 +32,7 @@ const char *hf_driver_status_text(enum hf_driver_status status)
     case HF_DRV_UNSUPPORTED:
         return "the disk does not support the required persistent reservations";
     case HF_DRV_NEWER:
-        return "the disk is already reserved for the same or a later start of the instance";
+        return "another node has already reserved the disk to run this instance";
     case HF_DRV_FOREIGN:
         return "the disk has a reservation key that does not belong to this cluster";
     case HF_DRV_TAKEN:

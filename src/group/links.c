@@ -33,7 +33,7 @@ struct hf_links {
 };
 
 static const struct hf_group_links unknown;
-static const char ended[] = "the corosync link monitor exited";
+static const char ended[] = "the process that monitors the corosync links exited";
 
 static void start_due(uv_timer_t *timer);
 static void silent_due(uv_timer_t *timer);
@@ -88,7 +88,7 @@ static void take(struct hf_links *links, const struct record *record, uint64_t n
 /* Takes what is there; false: this child is of no use, why says why. */
 static bool read_all(struct hf_links *links, const char **why)
 {
-    *why = "the corosync link monitor sent invalid data";
+    *why = "the process that monitors the corosync links sent invalid data";
     for (int i = 0; i < READ_MAX; i++) {
         struct record record;
         enum hf_talk_heard heard = hf_talk_take(&links->talk, &record, sizeof(record));
@@ -119,7 +119,7 @@ static void silent_due(uv_timer_t *timer)
     if (!read_all(links, &why))
         lose(links, why);
     else if (!uv_is_active((uv_handle_t *)timer))
-        lose(links, "the corosync link monitor timed out");
+        lose(links, "the process that monitors the corosync links timed out");
 }
 
 /* ---- the child's life ---- */
@@ -159,7 +159,7 @@ static void start_due(uv_timer_t *timer)
         (void)uv_timer_start(timer, silent_due, links->options.silent_ms, 0);
         return;
     }
-    lose(links, "cannot start the corosync link monitor");
+    lose(links, "cannot start the process that monitors the corosync links");
     if (!links->talk.child)
         (void)uv_timer_start(timer, start_due, DELAY_MAX_MS, 0);
 }

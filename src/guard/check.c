@@ -79,12 +79,14 @@ static void check_unit(struct check *c, unsigned u, uint64_t *order)
                  g->settings.rules[v].unit);
     if (rule->pauses && !rule->pause && facts->watchdog)
         find(c, true, rule->line,
-             "%s sets WatchdogSec, so systemd would kill it while frozen; configure 'pause' and "
-             "'resume' commands, or use 'rule: recycle'",
+             "%s sets WatchdogSec, so systemd would kill it while holdfast-guard keeps it frozen "
+             "(paused); configure 'pause' and 'resume' commands, or use 'rule: recycle'",
              rule->unit);
     if (!hf_guard_order_add(order, g->settings.count, u, facts->after))
         find(c, false, rule->line,
-             "%s: 'after' conflicts with the systemd unit order and overrides it", rule->unit);
+             "%s: 'after' conflicts with the systemd unit order; holdfast-guard uses the order in "
+             "'after'",
+             rule->unit);
     check_command(c, rule, rule->pause);
     check_command(c, rule, rule->resume);
     if (rule->user[0] && strspn(rule->user, "0123456789") < strlen(rule->user) &&
@@ -119,8 +121,8 @@ static void check_status(struct check *c, const json_t *status)
              role);
     if (s->node_count == 1 && json_array_size(json_object_get(status, "nodes")) > 1)
         find(c, false, s->nodes_line,
-             "only one node is listed, so the guard loses contact with the cluster if it fails; "
-             "add the others to 'nodes'");
+             "only one node is listed, so holdfast-guard loses contact with the cluster if that "
+             "node fails; add the others to 'nodes'");
     for (unsigned u = 0; u < s->count; u++)
         for (unsigned n = 0; n < s->rules[u].need_count; n++)
             if (hf_guard_serves(status, s->rules[u].needs[n], &instance) == HF_GUARD_UNKNOWN)

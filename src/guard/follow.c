@@ -182,7 +182,9 @@ static void explain(const struct hf_guard_follow *f, struct hf_guard_node *node,
                      text, f->settings->token_file);
     else
         hf_error_set(&node->why_not, "the node returned HTTP status %ld: %.200s", status,
-                     text[0] ? text : "the response is not a Holdfast status");
+                     text[0] ? text
+                             : "the node's response is not a Holdfast status report; check the "
+                               "host and port in 'nodes'");
 }
 
 static void take_answer(struct hf_guard_follow *f, struct hf_guard_node *node, CURLcode code)

@@ -145,7 +145,8 @@ static void show(const json_t *status)
         (void)printf("cluster %s: %s\n", hf_json_str(status, "cluster"),
                      hf_json_true(status, "trusted")
                          ? "connected"
-                         : "no node is usable, so no service is guarded");
+                         : "no node is usable, so services are not paused or restarted when their "
+                           "database fails over");
     json_array_foreach(json_object_get(status, "troubles"), at, one)
     {
         (void)printf("%s\n", json_is_string(one) ? json_string_value(one) : "");
@@ -182,7 +183,8 @@ static void ask_systemd(struct hf_guard *g, json_t *status)
         return;
     hf_encoding_clean(fault.text);
     (void)json_array_append_new(
-        troubles, json_sprintf("cannot query systemd, so no unit is guarded: %s", fault.text));
+        troubles, json_sprintf("cannot query systemd, so no service can be paused or restarted: %s",
+                               fault.text));
 }
 
 int hf_guard_status(struct hf_guard *g)

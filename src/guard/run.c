@@ -68,15 +68,18 @@ static void tell_note(struct hf_guard *g, unsigned u)
         [HF_NOTE_MISSING] = {LOG_WARNING,
                              "systemd has no such unit; correct its name in guard.yaml"},
         [HF_NOTE_STOPPED] = {LOG_INFO, "the unit was stopped or exited normally"},
-        [HF_NOTE_FROZEN] = {LOG_INFO, "the unit was frozen outside holdfast-guard"},
-        [HF_NOTE_TIED_FROZEN] =
+        [HF_NOTE_FROZEN] = {LOG_INFO,
+                            "the unit was paused (frozen) by someone other than holdfast-guard"},
+        [HF_NOTE_TIED_FROZEN] = {LOG_WARNING, "restarting this unit would also restart a unit that "
+                                              "someone else has paused (frozen)"},
+        [HF_NOTE_THAWED] = {LOG_INFO,
+                            "the unit was resumed (thawed) by someone other than holdfast-guard"},
+        [HF_NOTE_FAILED_BEFORE] =
             {LOG_WARNING,
-             "a restart would also restart a unit that was frozen outside holdfast-guard"},
-        [HF_NOTE_THAWED] = {LOG_INFO, "the unit was thawed outside holdfast-guard"},
-        [HF_NOTE_FAILED_BEFORE] = {LOG_WARNING, "the unit had failed long before the outage"},
+             "the unit had failed long before the database outage, so it is not restarted"},
         [HF_NOTE_WATCHDOG] = {LOG_WARNING,
-                              "WatchdogSec would kill the unit while frozen; configure 'pause' and "
-                              "'resume' commands, or use 'rule: recycle'"},
+                              "WatchdogSec would kill the unit while it is frozen (paused); "
+                              "configure 'pause' and 'resume' commands, or use 'rule: recycle'"},
         [HF_NOTE_FRESH] = {LOG_INFO,
                            "the unit was started after its database instances came back online"},
         [HF_NOTE_GIVEN_UP] = {LOG_ERR, "giving up after three attempts; see the unit's journal"},
@@ -324,7 +327,8 @@ static unsigned host_permille(void)
 static void assume_the_worst(struct hf_guard *g)
 {
     say(LOG_ERR, "memory",
-        "the state file is damaged; assuming that the guard paused every unit with 'rule: pause'");
+        "the state file is damaged; every unit with 'rule: pause' will be resumed in case it was "
+        "left paused");
     for (unsigned u = 0; u < g->settings.count; u++) {
         const struct hf_guard_rule *rule = &g->settings.rules[u];
         if (rule->pauses)
@@ -347,7 +351,7 @@ static bool prepare(struct hf_guard *g, bool follows)
     } else if (r < 0) {
         tell(g, LOG_ERR, g->options->state, "cannot load the state file memory.json: %s",
              r == -E2BIG ? "too many paused units are no longer in the configuration; run "
-                           "`holdfast-guard release`"
+                           "`holdfast-guard release` to resume them"
                          : strerror(-r));
         return false;
     }

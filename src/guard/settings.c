@@ -178,7 +178,7 @@ static bool unit_of(struct reader *r, const struct hf_yaml *name, char ret[HF_GU
     else if (ends_with(ret, "@" SERVICE))
         SLIP(r, name, "%s is a template unit; list each of its instances separately", text);
     else if (strcmp(ret, "holdfast-guard" SERVICE) == 0)
-        SLIP(r, name, "holdfast-guard cannot be one of the guarded units");
+        SLIP(r, name, "holdfast-guard cannot pause or restart itself; remove it from 'units'");
     else
         return true;
     return false;

@@ -25,7 +25,7 @@ enum hf_guard_trust hf_guard_trust(const json_t *status, const char *cluster, in
     int64_t has = hf_json_int(about, "decisions");
     if (!json_is_integer(json_object_get(about, "decisions")) ||
         !json_is_array(json_object_get(status, "instances"))) {
-        hf_error_set(why_not, "the response is not a Holdfast status");
+        hf_error_set(why_not, "the node's response is not a Holdfast status report");
     } else if (strcmp(state, "up") != 0 || !hf_json_true(about, "quorate") ||
                !hf_json_true(about, "current")) {
         hf_error_set(why_not,
@@ -36,7 +36,8 @@ enum hf_guard_trust hf_guard_trust(const json_t *status, const char *cluster, in
                      hf_json_str(about, "name"), cluster);
     } else if (has < *decisions) {
         hf_error_set(why_not, "the node's cluster state is older than a state seen earlier. If the "
-                              "cluster was rolled back on purpose, give the guard a new API token");
+                              "cluster was rolled back on purpose, give holdfast-guard a new API "
+                              "token so that it forgets the newer state");
         return HF_TRUST_BEHIND;
     } else {
         *decisions = has;

@@ -116,7 +116,7 @@ static const json_t *facts_of(struct hf_run *run, unsigned n)
     const json_t *facts = run->in->facts[n];
     if (!facts)
         hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
-               "no facts were collected from this node: %s",
+               "no system information was collected from this node: %s",
                run->in->missing[n] ? run->in->missing[n] : "the node was not queried");
     return facts;
 }
@@ -127,8 +127,8 @@ static const json_t *section_of(struct hf_run *run, unsigned n, const char *path
     if (!facts || !path[0] || hf_fact(facts, path))
         return facts;
     hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
-           "cannot read the node's \"%s\" facts; run `holdfast inspect facts FILE` as root on the "
-           "node to see what is available",
+           "the node's system information has no \"%s\" section; run `holdfast inspect facts FILE` "
+           "as root on the node to see what is available",
            path);
     return NULL;
 }

@@ -147,7 +147,7 @@ hf_node_fn hf_rule_stated_poolers;
 
 /* rules_examined.c: rows of the table of engines, and what they advise for any kind. */
 #define HF_CORRECT_SETTING                                                                         \
-    "Correct the setting in engine.settings, or in the file named in the finding."
+    "Correct the setting in engine.settings, or in the file named in the message."
 #define HF_MEND_LACK                                                                               \
     "Fix the reported problem on that node, or remove the node from `owners.possible`."
 #define HF_REMOVE_SETTING "Remove the setting from cluster.yaml or from the server's configuration."

@@ -48,7 +48,7 @@ static void tell_normal(struct hf_run *run, const struct hf_plan *plan,
                         const struct hf_plan_verdict *verdict)
 {
     if (verdict->normal)
-        hf_saw(run, HF_RESULT_PASS, "", "all %u instances can run when all nodes are up",
+        hf_saw(run, HF_RESULT_PASS, "", "all instances (%u) can run when all nodes are up",
                plan->input->n_instances);
     for (unsigned k = 0; !verdict->normal && k < plan->n_cases; k++)
         if (plan->cases[k].kind == HF_PLAN_NORMAL)
@@ -92,8 +92,8 @@ static void tell_known(struct hf_run *run, const struct hf_plan *plan,
     (void)plan;
     if (verdict->unknown_demands || verdict->unknown_capacities)
         hf_saw(run, HF_RESULT_WARNING, "",
-               "the capacity plan is incomplete: %u instances have no configured demand (counted "
-               "as zero), and %u nodes have an unknown capacity (counted as unlimited)",
+               "the capacity plan is incomplete; instances without a configured resource demand "
+               "(counted as zero): %u, nodes with an unknown capacity (counted as unlimited): %u",
                verdict->unknown_demands, verdict->unknown_capacities);
     else
         hf_saw(run, HF_RESULT_PASS, "", "instance demands and node capacities are configured");

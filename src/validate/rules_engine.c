@@ -203,7 +203,7 @@ static void locales(struct hf_run *run)
             hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
                    "locale %s is installed on another node but not on this one", lacks);
         else
-            hf_saw(run, HF_RESULT_PASS, hf_node_name(run, n), "all %zu locales are installed",
+            hf_saw(run, HF_RESULT_PASS, hf_node_name(run, n), "all locales (%zu) are installed",
                    json_array_size(hf_fact(own, "locale.locales")));
     }
 }
@@ -305,7 +305,7 @@ const struct hf_check hf_checks_engine[] = {
      "The machine key (an encryption key) and the edition are stored on each node and do not fail "
      "over. A server with a different key cannot decrypt its data, and a different edition rejects "
      "databases that use unsupported features.",
-     "Follow the instructions in the finding. Back up any file before you replace it.",
+     "Follow the instructions that this check printed. Back up any file before you replace it.",
      .run = hf_rule_engine_alike},
     {"engine.limits",
      "The database server supports the number of nodes that may run it, and their host names",
@@ -317,7 +317,7 @@ const struct hf_check hf_checks_engine[] = {
      "Every possible owner has a protected database login with the required privileges",
      "Without a login, Holdfast can detect that the server responds but cannot check its health. "
      "Anyone who can read the password gains the login's privileges.",
-     "Follow the instructions in the finding, either on that node or as the database "
+     "Follow the instructions that this check printed, either on that node or as the database "
      "administrator.",
      .run = hf_rule_engine_login},
     {"engine.copy-login",

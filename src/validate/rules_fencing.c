@@ -95,7 +95,7 @@ static void one_agent(struct hf_run *run, unsigned n, const json_t *facts)
 {
     static const char *const words[] = {[HF_RESULT_PASS] = "installed",
                                         [HF_RESULT_FAIL] = "missing or not executable",
-                                        [HF_RESULT_NOT_RUN] = "not listed in this node's facts"};
+                                        [HF_RESULT_NOT_RUN] = "not checked on this node"};
     for (unsigned f = 0; f < run->spec->cluster.fencing_count; f++) {
         const struct hf_agent_spec *agent = hf_spec_agent(&run->spec->cluster, f);
         if (!agent)

@@ -92,7 +92,8 @@ static void one_pinned(struct hf_run *run, const struct hf_instance_spec *instan
     else if (strcmp(hf_fact_text(entry, "from"), "directory") == 0)
         hf_saw(run, HF_RESULT_PASS, node, "user %s comes from a directory service", user);
     else if (pinned != uid)
-        hf_saw(run, HF_RESULT_WARNING, node, "user %s is pinned to UID %lld but has UID %lld", user,
+        hf_saw(run, HF_RESULT_WARNING, node,
+               "user %s is assigned UID %lld in sysusers.d but has UID %lld", user,
                (long long)pinned, (long long)uid);
     else if (uid >= 100 && uid <= 999 && !hf_fact(entry, "pinned"))
         hf_saw(

@@ -22,7 +22,7 @@ static void complete(struct hf_run *run)
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         if (hf_all_nodes(run) >> n & 1 && !run->in->facts[n])
             hf_saw(run, HF_RESULT_WARNING, hf_node_name(run, n),
-                   "no facts were collected from this node: %s",
+                   "no system information was collected from this node: %s",
                    run->in->missing[n] ? run->in->missing[n] : "the node was not queried");
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         if (hf_all_nodes(run) >> n & 1 && run->in->facts[n])
@@ -126,7 +126,7 @@ const struct hf_check hf_checks_inventory[] = {
     {"inventory.age", "The collected facts (system information) are less than a day old",
      "A node may have changed since its system information was collected, so the results may be "
      "out of date.",
-     "Collect the facts again with `holdfast inspect facts FILE`.", .node = one_age,
+     "Collect the system information again with `holdfast inspect facts FILE`.", .node = one_age,
      .section = "clock.time_ms"},
     {"inventory.holdfast", "Every node has the same version of Holdfast",
      "Mixed versions are intended only for the duration of a rolling upgrade.",

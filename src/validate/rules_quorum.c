@@ -106,7 +106,7 @@ static bool needs_conf(struct hf_run *run)
             continue;
         hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n), "%s",
                facts ? "this node has not joined a cluster yet"
-                     : "no facts were collected from this node");
+                     : "no system information was collected from this node");
     }
     return with_conf(run) != 0;
 }
@@ -143,7 +143,8 @@ static void one_conf_nodes(struct hf_run *run, unsigned n, const json_t *facts)
         }
     }
     hf_saw(run, json_array_size(nodes) > count_nodes(run) ? HF_RESULT_FAIL : HF_RESULT_PASS,
-           hf_node_name(run, n), "corosync.conf lists %zu nodes, and cluster.yaml lists %u",
+           hf_node_name(run, n),
+           "corosync.conf and cluster.yaml list different numbers of nodes (%zu and %u)",
            json_array_size(nodes), count_nodes(run));
 }
 
@@ -165,8 +166,8 @@ static void one_timings(struct hf_run *run, unsigned n, const json_t *facts)
     const char *refused = hf_fact_text(facts, "timings.refused");
     if (!is_judged(run, facts))
         hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
-               "Corosync on this node was checked against different timings; run `holdfast inspect "
-               "facts FILE` again with this configuration file");
+               "this node's system information was collected with different `timings` settings; "
+               "run `holdfast inspect facts FILE` again with this configuration file");
     else
         hf_saw(run, refused[0] ? HF_RESULT_FAIL : HF_RESULT_PASS, hf_node_name(run, n), "%s",
                refused[0] ? refused : "Corosync accepts the timings");

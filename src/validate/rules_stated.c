@@ -28,7 +28,7 @@ static void tell_unknown(struct hf_run *run, const struct hf_instance_spec *inst
     const char *why = hf_stated(run, instance, n, what, HF_STATED_UNKNOWN);
     if (!why)
         why = run->in->facts[n] ? "this check requires root on the node"
-                                : "no facts were collected from this node";
+                                : "no system information was collected from this node";
     hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n), "instance %s: cannot determine %s: %s",
            instance->name, what, why);
 }
@@ -89,7 +89,7 @@ static void compare_proven(struct hf_run *run, const struct hf_instance_spec *in
                    missing);
         } else if (fits && strcmp(value, fits) != 0) {
             hf_saw(run, HF_RESULT_FAIL, node,
-                   "instance %s: %s is %s, but the data was opened with %s", name, what, value,
+                   "instance %s: %s is %s, but the data was last opened with %s", name, what, value,
                    fits);
         } else if (fails && strcmp(value, fails) == 0) {
             hf_saw(run, HF_RESULT_FAIL, node,
@@ -147,7 +147,8 @@ void hf_rule_engine_alike(struct hf_run *run)
         const struct hf_engine_alike *alike = hf_engine(instance->engine.type)->alike;
         hf_about(run, instance);
         if (!alike[0].what)
-            hf_saw(run, HF_RESULT_PASS, "", "instance %s has no machine key or edition to compare",
+            hf_saw(run, HF_RESULT_PASS, "",
+                   "instance %s has no per-node encryption key or edition to compare",
                    instance->name);
         for (unsigned k = 0; k < HF_ENGINE_ALIKE_MAX && alike[k].what; k++)
             (alike[k].unsure ? compare_proven : compare)(run, instance, &alike[k]);
@@ -259,7 +260,9 @@ void hf_rule_engine_limits(struct hf_run *run)
         const struct hf_engine *engine = hf_engine(instance->engine.type);
         if (!engine->limits[0].what && !engine->host_name_max)
             hf_saw(run, HF_RESULT_PASS, "",
-                   "instance %s has no limits on the number or names of its nodes", instance->name);
+                   "instance %s: its engine does not limit the number of nodes or the length of "
+                   "their host names",
+                   instance->name);
         for (unsigned n = 0; n < HF_NODES_MAX; n++) {
             if (!(hf_owners(run, instance) >> n & 1))
                 continue;

@@ -182,7 +182,7 @@ const struct hf_check hf_checks_trial[] = {
     {"storage.try-persist", "The array keeps reservation keys through a power loss",
      "If the array loses its reservations in a restart, a fenced node can write to the disk again.",
      "Enable persistence through power loss (APTPL) for the LUN.", .run = persists},
-    {"storage.try-reserve", "A registered node can reserve the disk",
+    {"storage.try-reserve", "A node with a registered reservation key can reserve the disk",
      "The reservation prevents the other nodes from writing to the disk.",
      "Configure the array to accept the reservation type Write Exclusive, Registrants Only.",
      .run = reserves},
@@ -202,7 +202,7 @@ const struct hf_check hf_checks_trial[] = {
      "Do not use this disk without power fencing. Check the array's settings for persistent "
      "reservations.",
      .run = is_fenced},
-    {"storage.try-left", "The reservation test leaves no keys on the disk",
+    {"storage.try-left", "The reservation test leaves no reservation keys on the disk",
      "A reservation key left by the test can be mistaken for a real one until the next start of "
      "the instance removes it.",
      "Run `holdfast validate --storage` again to remove leftover test keys.", .run = left},

@@ -202,7 +202,10 @@ static void on_read(struct bufferevent *buffers, void *user)
         hf_strbuf_add_bytes(&ask->line, text, end ? (size_t)(end - text) : length);
         (void)evbuffer_drain(input, end ? (size_t)(end - text) + 1 : length);
         if (!hf_strbuf_ok(&ask->line) || ask->line.length > LINE_MAX_BYTES) {
-            fail(ask, hf_web_error("too-much", "Request less data.", "the response is too large"));
+            fail(ask,
+                 hf_web_error("too-much",
+                              "Request less data, for example fewer entries or a single instance.",
+                              "the response is too large"));
             return;
         }
         if (end && !take_line(ask))
@@ -217,10 +220,13 @@ static void on_event(struct bufferevent *buffers, short what, void *user)
     (void)buffers;
     if (what & BEV_EVENT_WRITING || try_again(ask))
         return;
-    fail(ask, ask->child.pid ? hf_web_error("internal", "See: journalctl -u holdfast-web",
-                                            "holdfast api exited without a response")
-                             : hf_web_error("no-daemon", LOOK,
-                                            "holdfastd closed the connection without a response"));
+    fail(ask,
+         ask->child.pid
+             ? hf_web_error(
+                   "internal", "See: journalctl -u holdfast-web",
+                   "the `holdfast api` process that handles this request exited without a response")
+             : hf_web_error("no-daemon", LOOK,
+                            "holdfastd closed the connection without a response"));
 }
 
 /* ---- Beginning ---- */

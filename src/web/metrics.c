@@ -14,13 +14,14 @@ static const struct field of_quorum[] = {
     {"state_current", "current", 1,
      "Whether this node has the current cluster state. If not, it exports only local metrics."},
     {"votes", "votes", 1,
-     "Votes that this node counts. Quorum requires more than half of the expected votes."},
+     "Quorum votes currently visible from this node. Quorum requires more than half of the "
+     "expected votes."},
     {"votes_expected", "expected", 1, "Total votes of all configured nodes and the witness."},
 };
 
 static const struct field of_witness[] = {
     {"witness_answers", "answers", 1, "Whether this node can reach the witness."},
-    {"witness_voting", "votes", 1, "Whether this node counts the witness's vote."},
+    {"witness_voting", "votes", 1, "Whether the witness's quorum vote is available to this node."},
 };
 
 static const struct field of_node[] = {
@@ -32,9 +33,10 @@ static const struct field of_node[] = {
 static const struct field of_instance[] = {
     {"instance_wanted", "wanted", 1, "Whether the instance should be online."},
     {"instance_degraded", "degraded", 1,
-     "Whether the instance is running with its degraded resource profile."},
+     "Whether the instance is running with reduced resources (its degraded profile) because it "
+     "shares a node."},
     {"instance_generation", "generation", 1,
-     "Generation number of the instance, which increases with every new owner."},
+     "Counter that increases each time the instance is assigned to a node (its generation)."},
     {"instance_recovery_expected_seconds", "recovery_ms", 1000,
      "Estimated outage if the instance's node failed now."},
 };
@@ -197,7 +199,9 @@ static void put_nodes(struct hf_metrics *m, const json_t *cluster)
 static void put_instances(struct hf_metrics *m)
 {
     const json_t *one = NULL;
-    hf_metrics_family(m, "instance_phase", "1 for the current phase of the instance, otherwise 0.");
+    hf_metrics_family(m, "instance_phase",
+                      "1 for the current phase of the instance (such as online or recovering), 0 "
+                      "for the other phases.");
     HF_METRICS_EACH(one, m->instances)
     {
         for (size_t p = 0; p < COUNT(phases); p++)

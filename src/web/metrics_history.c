@@ -225,9 +225,9 @@ void hf_metrics_newest(struct hf_metrics *m)
     hf_metrics_family(m, "instance_last_outage_end_timestamp_seconds",
                       "Time when the last outage ended.");
     put_outages(m, outages, "time_ms");
-    hf_metrics_family(
-        m, "instance_last_outage_phase_seconds",
-        "Duration of each phase of the last outage. The mount and address phases run in parallel.");
+    hf_metrics_family(m, "instance_last_outage_phase_seconds",
+                      "Duration of each phase of the last outage. Disks are mounted and the "
+                      "virtual IP address is added in parallel.");
     HF_METRICS_EACH(one, outages)
     {
         put_phases(m, one);

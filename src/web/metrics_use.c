@@ -59,13 +59,15 @@ static void put_resource(struct hf_metrics *m, const struct resource *resource)
     family(m, "node_capacity", resource,
            "Configured capacity of the node, or the measured capacity if none is configured.");
     put_counted(m, m->nodes, "capacity", "node", resource);
-    family(m, "node_used", resource, "Current usage of the node. Each node exports only its own.");
+    family(m, "node_used", resource,
+           "Current resource usage of the node. Each node exports only its own usage.");
     put_used(m, m->nodes, "capacity", "node", resource);
     family(m, "instance_demand", resource,
-           "Configured demand of the instance at full size, or the measured demand if none is "
-           "configured.");
+           "Resources that the instance needs with its normal settings, as configured or else as "
+           "measured.");
     put_counted(m, m->instances, "demand", "name", resource);
-    family(m, "instance_used", resource, "Current usage of the instance, exported by its owner.");
+    family(m, "instance_used", resource,
+           "Current resource usage of the instance, exported by the node that runs it.");
     put_used(m, m->instances, "demand", "name", resource);
 }
 

@@ -11,7 +11,9 @@ static const struct hf_control_field_row edits = {
     "apply only if this configuration version is still active"};
 static const struct hf_control_field_row of_plan[] = {
     {"singles", HF_VALUE_FLAG, 0, "analyse only normal operation and single node failures"},
-    {"brief", HF_VALUE_FLAG, 0, "omit utilisation, and the moves after two-node failures"},
+    {"brief", HF_VALUE_FLAG, 0,
+     "return a shorter result, without node utilisation or the instance moves after two-node "
+     "failures"},
     {"lost", HF_VALUE_NAMES, 0, "analyse only the failure of these one or two nodes"},
 };
 

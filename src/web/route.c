@@ -13,7 +13,7 @@
 
 #define PATH_ROOM 256u
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-#define DESCRIBED HF_WEB_API "openapi.json describes the API."
+#define DESCRIBED HF_WEB_API "See openapi.json for a description of the API."
 
 json_t *hf_web_error(const char *code, const char *hint, const char *format, ...)
 {
@@ -214,7 +214,8 @@ static void route_api(const struct hf_web_request *request, const char *word, co
     else if (strcmp(word, "peers") == 0)
         only_read(request, HF_WEB_PEERS, route);
     else if (strcmp(word, "events") == 0 && query[0])
-        refuse(route, hf_web_error("bad-request", NULL, "events accepts no query parameters"));
+        refuse(route, hf_web_error("bad-request", NULL,
+                                   "the events endpoint accepts no query parameters"));
     else if (strcmp(word, "events") == 0 && request->method == HF_WEB_GET)
         route->kind = HF_WEB_EVENTS;
     else if (strcmp(word, "events") == 0)

@@ -105,9 +105,10 @@ static void judge_origin(struct hf_visit *visit)
     if (!hf_known_origin(visit->web, origin)) {
         hf_reply_answer(
             visit, hf_web_error("foreign-origin",
-                                "If the origin is a cluster node, set `name` in " HF_WEB_SETTINGS
-                                " on every node.",
-                                "the origin %.200s is not a known node of this cluster", origin));
+                                "If the web page was served by a cluster node, set that node's "
+                                "host name as `name` in " HF_WEB_SETTINGS " on every node.",
+                                "the request's origin %.200s is not a known node of this cluster",
+                                origin));
         return;
     }
     hf_reply_header(visit, "Access-Control-Allow-Origin", origin);

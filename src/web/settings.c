@@ -195,6 +195,6 @@ int hf_web_settings_read(const char *path, struct hf_web_settings *ret, struct h
     else if (!ret->port && !ret->metrics_open)
         hf_error_set(error, "%s: `metrics: login` requires the HTTPS port, which is off", path);
     else if (ret->key[0] && !ret->certificate[0])
-        hf_error_set(error, "%s: a key is set but no certificate", path);
+        hf_error_set(error, "%s: a key is set but no certificate; set both or neither", path);
     return error->text[0] ? -EINVAL : 0;
 }

@@ -68,7 +68,7 @@ class Webhook(Case):
         self.assertLessEqual({"Key": SECRET, "Idempotency-Key": "demo-7-over",
                               "Content-Type": "application/json"}.items(), got["headers"].items())
         for words in ("What happened", "Started", "2023-11-1", "1 min 30 s", "What was done\n  moved",
-                      "What to do\n  look", "3 earlier alerts"):
+                      "What to do\n  look", "were discarded: 3"):
             self.assertIn(words, got["body"]["text"])
 
     def test_only_2xx_counts(self):

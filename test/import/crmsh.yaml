@@ -13,7 +13,7 @@ instances:
       - {device: /dev/vg_shop/data, mount: /var/lib/shop, type: ext4}  # p_fs_shop
     address: 172.16.5.50  # p_ip_shop
     owners: {preferred: [alpha]}
-    failback: immediate  # the location score exceeds resource-stickiness
+    failback: immediate  # Pacemaker moved it back too: the location score exceeds resource-stickiness
     apart_from: [g_wiki]
     failure: {restarts: unlimited}  # migration-threshold INFINITY
     online: false  # target-role was Stopped
@@ -46,7 +46,7 @@ instances:
 # - p_vg_shop: volume group vg_shop was not imported, because Holdfast does not activate LVM volumes
 #     Copy the data to a disk without LVM or partitions. Fencing with reservations requires whole disks.
 # - p_ip_shop_old: 172.16.5.51 is a second address, but an instance has only one virtual IP address
-#     Point its clients to the first address, or assign this address to a separate instance.
+#     Point the clients of this address to the instance's virtual IP address, or assign this address to a separate instance.
 # - p_fs_wiki: file system type btrfs is not supported
 #     Move the data to ext4 or xfs.
 # - p_fs_wiki: UUID=0b0c7c2e-6c7f-4d52-9c5b-2c1d7c7b2f10 may refer to a different disk after a reboot, or may not be a whole disk
@@ -54,25 +54,25 @@ instances:
 # - p_cache_wiki: parameter password looks like a secret and was not imported
 #     Configure the resource agent to read the secret from a file.
 # - p_ping: ping was not imported
-#     No action needed: Holdfast monitors the networks and announces failovers.
+#     No action needed: Holdfast monitors the networks and announces virtual IP addresses after a failover.
 # - p_web: nginx runs on several nodes at once (clone), but a Holdfast instance runs on one node
 #     Run the service on every node with systemd, outside the cluster.
 # - p_ip_lonely: IPaddr2 is not grouped or colocated with a database or service
 #     Add the resource to the instance that needs it, or to a new instance of type service or ocf.
 # - ord_polite: this optional order constraint was not imported
-#     If one instance cannot start without the other, set `after`.
+#     If one instance cannot start without the other, list the other under its `after` key in cluster.yaml.
 # - col_wish: this optional colocation constraint (score 200) was not imported
 #     Holdfast places instances by their resource demand. To enforce the constraint, set apart_from or together_with.
 # - loc_wiki_connected: a rule restricts g_wiki to nodes with network connectivity
 #     No action needed: instances move off a node that loses the public network.
 # - p_db_shop: the resource had no monitor operation; Holdfast will monitor it, and restart or move it on failure
-#     No action needed. To ignore failures as before, set `health: {level: 0}`, which applies to the whole instance.
+#     No action needed. To ignore failures as Pacemaker did, set `health: {level: 0}`, which applies to the whole instance.
 # - p_db_wiki: the resource had no monitor operation; Holdfast will monitor it, and restart or move it on failure
-#     No action needed. To ignore failures as before, set `health: {level: 0}`, which applies to the whole instance.
+#     No action needed. To ignore failures as Pacemaker did, set `health: {level: 0}`, which applies to the whole instance.
 # - p_cache_wiki: the resource had no monitor operation; Holdfast will monitor it, and restart or move it on failure
-#     No action needed. To ignore failures as before, set `health: {level: 0}`, which applies to the whole instance.
+#     No action needed. To ignore failures as Pacemaker did, set `health: {level: 0}`, which applies to the whole instance.
 # - p_app_wiki: the resource had no monitor operation; Holdfast will monitor it, and restart or move it on failure
-#     No action needed. To ignore failures as before, set `health: {level: 0}`, which applies to the whole instance.
+#     No action needed. To ignore failures as Pacemaker did, set `health: {level: 0}`, which applies to the whole instance.
 # - stonith-enabled: the Pacemaker cluster ran without fencing
 #     No action needed: Holdfast fences with disk reservations. Test them with `holdfast validate --storage`.
 # - no-quorum-policy: the Pacemaker cluster kept resources running without quorum

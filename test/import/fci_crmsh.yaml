@@ -30,8 +30,8 @@ instances:
 # - MSSQL.Ha: omitted parameters: status_file, login_retries
 #     No action needed: Holdfast handles this automatically.
 # - array: this resource logs in to the iSCSI target on the active node; Holdfast does not manage iSCSI sessions
-#     Make every node log in at boot (iscsiadm -m node -o update -n node.startup -v automatic). The disk reservation lets only the owner write.
+#     Make every node log in to the iSCSI target at boot (iscsiadm -m node -o update -n node.startup -v automatic). The disk reservation lets only the owner write.
 # - ag_cluster: ocf:mssql:ag is an availability group, in which each node has its own server and data. A Holdfast instance is one server on a shared disk
 #     Keep it in Pacemaker, or restore its databases to a shared disk and define an instance of type sqlserver for them.
 # - MSSQL.Ha: the resource had no monitor operation; Holdfast will monitor it, and restart or move it on failure
-#     No action needed. To ignore failures as before, set `health: {level: 0}`, which applies to the whole instance.
+#     No action needed. To ignore failures as Pacemaker did, set `health: {level: 0}`, which applies to the whole instance.

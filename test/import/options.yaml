@@ -14,7 +14,7 @@ instances:
       - {device: /dev/disk/by-id/wwn-0x6001405aa00000010000000000000001, mount: /srv/orders, type: xfs, options: noatime}  # orders-fs
     address: 198.51.100.20  # orders-ip
     owners: {preferred: [west, east]}
-    failback: immediate  # the location score exceeds resource-stickiness
+    failback: immediate  # Pacemaker moved it back too: the location score exceeds resource-stickiness
     demand: {cpu: 4, memory: 16384MiB}
     start_timeout: 600s
     priority: 30
@@ -32,7 +32,7 @@ instances:
 #     Replace FILL-IN with the address from `ip -br addr` on the node, or import again with corosync.conf as the second file.
 # - orders-db: the configuration file /etc/postgresql/15/main/postgresql.conf is local to each node and will not be read
 #     Copy the required settings and pg_hba.conf rules to the data directory, which is on the shared disk.
-# - orders-db: cannot import these options of start_opt: ssl_passphrase_command -B 9000
+# - orders-db: cannot import these options of the parameter start_opt: ssl_passphrase_command -B 9000
 #     Add the equivalent settings under engine.settings.
 # - orders-db: cannot import parameters: pglibs
 #     Run `holdfast sample` to see the available settings.
@@ -51,11 +51,11 @@ instances:
 # - bills-gone: this constraint refers to the unknown node attic
 #     No action needed if that node no longer exists.
 # - polite: this optional order constraint was not imported
-#     If one instance cannot start without the other, set `after`.
+#     If one instance cannot start without the other, list the other under its `after` key in cluster.yaml.
 # - crm_config: omitted properties: cluster-recheck-interval
 #     No action needed: Holdfast handles this automatically.
 # - bills-db: the resource had no monitor operation; Holdfast will monitor it, and restart or move it on failure
-#     No action needed. To ignore failures as before, set `health: {level: 0}`, which applies to the whole instance.
+#     No action needed. To ignore failures as Pacemaker did, set `health: {level: 0}`, which applies to the whole instance.
 # - monitor: the settings of monitor operations were not imported
 #     No action needed: each engine type has a built-in health check. To tune it, see `health` in `holdfast sample`.
 # - branch: this is a pacemaker_remote node, not a cluster member

@@ -17,13 +17,13 @@ instances:
       - {device: /dev/disk/by-id/wwn-0x600140500000b111, mount: /srv/billing, type: xfs, options: noatime}  # billing-fs
     address: 10.20.30.40  # billing-ip
     owners: {possible: [pg1, pg2], preferred: [pg1, pg2]}
-    failback: immediate  # the location score exceeds resource-stickiness
+    failback: immediate  # Pacemaker moved it back too: the location score exceeds resource-stickiness
     start_timeout: 120s
     stop_timeout: 120s
     failure: {restarts: 2}  # migration-threshold 3
 
 # Remaining tasks and notes:
-# - qnetd.example.com: the nodes' certificates for the witness host contain the cluster name
+# - qnetd.example.com: the nodes' certificates for the witness host (corosync-qnetd) are valid only for the current cluster name
 #     If you rename the cluster, create new certificates; see docs/how-to/witness.md.
 # - ipmi-pg1: the options and passwords for fence_ipmilan must be added to /etc/holdfast/fence.conf
 #     Copy the options from the CIB to that file on every node, and make it readable only by root.

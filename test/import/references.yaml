@@ -24,14 +24,14 @@ instances:
 
 # Remaining tasks and notes:
 # - never-at-once: this constraint only prevents simultaneous starts and was not imported
-#     If one instance cannot start without the other, set `after`.
-# - one-gone-first: this constraint orders a stop action, but `after` orders only starts
-#     Check whether `after` on one of the instances is sufficient.
+#     If one instance cannot start without the other, list the other under its `after` key in cluster.yaml.
+# - one-gone-first: this constraint orders a stop action, but Holdfast can order only starts (with the `after` key)
+#     If a start order is sufficient, set it with the `after` key in cluster.yaml.
 # - cli-ban-first-on-east: this constraint is left over from a manual move and was not imported
-#     No action needed. If the move was meant to be permanent, set `owners`.
+#     No action needed. If the move was meant to be permanent, list that node in the instance's `owners.preferred`.
 # - first-db: the resource had no monitor operation; Holdfast will monitor it, and restart or move it on failure
-#     No action needed. To ignore failures as before, set `health: {level: 0}`, which applies to the whole instance.
+#     No action needed. To ignore failures as Pacemaker did, set `health: {level: 0}`, which applies to the whole instance.
 # - second-db: the resource had no monitor operation; Holdfast will monitor it, and restart or move it on failure
-#     No action needed. To ignore failures as before, set `health: {level: 0}`, which applies to the whole instance.
+#     No action needed. To ignore failures as Pacemaker did, set `health: {level: 0}`, which applies to the whole instance.
 # - branch: this is a pacemaker_remote node, not a cluster member
 #     To run instances on this node, join it as a full member.

@@ -24,8 +24,8 @@ instances:
 # - r2: the node's address on the public network is not in the CIB
 #     Replace FILL-IN with the address from `ip -br addr` on the node, or import again with corosync.conf as the second file.
 # - db: this promotable resource, with data on each node, was converted to the primary db and the replica db-copy
-#     Replace each FILL-IN device with a shared disk, preferably on separate arrays, and move the primary's data to the first. Holdfast creates the replica. Put the replication login in the file named by copies.credentials.
+#     Replace each FILL-IN placeholder with a shared disk, preferably on separate arrays, and move the existing data to the primary's disk. Holdfast creates the replica. Put the replication login in the file named by copies.credentials.
 # - db: replication is synchronous while the replica keeps up, so that it can be promoted without data loss
 #     Remove synchronous_standby_names and primary_conninfo from the server's configuration. Set `required: 1` to block commits while no replica is available, or `preferred: 0` for asynchronous replication.
 # - db: the resource had no monitor operation; Holdfast will monitor it, and restart or move it on failure
-#     No action needed. To ignore failures as before, set `health: {level: 0}`, which applies to the whole instance.
+#     No action needed. To ignore failures as Pacemaker did, set `health: {level: 0}`, which applies to the whole instance.

@@ -22,11 +22,11 @@ instances:
       - {device: /dev/disk/by-id/wwn-0x5000c500a1b2c3d6, mount: /srv/report, type: ext4, options: "noatime,nodev"}  # report-fs
     address: "fd00:77::51"  # report-ip
     owners: {preferred: [n3]}
-    failback: immediate  # the location score exceeds resource-stickiness
+    failback: immediate  # Pacemaker moved it back too: the location score exceeds resource-stickiness
     after: [erp-db]
 
 # Remaining tasks and notes:
 # - erp-db: the resource had no monitor operation; Holdfast will monitor it, and restart or move it on failure
-#     No action needed. To ignore failures as before, set `health: {level: 0}`, which applies to the whole instance.
+#     No action needed. To ignore failures as Pacemaker did, set `health: {level: 0}`, which applies to the whole instance.
 # - report-db: the resource had no monitor operation; Holdfast will monitor it, and restart or move it on failure
-#     No action needed. To ignore failures as before, set `health: {level: 0}`, which applies to the whole instance.
+#     No action needed. To ignore failures as Pacemaker did, set `health: {level: 0}`, which applies to the whole instance.

@@ -220,7 +220,7 @@ class Validate(unittest.TestCase):
         db2, record = facts("db2"), HOME / "data/holdfast-key"
         self.addCleanup(record.unlink)
         for fits, wanted in (("", "does not match the data\nfail -: .*key is not known yet"),
-                             (print_of(NODES / "db2"), "the data was opened with .*\nfail -: .*back up")):
+                             (print_of(NODES / "db2"), "the data was last opened with .*\nfail -: .*back up")):
             write(record, f"fits={fits} fails={print_of(HOME)}\n")
             seen = judge(facts("db1"), db2)
             self.assertRegex(seen["engine.alike"], f"^fail db1: .*{wanted}.*$")

@@ -11,6 +11,7 @@
 #include "config/config.h"
 #include "daemon/apply.h"
 #include "daemon/daemon.h"
+#include "daemon/words/apply_refusal.h"
 
 #define NODES                                                                                      \
     "cluster: c\nnetworks: {public: {subnet: 10.0.0.0/24}, private: {subnet: 10.0.1.0/24}}\n"      \
@@ -101,6 +102,38 @@ static void what_is_offline_need_not_be_taken_so(void **unused)
     expect_change(WITH("b.service"), "(applies at the next start of a)");
 }
 
+#define PRIMARY(copies)                                                                            \
+    NODES "instances:\n"                                                                           \
+          "  a: {engine: {type: postgresql, data: /a/d}, disks: [{device: /dev/a, mount: /a}],\n"  \
+          "      address: 10.0.0.9, copies: {" copies "}}\n"
+
+static void new_credentials_need_no_restart_of_the_primary(void **unused)
+{
+    (void)unused;
+    configure(PRIMARY("credentials: /etc/a"));
+    expect_change(PRIMARY("credentials: /etc/b"), "next start of each replica of a");
+}
+
+static void the_key_that_needs_offline_is_named(void **unused)
+{
+    static struct hf_spec to;
+    (void)unused;
+    configure(NODES "instances: {a: {engine: {type: service, unit: a.service}},\n"
+                    "  b: {engine: {type: service, unit: b.service}}}\n");
+    state.spec.instances[1].copies.follows = 1;
+    state.instances[1].owner = 0;
+    to = state.spec;
+    strcpy(to.instances[0].copies.reader, "10.0.0.8");
+    struct hf_reason reason = hf_reason_make(HF_REASON_CONFIG_RUNNING);
+    reason.instance = 1;
+    json_t *reply = hf_apply_refusal(&reason, &state, &to);
+    const json_t *error = json_object_get(reply, "error");
+    assert_string_equal(json_string_value(json_object_get(error, "code")), "config-running");
+    assert_string_equal(json_string_value(json_object_get(error, "text")),
+                        "b must be offline to change copies.reader_address");
+    json_decref(reply);
+}
+
 static void a_long_patience_is_warned_of(void **unused)
 {
     (void)unused;
@@ -159,6 +192,8 @@ int main(void)
         cmocka_unit_test(a_long_patience_is_warned_of),
         cmocka_unit_test(a_hosts_file_that_is_not_written_is_refused),
         cmocka_unit_test(what_is_offline_need_not_be_taken_so),
+        cmocka_unit_test(new_credentials_need_no_restart_of_the_primary),
+        cmocka_unit_test(the_key_that_needs_offline_is_named),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -182,6 +182,14 @@ static void a_move_shows_its_way(void **unused)
     assert_int_equal(said.code, HF_EXIT_OK);
     assert_string_equal(said.request, "{\"verb\":\"move\",\"instance\":\"msgbox\",\"node\":\"db1\","
                                       "\"follow\":true}\n");
+    /* A repeated line is dropped, and the time never goes back. */
+    said = run("move a db1",
+               ANSWERS("{\"event\":\"instance\",\"name\":\"a\",\"phase\":\"x\",\"time_ms\":10}\n"
+                       "{\"event\":\"instance\",\"name\":\"b\",\"phase\":\"x\",\"time_ms\":39}\n"
+                       "{\"event\":\"instance\",\"name\":\"a\",\"phase\":\"x\",\"time_ms\":50}\n"
+                       "{\"event\":\"instance\",\"name\":\"b\",\"phase\":\"y\",\"time_ms\":32}\n"
+                       "{\"ok\":true}\n"));
+    assert_string_equal(said.out, "     0 ms  a  x\n    29 ms  b  x\n    29 ms  b  y\ndone\n");
 }
 
 #define LOSS "{\"ok\":true,\"data\":{\"text\":\"c may lack commits\",\"lose\":\"9s\"}}\n"

@@ -72,7 +72,7 @@ static const struct bad syntax[] = {
 
 static const struct bad values[] = {
     {"x: 1\n", "1:1: unknown key \"x\".\n"
-               "1:1: cluster is missing: name of the cluster, used in reservation keys and reports.\n"
+               "1:1: cluster is missing: name of the cluster, used in disk reservation keys and reports.\n"
                "1:1: networks is missing: networks that connect all nodes.\n"
                "1:1: nodes is missing: hosts that form the cluster, by node name."},
     {NET "nodes: {}\n", "3:8: nodes is empty."},

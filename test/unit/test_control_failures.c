@@ -248,7 +248,7 @@ static void what_a_check_keeps_down_has_a_way_out(void **unused)
             hf_reason_make(k < 2 ? HF_REASON_TOO_MANY_FAILOVERS : HF_REASON_NO_OWNER_LEFT);
         state->spec.instances[MAIN].health.check_count = k % 2;
         assert_true(hf_hint_text(&reason, &state->spec, MAIN, text, sizeof(text)));
-        assert_int_equal(strstr(text, "or lower health.level, and apply") != NULL, k % 2);
+        assert_int_equal(strstr(text, "or lower health.level, and run") != NULL, k % 2);
     }
     free(state);
 }

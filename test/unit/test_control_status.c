@@ -279,7 +279,8 @@ static void sizes_are_told(void **unused)
     assert_int_equal(json_integer_value(json_object_get(msgbox, "degraded_since_ms")), 77);
     assert_string_equal(str(msgbox, "size_waits"), "at the next start: shared_buffers");
     assert_string_equal(str(by(json_object_get(data, "warnings"), "code", "size-waits"), "text"),
-                        "msgbox shares db3 with other instances, but its degraded profile is only "
+                        "msgbox shares db3 with other instances, but its reduced settings "
+                        "(degraded profile) are only "
                         "partly applied: at the next start: shared_buffers");
     json_decref(data);
     state->instances[SSO].owner = HF_NODE_NONE;

@@ -222,7 +222,7 @@ static void assumption_23_heartbeat_that_moves_at_every_write_ends(void **state)
         assert_true(hf_monotonic_ms() < until_ms);
     for (size_t i = 0; i < sizeof(text); i++)
         text[i] = heard->text[i];
-    assert_non_null(strstr(text, "keeps relocating the file's block"));
+    assert_non_null(strstr(text, "keeps moving the heartbeat file"));
 }
 
 int main(void)

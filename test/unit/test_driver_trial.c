@@ -321,7 +321,7 @@ static void each_path_is_told_of(void **state)
         const char *says;
     } cases[] = {{0, HF_TRIAL_OK, "on each of 2 paths"},
                  {-ETIMEDOUT, HF_TRIAL_OK, "1 of 2 paths; sdb is not responding"},
-                 {HF_PR_CONFLICT, HF_TRIAL_FAILED, "path sdb rejected the key"}};
+                 {HF_PR_CONFLICT, HF_TRIAL_FAILED, "path sdb rejected the reservation key"}};
     (void)state;
     for (size_t c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {
         new_disk(SOUND, 1);

@@ -73,7 +73,7 @@ static void each_slip_is_told_with_its_line(void **unused)
         {"In.Box@1", "in*", 7, "invalid unit name"},
         {"In.Box@1", "in.socket", 7, "not a service"},
         {"In.Box@1", "in@", 7, "template"},
-        {"In.Box@1", "holdfast-guard", 7, "cannot be one of the guarded"},
+        {"In.Box@1", "holdfast-guard", 7, "cannot pause or restart itself"},
         {"[one, two]", "[]", 7, "'needs' is missing"},
         {"[one, two]", "MsgBox", 7, "msgbox"},
         {"after: work.service", "after: idle", 7, "not listed"},

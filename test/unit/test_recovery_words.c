@@ -108,7 +108,8 @@ static void kept_is_not_said_beside_more(void **unused)
     assert_true(json_is_false(kept()));
     look(3000, "{'recovery':{'msgbox':2400},'targets':{'msgbox':{'miss':'least','by':'settings',"
                "'how':'max_wal_size = 32MB','cost_permille':0}}}");
-    both_say("is not met consistently: it needs more frequent checkpoints than the server supports",
+    both_say("is not met consistently: meeting the target needs more frequent checkpoints than the "
+             "server supports",
              true);
     both_say("32MB, at negligible cost", true);
     both_say("too slow", false);

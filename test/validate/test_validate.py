@@ -137,7 +137,7 @@ class Validate(unittest.TestCase):
         self.assertEqual(check(answer, "network.mtu")["result"], "not-run")
         self.assertEqual(check(answer, "storage.size")["result"], "not-run")
         code, out, _ = self.validate(facts=self.facts[:3])
-        self.assertTrue(out.startswith("! db4 was not checked: no facts file was given for this node\n"), out)
+        self.assertTrue(out.startswith("! db4 was not checked: no --facts file was given for this node\n"), out)
 
     def test_page(self):
         self.facts[1]["node"]["hostname"] = "<db2> & co"
@@ -326,7 +326,7 @@ class Validate(unittest.TestCase):
                                            "facts": answer})
         terminal = Terminal(100, HOLDFAST, "validate", HOLDFAST_SOCKET=daemon.path)
         try:
-            terminal.wait_for("collecting facts from the nodes: 2 of 4 answered, "
+            terminal.wait_for("collecting system information from the nodes: 2 of 4 answered, "
                               "waiting for db3, db4")
         finally:
             seen.set()

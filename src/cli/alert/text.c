@@ -68,7 +68,7 @@ static void write_text(const json_t *letter, const char *subject, struct hf_strb
     add_part(out, "What was done", json_object_get(letter, "done"));
     add_part(out, "What to do", json_object_get(letter, "todo"));
     if (hf_json_int(letter, "dropped") > 0)
-        hf_strbuf_addf(out, "\n%lld earlier alerts could not be sent and were discarded.\n",
+        hf_strbuf_addf(out, "\nEarlier alerts that could not be sent and were discarded: %lld\n",
                        (long long)hf_json_int(letter, "dropped"));
     hf_strbuf_addf(out, "\nHoldfast on %s, ", hf_json_str(letter, "node"));
     add_time(out, time_ms);

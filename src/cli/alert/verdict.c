@@ -32,7 +32,7 @@ bool hf_alert_verdict(const json_t *order, struct hf_error *said)
     if (known)
         judge(plan, said);
     else
-        hf_error_set(said, "the failure analysis did not complete");
+        hf_error_set(said, "cannot determine whether the cluster tolerates another node failure");
     hf_plan_free(plan);
     free(input);
     return known;

@@ -39,9 +39,9 @@ static json_t *take_fields(struct hf_api_command *command)
     if (!refusal)
         refusal = take_edits(command);
     if (!refusal && hf_control_parse(command->request, &command->parsed, &error) < 0)
-        refusal = hf_control_error(
-            "bad-request", error.text,
-            "The fields dry_run and yes are also accepted, and apply accepts edits.");
+        refusal = hf_control_error("bad-request", error.text,
+                                   "Every command also accepts the fields 'dry_run' and 'yes'; "
+                                   "apply also accepts 'edits'.");
     return refusal;
 }
 

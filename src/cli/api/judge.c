@@ -33,7 +33,9 @@ static void say_admission(const struct hf_api_command *command, const struct hf_
     else if (compared->was.holds || !compared->will.holds) /* else it is the verdict again */
         hf_admit_say_good(plans, out);
     if (compared->breaks_rule)
-        hf_strbuf_addf(out, "This would violate policy.survive: %u.\n",
+        hf_strbuf_addf(out,
+                       "This would violate policy.survive: %u (the number of node failures that "
+                       "the cluster must tolerate).\n",
                        (unsigned)plans->after->input->survive);
 }
 
@@ -72,14 +74,16 @@ static json_t *refusal_for(int leave, const struct hf_api_command *command,
     hf_strbuf_init(&text);
     hf_admit_say_worse(&command->action, plans, &text);
     if (leave == HF_EXIT_RULE)
-        hf_strbuf_addf(&text, "This would violate policy.survive: %u.\n",
+        hf_strbuf_addf(&text,
+                       "This would violate policy.survive: %u (the number of node failures that "
+                       "the cluster must tolerate).\n",
                        (unsigned)plans->after->input->survive);
     hf_strbuf_add(&text, "Nothing was changed.");
     json_t *refusal =
         leave == HF_EXIT_RULE
             ? hf_control_error("breaks-rule", text.data,
                                "Run `holdfast plan` to see how to add capacity. In an emergency, "
-                               "set override_survive to proceed anyway.")
+                               "set the field 'override_survive' to proceed anyway.")
             : hf_control_error("makes-worse", text.data, "To proceed anyway, set the field 'yes'.");
     (void)json_object_set_new(json_object_get(refusal, "error"), "admission", hf_admit_json(plans));
     return refusal;

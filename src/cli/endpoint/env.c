@@ -124,8 +124,8 @@ void hf_endpoint_env(const struct hf_endpoint *list, size_t count, struct hf_str
         add_endpoint(&list[i], stems[i].text, out);
         if (stems[i].shared)
             hf_strbuf_addf(notes,
-                           "%s of %s: its variables are %s_..., because another database or "
-                           "instance would get the same variable names\n",
+                           "%s of %s: its shell variables are named %s_..., because another "
+                           "database or instance would get the same variable names\n",
                            list[i].database ? list[i].database->name : "the server",
                            list[i].instance->name, stems[i].text);
     }

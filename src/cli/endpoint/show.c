@@ -128,8 +128,8 @@ void hf_endpoint_promoted(const json_t *status, const struct hf_terminal *termin
         if (strcmp(hf_json_str(copy, "role"), "primary") != 0 || strcmp(name, source) == 0)
             continue;
         (void)snprintf(text, sizeof(text),
-                       "%s was promoted: both its own IP address and that of %s lead to the "
-                       "writable primary until you switch back.",
+                       "%s was promoted: until you switch back, it accepts clients at both its own "
+                       "IP address and that of %s.",
                        name, source);
         hf_strbuf_add(out, out->length ? "\n" : "");
         hf_terminal_wrap(terminal, out, 0, 2, text);

@@ -113,8 +113,8 @@ static int judge(const struct judging *j, struct hf_strbuf *out)
     else
         say_not_carried(j, out);
     if (!verdict.holds && j->plan->input->survive && j->terms->despite < HF_DESPITE_RULE) {
-        hf_strbuf_add(out,
-                      "; policy.survive forbids this (to override it, use --override-survive)");
+        hf_strbuf_add(out, "; policy.survive requires the cluster to tolerate that (to override "
+                           "it, use --override-survive)");
         return HF_EXIT_RULE;
     }
     hf_strbuf_add(out, j->terms->despite ? "; risk accepted" : "; to continue anyway, use --yes");

@@ -38,7 +38,7 @@ static bool on_line(void *user, const json_t *line)
     struct listener *listener = user;
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
-    hf_strbuf_addf(&text, "collecting facts from the nodes: %u of %u answered",
+    hf_strbuf_addf(&text, "collecting system information from the nodes: %u of %u answered",
                    (unsigned)hf_json_int(line, "heard"), (unsigned)hf_json_int(line, "of"));
     add_waiting(json_object_get(line, "waiting"), &text);
     hf_progress_say(listener->progress, text.data);

@@ -250,7 +250,8 @@ int hf_inspect_facts(const char *file)
     free(spec);
     free(text);
     if (!good)
-        (void)fprintf(stderr,
-                      "holdfast inspect: cannot write the facts; the output is incomplete\n");
+        (void)fprintf(
+            stderr,
+            "holdfast inspect: cannot write the system information; the output is incomplete\n");
     return good ? HF_EXIT_OK : HF_EXIT_REFUSED;
 }

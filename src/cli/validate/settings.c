@@ -18,10 +18,10 @@ static int ask(const char *text, size_t length)
 void hf_settings_tell(const char *verb, const char *text, size_t length)
 {
     if (ask(text, length) == HF_EXIT_CHECK_FAILED)
-        (void)fprintf(
-            stderr,
-            "%s will refuse these settings on any node with the same software as this host.\n",
-            verb);
+        (void)fprintf(stderr,
+                      "%s will refuse these settings on any node with the same database server "
+                      "version as this host.\n",
+                      verb);
 }
 
 int hf_settings_try(const char *verb, const char *text, size_t length)

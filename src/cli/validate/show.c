@@ -119,7 +119,7 @@ static void show_missing(const struct hf_validate_report *report,
             continue;
         hf_strbuf_addf(&text, "%s was not checked: %s", input->spec->nodes[n].name,
                        input->missing[n] ? input->missing[n]
-                                         : "no facts file was given for this node");
+                                         : "no --facts file was given for this node");
         hf_terminal_add(terminal, out, HF_YELLOW, "! ");
         hf_terminal_wrap(terminal, out, 2, 2, text.data);
         hf_strbuf_clear(&text);

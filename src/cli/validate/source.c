@@ -153,7 +153,7 @@ static int spec_of_nothing(struct hf_validate_source *source)
 
 static int take_this_node(struct hf_validate_source *source, struct hf_progress *progress)
 {
-    hf_progress_say(progress, "collecting facts from this node");
+    hf_progress_say(progress, "collecting system information from this node");
     json_int_t asked_ms = (json_int_t)hf_wall_ms();
     json_t *facts = hf_facts_here(source->input.configured ? source->spec : NULL, NULL);
     if (!facts) {

@@ -27,7 +27,7 @@ static void show_way(const json_t *way, const struct hf_terminal *terminal, stru
     hf_strbuf_addf(&text, "delivery from %s is failing: %s", hf_json_str(failure, "node"),
                    hf_json_str(failure, "text"));
     if (hf_json_int(way, "dropped"))
-        hf_strbuf_addf(&text, "; %lld alerts were dropped because the queue was full",
+        hf_strbuf_addf(&text, "; alerts dropped because the queue was full: %lld",
                        (long long)hf_json_int(way, "dropped"));
     hf_strbuf_addf(out, "%*s", WAY_COLUMNS, "");
     hf_terminal_wrap(terminal, out, WAY_COLUMNS, WAY_COLUMNS, text.data);

@@ -69,7 +69,8 @@ static int check(const struct hf_strbuf *text, struct findings *ret)
     if (r > 0 && errors->left_out)
         (void)json_array_append_new(
             ret->errors,
-            json_sprintf("%u more errors will be shown after these are fixed", errors->left_out));
+            json_sprintf("additional errors that will be shown after these are fixed: %u",
+                         errors->left_out));
     free(errors);
     free(spec);
     return r < 0 ? r : 0;

@@ -149,8 +149,8 @@ static void print_values(const struct hf_place_file *file, const struct hf_place
         print_level("on passive nodes", v->passive, result->bound[HF_PLACE_PASSIVE],
                     result->proved[HF_PLACE_PASSIVE]);
     }
-    print_level("sum of preferred-owner ranks", v->rank, result->bound[HF_PLACE_RANK],
-                result->proved[HF_PLACE_RANK]);
+    print_level("distance from preferred owners (0 = all on their first choice)", v->rank,
+                result->bound[HF_PLACE_RANK], result->proved[HF_PLACE_RANK]);
     print_maxutil(file, result);
     (void)printf("placement is %s after %llu search steps\n",
                  result->status == HF_PLACE_OPTIMAL ? "optimal" : "feasible",

@@ -202,8 +202,10 @@ static json_t *promote(struct ask *ask)
         serves ? "will stop first, which disconnects its clients, and will then become a replica"
                : "will stay stopped with its data retained");
     if (ask->request->force)
-        hf_strbuf_add(&ask->text, " Only the nodes that are up report this. If they were isolated "
-                                  "from the others, the replica might be missing commits.");
+        hf_strbuf_add(
+            &ask->text,
+            " The replica's synchronized state is known only from the nodes that are up. If they "
+            "were isolated from the other nodes, the replica might be missing commits.");
     return NULL;
 }
 

@@ -122,7 +122,8 @@ static void writer_ended(void *user, int status, const struct hf_strbuf *out)
     struct hf_journal *journal = user;
     (void)status, (void)out;
     journal->writer = NULL;
-    journal->callbacks.problem(journal->user, "the journal writer process exited; restarting it");
+    journal->callbacks.problem(journal->user,
+                               "the process that writes journal.db exited; restarting it");
     (void)uv_timer_start(journal->restart, restart_now, RESTART_MS, 0);
 }
 

@@ -93,9 +93,9 @@ static void advise_cut_off(const struct of *of, const json_t *own, bool site,
                        "retention in engine.settings.");
     else if (answers && of->state->spec.instances[of->i].copies.delay_ms)
         (void)snprintf(ret, HF_ERROR_TEXT_MAX, "%s",
-                       "The primary is reachable. After an interruption, a replica with "
-                       "copies.delay reconnects only when it has applied the log that it already "
-                       "has. The primary retains the rest until then.");
+                       "The primary is reachable. A delayed replica (copies.delay) reconnects only "
+                       "after it has applied the WAL that it already received. The primary retains "
+                       "newer WAL until then.");
     else if (answers)
         (void)snprintf(ret, HF_ERROR_TEXT_MAX,
                        "The primary is reachable and the replica keeps retrying. If the problem "

@@ -431,11 +431,11 @@ static void warn_failure(const struct hf_status_input *input, json_t *list, uint
     else
         add_failure(spec, n, failure, warning);
     if (ended <= 0)
-        hf_warning_hint(
-            warning,
-            "For up to ten minutes, that node is the last choice for a failover. After fixing the "
-            "cause, clear this warning by moving the instance there or by running `holdfast "
-            "online`, which causes no downtime. Otherwise the warning expires after an hour.");
+        hf_warning_hint(warning,
+                        "For up to ten minutes, failovers avoid the node where the instance "
+                        "failed. After fixing the cause, clear this warning by moving the instance "
+                        "there or by running `holdfast online`, which causes no downtime. "
+                        "Otherwise the warning expires after an hour.");
     (void)json_object_set_new(warning, "time_ms", json_integer((json_int_t)at_ms));
     (void)json_object_set_new(warning, "instance", hf_json_instance(spec, i));
 }

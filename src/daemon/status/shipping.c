@@ -155,8 +155,8 @@ static void warn_backlog(const struct hf_status_input *input, json_t *list, uint
                          name, hf_json_text(note, "first"), hf_json_text(note, "last"),
                          hf_json_text(note, "path")),
               "instance", name,
-              "Archive the segments if you still have them. Otherwise take a new base backup, and "
-              "then remove that file.");
+              "Archive the WAL segments if you still have them. Otherwise take a new base backup, "
+              "and then remove that file.");
     else if (note)
         about(hf_warning(list, HF_WARNING_ARCHIVE_BACKLOG,
                          "%s: a former primary has not archived WAL %s to %s (recorded in %s)",

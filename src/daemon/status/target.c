@@ -21,7 +21,7 @@ static const struct miss {
      "Increase recovery.within or add resources. If the message names a server setting as the "
      "limit, raise that setting.",
      true},
-    {"least", "it needs more frequent checkpoints than the server supports",
+    {"least", "meeting the target needs more frequent checkpoints than the server supports",
      "Increase recovery.within. Holdfast shortens crash recovery by lowering PostgreSQL's "
      "max_wal_size, which has a minimum, so a faster disk would not help much.",
      true},
@@ -30,12 +30,13 @@ static const struct miss {
      "Increase recovery.within, or reduce timings.token or timings.patience to fail over sooner. "
      "For the time of each step, see `recovery` in holdfast status --json on the instance's node.",
      false},
-    {"costly", "meeting it would cost too much throughput (set recovery.within to enforce it)",
+    {"costly",
+     "more frequent checkpoints would cost too much throughput (set recovery.within to enforce it)",
      NULL, true},
     {"fixed", "a server setting that you configured lets the transaction log grow too large",
      "Remove that setting from engine.settings, or with ALTER SYSTEM RESET max_wal_size and a "
-     "reload. Or set recovery.within: a duration is enforced despite the setting, and unlimited "
-     "turns off this message.",
+     "reload. Or set recovery.within to a duration to override that setting, or to unlimited to "
+     "turn off this message.",
      false},
     {"others", "another instance on the same node has a longer failover delay",
      "Set recovery.within for this instance to cap the failover delay of all instances on its "

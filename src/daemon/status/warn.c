@@ -259,10 +259,11 @@ static void warn_no_next(const struct hf_status_input *input, json_t *list, uint
         return;
     const char *name = state->spec.instances[i].name;
     bool displaces = copy_has_its_node(state, i);
-    json_t *warning = hf_warning(
-        list, HF_WARNING_NO_NEXT, "%s has no %snode to fail over to: if %s fails, %s", name,
-        displaces ? "free " : "", hf_name_node(&state->spec, now->owner),
-        displaces ? "one of its replicas must give up its node" : "the instance will be down");
+    json_t *warning =
+        hf_warning(list, HF_WARNING_NO_NEXT, "%s has no %snode to fail over to: if %s fails, %s",
+                   name, displaces ? "free " : "", hf_name_node(&state->spec, now->owner),
+                   displaces ? "one of its replicas will be stopped to free a node for it"
+                             : "the instance will be down");
     char hint[HF_NAME_MAX + 64];
     (void)snprintf(hint, sizeof(hint), "To see the cause, run: holdfast why %s", name);
     hf_warning_hint(warning, hint);
@@ -299,8 +300,8 @@ static void warn_size(const struct hf_status_input *input, json_t *list, uint16_
         return;
     json_t *warning = hf_status_degraded(input, i)
                           ? hf_warning(list, HF_WARNING_SIZE_WAITS,
-                                       "%s shares %s with other instances, but its degraded "
-                                       "profile is only partly applied: %s",
+                                       "%s shares %s with other instances, but its reduced "
+                                       "settings (degraded profile) are only partly applied: %s",
                                        name, owner, waits)
                           : hf_warning(list, HF_WARNING_SIZE_WAITS,
                                        "%s is alone on %s and returns to its normal settings %s",

@@ -194,10 +194,10 @@ static void tell_reservation(const struct hf_state *state, uint16_t i, json_t *l
         json = entry(list, at_ms, "reservation", "reservation taken from %s (generation %u -> %u)",
                      from, before, now->generation);
     else
-        json =
-            entry(list, at_ms, "reservation", "reservation taken (generation %u -> %u); %s", before,
-                  now->generation,
-                  takeover->preempted_key ? "a former owner held it" : "the disk was not reserved");
+        json = entry(list, at_ms, "reservation", "reservation taken (generation %u -> %u); %s",
+                     before, now->generation,
+                     takeover->preempted_key ? "a previous owner had reserved the disk"
+                                             : "the disk was not reserved");
     took(json, takeover->timings[HF_TIMING_ACQUIRE]);
     if (!takeover->preempted_key)
         return;

@@ -203,7 +203,7 @@ static const char *checks(const struct hf_spec *spec, uint16_t instance)
 {
     bool has = instance < HF_INSTANCES_MAX && spec->instances[instance].health.check_count;
     return has ? "A failing query in health.checks does not appear in the server log; change or "
-                 "remove it, or lower health.level, and apply the file. "
+                 "remove the query in cluster.yaml, or lower health.level, and run holdfast apply. "
                : "";
 }
 

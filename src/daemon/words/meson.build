@@ -1,5 +1,6 @@
 # What history and replay say of a decision, in the same words.
 words_sources = files(
+  'apply_refusal.c',
   'cause.c',
   'hint.c',
   'history.c',

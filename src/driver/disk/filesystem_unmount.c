@@ -331,5 +331,6 @@ void hf_filesystem_unmount(const struct hf_driver_request *request, struct hf_dr
     for (uint32_t i = 0; i < count && !request->reserve && reply->status == HF_DRV_OK; i++)
         see_free(&request->disks[i], reply);
     if (reply->status == HF_DRV_OK && ended[0])
-        hf_cut(reply->text, sizeof(reply->text), "stopped to unmount the disk: %s", ended);
+        hf_cut(reply->text, sizeof(reply->text), "stopped so that the disk could be unmounted: %s",
+               ended);
 }

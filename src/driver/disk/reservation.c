@@ -63,8 +63,8 @@ static void refuse(const struct taking *disk, struct hf_reservation_move move,
                       (unsigned long long)move.key);
     else
         hf_reply_fail(reply, HF_DRV_NEWER, 0,
-                      "cannot take over %s: node %u reserved it for the same or a later start of "
-                      "the instance (generation %u; this node has %u)",
+                      "cannot take over %s: node %u has already reserved it to run the instance "
+                      "(generation %u; this node has %u)",
                       disk->device, hf_key_node(move.key), hf_key_generation(move.key),
                       hf_key_generation(disk->ours));
 }

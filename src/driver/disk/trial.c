@@ -273,7 +273,7 @@ void hf_trial_begin(struct hf_trial *trial, uint64_t now_ms)
     int r = come(trial, &state, key);
     if (r != 0) {
         say(trial, HF_TRIAL_REGISTER, HF_TRIAL_FAILED, "the disk rejected the command: %s",
-            r < 0 ? strerror(-r) : "this node is already registered with another key");
+            r < 0 ? strerror(-r) : "this node is already registered with another reservation key");
         skip_rest(trial, "this node cannot register a reservation key");
         return;
     }
@@ -362,7 +362,8 @@ static void tell_preempted(struct hf_trial *trial)
         hf_trial_tell_preempt(trial, trial->name(first(trial)));
     else
         say(trial, HF_TRIAL_PREEMPT, HF_TRIAL_FAILED, "the disk reported success, but %s",
-            out ? "this node does not hold the reservation" : "the other node is still registered");
+            out ? "this node does not hold the reservation"
+                : "the other node is still registered with the disk");
 }
 
 static void take(struct hf_trial *trial, const struct hf_reservation_state *state, uint64_t now_ms)
@@ -476,12 +477,12 @@ static void watch(struct hf_trial *trial, const struct hf_reservation_state *sta
     uint64_t left = hf_trial_remains(trial, state);
     if (!left && (state->type != 0) == trial->kept) {
         say(trial, HF_TRIAL_LEFT, HF_TRIAL_OK, "the original reservation state is restored%s",
-            trial->swept ? "; the keys of a node that left the test were removed" : "");
+            trial->swept ? "; the reservation keys of a node that left the test were removed" : "");
         go_to(trial, HF_TRIAL_OVER, now_ms);
     } else if (late(trial, now_ms, WATCH_MS)) {
         say(trial, HF_TRIAL_LEFT, HF_TRIAL_FAILED,
             "%s0x%016llx; the next start of the instance corrects this",
-            left ? "a test key remains: " : "the reservation has changed: ",
+            left ? "a test reservation key remains: " : "the reservation has changed: ",
             (unsigned long long)(left ? left : state->holder));
         go_to(trial, HF_TRIAL_OVER, now_ms);
     } else if (now_ms - trial->changed_ms >= DEAD_MS + 50u * trial->self) {

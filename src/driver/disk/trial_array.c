@@ -25,16 +25,18 @@ void hf_trial_tell_paths(struct hf_trial *trial)
     else if (refuses || (r == HF_PR_CONFLICT && good))
         said->result = HF_TRIAL_FAILED;
     else if (dead)
-        SAY(said, "key registered on %u of %u paths; %s is not responding and was not tested", good,
-            tried.paths.count, dead);
+        SAY(said,
+            "reservation key registered on %u of %u paths; %s is not responding and was not tested",
+            good, tried.paths.count, dead);
     else
         SAY(said, "reservation key registered on each of %u paths", good);
     if (said->result == HF_TRIAL_FAILED && refuses)
-        SAY(said, "path %s rejected the key, so writes over that path would fail", refuses);
+        SAY(said, "path %s rejected the reservation key, so writes over that path would fail",
+            refuses);
     else if (said->result == HF_TRIAL_FAILED)
         SAY(said,
-            "%u paths accepted the key, but the disk lists fewer; check that all paths lead to one "
-            "disk",
+            "%u paths accepted the reservation key, but the disk lists fewer; check that all paths "
+            "lead to one disk",
             good);
 }
 

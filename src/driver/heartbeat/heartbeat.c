@@ -321,7 +321,7 @@ void hf_heartbeat_write(const struct hf_driver_request *request, hf_driver_reply
         (void)close(beat.fd);
     hf_reply_fail(&reply, HF_DRV_FAILED, r, "cannot write the disk heartbeat to %s: %s", beat.path,
                   beat.restless >= RESTLESS_MAX
-                      ? "the file system keeps relocating the file's block"
+                      ? "the file system keeps moving the heartbeat file to another disk block"
                       : strerror(-r));
     (void)send(user, &reply);
     hf_direct_close(&beat.write);

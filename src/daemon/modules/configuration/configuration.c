@@ -9,6 +9,7 @@
 #include "daemon/modules/engine_kinds/engine_kinds.h"
 #include "daemon/modules/node_report/node_report.h"
 #include "daemon/modules/requests/requests.h"
+#include "daemon/words/apply_refusal.h"
 #include "daemon/words/reply.h"
 
 /* Who applies what, for `holdfast config history`. */
@@ -61,8 +62,7 @@ static void command_apply(struct hf_host *host, uint64_t connection,
     struct hf_command *command = NULL;
     struct hf_reason against = hf_spec_against_running(state, apply.spec);
     if (request->dry_run && against.code != HF_REASON_CONFIGURED)
-        hf_host_answer(host, connection,
-                       hf_control_refusal(&against, &state->spec, HF_INSTANCE_NONE));
+        hf_host_answer(host, connection, hf_apply_refusal(&against, state, apply.spec));
     else if (request->dry_run || nothing)
         hf_host_answer(host, connection, hf_control_ok(hf_apply_json(apply.changes, apply.spec)));
     else
