@@ -59,7 +59,7 @@ static inline bool hf_json_contains(const json_t *array, const char *text)
 }
 
 /* Returns the first object in an array whose "name" field matches, or NULL. */
-static inline const json_t *hf_json_named(const json_t *array, const char *name)
+static inline json_t *hf_json_named(const json_t *array, const char *name)
 {
     for (size_t i = 0; i < json_array_size(array); i++) {
         if (hf_json_is(json_array_get(array, i), "name", name))
