@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/match.h"
 #include "config/check.h"
 
 /* A device or mount point, and where it stands. */
@@ -23,13 +24,6 @@ static const char *short_name(const char *path)
 {
     const char *slash = strrchr(path, '/');
     return slash ? slash + 1 : path;
-}
-
-/* A below B, or the same. */
-static bool is_within(const char *path, const char *parent)
-{
-    size_t length = strlen(parent);
-    return strncmp(path, parent, length) == 0 && (path[length] == '\0' || path[length] == '/');
 }
 
 #define NUMBER_DIGITS 16u /* or twice as many */
@@ -100,7 +94,7 @@ static void claim_mount(struct hf_reader *r, const struct claim *other, const st
                  "  Give each disk a unique mount point, even if the instances never share a node, "
                  "and update engine.data to match.",
                  new->path, other->name, other->yaml->line);
-    else if (is_within(other->path, new->path) || is_within(new->path, other->path))
+    else if (hf_path_within(other->path, new->path) || hf_path_within(new->path, other->path))
         hf_fault(r, new->yaml,
                  "mount point %s and mount point %s of instance %s (line %u) are nested.\n"
                  "  Use separate directories so that the disks can be mounted and unmounted "
@@ -181,7 +175,7 @@ static void check_data(struct hf_reader *r, unsigned slot)
         const char *mount = instance->disks[d].mount;
         if (!mount[0] && hf_yaml_get(disk_yaml(r, slot, d), "mount"))
             return; /* it was refused, which is told there */
-        if (mount[0] && is_within(data, mount))
+        if (mount[0] && hf_path_within(data, mount))
             return;
     }
     hf_reader_enter(r, "instance", instance->name);

@@ -3,14 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/match.h"
 #include "base/secret.h"
 #include "config/check.h"
-
-static bool is_below(const char *path, const char *folder)
-{
-    size_t length = strlen(folder);
-    return length && strncmp(path, folder, length) == 0 && (!path[length] || path[length] == '/');
-}
 
 static const struct hf_yaml *at(const struct hf_reader *r, const char *map, const char *key)
 {
@@ -22,7 +17,7 @@ static void check_place(struct hf_reader *r, const char *map, const char *key, c
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *instance = &r->spec->instances[i];
         for (unsigned d = 0; r->instances[i] && d < instance->disk_count; d++)
-            if (is_below(path, instance->disks[d].mount))
+            if (hf_path_within(path, instance->disks[d].mount))
                 hf_fault(r, at(r, map, key),
                          "%s.%s is on a disk of instance %s, so it would move with the instance "
                          "and be lost if that disk fails.\n"

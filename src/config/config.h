@@ -179,4 +179,8 @@ void hf_config_change_text(const struct hf_config_change *change, struct hf_strb
 /* The same without the effect: "instance msgbox: health.timeout: 30s -> 10s". */
 void hf_config_what_text(const struct hf_config_change *change, struct hf_strbuf *out);
 
+/* Like hf_config_parse_in_force, but returns a new specification (free it), or NULL without a
+ * message. A new cluster has no complete configuration yet. */
+struct hf_spec *hf_config_try_parse(const char *text, size_t length);
+
 #endif

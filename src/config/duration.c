@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/match.h"
 #include "config/unit.h"
 
 #define DIGITS "0123456789"
@@ -63,29 +64,25 @@ bool hf_duration_parse(const char *text, uint64_t *ret_ms)
            clock_parts(text, (const char *const[]){"h", "min", "s", NULL}, ret_ms);
 }
 
-static bool is_among(const char *text, const char *const *words)
-{
-    while (*words && strcasecmp(text, *words) != 0)
-        words++;
-    return *words;
-}
-
 bool hf_duration_is_off(const char *text)
 {
-    return is_among(text, (const char *const[]){"off", "disabled", "false", "no", NULL});
+    return hf_word_in(strcasecmp, text,
+                      (const char *const[]){"off", "disabled", "false", "no", NULL});
 }
 
 static bool advise_word(const struct hf_key *key, const char *text, struct hf_strbuf *out)
 {
-    bool none = hf_duration_is_off(text) ||
-                is_among(text, (const char *const[]){"none", "never", "infinite", NULL});
+    bool none =
+        hf_duration_is_off(text) ||
+        hf_word_in(strcasecmp, text, (const char *const[]){"none", "never", "infinite", NULL});
     if (none && key->stated_offset)
         hf_strbuf_add(out, "Use 0s (no delay) or auto (chosen automatically).");
     else if (none && key->unlimited)
         hf_strbuf_add(out, "Use unlimited, or remove the key to use the default.");
     else if (none && key->min == 0 && strcasecmp(text, "infinite") != 0)
         hf_strbuf_addf(out, "Did you mean 0s? Description of this key: %s.", key->doc);
-    else if (is_among(text, (const char *const[]){"auto", "default", "on", "true", "yes", NULL}))
+    else if (hf_word_in(strcasecmp, text,
+                        (const char *const[]){"auto", "default", "on", "true", "yes", NULL}))
         hf_strbuf_addf(out, "%s, or set a duration such as `%s: %s`.",
                        key->stated_offset ? "Use auto" : "Remove the key to use the default",
                        key->name, key->example);

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/match.h"
 #include "base/name.h"
 
 #define COUNT_MAX 2147483647.0
@@ -86,14 +87,6 @@ static bool parse_number(const char *text, bool point, double *ret, const char *
     return stop == *end;
 }
 
-static bool is_one_of(const char *word, const char *const *words)
-{
-    for (; *words; words++)
-        if (strcmp(word, *words) == 0)
-            return true;
-    return false;
-}
-
 static bool fits_with_unit(const struct hf_setting *setting, const char *value,
                            const char *const *units)
 {
@@ -104,7 +97,7 @@ static bool fits_with_unit(const struct hf_setting *setting, const char *value,
     if (!parse_number(value, true, &number, &unit) || number < 0)
         return false;
     unit += strspn(unit, " ");
-    return *unit == '\0' || is_one_of(unit, units);
+    return *unit == '\0' || hf_word_in(strcmp, unit, units);
 }
 
 static bool fits_range(const struct hf_setting *setting, const char *value, bool point)
@@ -130,9 +123,9 @@ bool hf_setting_fits(const struct hf_setting *setting, const char *value)
     case HF_SETTING_TIME:
         return fits_with_unit(setting, value, times);
     case HF_SETTING_SWITCH:
-        return is_one_of(value, switches);
+        return hf_word_in(strcmp, value, switches);
     case HF_SETTING_TRY:
-        return is_one_of(value, switches) || strcmp(value, "try") == 0;
+        return hf_word_in(strcmp, value, switches) || strcmp(value, "try") == 0;
     }
     return false;
 }

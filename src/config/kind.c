@@ -107,9 +107,9 @@ static const struct hf_kind_row *find(enum hf_kind kind)
 void hf_kind_read(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
                   void *entity)
 {
-    const struct hf_kind_row *row = find(key->kind);
-    if (row->read)
-        row->read(r, key, yaml, entity);
+    hf_key_reader *read = key->read ? key->read : find(key->kind)->read;
+    if (read)
+        read(r, key, yaml, entity);
 }
 
 void hf_kind_format(const struct hf_spec *spec, const struct hf_key *key, const void *entity,

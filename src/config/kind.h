@@ -28,8 +28,7 @@ void hf_format_map(const struct hf_spec *spec, const struct hf_key *keys, const 
 /* Rows of the table in kind.c. */
 struct hf_kind_row {
     enum hf_kind kind;
-    void (*read)(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
-                 void *entity);
+    hf_key_reader *read;
     void (*format)(const struct hf_spec *spec, const struct hf_key *key, const void *entity,
                    struct hf_strbuf *out);
     const char *text; /* "absolute path" */
@@ -55,5 +54,9 @@ static inline const void *hf_kind_const_field(const struct hf_key *key, const vo
 /* Copies text into a field of size bytes that is zero; false and an error when it is too long. */
 bool hf_kind_copy(struct hf_reader *r, const struct hf_yaml *yaml, const char *text, char *field,
                   size_t size);
+
+/* Formats a text field, with quotes where YAML needs them. */
+void hf_format_text(const struct hf_spec *spec, const struct hf_key *key, const void *entity,
+                    struct hf_strbuf *out);
 
 #endif

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "base/assert.h"
+#include "base/match.h"
 #include "config/duration.h"
 #include "config/kind.h"
 #include "config/text.h"
@@ -143,22 +144,15 @@ static void format_priority(const struct hf_spec *spec, const struct hf_key *key
 }
 
 /* As YAML 1.1 has it. */
-static bool is_one_of(const char *text, const char *const *words)
-{
-    while (*words && strcasecmp(text, *words) != 0)
-        words++;
-    return *words;
-}
-
 static void read_switch(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
                         void *entity)
 {
     const char *text = hf_read_scalar(r, yaml);
     if (!text)
         return;
-    if (is_one_of(text, (const char *const[]){"true", "yes", "on", "y", NULL}))
+    if (hf_word_in(strcasecmp, text, (const char *const[]){"true", "yes", "on", "y", NULL}))
         store(key, entity, 1);
-    else if (is_one_of(text, (const char *const[]){"false", "no", "off", "n", NULL}))
+    else if (hf_word_in(strcasecmp, text, (const char *const[]){"false", "no", "off", "n", NULL}))
         store(key, entity, 0);
     else
         hf_fault(r, yaml,

@@ -16,17 +16,6 @@ static bool is_setting_name(const char *text)
     return text[0] != '\0';
 }
 
-/* As servers compare names: any capitals, and - is _. */
-static bool is_same_setting(const char *one, const char *two)
-{
-    while (*one && (tolower((unsigned char)*one) == tolower((unsigned char)*two) ||
-                    (strchr("-_", *one) && *two && strchr("-_", *two)))) {
-        one++;
-        two++;
-    }
-    return *one == *two;
-}
-
 /* Parameters of an agent are told apart by their capitals; settings of a server are not. */
 static bool setting_repeats(struct hf_reader *r, const struct hf_yaml *map,
                             const struct hf_yaml *entry)
@@ -35,7 +24,7 @@ static bool setting_repeats(struct hf_reader *r, const struct hf_yaml *map,
     const char *name = entry->key->text;
     bool server = r->engine_is != HF_ENGINE_ANY && r->engine_is & HF_IS_DATABASE;
     while (strcmp(first->key->text, name) != 0 &&
-           !(server && is_same_setting(first->key->text, name)))
+           !(server && hf_engine_same_setting(first->key->text, name)))
         first = first->next;
     if (first == entry)
         return false;

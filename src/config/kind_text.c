@@ -273,27 +273,27 @@ static void read_subnet(struct hf_reader *r, const struct hf_key *key, const str
     hf_subnet_print(&subnet, hf_kind_field(key, entity));
 }
 
-static void format_text(const struct hf_spec *spec, const struct hf_key *key, const void *entity,
-                        struct hf_strbuf *out)
+const struct hf_kind_row hf_kind_texts[] = {
+    {HF_KIND_NAME, read_text, hf_format_text, "name (a-z, 0-9, _ and -)"},
+    {HF_KIND_WORD, read_text, hf_format_text, "word"},
+    {HF_KIND_TEXT, read_text, hf_format_text, "text"},
+    {HF_KIND_PATH, read_text, hf_format_text, "absolute path"},
+    {HF_KIND_DEVICE, read_text, hf_format_text, "device path"},
+    {HF_KIND_OPTIONS, read_text, hf_format_text, "mount options"},
+    {HF_KIND_HOST, read_text, hf_format_text, "host name"},
+    {HF_KIND_SERVER, read_text, hf_format_text, "host"},
+    {HF_KIND_UNIT, read_text, hf_format_text, "systemd service"},
+    {HF_KIND_AGENT, read_text, hf_format_text, "provider/type"},
+    {HF_KIND_ADDRESS, read_address, hf_format_text, "IP address"},
+    {HF_KIND_SUBNET, read_subnet, hf_format_text, "subnet"},
+    {0},
+};
+
+void hf_format_text(const struct hf_spec *spec, const struct hf_key *key, const void *entity,
+                    struct hf_strbuf *out)
 {
     (void)spec;
     const char *text = hf_kind_const_field(key, entity);
     if (text[0])
         hf_text_quote(out, text);
 }
-
-const struct hf_kind_row hf_kind_texts[] = {
-    {HF_KIND_NAME, read_text, format_text, "name (a-z, 0-9, _ and -)"},
-    {HF_KIND_WORD, read_text, format_text, "word"},
-    {HF_KIND_TEXT, read_text, format_text, "text"},
-    {HF_KIND_PATH, read_text, format_text, "absolute path"},
-    {HF_KIND_DEVICE, read_text, format_text, "device path"},
-    {HF_KIND_OPTIONS, read_text, format_text, "mount options"},
-    {HF_KIND_HOST, read_text, format_text, "host name"},
-    {HF_KIND_SERVER, read_text, format_text, "host"},
-    {HF_KIND_UNIT, read_text, format_text, "systemd service"},
-    {HF_KIND_AGENT, read_text, format_text, "provider/type"},
-    {HF_KIND_ADDRESS, read_address, format_text, "IP address"},
-    {HF_KIND_SUBNET, read_subnet, format_text, "subnet"},
-    {0},
-};

@@ -39,6 +39,7 @@ config_sources = files(
   'schema_instance.c',
   'schema_shipping.c',
   'schema_poolers.c',
+  'settings_file.c',
   'text.c',
   'unit.c',
   'write.c',

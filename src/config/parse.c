@@ -103,3 +103,15 @@ int hf_config_check_members(const char *file_name, const char *text, size_t leng
     hf_yaml_free(document);
     return errors->count > 0 ? HF_CONFIG_INVALID : 0;
 }
+
+struct hf_spec *hf_config_try_parse(const char *text, size_t length)
+{
+    struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
+    struct hf_config_errors *errors = calloc(1, sizeof(*errors));
+    if (!spec || !errors || hf_config_parse_in_force("", text, length, spec, errors) != 0) {
+        free(spec);
+        spec = NULL;
+    }
+    free(errors);
+    return spec;
+}

@@ -63,10 +63,7 @@ const struct hf_yaml *hf_read_list(struct hf_reader *r, const struct hf_yaml *ya
                                    struct hf_yaml_one *room)
 {
     if (hf_yaml_is_null(yaml)) {
-        hf_fault(r, yaml,
-                 "%s has no value.\n"
-                 "  Add a value, or remove the key.",
-                 r->path);
+        (void)hf_read_scalar(r, yaml); /* reports the missing value */
         return NULL;
     }
     if (yaml->type != HF_YAML_LIST) {
@@ -173,7 +170,7 @@ static void unknown_key(struct hf_reader *r, const struct hf_key *keys, const st
                  name->text, before, name->text, name->text + before + 1);
         return;
     }
-    if (dotted(r, keys, name) || misplaced(r, keys, name))
+    if (dotted(r, keys, name) || (r->spec && misplaced(r, keys, name)))
         return;
     if (nearest) {
         hf_fault(r, name, "unknown key \"%.60s\".\n  Did you mean `%s`?", name->text,
@@ -203,23 +200,15 @@ static const char *engines_text(const struct hf_key *key, char *text, size_t siz
     return text;
 }
 
-static const struct hf_yaml *find_earlier(const struct hf_yaml *map, const struct hf_yaml *entry)
-{
-    for (const struct hf_yaml *child = map->first; child != entry; child = child->next)
-        if (strcmp(child->key->text, entry->key->text) == 0)
-            return child;
-    return NULL;
-}
-
 static void read_entry(struct hf_reader *r, const struct hf_key *keys, const struct hf_yaml *map,
                        const struct hf_yaml *entry, void *entity)
 {
     const struct hf_key *key = hf_key_find(keys, entry->key->text);
-    const struct hf_yaml *earlier = find_earlier(map, entry);
+    const struct hf_yaml *earlier = hf_yaml_get(map, entry->key->text);
     char engines[160];
     if (!key)
         unknown_key(r, keys, entry->key);
-    else if (earlier)
+    else if (earlier != entry)
         hf_fault(r, entry->key,
                  "key \"%s\" appears twice; the first is on line %u.\n"
                  "  Remove the duplicate.",

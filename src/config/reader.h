@@ -13,6 +13,7 @@ struct hf_reader {
     const char *file_name;
     struct hf_config_errors *errors;
     struct hf_spec *spec;           /* being filled */
+    void *settings;                 /* filled instead of spec (settings_file.h) */
     const struct hf_spec *current;  /* NULL = none */
     unsigned engine_is;             /* traits of the instance that is read, or HF_ENGINE_ANY */
     const struct hf_engine *engine; /* its row, that of no kind where it is not known */

@@ -56,6 +56,12 @@ enum hf_kind {
     HF_KIND_INSTANCES, /* the map of instances */
 };
 
+struct hf_key;
+struct hf_reader;
+struct hf_yaml;
+typedef void hf_key_reader(struct hf_reader *r, const struct hf_key *key,
+                           const struct hf_yaml *yaml, void *entity);
+
 struct hf_key {
     const char *name;
     enum hf_kind kind;
@@ -78,6 +84,7 @@ struct hf_key {
     const char *beyond;  /* text, list: what to do with what is too long; NULL = shorten it */
     const char *example; /* for the sample file */
     const char *doc;     /* one line */
+    hf_key_reader *read; /* settings files: replaces the reader of the kind */
 };
 
 extern const struct hf_key hf_cluster_keys[];

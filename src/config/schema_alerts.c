@@ -196,19 +196,10 @@ static void read_mail(struct hf_reader *r, const struct hf_key *key, const struc
         (void)hf_kind_copy(r, yaml, all.data, hf_kind_field(key, entity), key->size);
 }
 
-static void format_text(const struct hf_spec *spec, const struct hf_key *key, const void *entity,
-                        struct hf_strbuf *out)
-{
-    (void)spec;
-    const char *text = hf_kind_const_field(key, entity);
-    if (text[0])
-        hf_text_quote(out, text);
-}
-
 const struct hf_kind_row hf_kind_alerts[] = {
-    {HF_KIND_URL, read_url, format_text, "URL"},
-    {HF_KIND_HEADER, read_header, format_text, "Name: value"},
-    {HF_KIND_MAIL, read_mail, format_text, "email address"},
+    {HF_KIND_URL, read_url, hf_format_text, "URL"},
+    {HF_KIND_HEADER, read_header, hf_format_text, "Name: value"},
+    {HF_KIND_MAIL, read_mail, hf_format_text, "email address"},
     {0},
 };
 

@@ -31,7 +31,15 @@ struct level {
     struct hf_yaml *key; /* map: a key that waits for its value */
 };
 
+struct anchor {
+    const struct anchor *next;
+    const char *text;
+    char name[];
+};
+
 struct builder {
+    bool lenient; /* see hf_yaml_load_lenient */
+    const struct anchor *anchors;
     const char *file_name;
     const char *text;
     size_t length;
@@ -80,6 +88,8 @@ static int syntax_fault(struct builder *b, const yaml_parser_t *parser)
 {
     if (parser->error == YAML_MEMORY_ERROR)
         return -ENOMEM;
+    if (b->lenient && !hf_text_check_file(b->file_name, b->text, b->length, b->errors))
+        return HF_CONFIG_INVALID;
     const char *unseen = hf_text_invisible_near(b->text, b->length, parser->problem_mark.line + 1);
     if (unseen)
         return fault(b, &parser->problem_mark,
@@ -89,9 +99,10 @@ static int syntax_fault(struct builder *b, const yaml_parser_t *parser)
     return fault(b, &parser->problem_mark,
                  "invalid YAML: %s%s%s.\n"
                  "  Check this line and the lines above for incorrect indentation or a missing "
-                 "colon, quote or bracket.",
+                 "colon, quote or bracket.%s",
                  parser->context ? parser->context : "", parser->context ? ", " : "",
-                 parser->problem ? parser->problem : "syntax error");
+                 parser->problem ? parser->problem : "syntax error",
+                 b->lenient ? " Text that begins with { needs quotes." : "");
 }
 
 static void append(struct hf_yaml *parent, struct hf_yaml *child)
@@ -145,6 +156,19 @@ static int add(struct builder *b, const yaml_event_t *event, enum hf_yaml_type t
     return attach(b, yaml, &event->start_mark);
 }
 
+static int add_anchor(struct builder *b, const char *name, const char *text)
+{
+    size_t size = strlen(name) + 1;
+    struct anchor *anchor =
+        size > SCALAR_MAX ? NULL : allocate(b->document, sizeof(*anchor) + size);
+    if (!anchor)
+        return -ENOMEM;
+    *anchor = (struct anchor){.next = b->anchors, .text = text};
+    memcpy(anchor->name, name, size);
+    b->anchors = anchor;
+    return 0;
+}
+
 static int add_scalar(struct builder *b, const yaml_event_t *event)
 {
     const char *value = (const char *)event->data.scalar.value;
@@ -167,6 +191,8 @@ static int add_scalar(struct builder *b, const yaml_event_t *event)
     int result = add(b, event, HF_YAML_SCALAR, text, &yaml);
     if (result == 0)
         yaml->plain = event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
+    if (result == 0 && event->data.scalar.anchor)
+        result = add_anchor(b, (const char *)event->data.scalar.anchor, text);
     return result;
 }
 
@@ -214,11 +240,15 @@ static int refuse_extras(struct builder *b, const yaml_event_t *event)
 
 static int take(struct builder *b, const yaml_event_t *event)
 {
-    int result = refuse_extras(b, event);
+    struct hf_yaml *alias;
+    int result = b->lenient ? 0 : refuse_extras(b, event);
     if (result != 0)
         return result;
     switch (event->type) {
     case YAML_ALIAS_EVENT:
+        for (const struct anchor *anchor = b->anchors; anchor; anchor = anchor->next)
+            if (strcmp(anchor->name, (const char *)event->data.alias.anchor) == 0)
+                return add(b, event, HF_YAML_SCALAR, anchor->text, &alias);
         return fault(b, &event->start_mark,
                      "YAML aliases (*%.40s) are not supported.\n"
                      "  Repeat the value wherever it is needed.",
@@ -255,7 +285,8 @@ static int build(struct builder *b, yaml_parser_t *parser)
         if (!yaml_parser_parse(parser, &event))
             return syntax_fault(b, parser);
         int result = take(b, &event);
-        bool last = event.type == YAML_STREAM_END_EVENT;
+        bool last = event.type == YAML_STREAM_END_EVENT ||
+                    (b->lenient && event.type == YAML_DOCUMENT_END_EVENT);
         yaml_event_delete(&event);
         if (result != 0 || last)
             return result;
@@ -275,6 +306,12 @@ static int build_text(struct builder *b)
         return result;
     static const yaml_mark_t start = {0};
     const struct hf_yaml *root = b->document->root;
+    if (b->lenient) {
+        static struct hf_yaml empty = {.type = HF_YAML_MAP, .line = 1, .column = 1, .text = ""};
+        if (!root || (root->type == HF_YAML_SCALAR && !root->text[0]))
+            b->document->root = &empty;
+        return 0;
+    }
     if (!root || hf_yaml_is_null(root))
         return fault(b, &start,
                      "the file is empty.\n"
@@ -286,8 +323,8 @@ static int build_text(struct builder *b)
     return 0;
 }
 
-int hf_yaml_load(const char *file_name, const char *text, size_t length,
-                 struct hf_config_errors *errors, struct hf_yaml_document **ret_document)
+static int load(bool lenient, const char *file_name, const char *text, size_t length,
+                struct hf_config_errors *errors, struct hf_yaml_document **ret_document)
 {
     if (length > HF_CONFIG_BYTES_MAX) {
         hf_errors_add(errors, file_name, 1, 1,
@@ -299,12 +336,13 @@ int hf_yaml_load(const char *file_name, const char *text, size_t length,
     size_t mark = hf_encoding_mark(text, length);
     text += mark;
     length -= mark;
-    if (!hf_text_check_file(file_name, text, length, errors))
+    if (!lenient && !hf_text_check_file(file_name, text, length, errors))
         return HF_CONFIG_INVALID;
     struct hf_yaml_document *document = calloc(1, sizeof(*document));
     if (!document)
         return -ENOMEM;
-    struct builder builder = {.file_name = file_name,
+    struct builder builder = {.lenient = lenient,
+                              .file_name = file_name,
                               .text = text,
                               .length = length,
                               .errors = errors,
@@ -315,6 +353,18 @@ int hf_yaml_load(const char *file_name, const char *text, size_t length,
     else
         hf_yaml_free(document);
     return result;
+}
+
+int hf_yaml_load(const char *file_name, const char *text, size_t length,
+                 struct hf_config_errors *errors, struct hf_yaml_document **ret_document)
+{
+    return load(false, file_name, text, length, errors, ret_document);
+}
+
+int hf_yaml_load_lenient(const char *file_name, const char *text, size_t length,
+                         struct hf_config_errors *errors, struct hf_yaml_document **ret_document)
+{
+    return load(true, file_name, text, length, errors, ret_document);
 }
 
 void hf_yaml_free(struct hf_yaml_document *document)

@@ -32,6 +32,9 @@ struct hf_yaml_document;
 /* 0, HF_CONFIG_INVALID (errors say why; no document) or -ENOMEM. */
 int hf_yaml_load(const char *file_name, const char *text, size_t length,
                  struct hf_config_errors *errors, struct hf_yaml_document **ret_document);
+/* Also accepts an empty file, tags and aliases of scalars, and ignores further documents. */
+int hf_yaml_load_lenient(const char *file_name, const char *text, size_t length,
+                         struct hf_config_errors *errors, struct hf_yaml_document **ret_document);
 void hf_yaml_free(struct hf_yaml_document *document);
 const struct hf_yaml *hf_yaml_root(const struct hf_yaml_document *document);
 

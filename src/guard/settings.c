@@ -6,111 +6,33 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/assert.h"
-#include "base/encoding.h"
-#include "base/file.h"
+#include "base/match.h"
 #include "base/name.h"
-#include "config/duration.h"
 #include "config/errors.h"
-#include "config/yaml.h"
+#include "config/settings_file.h"
 
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define SERVICE ".service"
 #define WEB_PORT 5412u
 #define HOUR_MS 3600000
 
-struct reader {
-    const char *name;
-    struct hf_config_errors *errors;
-    struct hf_guard_settings *into;
-};
-
-#define SLIP(r, at, ...)                                                                           \
-    hf_errors_add((r)->errors, (r)->name, (at)->line, (at)->column, __VA_ARGS__)
-
-/* keys: with ", " between them. */
-static bool is_among(const char *keys, const char *key)
+static void read_path(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *value,
+                      void *entity)
 {
-    for (; *keys; keys += strspn(keys, ", ")) {
-        size_t length = strcspn(keys, ",");
-        if (length == strlen(key) && strncmp(keys, key, length) == 0)
-            return true;
-        keys += length;
-    }
-    return false;
+    struct hf_guard_settings *s = entity;
+    hf_settings_text(r, key, value, entity);
+    *(hf_kind_field(key, s) == s->token_file ? &s->token_line : &s->certificates_line) =
+        value->line;
 }
 
-static bool is_map_of(struct reader *r, const struct hf_yaml *map, const char *keys)
+/* Returns the length of a list. A single value counts as a list of one. */
+static unsigned count_of(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *list)
 {
-    if (map->type != HF_YAML_MAP) {
-        SLIP(r, map, "expected a mapping; valid keys are %s", keys);
-        return false;
-    }
-    for (const struct hf_yaml *one = map->first; one; one = one->next) {
-        if (!is_among(keys, one->key->text))
-            SLIP(r, one->key, "unknown key '%.64s'; valid keys are %s", one->key->text, keys);
-        else if (hf_yaml_get(map, one->key->text) != one)
-            SLIP(r, one->key, "'%s' is set twice; remove one", one->key->text);
-    }
-    return true;
-}
-
-static const struct hf_yaml *required(struct reader *r, const struct hf_yaml *map, const char *key,
-                                      const char *what)
-{
-    const struct hf_yaml *value = hf_yaml_get(map, key);
-    if (value && !hf_yaml_is_null(value) && (value->type == HF_YAML_SCALAR || value->count > 0))
-        return value;
-    SLIP(r,
-         value      ? value->key
-         : map->key ? map->key
-                    : map,
-         "'%s' is missing; specify %s", key, what);
-    return NULL;
-}
-
-static bool take_text(struct reader *r, const struct hf_yaml *value, char *ret, size_t size)
-{
-    if (!value)
-        return false;
-    if (value->type != HF_YAML_SCALAR || hf_yaml_is_null(value) || !value->text[0] ||
-        strlen(value->text) >= size) {
-        SLIP(r, value, "expected a string of at most %zu characters", size - 1);
-        return false;
-    }
-    memcpy(ret, value->text, strlen(value->text) + 1);
-    return true;
-}
-
-static unsigned take_path(struct reader *r, const struct hf_yaml *value, char ret[static PATH_MAX])
-{
-    if (take_text(r, value, ret, PATH_MAX) && ret[0] != '/')
-        SLIP(r, value, "expected an absolute path");
-    return value ? value->line : 0;
-}
-
-static int64_t time_of(struct reader *r, const struct hf_yaml *value, int64_t usual_ms,
-                       unsigned least_s)
-{
-    uint64_t ms = 0;
-    if (!value)
-        return usual_ms;
-    if (!hf_duration_parse(value->text, &ms) || ms < least_s * 1000u || ms > HOUR_MS)
-        SLIP(r, value, "%s: expected a duration from %us to 1h with a unit, such as %us",
-             value->key->text, least_s, (unsigned)(usual_ms / 1000));
-    return (int64_t)ms;
-}
-
-/* Of a list, or of one value that stands for it. */
-static unsigned count_of(struct reader *r, const struct hf_yaml *list, unsigned most)
-{
-    unsigned count = !list ? 0 : list->type == HF_YAML_LIST ? list->count : 1;
-    if (list && (list->type == HF_YAML_MAP || hf_yaml_is_null(list) || count > most)) {
-        SLIP(r, list, "%s: expected a list of at most %u items, such as [a, b]", list->key->text,
-             most);
-        return 0;
-    }
-    return count;
+    struct hf_yaml_one one;
+    list = hf_read_list(r, list, key->max, &one);
+    if (list && !list->count && key->required)
+        hf_fault(r, list, "%s is empty; specify %s", key->name, key->doc);
+    return list ? list->count : 0;
 }
 
 /* host, host:port, an IPv6 address, or that in brackets, with a port or without. */
@@ -139,20 +61,21 @@ static bool node_of(const char *text, char ret[static HF_GUARD_TEXT_MAX])
                (int)HF_GUARD_TEXT_MAX;
 }
 
-static void take_nodes(struct reader *r, const struct hf_yaml *list)
+static void take_nodes(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *list,
+                       void *entity)
 {
-    struct hf_guard_settings *s = r->into;
-    s->node_count = count_of(r, list, HF_GUARD_NODES_MAX);
-    s->nodes_line = list ? list->key->line : 0;
+    struct hf_guard_settings *s = entity;
+    s->node_count = count_of(r, key, list);
+    s->nodes_line = list->key->line;
     for (unsigned n = 0; n < s->node_count; n++) {
         const struct hf_yaml *one = hf_yaml_nth(list, n);
         if (!node_of(one->text, s->nodes[n]))
-            SLIP(r, one,
-                 "invalid node '%.64s'; expected HOST or HOST:PORT (the default port is %u)",
-                 one->text, WEB_PORT);
+            hf_fault(r, one,
+                     "invalid node '%.64s'; expected HOST or HOST:PORT (the default port is %u)",
+                     one->text, WEB_PORT);
         for (unsigned before = 0; before < n; before++)
             if (s->nodes[n][0] && strcmp(s->nodes[before], s->nodes[n]) == 0)
-                SLIP(r, one, "%s is listed twice; remove one", s->nodes[n]);
+                hf_fault(r, one, "%s is listed twice; remove one", s->nodes[n]);
     }
 }
 
@@ -163,22 +86,23 @@ static bool ends_with(const char *text, const char *end)
 }
 
 /* As systemctl takes it: ".service" may be left out. */
-static bool unit_of(struct reader *r, const struct hf_yaml *name, char ret[HF_GUARD_TEXT_MAX])
+static bool unit_of(struct hf_reader *r, const struct hf_yaml *name, char ret[HF_GUARD_TEXT_MAX])
 {
+    static const char *const other_types[] = {"socket", "target", "slice",     "scope",
+                                              "timer",  "mount",  "automount", "swap",
+                                              "path",   "device", NULL};
     const char *text = name->text, *dot = strrchr(text, '.');
     int length =
         snprintf(ret, HF_GUARD_TEXT_MAX, "%s%s", text, ends_with(text, SERVICE) ? "" : SERVICE);
     if (length >= (int)HF_GUARD_TEXT_MAX || strchr(".@", ret[0]) ||
         strspn(text, LETTERS ":-_.\\@") != strlen(text))
-        SLIP(r, name, "invalid unit name '%.64s'; patterns are not supported", text);
-    else if (dot && is_among("socket, target, slice, scope, timer, mount, automount, swap, path, "
-                             "device",
-                             dot + 1))
-        SLIP(r, name, "%s is not a service unit; list each service separately", text);
+        hf_fault(r, name, "invalid unit name '%.64s'; patterns are not supported", text);
+    else if (dot && hf_word_in(strcmp, dot + 1, other_types))
+        hf_fault(r, name, "%s is not a service unit; list each service separately", text);
     else if (ends_with(ret, "@" SERVICE))
-        SLIP(r, name, "%s is a template unit; list each of its instances separately", text);
+        hf_fault(r, name, "%s is a template unit; list each of its instances separately", text);
     else if (strcmp(ret, "holdfast-guard" SERVICE) == 0)
-        SLIP(r, name, "holdfast-guard cannot be one of the guarded units");
+        hf_fault(r, name, "holdfast-guard cannot be one of the guarded units");
     else
         return true;
     return false;
@@ -192,160 +116,157 @@ static unsigned find_rule(const struct hf_guard_settings *s, const char *unit)
     return u;
 }
 
-static json_t *command_of(struct reader *r, const struct hf_yaml *list)
+static void take_command(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *list,
+                         void *entity)
 {
-    if (!list)
-        return NULL;
     json_t *words = json_array();
     bool good = list->type == HF_YAML_LIST && list->first && list->first->text[0] == '/';
     for (const struct hf_yaml *one = list->first; one; one = one->next)
         good &= one->type == HF_YAML_SCALAR &&
                 json_array_append_new(words, json_string(one->text)) == 0;
     if (!good)
-        SLIP(r, list,
-             "%s: expected a list of an absolute program path and its arguments, such as "
-             "[/usr/bin/appctl, %s]; no shell is used",
-             list->key->text, list->key->text);
-    return words;
+        hf_fault(r, list,
+                 "%s: expected a list of an absolute program path and its arguments, such as "
+                 "[/usr/bin/appctl, %s]; no shell is used",
+                 list->key->text, list->key->text);
+    *(json_t **)hf_kind_field(key, entity) = words;
 }
 
-static void take_commands(struct reader *r, const struct hf_yaml *map, struct hf_guard_rule *rule)
+static void take_needs(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *list,
+                       void *entity)
 {
-    const struct hf_yaml *user = hf_yaml_get(map, "user");
-    rule->pause = command_of(r, hf_yaml_get(map, "pause"));
-    rule->resume = command_of(r, hf_yaml_get(map, "resume"));
-    if (!rule->pause != !rule->resume)
-        SLIP(r, map->key, "%s: set both 'pause' and 'resume', or neither", rule->unit);
-    else if (rule->pause && !rule->pauses)
-        SLIP(r, map->key, "%s: 'pause' and 'resume' require 'rule: pause'", rule->unit);
-    if (take_text(r, user, rule->user, sizeof(rule->user)) && !rule->pause)
-        SLIP(r, user,
-             "'user' applies only to the 'pause' and 'resume' commands, which are not set");
-}
-
-static void take_needs(struct reader *r, const struct hf_yaml *list, struct hf_guard_rule *rule)
-{
+    struct hf_guard_rule *rule = entity;
     struct hf_error error;
-    rule->need_count = count_of(r, list, HF_GUARD_NEEDS_MAX);
+    rule->need_count = count_of(r, key, list);
     for (unsigned n = 0; n < rule->need_count; n++) {
         const struct hf_yaml *one = hf_yaml_nth(list, n);
-        if (take_text(r, one, rule->needs[n], sizeof(rule->needs[n])) &&
-            hf_name_check("needs", one->text, sizeof(rule->needs[n]), &error) < 0)
-            SLIP(r, one, "%s", error.text);
+        if (hf_name_check("needs", one->text, sizeof(rule->needs[n]), &error) < 0)
+            hf_fault(r, one, "%s", error.text);
+        else if (hf_read_scalar(r, one))
+            (void)hf_kind_copy(r, one, one->text, rule->needs[n], sizeof(rule->needs[n]));
     }
 }
 
-static void take_after(struct reader *r, const struct hf_yaml *list, unsigned u)
+static void take_after(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *list,
+                       void *entity)
 {
-    struct hf_guard_settings *s = r->into;
+    struct hf_guard_settings *s = r->settings;
+    unsigned u = (unsigned)((struct hf_guard_rule *)entity - s->rules);
     uint64_t order[HF_GUARD_UNITS_MAX] = {0};
     char unit[HF_GUARD_TEXT_MAX];
     for (unsigned v = 0; v < s->count; v++)
         (void)hf_guard_order_add(order, s->count, v, s->rules[v].after);
-    for (unsigned n = 0, count = count_of(r, list, HF_GUARD_UNITS_MAX); n < count; n++) {
+    for (unsigned n = 0, count = count_of(r, key, list); n < count; n++) {
         const struct hf_yaml *one = hf_yaml_nth(list, n);
         if (!unit_of(r, one, unit))
             continue;
         unsigned before = find_rule(s, unit);
         if (before == s->count)
-            SLIP(r, one, "after: %s is not listed under 'units'", unit);
+            hf_fault(r, one, "after: %s is not listed under 'units'", unit);
         else if (!hf_guard_order_add(order, s->count, u, hf_guard_bit(before)))
-            SLIP(r, one, "after: %s creates a circular dependency; remove one 'after'", unit);
+            hf_fault(r, one, "after: %s creates a circular dependency; remove one 'after'", unit);
         else
             s->rules[u].after |= hf_guard_bit(before);
     }
 }
 
-static void take_rule(struct reader *r, const struct hf_yaml *map, unsigned u)
+#define RULE(field) HF_FIELD(hf_guard_rule, field)
+
+static const char *const actions[] = {"recycle", "pause", NULL};
+static const struct hf_key rule_keys[] = {
+    {"needs", .read = take_needs, .max = HF_GUARD_NEEDS_MAX, .required = true, .example = "main",
+     .doc = "the instances that the service depends on"},
+    {"rule", HF_KIND_CHOICE, RULE(pauses), .choices = actions, .required = true, .example = "pause",
+     .doc = "pause or recycle"},
+    {"after", .read = take_after, .max = HF_GUARD_UNITS_MAX},
+    {"pause", RULE(pause), .read = take_command},
+    {"resume", RULE(resume), .read = take_command},
+    {"user", RULE(user), .read = hf_settings_text},
+    {"timeout", HF_KIND_DURATION, RULE(timeout_ms), .min = 1000, .max = HOUR_MS, .example = "60s"},
+    {0},
+};
+
+static void take_rule(struct hf_reader *r, const struct hf_yaml *map, struct hf_guard_rule *rule)
 {
-    struct hf_guard_rule *rule = &r->into->rules[u];
-    if (!is_map_of(r, map, "needs, rule, after, pause, resume, user, timeout"))
-        return;
-    take_needs(r, required(r, map, "needs", "the instances that the service depends on"), rule);
-    const struct hf_yaml *word = required(r, map, "rule", "pause or recycle");
-    rule->pauses = !word || strcmp(word->text, "recycle") != 0;
-    if (word && rule->pauses && strcmp(word->text, "pause") != 0)
-        SLIP(r, word, "unknown rule '%.64s'; expected pause or recycle", word->text);
-    take_commands(r, map, rule);
-    take_after(r, hf_yaml_get(map, "after"), u);
-    rule->timeout_ms = time_of(r, hf_yaml_get(map, "timeout"), HF_GUARD_TIMEOUT_MS, 1);
+    rule->pauses = true;
+    rule->timeout_ms = HF_GUARD_TIMEOUT_MS;
+    hf_reader_enter(r, "unit", rule->unit);
+    hf_read_map(r, rule_keys, map, rule);
+    if (!rule->pause != !rule->resume)
+        hf_fault(r, map->key, "set both 'pause' and 'resume', or neither");
+    else if (rule->pause && !rule->pauses)
+        hf_fault(r, map->key, "'pause' and 'resume' require 'rule: pause'");
+    if (rule->user[0] && !rule->pause)
+        hf_fault(r, hf_yaml_get(map, "user"),
+                 "'user' applies only to the 'pause' and 'resume' commands, which are not set");
+    hf_reader_enter(r, "", "");
 }
 
-static void take_units(struct reader *r, const struct hf_yaml *map)
+static void take_units(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *map,
+                       void *entity)
 {
-    struct hf_guard_settings *s = r->into;
-    if (!map)
-        return;
-    if (map->type != HF_YAML_MAP || map->count > HF_GUARD_UNITS_MAX) {
-        SLIP(r, map,
-             "units: expected at most %u entries of the form NAME: {needs: INSTANCE, rule: pause}",
-             HF_GUARD_UNITS_MAX);
+    struct hf_guard_settings *s = entity;
+    if (map->type != HF_YAML_MAP || !map->count || map->count > HF_GUARD_UNITS_MAX) {
+        hf_fault(r, map, "units: expected 1 to %u entries, such as %s", HF_GUARD_UNITS_MAX,
+                 key->example);
         return;
     }
     for (const struct hf_yaml *one = map->first; one; one = one->next, s->count++) {
         struct hf_guard_rule *rule = &s->rules[s->count];
         rule->line = one->key->line;
         if (unit_of(r, one->key, rule->unit) && find_rule(s, rule->unit) < s->count)
-            SLIP(r, one->key, "%s is listed twice; put all its instances in one 'needs'",
-                 rule->unit);
+            hf_fault(r, one->key, "%s is listed twice; put all its instances in one 'needs'",
+                     rule->unit);
     }
     unsigned u = 0;
     for (const struct hf_yaml *one = map->first; one; one = one->next)
-        take_rule(r, one, u++);
+        take_rule(r, one, &s->rules[u++]);
 }
 
-static void take_all(struct reader *r, const struct hf_yaml *top)
+#define FIELD(field) HF_FIELD(hf_guard_settings, field)
+
+static const struct hf_key keys[] = {
+    {"cluster", FIELD(cluster), .read = hf_settings_text, .required = true, .example = "prod",
+     .doc = "the cluster name from cluster.yaml"},
+    {"nodes", .read = take_nodes, .max = HF_GUARD_NODES_MAX, .required = true,
+     .example = "[db1, db2]", .doc = "the nodes that run holdfast-web"},
+    {"certificates", HF_KIND_PATH, FIELD(certificates), .read = read_path, .required = true,
+     .example = "/etc/holdfast-guard/nodes.pem",
+     .doc = "a PEM file with the nodes' certificates or their CA certificate"},
+    {"token_file", HF_KIND_PATH, FIELD(token_file), .read = read_path, .required = true,
+     .example = "/etc/holdfast-guard/token",
+     .doc = "a file with the output of `holdfast web token --role view`"},
+    {"spread", HF_KIND_DURATION, FIELD(spread_ms), .max = HOUR_MS, .example = "5s"},
+    {"lost_after", HF_KIND_DURATION, FIELD(lost_after_ms), .min = 1000, .max = HOUR_MS,
+     .example = "60s"},
+    {"units", .read = take_units, .required = true, .example = "{app: {needs: main, rule: pause}}",
+     .doc = "the services that depend on an instance"},
+    {0},
+};
+static const struct hf_settings_schema schema = {.keys = keys};
+
+static struct hf_guard_settings *with_defaults(struct hf_guard_settings *settings)
 {
-    struct hf_guard_settings *s = r->into;
-    if (!is_map_of(r, top, "cluster, nodes, certificates, token_file, spread, lost_after, units"))
-        return;
-    (void)take_text(r, required(r, top, "cluster", "the cluster name from cluster.yaml"),
-                    s->cluster, sizeof(s->cluster));
-    take_nodes(r, required(r, top, "nodes", "the nodes that run holdfast-web"));
-    s->certificates_line =
-        take_path(r,
-                  required(r, top, "certificates",
-                           "a PEM file with the nodes' certificates or their CA certificate"),
-                  s->certificates);
-    s->token_line =
-        take_path(r,
-                  required(r, top, "token_file",
-                           "a file with the output of `holdfast web token --role view`"),
-                  s->token_file);
-    s->spread_ms = time_of(r, hf_yaml_get(top, "spread"), 5000, 0);
-    s->lost_after_ms = time_of(r, hf_yaml_get(top, "lost_after"), 60000, 1);
-    take_units(r, required(r, top, "units", "the services that depend on an instance"));
+    settings->spread_ms = 5000;
+    settings->lost_after_ms = 60000;
+    return settings;
 }
 
 bool hf_guard_settings_parse(const char *name, const char *text, size_t length,
                              struct hf_guard_settings *ret, struct hf_config_errors *errors)
 {
-    struct hf_yaml_document *document = NULL;
-    if (hf_yaml_load(name, text, length, errors, &document) == 0 && hf_yaml_root(document))
-        take_all(&(struct reader){name, errors, ret}, hf_yaml_root(document));
-    else if (!hf_errors_any(errors))
-        hf_errors_add(errors, name, 1, 1,
-                      "the file contains no configuration; see man holdfast-guard");
-    hf_yaml_free(document);
-    return !hf_errors_any(errors);
+    return hf_settings_parse(name, text, length, &schema, with_defaults(ret), errors);
 }
 
 bool hf_guard_settings_read(const char *path, struct hf_guard_settings *ret,
                             struct hf_config_errors *errors)
 {
-    size_t room = HF_CONFIG_BYTES_MAX + 2; /* one that is too long is seen to be */
-    char *text = malloc(room);
-    HF_ASSERT(text);
-    int r = hf_file_text(path, text, room);
-    size_t length = r < 0 ? 0 : (size_t)r;
-    r = r < 0 ? r : hf_encoding_to_utf8(&text, &length);
+    int r = hf_settings_read(path, &schema, with_defaults(ret), errors);
     if (r < 0)
         hf_errors_add(errors, path, 1, 1,
                       "cannot read the file: %s. See man holdfast-guard for an example",
                       strerror(-r));
-    bool good = r >= 0 && hf_guard_settings_parse(path, text, length, ret, errors);
-    free(text);
-    return good;
+    return r == 0;
 }
 
 void hf_guard_settings_release(struct hf_guard_settings *settings)
