@@ -3,9 +3,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/magic.h>
+#include <poll.h>
 #include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
+
+#include "base/clock.h"
 
 int hf_file_text(const char *path, char *ret, size_t size)
 {
@@ -49,4 +52,13 @@ int hf_file_room(const char *path, struct hf_file_room *ret)
     ret->inode = !found.f_files || found.f_ffree >= 8;
     ret->read_only = found.f_flags & ST_RDONLY;
     return 0;
+}
+
+int hf_file_wait(int fd, short events, uint64_t until_ms)
+{
+    struct pollfd wait = {.fd = fd, .events = events};
+    while (poll(&wait, 1, hf_left_ms(until_ms)) < 0)
+        if (errno != EINTR)
+            return -errno;
+    return wait.revents;
 }

@@ -25,4 +25,8 @@ struct hf_file_room {
 /* 0 or a negative errno. Asks the kernel, which may have to ask the disk. */
 int hf_file_room(const char *path, struct hf_file_room *ret);
 
+/* Waits for poll() events until a time of the monotonic clock, resuming after signals. Returns the
+ * events that occurred, 0 at the deadline, or a negative errno. A negative fd only sleeps. */
+int hf_file_wait(int fd, short events, uint64_t until_ms);
+
 #endif

@@ -12,13 +12,13 @@
 #include <stdio.h>
 
 #include "base/child.h"
+#include "base/durable_file.h"
 #include "daemon/daemon.h"
 #include "daemon/forced/note.h"
 #include "daemon/journal/ballast.h"
 #include "daemon/modules/alerts/alerts.h"
 #include "daemon/modules/routes/routes.h"
 #include "group/corosync_conf.h"
-#include "group/durable_file.h"
 
 #define ALONE_TICKS 10u /* seconds in which the others should have dropped it */
 

@@ -28,9 +28,11 @@ pr_lib = static_library('holdfast-pr', pr_sources, include_directories: includes
   implicit_include_directories: false, dependencies: base)
 pr = declare_dependency(link_with: pr_lib, dependencies: base)
 # Fence agents and their options, which validate asks as well.
+agent_sources += files('xml.c') # loads libxml2 at run time
 agent_lib = static_library('holdfast-agent', agent_sources, include_directories: includes,
-  implicit_include_directories: false, dependencies: base)
-agent = declare_dependency(link_with: agent_lib, dependencies: base)
+  implicit_include_directories: false,
+  dependencies: [base, jansson, xml.partial_dependency(compile_args: true, includes: true)])
+agent = declare_dependency(link_with: agent_lib, dependencies: [base, jansson])
 driver_dependencies = [pr, agent, uv, engine_dependencies, mnl, blkid, gnutls, jansson]
 driver_lib = static_library('holdfast-driver', driver_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: driver_dependencies)

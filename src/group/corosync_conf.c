@@ -11,7 +11,7 @@
 #include <string.h>
 #include <sys/random.h>
 
-#include "group/durable_file.h"
+#include "base/durable_file.h"
 
 /* A name goes between braces and newlines of a line format: no other characters than these. */
 static bool is_name(const char *text)

@@ -1,7 +1,6 @@
 group_conf_sources = files(
   'corosync_conf.c',
   'corosync_judge.c',
-  'durable_file.c',
 )
 group_sources = files(
   'corosync.c',

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/durable_file.h"
 #include "cli/json_get.h"
-#include "group/durable_file.h"
 #include "guard/guard.h"
 
 static const char *const holds[] = {"none", "begun", "done"};

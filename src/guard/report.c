@@ -6,6 +6,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/durable_file.h"
 #include "base/encoding.h"
 #include "cli/exits.h"
 #include "cli/json_get.h"
@@ -109,19 +110,20 @@ static json_t *status_json(const struct hf_guard *g, bool running)
 
 int hf_guard_publish(struct hf_guard *g)
 {
-    char path[PATH_MAX], fresh[PATH_MAX];
-    json_t *status = status_json(g, true);
-    errno = ENOMEM;
-    if (!json_equal(status, g->published) &&
-        (json_dump_file(status, path_of(g->options, "status.new", fresh), 0) < 0 ||
-         rename(fresh, path_of(g->options, "status.json", path)) < 0)) {
-        int r = -errno;
-        json_decref(status);
-        return r;
-    }
+    char path[PATH_MAX];
+    json_auto_t *status = status_json(g, true);
+    if (json_equal(status, g->published))
+        return 0;
+    char *text = json_dumps(status, 0);
+    if (!text)
+        return -ENOMEM;
+    const struct hf_durable_file file = {
+        .data = text, .length = strlen(text), .sync = HF_SYNC_NONE};
+    int r = hf_durable_file_write_at(AT_FDCWD, path_of(g->options, "status.json", path), &file);
+    free(text);
     json_decref(g->published);
-    g->published = status;
-    return 0;
+    g->published = r == 0 ? json_incref(status) : NULL;
+    return r;
 }
 
 static void show_unit(const json_t *one)

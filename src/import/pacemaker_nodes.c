@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/match.h"
 #include "config/address.h"
 #include "import/pacemaker_impl.h"
 
@@ -262,13 +263,6 @@ static void write_witness(struct hf_importing *importing, const struct networks 
 
 /* ---- Fencing ---- */
 
-static bool is_one_of(const char *type, const char *const *list)
-{
-    while (*list && strcmp(*list, type) != 0)
-        list++;
-    return *list != NULL;
-}
-
 /* Reservations are always taken; a power switch comes behind them. Passwords stay where they are.
  */
 static void write_fencing(struct hf_importing *importing)
@@ -280,8 +274,8 @@ static void write_fencing(struct hf_importing *importing)
         const json_t *resource = importing->parts[p].resource;
         const char *type = hf_cib_text(resource, "type"), *id = hf_cib_text(resource, "id");
         json_int_t line = json_integer_value(json_object_get(resource, "line"));
-        if (importing->parts[p].role != HF_PART_FENCE || is_one_of(type, by_disk) ||
-            is_one_of(type, by_watchdog))
+        if (importing->parts[p].role != HF_PART_FENCE || hf_word_in(strcmp, type, by_disk) ||
+            hf_word_in(strcmp, type, by_watchdog))
             continue;
         if (strncmp(type, "fence_", 6) != 0 || (agent && strcmp(agent, type) != 0)) {
             hf_import_lost(importing, id, line, "See `fencing` in docs/reference/cluster-yaml.md.",

@@ -322,4 +322,7 @@ int hf_plan_compare_topology(const struct hf_plan_input *input, const struct hf_
 /* The same figures of a plan that was made. */
 void hf_plan_summarise(const struct hf_plan *plan, struct hf_plan_topology *ret);
 
+/* The highest use of resource r on node n after one other node fails, in permille; -1 = none. */
+int hf_plan_worst_single(const struct hf_plan *plan, unsigned n, unsigned r);
+
 #endif

@@ -118,3 +118,16 @@ void hf_plan_judge(const struct hf_plan *plan, struct hf_plan_verdict *ret)
         ret->holds &= all_fit(ret, HF_PLAN_PAIR);
     count_unknown(plan->input, ret);
 }
+
+int hf_plan_worst_single(const struct hf_plan *plan, unsigned n, unsigned r)
+{
+    int worst = -1;
+    for (unsigned k = 0; k < plan->n_cases; k++) {
+        const struct hf_plan_case *c = &plan->cases[k];
+        if (c->kind != HF_PLAN_NODE || (c->lost >> n & 1))
+            continue;
+        int full = hf_plan_permille(c->load[n][r], plan->input->nodes[n].capacity[r]);
+        worst = full > worst ? full : worst;
+    }
+    return worst;
+}

@@ -6,11 +6,13 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/json.h"
 #include "validate/facts_impl.h"
 
-#define NAMES_BYTES_MAX 131072u /* of an answer that may have 2 MiB (daemon/modules/facts/wire.h)  \
-                                 */
-#define DEPTH_MAX 3u            /* /dev/disk/by-path/..., /dev/GROUP/VOLUME */
+#define NAMES_BYTES_MAX                                                                            \
+    131072u          /* of an answer that may have 2 MiB (daemon/modules/facts/wire.h)             \
+                      */
+#define DEPTH_MAX 3u /* /dev/disk/by-path/..., /dev/GROUP/VOLUME */
 
 struct devices {
     const struct hf_facts_source *source;
@@ -69,13 +71,8 @@ static void one_disk(void *user, const char *name)
 /* What `disks` lists is not told twice; it has no loop devices. */
 static bool is_listed(const json_t *device, const char *kernel_name, const char *path)
 {
-    size_t i = 0;
-    json_t *name = NULL;
-    json_array_foreach(json_object_get(device, "names"), i, name)
-    {
-        if (strcmp(json_string_value(name), path) == 0)
-            return true;
-    }
+    if (hf_json_contains(json_object_get(device, "names"), path))
+        return true;
     return !json_object_get(device, "on") && strncmp(kernel_name, "loop", 4) != 0 &&
            strncmp(path, "/dev/disk/by-id/", 16) == 0;
 }

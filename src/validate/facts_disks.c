@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "validate/facts_impl.h"
 
 struct disks {
@@ -76,14 +77,7 @@ static void one_disk(void *user, const char *name)
 
 static json_t *find(const struct disks *disks, const char *kernel_name)
 {
-    size_t i = 0;
-    json_t *disk = NULL;
-    json_array_foreach(disks->list, i, disk)
-    {
-        if (strcmp(json_string_value(json_object_get(disk, "name")), kernel_name) == 0)
-            return disk;
-    }
-    return NULL;
+    return hf_json_named(disks->list, kernel_name);
 }
 
 /* The disk that a partition is on: /sys/block/DISK/PARTITION. */
@@ -132,17 +126,9 @@ static void one_link(void *user, const char *name)
 
 static bool is_listed(const struct disks *disks, const char *kind, const char *path)
 {
-    size_t i = 0, k = 0;
-    json_t *disk = NULL;
-    json_t *link = NULL;
-    json_array_foreach(disks->list, i, disk)
-    {
-        json_array_foreach(json_object_get(disk, kind), k, link)
-        {
-            if (strcmp(json_string_value(link), path) == 0)
-                return true;
-        }
-    }
+    for (size_t i = 0; i < json_array_size(disks->list); i++)
+        if (hf_json_contains(json_object_get(json_array_get(disks->list, i), kind), path))
+            return true;
     return false;
 }
 

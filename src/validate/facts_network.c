@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "validate/facts_impl.h"
 
 static json_t *take_addresses(const json_t *from)
@@ -28,14 +29,7 @@ static json_t *take_addresses(const json_t *from)
 
 static bool has_flag(const json_t *interface, const char *flag)
 {
-    size_t i = 0;
-    json_t *one = NULL;
-    json_array_foreach(json_object_get(interface, "flags"), i, one)
-    {
-        if (strcmp(json_string_value(one), flag) == 0)
-            return true;
-    }
-    return false;
+    return hf_json_contains(json_object_get(interface, "flags"), flag);
 }
 
 static void take_interface(const struct hf_facts_source *source, const json_t *from, json_t *list)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/encoding.h"
+#include "base/file.h"
 #include "validate/facts_impl.h"
 
 #define TEXT_MAX (256u << 10)
@@ -21,19 +22,11 @@ char *hf_facts_text(const struct hf_facts_source *source, const char *path)
 {
     char full[1024];
     hf_facts_path(source, path, full, sizeof(full));
-    FILE *file = fopen(full, "re");
-    char *text = file ? malloc(TEXT_MAX + 1) : NULL;
-    if (text) {
-        size_t length = fread(text, 1, TEXT_MAX, file);
-        text[length] = '\0';
-        if (ferror(file)) {
-            free(text);
-            text = NULL;
-        }
-    }
-    if (file)
-        (void)fclose(file);
-    return text;
+    char *text = malloc(TEXT_MAX + 1);
+    if (text && hf_file_text(full, text, TEXT_MAX + 1) >= 0)
+        return text;
+    free(text);
+    return NULL;
 }
 
 static void trim(char *line)

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "config/config.h"
 #include "validate/facts_impl.h"
 #include "validate/facts_logind.h"
@@ -31,25 +32,13 @@ static void add_user(json_t *users, char *line, const char *from)
                                           (json_int_t)strtoll(parts[3], NULL, 10), "from", from));
 }
 
-static json_t *find(const json_t *users, const char *name)
-{
-    size_t i = 0;
-    json_t *user = NULL;
-    json_array_foreach(users, i, user)
-    {
-        if (strcmp(json_string_value(json_object_get(user, "name")), name) == 0)
-            return user;
-    }
-    return NULL;
-}
-
 static void ask_directory(const struct hf_facts_source *source, const char *name, json_t *users)
 {
     const char *const argv[] = {"getent", "passwd", name, NULL};
     char line[HF_FACTS_LINE];
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
-    if (find(users, name) || hf_facts_run(source, argv, &out) != 0)
+    if (hf_json_named(users, name) || hf_facts_run(source, argv, &out) != 0)
         return;
     const char *at = out.data;
     if (hf_facts_next(&at, line, sizeof(line)))
@@ -75,7 +64,7 @@ static void one_sysusers(void *user, const char *name)
     while (hf_facts_next(&at, line, sizeof(line))) {
         if (hf_facts_words(line, words, 4) < 3 || words[0][0] != 'u')
             continue;
-        json_t *known = find(pins->users, words[1]);
+        json_t *known = hf_json_named(pins->users, words[1]);
         char *end = NULL;
         long long number = strtoll(words[2], &end, 10);
         if (known && end != words[2] && (*end == '\0' || *end == ':'))

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/json.h"
 #include "config/config.h"
 
 /* ---- Facts ---- */
@@ -52,14 +53,7 @@ const json_t *hf_fact_find(const json_t *facts, const char *path, const char *ke
 
 bool hf_fact_has(const json_t *facts, const char *path, const char *text)
 {
-    size_t i = 0;
-    json_t *one = NULL;
-    json_array_foreach(hf_fact(facts, path), i, one)
-    {
-        if (json_is_string(one) && strcmp(json_string_value(one), text) == 0)
-            return true;
-    }
-    return false;
+    return hf_json_contains(hf_fact(facts, path), text);
 }
 
 const json_t *hf_fact_disk(const json_t *facts, const char *device)

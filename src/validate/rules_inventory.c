@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/size.h"
 #include "validate/rules.h"
 
 #define OLD_MS (24LL * 3600 * 1000)
@@ -59,9 +60,8 @@ static void memory(struct hf_run *run)
                    "cannot determine the amount of memory");
         else
             hf_saw(run, has < most - most / 16 ? HF_RESULT_WARNING : HF_RESULT_PASS,
-                   hf_node_name(run, n),
-                   "this node has %lld MiB of memory; the largest node has %lld MiB",
-                   (long long)has, (long long)most);
+                   hf_node_name(run, n), "this node has %s of memory; the largest node has %s",
+                   hf_size((double)has * (1 << 20)).text, hf_size((double)most * (1 << 20)).text);
     }
 }
 

@@ -5,10 +5,11 @@
  * the degraded profile where that has it. Servers come together unless apart_from, or the memory
  * that they state as their demand, keeps them from it. One that is too big alone is engine.needs'.
  */
-#include <ctype.h>
+#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/size.h"
 #include "validate/rules.h"
 
 #define MIB 1048576.0
@@ -30,13 +31,8 @@ static const char *value_in(const char *settings, const char *name)
 
 static double mib_of(const char *value, const struct hf_engine_memory *memory, bool *ret_bare)
 {
-    static const char units[] = "BKMGT";
-    char *end;
-    double number = strtod(value, &end);
-    end += strspn(end, " \t");
-    const char *unit = *end ? strchr(units, toupper((unsigned char)*end)) : NULL;
-    *ret_bare = !unit;
-    return number * (unit ? (double)(UINT64_C(1) << 10 * (unit - units)) : memory->bytes) / MIB;
+    *ret_bare = isnan(hf_size_parse(value, NAN));
+    return hf_size_parse(value, memory->bytes) / MIB;
 }
 
 /* What it takes of a node that has so much. *ret_unlimited: for want of a setting. */

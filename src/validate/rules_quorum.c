@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/match.h"
 #include "config/config.h"
 #include "validate/rules.h"
 
@@ -59,11 +60,6 @@ static void sites(struct hf_run *run)
 
 #define CONF "corosync.conf"
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* "db1=10.77.1.11,db2=..." in the order of the names. */
 static bool list_of(const struct hf_run *run, unsigned n, const json_t *facts, const void *user,
                     char *value)
@@ -77,7 +73,7 @@ static bool list_of(const struct hf_run *run, unsigned n, const json_t *facts, c
     count = count < HF_NODES_MAX ? count : HF_NODES_MAX;
     for (size_t k = 0; k < count; k++)
         names[k] = hf_fact_text(json_array_get(hf_fact(facts, CONF ".nodes"), k), "name");
-    qsort(names, count, sizeof(names[0]), by_text);
+    qsort(names, count, sizeof(names[0]), hf_compare_strings);
     value[0] = '\0';
     for (size_t k = 0; k < count && at < HF_VALUE_MAX; k++) {
         const json_t *node = hf_fact_find(facts, CONF ".nodes", "name", names[k]);

@@ -1,6 +1,7 @@
 /* Storage: the same disks everywhere, fit for reservations, and nobody else who mounts them. */
 #include <stdio.h>
 
+#include "base/size.h"
 #include "validate/rules.h"
 #include "validate/same_disk.h"
 #include "validate/unshared.h"
@@ -387,8 +388,8 @@ static void one_state_dir(struct hf_run *run, unsigned n, const json_t *facts)
     json_int_t free_mib = hf_fact_number(facts, "state_dir.free_mib", 0);
     bool locked = json_is_true(hf_fact(facts, "state_dir.read_only"));
     hf_saw(run, locked || free_mib < STATE_MIB ? HF_RESULT_FAIL : HF_RESULT_PASS,
-           hf_node_name(run, n), "/var/lib/holdfast: %lld MiB free%s", (long long)free_mib,
-           locked ? ", read-only" : "");
+           hf_node_name(run, n), "/var/lib/holdfast: %s free%s",
+           hf_size((double)free_mib * (1 << 20)).text, locked ? ", read-only" : "");
 }
 
 const struct hf_check hf_checks_storage[] = {

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/match.h"
 #include "base/warning_code.h"
 #include "validate/rules.h"
 
@@ -65,13 +66,6 @@ static void one_other(struct hf_run *run, unsigned n, const json_t *facts)
     hf_saw(run, HF_RESULT_PASS, hf_node_name(run, n), "no other cluster manager starts at boot");
 }
 
-static bool below(const char *path, const char *folder)
-{
-    size_t length = strlen(folder);
-    return length && strncmp(path, folder, length) == 0 &&
-           (path[length] == '\0' || path[length] == '/');
-}
-
 /* A cluster of PostgreSQL whose data is on an instance's disk, and that would be started at boot.
  */
 static const json_t *started_by_debian(const json_t *facts, const struct hf_instance_spec *instance)
@@ -83,7 +77,7 @@ static const json_t *started_by_debian(const json_t *facts, const struct hf_inst
         const char *data = hf_fact_text(cluster, "data");
         bool clustered = strcmp(data, instance->engine.data) == 0;
         for (unsigned d = 0; d < instance->disk_count; d++)
-            clustered |= below(data, instance->disks[d].mount);
+            clustered |= hf_path_within(data, instance->disks[d].mount);
         if (clustered && strcmp(hf_fact_text(cluster, "start"), "auto") == 0)
             return cluster;
     }

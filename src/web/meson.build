@@ -28,7 +28,7 @@ web_sources = files(
   'stream.c',
   'visit.c',
 )
-web_dependencies = [web_address, roles, yaml, event, openssl]
+web_dependencies = [web_address, roles, config, event, openssl]
 web_lib = static_library('holdfast-web', web_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: web_dependencies)
 web = declare_dependency(link_with: web_lib, dependencies: web_dependencies)

@@ -169,7 +169,7 @@ static const char room_json[] =
     "\"/srv/msgbox\",\"size_bytes\":53687091200,\"free_bytes\":5368709120}]}]}";
 
 static const char room_text[] =
-    "\nfree on disk: msgbox 5.0 of 50.0 GiB, db1 /var/lib/holdfast 5.0 of 10.0 GiB\n";
+    "\nfree on disk: msgbox 5 GiB of 50 GiB, db1 /var/lib/holdfast 5 GiB of 10 GiB\n";
 
 /* What failed while it is served, and where the rest of it stands: in both answers. */
 static const char failed_json[] =

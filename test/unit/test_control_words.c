@@ -51,10 +51,10 @@ static void room_is_told_and_warned_of_early(void **unused)
     const json_t *of_node = by(warnings, "node", "db2"),
                  *of_disk = by(warnings, "code", "disk-fills");
     assert_string_equal(str(of_node, "text"),
-                        "db2: /var/lib/holdfast has 1.0 GiB free of 100.0 GiB (1 %)");
+                        "db2: /var/lib/holdfast has 1 GiB free of 100 GiB (1 %)");
     assert_ptr_equal(of_disk, of_node);
     assert_non_null(strstr(str(of_node, "hint"), "holdfastd might fail to restart"));
-    assert_non_null(by(warnings, "text", "msgbox: /srv/msgbox has 0.9 GiB free of 10.0 GiB (9 %)"));
+    assert_non_null(by(warnings, "text", "msgbox: /srv/msgbox has 921.6 MiB free of 10 GiB (9 %)"));
     json_decref(data);
     json_decref(notes[DB3]); /* a tenth; or much, though it is a small share of a large disk */
     notes[DB3] = told("{\"rooms\":{\"msgbox\":[{\"mount\":\"/a\",\"bytes\":1000,\"free\":100},"

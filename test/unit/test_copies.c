@@ -225,7 +225,7 @@ static void commits_wait_for_a_required_copy(void **unused)
     assert_string_equal(str(ask(HF_CONTROL_RECOPY, COPY, "", false), "code"), "not-accepted");
     tell(MSGBOX, (struct hf_driver_copies){.of[1].kept = UINT64_C(3) << 30}, "");
     assert_null(warning("commits-wait"));
-    HAS(warning("copy-log-kept"), "text", "3072 MiB of transaction log for standby");
+    HAS(warning("copy-log-kept"), "text", "3 GiB of transaction log for standby");
 }
 
 static void commits_wait_among_too_few(void **unused)

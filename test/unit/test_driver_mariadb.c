@@ -120,7 +120,7 @@ static void test_start_and_planned_stop(void **state)
     mariadb_query(&request, "SELECT CONCAT(CURRENT_USER(), ' ', @@bind_address)", value,
                   sizeof(value), NULL);
     assert_string_equal(value, "root@localhost 127.0.0.2");
-    hf_mariadb_inspect(&request, &found);
+    hf_server_inspect(&request, &found);
     assert_true(found.inspect.engine_running);
     assert_int_equal(found.inspect.engine_pid, replies.last.pid);
     mariadb_must_stop(&request);

@@ -225,8 +225,7 @@ static void test_slips_that_only_a_start_shows(void **state)
     mariadb_query(&request, "SHOW VARIABLES LIKE 'innodb_buffer_pool_size_max'", one_piece,
                   sizeof(one_piece), NULL);
     mariadb_settings(&slipped, "innodb_buffer_pool_size = 7T");
-    expect_found(&slipped, HF_EXAMINE_SETTINGS,
-                 one_piece[0] && rule[0] != '1' ? "7340032 MiB" : "");
+    expect_found(&slipped, HF_EXAMINE_SETTINGS, one_piece[0] && rule[0] != '1' ? "7 TiB" : "");
     mariadb_query(&request, "CREATE DATABASE restored", NULL, 0, NULL);
     expect_found(&request, HF_EXAMINE_SERVES, "");
     give(&request, "restored", "root"); /* it starts, and has no such tables */

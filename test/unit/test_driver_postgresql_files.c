@@ -195,7 +195,7 @@ static void test_slips_that_only_a_start_shows(void **state)
     char rule[8] = "";
     (void)hf_file_text("/proc/sys/vm/overcommit_memory", rule, sizeof(rule));
     server_write(&request, "postgresql.auto.conf", "shared_buffers = 7TB");
-    expect_found(&request, HF_EXAMINE_SETTINGS, rule[0] == '1' ? "" : "is 7340032 MiB");
+    expect_found(&request, HF_EXAMINE_SETTINGS, rule[0] == '1' ? "" : "is 7 TiB");
     (void)snprintf(request.engine.settings, sizeof(request.engine.settings),
                    "shared_buffers = 16MB");
     assert_string_equal(look(&request).text, "");
@@ -214,9 +214,9 @@ static void test_buffers_that_a_node_has_no_memory_for(void **state)
     (void)state;
     (void)hf_file_text("/proc/sys/vm/overcommit_memory", rule, sizeof(rule));
     strcpy(request.needs, "uid-of postgres 1\nshared_buffers 7TB\n");
-    expect_found(&request, HF_EXAMINE_LACKS, rule[0] == '1' ? "" : "is 7340032 MiB");
+    expect_found(&request, HF_EXAMINE_LACKS, rule[0] == '1' ? "" : "is 7 TiB");
     strcpy(request.engine.settings, "shared_buffers = 939524096");
-    expect_found(&request, HF_EXAMINE_LACKS, rule[0] == '1' ? "" : "is 7340032 MiB");
+    expect_found(&request, HF_EXAMINE_LACKS, rule[0] == '1' ? "" : "is 7 TiB");
     strcpy(request.engine.degraded, "shared_buffers = 16MB");
     expect_found(&request, HF_EXAMINE_LACKS, "");
     strcpy(request.engine.settings, "max_connections = 900000000");

@@ -11,10 +11,10 @@
 
 #include <cmocka.h>
 
+#include "base/durable_file.h"
 #include "base/mark.h"
 #include "core/inside.h"
 #include "daemon/forced/notice.h"
-#include "group/durable_file.h"
 
 /* Five nodes and a witness, as db2 has it. Only db1 may run the second instance. */
 static struct hf_core *five(void)

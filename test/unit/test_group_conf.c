@@ -14,8 +14,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/durable_file.h"
 #include "group/corosync_conf.h"
-#include "group/durable_file.h"
 #include "group/qdevice.h"
 
 static const struct hf_corosync_node two[] = {

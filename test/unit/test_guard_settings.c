@@ -48,6 +48,10 @@ static void a_sound_file_is_read(void **unused)
     assert_int_equal(settings.rules[1].timeout_ms, 120000);
     assert_int_equal(settings.spread_ms, 0);
     assert_int_equal(settings.lost_after_ms, 60000);
+    assert_true(parse("/etc/token", "/etc/../my token"));
+    assert_string_equal(settings.token_file, "/etc/../my token");
+    assert_int_equal(settings.certificates_line, 3);
+    assert_int_equal(settings.token_line, 4);
 }
 
 static void each_slip_is_told_with_its_line(void **unused)
@@ -58,23 +62,26 @@ static void each_slip_is_told_with_its_line(void **unused)
         const char *words;
     } slips[] = {
         {sound, "", 1, ""},
+        {"cluster: demo\n", "", 1, "cluster is missing"},
+        {"units:", "units: {}\nother:", 6, "expected 1 to"},
+        {"[one, two]", "{a: b}", 7, "not a valid name"},
         {sound, "- a", 1, "keys and values"},
-        {"cluster: demo", "cluster:", 1, "'cluster' is missing"},
+        {"cluster: demo", "cluster:", 1, "cluster must be"},
         {"10.0.0.3:1", "'https://db3'", 2, "invalid node"},
         {"10.0.0.3:1", "a@b/c", 2, "invalid node"},
         {"10.0.0.3:1", "db3:65536", 2, "invalid node"},
         {"10.0.0.3:1", "'['", 2, "invalid node"},
         {"10.0.0.3:1", "'[fd00::1]'", 2, "twice"},
         {"/etc/token", "token", 4, "absolute path"},
-        {"spread: 0s", "spread: 5", 5, "with a unit"},
-        {"spread: 0s", "lost_after: 0s", 5, "from 1s"},
-        {"spread: 0s", "spraed: 1s", 5, "unknown key 'spraed'"},
+        {"spread: 0s", "spread: 5", 5, "not a duration"},
+        {"spread: 0s", "lost_after: 0s", 5, "1s to 1h"},
+        {"spread: 0s", "spraed: 1s", 5, "Did you mean `spread`"},
         {"spread: 0s", "cluster: other", 5, "twice"},
         {"In.Box@1", "in*", 7, "invalid unit name"},
         {"In.Box@1", "in.socket", 7, "not a service"},
         {"In.Box@1", "in@", 7, "template"},
         {"In.Box@1", "holdfast-guard", 7, "cannot pause or restart itself"},
-        {"[one, two]", "[]", 7, "'needs' is missing"},
+        {"[one, two]", "[]", 7, "needs is empty"},
         {"[one, two]", "MsgBox", 7, "msgbox"},
         {"after: work.service", "after: idle", 7, "not listed"},
         {"after: work.service", "after: In.Box@1", 7, "circular"},
@@ -83,7 +90,7 @@ static void each_slip_is_told_with_its_line(void **unused)
         {"after: work.service", "user: app", 7, "not set"},
         {"timeout: 2min", "after: In.Box@1", 8, "circular"},
         {"timeout: 2min", "pause: [/a], resume: [/b]", 8, "require 'rule: pause'"},
-        {"rule: recycle", "rule: ask", 8, "unknown rule 'ask'"},
+        {"rule: recycle", "rule: ask", 8, "Valid values: recycle, pause"},
         {"2min}\n", "2min}\n  work.service: {needs: a, rule: pause}", 9, "twice"},
     };
     (void)unused;

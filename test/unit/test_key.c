@@ -13,9 +13,9 @@
 
 #include <cmocka.h>
 
+#include "base/durable_file.h"
 #include "daemon/modules/key_renewal/files.h"
 #include "daemon/modules/key_renewal/seal.h"
-#include "group/durable_file.h"
 
 #define OLD 1u
 #define NEW 2u

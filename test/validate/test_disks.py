@@ -104,7 +104,7 @@ class Disks(unittest.TestCase):
         self.assertIn(FREE, [d["device"] for d in offered])
         code, out, err = self.disks()
         self.assertEqual((code, err), (0, ""))
-        self.assertRegex(out, rf"(?m)^{FREE} +8\.0 GiB +- +all 4 +-$")
+        self.assertRegex(out, rf"(?m)^{FREE} +8 GiB +- +all 4 +-$")
 
     def test_one_as_small_as_a_witness(self):
         self.add_free()
@@ -131,7 +131,7 @@ class Disks(unittest.TestCase):
         self.add_free(nodes=(0, 1, 2))
         blind = self.facts[3]["node"]["name"]
         self.assertEqual(self.of(self.answer(), FREE)["not_seen_by"], [blind])
-        self.assertRegex(self.disks()[1], rf"(?m)^{FREE} +8\.0 GiB +- +all but {blind} +-$")
+        self.assertRegex(self.disks()[1], rf"(?m)^{FREE} +8 GiB +- +all but {blind} +-$")
         owned = [d for d in self.answer()["disks"] if d["instance"]]
         for one in owned:
             facts = copy.deepcopy(self.facts)

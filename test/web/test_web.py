@@ -243,16 +243,22 @@ class Settings(WebTest):
         return self.connect().getpeercert(binary_form=True)
 
     def test_slips_are_named(self):
-        for text, said in (("\nprot: 1", "web.yaml:2: unknown key 'prot'"), ("port: 70000", ":1: port must be"),
-                           ("port: 1\nport: 2", ":2: port is set twice"), ("port: 5411", "the same"),
-                           ("name: {node}.example.com", "needs quotes"), ("name: db1.example.com", ":1: name must be"),
-                           ("\tport: 1", "without tabs"), (b"# K\xf6ln\n", "UTF-8"),
+        for text, said in (("\nprot: 1", 'web.yaml:2:1: unknown key "prot"'), ("port: 70000", ":1:7: port must be"),
+                           ("port: 1\nport: 2", ':2:1: key "port" appears twice'), ("port: 5411", "the same"),
+                           ("name: {node}.example.com", "needs quotes"), ("name: db1.example.com", ":1:7: name must be"),
+                           ("\tport: 1", "with a tab"), (b"# K\xf6ln\n", "UTF-8"),
                            ("port: off\nmetrics: login", "which is off"),
-                           ("listen: db1", "one IP address"), ("port=5412", ":1: expected lines"),
+                           ("listen: db1", "not an IP address"), ("port=5412", ":1:1: must be a map"),
                            ("key: /k", "no certificate"), ("certificate: /none", "/none: No such file"),
                            ("certificate: /etc/passwd", "not a PEM certificate"),
                            ("certificate: /etc/shadow", "chgrp holdfast-web")):
             self.assertIn(said, self.refuses(text))
+
+    def test_yaml_that_cluster_yaml_does_not_allow(self):
+        for text in ("# comment\n", "---\n", "port: !!int 5412\n---\nignored", "{\n\tport: 5412}",
+                     "name: {db1: &host db.example.com, db2: *host}"):
+            self.start(text)
+            self.assertEqual(self.health("/metrics"), 200, text)
 
     def test_files_as_people_save_them(self):
         for encoding in ("utf-8-sig", "utf-16"):

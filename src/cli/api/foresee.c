@@ -269,14 +269,7 @@ static json_t *refuse_role(const struct hf_control_request *request, const json_
 static struct hf_spec *in_force(const struct hf_api_cluster *cluster)
 {
     const char *text = hf_json_str(json_object_get(cluster->configuration, "data"), "text");
-    struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
-    struct hf_config_errors *errors = calloc(1, sizeof(*errors));
-    if (!spec || !errors || hf_config_parse_in_force("", text, strlen(text), spec, errors) != 0) {
-        free(spec);
-        spec = NULL;
-    }
-    free(errors);
-    return spec;
+    return hf_config_try_parse(text, strlen(text));
 }
 
 json_t *hf_api_foresee(const struct hf_api_command *command, const struct hf_api_cluster *cluster)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/durable_file.h"
 #include "base/file.h"
 #include "cli/control_client.h"
 #include "cli/exits.h"
@@ -13,7 +14,6 @@
 #include "core/node_set.h"
 #include "daemon/journal/store.h"
 #include "group/corosync_conf.h"
-#include "group/durable_file.h"
 
 #define UP_S 120u
 

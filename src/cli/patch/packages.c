@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/match.h"
 #include "cli/patch/patch.h"
 #include "daemon/words/reply.h"
 
@@ -51,11 +52,6 @@ json_t *hf_patch_installed(void)
     return all ? all : listed_by(rpm);
 }
 
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 json_t *hf_patch_changes(const json_t *before, const json_t *after)
 {
     json_t *both = json_object(), *changes = json_array(), *version = NULL;
@@ -69,7 +65,7 @@ json_t *hf_patch_changes(const json_t *before, const json_t *after)
             names[count++] = name;
     }
     if (count)
-        qsort(names, count, sizeof(*names), by_name);
+        qsort(names, count, sizeof(*names), hf_compare_strings);
     for (size_t k = 0; k < count; k++)
         (void)json_array_append_new(changes, json_pack("[s, O?, O?]", names[k],
                                                        json_object_get(before, names[k]),

@@ -29,20 +29,6 @@ static void cell(struct hf_table *table, enum hf_colour colour, struct hf_strbuf
 
 /* ---- Nodes ---- */
 
-/* Fullest that a resource of a node gets after any one failure, where it is not the one lost. */
-static int worst_single(const struct hf_plan *plan, unsigned n, unsigned r)
-{
-    int worst = -1;
-    for (unsigned k = 0; k < plan->n_cases; k++) {
-        const struct hf_plan_case *c = &plan->cases[k];
-        if (c->kind != HF_PLAN_NODE || (c->lost >> n & 1))
-            continue;
-        int full = hf_plan_permille(c->load[n][r], plan->input->nodes[n].capacity[r]);
-        worst = full > worst ? full : worst;
-    }
-    return worst;
-}
-
 static enum hf_colour warmth(const struct hf_plan *plan, int permille)
 {
     return permille > 1000 - 10 * plan->input->reserve ? HF_RED
@@ -63,7 +49,7 @@ static void show_node(const struct hf_plan *plan, unsigned n, struct hf_table *t
     cell(table, HF_PLAIN, &text);
     for (unsigned r = 0; r < HF_RESOURCES; r++) {
         int now = hf_plan_permille(plan->cases[0].load[n][r], node->capacity[r]);
-        int worst = worst_single(plan, n, r);
+        int worst = hf_plan_worst_single(plan, n, r);
         hf_plan_say_permille(now, &text);
         if (worst > now && now >= 0) {
             hf_strbuf_add(&text, " to ");

@@ -41,18 +41,6 @@ static void svg_close(struct hf_strbuf *out)
 
 /* ---- Bars ---- */
 
-static int worst_single(const struct hf_plan *plan, unsigned n, unsigned r)
-{
-    int worst = -1;
-    for (unsigned k = 0; k < plan->n_cases; k++) {
-        const struct hf_plan_case *c = &plan->cases[k];
-        int full = hf_plan_permille(c->load[n][r], plan->input->nodes[n].capacity[r]);
-        if (c->kind == HF_PLAN_NODE && !(c->lost >> n & 1) && full > worst)
-            worst = full;
-    }
-    return worst;
-}
-
 static int pixels(int permille)
 {
     return (permille > 1000 ? 1000 : permille) * BAR_W / 1000;
@@ -62,7 +50,7 @@ static void bar(const struct hf_plan *plan, unsigned n, unsigned r, int x, int y
                 struct hf_strbuf *out)
 {
     int now = hf_plan_permille(plan->cases[0].load[n][r], plan->input->nodes[n].capacity[r]);
-    int worst = worst_single(plan, n, r);
+    int worst = hf_plan_worst_single(plan, n, r);
     if (now < 0) {
         svg_text(out, "dim", x, y + 14, "not known");
         return;

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/size.h"
+
 const char *hf_plan_resource(unsigned resource)
 {
     static const char *const names[HF_RESOURCES] = {
@@ -83,13 +85,12 @@ static void say_tenths(int64_t amount, int64_t unit, struct hf_strbuf *out)
 
 void hf_plan_say_amount(unsigned resource, int64_t amount, struct hf_strbuf *out)
 {
-    bool large = amount >= (resource == HF_MEMORY ? 1024 : 1000);
+    bool large = amount >= 1000;
     if (resource == HF_CPU) {
         say_tenths(amount, 1000, out);
         hf_strbuf_add(out, amount == 1000 ? " core" : " cores");
     } else if (resource == HF_MEMORY) {
-        say_tenths(amount, large ? 1024 : 1, out);
-        hf_strbuf_add(out, large ? " GiB" : " MiB");
+        hf_strbuf_add(out, hf_size_up((double)amount * (1 << 20)).text);
     } else if (resource == HF_NETWORK) {
         say_tenths(amount, large ? 1000 : 1, out);
         hf_strbuf_add(out, large ? " Gbit/s" : " Mbit/s");

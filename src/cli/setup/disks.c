@@ -223,3 +223,11 @@ struct hf_found_disk *hf_disks_find(const struct hf_validate_input *input, size_
     qsort(list, *ret_count, sizeof(*list), compare);
     return list;
 }
+
+bool hf_found_disk_partitioned(const struct hf_found_disk *disk)
+{
+    for (unsigned n = 0; n < HF_NODES_MAX; n++)
+        if (json_array_size(json_object_get(disk->on[n], "partitions")) > 0)
+            return true;
+    return false;
+}

@@ -36,4 +36,7 @@ const json_t *hf_found_disk_facts(const struct hf_found_disk *disk);
 /* The set of nodes that were looked at. */
 uint64_t hf_disks_looked_at(const struct hf_validate_input *input);
 
+/* Returns whether any node sees partitions on the disk. */
+bool hf_found_disk_partitioned(const struct hf_found_disk *disk);
+
 #endif

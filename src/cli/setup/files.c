@@ -2,9 +2,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/durable_file.h"
 #include "cli/setup/setup.h"
 #include "group/corosync_conf.h"
-#include "group/durable_file.h"
 
 static int remember(struct hf_setup_file *file)
 {

@@ -34,15 +34,6 @@ struct making {
 
 /* ---- What is there ---- */
 
-static bool has_partitions(const struct hf_found_disk *disk)
-{
-    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
-        if (json_array_size(json_object_get(disk->on[n], "partitions")) > 0)
-            return true;
-    }
-    return false;
-}
-
 static bool is_small(const struct hf_found_disk *disk)
 {
     for (unsigned n = 0; n < HF_NODES_MAX; n++) {
@@ -71,7 +62,8 @@ static int find_disks(struct making *making)
         return HF_EXIT_REFUSED;
     for (size_t d = 0; d < count && making->disk_count < HF_INSTANCES_MAX; d++) {
         const struct hf_found_disk *disk = &list[d];
-        bool used = disk->witness || disk->instance != HF_INSTANCE_NONE || has_partitions(disk);
+        bool used =
+            disk->witness || disk->instance != HF_INSTANCE_NONE || hf_found_disk_partitioned(disk);
         if (used || !disk->device || disk->unlike || (all & ~disk->seen) ||
             __builtin_popcountll(all) < 2)
             continue;

@@ -19,6 +19,7 @@
 
 #include "base/child.h"
 #include "base/clock.h"
+#include "base/size.h"
 #include "base/theirs.h"
 #include "cli/ship/jobs.h"
 #include "daemon/words/orders.h"
@@ -193,9 +194,8 @@ static int make_scratch(struct hf_ship *ship, const char *into, const json_t *ta
         return 0;
     if (made)
         (void)rmdir(into);
-    return hf_ship_fail(ship,
-                        "not enough space: %s has %llu MiB free, but about %llu MiB are needed",
-                        into, (unsigned long long)room.free >> 20, (unsigned long long)bytes >> 20);
+    return hf_ship_fail(ship, "not enough space: %s has %s free, but about %s are needed", into,
+                        hf_size((double)room.free).text, hf_size((double)bytes).text);
 }
 
 /* ---- In an instance's own process ---- */

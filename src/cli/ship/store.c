@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/durable_file.h"
 #include "base/name.h"
 #include "base/theirs.h"
 #include "cli/ship/jobs.h"
@@ -55,11 +56,7 @@ int hf_store_make(struct hf_ship *ship, const char *path, mode_t mode)
                                               errno == EACCES && geteuid() == 0
                                                   ? " (NFS: export it with no_root_squash)"
                                                   : "");
-    int above = open(hf_ship_path("%s/..", path).text, O_RDONLY | O_CLOEXEC);
-    if (above >= 0) {
-        (void)fsync(above);
-        (void)close(above);
-    }
+    (void)hf_durable_file_sync(AT_FDCWD, hf_ship_path("%s/..", path).text);
     return 0;
 }
 

@@ -14,7 +14,9 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/durable_file.h"
 #include "base/file.h"
+#include "base/size.h"
 #include "cli/ship/jobs.h"
 #include "driver/process/process.h"
 
@@ -178,10 +180,10 @@ static int take_base(struct hf_ship *ship, const struct hf_shipper *shipper, con
     struct hf_file_room room;
     if (hf_file_room(ship->home, &room) == 0 && room.free < bytes + bytes / 4)
         return hf_ship_fail(ship,
-                            "not enough space for a base backup: %s has %llu MiB left, and the "
-                            "last one took %llu MiB",
-                            ship->folder, (unsigned long long)room.free >> 20,
-                            (unsigned long long)bytes >> 20);
+                            "not enough space for a base backup: %s has %s left, and the "
+                            "last one took %s",
+                            ship->folder, hf_size((double)room.free).text,
+                            hf_size((double)bytes).text);
     (void)strftime(name, sizeof(name), "%Y%m%d-%H%M%SZ", gmtime_r(&(time_t){time(NULL)}, &at));
     struct hf_ship_path folder = hf_ship_path("%s/base", ship->home);
     struct hf_ship_path draft = hf_ship_path("%s/.%s", folder.text, name);
@@ -192,13 +194,8 @@ static int take_base(struct hf_ship *ship, const struct hf_shipper *shipper, con
         (void)hf_ship_remove(draft.text);
         return r;
     }
-    int fd = open(folder.text, O_RDONLY | O_CLOEXEC);
-    r = fd < 0 || (fsync(fd) < 0 && errno != EINVAL)
-            ? hf_ship_fail(ship, "%s: %s", folder.text, strerror(errno))
-            : 0;
-    if (fd >= 0)
-        (void)close(fd);
-    return r;
+    r = hf_durable_file_sync(AT_FDCWD, folder.text);
+    return r < 0 ? hf_ship_fail(ship, "%s: %s", folder.text, strerror(-r)) : 0;
 }
 
 /* Checks each base backup, and the log that a restore point or the current position needs. */

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/size.h"
 #include "cli/json_get.h"
 #include "cli/output/table.h"
 #include "cli/output/time_text.h"
@@ -16,12 +17,10 @@ static void lag_text(const json_t *lag, const char *bytes_key, const char *ms_ke
                      size_t room)
 {
     int64_t bytes = hf_json_int(lag, bytes_key), ms = hf_json_int(lag, ms_key);
-    char amount[32] = "";
-    if (bytes >= 1 << 20)
-        (void)snprintf(amount, sizeof(amount), "%.1f MiB", (double)bytes / (1 << 20));
-    else if (json_is_integer(json_object_get(lag, bytes_key)))
-        (void)snprintf(amount, sizeof(amount), bytes ? "%d KiB" : "%d",
-                       (int)((bytes + 1023) / 1024));
+    struct hf_size size = hf_size((double)bytes);
+    const char *amount = bytes                                              ? size.text
+                         : json_is_integer(json_object_get(lag, bytes_key)) ? "0"
+                                                                            : "";
     (void)snprintf(text, room, "%s%s%s", amount, amount[0] && ms >= 1000 ? ", " : "",
                    ms >= 1000 ? hf_time_period(ms).text : "");
 }

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "base/size.h"
 #include "cli/json_get.h"
 #include "cli/output/table.h"
 #include "cli/output/time_text.h"
@@ -10,12 +11,9 @@
 
 static void bytes_cell(struct hf_table *table, const json_t *one, const char *key)
 {
-    char text[32] = "";
-    double mib = (double)hf_json_int(one, key) / 1048576;
-    if (json_is_integer(json_object_get(one, key)))
-        (void)snprintf(text, sizeof(text), mib < 1024 ? "%.0f MiB" : "%.1f GiB",
-                       mib < 1024 ? mib : mib / 1024);
-    hf_table_cell(table, HF_PLAIN, text);
+    const json_t *bytes = json_object_get(one, key);
+    hf_table_cell(table, HF_PLAIN,
+                  json_is_integer(bytes) ? hf_size(json_number_value(bytes)).text : "");
 }
 
 static void ago_cell(struct hf_table *table, int64_t now_ms, const json_t *one, const char *key)

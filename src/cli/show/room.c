@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/size.h"
 #include "cli/json_get.h"
 
-#define GIB ((double)(1u << 30))
 #define SHOWN 5u
 #define ROOMS 4096u
 
@@ -60,10 +60,9 @@ void hf_show_room(const json_t *data, const struct hf_terminal *terminal, struct
     if (count > 0)
         qsort(rooms, count, sizeof(*rooms), by_share);
     for (size_t r = 0; r < count && r < SHOWN; r++) {
-        int digits = rooms[r].size < GIB ? 2 : 1;
-        hf_strbuf_addf(&text, "%s%s%s%s %.*f of %.*f GiB", r ? ", " : "", rooms[r].whose,
-                       rooms[r].path[0] ? " " : "", rooms[r].path, digits, rooms[r].free / GIB,
-                       digits, rooms[r].size / GIB);
+        hf_strbuf_addf(&text, "%s%s%s%s %s of %s", r ? ", " : "", rooms[r].whose,
+                       rooms[r].path[0] ? " " : "", rooms[r].path, hf_size(rooms[r].free).text,
+                       hf_size(rooms[r].size).text);
     }
     if (count > SHOWN)
         hf_strbuf_addf(&text, "; %zu more not shown (they are less full)", count - SHOWN);

@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/durable_file.h"
 #include "base/encoding.h"
 #include "base/hosts_file.h"
 #include "base/strbuf.h"
@@ -24,7 +25,6 @@
 #include "cli/read_file.h"
 #include "cli/validate/names_dns.h"
 #include "cli/validate/source.h"
-#include "group/durable_file.h"
 
 #define HOSTS_MAX (1u << 20)
 

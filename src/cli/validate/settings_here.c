@@ -22,20 +22,6 @@
 
 #define WAIT_MS 3000
 
-/* NULL, without a word, when it cannot be read: whoever applies it is told by the daemon, and of a
- * new cluster there is no whole configuration yet. */
-static struct hf_spec *read_spec(const char *text, size_t length)
-{
-    struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
-    struct hf_config_errors *errors = calloc(1, sizeof(*errors));
-    if (!spec || !errors || hf_config_parse_in_force("", text, length, spec, errors) != 0) {
-        free(spec);
-        spec = NULL;
-    }
-    free(errors);
-    return spec;
-}
-
 /* NULL also without a daemon. */
 static struct hf_spec *in_force(void)
 {
@@ -45,7 +31,7 @@ static struct hf_spec *in_force(void)
     json_t *request = json_pack("{s:s}", "verb", "export");
     if (hf_control_stream(request, WAIT_MS, NULL, NULL, &reply, &error) == 0) {
         const char *text = hf_json_str(json_object_get(reply, "data"), "text");
-        spec = read_spec(text, strlen(text));
+        spec = hf_config_try_parse(text, strlen(text));
     }
     json_decref(request);
     json_decref(reply);
@@ -101,7 +87,7 @@ int hf_inspect_settings(const char *file)
     size_t length = 0;
     int code = HF_EXIT_OK;
     char *text = hf_read_file("inspect", file ? file : "-", &length, "");
-    struct hf_spec *spec = text ? read_spec(text, length) : NULL;
+    struct hf_spec *spec = text ? hf_config_try_parse(text, length) : NULL;
     free(text);
     if (!spec)
         return HF_EXIT_FILE;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/size.h"
 #include "cli/answer.h"
 #include "cli/json_get.h"
 #include "cli/options.h"
@@ -11,7 +12,6 @@
 #include "cli/verbs.h"
 
 #define VERB "disks"
-#define GIB ((double)(1u << 30))
 
 /* What is listed: disks that all of some nodes see, or that more than one does. */
 struct wanted {
@@ -65,14 +65,6 @@ static uint64_t blind_owners(const struct hf_validate_input *input,
     return possible & hf_disks_looked_at(input) & ~disk->seen;
 }
 
-static bool has_partitions(const struct hf_found_disk *disk)
-{
-    for (unsigned n = 0; n < HF_NODES_MAX; n++)
-        if (json_array_size(json_object_get(disk->on[n], "partitions")) > 0)
-            return true;
-    return false;
-}
-
 /* What is on it, as the first node says that could read it; "" = nothing, or not known. */
 static const char *content_of(const struct hf_found_disk *disk)
 {
@@ -104,7 +96,7 @@ static void add_note(const struct hf_validate_input *input, const struct hf_foun
         hf_strbuf_add(out, "size differs between nodes");
     } else if (!disk->device) {
         hf_strbuf_add(out, "no persistent device name common to all nodes");
-    } else if (disk->instance == HF_INSTANCE_NONE && has_partitions(disk)) {
+    } else if (disk->instance == HF_INSTANCE_NONE && hf_found_disk_partitioned(disk)) {
         hf_strbuf_add(out, "has partitions; may be in use");
     } else if (disk->instance == HF_INSTANCE_NONE && !disk->witness && content_of(disk)[0]) {
         hf_strbuf_addf(out, "contains %s; may hold data", content_of(disk));
@@ -114,12 +106,7 @@ static void add_note(const struct hf_validate_input *input, const struct hf_foun
 static void size_text(const struct hf_found_disk *disk, char ret[32])
 {
     const json_t *first = hf_found_disk_facts(disk);
-    double gib = (double)hf_json_int(first, "bytes") / GIB;
-    if (gib > 0 && gib < 0.1)
-        (void)snprintf(ret, 32, "%.0f MiB", gib * 1024);
-    else
-        (void)snprintf(ret, 32, gib < 1024 ? "%.1f GiB" : "%.1f TiB",
-                       gib < 1024 ? gib : gib / 1024);
+    (void)snprintf(ret, 32, "%s", hf_size((double)hf_json_int(first, "bytes")).text);
 }
 
 static void add_row(const struct hf_validate_input *input, const struct hf_found_disk *disk,
@@ -193,7 +180,7 @@ static json_t *disk_json(const struct hf_validate_input *input, const struct hf_
         names_json(spec, disk->seen), "not_seen_by",
         names_json(spec, hf_disks_looked_at(input) & ~disk->seen), "blind_owners",
         names_json(spec, blind_owners(input, disk)), "same_size", !disk->unlike, "partitions",
-        has_partitions(disk), "content", content_of(disk), "kernel_names", kernel);
+        hf_found_disk_partitioned(disk), "content", content_of(disk), "kernel_names", kernel);
 }
 
 static json_t *nodes_json(const struct hf_validate_input *input)

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/durable_file.h"
 #include "cli/answer.h"
 #include "cli/json_get.h"
 #include "cli/plan/admit_words.h"
@@ -13,7 +14,6 @@
 #include "cli/spec_text.h"
 #include "cli/verbs.h"
 #include "cli/verbs/apply_text.h"
-#include "group/durable_file.h"
 
 #define VERB "setup"
 

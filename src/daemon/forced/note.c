@@ -10,9 +10,9 @@
 #include <sodium.h>
 
 #include "base/bytes.h"
+#include "base/durable_file.h"
 #include "base/mark.h"
 #include "group/corosync_conf.h"
-#include "group/durable_file.h"
 
 #define KEY_MAX 4096 /* corosync reads no more */
 #define SUM crypto_auth_hmacsha256_BYTES

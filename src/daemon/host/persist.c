@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/durable_file.h"
 #include "daemon/host/daemon.h"
-#include "group/durable_file.h"
 
 struct hf_write {
     struct hf_write *next;

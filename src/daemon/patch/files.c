@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "group/durable_file.h"
+#include "base/durable_file.h"
 
 struct path {
     char text[1100];
@@ -30,23 +30,16 @@ json_t *hf_patch_file_read(const char *state_dir, const char *name)
     return NULL;
 }
 
-static int write_lightly(const char *state_dir, const char *name, const json_t *object)
-{
-    struct path fresh = path_of(state_dir, "new");
-    errno = ENOSPC;
-    if (json_dump_file(object, fresh.text, JSON_COMPACT) != 0)
-        return -errno;
-    return rename(fresh.text, path_of(state_dir, name).text) == 0 ? 0 : -errno;
-}
-
 int hf_patch_file_write(const char *state_dir, const char *name, json_t *object, bool durable)
 {
     char *text = object ? json_dumps(object, JSON_COMPACT) : NULL;
     (void)mkdir(path_of(state_dir, "").text, 0700);
-    int rc = !text ? -ENOMEM
-             : durable
-                 ? hf_durable_file_write(path_of(state_dir, name).text, text, strlen(text), 0600)
-                 : write_lightly(state_dir, name, object);
+    struct path path = path_of(state_dir, name);
+    const struct hf_durable_file file = {
+        .data = text, .length = text ? strlen(text) : 0, .sync = HF_SYNC_NONE};
+    int rc = !text     ? -ENOMEM
+             : durable ? hf_durable_file_write(path.text, text, file.length, 0600)
+                       : hf_durable_file_write_at(AT_FDCWD, path.text, &file);
     free(text);
     json_decref(object);
     return rc;

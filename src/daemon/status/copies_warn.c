@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/error.h"
+#include "base/size.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
@@ -278,8 +279,8 @@ static void warn_slots(const struct of *of)
             continue;
         (void)about(of,
                     hf_warning(of->list, HF_WARNING_COPY_LOG_KEPT,
-                               "%s is retaining %llu MiB of transaction log for %s", of->name,
-                               (unsigned long long)(kept / MIB),
+                               "%s is retaining %s of transaction log for %s", of->name,
+                               hf_size((double)kept).text,
                                k < of->count ? of->state->spec.instances[of->members[k]].name
                                              : "the other site"),
                     "Let the replica catch up. If the log has to be discarded to keep the disk "

@@ -10,12 +10,12 @@
 #include "base/error.h"
 #include "base/finding_wire.h"
 #include "base/json.h"
+#include "base/size.h"
 #include "daemon/status/said.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
-#define GIB ((double)(UINT64_C(1) << 30))
 #define LOW_FILES 100000
 #define LOW_PERCENT 10                     /* free: less than this share ... */
 #define LOW_BYTES (INT64_C(20) << 30)      /* ... and than this amount */
@@ -101,9 +101,8 @@ static json_t *warn_room(json_t *list, const char *whose, const json_t *room, co
                           "%s: %s has only %" PRId64 " free inodes out of %" PRId64 " (df -i)",
                           whose, path, hf_json_int(room, "files_free"), hf_json_int(room, "files"));
     double size = (double)hf_json_int(room, "bytes"), free = (double)hf_json_int(room, "free");
-    return hf_warning(list, HF_WARNING_DISK_FILLS, "%s: %s has %.*f GiB free of %.1f GiB (%.0f %%)",
-                      whose, path, free < GIB / 10 ? 2 : 1, free / GIB, size / GIB,
-                      100 * free / size);
+    return hf_warning(list, HF_WARNING_DISK_FILLS, "%s: %s has %s free of %s (%.0f %%)", whose,
+                      path, hf_size(free).text, hf_size(size).text, 100 * free / size);
 }
 
 static void warn_rooms(const struct hf_status_input *input, json_t *list, uint16_t i)

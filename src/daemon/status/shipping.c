@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/size.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/orders.h"
 
 #define BEHIND_MS 300000
-#define MIB(bytes) ((long long)(bytes) >> 20)
 
 static json_t *told(const struct hf_status_input *input, const char *word, const char *of)
 {
@@ -120,15 +120,16 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
               "Holdfast takes a new base backup if the newest one is affected.");
     if (number(look, "lag_ms") >= BEHIND_MS || (waiting > 0 && waiting >= left / 2))
         about(hf_warning(list, HF_WARNING_SHIPPING_BEHIND,
-                         "%s: %lld MiB of transaction log has been waiting to be archived for up "
-                         "to %lld min; the instance's disk has %lld MiB free",
-                         name, MIB(waiting), (long long)number(look, "lag_ms") / 60000, MIB(left)),
+                         "%s: %s of transaction log has been waiting to be archived for up "
+                         "to %lld min; the instance's disk has %s free",
+                         name, hf_size((double)waiting).text,
+                         (long long)number(look, "lag_ms") / 60000, hf_size((double)left).text),
               "instance", name,
               "Check the archive storage. The server stops if its disk fills up.");
     if (number(look, "free_bytes") < number(look, "size_bytes") / 10)
         about(hf_warning(list, HF_WARNING_SHIPPING_ROOM,
-                         "%s: the archive directory has only %lld MiB free", name,
-                         MIB(number(look, "free_bytes"))),
+                         "%s: the archive directory has only %s free", name,
+                         hf_size((double)number(look, "free_bytes")).text),
               "instance", name, "Free up space in shipping.folder, or shorten shipping.keep.");
 }
 

@@ -26,6 +26,7 @@
 
 #include "base/clock.h"
 #include "base/file.h"
+#include "base/match.h"
 #include "driver/disk/ballast.h"
 #include "driver/disk/disk.h"
 #include "driver/driver.h"
@@ -54,18 +55,13 @@ struct check {
     sem_t due, written;
 };
 
-static bool below(const char *path, const char *mount)
-{
-    size_t length = strlen(mount);
-    return strncmp(path, mount, length) == 0 && (path[length] == '/' || path[length] == '\0');
-}
-
 static void find_places(const struct hf_driver_request *request, struct check *check)
 {
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
         const char *mount = request->disks[d].mount;
         struct place *place = &check->places[check->count];
-        const char *path = below(request->engine.data, mount) ? request->engine.data : mount;
+        const char *path =
+            hf_path_within(request->engine.data, mount) ? request->engine.data : mount;
         if (!mount[0])
             continue;
         (void)snprintf(place->path, sizeof(place->path), "%s", path);

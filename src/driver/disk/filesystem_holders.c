@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "driver/process/process.h"
 
 static bool link_is_on(int directory, const char *name, dev_t number)
 {
@@ -176,21 +177,6 @@ static bool may_kill(pid_t pid)
     return pid > 1 && pid != getpid() && pid != getppid();
 }
 
-/* Waits for the end of one process, at most until end_ms. */
-static int wait_end(int pidfd, uint64_t end_ms)
-{
-    struct pollfd p = {.fd = pidfd, .events = POLLIN};
-    for (;;) {
-        int r = poll(&p, 1, hf_left_ms(end_ms));
-        if (r > 0)
-            return 0;
-        if (r == 0)
-            return -ETIMEDOUT;
-        if (errno != EINTR)
-            return -errno;
-    }
-}
-
 /* Its number may be another process's by now. Once it is in hand, it is looked at again. */
 static int take_hold(const struct hf_holders *holders, pid_t pid)
 {
@@ -218,7 +204,7 @@ int hf_holders_kill(const struct hf_holders *holders, uint64_t end_ms)
     for (size_t i = 0; i < holders->count; i++) {
         if (pidfds[i] < 0)
             continue;
-        int r = wait_end(pidfds[i], end_ms);
+        int r = hf_process_wait(pidfds[i], end_ms);
         result = r < 0 ? r : result;
         killed++;
         (void)close(pidfds[i]);

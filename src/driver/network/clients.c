@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/durable_file.h"
 #include "driver/network/netlink.h"
 
 /* An instance's name begins with a letter: its own folder beside this one is another. */
@@ -109,38 +110,29 @@ bool hf_clients_same(const struct hf_clients *a, const struct hf_clients *b)
            a->count == b->count && memcmp(a->list, b->list, a->count * sizeof(a->list[0])) == 0;
 }
 
-static int path_of(const char *instance, const char *end, char *ret, size_t size)
+static int path_of(const char *instance, char *ret, size_t size)
 {
-    int length = snprintf(ret, size, "%s/%s%s", FOLDER, instance, end);
+    int length = snprintf(ret, size, "%s/%s", FOLDER, instance);
     bool fits = length > 0 && (size_t)length < size && instance[0] && !strchr(instance, '/');
     return fits ? 0 : -ENAMETOOLONG;
 }
 
 int hf_clients_save(const char *instance, const struct hf_clients *clients)
 {
-    char path[HF_DRIVER_PATH_MAX], fresh[HF_DRIVER_PATH_MAX];
-    int r = path_of(instance, "", path, sizeof(path));
-    if (r == 0)
-        r = path_of(instance, ".new", fresh, sizeof(fresh));
+    char path[HF_DRIVER_PATH_MAX];
+    int r = path_of(instance, path, sizeof(path));
     if (r < 0)
         return r;
     (void)mkdir(FOLDER, 0700);
-    int fd = open(fresh, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return -errno;
-    ssize_t done = write(fd, clients, hf_clients_bytes(clients));
-    if (done != (ssize_t)hf_clients_bytes(clients))
-        r = done < 0 ? -errno : -EIO;
-    (void)close(fd);
-    if (r == 0 && rename(fresh, path) < 0)
-        r = -errno;
-    return r;
+    const struct hf_durable_file file = {
+        .data = clients, .length = hf_clients_bytes(clients), .sync = HF_SYNC_NONE};
+    return hf_durable_file_write_at(AT_FDCWD, path, &file);
 }
 
 int hf_clients_load(const char *instance, struct hf_clients *ret)
 {
     char path[HF_DRIVER_PATH_MAX];
-    int r = path_of(instance, "", path, sizeof(path));
+    int r = path_of(instance, path, sizeof(path));
     int fd = r < 0 ? -1 : open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
         return r < 0 ? r : -errno;

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
+#include "base/file.h"
 #include "base/strbuf.h"
 #include "driver/pooler/inside.h"
 
@@ -56,16 +57,6 @@ static bool fail(struct hf_console *console, const char *message)
     return false;
 }
 
-static bool wait_socket(const struct hf_console *console, short events, uint64_t until_ms)
-{
-    struct pollfd wait = {.fd = PQsocket(console->pg), .events = events};
-    int count;
-    do
-        count = poll(&wait, 1, hf_left_ms(until_ms));
-    while (count < 0 && errno == EINTR);
-    return count != 0;
-}
-
 static PGconn *begin(const json_t *login)
 {
     /* libpq takes the one in the home folder when there is none. A later value counts. */
@@ -91,7 +82,8 @@ bool hf_console_open(struct hf_console *console, const json_t *login, uint64_t u
     while (wants != PGRES_POLLING_OK) {
         if (wants == PGRES_POLLING_FAILED || PQstatus(console->pg) == CONNECTION_BAD)
             return fail(console, NULL);
-        if (!wait_socket(console, wants == PGRES_POLLING_READING ? POLLIN : POLLOUT, until_ms))
+        if (!hf_file_wait(PQsocket(console->pg), wants == PGRES_POLLING_READING ? POLLIN : POLLOUT,
+                          until_ms))
             return fail(console, "timed out");
         wants = PQconnectPoll(console->pg);
     }
@@ -128,7 +120,7 @@ PGresult *hf_console_wait(struct hf_console *console, uint64_t until_ms)
     PGresult *first = NULL, *result = NULL;
     do {
         while (console->pg && PQisBusy(console->pg)) {
-            if (!wait_socket(console, POLLIN, first ? until_ms + 100 : until_ms))
+            if (!hf_file_wait(PQsocket(console->pg), POLLIN, first ? until_ms + 100 : until_ms))
                 break;
             if (!PQconsumeInput(console->pg))
                 (void)fail(console, NULL);

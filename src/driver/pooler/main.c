@@ -6,40 +6,30 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/durable_file.h"
 #include "driver/pooler/inside.h"
 #include "driver/pooler/pooler.h"
-
-static void sync_path(const char *path)
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    if (fd < 0)
-        return;
-    (void)fsync(fd);
-    (void)close(fd);
-}
 
 /* For the case that all nodes lose their power. A full disk stops no move: the others know it. */
 static void write_note(const char *path, const json_t *note)
 {
-    char folder[512], fresh[520];
+    char folder[512];
     const char *slash = strrchr(path, '/');
     if (!slash || !note)
         return;
     (void)snprintf(folder, sizeof(folder), "%.*s", (int)(slash - path), path);
-    (void)snprintf(fresh, sizeof(fresh), "%.500s.new", path);
     (void)mkdir(folder, 0700);
-    if (json_dump_file(note, fresh, JSON_COMPACT) < 0) {
-        (void)unlink(fresh);
-        return;
-    }
-    sync_path(fresh);
-    (void)rename(fresh, path);
-    sync_path(folder);
+    char *text = json_dumps(note, JSON_COMPACT);
+    if (text)
+        (void)hf_durable_file_write_at(
+            AT_FDCWD, path, &(struct hf_durable_file){.data = text, .length = strlen(text)});
+    free(text);
 }
 
 int main(void)

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#define BLANKS " \t\r\n"
+#include "driver/xml.h"
 
 /* By their metadata nothing tells a helper from a fence. */
 static const struct {
@@ -23,60 +23,29 @@ static const struct {
     {"fence_evacuate", HF_AGENT_HELPER},
 };
 
-/* The attributes of the next tag of that name; NULL = there is none. */
-static const char *next_tag(const char *at, const char *name)
+static const json_t *find(const json_t *elements, const char *tag, const char *name)
 {
-    size_t length = strlen(name);
-    while (at && (at = strchr(at, '<')) != NULL) {
-        at++;
-        if (strncmp(at, "!--", 3) == 0)
-            at = strstr(at, "-->");
-        else if (strncmp(at, name, length) == 0 && at[length] && strchr(BLANKS, at[length]))
-            return at + length;
-    }
-    return NULL;
-}
-
-static bool has(const char *at, const char *name, const char *value)
-{
-    while (at) {
-        const char *key = at + strspn(at, BLANKS);
-        size_t length = strcspn(key, BLANKS "=>");
-        at = key + length + strspn(key + length, BLANKS);
-        if (*at++ != '=')
-            return false;
-        at += strspn(at, BLANKS);
-        const char *end = *at == '"' || *at == '\'' ? strchr(at + 1, *at) : NULL;
-        if (end && length == strlen(name) && strncmp(key, name, length) == 0)
-            return (size_t)(end - at - 1) == strlen(value) &&
-                   strncmp(at + 1, value, strlen(value)) == 0;
-        at = end ? end + 1 : NULL;
-    }
-    return false;
-}
-
-static const char *find(const char *at, const char *tag, const char *name)
-{
-    while ((at = next_tag(at, tag)) != NULL && !has(at, "name", name))
-        continue;
-    return at;
+    return hf_json_named(json_object_get(elements, tag), name);
 }
 
 struct hf_agent_traits hf_agent_traits_of(const char *program, const char *metadata)
 {
     struct hf_agent_traits traits = {HF_AGENT_POWER, .status = true, .off = true, .on = true};
-    const char *slash = strrchr(program, '/'), *on = find(metadata, "action", "on");
-    if (next_tag(metadata, "action")) {
-        traits.status = find(metadata, "action", "status");
-        traits.off = find(metadata, "action", "off");
-        traits.reboot = find(metadata, "action", "reboot");
+    const char *slash = strrchr(program, '/');
+    json_auto_t *elements = hf_xml_elements(metadata);
+    traits.unreadable = !elements;
+    const json_t *on = find(elements, "action", "on");
+    if (json_object_get(elements, "action")) {
+        traits.status = find(elements, "action", "status");
+        traits.off = find(elements, "action", "off");
+        traits.reboot = find(elements, "action", "reboot");
         traits.on = on;
     }
-    if (has(on, "automatic", "1") || has(on, "automatic", "true"))
-        traits.kind = find(metadata, "parameter", "key") ? HF_AGENT_RESERVATION : HF_AGENT_FABRIC;
+    if (hf_json_is(on, "automatic", "1") || hf_json_is(on, "automatic", "true"))
+        traits.kind = find(elements, "parameter", "key") ? HF_AGENT_RESERVATION : HF_AGENT_FABRIC;
     for (size_t k = 0; k < sizeof(named) / sizeof(named[0]); k++) {
         if (strcmp(slash ? slash + 1 : program, named[k].name) == 0 ||
-            find(metadata, "resource-agent", named[k].name))
+            find(elements, "resource-agent", named[k].name))
             traits.kind = named[k].kind;
     }
     return traits;
@@ -93,6 +62,8 @@ const char *hf_agent_kind_word(enum hf_agent_kind kind)
 
 const char *hf_agent_refusal(const struct hf_agent_traits *traits)
 {
+    if (traits->unreadable)
+        return "cannot be used: reading its metadata requires libxml2. Reinstall that package";
     if (traits->kind == HF_AGENT_RESERVATION)
         return "is not supported, because disk reservations are built in. Replace it with "
                "`reservation` under `fencing`";

@@ -19,6 +19,7 @@ enum hf_agent_kind {
 struct hf_agent_traits {
     enum hf_agent_kind kind;
     bool status, off, on, reboot; /* the actions that it has */
+    bool unreadable;              /* libxml2 failed, so the other fields are guesses */
 };
 
 /* program: its name or path. metadata: all that it said; "" = it was not asked. */

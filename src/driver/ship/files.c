@@ -16,6 +16,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/durable_file.h"
+#include "base/match.h"
 #include "base/theirs.h"
 #include "driver/ship/ship.h"
 
@@ -107,37 +109,20 @@ static int compare(int from, const char *path)
     return r;
 }
 
-static int copy_verified(int from, int to, const char *path)
+struct copy {
+    int from;
+    const char *draft;
+};
+
+static int copy_verified(int to, void *user)
 {
-    int r = copy_bytes(from, to);
+    const struct copy *copy = user;
+    int r = copy_bytes(copy->from, to);
     if (r < 0 || fsync(to) < 0)
         return r < 0 ? r : -errno;
     (void)posix_fadvise(to, 0, 0, POSIX_FADV_DONTNEED);
-    r = compare(from, path);
+    r = compare(copy->from, copy->draft);
     return r == -EEXIST ? -EIO : r;
-}
-
-static int sync_one(const char *path)
-{
-    int fd = open(path, O_RDONLY | O_CLOEXEC);
-    int r = fd < 0 || (fsync(fd) < 0 && errno != EINVAL) ? -errno : 0;
-    if (fd >= 0)
-        (void)close(fd);
-    return r;
-}
-
-/* Closes fd, whose bytes were written with the result r. NFS has no rename that spares a file;
- * some other file systems have no links. */
-static int finish(int fd, int r, const char *draft, const char *path, bool replace)
-{
-    if (r == 0 && fsync(fd) < 0)
-        r = -errno;
-    if (close(fd) < 0 && r == 0)
-        r = -errno;
-    if (r == 0 && renameat2(AT_FDCWD, draft, AT_FDCWD, path, replace ? 0 : RENAME_NOREPLACE) < 0)
-        r = errno != EINVAL || link(draft, path) < 0 ? -errno : 0;
-    (void)unlink(draft);
-    return r;
 }
 
 int hf_ship_put(const char *from, const char *folder, const char *name, struct hf_error *error)
@@ -150,14 +135,17 @@ int hf_ship_put(const char *from, const char *folder, const char *name, struct h
         hf_error_set(error, "%s: %s", from, strerror(-r));
         return r;
     }
-    int fd = mkostemp(draft.text, O_CLOEXEC);
-    r = fd < 0 ? -errno
-               : finish(fd, copy_verified(source, fd, draft.text), draft.text, path.text, false);
+    const struct hf_durable_file file = {.fill = copy_verified,
+                                         .user = &(struct copy){source, draft.text},
+                                         .sync = HF_SYNC_CONTENTS,
+                                         .keep_existing = true,
+                                         .unique = draft.text};
+    r = hf_durable_file_write_at(AT_FDCWD, path.text, &file);
     if (r == -EEXIST)
         r = compare(source, path.text);
     (void)close(source);
     if (r == 0)
-        r = sync_one(folder);
+        r = hf_durable_file_sync(AT_FDCWD, folder);
     if (r == -EEXIST)
         hf_error_set(error,
                      "%s already exists with different contents. If the database was re-created or "
@@ -168,20 +156,22 @@ int hf_ship_put(const char *from, const char *folder, const char *name, struct h
     return r < 0 ? r : hf_ship_record_checksum(path.text, folder, name, error);
 }
 
+static int write_line(int fd, void *text)
+{
+    (void)fchmod(fd, 0644); /* some network file systems have no modes */
+    return dprintf(fd, "%s\n", (const char *)text) < 0 ? -errno : 0;
+}
+
 int hf_ship_write(const json_t *json, const char *folder, const char *name, bool replace,
                   struct hf_error *error)
 {
     struct hf_ship_path draft = hf_ship_path("%s/.%s.XXXXXX", folder, name);
     struct hf_ship_path path = hf_ship_path("%s/%s", folder, name);
     char *text = json_dumps(json, JSON_INDENT(1));
-    int fd = text ? mkostemp(draft.text, O_CLOEXEC) : -1, r = fd < 0 ? -errno : 0;
-    if (fd >= 0) {
-        (void)fchmod(fd, 0644);
-        r = finish(fd, dprintf(fd, "%s\n", text) < 0 ? -errno : 0, draft.text, path.text, replace);
-    }
+    const struct hf_durable_file file = {
+        .fill = write_line, .user = text, .keep_existing = !replace, .unique = draft.text};
+    int r = text ? hf_durable_file_write_at(AT_FDCWD, path.text, &file) : -ENOMEM;
     free(text);
-    if (r == 0)
-        r = sync_one(folder);
     if (r < 0)
         hf_error_set(error, "%s: %s", path.text, strerror(-r));
     return r;
@@ -200,11 +190,6 @@ json_t *hf_ship_read(const char *user, const char *path)
     json_decref(json);
     errno = EBADMSG;
     return NULL;
-}
-
-static int by_name(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
 }
 
 json_t *hf_ship_names(const char *user, const char *folder)
@@ -230,7 +215,7 @@ json_t *hf_ship_names(const char *user, const char *folder)
     }
     for (size_t n = 0; n < count; n++)
         names[n] = n ? names[n - 1] + strlen(names[n - 1]) + 1 : all.data;
-    qsort(names, count, sizeof(*names), by_name);
+    qsort(names, count, sizeof(*names), hf_compare_strings);
     json_t *list = json_array();
     for (size_t n = 0; n < count; n++)
         (void)json_array_append_new(list, json_string(names[n]));
@@ -269,7 +254,7 @@ int hf_ship_remove(const char *path)
 static int sync_each(const char *path, const struct stat *found, int kind, struct FTW *where)
 {
     (void)found, (void)where;
-    return kind == FTW_SL ? 0 : -sync_one(path);
+    return kind == FTW_SL ? 0 : -hf_durable_file_sync(AT_FDCWD, path);
 }
 
 int hf_ship_sync(const char *path)

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/durable_file.h"
 #include "daemon/modules/key_renewal/seal.h"
-#include "group/durable_file.h"
 
 #define KEY_MAX 4096 /* Corosync's limit */
 

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/child.h"
-#include "group/durable_file.h"
+#include "base/durable_file.h"
 
 #define FIRST_FEEDS 30u /* so long the process of the daemon before may still be writing */
 

@@ -15,6 +15,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/process/process.h"
 
@@ -65,16 +66,11 @@ static int wait_for(const struct hf_mariadb *connection, uint64_t until_ms)
     short events = (short)((connection->wants & MYSQL_WAIT_READ ? POLLIN : 0) |
                            (connection->wants & MYSQL_WAIT_WRITE ? POLLOUT : 0) |
                            (connection->wants & MYSQL_WAIT_EXCEPT ? POLLPRI : 0));
-    struct pollfd wait = {.fd = mysql_get_socket(connection->client), .events = events};
-    int n;
-    do
-        n = poll(&wait, 1, hf_left_ms(until_ms));
-    while (n < 0 && errno == EINTR);
-    if (n == 0)
+    int ready = hf_file_wait(mysql_get_socket(connection->client), events, until_ms);
+    if (ready <= 0)
         return 0;
-    int came = (wait.revents & POLLIN ? MYSQL_WAIT_READ : 0) |
-               (wait.revents & POLLOUT ? MYSQL_WAIT_WRITE : 0) |
-               (wait.revents & POLLPRI ? MYSQL_WAIT_EXCEPT : 0);
+    int came = (ready & POLLIN ? MYSQL_WAIT_READ : 0) | (ready & POLLOUT ? MYSQL_WAIT_WRITE : 0) |
+               (ready & POLLPRI ? MYSQL_WAIT_EXCEPT : 0);
     /* A broken connection: the call that reads or writes finds out. */
     return came ? came : connection->wants & (MYSQL_WAIT_READ | MYSQL_WAIT_WRITE);
 }
@@ -181,19 +177,10 @@ enum hf_answer hf_mariadb_ask(struct hf_mariadb *connection, const char *stateme
 
 void hf_mariadb_rest(struct hf_mariadb *connection, uint64_t until_ms)
 {
-    struct pollfd wait = {.fd = -1, .events = POLLIN};
-    if (connection->state == HF_MARIADB_IDLE)
-        wait.fd = mysql_get_socket(connection->client);
-    for (;;) {
-        int n = poll(&wait, 1, hf_left_ms(until_ms));
-        if (n == 0)
-            return;
-        /* Nothing was asked: it ends the connection, and may say why. */
-        if (n > 0) {
-            hf_mariadb_close(connection);
-            return;
-        }
-    }
+    int fd = connection->state == HF_MARIADB_IDLE ? mysql_get_socket(connection->client) : -1;
+    /* Nothing was asked: it ends the connection, and may say why. */
+    if (hf_file_wait(fd, POLLIN, until_ms) > 0)
+        hf_mariadb_close(connection);
 }
 
 bool hf_mariadb_shows_life(const struct hf_mariadb *connection)

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/size.h"
 #include "base/theirs.h"
 #include "driver/disk/mark.h"
 #include "driver/engines/mariadb/mariadb.h"
@@ -204,7 +205,7 @@ static int lacks(const struct hf_driver_request *request, uint64_t until_ms, str
     hf_server_version_lacks(request, installed_version, until_ms, out);
     char pool[32];
     hf_server_least(request, "innodb_buffer_pool_size", pool, sizeof(pool));
-    hf_server_need_memory("innodb_buffer_pool_size", hf_server_bytes(pool, 1), out);
+    hf_server_need_memory("innodb_buffer_pool_size", hf_size_parse(pool, 1), out);
     return 0;
 }
 

@@ -37,7 +37,6 @@ void hf_mariadb_probe(const struct hf_driver_request *request, hf_driver_reply_f
 void hf_mariadb_resize(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_mariadb_pace(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_mariadb_remember(const struct hf_driver_request *request, struct hf_driver_reply *reply);
-void hf_mariadb_inspect(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 int hf_mariadb_examine(const struct hf_driver_request *request, enum hf_examination what,
                        uint64_t until_ms, struct hf_strbuf *out);
 

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/size.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/server/needs.h"
 
@@ -88,5 +89,5 @@ void hf_mariadb_slips(const struct hf_driver_request *request, const char *help,
     keys(&next);
     if (value(&next, "innodb-buffer-pool-size-max")[0]) /* older ones ask for it in pieces */
         hf_server_need_memory("innodb-buffer-pool-size",
-                              hf_server_bytes(value(&next, "innodb-buffer-pool-size"), 1), out);
+                              hf_size_parse(value(&next, "innodb-buffer-pool-size"), 1), out);
 }

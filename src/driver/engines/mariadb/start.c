@@ -244,10 +244,3 @@ void hf_mariadb_start(const struct hf_driver_request *request, hf_driver_reply_f
 }
 
 /* ---- What of it runs here ---- */
-
-void hf_mariadb_inspect(const struct hf_driver_request *request, struct hf_driver_reply *reply)
-{
-    reply->inspect.engine_running = hf_server_runs(request->instance, reply);
-    if (reply->inspect.engine_running)
-        reply->inspect.engine_pid = hf_server_main_process(request->instance, 0);
-}

@@ -8,6 +8,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "driver/process/process.h"
 
 /* The server's own log has its notices; libpq would write them into the daemon's. */
@@ -67,19 +68,6 @@ static enum hf_answer fail(struct hf_connection *connection)
     return HF_ANSWER_ERROR;
 }
 
-/* Waits for the socket. False: the time is over. */
-static bool wait_socket(const struct hf_connection *connection, short events, uint64_t until_ms)
-{
-    struct pollfd wait = {.fd = PQsocket(connection->pg), .events = events};
-    for (;;) {
-        int n = poll(&wait, 1, hf_left_ms(until_ms));
-        if (n != 0 && !(n < 0 && errno == EINTR))
-            return true;
-        if (n == 0)
-            return false;
-    }
-}
-
 static enum hf_answer begin(struct hf_connection *connection, const char *directory, uint16_t port,
                             const char *user)
 {
@@ -112,7 +100,7 @@ enum hf_answer hf_connection_open(struct hf_connection *connection, const char *
         return HF_ANSWER_ERROR;
     for (;;) {
         short events = connection->wants == PGRES_POLLING_READING ? POLLIN : POLLOUT;
-        if (!wait_socket(connection, events, until_ms))
+        if (!hf_file_wait(PQsocket(connection->pg), events, until_ms))
             return HF_ANSWER_NOT_YET;
         connection->wants = PQconnectPoll(connection->pg);
         if (connection->wants == PGRES_POLLING_FAILED)
@@ -183,7 +171,7 @@ enum hf_answer hf_connection_ask(struct hf_connection *connection, const char *s
             return fail(connection);
         if (!PQisBusy(connection->pg))
             return take_results(connection);
-        if (!wait_socket(connection, unsent ? POLLIN | POLLOUT : POLLIN, until_ms))
+        if (!hf_file_wait(PQsocket(connection->pg), unsent ? POLLIN | POLLOUT : POLLIN, until_ms))
             return HF_ANSWER_NOT_YET;
         if (!PQconsumeInput(connection->pg))
             return fail(connection);
@@ -192,15 +180,10 @@ enum hf_answer hf_connection_ask(struct hf_connection *connection, const char *s
 
 void hf_connection_rest(struct hf_connection *connection, uint64_t until_ms)
 {
-    struct pollfd wait = {.fd = -1, .events = POLLIN};
-    if (connection->state == HF_CONNECTION_IDLE)
-        wait.fd = PQsocket(connection->pg);
-    for (;;) {
-        int n = poll(&wait, 1, hf_left_ms(until_ms));
-        if (n == 0)
-            return;
+    int fd = connection->state == HF_CONNECTION_IDLE ? PQsocket(connection->pg) : -1;
+    while (hf_file_wait(fd, POLLIN, until_ms) > 0) {
         /* A notice or a changed setting is no reason to end it; the end of the stream is. */
-        if (n > 0 && !PQconsumeInput(connection->pg)) {
+        if (!PQconsumeInput(connection->pg)) {
             (void)fail(connection);
             return;
         }

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "base/file.h"
 #include "driver/engines/postgresql/copy.h"
 
 #define LOOK_MS 3000u
@@ -151,8 +152,8 @@ bool hf_source_slot(struct hf_source *source, bool anew)
 
 static bool hear(PGconn *pg, uint64_t until_ms)
 {
-    struct pollfd wait = {.fd = PQsocket(pg), .events = POLLIN};
-    return PQflush(pg) >= 0 && poll(&wait, 1, hf_left_ms(until_ms)) > 0 && PQconsumeInput(pg);
+    return PQflush(pg) >= 0 && hf_file_wait(PQsocket(pg), POLLIN, until_ms) > 0 &&
+           PQconsumeInput(pg);
 }
 
 static PGresult *next_result(PGconn *pg, uint64_t until_ms)

@@ -9,10 +9,10 @@
 #include <strings.h>
 
 #include "base/file.h"
+#include "base/size.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/server/needs.h"
 
-#define MIB 1048576.0
 #define BUFFERS_DEFAULT "128MB"
 /* postgres -C shared_memory_size of version 15, with the fewest locks, grows by 26 KiB for each. */
 #define CONNECTION_BYTES 20480.0
@@ -47,15 +47,15 @@ static bool is_on(const char *value)
 void hf_postgresql_need_memory(const struct hf_postgresql_memory *asked, struct hf_strbuf *out)
 {
     const char *amount = asked->buffers[0] ? asked->buffers : BUFFERS_DEFAULT;
-    double buffers = hf_server_bytes(amount, asked->block);
-    double all = buffers + hf_server_bytes(asked->connections, CONNECTION_BYTES);
+    double buffers = hf_size_parse(amount, asked->block);
+    double all = buffers + hf_size_parse(asked->connections, CONNECTION_BYTES);
     size_t before = out->length;
     hf_server_need_memory("shared_buffers", buffers, out);
     if (out->length == before)
         hf_server_need_memory("shared_buffers plus the memory for max_connections", all, out);
     if (is_on(asked->huge_pages) && huge_bytes() < all)
         hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_LOW_MEMORY),
-                       "huge_pages is on: the server needs more than %.0f MiB of huge pages, and "
-                       "the node has %.0f MiB; raise vm.nr_hugepages\n",
-                       all / MIB, huge_bytes() / MIB);
+                       "huge_pages is on: the server needs more than %s of huge pages, and "
+                       "the node has %s; raise vm.nr_hugepages\n",
+                       hf_size(all).text, hf_size(huge_bytes()).text);
 }

@@ -21,7 +21,6 @@ driver_sources += files(
   'copy_tablespaces.c',
   'examine.c',
   'files.c',
-  'inspect.c',
   'log.c',
   'memory.c',
   'pace.c',

@@ -36,7 +36,6 @@ void hf_postgresql_resize(const struct hf_driver_request *request, struct hf_dri
 void hf_postgresql_pace(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_postgresql_remember(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_postgresql_warm(const struct hf_driver_request *request, struct hf_driver_reply *reply);
-void hf_postgresql_inspect(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 bool hf_postgresql_is_installed(const struct hf_driver_request *request);
 uint16_t hf_postgresql_data_version(const struct hf_driver_request *request);
 void hf_postgresql_together(bool on);

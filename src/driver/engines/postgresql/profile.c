@@ -101,13 +101,6 @@ static int add_lines(const struct hf_driver_engine *engine, const char *settings
     return r;
 }
 
-static bool has_signal(const struct hf_driver_engine *engine, const char *kind)
-{
-    char path[HF_DRIVER_PATH_MAX + 32];
-    (void)snprintf(path, sizeof(path), "%s/%s.signal", engine->data, kind);
-    return hf_theirs_access(engine->user, path, F_OK) == 0;
-}
-
 /* Before the server's own file, which wins. After a crash the log has each page whole before its
  * first change: there is nothing to fetch, and looking for it only takes time (bench/replay). Not
  * so for a standby. */
@@ -115,7 +108,8 @@ static void add_defaults(const struct hf_driver_engine *engine, struct hf_strbuf
 {
     unsigned version = 0;
     if (engine->paced && hf_postgresql_read_version(engine, &version) == 0 && version >= 15 &&
-        !has_signal(engine, "standby") && !has_signal(engine, "recovery"))
+        !hf_postgresql_has_file(engine, "standby.signal") &&
+        !hf_postgresql_has_file(engine, "recovery.signal"))
         hf_strbuf_add(out, "recovery_prefetch = off\n");
 }
 

@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/durable_file.h"
 #include "base/theirs.h"
 #include "driver/engines/postgresql/postgresql.h"
 
@@ -39,7 +40,7 @@ struct warm {
     pid_t worker;
     uint64_t until_ms;
     uint64_t bytes, most;
-    FILE *list;
+    int list, write_error;
 };
 
 /* A worker runs before all others, and is used again. */
@@ -97,8 +98,9 @@ static void note_file(struct warm *warm, int fd, size_t size, const char *name)
             break;
         note_window(warm, there, length, &line);
     }
-    if (warm->bytes > before && hf_strbuf_ok(&line))
-        (void)fprintf(warm->list, "%s %s\n", name, line.data);
+    if (warm->bytes > before && hf_strbuf_ok(&line) &&
+        dprintf(warm->list, "%s %s\n", name, line.data) < 0)
+        warm->write_error = -errno;
 }
 
 /* Tables, and the folders that lead to them, have names that begin with a number, or PG_. */
@@ -129,30 +131,27 @@ static void note(struct warm *warm, const char *name, unsigned depth)
     (void)(folder ? closedir(folder) : close(fd));
 }
 
+static int fill_list(int fd, void *argument)
+{
+    struct warm *warm = argument;
+    warm->list = fd;
+    note(warm, "global", 0);
+    note(warm, "base", 0);
+    note(warm, "pg_tblspc", 0);
+    return warm->write_error;
+}
+
 static int write_list(void *argument)
 {
     struct warm *warm = argument;
-    char path[HF_DRIVER_PATH_MAX + 32], passing[sizeof(path) + 8];
+    char path[HF_DRIVER_PATH_MAX + 32];
+    const struct stat like = {.st_mode = 0640, .st_uid = (uid_t)-1, .st_gid = (gid_t)-1};
+    const struct hf_durable_file file = {
+        .fill = fill_list, .user = warm, .like = &like, .sync = HF_SYNC_CONTENTS};
     step_back(warm);
     (void)snprintf(path, sizeof(path), "%s/" LIST, warm->engine->data);
-    (void)snprintf(passing, sizeof(passing), "%s.new", path);
-    int fd = hf_theirs_open(warm->engine->user, passing, O_WRONLY | O_CREAT | O_TRUNC, 0640);
-    if (fd < 0)
-        return -1;
-    warm->list = fdopen(fd, "w");
-    if (warm->list) {
-        note(warm, "global", 0);
-        note(warm, "base", 0);
-        note(warm, "pg_tblspc", 0);
-    }
-    bool whole = warm->list && fflush(warm->list) == 0 && !ferror(warm->list) &&
-                 fdatasync(fd) == 0 && rename(passing, path) == 0;
-    int error = errno;
-    (void)(warm->list ? fclose(warm->list) : close(fd));
-    if (!whole)
-        (void)hf_theirs_unlink(warm->engine->user, passing);
-    errno = error;
-    return whole ? 0 : -1;
+    errno = -hf_durable_file_write_at(AT_FDCWD, path, &file);
+    return errno ? -1 : 0;
 }
 
 void hf_postgresql_remember(const struct hf_driver_request *request, struct hf_driver_reply *reply)

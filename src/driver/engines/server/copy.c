@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "base/durable_file.h"
 #include "base/theirs.h"
 #include "driver/disk/folder.h"
 #include "driver/process/command.h"
@@ -76,13 +77,12 @@ static int in_data(void *argument)
 
 static int put(int folder, const struct work *work)
 {
-    size_t length = strlen(work->text);
-    int fd = openat(folder, HF_COPY_NOTE ".new", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return -1;
-    bool whole = write(fd, work->text, length) == (ssize_t)length && fsync(fd) == 0;
-    (void)close(fd);
-    return whole ? renameat(folder, HF_COPY_NOTE ".new", folder, work->name) : -1;
+    const struct hf_durable_file file = {.data = work->text,
+                                         .length = strlen(work->text),
+                                         .sync = HF_SYNC_CONTENTS,
+                                         .temporary = HF_COPY_NOTE ".new"};
+    errno = -hf_durable_file_write_at(folder, work->name, &file);
+    return errno ? -1 : 0;
 }
 
 static int take_away(int folder, const struct work *work)

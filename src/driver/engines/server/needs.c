@@ -12,11 +12,10 @@
 
 #include "base/engine.h"
 #include "base/file.h"
+#include "base/size.h"
 #include "base/theirs.h"
 #include "driver/disk/mark.h"
 #include "driver/engines/server/server.h"
-
-#define MIB 1048576.0
 
 bool hf_server_is_open_key(const char *what, const char *path, const struct hf_process_user *user)
 {
@@ -164,16 +163,6 @@ const char *hf_server_told(const struct hf_driver_request *request, const char *
 
 /* ---- Memory ---- */
 
-double hf_server_bytes(const char *amount, double each)
-{
-    static const char units[] = "BKMGT";
-    char *end;
-    double number = strtod(amount + strspn(amount, "'\""), &end);
-    end += strspn(end, " \t");
-    const char *unit = *end ? strchr(units, toupper((unsigned char)*end)) : NULL;
-    return number * (unit ? (double)(UINT64_C(1) << 10 * (unit - units)) : each);
-}
-
 /* By its usual rule the kernel refuses just what exceeds memory and swap. */
 void hf_server_need_memory(const char *what, double bytes, struct hf_strbuf *out)
 {
@@ -185,8 +174,8 @@ void hf_server_need_memory(const char *what, double bytes, struct hf_strbuf *out
     double has = ((double)node.totalram + (double)node.totalswap) * node.mem_unit;
     if (bytes > has)
         hf_strbuf_addf(hf_strbuf_tag(out, HF_FINDING_LOW_MEMORY),
-                       "%s is %.0f MiB, and the node has only %.0f MiB of memory and swap\n", what,
-                       bytes / MIB, has / MIB);
+                       "%s is %s, and the node has only %s of memory and swap\n", what,
+                       hf_size(bytes).text, hf_size(has).text);
 }
 
 /* Leaves ret as it is where they do not have it. */

@@ -38,10 +38,6 @@ void hf_server_needs(const struct hf_driver_request *request, const char *const 
  */
 const char *hf_server_told(const struct hf_driver_request *request, const char *begin);
 
-/* A number with a unit (B, k, M, G, T; what follows that is passed over), else of so many bytes
- * each. */
-double hf_server_bytes(const char *amount, double each);
-
 /* The server asks the kernel for so much in one piece. */
 void hf_server_need_memory(const char *what, double bytes, struct hf_strbuf *out);
 

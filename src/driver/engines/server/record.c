@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/durable_file.h"
 #include "base/theirs.h"
 
 void hf_server_record_read(const struct hf_driver_request *request, const char *name,
@@ -23,24 +24,6 @@ struct writing {
     const char *data, *name, *line;
 };
 
-static int replace(int folder, const struct writing *writing)
-{
-    char passing[NAME_MAX], text[HF_SERVER_RECORD_MAX + 1];
-    (void)snprintf(passing, sizeof(passing), "%s.new", writing->name);
-    (void)snprintf(text, sizeof(text), "%s\n", writing->line);
-    (void)unlinkat(folder, passing, 0);
-    int fd = openat(folder, passing, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return errno;
-    errno = ENOSPC; /* of a short write */
-    bool done = write(fd, text, strlen(text)) == (ssize_t)strlen(text) && fsync(fd) == 0 &&
-                renameat(folder, passing, folder, writing->name) == 0 && fsync(folder) == 0;
-    int error = done ? 0 : errno;
-    (void)close(fd);
-    (void)unlinkat(folder, passing, 0);
-    return error;
-}
-
 /* As the engine's user. 0, or a positive errno. */
 static int write_as_user(void *argument)
 {
@@ -48,7 +31,10 @@ static int write_as_user(void *argument)
     int folder = open(writing->data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (folder < 0)
         return errno;
-    int error = replace(folder, writing);
+    char text[HF_SERVER_RECORD_MAX + 1];
+    (void)snprintf(text, sizeof(text), "%s\n", writing->line);
+    const struct hf_durable_file file = {.data = text, .length = strlen(text)};
+    int error = -hf_durable_file_write_at(folder, writing->name, &file);
     (void)close(folder);
     return error;
 }

@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/durable_file.h"
 #include "base/theirs.h"
 #include "driver/process/cgroup.h"
 
@@ -110,31 +111,16 @@ int hf_server_open_below(const char *folder, const char *instance,
     return r;
 }
 
-/* In a folder of the user: by its descriptor, and by names that no link can stand for. */
-static int replace(int folder, const struct hf_process_user *user, const char *name,
-                   const struct hf_strbuf *text)
-{
-    char passing[NAME_MAX];
-    (void)snprintf(passing, sizeof(passing), "%s.new", name);
-    (void)unlinkat(folder, passing, 0);
-    int fd = openat(folder, passing, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return -errno;
-    int r = fchown(fd, user->uid, user->gid) < 0 ? -errno : 0;
-    ssize_t n = r == 0 ? write(fd, text->data, text->length) : 0;
-    if (r == 0 && n != (ssize_t)text->length)
-        r = n < 0 ? -errno : -ENOSPC;
-    (void)close(fd);
-    return r == 0 && renameat(folder, passing, folder, name) < 0 ? -errno : r;
-}
-
 int hf_server_write_own(const char *instance, const struct hf_process_user *user, const char *name,
                         const struct hf_strbuf *text)
 {
     int folder = hf_server_open_directory(instance, user);
     if (folder < 0)
         return folder;
-    int r = replace(folder, user, name, text);
+    const struct stat like = {.st_mode = 0600, .st_uid = user->uid, .st_gid = user->gid};
+    const struct hf_durable_file file = {
+        .data = text->data, .length = text->length, .like = &like, .sync = HF_SYNC_NONE};
+    int r = hf_durable_file_write_at(folder, name, &file);
     (void)close(folder);
     return r;
 }
@@ -229,4 +215,11 @@ void hf_server_allow_early_bind(const char *address)
         /* see above */
     }
     (void)close(fd);
+}
+
+void hf_server_inspect(const struct hf_driver_request *request, struct hf_driver_reply *reply)
+{
+    reply->inspect.engine_running = hf_server_runs(request->instance, reply);
+    if (reply->inspect.engine_running)
+        reply->inspect.engine_pid = hf_server_main_process(request->instance, 0);
 }

@@ -183,4 +183,8 @@ int hf_server_next_setting(char **rest, struct hf_server_setting *ret, struct hf
 
 bool hf_server_key_in(const char *key, const char *const *keys, size_t count);
 
+/* Reports whether the server runs here, and its main process. Reads only the cgroup, because the
+ * instance's disk may hang. */
+void hf_server_inspect(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+
 #endif

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "base/match.h"
 
 #define TOLD_MAX 4u
 
@@ -20,18 +21,12 @@ struct looking {
     char folders[TOLD_MAX][PATH_MAX];
 };
 
-static bool is_below(const char *path, const char *folder)
-{
-    size_t length = strlen(folder);
-    return strncmp(path, folder, length) == 0 && (path[length] == '/' || !path[length]);
-}
-
 static bool is_for_the_moment(const char *path)
 {
     static const char *const folders[] = {"/run",       "/var/run", "/tmp",  "/var/tmp", "/var/log",
                                           "/var/cache", "/dev",     "/proc", "/sys",     NULL};
     for (unsigned k = 0; folders[k]; k++)
-        if (is_below(path, folders[k]))
+        if (hf_path_within(path, folders[k]))
             return true;
     return false;
 }
@@ -51,12 +46,12 @@ static void take(struct looking *looking, pid_t pid, char *path)
     (void)snprintf(link, sizeof(link), "/proc/%d/cwd", (int)pid);
     ssize_t length = readlink(link, folder, sizeof(folder) - 1);
     folder[length > 0 ? length : 0] = '\0';
-    if (length <= 1 || !is_below(path, folder)) {
+    if (length <= 1 || !hf_path_within(path, folder)) {
         *strrchr(path, '/') = '\0';
         (void)snprintf(folder, sizeof(folder), "%s", path);
     }
     for (unsigned k = 0; k < looking->told; k++)
-        if (is_below(folder, looking->folders[k]))
+        if (hf_path_within(folder, looking->folders[k]))
             return;
     if (looking->told < TOLD_MAX)
         (void)snprintf(looking->folders[looking->told++], PATH_MAX, "%s", folder);

@@ -11,18 +11,11 @@ bool hf_sqlserver_is_installed(const struct hf_driver_request *request)
     return hf_theirs_access(request->engine.user, HF_SQLSERVER_PROGRAM, X_OK) == 0;
 }
 
-static void inspect(const struct hf_driver_request *request, struct hf_driver_reply *reply)
-{
-    reply->inspect.engine_running = hf_server_runs(request->instance, reply);
-    if (reply->inspect.engine_running)
-        reply->inspect.engine_pid = hf_server_main_process(request->instance, 0);
-}
-
 const struct hf_engine_driver hf_sqlserver_driver = {
     .start = hf_sqlserver_start,
     .stop = hf_sqlserver_stop,
     .probe = hf_sqlserver_probe,
-    .inspect = inspect,
+    .inspect = hf_server_inspect,
     .examine = hf_sqlserver_examine,
     .is_installed = hf_sqlserver_is_installed,
 };
