@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/verbs.h"
 
 #define AGAIN_MS 200
@@ -41,31 +41,31 @@ int hf_answer_failed(int result, const struct hf_error *error)
 void hf_answer_render(const json_t *error, const struct hf_terminal *terminal,
                       struct hf_strbuf *out)
 {
-    const char *text = hf_json_str(error, "text");
-    bool file = strcmp(hf_json_str(error, "code"), "bad-file") == 0;
+    const char *text = hf_json_text(error, "text");
+    bool file = hf_json_is(error, "code", "bad-file");
     if (file) /* lines of file:line:column, as compilers write them */
         hf_strbuf_addf(out, "%s%s", text, text[0] && text[strlen(text) - 1] == '\n' ? "" : "\n");
     else
         hf_terminal_wrap(terminal, out, 0, 2,
                          text[0] ? text : "holdfastd refused the request without giving a reason");
-    if (hf_json_str(error, "detail")[0]) {
+    if (hf_json_text(error, "detail")[0]) {
         hf_strbuf_add(out, "  details: ");
-        hf_terminal_wrap(terminal, out, 11, 4, hf_json_str(error, "detail"));
+        hf_terminal_wrap(terminal, out, 11, 4, hf_json_text(error, "detail"));
     }
     const json_t *log = json_object_get(error, "log");
-    if (hf_json_str(log, "path")[0])
-        hf_strbuf_addf(out, "  full log: %s, on %s\n", hf_json_str(log, "path"),
-                       hf_json_str(log, "node"));
+    if (hf_json_text(log, "path")[0])
+        hf_strbuf_addf(out, "  full log: %s, on %s\n", hf_json_text(log, "path"),
+                       hf_json_text(log, "node"));
     size_t i = 0;
     json_t *rejected = NULL;
     json_array_foreach(json_object_get(error, "rejected"), i, rejected)
     {
         hf_strbuf_add(out, "  ");
-        hf_terminal_wrap(terminal, out, 2, 4, hf_json_str(rejected, "text"));
+        hf_terminal_wrap(terminal, out, 2, 4, hf_json_text(rejected, "text"));
     }
-    if (hf_json_str(error, "hint")[0]) {
+    if (hf_json_text(error, "hint")[0]) {
         hf_strbuf_add(out, "  ");
-        hf_terminal_wrap(terminal, out, 2, 2, hf_json_str(error, "hint"));
+        hf_terminal_wrap(terminal, out, 2, 2, hf_json_text(error, "hint"));
     }
     if (file)
         hf_strbuf_add(out, "nothing was changed.\n");
@@ -79,12 +79,12 @@ int hf_answer_refused(const json_t *reply)
     struct hf_terminal plain = {0};
     hf_answer_render(error, &plain, &out);
     (void)fputs(out.data, stderr);
-    return hf_answer_exit(hf_json_str(error, "code"));
+    return hf_answer_exit(hf_json_text(error, "code"));
 }
 
 bool hf_answer_again(json_t **reply, unsigned *tries)
 {
-    const char *why = hf_json_str(json_object_get(*reply, "error"), "code");
+    const char *why = hf_json_text(json_object_get(*reply, "error"), "code");
     if (strcmp(why, "votes-busy") != 0 || ++*tries > AGAIN_TIMES)
         return false;
     json_decref(*reply);
@@ -105,7 +105,7 @@ int hf_answer_get(json_t *request, json_t **ret_reply)
     json_decref(request);
     if (r != 0)
         return hf_answer_failed(r, &error);
-    if (!hf_json_true(reply, "ok")) {
+    if (!hf_json_bool(reply, "ok")) {
         int code = hf_answer_refused(reply);
         json_decref(reply);
         return code;
@@ -117,7 +117,7 @@ int hf_answer_get(json_t *request, json_t **ret_reply)
 /* An older daemon has no roles, and says nothing. */
 bool hf_answer_lacks(const json_t *status, enum hf_user_role needed)
 {
-    const char *has = hf_json_str(json_object_get(status, "you"), "role");
+    const char *has = hf_json_text(json_object_get(status, "you"), "role");
     for (enum hf_user_role role = HF_ROLE_NONE; role < needed; role++)
         if (strcmp(has, hf_role_word(role)) == 0)
             return true;
@@ -127,7 +127,7 @@ bool hf_answer_lacks(const json_t *status, enum hf_user_role needed)
 int hf_answer_may(const json_t *status, enum hf_user_role needed)
 {
     const json_t *you = json_object_get(status, "you");
-    const char *node = hf_json_str(json_object_get(status, "self"), "name");
+    const char *node = hf_json_text(json_object_get(status, "self"), "name");
     if (!hf_answer_lacks(status, needed))
         return HF_EXIT_OK;
     (void)fprintf(
@@ -136,7 +136,7 @@ int hf_answer_may(const json_t *status, enum hf_user_role needed)
         "Nothing was changed.\n"
         "  Use sudo, or ask root to grant the role to one of your groups in " HF_ROLES_PATH
         ". To list the roles: holdfast inspect roles\n",
-        hf_json_str(you, "name"), hf_json_str(you, "role"), node[0] ? node : "this node",
+        hf_json_text(you, "name"), hf_json_text(you, "role"), node[0] ? node : "this node",
         hf_role_word(needed));
     return HF_EXIT_NOT_PERMITTED;
 }
@@ -148,7 +148,7 @@ int hf_answer_ask_may(enum hf_user_role needed)
     int code = HF_EXIT_OK;
     json_t *request = json_pack("{s:s}", "verb", "status");
     if (hf_control_call(request, &reply, &error) == 0)
-        code = strcmp(hf_json_str(json_object_get(reply, "error"), "code"), "not-permitted") == 0
+        code = hf_json_is(json_object_get(reply, "error"), "code", "not-permitted")
                    ? hf_answer_refused(reply)
                    : hf_answer_may(json_object_get(reply, "data"), needed);
     json_decref(request);

@@ -13,6 +13,7 @@
 
 #include "base/clock.h"
 #include "base/encoding.h"
+#include "base/json.h"
 
 #define DEFAULT_SOCKET "/run/holdfast/control.sock"
 #define REPLY_MAX (64u << 20)
@@ -204,7 +205,7 @@ static int show_session(struct client *client, json_t **ret_refusal)
     json_decref(request);
     if (r == 0)
         r = next_line(client, &line);
-    if (r == 0 && json_is_true(json_object_get(line, "ok")))
+    if (r == 0 && hf_json_bool(line, "ok"))
         json_decref(line);
     else if (r == 0)
         *ret_refusal = line;

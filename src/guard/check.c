@@ -6,8 +6,8 @@
 #include <unistd.h>
 
 #include "base/encoding.h"
+#include "base/json.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "guard/guard.h"
 
 struct check {
@@ -112,7 +112,7 @@ static void check_units(struct check *c)
 static void check_status(struct check *c, const json_t *status)
 {
     const struct hf_guard_settings *s = &c->guard->settings;
-    const char *role = hf_json_str(json_object_get(status, "you"), "role");
+    const char *role = hf_json_text(json_object_get(status, "you"), "role");
     const json_t *instance = NULL;
     if (strcmp(role, "view") != 0)
         find(c, false, s->token_line,
@@ -176,7 +176,7 @@ static void show(const struct check *c)
         return;
     }
     for (size_t i = 0; i < json_array_size(c->findings); i++)
-        (void)printf("%s\n", hf_json_str(json_array_get(c->findings, i), "text"));
+        (void)printf("%s\n", hf_json_text(json_array_get(c->findings, i), "text"));
     if (!c->failed)
         (void)printf("%s is valid%s\n", g->options->file,
                      g->options->file_only ? "" : " and matches the cluster and the systemd units");

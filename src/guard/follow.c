@@ -18,7 +18,7 @@
 #include "base/clock.h"
 #include "base/encoding.h"
 #include "base/file.h"
-#include "cli/json_get.h"
+#include "base/json.h"
 
 #define ASK_EVERY_MS 5000
 #define ASK_SOON_MS 1000 /* without a stream */
@@ -162,7 +162,7 @@ static void explain(const struct hf_guard_follow *f, struct hf_guard_node *node,
                     const json_t *answer)
 {
     long status = 0;
-    const char *text = hf_json_str(json_object_get(answer, "error"), "text");
+    const char *text = hf_json_text(json_object_get(answer, "error"), "text");
     (void)curl_easy_getinfo(node->ask, CURLINFO_RESPONSE_CODE, &status);
     if (code == CURLE_PEER_FAILED_VERIFICATION)
         hf_error_set(&node->why_not,
@@ -193,7 +193,7 @@ static void take_answer(struct hf_guard_follow *f, struct hf_guard_node *node, C
     hf_encoding_clean_json(node->answer.data, node->answer.length);
     json_t *answer = json_loadb(node->answer.data, node->answer.length, 0, NULL);
     json_t *status = json_object_get(answer, "data");
-    if (code == CURLE_OK && hf_json_true(answer, "ok"))
+    if (code == CURLE_OK && hf_json_bool(answer, "ok"))
         trust = hf_guard_trust(status, f->settings->cluster, &f->decisions, &node->why_not);
     else
         explain(f, node, code, answer);

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/durable_file.h"
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "guard/guard.h"
 
 static const char *const holds[] = {"none", "begun", "done"};
@@ -67,7 +67,7 @@ int hf_guard_remember(struct hf_guard *g)
 
 static enum hf_guard_hold hold_of(const json_t *one)
 {
-    const char *word = hf_json_str(one, "hold");
+    const char *word = hf_json_text(one, "hold");
     return strcmp(word, holds[HF_HOLD_NONE]) == 0   ? HF_HOLD_NONE
            : strcmp(word, holds[HF_HOLD_DONE]) == 0 ? HF_HOLD_DONE
                                                     : HF_HOLD_BEGUN;
@@ -79,7 +79,7 @@ static bool is_sound(const json_t *all)
     bool sound = json_is_array(units);
     for (size_t u = 0; u < json_array_size(units); u++) {
         const json_t *one = json_array_get(units, u), *resume = json_object_get(one, "resume");
-        sound &= hf_json_str(one, "name")[0] && hf_json_int(one, "timeout_ms") > 0 &&
+        sound &= hf_json_text(one, "name")[0] && hf_json_int(one, "timeout_ms") > 0 &&
                  hf_json_int(one, "timeout_ms") <= INT32_MAX;
         for (size_t w = 0; w < json_array_size(resume); w++)
             sound &= json_is_string(json_array_get(resume, w));
@@ -92,20 +92,19 @@ static void take_unit(struct hf_guard *g, unsigned u, const json_t *one)
     const struct hf_guard_rule *rule = &g->settings.rules[u];
     struct hf_guard_work *work = &g->work[u];
     json_t *resume = json_object_get(one, "resume");
-    uint64_t stamp = (uint64_t)hf_json_int(one, "stamp");
+    uint64_t stamp = hf_json_uint(one, "stamp");
     bool counts =
         !rule->need_count || stamp == HF_GUARD_DOWN || hf_json_int(one, "needs") == needs_of(rule);
-    g->world.units[u].debt =
-        (struct hf_guard_debt){.stamp = counts ? stamp : HF_GUARD_UNSEEN,
-                               .restarted = (uint64_t)hf_json_int(one, "restarted"),
-                               .hold = hold_of(one),
-                               .by_command = json_array_size(resume) > 0,
-                               .invocation = (uint64_t)hf_json_int(one, "invocation"),
-                               .reviving = hf_json_true(one, "reviving")};
+    g->world.units[u].debt = (struct hf_guard_debt){.stamp = counts ? stamp : HF_GUARD_UNSEEN,
+                                                    .restarted = hf_json_uint(one, "restarted"),
+                                                    .hold = hold_of(one),
+                                                    .by_command = json_array_size(resume) > 0,
+                                                    .invocation = hf_json_uint(one, "invocation"),
+                                                    .reviving = hf_json_bool(one, "reviving")};
     work->resume = json_incref(resume);
     work->last_ms = hf_json_int(one, "last_ms");
-    (void)snprintf(work->user, sizeof(work->user), "%.255s", hf_json_str(one, "user"));
-    (void)snprintf(work->last, sizeof(work->last), "%.1023s", hf_json_str(one, "last"));
+    (void)snprintf(work->user, sizeof(work->user), "%.255s", hf_json_text(one, "user"));
+    (void)snprintf(work->last, sizeof(work->last), "%.1023s", hf_json_text(one, "last"));
 }
 
 static int take_all(struct hf_guard *g, const json_t *units)
@@ -115,7 +114,7 @@ static int take_all(struct hf_guard *g, const json_t *units)
     for (size_t m = 0; m < json_array_size(units); m++) {
         const json_t *one = json_array_get(units, m);
         unsigned u = 0;
-        while (u < s->count && strcmp(s->rules[u].unit, hf_json_str(one, "name")) != 0)
+        while (u < s->count && strcmp(s->rules[u].unit, hf_json_text(one, "name")) != 0)
             u++;
         if (u == s->count && stated && hold_of(one) == HF_HOLD_NONE)
             continue;
@@ -124,7 +123,8 @@ static int take_all(struct hf_guard *g, const json_t *units)
         if (u == s->count) {
             s->rules[s->count++] =
                 (struct hf_guard_rule){.timeout_ms = hf_json_int(one, "timeout_ms")};
-            (void)snprintf(s->rules[u].unit, HF_GUARD_TEXT_MAX, "%.255s", hf_json_str(one, "name"));
+            (void)snprintf(s->rules[u].unit, HF_GUARD_TEXT_MAX, "%.255s",
+                           hf_json_text(one, "name"));
         }
         take_unit(g, u, one);
     }
@@ -143,7 +143,7 @@ int hf_guard_recall(struct hf_guard *g)
         return -EBADMSG;
     }
     g->remembered = all;
-    g->follow.token_stamp = (uint64_t)hf_json_int(all, "token_stamp");
+    g->follow.token_stamp = hf_json_uint(all, "token_stamp");
     g->follow.decisions = hf_json_int(all, "decisions");
     return take_all(g, json_object_get(all, "units"));
 }

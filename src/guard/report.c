@@ -8,8 +8,8 @@
 
 #include "base/durable_file.h"
 #include "base/encoding.h"
+#include "base/json.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "guard/guard.h"
 
 static const char *path_of(const struct hf_guard_options *options, const char *name,
@@ -75,7 +75,7 @@ static void add_instances(const struct hf_guard *g, const struct hf_guard_rule *
             (void)json_array_append_new(
                 list, json_pack("{s:s, s:b, s:s, s:O?}", "name", rule->needs[n], "serves",
                                 stamp >= HF_GUARD_FIRST_STAMP, "phase",
-                                one ? hf_json_str(one, "phase") : "no such instance", "owner",
+                                one ? hf_json_text(one, "phase") : "no such instance", "owner",
                                 json_object_get(one, "owner")));
     }
 }
@@ -100,9 +100,9 @@ static json_t *status_json(const struct hf_guard *g, bool running)
     }
     for (const char *const *about = (const char *const[]){"memory", "systemd", NULL}; *about;
          about++)
-        if (hf_json_str(g->said, *about)[0])
+        if (hf_json_text(g->said, *about)[0])
             (void)json_array_append_new(
-                troubles, json_sprintf("%s: %s", *about, hf_json_str(g->said, *about)));
+                troubles, json_sprintf("%s: %s", *about, hf_json_text(g->said, *about)));
     return json_pack("{s:b, s:s?, s:b, s:o, s:o, s:o, s:o}", "running", running, "cluster",
                      s->cluster[0] ? s->cluster : NULL, "trusted", trusted, "nodes", nodes,
                      "instances", instances, "units", units, "troubles", troubles);
@@ -133,19 +133,19 @@ static void show_unit(const json_t *one)
     time_t last = (time_t)(hf_json_int(one, "last_ms") / 1000);
     if (last && localtime_r(&last, &parts))
         (void)strftime(when, sizeof(when), "; %F %T ", &parts);
-    (void)printf("unit %s: %s%s%s\n", hf_json_str(one, "name"), hf_json_str(one, "state"), when,
-                 hf_json_str(one, "last"));
+    (void)printf("unit %s: %s%s%s\n", hf_json_text(one, "name"), hf_json_text(one, "state"), when,
+                 hf_json_text(one, "last"));
 }
 
 static void show(const json_t *status)
 {
     size_t at;
     const json_t *one;
-    if (!hf_json_true(status, "running"))
+    if (!hf_json_bool(status, "running"))
         (void)printf("holdfast-guard is not running; see systemctl status holdfast-guard\n");
     else
-        (void)printf("cluster %s: %s\n", hf_json_str(status, "cluster"),
-                     hf_json_true(status, "trusted")
+        (void)printf("cluster %s: %s\n", hf_json_text(status, "cluster"),
+                     hf_json_bool(status, "trusted")
                          ? "connected"
                          : "no node is usable, so services are not paused or restarted when their "
                            "database fails over");
@@ -155,14 +155,14 @@ static void show(const json_t *status)
     }
     json_array_foreach(json_object_get(status, "nodes"), at, one)
     {
-        (void)printf("node %s: %s%s\n", hf_json_str(one, "name"),
-                     hf_json_true(one, "trusted") ? "connected" : "not usable: ",
-                     hf_json_str(one, "why_not"));
+        (void)printf("node %s: %s%s\n", hf_json_text(one, "name"),
+                     hf_json_bool(one, "trusted") ? "connected" : "not usable: ",
+                     hf_json_text(one, "why_not"));
     }
     json_array_foreach(json_object_get(status, "instances"), at, one)
     {
-        (void)printf("instance %s: %s%s%s\n", hf_json_str(one, "name"), hf_json_str(one, "phase"),
-                     hf_json_str(one, "owner")[0] ? " on " : "", hf_json_str(one, "owner"));
+        (void)printf("instance %s: %s%s%s\n", hf_json_text(one, "name"), hf_json_text(one, "phase"),
+                     hf_json_text(one, "owner")[0] ? " on " : "", hf_json_text(one, "owner"));
     }
     json_array_foreach(json_object_get(status, "units"), at, one)
     {
@@ -180,7 +180,7 @@ static void ask_systemd(struct hf_guard *g, json_t *status)
     for (s->count = 0; s->count < json_array_size(units) && s->count < HF_GUARD_UNITS_MAX;
          s->count++)
         (void)snprintf(s->rules[s->count].unit, sizeof(s->rules[0].unit), "%s",
-                       hf_json_str(json_array_get(units, s->count), "name"));
+                       hf_json_text(json_array_get(units, s->count), "name"));
     if (!s->count || json_array_size(troubles) || hf_guard_look(s, g->shown, &fault))
         return;
     hf_encoding_clean(fault.text);
@@ -210,7 +210,7 @@ int hf_guard_status(struct hf_guard *g)
     else if (json_dumpf(status, stdout, JSON_INDENT(2)) == 0)
         (void)putchar('\n');
     bool well =
-        hf_json_true(status, "trusted") && !json_array_size(json_object_get(status, "troubles"));
+        hf_json_bool(status, "trusted") && !json_array_size(json_object_get(status, "troubles"));
     json_decref(status);
     return !running ? HF_EXIT_UNREACHABLE : well ? HF_EXIT_OK : HF_EXIT_REFUSED;
 }

@@ -19,8 +19,8 @@
 #include "base/clock.h"
 #include "base/encoding.h"
 #include "base/file.h"
+#include "base/json.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "guard/guard.h"
 
 #define AGAIN_MS 1000
@@ -43,7 +43,7 @@ __attribute__((format(printf, 4, 5))) static void tell(struct hf_guard *g, int l
     (void)vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
     hf_encoding_clean(text);
-    if (strcmp(text, hf_json_str(g->said, subject)) == 0)
+    if (strcmp(text, hf_json_text(g->said, subject)) == 0)
         return;
     (void)json_object_set_new(g->said, subject, json_string(text));
     say(text[0] ? level : LOG_INFO, subject, text[0] ? text : "the problem is resolved");
@@ -102,7 +102,7 @@ static void tell_of_instance(struct hf_guard *g, const char *name)
         tell(g, LOG_NOTICE, subject, "unavailable");
     else
         tell(g, LOG_INFO, subject, "online on %s (generation %lld, attempt %lld)",
-             hf_json_str(one, "owner"), (long long)hf_json_int(one, "generation"),
+             hf_json_text(one, "owner"), (long long)hf_json_int(one, "generation"),
              (long long)hf_json_int(one, "attempt"));
 }
 

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
 
 /* The clocks of two nodes, and ours, are compared only beyond this. */
 #define CLOCKS_MS 60000
@@ -21,19 +21,19 @@ enum hf_guard_trust hf_guard_trust(const json_t *status, const char *cluster, in
                                    struct hf_error *why_not)
 {
     const json_t *about = json_object_get(status, "cluster");
-    const char *state = hf_json_str(json_object_get(status, "self"), "state");
+    const char *state = hf_json_text(json_object_get(status, "self"), "state");
     int64_t has = hf_json_int(about, "decisions");
     if (!json_is_integer(json_object_get(about, "decisions")) ||
         !json_is_array(json_object_get(status, "instances"))) {
         hf_error_set(why_not, "the node's response is not a Holdfast status report");
-    } else if (strcmp(state, "up") != 0 || !hf_json_true(about, "quorate") ||
-               !hf_json_true(about, "current")) {
+    } else if (strcmp(state, "up") != 0 || !hf_json_bool(about, "quorate") ||
+               !hf_json_bool(about, "current")) {
         hf_error_set(why_not,
                      "the node lacks quorum or the current cluster state (node state: %.32s)",
                      state);
-    } else if (strcmp(hf_json_str(about, "name"), cluster) != 0) {
+    } else if (!hf_json_is(about, "name", cluster)) {
         hf_error_set(why_not, "the node belongs to cluster '%.64s', not '%s'",
-                     hf_json_str(about, "name"), cluster);
+                     hf_json_text(about, "name"), cluster);
     } else if (has < *decisions) {
         hf_error_set(why_not, "the node's cluster state is older than a state seen earlier. If the "
                               "cluster was rolled back on purpose, give holdfast-guard a new API "
@@ -50,22 +50,22 @@ uint64_t hf_guard_serves(const json_t *status, const char *name, const json_t **
 {
     const json_t *one = hf_json_named(json_object_get(status, "instances"), name);
     const json_t *copy = json_object_get(one, "copy");
-    bool root = strcmp(hf_json_str(copy, "source"), name) == 0 && name[0];
+    bool root = hf_json_is(copy, "source", name) && name[0];
     char incarnation[128];
     if (root) /* its clients are those of whoever leads, and want to write */
-        one = hf_json_named(json_object_get(status, "instances"), hf_json_str(copy, "leader"));
+        one = hf_json_named(json_object_get(status, "instances"), hf_json_text(copy, "leader"));
     *ret_instance = one;
     if (!one)
         return HF_GUARD_UNKNOWN;
-    if (strcmp(hf_json_str(one, "phase"), "online") != 0 ||
-        (root && strcmp(hf_json_str(json_object_get(one, "copy"), "role"), "primary") != 0))
+    if (!hf_json_is(one, "phase", "online") ||
+        (root && !hf_json_is(json_object_get(one, "copy"), "role", "primary")))
         return HF_GUARD_DOWN;
-    (void)snprintf(incarnation, sizeof(incarnation), "%.64s %lld %lld", hf_json_str(one, "owner"),
+    (void)snprintf(incarnation, sizeof(incarnation), "%.64s %lld %lld", hf_json_text(one, "owner"),
                    (long long)hf_json_int(one, "generation"),
                    (long long)hf_json_int(one, "attempt"));
     uint64_t stamp = hf_guard_stamp(0, incarnation);
-    bool other = strcmp(hf_json_str(one, "name"), name) != 0; /* it counts its own generations */
-    return other ? hf_guard_stamp(stamp, hf_json_str(one, "name")) : stamp;
+    bool other = !hf_json_is(one, "name", name); /* it counts its own generations */
+    return other ? hf_guard_stamp(stamp, hf_json_text(one, "name")) : stamp;
 }
 
 static int64_t served_ms(const json_t *status, const json_t *instance)

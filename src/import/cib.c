@@ -160,7 +160,8 @@ static json_t *operation_of(struct reading *reading, const xmlNode *op)
             (void)json_object_set_new(one, names[k], attribute(op, names[k]));
         else if (!json_object_get(one, names[k]) && strcmp(names[k], "timeout") != 0)
             (void)json_object_set(one, names[k], json_object_get(defaults, names[k]));
-    (void)json_object_set_new(one, "enabled", json_boolean(!is_false(hf_cib_text(one, "enabled"))));
+    (void)json_object_set_new(one, "enabled",
+                              json_boolean(!is_false(hf_json_text(one, "enabled"))));
     (void)json_object_set_new(one, "line", line_of(op));
     return one;
 }
@@ -173,14 +174,13 @@ static void take_operations(struct reading *reading, const xmlNode *parent, json
     size_t i = 0;
     json_array_foreach(all, i, one)
     {
-        (void)json_object_set(own, hf_cib_text(one, "name"), one);
+        (void)json_object_set(own, hf_json_text(one, "name"), one);
     }
     EACH_CHILD(op, resolve(reading, child(parent, "operations")))
     {
         one = operation_of(reading, resolve(reading, op));
-        const char *name = hf_cib_text(one, "name");
-        if (name[0] && json_is_true(json_object_get(one, "enabled")) &&
-            !json_object_get(timeouts, name))
+        const char *name = hf_json_text(one, "name");
+        if (name[0] && hf_json_bool(one, "enabled") && !json_object_get(timeouts, name))
             (void)json_object_set(timeouts, name, json_object_get(one, "timeout"));
         if (name[0] && !json_object_get(own, name))
             (void)json_array_append(all, one);
@@ -254,7 +254,7 @@ static const char *clone_word(struct reading *reading, const xmlNode *node)
     if (is(node, "master"))
         return "promotable";
     json_t *meta = pairs(reading, node, "meta_attributes");
-    bool promotable = strcmp(hf_cib_text(meta, "promotable"), "true") == 0;
+    bool promotable = hf_json_is(meta, "promotable", "true");
     json_decref(meta);
     return promotable ? "promotable" : "clone";
 }

@@ -19,14 +19,9 @@
 #include <jansson.h>
 
 #include "base/error.h"
+#include "base/json.h"
 
 /* NULL: it is no CIB, and error says why; or memory ran out, and error is empty. */
 json_t *hf_cib_read(const char *xml, size_t length, struct hf_error *error);
-
-static inline const char *hf_cib_text(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
-}
 
 #endif

@@ -53,14 +53,14 @@ static bool is_locking(const json_t *resource)
 {
     static const char *const types[] = {"controld", "dlm", "lvmlockd", "clvm", "o2cb"};
     for (size_t k = 0; k < sizeof(types) / sizeof(types[0]); k++)
-        if (strcmp(types[k], hf_cib_text(resource, "type")) == 0)
+        if (strcmp(types[k], hf_json_text(resource, "type")) == 0)
             return true;
     return false;
 }
 
 static const char *word_of_clone(const json_t *resource)
 {
-    const char *type = hf_cib_text(resource, "type");
+    const char *type = hf_json_text(resource, "type");
     static const char *const databases[] = {"pgsql", "pgsqlms", "mysql", "mariadb", "galera"};
     bool database = hf_import_replacing(resource) || hf_import_packaged(resource);
     for (size_t k = 0; k < sizeof(databases) / sizeof(databases[0]); k++)
@@ -76,8 +76,8 @@ static void tell_parts(struct hf_importing *importing)
     for (unsigned p = 0; p < importing->part_count; p++) {
         const struct hf_part *part = &importing->parts[p];
         const json_t *resource = part->resource;
-        const char *id = hf_cib_text(resource, "id"), *type = hf_cib_text(resource, "type");
-        if (part->role == HF_PART_CLONED && strcmp(hf_cib_text(resource, "clone"), "bundle") == 0)
+        const char *id = hf_json_text(resource, "id"), *type = hf_json_text(resource, "type");
+        if (part->role == HF_PART_CLONED && hf_json_is(resource, "clone", "bundle"))
             hf_import_lost(
                 importing, id, line_of(resource),
                 "Install the server on the nodes and define an instance with its data and address, "
@@ -92,11 +92,11 @@ static void tell_parts(struct hf_importing *importing)
             hf_import_lost(
                 importing, id, line_of(resource), word_of_clone(resource),
                 "%s runs on several nodes at once (%s), but a Holdfast instance runs on one node",
-                type, hf_cib_text(resource, "clone"));
+                type, hf_json_text(resource, "clone"));
         else if (part->role == HF_PART_OTHER)
             hf_import_lost(importing, id, line_of(resource),
                            hf_import_other(resource)->replaces.other.advice, "ocf:%s:%s is %s",
-                           hf_cib_text(resource, "provider"), type,
+                           hf_json_text(resource, "provider"), type,
                            hf_import_other(resource)->replaces.other.is);
         else if (part->role == HF_PART_INITIATOR)
             hf_import_lost(
@@ -139,15 +139,15 @@ static void tell_settings(struct hf_importing *importing)
     };
     const json_t *properties = json_object_get(importing->cib, "properties");
     for (size_t k = 0; k < sizeof(settings) / sizeof(settings[0]); k++)
-        if (strcmp(hf_cib_text(properties, settings[k].name), settings[k].value) == 0)
+        if (hf_json_is(properties, settings[k].name, settings[k].value))
             hf_import_left(importing, settings[k].name, 0, settings[k].action, "%s",
                            settings[k].what);
     size_t i = 0;
     json_t *other = NULL;
     json_array_foreach(json_object_get(importing->cib, "unread"), i, other)
     {
-        hf_import_lost(importing, hf_cib_text(other, "id"), line_of(other),
-                       hf_cib_text(other, "do"), "%s", hf_cib_text(other, "what"));
+        hf_import_lost(importing, hf_json_text(other, "id"), line_of(other),
+                       hf_json_text(other, "do"), "%s", hf_json_text(other, "what"));
     }
 }
 
@@ -162,9 +162,9 @@ static void write_left(struct hf_importing *importing)
         hf_strbuf_add(out, "\n# Remaining tasks and notes:\n");
     json_array_foreach(importing->out->left, i, one)
     {
-        hf_import_comment(out, "- %s%s%s", hf_cib_text(one, "where"),
-                          hf_cib_text(one, "where")[0] ? ": " : "", hf_cib_text(one, "what"));
-        hf_import_comment(out, "    %s", hf_cib_text(one, "do"));
+        hf_import_comment(out, "- %s%s%s", hf_json_text(one, "where"),
+                          hf_json_text(one, "where")[0] ? ": " : "", hf_json_text(one, "what"));
+        hf_import_comment(out, "    %s", hf_json_text(one, "do"));
     }
 }
 

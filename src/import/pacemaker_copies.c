@@ -9,8 +9,7 @@
 
 bool hf_import_is_replicated(const struct hf_part *part)
 {
-    return part->role == HF_PART_POSTGRESQL &&
-           strcmp(hf_cib_text(part->resource, "clone"), "promotable") == 0;
+    return part->role == HF_PART_POSTGRESQL && hf_json_is(part->resource, "clone", "promotable");
 }
 
 static void write_disk(struct hf_strbuf *out, const char *mount)
@@ -51,7 +50,7 @@ void hf_import_write_copy(struct hf_writing *writing)
 {
     struct hf_importing *importing = writing->importing;
     const json_t *resource = importing->parts[writing->found->engine].resource;
-    const char *id = hf_cib_text(resource, "id"), *name = writing->found->name;
+    const char *id = hf_json_text(resource, "id"), *name = writing->found->name;
     json_int_t line = json_integer_value(json_object_get(resource, "line"));
     char mount[HF_NAME_MAX + 16], data[HF_NAME_MAX + 32];
     (void)snprintf(mount, sizeof(mount), "/srv/%s-copy", name);

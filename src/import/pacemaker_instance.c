@@ -64,15 +64,15 @@ static void write_agent(struct hf_writing *writing, const json_t *resource)
     json_t *value = NULL;
     unsigned count = 0;
     char agent[256];
-    (void)snprintf(agent, sizeof(agent), "%.100s/%.100s", hf_cib_text(resource, "provider"),
-                   hf_cib_text(resource, "type"));
+    (void)snprintf(agent, sizeof(agent), "%.100s/%.100s", hf_json_text(resource, "provider"),
+                   hf_json_text(resource, "type"));
     hf_strbuf_add(writing->out, "{type: ocf");
     add_pair(writing, "agent", agent);
     json_object_foreach(json_object_get(resource, "params"), name, value)
     {
         hf_import_took(writing->importing, resource, name);
         if (is_secret(name)) {
-            hf_import_lost(writing->importing, hf_cib_text(resource, "id"), line_of(resource),
+            hf_import_lost(writing->importing, hf_json_text(resource, "id"), line_of(resource),
                            "Configure the resource agent to read the secret from a file.",
                            "parameter %s looks like a secret and was not imported", name);
             continue;
@@ -96,7 +96,7 @@ static void tell_packaged(struct hf_writing *writing, const json_t *resource, co
         "Use `engine: {type: %s, data: ...}` with the data directory instead, and disable the "
         "unit. Holdfast then checks the database itself and waits for crash recovery.",
         engine->word);
-    hf_import_left(writing->importing, hf_cib_text(resource, "id"), line_of(resource), action,
+    hf_import_left(writing->importing, hf_json_text(resource, "id"), line_of(resource), action,
                    "%s runs %s, which has its own engine type; with type service, Holdfast checks "
                    "only the systemd unit state",
                    unit, engine->name);
@@ -117,7 +117,7 @@ static void write_engine(struct hf_writing *writing)
             !hf_import_mariadb(writing->importing, resource, writing->out))
             write_agent(writing, resource);
     } else {
-        const char *type = hf_cib_text(resource, "type");
+        const char *type = hf_json_text(resource, "type");
         (void)snprintf(unit, sizeof(unit), "%.200s%s", type, strchr(type, '.') ? "" : ".service");
         hf_strbuf_add(writing->out, "{type: service");
         add_pair(writing, "unit", unit);
@@ -125,10 +125,10 @@ static void write_engine(struct hf_writing *writing)
         hf_strbuf_add(writing->out, "}");
     }
     hf_strbuf_add(writing->out, "  ");
-    hf_import_comment(writing->out, "%s", hf_cib_text(resource, "id"));
-    const char *mode = hf_cib_text(params_of(part), "rep_mode");
+    hf_import_comment(writing->out, "%s", hf_json_text(resource, "id"));
+    const char *mode = hf_json_text(params_of(part), "rep_mode");
     if (mode[0] && strcmp(mode, "none") != 0 && !hf_import_is_replicated(part))
-        hf_import_lost(writing->importing, hf_cib_text(resource, "id"), line_of(resource),
+        hf_import_lost(writing->importing, hf_json_text(resource, "id"), line_of(resource),
                        "Put the data on a shared disk. Point replicas outside the cluster to the "
                        "instance's virtual IP address.",
                        "this resource replicates between nodes, but an instance is one server on a "
@@ -175,7 +175,7 @@ static bool is_silent_volume(const struct hf_writing *writing, const char *devic
 static void judge_disk(struct hf_writing *writing, const struct hf_part *part, const char *device,
                        const char *type)
 {
-    const char *id = hf_cib_text(part->resource, "id");
+    const char *id = hf_json_text(part->resource, "id");
     json_int_t line = line_of(part->resource);
     if (strcmp(type, "ext4") != 0 && strcmp(type, "xfs") != 0)
         hf_import_lost(writing->importing, id, line, "Move the data to ext4 or xfs.",
@@ -214,7 +214,7 @@ static void write_options(struct hf_writing *writing, const json_t *resource, co
     }
     add_pair(writing, "options", kept.data);
     if (left.length)
-        hf_import_left(writing->importing, hf_cib_text(resource, "id"), line_of(resource),
+        hf_import_left(writing->importing, hf_json_text(resource, "id"), line_of(resource),
                        "No action needed: Holdfast mounts the disk itself.",
                        "omitted mount options: %s", left.data);
 }
@@ -231,15 +231,15 @@ static bool is_share(const char *device, const char *type)
 static void write_share(struct hf_writing *writing, const struct hf_part *part)
 {
     hf_strbuf_add(writing->out, "      - {device: FILL-IN");
-    add_pair(writing, "mount", hf_cib_text(params_of(part), "directory"));
+    add_pair(writing, "mount", hf_json_text(params_of(part), "directory"));
     hf_strbuf_add(writing->out, "}  ");
-    hf_import_comment(writing->out, "%s", hf_cib_text(part->resource, "id"));
-    hf_import_lost(writing->importing, hf_cib_text(part->resource, "id"), line_of(part->resource),
+    hf_import_comment(writing->out, "%s", hf_json_text(part->resource, "id"));
+    hf_import_lost(writing->importing, hf_json_text(part->resource, "id"), line_of(part->resource),
                    "Copy the data to a shared disk with ext4 or xfs, and replace FILL-IN with its "
                    "name from `holdfast disks`.",
                    "%s is a network share (NFS, SMB), which reservations cannot fence; the share "
                    "and its options were not imported",
-                   hf_cib_text(params_of(part), "device"));
+                   hf_json_text(params_of(part), "device"));
 }
 
 static void write_disks(struct hf_writing *writing)
@@ -248,7 +248,7 @@ static void write_disks(struct hf_writing *writing)
     EACH_PART(part, writing, HF_PART_DISK)
     {
         const json_t *params = params_of(part);
-        const char *type = hf_cib_text(params, "fstype"), *device = hf_cib_text(params, "device");
+        const char *type = hf_json_text(params, "fstype"), *device = hf_json_text(params, "device");
         if (count++ == 0)
             hf_strbuf_add(writing->out, "    disks:\n");
         if (is_share(device, type)) {
@@ -257,18 +257,18 @@ static void write_disks(struct hf_writing *writing)
         }
         hf_strbuf_add(writing->out, "      - {device: ");
         write_device(writing, device);
-        add_pair(writing, "mount", hf_cib_text(params, "directory"));
+        add_pair(writing, "mount", hf_json_text(params, "directory"));
         add_pair(writing, "type", strcmp(type, "xfs") == 0 ? "xfs" : "ext4");
-        write_options(writing, part->resource, hf_cib_text(params, "options"));
+        write_options(writing, part->resource, hf_json_text(params, "options"));
         hf_strbuf_add(writing->out, "}  ");
-        hf_import_comment(writing->out, "%s", hf_cib_text(part->resource, "id"));
+        hf_import_comment(writing->out, "%s", hf_json_text(part->resource, "id"));
         judge_disk(writing, part, device, type);
         hf_import_tell_params(writing->importing, part->resource, disk_read, disk_own);
     }
     EACH_PART(part, writing, HF_PART_VOLUME)
     {
         hf_import_lost(
-            writing->importing, hf_cib_text(part->resource, "id"), line_of(part->resource),
+            writing->importing, hf_json_text(part->resource, "id"), line_of(part->resource),
             "Copy the data to a disk without LVM or partitions. Fencing with reservations requires "
             "whole disks.",
             "volume group %s was not imported, because Holdfast does not activate LVM volumes",
@@ -286,7 +286,7 @@ static void write_address(struct hf_writing *writing)
         const char *address = hf_import_first_of(params_of(part), "ip", "ipv6addr", "");
         if (count++ > 0) {
             hf_import_lost(
-                writing->importing, hf_cib_text(part->resource, "id"), line_of(part->resource),
+                writing->importing, hf_json_text(part->resource, "id"), line_of(part->resource),
                 "Point the clients of this address to the instance's virtual IP address, or assign "
                 "this address to a separate instance.",
                 "%s is a second address, but an instance has only one virtual IP address", address);
@@ -295,7 +295,7 @@ static void write_address(struct hf_writing *writing)
         hf_strbuf_add(writing->out, "    address: ");
         hf_import_value(writing->out, address);
         hf_strbuf_add(writing->out, "  ");
-        hf_import_comment(writing->out, "%s", hf_cib_text(part->resource, "id"));
+        hf_import_comment(writing->out, "%s", hf_json_text(part->resource, "id"));
         hf_import_tell_params(writing->importing, part->resource, address_read, NULL);
     }
 }
@@ -308,7 +308,7 @@ static void write_demand(struct hf_writing *writing)
     const json_t *resource = writing->importing->parts[writing->found->engine].resource;
     struct hf_strbuf HF_STRBUF_CLEANUP amounts;
     hf_strbuf_init(&amounts);
-    hf_import_amounts(writing->importing, hf_cib_text(resource, "id"), resource, &amounts);
+    hf_import_amounts(writing->importing, hf_json_text(resource, "id"), resource, &amounts);
     if (amounts.length)
         hf_strbuf_addf(writing->out, "    demand: {%s}\n", amounts.data);
 }
@@ -319,7 +319,7 @@ static void write_demand(struct hf_writing *writing)
 static const char *meta_of(const struct hf_writing *writing, const json_t *resource,
                            const char *name)
 {
-    const char *of_all = hf_cib_text(json_object_get(writing->importing->cib, "defaults"), name);
+    const char *of_all = hf_json_text(json_object_get(writing->importing->cib, "defaults"), name);
     return hf_import_first_of(
         json_object_get(resource, "meta"), name, "",
         hf_import_first_of(json_object_get(resource, "unit_meta"), name, "", of_all));
@@ -335,7 +335,7 @@ static void judge_stop(struct hf_writing *writing, long stop_s)
     bool database = part->role <= HF_PART_MARIADB || hf_import_packaged(part->resource);
     if (database && stop_s && stop_s < usual_s)
         hf_import_left(
-            writing->importing, hf_cib_text(part->resource, "id"), line_of(part->resource),
+            writing->importing, hf_json_text(part->resource, "id"), line_of(part->resource),
             "Remove or increase stop_timeout. A server that exceeds it is killed and needs crash "
             "recovery at its next start.",
             "stop_timeout is %lds, as in Pacemaker; Holdfast's default is %lds", stop_s, usual_s);
@@ -346,7 +346,7 @@ static void write_times(struct hf_writing *writing)
     const json_t *resource = writing->importing->parts[writing->found->engine].resource;
     const json_t *ops = json_object_get(resource, "ops");
     const char *timeout =
-        hf_cib_text(json_object_get(writing->importing->cib, "op_defaults"), "timeout");
+        hf_json_text(json_object_get(writing->importing->cib, "op_defaults"), "timeout");
     long start_s = hf_import_seconds(hf_import_first_of(ops, "start", "", timeout));
     long stop_s = hf_import_stop_seconds(
         resource, hf_import_seconds(hf_import_first_of(ops, "stop", "", timeout)));
@@ -382,9 +382,8 @@ void hf_import_write_instance(struct hf_importing *importing, const struct hf_fo
     const json_t *resource = importing->parts[found->engine].resource;
     hf_strbuf_addf(writing.out, "  %s:  ", found->name);
     hf_import_comment(writing.out, "%s, line %lld of the CIB",
-                      hf_cib_text(resource, found->leads ? "unit" : "id"),
-                      (long long)json_integer_value(
-                          json_object_get(resource, found->leads ? "unit_line" : "line")));
+                      hf_json_text(resource, found->leads ? "unit" : "id"),
+                      (long long)hf_json_int(resource, found->leads ? "unit_line" : "line"));
     write_engine(&writing);
     if (found->leads) {
         write_disks(&writing);

@@ -56,8 +56,8 @@ static bool follows_from_instance(const char *name)
 static bool fits(const json_t *params)
 {
     static const char *const folders[] = {"/usr/bin/", "/usr/sbin/", "/usr/libexec/"};
-    const char *binary = hf_cib_text(params, "binary");
-    const char *rest = hf_cib_text(params, "additional_parameters");
+    const char *binary = hf_json_text(params, "binary");
+    const char *rest = hf_json_text(params, "additional_parameters");
     bool packaged = !binary[0];
     struct option option;
     int more;
@@ -65,7 +65,7 @@ static bool fits(const json_t *params)
         packaged |= strncmp(binary, folders[f], strlen(folders[f])) == 0;
     while ((more = next_option(&rest, &option)) > 0)
         continue;
-    return packaged && more == 0 && !hf_cib_text(params, "replication_user")[0];
+    return packaged && more == 0 && !hf_json_text(params, "replication_user")[0];
 }
 
 static void write_options(const char *rest, struct hf_strbuf *out)
@@ -97,9 +97,9 @@ bool hf_import_mariadb(struct hf_importing *importing, const json_t *resource,
                        struct hf_strbuf *out)
 {
     const json_t *params = json_object_get(resource, "params");
-    const char *data = hf_cib_text(params, "datadir");
-    const char *user = hf_cib_text(params, "user");
-    const char *config = hf_cib_text(params, "config");
+    const char *data = hf_json_text(params, "datadir");
+    const char *user = hf_json_text(params, "user");
+    const char *config = hf_json_text(params, "config");
     if (!fits(params))
         return false;
     data = data[0] ? data : "/var/lib/mysql";
@@ -109,9 +109,9 @@ bool hf_import_mariadb(struct hf_importing *importing, const json_t *resource,
         hf_strbuf_add(out, ", user: ");
         hf_import_value(out, user);
     }
-    write_options(hf_cib_text(params, "additional_parameters"), out);
+    write_options(hf_json_text(params, "additional_parameters"), out);
     hf_import_lost(
-        importing, hf_cib_text(resource, "id"),
+        importing, hf_json_text(resource, "id"),
         json_integer_value(json_object_get(resource, "line")),
         "Copy the required settings to my.cnf in the data directory, which is on the shared disk. "
         "For MySQL, keep the resource agent: {type: ocf, agent: heartbeat/mysql}.",

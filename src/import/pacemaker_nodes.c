@@ -85,7 +85,7 @@ static bool is_theirs(const struct hf_importing *importing, const struct network
     json_t *node = NULL;
     json_array_foreach(json_object_get(importing->cib, "nodes"), i, node)
     {
-        if (i < HF_NODES_MAX && !member_of(networks, hf_cib_text(node, "name")))
+        if (i < HF_NODES_MAX && !member_of(networks, hf_json_text(node, "name")))
             return false;
     }
     return true;
@@ -98,12 +98,12 @@ static void find_public(const struct hf_importing *importing, struct networks *n
     for (unsigned p = 0; p < importing->part_count && !networks->moving; p++) {
         const json_t *params = json_object_get(importing->parts[p].resource, "params");
         char text[HF_ADDRESS_MAX + 8];
-        const char *prefix = hf_cib_text(params, "cidr_netmask");
+        const char *prefix = hf_json_text(params, "cidr_netmask");
         if (importing->parts[p].role != HF_PART_ADDRESS)
             continue;
         bool stated = prefix[0] && prefix[strspn(prefix, "0123456789")] == '\0';
         (void)snprintf(text, sizeof(text), "%.*s/%.3s", (int)HF_ADDRESS_MAX - 1,
-                       hf_cib_text(params, "ip"), stated ? prefix : "24");
+                       hf_json_text(params, "ip"), stated ? prefix : "24");
         networks->moving = hf_subnet_parse(text, &networks->subnet[0]);
     }
     networks->known[0] = networks->moving;
@@ -185,7 +185,7 @@ static void write_capacity(struct hf_importing *importing, const json_t *node)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP amounts;
     hf_strbuf_init(&amounts);
-    hf_import_amounts(importing, hf_cib_text(node, "name"), node, &amounts);
+    hf_import_amounts(importing, hf_json_text(node, "name"), node, &amounts);
     if (amounts.length)
         hf_strbuf_addf(&importing->out->text, ", capacity: {%s}", amounts.data);
 }
@@ -197,7 +197,7 @@ static void write_address(struct hf_importing *importing, const json_t *node, co
     bool known = hf_config_address_parse(address, &parsed);
     hf_strbuf_addf(&importing->out->text, "%s: %s", network, known ? address : "FILL-IN");
     if (!known)
-        hf_import_left(importing, hf_cib_text(node, "name"),
+        hf_import_left(importing, hf_json_text(node, "name"),
                        json_integer_value(json_object_get(node, "line")),
                        "Replace FILL-IN with the address from `ip -br addr` on the node, or import "
                        "again with corosync.conf as the second file.",
@@ -208,7 +208,7 @@ static void write_node(struct hf_importing *importing, const struct networks *ne
                        const json_t *node)
 {
     struct hf_strbuf *out = &importing->out->text;
-    const char *uname = hf_cib_text(node, "name");
+    const char *uname = hf_json_text(node, "name");
     const struct member *member = member_of(networks, uname);
     if (importing->node_count == HF_NODES_MAX) {
         hf_import_lost(importing, uname, json_integer_value(json_object_get(node, "line")),
@@ -234,7 +234,7 @@ static void write_node(struct hf_importing *importing, const struct networks *ne
     } else {
         hf_strbuf_add(out, "\n");
     }
-    if (strcmp(hf_cib_text(json_object_get(node, "attributes"), "standby"), "on") == 0)
+    if (hf_json_is(json_object_get(node, "attributes"), "standby", "on"))
         hf_import_left(importing, uname, json_integer_value(json_object_get(node, "line")),
                        "After the node has joined, run: holdfast drain NODE",
                        "the node is in standby mode");
@@ -272,7 +272,7 @@ static void write_fencing(struct hf_importing *importing)
     const char *agent = NULL;
     for (unsigned p = 0; p < importing->part_count; p++) {
         const json_t *resource = importing->parts[p].resource;
-        const char *type = hf_cib_text(resource, "type"), *id = hf_cib_text(resource, "id");
+        const char *type = hf_json_text(resource, "type"), *id = hf_json_text(resource, "id");
         json_int_t line = json_integer_value(json_object_get(resource, "line"));
         if (importing->parts[p].role != HF_PART_FENCE || hf_word_in(strcmp, type, by_disk) ||
             hf_word_in(strcmp, type, by_watchdog))
@@ -312,9 +312,9 @@ void hf_import_write_cluster(struct hf_importing *importing, const char *corosyn
                        "Use /etc/corosync/corosync.conf from a node of this cluster.",
                        "corosync.conf was ignored because it does not list every node in the CIB");
     }
-    hf_import_name(hf_cib_text(properties, "cluster-name"), name);
+    hf_import_name(hf_json_text(properties, "cluster-name"), name);
     hf_strbuf_addf(out, "cluster: %s\n",
-                   hf_cib_text(properties, "cluster-name")[0] ? name : "imported");
+                   hf_json_text(properties, "cluster-name")[0] ? name : "imported");
     find_networks(importing, &networks);
     write_networks(importing, &networks);
     hf_strbuf_add(out, "nodes:\n");

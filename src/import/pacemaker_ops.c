@@ -47,7 +47,8 @@ static json_int_t line_of(const json_t *object)
 
 static void tell_on_fail(struct hf_importing *importing, const char *id, const json_t *operation)
 {
-    const char *name = hf_cib_text(operation, "name"), *on_fail = hf_cib_text(operation, "on-fail");
+    const char *name = hf_json_text(operation, "name"),
+               *on_fail = hf_json_text(operation, "on-fail");
     size_t k = 0;
     if (!on_fail[0] || strcmp(on_fail, "restart") == 0)
         return;
@@ -61,22 +62,22 @@ static void tell_on_fail(struct hf_importing *importing, const char *id, const j
 /* With an interval of 0 it is asked once, whether the resource runs already. */
 static bool is_watching(const json_t *operation)
 {
-    const char *interval = hf_cib_text(operation, "interval");
-    return strcmp(hf_cib_text(operation, "name"), "monitor") == 0 &&
+    const char *interval = hf_json_text(operation, "interval");
+    return hf_json_is(operation, "name", "monitor") &&
            (interval[0] != '0' || strtol(interval, NULL, 10) != 0);
 }
 
 /* Whether it was watched. */
 static bool tell_part(struct hf_importing *importing, const struct hf_part *part)
 {
-    const char *id = hf_cib_text(part->resource, "id");
+    const char *id = hf_json_text(part->resource, "id");
     const json_t *disabled = NULL;
     json_t *operation = NULL;
     bool watched = false;
     size_t i = 0;
     json_array_foreach(json_object_get(part->resource, "operations"), i, operation)
     {
-        if (json_is_true(json_object_get(operation, "enabled"))) {
+        if (hf_json_bool(operation, "enabled")) {
             watched |= is_watching(operation);
             tell_on_fail(importing, id, operation);
         } else if (is_watching(operation)) {

@@ -45,7 +45,7 @@ static void tell(struct hf_importing *importing, const char *where, json_int_t l
 
 static json_t *taken_in(struct hf_importing *importing, const json_t *resource)
 {
-    const char *unit = hf_cib_text(resource, "unit");
+    const char *unit = hf_json_text(resource, "unit");
     if (!json_object_get(importing->taken, unit))
         (void)json_object_set_new(importing->taken, unit, json_object());
     return json_object_get(importing->taken, unit);
@@ -90,7 +90,7 @@ static void tell_inherited(struct hf_importing *importing)
                 hf_strbuf_addf(&lost, "%s%s", lost.length ? ", " : "", name);
             hf_import_took(importing, resource, name);
         }
-        tell(importing, hf_cib_text(resource, "unit"),
+        tell(importing, hf_json_text(resource, "unit"),
              json_integer_value(json_object_get(resource, "unit_line")), "parameters", &lost,
              &settled);
     }
@@ -105,7 +105,7 @@ void hf_import_tell_params(struct hf_importing *importing, const json_t *resourc
     json_t *params = params_meant(importing, resource, read, own);
     collect(params, read, own, &lost, &settled);
     json_decref(params);
-    tell(importing, hf_cib_text(resource, "id"),
+    tell(importing, hf_json_text(resource, "id"),
          json_integer_value(json_object_get(resource, "line")), "parameters", &lost, &settled);
 }
 
@@ -119,7 +119,7 @@ void hf_import_amounts(struct hf_importing *importing, const char *where, const 
     hf_strbuf_init(&lost);
     hf_strbuf_init(&settled);
     for (unsigned k = 0; read[k]; k++) {
-        const char *value = hf_cib_text(amounts, read[k]);
+        const char *value = hf_json_text(amounts, read[k]);
         if (value[0] && value[strspn(value, "0123456789")] == '\0' && strcmp(value, "0") != 0)
             hf_strbuf_addf(out, "%s%s: %s%s", out->length ? ", " : "", read[k], value, units[k]);
     }

@@ -25,8 +25,8 @@ static unsigned version_in(const char *path)
 const char *hf_import_first_of(const json_t *params, const char *one, const char *two,
                                const char *otherwise)
 {
-    const char *value = hf_cib_text(params, one);
-    value = value[0] ? value : hf_cib_text(params, two);
+    const char *value = hf_json_text(params, one);
+    value = value[0] ? value : hf_json_text(params, two);
     return value[0] ? value : otherwise;
 }
 
@@ -143,8 +143,8 @@ static void tell_rest(struct hf_importing *importing, const json_t *resource, co
     static const char *const own[] = {"psql",      "pgdb",        "pghost",  "logfile",
                                       "socketdir", "monitor_*",   "ctl_opt", "stop_escalate*",
                                       "trace_*",   "check_wal_*", "maxlag",  NULL};
-    const char *config = hf_cib_text(json_object_get(resource, "params"), "config");
-    const char *id = hf_cib_text(resource, "id");
+    const char *config = hf_json_text(json_object_get(resource, "params"), "config");
+    const char *id = hf_json_text(resource, "id");
     json_int_t line = json_integer_value(json_object_get(resource, "line"));
     if (config[0] && strncmp(config, data, strlen(data)) != 0)
         hf_import_lost(importing, id, line,
@@ -178,7 +178,7 @@ static void begin_engine(const json_t *resource, const char *data, struct option
     if (version)
         hf_strbuf_addf(out, ", version: %u", version);
     add_pair(out, "data", data);
-    add_pair(out, "port", options->port[0] ? options->port : hf_cib_text(params, "pgport"));
+    add_pair(out, "port", options->port[0] ? options->port : hf_json_text(params, "pgport"));
     add_pair(out, "user", hf_import_first_of(params, "pgdba", "system_user", ""));
 }
 

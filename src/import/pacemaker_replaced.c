@@ -18,8 +18,8 @@ static const struct hf_engine *row_of(const json_t *resource, bool other)
     for (unsigned kind = 0; kind < HF_ENGINE_KINDS; kind++) {
         const struct hf_engine_agent *agent = &hf_engine(kind)->replaces;
         const char *type = other ? agent->other.type : agent->type;
-        if (type && strcmp(hf_cib_text(resource, "provider"), agent->provider) == 0 &&
-            strcmp(hf_cib_text(resource, "type"), type) == 0)
+        if (type && hf_json_is(resource, "provider", agent->provider) &&
+            hf_json_is(resource, "type", type))
             return hf_engine(kind);
     }
     return NULL;
@@ -49,12 +49,12 @@ static bool is_unit_of(const char *unit, const char *name)
 
 const struct hf_engine *hf_import_packaged(const json_t *resource)
 {
-    if (strcmp(hf_cib_text(resource, "class"), "ocf") == 0)
+    if (hf_json_is(resource, "class", "ocf"))
         return NULL;
     for (unsigned kind = 0; kind < HF_ENGINE_KINDS; kind++) {
         const struct hf_engine *engine = hf_engine(kind);
         if (engine->is & HF_IS_DATABASE &&
-            is_unit_of(hf_cib_text(resource, "type"),
+            is_unit_of(hf_json_text(resource, "type"),
                        engine->boot_unit ? engine->boot_unit : engine->word))
             return engine;
     }
@@ -97,7 +97,7 @@ static bool is_usual(const struct hf_engine_parameter *parameter, const char *va
 
 static const char *stated(const json_t *resource, const struct hf_engine_parameter *parameter)
 {
-    return hf_cib_text(json_object_get(resource, "params"), parameter->name);
+    return hf_json_text(json_object_get(resource, "params"), parameter->name);
 }
 
 /* What the agent went by; "" = what Holdfast does too. */
@@ -130,7 +130,7 @@ static void tell_parameter(struct hf_importing *importing, const json_t *resourc
                            const struct hf_engine_parameter *parameter,
                            const struct hf_engine_parameter *with_data)
 {
-    const char *id = hf_cib_text(resource, "id"), *value = stated(resource, parameter);
+    const char *id = hf_json_text(resource, "id"), *value = stated(resource, parameter);
     json_int_t line = json_integer_value(json_object_get(resource, "line"));
     if (!value[0] || is_usual(parameter, value))
         return;
@@ -176,7 +176,7 @@ static bool is_on_disk(const struct hf_importing *importing, unsigned set, const
     for (unsigned p = set; p < importing->part_count; p++) {
         const struct hf_part *part = &importing->parts[p];
         if (part->set == set && part->role == HF_PART_DISK &&
-            below(path, hf_cib_text(json_object_get(part->resource, "params"), "directory")))
+            below(path, hf_json_text(json_object_get(part->resource, "params"), "directory")))
             return true;
     }
     return false;
@@ -214,10 +214,10 @@ static void tell_several(struct hf_importing *importing, const struct hf_part *p
     while (first->role != HF_PART_REPLACED || hf_import_replacing(first->resource) != engine)
         first++;
     if (first != part && engine->replaces.several)
-        hf_import_left(importing, hf_cib_text(part->resource, "id"),
+        hf_import_left(importing, hf_json_text(part->resource, "id"),
                        json_integer_value(json_object_get(part->resource, "line")),
                        engine->replaces.several, "this is another %s in addition to %s",
-                       engine->name, hf_cib_text(first->resource, "id"));
+                       engine->name, hf_json_text(first->resource, "id"));
 }
 
 void hf_import_replaced(struct hf_importing *importing, const struct hf_part *part,
@@ -226,7 +226,7 @@ void hf_import_replaced(struct hf_importing *importing, const struct hf_part *pa
     const json_t *resource = part->resource;
     const struct hf_engine *engine = hf_import_replacing(resource);
     const struct hf_engine_agent *agent = &engine->replaces;
-    const char *id = hf_cib_text(resource, "id");
+    const char *id = hf_json_text(resource, "id");
     hf_strbuf_addf(out, "{type: %s, data: ", engine->word);
     const struct hf_engine_parameter *with_data = write_data(importing, part, out);
     write_keys(agent, resource, "engine.", ", ", out);

@@ -33,23 +33,23 @@ static const struct {
 
 static enum hf_part_role role_of(const json_t *resource)
 {
-    const char *class = hf_cib_text(resource, "class");
-    const char *type = hf_cib_text(resource, "type");
+    const char *class = hf_json_text(resource, "class");
+    const char *type = hf_json_text(resource, "type");
     if (strcmp(class, "stonith") == 0)
         return HF_PART_FENCE;
     if (strcmp(class, "ocf") != 0)
-        return hf_cib_text(resource, "clone")[0] ? HF_PART_CLONED : HF_PART_SERVICE;
+        return hf_json_text(resource, "clone")[0] ? HF_PART_CLONED : HF_PART_SERVICE;
     if (hf_import_other(resource))
         return HF_PART_OTHER;
-    if (hf_import_replacing(resource) && !hf_cib_text(resource, "clone")[0])
+    if (hf_import_replacing(resource) && !hf_json_text(resource, "clone")[0])
         return HF_PART_REPLACED;
     for (size_t k = 0; k < sizeof(agents) / sizeof(agents[0]); k++)
         if (strcmp(agents[k].type, type) == 0 &&
-            (agents[k].role == HF_PART_NOT_NEEDED || !hf_cib_text(resource, "clone")[0] ||
+            (agents[k].role == HF_PART_NOT_NEEDED || !hf_json_text(resource, "clone")[0] ||
              hf_import_is_replicated(
                  &(struct hf_part){.resource = resource, .role = agents[k].role})))
             return agents[k].role;
-    return hf_cib_text(resource, "clone")[0] ? HF_PART_CLONED : HF_PART_OCF;
+    return hf_json_text(resource, "clone")[0] ? HF_PART_CLONED : HF_PART_OCF;
 }
 
 bool hf_part_is_engine(enum hf_part_role role)
@@ -139,7 +139,7 @@ static void take_parts(struct hf_importing *importing)
         importing->part_count++;
         if (!is_part(importing->parts[p].role))
             continue;
-        unsigned set = hf_import_set_of(importing, hf_cib_text(resource, "unit"));
+        unsigned set = hf_import_set_of(importing, hf_json_text(resource, "unit"));
         if (set != HF_PARTS_MAX)
             importing->parts[p].set = set;
         take_names(importing, p);
@@ -156,9 +156,9 @@ static bool tie_once(struct hf_importing *importing)
     json_array_foreach(json_object_get(importing->cib, "constraints"), i, constraint)
     {
         unsigned last = HF_PARTS_MAX;
-        if (strcmp(hf_cib_text(constraint, "kind"), "colocation") != 0 ||
-            json_is_true(json_object_get(constraint, "with_standby")) ||
-            hf_import_score(hf_cib_text(constraint, "score")) != HF_SCORE_INFINITY)
+        if (!hf_json_is(constraint, "kind", "colocation") ||
+            hf_json_bool(constraint, "with_standby") ||
+            hf_import_score(hf_json_text(constraint, "score")) != HF_SCORE_INFINITY)
             continue;
         json_array_foreach(json_object_get(constraint, "members"), m, member)
         {
@@ -190,7 +190,7 @@ static void add_found(struct hf_importing *importing, unsigned set, unsigned eng
     const json_t *resource = importing->parts[engine].resource;
     char wanted[HF_NAME_MAX];
     if (importing->count == HF_INSTANCES_MAX) {
-        hf_import_lost(importing, hf_cib_text(resource, "id"),
+        hf_import_lost(importing, hf_json_text(resource, "id"),
                        json_integer_value(json_object_get(resource, "line")),
                        "Split the configuration into two clusters.",
                        "this resource was not imported: a cluster can have at most %u instances",
@@ -199,7 +199,7 @@ static void add_found(struct hf_importing *importing, unsigned set, unsigned eng
     }
     struct hf_found *found = &importing->found[importing->count];
     *found = (struct hf_found){.set = set, .engine = engine, .leads = leads};
-    hf_import_name(hf_cib_text(resource, leads ? "unit" : "id"), wanted);
+    hf_import_name(hf_json_text(resource, leads ? "unit" : "id"), wanted);
     (void)snprintf(found->name, sizeof(found->name), "%s", wanted);
     for (unsigned n = 2; is_taken(importing, found->name); n++)
         (void)snprintf(found->name, sizeof(found->name), "%.40s_%u", wanted, n);
@@ -248,8 +248,8 @@ static void take_constraints(struct hf_importing *importing)
     json_t *constraint = NULL, *member = NULL;
     json_array_foreach(json_object_get(importing->cib, "constraints"), i, constraint)
     {
-        if (strcmp(hf_cib_text(constraint, "kind"), "location") == 0)
-            add_constraint(importing, hf_cib_text(constraint, "rsc"), constraint);
+        if (hf_json_is(constraint, "kind", "location"))
+            add_constraint(importing, hf_json_text(constraint, "rsc"), constraint);
         else
             json_array_foreach(json_object_get(constraint, "members"), m, member)
                 add_constraint(importing, json_string_value(member), constraint);

@@ -16,7 +16,7 @@ static json_int_t line_of(const json_t *object)
 /* `pcs resource move` and `crm resource move` leave such behind: a moment's wish, not a rule. */
 static bool is_leftover(const json_t *constraint)
 {
-    const char *id = hf_cib_text(constraint, "id");
+    const char *id = hf_json_text(constraint, "id");
     return strncmp(id, "cli-ban-", 8) == 0 || strncmp(id, "cli-prefer-", 11) == 0 ||
            strncmp(id, "cli-standby-", 12) == 0;
 }
@@ -24,13 +24,12 @@ static bool is_leftover(const json_t *constraint)
 /* The first must have started before the other one does. */
 static bool is_start_order(const json_t *constraint)
 {
-    const char *kind = hf_cib_text(constraint, "order_kind");
-    const char *score = hf_cib_text(constraint, "score");
+    const char *kind = hf_json_text(constraint, "order_kind");
+    const char *score = hf_json_text(constraint, "score");
     bool binds =
         kind[0] ? strcasecmp(kind, "Mandatory") == 0 : !score[0] || hf_import_score(score) != 0;
-    return strcmp(hf_cib_text(constraint, "kind"), "order") == 0 && binds &&
-           !hf_cib_text(constraint, "action")[0] &&
-           !json_is_true(json_object_get(constraint, "loose"));
+    return hf_json_is(constraint, "kind", "order") && binds &&
+           !hf_json_text(constraint, "action")[0] && !hf_json_bool(constraint, "loose");
 }
 
 /* ---- Where it may run ---- */
@@ -46,7 +45,7 @@ static unsigned node_of(const struct hf_importing *importing, const char *uname)
     json_t *node = NULL;
     json_array_foreach(json_object_get(importing->cib, "nodes"), i, node)
     {
-        if (i < importing->node_count && strcmp(hf_cib_text(node, "name"), uname) == 0)
+        if (i < importing->node_count && hf_json_is(node, "name", uname))
             return (unsigned)i;
     }
     return HF_NODES_MAX;
@@ -55,11 +54,11 @@ static unsigned node_of(const struct hf_importing *importing, const char *uname)
 static void take_location(const struct hf_writing *writing, const json_t *constraint,
                           struct owners *owners)
 {
-    unsigned node = node_of(writing->importing, hf_cib_text(constraint, "node"));
-    const char *rule = hf_cib_text(constraint, "rule");
+    unsigned node = node_of(writing->importing, hf_json_text(constraint, "node"));
+    const char *rule = hf_json_text(constraint, "rule");
     if ((rule[0] && strcmp(rule, "simple") != 0) || node == HF_NODES_MAX || is_leftover(constraint))
         return; /* told by hf_import_tell_constraints */
-    long score = hf_import_score(hf_cib_text(constraint, "score"));
+    long score = hf_import_score(hf_json_text(constraint, "score"));
     long sum = owners->score[node] + score;
     if (score == -HF_SCORE_INFINITY || owners->score[node] == -HF_SCORE_INFINITY)
         sum = -HF_SCORE_INFINITY;
@@ -99,9 +98,10 @@ static long stickiness(const struct hf_writing *writing)
         const char *value =
             hf_import_first_of(json_object_get(resource, "meta"), "resource-stickiness", "", "");
         if (!value[0])
-            value = hf_cib_text(json_object_get(resource, "unit_meta"), "resource-stickiness");
+            value = hf_json_text(json_object_get(resource, "unit_meta"), "resource-stickiness");
         if (!value[0])
-            value = hf_cib_text(json_object_get(importing->cib, "defaults"), "resource-stickiness");
+            value =
+                hf_json_text(json_object_get(importing->cib, "defaults"), "resource-stickiness");
         sum += hf_import_score(value);
         sum = sum > HF_SCORE_INFINITY ? HF_SCORE_INFINITY : sum;
     }
@@ -116,7 +116,7 @@ void hf_import_write_owners(struct hf_writing *writing)
     json_t *constraint = NULL;
     json_array_foreach(writing->importing->constraints[writing->found->set], i, constraint)
     {
-        if (strcmp(hf_cib_text(constraint, "kind"), "location") == 0)
+        if (hf_json_is(constraint, "kind", "location"))
             take_location(writing, constraint, &owners);
     }
     for (unsigned n = 0; n < writing->importing->node_count; n++) {
@@ -208,8 +208,8 @@ void hf_import_write_company(struct hf_writing *writing)
     }
     json_array_foreach(writing->importing->constraints[writing->found->set], i, constraint)
     {
-        const char *kind = hf_cib_text(constraint, "kind");
-        long score = hf_import_score(hf_cib_text(constraint, "score"));
+        const char *kind = hf_json_text(constraint, "kind");
+        long score = hf_import_score(hf_json_text(constraint, "score"));
         if (!writing->found->leads)
             break;
         if (is_start_order(constraint))
@@ -226,8 +226,8 @@ void hf_import_write_company(struct hf_writing *writing)
 
 static void tell_location(struct hf_importing *importing, const json_t *constraint)
 {
-    const char *id = hf_cib_text(constraint, "id"), *rule = hf_cib_text(constraint, "rule");
-    const char *node = hf_cib_text(constraint, "node"), *rsc = hf_cib_text(constraint, "rsc");
+    const char *id = hf_json_text(constraint, "id"), *rule = hf_json_text(constraint, "rule");
+    const char *node = hf_json_text(constraint, "node"), *rsc = hf_json_text(constraint, "rsc");
     if (is_leftover(constraint))
         hf_import_left(importing, id, line_of(constraint),
                        "No action needed. If the move was meant to be permanent, list that node in "
@@ -254,7 +254,7 @@ static void tell_location(struct hf_importing *importing, const json_t *constrai
 
 static void tell_order(struct hf_importing *importing, const json_t *constraint)
 {
-    const char *id = hf_cib_text(constraint, "id"), *action = hf_cib_text(constraint, "action");
+    const char *id = hf_json_text(constraint, "id"), *action = hf_json_text(constraint, "action");
     if (is_start_order(constraint))
         return;
     if (action[0])
@@ -264,11 +264,11 @@ static void tell_order(struct hf_importing *importing, const json_t *constraint)
             "this constraint orders a %s action, but Holdfast can order only starts (with the "
             "`after` key)",
             action);
-    else if (json_is_true(json_object_get(constraint, "loose")))
+    else if (hf_json_bool(constraint, "loose"))
         hf_import_lost(importing, id, line_of(constraint),
                        "Set the start order of the instances with the `after` key in cluster.yaml.",
                        "this constraint contains an unordered resource set and was not imported");
-    else if (strcasecmp(hf_cib_text(constraint, "order_kind"), "Serialize") == 0)
+    else if (strcasecmp(hf_json_text(constraint, "order_kind"), "Serialize") == 0)
         hf_import_left(importing, id, line_of(constraint),
                        "If one instance cannot start without the other, list the other under its "
                        "`after` key in cluster.yaml.",
@@ -286,13 +286,13 @@ void hf_import_tell_constraints(struct hf_importing *importing)
     json_t *constraint = NULL;
     json_array_foreach(json_object_get(importing->cib, "constraints"), i, constraint)
     {
-        const char *kind = hf_cib_text(constraint, "kind"), *id = hf_cib_text(constraint, "id");
-        long score = hf_import_score(hf_cib_text(constraint, "score"));
+        const char *kind = hf_json_text(constraint, "kind"), *id = hf_json_text(constraint, "id");
+        long score = hf_import_score(hf_json_text(constraint, "score"));
         if (strcmp(kind, "location") == 0)
             tell_location(importing, constraint);
         else if (strcmp(kind, "order") == 0)
             tell_order(importing, constraint);
-        else if (json_is_true(json_object_get(constraint, "with_standby")))
+        else if (hf_json_bool(constraint, "with_standby"))
             hf_import_lost(importing, id, line_of(constraint),
                            "If the resource is a virtual IP address for read-only clients, set it "
                            "as the replica's `address`.",

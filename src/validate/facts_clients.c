@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "validate/facts_impl.h"
 
 #define POOLERS "/etc/pgbouncer"
@@ -185,14 +186,6 @@ static const char *needed(const struct hf_spec *spec, const char *settings)
     return mentions(settings, "holdfastd.service") ? "" : NULL;
 }
 
-static bool is_among(const json_t *units, const char *unit)
-{
-    for (size_t k = 0; k < json_array_size(units); k++)
-        if (strcmp(json_string_value(json_array_get(units, k)), unit) == 0)
-            return true;
-    return false;
-}
-
 static void one_service(const struct hf_facts_source *source, const struct hf_spec *spec,
                         const json_t *own, const char *shown, json_t *list)
 {
@@ -201,7 +194,8 @@ static void one_service(const struct hf_facts_source *source, const struct hf_sp
     const char *id = property(shown, "Id");
     hf_strbuf_init(&settings);
     (void)snprintf(unit, sizeof(unit), "%.*s", (int)strcspn(id, "\n"), id);
-    if (!unit[0] || is_among(own, unit) || strncmp(property(shown, "Restart"), "no", 2) == 0)
+    if (!unit[0] || hf_json_contains(own, unit) ||
+        strncmp(property(shown, "Restart"), "no", 2) == 0)
         return;
     add_settings(source, shown, &settings);
     const char *instance = needed(spec, settings.data);

@@ -10,13 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "validate/facts_impl.h"
-
-static const char *text(const json_t *object, const char *key)
-{
-    const char *value = json_string_value(json_object_get(object, key));
-    return value ? value : "";
-}
 
 /* "5405" or "5405-5412" of a value; several of a set. */
 static void open_ports(json_t *opens, const char *protocol, const json_t *right)
@@ -49,8 +44,8 @@ static void open_source(json_t *sources, const json_t *right)
     if (json_is_string(right))
         (void)snprintf(entry, sizeof(entry), "%s", json_string_value(right));
     else if (prefix)
-        (void)snprintf(entry, sizeof(entry), "%s/%lld", text(prefix, "addr"),
-                       (long long)json_integer_value(json_object_get(prefix, "len")));
+        (void)snprintf(entry, sizeof(entry), "%s/%lld", hf_json_text(prefix, "addr"),
+                       (long long)hf_json_int(prefix, "len"));
     else
         return;
     (void)json_array_append_new(sources, json_string(entry));
@@ -67,12 +62,12 @@ static void take_match(struct rule *rule, const json_t *match)
     const json_t *left = json_object_get(match, "left");
     const json_t *payload = json_object_get(left, "payload");
     const json_t *right = json_object_get(match, "right");
-    const char *field = text(payload, "field");
-    const char *meta = text(json_object_get(left, "meta"), "key");
-    if (strcmp(text(match, "op"), "==") != 0) {
+    const char *field = hf_json_text(payload, "field");
+    const char *meta = hf_json_text(json_object_get(left, "meta"), "key");
+    if (!hf_json_is(match, "op", "==")) {
         rule->other = true;
     } else if (strcmp(field, "dport") == 0) {
-        rule->protocol = text(payload, "protocol");
+        rule->protocol = hf_json_text(payload, "protocol");
         rule->ports = right;
     } else if (strcmp(field, "saddr") == 0 || strcmp(meta, "iifname") == 0) {
         rule->sources = right;
@@ -115,8 +110,8 @@ static json_t *read_rules(const json_t *answer)
     {
         const json_t *chain = json_object_get(one, "chain");
         const json_t *rule = json_object_get(one, "rule");
-        if (chain && strcmp(text(chain, "hook"), "input") == 0)
-            drops |= strcmp(text(chain, "policy"), "drop") == 0;
+        if (chain && hf_json_is(chain, "hook", "input"))
+            drops |= hf_json_is(chain, "policy", "drop");
         if (rule)
             take_rule(rule, opens, sources, &all);
     }

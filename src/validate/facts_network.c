@@ -22,7 +22,7 @@ static json_t *take_addresses(const json_t *from)
             continue;
         (void)json_array_append_new(list, json_pack("{s:s, s:O, s:b}", "address", local, "prefix",
                                                     json_object_get(one, "prefixlen"), "dynamic",
-                                                    json_is_true(json_object_get(one, "dynamic"))));
+                                                    hf_json_bool(one, "dynamic")));
     }
     return list;
 }
@@ -295,7 +295,7 @@ json_t *hf_facts_virtual(const struct hf_facts_source *source, const struct hf_s
     json_array_foreach(list, i, one)
     {
         const json_t *others = json_object_get(one, "others");
-        bool here = json_is_true(json_object_get(one, "here"));
+        bool here = hf_json_bool(one, "here");
         if (others)
             (void)json_object_set_new(one, "answers",
                                       json_boolean(here || json_array_size(others) > 0));

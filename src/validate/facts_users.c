@@ -73,18 +73,6 @@ static void one_sysusers(void *user, const char *name)
     free(text);
 }
 
-static bool has(const json_t *names, const char *name)
-{
-    size_t i = 0;
-    json_t *one = NULL;
-    json_array_foreach(names, i, one)
-    {
-        if (strcmp(json_string_value(one), name) == 0)
-            return true;
-    }
-    return false;
-}
-
 json_t *hf_facts_asked_users(const struct hf_spec *spec)
 {
     json_t *names = json_array();
@@ -93,7 +81,7 @@ json_t *hf_facts_asked_users(const struct hf_spec *spec)
         const struct hf_engine_spec *engine = &spec->instances[i].engine;
         const char *user = hf_config_engine_user(engine);
         if (spec->instances[i].name[0] && (hf_engine(engine->type)->is & HF_IS_DATABASE) &&
-            !has(names, user))
+            !hf_json_contains(names, user))
             (void)json_array_append_new(names, json_string(user));
     }
     return names;

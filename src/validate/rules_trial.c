@@ -5,6 +5,7 @@
  */
 #include <stdio.h>
 
+#include "base/json.h"
 #include "validate/rules.h"
 
 /* ---- The cache ---- */
@@ -48,7 +49,7 @@ static bool is_offline(const json_t *status, const char *instance)
 {
     const json_t *now = hf_fact_find(status, "instances", "name", instance);
     return strcmp(hf_fact_text(now, "phase"), "offline") == 0 && !hf_fact_text(now, "owner")[0] &&
-           !json_is_true(json_object_get(now, "wanted"));
+           !hf_json_bool(now, "wanted");
 }
 
 bool hf_validate_may_try(const struct hf_validate_input *input,

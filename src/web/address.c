@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/strbuf.h"
 
 #define NODE "{node}"
@@ -43,7 +44,7 @@ struct hf_web_url hf_web_url(const json_t *announced, const char *node, const ch
         return url;
     const char *colon = strrchr(host.data, ':');
     if (!colon || strchr(colon, ']'))
-        hf_strbuf_addf(&host, ":%d", (int)json_integer_value(json_object_get(announced, "port")));
+        hf_strbuf_addf(&host, ":%d", (int)hf_json_int(announced, "port"));
     bool usual = host.length > 4 && strcmp(host.data + host.length - 4, ":443") == 0;
     (void)snprintf(url.text, sizeof(url.text), "https://%.*s", (int)host.length - (usual ? 4 : 0),
                    host.data);

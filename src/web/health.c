@@ -2,20 +2,15 @@
 
 #include <string.h>
 
-#define NAMED_MAX 20u
+#include "base/json.h"
 
-static bool says(const json_t *object, const char *key, const char *word)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text && strcmp(text, word) == 0;
-}
+#define NAMED_MAX 20u
 
 /* An older daemon sends no verdict. */
 static bool is_available(const json_t *instance)
 {
     const json_t *health = json_object_get(instance, "health");
-    return health ? json_is_true(json_object_get(health, "available"))
-                  : says(instance, "phase", "online");
+    return health ? hf_json_bool(health, "available") : hf_json_is(instance, "phase", "online");
 }
 
 /* Readers miss what the replica has not received and what it has not applied. An unknown lag
@@ -47,8 +42,8 @@ static bool all_served(const json_t *instances, json_t *body)
     json_int_t count = 0;
     json_object_foreach((json_t *)(uintptr_t)instances, name, one)
     {
-        if (json_is_true(json_object_get(one, "wanted")) && !is_available(one) &&
-            !json_is_true(json_object_get(one, "copy")) && count++ < NAMED_MAX)
+        if (hf_json_bool(one, "wanted") && !is_available(one) && !hf_json_bool(one, "copy") &&
+            count++ < NAMED_MAX)
             (void)json_array_append_new(names, json_string(name));
     }
     (void)json_object_update_new(body,
@@ -77,7 +72,7 @@ static int of_instance(const struct hf_web_route *route, const json_t *instances
     }
     (void)json_object_set_new(*body, "instance", json_string(name));
     (void)json_object_update(*body, one);
-    bool good = route->kind == HF_WEB_PRIMARY   ? json_is_true(json_object_get(one, "here"))
+    bool good = route->kind == HF_WEB_PRIMARY   ? hf_json_bool(one, "here")
                 : route->kind == HF_WEB_REPLICA ? has_replica(route, one)
                                                 : is_available(one);
     return up && good ? 200 : 503;
@@ -87,7 +82,7 @@ int hf_web_health(const struct hf_web_route *route, const json_t *serving, json_
 {
     const json_t *self = json_object_get(serving, "self");
     const json_t *instances = json_object_get(serving, "instances");
-    bool up = says(self, "state", "up");
+    bool up = hf_json_is(self, "state", "up");
     if (!self) {
         *ret_body = json_pack("{s:s}", "state", "holdfastd does not answer");
         return 503;
@@ -103,5 +98,5 @@ int hf_web_health(const struct hf_web_route *route, const json_t *serving, json_
     json_t *health = json_object_get(serving, "health");
     bool served = all_served(instances, *ret_body);
     (void)json_object_set(*ret_body, "health", health);
-    return (health ? !says(health, "severity", "critical") : served) ? 200 : 503;
+    return (health ? !hf_json_is(health, "severity", "critical") : served) ? 200 : 503;
 }

@@ -85,7 +85,7 @@ static void put_each(struct hf_metrics *m, const struct field *fields, size_t co
         HF_METRICS_EACH(one, list)
         {
             hf_metrics_known(m, json_object_get(one, field->key), field->per, label,
-                             hf_metrics_text(one, "name"), NULL);
+                             hf_json_text(one, "name"), NULL);
         }
     }
 }
@@ -102,7 +102,7 @@ static void put_links(struct hf_metrics *m)
     {
         for (size_t k = 0; k < COUNT(networks); k++)
             hf_metrics_known(m, json_object_get(json_object_get(node, "links"), networks[k]), 1,
-                             "observer", m->self, "node", hf_metrics_text(node, "name"), "network",
+                             "observer", m->self, "node", hf_json_text(node, "name"), "network",
                              networks[k], NULL);
     }
 }
@@ -114,9 +114,9 @@ static void put_warnings(struct hf_metrics *m, const char *severity)
     const char *code = NULL;
     HF_METRICS_EACH(warning, json_object_get(m->picture->status, "warnings"))
     {
-        if (!hf_metrics_is(warning, "severity", severity))
+        if (!hf_json_is(warning, "severity", severity))
             continue;
-        code = hf_metrics_text(warning, "code");
+        code = hf_json_text(warning, "code");
         json_int_t before = json_integer_value(json_object_get(counts, code));
         m->out->failed |= json_object_set_new(counts, code, json_integer(before + 1)) != 0;
     }
@@ -133,7 +133,7 @@ static void put_health(struct hf_metrics *m, const json_t *of, const char *name)
 {
     static const char *const severities[] = {"ok", "warning", "critical"};
     for (unsigned s = 0; s < COUNT(severities); s++)
-        if (hf_metrics_is(json_object_get(of, "health"), "severity", severities[s]))
+        if (hf_json_is(json_object_get(of, "health"), "severity", severities[s]))
             hf_metrics_put(m, s, "observer", m->self, name ? "name" : NULL, name, NULL);
 }
 
@@ -175,10 +175,9 @@ static void put_plan(struct hf_metrics *m)
                       "given node failed.");
     HF_METRICS_EACH(loss, json_object_get(m->picture->plan, "losses"))
     {
-        bool fits = json_is_true(json_object_get(loss, "carried")) &&
-                    !json_is_true(json_object_get(loss, "slowly"));
-        if (hf_metrics_is(loss, "kind", "node"))
-            hf_metrics_put(m, fits, "node", hf_metrics_text(loss, "name"), NULL);
+        bool fits = hf_json_bool(loss, "carried") && !hf_json_bool(loss, "slowly");
+        if (hf_json_is(loss, "kind", "node"))
+            hf_metrics_put(m, fits, "node", hf_json_text(loss, "name"), NULL);
     }
 }
 
@@ -190,7 +189,7 @@ static void put_nodes(struct hf_metrics *m, const json_t *cluster)
     hf_metrics_family(m, "node_up", "Whether the node is a cluster member with the current state.");
     HF_METRICS_EACH(node, m->nodes)
     {
-        hf_metrics_put(m, hf_metrics_is(node, "state", "up"), "node", hf_metrics_text(node, "name"),
+        hf_metrics_put(m, hf_json_is(node, "state", "up"), "node", hf_json_text(node, "name"),
                        NULL);
     }
     put_each(m, of_node, COUNT(of_node), m->nodes, "node");
@@ -205,23 +204,23 @@ static void put_instances(struct hf_metrics *m)
     HF_METRICS_EACH(one, m->instances)
     {
         for (size_t p = 0; p < COUNT(phases); p++)
-            hf_metrics_put(m, hf_metrics_is(one, "phase", phases[p]), "name",
-                           hf_metrics_text(one, "name"), "phase", phases[p], NULL);
+            hf_metrics_put(m, hf_json_is(one, "phase", phases[p]), "name",
+                           hf_json_text(one, "name"), "phase", phases[p], NULL);
     }
     hf_metrics_family(m, "instance_owner",
                       "1 for the node that owns the instance; other nodes have no series.");
     HF_METRICS_EACH(one, m->instances)
     {
-        if (hf_metrics_text(one, "owner")[0])
-            hf_metrics_put(m, 1, "name", hf_metrics_text(one, "name"), "node",
-                           hf_metrics_text(one, "owner"), NULL);
+        if (hf_json_text(one, "owner")[0])
+            hf_metrics_put(m, 1, "name", hf_json_text(one, "name"), "node",
+                           hf_json_text(one, "owner"), NULL);
     }
     hf_metrics_family(
         m, "instance_health",
         "Instance health: 0 ok, 1 warning, 2 critical (clients cannot connect or commit).");
     HF_METRICS_EACH(one, m->instances)
     {
-        put_health(m, one, hf_metrics_text(one, "name"));
+        put_health(m, one, hf_json_text(one, "name"));
     }
     put_each(m, of_instance, COUNT(of_instance), m->instances, "name");
 }
@@ -236,10 +235,10 @@ static void put_of_role(struct hf_metrics *m, const struct field *fields, size_t
         HF_METRICS_EACH(one, m->instances)
         {
             const json_t *copy = json_object_get(one, "copy");
-            if (hf_metrics_is(copy, "role", role))
+            if (hf_json_is(copy, "role", role))
                 hf_metrics_known(
                     m, json_object_get(part ? json_object_get(copy, part) : copy, field->key),
-                    field->per, "name", hf_metrics_text(one, "name"), NULL);
+                    field->per, "name", hf_json_text(one, "name"), NULL);
         }
     }
 }
@@ -254,8 +253,8 @@ static void put_copies(struct hf_metrics *m)
     {
         const json_t *copy = json_object_get(one, "copy");
         if (json_is_object(copy))
-            hf_metrics_put(m, 1, "name", hf_metrics_text(one, "name"), "role",
-                           hf_metrics_text(copy, "role"), "source", hf_metrics_text(copy, "source"),
+            hf_metrics_put(m, 1, "name", hf_json_text(one, "name"), "role",
+                           hf_json_text(copy, "role"), "source", hf_json_text(copy, "source"),
                            NULL);
     }
     put_of_role(m, of_copy, COUNT(of_copy), "copy", NULL);
@@ -268,8 +267,7 @@ void hf_web_metrics(const struct hf_web_picture *picture, struct hf_strbuf *out)
     const json_t *cluster = json_object_get(picture->status, "cluster");
     struct hf_metrics m = {.picture = picture,
                            .out = out,
-                           .self =
-                               hf_metrics_text(json_object_get(picture->status, "self"), "name"),
+                           .self = hf_json_text(json_object_get(picture->status, "self"), "name"),
                            .nodes = json_object_get(picture->status, "nodes"),
                            .instances = json_object_get(picture->status, "instances")};
     hf_metrics_family(
@@ -280,7 +278,7 @@ void hf_web_metrics(const struct hf_web_picture *picture, struct hf_strbuf *out)
         return;
     m.cluster = json_string_value(json_object_get(cluster, "name"));
     put_seen(&m, cluster);
-    if (!json_is_true(json_object_get(cluster, "current")))
+    if (!hf_json_bool(cluster, "current"))
         return;
     put_plan(&m);
     put_nodes(&m, cluster);

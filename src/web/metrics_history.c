@@ -7,14 +7,9 @@
  */
 #include "web/metrics_text.h"
 
-static json_int_t number(const json_t *object, const char *key)
-{
-    return json_integer_value(json_object_get(object, key));
-}
-
 static const char *reason_of(const json_t *record)
 {
-    return hf_metrics_text(json_object_get(record, "reason"), "code");
+    return hf_json_text(json_object_get(record, "reason"), "code");
 }
 
 /* Another node gets it, and nobody wished that. Not what moves for another instance's sake, and not
@@ -22,19 +17,18 @@ static const char *reason_of(const json_t *record)
 static bool is_failover(const json_t *record)
 {
     const json_t *reason = json_object_get(record, "reason");
-    const char *from = hf_metrics_text(record, "from");
+    const char *from = hf_json_text(record, "from");
     if (json_is_false(json_object_get(json_object_get(record, "promotion"), "planned")))
         return true;
-    return hf_metrics_is(record, "kind", "assign") &&
+    return hf_json_is(record, "kind", "assign") &&
            json_is_false(json_object_get(record, "planned")) && from[0] &&
-           !hf_metrics_is(record, "node", from) && !hf_metrics_is(reason, "code", "cold-start") &&
-           !hf_metrics_is(reason, "code", "moves-along") &&
-           !hf_metrics_is(reason, "code", "makes-room");
+           !hf_json_is(record, "node", from) && !hf_json_is(reason, "code", "cold-start") &&
+           !hf_json_is(reason, "code", "moves-along") && !hf_json_is(reason, "code", "makes-room");
 }
 
 static bool is_restart(const json_t *record)
 {
-    return hf_metrics_is(record, "kind", "restart");
+    return hf_json_is(record, "kind", "restart");
 }
 
 static bool ends_outage(const json_t *record)
@@ -46,7 +40,7 @@ static bool ends_outage(const json_t *record)
 static void drop_unknown(json_t *outages)
 {
     for (size_t k = json_array_size(outages); k-- > 0;)
-        if (number(json_array_get(outages, k), "outage_ms") == 0)
+        if (hf_json_int(json_array_get(outages, k), "outage_ms") == 0)
             (void)json_array_remove(outages, k);
 }
 
@@ -90,21 +84,21 @@ static void count_record(json_t *tally, const json_t *record)
         if (!counters[c].counts(record))
             continue;
         json_t *reasons =
-            object_in(object_in(tally, counters[c].metric), hf_metrics_text(record, "instance"));
+            object_in(object_in(tally, counters[c].metric), hf_json_text(record, "instance"));
         const char *reason = counters[c].label ? reason_of(record) : "";
-        (void)json_object_set_new(reasons, reason, json_integer(number(reasons, reason) + 1));
+        (void)json_object_set_new(reasons, reason, json_integer(hf_json_int(reasons, reason) + 1));
     }
 }
 
 /* The index may fall: in a cluster that was made anew. */
 static void count_new(json_t *tally, const json_t *history)
 {
-    json_int_t counted = number(tally, "index"), newest = 0;
+    json_int_t counted = hf_json_int(tally, "index"), newest = 0;
     const json_t *record = NULL;
     HF_METRICS_EACH(record, json_object_get(history, "records"))
     {
-        json_int_t index = number(record, "index");
-        if (index > counted && number(record, "time_ms") >= number(tally, "since_ms"))
+        json_int_t index = hf_json_int(record, "index");
+        if (index > counted && hf_json_int(record, "time_ms") >= hf_json_int(tally, "since_ms"))
             count_record(tally, record);
         newest = index > newest ? index : newest;
     }
@@ -119,13 +113,13 @@ void hf_metrics_counters(struct hf_metrics *m)
     const char *reason = NULL;
     if (!tally)
         return;
-    if (json_is_true(json_object_get(json_object_get(m->picture->status, "cluster"), "current")))
+    if (hf_json_bool(json_object_get(m->picture->status, "cluster"), "current"))
         count_new(tally, m->picture->history);
     for (size_t c = 0; c < COUNTERS; c++) {
         hf_metrics_family(m, counters[c].metric, counters[c].help);
         HF_METRICS_EACH(one, m->instances)
         {
-            const char *name = hf_metrics_text(one, "name");
+            const char *name = hf_json_text(one, "name");
             json_t *reasons = object_in(object_in(tally, counters[c].metric), name);
             for (const char *const *usual = counters[c].usual; *usual; usual++)
                 if (!json_object_get(reasons, *usual))
@@ -148,11 +142,11 @@ static json_t *newest_of(const struct hf_metrics *m, bool (*is_one)(const json_t
     HF_METRICS_EACH(one, json_object_get(m->picture->history, "records"))
     {
         if (is_one(one))
-            (void)json_object_set(by_name, hf_metrics_text(one, "instance"), one);
+            (void)json_object_set(by_name, hf_json_text(one, "instance"), one);
     }
     HF_METRICS_EACH(one, m->instances)
     {
-        json_t *record = json_object_get(by_name, hf_metrics_text(one, "name"));
+        json_t *record = json_object_get(by_name, hf_json_text(one, "name"));
         if (record)
             (void)json_array_append(list, record);
     }
@@ -170,9 +164,8 @@ static void put_failovers(struct hf_metrics *m, const json_t *records)
         const json_t *promotion = json_object_get(one, "promotion"),
                      *nodes = promotion ? promotion : one;
         hf_metrics_known(m, json_object_get(one, "time_ms"), 1000, "name",
-                         hf_metrics_text(one, "instance"), "reason", reason_of(one), "from",
-                         hf_metrics_text(nodes, "from"), "to", hf_metrics_text(nodes, "node"),
-                         NULL);
+                         hf_json_text(one, "instance"), "reason", reason_of(one), "from",
+                         hf_json_text(nodes, "from"), "to", hf_json_text(nodes, "node"), NULL);
     }
 }
 
@@ -181,9 +174,8 @@ static void put_outages(struct hf_metrics *m, const json_t *records, const char 
     const json_t *one = NULL;
     HF_METRICS_EACH(one, records)
     {
-        hf_metrics_known(m, json_object_get(one, key), 1000, "name",
-                         hf_metrics_text(one, "instance"), "planned",
-                         json_is_true(json_object_get(one, "planned")) ? "true" : "false", NULL);
+        hf_metrics_known(m, json_object_get(one, key), 1000, "name", hf_json_text(one, "instance"),
+                         "planned", hf_json_bool(one, "planned") ? "true" : "false", NULL);
     }
 }
 
@@ -195,18 +187,18 @@ static void put_phases(struct hf_metrics *m, const json_t *record)
                                            {"mounted", "mount"},
                                            {"address up", "address"},
                                            {"recovered", "recovery"}};
-    const char *name = hf_metrics_text(record, "instance");
+    const char *name = hf_json_text(record, "instance");
     const json_t *phase = NULL;
     json_int_t stop_ms = 0;
     HF_METRICS_EACH(phase, json_object_get(record, "phases"))
     {
-        if (hf_metrics_is(phase, "name", "stopped"))
-            stop_ms = number(phase, "took_ms");
-        if (hf_metrics_is(phase, "name", "decided"))
-            hf_metrics_put(m, (double)(number(phase, "at_ms") - stop_ms) / 1000, "name", name,
+        if (hf_json_is(phase, "name", "stopped"))
+            stop_ms = hf_json_int(phase, "took_ms");
+        if (hf_json_is(phase, "name", "decided"))
+            hf_metrics_put(m, (double)(hf_json_int(phase, "at_ms") - stop_ms) / 1000, "name", name,
                            "phase", "decision", NULL);
         for (size_t w = 0; w < sizeof(words) / sizeof(words[0]); w++)
-            if (hf_metrics_is(phase, "name", words[w][0]))
+            if (hf_json_is(phase, "name", words[w][0]))
                 hf_metrics_known(m, json_object_get(phase, "took_ms"), 1000, "name", name, "phase",
                                  words[w][1], NULL);
     }

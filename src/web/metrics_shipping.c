@@ -26,15 +26,15 @@ void hf_metrics_shipping(struct hf_metrics *m)
         HF_METRICS_EACH(one, list)
         {
             hf_metrics_known(m, json_object_get(one, rows[r].key), rows[r].per, "name",
-                             hf_metrics_text(one, "name"), NULL);
+                             hf_json_text(one, "name"), NULL);
         }
     }
     hf_metrics_family(m, "shipping_fails",
                       "Whether archiving or base backups of the instance are failing.");
     HF_METRICS_EACH(one, list)
     {
-        hf_metrics_put(m, hf_metrics_text(one, "fault")[0] || hf_metrics_text(one, "base_fault")[0],
-                       "name", hf_metrics_text(one, "name"), NULL);
+        hf_metrics_put(m, hf_json_text(one, "fault")[0] || hf_json_text(one, "base_fault")[0],
+                       "name", hf_json_text(one, "name"), NULL);
     }
     hf_metrics_family(m, "last_mark_timestamp_seconds", "Time of the latest restore point.");
     hf_metrics_known(m, json_object_get(json_object_get(shipping, "mark"), "time_ms"), 1000, NULL);
@@ -43,5 +43,5 @@ void hf_metrics_shipping(struct hf_metrics *m)
     hf_metrics_known(m, json_object_get(drill, "time_ms"), 1000, NULL);
     hf_metrics_family(m, "restore_drill_passed", "Whether the last restore test passed.");
     if (json_is_integer(json_object_get(drill, "time_ms")))
-        hf_metrics_put(m, !hf_metrics_text(drill, "fault")[0], NULL);
+        hf_metrics_put(m, !hf_json_text(drill, "fault")[0], NULL);
 }

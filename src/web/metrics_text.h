@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "web/metrics.h"
 
 struct hf_metrics {
@@ -36,17 +37,6 @@ void hf_metrics_shipping(struct hf_metrics *m);
 /* metrics_history.c: the newest failover and outage of each instance; the counters. */
 void hf_metrics_newest(struct hf_metrics *m);
 void hf_metrics_counters(struct hf_metrics *m);
-
-static inline const char *hf_metrics_text(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
-}
-
-static inline bool hf_metrics_is(const json_t *object, const char *key, const char *word)
-{
-    return strcmp(hf_metrics_text(object, key), word) == 0;
-}
 
 #define HF_METRICS_EACH(one, list)                                                                 \
     for (size_t at_##one = 0; (one = json_array_get(list, at_##one)) != NULL; at_##one++)

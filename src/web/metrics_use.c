@@ -36,7 +36,7 @@ static void put_counted(struct hf_metrics *m, const json_t *list, const char *pa
     HF_METRICS_EACH(one, list)
     {
         hf_metrics_known(m, counted(one, part, resource), resource->per, label,
-                         hf_metrics_text(one, "name"), NULL);
+                         hf_json_text(one, "name"), NULL);
     }
 }
 
@@ -50,7 +50,7 @@ static void put_used(struct hf_metrics *m, const json_t *list, const char *part,
         const json_t *used = json_object_get(json_object_get(one, part), "used");
         if (json_integer_value(json_object_get(used, "at_ms")) > now_ms - STALE_MS)
             hf_metrics_known(m, json_object_get(used, resource->key), resource->per, "observer",
-                             m->self, label, hf_metrics_text(one, "name"), NULL);
+                             m->self, label, hf_json_text(one, "name"), NULL);
     }
 }
 
@@ -78,9 +78,8 @@ static void put_space(struct hf_metrics *m, const char *key)
     {
         HF_METRICS_EACH(space, json_object_get(one, "space"))
         {
-            hf_metrics_known(m, json_object_get(space, key), 1, "name",
-                             hf_metrics_text(one, "name"), "mount", hf_metrics_text(space, "mount"),
-                             NULL);
+            hf_metrics_known(m, json_object_get(space, key), 1, "name", hf_json_text(one, "name"),
+                             "mount", hf_json_text(space, "mount"), NULL);
         }
     }
 }

@@ -10,6 +10,7 @@
 #include <event2/http.h>
 
 #include "base/encoding.h"
+#include "base/json.h"
 
 #define PATH_ROOM 256u
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
@@ -53,7 +54,7 @@ int hf_web_status(const json_t *answer)
         {"timed-out", 504},
     };
     const char *code = json_string_value(json_object_get(json_object_get(answer, "error"), "code"));
-    if (json_is_true(json_object_get(answer, "ok")))
+    if (hf_json_bool(answer, "ok"))
         return 200;
     for (size_t s = 0; code && s < sizeof(statuses) / sizeof(statuses[0]); s++)
         if (strcmp(code, statuses[s].code) == 0)

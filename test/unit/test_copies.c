@@ -176,7 +176,7 @@ static void a_family_at_rest(void **unused)
     assert_string_equal(str(copy, "stand"), "safe");
     assert_string_equal(str(copy, "source"), "msgbox");
     assert_string_equal(str(copy, "leader"), "msgbox");
-    assert_int_equal(hf_figure(json_object_get(copy, "lag"), "bytes"), 4096);
+    assert_int_equal(hf_json_uint(json_object_get(copy, "lag"), "bytes"), 4096);
     assert_true(json_is_null(json_object_get(instance("sso"), "copy")));
     assert_int_equal(json_array_size(keep(hf_status_warnings_json(input()))), 0);
 }
@@ -198,7 +198,7 @@ static void figures_are_told_when_they_change_or_age(void **unused)
     hf_figures_members(&own);
     for (unsigned s = 0; s < 3; s++)
         hf_figures_follow(&own, state, NULL);
-    assert_int_equal(hf_figure(hf_copies_last(input(), MSGBOX), "transactions"), 7);
+    assert_int_equal(hf_json_uint(hf_copies_last(input(), MSGBOX), "transactions"), 7);
     now_ms += 60000;
     assert_null(warning("copy-amiss"));
 }
@@ -221,7 +221,7 @@ static void commits_wait_for_a_required_copy(void **unused)
     assert_null(warning("commits-wait"));
     state->spec.instances[MSGBOX].copies.required = 1;
     HAS(warning("commits-wait"), "hint", "holdfast offline standby");
-    assert_true(hf_figure_says(json_object_get(instance("standby"), "copy"), "needed"));
+    assert_true(hf_json_bool(json_object_get(instance("standby"), "copy"), "needed"));
     assert_string_equal(str(ask(HF_CONTROL_RECOPY, COPY, "", false), "code"), "not-accepted");
     tell(MSGBOX, (struct hf_driver_copies){.of[1].kept = UINT64_C(3) << 30}, "");
     assert_null(warning("commits-wait"));
@@ -275,7 +275,7 @@ static bool is_primary_on_db2(const char *name)
     there.self = DB2;
     there.local = serves_on_db2;
     const json_t *all = json_object_get(keep(hf_status_serving_json(&there)), "instances");
-    return hf_figure_says(json_object_get(all, name), "here");
+    return hf_json_bool(json_object_get(all, name), "here");
 }
 
 static void the_name_and_address_go_with_a_promotion(void **unused)
@@ -453,7 +453,7 @@ static void sites_swap_only_when_the_other_rests_and_all_is_here(void **unused)
     said.source_serves = false;
     said.source_rests = true;
     tell(MSGBOX, said, "");
-    assert_true(hf_figure_says(ask(HF_CONTROL_PROMOTE, MSGBOX, "", true), "settles"));
+    assert_true(hf_json_bool(ask(HF_CONTROL_PROMOTE, MSGBOX, "", true), "settles"));
     HAS(ask(HF_CONTROL_PROMOTE, MSGBOX, "", false), "text", "MUST BE OFF");
     said.position = 100;
     tell(MSGBOX, said, "");
@@ -531,8 +531,8 @@ static void a_switchover_needs_a_replica_that_keeps_up(void **unused)
     tell(COPY, replica, "");
     assert_string_equal(str(ask(HF_CONTROL_PROMOTE, COPY, "", false), "code"), "copy-apply-lag");
     const json_t *lag = json_object_get(json_object_get(instance("standby"), "copy"), "lag");
-    assert_int_equal(hf_figure(lag, "apply_bytes"), 4096);
-    assert_int_equal(hf_figure(lag, "apply_ms"), 40000);
+    assert_int_equal(hf_json_uint(lag, "apply_bytes"), 4096);
+    assert_int_equal(hf_json_uint(lag, "apply_ms"), 40000);
     assert_non_null(warning("copy-apply-lag"));
     state->spec.instances[COPY].copies.delay_ms = 60000;
     assert_null(warning("copy-apply-lag"));

@@ -80,7 +80,7 @@ static int restore(struct hf_ship *ship, json_t *data)
     if (shipper->unpack(ship, at_home("base").text) < 0 ||
         shipper->recover(ship, json_object_get(data, "cut")) < 0)
         return -1;
-    return shipper->query(ship, hf_ship_text(data, "query"), json_object_get(data, "rows"));
+    return shipper->query(ship, hf_json_text(data, "query"), json_object_get(data, "rows"));
 }
 
 static void expect_restored(json_t *cut, const char *query, const char *value)
@@ -109,7 +109,7 @@ static json_t *make_order(void)
     json_auto_t *cluster = hf_order_cluster(&spec);
     json_auto_t *part = json_pack("{s:s, s:s}", "user", SERVER_USER, "way", "commands");
     json_t *made = hf_order_marked(cluster, "a", part);
-    assert_null(strstr(hf_ship_text(json_object_get(made, "settings"), "a"), "hidden"));
+    assert_null(strstr(hf_json_text(json_object_get(made, "settings"), "a"), "hidden"));
     (void)json_object_update_new(made, json_pack("{s:s, s:s, s:o, s:o}", "serves", source.instance,
                                                  "data", source.engine.data, "archive",
                                                  json_sprintf("cp %%p %s/%%f", home.text), "fetch",
@@ -197,7 +197,7 @@ static void large_statements_replay_in_pieces(void **state)
         "361 36000004");
 
     struct hf_ship ship = {.user = SERVER_USER};
-    struct hf_ship_path file = at_home(hf_ship_text(cut, "file"));
+    struct hf_ship_path file = at_home(hf_json_text(cut, "file"));
     assert_int_equal(hf_mariadb_split(&ship, file.text, 4, &(unsigned long long){LLONG_MAX}), 0);
     const char *count = "test $(mariadb-binlog --no-defaults --verify-binlog-checksum $0 | "
                         "grep -c STMT_END_F) = 4";
@@ -236,7 +236,7 @@ static void damaged_logs_are_detected(void **state)
     (void)state;
     sql("INSERT INTO d.calc VALUES (REPEAT('x', 1000))");
     json_auto_t *cut = job(mark, json_object());
-    struct hf_ship_path log = at_home(hf_ship_text(cut, "file"));
+    struct hf_ship_path log = at_home(hf_json_text(cut, "file"));
     assert_false(shipper->log_is_corrupt(&ship, log.text));
     flip_byte(log.text, -500);
     assert_true(shipper->log_is_corrupt(&ship, log.text));

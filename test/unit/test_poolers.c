@@ -65,8 +65,8 @@ static void export_keeps_them(void **unused)
     assert_memory_equal(one.cluster.poolers, other.cluster.poolers, sizeof(one.cluster.poolers));
     json_t *task JSON_CLEANUP = hf_pooler_watch_task(&one, 1);
     const json_t *first = json_array_get(json_object_get(task, "poolers"), 0);
-    assert_string_equal(hf_text_at(first, "label"), "[fd00::5]:6432");
-    assert_string_equal(hf_text_at(json_object_get(first, "login"), "sslmode"), "verify-full");
+    assert_string_equal(hf_json_text(first, "label"), "[fd00::5]:6432");
+    assert_string_equal(hf_json_text(json_object_get(first, "login"), "sslmode"), "verify-full");
     assert_int_equal(json_array_size(json_object_get(task, "instances")), 1);
 }
 

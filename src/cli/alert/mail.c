@@ -6,8 +6,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/alert/alert.h"
-#include "cli/json_get.h"
 
 #define TO_MAX 8u
 #define WORD_BYTES 42u /* of an encoded word, but for its last character */
@@ -52,22 +52,22 @@ static void add_id(struct hf_strbuf *out, const char *header, const char *id, co
 static void write_mail(const json_t *order, const json_t *letter, struct hf_strbuf *out)
 {
     time_t seconds = (time_t)(hf_json_int(letter, "time_ms") / 1000);
-    const char *kind = hf_json_str(letter, "kind");
+    const char *kind = hf_json_text(letter, "kind");
     struct tm local;
     char date[64];
-    if (hf_json_str(order, "from")[0])
-        hf_strbuf_addf(out, "From: %s\n", hf_json_str(order, "from"));
-    hf_strbuf_addf(out, "To: %s\n", hf_json_str(order, "to"));
-    add_subject(out, hf_json_str(letter, "subject"));
+    if (hf_json_text(order, "from")[0])
+        hf_strbuf_addf(out, "From: %s\n", hf_json_text(order, "from"));
+    hf_strbuf_addf(out, "To: %s\n", hf_json_text(order, "to"));
+    add_subject(out, hf_json_text(letter, "subject"));
     if (localtime_r(&seconds, &local) && strftime(date, sizeof(date), "%a, %d %b %Y %T %z", &local))
         hf_strbuf_addf(out, "Date: %s\n", date);
-    add_id(out, "Message-ID", hf_json_str(letter, "id"), "");
+    add_id(out, "Message-ID", hf_json_text(letter, "id"), "");
     if (strcmp(kind, "over") == 0 || strcmp(kind, "eased") == 0 || strcmp(kind, "worse") == 0)
-        add_id(out, "In-Reply-To", hf_json_str(letter, "trouble"), "-trouble");
+        add_id(out, "In-Reply-To", hf_json_text(letter, "trouble"), "-trouble");
     hf_strbuf_addf(out,
                    "Auto-Submitted: auto-generated\nMIME-Version: 1.0\n"
                    "Content-Type: text/plain; charset=UTF-8\nContent-Transfer-Encoding: 8bit\n\n%s",
-                   hf_json_str(letter, "text"));
+                   hf_json_text(letter, "text"));
 }
 
 static bool find_sendmail(char *ret, size_t size, struct hf_error *said)
@@ -100,12 +100,12 @@ bool hf_alert_mail(const json_t *order, const json_t *letter, struct hf_error *s
     hf_strbuf_init(&mail);
     if (!find_sendmail(program, sizeof(program), said))
         return false;
-    if (hf_json_str(order, "from")[0]) {
+    if (hf_json_text(order, "from")[0]) {
         argv[count++] = "-f";
-        argv[count++] = hf_json_str(order, "from");
+        argv[count++] = hf_json_text(order, "from");
     }
     argv[count++] = "--";
-    (void)snprintf(to, sizeof(to), "%s", hf_json_str(order, "to"));
+    (void)snprintf(to, sizeof(to), "%s", hf_json_text(order, "to"));
     while (count < TO_MAX + 5 && (one = strsep(&rest, ", ")) != NULL)
         if (one[0])
             argv[count++] = one;

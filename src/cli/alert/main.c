@@ -7,16 +7,16 @@
 #include <unistd.h>
 
 #include "base/encoding.h"
+#include "base/json.h"
 #include "cli/alert/alert.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 
 static bool look_at(const char *what, const json_t *order, struct hf_error *said)
 {
     return strcmp(what, "webhook") == 0 ? hf_alert_look_webhook(order, said)
            : strcmp(what, "mail") == 0
                ? hf_alert_look_mail(order, said)
-               : hf_alert_look_program(order, hf_json_str(order, "program"), said);
+               : hf_alert_look_program(order, hf_json_text(order, "program"), said);
 }
 
 static bool carry_out(const char *what, const json_t *order, struct hf_error *said)
@@ -24,7 +24,7 @@ static bool carry_out(const char *what, const json_t *order, struct hf_error *sa
     json_t *letter = json_object_get(order, "letter");
     if (strcmp(what, "plan") == 0)
         return hf_alert_verdict(order, said);
-    if (hf_json_true(order, "look"))
+    if (hf_json_bool(order, "look"))
         return look_at(what, order, said);
     hf_error_set(said, "holdfast-alert is an internal helper of holdfastd; to send a test alert, "
                        "run: holdfast alerts test");

@@ -16,9 +16,9 @@
 
 #include "base/child.h"
 #include "base/clock.h"
+#include "base/json.h"
 #include "base/roots.h"
 #include "cli/alert/alert.h"
-#include "cli/json_get.h"
 
 #define OUTPUT_MAX (1 << 20) /* what it writes beyond fails */
 #define LINE_BYTES 160
@@ -102,7 +102,7 @@ static bool may_run(const char *program, struct hf_error *said)
 bool hf_alert_look_program(const json_t *order, const char *program, struct hf_error *said)
 {
     struct stat file;
-    if (!may_run(program, said) || !hf_alert_become(hf_json_str(order, "user"), said))
+    if (!may_run(program, said) || !hf_alert_become(hf_json_text(order, "user"), said))
         return false;
     if (stat(program, &file) == 0 && S_ISREG(file.st_mode) && access(program, X_OK) == 0)
         return true;
@@ -114,7 +114,7 @@ bool hf_alert_look_program(const json_t *order, const char *program, struct hf_e
 bool hf_alert_run(const json_t *order, const char *const argv[], const char *input,
                   struct hf_error *said)
 {
-    if (!may_run(argv[0], said) || !hf_alert_become(hf_json_str(order, "user"), said))
+    if (!may_run(argv[0], said) || !hf_alert_become(hf_json_text(order, "user"), said))
         return false;
     const struct hf_child_spec spec = {.argv = argv,
                                        .input = input,
@@ -143,11 +143,11 @@ bool hf_alert_command(const json_t *order, const json_t *letter, struct hf_error
         {"HOLDFAST_ALERT_CLUSTER", "cluster"}, {"HOLDFAST_ALERT_CODE", "code"},
         {"HOLDFAST_ALERT_SUBJECT", "subject"}, {"HOLDFAST_ALERT_TEXT", "text"},
     };
-    const char *argv[] = {hf_json_str(order, "program"), NULL};
+    const char *argv[] = {hf_json_text(order, "program"), NULL};
     char *json = json_dumps(letter, JSON_COMPACT), *input = NULL;
     bool ready = json && asprintf(&input, "%s\n", json) > 0 && setenv("LC_ALL", "C.UTF-8", 1) == 0;
     for (size_t v = 0; ready && v < sizeof(variables) / sizeof(variables[0]); v++)
-        ready = setenv(variables[v][0], hf_json_str(letter, variables[v][1]), 1) == 0;
+        ready = setenv(variables[v][0], hf_json_text(letter, variables[v][1]), 1) == 0;
     hf_error_set(said, "out of memory");
     bool taken = ready && hf_alert_run(order, argv, input, said);
     free(input);

@@ -3,30 +3,30 @@
 #include <time.h>
 
 #include "base/encoding.h"
+#include "base/json.h"
 #include "cli/alert/alert.h"
-#include "cli/json_get.h"
 #include "cli/output/time_text.h"
 
 #define SUBJECT_BYTES 200u
 
 static const char *label_of(const json_t *letter)
 {
-    const char *kind = hf_json_str(letter, "kind");
+    const char *kind = hf_json_text(letter, "kind");
     if (json_object_get(letter, "offline"))
         return "";
-    return strcmp(kind, "over") == 0                                  ? "resolved: "
-           : strcmp(kind, "eased") == 0                               ? "service restored: "
-           : strcmp(kind, "past") == 0                                ? "already resolved: "
-           : strcmp(kind, "test") == 0                                ? "test: "
-           : strcmp(hf_json_str(letter, "severity"), "critical") == 0 ? "CRITICAL: "
-                                                                      : "";
+    return strcmp(kind, "over") == 0                    ? "resolved: "
+           : strcmp(kind, "eased") == 0                 ? "service restored: "
+           : strcmp(kind, "past") == 0                  ? "already resolved: "
+           : strcmp(kind, "test") == 0                  ? "test: "
+           : hf_json_is(letter, "severity", "critical") ? "CRITICAL: "
+                                                        : "";
 }
 
 static void write_subject(const json_t *letter, char ret[SUBJECT_BYTES + 4])
 {
     size_t cut = SUBJECT_BYTES;
-    int length = snprintf(ret, SUBJECT_BYTES + 2, "[%s] %s%s", hf_json_str(letter, "cluster"),
-                          label_of(letter), hf_json_str(letter, "title"));
+    int length = snprintf(ret, SUBJECT_BYTES + 2, "[%s] %s%s", hf_json_text(letter, "cluster"),
+                          label_of(letter), hf_json_text(letter, "title"));
     while (length > (int)SUBJECT_BYTES && cut && (ret[cut] & 0xc0) == 0x80)
         cut--;
     if (length > (int)SUBJECT_BYTES)
@@ -70,9 +70,9 @@ static void write_text(const json_t *letter, const char *subject, struct hf_strb
     if (hf_json_int(letter, "dropped") > 0)
         hf_strbuf_addf(out, "\nEarlier alerts that could not be sent and were discarded: %lld\n",
                        (long long)hf_json_int(letter, "dropped"));
-    hf_strbuf_addf(out, "\nHoldfast on %s, ", hf_json_str(letter, "node"));
+    hf_strbuf_addf(out, "\nHoldfast on %s, ", hf_json_text(letter, "node"));
     add_time(out, time_ms);
-    hf_strbuf_addf(out, "; %s\n", hf_json_str(letter, "id"));
+    hf_strbuf_addf(out, "; %s\n", hf_json_text(letter, "id"));
 }
 
 bool hf_alert_add_words(json_t *letter)

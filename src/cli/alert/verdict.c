@@ -2,9 +2,9 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/alert/alert.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "cli/plan/source.h"
 #include "cli/plan/words.h"
 
@@ -25,8 +25,8 @@ bool hf_alert_verdict(const json_t *order, struct hf_error *said)
     struct hf_plan_input *input = malloc(sizeof(*input));
     struct hf_plan *plan = NULL;
     (void)!nice(10);
-    if (hf_json_str(order, "socket")[0])
-        (void)setenv("HOLDFAST_SOCKET", hf_json_str(order, "socket"), 1);
+    if (hf_json_text(order, "socket")[0])
+        (void)setenv("HOLDFAST_SOCKET", hf_json_text(order, "socket"), 1);
     bool known = input && hf_plan_from_cluster(input) == HF_EXIT_OK &&
                  hf_plan_make(input, &options, &plan) == 0;
     if (known)

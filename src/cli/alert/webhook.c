@@ -12,8 +12,8 @@
 
 #include <curl/curl.h>
 
+#include "base/json.h"
 #include "cli/alert/alert.h"
-#include "cli/json_get.h"
 
 #define CONNECT_MS 8000L
 
@@ -33,19 +33,19 @@ static bool add_header(struct curl_slist **headers, const char *header)
 
 static bool add_headers(const json_t *order, const json_t *letter, struct curl_slist **headers)
 {
-    const char *id = hf_json_str(letter, "id");
+    const char *id = hf_json_text(letter, "id");
     char key[256];
     (void)snprintf(key, sizeof(key), "Idempotency-Key: %.*s", (int)strcspn(id, "\r\n"), id);
     return add_header(headers, "Content-Type: application/json") &&
            add_header(headers, "Expect:") && add_header(headers, key) &&
-           add_header(headers, hf_json_str(order, "header"));
+           add_header(headers, hf_json_text(order, "header"));
 }
 
 static CURLcode post(CURL *curl, const json_t *order, const char *body, struct curl_slist *headers)
 {
-    const char *ca_file = hf_json_str(order, "ca_file");
+    const char *ca_file = hf_json_text(order, "ca_file");
     CURLcode code = curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
-    code = code ? code : curl_easy_setopt(curl, CURLOPT_URL, hf_json_str(order, "url"));
+    code = code ? code : curl_easy_setopt(curl, CURLOPT_URL, hf_json_text(order, "url"));
     code = code || !ca_file[0] ? code : curl_easy_setopt(curl, CURLOPT_CAINFO, ca_file);
     if (ca_file[0])
         (void)curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
@@ -79,7 +79,7 @@ static bool judge(CURL *curl, CURLcode code, const char *why, struct hf_error *s
 
 bool hf_alert_look_webhook(const json_t *order, struct hf_error *said)
 {
-    const char *ca_file = hf_json_str(order, "ca_file");
+    const char *ca_file = hf_json_text(order, "ca_file");
     char line[256];
     bool found = false;
     if (!hf_alert_become("", said))

@@ -1,8 +1,8 @@
 /* A request that changes something, as the arguments and options of the command line's verb. */
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/api/api.h"
-#include "cli/json_get.h"
 #include "daemon/words/reply.h"
 
 /* Takes the field out of what the daemon gets. */
@@ -20,7 +20,7 @@ static json_t *take_flag(json_t *request, const char *field, bool *ret)
 static json_t *take_edits(struct hf_api_command *command)
 {
     const json_t *edits = json_object_get(command->request, "edits");
-    if (!edits || strcmp(hf_json_str(command->request, "verb"), "apply") != 0)
+    if (!edits || !hf_json_is(command->request, "verb", "apply"))
         return NULL;
     command->edits = json_integer_value(edits);
     (void)json_object_del(command->request, "edits");

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "daemon/words/reply.h"
 
 #define LONG_MS 120000 /* of what waits for all nodes */
@@ -34,9 +34,9 @@ static bool on_event(void *user, const json_t *line)
 
 static int wait_ms(const json_t *request)
 {
-    if (hf_json_true(request, "follow") || strcmp(hf_json_str(request, "verb"), "subscribe") == 0)
+    if (hf_json_bool(request, "follow") || hf_json_is(request, "verb", "subscribe"))
         return -1;
-    const struct hf_control_verb_row *row = hf_control_verb_find(hf_json_str(request, "verb"));
+    const struct hf_control_verb_row *row = hf_control_verb_find(hf_json_text(request, "verb"));
     return row && row->slow ? LONG_MS : HF_CLIENT_WAIT_MS;
 }
 
@@ -76,10 +76,10 @@ json_t *hf_api_cluster_get(struct hf_api_cluster *ret)
     *ret =
         (struct hf_api_cluster){.configuration = hf_api_ask(json_pack("{s:s}", "verb", "export"))};
     const json_t *last = ret->configuration;
-    if (hf_json_true(last, "ok"))
+    if (hf_json_bool(last, "ok"))
         last = ret->status = hf_api_ask(json_pack("{s:s}", "verb", "status"));
     ret->data = json_object_get(ret->status, "data");
-    if (hf_json_true(last, "ok"))
+    if (hf_json_bool(last, "ok"))
         return NULL;
     return last ? json_deep_copy(last) : hf_api_no_memory();
 }
@@ -92,8 +92,8 @@ void hf_api_cluster_release(struct hf_api_cluster *cluster)
 
 json_t *hf_api_answer(const json_t *request)
 {
-    if (strcmp(hf_json_str(request, "verb"), "plan") == 0)
+    if (hf_json_is(request, "verb", "plan"))
         return hf_api_plan(request);
-    const struct hf_control_verb_row *row = hf_control_verb_find(hf_json_str(request, "verb"));
+    const struct hf_control_verb_row *row = hf_control_verb_find(hf_json_text(request, "verb"));
     return row && row->planned ? hf_api_action(request) : hf_api_pass(request);
 }

@@ -1,8 +1,8 @@
 /* The verb apply, by the steps of verbs/apply_text.c. The daemon is asked first: nothing of a text
  * is tried for somebody who may not apply it. */
+#include "base/json.h"
 #include "cli/api/api.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "cli/plan/admit.h"
 #include "cli/validate/settings.h"
 #include "daemon/words/reply.h"
@@ -12,7 +12,7 @@ static json_t *refuse_other_version(const struct hf_api_command *command)
     if (!command->edits)
         return NULL;
     json_t *status = hf_api_ask(json_pack("{s:s}", "verb", "status"));
-    if (!hf_json_true(status, "ok"))
+    if (!hf_json_bool(status, "ok"))
         return status ? status : hf_api_no_memory();
     long long present =
         hf_json_int(json_object_get(json_object_get(status, "data"), "cluster"), "config_version");
@@ -88,7 +88,7 @@ json_t *hf_api_apply(struct hf_api_command *command)
     json_t *would = ask_changes(command);
     json_t *data = json_object_get(would, "data");
     bool nothing = json_array_size(json_object_get(data, "changes")) == 0;
-    if (!hf_json_true(would, "ok") || (nothing && !command->options.dry_run))
+    if (!hf_json_bool(would, "ok") || (nothing && !command->options.dry_run))
         return would;
     line = refuse_unworkable(command);
     if (!line)

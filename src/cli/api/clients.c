@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/api/api.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "cli/plan/source.h"
 #include "cli/spec_text.h"
 #include "daemon/words/reply.h"
@@ -34,7 +34,7 @@ static unsigned rank(const struct hf_plan_instance *instance, int node)
 static void fail_back(struct outlook *outlook, const struct hf_api_cluster *cluster, unsigned node,
                       struct hf_plan_input *input)
 {
-    const char *text = hf_json_str(json_object_get(cluster->configuration, "data"), "text");
+    const char *text = hf_json_text(json_object_get(cluster->configuration, "data"), "text");
     struct hf_spec *spec = NULL;
     if (!input->nodes[node].in_service || hf_spec_in_force("api", text, &spec) != HF_EXIT_OK)
         return;
@@ -65,7 +65,7 @@ static void send_to_next(const struct hf_api_cluster *cluster, int node,
         if (input->instances[i].now != node)
             continue;
         const json_t *status = hf_json_named(instances, input->instances[i].name);
-        int next = hf_plan_find_node(input, hf_json_str(status, "next"));
+        int next = hf_plan_find_node(input, hf_json_text(status, "next"));
         if (next >= 0 && hf_api_no_place(input, i, (unsigned)next).code == HF_REASON_NONE)
             hf_plan_act_move(input, i, (unsigned)next);
     }
@@ -98,9 +98,9 @@ static bool place(struct outlook *outlook, const struct hf_api_cluster *cluster,
 
 static bool is_planned_move(const json_t *record)
 {
-    const char *cause = hf_json_str(json_object_get(record, "reason"), "code");
-    return hf_json_true(record, "planned") && hf_json_str(record, "from")[0] &&
-           strcmp(hf_json_str(record, "from"), hf_json_str(record, "node")) != 0 &&
+    const char *cause = hf_json_text(json_object_get(record, "reason"), "code");
+    return hf_json_bool(record, "planned") && hf_json_text(record, "from")[0] &&
+           !hf_json_is(record, "from", hf_json_text(record, "node")) &&
            strcmp(cause, hf_reason_word(HF_REASON_REQUESTED_ONLINE)) != 0;
 }
 
@@ -113,12 +113,12 @@ static json_t *ask_moves(void)
     json_t *record = NULL;
     json_array_foreach(json_object_get(json_object_get(history, "data"), "records"), k, record)
     {
-        const char *name = hf_json_str(record, "instance");
+        const char *name = hf_json_text(record, "instance");
         json_t *outage = json_object_get(record, "outage_ms");
         if (!outage && json_object_get(record, "planned")) /* a start */
             (void)json_object_set_new(moving, name, json_boolean(is_planned_move(record)));
-        if (json_integer_value(outage) > 0 && hf_json_true(record, "planned") &&
-            hf_json_true(moving, name))
+        if (json_integer_value(outage) > 0 && hf_json_bool(record, "planned") &&
+            hf_json_bool(moving, name))
             (void)json_object_set(took, name, outage);
     }
     json_decref(moving);

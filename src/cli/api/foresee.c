@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/pages.h"
 #include "base/warning_code.h"
 #include "cli/answer.h"
 #include "cli/api/api.h"
-#include "cli/json_get.h"
 #include "cli/plan/source.h"
 #include "config/config.h"
 #include "daemon/words/reply.h"
@@ -23,11 +23,6 @@ struct sight {
     uint16_t instance; /* that the request names, or HF_INSTANCE_NONE */
     uint8_t node;      /* likewise */
 };
-
-static bool is(const json_t *object, const char *key, const char *word)
-{
-    return strcmp(hf_json_str(object, key), word) == 0;
-}
 
 static json_t *refuse(const struct sight *sight, enum hf_reason_code code, uint8_t node)
 {
@@ -99,14 +94,15 @@ static json_t *refuse_tied(const struct sight *sight, const char *name, const ch
     const json_t *warning = NULL;
     json_array_foreach(json_object_get(sight->status, "warnings"), k, warning)
     {
-        const char *tied = hf_json_str(warning, "instance");
+        const char *tied = hf_json_text(warning, "instance");
         bool ties = hf_plan_is_tie(warning) || hf_warning_is(warning, HF_WARNING_DISK_IN_USE);
-        if (!ties || sight->request->force || !is(warning, "node", owner) ||
+        if (!ties || sight->request->force || !hf_json_is(warning, "node", owner) ||
             (name[0] && strcmp(tied, name) != 0))
             continue;
-        if (is(hf_json_named(json_object_get(sight->status, "instances"), tied), "owner", owner))
-            return hf_control_error(hf_json_str(warning, "code"), hf_json_str(warning, "text"),
-                                    hf_json_str(warning, "hint"));
+        if (hf_json_is(hf_json_named(json_object_get(sight->status, "instances"), tied), "owner",
+                       owner))
+            return hf_control_error(hf_json_text(warning, "code"), hf_json_text(warning, "text"),
+                                    hf_json_text(warning, "hint"));
     }
     return NULL;
 }
@@ -119,16 +115,17 @@ static json_t *refuse_target(const struct sight *sight, const char *target)
     json_t *refusal = NULL;
     size_t k = 0;
     const json_t *one = NULL;
-    if (!hf_json_true(why, "ok"))
+    if (!hf_json_bool(why, "ok"))
         return why;
     json_array_foreach(json_object_get(json_object_get(why, "data"), "nodes"), k, one)
     {
         const json_t *reason = json_object_get(one, "reason");
-        bool forced = sight->request->force &&
-                      (is(reason, "code", "node-unfit") || is(reason, "code", "disk-in-use"));
-        if (!refusal && is(one, "node", target) && is(one, "role", "not") && !forced)
-            refusal = hf_control_errorf(hf_json_str(reason, "code"), hf_json_str(one, "hint"),
-                                        "%s: %s", name, hf_json_str(reason, "text"));
+        bool forced = sight->request->force && (hf_json_is(reason, "code", "node-unfit") ||
+                                                hf_json_is(reason, "code", "disk-in-use"));
+        if (!refusal && hf_json_is(one, "node", target) && hf_json_is(one, "role", "not") &&
+            !forced)
+            refusal = hf_control_errorf(hf_json_text(reason, "code"), hf_json_text(one, "hint"),
+                                        "%s: %s", name, hf_json_text(reason, "text"));
     }
     json_decref(why);
     return refusal;
@@ -137,14 +134,14 @@ static json_t *refuse_target(const struct sight *sight, const char *target)
 static json_t *refuse_unserved(const struct sight *sight, const json_t *instance)
 {
     const json_t *reason = json_object_get(instance, "reason");
-    if (hf_json_str(instance, "owner")[0])
+    if (hf_json_text(instance, "owner")[0])
         return refuse(sight, HF_REASON_IN_TRANSITION, HF_NODE_NONE);
-    if (!hf_json_true(instance, "wanted") || !hf_json_str(reason, "code")[0])
+    if (!hf_json_bool(instance, "wanted") || !hf_json_text(reason, "code")[0])
         return refuse(sight, HF_REASON_IS_OFFLINE, HF_NODE_NONE);
-    return hf_control_errorf(hf_json_str(reason, "code"),
+    return hf_control_errorf(hf_json_text(reason, "code"),
                              "The instance starts as soon as a node can run it.",
                              "cannot move %s because it is %s: %s", sight->request->instance,
-                             hf_json_str(instance, "phase"), hf_json_str(reason, "text"));
+                             hf_json_text(instance, "phase"), hf_json_text(reason, "text"));
 }
 
 static json_t *refuse_move(const struct sight *sight)
@@ -152,15 +149,15 @@ static json_t *refuse_move(const struct sight *sight)
     const struct hf_control_request *request = sight->request;
     const json_t *instance =
         hf_json_named(json_object_get(sight->status, "instances"), request->instance);
-    const char *target = request->node[0] ? request->node : hf_json_str(instance, "next");
+    const char *target = request->node[0] ? request->node : hf_json_text(instance, "next");
     uint8_t node = target[0] ? hf_spec_find_node(sight->spec, target) : HF_NODE_NONE;
-    if (!is(instance, "phase", "online"))
+    if (!hf_json_is(instance, "phase", "online"))
         return refuse_unserved(sight, instance);
     if (node == HF_NODE_NONE)
         return refuse(sight, HF_REASON_NO_OWNER_LEFT, node);
-    if (is(instance, "owner", target))
+    if (hf_json_is(instance, "owner", target))
         return refuse(sight, HF_REASON_ALREADY_THERE, node);
-    json_t *refusal = refuse_tied(sight, request->instance, hf_json_str(instance, "owner"));
+    json_t *refusal = refuse_tied(sight, request->instance, hf_json_text(instance, "owner"));
     if (!refusal)
         refusal = refuse_target(sight, target);
     struct hf_reason reason = hf_api_no_place(sight->input, sight->instance, node);
@@ -178,10 +175,11 @@ static struct hf_reason needed_by(const struct sight *sight)
     const json_t *one = NULL;
     json_array_foreach(json_object_get(sight->status, "instances"), k, one)
     {
-        reason.instance = hf_spec_find_instance(sight->spec, hf_json_str(one, "name"));
+        reason.instance = hf_spec_find_instance(sight->spec, hf_json_text(one, "name"));
         if (reason.instance == HF_INSTANCE_NONE)
             continue;
-        if (is(one, "owner", sight->request->node) || is(one, "target", sight->request->node))
+        if (hf_json_is(one, "owner", sight->request->node) ||
+            hf_json_is(one, "target", sight->request->node))
             reason.code = HF_REASON_REMOVE_RUNS;
         else if (sight->spec->instances[reason.instance].possible == UINT64_C(1) << sight->node)
             reason.code = HF_REASON_REMOVE_ONLY_OWNER;
@@ -211,7 +209,7 @@ static json_t *refuse_remove(const struct sight *sight)
 {
     if (sight->input->n_nodes == 1)
         return refuse(sight, HF_REASON_REMOVE_LAST, sight->node);
-    if (is(json_object_get(sight->status, "self"), "name", sight->request->node))
+    if (hf_json_is(json_object_get(sight->status, "self"), "name", sight->request->node))
         return refuse(sight, HF_REASON_REMOVE_ELSEWHERE, sight->node);
     struct hf_reason reason = needed_by(sight);
     if (reason.code == HF_REASON_NONE)
@@ -242,9 +240,9 @@ static json_t *refuse_by_sight(struct sight *sight)
     if (request->node[0] &&
         (sight->node = hf_spec_find_node(sight->spec, request->node)) == HF_NODE_NONE)
         return refuse_unknown(sight->spec, true, request->node);
-    if (!hf_json_true(cluster, "current"))
+    if (!hf_json_bool(cluster, "current"))
         return refuse(sight,
-                      hf_json_true(cluster, "quorate") ? HF_REASON_NOT_SYNCED : HF_REASON_NO_QUORUM,
+                      hf_json_bool(cluster, "quorate") ? HF_REASON_NOT_SYNCED : HF_REASON_NO_QUORUM,
                       HF_NODE_NONE);
     if (request->verb == HF_CONTROL_MOVE)
         return refuse_move(sight);
@@ -261,14 +259,14 @@ static json_t *refuse_role(const struct hf_control_request *request, const json_
     return hf_control_errorf(
         "not-permitted", "Ask root to grant the role to one of your groups in " HF_ROLES_PATH ".",
         "permission denied: %s has the role %s, but this requires the role %s",
-        hf_json_str(you, "name"), hf_json_str(you, "role"),
+        hf_json_text(you, "name"), hf_json_text(you, "role"),
         hf_role_word(hf_control_needs(request)));
 }
 
 /* NULL, without a word: a new cluster has no whole configuration, and nothing of it is foreseen. */
 static struct hf_spec *in_force(const struct hf_api_cluster *cluster)
 {
-    const char *text = hf_json_str(json_object_get(cluster->configuration, "data"), "text");
+    const char *text = hf_json_text(json_object_get(cluster->configuration, "data"), "text");
     return hf_config_try_parse(text, strlen(text));
 }
 

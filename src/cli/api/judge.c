@@ -1,7 +1,7 @@
 /* What an action does to the verdict (plan/admit.h), as an answer instead of a question. */
+#include "base/json.h"
 #include "cli/api/api.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "cli/plan/admit_words.h"
 #include "daemon/words/reply.h"
 

@@ -2,9 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/api/api.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "cli/plan/show.h"
 #include "cli/plan/source.h"
 #include "daemon/words/reply.h"
@@ -58,7 +58,7 @@ static json_t *survives_json(const struct hf_plan *plan, const json_t *status)
     bool all = true;
     for (unsigned k = 0; k < plan->n_cases; k++)
         all &= plan->cases[k].kind > HF_PLAN_NODE || hf_plan_fits(&plan->cases[k]);
-    return hf_json_true(json_object_get(status, "cluster"), "current") ? json_boolean(all)
+    return hf_json_bool(json_object_get(status, "cluster"), "current") ? json_boolean(all)
                                                                        : json_null();
 }
 
@@ -71,9 +71,9 @@ static void keep_only_loss(json_t *data)
 
 static json_t *make(const json_t *request, const json_t *status, struct hf_plan_input *input)
 {
-    bool singles = hf_json_true(request, "singles");
+    bool singles = hf_json_bool(request, "singles");
     struct hf_plan_options how = {.no_pairs = singles, .no_sites = singles};
-    struct hf_plan_report report = {.live = true, .brief = hf_json_true(request, "brief")};
+    struct hf_plan_report report = {.live = true, .brief = hf_json_bool(request, "brief")};
     struct hf_plan *plan = NULL;
     json_t *refusal = take_lost(json_object_get(request, "lost"), input, &how);
     if (refusal)

@@ -2,8 +2,8 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/drill/report.h"
-#include "cli/json_get.h"
 #include "cli/output/page.h"
 #include "cli/output/time_text.h"
 #include "cli/output/timeline_svg.h"
@@ -17,7 +17,7 @@ static void cell(const char *kind, const char *text, struct hf_strbuf *out)
 
 static const char *kind_of(const json_t *scenario)
 {
-    const char *word = hf_json_str(scenario, "verdict");
+    const char *word = hf_json_text(scenario, "verdict");
     return strcmp(word, "passed") == 0 ? "pass" : strcmp(word, "not run") == 0 ? "not-run" : "fail";
 }
 
@@ -27,9 +27,9 @@ static void row(const json_t *scenario, size_t number, struct hf_strbuf *out)
     const char *kind = kind_of(scenario);
     hf_strbuf_addf(out, "<tr%s><td><a href=\"#s%zu\">",
                    strcmp(kind, "fail") == 0 ? " class=\"fails\"" : "", number);
-    hf_html_text(hf_json_str(scenario, "title"), out);
+    hf_html_text(hf_json_text(scenario, "title"), out);
     hf_strbuf_addf(out, "</a></td><td>%" PRId64 "</td>", hf_json_int(scenario, "nodes"));
-    cell(kind, hf_json_str(scenario, "verdict"), out);
+    cell(kind, hf_json_text(scenario, "verdict"), out);
     cell("", json_is_integer(outage) ? hf_time_took(json_integer_value(outage)).text : "", out);
     if (!hf_drill_counted(scenario)) {
         hf_strbuf_add(out, "<td colspan=\"3\">not counted</td></tr>\n");
@@ -60,23 +60,23 @@ static void picture(const json_t *scenario, struct hf_strbuf *out)
     int64_t outage_ms = hf_json_int(scenario, "outage_ms");
     hf_timeline_phases(json_object_get(scenario, "phases"), "client downtime",
                        json_is_integer(served) ? json_integer_value(served) : outage_ms, outage_ms,
-                       hf_json_str(scenario, "title"), out);
+                       hf_json_text(scenario, "title"), out);
 }
 
 static void section(const json_t *scenario, size_t number, struct hf_strbuf *out)
 {
     hf_strbuf_addf(out, "<h2 id=\"s%zu\">", number);
-    hf_html_text(hf_json_str(scenario, "title"), out);
+    hf_html_text(hf_json_text(scenario, "title"), out);
     hf_strbuf_addf(out, "</h2>\n<p class=\"dim\">%" PRId64 " nodes, ",
                    hf_json_int(scenario, "nodes"));
-    hf_html_text(hf_json_str(scenario, "topology"), out);
+    hf_html_text(hf_json_text(scenario, "topology"), out);
     hf_strbuf_add(out, "; instance tested: ");
-    hf_html_text(hf_json_str(scenario, "instance"), out);
+    hf_html_text(hf_json_text(scenario, "instance"), out);
     hf_strbuf_add(out, "</p>\n");
-    paragraph("Expected:", hf_json_str(scenario, "expected"), out);
-    paragraph("Observed:", hf_json_str(scenario, "seen"), out);
+    paragraph("Expected:", hf_json_text(scenario, "expected"), out);
+    paragraph("Observed:", hf_json_text(scenario, "seen"), out);
     paragraph(strcmp(kind_of(scenario), "fail") == 0 ? "Failed:" : "Not run:",
-              hf_json_str(scenario, "why"), out);
+              hf_json_text(scenario, "why"), out);
     picture(scenario, out);
 }
 
@@ -95,7 +95,7 @@ void hf_drill_html(const json_t *report, struct hf_strbuf *out)
     const json_t *scenarios = json_object_get(report, "scenarios");
     size_t i = 0;
     json_t *scenario = NULL;
-    const char *where = hf_json_str(json_object_get(report, "drill"), "cluster");
+    const char *where = hf_json_text(json_object_get(report, "drill"), "cluster");
     hf_page_begin("Failover drill for ", where[0] ? where : "a lab cluster", out);
     heading(report, out);
     hf_strbuf_add(

@@ -8,12 +8,12 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
 #include "cli/drill/client.h"
 #include "cli/drill/engine.h"
 #include "cli/drill/family.h"
-#include "cli/json_get.h"
 
 enum { ROWS = 50, ROWS_WAIT_MS = 60000, COMMAND_MS = 180000, LOOK_MS = 50, NAME_MAX_ = 64 };
 
@@ -44,11 +44,11 @@ static bool command(json_t *request, char *why, size_t room)
     (void)json_object_set_new(request, "follow", json_true());
     int r = hf_control_stream(request, COMMAND_MS, any_line, NULL, &reply, &error);
     json_decref(request);
-    bool good = r == 0 && hf_json_true(reply, "ok");
+    bool good = r == 0 && hf_json_bool(reply, "ok");
     if (r != 0)
         (void)snprintf(why, room, "%s", error.text);
     else if (!good)
-        (void)snprintf(why, room, "%s", hf_json_str(json_object_get(reply, "error"), "text"));
+        (void)snprintf(why, room, "%s", hf_json_text(json_object_get(reply, "error"), "text"));
     json_decref(reply);
     return good;
 }
@@ -65,16 +65,16 @@ static int look(struct live *live, char *ret_owner, size_t room)
     code = HF_EXIT_REFUSED;
     ret_owner[0] = '\0';
     (void)snprintf(live->self, sizeof(live->self), "%s",
-                   hf_json_str(json_object_get(reply, "self"), "name"));
+                   hf_json_text(json_object_get(reply, "self"), "name"));
     const json_t *cluster = json_object_get(json_object_get(reply, "data"), "cluster");
-    (void)snprintf(live->cluster, sizeof(live->cluster), "%s", hf_json_str(cluster, "name"));
+    (void)snprintf(live->cluster, sizeof(live->cluster), "%s", hf_json_text(cluster, "name"));
     live->nodes = hf_json_int(cluster, "nodes");
     json_array_foreach(json_object_get(json_object_get(reply, "data"), "instances"), i, instance)
     {
-        if (strcmp(hf_json_str(instance, "name"), live->instance) != 0)
+        if (!hf_json_is(instance, "name", live->instance))
             continue;
-        bool online = strcmp(hf_json_str(instance, "phase"), "online") == 0;
-        (void)snprintf(ret_owner, room, "%s", hf_json_str(instance, "owner"));
+        bool online = hf_json_is(instance, "phase", "online");
+        (void)snprintf(ret_owner, room, "%s", hf_json_text(instance, "owner"));
         live->restarts = hf_json_int(instance, "restarts");
         code = online ? HF_EXIT_OK : HF_EXIT_REFUSED;
     }
@@ -124,8 +124,8 @@ static json_t *phases_since(const struct live *live, int64_t since_ms)
     {
         int64_t at_ms = hf_json_int(entry, "time_ms") - since_ms;
         const json_t *took = json_object_get(entry, "took_ms");
-        json_t *phase =
-            json_pack("{s:s, s:I}", "name", hf_json_str(entry, "kind"), "at_ms", (json_int_t)at_ms);
+        json_t *phase = json_pack("{s:s, s:I}", "name", hf_json_text(entry, "kind"), "at_ms",
+                                  (json_int_t)at_ms);
         if (took)
             (void)json_object_set(phase, "took_ms", (json_t *)(uintptr_t)took);
         if (at_ms < -1000 || json_array_append(phases, phase) < 0)
@@ -280,9 +280,9 @@ static bool safe_copy(const struct live *live, const char *wanted, char ret[NAME
         size_t copies = 0;
         for (size_t i = 0; i < json_array_size(all); i++) {
             const json_t *copy = json_object_get(json_array_get(all, i), "copy");
-            copies += strcmp(hf_json_str(copy, "leader"), live->instance) == 0 &&
-                      strcmp(hf_json_str(copy, "role"), "copy") == 0 &&
-                      hf_json_int(copy, "wanted") && !hf_json_int(copy, "delay_ms");
+            copies += hf_json_is(copy, "leader", live->instance) &&
+                      hf_json_is(copy, "role", "copy") && hf_json_int(copy, "wanted") &&
+                      !hf_json_int(copy, "delay_ms");
         }
         *ret_meant = copies > 0;
         (void)snprintf(ret, NAME_MAX_, "%s", hf_drill_safe_copy(status, live->instance, wanted));

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "cli/output/table.h"
 #include "cli/output/time_text.h"
 
@@ -12,7 +12,7 @@ enum { PASSED, FAILED, NOT_RUN, VERDICTS };
 
 static int verdict_of(const json_t *scenario)
 {
-    const char *word = hf_json_str(scenario, "verdict");
+    const char *word = hf_json_text(scenario, "verdict");
     return strcmp(word, "passed") == 0 ? PASSED : strcmp(word, "not run") == 0 ? NOT_RUN : FAILED;
 }
 
@@ -73,10 +73,10 @@ static void add_row(struct hf_table *table, const json_t *scenario)
     static const enum hf_colour colours[] = {HF_GREEN, HF_RED, HF_DIM};
     char text[64];
     const json_t *outage = json_object_get(scenario, "outage_ms");
-    hf_table_cell(table, HF_PLAIN, hf_json_str(scenario, "name"));
+    hf_table_cell(table, HF_PLAIN, hf_json_text(scenario, "name"));
     (void)snprintf(text, sizeof(text), "%" PRId64, hf_json_int(scenario, "nodes"));
     hf_table_cell(table, HF_PLAIN, text);
-    hf_table_cell(table, colours[verdict_of(scenario)], hf_json_str(scenario, "verdict"));
+    hf_table_cell(table, colours[verdict_of(scenario)], hf_json_text(scenario, "verdict"));
     hf_table_cell(table, HF_PLAIN,
                   json_is_integer(outage) ? hf_time_took(json_integer_value(outage)).text : "");
     bool bad = hf_json_int(scenario, "lost") || hf_json_int(scenario, "doubled");
@@ -86,7 +86,7 @@ static void add_row(struct hf_table *table, const json_t *scenario)
     bool has_count = hf_drill_counted(scenario) && json_object_get(scenario, "acknowledged");
     hf_table_cell(table, bad ? HF_RED : HF_PLAIN,
                   verdict_of(scenario) == NOT_RUN || !has_count ? "" : text);
-    hf_table_cell(table, HF_PLAIN, hf_json_str(scenario, "seen"));
+    hf_table_cell(table, HF_PLAIN, hf_json_text(scenario, "seen"));
 }
 
 static void table(const json_t *report, const struct hf_terminal *terminal, struct hf_strbuf *out)
@@ -110,11 +110,11 @@ static void explain(const json_t *scenario, const struct hf_terminal *terminal,
 {
     bool failed = verdict_of(scenario) == FAILED;
     hf_strbuf_add(out, "\n");
-    hf_terminal_add(terminal, out, failed ? HF_RED : HF_DIM, hf_json_str(scenario, "name"));
-    hf_strbuf_addf(out, ": %s\n  expected: ", hf_json_str(scenario, "title"));
-    hf_terminal_wrap(terminal, out, 12, 4, hf_json_str(scenario, "expected"));
+    hf_terminal_add(terminal, out, failed ? HF_RED : HF_DIM, hf_json_text(scenario, "name"));
+    hf_strbuf_addf(out, ": %s\n  expected: ", hf_json_text(scenario, "title"));
+    hf_terminal_wrap(terminal, out, 12, 4, hf_json_text(scenario, "expected"));
     hf_strbuf_add(out, failed ? "  failure: " : "  not run: ");
-    hf_terminal_wrap(terminal, out, 11, 4, hf_json_str(scenario, "why"));
+    hf_terminal_wrap(terminal, out, 11, 4, hf_json_text(scenario, "why"));
 }
 
 void hf_drill_show(const json_t *report, const struct hf_terminal *terminal, struct hf_strbuf *out)

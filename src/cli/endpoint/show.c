@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "cli/output/table.h"
 
 static const char *writer(const struct hf_endpoint *e)
@@ -124,8 +124,8 @@ void hf_endpoint_promoted(const json_t *status, const struct hf_terminal *termin
     char text[512];
     for (size_t i = 0; i < json_array_size(all); i++) {
         const json_t *one = json_array_get(all, i), *copy = json_object_get(one, "copy");
-        const char *name = hf_json_str(one, "name"), *source = hf_json_str(copy, "source");
-        if (strcmp(hf_json_str(copy, "role"), "primary") != 0 || strcmp(name, source) == 0)
+        const char *name = hf_json_text(one, "name"), *source = hf_json_text(copy, "source");
+        if (!hf_json_is(copy, "role", "primary") || strcmp(name, source) == 0)
             continue;
         (void)snprintf(text, sizeof(text),
                        "%s was promoted: until you switch back, it accepts clients at both its own "

@@ -6,11 +6,11 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "base/json.h"
 #include "base/mark.h"
 #include "cli/control_client.h"
 #include "cli/exits.h"
 #include "cli/force/force.h"
-#include "cli/json_get.h"
 #include "core/node_set.h"
 #include "daemon/forced/notice.h"
 #include "daemon/journal/store.h"
@@ -67,13 +67,13 @@ static int ask_daemon(struct hf_force *force, struct hf_force_view *ret)
     json_t *request = json_pack("{s:s}", "verb", "status"), *reply = NULL;
     int rc = hf_control_call(request, &reply, &force->error);
     const json_t *data = json_object_get(reply, "data"), *told = json_object_get(data, "minority");
-    bool current = hf_json_true(json_object_get(data, "cluster"), "current");
+    bool current = hf_json_bool(json_object_get(data, "cluster"), "current");
     *ret = (struct hf_force_view){.member = current && !told,
-                                  .holds = hf_json_true(told, "holds"),
-                                  .ring = (uint64_t)hf_json_int(told, "ring"),
-                                  .heard = (uint64_t)hf_json_int(told, "heard"),
-                                  .newer = (uint64_t)hf_json_int(told, "newer"),
-                                  .older = (uint64_t)hf_json_int(told, "older")};
+                                  .holds = hf_json_bool(told, "holds"),
+                                  .ring = hf_json_uint(told, "ring"),
+                                  .heard = hf_json_uint(told, "heard"),
+                                  .newer = hf_json_uint(told, "newer"),
+                                  .older = hf_json_uint(told, "older")};
     bool answered = current || told;
     json_decref(request);
     json_decref(reply);

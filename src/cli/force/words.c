@@ -1,8 +1,8 @@
 /* words.c - what forcing the quorum gives up, and what it leaves to a person. */
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/force/force.h"
-#include "cli/json_get.h"
 #include "cli/output/time_text.h"
 #include "core/node_set.h"
 #include "daemon/words/reply.h"
@@ -78,25 +78,25 @@ static bool add_list(struct hf_strbuf *out, const char *before, const json_t *li
 
 static void show_instance(const json_t *one, struct hf_strbuf *out)
 {
-    hf_strbuf_addf(out, "  %s: ", hf_json_str(one, "name"));
+    hf_strbuf_addf(out, "  %s: ", hf_json_text(one, "name"));
     if (add_list(out,
-                 hf_json_true(one, "in_doubt")
+                 hf_json_bool(one, "in_doubt")
                      ? "UNAVAILABLE until a replica is promoted or this storage returns: "
                      : "UNAVAILABLE, and its data is lost unless this storage returns: ",
                  json_object_get(one, "disks_gone"), NULL))
         hf_strbuf_add(out, "; that storage is unreachable, so the lost nodes cannot be blocked "
                            "from writing to it");
-    else if (hf_json_true(one, "in_doubt"))
+    else if (hf_json_bool(one, "in_doubt"))
         hf_strbuf_add(out, "stays OFFLINE because a replica may have been promoted. Start it with "
                            "holdfast online, or promote the replica. If a replica has no surviving "
                            "node to run on, take it offline and remove it from cluster.yaml");
-    else if (!hf_json_true(one, "owners_lost"))
-        hf_strbuf_add(out, hf_json_true(one, "wanted") ? "will be started" : "stays offline");
+    else if (!hf_json_bool(one, "owners_lost"))
+        hf_strbuf_add(out, hf_json_bool(one, "wanted") ? "will be started" : "stays offline");
     else
         hf_strbuf_add(out, "its disks are left unchanged");
-    if (hf_json_true(one, "owners_lost"))
+    if (hf_json_bool(one, "owners_lost"))
         hf_strbuf_add(out, "; it stays OFFLINE because all of its possible owners are lost");
-    if (!hf_json_true(one, "reserved"))
+    if (!hf_json_bool(one, "reserved"))
         hf_strbuf_add(out, "; NO DISK RESERVATION protects its data");
     (void)add_list(
         out,
@@ -109,24 +109,24 @@ void hf_force_show(const json_t *plan, struct hf_strbuf *out)
 {
     const json_t *instances = json_object_get(plan, "instances");
     bool unreserved = false;
-    hf_strbuf_addf(out, "Cluster %s", hf_json_str(plan, "cluster"));
+    hf_strbuf_addf(out, "Cluster %s", hf_json_text(plan, "cluster"));
     (void)add_list(out, " will continue with these nodes: ", json_object_get(plan, "survivors"),
                    NULL);
     (void)add_list(out, "\nNodes to be removed permanently: ", json_object_get(plan, "lost"), NULL);
-    if (hf_json_str(plan, "witness")[0])
+    if (hf_json_text(plan, "witness")[0])
         hf_strbuf_addf(out, "\nWitness to be removed from the configuration: %s",
-                       hf_json_str(plan, "witness"));
+                       hf_json_text(plan, "witness"));
     hf_strbuf_addf(out,
                    "\n\n"
                    "Changes recorded only on the lost nodes will be discarded. %s has "
                    "configuration version %lld,\n"
                    "and its cluster state dates from %s. Any later apply, online, offline or drain "
                    "is undone.\n",
-                   hf_json_str(plan, "node"), (long long)hf_json_int(plan, "config_version"),
+                   hf_json_text(plan, "node"), (long long)hf_json_int(plan, "config_version"),
                    hf_time_stamp(hf_json_int(plan, "state_ms")).text);
     for (size_t k = 0; k < json_array_size(instances); k++) {
         show_instance(json_array_get(instances, k), out);
-        unreserved |= !hf_json_true(json_array_get(instances, k), "reserved");
+        unreserved |= !hf_json_bool(json_array_get(instances, k), "reserved");
     }
     if (add_list(out, "\nThese nodes must be POWERED OFF first: ", json_object_get(plan, "lost"),
                  NULL))
@@ -140,18 +140,18 @@ void hf_force_show(const json_t *plan, struct hf_strbuf *out)
             "Without a disk reservation, a lost node that is in fact still running can start the\n"
             "same instance on the same disk. THIS DESTROYS THE DATABASE. Keep the lost nodes off, "
             "or disconnect their storage.\n");
-    if (hf_json_true(plan, "power_switch"))
+    if (hf_json_bool(plan, "power_switch"))
         hf_strbuf_add(out, "The lost nodes have the fence device's password and could power off a "
                            "surviving node. Change the password.\n");
 }
 
 void hf_force_show_next(const json_t *plan, struct hf_strbuf *out)
 {
-    const char *self = hf_json_str(plan, "node");
+    const char *self = hf_json_text(plan, "node");
     hf_strbuf_addf(out,
                    "Quorum has been forced on %s%s.\n\n"
                    "Next steps:\n",
-                   self, hf_json_true(plan, "up") ? ", and the node is up" : "");
+                   self, hf_json_bool(plan, "up") ? ", and the node is up" : "");
     if (add_list(out, "  - If you have not done so yet, run the same command on: ",
                  json_object_get(plan, "survivors"), self))
         hf_strbuf_add(out, "\n");

@@ -1,6 +1,6 @@
 #include "cli/output/timeline_svg.h"
 
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "cli/output/page.h"
 #include "cli/output/time_text.h"
 
@@ -97,7 +97,7 @@ void hf_timeline_phases(const json_t *phases, const char *whole, int64_t whole_t
         if (count == MARKS_MAX - 1)
             break;
         marks[count++] = (struct hf_timeline_mark){
-            .text = hf_json_str(phase, "name"),
+            .text = hf_json_text(phase, "name"),
             .at_ms = hf_json_int(phase, "at_ms"),
             .took_ms = json_is_integer(took) ? json_integer_value(took) : -1};
     }

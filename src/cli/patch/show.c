@@ -1,7 +1,7 @@
 /* show.c - a patch run for people: how it stands, and what it did. */
 #include <stdio.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "cli/output/table.h"
 #include "cli/output/time_text.h"
 #include "cli/patch/patch.h"
@@ -25,20 +25,21 @@ static void show_nodes(const json_t *data, const struct hf_terminal *terminal,
     for (size_t k = 0; table && k < json_array_size(nodes); k++) {
         const json_t *node = json_array_get(nodes, k),
                      *packages = json_object_get(node, "packages");
-        bool failed = strcmp(hf_json_str(data, "state"), "failed") == 0 &&
-                      strcmp(hf_json_str(data, "node"), hf_json_str(node, "name")) == 0;
+        bool failed = hf_json_is(data, "state", "failed") &&
+                      hf_json_is(data, "node", hf_json_text(node, "name"));
         char step[64], count[32] = "";
         (void)snprintf(step, sizeof(step), "%s%.20s%s", failed ? "FAILED " : "",
-                       hf_json_str(node, "step"), hf_json_true(node, "drained") ? ", drained" : "");
+                       hf_json_text(node, "step"),
+                       hf_json_bool(node, "drained") ? ", drained" : "");
         if (json_is_array(packages))
             (void)snprintf(count, sizeof(count), "%lld",
                            (long long)json_array_size(packages) +
                                hf_json_int(node, "packages_left_out"));
-        hf_table_cell(table, HF_PLAIN, hf_json_str(node, "name"));
+        hf_table_cell(table, HF_PLAIN, hf_json_text(node, "name"));
         hf_table_cell(table, failed ? HF_RED : HF_PLAIN, step);
         hf_table_cell(table, HF_PLAIN, count);
-        hf_table_cell(table, HF_PLAIN, hf_json_true(node, "rebooted") ? "yes" : "");
-        hf_table_cell(table, HF_PLAIN, hf_json_str(node, "served"));
+        hf_table_cell(table, HF_PLAIN, hf_json_bool(node, "rebooted") ? "yes" : "");
+        hf_table_cell(table, HF_PLAIN, hf_json_text(node, "served"));
     }
     hf_strbuf_add(out, "\n");
     if (table)
@@ -53,10 +54,10 @@ static void show_ways_home(const json_t *instances, struct hf_strbuf *out)
                        "not return them. To move them back:\n";
     for (size_t k = 0; k < json_array_size(instances); k++) {
         const json_t *one = json_array_get(instances, k);
-        const char *home = hf_json_str(one, "home"), *owner = hf_json_str(one, "owner");
+        const char *home = hf_json_text(one, "home"), *owner = hf_json_text(one, "owner");
         if (!home[0] || !owner[0] || strcmp(home, owner) == 0)
             continue;
-        hf_strbuf_addf(out, "%s  holdfast move %s %s\n", lead, hf_json_str(one, "name"), home);
+        hf_strbuf_addf(out, "%s  holdfast move %s %s\n", lead, hf_json_text(one, "name"), home);
         lead = "";
     }
 }
@@ -69,10 +70,10 @@ static void show_missed(const json_t *all, const struct hf_terminal *terminal,
             out, "\nSome clients were not paused during a move and may have received errors:\n");
     for (size_t k = 0; k < json_array_size(all); k++) {
         const json_t *one = json_array_get(all, k), *findings = json_object_get(one, "findings");
-        hf_strbuf_addf(out, "%s: %s\n", hf_json_str(one, "instance"), hf_json_str(one, "text"));
+        hf_strbuf_addf(out, "%s: %s\n", hf_json_text(one, "instance"), hf_json_text(one, "text"));
         for (size_t f = 0; f < json_array_size(findings); f++) {
-            add_line(terminal, out, "  ", hf_json_str(json_array_get(findings, f), "text"));
-            add_line(terminal, out, "  ", hf_json_str(json_array_get(findings, f), "hint"));
+            add_line(terminal, out, "  ", hf_json_text(json_array_get(findings, f), "text"));
+            add_line(terminal, out, "  ", hf_json_text(json_array_get(findings, f), "hint"));
         }
     }
 }
@@ -82,33 +83,33 @@ void hf_patch_show_status(const json_t *data, const struct hf_terminal *terminal
 {
     const json_t *terms = json_object_get(data, "terms");
     int64_t now_ms = hf_json_int(data, "time_ms");
-    if (!hf_json_true(data, "current"))
+    if (!hf_json_bool(data, "current"))
         add_line(terminal, out, "",
                  "This node is not currently a cluster member. Showing the last known state.");
-    add_line(terminal, out, "", hf_json_str(data, "text"));
+    add_line(terminal, out, "", hf_json_text(data, "text"));
     if (!terms)
         return;
-    add_line(terminal, out, "  detail: ", hf_json_str(data, "detail"));
-    add_line(terminal, out, "  ", hf_json_str(data, "hint"));
+    add_line(terminal, out, "  detail: ", hf_json_text(data, "detail"));
+    add_line(terminal, out, "  ", hf_json_text(data, "hint"));
     hf_strbuf_addf(
         out, "started %s by %s; unchanged for %s; reboot: %s\n",
-        hf_time_ago(now_ms - hf_json_int(data, "begun_ms")).text, hf_json_str(data, "by"),
-        hf_time_period(now_ms - hf_json_int(data, "since_ms")).text, hf_json_str(terms, "reboot"));
-    add_line(terminal, out, "window: ", hf_json_str(terms, "window"));
-    add_line(terminal, out, "before: ", hf_json_str(terms, "before"));
-    add_line(terminal, out, "command: ", hf_json_str(terms, "command"));
-    add_line(terminal, out, "after: ", hf_json_str(terms, "after"));
+        hf_time_ago(now_ms - hf_json_int(data, "begun_ms")).text, hf_json_text(data, "by"),
+        hf_time_period(now_ms - hf_json_int(data, "since_ms")).text, hf_json_text(terms, "reboot"));
+    add_line(terminal, out, "window: ", hf_json_text(terms, "window"));
+    add_line(terminal, out, "before: ", hf_json_text(terms, "before"));
+    add_line(terminal, out, "command: ", hf_json_text(terms, "command"));
+    add_line(terminal, out, "after: ", hf_json_text(terms, "after"));
     show_nodes(data, terminal, out);
     show_missed(json_object_get(data, "poolers"), terminal, out);
-    if (strcmp(hf_json_str(data, "state"), "aborted") == 0)
+    if (hf_json_is(data, "state", "aborted"))
         show_ways_home(json_object_get(data, "instances"), out);
 }
 
 static void show_packages(const json_t *node, struct hf_strbuf *out)
 {
     const json_t *packages = json_object_get(node, "packages");
-    const char *name = hf_json_str(node, "name");
-    if (!json_is_array(packages) && strcmp(hf_json_str(node, "step"), "patched") == 0)
+    const char *name = hf_json_text(node, "name");
+    if (!json_is_array(packages) && hf_json_is(node, "step", "patched"))
         hf_strbuf_addf(out,
                        "\n%s has not reported its package changes; see /var/log/holdfast/patch.log "
                        "on that node\n",
@@ -117,8 +118,8 @@ static void show_packages(const json_t *node, struct hf_strbuf *out)
         hf_strbuf_addf(out, "\npackages changed on %s\n", name);
     for (size_t k = 0; k < json_array_size(packages); k++) {
         const json_t *one = json_array_get(packages, k);
-        const char *before = hf_json_str(one, "before"), *after = hf_json_str(one, "after");
-        hf_strbuf_addf(out, "  %s %s -> %s\n", hf_json_str(one, "name"),
+        const char *before = hf_json_text(one, "before"), *after = hf_json_text(one, "after");
+        hf_strbuf_addf(out, "  %s %s -> %s\n", hf_json_text(one, "name"),
                        before[0] ? before : "(none)", after[0] ? after : "(removed)");
     }
     if (hf_json_int(node, "packages_left_out"))
@@ -135,15 +136,15 @@ static void show_instances(const json_t *instances, const struct hf_terminal *te
     struct hf_table *table = hf_table_new(columns, 6);
     for (size_t k = 0; table && k < json_array_size(instances); k++) {
         const json_t *one = json_array_get(instances, k);
-        bool away = strcmp(hf_json_str(one, "home"), hf_json_str(one, "owner")) != 0;
+        bool away = !hf_json_is(one, "home", hf_json_text(one, "owner"));
         char count[32];
         (void)snprintf(count, sizeof(count), "%lld", (long long)hf_json_int(one, "outages"));
-        hf_table_cell(table, HF_PLAIN, hf_json_str(one, "name"));
+        hf_table_cell(table, HF_PLAIN, hf_json_text(one, "name"));
         hf_table_cell(table, HF_PLAIN, count);
         hf_table_cell(table, HF_PLAIN, hf_time_seconds(hf_json_int(one, "outage_ms")).text);
         hf_table_cell(table, HF_PLAIN, hf_time_seconds(hf_json_int(one, "longest_ms")).text);
-        hf_table_cell(table, HF_PLAIN, hf_json_str(one, "home"));
-        hf_table_cell(table, away ? HF_YELLOW : HF_PLAIN, hf_json_str(one, "owner"));
+        hf_table_cell(table, HF_PLAIN, hf_json_text(one, "home"));
+        hf_table_cell(table, away ? HF_YELLOW : HF_PLAIN, hf_json_text(one, "owner"));
     }
     hf_strbuf_add(out, json_array_size(instances) ? "\n" : "");
     if (table)

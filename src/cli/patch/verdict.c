@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/patch/patch.h"
 #include "cli/plan/source.h"
 
@@ -31,8 +31,8 @@ static const char *node_down(const struct judging *j)
 {
     const json_t *nodes = json_object_get(j->data, "nodes");
     for (size_t k = 0; k < json_array_size(nodes); k++)
-        if (strcmp(hf_json_str(json_array_get(nodes, k), "state"), "up") != 0)
-            return hf_json_str(json_array_get(nodes, k), "name");
+        if (!hf_json_is(json_array_get(nodes, k), "state", "up"))
+            return hf_json_text(json_array_get(nodes, k), "name");
     return NULL;
 }
 
@@ -52,8 +52,8 @@ static bool is_impossible(const struct judging *j, struct hf_strbuf *out)
     }
     for (size_t k = 0; k < json_array_size(warnings) && !out->length; k++) {
         const json_t *warning = json_array_get(warnings, k);
-        if (hf_plan_is_tie(warning) && strcmp(hf_json_str(warning, "node"), j->name) == 0)
-            hf_strbuf_add(out, hf_json_str(warning, "text"));
+        if (hf_plan_is_tie(warning) && hf_json_is(warning, "node", j->name))
+            hf_strbuf_add(out, hf_json_text(warning, "text"));
     }
     bool stays_up = j->terms->reboot == HF_REBOOT_NEVER && j->terms->despite;
     if (!out->length && j->plan->input->nodes[self].up && votes_to_spare(j) < 0 && !stays_up)
@@ -90,8 +90,8 @@ static void say_drained(const struct judging *j, struct hf_strbuf *out)
     const json_t *nodes = json_object_get(j->data, "nodes");
     for (size_t k = 0; k < json_array_size(nodes); k++) {
         const json_t *node = json_array_get(nodes, k);
-        const char *name = hf_json_str(node, "name");
-        if (hf_json_true(node, "drained") && strcmp(name, j->name) != 0)
+        const char *name = hf_json_text(node, "name");
+        if (hf_json_bool(node, "drained") && strcmp(name, j->name) != 0)
             hf_strbuf_addf(out, "%s is drained; run holdfast resume %s first. ", name, name);
     }
     hf_strbuf_add(out, out->length ? "Otherwise, " : "");
@@ -198,7 +198,7 @@ json_t *hf_patch_verdicts(const char *node, const struct hf_patch_terms *terms, 
     int code =
         input ? hf_answer_get(json_pack("{s:s}", "verb", "status"), &status) : HF_EXIT_REFUSED;
     const json_t *data = json_object_get(status, "data");
-    if (code == HF_EXIT_OK && !hf_json_true(json_object_get(data, "cluster"), "quorate")) {
+    if (code == HF_EXIT_OK && !hf_json_bool(json_object_get(data, "cluster"), "quorate")) {
         (void)fputs("holdfast patch: this node has no quorum; see holdfast status\n", stderr);
         code = HF_EXIT_NO_QUORUM;
     }

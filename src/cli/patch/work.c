@@ -14,8 +14,8 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "cli/output/time_text.h"
 #include "cli/patch/patch.h"
 #include "daemon/patch/files.h"
@@ -89,22 +89,22 @@ static json_t *failing(struct work *work)
     json_t *report = json_loads(out.data, 0, NULL), *all = NULL;
     const json_t *checks = json_object_get(report, "checks");
     const json_t *self =
-        hf_json_named(json_object_get(report, "nodes"), hf_json_str(work->order, "node"));
-    if (hf_json_true(self, "looked_at") && (status == HF_EXIT_OK || status == HF_EXIT_CHECK_FAILED))
+        hf_json_named(json_object_get(report, "nodes"), hf_json_text(work->order, "node"));
+    if (hf_json_bool(self, "looked_at") && (status == HF_EXIT_OK || status == HF_EXIT_CHECK_FAILED))
         all = json_object();
     else
         hf_strbuf_addf(&work->text,
                        "holdfast validate could not check this node (exit status %d) %s", status,
-                       hf_json_str(self, "why_not"));
+                       hf_json_text(self, "why_not"));
     for (size_t c = 0; all && c < json_array_size(checks); c++) {
         const json_t *check = json_array_get(checks, c), *seen = json_object_get(check, "seen");
         for (size_t s = 0; s < json_array_size(seen); s++) {
             const json_t *one = json_array_get(seen, s);
-            const char *node = hf_json_str(one, "node");
-            (void)snprintf(key, sizeof(key), "%.100s%s%.100s", hf_json_str(check, "id"),
+            const char *node = hf_json_text(one, "node");
+            (void)snprintf(key, sizeof(key), "%.100s%s%.100s", hf_json_text(check, "id"),
                            node[0] ? " on " : "", node);
-            if (strcmp(hf_json_str(one, "result"), "fail") == 0)
-                (void)json_object_set_new(all, key, json_string(hf_json_str(one, "text")));
+            if (hf_json_is(one, "result", "fail"))
+                (void)json_object_set_new(all, key, json_string(hf_json_text(one, "text")));
         }
     }
     json_decref(report);
@@ -141,9 +141,9 @@ static enum hf_patch_outcome judge(struct work *work)
     struct hf_patch_terms terms = {.despite = (uint8_t)hf_json_int(work->order, "despite"),
                                    .reboot = (uint8_t)hf_json_int(work->order, "reboot")};
     int code = HF_EXIT_OK;
-    json_t *verdicts = hf_patch_verdicts(hf_json_str(work->order, "node"), &terms, &code);
+    json_t *verdicts = hf_patch_verdicts(hf_json_text(work->order, "node"), &terms, &code);
     const json_t *verdict = json_array_get(verdicts, 0);
-    const char *text = verdict ? hf_json_str(verdict, "text")
+    const char *text = verdict ? hf_json_text(verdict, "text")
                                : "cannot determine whether the node can be drained safely";
     log_line("verdict", text);
     if (!verdict || hf_json_int(verdict, "code") != HF_EXIT_OK)
@@ -236,7 +236,7 @@ static void settle_in(struct work *work)
 {
     char *rest = work->lines;
     (void)snprintf(work->lines, sizeof(work->lines), "%.762s",
-                   hf_json_str(work->order, "commands"));
+                   hf_json_text(work->order, "commands"));
     for (unsigned k = 0; k < COMMANDS; k++)
         work->commands[k] = rest ? strsep(&rest, "\n") : "";
     (void)setenv("PATH", "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", 1);
@@ -244,7 +244,7 @@ static void settle_in(struct work *work)
     (void)setenv("NEEDRESTART_MODE", "l", 1);
     (void)setenv("APT_LISTCHANGES_FRONTEND", "none", 1);
     (void)setenv("UCF_FORCE_CONFFOLD", "1", 1);
-    (void)setenv("HOLDFAST_NODE", hf_json_str(work->order, "node"), 1);
+    (void)setenv("HOLDFAST_NODE", hf_json_text(work->order, "node"), 1);
     (void)mkdir("/var/log/holdfast", 0755);
     int fd = open(HF_PATCH_LOG, O_RDWR | O_APPEND | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     if (fd >= 0) {

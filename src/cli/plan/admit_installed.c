@@ -4,10 +4,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/pages.h"
 #include "cli/control_client.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "cli/plan/admit_disks.h"
 #include "cli/plan/admit_tried.h"
 #include "cli/spec_text.h"

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "cli/spec_text.h"
 #include "core/reason.h"
 
@@ -36,7 +36,7 @@ static bool same_start(const struct hf_instance_spec *a, const struct hf_instanc
 static bool still_holds(const json_t *lack, const struct hf_instance_spec *was,
                         const struct hf_instance_spec *will)
 {
-    const char *code = hf_json_str(json_object_get(lack, "reason"), "code");
+    const char *code = hf_json_text(json_object_get(lack, "reason"), "code");
     if (strcmp(code, hf_reason_word(HF_REASON_NODE_NO_SERVER)) == 0)
         return same_server(&was->engine, &will->engine);
     if (strcmp(code, hf_reason_word(HF_REASON_NODE_UNFIT)) == 0)
@@ -46,7 +46,7 @@ static bool still_holds(const json_t *lack, const struct hf_instance_spec *was,
 
 static void forget(const struct hf_spec *was, const struct hf_spec *will, json_t *instance)
 {
-    const char *name = hf_json_str(instance, "name");
+    const char *name = hf_json_text(instance, "name");
     uint16_t i = hf_spec_find_instance(was, name), j = hf_spec_find_instance(will, name);
     json_t *lacks = json_object_get(instance, "could_not");
     if (i == HF_INSTANCE_NONE || j == HF_INSTANCE_NONE)

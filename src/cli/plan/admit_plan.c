@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/plan/admit_lacks.h"
 #include "cli/plan/source.h"
 #include "cli/progress.h"
@@ -39,7 +39,7 @@ static enum hf_admit_result fetch(const struct work *work, const char *verb, jso
     json_decref(request);
     if (r == HF_CLIENT_TIMED_OUT)
         return HF_ADMIT_LATE;
-    return r == 0 && hf_json_true(*ret, "ok") ? HF_ADMIT_PLANNED : HF_ADMIT_NOTHING;
+    return r == 0 && hf_json_bool(*ret, "ok") ? HF_ADMIT_PLANNED : HF_ADMIT_NOTHING;
 }
 
 /* The next in line is who `status` says; the coordinator may know better, which moves nothing in
@@ -53,8 +53,8 @@ static int target_of(const json_t *status, const struct hf_admit_action *action,
         return hf_plan_find_node(input, action->options->arguments[1]);
     json_array_foreach(json_object_get(json_object_get(status, "data"), "instances"), i, one)
     {
-        if (strcmp(hf_json_str(one, "name"), action->options->arguments[0]) == 0)
-            return hf_plan_find_node(input, hf_json_str(one, "next"));
+        if (hf_json_is(one, "name", action->options->arguments[0]))
+            return hf_plan_find_node(input, hf_json_text(one, "next"));
     }
     return HF_PLAN_NOWHERE;
 }
@@ -120,9 +120,9 @@ static enum hf_admit_result act_remove(struct work *work, const struct hf_admit_
 static bool brings_witness(const json_t *cluster, const struct hf_admit_action *action)
 {
     struct hf_spec *spec = NULL;
-    const char *disk = hf_json_str(json_object_get(cluster, "witness_disk"), "disk");
-    const char *host = hf_json_str(json_object_get(cluster, "witness_host"), "host");
-    bool known = disk[0] || host[0] || !hf_json_true(cluster, "witness");
+    const char *disk = hf_json_text(json_object_get(cluster, "witness_disk"), "disk");
+    const char *host = hf_json_text(json_object_get(cluster, "witness_host"), "host");
+    bool known = disk[0] || host[0] || !hf_json_bool(cluster, "witness");
     if (!known || hf_spec_of_text(action->verb, action->name, action->text, action->length,
                                   &spec) != HF_EXIT_OK)
         return false;
@@ -173,7 +173,7 @@ static enum hf_admit_result act_by_verb(struct work *work, const json_t *status,
     const char *role = json_string_value(json_object_get(copy, "role"));
     if (role && strcmp(role, "kept") == 0)
         return HF_ADMIT_NOTHING;
-    work->bares = strcmp(action->verb, "offline") == 0 && hf_json_true(copy, "needed");
+    work->bares = strcmp(action->verb, "offline") == 0 && hf_json_bool(copy, "needed");
     work->stands_in =
         strcmp(action->verb, "offline") == 0 && stands_in(copy, action->options->arguments[0]);
     return act_wanted(work, action, strcmp(action->verb, "online") == 0);
@@ -182,7 +182,7 @@ static enum hf_admit_result act_by_verb(struct work *work, const json_t *status,
 static enum hf_admit_result act(struct work *work, const json_t *configuration,
                                 const json_t *status, const struct hf_admit_action *action)
 {
-    work->in_force = hf_json_str(json_object_get(configuration, "data"), "text");
+    work->in_force = hf_json_text(json_object_get(configuration, "data"), "text");
     *work->then = *work->now;
     enum hf_admit_result result = act_by_verb(work, status, action);
     return result == HF_ADMIT_NOTHING && action->always ? HF_ADMIT_PLANNED : result;

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/warning_code.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/read_file.h"
 #include "cli/spec_text.h"
 
@@ -71,15 +71,15 @@ static uint8_t take_amounts(const json_t *amounts, int64_t to[HF_RESOURCES])
 
 static void take_node(const json_t *json, struct hf_plan_input *input)
 {
-    int n = hf_plan_find_node(input, hf_json_str(json, "name"));
+    int n = hf_plan_find_node(input, hf_json_text(json, "name"));
     if (n < 0)
         return;
     uint8_t taken = take_amounts(json_object_get(json_object_get(json, "capacity"), "counts"),
                                  input->nodes[n].capacity);
     input->nodes[n].measured = input->measured_counts ? 0 : taken;
-    input->nodes[n].up = strcmp(hf_json_str(json, "state"), "up") == 0;
+    input->nodes[n].up = hf_json_is(json, "state", "up");
     input->nodes[n].in_service =
-        input->nodes[n].up && !hf_json_true(json, "drained") && !hf_json_true(json, "quarantined");
+        input->nodes[n].up && !hf_json_bool(json, "drained") && !hf_json_bool(json, "quarantined");
 }
 
 static void take_copy(const json_t *copy, struct hf_plan_input *input, unsigned i)
@@ -87,22 +87,21 @@ static void take_copy(const json_t *copy, struct hf_plan_input *input, unsigned 
     struct hf_plan_instance *instance = &input->instances[i];
     if (!instance->copy.family || !json_is_object(copy))
         return;
-    instance->copy.safe = hf_json_true(copy, "safe");
-    instance->copy.follows =
-        strcmp(hf_json_str(copy, "role"), "copy") == 0 && hf_json_true(copy, "made");
-    if (strcmp(hf_json_str(copy, "leader"), instance->name) == 0 && !instance->copy.leads)
+    instance->copy.safe = hf_json_bool(copy, "safe");
+    instance->copy.follows = hf_json_is(copy, "role", "copy") && hf_json_bool(copy, "made");
+    if (hf_json_is(copy, "leader", instance->name) && !instance->copy.leads)
         hf_plan_input_leads(input, i);
 }
 
 /* A move that is under way counts as done. */
 static void take_instance(const json_t *json, struct hf_plan_input *input)
 {
-    int i = hf_plan_find_instance(input, hf_json_str(json, "name"));
+    int i = hf_plan_find_instance(input, hf_json_text(json, "name"));
     if (i < 0)
         return;
     struct hf_plan_instance *instance = &input->instances[i];
-    const char *target = hf_json_str(json, "target");
-    int n = hf_plan_find_node(input, target[0] ? target : hf_json_str(json, "owner"));
+    const char *target = hf_json_text(json, "target");
+    int n = hf_plan_find_node(input, target[0] ? target : hf_json_text(json, "owner"));
     const json_t *recovery = json_object_get(json, "recovery_ms");
     int64_t full[HF_RESOURCES];
     memcpy(full, instance->demand, sizeof(full));
@@ -114,13 +113,13 @@ static void take_instance(const json_t *json, struct hf_plan_input *input)
     const json_t *one;
     json_array_foreach(json_object_get(json, "could_not"), k, one)
     {
-        int node = hf_plan_find_node(input, hf_json_str(one, "node"));
+        int node = hf_plan_find_node(input, hf_json_text(one, "node"));
         if (node >= 0)
             hf_plan_input_unable(instance, (unsigned)node);
     }
     take_copy(json_object_get(json, "copy"), input, (unsigned)i);
-    instance->copy.stands = strcmp(hf_json_str(json, "phase"), "online") != 0;
-    instance->wanted = hf_json_true(json, "wanted");
+    instance->copy.stands = !hf_json_is(json, "phase", "online");
+    instance->wanted = hf_json_bool(json, "wanted");
     instance->now = (int8_t)n;
     instance->recovery_ms =
         json_is_integer(recovery) ? json_integer_value(recovery) : HF_PLAN_RECOVERY_UNKNOWN;
@@ -152,7 +151,7 @@ static bool only_nodes_vote(const json_t *data)
     const json_t *node = NULL;
     int64_t up = 0;
     json_array_foreach(json_object_get(data, "nodes"), k, node) up +=
-        strcmp(hf_json_str(node, "state"), "up") == 0;
+        hf_json_is(node, "state", "up");
     return hf_json_int(json_object_get(data, "cluster"), "votes") <= up;
 }
 
@@ -162,8 +161,8 @@ void hf_plan_take_ties(const json_t *data, struct hf_plan_input *input)
     const json_t *warning = NULL;
     json_array_foreach(json_object_get(data, "warnings"), k, warning)
     {
-        int i = hf_plan_find_instance(input, hf_json_str(warning, "instance"));
-        int node = hf_plan_find_node(input, hf_json_str(warning, "node"));
+        int i = hf_plan_find_instance(input, hf_json_text(warning, "instance"));
+        int node = hf_plan_find_node(input, hf_json_text(warning, "node"));
         if (node >= 0 && hf_warning_is(warning, HF_WARNING_NODE_READ_ONLY))
             input->nodes[node].frail = true;
         if (hf_warning_is(warning, HF_WARNING_WITNESS_LOST))
@@ -178,7 +177,7 @@ int hf_plan_from_replies(const json_t *configuration, const json_t *status,
                          struct hf_plan_input *input)
 {
     struct hf_spec *spec = NULL;
-    const char *text = hf_json_str(json_object_get(configuration, "data"), "text");
+    const char *text = hf_json_text(json_object_get(configuration, "data"), "text");
     int code = hf_spec_in_force("plan", text, &spec);
     if (code == HF_EXIT_OK)
         hf_plan_input_from_spec(spec, input);

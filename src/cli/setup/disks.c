@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "validate/device_names.h"
 #include "validate/same_disk.h"
 
@@ -15,18 +15,6 @@ static bool starts(const char *text, const char *with)
     return strncmp(text, with, strlen(with)) == 0;
 }
 
-static bool lists(const json_t *array, const char *text)
-{
-    size_t i = 0;
-    json_t *one = NULL;
-    json_array_foreach((json_t *)(uintptr_t)array, i, one)
-    {
-        if (json_string_value(one) && strcmp(json_string_value(one), text) == 0)
-            return true;
-    }
-    return false;
-}
-
 /* A path of a multipath device is not a disk of its own. */
 static bool is_path(const json_t *disks, const char *name)
 {
@@ -34,8 +22,8 @@ static bool is_path(const json_t *disks, const char *name)
     json_t *disk = NULL;
     json_array_foreach((json_t *)(uintptr_t)disks, i, disk)
     {
-        if (starts(hf_json_str(disk, "wwid"), "mpath-") &&
-            lists(json_object_get(disk, "paths"), name))
+        if (starts(hf_json_text(disk, "wwid"), "mpath-") &&
+            hf_json_contains(json_object_get(disk, "paths"), name))
             return true;
     }
     return false;
@@ -45,8 +33,8 @@ static bool is_path(const json_t *disks, const char *name)
  * naa.6001405... What stands first in the former is the kind of number. */
 static bool identity_of(const json_t *disk, char ret[HF_DISK_IDENTITY_MAX])
 {
-    const char *wwid = hf_json_str(disk, "wwid");
-    const char *name = hf_json_str(disk, "name");
+    const char *wwid = hf_json_text(disk, "wwid");
+    const char *name = hf_json_text(disk, "name");
     const char *kind = "";
     if (starts(wwid, "mpath-3")) {
         kind = "naa.";
@@ -76,7 +64,7 @@ static int worth(const char *link)
 static bool all_have(const struct hf_found_disk *disk, const char *link)
 {
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
-        if (disk->on[n] && !lists(json_object_get(disk->on[n], "links"), link))
+        if (disk->on[n] && !hf_json_contains(json_object_get(disk->on[n], "links"), link))
             return false;
     return true;
 }
@@ -118,8 +106,7 @@ static void one_device(void *user, const struct hf_device_name *device, unsigned
     (void)depth;
     for (size_t k = 0; k < use->count; k++) {
         struct hf_found_disk *disk = &use->list[k];
-        if (!disk->on[use->node] ||
-            strcmp(hf_json_str(disk->on[use->node], "name"), device->kernel) != 0)
+        if (!disk->on[use->node] || !hf_json_is(disk->on[use->node], "name", device->kernel))
             continue;
         if (use->claim->instance == HF_INSTANCE_NONE)
             disk->witness = true;
@@ -172,7 +159,7 @@ static void take_node(const struct hf_validate_input *input, unsigned node,
     json_array_foreach((json_t *)(uintptr_t)disks, i, disk)
     {
         char identity[HF_DISK_IDENTITY_MAX];
-        if (is_path(disks, hf_json_str(disk, "name")) || !identity_of(disk, identity))
+        if (is_path(disks, hf_json_text(disk, "name")) || !identity_of(disk, identity))
             continue;
         struct hf_found_disk *entry = entry_of(list, count, identity);
         if (!entry->on[node])

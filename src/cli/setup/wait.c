@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "cli/setup/setup.h"
 
 #define STEP_MS 200
@@ -57,9 +57,9 @@ static enum place ask_place(hf_setup_call_fn call, const char *node)
         place = json_array_size(nodes) > 0 ? PLACE_ALONE : PLACE_MEMBER;
         json_array_foreach((json_t *)(uintptr_t)nodes, i, one)
         {
-            if (strcmp(hf_json_str(one, "name"), node) == 0)
+            if (hf_json_is(one, "name", node))
                 place = PLACE_MEMBER;
-            else if (place == PLACE_ALONE && strcmp(hf_json_str(one, "state"), "up") == 0)
+            else if (place == PLACE_ALONE && hf_json_is(one, "state", "up"))
                 place = PLACE_REMOVED;
         }
     }

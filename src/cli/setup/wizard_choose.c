@@ -2,9 +2,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/name.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/setup/disks.h"
 #include "cli/setup/wizard.h"
 #include "cli/setup/wizard_check.h"

@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/name.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/setup/setup.h"
 #include "cli/setup/wizard.h"
 #include "cli/setup/wizard_check.h"
@@ -153,7 +153,7 @@ static bool is_up(const char *name)
     bool up = false;
     if (hf_control_call(request, &reply, &error) == 0) {
         const json_t *nodes = json_object_get(json_object_get(reply, "data"), "nodes");
-        up = strcmp(hf_json_str(hf_json_named(nodes, name), "state"), "up") == 0;
+        up = hf_json_is(hf_json_named(nodes, name), "state", "up");
     }
     json_decref(request);
     json_decref(reply);
@@ -163,11 +163,11 @@ static bool is_up(const char *name)
 /* The first line says that nothing is missed from now on: it may have come up before. */
 static bool wait_line(void *user, const json_t *line)
 {
-    const char *name = user, *event = hf_json_str(line, "event");
+    const char *name = user, *event = hf_json_text(line, "event");
     if (strcmp(event, "subscribed") == 0)
         return !is_up(name);
-    return strcmp(event, "node") != 0 || strcmp(hf_json_str(line, "name"), name) != 0 ||
-           strcmp(hf_json_str(line, "state"), "up") != 0;
+    return strcmp(event, "node") != 0 || !hf_json_is(line, "name", name) ||
+           !hf_json_is(line, "state", "up");
 }
 
 /* The token, and the way to the other machine; then until it is there. */
@@ -221,13 +221,13 @@ int hf_wizard_start(struct hf_ask *ask, const struct hf_options *options)
     (void)options;
     json_decref(request);
     const json_t *cluster = json_object_get(json_object_get(reply, "data"), "cluster");
-    bool member = r == 0 && hf_json_true(reply, "ok");
+    bool member = r == 0 && hf_json_bool(reply, "ok");
     int code = HF_EXIT_OK;
     if (r == 0 && !member)
         code = hf_answer_refused(reply);
     else if (member)
         (void)printf("This host is a node of the cluster %s (number of nodes: %lld).\n",
-                     hf_json_str(cluster, "name"), (long long)hf_json_int(cluster, "nodes"));
+                     hf_json_text(cluster, "name"), (long long)hf_json_int(cluster, "nodes"));
     else if (access(HF_NODE_FILE_PATH, F_OK) == 0)
         code = hf_answer_failed(r, &error); /* a node, and its daemon does not answer */
     else

@@ -38,10 +38,10 @@ bool hf_backlog_blocks(struct hf_ship *ship, const json_t *base, const json_t *c
     json_int_t line;
     for (size_t n = 0; shipper && n < json_array_size(notes); n++) {
         const json_t *note = json_array_get(notes, n);
-        if (shipper->sequence(hf_ship_text(note, "first"), &line) <=
-                shipper->sequence(hf_ship_text(cut, "file"), &line) &&
-            shipper->sequence(hf_ship_text(note, "last"), &line) >=
-                shipper->sequence(hf_ship_text(base, "first"), &line))
+        if (shipper->sequence(hf_json_text(note, "first"), &line) <=
+                shipper->sequence(hf_json_text(cut, "file"), &line) &&
+            shipper->sequence(hf_json_text(note, "last"), &line) >=
+                shipper->sequence(hf_json_text(base, "first"), &line))
             return true;
     }
     return false;
@@ -54,7 +54,7 @@ static void write_note(struct hf_ship *ship, const json_t *names)
     json_auto_t *note = json_pack("{s:O, s:O}", "first", json_array_get(names, 0), "last",
                                   json_array_get(names, json_array_size(names) - 1));
     if (ship->by_commands && ship->folder[0] && hf_store_make(ship, directory.text, 0700) == 0)
-        (void)hf_ship_write(note, directory.text, hf_ship_text(ship->order, "serves"), true, NULL);
+        (void)hf_ship_write(note, directory.text, hf_json_text(ship->order, "serves"), true, NULL);
 }
 
 static int archive_backlog(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *ret)
@@ -83,7 +83,7 @@ static int archive_backlog(struct hf_ship *ship, const struct hf_shipper *shippe
         hf_ship_set_number(ret, "files", json_array_size(names) - n - 1);
     }
     struct hf_ship_path note =
-        hf_ship_path("%s/backlog/%s", ship->home, hf_ship_text(ship->order, "serves"));
+        hf_ship_path("%s/backlog/%s", ship->home, hf_json_text(ship->order, "serves"));
     if (ship->folder[0] && unlink(note.text) < 0 && errno != ENOENT)
         return hf_ship_fail(ship, "%s: %s", note.text, strerror(errno));
     (void)rmdir(spool.text);

@@ -15,10 +15,9 @@
 
 uint64_t hf_retention_advance(json_t *clock, const char *boot, uint64_t uptime_ms, uint64_t wall_ms)
 {
-    uint64_t last_ms = (uint64_t)hf_ship_number(clock, "time_ms"), limit_ms = last_ms;
-    uint64_t last_uptime_ms = (uint64_t)hf_ship_number(clock, "uptime_ms");
-    if (last_uptime_ms && uptime_ms > last_uptime_ms &&
-        strcmp(hf_ship_text(clock, "boot"), boot) == 0)
+    uint64_t last_ms = hf_json_uint(clock, "time_ms"), limit_ms = last_ms;
+    uint64_t last_uptime_ms = hf_json_uint(clock, "uptime_ms");
+    if (last_uptime_ms && uptime_ms > last_uptime_ms && hf_json_is(clock, "boot", boot))
         limit_ms += CATCH_UP_FACTOR * (uptime_ms - last_uptime_ms);
     uint64_t now_ms = wall_ms < limit_ms ? wall_ms : limit_ms;
     hf_ship_set_number(clock, "time_ms", now_ms > last_ms ? now_ms : last_ms);
@@ -29,7 +28,7 @@ uint64_t hf_retention_advance(json_t *clock, const char *boot, uint64_t uptime_m
 
 static uint64_t newest_ms(json_t *list)
 {
-    json_int_t time_ms = hf_ship_number(json_array_get(list, json_array_size(list) - 1), "time_ms");
+    json_int_t time_ms = hf_json_int(json_array_get(list, json_array_size(list) - 1), "time_ms");
     json_decref(list);
     return (uint64_t)time_ms;
 }
@@ -41,7 +40,7 @@ static json_t *new_clock(struct hf_ship *ship, uint64_t wall_ms)
     uint64_t time_ms = newest_ms(hf_store_bases(ship));
     if (!time_ms)
         time_ms =
-            newest_ms(hf_store_marks(ship, hf_ship_text(ship->order, "cluster_home"), unread));
+            newest_ms(hf_store_marks(ship, hf_json_text(ship->order, "cluster_home"), unread));
     return json_pack("{s:I}", "time_ms",
                      (json_int_t)(time_ms && time_ms < wall_ms ? time_ms : wall_ms));
 }

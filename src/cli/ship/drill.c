@@ -43,13 +43,13 @@ static const char *choose(const json_t *marks)
     for (size_t m = json_array_size(marks); m-- > 0;) {
         json_t *mark = json_array_get(marks, m), *cut;
         const char *name;
-        bool fit = strcmp(hf_ship_text(mark, "by"), "the schedule") == 0;
+        bool fit = hf_json_is(mark, "by", "the schedule");
         json_object_foreach(json_object_get(mark, "instances"), name, cut)
         {
-            fit &= json_is_true(json_object_get(cut, "shipped"));
+            fit &= hf_json_bool(cut, "shipped");
         }
         if (fit)
-            return hf_ship_text(mark, "name");
+            return hf_json_text(mark, "name");
     }
     return NULL;
 }
@@ -57,7 +57,7 @@ static const char *choose(const json_t *marks)
 static void drill(struct hf_ship *ship, const char *mark, json_t *ret)
 {
     struct hf_ship_path into =
-        hf_ship_path("%s/holdfast-drill", hf_ship_text(ship->order, "scratch"));
+        hf_ship_path("%s/holdfast-drill", hf_json_text(ship->order, "scratch"));
     json_auto_t *order = json_copy((json_t *)(uintptr_t)ship->order), *report = json_object();
     uint64_t began_ms = hf_monotonic_ms();
     struct hf_ship restore;
@@ -71,15 +71,15 @@ static void drill(struct hf_ship *ship, const char *mark, json_t *ret)
     else
         clear(into.text);
     hf_ship_set_text(ret, "mark", mark);
-    hf_ship_set_text(ret, "node", hf_ship_text(order, "node"));
+    hf_ship_set_text(ret, "node", hf_json_text(order, "node"));
     hf_ship_set_number(ret, "time_ms", hf_wall_ms());
     hf_ship_set_number(ret, "took_ms", hf_monotonic_ms() - began_ms);
 }
 
 static uint64_t due_in(const struct hf_ship *ship, const json_t *last)
 {
-    uint64_t every_ms = (uint64_t)hf_ship_number(ship->order, "drill_ms");
-    uint64_t age_ms = hf_wall_ms() - (uint64_t)hf_ship_number(last, "time_ms");
+    uint64_t every_ms = hf_json_uint(ship->order, "drill_ms");
+    uint64_t age_ms = hf_wall_ms() - hf_json_uint(last, "time_ms");
     if (json_object_get(last, "fault") && every_ms > AGAIN_MS)
         every_ms = AGAIN_MS;
     return age_ms < every_ms ? every_ms - age_ms : 0;
@@ -100,7 +100,7 @@ int hf_job_drill(struct hf_ship *ship, json_t *ret)
         r = hf_ship_write(ret, ship->home, RESULT, true, &ship->error);
     }
     if (r < 0)
-        hf_ship_set_text(ret, "node", hf_ship_text(ship->order, "node"));
+        hf_ship_set_text(ret, "node", hf_json_text(ship->order, "node"));
     uint64_t next_ms = due_in(ship, ret);
     hf_ship_set_number(ret, "next_ms",
                        !next_ms             ? WAIT_MS

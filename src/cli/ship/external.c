@@ -37,7 +37,7 @@ static bool is_intact(struct hf_ship *ship, const char *name)
 
 static uint64_t sequence(struct hf_ship *ship, const json_t *object, const char *key)
 {
-    return hf_store_shipper(ship)->sequence(hf_ship_text(object, key), &(json_int_t){0});
+    return hf_store_shipper(ship)->sequence(hf_json_text(object, key), &(json_int_t){0});
 }
 
 /* Empties `missing`. */
@@ -72,7 +72,7 @@ static bool recheck_gaps(struct hf_ship *ship)
             found++;
         if (found == json_array_size(missing) ||
             sequence(ship, note, "last") < sequence(ship, json_array_get(bases, 0), "first"))
-            (void)unlink(hf_ship_text(note, "path"));
+            (void)unlink(hf_json_text(note, "path"));
         else
             remains = true;
     }
@@ -86,7 +86,7 @@ static int check_new(struct hf_ship *ship, const json_t *names, json_t *progress
     uint64_t until_ms = hf_monotonic_ms() + RUN_MS;
     size_t count = json_array_size(names), n = 1;
     if (count > 1 && !is_intact(ship, name_at(names, count - 1)))
-        return hf_wall_ms() < (uint64_t)hf_ship_number(progress, "time_ms") + UNREACHABLE_MS
+        return hf_wall_ms() < hf_json_uint(progress, "time_ms") + UNREACHABLE_MS
                    ? 1
                    : hf_ship_fail(ship, "cannot verify the archive: %s", ship->error.text);
     for (; n < count && (n == 1 || hf_monotonic_ms() < until_ms); n++) {
@@ -107,13 +107,12 @@ static int check_new(struct hf_ship *ship, const json_t *names, json_t *progress
 static json_t *load_progress(struct hf_ship *ship, const json_t *last)
 {
     json_auto_t *saved = hf_ship_read(NULL, hf_ship_path("%s/" PROGRESS_FILE, ship->home).text);
-    struct hf_ship_path identity = hf_ship_path("%s", hf_ship_text(last, "layout"));
+    struct hf_ship_path identity = hf_ship_path("%s", hf_json_text(last, "layout"));
     identity.text[strcspn(identity.text, " ")] = '\0';
-    if (strcmp(hf_ship_text(saved, "identity"), identity.text) == 0 &&
-        sequence(ship, saved, "file") &&
+    if (hf_json_is(saved, "identity", identity.text) && sequence(ship, saved, "file") &&
         sequence(ship, saved, "file") <= sequence(ship, last, "file"))
         return json_incref(saved);
-    return json_pack("{s:s, s:s}", "identity", identity.text, "file", hf_ship_text(last, "file"));
+    return json_pack("{s:s, s:s}", "identity", identity.text, "file", hf_json_text(last, "file"));
 }
 
 int hf_verify_external(struct hf_ship *ship, uint64_t *next_ms)
@@ -124,7 +123,7 @@ int hf_verify_external(struct hf_ship *ship, uint64_t *next_ms)
     if (shipper->archived(ship, last) < 0 || hf_store_make(ship, scratch.text, 0700) < 0)
         return -EIO;
     json_auto_t *progress = load_progress(ship, last);
-    shipper->needs(last, hf_ship_text(progress, "file"), names);
+    shipper->needs(last, hf_json_text(progress, "file"), names);
     int r = check_new(ship, names, progress);
     if (r >= 0 && (recheck_gaps(ship) || r > 0) && *next_ms > AGAIN_MS)
         *next_ms = AGAIN_MS;

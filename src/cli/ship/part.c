@@ -64,7 +64,7 @@ int hf_job_part(struct hf_ship *ship, json_t *ret)
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     if (!shipper)
         return -ENOTSUP;
-    int guard = hf_freeze_guard(hf_ship_text(ship->order, "serves"), HF_FREEZE_MS), r;
+    int guard = hf_freeze_guard(hf_json_text(ship->order, "serves"), HF_FREEZE_MS), r;
     if (guard < 0)
         return hf_ship_fail(
             ship, "cannot start the process that pauses the instance for the restore point: %s",
@@ -75,8 +75,8 @@ int hf_job_part(struct hf_ship *ship, json_t *ret)
         return r;
     hf_process_be_ordinary(0);
     json_auto_t *cut =
-        json_pack("{s:s, s:s, s:s, s:i}", "type", hf_ship_text(ship->order, "type"), "user",
-                  ship->user, "way", hf_ship_text(ship->order, "way"), "frozen_ms", r);
+        json_pack("{s:s, s:s, s:s, s:i}", "type", hf_json_text(ship->order, "type"), "user",
+                  ship->user, "way", hf_json_text(ship->order, "way"), "frozen_ms", r);
     if ((r = shipper->seal(ship, cut)) < 0)
         return r;
     while (json_array_remove(json_object_get(cut, "prepared"), PREPARED_MAX) == 0)

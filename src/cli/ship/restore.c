@@ -36,7 +36,7 @@
 
 static void progress(const struct hf_ship *ship, const char *text)
 {
-    if (json_is_true(json_object_get(ship->order, "progress")))
+    if (hf_json_bool(ship->order, "progress"))
         (void)fprintf(stderr, "%s: %s\n", ship->name, text);
 }
 
@@ -59,7 +59,7 @@ static void free_tasks(json_t **tasks)
 {
     for (size_t t = 0; t < json_array_size(*tasks); t++)
         if (json_object_get(json_array_get(*tasks, t), "lock"))
-            (void)close((int)hf_ship_number(json_array_get(*tasks, t), "lock"));
+            (void)close((int)hf_json_int(json_array_get(*tasks, t), "lock"));
     json_decref(*tasks);
 }
 
@@ -73,7 +73,7 @@ static int plan_one(struct hf_ship *ship, json_t *task)
     if (hf_process_find_user(ship->user, &user) < 0)
         return hf_ship_fail(
             ship, "user %s does not exist on this node; install the database server", ship->user);
-    if (ship->by_commands && !hf_ship_text(ship->order, "fetch")[0])
+    if (ship->by_commands && !hf_json_text(ship->order, "fetch")[0])
         return hf_ship_fail(
             ship, "the log was archived with `ship: commands`, but shipping.fetch is not set");
     if (!hf_store_has_bases(ship))
@@ -89,39 +89,31 @@ static int plan_one(struct hf_ship *ship, json_t *task)
                                     ship->home)
                      : -EIO;
     if (json_object_get(base, "damaged"))
-        return hf_ship_fail(ship, "the base backup file %s %s", hf_ship_text(base, "damaged"),
-                            hf_ship_text(base, "problem"));
+        return hf_ship_fail(ship, "the base backup file %s %s", hf_json_text(base, "damaged"),
+                            hf_json_text(base, "problem"));
     if (hf_verify_log(&verifier, base, cut) != HF_LOG_COMPLETE)
         return hf_ship_fail(ship, "the archived log file %s %s", verifier.file.text,
                             verifier.problem);
-    hf_ship_set_text(task, "base", hf_ship_text(base, "path"));
-    hf_ship_set_number(task, "bytes", verifier.log_bytes + (uint64_t)hf_ship_number(base, "bytes"));
+    hf_ship_set_text(task, "base", hf_json_text(base, "path"));
+    hf_ship_set_number(task, "bytes", verifier.log_bytes + hf_json_uint(base, "bytes"));
     return 0;
-}
-
-static bool has(const json_t *list, const char *name)
-{
-    for (size_t n = 0; n < json_array_size(list); n++)
-        if (strcmp(json_string_value(json_array_get(list, n)), name) == 0)
-            return true;
-    return false;
 }
 
 static int plan(struct hf_ship *ship, json_t *mark, const char *into, json_t *tasks)
 {
     const json_t *only = json_object_get(ship->order, "only");
     json_t *cuts = json_object_get(mark, "instances"), *cut;
-    json_int_t port = hf_ship_number(ship->order, "port");
+    json_int_t port = hf_json_int(ship->order, "port");
     const char *name;
     for (size_t n = 0; (name = json_string_value(json_array_get(only, n))) != NULL; n++) {
-        const char *why = hf_ship_text(json_object_get(mark, "left_out"), name);
+        const char *why = hf_json_text(json_object_get(mark, "left_out"), name);
         if (!json_object_get(cuts, name))
             return hf_ship_fail(ship, "%s is not part of the restore point%s%s", name,
                                 why[0] ? ": " : "", why);
     }
     json_object_foreach(cuts, name, cut)
     {
-        if (only && !has(only, name))
+        if (only && !hf_json_contains(only, name))
             continue;
         struct hf_ship one;
         json_t *task = json_pack("{s:o, s:O, s:o, s:I}", "order",
@@ -129,7 +121,7 @@ static int plan(struct hf_ship *ship, json_t *mark, const char *into, json_t *ta
                                  json_sprintf("%s/%s", into, name), "port", port ? port++ : 0);
         (void)json_array_append_new(tasks, task);
         hf_ship_init(&one, json_object_get(task, "order"));
-        if (strlen(hf_ship_text(task, "into")) > SOCKET_FOLDER_MAX)
+        if (strlen(hf_json_text(task, "into")) > SOCKET_FOLDER_MAX)
             return hf_ship_fail(
                 ship, "the path %s/%s is too long for a Unix socket; choose a shorter one", into,
                 name);
@@ -186,10 +178,10 @@ static int make_scratch(struct hf_ship *ship, const char *into, const json_t *ta
             errno == ENOENT
                 ? "the parent directory does not exist; create it, or mount the spare disk"
                 : strerror(errno));
-    if (json_array_size(there) > has(there, "lost+found"))
+    if (json_array_size(there) > hf_json_contains(there, "lost+found"))
         return hf_ship_fail(ship, "%s is not empty; restore to a new or empty directory", into);
     for (size_t t = 0; t < json_array_size(tasks); t++)
-        bytes += (uint64_t)hf_ship_number(json_array_get(tasks, t), "bytes") + SPARE_BYTES;
+        bytes += hf_json_uint(json_array_get(tasks, t), "bytes") + SPARE_BYTES;
     if (hf_file_room(into, &room) < 0 || room.free >= bytes)
         return 0;
     if (made)
@@ -226,13 +218,13 @@ static int unpack(struct hf_ship *ship, const struct hf_shipper *shipper, const 
     char when[40];
     struct tm at;
     if (hf_store_has_bases(ship))
-        return shipper->unpack(ship, hf_ship_text(task, "base"));
+        return shipper->unpack(ship, hf_json_text(task, "base"));
     (void)strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S+00",
-                   gmtime_r(&(time_t){(time_t)(hf_ship_number(task, "time_ms") / 1000)}, &at));
+                   gmtime_r(&(time_t){(time_t)(hf_json_int(task, "time_ms") / 1000)}, &at));
     struct hf_ship_path data = hf_ship_path("%s/data", ship->into);
     return hf_ship_shell(ship, "unpack", ship->into,
                          (const char *[]){"d", data.text, "t", when, "l",
-                                          hf_ship_text(json_object_get(task, "cut"), "at"), NULL});
+                                          hf_json_text(json_object_get(task, "cut"), "at"), NULL});
 }
 
 static int list_names(struct hf_ship *ship, const struct hf_shipper *shipper, const char *statement,
@@ -305,7 +297,7 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     const json_t *cut = json_object_get(task, "cut");
     const json_t *queries = json_object_get(ship->order, "queries");
-    unsigned port = (unsigned)hf_ship_number(task, "port");
+    unsigned port = (unsigned)hf_json_int(task, "port");
     json_t *answers = json_array();
     (void)json_object_set_new(ret, "answers", answers);
     progress(ship, "unpacking the base backup");
@@ -338,7 +330,7 @@ static int work(void *user, int report)
     json_t *result = json_object();
     uint64_t began_ms = hf_monotonic_ms();
     hf_ship_init(&ship, json_object_get(task, "order"));
-    ship.into = hf_ship_text(task, "into");
+    ship.into = hf_json_text(task, "into");
     if (restore_one(&ship, task, mark, result) < 0)
         hf_ship_set_text(result, "fault", ship.error.text);
     hf_ship_set_number(result, "took_ms", hf_monotonic_ms() - began_ms);
@@ -350,8 +342,8 @@ static int work(void *user, int report)
 
 static json_t *collect(const json_t *task)
 {
-    int report = (int)hf_ship_number(task, "report");
-    pid_t pid = (pid_t)hf_ship_number(task, "pid");
+    int report = (int)hf_json_int(task, "report");
+    pid_t pid = (pid_t)hf_json_int(task, "pid");
     FILE *file = pid > 0 && hf_ship_wait(pid) == 0 && lseek(report, 0, SEEK_SET) == 0
                      ? fdopen(report, "r")
                      : NULL;
@@ -362,21 +354,21 @@ static json_t *collect(const json_t *task)
         result ? result : json_pack("{s:s}", "fault", "the restore process failed or was killed");
     (void)json_object_update_new(
         result, json_pack("{s:s, s:s, s:s, s:o, s:s}", "name",
-                          hf_ship_text(json_object_get(task, "order"), "name"), "user",
-                          hf_ship_text(json_object_get(task, "order"), "user"), "folder",
-                          hf_ship_text(task, "into"), "at",
-                          hf_ship_string(hf_ship_text(json_object_get(task, "cut"), "at")), "base",
-                          hf_ship_text(task, "base")));
+                          hf_json_text(json_object_get(task, "order"), "name"), "user",
+                          hf_json_text(json_object_get(task, "order"), "user"), "folder",
+                          hf_json_text(task, "into"), "at",
+                          hf_ship_string(hf_json_text(json_object_get(task, "cut"), "at")), "base",
+                          hf_json_text(task, "base")));
     return result;
 }
 
 int hf_job_restore(struct hf_ship *ship, json_t *ret)
 {
     char into[PATH_MAX];
-    json_auto_t *mark = hf_store_mark(ship, hf_ship_text(ship->order, "mark"));
+    json_auto_t *mark = hf_store_mark(ship, hf_json_text(ship->order, "mark"));
     __attribute__((cleanup(free_tasks))) json_t *tasks = json_array();
     json_auto_t *results = json_array();
-    int r = mark ? find_scratch(ship, hf_ship_text(ship->order, "into"), into) : -ENOENT;
+    int r = mark ? find_scratch(ship, hf_json_text(ship->order, "into"), into) : -ENOENT;
     (void)umask(0022);
     if (r < 0 || (r = plan(ship, mark, into, tasks)) < 0 ||
         (r = make_scratch(ship, into, tasks)) < 0)
@@ -398,13 +390,13 @@ int hf_job_restore(struct hf_ship *ship, json_t *ret)
     for (size_t t = 0; t < json_array_size(tasks); t++) {
         json_t *result = collect(json_array_get(tasks, t));
         if (r == 0 && json_object_get(result, "fault"))
-            r = hf_ship_fail(ship, "%s: %s", hf_ship_text(result, "name"),
-                             hf_ship_text(result, "fault"));
+            r = hf_ship_fail(ship, "%s: %s", hf_json_text(result, "name"),
+                             hf_json_text(result, "fault"));
         (void)json_array_append_new(results, result);
     }
     (void)json_object_update_new(
-        ret, json_pack("{s:s, s:I, s:O, s:O?}", "mark", hf_ship_text(mark, "name"), "time_ms",
-                       hf_ship_number(mark, "time_ms"), "instances", results, "left_out",
+        ret, json_pack("{s:s, s:I, s:O, s:O?}", "mark", hf_json_text(mark, "name"), "time_ms",
+                       (json_int_t)hf_json_int(mark, "time_ms"), "instances", results, "left_out",
                        json_object_get(mark, "left_out")));
     return r;
 }

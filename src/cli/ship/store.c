@@ -30,7 +30,7 @@ void hf_job_say(const json_t *line)
 
 const struct hf_shipper *hf_store_shipper(struct hf_ship *ship)
 {
-    const char *type = hf_ship_text(ship->order, "type");
+    const char *type = hf_json_text(ship->order, "type");
     const struct hf_engine_driver *driver = hf_engine_driver_find(type);
     if (!driver || !driver->shipper)
         (void)hf_ship_fail(ship, "this version of Holdfast cannot restore engine type '%s'", type);
@@ -39,13 +39,13 @@ const struct hf_shipper *hf_store_shipper(struct hf_ship *ship)
 
 bool hf_store_has_bases(const struct hf_ship *ship)
 {
-    return !hf_ship_text(ship->order, "unpack")[0];
+    return !hf_json_text(ship->order, "unpack")[0];
 }
 
 json_t *hf_store_history(const json_t *point)
 {
-    return json_sprintf("%lld %s", (long long)hf_ship_number(point, "line"),
-                        hf_ship_text(point, "layout"));
+    return json_sprintf("%lld %s", (long long)hf_json_int(point, "line"),
+                        hf_json_text(point, "layout"));
 }
 
 int hf_store_make(struct hf_ship *ship, const char *path, mode_t mode)
@@ -64,13 +64,13 @@ static json_t *read_mark(const char *home, const char *file)
 {
     json_t *mark = hf_ship_read(NULL, hf_ship_path("%s/" HF_SHIP_MARKS "/%s", home, file).text);
     bool sound = json_object_size(json_object_get(mark, "instances")) > 0 &&
-                 hf_mark_name_is(hf_ship_text(mark, "name")) &&
-                 strcmp(hf_ship_path("%s.json", hf_ship_text(mark, "name")).text, file) == 0;
+                 hf_mark_name_is(hf_json_text(mark, "name")) &&
+                 strcmp(hf_ship_path("%s.json", hf_json_text(mark, "name")).text, file) == 0;
     const char *name;
     json_t *cut;
     json_object_foreach(json_object_get(mark, "instances"), name, cut)
     {
-        sound &= hf_name_is(name) && hf_ship_number(cut, "position") > 0;
+        sound &= hf_name_is(name) && hf_json_int(cut, "position") > 0;
     }
     if (!mark || sound)
         return mark;
@@ -97,9 +97,8 @@ json_t *hf_store_mark(struct hf_ship *ship, const char *name)
 /* Base backups are numbered since version 0.2, so their order does not depend on the clock. */
 static bool is_later(const json_t *a, const json_t *b)
 {
-    const char *key =
-        hf_ship_number(a, "number") != hf_ship_number(b, "number") ? "number" : "time_ms";
-    return hf_ship_number(a, key) > hf_ship_number(b, key);
+    const char *key = hf_json_int(a, "number") != hf_json_int(b, "number") ? "number" : "time_ms";
+    return hf_json_int(a, key) > hf_json_int(b, key);
 }
 
 static void insert_by_time(json_t *list, json_t *one)
@@ -193,7 +192,7 @@ static json_t *is_shipped(const struct hf_ship *ship, enum hf_log_state log, con
 {
     if (!ship->by_commands)
         return json_boolean(log == HF_LOG_COMPLETE);
-    if (json_is_true(json_object_get(cut, "shipped")))
+    if (hf_json_bool(cut, "shipped"))
         (void)json_object_set(known, "line", json_object_get(cut, "line"));
     return json_equal(json_object_get(known, "line"), json_object_get(cut, "line")) ? json_true()
                                                                                     : json_null();
@@ -228,16 +227,16 @@ static json_t *describe_cut(const json_t *cluster, const char *name, const json_
         hf_backlog_blocks(&ship, base, cut) ? json_false() : is_shipped(&ship, log, cut, known);
     if (shipper && !own)
         hf_ship_add(lines, "# restore a base backup taken before the restore point: %s",
-                    hf_ship_text(order, "unpack"));
+                    hf_json_text(order, "unpack"));
     if (shipper && (base || !own))
-        shipper->by_hand(&ship, cut, hf_ship_text(base, "path"), lines);
+        shipper->by_hand(&ship, cut, hf_json_text(base, "path"), lines);
     return json_pack(
         "{s:s, s:o, s:o, s:o, s:I, s:o, s:s?, s:o, s:o, s:s?, s:O}", "name", name, "type",
-        hf_ship_string(hf_ship_text(cut, "type")), "at", hf_ship_string(hf_ship_text(cut, "at")),
-        "file", hf_ship_string(hf_ship_text(cut, "file")), "frozen_ms",
-        hf_ship_number(cut, "frozen_ms"), "shipped", shipped, "base",
+        hf_ship_string(hf_json_text(cut, "type")), "at", hf_ship_string(hf_json_text(cut, "at")),
+        "file", hf_ship_string(hf_json_text(cut, "file")), "frozen_ms",
+        (json_int_t)hf_json_int(cut, "frozen_ms"), "shipped", shipped, "base",
         !own   ? "shipping.unpack"
-        : base ? hf_ship_text(base, "path")
+        : base ? hf_json_text(base, "path")
                : NULL,
         "prepared", last_cells(json_object_get(cut, "prepared")), "by_hand", lines, "damaged",
         damaged, "restorable", damaged || (own && !base) ? json_false() : shipped);
@@ -246,7 +245,7 @@ static json_t *describe_cut(const json_t *cluster, const char *name, const json_
 bool hf_store_restorable(const json_t *cluster, const char *name, const json_t *cut, json_t *known)
 {
     json_auto_t *described = describe_cut(cluster, name, cut, known);
-    return json_is_true(json_object_get(described, "restorable"));
+    return hf_json_bool(described, "restorable");
 }
 
 static json_t *describe(const json_t *cluster, json_t *mark, json_t *known)
@@ -263,7 +262,7 @@ static json_t *describe(const json_t *cluster, json_t *mark, json_t *known)
 
 int hf_job_list(struct hf_ship *ship, json_t *ret)
 {
-    const char *name = hf_ship_text(ship->order, "mark");
+    const char *name = hf_json_text(ship->order, "mark");
     json_auto_t *known = json_object(), *marks = NULL, *unread = json_array(), *list = json_array();
     if (name[0])
         marks = json_pack("[o]", hf_store_mark(ship, name));
@@ -273,7 +272,7 @@ int hf_job_list(struct hf_ship *ship, json_t *ret)
     if (!marks)
         return -EIO;
     for (size_t m = json_array_size(marks);
-         m-- > 0 && (json_int_t)json_array_size(list) < hf_ship_number(ship->order, "count");)
+         m-- > 0 && (json_int_t)json_array_size(list) < hf_json_int(ship->order, "count");)
         (void)json_array_append_new(list, describe(ship->order, json_array_get(marks, m), known));
     return json_object_update_new(ret,
                                   json_pack("{s:O, s:I, s:O}", "marks", list, "total",
@@ -286,14 +285,14 @@ static int check_restorable(struct hf_ship *ship, const json_t *described)
     const json_t *list = json_object_get(described, "instances");
     for (size_t i = 0; i < json_array_size(list); i++) {
         const json_t *one = json_array_get(list, i);
-        const char *name = hf_ship_text(one, "name");
-        if (hf_ship_text(one, "damaged")[0])
+        const char *name = hf_json_text(one, "name");
+        if (hf_json_text(one, "damaged")[0])
             return hf_ship_fail(
                 ship,
                 "%s: the backup file %s is missing or damaged. Check that all nodes mount the same "
                 "directory. If they do, a new base backup starts within 5 minutes",
-                name, hf_ship_text(one, "damaged"));
-        if (!hf_ship_text(one, "base")[0])
+                name, hf_json_text(one, "damaged"));
+        if (!hf_json_text(one, "base")[0])
             return hf_ship_fail(
                 ship,
                 "%s: there is no base backup yet, or none since the last promotion or new "
@@ -306,7 +305,7 @@ static int check_restorable(struct hf_ship *ship, const json_t *described)
 int hf_job_record(struct hf_ship *ship, json_t *ret)
 {
     json_t *mark = json_object_get(ship->order, "mark");
-    const char *name = hf_ship_text(mark, "name");
+    const char *name = hf_json_text(mark, "name");
     struct hf_ship_path folder = hf_ship_path("%s/" HF_SHIP_MARKS, ship->home);
     int r = hf_ship_mounted(ship->folder, &ship->error);
     if (r < 0 || (r = hf_store_make(ship, ship->home, 0755)) < 0 ||

@@ -33,7 +33,7 @@ static int make_home(struct hf_ship *ship)
     struct hf_process_user user;
     struct stat found;
     int r = hf_ship_mounted(ship->folder, &ship->error);
-    if (r < 0 || (r = hf_store_make(ship, hf_ship_text(ship->order, "cluster_home"), 0755)) < 0 ||
+    if (r < 0 || (r = hf_store_make(ship, hf_json_text(ship->order, "cluster_home"), 0755)) < 0 ||
         (r = hf_store_make(ship, ship->home, 0700)) < 0)
         return r;
     if ((r = hf_process_find_user(ship->user, &user)) < 0 ||
@@ -49,7 +49,7 @@ static int make_home(struct hf_ship *ship)
  * NULL. */
 static json_t *expire_marks(struct hf_ship *ship, uint64_t since_ms, json_t *ret)
 {
-    const char *home = hf_ship_text(ship->order, "cluster_home"), *name;
+    const char *home = hf_json_text(ship->order, "cluster_home"), *name;
     json_auto_t *marks = hf_store_marks(ship, home, NULL), *seen = json_object();
     json_auto_t *good = json_object(), *known = json_object(),
                 *cluster = json_pack("{s:s}", "home", home);
@@ -59,22 +59,23 @@ static json_t *expire_marks(struct hf_ship *ship, uint64_t since_ms, json_t *ret
         size_t before = json_object_size(seen) + json_object_size(good);
         json_object_foreach(instances, name, cut)
         {
-            if (json_is_true(json_object_get(cut, "shipped")))
+            if (hf_json_bool(cut, "shipped"))
                 (void)json_object_set(seen, name, cut);
             if (!json_object_get(good, name) && hf_store_restorable(cluster, name, cut, known))
                 (void)json_object_set(good, name, cut);
         }
         struct hf_ship_path file =
-            hf_ship_path("%s/" HF_SHIP_MARKS "/%s.json", home, hf_ship_text(mark, "name"));
-        if ((uint64_t)hf_ship_number(mark, "time_ms") < since_ms &&
+            hf_ship_path("%s/" HF_SHIP_MARKS "/%s.json", home, hf_json_text(mark, "name"));
+        if (hf_json_uint(mark, "time_ms") < since_ms &&
             json_object_size(seen) + json_object_size(good) == before &&
             (unlink(file.text) == 0 || errno == ENOENT))
             continue;
         (void)json_array_append(cuts, json_object_get(instances, ship->name));
         if (!json_object_get(ret, "mark"))
             (void)json_object_set_new(ret, "mark",
-                                      json_pack("{s:s, s:I}", "name", hf_ship_text(mark, "name"),
-                                                "time_ms", hf_ship_number(mark, "time_ms")));
+                                      json_pack("{s:s, s:I}", "name", hf_json_text(mark, "name"),
+                                                "time_ms",
+                                                (json_int_t)hf_json_int(mark, "time_ms")));
     }
     return cuts;
 }
@@ -124,7 +125,7 @@ static int remove_expired(struct hf_verifier *verifier, const json_t *cuts, uint
     json_auto_t *spans = hf_retention(bases, cuts, since_ms);
     remove_drafts(hf_ship_path("%s/base", ship->home).text, 0);
     for (size_t b = 0; b < json_array_size(bases); b++) {
-        const char *path = hf_ship_text(json_array_get(bases, b), "path");
+        const char *path = hf_json_text(json_array_get(bases, b), "path");
         if (!json_object_get(json_array_get(bases, b), "kept") &&
             (rename(path, gone.text) < 0 || hf_ship_remove(gone.text) < 0))
             return hf_ship_fail(ship, "cannot remove %s: %s", path, strerror(errno));
@@ -157,7 +158,7 @@ static int fill_base(struct hf_ship *ship, const struct hf_shipper *shipper, con
     json_auto_t *was = hf_store_history(before), *is = hf_store_history(base);
     if (!json_equal(was, is))
         return hf_ship_fail(ship, "the timeline or the tablespaces changed during the base backup");
-    hf_ship_set_text(base, "first", hf_ship_text(before, "file"));
+    hf_ship_set_text(base, "first", hf_json_text(before, "file"));
     hf_ship_set_number(base, "time_ms", hf_wall_ms());
     hf_ship_set_number(base, "bytes", hf_ship_size(draft));
     if ((r = hf_ship_sync(draft)) < 0)
@@ -167,7 +168,7 @@ static int fill_base(struct hf_ship *ship, const struct hf_shipper *shipper, con
     if (!bases || hf_verify_new_base(ship, draft, base, &corrupt) < 0)
         return -EIO;
     const json_t *newest = json_array_get(bases, json_array_size(bases) - 1);
-    hf_ship_set_number(base, "number", (uint64_t)hf_ship_number(newest, "number") + 1);
+    hf_ship_set_number(base, "number", hf_json_uint(newest, "number") + 1);
     return hf_ship_write(base, draft, HF_SHIP_BASE, false, &ship->error);
 }
 
@@ -212,8 +213,7 @@ static void report_damage(struct hf_verifier *verifier, const json_t *bases, con
     }
     for (size_t c = 0; c < json_array_size(cuts); c++) {
         const json_t *base = hf_base_for(bases, json_array_get(cuts, c));
-        if (base && base != checked &&
-            strcmp(hf_ship_text(json_array_get(cuts, c), "way"), "folder") == 0)
+        if (base && base != checked && hf_json_is(json_array_get(cuts, c), "way", "folder"))
             (void)hf_verify_log(verifier, base, json_array_get(cuts, c));
         checked = base;
     }
@@ -228,7 +228,7 @@ static void report_damage(struct hf_verifier *verifier, const json_t *bases, con
         (void)json_array_remove(list, REPORTED_FILES);
     }
     (void)json_object_set_new(ret, "damaged", list);
-    hf_ship_set_number(ret, "verified_ms", (uint64_t)hf_ship_number(verifier->last, "full_ms"));
+    hf_ship_set_number(ret, "verified_ms", hf_json_uint(verifier->last, "full_ms"));
 }
 
 /* Returns when the next base backup is due, from now; *ret_bytes: of the newest. */
@@ -238,14 +238,12 @@ static uint64_t tell_bases(struct hf_verifier *verifier, const json_t *cuts, con
     struct hf_ship *ship = verifier->ship;
     json_auto_t *bases = hf_store_bases(ship);
     const json_t *newest = hf_base_for(bases, now);
-    uint64_t made_ms = (uint64_t)hf_ship_number(newest, "time_ms"), now_ms = hf_wall_ms();
-    uint64_t due_ms = made_ms + (uint64_t)hf_ship_number(ship->order, "base_ms");
-    *ret_bytes =
-        (uint64_t)hf_ship_number(json_array_get(bases, json_array_size(bases) - 1), "bytes");
+    uint64_t made_ms = hf_json_uint(newest, "time_ms"), now_ms = hf_wall_ms();
+    uint64_t due_ms = made_ms + hf_json_uint(ship->order, "base_ms");
+    *ret_bytes = hf_json_uint(json_array_get(bases, json_array_size(bases) - 1), "bytes");
     hf_ship_set_number(ret, "bases", json_array_size(bases));
     hf_ship_set_number(ret, "base_ms", made_ms);
-    hf_ship_set_number(ret, "oldest_ms",
-                       (uint64_t)hf_ship_number(json_array_get(bases, 0), "time_ms"));
+    hf_ship_set_number(ret, "oldest_ms", hf_json_uint(json_array_get(bases, 0), "time_ms"));
     hf_ship_set_number(ret, "used_bytes", hf_ship_size(ship->home));
     report_damage(verifier, bases, cuts, now, ret);
     if (json_object_get(newest, "damaged") || made_ms > now_ms + CLOCK_SKEW_MS ||
@@ -258,14 +256,14 @@ static uint64_t tell_bases(struct hf_verifier *verifier, const json_t *cuts, con
 /* Twice per retention period, so that a backup is read again before it replaces an older one. */
 static bool full_pass_is_due(const struct hf_verifier *verifier)
 {
-    uint64_t age_ms = hf_wall_ms() - (uint64_t)hf_ship_number(verifier->last, "full_ms");
+    uint64_t age_ms = hf_wall_ms() - hf_json_uint(verifier->last, "full_ms");
     return age_ms >= FULL_PASS_MAX_MS ||
-           age_ms >= (uint64_t)hf_ship_number(verifier->ship->order, "keep_ms") / 2;
+           age_ms >= hf_json_uint(verifier->ship->order, "keep_ms") / 2;
 }
 
 static uint64_t cutoff(struct hf_ship *ship, struct hf_error *fault)
 {
-    uint64_t keep_ms = (uint64_t)hf_ship_number(ship->order, "keep_ms");
+    uint64_t keep_ms = hf_json_uint(ship->order, "keep_ms");
     uint64_t now_ms = hf_retention_now(ship), wall_ms = hf_wall_ms();
     if (wall_ms > now_ms + keep_ms + DAY_MS)
         hf_error_set(
@@ -345,7 +343,7 @@ static int tidy(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *
 int hf_job_tidy(struct hf_ship *ship, json_t *ret)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
-    uint64_t keep_ms = (uint64_t)hf_ship_number(ship->order, "keep_ms");
+    uint64_t keep_ms = hf_json_uint(ship->order, "keep_ms");
     uint64_t usual_ms = keep_ms < NEXT_MS ? keep_ms : NEXT_MS, next_ms = usual_ms;
     int r = !shipper ? -ENOTSUP : ship->folder[0] ? tidy(ship, shipper, ret, &next_ms) : 0;
     hf_ship_set_number(ret, "next_ms", r < 0 && next_ms == usual_ms ? AGAIN_MS : next_ms);

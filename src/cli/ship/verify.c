@@ -51,7 +51,7 @@ static bool is_pass(const struct hf_verifier *v)
 
 static bool has_changed(const struct hf_verifier *v, const struct stat *found)
 {
-    return v->last && found->st_ctime >= hf_ship_number(v->last, "began_s");
+    return v->last && found->st_ctime >= hf_json_int(v->last, "began_s");
 }
 
 static const char *last_problem(const struct hf_verifier *v, const char *file)
@@ -82,7 +82,7 @@ static bool report(struct hf_verifier *v, const char *file, const char *problem)
 static const char *compare(const struct hf_verifier *v, const char *file, const struct stat *found,
                            const json_t *expected)
 {
-    if (expected && found->st_size != hf_ship_number(expected, "bytes"))
+    if (expected && found->st_size != hf_json_int(expected, "bytes"))
         return WRONG_SIZE;
     if (!must_read(v, file, found))
         return last_problem(v, file);
@@ -128,25 +128,25 @@ static const char *check_log_file(struct hf_verifier *v, const char *name, const
 struct hf_ship_path hf_verify_fingerprint(struct hf_ship *ship, const json_t *point)
 {
     const struct hf_shipper *shipper = hf_store_shipper(ship);
-    json_auto_t *names = json_pack("[s]", hf_ship_text(point, "file"));
+    json_auto_t *names = json_pack("[s]", hf_json_text(point, "file"));
     if (shipper->stored_names)
         shipper->stored_names(ship, point, names);
     json_auto_t *checksum =
         hf_ship_read(NULL, hf_ship_path("%s/log/" HF_SHIP_CHECKSUMS "/%s", ship->home,
                                         json_string_value(json_array_get(names, 0)))
                                .text);
-    return hf_ship_path("%.16s", hf_ship_text(checksum, "sha256"));
+    return hf_ship_path("%.16s", hf_json_text(checksum, "sha256"));
 }
 
 /* The file itself is intact, and later restore points may use it. */
 static bool is_replaced(struct hf_verifier *v, const json_t *point)
 {
-    const char *expected = hf_ship_text(point, "fingerprint");
+    const char *expected = hf_json_text(point, "fingerprint");
     struct hf_ship_path found =
         expected[0] ? hf_verify_fingerprint(v->ship, point) : (struct hf_ship_path){""};
     if (!found.text[0] || strcmp(found.text, expected) == 0)
         return false;
-    v->file = path_of(v, hf_ship_path("log/%s", hf_ship_text(point, "file")).text);
+    v->file = path_of(v, hf_ship_path("log/%s", hf_json_text(point, "file")).text);
     v->problem = REPLACED;
     return true;
 }
@@ -194,10 +194,9 @@ enum hf_log_state hf_verify_log(struct hf_verifier *v, const json_t *base, const
     v->log_bytes = 0;
     if (!shipper || v->ship->by_commands)
         return HF_LOG_COMPLETE;
-    shipper->needs(point, base ? hf_ship_text(base, "first") : hf_ship_text(point, "file"), names);
+    shipper->needs(point, base ? hf_json_text(base, "first") : hf_json_text(point, "file"), names);
     struct chain chain = {v, point, names,
-                          v->mode == HF_VERIFY_RESTORE ||
-                              json_is_true(json_object_get(point, "shipped"))};
+                          v->mode == HF_VERIFY_RESTORE || hf_json_bool(point, "shipped")};
     int state = hf_theirs_do(v->ship->user, check_chain, &chain);
     return report(v, "log", state < 0 ? UNREADABLE : NULL) ? (enum hf_log_state)state
                                                            : HF_LOG_DAMAGED;
@@ -237,7 +236,7 @@ static bool check_without_manifest(struct hf_verifier *v, const json_t *base, co
             return report(v, file, json_string_value(problem));
         again = is_pass(v);
     }
-    if (!again || hf_verify_new_base(v->ship, hf_ship_text(base, "path"), base, &corrupt) == 0 ||
+    if (!again || hf_verify_new_base(v->ship, hf_json_text(base, "path"), base, &corrupt) == 0 ||
         !corrupt.text[0])
         return true;
     struct hf_ship_path bad = hf_ship_path("%s%s", prefix, corrupt.text);
@@ -253,7 +252,7 @@ static int check_base(void *argument)
 {
     const struct backup *backup = argument;
     struct hf_verifier *v = backup->verifier;
-    const char *path = hf_ship_text(backup->base, "path"), *name;
+    const char *path = hf_json_text(backup->base, "path"), *name;
     struct hf_ship_path prefix = hf_ship_path("%s/", path + strlen(v->ship->home) + 1);
     json_auto_t *manifest = hf_ship_read(NULL, hf_ship_path("%s/" MANIFEST, path).text);
     json_t *expected;
@@ -272,7 +271,7 @@ bool hf_verify_base(struct hf_verifier *v, json_t *base)
 {
     if (!json_object_get(base, "checked") &&
         hf_theirs_do(v->ship->user, check_base, &(struct backup){v, base}) != 1) {
-        hf_ship_set_text(base, "damaged", v->problem ? v->file.text : hf_ship_text(base, "path"));
+        hf_ship_set_text(base, "damaged", v->problem ? v->file.text : hf_json_text(base, "path"));
         hf_ship_set_text(base, "problem", v->problem ? v->problem : UNREADABLE);
     }
     (void)json_object_set(base, "checked", json_true());
@@ -296,7 +295,7 @@ static json_int_t file_system_time_s(const struct hf_verifier *v)
     struct stat found;
     return utimensat(AT_FDCWD, v->ship->home, NULL, 0) == 0 && stat(v->ship->home, &found) == 0
                ? found.st_ctime
-               : hf_ship_number(v->last, "began_s");
+               : hf_json_int(v->last, "began_s");
 }
 
 int hf_verify_pass(struct hf_verifier *v, enum hf_verify_mode mode)
@@ -319,7 +318,7 @@ int hf_verify_pass(struct hf_verifier *v, enum hf_verify_mode mode)
     }
     json_t *result = json_pack("{s:I, s:I, s:o}", "began_s", began_s, "full_ms",
                                mode == HF_VERIFY_ALL ? (json_int_t)hf_wall_ms()
-                                                     : hf_ship_number(v->last, "full_ms"),
+                                                     : (json_int_t)hf_json_int(v->last, "full_ms"),
                                "damaged", json_copy(v->damaged));
     json_decref(v->last);
     v->last = result;

@@ -2,14 +2,14 @@
 
 #include <stdio.h>
 
+#include "base/json.h"
 #include "base/size.h"
-#include "cli/json_get.h"
 #include "cli/output/table.h"
 #include "cli/output/time_text.h"
 
 static bool is(const json_t *copy, const char *role)
 {
-    return strcmp(hf_json_str(copy, "role"), role) == 0;
+    return hf_json_is(copy, "role", role);
 }
 
 /* "0", "12.4 MiB, 3 s" */
@@ -33,11 +33,11 @@ static void show_safety(const json_t *copy, bool runs, struct hf_table *table)
         (void)snprintf(text, sizeof(text), "%d of %d %s", safe, wanted,
                        hf_json_int(copy, "required") == wanted ? "required" : "preferred");
         hf_table_cell(table, safe < wanted ? HF_YELLOW : HF_PLAIN, wanted ? text : "");
-    } else if (hf_json_true(copy, "safe")) {
+    } else if (hf_json_bool(copy, "safe")) {
         hf_table_cell(table, runs ? HF_GREEN : HF_YELLOW, runs ? "yes" : "yes, but not running");
     } else {
         hf_table_cell(table, safe < wanted ? HF_YELLOW : HF_PLAIN,
-                      hf_json_true(copy, "made") ? "no" : "not initialized");
+                      hf_json_bool(copy, "made") ? "no" : "not initialized");
     }
 }
 
@@ -45,23 +45,24 @@ static const char *role_text(const json_t *copy)
 {
     if (is(copy, "kept"))
         return "data retained";
-    return is(copy, "copy") ? "replica" : hf_json_str(copy, "role");
+    return is(copy, "copy") ? "replica" : hf_json_text(copy, "role");
 }
 
 static void show_member(const json_t *instance, const json_t *copy, struct hf_table *table)
 {
-    const char *name = hf_json_str(instance, "name");
-    const char *leader = hf_json_str(copy, "leader");
+    const char *name = hf_json_text(instance, "name");
+    const char *leader = hf_json_text(copy, "leader");
     int64_t delay_ms = hf_json_int(copy, "delay_ms");
     char text[HF_TABLE_CELL_MAX] = "";
     hf_table_cell(table, HF_PLAIN, name);
     hf_table_cell(table, is(copy, "kept") ? HF_YELLOW : HF_PLAIN, role_text(copy));
     if (is(copy, "copy"))
-        (void)snprintf(
-            text, sizeof(text), "%s%s%s", strcmp(leader, name) ? leader : hf_json_str(copy, "site"),
-            delay_ms ? ", delayed by " : "", delay_ms ? hf_time_period(delay_ms).text : "");
+        (void)snprintf(text, sizeof(text), "%s%s%s",
+                       strcmp(leader, name) ? leader : hf_json_text(copy, "site"),
+                       delay_ms ? ", delayed by " : "",
+                       delay_ms ? hf_time_period(delay_ms).text : "");
     hf_table_cell(table, HF_PLAIN, text);
-    show_safety(copy, strcmp(hf_json_str(instance, "phase"), "online") == 0, table);
+    show_safety(copy, hf_json_is(instance, "phase", "online"), table);
     lag_text(json_object_get(copy, "lag"), "bytes", "ms", text, sizeof(text));
     hf_table_cell(table, HF_PLAIN, text);
     lag_text(json_object_get(copy, "lag"), "apply_bytes", "apply_ms", text, sizeof(text));
@@ -74,8 +75,8 @@ static void show_caveats(const json_t *instance, const struct hf_terminal *termi
     const json_t *caveats = json_object_get(json_object_get(instance, "copy"), "caveats");
     for (size_t k = 0; k < json_array_size(caveats); k++) {
         char text[512];
-        (void)snprintf(text, sizeof(text), "%s: %s", hf_json_str(instance, "name"),
-                       hf_json_str(json_array_get(caveats, k), "text"));
+        (void)snprintf(text, sizeof(text), "%s: %s", hf_json_text(instance, "name"),
+                       hf_json_text(json_array_get(caveats, k), "text"));
         hf_terminal_wrap(terminal, out, 0, 2, text);
     }
 }
@@ -116,6 +117,6 @@ void hf_show_copy_story(const json_t *data, const struct hf_terminal *terminal,
         int indent = time_ms ? hf_terminal_columns(clock.text) + 2 : 0;
         hf_strbuf_addf(out, "%s%s%s", k ? "" : "\n", time_ms ? clock.text : "",
                        time_ms ? "  " : "");
-        hf_terminal_wrap(terminal, out, indent, indent + 2, hf_json_str(one, "text"));
+        hf_terminal_wrap(terminal, out, indent, indent + 2, hf_json_text(one, "text"));
     }
 }

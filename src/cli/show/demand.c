@@ -3,7 +3,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "cli/output/amount.h"
 #include "cli/output/table.h"
 #include "cli/show/show.h"
@@ -50,7 +50,7 @@ static void add_rows(struct hf_table *table, const json_t *instance, bool day)
     json_array_foreach(json_object_get(instance, "rows"), k, row)
     {
         char text[HF_TABLE_CELL_MAX];
-        hf_table_cell(table, HF_PLAIN, hf_json_str(instance, "name"));
+        hf_table_cell(table, HF_PLAIN, hf_json_text(instance, "name"));
         when_text(hf_json_int(row, "start_ms"), day, text, sizeof(text));
         hf_table_cell(table, HF_PLAIN, text);
         for (unsigned a = 0; a < HF_AMOUNTS; a++) {
@@ -66,7 +66,7 @@ static void add_need(struct hf_table *table, const json_t *instance, const char 
     const json_t *amounts = json_object_get(instance, field);
     if (!json_is_object(amounts))
         return;
-    hf_table_cell(table, HF_PLAIN, hf_json_str(instance, "name"));
+    hf_table_cell(table, HF_PLAIN, hf_json_text(instance, "name"));
     hf_table_cell(table, HF_PLAIN, word);
     for (unsigned a = 0; a < HF_AMOUNTS; a++) {
         char text[HF_AMOUNT_TEXT_MAX];
@@ -97,8 +97,8 @@ static void show_needs(const json_t *instances, const struct hf_terminal *termin
 void hf_show_demand(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out)
 {
     const json_t *instances = json_object_get(data, "instances");
-    const char *per = hf_json_str(data, "per");
-    const char *node = hf_json_str(data, "node");
+    const char *per = hf_json_text(data, "per");
+    const char *node = hf_json_text(data, "node");
     bool day = strcmp(per, "day") == 0;
     size_t k = 0;
     json_t *one = NULL;

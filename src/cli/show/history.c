@@ -1,14 +1,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "cli/output/time_text.h"
 #include "cli/show/show.h"
 
 /* Whom a line is about: the instance, else nothing. */
 static const char *subject(const json_t *record)
 {
-    const char *name = hf_json_str(record, "instance");
+    const char *name = hf_json_text(record, "instance");
     return name[0] ? name : "-";
 }
 
@@ -17,7 +17,7 @@ static bool is_about_instance(const json_t *record)
     static const char *const kinds[] = {"regime",    "cluster",    "node-add", "node-up",
                                         "node-lost", "node-flags", "config"};
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
-        if (strcmp(hf_json_str(record, "kind"), kinds[i]) == 0)
+        if (hf_json_is(record, "kind", kinds[i]))
             return false;
     return true;
 }
@@ -38,8 +38,7 @@ static bool adds_something(const json_t *record, const json_t *reason)
         {"config", "configured"},
     };
     for (size_t i = 0; i < sizeof(same) / sizeof(same[0]); i++)
-        if (strcmp(hf_json_str(record, "kind"), same[i].kind) == 0 &&
-            strcmp(hf_json_str(reason, "code"), same[i].code) == 0)
+        if (hf_json_is(record, "kind", same[i].kind) && hf_json_is(reason, "code", same[i].code))
             return false;
     return true;
 }
@@ -47,15 +46,15 @@ static bool adds_something(const json_t *record, const json_t *reason)
 void hf_show_record_text(const json_t *record, char *text, size_t room)
 {
     const json_t *because = json_object_get(record, "reason");
-    const char *reason = adds_something(record, because) ? hf_json_str(because, "text") : "";
+    const char *reason = adds_something(record, because) ? hf_json_text(because, "text") : "";
     int64_t outage_ms = hf_json_int(record, "outage_ms");
-    const char *by = hf_json_str(record, "by");
-    (void)snprintf(text, room, "%s%s%s%s%s%s%s%s%s", hf_json_str(record, "text"),
+    const char *by = hf_json_text(record, "by");
+    (void)snprintf(text, room, "%s%s%s%s%s%s%s%s%s", hf_json_text(record, "text"),
                    !outage_ms                        ? ""
-                   : hf_json_true(record, "planned") ? " after "
+                   : hf_json_bool(record, "planned") ? " after "
                                                      : ", back online after ",
                    outage_ms ? hf_time_seconds(outage_ms).text : "",
-                   outage_ms && !hf_json_true(record, "planned") ? " (excluding detection time)"
+                   outage_ms && !hf_json_bool(record, "planned") ? " (excluding detection time)"
                                                                  : "",
                    reason[0] ? ": " : "", reason, by[0] ? " (" : "", by, by[0] ? ")" : "");
 }

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <string.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "cli/output/page.h"
 #include "cli/output/time_text.h"
 #include "cli/output/timeline_svg.h"
@@ -23,14 +23,14 @@ struct interruption {
 
 static bool is(const json_t *record, const char *kind)
 {
-    return strcmp(hf_json_str(record, "kind"), kind) == 0;
+    return hf_json_is(record, "kind", kind);
 }
 
 static bool begins(const json_t *record, const char *instance)
 {
     return (is(record, "assign") || is(record, "restart") ||
             json_object_get(record, "promotion")) &&
-           strcmp(hf_json_str(record, "instance"), instance) == 0;
+           hf_json_is(record, "instance", instance);
 }
 
 /* The records that online closes; false when nobody was interrupted, or the beginning is forgotten.
@@ -38,7 +38,7 @@ static bool begins(const json_t *record, const char *instance)
 static bool find(const json_t *records, size_t online, struct interruption *ret)
 {
     const json_t *record = json_array_get(records, online);
-    const char *instance = hf_json_str(record, "instance");
+    const char *instance = hf_json_text(record, "instance");
     const json_t *outage = json_object_get(record, "outage_ms");
     bool not_known = json_is_integer(outage) && json_integer_value(outage) == 0;
     if (json_array_size(json_object_get(record, "phases")) == 0 && !not_known)
@@ -52,7 +52,7 @@ static bool find(const json_t *records, size_t online, struct interruption *ret)
         if (promotion)
             return true;
         return hf_json_int(earlier, "generation") == hf_json_int(record, "generation") &&
-               (is(earlier, "restart") || hf_json_str(earlier, "from")[0]);
+               (is(earlier, "restart") || hf_json_text(earlier, "from")[0]);
     }
     return false;
 }
@@ -60,12 +60,12 @@ static bool find(const json_t *records, size_t online, struct interruption *ret)
 /* "failed over db1 -> db3" */
 static void what_text(const struct interruption *one, struct hf_strbuf *out)
 {
-    const char *from = hf_json_str(one->move, "from"), *to = hf_json_str(one->move, "node");
+    const char *from = hf_json_text(one->move, "from"), *to = hf_json_text(one->move, "node");
     bool same = is(one->cause, "restart") || strcmp(from, to) == 0;
     if (same)
         hf_strbuf_add(out, "restarted on ");
     else
-        hf_strbuf_add(out, hf_json_true(one->move, "planned") ? "moved " : "failed over ");
+        hf_strbuf_add(out, hf_json_bool(one->move, "planned") ? "moved " : "failed over ");
     hf_html_text(from[0] ? from : to, out);
     if (same)
         return;
@@ -75,7 +75,7 @@ static void what_text(const struct interruption *one, struct hf_strbuf *out)
 
 static const char *why(const struct interruption *one)
 {
-    return hf_json_str(json_object_get(one->cause, "reason"), "text");
+    return hf_json_text(json_object_get(one->cause, "reason"), "text");
 }
 
 static int64_t began_ms(const struct interruption *one)
@@ -87,7 +87,7 @@ static void row(const struct interruption *one, size_t number, struct hf_strbuf 
 {
     hf_strbuf_addf(out, "<tr><td><a href=\"#i%zu\">%s</a></td><td>", number,
                    hf_time_stamp(began_ms(one)).text);
-    hf_html_text(hf_json_str(one->online, "instance"), out);
+    hf_html_text(hf_json_text(one->online, "instance"), out);
     hf_strbuf_add(out, "</td><td>");
     what_text(one, out);
     hf_strbuf_add(out, "</td><td>");
@@ -100,9 +100,9 @@ static void row(const struct interruption *one, size_t number, struct hf_strbuf 
 static void section(const struct interruption *one, size_t number, struct hf_strbuf *out)
 {
     int64_t outage_ms = hf_json_int(one->online, "outage_ms");
-    const char *choice = hf_json_str(json_object_get(one->cause, "choice"), "text");
+    const char *choice = hf_json_text(json_object_get(one->cause, "choice"), "text");
     hf_strbuf_addf(out, "<h2 id=\"i%zu\">", number);
-    hf_html_text(hf_json_str(one->online, "instance"), out);
+    hf_html_text(hf_json_text(one->online, "instance"), out);
     hf_strbuf_add(out, " ");
     what_text(one, out);
     hf_strbuf_addf(out, "</h2>\n<p class=\"dim\">%s</p>\n<p>", hf_time_stamp(began_ms(one)).text);
@@ -153,7 +153,7 @@ static struct totals count(const json_t *records)
         if (!find(records, i, &one))
             continue;
         int64_t outage_ms = hf_json_int(one.online, "outage_ms");
-        bool planned = hf_json_true(one.move, "planned");
+        bool planned = hf_json_bool(one.move, "planned");
         sum.not_known |= outage_ms == 0;
         sum.planned += planned;
         sum.failures += !planned;
@@ -197,7 +197,7 @@ void hf_history_html(const json_t *data, struct hf_strbuf *out)
 {
     const json_t *records = json_object_get(data, "records");
     struct totals sum = count(records);
-    const char *cluster = hf_json_str(data, "cluster");
+    const char *cluster = hf_json_text(data, "cluster");
     hf_page_begin("History of ", cluster[0] ? cluster : "a cluster", out);
     heading(records, out);
     if (sum.failures + sum.planned > 0) {

@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
+#include "base/json.h"
 #include "base/size.h"
-#include "cli/json_get.h"
 #include "cli/output/table.h"
 #include "cli/output/time_text.h"
 
@@ -26,17 +26,17 @@ static void show_schedules(const json_t *shipping, int64_t now_ms, struct hf_str
 {
     const json_t *mark = json_object_get(shipping, "mark");
     const json_t *drill = json_object_get(shipping, "drill");
-    if (hf_json_str(shipping, "folder")[0])
+    if (hf_json_text(shipping, "folder")[0])
         hf_strbuf_addf(
             out, "backups are kept for %s in %s; last restore point: %s%s%s\n",
-            hf_time_period(hf_json_int(shipping, "keep_ms")).text, hf_json_str(shipping, "folder"),
-            hf_json_str(mark, "name"), json_is_object(mark) ? ", " : "none",
+            hf_time_period(hf_json_int(shipping, "keep_ms")).text, hf_json_text(shipping, "folder"),
+            hf_json_text(mark, "name"), json_is_object(mark) ? ", " : "none",
             json_is_object(mark) ? hf_time_ago(now_ms - hf_json_int(mark, "time_ms")).text : "");
     if (hf_json_int(drill, "time_ms"))
         hf_strbuf_addf(out, "restore drill: %s %s (restore point %s, on %s, %s)\n",
-                       hf_json_str(drill, "fault")[0] ? "FAILED" : "passed",
+                       hf_json_text(drill, "fault")[0] ? "FAILED" : "passed",
                        hf_time_ago(now_ms - hf_json_int(drill, "time_ms")).text,
-                       hf_json_str(drill, "mark"), hf_json_str(drill, "node"),
+                       hf_json_text(drill, "mark"), hf_json_text(drill, "node"),
                        hf_time_took(hf_json_int(drill, "took_ms")).text);
     else if (json_is_object(drill))
         hf_strbuf_add(out, "restore drill: none yet\n");
@@ -56,9 +56,9 @@ void hf_show_shipping(const json_t *status, const struct hf_terminal *terminal,
         return;
     EACH(one, json_object_get(shipping, "instances"))
     {
-        bool fails = hf_json_str(one, "fault")[0];
-        hf_table_cell(table, HF_PLAIN, hf_json_str(one, "name"));
-        hf_table_cell(table, HF_PLAIN, hf_json_str(one, "way"));
+        bool fails = hf_json_text(one, "fault")[0];
+        hf_table_cell(table, HF_PLAIN, hf_json_text(one, "name"));
+        hf_table_cell(table, HF_PLAIN, hf_json_text(one, "way"));
         hf_table_cell(table, fails ? HF_RED : HF_PLAIN,
                       fails ? "FAILING"
                       : json_is_integer(json_object_get(one, "lag_ms"))
@@ -93,12 +93,12 @@ static void add_list(const char *before, const json_t *list, const char *between
 static const char *lack_of(const json_t *instance)
 {
     const json_t *shipped = json_object_get(instance, "shipped");
-    if (hf_json_str(instance, "damaged")[0])
+    if (hf_json_text(instance, "damaged")[0])
         return "backup damaged";
-    return json_is_false(shipped)              ? "log not archived"
-           : !hf_json_str(instance, "base")[0] ? "no base backup"
-           : json_is_true(shipped)             ? NULL
-                                               : "archive status unknown";
+    return json_is_false(shipped)               ? "log not archived"
+           : !hf_json_text(instance, "base")[0] ? "no base backup"
+           : json_is_true(shipped)              ? NULL
+                                                : "archive status unknown";
 }
 
 static void show_left_out(const json_t *mark, struct hf_strbuf *out)
@@ -115,15 +115,15 @@ static void show_left_out(const json_t *mark, struct hf_strbuf *out)
 void hf_show_mark(const json_t *mark, bool by_hand, struct hf_strbuf *out)
 {
     const json_t *one;
-    hf_strbuf_addf(out, "restore point %s: %s, by %s\n", hf_json_str(mark, "name"),
-                   hf_time_stamp(hf_json_int(mark, "time_ms")).text, hf_json_str(mark, "by"));
+    hf_strbuf_addf(out, "restore point %s: %s, by %s\n", hf_json_text(mark, "name"),
+                   hf_time_stamp(hf_json_int(mark, "time_ms")).text, hf_json_text(mark, "by"));
     EACH(one, json_object_get(mark, "instances"))
     {
-        hf_strbuf_addf(out, "%s: at %s, commits paused for %s; %s\n", hf_json_str(one, "name"),
-                       hf_json_str(one, "at"), hf_time_took(hf_json_int(one, "frozen_ms")).text,
+        hf_strbuf_addf(out, "%s: at %s, commits paused for %s; %s\n", hf_json_text(one, "name"),
+                       hf_json_text(one, "at"), hf_time_took(hf_json_int(one, "frozen_ms")).text,
                        lack_of(one) ? lack_of(one) : "log archived");
-        if (hf_json_str(one, "damaged")[0])
-            hf_strbuf_addf(out, "  missing or damaged: %s\n", hf_json_str(one, "damaged"));
+        if (hf_json_text(one, "damaged")[0])
+            hf_strbuf_addf(out, "  missing or damaged: %s\n", hf_json_text(one, "damaged"));
         add_list("  prepared transactions just after the restore point: ",
                  json_object_get(one, "prepared"), ", ", out);
         if (by_hand)
@@ -135,7 +135,7 @@ void hf_show_mark(const json_t *mark, bool by_hand, struct hf_strbuf *out)
     show_left_out(mark, out);
     if (by_hand)
         hf_strbuf_addf(out, "to restore all instances: holdfast restore --to %s --into DIRECTORY\n",
-                       hf_json_str(mark, "name"));
+                       hf_json_text(mark, "name"));
 }
 
 static void add_row(struct hf_table *table, const json_t *mark)
@@ -146,14 +146,14 @@ static void add_row(struct hf_table *table, const json_t *mark)
     hf_strbuf_init(&lacks);
     EACH(one, json_object_get(mark, "instances"))
     {
-        hf_strbuf_addf(&names, "%s%s", at ? ", " : "", hf_json_str(one, "name"));
+        hf_strbuf_addf(&names, "%s%s", at ? ", " : "", hf_json_text(one, "name"));
         if (lack_of(one))
-            hf_strbuf_addf(&lacks, "%s%s: %s", lacks.length ? "; " : "", hf_json_str(one, "name"),
+            hf_strbuf_addf(&lacks, "%s%s: %s", lacks.length ? "; " : "", hf_json_text(one, "name"),
                            lack_of(one));
     }
-    hf_table_cell(table, HF_PLAIN, hf_json_str(mark, "name"));
+    hf_table_cell(table, HF_PLAIN, hf_json_text(mark, "name"));
     hf_table_cell(table, HF_PLAIN, hf_time_stamp(hf_json_int(mark, "time_ms")).text);
-    hf_table_cell(table, HF_PLAIN, hf_json_str(mark, "by"));
+    hf_table_cell(table, HF_PLAIN, hf_json_text(mark, "by"));
     hf_table_cell(table, HF_PLAIN, names.data);
     hf_table_cell(table, lacks.length ? HF_RED : HF_PLAIN, lacks.length ? lacks.data : "yes");
 }
@@ -183,9 +183,9 @@ void hf_show_marks(const json_t *data, const struct hf_terminal *terminal, struc
 static void show_answer(const json_t *answer, struct hf_strbuf *out)
 {
     const json_t *row;
-    hf_strbuf_addf(out, "  %s\n", hf_json_str(answer, "query"));
-    if (hf_json_str(answer, "fault")[0])
-        hf_strbuf_addf(out, "    FAILED: %s\n", hf_json_str(answer, "fault"));
+    hf_strbuf_addf(out, "  %s\n", hf_json_text(answer, "query"));
+    if (hf_json_text(answer, "fault")[0])
+        hf_strbuf_addf(out, "    FAILED: %s\n", hf_json_text(answer, "fault"));
     else if (!json_array_size(json_object_get(answer, "rows")))
         hf_strbuf_add(out, "    no rows\n");
     EACH(row, json_object_get(answer, "rows"))
@@ -197,14 +197,14 @@ static void show_answer(const json_t *answer, struct hf_strbuf *out)
 static void show_restored(const json_t *one, struct hf_strbuf *out)
 {
     const json_t *answer;
-    const char *folder = hf_json_str(one, "folder");
-    if (hf_json_str(one, "fault")[0]) {
-        hf_strbuf_addf(out, "%s: FAILED: %s\n", hf_json_str(one, "name"),
-                       hf_json_str(one, "fault"));
+    const char *folder = hf_json_text(one, "folder");
+    if (hf_json_text(one, "fault")[0]) {
+        hf_strbuf_addf(out, "%s: FAILED: %s\n", hf_json_text(one, "name"),
+                       hf_json_text(one, "fault"));
         return;
     }
-    hf_strbuf_addf(out, "%s: restored to %s in %s: %s/data\n", hf_json_str(one, "name"),
-                   hf_json_str(one, "at"), hf_time_took(hf_json_int(one, "took_ms")).text, folder);
+    hf_strbuf_addf(out, "%s: restored to %s in %s: %s/data\n", hf_json_text(one, "name"),
+                   hf_json_text(one, "at"), hf_time_took(hf_json_int(one, "took_ms")).text, folder);
     add_list("  databases: ", json_object_get(one, "databases"), ", ", out);
     add_list("  prepared transactions that you must commit or roll back: ",
              json_object_get(one, "prepared"), ", ", out);
@@ -217,13 +217,13 @@ static void show_restored(const json_t *one, struct hf_strbuf *out)
                        (long long)hf_json_int(one, "port"), (long long)hf_json_int(one, "pid"));
     else
         hf_strbuf_addf(out, "  stopped; to start the server: runuser -u %s %s/start\n",
-                       hf_json_str(one, "user"), folder);
+                       hf_json_text(one, "user"), folder);
 }
 
 void hf_show_restore(const json_t *report, struct hf_strbuf *out)
 {
     const json_t *one;
-    hf_strbuf_addf(out, "restore point %s: %s\n", hf_json_str(report, "mark"),
+    hf_strbuf_addf(out, "restore point %s: %s\n", hf_json_text(report, "mark"),
                    hf_time_stamp(hf_json_int(report, "time_ms")).text);
     EACH(one, json_object_get(report, "instances"))
     {

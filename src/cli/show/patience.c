@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "cli/output/time_text.h"
 
 #define NAMED 6u /* of more instances only the range is told */
@@ -30,7 +30,7 @@ void hf_show_patiences(const json_t *data, const struct hf_terminal *terminal,
         least_ms = ms < least_ms ? ms : least_ms;
         most_ms = ms > most_ms ? ms : most_ms;
         (void)snprintf(text + used, sizeof(text) - used, "%s%s for %s", count++ ? ", " : "",
-                       hf_time_took(ms).text, hf_json_str(instance, "name"));
+                       hf_time_took(ms).text, hf_json_text(instance, "name"));
     }
     if (count > NAMED)
         (void)snprintf(text, sizeof(text), "%s%s%s for %zu instances", hf_time_took(least_ms).text,
@@ -80,8 +80,8 @@ void hf_show_patience(const json_t *data, const struct hf_terminal *terminal, st
                 .text);
     (void)snprintf(text, sizeof(text),
                    "if %s stops responding, failover %s%s%s (timings.patience).%s%s",
-                   hf_json_str(data, "owner"), ms > 0 ? "is delayed by " : "is not delayed",
-                   ms > 0 ? hf_time_took(ms).text : "", because(hf_json_str(patience, "ground")),
+                   hf_json_text(data, "owner"), ms > 0 ? "is delayed by " : "is not delayed",
+                   ms > 0 ? hf_time_took(ms).text : "", because(hf_json_text(patience, "ground")),
                    takeover, pause);
     add_line(text, terminal, out);
 }

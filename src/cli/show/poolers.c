@@ -1,7 +1,7 @@
 /* What poolers did for the clients of an instance, in `why` and at the end of a move. */
 #include <stdio.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "cli/show/show.h"
 
 void hf_show_poolers(const json_t *told, const char *lead, const struct hf_terminal *terminal,
@@ -9,12 +9,12 @@ void hf_show_poolers(const json_t *told, const char *lead, const struct hf_termi
 {
     const json_t *findings = json_object_get(told, "findings");
     char text[1800];
-    (void)snprintf(text, sizeof(text), "%.70s: %.200s", lead, hf_json_str(told, "text"));
+    (void)snprintf(text, sizeof(text), "%.70s: %.200s", lead, hf_json_text(told, "text"));
     hf_terminal_wrap(terminal, out, 0, 2, text);
     for (size_t f = 0; f < json_array_size(findings); f++) {
         const json_t *finding = json_array_get(findings, f);
-        (void)snprintf(text, sizeof(text), "%.900s. %.700s", hf_json_str(finding, "text"),
-                       hf_json_str(finding, "hint"));
+        (void)snprintf(text, sizeof(text), "%.900s. %.700s", hf_json_text(finding, "text"),
+                       hf_json_text(finding, "hint"));
         hf_strbuf_add(out, "  ");
         hf_terminal_wrap(terminal, out, 2, 4, text);
     }

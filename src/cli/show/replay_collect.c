@@ -7,8 +7,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/json.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "cli/show/show.h"
 #include "daemon/words/history.h"
 #include "daemon/words/json.h"
@@ -103,8 +103,8 @@ static void keep_decided(struct collected *collected, const struct hf_state *sta
     json_t *record = NULL;
     json_array_foreach(json_object_get(history, "records"), i, record)
     {
-        uint16_t about = hf_spec_find_instance(&state->spec, hf_json_str(record, "instance"));
-        if (strcmp(hf_json_str(record, "kind"), "assign") == 0 && about < HF_INSTANCES_MAX)
+        uint16_t about = hf_spec_find_instance(&state->spec, hf_json_text(record, "instance"));
+        if (hf_json_is(record, "kind", "assign") && about < HF_INSTANCES_MAX)
             (void)json_object_set_new(
                 record, "rejected",
                 hf_json_rejections(&state->instances[about].takeover, &state->spec));

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/json.h"
 #include "base/size.h"
-#include "cli/json_get.h"
 
 #define SHOWN 5u
 #define ROOMS 4096u
@@ -33,13 +33,13 @@ static size_t collect(const json_t *data, struct room *rooms)
         const json_t *list = json_object_get(one, "space");
         bool several = json_array_size(list) > 1;
         json_array_foreach((json_t *)(uintptr_t)list, r, room)
-            add(rooms, &count, hf_json_str(one, "name"), several ? hf_json_str(room, "mount") : "",
-                room);
+            add(rooms, &count, hf_json_text(one, "name"),
+                several ? hf_json_text(room, "mount") : "", room);
     }
     json_array_foreach(json_object_get(data, "nodes"), i, one)
     {
         const json_t *own = json_object_get(one, "space");
-        add(rooms, &count, hf_json_str(one, "name"), hf_json_str(own, "path"), own);
+        add(rooms, &count, hf_json_text(one, "name"), hf_json_text(own, "path"), own);
     }
     return count;
 }
@@ -77,9 +77,9 @@ void hf_show_log(const json_t *log, const struct hf_terminal *terminal, struct h
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
-    if (!hf_json_str(log, "path")[0])
+    if (!hf_json_text(log, "path")[0])
         return;
-    hf_strbuf_addf(&text, "%s, on %s", hf_json_str(log, "path"), hf_json_str(log, "node"));
+    hf_strbuf_addf(&text, "%s, on %s", hf_json_text(log, "path"), hf_json_text(log, "node"));
     hf_strbuf_add(out, "  full log: ");
     hf_terminal_wrap(terminal, out, 12, 4, text.data);
 }

@@ -1,7 +1,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "cli/output/table.h"
 #include "cli/output/time_text.h"
 #include "cli/show/copies.h"
@@ -14,35 +14,35 @@
 static void show_head(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out)
 {
     const json_t *cluster = json_object_get(data, "cluster");
-    const char *name = hf_json_str(cluster, "name");
+    const char *name = hf_json_text(cluster, "name");
     hf_strbuf_add(out, "cluster ");
     hf_terminal_add(terminal, out, HF_BOLD, name[0] ? name : "(not yet known)");
     hf_strbuf_add(out, "   ");
-    bool quorate = hf_json_true(cluster, "quorate");
+    bool quorate = hf_json_bool(cluster, "quorate");
     hf_terminal_add(terminal, out, quorate ? HF_GREEN : HF_RED, quorate ? "quorate" : "NO QUORUM");
     int nodes = (int)hf_json_int(cluster, "nodes");
     hf_strbuf_addf(out, " (%d node%s%s, %d of %d votes)\n", nodes, nodes == 1 ? "" : "s",
-                   hf_json_true(cluster, "witness") ? " + witness" : "",
+                   hf_json_bool(cluster, "witness") ? " + witness" : "",
                    (int)hf_json_int(cluster, "votes"), (int)hf_json_int(cluster, "expected"));
 }
 
 static enum hf_colour severity_colour(const json_t *of)
 {
-    return strcmp(hf_json_str(of, "severity"), "critical") == 0 ? HF_RED : HF_YELLOW;
+    return hf_json_is(of, "severity", "critical") ? HF_RED : HF_YELLOW;
 }
 
 /* Shown only if something is wrong. */
 static void show_health(const json_t *health, const struct hf_terminal *terminal,
                         struct hf_strbuf *out)
 {
-    const char *severity = hf_json_str(health, "severity");
-    if (!hf_json_str(health, "text")[0])
+    const char *severity = hf_json_text(health, "severity");
+    if (!hf_json_text(health, "text")[0])
         return;
     hf_strbuf_add(out, "health ");
     hf_terminal_add(terminal, out, severity_colour(health), severity);
     hf_strbuf_add(out, ": ");
     hf_terminal_wrap(terminal, out, 9 + hf_terminal_columns(severity), 2,
-                     hf_json_str(health, "text"));
+                     hf_json_text(health, "text"));
 }
 
 /* What this node knows is old: say so before anybody reads the tables. */
@@ -51,12 +51,12 @@ static void show_stale(const json_t *data, const struct hf_terminal *terminal,
 {
     const json_t *cluster = json_object_get(data, "cluster");
     int64_t decided_ms = hf_json_int(cluster, "decided_ms");
-    if (hf_json_true(cluster, "current") || decided_ms == 0)
+    if (hf_json_bool(cluster, "current") || decided_ms == 0)
         return;
     char text[200];
     (void)snprintf(text, sizeof(text),
                    "this status may be out of date: %s last received an update at %s",
-                   hf_json_str(json_object_get(data, "self"), "name"),
+                   hf_json_text(json_object_get(data, "self"), "name"),
                    hf_time_clock(decided_ms, hf_json_int(data, "time_ms")).text);
     hf_terminal_add(terminal, out, HF_YELLOW, text);
     hf_strbuf_add(out, "\n");
@@ -64,20 +64,20 @@ static void show_stale(const json_t *data, const struct hf_terminal *terminal,
 
 static enum hf_colour node_colour(const json_t *node)
 {
-    const char *state = hf_json_str(node, "state");
+    const char *state = hf_json_text(node, "state");
     if (strcmp(state, "down") == 0 || strcmp(state, "not seen") == 0)
         return HF_RED;
-    bool apart = hf_json_true(node, "drained") || hf_json_true(node, "quarantined");
+    bool apart = hf_json_bool(node, "drained") || hf_json_bool(node, "quarantined");
     return apart || strcmp(state, "up") != 0 ? HF_YELLOW : HF_GREEN;
 }
 
 static void node_state(const json_t *node, char *text, size_t room)
 {
-    (void)snprintf(text, room, "%s%s%s%s%s", hf_json_str(node, "state"),
-                   strcmp(hf_json_str(node, "role"), "passive") == 0 ? ", passive" : "",
-                   hf_json_true(node, "drained") ? ", drained" : "",
-                   hf_json_true(node, "quarantined") ? ", quarantined" : "",
-                   hf_json_true(node, "fenced") ? ", fenced" : "");
+    (void)snprintf(text, room, "%s%s%s%s%s", hf_json_text(node, "state"),
+                   hf_json_is(node, "role", "passive") ? ", passive" : "",
+                   hf_json_bool(node, "drained") ? ", drained" : "",
+                   hf_json_bool(node, "quarantined") ? ", quarantined" : "",
+                   hf_json_bool(node, "fenced") ? ", fenced" : "");
 }
 
 /* "main, sso"; what does not fit is counted. */
@@ -121,7 +121,7 @@ static void show_nodes(const json_t *data, const struct hf_terminal *terminal,
     {
         char text[HF_TABLE_CELL_MAX];
         struct hf_time_text time;
-        hf_table_cell(table, HF_PLAIN, hf_json_str(node, "name"));
+        hf_table_cell(table, HF_PLAIN, hf_json_text(node, "name"));
         node_state(node, text, sizeof(text));
         hf_table_cell(table, node_colour(node), text);
         hf_table_cell(table, HF_PLAIN, since(node, now_ms, &time));
@@ -134,25 +134,25 @@ static void show_nodes(const json_t *data, const struct hf_terminal *terminal,
 
 static enum hf_colour phase_colour(const json_t *instance)
 {
-    const char *phase = hf_json_str(instance, "phase");
+    const char *phase = hf_json_text(instance, "phase");
     const json_t *health = json_object_get(instance, "health");
-    if (health && strcmp(hf_json_str(health, "severity"), "ok") != 0)
+    if (health && !hf_json_is(health, "severity", "ok"))
         return severity_colour(health);
     if (strcmp(phase, "online") == 0)
         return json_is_object(json_object_get(instance, "awaited")) ? HF_YELLOW : HF_GREEN;
     if (strcmp(phase, "failed") == 0 || strcmp(phase, "stranded") == 0)
         return HF_RED;
-    return strcmp(phase, "offline") == 0 && !hf_json_true(instance, "wanted") ? HF_PLAIN
+    return strcmp(phase, "offline") == 0 && !hf_json_bool(instance, "wanted") ? HF_PLAIN
                                                                               : HF_YELLOW;
 }
 
 static void priority_text(const json_t *instance, char *text, size_t room)
 {
-    const char *word = hf_json_str(instance, "priority_word");
+    const char *word = hf_json_text(instance, "priority_word");
     int priority = (int)hf_json_int(instance, "priority");
     if (word[0])
         (void)snprintf(text, room, "%s", word);
-    else if (hf_json_true(instance, "priority_stated"))
+    else if (hf_json_bool(instance, "priority_stated"))
         (void)snprintf(text, room, "%d", priority);
     else
         (void)snprintf(text, room, "-");
@@ -163,7 +163,7 @@ static void recovery_text(const json_t *instance, char *text, size_t room)
 {
     const json_t *recovery = json_object_get(instance, "recovery_ms");
     int64_t ms = json_integer_value(recovery);
-    const char *assumed = hf_json_true(instance, "recovery_assumed") ? " (assumed)" : "";
+    const char *assumed = hf_json_bool(instance, "recovery_assumed") ? " (assumed)" : "";
     if (!json_is_integer(recovery))
         (void)snprintf(text, room, "-");
     else if (ms < 10000)
@@ -176,23 +176,24 @@ static void show_instance(const json_t *instance, int64_t now_ms, struct hf_tabl
 {
     char text[HF_TABLE_CELL_MAX];
     struct hf_time_text time;
-    const char *target = hf_json_str(instance, "target");
-    hf_table_cell(table, HF_PLAIN, hf_json_str(instance, "name"));
-    (void)snprintf(text, sizeof(text), "%s%s%s", hf_json_str(instance, "phase"),
-                   hf_json_true(instance, "degraded") ? ", degraded" : "",
+    const char *target = hf_json_text(instance, "target");
+    hf_table_cell(table, HF_PLAIN, hf_json_text(instance, "name"));
+    (void)snprintf(text, sizeof(text), "%s%s%s", hf_json_text(instance, "phase"),
+                   hf_json_bool(instance, "degraded") ? ", degraded" : "",
                    json_is_object(json_object_get(instance, "awaited")) ? ", owner unresponsive"
                                                                         : "");
     hf_table_cell(table, phase_colour(instance), text);
-    const char *owner = hf_json_str(instance, "owner"), *last = hf_json_str(instance, "last_owner");
+    const char *owner = hf_json_text(instance, "owner"),
+               *last = hf_json_text(instance, "last_owner");
     bool was = !owner[0] && !target[0] && last[0]; /* its disk stays reserved there */
     (void)snprintf(text, sizeof(text), "%s%s%s%s", was ? "was " : "", was ? last : owner,
                    target[0] ? " -> " : "", target);
     hf_table_cell(table, HF_PLAIN, text);
     hf_table_cell(table, HF_PLAIN, since(instance, now_ms, &time));
-    hf_table_cell(table, HF_PLAIN, hf_json_str(instance, "address"));
+    hf_table_cell(table, HF_PLAIN, hf_json_text(instance, "address"));
     priority_text(instance, text, sizeof(text));
     hf_table_cell(table, HF_PLAIN, text);
-    hf_table_cell(table, HF_PLAIN, hf_json_str(instance, "next"));
+    hf_table_cell(table, HF_PLAIN, hf_json_text(instance, "next"));
     recovery_text(instance, text, sizeof(text));
     hf_table_cell(table, HF_PLAIN, text);
 }
@@ -227,10 +228,10 @@ static void show_line(const struct hf_terminal *terminal, struct hf_strbuf *out,
  * moment is a warning. */
 static bool has_line(const json_t *target)
 {
-    const char *miss = hf_json_str(target, "why_not");
-    if (hf_json_true(target, "stated"))
+    const char *miss = hf_json_text(target, "why_not");
+    if (hf_json_bool(target, "stated"))
         return !miss[0] || strcmp(miss, "over") == 0;
-    return hf_json_str(target, "by")[0] || (miss[0] && strcmp(miss, "version") != 0);
+    return hf_json_text(target, "by")[0] || (miss[0] && strcmp(miss, "version") != 0);
 }
 
 /* NULL = it has none. */
@@ -248,7 +249,7 @@ static json_t *by_line(const json_t *instances)
     size_t i = 0;
     json_array_foreach(instances, i, instance)
     {
-        const char *text = hf_json_str(line_of(instance), "text");
+        const char *text = hf_json_text(line_of(instance), "text");
         if (!text[0])
             continue;
         if (!json_object_get(groups, text))
@@ -271,10 +272,10 @@ static void show_targets(const json_t *data, const struct hf_terminal *terminal,
         hf_strbuf_clear(&text);
         for (size_t i = 0; i < json_array_size(group); i++)
             hf_strbuf_addf(&text, "%s%s", i ? ", " : "",
-                           hf_json_str(json_array_get(group, i), "name"));
+                           hf_json_text(json_array_get(group, i), "name"));
         hf_strbuf_addf(&text, ": %s", said);
         hf_terminal_wrap(terminal, out, 0, 2, text.data);
-        show_line(terminal, out, "", hf_json_str(line_of(json_array_get(group, 0)), "hint"));
+        show_line(terminal, out, "", hf_json_text(line_of(json_array_get(group, 0)), "hint"));
     }
     json_decref(groups);
 }
@@ -286,7 +287,7 @@ static void show_warning(const json_t *warning, int64_t now_ms, const struct hf_
     int64_t since_ms = hf_json_int(warning, "since_ms");
     int64_t retry_ms = hf_json_int(warning, "retry_ms");
     int64_t at_ms = hf_json_int(warning, "time_ms");
-    (void)snprintf(text, sizeof(text), "%s%s%s%s", hf_json_str(warning, "text"),
+    (void)snprintf(text, sizeof(text), "%s%s%s%s", hf_json_text(warning, "text"),
                    since_ms ? " (for "
                    : at_ms  ? " ("
                             : "",
@@ -296,17 +297,17 @@ static void show_warning(const json_t *warning, int64_t now_ms, const struct hf_
                    since_ms || at_ms ? ")" : "");
     hf_terminal_add(terminal, out, severity_colour(warning), "! ");
     hf_terminal_wrap(terminal, out, 2, 2, text);
-    show_line(terminal, out, "details: ", hf_json_str(warning, "detail"));
+    show_line(terminal, out, "details: ", hf_json_text(warning, "detail"));
     hf_show_log(json_object_get(warning, "log"), terminal, out);
     size_t i = 0;
     json_t *rejected = NULL;
     json_array_foreach(json_object_get(warning, "rejected"), i, rejected)
     {
         char why[1200];
-        const char *said = hf_json_str(rejected, "detail");
-        bool again = strcmp(said, hf_json_str(warning, "detail")) == 0;
-        (void)snprintf(text, sizeof(text), "cannot run on %s: ", hf_json_str(rejected, "node"));
-        (void)snprintf(why, sizeof(why), "%s%s%s", hf_json_str(rejected, "text"),
+        const char *said = hf_json_text(rejected, "detail");
+        bool again = strcmp(said, hf_json_text(warning, "detail")) == 0;
+        (void)snprintf(text, sizeof(text), "cannot run on %s: ", hf_json_text(rejected, "node"));
+        (void)snprintf(why, sizeof(why), "%s%s%s", hf_json_text(rejected, "text"),
                        said[0] && !again ? ": " : "", again ? "" : said);
         show_line(terminal, out, text, why);
     }
@@ -315,7 +316,7 @@ static void show_warning(const json_t *warning, int64_t now_ms, const struct hf_
                        hf_time_period(retry_ms - now_ms).text);
         show_line(terminal, out, "next automatic retry ", text);
     }
-    show_line(terminal, out, "", hf_json_str(warning, "hint"));
+    show_line(terminal, out, "", hf_json_text(warning, "hint"));
 }
 
 static void show_warnings(const json_t *data, const struct hf_terminal *terminal,
@@ -337,16 +338,16 @@ static void show_last(const json_t *data, const struct hf_terminal *terminal, st
         return;
     char text[2400];
     int64_t outage_ms = hf_json_int(last, "outage_ms");
-    const char *reason = hf_json_str(json_object_get(last, "reason"), "text");
+    const char *reason = hf_json_text(json_object_get(last, "reason"), "text");
     (void)snprintf(text, sizeof(text), "%s  %s%s%s%s%s%s%s     holdfast why %s",
                    hf_time_ago(hf_json_int(data, "time_ms") - hf_json_int(last, "time_ms")).text,
-                   hf_json_str(last, "text"), reason[0] ? " (" : "", reason, reason[0] ? ")" : "",
+                   hf_json_text(last, "text"), reason[0] ? " (" : "", reason, reason[0] ? ")" : "",
                    !outage_ms                      ? ""
-                   : hf_json_true(last, "planned") ? ", which took "
+                   : hf_json_bool(last, "planned") ? ", which took "
                                                    : ", back online after ",
                    outage_ms ? hf_time_seconds(outage_ms).text : "",
-                   outage_ms && !hf_json_true(last, "planned") ? " (excluding detection time)" : "",
-                   hf_json_str(last, "instance"));
+                   outage_ms && !hf_json_bool(last, "planned") ? " (excluding detection time)" : "",
+                   hf_json_text(last, "instance"));
     hf_strbuf_add(out, "\nlast event: ");
     hf_terminal_wrap(terminal, out, 12, 2, text);
 }
@@ -369,9 +370,9 @@ void hf_show_status(const json_t *data, const struct hf_terminal *terminal, stru
         hf_strbuf_add(out, "\nno instances yet: define them in cluster.yaml, then run holdfast "
                            "apply cluster.yaml\n");
     const json_t *patch = json_object_get(data, "patch");
-    if (strcmp(hf_json_str(patch, "state"), "running") == 0) { /* else it is a warning */
+    if (hf_json_is(patch, "state", "running")) { /* else it is a warning */
         hf_strbuf_add(out, "\n");
-        hf_terminal_wrap(terminal, out, 0, 2, hf_json_str(patch, "text"));
+        hf_terminal_wrap(terminal, out, 0, 2, hf_json_text(patch, "text"));
     }
     show_warnings(data, terminal, out);
     show_last(data, terminal, out);

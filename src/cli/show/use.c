@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "cli/output/amount.h"
 #include "cli/output/table.h"
 #include "cli/show/use.h"
@@ -34,7 +34,7 @@ static void add_node(struct hf_table *table, const json_t *node)
     if (measured)
         (void)json_object_set(use, "capacity", measured);
     if (json_is_object(json_object_get(use, "used")))
-        add_row(table, hf_json_str(node, "name"), use);
+        add_row(table, hf_json_text(node, "name"), use);
     json_decref(use);
 }
 
@@ -44,7 +44,7 @@ static void add_instance(struct hf_table *table, const json_t *instance)
     const json_t *use = json_object_get(instance, "demand");
     if (!json_is_object(json_object_get(use, "used")))
         return;
-    (void)snprintf(name, sizeof(name), "  %s", hf_json_str(instance, "name"));
+    (void)snprintf(name, sizeof(name), "  %s", hf_json_text(instance, "name"));
     add_row(table, name, use);
 }
 

@@ -1,7 +1,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "cli/output/time_text.h"
 #include "cli/show/copies.h"
 #include "cli/show/patience.h"
@@ -15,26 +15,26 @@ static void show_sentence(const json_t *data, const struct hf_terminal *terminal
                           struct hf_strbuf *out)
 {
     char text[2400];
-    const char *because = hf_json_str(json_object_get(data, "because"), "text");
+    const char *because = hf_json_text(json_object_get(data, "because"), "text");
     int64_t since_ms = hf_json_int(data, "since_ms");
     struct hf_time_text clock = hf_time_clock(since_ms, hf_json_int(data, "time_ms"));
-    (void)snprintf(text, sizeof(text), "%s%s%s%s%s.", hf_json_str(data, "what"),
+    (void)snprintf(text, sizeof(text), "%s%s%s%s%s.", hf_json_text(data, "what"),
                    since_ms ? " since " : "", since_ms ? clock.text : "",
                    because[0] ? " because " : "", because);
     hf_terminal_wrap(terminal, out, 0, 2, text);
-    const char *awaited = hf_json_str(json_object_get(data, "awaited"), "text");
-    const char *now = awaited[0] ? awaited : hf_json_str(data, "condition");
+    const char *awaited = hf_json_text(json_object_get(data, "awaited"), "text");
+    const char *now = awaited[0] ? awaited : hf_json_text(data, "condition");
     if (now[0]) {
         hf_strbuf_add(out, "  now: ");
         hf_terminal_wrap(terminal, out, 7, 4, now);
     }
-    if (hf_json_str(data, "detail")[0]) {
+    if (hf_json_text(data, "detail")[0]) {
         hf_strbuf_add(out, "  details: ");
-        hf_terminal_wrap(terminal, out, 11, 4, hf_json_str(data, "detail"));
+        hf_terminal_wrap(terminal, out, 11, 4, hf_json_text(data, "detail"));
     }
-    if (hf_json_str(data, "forced_stop")[0]) {
+    if (hf_json_text(data, "forced_stop")[0]) {
         hf_strbuf_add(out, "  ");
-        hf_terminal_wrap(terminal, out, 2, 4, hf_json_str(data, "forced_stop"));
+        hf_terminal_wrap(terminal, out, 2, 4, hf_json_text(data, "forced_stop"));
     }
     hf_show_log(json_object_get(data, "log"), terminal, out);
 }
@@ -50,7 +50,7 @@ static void show_entry(const json_t *entry, int64_t now_ms, const struct hf_term
 {
     struct hf_time_text clock = hf_time_clock(hf_json_int(entry, "time_ms"), now_ms);
     int indent = hf_terminal_columns(clock.text) + 2;
-    const char *text = hf_json_str(entry, "text");
+    const char *text = hf_json_text(entry, "text");
     hf_strbuf_addf(out, "%s  ", clock.text);
     const json_t *took = json_object_get(entry, "took_ms");
     if (!took) {
@@ -68,8 +68,8 @@ static void show_entry(const json_t *entry, int64_t now_ms, const struct hf_term
     json_array_foreach(json_object_get(entry, "rejected"), i, rejected)
     {
         char line[1200];
-        (void)snprintf(line, sizeof(line), "%s not chosen: %s", hf_json_str(rejected, "node"),
-                       hf_json_str(rejected, "text"));
+        (void)snprintf(line, sizeof(line), "%s not chosen: %s", hf_json_text(rejected, "node"),
+                       hf_json_text(rejected, "text"));
         hf_strbuf_addf(out, "%*s", indent, "");
         hf_terminal_wrap(terminal, out, indent, indent + 4, line);
     }
@@ -81,12 +81,12 @@ static void show_outage(const json_t *data, struct hf_strbuf *out, int indent)
     const json_t *fenced = json_object_get(data, "fenced");
     if (outage_ms)
         hf_strbuf_addf(out, "%*s%s %s", indent, "",
-                       hf_json_true(data, "planned") ? "time from request to online:"
+                       hf_json_bool(data, "planned") ? "time from request to online:"
                                                      : "time from detection to online:",
                        hf_time_seconds(outage_ms).text);
     if (json_is_object(fenced))
         hf_strbuf_addf(out, "%*s%s fenced: yes, by %s", outage_ms ? 5 : indent, "",
-                       hf_json_str(fenced, "node"), hf_json_str(fenced, "by"));
+                       hf_json_text(fenced, "node"), hf_json_text(fenced, "by"));
     if (outage_ms || json_is_object(fenced))
         hf_strbuf_add(out, "\n");
 }
@@ -98,7 +98,7 @@ static void show_timeline(const json_t *data, const struct hf_terminal *terminal
     if (json_array_size(timeline) == 0)
         return;
     int64_t now_ms = hf_json_int(data, "time_ms");
-    bool online = strcmp(hf_json_str(data, "phase"), "online") == 0;
+    bool online = hf_json_is(data, "phase", "online");
     hf_strbuf_add(out, online ? "\n" : "\nLast change of owner:\n");
     size_t i = 0;
     json_t *entry = NULL;
@@ -111,7 +111,7 @@ static void show_timeline(const json_t *data, const struct hf_terminal *terminal
 static void show_failover(const json_t *data, const struct hf_terminal *terminal,
                           struct hf_strbuf *out)
 {
-    const char *text = hf_json_str(json_object_get(data, "failover"), "text");
+    const char *text = hf_json_text(json_object_get(data, "failover"), "text");
     if (!text[0])
         return;
     hf_strbuf_add(out, "\n");
@@ -123,15 +123,15 @@ static void show_recovery(const json_t *data, const struct hf_terminal *terminal
                           struct hf_strbuf *out)
 {
     const json_t *target = json_object_get(data, "recovery_target");
-    const char *said = hf_json_str(target, "text"), *hint = hf_json_str(target, "hint");
+    const char *said = hf_json_text(target, "text"), *hint = hf_json_text(target, "hint");
     int64_t ms = hf_json_int(data, "recovery_ms");
     char text[1600], expected[100] = "";
-    if (strcmp(hf_json_str(data, "phase"), "online") != 0 || (ms <= 0 && !said[0]))
+    if (!hf_json_is(data, "phase", "online") || (ms <= 0 && !said[0]))
         return;
     if (ms > 0)
         (void)snprintf(
             expected, sizeof(expected), "about %.1f s%s if it fails now%s", (double)ms / 1000,
-            hf_json_true(data, "recovery_assumed") ? " (assumed)" : "", said[0] ? "; " : "");
+            hf_json_bool(data, "recovery_assumed") ? " (assumed)" : "", said[0] ? "; " : "");
     (void)snprintf(text, sizeof(text), "%s%s.%s%s", expected, said, hint[0] ? " " : "", hint);
     hf_strbuf_add(out, "\nexpected outage: ");
     hf_terminal_wrap(terminal, out, 17, 2, text);
@@ -163,12 +163,12 @@ static void show_failures(const json_t *data, const struct hf_terminal *terminal
     json_array_foreach((json_t *)(uintptr_t)failures, i, failure)
     {
         char line[1200];
-        const char *text = hf_json_str(failure, "text");
+        const char *text = hf_json_text(failure, "text");
         struct hf_time_text clock = hf_time_clock(hf_json_int(failure, "time_ms"), now_ms);
         int indent = hf_terminal_columns(clock.text) + 2;
-        (void)snprintf(line, sizeof(line), "%s: %s%s%s; full log: %s", hf_json_str(failure, "node"),
-                       hf_json_str(failure, "what"), text[0] ? ": " : "", text,
-                       hf_json_str(failure, "log"));
+        (void)snprintf(line, sizeof(line), "%s: %s%s%s; full log: %s",
+                       hf_json_text(failure, "node"), hf_json_text(failure, "what"),
+                       text[0] ? ": " : "", text, hf_json_text(failure, "log"));
         hf_strbuf_addf(out, "%s  ", clock.text);
         hf_terminal_wrap(terminal, out, indent, indent + 2, line);
     }
@@ -178,8 +178,8 @@ static void show_failures(const json_t *data, const struct hf_terminal *terminal
 static void show_size(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out)
 {
     int64_t since_ms = hf_json_int(data, "degraded_since_ms");
-    const char *waits = hf_json_str(data, "size_waits");
-    bool degraded = hf_json_true(data, "degraded");
+    const char *waits = hf_json_text(data, "size_waits");
+    bool degraded = hf_json_bool(data, "degraded");
     char text[600];
     if (!degraded && !waits[0])
         return;
@@ -187,7 +187,7 @@ static void show_size(const json_t *data, const struct hf_terminal *terminal, st
                    degraded && since_ms ? ", since " : "",
                    degraded && since_ms ? hf_time_clock(since_ms, hf_json_int(data, "time_ms")).text
                                         : "",
-                   degraded ? ", sharing node " : "", degraded ? hf_json_str(data, "owner") : "",
+                   degraded ? ", sharing node " : "", degraded ? hf_json_text(data, "owner") : "",
                    waits[0] ? "; " : "", waits);
     hf_strbuf_add(out, "\ndegraded: ");
     hf_terminal_wrap(terminal, out, 10, 10, text);
@@ -195,8 +195,8 @@ static void show_size(const json_t *data, const struct hf_terminal *terminal, st
 
 static void candidate_text(const json_t *candidate, char *text, size_t room)
 {
-    const char *role = hf_json_str(candidate, "role");
-    const char *reason = hf_json_str(json_object_get(candidate, "reason"), "text");
+    const char *role = hf_json_text(candidate, "role");
+    const char *reason = hf_json_text(json_object_get(candidate, "reason"), "text");
     if (strcmp(role, "owner") == 0)
         (void)snprintf(text, room, "is the owner%s%s", reason[0] ? ": " : "", reason);
     else if (strcmp(role, "next") == 0)
@@ -216,7 +216,7 @@ static void show_candidates(const json_t *data, const struct hf_terminal *termin
     json_t *node = NULL;
     json_array_foreach((json_t *)(uintptr_t)nodes, i, node)
     {
-        int columns = hf_terminal_columns(hf_json_str(node, "node"));
+        int columns = hf_terminal_columns(hf_json_text(node, "node"));
         width = columns > width ? columns : width;
     }
     if (i > 0)
@@ -224,11 +224,11 @@ static void show_candidates(const json_t *data, const struct hf_terminal *termin
     json_array_foreach((json_t *)(uintptr_t)nodes, i, node)
     {
         char text[1200];
-        const char *name = hf_json_str(node, "node");
+        const char *name = hf_json_text(node, "node");
         candidate_text(node, text, sizeof(text));
         hf_strbuf_addf(out, "%s%*s  ", name, width - hf_terminal_columns(name), "");
         hf_terminal_wrap(terminal, out, width + 2, width + 4, text);
-        const char *hint = hf_json_str(node, "hint");
+        const char *hint = hf_json_text(node, "hint");
         if (!hint[0])
             continue;
         hf_strbuf_addf(out, "%*s", width + 4, "");
@@ -241,7 +241,7 @@ static void show_outlook(const json_t *data, const struct hf_terminal *terminal,
 {
     int64_t now_ms = hf_json_int(data, "time_ms");
     int64_t retry_ms = hf_json_int(data, "retry_ms");
-    const char *hint = hf_json_str(data, "hint");
+    const char *hint = hf_json_text(data, "hint");
     if (retry_ms > now_ms)
         hf_strbuf_addf(out, "\nThe next automatic retry is at %s, in %s.\n",
                        hf_time_clock(retry_ms, now_ms).text,

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/validate/source.h"
 #include "validate/facts.h"
 
@@ -52,20 +52,20 @@ static const char *why_unusable(json_t *answer, const json_t *facts)
 {
     int format = (int)hf_json_int(facts, "format");
     if (!facts)
-        return hf_json_str(answer, "why");
+        return hf_json_text(answer, "why");
     if (format == HF_FACTS_FORMAT)
         return NULL;
     (void)json_object_set_new(
         answer, "why",
         json_sprintf("the node runs a different Holdfast version (%s) and reports facts in format "
                      "%d instead of %d; validate again when all nodes run the same version",
-                     hf_json_str(facts, "holdfast"), format, HF_FACTS_FORMAT));
-    return hf_json_str(answer, "why");
+                     hf_json_text(facts, "holdfast"), format, HF_FACTS_FORMAT));
+    return hf_json_text(answer, "why");
 }
 
 static void take_answer(struct hf_validate_source *source, json_t *answer)
 {
-    const char *name = hf_json_str(answer, "node");
+    const char *name = hf_json_text(answer, "node");
     json_t *facts = json_object_get(answer, "facts");
     uint8_t slot = hf_spec_find_node(source->spec, name);
     if (slot == HF_NODE_NONE) {
@@ -97,12 +97,12 @@ static void take_answers(struct hf_validate_source *source)
 /* An older daemon knows only the verb, and a long text cannot be sent: then as things are. */
 static bool must_ask_again(struct hf_validate_source *source, json_t *request, const json_t *reply)
 {
-    const char *code = hf_json_str(json_object_get(reply, "error"), "code");
+    const char *code = hf_json_text(json_object_get(reply, "error"), "code");
     if (json_object_size(request) == 1 || strcmp(code, "bad-request") != 0)
         return false;
     if (source->proposed)
         (void)fprintf(stderr, "holdfast %s: cannot test the changes on the nodes: %s\n",
-                      source->verb, hf_json_str(json_object_get(reply, "error"), "text"));
+                      source->verb, hf_json_text(json_object_get(reply, "error"), "text"));
     (void)json_object_del(request, "text");
     (void)json_object_del(request, "storage_only");
     return true;
@@ -127,14 +127,14 @@ bool hf_validate_ask(struct hf_validate_source *source, struct hf_progress *prog
         reply = NULL;
         r = hf_control_stream(request, WAIT_MS, on_line, &listener, &reply, error);
     }
-    bool asked = r == 0 && json_is_true(json_object_get(reply, "ok"));
+    bool asked = r == 0 && hf_json_bool(reply, "ok");
     source->answers = listener.answers;
     if (asked)
         take_answers(source);
     else if (r == -ENOMEM)
         hf_error_set(error, "out of memory");
     else if (r == 0)
-        hf_error_set(error, "%s", hf_json_str(json_object_get(reply, "error"), "text"));
+        hf_error_set(error, "%s", hf_json_text(json_object_get(reply, "error"), "text"));
     json_decref(request);
     json_decref(reply);
     return asked;

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "cli/validate/source.h"
 #include "driver/disk/filesystem_check.h"
 #include "validate/facts.h"
@@ -15,7 +15,7 @@ static json_t *facts_here(const struct hf_validate_source *source)
     char host[256] = "";
     (void)gethostname(host, sizeof(host) - 1);
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
-        if (strcmp(hf_json_str(json_object_get(source->facts[n], "node"), "hostname"), host) == 0)
+        if (hf_json_is(json_object_get(source->facts[n], "node"), "hostname", host))
             return source->facts[n];
     return NULL;
 }

@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "base/child.h"
-#include "cli/json_get.h"
+#include "base/json.h"
 
 #define TTL_S 60
 #define SAID_MAX 2048
@@ -244,12 +244,12 @@ static void take_name(const char *name, char ret[NAME_BYTES])
 void hf_names_set_in_dns(const json_t *task, struct hf_strbuf *why)
 {
     const json_t *dns = json_object_get(task, "dns");
-    struct update update = {.server = hf_json_str(dns, "server"),
-                            .key_file = hf_json_str(dns, "key_file"),
-                            .address = hf_json_str(task, "address")};
+    struct update update = {.server = hf_json_text(dns, "server"),
+                            .key_file = hf_json_text(dns, "key_file"),
+                            .address = hf_json_text(task, "address")};
     update.kind = strchr(update.address, ':') ? "AAAA" : "A";
-    take_name(hf_json_str(task, "name"), update.name);
-    take_name(hf_json_str(dns, "zone"), update.zone);
+    take_name(hf_json_text(task, "name"), update.name);
+    take_name(hf_json_text(dns, "zone"), update.zone);
     if (!update.key_file[0] || is_key_file(update.key_file, why))
         set(&update, why);
 }

@@ -19,9 +19,9 @@
 #include "base/durable_file.h"
 #include "base/encoding.h"
 #include "base/hosts_file.h"
+#include "base/json.h"
 #include "base/strbuf.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "cli/read_file.h"
 #include "cli/validate/names_dns.h"
 #include "cli/validate/source.h"
@@ -40,7 +40,7 @@ static void write_block(const json_t *task, const char *begin, const char *end,
         return;
     hf_strbuf_addf(out, "%s (holdfastd writes these lines)\n", begin);
     json_array_foreach((json_t *)(uintptr_t)names, i, one)
-        hf_strbuf_addf(out, "%s %s\n", hf_json_str(one, "address"), hf_json_str(one, "name"));
+        hf_strbuf_addf(out, "%s %s\n", hf_json_text(one, "address"), hf_json_text(one, "name"));
     hf_strbuf_addf(out, "%s\n", end);
 }
 
@@ -57,8 +57,8 @@ static const char *line_with(const char *text, const char *begins)
 static bool replace(const char *old, const json_t *task, struct hf_strbuf *out)
 {
     char begin[128], end[128];
-    (void)snprintf(begin, sizeof(begin), "# holdfast %.64s: begin", hf_json_str(task, "cluster"));
-    (void)snprintf(end, sizeof(end), "# holdfast %.64s: end", hf_json_str(task, "cluster"));
+    (void)snprintf(begin, sizeof(begin), "# holdfast %.64s: begin", hf_json_text(task, "cluster"));
+    (void)snprintf(end, sizeof(end), "# holdfast %.64s: end", hf_json_text(task, "cluster"));
     const char *from = line_with(old, begin);
     const char *to = from ? line_with(from, end) : NULL;
     if (from && !to)
@@ -104,8 +104,8 @@ static bool contradicts(char *line, const json_t *names, const char *path, struc
     for (const char *name; address && (name = strtok_r(NULL, " \t\r", &rest)) != NULL;)
         for (size_t k = 0; k < json_array_size(names); k++) {
             const json_t *one = json_array_get(names, k);
-            if (strcasecmp(name, hf_json_str(one, "name")) != 0 ||
-                strcasecmp(address, hf_json_str(one, "address")) == 0)
+            if (strcasecmp(name, hf_json_text(one, "name")) != 0 ||
+                strcasecmp(address, hf_json_text(one, "address")) == 0)
                 continue;
             hf_strbuf_addf(why, "another line in %s maps %s to %s; remove that line", path, name,
                            address);
@@ -137,7 +137,7 @@ static void set_in_file(const json_t *task, struct hf_strbuf *why)
     struct stat like;
     int error = 0;
     hf_strbuf_init(&new);
-    if (!hf_hosts_file_find(hf_json_str(task, "hosts"), path, why))
+    if (!hf_hosts_file_find(hf_json_text(task, "hosts"), path, why))
         return;
     char *old = old_text(path, &like, &error);
     if (error == EINVAL || (!error && !hf_hosts_file_is(old)))
@@ -148,7 +148,7 @@ static void set_in_file(const json_t *task, struct hf_strbuf *why)
         hf_strbuf_addf(why,
                        "%s: the line `# holdfast %s: end` is missing; add it, or remove this "
                        "cluster's entries",
-                       path, hf_json_str(task, "cluster"));
+                       path, hf_json_text(task, "cluster"));
     else if (!hf_strbuf_ok(&new))
         hf_strbuf_add(why, strerror(ENOMEM));
     else if (strcmp(old, new.data) != 0)
@@ -169,7 +169,7 @@ int hf_inspect_network_names(const char *file)
     json_t *task = text ? json_loadb(text, length, 0, NULL) : NULL;
     free(text);
     bool in_dns = json_is_object(json_object_get(task, "dns"));
-    if (!in_dns && !hf_json_str(task, "hosts")[0]) {
+    if (!in_dns && !hf_json_text(task, "hosts")[0]) {
         json_decref(task);
         (void)fprintf(stderr, "holdfast inspect: the input contains no network names to update\n"
                               "  This command is used internally by holdfastd. Configure name "

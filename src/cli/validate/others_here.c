@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
 #include "cli/validate/source.h"
 #include "driver/network/claimants.h"
 
@@ -29,7 +29,7 @@ void hf_others_here(void *user, json_t *addresses)
     struct hf_claimants *list = calloc(count + 1, sizeof(*list));
     (void)user;
     json_array_foreach(list ? addresses : NULL, i, one)(void)
-        hf_address_parse(hf_json_str(one, "address"), &list[i].address);
+        hf_address_parse(hf_json_text(one, "address"), &list[i].address);
     if (list)
         hf_claimants_find(list, (unsigned)count);
     json_array_foreach(list ? addresses : NULL, i, one)

@@ -13,8 +13,8 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/spec_text.h"
 #include "cli/validate/source.h"
 #include "driver/power/fence_agent.h"
@@ -62,9 +62,8 @@ static const char *who_is_gone(const struct trial *trial)
     json_t *node = NULL;
     json_array_foreach(json_object_get(trial->status, "nodes"), n, node)
     {
-        if (strcmp(hf_json_str(node, "state"), "up") != 0 &&
-            (!gone || strcmp(gone, trial->node) == 0))
-            gone = hf_json_str(node, "name");
+        if (!hf_json_is(node, "state", "up") && (!gone || strcmp(gone, trial->node) == 0))
+            gone = hf_json_text(node, "name");
     }
     return gone;
 }
@@ -85,7 +84,7 @@ static bool is_warned_of(const struct trial *trial, const char *instance)
     json_t *warning = NULL;
     json_array_foreach(json_object_get(trial->status, "warnings"), k, warning)
     {
-        if (strcmp(hf_json_str(warning, "instance"), instance) == 0)
+        if (hf_json_is(warning, "instance", instance))
             return true;
     }
     return false;
@@ -94,15 +93,15 @@ static bool is_warned_of(const struct trial *trial, const char *instance)
 static const char *at_risk(const struct trial *trial, const json_t *instance)
 {
     const json_t *cluster = json_object_get(trial->status, "cluster");
-    const char *name = hf_json_str(instance, "name");
+    const char *name = hf_json_text(instance, "name");
     uint16_t i = hf_spec_find_instance(trial->spec, name);
-    if (!hf_json_true(instance, "wanted") && !hf_json_str(instance, "owner")[0])
+    if (!hf_json_bool(instance, "wanted") && !hf_json_text(instance, "owner")[0])
         return NULL;
     if (i == HF_INSTANCE_NONE || !hf_spec_reserves(trial->spec, i))
         return "the instance is not protected by a disk reservation";
     if (hf_json_int(cluster, "votes") <= hf_json_int(cluster, "expected") / 2 + 1)
         return "the cluster would lose quorum";
-    if (!hf_json_str(instance, "next")[0])
+    if (!hf_json_text(instance, "next")[0])
         return "the instance has no failover target";
     return is_warned_of(trial, name) ? "`holdfast status` shows a warning for the instance" : NULL;
 }
@@ -114,18 +113,18 @@ static int check(const struct trial *trial)
     json_t *instance = NULL;
     if (!node)
         return refuse("node %s does not exist", trial->node);
-    if (strcmp(hf_json_str(json_object_get(trial->status, "self"), "name"), trial->node) == 0)
+    if (hf_json_is(json_object_get(trial->status, "self"), "name", trial->node))
         return refuse("cannot power-cycle the local node %s; run this command on another node",
                       trial->node);
-    if (who_is_gone(trial) || !hf_json_true(json_object_get(trial->status, "cluster"), "current"))
+    if (who_is_gone(trial) || !hf_json_bool(json_object_get(trial->status, "cluster"), "current"))
         return refuse("all nodes must be up so that the test can detect which one loses power; see "
                       "`holdfast status`");
-    if (!hf_json_true(node, "drained") || json_array_size(json_object_get(node, "instances")) > 0)
+    if (!hf_json_bool(node, "drained") || json_array_size(json_object_get(node, "instances")) > 0)
         return refuse("node %s must be drained first; run `holdfast drain %s`", trial->node,
                       trial->node);
     json_array_foreach(json_object_get(trial->status, "instances"), k, instance)
     {
-        const char *why = at_risk(trial, instance), *name = hf_json_str(instance, "name");
+        const char *why = at_risk(trial, instance), *name = hf_json_text(instance, "name");
         if (why)
             return refuse("incorrect wiring could power off the node that runs %s, and %s; run "
                           "`holdfast offline %s` first",
@@ -270,7 +269,7 @@ int hf_validate_power(const struct hf_options *options)
         return HF_EXIT_NOT_PERMITTED;
     }
     int code = get("export", &exported);
-    const char *text = hf_json_str(exported, "text");
+    const char *text = hf_json_text(exported, "text");
     if (code == HF_EXIT_OK)
         code = hf_spec_in_force("validate", text, &trial.spec);
     if (code == HF_EXIT_OK)

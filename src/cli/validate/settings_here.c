@@ -12,10 +12,10 @@
 #include <string.h>
 
 #include "base/finding_wire.h"
+#include "base/json.h"
 #include "base/pages.h"
 #include "cli/control_client.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "cli/read_file.h"
 #include "cli/validate/source.h"
 #include "config/config.h"
@@ -30,7 +30,7 @@ static struct hf_spec *in_force(void)
     json_t *reply = NULL;
     json_t *request = json_pack("{s:s}", "verb", "export");
     if (hf_control_stream(request, WAIT_MS, NULL, NULL, &reply, &error) == 0) {
-        const char *text = hf_json_str(json_object_get(reply, "data"), "text");
+        const char *text = hf_json_text(json_object_get(reply, "data"), "text");
         spec = hf_config_try_parse(text, strlen(text));
     }
     json_decref(request);

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/read_file.h"
 #include "cli/spec_text.h"
 #include "validate/facts.h"
@@ -23,7 +23,7 @@ static bool has_address(const json_t *facts, const char *address)
     {
         json_array_foreach(json_object_get(interface, "addresses"), k, entry)
         {
-            if (address[0] && strcmp(hf_json_str(entry, "address"), address) == 0)
+            if (address[0] && hf_json_is(entry, "address", address))
                 return true;
         }
     }
@@ -35,8 +35,8 @@ static uint8_t slot_of(const struct hf_spec *spec, const json_t *facts)
 {
     char host[HF_NAME_MAX];
     const json_t *node = json_object_get(facts, "node");
-    uint8_t slot = hf_spec_find_node(spec, hf_json_str(node, "name"));
-    const char *hostname = hf_json_str(node, "hostname");
+    uint8_t slot = hf_spec_find_node(spec, hf_json_text(node, "name"));
+    const char *hostname = hf_json_text(node, "hostname");
     (void)snprintf(host, sizeof(host), "%.*s", (int)strcspn(hostname, "."), hostname);
     if (slot == HF_NODE_NONE)
         slot = hf_spec_find_node(spec, host);
@@ -50,7 +50,7 @@ static uint8_t slot_of(const struct hf_spec *spec, const json_t *facts)
 /* Without a configuration, the nodes are those whose facts were given. */
 static uint8_t make_slot(struct hf_spec *spec, const json_t *facts)
 {
-    const char *name = hf_json_str(json_object_get(facts, "node"), "name");
+    const char *name = hf_json_text(json_object_get(facts, "node"), "name");
     for (unsigned n = 0; n < HF_NODES_MAX; n++) {
         if (spec->nodes[n].name[0])
             continue;
@@ -72,7 +72,7 @@ static int take(struct hf_validate_source *source, json_t *facts, const char *fr
         source->input.facts[slot] = facts;
         return HF_EXIT_OK;
     }
-    const char *name = hf_json_str(json_object_get(facts, "node"), "name");
+    const char *name = hf_json_text(json_object_get(facts, "node"), "name");
     if (slot == HF_NODE_NONE)
         (void)fprintf(stderr,
                       "holdfast %s: %s describes the node '%s', which is not in the configuration\n"
@@ -175,7 +175,7 @@ static void tell_refusal(const char *verb, const json_t *reply)
                   "holdfast %s: cannot query holdfastd on this node: %s\n"
                   "  %s\n"
                   "  Only this node will be checked, without any cluster state.\n",
-                  verb, hf_json_str(error, "text"), hf_json_str(error, "hint"));
+                  verb, hf_json_text(error, "text"), hf_json_text(error, "hint"));
 }
 
 /* The status, if a daemon serves the socket of this node. tries: disks are to be, which is of no
@@ -187,7 +187,7 @@ static int take_status(struct hf_validate_source *source, bool tries)
     struct hf_error error = {""};
     int code = HF_EXIT_OK;
     bool answers = request && hf_control_call(request, &reply, &error) == 0;
-    bool runs = answers && json_is_true(json_object_get(reply, "ok"));
+    bool runs = answers && hf_json_bool(reply, "ok");
     json_decref(request);
     if (runs)
         source->status = json_incref(json_object_get(reply, "data"));

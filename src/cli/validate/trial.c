@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/validate/source.h"
 
 /* The daemons give each other 55 s (daemon/modules/facts/gather.h). */
@@ -42,7 +42,7 @@ static bool on_line(void *user, const json_t *line)
 {
     const struct listener *listener = user;
     char doing[HF_NAME_MAX + 80];
-    uint8_t n = hf_spec_find_node(listener->source->spec, hf_json_str(line, "node"));
+    uint8_t n = hf_spec_find_node(listener->source->spec, hf_json_text(line, "node"));
     const json_t *answer = json_object_get(line, "facts");
     size_t i = 0;
     json_t *result = NULL;
@@ -53,7 +53,7 @@ static bool on_line(void *user, const json_t *line)
     if (n == HF_NODE_NONE || !listener->source->facts[n])
         return true;
     if (!answer)
-        put_refusal(listener->source->facts[n], listener->instance, hf_json_str(line, "why"));
+        put_refusal(listener->source->facts[n], listener->instance, hf_json_text(line, "why"));
     json_array_foreach(json_object_get(answer, "trial"), i, result)
     {
         put(listener->source->facts[n], json_incref(result));
@@ -71,8 +71,8 @@ static void try_instance(struct hf_validate_source *source, const char *instance
     int r = hf_control_stream(request, WAIT_MS, on_line, &listener, &reply, &error);
     if (r != 0)
         refuse(source, instance, error.text);
-    else if (!json_is_true(json_object_get(reply, "ok")))
-        refuse(source, instance, hf_json_str(json_object_get(reply, "error"), "text"));
+    else if (!hf_json_bool(reply, "ok"))
+        refuse(source, instance, hf_json_text(json_object_get(reply, "error"), "text"));
     json_decref(request);
     json_decref(reply);
 }

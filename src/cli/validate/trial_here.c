@@ -14,8 +14,8 @@
 
 #include "base/child.h"
 #include "base/clock.h"
+#include "base/json.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "cli/read_file.h"
 #include "cli/validate/source.h"
 #include "core/limits.h"
@@ -48,7 +48,7 @@ static bool take_nodes(const json_t *list, struct hf_trial *ret)
         if (id < 1 || id > (json_int_t)HF_NODES_MAX)
             return false;
         ret->nodes |= 1ull << (id - 1);
-        (void)snprintf(names[id], sizeof(names[id]), "%s", hf_json_str(node, "name"));
+        (void)snprintf(names[id], sizeof(names[id]), "%s", hf_json_text(node, "name"));
     }
     return true;
 }
@@ -65,7 +65,7 @@ static bool take_task(const json_t *task, struct hf_trial *ret)
     ret->cluster_tag = (uint16_t)tag;
     ret->self = (uint8_t)self;
     ret->round = (uint8_t)round;
-    ret->no_abort = json_is_true(json_object_get(task, "no_abort"));
+    ret->no_abort = hf_json_bool(task, "no_abort");
     ret->generation = (uint32_t)generation;
     bool takes_part = ret->nodes >> (self - 1) & 1;
     return takes_part || json_array_size(json_object_get(task, "disks")) == 0;
@@ -127,7 +127,7 @@ static json_t *try_all(const struct hf_trial *trial, const json_t *task)
     }
     for (size_t d = 0; d < count; d++) {
         finish(&disks[d], until_ms);
-        (void)json_array_append_new(results, result_of(hf_json_str(task, "instance"), &disks[d]));
+        (void)json_array_append_new(results, result_of(hf_json_text(task, "instance"), &disks[d]));
     }
     return json_pack("{s:o}", "trial", results);
 }

@@ -1,8 +1,8 @@
 /* holdfast alerts [test]: open troubles and what waits to be sent; a message by each way. */
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/options.h"
 #include "cli/output/time_text.h"
 #include "cli/verbs.h"
@@ -21,11 +21,11 @@ static void show_way(const json_t *way, const struct hf_terminal *terminal, stru
     const json_t *failure = json_object_get(way, "failure");
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
-    hf_strbuf_addf(out, "  %-9s%s\n", hf_json_str(way, "way"), hf_json_str(way, "to"));
+    hf_strbuf_addf(out, "  %-9s%s\n", hf_json_text(way, "way"), hf_json_text(way, "to"));
     if (!json_is_object(failure))
         return;
-    hf_strbuf_addf(&text, "delivery from %s is failing: %s", hf_json_str(failure, "node"),
-                   hf_json_str(failure, "text"));
+    hf_strbuf_addf(&text, "delivery from %s is failing: %s", hf_json_text(failure, "node"),
+                   hf_json_text(failure, "text"));
     if (hf_json_int(way, "dropped"))
         hf_strbuf_addf(&text, "; alerts dropped because the queue was full: %lld",
                        (long long)hf_json_int(way, "dropped"));
@@ -40,7 +40,7 @@ static void show_one(const json_t *one, const char *time_key, int64_t now_ms,
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
     hf_strbuf_addf(&text, "%s, %s: %s", hf_time_ago(now_ms - hf_json_int(one, time_key)).text,
-                   hf_json_str(one, ways ? "kind" : "severity"), hf_json_str(one, "title"));
+                   hf_json_text(one, ways ? "kind" : "severity"), hf_json_text(one, "title"));
     for (size_t w = 0; w < json_array_size(ways); w++) {
         const char *way = json_string_value(json_array_get(ways, w));
         hf_strbuf_addf(&text, "%s%s%s", w ? ", " : " (for ", way ? way : "",
@@ -59,10 +59,10 @@ static void show_untold(const json_t *untold, const struct hf_terminal *terminal
         hf_strbuf_add(out, "Problems detected, but no alert sent yet\n");
     for (size_t at = 0; at < json_array_size(untold); at++) {
         const json_t *one = json_array_get(untold, at);
-        bool gathered = strcmp(hf_json_str(one, "why"), "gathered") == 0;
+        bool gathered = hf_json_is(one, "why", "gathered");
         add_line(terminal, out,
                  gathered ? "  delayed up to a minute to group alerts: " : "  just now: ",
-                 hf_json_str(one, "title"));
+                 hf_json_text(one, "title"));
     }
 }
 
@@ -78,7 +78,7 @@ static void show(const json_t *data, const struct hf_terminal *terminal, struct 
                  "holdfast-alerts.");
         return;
     }
-    if (!hf_json_true(data, "current"))
+    if (!hf_json_bool(data, "current"))
         add_line(
             terminal, out, "",
             "This node is not an active cluster member, so this information may be out of date.");
@@ -103,14 +103,14 @@ static int show_test(const json_t *data)
     struct hf_terminal terminal = hf_terminal_get();
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
-    hf_strbuf_addf(&out, "Test alert from %s:\n", hf_json_str(data, "node"));
+    hf_strbuf_addf(&out, "Test alert from %s:\n", hf_json_text(data, "node"));
     for (size_t at = 0; at < json_array_size(ways); at++) {
         const json_t *way = json_array_get(ways, at);
-        bool ok = hf_json_true(way, "ok");
-        hf_strbuf_addf(&out, "  %-9s%s\n%*s", hf_json_str(way, "way"), hf_json_str(way, "to"),
+        bool ok = hf_json_bool(way, "ok");
+        hf_strbuf_addf(&out, "  %-9s%s\n%*s", hf_json_text(way, "way"), hf_json_text(way, "to"),
                        WAY_COLUMNS, "");
         hf_terminal_add(&terminal, &out, ok ? HF_GREEN : HF_RED, ok ? "sent: " : "FAILED: ");
-        hf_terminal_wrap(&terminal, &out, WAY_COLUMNS + 8, WAY_COLUMNS, hf_json_str(way, "text"));
+        hf_terminal_wrap(&terminal, &out, WAY_COLUMNS + 8, WAY_COLUMNS, hf_json_text(way, "text"));
     }
     hf_strbuf_add(&out, "Any node can send alerts, so run this test on every node.\n");
     return hf_answer_print(&out);
@@ -125,7 +125,7 @@ static int test(bool json)
     const json_t *data = json_object_get(reply, "data"), *ways = json_object_get(data, "ways");
     code = json ? hf_answer_print_json(reply) : show_test(data);
     for (size_t at = 0; code == HF_EXIT_OK && at < json_array_size(ways); at++)
-        if (!hf_json_true(json_array_get(ways, at), "ok"))
+        if (!hf_json_bool(json_array_get(ways, at), "ok"))
             code = HF_EXIT_REFUSED;
     json_decref(reply);
     return code;

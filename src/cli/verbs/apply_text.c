@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/plan/admit.h"
 #include "cli/progress.h"
 #include "cli/validate/settings.h"
@@ -44,7 +44,7 @@ static int tell(const json_t *reply, bool dry_run)
     json_t *change = NULL;
     json_array_foreach((json_t *)(uintptr_t)changes, i, change)
         hf_strbuf_addf(&out, "  %s\n", json_string_value(change) ? json_string_value(change) : "?");
-    const char *text = hf_json_str(data, "text");
+    const char *text = hf_json_text(data, "text");
     if (text[0])
         hf_strbuf_addf(&out, "%s\n", text);
     else if (i == 0)
@@ -54,7 +54,7 @@ static int tell(const json_t *reply, bool dry_run)
                        dry_run ? "would be made; nothing was changed" : "made");
     json_t *warning = NULL;
     json_array_foreach(json_object_get(data, "warnings"), i, warning) hf_strbuf_addf(
-        &out, "! %s.\n  %s\n", hf_json_str(warning, "text"), hf_json_str(warning, "hint"));
+        &out, "! %s.\n  %s\n", hf_json_text(warning, "text"), hf_json_text(warning, "hint"));
     if (!dry_run && changes_alerts(changes))
         hf_strbuf_add(
             &out, "The alert settings changed. Test them on every node: holdfast alerts test\n");

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/options.h"
 #include "cli/read_file.h"
 #include "cli/spec_text.h"
@@ -44,9 +44,9 @@ static int of_cluster(struct side *ret)
     int code = hf_answer_get(json_pack("{s:s}", "verb", "export"), &reply);
     if (code != HF_EXIT_OK)
         return code;
-    const char *text = hf_json_str(json_object_get(reply, "data"), "text");
+    const char *text = hf_json_text(json_object_get(reply, "data"), "text");
     ret->name = HF_SPEC_IN_FORCE;
-    ret->hidden = hf_json_true(json_object_get(reply, "data"), "hidden");
+    ret->hidden = hf_json_bool(json_object_get(reply, "data"), "hidden");
     code = hf_spec_in_force(VERB, text, &ret->spec);
     json_decref(reply);
     return code;
@@ -97,7 +97,7 @@ static int print_text(const struct side *from, const struct side *to, const json
     size_t i = 0;
     json_t *one = NULL;
     json_array_foreach((json_t *)(uintptr_t)list, i, one)
-        hf_strbuf_addf(&out, "  %s\n", hf_json_str(one, "text"));
+        hf_strbuf_addf(&out, "  %s\n", hf_json_text(one, "text"));
     if (i == 0)
         hf_strbuf_addf(&out, "no difference: %s and %s are equivalent.\n", from->name, to->name);
     else

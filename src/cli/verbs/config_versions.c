@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/output/time_text.h"
 #include "cli/verbs/apply_text.h"
 
@@ -16,10 +16,10 @@
 
 static void show_origin(const json_t *version, struct hf_strbuf *out)
 {
-    const char *what = hf_json_str(version, "what");
-    const char *node = hf_json_str(version, "node");
-    const char *who = hf_json_str(version, "who");
-    const char *source = hf_json_str(version, "source");
+    const char *what = hf_json_text(version, "what");
+    const char *node = hf_json_text(version, "node");
+    const char *who = hf_json_text(version, "who");
+    const char *source = hf_json_text(version, "source");
     if (strcmp(what, "applied") != 0) {
         hf_strbuf_add(out, strcmp(what, "created") == 0      ? "the cluster was created"
                            : strcmp(what, "node-added") == 0 ? "a node joined"
@@ -126,7 +126,7 @@ int hf_config_show(const struct hf_options *options)
         return code;
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
-    hf_strbuf_add(&out, hf_json_str(json_object_get(reply, "data"), "text"));
+    hf_strbuf_add(&out, hf_json_text(json_object_get(reply, "data"), "text"));
     json_decref(reply);
     return hf_answer_print(&out);
 }
@@ -139,7 +139,7 @@ int hf_config_rollback(const struct hf_options *options)
     if (code != HF_EXIT_OK)
         return code;
     const json_t *data = json_object_get(reply, "data");
-    const char *text = hf_json_str(data, "text");
+    const char *text = hf_json_text(data, "text");
     (void)snprintf(name, sizeof(name), "version %lld", (long long)hf_json_int(data, "version"));
     struct hf_apply_text what = {.verb = VERB,
                                  .options = options,

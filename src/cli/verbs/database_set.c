@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/spec_text.h"
 #include "cli/verbs/apply_text.h"
 #include "config/config.h"
@@ -145,7 +145,7 @@ static int get_cluster(struct hf_spec **ret, long long *ret_version)
         code = hf_answer_get(json_pack("{s:s}", "verb", "export"), &configuration);
     }
     if (code == HF_EXIT_OK) {
-        const char *text = hf_json_str(json_object_get(configuration, "data"), "text");
+        const char *text = hf_json_text(json_object_get(configuration, "data"), "text");
         code = hf_spec_in_force(VERB, text, ret);
     }
     json_decref(status);

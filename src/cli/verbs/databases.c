@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
 #include "cli/endpoint/show.h"
-#include "cli/json_get.h"
 #include "cli/options.h"
 #include "cli/read_file.h"
 #include "cli/spec_text.h"
@@ -29,7 +29,7 @@ static int spec_of_cluster(struct hf_spec **ret)
     int code = hf_answer_get(json_pack("{s:s}", "verb", "export"), &reply);
     if (code != HF_EXIT_OK)
         return code;
-    const char *text = hf_json_str(json_object_get(reply, "data"), "text");
+    const char *text = hf_json_text(json_object_get(reply, "data"), "text");
     code = hf_spec_in_force("databases", text, ret);
     json_decref(reply);
     return code;

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/size.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/options.h"
 #include "cli/output/table.h"
 #include "cli/setup/disks.h"
@@ -69,7 +69,7 @@ static uint64_t blind_owners(const struct hf_validate_input *input,
 static const char *content_of(const struct hf_found_disk *disk)
 {
     for (unsigned n = 0; n < HF_NODES_MAX; n++) {
-        const char *content = hf_json_str(disk->on[n], "content");
+        const char *content = hf_json_text(disk->on[n], "content");
         if (content[0])
             return content;
     }

@@ -9,12 +9,12 @@
 #include <unistd.h>
 
 #include "base/engine.h"
+#include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
 #include "cli/drill/family.h"
 #include "cli/drill/live.h"
 #include "cli/drill/report.h"
-#include "cli/json_get.h"
 #include "cli/output/page.h"
 #include "cli/read_file.h"
 #include "cli/verbs.h"
@@ -158,14 +158,14 @@ static int default_conninfo(const char *instance, char *ret, size_t room,
     }
     ret[0] = '\0';
     const json_t *one = hf_drill_meant(json_object_get(reply, "data"), instance);
-    const char *role = hf_json_str(json_object_get(one, "copy"), "role");
+    const char *role = hf_json_text(json_object_get(one, "copy"), "role");
     bool writes = !role[0] || strcmp(role, "primary") == 0;
-    (void)snprintf(ret_meant, HF_NAME_MAX, "%s", hf_json_str(one, "name"));
-    engine = one ? hf_engine(hf_engine_find(hf_json_str(one, "engine"))) : NULL;
+    (void)snprintf(ret_meant, HF_NAME_MAX, "%s", hf_json_text(one, "name"));
+    engine = one ? hf_engine(hf_engine_find(hf_json_text(one, "engine"))) : NULL;
     if (engine && engine->libpq.text)
         (void)snprintf(ret, room,
                        "host=%s user=postgres dbname=postgres application_name=holdfast-drill",
-                       hf_json_str(one, "address"));
+                       hf_json_text(one, "address"));
     json_decref(reply);
     if (!writes) {
         (void)fprintf(stderr,

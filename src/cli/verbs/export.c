@@ -1,5 +1,5 @@
+#include "base/json.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/options.h"
 #include "cli/verbs.h"
 
@@ -14,7 +14,7 @@ int verb_export(int argc, char **argv)
         return code;
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
-    hf_strbuf_add(&out, hf_json_str(json_object_get(reply, "data"), "text"));
+    hf_strbuf_add(&out, hf_json_text(json_object_get(reply, "data"), "text"));
     json_decref(reply);
     return hf_answer_print(&out);
 }

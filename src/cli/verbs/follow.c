@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/show/show.h"
 
 struct progress {
@@ -22,10 +22,10 @@ struct progress {
 static bool repeats(struct progress *progress, const json_t *line)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
-    const char *name = hf_json_str(line, "name");
+    const char *name = hf_json_text(line, "name");
     hf_strbuf_init(&text);
     hf_show_event(line, hf_json_int(line, "time_ms"), &progress->terminal, &text);
-    if (!text.length || strcmp(text.data, hf_json_str(progress->shown, name)) == 0)
+    if (!text.length || strcmp(text.data, hf_json_text(progress->shown, name)) == 0)
         return true;
     (void)json_object_set_new(progress->shown, name, json_string(text.data));
     return false;
@@ -76,7 +76,7 @@ static void on_interrupt(int number)
 static int finish(json_t *reply, bool waited, bool json)
 {
     int code = HF_EXIT_OK;
-    if (!hf_json_true(reply, "ok")) {
+    if (!hf_json_bool(reply, "ok")) {
         code = hf_answer_refused(reply);
     } else if (json) {
         code = hf_answer_print_json(reply);
@@ -84,7 +84,7 @@ static int finish(json_t *reply, bool waited, bool json)
         struct hf_strbuf HF_STRBUF_CLEANUP out;
         hf_strbuf_init(&out);
         const json_t *data = json_object_get(reply, "data");
-        if (!waited && !hf_json_str(data, "text")[0])
+        if (!waited && !hf_json_text(data, "text")[0])
             hf_strbuf_add(&out,
                           "command accepted; to follow the progress: holdfast status --watch\n");
         else
@@ -93,7 +93,7 @@ static int finish(json_t *reply, bool waited, bool json)
         struct hf_terminal terminal = hf_terminal_get();
         for (size_t p = 0; p < json_array_size(poolers); p++)
             hf_show_poolers(json_array_get(poolers, p),
-                            hf_json_str(json_array_get(poolers, p), "instance"), &terminal, &out);
+                            hf_json_text(json_array_get(poolers, p), "instance"), &terminal, &out);
         code = hf_answer_print(&out);
     }
     json_decref(reply);
@@ -107,7 +107,7 @@ int hf_follow_run(json_t *request, const struct hf_options *options, const char 
     struct progress progress = {
         .terminal = hf_terminal_get(), .json = options->json, .shown = json_object()};
     json_t *reply = NULL;
-    bool asks = hf_json_true(request, "refuse_older");
+    bool asks = hf_json_bool(request, "refuse_older");
     if (options->force)
         (void)json_object_set_new(request, "force", json_true());
     if (options->anyway)
@@ -126,7 +126,7 @@ int hf_follow_run(json_t *request, const struct hf_options *options, const char 
     json_decref(request);
     json_decref(progress.shown);
     if (r == 0) {
-        bool older = asks && hf_json_true(json_object_get(reply, "error"), "data_older");
+        bool older = asks && hf_json_bool(json_object_get(reply, "error"), "data_older");
         int code = finish(reply, !options->no_wait, options->json);
         return older ? HF_FOLLOW_DATA_OLDER : code;
     }

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/options.h"
 #include "cli/read_file.h"
 #include "cli/verbs.h"
@@ -38,13 +38,13 @@ static void tell_left(const json_t *left)
     json_t *one = NULL;
     json_array_foreach((json_t *)(uintptr_t)left, i, one)
     {
-        const char *where = hf_json_str(one, "where");
+        const char *where = hf_json_text(one, "where");
         json_int_t line = hf_json_int(one, "line");
         (void)fprintf(stderr, "%s", where);
         if (line > 0)
             (void)fprintf(stderr, " (line %lld)", (long long)line);
-        (void)fprintf(stderr, "%s%s\n  %s\n", where[0] ? ": " : "", hf_json_str(one, "what"),
-                      hf_json_str(one, "do"));
+        (void)fprintf(stderr, "%s%s\n  %s\n", where[0] ? ": " : "", hf_json_text(one, "what"),
+                      hf_json_text(one, "do"));
     }
 }
 

@@ -1,9 +1,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/options.h"
 #include "cli/show/show.h"
 #include "cli/validate/source.h"
@@ -32,7 +32,7 @@ static void add_names(const json_t *list, struct hf_strbuf *out)
     json_t *one = NULL;
     json_array_foreach((json_t *)(uintptr_t)list, i, one)
     {
-        const char *name = hf_json_str(one, "name");
+        const char *name = hf_json_text(one, "name");
         if (name[0] && !name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_-")])
             hf_strbuf_addf(out, "%s\n", name);
     }
@@ -58,9 +58,9 @@ static int names(const char *of)
         add_names(json_object_get(data, "instances"), &out);
     if (!of || strcmp(of, "nodes") == 0)
         add_names(json_object_get(data, "nodes"), &out);
-    int code = hf_json_true(reply, "ok")
+    int code = hf_json_bool(reply, "ok")
                    ? hf_answer_print(&out)
-                   : hf_answer_exit(hf_json_str(json_object_get(reply, "error"), "code"));
+                   : hf_answer_exit(hf_json_text(json_object_get(reply, "error"), "code"));
     json_decref(reply);
     return code;
 }

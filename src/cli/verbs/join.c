@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "cli/control_client.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "cli/setup/setup.h"
 #include "cli/verbs.h"
 #include "daemon/join/client.h"
@@ -135,12 +135,12 @@ static void tell_given_back(const char *node, const json_t *reply)
     const json_t *changes = json_object_get(json_object_get(reply, "data"), "changes");
     size_t k = 0;
     json_t *one = NULL;
-    if (!hf_json_true(reply, "ok")) {
+    if (!hf_json_bool(reply, "ok")) {
         fprintf(stderr,
                 "cannot restore the settings that %s had before it was removed: %s\n"
                 "  Set its role, capacity and 'owners' entries in cluster.yaml. For the old "
                 "values: holdfast config history\n",
-                node, hf_json_str(json_object_get(reply, "error"), "text"));
+                node, hf_json_text(json_object_get(reply, "error"), "text"));
         return;
     }
     printf("restored the settings that this node had before it was removed:\n");
@@ -153,8 +153,8 @@ static void give_back(const char *node)
     struct hf_error error = {""};
     json_t *now = NULL, *then = NULL, *reply = NULL;
     if (get_text(NULL, &now, &error) == 0 && get_text(node, &then, &error) == 0) {
-        const char *text = hf_json_str(json_object_get(then, "data"), "text");
-        if (text[0] && strcmp(text, hf_json_str(json_object_get(now, "data"), "text")) != 0) {
+        const char *text = hf_json_text(json_object_get(then, "data"), "text");
+        if (text[0] && strcmp(text, hf_json_text(json_object_get(now, "data"), "text")) != 0) {
             json_t *request = json_pack("{s:s, s:s, s:s}", "verb", "apply", "text", text,
                                         "file_name", "the node's previous settings");
             if (hf_control_call(request, &reply, &error) == 0)

@@ -4,9 +4,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/options.h"
 #include "cli/verbs.h"
 
@@ -29,7 +29,7 @@ static int tell(const json_t *reply, bool json)
 static bool say_waiting(void *user, const json_t *line)
 {
     struct hf_error *said = user;
-    const char *text = hf_json_str(line, "text");
+    const char *text = hf_json_text(line, "text");
     if (text[0] && strcmp(text, said->text) != 0)
         (void)fprintf(stderr, "%s\n", text);
     hf_error_set(said, "%s", text);
@@ -77,7 +77,7 @@ int verb_key(int argc, char **argv)
     int r = ask(&reply, &error);
     if (r != 0)
         return hf_answer_failed(r, &error);
-    code = hf_json_true(reply, "ok") ? tell(reply, options.json) : hf_answer_refused(reply);
+    code = hf_json_bool(reply, "ok") ? tell(reply, options.json) : hf_answer_refused(reply);
     json_decref(reply);
     return code;
 }

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/options.h"
 #include "cli/read_file.h"
 #include "cli/ship/jobs.h"
@@ -48,7 +48,7 @@ int verb_mark(int argc, char **argv)
     int r = hf_control_stream(request, MARK_WAIT_MS, NULL, NULL, &reply, &error);
     if (r != 0)
         return hf_answer_failed(r, &error);
-    if (!hf_json_true(reply, "ok"))
+    if (!hf_json_bool(reply, "ok"))
         return hf_answer_refused(reply);
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     const json_t *mark = json_object_get(reply, "data"), *list = json_object_get(mark, "instances");
@@ -56,7 +56,7 @@ int verb_mark(int argc, char **argv)
     hf_show_mark(mark, false, &out);
     code = options.json ? hf_answer_print_json(reply) : hf_answer_print(&out);
     for (size_t i = 0; code == HF_EXIT_OK && i < json_array_size(list); i++)
-        if (!hf_json_true(json_array_get(list, i), "shipped")) {
+        if (!hf_json_bool(json_array_get(list, i), "shipped")) {
             (void)fprintf(stderr,
                           "holdfast mark: the restore point is not usable until its transaction "
                           "log is archived. Run `holdfast status` to check archiving.\n");
@@ -75,7 +75,7 @@ static int cluster_order(const char *verb, const char *file, json_t **ret)
     int code = !file  ? hf_answer_get(json_pack("{s:s}", "verb", "export"), &reply)
                : text ? HF_EXIT_OK
                       : HF_EXIT_FILE;
-    const char *exported = hf_json_str(json_object_get(reply, "data"), "text");
+    const char *exported = hf_json_text(json_object_get(reply, "data"), "text");
     if (code == HF_EXIT_UNREACHABLE)
         (void)fprintf(
             stderr, "  If the cluster is not running: holdfast %s --file cluster.yaml ...\n", verb);

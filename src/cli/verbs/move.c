@@ -1,8 +1,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/plan/admit.h"
 #include "cli/verbs.h"
 #include "cli/verbs/follow.h"
@@ -15,13 +15,12 @@ static const char *find_replica(const json_t *instances, const char *name)
     for (size_t i = 0; i < json_array_size(instances); i++) {
         const json_t *instance = json_array_get(instances, i);
         const json_t *copy = json_object_get(instance, "copy");
-        if (strcmp(hf_json_str(copy, "role"), "copy") != 0)
+        if (!hf_json_is(copy, "role", "copy"))
             continue;
-        if (strcmp(hf_json_str(instance, "name"), name) == 0)
+        if (hf_json_is(instance, "name", name))
             return name;
-        if (strcmp(hf_json_str(copy, "leader"), name) == 0 &&
-            (!found || hf_json_true(copy, "safe")))
-            found = hf_json_str(instance, "name");
+        if (hf_json_is(copy, "leader", name) && (!found || hf_json_bool(copy, "safe")))
+            found = hf_json_text(instance, "name");
     }
     return found;
 }

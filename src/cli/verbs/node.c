@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/name.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/options.h"
 #include "cli/plan/admit.h"
 #include "cli/verbs.h"
@@ -36,7 +36,7 @@ static int check_name(const char *name)
     }
     const json_t *node =
         hf_json_named(json_object_get(json_object_get(reply, "data"), "nodes"), name);
-    const char *state = hf_json_str(node, "state");
+    const char *state = hf_json_text(node, "state");
     bool unseen = strcmp(state, "not seen") == 0; /* there is no quorum */
     if (node && !unseen && strcmp(state, "down") != 0) {
         (void)fprintf(stderr,
@@ -73,7 +73,7 @@ static int look(const char *name, bool *ret_up)
     int code = hf_answer_get(json_pack("{s:s}", "verb", "status"), &reply);
     const json_t *status = json_object_get(reply, "data");
     const json_t *node = hf_json_named(json_object_get(status, "nodes"), name);
-    *ret_up = node && strcmp(hf_json_str(node, "state"), "up") == 0;
+    *ret_up = node && hf_json_is(node, "state", "up");
     if (code == HF_EXIT_OK)
         code = hf_answer_may(status, HF_ROLE_ADMINISTER);
     json_decref(reply);
@@ -94,7 +94,7 @@ static int ask(const struct hf_options *options, json_t **ret_reply)
     json_decref(request);
     if (r != 0)
         return hf_answer_failed(r, &error);
-    return hf_json_true(*ret_reply, "ok") ? HF_EXIT_OK : hf_answer_refused(*ret_reply);
+    return hf_json_bool(*ret_reply, "ok") ? HF_EXIT_OK : hf_answer_refused(*ret_reply);
 }
 
 static int tell_removed(const char *name, bool was_up)

@@ -6,9 +6,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/control_client.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "cli/verbs/follow.h"
 #include "core/format.h"
 

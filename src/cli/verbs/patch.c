@@ -2,8 +2,8 @@
 #include <getopt.h>
 #include <stdio.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/patch/patch.h"
 #include "cli/verbs.h"
 #include "config/duration.h"
@@ -152,14 +152,14 @@ static void tell_verdicts(const json_t *verdicts, bool all, struct hf_strbuf *ou
         const json_t *one = json_array_get(verdicts, k), *moves = json_object_get(one, "moves");
         bool stops = hf_json_int(one, "code") != HF_EXIT_OK;
         if (all || stops)
-            hf_strbuf_addf(out, "%s %s: %s\n", stops ? "!" : " ", hf_json_str(one, "node"),
-                           hf_json_str(one, "text"));
+            hf_strbuf_addf(out, "%s %s: %s\n", stops ? "!" : " ", hf_json_text(one, "node"),
+                           hf_json_text(one, "text"));
         for (size_t m = 0; all && m < json_array_size(moves); m++)
             hf_strbuf_addf(out, "    %s moves to %s and back\n",
-                           hf_json_str(json_array_get(moves, m), "instance"),
-                           hf_json_str(json_array_get(moves, m), "to"));
+                           hf_json_text(json_array_get(moves, m), "instance"),
+                           hf_json_text(json_array_get(moves, m), "to"));
     }
-    const char *reboot = hf_json_str(json_array_get(verdicts, 0), "reboot");
+    const char *reboot = hf_json_text(json_array_get(verdicts, 0), "reboot");
     if (reboot[0])
         hf_strbuf_addf(out, "Note: %s.\n", reboot);
 }
@@ -258,7 +258,7 @@ static int show(const struct wish *wish, hf_answer_show_fn how, bool judged)
         hf_strbuf_add(&out, "\nPatching continues in the background. To follow the progress: "
                             "holdfast patch status\n");
     code = wish->given[JSON] ? hf_answer_print_json(reply) : hf_answer_print(&out);
-    if (code == HF_EXIT_OK && judged && strcmp(hf_json_str(data, "state"), "failed") == 0)
+    if (code == HF_EXIT_OK && judged && hf_json_is(data, "state", "failed"))
         code = HF_EXIT_REFUSED;
     json_decref(reply);
     return code;

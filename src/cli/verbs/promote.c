@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/verbs.h"
 #include "cli/verbs/follow.h"
 
@@ -35,14 +35,14 @@ static json_t *request_of(const struct command *command)
 
 static const json_t *told_in(const json_t *reply)
 {
-    return json_object_get(reply, hf_json_true(reply, "ok") ? "data" : "error");
+    return json_object_get(reply, hf_json_bool(reply, "ok") ? "data" : "error");
 }
 
 /* What the other site said before this command began is no proof: it may have been promoted since.
  */
 static bool is_settled(const json_t *told, uint64_t began_ms)
 {
-    return !hf_json_true(told, "settles") &&
+    return !hf_json_bool(told, "settles") &&
            hf_json_int(told, "rested_ago_ms") <= (int64_t)(hf_monotonic_ms() - began_ms);
 }
 
@@ -65,7 +65,7 @@ static int foresee(const struct command *command, json_t **ret)
     json_decref(request);
     if (r != 0)
         return hf_answer_failed(r, &error);
-    return hf_json_true(*ret, "ok") ? HF_EXIT_OK : hf_answer_refused(*ret);
+    return hf_json_bool(*ret, "ok") ? HF_EXIT_OK : hf_answer_refused(*ret);
 }
 
 static void say_way(const struct command *command, const char *lose, struct hf_strbuf *out)
@@ -80,12 +80,12 @@ static void say_way(const struct command *command, const char *lose, struct hf_s
 static int foretell(const struct command *command, const json_t *reply)
 {
     struct hf_terminal terminal = hf_terminal_get();
-    const char *lose = hf_json_str(told_in(reply), "lose");
+    const char *lose = hf_json_text(told_in(reply), "lose");
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
     if (command->options.json)
         return hf_answer_print_json(reply);
-    hf_terminal_wrap(&terminal, &out, 0, 0, hf_json_str(told_in(reply), "text"));
+    hf_terminal_wrap(&terminal, &out, 0, 0, hf_json_text(told_in(reply), "text"));
     hf_strbuf_add(&out, lose[0] ? "Nothing was changed. To proceed: " : "Nothing was changed.\n");
     if (lose[0])
         say_way(command, lose, &out);
@@ -95,7 +95,7 @@ static int foretell(const struct command *command, const json_t *reply)
 /* It has to be typed: a reflex "y" must not be enough. */
 static int ask(struct command *command, const json_t *told)
 {
-    const char *lose = hf_json_str(told, "lose");
+    const char *lose = hf_json_text(told, "lose");
     int code = hf_answer_ask_may(HF_ROLE_ADMINISTER);
     if (code != HF_EXIT_OK)
         return code;
@@ -103,7 +103,7 @@ static int ask(struct command *command, const json_t *told)
                   "%s\n\n"
                   "To confirm, type: %s\n"
                   "> ",
-                  hf_json_str(told, "text"), lose);
+                  hf_json_text(told, "text"), lose);
     if (!fgets(command->typed, sizeof(command->typed), stdin))
         command->typed[0] = '\0';
     command->typed[strcspn(command->typed, "\r\n")] = '\0';
@@ -124,7 +124,7 @@ static void print_caveats(const struct command *command, const json_t *told)
             "every commit. Commits that did not wait for replication may be missing.\n",
             stderr);
     for (size_t k = 0; k < json_array_size(caveats); k++)
-        (void)fprintf(stderr, "note: %s\n", hf_json_str(json_array_get(caveats, k), "text"));
+        (void)fprintf(stderr, "note: %s\n", hf_json_text(json_array_get(caveats, k), "text"));
 }
 
 /* Without a terminal it is sent as it is: the daemon's refusal has the option. */
@@ -134,7 +134,7 @@ static int run(struct command *command)
     json_t *reply = NULL;
     char what[160];
     int code = foresee(command, &reply);
-    bool asks = !command->lose && hf_json_str(told_in(reply), "lose")[0] && !options->json &&
+    bool asks = !command->lose && hf_json_text(told_in(reply), "lose")[0] && !options->json &&
                 isatty(STDIN_FILENO) && isatty(STDERR_FILENO);
     if (code == HF_EXIT_OK)
         print_caveats(command, told_in(reply));

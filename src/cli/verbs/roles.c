@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "base/encoding.h"
+#include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "daemon/control/roles.h"
 
 #define WAIT_MS 5000
@@ -36,10 +36,10 @@ static void add_own(struct hf_strbuf *out)
     if (hf_control_stream(request, WAIT_MS, NULL, NULL, &reply, &error) == 0) {
         const json_t *you = json_object_get(json_object_get(reply, "data"), "you");
         if (you)
-            hf_strbuf_addf(out, "\nYou are %s, with the role %s.\n", hf_json_str(you, "name"),
-                           hf_json_str(you, "role"));
-        else if (!hf_json_true(reply, "ok"))
-            hf_strbuf_addf(out, "\n%s.\n", hf_json_str(json_object_get(reply, "error"), "text"));
+            hf_strbuf_addf(out, "\nYou are %s, with the role %s.\n", hf_json_text(you, "name"),
+                           hf_json_text(you, "role"));
+        else if (!hf_json_bool(reply, "ok"))
+            hf_strbuf_addf(out, "\n%s.\n", hf_json_text(json_object_get(reply, "error"), "text"));
     }
     json_decref(request);
     json_decref(reply);

@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "base/durable_file.h"
+#include "base/json.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/plan/admit_words.h"
 #include "cli/setup/wizard.h"
 #include "cli/spec_text.h"

@@ -1,9 +1,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/options.h"
 #include "cli/show/show.h"
 #include "cli/verbs.h"
@@ -11,11 +11,11 @@
 /* For who monitors by the exit code alone. */
 static int check(const json_t *data)
 {
-    if (!hf_json_true(json_object_get(data, "cluster"), "quorate"))
+    if (!hf_json_bool(json_object_get(data, "cluster"), "quorate"))
         return HF_EXIT_NO_QUORUM;
     const json_t *health = json_object_get(data, "health");
     if (health)
-        return strcmp(hf_json_str(health, "severity"), "ok") == 0 ? HF_EXIT_OK : HF_EXIT_REFUSED;
+        return hf_json_is(health, "severity", "ok") ? HF_EXIT_OK : HF_EXIT_REFUSED;
     /* An older daemon sends no verdict. */
     return json_array_size(json_object_get(data, "warnings")) ? HF_EXIT_REFUSED : HF_EXIT_OK;
 }
@@ -71,7 +71,7 @@ static int watch_status(const struct hf_options *options)
         return watch.code;
     if (r != 0)
         return hf_answer_failed(r, &error);
-    int code = hf_json_true(reply, "ok") ? HF_EXIT_OK : hf_answer_refused(reply);
+    int code = hf_json_bool(reply, "ok") ? HF_EXIT_OK : hf_answer_refused(reply);
     json_decref(reply);
     return code;
 }

@@ -1,9 +1,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/options.h"
 #include "cli/output/time_text.h"
 #include "cli/verbs.h"
@@ -18,8 +18,8 @@ static int ask(json_t *request, const char *node, json_t **ret_reply)
         (void)json_object_set_new(request, "node", json_string(node));
     int r = hf_control_call(request, &reply, &error);
     const json_t *refusal = json_object_get(reply, "error");
-    if (node && strcmp(hf_json_str(refusal, "code"), "bad-request") == 0 &&
-        strstr(hf_json_str(refusal, "text"), "'node'")) {
+    if (node && hf_json_is(refusal, "code", "bad-request") &&
+        strstr(hf_json_text(refusal, "text"), "'node'")) {
         (void)fputs(
             "This node runs an older holdfastd, so the join token is valid for any node name.\n",
             stderr);
@@ -57,7 +57,7 @@ int hf_token_print(const struct hf_options *options, const char *node)
                       "Enter the following token when prompted. Keep it secret: it allows one host "
                       "to join the cluster.\n",
                       hf_time_period(ttl_ms).text, node ? node : "NAME");
-        code = printf("%s\n", hf_json_str(data, "token")) > 0 && fflush(stdout) == 0
+        code = printf("%s\n", hf_json_text(data, "token")) > 0 && fflush(stdout) == 0
                    ? HF_EXIT_OK
                    : HF_EXIT_REFUSED;
     }

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/options.h"
 #include "cli/plan/source.h"
 #include "cli/plan/words.h"
@@ -40,7 +40,7 @@ __attribute__((format(printf, 4, 5))) static void note(struct looking *look, con
 
 static bool is_up(const json_t *node)
 {
-    return strcmp(hf_json_str(node, "state"), "up") == 0;
+    return hf_json_is(node, "state", "up");
 }
 
 /* ---- The checks ---- */
@@ -50,7 +50,7 @@ static void check_quorum(struct looking *look)
     const json_t *cluster = json_object_get(look->data, "cluster");
     int64_t left = hf_json_int(cluster, "votes") - (is_up(look->node) ? 1 : 0);
     int64_t needed = hf_json_int(cluster, "expected") / 2 + 1;
-    note(look, "quorum", hf_json_true(cluster, "quorate") && left >= needed,
+    note(look, "quorum", hf_json_bool(cluster, "quorate") && left >= needed,
          "without %s, the cluster has %lld of %lld votes; quorum requires %lld", look->name,
          (long long)left, (long long)hf_json_int(cluster, "expected"), (long long)needed);
 }
@@ -64,9 +64,9 @@ static void check_others(struct looking *look)
     json_array_foreach(json_object_get(look->data, "nodes"), i, node)
     {
         bool whole =
-            is_up(node) && !hf_json_true(node, "drained") && !hf_json_true(node, "quarantined");
+            is_up(node) && !hf_json_bool(node, "drained") && !hf_json_bool(node, "quarantined");
         if (node != look->node && !whole)
-            hf_strbuf_addf(&out, "%s%s", out.length ? ", " : "", hf_json_str(node, "name"));
+            hf_strbuf_addf(&out, "%s%s", out.length ? ", " : "", hf_json_text(node, "name"));
     }
     if (out.length)
         note(look, "others", false, "upgrade one node at a time: %s %s not in service", out.data,
@@ -82,13 +82,13 @@ static void check_settled(struct looking *look)
     unsigned moving = 0;
     json_array_foreach(json_object_get(look->data, "instances"), i, instance)
     {
-        bool online = strcmp(hf_json_str(instance, "phase"), "online") == 0;
-        if (!hf_json_true(instance, "wanted") || online)
+        bool online = hf_json_is(instance, "phase", "online");
+        if (!hf_json_bool(instance, "wanted") || online)
             continue;
         moving++;
         note(look, "instances", false, "%s is %s; resolve this first (holdfast why %s)",
-             hf_json_str(instance, "name"), hf_json_str(instance, "phase"),
-             hf_json_str(instance, "name"));
+             hf_json_text(instance, "name"), hf_json_text(instance, "phase"),
+             hf_json_text(instance, "name"));
     }
     if (!moving)
         note(look, "instances", true, "every instance is online");
@@ -100,8 +100,8 @@ static void check_ties(struct looking *look)
     const json_t *warning = NULL;
     json_array_foreach(json_object_get(look->data, "warnings"), i, warning)
     {
-        if (hf_plan_is_tie(warning) && strcmp(hf_json_str(warning, "node"), look->name) == 0)
-            note(look, "instances", false, "%s", hf_json_str(warning, "text"));
+        if (hf_plan_is_tie(warning) && hf_json_is(warning, "node", look->name))
+            note(look, "instances", false, "%s", hf_json_text(warning, "text"));
     }
 }
 
@@ -153,7 +153,7 @@ static void check_formats(struct looking *look, struct hf_strbuf *older)
     json_array_foreach(json_object_get(look->data, "nodes"), i, node)
     {
         if (hf_json_int(node, "speaks") < newest)
-            hf_strbuf_addf(older, "%s%s", older->length ? ", " : "", hf_json_str(node, "name"));
+            hf_strbuf_addf(older, "%s%s", older->length ? ", " : "", hf_json_text(node, "name"));
     }
     if (older->length)
         note(look, "formats", true,
@@ -169,7 +169,7 @@ static void check_formats(struct looking *look, struct hf_strbuf *older)
 static void next_step(const struct looking *look, const char *older, struct hf_strbuf *out)
 {
     bool carries = json_array_size(json_object_get(look->node, "instances")) > 0;
-    bool drained = hf_json_true(look->node, "drained");
+    bool drained = hf_json_bool(look->node, "drained");
     bool done = older[0] && hf_json_int(look->node, "speaks") == newest_spoken(look);
     if (drained && !carries && !done)
         hf_strbuf_addf(out,
@@ -197,9 +197,9 @@ static int tell(const struct looking *look, const char *next)
     hf_strbuf_addf(&out, "%s %s be taken out of service now\n", look->name,
                    look->safe ? "can" : "should not");
     json_array_foreach(look->checks, i, one) hf_strbuf_addf(
-        &out, "  %s %s\n", hf_json_true(one, "good") ? " " : "!", hf_json_str(one, "text"));
+        &out, "  %s %s\n", hf_json_bool(one, "good") ? " " : "!", hf_json_text(one, "text"));
     json_array_foreach(look->moves, i, one) hf_strbuf_addf(
-        &out, "    %s would move to %s\n", hf_json_str(one, "instance"), hf_json_str(one, "to"));
+        &out, "    %s would move to %s\n", hf_json_text(one, "instance"), hf_json_text(one, "to"));
     hf_strbuf_addf(&out, "next: %s\n", next);
     return hf_answer_print(&out);
 }
@@ -250,8 +250,9 @@ static int look_at(struct looking *look, const json_t *configuration, const json
                    const struct hf_options *options)
 {
     look->data = json_object_get(status, "data");
-    look->name = options->argument_count ? options->arguments[0]
-                                         : hf_json_str(json_object_get(look->data, "self"), "name");
+    look->name = options->argument_count
+                     ? options->arguments[0]
+                     : hf_json_text(json_object_get(look->data, "self"), "name");
     look->node = hf_json_named(json_object_get(look->data, "nodes"), look->name);
     if (!look->node) {
         (void)fprintf(

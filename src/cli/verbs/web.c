@@ -9,8 +9,8 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/output/time_text.h"
 #include "cli/verbs.h"
 #include "daemon/control/verbs.h"
@@ -85,9 +85,9 @@ static int find_url(const json_t *web, struct hf_web_url *ret)
     json_t *reply = NULL;
     int code = hf_answer_get(json_pack("{s:s}", "verb", "serving"), &reply);
     const json_t *data = json_object_get(reply, "data");
-    const char *node = hf_json_str(json_object_get(data, "self"), "name");
-    const char *address = hf_json_str(json_object_get(data, "nodes"), node);
-    const char *only = hf_json_str(web, "listen");
+    const char *node = hf_json_text(json_object_get(data, "self"), "name");
+    const char *address = hf_json_text(json_object_get(data, "nodes"), node);
+    const char *only = hf_json_text(web, "listen");
     const char *stated;
     json_t *host;
     *ret = hf_web_url(web, node, only[strspn(only, "0.:")] ? only : address[0] ? address : node);
@@ -125,16 +125,16 @@ static int print(const char *text)
 static int tell_link(const struct wish *wish, const json_t *web, const char *url, json_t *reply)
 {
     json_t *data = json_object_get(reply, "data");
-    const char *print_of = hf_json_str(web, "fingerprint");
+    const char *print_of = hf_json_text(web, "fingerprint");
     (void)json_object_set_new(data, "link",
-                              json_sprintf("%s/#login=%s", url, hf_json_str(data, "token")));
+                              json_sprintf("%s/#login=%s", url, hf_json_text(data, "token")));
     if (wish->json)
         return hf_answer_print_json(reply);
     (void)fprintf(stderr,
                   "Open this single-use link in a browser within %s. It logs in %s with the role "
                   "%s, for %s.\n",
-                  hf_time_period(hf_json_int(data, "ttl_s") * 1000).text, hf_json_str(data, "name"),
-                  hf_json_str(data, "role"),
+                  hf_time_period(hf_json_int(data, "ttl_s") * 1000).text,
+                  hf_json_text(data, "name"), hf_json_text(data, "role"),
                   hf_time_period(hf_json_int(data, "lasts_s") * 1000).text);
     if (print_of[0] && strspn(print_of, "0123456789ABCDEF:") == strlen(print_of))
         (void)fprintf(stderr,
@@ -142,7 +142,7 @@ static int tell_link(const struct wish *wish, const json_t *web, const char *url
                       "SHA-256 fingerprint is\n"
                       "  %s\n",
                       print_of);
-    return print(hf_json_str(data, "link"));
+    return print(hf_json_text(data, "link"));
 }
 
 static int login(const struct wish *wish)
@@ -171,9 +171,9 @@ static int token(const struct wish *wish)
             "Send this API token in the header `Authorization: Bearer ...`. It is valid on all "
             "nodes for %s. Keep it secret: it grants access as %s with the role %s.\n",
             hf_time_period(hf_json_int(wish->request, "lasts_s") * 1000).text,
-            hf_json_str(data, "name"), hf_json_str(data, "role"));
+            hf_json_text(data, "name"), hf_json_text(data, "role"));
     if (code == HF_EXIT_OK)
-        code = wish->json ? hf_answer_print_json(reply) : print(hf_json_str(data, "session"));
+        code = wish->json ? hf_answer_print_json(reply) : print(hf_json_text(data, "session"));
     json_decref(reply);
     return code;
 }
@@ -181,7 +181,7 @@ static int token(const struct wish *wish)
 static void show_ended(const json_t *data, const struct hf_terminal *terminal,
                        struct hf_strbuf *out)
 {
-    const char *name = hf_json_str(data, "name");
+    const char *name = hf_json_text(data, "name");
     const json_t *away = json_object_get(data, "not_told");
     (void)terminal;
     hf_strbuf_addf(out, "Revoked all sessions and API tokens of %s.\n",
@@ -198,7 +198,7 @@ static void show_ended(const json_t *data, const struct hf_terminal *terminal,
 /* Who has been deleted may still have what she made with sudo: so it is done all the same. */
 static int logout(const struct wish *wish)
 {
-    const char *name = hf_json_str(wish->request, "user");
+    const char *name = hf_json_text(wish->request, "user");
     int code = hf_answer_list(json_incref(wish->request), wish->json, show_ended);
     if (code != HF_EXIT_OK || !name[0] || getpwnam(name))
         return code;

@@ -60,23 +60,23 @@ static json_t *promote_site(struct ask *ask)
 {
     const json_t *heard =
         ask->lead->copy.role == HF_COPY_FOLLOWS ? hf_copies_now(ask->input, ask->leader) : NULL;
-    uint64_t end = hf_figure(heard, "source_position");
+    uint64_t end = hf_json_uint(heard, "source_position");
     char hint[HF_ERROR_TEXT_MAX];
     ask->settles = heard != NULL || (ask->lead->copy.role == HF_COPY_FOLLOWS && ask->lead->wanted);
     (void)snprintf(
         hint, sizeof(hint),
         "To switch over without data loss, first run at the other site: holdfast demote %s",
         ask->state->spec.instances[hf_copy_root(ask->state, ask->i)].name);
-    if (hf_figure_says(heard, "source_serves"))
+    if (hf_json_bool(heard, "source_serves"))
         return hf_control_errorf("other-site-serves", hint,
                                  "cannot promote %s: the other site (%s) is still the primary, so "
                                  "both would accept writes",
                                  ask->name, ask->site);
-    ask->swaps_sites = ask->i == ask->leader && hf_figure_says(heard, "source_rests") && end &&
-                       hf_figure(heard, "position") >= end;
+    ask->swaps_sites = ask->i == ask->leader && hf_json_bool(heard, "source_rests") && end &&
+                       hf_json_uint(heard, "position") >= end;
     if (ask->swaps_sites) {
         ask->settles = false;
-        ask->rested_ms = hf_figure(heard, "rested_ms");
+        ask->rested_ms = hf_json_uint(heard, "rested_ms");
         hf_strbuf_addf(&ask->text,
                        "%s will replace the demoted site as primary. It has received the whole "
                        "transaction log, so nothing is lost.",
@@ -89,7 +89,7 @@ static json_t *promote_site(struct ask *ask)
                        " %s, which replicates from the other site, would be stopped. To swap the "
                        "sites instead, run `holdfast promote %s`.",
                        ask->lead_name, ask->lead_name);
-    if (ask->i == ask->leader && hf_figure_says(heard, "source_rests"))
+    if (ask->i == ask->leader && hf_json_bool(heard, "source_rests"))
         hf_strbuf_addf(
             &ask->text,
             " The other site is also a replica and has newer transactions; promote it instead.%s",
@@ -127,7 +127,7 @@ static bool primary_finds_it_silent(const struct ask *ask)
     uint16_t members[HF_MEMBERS_MAX];
     for (unsigned k = 0, count = hf_copy_members(ask->state, ask->i, members); k < count; k++) {
         if (members[k] == ask->i)
-            return hf_figure(hf_copies_now(ask->input, ask->leader), "said") & HF_SAID_SILENT(k);
+            return hf_json_uint(hf_copies_now(ask->input, ask->leader), "said") & HF_SAID_SILENT(k);
     }
     return false;
 }
@@ -137,13 +137,13 @@ static bool primary_finds_it_silent(const struct ask *ask)
 static json_t *check_switchover(struct ask *ask)
 {
     const json_t *replica = hf_copies_now(ask->input, ask->i);
-    uint64_t lag_ms = hf_figure(replica, "apply_lag_ms");
+    uint64_t lag_ms = hf_json_uint(replica, "apply_lag_ms");
     bool connecting = is_recent(ask, ask->one->copy.since_ms) ||
                       is_recent(ask, ask->one->since_ms) || is_recent(ask, ask->lead->since_ms);
     bool disconnected = replica && !connecting &&
-                        (!hf_figure_says(replica, "streams") || primary_finds_it_silent(ask));
+                        (!hf_json_bool(replica, "streams") || primary_finds_it_silent(ask));
     bool only_blocked =
-        hf_figure_says(replica, "readers_block") && hf_figure(replica, "unapplied") <= BLOCKED_MAX;
+        hf_json_bool(replica, "readers_block") && hf_json_uint(replica, "unapplied") <= BLOCKED_MAX;
     const char *hint = "The primary was not stopped. Run holdfast status to see the cause.";
     ask->settles = disconnected || (lag_ms > APPLY_LAG_MAX_MS && !only_blocked);
     if (!ask->settles)
@@ -214,7 +214,7 @@ static json_t *promote(struct ask *ask)
 static json_t *demote(struct ask *ask)
 {
     const json_t *all = json_object_get(hf_copies_now(ask->input, ask->leader), "of");
-    bool followed = hf_figure_says(json_array_get(all, HF_MEMBERS_MAX), "streams");
+    bool followed = hf_json_bool(json_array_get(all, HF_MEMBERS_MAX), "streams");
     if (!ask->site[0])
         return refuse(ask, HF_REASON_NO_SITE, hf_copy_root(ask->state, ask->i));
     ask->unchanged = ask->lead->copy.role == HF_COPY_FOLLOWS;
@@ -248,13 +248,14 @@ static json_t *recopy(struct ask *ask)
     const struct hf_copy_state *copy = &ask->one->copy;
     const struct hf_instance_spec *spec = &ask->state->spec.instances[ask->i];
     bool site = ask->i == ask->leader, needed = hf_copies_needed(ask->state, ask->i);
-    bool unheard = site && !hf_figure_says(hf_copies_now(ask->input, ask->i), "source_serves");
+    bool unheard = site && !hf_json_bool(hf_copies_now(ask->input, ask->i), "source_serves");
     if (copy->role == HF_COPY_PRIMARY)
         return refuse(ask, HF_REASON_IS_PRIMARY, ask->i);
     if (!site && ask->lead->phase != HF_ONLINE)
         return refuse(ask, HF_REASON_WAITS_FOR, ask->leader);
     /* Such tables rule out a dump, and waiting commits block a physical backup. */
-    if (needed && hf_figure(hf_copies_now(ask->input, ask->leader), "said") & HF_SAID_CRASH_UNSAFE)
+    if (needed &&
+        hf_json_uint(hf_copies_now(ask->input, ask->leader), "said") & HF_SAID_CRASH_UNSAFE)
         return hf_control_errorf(hf_reason_word(HF_REASON_CONFIG_RUNNING),
                                  "Take the replica offline first, then run holdfast recopy again.",
                                  "cannot rebuild %s while commits wait for it (copies.required): "

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
+
 #define VERSION 1
 
 void hf_join_bundle_release(struct hf_join_bundle *bundle)
@@ -193,11 +195,11 @@ int hf_join_answer_decode(const char *text, size_t length, struct hf_join_bundle
     if (!object)
         return -EBADMSG;
     int rc = 0;
-    if (!json_is_true(json_object_get(object, "ok"))) {
+    if (!hf_json_bool(object, "ok")) {
         const char *why = json_string_value(json_object_get(object, "error"));
         hf_error_set(error, "%s",
                      why ? why : "the cluster refused the join request without giving a reason");
-        rc = json_is_true(json_object_get(object, "again")) ? -EAGAIN : -EACCES;
+        rc = hf_json_bool(object, "again") ? -EAGAIN : -EACCES;
     } else if (!take_bundle(object, &bundle)) {
         hf_error_set(error, "the cluster's response has a missing or invalid field");
         rc = -EBADMSG;
@@ -213,7 +215,7 @@ int hf_join_answer_decode(const char *text, size_t length, struct hf_join_bundle
 bool hf_join_done_decode(const char *text, size_t length)
 {
     json_t *object = load(text, length, NULL);
-    bool done = json_is_true(json_object_get(object, "done"));
+    bool done = hf_json_bool(object, "done");
     json_decref(object);
     return done;
 }

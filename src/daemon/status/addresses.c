@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "base/error.h"
+#include "base/json.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 
@@ -18,8 +19,7 @@ void hf_warn_address(const struct hf_status_input *input, json_t *list, uint16_t
     if (!why)
         return;
     const char *node = hf_name_node(spec, owner);
-    bool removed = json_is_true(json_object_get(one, "removed")),
-         used = json_is_true(json_object_get(one, "used"));
+    bool removed = hf_json_bool(one, "removed"), used = hf_json_bool(one, "used");
     json_t *warning = hf_warning(list, HF_WARNING_ADDRESS_LOST,
                                  "%s: clients cannot %s the instance: %s %s %s: %s", own->name,
                                  removed || used ? "reliably reach" : "reach", own->address,

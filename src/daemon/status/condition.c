@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/finding_wire.h"
+#include "base/json.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
@@ -21,7 +22,7 @@ static bool find(const struct hf_status_input *input, uint16_t instance, struct 
     const json_t *one = json_object_get(
         json_object_get(hf_status_notes_of(input, now->owner), "conditions"), spec->name);
     const char *said = json_string_value(json_object_get(one, "text"));
-    bool starts = json_is_true(json_object_get(one, "starts"));
+    bool starts = hf_json_bool(one, "starts");
     if (now->phase != (starts ? HF_RECOVERING : HF_ONLINE) || !said)
         return false;
     const char *node = hf_name_node(&input->state->spec, now->owner);
@@ -37,7 +38,7 @@ static bool find(const struct hf_status_input *input, uint16_t instance, struct 
                                "aborts it only if it makes no progress for start_timeout.");
         return true;
     }
-    if (json_is_true(json_object_get(one, "counts"))) {
+    if (hf_json_bool(one, "counts")) {
         ret->code = HF_WARNING_ENGINE_UNWELL;
         (void)snprintf(ret->text, sizeof(ret->text), "%s reports an error on %s: %.256s",
                        spec->name, node, said);
@@ -47,7 +48,7 @@ static bool find(const struct hf_status_input *input, uint16_t instance, struct 
                        spec->name, hf_engine(spec->engine.type)->word, node);
         return true;
     }
-    bool recovers = json_is_true(json_object_get(one, "recovers"));
+    bool recovers = hf_json_bool(one, "recovers");
     ret->code = recovers ? HF_WARNING_ENGINE_RECOVERS : HF_WARNING_ENGINE_AILING;
     (void)snprintf(
         ret->text, sizeof(ret->text),

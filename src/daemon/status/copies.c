@@ -13,8 +13,8 @@ const json_t *hf_copies_last(const struct hf_status_input *input, uint16_t i)
 {
     const json_t *figures = json_object_get(input->figures, input->state->spec.instances[i].name);
     const struct hf_copy_state *copy = &input->state->instances[i].copy;
-    bool role = hf_figure(figures, "role") == copy->role || copy->role == HF_COPY_KEPT;
-    return role && hf_figure(figures, "edition") == copy->edition ? figures : NULL;
+    bool role = hf_json_uint(figures, "role") == copy->role || copy->role == HF_COPY_KEPT;
+    return role && hf_json_uint(figures, "edition") == copy->edition ? figures : NULL;
 }
 
 const json_t *hf_copies_now(const struct hf_status_input *input, uint16_t i)
@@ -22,8 +22,8 @@ const json_t *hf_copies_now(const struct hf_status_input *input, uint16_t i)
     const struct hf_instance_state *now = &input->state->instances[i];
     const json_t *figures = hf_copies_last(input, i);
     bool holds = hf_status_current(input) && now->phase == HF_ONLINE &&
-                 hf_figure(figures, "generation") == now->generation &&
-                 hf_figure(figures, "at_ms") + STALE_MS > input->wall_ms;
+                 hf_json_uint(figures, "generation") == now->generation &&
+                 hf_json_uint(figures, "at_ms") + STALE_MS > input->wall_ms;
     return holds ? figures : NULL;
 }
 
@@ -109,9 +109,9 @@ void hf_copies_say_unsafe(const struct hf_status_input *input, uint16_t i, struc
         hf_strbuf_add(out, "the replica is not running");
     else if (state->instances[leader].phase != HF_ONLINE)
         hf_strbuf_addf(out, "the replica was not synchronized when %s stopped", source);
-    else if (hf_figure(hf_copies_now(input, leader), "said") & HF_SAID_DEFIED)
+    else if (hf_json_uint(hf_copies_now(input, leader), "said") & HF_SAID_DEFIED)
         hf_strbuf_addf(out, "a setting on %s prevents commits from waiting for replicas", source);
-    else if (own && !hf_figure_says(own, "streams"))
+    else if (own && !hf_json_bool(own, "streams"))
         hf_strbuf_addf(out, "the replica is not receiving changes from %s", source);
     else if (now->copy.stand == HF_STAND_NAMED)
         hf_strbuf_add(out, "synchronous replication is being enabled and is not yet confirmed by a "
@@ -132,12 +132,12 @@ static json_t *behind_json(const struct hf_status_input *input, uint16_t i, cons
     const json_t *all = leader != i ? json_object_get(hf_copies_now(input, leader), "of") : NULL;
     for (unsigned k = 0, count = hf_copy_members(input->state, i, members); k < count; k++) {
         const json_t *of = json_array_get(all, k);
-        if (members[k] == i && (hf_figure_says(of, "streams") || hf_figure(of, "behind")))
-            return json_integer((json_int_t)hf_figure(of, "behind"));
+        if (members[k] == i && (hf_json_bool(of, "streams") || hf_json_uint(of, "behind")))
+            return json_integer((json_int_t)hf_json_uint(of, "behind"));
     }
-    uint64_t has = hf_figure(own, "position"), source = hf_figure(own, "source_position");
-    if (!source || !(hf_figure_says(own, "streams") || hf_figure_says(own, "source_rests") ||
-                     hf_figure_says(own, "source_serves")))
+    uint64_t has = hf_json_uint(own, "position"), source = hf_json_uint(own, "source_position");
+    if (!source || !(hf_json_bool(own, "streams") || hf_json_bool(own, "source_rests") ||
+                     hf_json_bool(own, "source_serves")))
         return json_null();
     return json_integer((json_int_t)(source > has ? source - has : 0));
 }
@@ -149,11 +149,11 @@ static json_t *lag_json(const struct hf_status_input *input, uint16_t i)
     const json_t *own = hf_copies_now(input, i);
     if (copy->role != HF_COPY_FOLLOWS || !copy->made || !hf_status_current(input))
         return json_null();
-    uint64_t heard_ms = hf_figure(hf_copies_last(input, i), "heard_ms");
-    uint64_t at_ms = hf_figure_says(own, "streams") ? hf_figure(own, "at_ms") : input->wall_ms;
+    uint64_t heard_ms = hf_json_uint(hf_copies_last(input, i), "heard_ms");
+    uint64_t at_ms = hf_json_bool(own, "streams") ? hf_json_uint(own, "at_ms") : input->wall_ms;
     json_t *bytes = behind_json(input, i, own);
     bool level =
-        hf_figure_says(own, "streams") && json_is_integer(bytes) && !json_integer_value(bytes);
+        hf_json_bool(own, "streams") && json_is_integer(bytes) && !json_integer_value(bytes);
     json_t *ms = copy->stand == HF_STAND_SAFE || level ? json_integer(0)
                  : heard_ms ? json_integer((json_int_t)(at_ms > heard_ms ? at_ms - heard_ms : 0))
                             : json_null();
@@ -164,8 +164,8 @@ static json_t *lag_json(const struct hf_status_input *input, uint16_t i)
 
 bool hf_copies_differ(const struct hf_status_input *input, uint16_t i, const char *key)
 {
-    uint64_t own = hf_figure(hf_copies_last(input, i), key);
-    uint64_t primary = hf_figure(hf_copies_last(input, hf_copy_leader(input->state, i)), key);
+    uint64_t own = hf_json_uint(hf_copies_last(input, i), key);
+    uint64_t primary = hf_json_uint(hf_copies_last(input, hf_copy_leader(input->state, i)), key);
     return own && primary && own != primary;
 }
 
@@ -207,7 +207,7 @@ const char *hf_copies_start_text(const struct hf_status_input *input, uint16_t i
         json_object_get(json_object_get(hf_status_notes_of(input, now->owner), "conditions"),
                         input->state->spec.instances[i].name);
     const char *text = json_string_value(json_object_get(start, "text"));
-    return text && now->phase == HF_RECOVERING && hf_figure_says(start, "starts") ? text : "";
+    return text && now->phase == HF_RECOVERING && hf_json_bool(start, "starts") ? text : "";
 }
 
 /* What is amiss, or how far the making of it is. */
@@ -244,7 +244,7 @@ json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
         "stand", hf_copy_stand_word(copy->stand), "safe", copy->stand == HF_STAND_SAFE, "source",
         hf_json_instance(&state->spec, root), "leader", hf_json_instance(&state->spec, leader),
         "made", copy->made, "lag", lag_json(input, i), "text", text_json(input, i), "streams",
-        own ? json_boolean(hf_figure_says(own, "streams")) : json_null(), "not_safe",
+        own ? json_boolean(hf_json_bool(own, "streams")) : json_null(), "not_safe",
         unsafe_json(input, i));
     (void)json_object_set_new(
         json, "reader_address",

@@ -2,20 +2,11 @@
 #ifndef HF_DAEMON_STATUS_COPIES_H
 #define HF_DAEMON_STATUS_COPIES_H
 
+#include "base/json.h"
 #include "base/strbuf.h"
 #include "daemon/status/status.h"
 
 #define HF_FIGURES_AGAIN_MS 5000u /* figures that stay as they are are told again then */
-
-static inline uint64_t hf_figure(const json_t *figures, const char *key)
-{
-    return (uint64_t)json_integer_value(json_object_get(figures, key));
-}
-
-static inline bool hf_figure_says(const json_t *figures, const char *key)
-{
-    return json_is_true(json_object_get(figures, key));
-}
 
 /* ---- copies.c ---- */
 

@@ -18,12 +18,12 @@ static uint64_t had_all_ms(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_instance_state *now = &input->state->instances[i];
     const json_t *figures = hf_copies_last(input, i);
-    uint64_t heard_ms = hf_figure(figures, "heard_ms");
+    uint64_t heard_ms = hf_json_uint(figures, "heard_ms");
     if (now->copy.role == HF_COPY_KEPT)
         return now->reason.code == HF_REASON_SUPERSEDED ? now->copy.since_ms : 0;
     if (now->copy.was_safe && now->copy.since_ms > heard_ms)
         return now->copy.since_ms;
-    return heard_ms ? heard_ms : hf_figure(figures, "applied_ms");
+    return heard_ms ? heard_ms : hf_json_uint(figures, "applied_ms");
 }
 
 static bool is_of_service(const struct hf_history_record *record)
@@ -70,8 +70,8 @@ static uint64_t ended_ms(const struct hf_state *state, uint16_t primary)
 /* Numbers of transactions of what has gone its own way say nothing of each other. */
 static uint64_t counted(const struct hf_status_input *input, uint16_t i, uint16_t primary)
 {
-    uint64_t has = hf_figure(hf_copies_last(input, i), "transactions");
-    uint64_t all = hf_figure(hf_copies_last(input, primary), "transactions");
+    uint64_t has = hf_json_uint(hf_copies_last(input, i), "transactions");
+    uint64_t all = hf_json_uint(hf_copies_last(input, primary), "transactions");
     bool follows = input->state->instances[i].copy.role == HF_COPY_FOLLOWS;
     return follows && has && all > has ? all - has : 0;
 }

@@ -77,7 +77,7 @@ static uint64_t least_free(const struct of *of)
     json_t *rooms = hf_status_instance_room_json(of->input, of->i);
     uint64_t least = UINT64_MAX;
     for (size_t d = 0; d < json_array_size(rooms); d++) {
-        uint64_t free_bytes = hf_figure(json_array_get(rooms, d), "free_bytes");
+        uint64_t free_bytes = hf_json_uint(json_array_get(rooms, d), "free_bytes");
         least = free_bytes < least ? free_bytes : least;
     }
     json_decref(rooms);
@@ -87,7 +87,7 @@ static uint64_t least_free(const struct of *of)
 static void advise_cut_off(const struct of *of, const json_t *own, bool site,
                            char ret[HF_ERROR_TEXT_MAX])
 {
-    bool answers = hf_figure_says(own, "source_serves") || hf_figure_says(own, "source_rests");
+    bool answers = hf_json_bool(own, "source_serves") || hf_json_bool(own, "source_rests");
     if (least_free(of) < FULL)
         (void)snprintf(ret, HF_ERROR_TEXT_MAX, "%s",
                        "The replica's disk is full. Enlarge it, or reduce transaction log "
@@ -120,7 +120,7 @@ static void warn_following(const struct of *of)
     if (!own || !there || !lasts(of, of->now->since_ms) ||
         !lasts(of, of->state->instances[leader].since_ms))
         return;
-    if (site && hf_figure_says(own, "source_rests")) {
+    if (site && hf_json_bool(own, "source_rests")) {
         (void)snprintf(hint, sizeof(hint), "Run at one of the two sites: holdfast promote %s",
                        of->name);
         (void)about(of,
@@ -128,7 +128,7 @@ static void warn_following(const struct of *of)
                                "%s has no primary: it is a read-only replica at both sites",
                                of->name),
                     hint);
-    } else if (!hf_figure_says(own, "streams")) {
+    } else if (!hf_json_bool(own, "streams")) {
         advise_cut_off(of, own, site, hint);
         said(about(of,
                    hf_warning(of->list, HF_WARNING_COPY_CUT_OFF, "%s is not replicating from %s",
@@ -157,13 +157,13 @@ static void warn_readiness(const struct of *of)
                                "%s cannot copy the configuration of %s: %s", of->name,
                                primary->name, sync_error),
                     NULL);
-    uint64_t lag_ms = hf_figure(own, "apply_lag_ms");
+    uint64_t lag_ms = hf_json_uint(own, "apply_lag_ms");
     if (lag_ms >= (uint64_t)spec->instances[of->i].copies.delay_ms + APPLY_LAG_MS)
         (void)about(of,
                     hf_warning(of->list, HF_WARNING_COPY_APPLY_LAG,
                                "%s is more than %u s late in applying the log it received",
                                of->name, APPLY_LAG_MS / 1000),
-                    hf_figure_says(own, "readers_block")
+                    hf_json_bool(own, "readers_block")
                         ? "Queries on the replica are blocking log replay. End the long "
                           "transactions on the replica."
                         : "Check the replica's server log and load.");
@@ -208,7 +208,7 @@ static bool is_held(const struct of *of, uint16_t copy)
 
 static bool warn_waits(const struct of *of)
 {
-    uint64_t says = hf_figure(hf_copies_now(of->input, of->i), "said");
+    uint64_t says = hf_json_uint(hf_copies_now(of->input, of->i), "said");
     bool any = false;
     for (unsigned k = 0; k < of->count; k++) {
         const struct hf_instance_state *one = &of->state->instances[of->members[k]];
@@ -274,7 +274,7 @@ static void warn_slots(const struct of *of)
 {
     const json_t *all = json_object_get(hf_copies_now(of->input, of->i), "of");
     for (unsigned k = 0; k <= HF_MEMBERS_MAX; k++) {
-        uint64_t kept = hf_figure(json_array_get(all, k), "kept");
+        uint64_t kept = hf_json_uint(json_array_get(all, k), "kept");
         if (kept < SLOT_LITTLE || (kept < SLOT_MUCH && kept < least_free(of) / 4))
             continue;
         (void)about(of,

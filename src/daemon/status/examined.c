@@ -8,6 +8,7 @@
 #include "base/engine.h"
 #include "base/error.h"
 #include "base/finding_wire.h"
+#include "base/json.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 
@@ -50,7 +51,7 @@ void hf_warn_examined(const struct hf_status_input *input, json_t *list, uint16_
     const struct hf_spec *spec = &input->state->spec;
     const char *name = spec->instances[instance].name;
     uint8_t owner = input->state->instances[instance].owner;
-    bool loses = json_is_true(json_object_get(told(input, instance), "loses"));
+    bool loses = hf_json_bool(told(input, instance), "loses");
     const char *text = json_string_value(json_object_get(told(input, instance), "text"));
     char hint[HF_ERROR_TEXT_MAX];
     warn_in_part(input, list, instance);

@@ -7,6 +7,7 @@
 
 #include "base/error.h"
 #include "base/finding_wire.h"
+#include "base/json.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/hint.h"
 #include "daemon/words/json.h"
@@ -20,7 +21,7 @@ static struct hf_finding use_of(const struct hf_status_input *input, uint16_t in
     const json_t *one = json_object_get(json_object_get(hf_status_notes_of(input, node), "uses"),
                                         state->spec.instances[instance].name);
     bool owner = state->instances[instance].owner == node;
-    bool told_as_owner = json_is_true(json_object_get(one, "here"));
+    bool told_as_owner = hf_json_bool(one, "here");
     /* A report with the wrong role predates a move. */
     return hf_finding_get(owner == told_as_owner ? one : NULL, "text", 0);
 }

@@ -125,7 +125,7 @@ static void warn_rooms(const struct hf_status_input *input, json_t *list, uint16
 
 static void warn_stops(const struct hf_status_input *input, json_t *list, uint8_t node)
 {
-    if (!json_is_true(json_object_get(hf_status_notes_of(input, node), "stops")))
+    if (!hf_json_bool(hf_status_notes_of(input, node), "stops"))
         return;
     const struct hf_spec *spec = &input->state->spec;
     json_t *warning = hf_warning(list, HF_WARNING_NODE_STOPS,
@@ -161,7 +161,7 @@ static void warn_read_only(json_t *list, const struct hf_spec *spec, uint8_t nod
 /* What a restart of a node's daemon would meet; an older version does not tell. */
 static const char *start_on_full(const json_t *room)
 {
-    return json_is_true(json_object_get(room, "ballast"))
+    return hf_json_bool(room, "ballast")
                ? "Holdfast's reserved disk space is only enough to restart holdfastd"
                : "holdfastd might fail to restart";
 }
@@ -174,7 +174,7 @@ void hf_warn_node_notes(const struct hf_status_input *input, json_t *list, uint8
     const json_t *room = json_object_get(hf_status_notes_of(input, node), "room");
     char hint[HF_ERROR_TEXT_MAX];
     const char *path = hf_json_text(room, "path");
-    if (json_is_true(json_object_get(room, "read_only")))
+    if (hf_json_bool(room, "read_only"))
         warn_read_only(list, spec, node, path);
     if (!is_low(room) && !has_few_files(room))
         return;
@@ -198,8 +198,7 @@ static const json_t *failure_on(const struct hf_status_input *input, uint16_t in
     json_t *failure = NULL;
     json_array_foreach(json_object_get(hf_status_notes_of(input, node), "failures"), i, failure)
     {
-        if (strcmp(hf_json_text(failure, "instance"), name) == 0 &&
-            hf_json_text(failure, "what")[0])
+        if (hf_json_is(failure, "instance", name) && hf_json_text(failure, "what")[0])
             return failure;
     }
     return NULL;

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "base/json.h"
+
 static uint32_t ms_of(const json_t *number, uint32_t otherwise)
 {
     json_int_t ms = json_integer_value(number);
@@ -33,7 +35,7 @@ void hf_past_hear(struct hf_past *past, const struct hf_state *state, uint8_t no
         const json_t *target = json_object_get(json_object_get(notes, "targets"), spec->name);
         told->expected_ms = ms_of(expected, told->expected_ms);
         if (expected)
-            told->assumed = json_is_true(json_object_get(target, "assumed"));
+            told->assumed = hf_json_bool(target, "assumed");
         told->swell = ms_of(json_object_get(target, "swell"), 0);
         told->patience_ms = ms_of(json_array_get(json_object_get(patiences, spec->name), 0),
                                   ms_of(json_object_get(notes, "patience_ms"), 0));

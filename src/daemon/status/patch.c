@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/json.h"
 #include "base/strbuf.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
@@ -203,8 +204,7 @@ static json_t *packages_json(const json_t *told)
 static json_t *node_json(const struct hf_state *state, uint8_t n, const json_t *told)
 {
     const struct hf_patch_run *run = &state->patch;
-    bool known = (uint64_t)json_integer_value(json_object_get(told, "run")) == run->begun_ms &&
-                 !json_is_true(json_object_get(told, "unknown"));
+    bool known = hf_json_uint(told, "run") == run->begun_ms && !hf_json_bool(told, "unknown");
     return json_pack("{s:o, s:s, s:b, s:b, s:o, s:o?, s:I}", "name", hf_json_node(&state->spec, n),
                      "step", hf_patch_step_word(run->steps[n]), "drained", state->nodes[n].drained,
                      "rebooted", (int)(run->rebooted >> n & 1), "served",

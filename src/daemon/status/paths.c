@@ -12,15 +12,10 @@
 
 #define NAMED_MAX 6u
 
-static json_int_t number_of(const json_t *disk, const char *key)
-{
-    return json_integer_value(json_object_get(disk, key));
-}
-
 static bool others_have_more(const struct hf_status_input *input, uint8_t node)
 {
     for (uint8_t n = 0; n < input->state->node_end; n++)
-        if (n != node && number_of(hf_status_notes_of(input, n), "paths_most") > 1)
+        if (n != node && hf_json_int(hf_status_notes_of(input, n), "paths_most") > 1)
             return true;
     return false;
 }
@@ -37,9 +32,9 @@ static const json_t *gather(json_t *told, bool singles, struct hf_strbuf *whose,
     json_object_foreach(told, device, disk)
     {
         const char *of = hf_json_text(disk, "of"), *paths = hf_json_text(disk, "down");
-        if (!singles && number_of(disk, "working") == number_of(disk, "count"))
+        if (!singles && hf_json_int(disk, "working") == hf_json_int(disk, "count"))
             continue;
-        if (!worst || number_of(disk, "working") < number_of(worst, "working"))
+        if (!worst || hf_json_int(disk, "working") < hf_json_int(worst, "working"))
             worst = disk;
         if (++count == NAMED_MAX + 1)
             hf_strbuf_addf(whose, " and more");
@@ -66,7 +61,7 @@ void hf_warn_paths(const struct hf_status_input *input, json_t *list, uint8_t no
                                  others_have_more(input, node), &whose, &down);
     if (!worst || !whose.length)
         return;
-    long long working = number_of(worst, "working"), count = number_of(worst, "count");
+    long long working = hf_json_int(worst, "working"), count = hf_json_int(worst, "count");
     json_t *warning =
         working == count
             ? hf_warning(list, HF_WARNING_PATH_DOWN,

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/error.h"
+#include "base/json.h"
 #include "core/patience.h"
 #include "daemon/status/past.h"
 #include "daemon/status/warning.h"
@@ -54,7 +55,7 @@ json_t *hf_status_patience_json(const struct hf_status_input *input, uint16_t in
     if (!ground || which >= sizeof(grounds) / sizeof(grounds[0]))
         return json_null();
     return json_pack("{s:s, s:b, s:o, s:o, s:o}", "ground", grounds[which], "virtual",
-                     json_is_true(json_object_get(node, "virtual")), "takeover_ms",
+                     hf_json_bool(node, "virtual"), "takeover_ms",
                      positive(told(input, instance, 2)), "pause_ms",
                      positive(json_object_get(node, "pause_ms")), "pause_time_ms",
                      positive(json_object_get(node, "pause_time_ms")));

@@ -17,11 +17,6 @@ static json_t *told(const struct hf_status_input *input, const char *word, const
     return json_object_get(input->shipping, key);
 }
 
-static json_int_t number(const json_t *object, const char *key)
-{
-    return json_integer_value(json_object_get(object, key));
-}
-
 /* What an owner said counts while it serves. */
 static json_t *told_of(const struct hf_status_input *input, const char *word, uint16_t i)
 {
@@ -63,7 +58,7 @@ void hf_status_add_shipping(const struct hf_status_input *input, json_t *status)
         if (!spec->instances[i].name[0] || spec->instances[i].ship == HF_SHIP_NO)
             continue;
         json_t *seen = json_object_get(told_of(input, "tidy", i), "mark");
-        mark = number(seen, "time_ms") > number(mark, "time_ms") ? seen : mark;
+        mark = hf_json_int(seen, "time_ms") > hf_json_int(mark, "time_ms") ? seen : mark;
         list = list ? list : json_array();
         (void)json_array_append_new(list, instance_json(input, i));
     }
@@ -90,7 +85,8 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
 {
     const char *name = input->state->spec.instances[i].name;
     const json_t *look = told_of(input, "look", i), *tidy = told_of(input, "tidy", i);
-    json_int_t waiting = number(look, "waiting_bytes"), left = number(look, "source_free_bytes");
+    json_int_t waiting = hf_json_int(look, "waiting_bytes"),
+               left = hf_json_int(look, "source_free_bytes");
     if (hf_json_text(look, "fault")[0])
         about(hf_warning(list, HF_WARNING_SHIPPING_FAILS, "%s: log archiving is failing: %s", name,
                          hf_json_text(look, "fault")),
@@ -118,18 +114,18 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
               "instance", name,
               "Check the backup storage. `holdfast marks` shows the affected restore points. "
               "Holdfast takes a new base backup if the newest one is affected.");
-    if (number(look, "lag_ms") >= BEHIND_MS || (waiting > 0 && waiting >= left / 2))
-        about(hf_warning(list, HF_WARNING_SHIPPING_BEHIND,
-                         "%s: %s of transaction log has been waiting to be archived for up "
-                         "to %lld min; the instance's disk has %s free",
-                         name, hf_size((double)waiting).text,
-                         (long long)number(look, "lag_ms") / 60000, hf_size((double)left).text),
-              "instance", name,
-              "Check the archive storage. The server stops if its disk fills up.");
-    if (number(look, "free_bytes") < number(look, "size_bytes") / 10)
+    if (hf_json_int(look, "lag_ms") >= BEHIND_MS || (waiting > 0 && waiting >= left / 2))
+        about(
+            hf_warning(list, HF_WARNING_SHIPPING_BEHIND,
+                       "%s: %s of transaction log has been waiting to be archived for up "
+                       "to %lld min; the instance's disk has %s free",
+                       name, hf_size((double)waiting).text,
+                       (long long)hf_json_int(look, "lag_ms") / 60000, hf_size((double)left).text),
+            "instance", name, "Check the archive storage. The server stops if its disk fills up.");
+    if (hf_json_int(look, "free_bytes") < hf_json_int(look, "size_bytes") / 10)
         about(hf_warning(list, HF_WARNING_SHIPPING_ROOM,
                          "%s: the archive directory has only %s free", name,
-                         hf_size((double)number(look, "free_bytes")).text),
+                         hf_size((double)hf_json_int(look, "free_bytes")).text),
               "instance", name, "Free up space in shipping.folder, or shorten shipping.keep.");
 }
 
@@ -143,7 +139,7 @@ static void warn_backlog(const struct hf_status_input *input, json_t *list, uint
     const json_t *own = told(input, "backlog", name);
     const json_t *note = json_object_get(told_of(input, "look", i), "backlog");
     const char *fault = hf_json_text(own, "fault");
-    if (fault[0] || number(own, "files"))
+    if (fault[0] || hf_json_int(own, "files"))
         about(hf_warning(list, HF_WARNING_ARCHIVE_BACKLOG,
                          "%s: WAL from before a switchover is not archived yet%s%s", name,
                          fault[0] ? ": " : "", fault),

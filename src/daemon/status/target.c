@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/strbuf.h"
 #include "daemon/measure/recovery_target.h"
 #include "daemon/status/warning.h"
@@ -92,7 +93,7 @@ uint64_t hf_status_expected_ms(const struct hf_status_input *input, uint16_t ins
     json_t *told = hf_status_recovery_ms(input, instance);
     uint64_t ms = (uint64_t)json_integer_value(told);
     json_decref(told);
-    *ret_assumed = ms && json_is_true(json_object_get(told_of(input, instance), "assumed"));
+    *ret_assumed = ms && hf_json_bool(told_of(input, instance), "assumed");
     return ms;
 }
 

@@ -73,7 +73,7 @@ bool hf_warnings_have(const json_t *warnings, enum hf_warning_code code, const c
     for (size_t at = 0; at < json_array_size(warnings); at++) {
         const json_t *warning = json_array_get(warnings, at);
         if (hf_warning_is(warning, code) &&
-            (!instance || strcmp(hf_json_text(warning, "instance"), instance) == 0))
+            (!instance || hf_json_is(warning, "instance", instance)))
             return true;
     }
     return false;
@@ -96,15 +96,14 @@ static bool is_streaming(const struct hf_status_input *input, uint16_t i)
     const json_t *primary = input->state->instances[leader].copy.role == HF_COPY_PRIMARY
                                 ? hf_copies_now(input, leader)
                                 : NULL;
-    uint64_t said = hf_figure(primary, "said");
+    uint64_t said = hf_json_uint(primary, "said");
     for (unsigned k = 0, count = hf_copy_members(input->state, i, members); k < count; k++) {
-        bool connected =
-            hf_figure_says(json_array_get(json_object_get(primary, "of"), k), "streams");
+        bool connected = hf_json_bool(json_array_get(json_object_get(primary, "of"), k), "streams");
         if (members[k] == i &&
             (said & HF_SAID_SILENT(k) || (said & HF_SAID_IN_FORCE && !connected)))
             return false;
     }
-    return hf_figure_says(hf_copies_now(input, i), "streams");
+    return hf_json_bool(hf_copies_now(input, i), "streams");
 }
 
 static bool is_up(const struct hf_status_input *input, uint16_t i)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/json.h"
 #include "daemon/words/history.h"
 #include "daemon/words/json.h"
 #include "daemon/words/promotion.h"
@@ -324,17 +325,13 @@ json_t *hf_history_json(const struct hf_state *state, uint16_t instance, uint32_
                      (json_int_t)state->history_count);
 }
 
-static json_int_t number(const json_t *object, const char *key)
-{
-    return json_integer_value(json_object_get(object, key));
-}
-
 /* instance, node: "" = none. */
 static json_t *undecided_json(const json_t *kept, const char *instance, const char *node,
                               const char *text)
 {
     return json_pack("{s:I, s:I, s:O, s:o, s:o, s:n, s:I, s:o, s:n, s:n}", "index",
-                     number(kept, "index"), "time_ms", number(kept, "time_ms"), "kind",
+                     (json_int_t)hf_json_int(kept, "index"), "time_ms",
+                     (json_int_t)hf_json_int(kept, "time_ms"), "kind",
                      json_object_get(kept, "code"), "instance",
                      hf_control_text(instance[0] ? instance : NULL), "node",
                      hf_control_text(node[0] ? node : NULL), "from", "generation", (json_int_t)0,
@@ -346,7 +343,8 @@ static void put_in(json_t *history, json_t *record, uint32_t count)
 {
     json_t *records = json_object_get(history, "records");
     size_t all = json_array_size(records), at = all;
-    while (at > 0 && number(json_array_get(records, at - 1), "time_ms") > number(record, "time_ms"))
+    while (at > 0 &&
+           hf_json_int(json_array_get(records, at - 1), "time_ms") > hf_json_int(record, "time_ms"))
         at--;
     if (all >= count && at == 0) { /* before the oldest that was asked for */
         json_decref(record);

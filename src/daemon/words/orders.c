@@ -86,7 +86,7 @@ json_t *hf_order_marked(const json_t *cluster, const char *name, const json_t *p
 {
     static const char *const commands[] = {"archive", "fetch", "unpack"};
     json_t *order = json_copy((json_t *)(uintptr_t)cluster);
-    bool by_commands = strcmp(hf_json_text(part, "way"), "commands") == 0;
+    bool by_commands = hf_json_is(part, "way", "commands");
     for (size_t c = 0; c < sizeof(commands) / sizeof(commands[0]); c++)
         (void)json_object_set_new(
             order, commands[c],

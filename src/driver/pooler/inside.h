@@ -9,6 +9,7 @@
 #include <libpq-fe.h>
 
 #include "base/clock.h"
+#include "base/json.h"
 
 /* One connection to the admin console. */
 struct hf_console {
@@ -30,18 +31,6 @@ struct hf_job {
 #define HF_OBSTACLE "obstacle"
 #define HF_WARNING "warning"
 #define HF_NOTE "note"
-
-static inline const char *hf_text_at(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
-}
-
-static inline uint64_t hf_number_at(const json_t *object, const char *key)
-{
-    json_int_t number = json_integer_value(json_object_get(object, key));
-    return number > 0 ? (uint64_t)number : 0;
-}
 
 /* console.c. False, or NULL: see why. Results are the caller's (PQclear). */
 bool hf_console_open(struct hf_console *console, const json_t *login, uint64_t until_ms);

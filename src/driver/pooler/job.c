@@ -101,7 +101,7 @@ static void *work(void *user)
     struct hf_job *job = user;
     bool reached = false;
     for (size_t t = 0; t < sizeof(tasks) / sizeof(tasks[0]); t++)
-        if (strcmp(hf_text_at(job->task, "do"), tasks[t].word) == 0)
+        if (hf_json_is(job->task, "do", tasks[t].word))
             reached = log_in(job) && tasks[t].does(job);
     (void)json_object_set_new(job->answer, "reached", json_boolean(reached));
     hf_console_close(&job->console);
@@ -144,7 +144,7 @@ static void start(struct running *one, const json_t *task, size_t p, uint64_t un
         return;
     job->task = json_deep_copy(task);
     job->pooler = json_array_get(json_object_get(job->task, "poolers"), p);
-    job->label = hf_text_at(job->pooler, "label");
+    job->label = hf_json_text(job->pooler, "label");
     job->until_ms = until_ms;
     job->answer = new_answer(job->label);
     one->started = job->pooler && job->answer && pthread_create(&one->thread, NULL, work, job) == 0;
@@ -180,16 +180,16 @@ json_t *hf_poolers_do(const json_t *task)
 {
     const json_t *poolers = json_object_get(task, "poolers");
     size_t count = json_array_size(poolers);
-    uint64_t until_ms = hf_monotonic_ms() + hf_number_at(task, "within_ms");
+    uint64_t until_ms = hf_monotonic_ms() + hf_json_count(task, "within_ms");
     struct running *all = calloc(count + 1, sizeof(*all));
     json_t *answers = all ? json_array() : NULL;
     forget_environment();
     for (size_t p = 0; answers && p < count; p++)
         start(&all[p], task, p, until_ms);
     for (size_t p = 0; answers && p < count; p++)
-        (void)json_array_append_new(answers,
-                                    finish(&all[p], hf_text_at(json_array_get(poolers, p), "label"),
-                                           until_ms + LAST_WORDS_MS));
+        (void)json_array_append_new(
+            answers, finish(&all[p], hf_json_text(json_array_get(poolers, p), "label"),
+                            until_ms + LAST_WORDS_MS));
     free(all);
     return answers;
 }

@@ -9,7 +9,7 @@
 /* libpq passes such a file over without a word. */
 static void passfile_hint(const json_t *login, char *ret, size_t size)
 {
-    const char *path = hf_text_at(login, "passfile");
+    const char *path = hf_json_text(login, "passfile");
     struct stat found;
     if (!path[0])
         (void)snprintf(ret, size, "Set `passfile` for this pooler in cluster.yaml.");
@@ -26,8 +26,8 @@ static void passfile_hint(const json_t *login, char *ret, size_t size)
                        "Check that %s contains the line %s:%s:pgbouncer:%s:PASSWORD, and that the "
                        "user is in PgBouncer's auth_file and admin_users.",
                        path,
-                       strchr(hf_text_at(login, "host"), ':') ? "*" : hf_text_at(login, "host"),
-                       hf_text_at(login, "port"), hf_text_at(login, "user"));
+                       strchr(hf_json_text(login, "host"), ':') ? "*" : hf_json_text(login, "host"),
+                       hf_json_text(login, "port"), hf_json_text(login, "user"));
 }
 
 void hf_judge_refusal(struct hf_job *job)
@@ -43,7 +43,7 @@ void hf_judge_refusal(struct hf_job *job)
     } else if (job->console.refused) {
         passfile_hint(login, hint, sizeof(hint));
         hf_job_found(job, "login", HF_OBSTACLE, hint, " rejected the login of user %s: %s",
-                     hf_text_at(login, "user"), why);
+                     hf_json_text(login, "user"), why);
     } else {
         hf_job_found(job, "unreachable", HF_OBSTACLE,
                      "Start the pooler, or check the network and firewall. If it is no longer "
@@ -63,7 +63,7 @@ static bool is_among(const char *list, const char *name)
 
 bool hf_judge_login(struct hf_job *job)
 {
-    const char *user = hf_text_at(json_object_get(job->pooler, "login"), "user");
+    const char *user = hf_json_text(json_object_get(job->pooler, "login"), "user");
     if (!is_among(hf_view_setting(job, "admin_users"), user)) {
         hf_job_found(job, "rights", HF_OBSTACLE,
                      "Add the user to admin_users in pgbouncer.ini, and reload PgBouncer.",
@@ -83,7 +83,7 @@ void hf_judge_database(struct hf_job *job, int row)
 {
     const char *name = hf_cell(job->databases, row, "name");
     if (hf_view_is_paused(job, row) && !hf_view_is_ours(job, row)) {
-        if (json_is_true(json_object_get(hf_view_leads(job, row), "held")))
+        if (hf_json_bool(hf_view_leads(job, row), "held"))
             return;
         (void)json_array_append_new(json_object_get(job->answer, "by_hand"), hf_pooler_plain(name));
         hf_job_found(job, "by-hand", HF_NOTE,

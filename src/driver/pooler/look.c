@@ -37,8 +37,7 @@ static json_t *lasting(const struct hf_job *job, const PGresult *pools, const PG
     for (int row = PQntuples(servers) - 1; row >= 0; row--) {
         const char *server = hf_cell(servers, row, "ptr"), *client = hf_cell(servers, row, "link");
         if (!client[0] || hf_view_database_of(job, servers, row) < 0 ||
-            !(before ? strcmp(hf_text_at(before, server), client) == 0
-                     : lasts(job, pools, servers, row)))
+            !(before ? hf_json_is(before, server, client) : lasts(job, pools, servers, row)))
             continue;
         (void)json_object_set_new(now, server, json_string(client));
         *ret_first = row;
@@ -48,7 +47,8 @@ static json_t *lasting(const struct hf_job *job, const PGresult *pools, const PG
 
 static bool wait_for_lasting(struct hf_job *job, const PGresult *pools)
 {
-    uint64_t began_ms = hf_monotonic_ms(), until_ms = began_ms + hf_number_at(job->task, "wait_ms");
+    uint64_t began_ms = hf_monotonic_ms(),
+             until_ms = began_ms + hf_json_count(job->task, "wait_ms");
     json_t *before = NULL;
     PGresult *servers;
     while ((servers = hf_job_ask(job, "SHOW SERVERS", NULL)) != NULL) {
@@ -59,8 +59,8 @@ static bool wait_for_lasting(struct hf_job *job, const PGresult *pools)
         bool over = first < 0 || hf_left_ms(until_ms) == 0 || hf_left_ms(job->until_ms) < 300;
         if (over && first >= 0)
             hf_judge_server(job, pools, servers, first,
-                            hf_number_at(json_object_get(job->task, "long"),
-                                         hf_cell(servers, first, "remote_pid")) +
+                            hf_json_count(json_object_get(job->task, "long"),
+                                          hf_cell(servers, first, "remote_pid")) +
                                 (hf_monotonic_ms() - began_ms) / 1000);
         PQclear(servers);
         if (over) {
@@ -75,7 +75,7 @@ static bool wait_for_lasting(struct hf_job *job, const PGresult *pools)
 
 bool hf_job_look(struct hf_job *job)
 {
-    if (!hf_number_at(job->answer, "leads"))
+    if (!hf_json_count(job->answer, "leads"))
         return true;
     judge_databases(job);
     PGresult *pools = hf_job_ask(job, "SHOW POOLS", NULL);
@@ -101,23 +101,23 @@ static void judge_place(struct hf_job *job)
     const json_t *instances = json_object_get(job->task, "instances");
     const char *address = PQhostaddr(job->console.pg);
     for (size_t i = 0; address && i < json_array_size(instances); i++)
-        if (hf_view_is_same_address(address, hf_text_at(json_array_get(instances, i), "address")))
+        if (hf_view_is_same_address(address, hf_json_text(json_array_get(instances, i), "address")))
             hf_job_found(
                 job, "moves", HF_OBSTACLE,
                 "Run the pooler on the application hosts, or on each node's own IP address.",
                 " uses the virtual IP address of instance %s, so its clients are disconnected when "
                 "the instance moves",
-                hf_text_at(json_array_get(instances, i), "name"));
+                hf_json_text(json_array_get(instances, i), "name"));
 }
 
 bool hf_job_watch(struct hf_job *job)
 {
-    if (json_is_true(json_object_get(job->task, "give_back")))
+    if (hf_json_bool(job->task, "give_back"))
         hf_retry_give_back(job);
     judge_place(job);
     judge_databases(job);
     judge_timeouts(job);
-    if (!hf_number_at(job->answer, "leads"))
+    if (!hf_json_count(job->answer, "leads"))
         hf_job_found(job, "idle", HF_WARNING,
                      "Add an instance's address and port to the [databases] section. Entries that "
                      "use `*` or another host name are detected only after their first use.",

@@ -43,7 +43,7 @@ int main(void)
                               "poolers, run: holdfast validate\n");
         return 2;
     }
-    write_note(hf_text_at(task, "file"), json_object_get(task, "note"));
+    write_note(hf_json_text(task, "file"), json_object_get(task, "note"));
     json_t *answers = hf_poolers_do(task);
     /* No handlers of libraries run: a thread may still be inside one. */
     _exit(!answers || json_dumpf(answers, stdout, JSON_COMPACT) < 0 || fflush(stdout) != 0);

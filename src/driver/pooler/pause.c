@@ -114,7 +114,7 @@ static bool pause_all(struct hf_job *job, struct hf_console *own)
 
 static bool wait_idle(struct hf_job *job, uint64_t began_ms)
 {
-    uint64_t until_ms = began_ms + hf_number_at(job->task, "wait_ms");
+    uint64_t until_ms = began_ms + hf_json_count(job->task, "wait_ms");
     for (int rest_ms = AGAIN_MS;; rest_ms += rest_ms < 20) {
         PGresult *servers = hf_job_ask(job, "SHOW SERVERS", NULL);
         int row = 0;

@@ -34,7 +34,7 @@ static bool see(struct hf_job *job, struct seen *ret)
         ret->waits = true;
         ret->stuck |= !hf_view_servers(pools, row) && !hf_cell_number(pools, row, "sv_login");
     }
-    if (ret->wait_ms > hf_number_at(job->answer, "waited_ms"))
+    if (ret->wait_ms > hf_json_count(job->answer, "waited_ms"))
         hf_job_set(job, "waited_ms", ret->wait_ms);
     bool answered = pools != NULL;
     PQclear(pools);
@@ -86,9 +86,9 @@ static void watch_clients(struct hf_job *job)
 
 bool hf_job_release(struct hf_job *job)
 {
-    bool anew = json_is_true(json_object_get(job->task, "anew")), done = true;
+    bool anew = hf_json_bool(job->task, "anew"), done = true;
     struct seen seen;
-    if (!hf_number_at(job->answer, "leads"))
+    if (!hf_json_count(job->answer, "leads"))
         return true;
     if (!see(job, &seen))
         return false;

@@ -45,7 +45,7 @@ static bool set(struct hf_job *job, uint64_t us)
 bool hf_retry_shorten(struct hf_job *job)
 {
     uint64_t own_us = hf_retry_own(now_us(job)) ? hf_retry_own(now_us(job)) : now_us(job);
-    if (!hf_retry_lent(own_us) || hf_number_at(job->answer, "lent_ms"))
+    if (!hf_retry_lent(own_us) || hf_json_count(job->answer, "lent_ms"))
         return true;
     hf_job_set(job, "lent_ms", own_us / 1000);
     return set(job, hf_retry_lent(own_us));

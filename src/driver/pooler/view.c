@@ -48,8 +48,8 @@ static bool has_address(const char *list, const char *address)
 
 static bool is_host_of(const struct hf_job *job, const char *host, const json_t *instance)
 {
-    const char *address = hf_text_at(instance, "address");
-    const char *name = hf_text_at(instance, "network_name");
+    const char *address = hf_json_text(instance, "address");
+    const char *name = hf_json_text(instance, "network_name");
     size_t length = strlen(name);
     if (hf_view_is_same_address(host, address) ||
         (length && strncasecmp(host, name, length) == 0 &&
@@ -70,7 +70,7 @@ const json_t *hf_view_leads(const struct hf_job *job, int row)
     while (next_of(&hosts, host))
         for (size_t i = 0; i < json_array_size(instances); i++) {
             const json_t *instance = json_array_get(instances, i);
-            if (hf_number_at(instance, "port") == port && is_host_of(job, host, instance))
+            if (hf_json_count(instance, "port") == port && is_host_of(job, host, instance))
                 return instance;
         }
     return NULL;
@@ -109,7 +109,7 @@ static bool add_unlisted(struct hf_job *job, PGresult *all, const char *name)
 PGresult *hf_view_list(struct hf_job *job)
 {
     PGresult *all = hf_job_ask(job, "SHOW DATABASES", NULL);
-    if (!all || strcmp(hf_text_at(job->task, "do"), "watch") == 0)
+    if (!all || hf_json_is(job->task, "do", "watch"))
         return all;
     PGresult *pools = hf_job_ask(job, "SHOW POOLS", NULL);
     bool whole = pools != NULL;
@@ -159,7 +159,7 @@ bool hf_view_is_ours(const struct hf_job *job, int row)
 {
     const json_t *by_hand = json_object_get(job->pooler, "by_hand");
     json_t *name = hf_pooler_plain(hf_cell(job->databases, row, "name"));
-    bool ours = json_is_true(json_object_get(job->pooler, "held"));
+    bool ours = hf_json_bool(job->pooler, "held");
     for (size_t k = 0; ours && k < json_array_size(by_hand); k++)
         ours = !json_equal(json_array_get(by_hand, k), name);
     json_decref(name);

@@ -89,7 +89,7 @@ int hf_ship_shell(struct hf_ship *ship, const char *key, const char *folder,
 {
     struct hf_strbuf HF_STRBUF_CLEANUP line;
     hf_strbuf_init(&line);
-    for (const char *c = hf_ship_text(ship->order, key); *c; c++) {
+    for (const char *c = hf_json_text(ship->order, key); *c; c++) {
         const char *const *value = values;
         bool sign = c[0] == '%' && c[1];
         c += sign;

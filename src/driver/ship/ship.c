@@ -13,12 +13,12 @@
 void hf_ship_init(struct hf_ship *ship, const json_t *order)
 {
     *ship = (struct hf_ship){.order = order,
-                             .name = hf_ship_text(order, "name"),
-                             .user = hf_ship_text(order, "user"),
-                             .data = hf_ship_text(order, "data"),
-                             .folder = hf_ship_text(order, "folder"),
-                             .home = hf_ship_text(order, "home"),
-                             .by_commands = strcmp(hf_ship_text(order, "way"), "commands") == 0};
+                             .name = hf_json_text(order, "name"),
+                             .user = hf_json_text(order, "user"),
+                             .data = hf_json_text(order, "data"),
+                             .folder = hf_json_text(order, "folder"),
+                             .home = hf_json_text(order, "home"),
+                             .by_commands = hf_json_is(order, "way", "commands")};
 }
 
 int hf_ship_fail(struct hf_ship *ship, const char *format, ...)
@@ -48,17 +48,6 @@ int hf_ship_become(struct hf_ship *ship)
     return 0;
 }
 
-const char *hf_ship_text(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text ? text : "";
-}
-
-json_int_t hf_ship_number(const json_t *object, const char *key)
-{
-    return json_integer_value(json_object_get(object, key));
-}
-
 const char *hf_ship_cell(const json_t *rows, size_t row, size_t column)
 {
     const char *text = json_string_value(json_array_get(json_array_get(rows, row), column));
@@ -69,7 +58,7 @@ void hf_ship_set_layout(const struct hf_ship *ship, const char *identity, const 
                         json_t *point)
 {
     uint32_t hash = 2166136261u; /* FNV-1a */
-    for (const char *c = hf_ship_text(ship->order, "archive"); *c; c++)
+    for (const char *c = hf_json_text(ship->order, "archive"); *c; c++)
         hash = (hash ^ (uint8_t)*c) * 16777619u;
     (void)json_object_set_new(
         point, "layout", json_sprintf("%08x/%s%s%s", hash, identity, more[0] ? " " : "", more));

@@ -21,6 +21,7 @@
 #include <jansson.h>
 
 #include "base/error.h"
+#include "base/json.h"
 #include "base/strbuf.h"
 
 #define HF_SHIP_SWITCH_S 60 /* a log file with something in it is finished after so long */
@@ -111,8 +112,6 @@ __attribute__((format(printf, 2, 3))) int hf_ship_fail(struct hf_ship *ship, con
 int hf_ship_become(struct hf_ship *ship); /* the engine's user, for good */
 
 /* A field; "" or 0 when it is missing. */
-const char *hf_ship_text(const json_t *object, const char *key);
-json_int_t hf_ship_number(const json_t *object, const char *key);
 const char *hf_ship_cell(const json_t *rows, size_t row, size_t column);
 
 /* Sets a point's "layout": where its log goes, and two things of its kind's. */

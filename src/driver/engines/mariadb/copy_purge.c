@@ -56,7 +56,7 @@ static unsigned first_to_stay(const struct hf_driver_request *request, const str
         return stays;
     json_auto_t *record =
         hf_ship_read(engine->user, hf_ship_path("%s/" HF_MARIADB_RECORD, engine->data).text);
-    json_int_t next = hf_ship_number(record, "next");
+    json_int_t next = hf_json_int(record, "next");
     return next < stays ? (unsigned)next : stays;
 }
 

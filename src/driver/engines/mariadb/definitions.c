@@ -75,7 +75,7 @@ static int run(void *user, int fd)
             else if (!event.len) /* the directory is gone */
                 (void)json_object_del(watcher.paths, key.text);
             else if (event.wd != top)
-                sync_file(&watcher, hf_ship_text(watcher.paths, key.text), name);
+                sync_file(&watcher, hf_json_text(watcher.paths, key.text), name);
             else if (event.mask & IN_ISDIR)
                 watch_database(&watcher, name);
         }

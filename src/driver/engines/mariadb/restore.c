@@ -25,15 +25,15 @@ struct span {
 
 static unsigned long long offset_of(const json_t *cut)
 {
-    return (unsigned long long)hf_ship_number(cut, "position") &
+    return (unsigned long long)hf_json_int(cut, "position") &
            ((1ull << HF_MARIADB_OFFSET_BITS) - 1);
 }
 
 void hf_mariadb_needs(const json_t *cut, const char *first, json_t *files)
 {
-    unsigned last = hf_mariadb_file_number(hf_ship_text(cut, "file"));
+    unsigned last = hf_mariadb_file_number(hf_json_text(cut, "file"));
     for (unsigned n = hf_mariadb_file_number(first); n && n <= last; n++)
-        hf_ship_add(files, HF_MARIADB_SHIPPED, (unsigned)hf_ship_number(cut, "line"), n);
+        hf_ship_add(files, HF_MARIADB_SHIPPED, (unsigned)hf_json_int(cut, "line"), n);
 }
 
 void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const char *base,
@@ -48,13 +48,13 @@ void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const cha
     hf_ship_add(lines, "# start the server with the instance's settings; take the log file number "
                        "FIRST and the position START from DATA/*_binlog_info");
     hf_ship_add(lines, "# get the binary logs from: %s%s",
-                ship->by_commands ? hf_ship_text(ship->order, "fetch") : ship->home,
+                ship->by_commands ? hf_json_text(ship->order, "fetch") : ship->home,
                 ship->by_commands ? "" : "/log");
     hf_ship_add(lines,
                 "mariadb-binlog --start-position=START --stop-position=%llu $(seq -f %u.%%06.0f "
                 "FIRST %u) | mariadb --binary-mode",
-                offset_of(cut), (unsigned)hf_ship_number(cut, "line"),
-                hf_mariadb_file_number(hf_ship_text(cut, "file")));
+                offset_of(cut), (unsigned)hf_json_int(cut, "line"),
+                hf_mariadb_file_number(hf_json_text(cut, "file")));
 }
 
 int hf_mariadb_unpack(struct hf_ship *ship, const char *base)
@@ -80,7 +80,7 @@ json_t *hf_mariadb_restored(const struct hf_ship *ship, const json_t *cut, unsig
     hf_ship_add(argv, "--tmpdir=%s", ship->into);
     hf_ship_add(argv, "--socket=%s/" HF_MARIADB_SOCKET, ship->into);
     hf_ship_add(argv, "--pid-file=%s/" HF_MARIADB_PIDFILE, ship->into);
-    hf_ship_add(argv, "--lower-case-table-names=%s", hf_ship_text(cut, "lower_case"));
+    hf_ship_add(argv, "--lower-case-table-names=%s", hf_json_text(cut, "lower_case"));
     if (port)
         hf_ship_add(argv, "--port=%u", port);
     else
@@ -125,8 +125,8 @@ bool hf_mariadb_backup_position(const char *user, const char *directory, unsigne
 
 static int find_span(struct hf_ship *ship, const json_t *cut, struct span *ret)
 {
-    *ret = (struct span){.line = (unsigned)hf_ship_number(cut, "line"),
-                         .last = hf_mariadb_file_number(hf_ship_text(cut, "file")),
+    *ret = (struct span){.line = (unsigned)hf_json_int(cut, "line"),
+                         .last = hf_mariadb_file_number(hf_json_text(cut, "file")),
                          .to = offset_of(cut)};
     if (!hf_mariadb_backup_position(ship->user, hf_ship_path("%s/data", ship->into).text,
                                     &ret->first, &ret->from))

@@ -28,7 +28,7 @@ int hf_mariadb_record_settings(struct hf_ship *ship, json_t *cut)
 int hf_mariadb_restore_settings(struct hf_ship *ship, const json_t *cut)
 {
     struct hf_ship_path data = hf_ship_path("%s/data", ship->into);
-    const char *current = hf_ship_text(json_object_get(ship->order, "settings"), ship->name), *name;
+    const char *current = hf_json_text(json_object_get(ship->order, "settings"), ship->name), *name;
     json_auto_t *settings = json_incref(json_object_get(cut, "settings"));
     const json_t *value;
     struct hf_strbuf HF_STRBUF_CLEANUP file;

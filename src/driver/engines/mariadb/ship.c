@@ -88,7 +88,7 @@ unsigned hf_mariadb_file_number(const char *name)
 static struct hf_ship_path socket_of(const struct hf_ship *ship)
 {
     char folder[HF_DRIVER_PATH_MAX] = "";
-    (void)hf_server_directory(hf_ship_text(ship->order, "serves"), folder, sizeof(folder));
+    (void)hf_server_directory(hf_json_text(ship->order, "serves"), folder, sizeof(folder));
     return hf_ship_path("%s/" HF_MARIADB_SOCKET, folder);
 }
 
@@ -110,9 +110,9 @@ static unsigned find_line(const struct hf_ship *ship)
 {
     struct stat found;
     json_auto_t *record = hf_ship_read(NULL, hf_ship_path("%s/" RECORD, ship->data).text);
-    if (hf_ship_number(record, json_object_get(record, "server") ? "server" : "line") ==
+    if (hf_json_int(record, json_object_get(record, "server") ? "server" : "line") ==
         log_now.server)
-        return (unsigned)hf_ship_number(record, "line");
+        return (unsigned)hf_json_int(record, "line");
     if (hf_theirs_stat(ship->user, hf_ship_path("%s/backup-my.cnf", ship->data).text, &found) == 0)
         return line_from(&found.st_ctim);
     return log_now.server;
@@ -158,19 +158,18 @@ static json_t *read_record(const struct hf_ship *ship)
 {
     struct stat found;
     json_t *record = hf_ship_read(NULL, hf_ship_path("%s/" RECORD, ship->data).text);
-    const char *to = ship->by_commands ? hf_ship_text(ship->order, "archive") : ship->home;
-    if (strcmp(hf_ship_text(record, "to"), to) != 0 ||
-        hf_ship_number(record, "line") != log_now.line ||
-        hf_ship_number(record, "next") > log_now.number) {
+    const char *to = ship->by_commands ? hf_json_text(ship->order, "archive") : ship->home;
+    if (!hf_json_is(record, "to", to) || hf_json_int(record, "line") != log_now.line ||
+        hf_json_int(record, "next") > log_now.number) {
         json_decref(record);
         record = json_pack("{s:s, s:I}", "to", to, "line", (json_int_t)log_now.line);
     }
     hf_ship_set_number(record, "server", log_now.server);
     unsigned next = log_now.number;
-    while (!hf_ship_number(record, "next") && next > 1 &&
+    while (!hf_json_int(record, "next") && next > 1 &&
            hf_theirs_stat(ship->user, path_of(next - 1).text, &found) == 0)
         next--;
-    if (!hf_ship_number(record, "next"))
+    if (!hf_json_int(record, "next"))
         hf_ship_set_number(record, "next", next);
     return record;
 }
@@ -183,7 +182,7 @@ static int look(struct hf_ship *ship, json_t *ret)
     json_auto_t *record = read_record(ship);
     uint64_t bytes = 0, lag_ms = 0, now_ms = hf_wall_ms();
     struct stat found;
-    for (unsigned n = (unsigned)hf_ship_number(record, "next"); n < log_now.number; n++) {
+    for (unsigned n = (unsigned)hf_json_int(record, "next"); n < log_now.number; n++) {
         if (hf_theirs_stat(ship->user, path_of(n).text, &found) < 0)
             continue;
         if (!bytes && now_ms > (uint64_t)found.st_mtime * 1000)
@@ -192,8 +191,8 @@ static int look(struct hf_ship *ship, json_t *ret)
     }
     hf_ship_set_number(ret, "waiting_bytes", bytes);
     hf_ship_set_number(ret, "lag_ms", lag_ms);
-    hf_ship_set_text(ret, "last", hf_ship_text(record, "last"));
-    hf_ship_set_number(ret, "shipped_ms", (uint64_t)hf_ship_number(record, "shipped_ms"));
+    hf_ship_set_text(ret, "last", hf_json_text(record, "last"));
+    hf_ship_set_number(ret, "shipped_ms", hf_json_uint(record, "shipped_ms"));
     return 0;
 }
 
@@ -223,9 +222,9 @@ static int push_one(struct hf_ship *ship, unsigned number)
 static int switch_file(struct hf_ship *ship, json_t *record, bool *ret_changed)
 {
     json_auto_t *rows = json_array();
-    uint64_t now_ms = hf_wall_ms(), then_ms = (uint64_t)hf_ship_number(record, "switched_ms");
+    uint64_t now_ms = hf_wall_ms(), then_ms = hf_json_uint(record, "switched_ms");
     int r = hf_mariadb_ship_ask(ship, "SELECT MD5(@@gtid_binlog_state)", rows);
-    if (r < 0 || strcmp(hf_ship_cell(rows, 0, 0), hf_ship_text(record, "state")) == 0 ||
+    if (r < 0 || strcmp(hf_ship_cell(rows, 0, 0), hf_json_text(record, "state")) == 0 ||
         now_ms - then_ms < HF_SHIP_SWITCH_S * 1000u)
         return r;
     hf_ship_set_text(record, "state", hf_ship_cell(rows, 0, 0));
@@ -277,8 +276,8 @@ static int check_line(struct hf_ship *ship)
     json_auto_t *record = hf_ship_read(NULL, hf_ship_path("%s/" RECORD, ship->data).text);
     struct hf_ship_path archived =
         hf_ship_path("%s/log/%s", ship->home, shipped_name(log_now.number).text);
-    bool reused = (hf_ship_number(record, "line") == log_now.line &&
-                   hf_ship_number(record, "next") > log_now.number) ||
+    bool reused = (hf_json_int(record, "line") == log_now.line &&
+                   hf_json_int(record, "next") > log_now.number) ||
                   (!ship->by_commands && hf_theirs_access(ship->user, archived.text, F_OK) == 0);
     return reused ? start_new_line(ship) : 0;
 }
@@ -292,7 +291,7 @@ static int push_all(struct hf_ship *ship)
     if (r < 0)
         return r;
     json_auto_t *record = read_record(ship);
-    unsigned first = (unsigned)hf_ship_number(record, "next"), next = first;
+    unsigned first = (unsigned)hf_json_int(record, "next"), next = first;
     r = switch_file(ship, record, &changed);
     if (r == 0 && changed)
         r = hf_ship_write(record, ship->data, RECORD, true, &ship->error);
@@ -341,7 +340,7 @@ static void tell_point(const struct hf_ship *ship, json_t *ret)
     hf_ship_set_number(ret, "position",
                        (uint64_t)log_now.number << HF_MARIADB_OFFSET_BITS | log_now.offset);
     hf_ship_set_text(ret, "file", shipped_name(log_now.number).text);
-    hf_ship_set_layout(ship, "", hf_ship_text(record, "gap"), ret);
+    hf_ship_set_layout(ship, "", hf_json_text(record, "gap"), ret);
 }
 
 static int point(struct hf_ship *ship, json_t *ret)
@@ -391,7 +390,7 @@ static int seal(struct hf_ship *ship, json_t *ret)
     tell_point(ship, ret);
     hf_ship_set_text(ret, "lower_case", hf_ship_cell(rows, 0, 0));
     return json_object_update_new(ret, json_pack("{s:o, s:O}", "at",
-                                                 json_sprintf("%s:%llu", hf_ship_text(ret, "file"),
+                                                 json_sprintf("%s:%llu", hf_json_text(ret, "file"),
                                                               (unsigned long long)log_now.offset),
                                                  "prepared", prepared));
 }
@@ -401,11 +400,11 @@ static bool is_shipped(struct hf_ship *ship, const json_t *at)
     if (push(ship) < 0)
         return false;
     json_auto_t *record = read_record(ship);
-    unsigned number = hf_mariadb_file_number(hf_ship_text(at, "file"));
+    unsigned number = hf_mariadb_file_number(hf_json_text(at, "file"));
     json_auto_t *now = json_object();
     tell_point(ship, now);
-    return hf_ship_number(record, "next") > number && hf_ship_number(at, "line") == log_now.line &&
-           strcmp(hf_ship_text(now, "layout"), hf_ship_text(at, "layout")) == 0;
+    return hf_json_int(record, "next") > number && hf_json_int(at, "line") == log_now.line &&
+           hf_json_is(now, "layout", hf_json_text(at, "layout"));
 }
 
 static uint64_t sequence(const char *file, json_int_t *ret_line)

@@ -103,7 +103,7 @@ static bool drop_removed(const struct hf_driver_request *request, struct hf_conn
     }
     json_object_foreach(types, name, type)
     {
-        logical |= strcmp(hf_ship_text(types, name), "logical") == 0;
+        logical |= hf_json_is(types, name, "logical");
     }
     char *text = json_equal(before, types) ? NULL : json_dumps(types, JSON_COMPACT);
     if (text)
@@ -123,10 +123,10 @@ void hf_postgresql_mirror_slots(const struct hf_driver_request *request, struct 
     {
         if (!is_slot_name(name))
             continue;
-        const char *type = hf_ship_text(slot, "type");
+        const char *type = hf_json_text(slot, "type");
         bool ready = strcmp(type, "logical") == 0
                          ? mirror_logical(own, name)
-                         : mirror_physical(own, name, (uint64_t)hf_ship_number(slot, "lsn"));
+                         : mirror_physical(own, name, hf_json_uint(slot, "lsn"));
         size_t used = strlen(ret);
         hf_ship_set_text(types, name, type);
         if (!ready)

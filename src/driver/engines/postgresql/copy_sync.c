@@ -101,20 +101,20 @@ static void take_files(const struct hf_driver_request *request, struct hf_connec
                        struct hf_sync *sync, const json_t *result)
 {
     json_t *files = json_object_get(result, "files");
-    bool permitted = json_is_true(json_object_get(result, "permitted"));
+    bool permitted = hf_json_bool(result, "permitted");
     struct hf_error error = {""};
     if (!permitted)
         hf_cut(sync->error, sizeof(sync->error),
                "in the primary's database postgres, run: GRANT EXECUTE ON FUNCTION " LIST ", " STAT
                ", " READ " TO %s",
-               hf_ship_text(result, "login"));
+               hf_json_text(result, "login"));
     else if (!sync->permitted)
         sync->next_ms = 0;
     sync->permitted = permitted;
     if (json_is_object(files)) {
         (void)hf_postgresql_config_install(request, own, files, &error);
         hf_cut(sync->error, sizeof(sync->error), "%s", error.text);
-        sync->files_sum = hf_ship_number(result, "sum");
+        sync->files_sum = hf_json_int(result, "sum");
         sync->next_full_ms = hf_monotonic_ms() + FULL_MS;
     } else if (hf_monotonic_ms() >= sync->next_full_ms) {
         sync->files_sum = 0;

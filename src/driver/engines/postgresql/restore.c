@@ -26,7 +26,7 @@
 /* The newest timeline that has begun by the end of the file at that position. */
 static uint32_t timeline_at(const json_t *cut, uint64_t end)
 {
-    uint32_t found = (uint32_t)hf_ship_number(cut, "line");
+    uint32_t found = (uint32_t)hf_json_int(cut, "line");
     const char *line;
     json_t *left;
     json_object_foreach(json_object_get(cut, "forks"), line, left)
@@ -47,8 +47,8 @@ static uint64_t position_of(const char *file, uint64_t file_bytes)
 void hf_postgresql_needs(const json_t *cut, const char *first, json_t *files)
 {
     char name[HF_WAL_NAME_MAX];
-    uint64_t bytes = (uint64_t)hf_ship_number(cut, "file_bytes");
-    uint64_t last = position_of(hf_ship_text(cut, "file"), bytes);
+    uint64_t bytes = hf_json_uint(cut, "file_bytes");
+    uint64_t last = position_of(hf_json_text(cut, "file"), bytes);
     for (uint64_t at = position_of(first, bytes); bytes && at && at <= last; at += bytes) {
         hf_wal_name(timeline_at(cut, at + bytes), at, bytes, name);
         hf_ship_add(files, "%s", name);
@@ -70,7 +70,7 @@ static void add_copy(const struct hf_ship *ship, const char *suffix, struct hf_s
 static void add_fetch(const struct hf_ship *ship, const json_t *cut, struct hf_strbuf *out)
 {
     if (ship->by_commands) {
-        hf_strbuf_add(out, hf_ship_text(ship->order, "fetch"));
+        hf_strbuf_add(out, hf_json_text(ship->order, "fetch"));
         return;
     }
     struct hf_ship_path suffix = hf_postgresql_name_suffix(ship, cut);
@@ -90,7 +90,7 @@ void hf_postgresql_by_hand(const struct hf_ship *ship, const json_t *cut, const 
     hf_ship_quote(base, &text);
     if (base[0])
         hf_ship_add(lines, "tar -xf %s/base.tar -C DATA", text.data);
-    if (base[0] && strchr(hf_ship_text(cut, "layout"), ' '))
+    if (base[0] && strchr(hf_json_text(cut, "layout"), ' '))
         hf_ship_add(
             lines,
             "# extract each OID.tar into a new directory, and list it in DATA/tablespace_map");
@@ -101,9 +101,9 @@ void hf_postgresql_by_hand(const struct hf_ship *ship, const json_t *cut, const 
     hf_ship_add(lines, "touch DATA/recovery.signal");
     hf_ship_add(lines, "# add these lines to DATA/postgresql.auto.conf, then start the server:");
     hf_ship_add(lines, "restore_command = '%s'", quoted.data);
-    hf_ship_add(lines, "recovery_target_lsn = '%s'", hf_ship_text(cut, "at"));
+    hf_ship_add(lines, "recovery_target_lsn = '%s'", hf_json_text(cut, "at"));
     hf_ship_add(lines, "recovery_target_inclusive = off");
-    hf_ship_add(lines, "recovery_target_timeline = %u", (unsigned)hf_ship_number(cut, "line"));
+    hf_ship_add(lines, "recovery_target_timeline = %u", (unsigned)hf_json_int(cut, "line"));
     hf_ship_add(lines, "recovery_target_action = promote");
 }
 
@@ -200,11 +200,11 @@ static int lay_out(struct hf_ship *ship)
 static int write_history(struct hf_ship *ship, const json_t *cut)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
-    unsigned line = (unsigned)hf_ship_number(cut, "line");
+    unsigned line = (unsigned)hf_json_int(cut, "line");
     hf_strbuf_init(&text);
     for (unsigned before = 1; before < line; before++) {
-        uint64_t left = (uint64_t)hf_ship_number(json_object_get(cut, "forks"),
-                                                 hf_ship_path("%u", before).text);
+        uint64_t left =
+            hf_json_uint(json_object_get(cut, "forks"), hf_ship_path("%u", before).text);
         if (left)
             hf_strbuf_addf(&text, "%u\t%X/%X\n", before, (unsigned)(left >> 32), (unsigned)left);
     }
@@ -222,7 +222,7 @@ static int queue_history(struct hf_ship *ship, const json_t *cut)
     for (size_t n = 0; r == 0 && n < json_array_size(names); n++) {
         const char *name = json_string_value(json_array_get(names, n));
         char *suffix;
-        if (strtoll(name, &suffix, 16) > hf_ship_number(cut, "line") &&
+        if (strtoll(name, &suffix, 16) > hf_json_int(cut, "line") &&
             strcmp(suffix, ".history") == 0)
             r = write_text(ship, hf_ship_path("data/pg_wal/archive_status/%s.ready", name).text,
                            "");
@@ -273,16 +273,16 @@ int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut)
     json_t *argv = hf_postgresql_restored(ship, cut, 0);
     add_fetch(ship, cut, &fetch);
     /* Recovery reads ahead, and would fail on a truncated segment that it does not need. */
-    const char *last = hf_ship_text(cut, "file");
+    const char *last = hf_json_text(cut, "file");
     hf_ship_add(argv,
                 "--restore_command=case %%f in *.history) ;; *) [ %%f '>' '%.*s' ] && exit 1;; "
                 "esac; (%s) || { s=$?; echo " NOT_FETCHED "%%f >&2; exit $s; }",
                 (int)strspn(last, "0123456789ABCDEF"), last, fetch.data);
     for (size_t o = 0; o < sizeof(others) / sizeof(others[0]); o++)
         hf_ship_add(argv, "--recovery_target%s=", others[o]);
-    hf_ship_add(argv, "--recovery_target_lsn=%s", hf_ship_text(cut, "at"));
+    hf_ship_add(argv, "--recovery_target_lsn=%s", hf_json_text(cut, "at"));
     hf_ship_add(argv, "--recovery_target_inclusive=off");
-    hf_ship_add(argv, "--recovery_target_timeline=%u", (unsigned)hf_ship_number(cut, "line"));
+    hf_ship_add(argv, "--recovery_target_timeline=%u", (unsigned)hf_json_int(cut, "line"));
     hf_ship_add(argv, "--recovery_target_action=promote");
     r = hf_ship_start_server(ship, argv, false);
     if (r == 0)

@@ -73,7 +73,7 @@ static uint64_t number(const json_t *rows, size_t column)
 static struct hf_ship_path sockets_of(const struct hf_ship *ship)
 {
     struct hf_ship_path path = {""};
-    (void)hf_server_directory(hf_ship_text(ship->order, "serves"), path.text, sizeof(path.text));
+    (void)hf_server_directory(hf_json_text(ship->order, "serves"), path.text, sizeof(path.text));
     return path;
 }
 
@@ -82,7 +82,7 @@ static int connect_to(struct hf_ship *ship)
     int r = hf_ship_become(ship);
     return r < 0 ? r
                  : hf_postgresql_ship_open(ship, sockets_of(ship).text,
-                                           (unsigned)hf_ship_number(ship->order, "port"), NULL);
+                                           (unsigned)hf_json_int(ship->order, "port"), NULL);
 }
 
 static int check(struct hf_ship *ship)
@@ -95,7 +95,7 @@ static int check(struct hf_ship *ship)
                                rows);
     if (r < 0)
         return r;
-    if (strcmp(hf_ship_cell(rows, 0, 0), hf_ship_text(ship->order, "command")) != 0)
+    if (strcmp(hf_ship_cell(rows, 0, 0), hf_json_text(ship->order, "command")) != 0)
         return hf_ship_fail(ship,
                             "the server was started before the archiving settings changed; restart "
                             "the primary with `holdfast move`, or take it offline and online");
@@ -113,7 +113,7 @@ static void tell_fault(const struct hf_ship *ship, const char *file, json_t *ret
     static char text[HF_SERVER_LOG_MAX + 1];
     char log[HF_DRIVER_PATH_MAX] = "";
     const char *said = "";
-    (void)hf_server_log(hf_ship_text(ship->order, "serves"), "postgresql", log, sizeof(log));
+    (void)hf_server_log(hf_json_text(ship->order, "serves"), "postgresql", log, sizeof(log));
     text[hf_server_read_log(log, 0, text)] = '\0';
     const char *before = "";
     for (char *rest = text, *line; (line = strsep(&rest, "\n")) != NULL;
@@ -149,7 +149,7 @@ static void find_replaced_command(struct hf_ship *ship, json_t *ret)
                                  "lower(name) = 'archive_command' ORDER BY seqno DESC LIMIT 1",
                                  rows);
     if (hf_ship_cell(rows, 0, 2)[0] == 'f' &&
-        strcmp(hf_ship_cell(rows, 0, 0), hf_ship_text(ship->order, "command")) != 0)
+        strcmp(hf_ship_cell(rows, 0, 0), hf_json_text(ship->order, "command")) != 0)
         hf_ship_set_text(ret, "replaced_command", hf_ship_cell(rows, 0, 1));
 }
 
@@ -218,7 +218,7 @@ static int base(struct hf_ship *ship, const char *folder)
                                PQserverVersion(ship->connection) / 10000),
                   "-D", folder, "-h", sockets_of(ship).text, "-U", ship->user, "--no-password",
                   "--format=tar", "--wal-method=none", "--checkpoint=fast", "--label=holdfast");
-    hf_ship_add(argv, "--port=%u", (unsigned)hf_ship_number(ship->order, "port"));
+    hf_ship_add(argv, "--port=%u", (unsigned)hf_json_int(ship->order, "port"));
     return hf_ship_run(ship, NULL, argv);
 }
 
@@ -323,7 +323,7 @@ static bool is_shipped(struct hf_ship *ship, const json_t *at)
 {
     json_auto_t *rows = json_array();
     struct hf_ship_path question = hf_ship_path(
-        "SELECT count(*) %s AND name COLLATE \"C\" <= '%s.ready'", READY, hf_ship_text(at, "file"));
+        "SELECT count(*) %s AND name COLLATE \"C\" <= '%s.ready'", READY, hf_json_text(at, "file"));
     return hf_postgresql_ship_ask(ship, question.text, rows) == 0 && number(rows, 0) == 0;
 }
 

@@ -61,7 +61,7 @@ static bool is_foreign(const struct hf_ship *ship, const char *name, uint64_t sy
 
 static uint64_t system_of_point(const json_t *point)
 {
-    const char *slash = strchr(hf_ship_text(point, "layout"), '/');
+    const char *slash = strchr(hf_json_text(point, "layout"), '/');
     return slash ? strtoull(slash + 1, NULL, 10) : 0;
 }
 
@@ -95,7 +95,7 @@ struct hf_ship_path hf_postgresql_name_suffix(const struct hf_ship *ship, const 
 {
     struct hf_ship_path suffix = hf_ship_path(".%" PRIu64, system_of_point(cut));
     struct hf_ship_path history =
-        hf_ship_path("%08X.history%s", (unsigned)hf_ship_number(cut, "line"), suffix.text);
+        hf_ship_path("%08X.history%s", (unsigned)hf_json_int(cut, "line"), suffix.text);
     return is_stored(ship, SHARED_FILE) || is_stored(ship, history.text)
                ? suffix
                : (struct hf_ship_path){""};

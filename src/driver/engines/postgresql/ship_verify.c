@@ -51,7 +51,7 @@ struct hf_ship_path hf_postgresql_base_is_corrupt(struct hf_ship *ship, const ch
                                                   const json_t *base)
 {
     struct hf_ship_path names =
-        hf_ship_path("base%s", strchrnul(hf_ship_text(base, "layout"), ' '));
+        hf_ship_path("base%s", strchrnul(hf_json_text(base, "layout"), ' '));
     for (char *rest = names.text; rest;) {
         struct hf_ship_path name = hf_ship_path("%s.tar", strsep(&rest, " "));
         struct stat found;
