@@ -33,6 +33,7 @@ struct hf_forced {
     struct ear *ears[FAMILIES];    /* NULL: nobody is asked, and nobody asks */
     struct hf_task *writer;
     bool dirty;           /* the note must be written */
+    bool writing;         /* unlike writer, stays set if the host cancels the task at exit */
     bool unwritten, deaf; /* failures that were logged */
 };
 
@@ -117,6 +118,7 @@ static void written(void *user, int status, const char *output)
     struct hf_forced *forced = user;
     int rc = -abs(status);
     (void)output;
+    forced->writing = false;
     forced->dirty |= rc < 0;
     if (rc < 0 && !forced->unwritten)
         hf_log("%s/" HF_FORCED_FILE
@@ -129,6 +131,7 @@ static void written(void *user, int status, const char *output)
 static void keep(struct hf_forced *forced)
 {
     forced->dirty = forced->writer != NULL;
+    forced->writing = true;
     if (!forced->writer)
         hf_host_run(
             forced->host, &forced->writer,
@@ -278,7 +281,7 @@ static void on_close(struct hf_host *host)
 {
     struct hf_forced *forced = HF_STATE(host, forced_quorum);
     close_ears(forced);
-    if (forced->dirty || forced->writer)
+    if (forced->dirty || forced->writing)
         (void)write_note(forced); /* the loop has ended */
 }
 
