@@ -1,7 +1,4 @@
-/*
- * arguments.h - what holdfastd takes on its command line: one table for its parser, its help, and
- * its man page.
- */
+/* arguments.h - the command-line options of holdfastd, for its parser, help and man page. */
 #ifndef HF_DAEMON_ARGUMENTS_H
 #define HF_DAEMON_ARGUMENTS_H
 

@@ -27,7 +27,7 @@
 
 #define SPARE_WORKERS 6u
 #define WRITE_POLL_MS 5u
-#define FEED_MS 1000u
+#define TICK_MS 1000u
 
 static const struct hf_module *const modules[] = {
 #define HF_MODULE(name) &hf_##name##_module,
@@ -35,7 +35,7 @@ static const struct hf_module *const modules[] = {
     NULL,
 };
 
-/* The callbacks of the group communication. Its node sets have bit (id - 1), like the core's. */
+/* Corosync callbacks. As in the core, a node's bit in a set is its ID - 1. */
 static void group_up(void *user, uint32_t node)
 {
     struct hf_daemon *daemon = user;
@@ -157,10 +157,10 @@ static bool restore(void *user, bool snapshot, const uint8_t *bytes, size_t leng
     return ok;
 }
 
-static void feed(uv_timer_t *timer)
+static void on_tick(uv_timer_t *timer)
 {
     struct hf_daemon *daemon = timer->data;
-    hf_round_keep_beat(timer, feed);
+    hf_round_keep_beat(timer, on_tick);
     if (daemon->host.leaving) {
         hf_leave_follow(daemon);
         return;
@@ -172,7 +172,7 @@ static void feed(uv_timer_t *timer)
     hf_memory_trim(daemon->core);
 }
 
-static void told_to_stop(uv_signal_t *signal, int number)
+static void on_signal(uv_signal_t *signal, int number)
 {
     struct hf_daemon *daemon = signal->data;
     (void)number;
@@ -184,7 +184,7 @@ static void make_core(struct hf_daemon *daemon, const struct hf_watchdog *watchd
     struct hf_core_config config = {.node = (uint8_t)(daemon->host.node.id - 1)};
     ssize_t size = (ssize_t)sizeof(config.incarnation);
     while (getrandom(&config.incarnation, (size_t)size, 0) != size) {
-        /* interrupted while the kernel gathers its first */
+        /* interrupted while waiting for entropy */
     }
     config.watchdog =
         watchdog->fd >= 0 && watchdog->timeout_s && watchdog->timeout_s <= HF_WATCHDOG_SLOW_S;
@@ -204,7 +204,7 @@ static void make_core(struct hf_daemon *daemon, const struct hf_watchdog *watchd
         hf_recorder_start(hf_events_recorder(daemon->events), &config, now_ms, wall_ms);
 }
 
-/* Before there is a core, so that the process that writes is small. */
+/* Called before the core is allocated, to keep the forked writer small. */
 static void open_events(struct hf_daemon *daemon, const char *state_dir)
 {
     int rc = hf_events_new(state_dir, &daemon->events);
@@ -223,9 +223,9 @@ static int open_loop(struct hf_daemon *daemon)
     (void)uv_signal_init(&daemon->loop, &daemon->interrupt);
     daemon->wake.data = daemon->feed.data = daemon;
     daemon->term.data = daemon->interrupt.data = daemon;
-    (void)uv_timer_start(&daemon->feed, feed, 0, FEED_MS);
-    (void)uv_signal_start(&daemon->term, told_to_stop, SIGTERM);
-    return uv_signal_start(&daemon->interrupt, told_to_stop, SIGINT);
+    (void)uv_timer_start(&daemon->feed, on_tick, 0, TICK_MS);
+    (void)uv_signal_start(&daemon->term, on_signal, SIGTERM);
+    return uv_signal_start(&daemon->interrupt, on_signal, SIGINT);
 }
 
 static int open_control(struct hf_daemon *daemon, const char *socket_path)
@@ -262,7 +262,7 @@ static int open_all(struct hf_daemon *daemon, const char *state_dir, const char 
 {
     static const struct hf_journal_callbacks journal = {journal_synced, hf_daemon_snapshot,
                                                         journal_problem, hf_demand_known};
-    /* Looked up once before the workers are forked, so that they have its libraries loaded. */
+    /* Loads the NSS libraries once, so that forked workers inherit them. */
     (void)getpwnam("postgres");
     daemon->host.is_virtual = hf_machine_is_virtual();
     int rc = open_loop(daemon);
@@ -335,13 +335,12 @@ int hf_daemon_run(const char *state_dir, const char *socket_path, const char *no
     (void)mkdir("/run/holdfast", 0755);
 
     int rc = load(daemon, state_dir, node_path, hf_watchdog_begin(&daemon->host, watchdog_path));
-    /* On a busy computer these steps together may take longer than the watchdog waits. */
+    /* On a busy host, the whole start-up can take longer than the watchdog timeout. */
     hf_watchdog_starting();
     if (rc == 0)
         rc = open_all(daemon, state_dir, socket_path);
     hf_watchdog_starting();
     if (rc == 0) {
-
         hf_log("holdfastd started on %s (node %u of %s)", daemon->host.node.name,
                daemon->host.node.id, daemon->host.node.cluster);
         struct hf_event event = {.type = HF_EVENT_TICK};

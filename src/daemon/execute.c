@@ -97,7 +97,7 @@ static void execute_all(struct hf_daemon *daemon)
         execute(daemon, &daemon->actions->list[a]);
 }
 
-static void woken(uv_timer_t *timer)
+static void on_wake(uv_timer_t *timer)
 {
     struct hf_daemon *daemon = timer->data;
     struct hf_event event = {.type = HF_EVENT_TICK};
@@ -112,10 +112,10 @@ static void set_wake(struct hf_daemon *daemon, uint64_t now_ms)
         return;
     }
     uv_update_time(&daemon->loop);
-    (void)uv_timer_start(&daemon->wake, woken, at > now_ms ? at - now_ms : 0, 0);
+    (void)uv_timer_start(&daemon->wake, on_wake, at > now_ms ? at - now_ms : 0, 0);
 }
 
-/* As /etc/localtime said when the daemon started, summer time included. */
+/* Uses the time zone from start-up, including daylight saving time. */
 static int32_t utc_offset_s(uint64_t wall_ms)
 {
     time_t seconds = (time_t)(wall_ms / 1000);
@@ -143,7 +143,7 @@ void hf_host_submit(struct hf_host *host, struct hf_event *event)
     hf_modules_stepped(host);
 }
 
-/* After the core knows of it: the end is told with the generation that the core has for it then. */
+/* Called after the core has the reply, so that the watch records the current generation. */
 static void watch_engine(struct hf_host *host, uint16_t instance,
                          const struct hf_driver_reply *reply)
 {

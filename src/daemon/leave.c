@@ -1,13 +1,11 @@
 /*
- * leave.c - this node was removed from its cluster: what it has of it goes.
+ * leave.c - cleans up after this node was removed from the cluster.
  *
- * Nothing runs here any more, or it would not have been removed. Its corosync goes on until the
- * others have dropped it from their lists and it is alone: until then its vote may keep the quorum.
- * Then the services are disabled, first of all, so that whatever interrupts the rest they do not
- * come back; then the cluster's files go, its key among them, and this node's copy of the state.
- * /etc/holdfast/node goes last: who sets the node up anew waits for that (cli/setup/wait.c). The
- * event log stays: it is for people.
- * A node that was away when it was removed never hears of it: alone, it has no quorum.
+ * No instance runs here at that point. Corosync keeps running until the other nodes have dropped
+ * this one, because quorum can depend on its vote. The services are disabled first, so that they
+ * stay down if the cleanup is interrupted. Then the cluster key, corosync.conf and the state are
+ * deleted. /etc/holdfast/node is deleted last, because setup waits for that (cli/setup/wait.c). The
+ * event log is kept. A node that was down during its removal never learns of it, and has no quorum.
  */
 #include <stdio.h>
 
@@ -20,7 +18,7 @@
 #include "daemon/modules/routes/routes.h"
 #include "group/corosync_conf.h"
 
-#define ALONE_TICKS 10u /* seconds in which the others should have dropped it */
+#define ALONE_TICKS 10u /* seconds to wait for the other nodes to drop this one */
 
 void hf_leave_follow(struct hf_daemon *daemon)
 {
@@ -60,7 +58,7 @@ void hf_leave_finish(const char *state_dir, const char *node_path)
         (void)snprintf(path, sizeof(path), "%s/%s", state_dir, journal[f]);
         drop_file(path);
     }
-    /* Not waited for: when systemd stops this daemon as well, corosync comes only after it. */
+    /* Do not wait: if systemd is stopping this daemon too, it stops Corosync afterwards. */
     systemctl("stop", "corosync", "--no-block");
     drop_file(node_path);
     hf_log("this node has left the cluster: its services are disabled and its cluster files are "

@@ -14,7 +14,7 @@
 #define HF_VERSION "0"
 #endif
 
-#define LARGE (128 << 10) /* bytes; such memory goes back to the kernel when it is freed */
+#define LARGE (128 << 10) /* freed blocks of this size are returned to the kernel */
 
 static void print_usage(FILE *out)
 {
@@ -28,7 +28,7 @@ static void print_usage(FILE *out)
     (void)fputs("  --help, --version\n", out);
 }
 
-/* For udev, before multipathd hears of it. */
+/* udev calls this before multipathd sees the path. */
 static int new_path(const char *name)
 {
     int r = hf_path_new(name);
@@ -85,9 +85,9 @@ int main(int argc, char **argv)
         print_usage(stderr);
         return 2;
     }
-    /* A node short of memory swaps out its databases first, not who decides about them. */
+    /* The daemon must not be swapped out when memory is low. */
     (void)mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT);
-    /* A copy of the configuration has 7 MiB. After the first, the C library would keep one. */
+    /* Otherwise malloc would retain a freed copy of the configuration (7 MiB). */
     (void)mallopt(M_MMAP_THRESHOLD, LARGE);
     int rc = hf_daemon_run(state, socket, node, watchdog);
     return rc < 0 ? 1 : rc;

@@ -28,13 +28,14 @@ void hf_log(const char *format, ...)
         (void)strftime(text, sizeof(text), "%F %T", &tm);
         (void)fprintf(stderr, "%s.%03u ", text, (unsigned)(now_ms % 1000));
     }
-    char said[4096];
+    char message[4096];
     va_list args;
     va_start(args, format);
-    (void)vsnprintf(said, sizeof(said), format, args);
+    (void)vsnprintf(message, sizeof(message), format, args);
     va_end(args);
     const char *line;
-    for (char *rest = said; (line = rest) != NULL;) { /* other programs and nodes have said some */
+    for (char *rest = message;
+         (line = rest) != NULL;) { /* the text can come from other programs or nodes */
         hf_encoding_clean(strsep(&rest, "\n"));
         (void)fprintf(stderr, "%s\n", line);
     }

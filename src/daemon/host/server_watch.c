@@ -1,6 +1,4 @@
-/*
- * server_watch.c - tells at once when an engine's main process ends: its pidfd becomes readable.
- */
+/* server_watch.c - detects the exit of a server's main process by polling its pidfd. */
 #include <stdlib.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -9,7 +7,7 @@
 #include "daemon/module/system.h"
 
 struct hf_server_watch {
-    uv_poll_t poll; /* first: the handle is the watch */
+    uv_poll_t poll; /* first: each converts to the other */
     struct hf_host *host;
     uint16_t instance;
     uint32_t generation;
@@ -32,7 +30,7 @@ void hf_server_watch_stop(struct hf_host *host, uint16_t instance)
     *slot = NULL;
 }
 
-static void tell_exit(struct hf_host *host, uint16_t instance, uint32_t generation)
+static void submit_exit(struct hf_host *host, uint16_t instance, uint32_t generation)
 {
     struct hf_event event = {.type = HF_EVENT_EXITED};
     event.exited.instance = instance;
@@ -41,7 +39,7 @@ static void tell_exit(struct hf_host *host, uint16_t instance, uint32_t generati
     hf_host_submit(host, &event);
 }
 
-/* One that ends while it starts, or is started anew for another reason, does not end by itself. */
+/* Modules are not notified of an exit during a start or restart. */
 static void exited(uv_poll_t *poll, int status, int events)
 {
     struct hf_server_watch *watch = (struct hf_server_watch *)poll;
@@ -51,7 +49,7 @@ static void exited(uv_poll_t *poll, int status, int events)
     hf_core_local_view(watch->host->core, watch->instance, &local);
     if (local.phase == HF_ONLINE)
         HF_NOTIFY(watch->host, exited, watch->host, watch->instance);
-    tell_exit(watch->host, watch->instance, watch->generation);
+    submit_exit(watch->host, watch->instance, watch->generation);
 }
 
 void hf_server_watch_start(struct hf_host *host, uint16_t instance, pid_t pid)
@@ -65,7 +63,7 @@ void hf_server_watch_start(struct hf_host *host, uint16_t instance, pid_t pid)
     if (!watch) {
         if (pidfd >= 0)
             (void)close(pidfd);
-        tell_exit(host, instance, local.generation); /* it is gone already */
+        submit_exit(host, instance, local.generation); /* it has already exited */
         return;
     }
     watch->host = host;

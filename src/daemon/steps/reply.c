@@ -42,7 +42,7 @@ static enum hf_step_status status_of(enum hf_driver_status status)
     case HF_DRV_DISK_FULL:
         return HF_STEP_DISK_FULL;
     case HF_DRV_DISK_CRAMMED:
-        return HF_STEP_OK; /* the core would have it started again */
+        return HF_STEP_OK; /* a failure would make the core restart it */
     case HF_DRV_READ_ONLY:
         return HF_STEP_READ_ONLY;
     case HF_DRV_EXHAUSTED:
@@ -51,7 +51,7 @@ static enum hf_step_status status_of(enum hf_driver_status status)
         return HF_STEP_CHECK_FAILED;
     case HF_DRV_UNWELL:
         return HF_STEP_UNWELL;
-    case HF_DRV_RECOVERS: /* for however long: a new start would have the same to do */
+    case HF_DRV_RECOVERS: /* no time limit: a restart would repeat the recovery */
     case HF_DRV_AILING:
         return HF_STEP_OK;
     case HF_DRV_OFF_ALREADY:
@@ -68,7 +68,7 @@ static enum hf_step_status status_of(enum hf_driver_status status)
     return HF_STEP_FAILED;
 }
 
-/* The node's own stream: it answers when something has changed. */
+/* The network monitor replies only when the status changes. */
 static void log_network(const struct hf_driver_reply *reply)
 {
     const char *how = "the link is up but no host responds";
@@ -79,8 +79,7 @@ static void log_network(const struct hf_driver_reply *reply)
     hf_log("public network: %s%s%s", how, reply->text[0] ? ": " : "", reply->text);
 }
 
-/* What one operation found out.
- * address: the instance has one. */
+/* Copies the operation's results. address: the instance has a virtual IP address. */
 static void fill_found(const struct hf_driver_reply *reply, bool address, struct hf_event_step *ret)
 {
     if (reply->op == HF_OP_ACQUIRE) {
@@ -90,8 +89,10 @@ static void fill_found(const struct hf_driver_reply *reply, bool address, struct
         ret->companions_up = reply->inspect.companions_may_run;
         ret->generation = reply->inspect.key_generation;
         ret->mounted = reply->inspect.mounted;
-        /* One that went while no daemon looked is put back (addresses.c): what runs needs no new
-         * start for it. */
+        /*
+         * An address that disappeared while the daemon was down needs no restart: modules/addresses
+         * restores it.
+         */
         ret->address_up = reply->inspect.address_up ||
                           (address && reply->inspect.engine_running && reply->inspect.mounted);
         ret->engine_running = reply->inspect.engine_running;

@@ -40,10 +40,10 @@ static const enum hf_driver_op ops[HF_STEPS] = {
     [HF_STEP_STAMP] = HF_OP_STAMP,
 };
 
-static void copy(char *to, size_t room, const char *from)
+static void copy(char *to, size_t size, const char *from)
 {
-    int length = snprintf(to, room, "%s", from);
-    HF_ASSERT(length >= 0 && (size_t)length < room);
+    int length = snprintf(to, size, "%s", from);
+    HF_ASSERT(length >= 0 && (size_t)length < size);
 }
 
 static void fill_disks(const struct hf_instance_spec *spec, struct hf_driver_request *ret)
@@ -71,7 +71,7 @@ static void fill_engine(const struct hf_engine_spec *spec, struct hf_driver_engi
     copy(ret->settings, sizeof(ret->settings), spec->settings);
 }
 
-/* An engine that cannot degrade would not know what to do with its profile. */
+/* Only engines that support a degraded profile receive it. */
 static void fill_degraded(const struct hf_instance_spec *spec, bool degraded,
                           struct hf_driver_request *ret)
 {
@@ -105,7 +105,7 @@ static void fill_companions(const struct hf_instance_spec *spec, struct hf_drive
         copy(ret->companions[c], sizeof(ret->companions[c]), spec->companions[c].unit);
 }
 
-/* The nodes after this one, around the circle: with many nodes each is asked by some. */
+/* Picks the peers that follow this node in ID order, which spreads probes over a large cluster. */
 static void fill_network(const struct hf_spec *spec, uint8_t self, struct hf_driver_request *ret)
 {
     copy(ret->address, sizeof(ret->address), spec->nodes[self].public_address);
@@ -131,7 +131,7 @@ static void fill_owner(const struct hf_spec *spec, const struct hf_action *actio
         copy(ret->peers[ret->peer_count++], HF_DRIVER_ADDRESS_MAX, owner->public_address);
 }
 
-/* Who is asked whether this node is not the one that is cut off, around the circle from it. */
+/* Picks the nodes to ping to find out whether this node is the isolated one. */
 static void fill_others(const struct hf_state *state, uint8_t self, uint8_t owner,
                         struct hf_driver_request *ret)
 {
@@ -146,7 +146,7 @@ static void fill_others(const struct hf_state *state, uint8_t self, uint8_t owne
     }
 }
 
-/* What tells a dead owner from a watcher, or a disk, that is not well. */
+/* Adds what the watcher needs to distinguish a dead owner from a local or disk fault. */
 static void fill_watch(const struct hf_core *core, const struct hf_action *action,
                        struct hf_driver_request *ret)
 {
@@ -162,7 +162,7 @@ static void fill_watch(const struct hf_core *core, const struct hf_action *actio
              state->spec.instances[beside].disks[disk].device);
 }
 
-/* The reason says whose power, the generation by which fencing level. */
+/* reason.node is the node to fence, and generation is the fencing level. */
 static void fill_power(const struct hf_spec *spec, const struct hf_action *action,
                        struct hf_driver_request *ret)
 {
@@ -174,7 +174,7 @@ static void fill_power(const struct hf_spec *spec, const struct hf_action *actio
     ret->path = action->path;
 }
 
-/* Whether this node has nothing to do with the instance. */
+/* Whether this node is neither the owner nor a possible owner. */
 static bool is_barred(const struct hf_state *state, uint16_t i, uint8_t self)
 {
     return state->instances[i].owner != self &&
@@ -207,7 +207,7 @@ void hf_host_request(struct hf_host *host, const struct hf_action *action,
     ret->cluster_tag = hf_state_tag(state);
     ret->mark = state->forced;
     copy(ret->instance, sizeof(ret->instance), spec->name);
-    /* Where the key is no fence, an unmount has to see that the kernel has let go of the disk. */
+    /* Without reservation fencing, an unmount must verify that the kernel released the disk. */
     ret->no_abort = !hf_spec_reserves(&state->spec, action->instance);
     ret->reserve = hf_spec_keyed(&state->spec, action->instance) &&
                    !(ret->no_abort && action->step == HF_STEP_UNMOUNT);

@@ -1,10 +1,9 @@
 /*
- * alerts.c - gives the voice its time, its scene and its hands.
+ * alerts.c - connects the alert logic (voice.h) to the clock, warnings, network and disk.
  *
- * Happy path: at rest the warnings are looked at every few seconds, and nothing is sent, written or
- * started; while something comes or goes, every second.
- * Failure modes: without corosync the node hears only itself; a file that cannot be read is left
- * aside, and the other nodes' book is taken; one that cannot be written is warned of.
+ * Warnings are checked every few seconds, or every second while they change. An idle module sends
+ * and writes nothing. Without Corosync, messages are looped back. If the queue file cannot be read,
+ * the other nodes' queue is used. A write error causes a warning.
  */
 #include "daemon/modules/alerts/alerts.h"
 
@@ -21,10 +20,10 @@
 #include "daemon/modules/tolerance/tolerance.h"
 #include "daemon/status/warning.h"
 
-#define REST_MS 5000u
-#define KEEP_MS 5000u
+#define IDLE_MS 5000u
+#define SAVE_MS 5000u
 
-unsigned hf_alerting_ways(struct hf_host *host)
+unsigned hf_alerting_destinations(struct hf_host *host)
 {
     const struct hf_alerts_spec *spec = &hf_core_state(host->core)->spec.cluster.alerts;
     return (spec->webhook[0] ? 1u << HF_WAY_WEBHOOK : 0) | (spec->mail[0] ? 1u << HF_WAY_MAIL : 0) |
@@ -39,9 +38,9 @@ void hf_alerting_desk(struct hf_host *host, struct hf_desk *ret)
                             .wall_ms = hf_host_wall_ms(host)};
 }
 
-/* ---- Hands ---- */
+/* ---- Callbacks of voice.h ---- */
 
-static bool say(void *user, const json_t *message)
+static bool send_message(void *user, const json_t *message)
 {
     struct hf_alerting *alerting = user;
     if (alerting->host->members)
@@ -50,7 +49,7 @@ static bool say(void *user, const json_t *message)
     return json_array_append(alerting->looped, (json_t *)(uintptr_t)message) == 0;
 }
 
-static void hear_itself(struct hf_alerting *alerting)
+static void drain_loopback(struct hf_alerting *alerting)
 {
     while (json_array_size(alerting->looped)) {
         json_t *message = json_incref(json_array_get(alerting->looped, 0));
@@ -60,20 +59,20 @@ static void hear_itself(struct hf_alerting *alerting)
     }
 }
 
-static void end_keeping(struct hf_alerting *alerting, int rc)
+static void finish_save(struct hf_alerting *alerting, int rc)
 {
-    alerting->keep_by_ms = 0;
+    alerting->save_by_ms = 0;
     hf_voice_kept(alerting->voice, rc ? uv_strerror(-abs(rc)) : NULL, hf_boottime_ms());
-    hear_itself(alerting);
+    drain_loopback(alerting);
 }
 
-/* A write on a stalled disk ends long after the voice was told that it failed. */
+/* On a stalled disk, this can be called long after the write was reported as timed out. */
 static void written(void *user, int rc)
 {
     struct alerts *alerts = user;
     alerts->writing = false;
-    if (alerts->active && alerts->active->keep_by_ms && !alerts->active->keep_failed)
-        end_keeping(alerts->active, rc);
+    if (alerts->active && alerts->active->save_by_ms && !alerts->active->save_error)
+        finish_save(alerts->active, rc);
 }
 
 static int write_file(struct hf_host *host, const char *path, const json_t *all)
@@ -89,33 +88,33 @@ static int write_file(struct hf_host *host, const char *path, const json_t *all)
     return 0;
 }
 
-static void keep(void *user, const json_t *all)
+static void save(void *user, const json_t *all)
 {
     struct hf_alerting *alerting = user;
     struct hf_host *host = alerting->host;
     struct alerts *alerts = HF_STATE(host, alerts);
-    alerting->keep_failed = alerts->writing ? -ETIMEDOUT : write_file(host, alerting->path, all);
-    alerting->keep_by_ms = hf_boottime_ms() + (alerting->keep_failed ? 0 : KEEP_MS);
+    alerting->save_error = alerts->writing ? -ETIMEDOUT : write_file(host, alerting->path, all);
+    alerting->save_by_ms = hf_boottime_ms() + (alerting->save_error ? 0 : SAVE_MS);
 }
 
-static void carried(struct hf_alerting *alerting, unsigned way, bool ok, const char *text)
+static void delivered(struct hf_alerting *alerting, unsigned way, bool ok, const char *text)
 {
     hf_voice_carried(alerting->voice, way, ok ? NULL : text, hf_boottime_ms());
     if (ok || !alerting->failing[way])
         hf_log("alert by %s: %s%s", hf_way_word(way), text, ok ? "" : "; will retry");
     alerting->failing[way] = !ok;
-    hear_itself(alerting);
+    drain_loopback(alerting);
 }
 
-static void carry(void *user, unsigned way, const json_t *letter)
+static void deliver(void *user, unsigned way, const json_t *letter)
 {
-    hf_alert_job_carry(user, way, letter, carried);
+    hf_alert_job_start(user, way, letter, delivered);
 }
 
-/* ---- Looking ---- */
+/* ---- Checking for problems ---- */
 
-/* Who asked is not in the state. */
-static void sign_drains(struct hf_host *host, const struct hf_state *state, json_t *warnings)
+/* Adds the user who drained a node, which the cluster state does not record. */
+static void add_drain_users(struct hf_host *host, const struct hf_state *state, json_t *warnings)
 {
     for (size_t at = 0; at < json_array_size(warnings); at++) {
         json_t *warning = json_array_get(warnings, at);
@@ -136,15 +135,15 @@ static void sign_drains(struct hf_host *host, const struct hf_state *state, json
     }
 }
 
-static json_t *look(struct hf_alerting *alerting, const struct hf_status_input *input)
+static json_t *check_warnings(struct hf_alerting *alerting, const struct hf_status_input *input)
 {
     struct hf_sight *sight = &alerting->sight;
     json_t *warnings = hf_health_warnings(alerting->host, input);
     json_t *own = hf_signs_own(warnings);
-    hf_alerting_signs(alerting, warnings);
-    sign_drains(alerting->host, input->state, warnings);
+    hf_alerting_problems(alerting, warnings);
+    add_drain_users(alerting->host, input->state, warnings);
     if (hf_status_current(input))
-        hf_alert_ways_own(alerting, own);
+        hf_alert_checks_local(alerting, own);
     hf_voice_sees(alerting->voice, json_incref(own));
     hf_sight_begin(sight, input->state, hf_voice_book(alerting->voice, HF_BOOK_CLUSTER),
                    input->wall_ms);
@@ -156,8 +155,8 @@ static json_t *look(struct hf_alerting *alerting, const struct hf_status_input *
     json_decref(warnings);
     bool planning = hf_tolerance_pending(alerting->host);
     sight->scene.busy |= planning;
-    alerting->looked_ms = planning ? 0 : input->now_ms;
-    alerting->looked_index = input->state->index;
+    alerting->checked_ms = planning ? 0 : input->now_ms;
+    alerting->checked_index = input->state->index;
     return own;
 }
 
@@ -168,9 +167,10 @@ static void tick(struct hf_alerting *alerting, unsigned ways)
     struct hf_standing standing = {hf_status_current(&input), ways, input.state->index,
                                    input.wall_ms, NULL};
     json_t *own = NULL;
-    if (!standing.fit || hf_voice_watchful(alerting->voice) || !alerting->looked_ms ||
-        standing.index != alerting->looked_index || input.now_ms >= alerting->looked_ms + REST_MS) {
-        own = look(alerting, &input);
+    if (!standing.fit || hf_voice_watchful(alerting->voice) || !alerting->checked_ms ||
+        standing.index != alerting->checked_index ||
+        input.now_ms >= alerting->checked_ms + IDLE_MS) {
+        own = check_warnings(alerting, &input);
         standing.scene = &alerting->sight.scene;
     }
     for (unsigned b = 0; b < HF_BOOKS; b++)
@@ -179,20 +179,20 @@ static void tick(struct hf_alerting *alerting, unsigned ways)
     alerting->desks[HF_BOOK_QUORUM].items = own;
     hf_voice_tick(alerting->voice, &standing, input.now_ms);
     if (standing.scene) {
-        json_decref(alerting->untold);
-        alerting->untold =
+        json_decref(alerting->unreported);
+        alerting->unreported =
             hf_letter_untold(&alerting->desks[HF_BOOK_CLUSTER], hf_voice_watch(alerting->voice));
     }
     hf_sight_end(&alerting->sight);
     json_decref(own);
-    hf_alert_ways_follow(alerting, ways, input.now_ms);
+    hf_alert_checks_tick(alerting, ways, input.now_ms);
 
-    if (alerting->keep_by_ms && input.now_ms >= alerting->keep_by_ms)
-        end_keeping(alerting, alerting->keep_failed ? alerting->keep_failed : -ETIMEDOUT);
-    hear_itself(alerting);
+    if (alerting->save_by_ms && input.now_ms >= alerting->save_by_ms)
+        finish_save(alerting, alerting->save_error ? alerting->save_error : -ETIMEDOUT);
+    drain_loopback(alerting);
 }
 
-/* ---- The group ---- */
+/* ---- Membership and messages ---- */
 
 static void update_members(struct hf_alerting *alerting)
 {
@@ -226,7 +226,7 @@ static void on_message(struct hf_host *host, unsigned node, json_t *json)
         hf_voice_heard(alerts->active->voice, node, json, hf_boottime_ms());
 }
 
-/* ---- Beginning and end ---- */
+/* ---- Start and stop ---- */
 
 static json_t *read_file(const struct hf_alerting *alerting)
 {
@@ -242,24 +242,24 @@ static json_t *read_file(const struct hf_alerting *alerting)
     return all;
 }
 
-static void end(struct hf_alerting *alerting)
+static void destroy(struct hf_alerting *alerting)
 {
     hf_alert_jobs_cancel(alerting);
 
     hf_voice_free(alerting->voice);
 
     json_decref(alerting->looped);
-    json_decref(alerting->untold);
+    json_decref(alerting->unreported);
     json_decref(alerting->test.results);
     free(alerting);
 }
 
-static struct hf_alerting *make(struct hf_host *host)
+static struct hf_alerting *create(struct hf_host *host)
 {
     struct hf_alerting *alerting = calloc(1, sizeof(*alerting));
     if (!alerting)
         return NULL;
-    struct hf_hands hands = {.say = say, .keep = keep, .carry = carry, .user = alerting};
+    struct hf_hands hands = {.say = send_message, .keep = save, .carry = deliver, .user = alerting};
     hands.pens[HF_BOOK_CLUSTER] = (struct hf_pen){
         .head = hf_letter_head, .body = hf_letter_body, .user = &alerting->desks[HF_BOOK_CLUSTER]};
     hands.pens[HF_BOOK_QUORUM] = (struct hf_pen){.head = hf_letter_quorum_head,
@@ -273,7 +273,7 @@ static struct hf_alerting *make(struct hf_host *host)
     alerting->voice = hf_voice_new((uint8_t)(host->node.id - 1), &hands, all, hf_boottime_ms());
     json_decref(all);
     if (!alerting->voice || !alerting->looped) {
-        end(alerting);
+        destroy(alerting);
         return NULL;
     }
     update_members(alerting);
@@ -301,20 +301,20 @@ static void on_close(struct hf_host *host)
     json_auto_t *all = hf_voice_unkept(alerts->active->voice);
     if (all)
         (void)write_file(host, alerts->active->path, all);
-    end(alerts->active);
+    destroy(alerts->active);
 }
 
 void hf_alerting_begin(struct hf_host *host)
 {
     struct alerts *alerts = HF_STATE(host, alerts);
-    if (!alerts->active && hf_alerting_ways(host))
-        alerts->active = make(host);
+    if (!alerts->active && hf_alerting_destinations(host))
+        alerts->active = create(host);
 }
 
 static void on_tick(struct hf_host *host)
 {
     struct alerts *alerts = HF_STATE(host, alerts);
-    unsigned ways = hf_alerting_ways(host);
+    unsigned ways = hf_alerting_destinations(host);
     hf_alerting_begin(host);
     if (!alerts->active)
         return;
@@ -323,7 +323,7 @@ static void on_tick(struct hf_host *host)
         return;
     }
     hf_host_persist(host, alerts->active->path, NULL, 0, NULL, NULL);
-    end(alerts->active);
+    destroy(alerts->active);
     alerts->active = NULL;
 }
 

@@ -1,4 +1,4 @@
-/* commands.c - what people ask of alerts: what is open and what waits, and a test. */
+/* commands.c - `holdfast alerts`, `holdfast alerts test`, and warnings about delivery. */
 #include <stdio.h>
 #include <string.h>
 
@@ -8,13 +8,13 @@
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
-#define FAILS_MS 30000u /* so long a way has failed before the others tell of it */
+#define FAILS_MS 30000u /* before the other destinations report a failing one */
 
-/* How a way is doing. */
+/* Undelivered alerts of a destination. */
 struct backlog {
     unsigned count;
     uint64_t since_ms, dropped;
-    unsigned node; /* that has failed most; HF_NODE_NONE = none has */
+    unsigned node; /* with the most failures, or HF_NODE_NONE */
     const char *why;
 };
 
@@ -26,7 +26,7 @@ static struct backlog backlog_of(const struct hf_alerting *alerting, unsigned wa
         const struct hf_book *book = hf_voice_book(alerting->voice, b);
         for (const struct hf_letter *l = book->letters; l < book->letters + book->letter_count;
              l++) {
-            uint64_t at_ms = (uint64_t)json_integer_value(json_object_get(l->body, "time_ms"));
+            uint64_t at_ms = hf_json_uint(l->body, "time_ms");
             if (!(hf_voice_waits(alerting->voice, b, l) >> way & 1))
                 continue;
             if (!backlog.count++ || at_ms < backlog.since_ms)
@@ -45,8 +45,8 @@ static struct backlog backlog_of(const struct hf_alerting *alerting, unsigned wa
     return backlog;
 }
 
-/* Without secrets, whoever asks. */
-static json_t *where_json(struct hf_host *host, unsigned way)
+/* Hides secrets from every role. */
+static json_t *target_json(struct hf_host *host, unsigned way)
 {
     struct hf_alerts_spec shown = hf_core_state(host->core)->spec.cluster.alerts;
     (void)hf_config_hide_alerts(&shown);
@@ -66,11 +66,11 @@ static json_t *way_json(struct hf_host *host, unsigned way)
                         "text", hf_control_text(backlog.why))
             : json_null();
     return json_pack("{s:s, s:o, s:i, s:I, s:o}", "way", hf_way_word(way), "to",
-                     where_json(host, way), "waiting", (int)backlog.count, "dropped",
+                     target_json(host, way), "waiting", (int)backlog.count, "dropped",
                      (json_int_t)backlog.dropped, "failure", failure);
 }
 
-static void add_troubles(const struct hf_book *book, json_t *list)
+static void add_incidents(const struct hf_book *book, json_t *list)
 {
     for (const struct hf_trouble *t = book->troubles; t < book->troubles + book->trouble_count;
          t++) {
@@ -91,7 +91,7 @@ static void add_waiting(const struct hf_voice *voice, enum hf_book_kind kind, js
     const struct hf_book *book = hf_voice_book(voice, kind);
     for (const struct hf_letter *l = book->letters; l < book->letters + book->letter_count; l++) {
         unsigned waits = hf_voice_waits(voice, kind, l);
-        json_int_t at_ms = json_integer_value(json_object_get(l->body, "time_ms"));
+        json_int_t at_ms = hf_json_int(l->body, "time_ms");
         size_t at = json_array_size(list);
         if (!waits)
             continue;
@@ -115,17 +115,17 @@ json_t *hf_alerting_answer(struct hf_host *host)
     hf_modules_describe(host, &input);
     hf_alerting_begin(host);
     for (unsigned way = 0; way < HF_WAYS; way++)
-        if (hf_alerting_ways(host) >> way & 1)
+        if (hf_alerting_destinations(host) >> way & 1)
             (void)json_array_append_new(ways, way_json(host, way));
     for (enum hf_book_kind b = 0; alerts->active && b < HF_BOOKS; b++) {
-        add_troubles(hf_voice_book(alerts->active->voice, b), troubles);
+        add_incidents(hf_voice_book(alerts->active->voice, b), troubles);
         add_waiting(alerts->active->voice, b, waiting);
     }
-    json_t *untold = alerts->active ? json_incref(alerts->active->untold) : NULL;
+    json_t *unreported = alerts->active ? json_incref(alerts->active->unreported) : NULL;
     return hf_control_ok(json_pack("{s:I, s:b, s:o, s:o, s:o, s:o}", "time_ms",
                                    (json_int_t)input.wall_ms, "current", hf_status_current(&input),
                                    "ways", ways, "troubles", troubles, "waiting", waiting, "untold",
-                                   untold ? untold : json_array()));
+                                   unreported ? unreported : json_array()));
 }
 
 /* ---- Warnings ---- */
@@ -151,8 +151,8 @@ static void warn_way(const struct hf_alerting *alerting, const struct hf_spec *s
     (void)json_object_set_new(warning, "way", json_string(hf_way_word(way)));
 }
 
-static void warn_unkept(const struct hf_alerting *alerting, const struct hf_spec *spec,
-                        json_t *warnings)
+static void warn_unsaved(const struct hf_alerting *alerting, const struct hf_spec *spec,
+                         json_t *warnings)
 {
     for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
         const struct hf_word *word = hf_voice_word(alerting->voice, n);
@@ -173,23 +173,23 @@ void hf_alerting_warn(const struct hf_alerting *alerting, json_t *warnings)
     const struct hf_spec *spec = &hf_core_state(alerting->host->core)->spec;
     for (unsigned way = 0; way < HF_WAYS; way++)
         warn_way(alerting, spec, way, warnings);
-    warn_unkept(alerting, spec, warnings);
-    hf_alert_ways_warn(alerting, warnings);
+    warn_unsaved(alerting, spec, warnings);
+    hf_alert_checks_warn(alerting, warnings);
 }
 
-/* Of the only way nobody can be told. */
-void hf_alerting_signs(const struct hf_alerting *alerting, json_t *warnings)
+/* Delivery warnings that can be sent as alerts. A failing destination needs a second one. */
+void hf_alerting_problems(const struct hf_alerting *alerting, json_t *warnings)
 {
     const struct hf_spec *spec = &hf_core_state(alerting->host->core)->spec;
-    unsigned ways = hf_alerting_ways(alerting->host);
+    unsigned ways = hf_alerting_destinations(alerting->host);
     for (unsigned way = 0; way < HF_WAYS; way++)
         if (ways & ~(1u << way) &&
             backlog_of(alerting, way).since_ms + FAILS_MS <= hf_host_wall_ms(alerting->host))
             warn_way(alerting, spec, way, warnings);
-    warn_unkept(alerting, spec, warnings);
+    warn_unsaved(alerting, spec, warnings);
 }
 
-/* ---- A test ---- */
+/* ---- Test alerts ---- */
 
 static void tested(struct hf_alerting *alerting, unsigned way, bool ok, const char *text)
 {
@@ -197,7 +197,7 @@ static void tested(struct hf_alerting *alerting, unsigned way, bool ok, const ch
     struct hf_alert_test *test = &alerting->test;
     (void)json_object_update_new(json_object_get(test->results, hf_way_word(way)),
                                  json_pack("{s:b, s:o}", "ok", ok, "text", hf_control_text(text)));
-    alerting->looks[way].again_ms = 0;
+    alerting->checks[way].again_ms = 0;
     if (--test->left)
         return;
     json_t *ways = json_array();
@@ -210,13 +210,13 @@ static void tested(struct hf_alerting *alerting, unsigned way, bool ok, const ch
                    hf_control_ok(json_pack("{s:s, s:o}", "node", host->node.name, "ways", ways)));
 }
 
-/* From this node, now, and beside what waits: it is not kept. */
+/* Sends a test alert from this node, bypassing the queue. */
 void hf_alerting_test(struct hf_host *host, uint64_t connection)
 {
     struct alerts *alerts = HF_STATE(host, alerts);
     hf_alerting_begin(host);
     struct hf_alerting *alerting = alerts->active;
-    unsigned ways = hf_alerting_ways(host);
+    unsigned ways = hf_alerting_destinations(host);
     struct hf_desk desk;
     if (!alerting || !ways || alerting->test.connection) {
         hf_host_answer(
@@ -237,8 +237,8 @@ void hf_alerting_test(struct hf_host *host, uint64_t connection)
             continue;
         (void)json_object_set_new(
             alerting->test.results, hf_way_word(way),
-            json_pack("{s:s, s:o}", "way", hf_way_word(way), "to", where_json(host, way)));
-        hf_alert_job_carry(alerting, way, letter, tested);
+            json_pack("{s:s, s:o}", "way", hf_way_word(way), "to", target_json(host, way)));
+        hf_alert_job_start(alerting, way, letter, tested);
     }
     json_decref(letter);
 }

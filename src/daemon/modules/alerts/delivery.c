@@ -1,8 +1,7 @@
 /*
- * delivery.c - runs of holdfast-alert (src/cli/alert), which does what may hang, and has the
- * library for HTTP. What it needs, secrets too, is on its standard input.
- * Failure modes: it is not installed, ends without an answer, or is killed at its deadline; each is
- * a try that failed.
+ * delivery.c - runs holdfast-alert (src/cli/alert), which can block and links the HTTP library. Its
+ * input, including secrets, goes to standard input. An attempt fails if the program is missing,
+ * returns no result or times out.
  */
 #include <stdio.h>
 #include <string.h>
@@ -23,7 +22,7 @@ static void ended(void *user, int status, const char *output)
     job->done(job->alerting, job->way, text && hf_json_bool(answer, "ok"), text ? text : failure);
 }
 
-void hf_alert_job_carry(struct hf_alerting *alerting, unsigned way, const json_t *letter,
+void hf_alert_job_start(struct hf_alerting *alerting, unsigned way, const json_t *letter,
                         hf_alert_job_fn done)
 {
     const struct hf_alerts_spec *spec = &hf_core_state(alerting->host->core)->spec.cluster.alerts;

@@ -1,7 +1,6 @@
 /*
- * destinations.c - whether this node could use each way, known before it has to: holdfast-alert
- * looks at command, user, sendmail and ca_file, and sends nothing. The node's word tells the
- * others.
+ * destinations.c - checks in advance that this node can use each destination. holdfast-alert checks
+ * the command, user, sendmail and ca_file without sending. All nodes get the result.
  */
 #include <stdio.h>
 #include <string.h>
@@ -14,40 +13,40 @@
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
-#define SOUND_AGAIN_MS 300000u
-#define FAULTY_AGAIN_MS 15000u
+#define RECHECK_MS 300000u
+#define RETRY_MS 15000u
 
-static void looked(struct hf_alerting *alerting, unsigned way, bool ok, const char *text)
+static void checked(struct hf_alerting *alerting, unsigned way, bool ok, const char *text)
 {
-    struct hf_alert_look *look = &alerting->looks[way];
-    (void)snprintf(look->fault, sizeof(look->fault), "%s", ok ? "" : text);
-    hf_encoding_clean(look->fault);
-    look->running = false;
-    look->again_ms = hf_boottime_ms() + (ok ? SOUND_AGAIN_MS : FAULTY_AGAIN_MS);
-    alerting->looked_ms = 0;
+    struct hf_alert_check *check = &alerting->checks[way];
+    (void)snprintf(check->fault, sizeof(check->fault), "%s", ok ? "" : text);
+    hf_encoding_clean(check->fault);
+    check->running = false;
+    check->again_ms = hf_boottime_ms() + (ok ? RECHECK_MS : RETRY_MS);
+    alerting->checked_ms = 0;
 }
 
-void hf_alert_ways_follow(struct hf_alerting *alerting, unsigned ways, uint64_t now_ms)
+void hf_alert_checks_tick(struct hf_alerting *alerting, unsigned ways, uint64_t now_ms)
 {
     const struct hf_alerts_spec *spec = &hf_core_state(alerting->host->core)->spec.cluster.alerts;
     uint64_t of = hf_hash(0, spec, sizeof(*spec));
     for (unsigned way = 0; way < HF_WAYS; way++) {
-        struct hf_alert_look *look = &alerting->looks[way];
-        if (look->running || (look->of == of && now_ms < look->again_ms))
+        struct hf_alert_check *check = &alerting->checks[way];
+        if (check->running || (check->of == of && now_ms < check->again_ms))
             continue;
-        look->of = of;
-        look->running = ways >> way & 1;
-        if (look->running)
-            hf_alert_job_carry(alerting, way, NULL, looked);
+        check->of = of;
+        check->running = ways >> way & 1;
+        if (check->running)
+            hf_alert_job_start(alerting, way, NULL, checked);
         else
-            look->fault[0] = '\0';
+            check->fault[0] = '\0';
     }
 }
 
-void hf_alert_ways_own(const struct hf_alerting *alerting, json_t *warnings)
+void hf_alert_checks_local(const struct hf_alerting *alerting, json_t *warnings)
 {
     for (unsigned way = 0; way < HF_WAYS; way++) {
-        const char *fault = alerting->looks[way].fault;
+        const char *fault = alerting->checks[way].fault;
         if (!fault[0])
             continue;
         json_t *warning =
@@ -60,7 +59,7 @@ void hf_alert_ways_own(const struct hf_alerting *alerting, json_t *warnings)
     }
 }
 
-void hf_alert_ways_warn(const struct hf_alerting *alerting, json_t *warnings)
+void hf_alert_checks_warn(const struct hf_alerting *alerting, json_t *warnings)
 {
     const struct hf_spec *spec = &hf_core_state(alerting->host->core)->spec;
     for (uint8_t n = 0; n < HF_NODES_MAX; n++) {

@@ -21,15 +21,15 @@ struct hf_alert_job {
 };
 
 struct hf_alert_test {
-    uint64_t connection; /* 0 = none is under way */
-    unsigned left;       /* ways */
-    json_t *results;     /* by way */
+    uint64_t connection; /* 0 = no test is running */
+    unsigned left;       /* destinations still pending */
+    json_t *results;     /* by destination */
 };
 
-/* What this node has found of a way without using it. */
-struct hf_alert_look {
+/* The last check of a destination on this node. */
+struct hf_alert_check {
     char fault[256]; /* "" = none */
-    uint64_t of;     /* the configuration, as a hash */
+    uint64_t of;     /* hash of the checked configuration */
     uint64_t again_ms;
     bool running;
 };
@@ -40,17 +40,16 @@ struct hf_alerting {
     struct hf_desk desks[HF_BOOKS];
     struct hf_sight sight;
     char path[1100];
-
-    json_t *looped; /* what it said while there is no group: it hears that itself */
-    uint64_t looked_ms, looked_index;
-    uint64_t leave_by_ms; /* 0 = the daemon goes on */
+    json_t *looped; /* own messages to deliver locally while Corosync is down */
+    uint64_t checked_ms, checked_index;
+    uint64_t leave_by_ms; /* 0 = the daemon is not exiting */
     struct hf_alert_job jobs[HF_WAYS][HF_ALERT_JOBS];
-    uint64_t keep_by_ms;   /* the voice is told by then; 0 = it does not wait */
-    int keep_failed;       /* it could not begin: a negative errno */
+    uint64_t save_by_ms;   /* deadline of the pending write; 0 = none */
+    int save_error;        /* negative errno if the write could not start */
     bool failing[HF_WAYS]; /* as logged */
     struct hf_alert_test test;
-    struct hf_alert_look looks[HF_WAYS];
-    json_t *untold; /* as of the last scene: hf_letter_untold */
+    struct hf_alert_check checks[HF_WAYS];
+    json_t *unreported; /* hf_letter_untold at the last check */
 };
 
 struct alerts {
@@ -59,18 +58,18 @@ struct alerts {
     bool writing, regrouped;
 };
 
-unsigned hf_alerting_ways(struct hf_host *host);
+unsigned hf_alerting_destinations(struct hf_host *host);
 void hf_alerting_desk(struct hf_host *host, struct hf_desk *ret);
 void hf_alerting_begin(struct hf_host *host);
 json_t *hf_alerting_answer(struct hf_host *host);
 void hf_alerting_warn(const struct hf_alerting *alerting, json_t *warnings);
-void hf_alerting_signs(const struct hf_alerting *alerting, json_t *warnings);
+void hf_alerting_problems(const struct hf_alerting *alerting, json_t *warnings);
 void hf_alerting_test(struct hf_host *host, uint64_t connection);
-void hf_alert_job_carry(struct hf_alerting *alerting, unsigned way, const json_t *letter,
+void hf_alert_job_start(struct hf_alerting *alerting, unsigned way, const json_t *letter,
                         hf_alert_job_fn done);
 void hf_alert_jobs_cancel(struct hf_alerting *alerting);
-void hf_alert_ways_follow(struct hf_alerting *alerting, unsigned ways, uint64_t now_ms);
-void hf_alert_ways_own(const struct hf_alerting *alerting, json_t *warnings);
-void hf_alert_ways_warn(const struct hf_alerting *alerting, json_t *warnings);
+void hf_alert_checks_tick(struct hf_alerting *alerting, unsigned ways, uint64_t now_ms);
+void hf_alert_checks_local(const struct hf_alerting *alerting, json_t *warnings);
+void hf_alert_checks_warn(const struct hf_alerting *alerting, json_t *warnings);
 
 #endif

@@ -1,4 +1,4 @@
-/* refuse.c - `alerts:` that `apply` does not take, although the file is sound. */
+/* refuse.c - rejects `alerts:` settings that are well-formed but unsafe to apply. */
 #include <string.h>
 #include <unistd.h>
 
@@ -9,9 +9,9 @@
 #include "daemon/words/reply.h"
 
 #define CLUSTER_BYTES_MAX 16384u
-#define FIRST_UNKNOWN_TAG 76u /* to the first release, and all above it */
+#define FIRST_UNKNOWN_TAG 76u /* version 0.1.0 knows only lower tags */
 
-/* Of the cluster's fields that the first release keeps without knowing them. */
+/* Size of the cluster fields that version 0.1.0 stores as opaque data. */
 static size_t unknown_bytes(const struct hf_cluster_spec *cluster)
 {
     uint8_t bytes[CLUSTER_BYTES_MAX];
@@ -25,15 +25,15 @@ static size_t unknown_bytes(const struct hf_cluster_spec *cluster)
     return unknown;
 }
 
-/* Its daemon would end. Where so much is in force already there is none of that version. */
+/* An old daemon would exit. If the current settings are already too large, none is running. */
 static json_t *refuse_for_older(const struct hf_spec *from, const struct hf_spec *to, uint8_t self,
-                                json_t *const *told)
+                                json_t *const *reports)
 {
     size_t bytes = unknown_bytes(&to->cluster);
     if (bytes <= HF_EXT_MAX || unknown_bytes(&from->cluster) > HF_EXT_MAX)
         return NULL;
     for (unsigned n = 0; n < HF_NODES_MAX; n++) {
-        if (n == self || !from->nodes[n].name[0] || json_object_get(told[n], "alerts"))
+        if (n == self || !from->nodes[n].name[0] || json_object_get(reports[n], "alerts"))
             continue;
         return hf_control_errorf("bad-file", NULL,
                                  "alerts: %s %s, and versions without alert support cannot store "
@@ -41,7 +41,7 @@ static json_t *refuse_for_older(const struct hf_spec *from, const struct hf_spec
                                  "  Apply this when all nodes are up and upgraded, or shorten the "
                                  "alert settings by %zu bytes.",
                                  from->nodes[n].name,
-                                 told[n]
+                                 reports[n]
                                      ? "runs an older version"
                                      : "is down or has just joined, so its version is not known",
                                  bytes - HF_EXT_MAX);
@@ -49,8 +49,7 @@ static json_t *refuse_for_older(const struct hf_spec *from, const struct hf_spec
     return NULL;
 }
 
-/* One that is missing here may be installed later; one that is in force holds no other change up.
- */
+/* Accepts a missing command, which can be installed later, and an unchanged command. */
 static json_t *refuse_command(const struct hf_alerts_spec *from, const struct hf_alerts_spec *to)
 {
     struct hf_error error;
@@ -66,7 +65,7 @@ static json_t *refuse_command(const struct hf_alerts_spec *from, const struct hf
 }
 
 json_t *hf_alerts_refuse(const struct hf_spec *from, const struct hf_spec *to, uint8_t self,
-                         json_t *const *told)
+                         json_t *const *reports)
 {
     const struct hf_alerts_spec *alerts = &to->cluster.alerts;
     if (strstr(alerts->webhook, HF_SECRET_HIDDEN) || strstr(alerts->header, HF_SECRET_HIDDEN))
@@ -76,5 +75,5 @@ json_t *hf_alerts_refuse(const struct hf_spec *from, const struct hf_spec *to, u
             "  Replace it with the secret, or start from the output of `holdfast export` run as an "
             "administrator.");
     json_t *refusal = refuse_command(&from->cluster.alerts, alerts);
-    return refusal ? refusal : refuse_for_older(from, to, self, told);
+    return refusal ? refusal : refuse_for_older(from, to, self, reports);
 }

@@ -7,11 +7,10 @@
 
 struct hf_causes {
     struct hf_host *host;
-
     struct hf_cause {
-        uint16_t reason; /* what history would call it; 0 = all is well */
+        uint16_t reason; /* the matching reason code; 0 = no failure */
         char text[HF_DRIVER_TEXT_MAX];
-    } of[HF_INSTANCES_MAX][3]; /* by the probe, the disk check, the key watch */
+    } of[HF_INSTANCES_MAX][3]; /* probe, disk check, key watch */
 };
 
 static uint16_t reason_of(uint32_t status)

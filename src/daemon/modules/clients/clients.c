@@ -1,10 +1,9 @@
 /*
- * clients.c - shares the lists of clients of what runs here, and keeps those of the others.
+ * clients.c - shares each instance's client connections, so that the next owner can reset them.
  *
- * Happy path: a stream of a worker looks at the connections of each instance that is online here,
- * and answers when the list is another one; then, and when somebody new is in the group, the list
- * is sent to all. What the owner of an instance sends is kept in a file for whoever takes over.
- * Failure modes: the list cannot be had, sent or kept: clients find out by themselves; said once.
+ * A worker monitors each instance that is online here. The list is sent when it or the membership
+ * changes, and other nodes save it to a file. Without a list, clients must detect a failover
+ * themselves. A monitoring error is logged once.
  */
 #include <string.h>
 
@@ -12,13 +11,13 @@
 #include "daemon/modules/clients/clients_wire.h"
 #include "daemon/words/json.h"
 
-#define LOOK_MS 1000u
+#define POLL_MS 1000u
 
 struct watches {
     struct hf_host *host;
-    uint64_t clients[HF_INSTANCES_MAX]; /* stream that looks at the clients of it, 0 = none */
-    uint64_t clients_last;              /* number of the newest of them */
-    bool clients_failed;                /* logged: the newest answer was a failure */
+    uint64_t clients[HF_INSTANCES_MAX]; /* ID of the monitoring request; 0 = none */
+    uint64_t last_id;                   /* counter for those IDs */
+    bool failed;                        /* the last reply was an error, and was logged */
 };
 
 static void share(struct hf_host *host, uint16_t i)
@@ -34,20 +33,20 @@ static void share(struct hf_host *host, uint16_t i)
 static void watch(struct hf_host *host, uint16_t i)
 {
     struct watches *watches = HF_STATE(host, clients);
-    const struct hf_action look = {.step = HF_STEP_PROBE,
-                                   .instance = i,
-                                   .node = HF_NODE_NONE,
-                                   .interval_ms = LOOK_MS,
-                                   .id = hf_module_id(host, &hf_clients_module) |
-                                         ++watches->clients_last << 16 | i};
+    const struct hf_action action = {.step = HF_STEP_PROBE,
+                                     .instance = i,
+                                     .node = HF_NODE_NONE,
+                                     .interval_ms = POLL_MS,
+                                     .id = hf_module_id(host, &hf_clients_module) |
+                                           ++watches->last_id << 16 | i};
     struct hf_driver_request request;
-    hf_host_request(host, &look, &request);
+    hf_host_request(host, &action, &request);
     request.op = HF_OP_CLIENTS;
-    watches->clients[i] = look.id;
+    watches->clients[i] = action.id;
     hf_host_driver_start(host, &request);
 }
 
-/* Once a second: what is online here is looked at, and nothing else. */
+/* Monitors exactly the instances that are online here. */
 static void on_tick(struct hf_host *host)
 {
     struct watches *watches = HF_STATE(host, clients);
@@ -71,18 +70,17 @@ static void on_tick(struct hf_host *host)
 static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
 {
     struct watches *watches = HF_STATE(host, clients);
-
     if (reply->id != watches->clients[i])
         return;
     if (!reply->more)
         watches->clients[i] = 0;
     if (reply->status == HF_DRV_OK)
         share(host, i);
-    else if (!watches->clients_failed)
+    else if (!watches->failed)
         hf_log(
             "cannot track client connections, so they will not be reset after a failover: %s: %s",
             hf_driver_status_text((enum hf_driver_status)reply->status), reply->text);
-    watches->clients_failed = reply->status != HF_DRV_OK;
+    watches->failed = reply->status != HF_DRV_OK;
 }
 
 static void on_members(struct hf_host *host)

@@ -1,13 +1,10 @@
 /*
- * clients_wire.h - the nodes share who is connected to what they run (driver/network/clients.h).
- *
- * A side message (src/core/PROTOCOL.md): nothing is decided by it, and the core never sees it.
- *
+ * clients_wire.h - the message that lists an instance's clients (driver/network/clients.h).
  *   magic "HFSC" (4)  version (1) = 1  family (1): 4, 6  port (2)  count (2)
  *   length of the name (1)  name  then each client: address (4, 16)  port (2)
  *
- * Numbers are little endian, addresses in network order. What is longer is of a later version, and
- * left unread.
+ * Numbers are little-endian and addresses are in network order. Trailing bytes are reserved for
+ * later versions. The core never sees this message.
  */
 #ifndef HF_DAEMON_CLIENTS_WIRE_H
 #define HF_DAEMON_CLIENTS_WIRE_H
@@ -19,10 +16,10 @@
 
 bool hf_clients_is_ours(const void *data, size_t length);
 
-/* False: of another version, or not well-formed. name has HF_DRIVER_NAME_MAX. */
+/* Returns false for another version or a malformed message. name has HF_DRIVER_NAME_MAX bytes. */
 bool hf_clients_read(const void *data, size_t length, char *name, struct hf_clients *ret);
 
-/* Writes the message into data, which has HF_CLIENTS_MESSAGE_MAX. Its length. */
+/* Returns the message's length. data has HF_CLIENTS_MESSAGE_MAX bytes. */
 size_t hf_clients_write(const char *name, const struct hf_clients *clients, uint8_t *data);
 
 #endif

@@ -10,14 +10,14 @@
 
 #define ON_NODES (HF_COMMAND(DRAIN) | HF_COMMAND(RESUME) | HF_COMMAND(CONFIRM_FENCED))
 
-/* What is known to end without service is not begun. */
+/* Refuses a command that is known to cause an outage. */
 static bool refused(struct hf_host *host, uint64_t connection,
                     const struct hf_control_request *request, uint16_t i, uint8_t node)
 {
     struct hf_status_input input;
     json_t *refusal = NULL;
     hf_modules_describe(host, &input);
-    /* It is drained already, for its stop, and would end that by itself when it is back. */
+    /* The shutdown has already drained the node, and the next start would undo that. */
     if (request->verb == HF_CONTROL_DRAIN && hf_report_stops(host, node) &&
         hf_audit_stopped(host, node))
         refusal = hf_control_errorf(
@@ -28,8 +28,8 @@ static bool refused(struct hf_host *host, uint64_t connection,
     else if (!request->force && request->verb == HF_CONTROL_DRAIN)
         refusal = hf_status_refuse_drain(&input, node);
     if (!refusal)
-        refusal = hf_standing_refuse(input.state, input.self,
-                                     hf_control_pid(host->control, connection), request);
+        refusal = hf_working_directory_refuse(input.state, input.self,
+                                              hf_control_pid(host->control, connection), request);
     if (refusal)
         hf_host_answer(host, connection, refusal);
     return refusal != NULL;
@@ -94,8 +94,8 @@ static void command_on_replica(struct hf_host *host, uint64_t connection,
     hf_modules_describe(host, &input);
     json_t *answer = hf_copy_verb_judge(&input, request, i, out.text);
     if (!answer)
-        answer = hf_standing_refuse(input.state, input.self,
-                                    hf_control_pid(host->control, connection), request);
+        answer = hf_working_directory_refuse(input.state, input.self,
+                                             hf_control_pid(host->control, connection), request);
     if (answer) {
         hf_host_answer(host, connection, answer);
         return;
@@ -137,7 +137,7 @@ static void answer_why(struct hf_host *host, uint64_t connection,
     hf_host_answer(host, connection, hf_control_ok(why));
 }
 
-/* Whoever looks later for why a failure was not carried finds it in the log. */
+/* The log can then explain why a later failure was not tolerated. */
 static void log_override(const char *user, const struct hf_control_request *request)
 {
     const char *subject = request->instance[0] ? request->instance
@@ -159,7 +159,6 @@ static bool on_intercept(struct hf_host *host, uint64_t connection, const json_t
 static void on_command(struct hf_host *host, uint64_t connection,
                        const struct hf_control_request *request)
 {
-
     if (request->verb == HF_CONTROL_WHY)
         answer_why(host, connection, request);
     else if (request->verb == HF_CONTROL_HISTORY)

@@ -8,7 +8,7 @@
 #include "core/state.h"
 #include "daemon/control/parse.h"
 
-json_t *hf_standing_refuse(const struct hf_state *state, uint8_t self, pid_t giver,
-                           const struct hf_control_request *request);
+json_t *hf_working_directory_refuse(const struct hf_state *state, uint8_t self, pid_t client,
+                                    const struct hf_control_request *request);
 
 #endif

@@ -1,6 +1,6 @@
 /*
- * working_directory.c - who stops an instance from a folder on its disk would be killed for the
- * unmount, with the shell. Only names are compared, for no disk may be touched here.
+ * working_directory.c - refuses to stop an instance from a directory on its disk, because the
+ * unmount would kill the user's shell. Only paths are compared: disk access could block.
  */
 #include <limits.h>
 #include <stdio.h>
@@ -11,12 +11,12 @@
 #include "daemon/modules/commands/internal.h"
 #include "daemon/words/reply.h"
 
-static bool is_on(const struct hf_instance_spec *spec, const char *folder)
+static bool is_on(const struct hf_instance_spec *spec, const char *directory)
 {
     for (unsigned d = 0; d < spec->disk_count; d++) {
         size_t length = strlen(spec->disks[d].mount);
-        if (length && strncmp(folder, spec->disks[d].mount, length) == 0 &&
-            (!folder[length] || folder[length] == '/'))
+        if (length && strncmp(directory, spec->disks[d].mount, length) == 0 &&
+            (!directory[length] || directory[length] == '/'))
             return true;
     }
     return false;
@@ -41,22 +41,22 @@ static bool stops_member(const struct hf_state *state, const struct hf_control_r
     return i == hf_copy_leader(state, named) && (request->verb == HF_CONTROL_DEMOTE || i != named);
 }
 
-json_t *hf_standing_refuse(const struct hf_state *state, uint8_t self, pid_t giver,
-                           const struct hf_control_request *request)
+json_t *hf_working_directory_refuse(const struct hf_state *state, uint8_t self, pid_t client,
+                                    const struct hf_control_request *request)
 {
-    char link[64], folder[PATH_MAX] = "";
-    (void)snprintf(link, sizeof(link), "/proc/%d/cwd", (int)giver);
-    if (request->force || readlink(link, folder, sizeof(folder) - 1) <= 0)
+    char link[64], directory[PATH_MAX] = "";
+    (void)snprintf(link, sizeof(link), "/proc/%d/cwd", (int)client);
+    if (request->force || readlink(link, directory, sizeof(directory) - 1) <= 0)
         return NULL;
     for (uint16_t i = 0; i < state->instance_end; i++) {
         const struct hf_instance_spec *spec = &state->spec.instances[i];
-        if (state->instances[i].owner == self && is_on(spec, folder) &&
+        if (state->instances[i].owner == self && is_on(spec, directory) &&
             (stops(request, spec->name, state->spec.nodes[self].name) ||
              stops_member(state, request, i)))
             return hf_control_errorf("disk-in-use", "Leave that directory first: cd /",
                                      "cannot stop %s: your working directory %s is on its disk, so "
                                      "stopping it would kill your shell",
-                                     spec->name, folder);
+                                     spec->name, directory);
     }
     return NULL;
 }

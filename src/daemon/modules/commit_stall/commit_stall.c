@@ -1,15 +1,13 @@
 /*
- * commit_stall.c - a copy leaves the safe set by a decision, and while a node is silent there is
- * none until corosync has given it up: after the token, and the consensus. Commits stand still so
- * long.
+ * commit_stall.c - shortens the time for which commits block on a replica whose node has failed.
  *
- * Happy path: a primary that could do without a copy says that commits wait for it. Its node and
- * some others are sent an echo on both networks. If it alone does not answer, this node's corosync
- * waits less than half as long for it. That changes when the ring breaks, not what is done then.
+ * Dropping a synchronous replica needs a decision, which must wait for Corosync's token and
+ * consensus timeouts. When a primary waits for a replica that it does not require, this module
+ * pings that node and some others on both networks. If only that node is silent, Corosync's wait is
+ * cut by more than half. Only the timing changes.
  *
- * Failure modes: this node is the one that is cut off, echoes are filtered, or the token is found
- * lost before -> corosync takes its usual time. The node was only slow -> it answers corosync, or
- * is given up as it would have been HF_COROSYNC_HURRY_MS later.
+ * The usual timeouts apply if this node is isolated, ICMP is filtered or the token is already lost.
+ * A slow node either answers Corosync or is dropped HF_COROSYNC_HURRY_MS earlier than usual.
  */
 #include "daemon/module/system.h"
 #include "daemon/modules/corosync/corosync.h"
@@ -17,19 +15,18 @@
 #include "group/corosync_conf.h"
 
 #define ANSWER_MS 50u
-#define TOLD_MS 10000u /* between two lines of the log */
+#define LOG_MS 10000u /* between log messages */
 
-struct hf_held {
-
+struct stall {
     struct hf_host *host;
     struct hf_ping ping;
-    uint8_t nodes[HF_PING_TARGETS_MAX]; /* whose each address is */
-    uint64_t suspects, others;          /* that were asked */
-    uint64_t told_ms;
+    uint8_t nodes[HF_PING_TARGETS_MAX]; /* the node of each target */
+    uint64_t suspects, others;          /* pinged nodes */
+    uint64_t logged_ms;
     bool pinging;
 };
 
-/* 0: the timings are the administrator's. */
+/* Returns 0 if the administrator has set the timings. */
 static uint32_t short_consensus_ms(struct hf_host *host)
 {
     uint32_t token_ms, consensus_ms;
@@ -37,7 +34,7 @@ static uint32_t short_consensus_ms(struct hf_host *host)
     return hf_corosync_hurried_ms(token_ms, consensus_ms);
 }
 
-/* The nodes of the copies that are behind, if commits would go on without one. */
+/* The nodes of lagging replicas, if commits could continue without one. */
 static uint64_t nodes_awaited(const struct hf_state *state, uint16_t i, uint8_t behind)
 {
     uint16_t members[HF_MEMBERS_MAX];
@@ -53,11 +50,11 @@ static uint64_t nodes_awaited(const struct hf_state *state, uint16_t i, uint8_t 
     return nodes;
 }
 
-/* Returns those that there was room for. */
-static uint64_t add(struct hf_held *held, uint64_t nodes)
+/* Adds ping targets. Returns the nodes that fit. */
+static uint64_t add_targets(struct stall *stall, uint64_t nodes)
 {
-    const struct hf_spec *spec = &hf_core_state(held->host->core)->spec;
-    struct hf_ping *ping = &held->ping;
+    const struct hf_spec *spec = &hf_core_state(stall->host->core)->spec;
+    struct hf_ping *ping = &stall->ping;
     uint64_t added = 0;
     for (; nodes && ping->count + 2 <= HF_PING_TARGETS_MAX; nodes &= nodes - 1) {
         int n = __builtin_ctzll(nodes);
@@ -65,30 +62,30 @@ static uint64_t add(struct hf_held *held, uint64_t nodes)
         for (unsigned a = 0; a < 2; a++) {
             if (hf_address_parse(addresses[a], &ping->targets[ping->count]) < 0)
                 continue;
-            held->nodes[ping->count++] = (uint8_t)n;
+            stall->nodes[ping->count++] = (uint8_t)n;
             added |= UINT64_C(1) << n;
         }
     }
     return added;
 }
 
-static void judge(void *user)
+static void check_answers(void *user)
 {
-    struct hf_held *held = user;
-    held->pinging = false;
-    struct hf_host *host = held->host;
+    struct stall *stall = user;
+    stall->pinging = false;
+    struct hf_host *host = stall->host;
     uint64_t answered = 0, now_ms = hf_host_now_ms(host);
-    for (int from; (from = hf_ping_hear(&held->ping, 0)) >= 0;)
-        answered |= UINT64_C(1) << held->nodes[from];
-    hf_ping_close(&held->ping);
-    uint64_t silent = held->suspects & ~answered & host->ring_nodes;
+    for (int from; (from = hf_ping_hear(&stall->ping, 0)) >= 0;)
+        answered |= UINT64_C(1) << stall->nodes[from];
+    hf_ping_close(&stall->ping);
+    uint64_t silent = stall->suspects & ~answered & host->ring_nodes;
     uint32_t consensus_ms = short_consensus_ms(host);
-    if (!silent || !consensus_ms || (held->others && !answered))
+    if (!silent || !consensus_ms || (stall->others && !answered))
         return;
     hf_group_hurry(hf_host_group(host), consensus_ms);
-    if (held->told_ms && now_ms < held->told_ms + TOLD_MS)
+    if (stall->logged_ms && now_ms < stall->logged_ms + LOG_MS)
         return;
-    held->told_ms = now_ms;
+    stall->logged_ms = now_ms;
     hf_log(
         "commits are waiting for a replica on %s, which is not responding on any network; reducing "
         "the corosync consensus timeout to %u ms so that commits can continue without the replica",
@@ -97,40 +94,40 @@ static void judge(void *user)
 
 static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_driver_reply *reply)
 {
-    struct hf_held *held = HF_STATE(host, commit_stall);
+    struct stall *stall = HF_STATE(host, commit_stall);
     if (reply->op != HF_OP_ENGINE_COPIES || reply->status != HF_DRV_OK || !reply->copies.held)
         return;
     uint64_t ring = host->ring_nodes & ~(UINT64_C(1) << hf_core_self(host->core));
     uint64_t nodes = nodes_awaited(hf_core_state(host->core), instance, reply->copies.held) & ring;
-    if (!nodes || held->pinging || !short_consensus_ms(host))
+    if (!nodes || stall->pinging || !short_consensus_ms(host))
         return;
-    held->ping.count = 0;
-    held->suspects = add(held, nodes);
-    held->others = add(held, ring & ~nodes);
-    if (hf_ping_open(&held->ping) < 0) {
-        hf_ping_close(&held->ping);
+    stall->ping.count = 0;
+    stall->suspects = add_targets(stall, nodes);
+    stall->others = add_targets(stall, ring & ~nodes);
+    if (hf_ping_open(&stall->ping) < 0) {
+        hf_ping_close(&stall->ping);
         return;
     }
-    hf_ping_ask(&held->ping, held->ping.count);
-    held->pinging = true;
-    hf_host_timer(host, judge, held, ANSWER_MS);
+    hf_ping_ask(&stall->ping, stall->ping.count);
+    stall->pinging = true;
+    hf_host_timer(host, check_answers, stall, ANSWER_MS);
 }
 
 static int on_open(struct hf_host *host)
 {
-    struct hf_held *held = HF_STATE(host, commit_stall);
-    held->ping.fd4 = held->ping.fd6 = -1;
+    struct stall *stall = HF_STATE(host, commit_stall);
+    stall->ping.fd4 = stall->ping.fd6 = -1;
     return 0;
 }
 
 static void on_close(struct hf_host *host)
 {
-    struct hf_held *held = HF_STATE(host, commit_stall);
-    hf_ping_close(&held->ping);
+    struct stall *stall = HF_STATE(host, commit_stall);
+    hf_ping_close(&stall->ping);
 }
 
 const struct hf_module hf_commit_stall_module = {
-    .size = sizeof(struct hf_held),
+    .size = sizeof(struct stall),
     .open = on_open,
     .close = on_close,
     .observe = on_observe,

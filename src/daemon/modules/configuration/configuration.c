@@ -12,9 +12,9 @@
 #include "daemon/words/apply_refusal.h"
 #include "daemon/words/reply.h"
 
-/* Who applies what, for `holdfast config history`. */
-static void sign(struct hf_host *host, uint64_t connection, const char *source,
-                 struct hf_event_request *request)
+/* Records the user and file name for `holdfast config history`. */
+static void set_author(struct hf_host *host, uint64_t connection, const char *source,
+                       struct hf_event_request *request)
 {
     const char *user = hf_control_user(host->control, connection);
     const char *slash = strrchr(source, '/');
@@ -37,7 +37,7 @@ static void command_remove(struct hf_host *host, uint64_t connection,
                                    .force = request->force,
                                    .instance = HF_INSTANCE_NONE,
                                    .node = node};
-    sign(host, connection, "", &out);
+    set_author(host, connection, "", &out);
     hf_command_submit(host, command, &out);
 }
 
@@ -74,7 +74,7 @@ static void command_apply(struct hf_host *host, uint64_t connection,
                                        .node = HF_NODE_NONE,
                                        .config_version = state->config_version,
                                        .spec = apply.spec};
-        sign(host, connection, request->file_name, &out);
+        set_author(host, connection, request->file_name, &out);
         command->result = hf_apply_json(apply.changes, apply.spec);
         hf_command_submit(host, command, &out);
     }

@@ -1,16 +1,16 @@
 /*
- * corosync.c - this node's corosync.conf follows the list of nodes in the state.
+ * corosync.c - generates this node's corosync.conf from the cluster state.
  *
- * Every daemon writes the same text when the list, the token or the witness has changed, then makes
- * corosync read it. Corosync reads it on all nodes at each such call; the last daemon to write
- * makes it complete everywhere. Only when somebody was taken out do all wait: to write until no
- * quorum can go on without knowing it, which would have that one back and not be found by this
- * node; and to read until every member has written: one that still lists who is gone would form a
- * ring with that one, and lose the others.
- * Once that one is out of the ring, corosync may have to read the file again to expect fewer votes.
- * A node has no vote until it was a member for the first time, so that adding one to a running
- * cluster never costs quorum. A node that joins gets the same text, with the key, over its own
- * authenticated connection.
+ * When the nodes, timings or witness change, every daemon writes the same text and requests a
+ * reload. A reload affects all nodes, so the last writer completes the change.
+ *
+ * A removal adds two waits. The write waits until every possible quorum knows of the removal, or a
+ * quorum could continue with the removed node and lose contact with this one. The reload waits
+ * until every member has written, or a member with the old list could form a ring with the removed
+ * node. Corosync can need another reload to lower its expected votes.
+ *
+ * A new node has no vote until it first becomes a member, so adding a node never costs quorum. It
+ * gets this text and the key over its join connection.
  */
 #include "daemon/modules/corosync/corosync.h"
 
@@ -27,7 +27,7 @@
 #include "group/corosync_conf.h"
 
 #define OTHERS_WRITE_MS 200u /* the members start to write at about the same time */
-#define ALL_WRITE_MS 3000u   /* a member whose disk hangs does not keep the others from it */
+#define ALL_WRITE_MS 3000u   /* limits the wait for a member whose disk hangs */
 
 int hf_corosync_render(struct hf_host *host, struct hf_strbuf *text, struct hf_error *error)
 {
@@ -67,7 +67,7 @@ static bool same_as_file(const struct hf_strbuf *text)
     return same;
 }
 
-/* A daemon that was just started has written none: a node that was removed may be in it still. */
+/* After a restart of the daemon, the file can still list a removed node. */
 static uint64_t listed_in_file(void)
 {
     static char text[HF_COROSYNC_CONF_MAX];
@@ -89,8 +89,10 @@ static void reload(struct hf_host *host)
                uv_strerror(rc));
 }
 
-/* Without quorum the file counts when it says what our state says: by that one this node's corosync
- * would count if it were started anew. */
+/*
+ * Whether the file's votes apply. Without quorum, they do if the file matches the state, because a
+ * restarted Corosync would use them too.
+ */
 static bool file_counts(struct hf_host *host, enum hf_core_condition condition)
 {
     struct corosync *corosync = HF_STATE(host, corosync);
@@ -113,7 +115,7 @@ static void count_votes(struct hf_host *host)
     if (host->leaving || corosync->writing || corosync->reload_by_ms || view.expected <= votes ||
         !file_counts(host, view.condition))
         return;
-    /* What fails is tried again a second later. */
+    /* A failure is retried at the next tick. */
     (void)hf_group_recount(hf_host_group(host), votes, hf_spec_nodes(&state->spec),
                            view.condition == HF_CORE_MEMBER);
 }
@@ -149,9 +151,9 @@ static void write_nodes(struct hf_host *host)
     uint64_t early_ms = hf_core_votes_known(host->core) ? ALL_WRITE_MS - OTHERS_WRITE_MS : 0;
     if (corosync->reload_by_ms && hf_host_now_ms(host) + early_ms >= corosync->reload_by_ms)
         reload(host);
-    hf_timings_follow(host);
-    if (corosync->timings.news && !corosync->reload_by_ms) {
-        corosync->timings.news = false;
+    hf_timings_update(host);
+    if (corosync->timings.changed && !corosync->reload_by_ms) {
+        corosync->timings.changed = false;
         corosync->nodes_version = 0;
     }
     hf_core_view(host->core, &view);
@@ -164,8 +166,10 @@ static void write_nodes(struct hf_host *host)
         !(listed & hf_bit(hf_core_self(host->core))) || !hf_core_second_settled(host->core) ||
         (fewer && !hf_core_removal_settled(host->core)))
         return;
-    /* A node without a vote writes, too: others may have been let in since it got its file. Only
-     * the first one of all waits until it is up. */
+    /*
+     * A node without a vote writes too, because others can have joined since it got its file. Only
+     * the cluster's first node waits until it is up.
+     */
     bool first = true;
     for (uint32_t n = 0; n < HF_NODES_MAX && first; n++)
         first = !state->nodes[n].joined_epoch;

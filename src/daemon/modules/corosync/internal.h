@@ -7,24 +7,24 @@
 
 struct hf_timings {
     struct hf_task *child;
-    uint32_t token_ms, consensus_ms; /* that were asked about last */
-    bool judged;
-    uint64_t again_ms; /* corosync gave no answer: when it is asked anew */
+    uint32_t token_ms, consensus_ms; /* the values last checked */
+    bool validated;
+    uint64_t retry_ms; /* when to retry a check that had no result */
     enum hf_corosync_verdict verdict;
-    bool news;               /* a verdict came: whoever writes the file takes this back */
+    bool changed;            /* a new result; write_nodes clears this */
     struct hf_error refusal; /* for `status`; "" = none */
 };
 
 struct corosync {
     struct hf_host *host;
     struct hf_timings timings;
-    uint64_t nodes_version; /* that corosync.conf was written for */
-    uint64_t nodes_listed;  /* in it; bit = node, 0 = not known */
-    uint64_t reload_by_ms;  /* somebody was taken out of it: read by corosync then at the latest */
+    uint64_t nodes_version; /* the version in corosync.conf */
+    uint64_t nodes_listed;  /* the nodes in that file; 0 = unknown */
+    uint64_t reload_by_ms;  /* deadline of a deferred reload; 0 = none */
     bool reload_again;      /* the file changed during a reload */
     bool writing, fewer;    /* a write is in progress; it removes a node */
 };
 
-void hf_timings_follow(struct hf_host *host);
+void hf_timings_update(struct hf_host *host);
 
 #endif

@@ -1,8 +1,8 @@
 /*
- * timings.c - corosync judges the configured timings, in a child, before its file gets them.
+ * timings.c - validates the configured timings with Corosync before they are written.
  *
- * A file that has refused ones already keeps corosync from starting, and this node from ever being
- * the member that would write it anew: its timings alone are replaced at once.
+ * If corosync.conf already has rejected timings, they are replaced at once. Otherwise Corosync
+ * could not start, and this node would never become a member and rewrite the file.
  */
 #include <unistd.h>
 
@@ -12,7 +12,7 @@
 #include "group/corosync_conf.h"
 
 #define CHILD_MS 20000u
-#define AGAIN_MS 10000u
+#define RETRY_MS 10000u
 
 static const char *file_text(void)
 {
@@ -20,7 +20,7 @@ static const char *file_text(void)
     return hf_file_text(HF_COROSYNC_CONF_PATH, text, sizeof(text)) < 0 ? "" : text;
 }
 
-static bool is_asked(struct hf_host *host)
+static bool is_current(struct hf_host *host)
 {
     struct corosync *corosync = HF_STATE(host, corosync);
     const struct hf_cluster_spec *cluster = &hf_core_state(host->core)->spec.cluster;
@@ -38,20 +38,20 @@ void hf_timings_usable(struct hf_host *host, uint32_t *ret_token_ms, uint32_t *r
     struct corosync *corosync = HF_STATE(host, corosync);
     const struct hf_cluster_spec *cluster = &hf_core_state(host->core)->spec.cluster;
     const struct hf_timings *timings = &corosync->timings;
-    bool judged = is_asked(host) && timings->judged;
+    bool validated = is_current(host) && timings->validated;
     *ret_token_ms = cluster->token_ms;
     *ret_consensus_ms = cluster->consensus_ms;
     if (is_default(cluster->token_ms, cluster->consensus_ms))
         return;
-    if (!judged && hf_corosync_conf_timings(file_text(), ret_token_ms, ret_consensus_ms))
+    if (!validated && hf_corosync_conf_timings(file_text(), ret_token_ms, ret_consensus_ms))
         return;
-    if (!judged || timings->verdict == HF_COROSYNC_REFUSES_TOKEN)
+    if (!validated || timings->verdict == HF_COROSYNC_REFUSES_TOKEN)
         *ret_token_ms = HF_COROSYNC_TOKEN_MS;
-    if (!judged || timings->refusal.text[0])
+    if (!validated || timings->refusal.text[0])
         *ret_consensus_ms = 0;
 }
 
-/* ---- A file that corosync does not start with ---- */
+/* ---- Repairing corosync.conf ---- */
 
 static void corosync_started(void *user, int status, const char *output)
 {
@@ -86,7 +86,7 @@ static bool has_refused(const struct hf_timings *timings, const char *text)
            (timings->verdict == HF_COROSYNC_REFUSES_TOKEN || consensus_ms == timings->consensus_ms);
 }
 
-static void mend_file(struct hf_host *host)
+static void repair_file(struct hf_host *host)
 {
     struct corosync *corosync = HF_STATE(host, corosync);
     struct hf_corosync_conf conf = {.cluster = hf_core_state(host->core)->spec.cluster.name};
@@ -104,60 +104,60 @@ static void mend_file(struct hf_host *host)
         corrected(host, rc);
 }
 
-/* ---- Asking ---- */
+/* ---- Validation ---- */
 
-static int judge(void *user)
+static int validate(void *user)
 {
     struct hf_host *host = user;
     struct corosync *corosync = HF_STATE(host, corosync);
     return (int)hf_corosync_judge(corosync->timings.token_ms, corosync->timings.consensus_ms, NULL);
 }
 
-static void judged(void *user, int result, const char *output)
+static void validated(void *user, int result, const char *output)
 {
     struct hf_host *host = user;
     struct corosync *corosync = HF_STATE(host, corosync);
     struct hf_timings *timings = &corosync->timings;
     (void)output;
-    if (!is_asked(host)) {
-        timings->token_ms = 0; /* they have changed meanwhile */
+    if (!is_current(host)) {
+        timings->token_ms = 0; /* the timings changed during the check */
         return;
     }
     timings->verdict = result >= 0 && result < HF_COROSYNC_NOT_ASKED
                            ? (enum hf_corosync_verdict)result
                            : HF_COROSYNC_NOT_ASKED;
     if (timings->verdict == HF_COROSYNC_NOT_ASKED) {
-        if (!timings->again_ms)
+        if (!timings->retry_ms)
             hf_log("cannot verify the timings with `corosync -t`; corosync.conf keeps its current "
                    "values until the check works");
-        timings->again_ms = hf_host_now_ms(host) + AGAIN_MS;
+        timings->retry_ms = hf_host_now_ms(host) + RETRY_MS;
         return;
     }
-    timings->judged = timings->news = true;
+    timings->validated = timings->changed = true;
     if (timings->verdict == HF_COROSYNC_TAKES)
         return;
     hf_corosync_refusal(timings->verdict, timings->token_ms, timings->consensus_ms,
                         &timings->refusal);
     hf_log("%s: using the default in corosync.conf", timings->refusal.text);
-    mend_file(host);
+    repair_file(host);
 }
 
-void hf_timings_follow(struct hf_host *host)
+void hf_timings_update(struct hf_host *host)
 {
     struct corosync *corosync = HF_STATE(host, corosync);
     const struct hf_cluster_spec *cluster = &hf_core_state(host->core)->spec.cluster;
     struct hf_timings *timings = &corosync->timings;
     if (timings->child || corosync->writing || !cluster->token_ms)
         return;
-    if (!is_asked(host))
+    if (!is_current(host))
         *timings = (struct hf_timings){
             .token_ms = cluster->token_ms,
             .consensus_ms = cluster->consensus_ms,
-            .judged = is_default(cluster->token_ms, cluster->consensus_ms),
+            .validated = is_default(cluster->token_ms, cluster->consensus_ms),
         };
-    if (timings->judged || hf_host_now_ms(host) < timings->again_ms)
+    if (timings->validated || hf_host_now_ms(host) < timings->retry_ms)
         return;
     hf_host_run(host, &timings->child,
                 &(struct hf_task_options){
-                    .function = judge, .timeout_ms = CHILD_MS, .done = judged, .user = host});
+                    .function = validate, .timeout_ms = CHILD_MS, .done = validated, .user = host});
 }

@@ -1,10 +1,8 @@
 /*
- * degraded.c - since when an instance runs degraded, and what of it waits for the engine's next
- * start.
+ * degraded.c - tracks when an instance became degraded, and which settings need a restart.
  *
- * Whether it is degraded is in the state (core/size.h) and the same on every node; since when, this
- * node says from what it saw itself. What waits is known where the engine runs: the step that
- * changed its size says so, and the next start ends the waiting.
+ * The cluster state says whether it is degraded (core/size.h). Each node records the time itself.
+ * Only the owner knows the pending settings: a resize reports them, and a start clears them.
  */
 #include <stdio.h>
 #include <string.h>
@@ -15,7 +13,7 @@
 struct profiles {
     struct hf_host *host;
     struct hf_status_size sizes[HF_INSTANCES_MAX];
-    uint64_t sizes_hash; /* of the state that they were looked at in */
+    uint64_t sizes_hash; /* state hash at the last update */
 };
 
 static void log_size(struct hf_host *host, uint16_t instance, const struct hf_driver_reply *reply)
@@ -56,7 +54,7 @@ static void on_stepped(struct hf_host *host)
         bool degraded = hf_is_degraded(state, i);
         if (degraded == size->degraded && size->seen)
             continue;
-        /* What already was so when this daemon started began before that. */
+        /* The time of a change before this daemon started is unknown. */
         size->since_ms = size->seen ? hf_host_wall_ms(host) : 0;
         size->degraded = degraded;
         size->seen = true;

@@ -1,11 +1,10 @@
 /*
- * demand.c - what the instances of this node use: gathered by the minute, kept in the journal.
+ * demand.c - measures resource usage on this node and stores it in the journal.
  *
- * Happy path: a process (driver/measure/meter.h) looks every five seconds at what runs here; the
- * looks of a minute go to the journal together (measure/measures.h), and the demand that follows
- * from all that was measured comes back, and is told to the core, as is what this computer has.
- * Failure modes: what cannot be measured is left out; a minute in which the daemon ends is lost;
- * the journal cannot keep it: that is told in the log, and the demand stays as it was known last.
+ * A process (driver/measure/meter.h) takes a sample every five seconds. The journal gets them by
+ * the minute (measure/measures.h) and returns the computed demand, which goes to the core, as does
+ * the host's capacity. Unavailable measurements are omitted, and a crash loses the current minute.
+ * After a journal error, the last known demand remains.
  */
 #include "daemon/modules/demand/demand.h"
 
@@ -20,11 +19,11 @@
 #include "daemon/words/json.h"
 #include "driver/measure/meter.h"
 
-#define LOOK_MS 5000u
-#define MBIT_BYTES 125000u /* a second */
+#define SAMPLE_MS 5000u
+#define MBIT_BYTES 125000u /* bytes in a megabit */
 
 /* An instance that is being measured; name "" = none. */
-struct hf_demand_told {
+struct metered {
     char name[HF_NAME_MAX];
     char address[HF_ADDRESS_MAX];
 };
@@ -32,12 +31,11 @@ struct hf_demand_told {
 struct hf_demand {
     struct hf_host *host;
     struct hf_meter *meter;
-
-    struct hf_measure_minute *minutes[HF_INSTANCES_MAX]; /* being gathered; NULL = nothing */
-    struct hf_demand_told told[HF_INSTANCES_MAX];
-    struct hf_status_use uses[HF_INSTANCES_MAX]; /* by this node's own looks and journal */
+    struct hf_measure_minute *minutes[HF_INSTANCES_MAX]; /* current minute, or NULL */
+    struct metered metered[HF_INSTANCES_MAX];
+    struct hf_status_use uses[HF_INSTANCES_MAX]; /* from local samples and journal */
     struct hf_status_machine machine;
-    uint64_t told_capacity[HF_RESOURCES]; /* the core was told */
+    uint64_t sent_capacity[HF_RESOURCES]; /* as last submitted to the core */
 };
 
 static uint64_t this_minute(void)
@@ -56,8 +54,9 @@ static void flush(struct hf_host *host, uint16_t instance)
     free(minute);
 }
 
-/* The minute that is being gathered; NULL when memory ran out. */
-static struct hf_measure_minute *gathered(struct hf_host *host, uint16_t instance, const char *name)
+/* Returns NULL if out of memory. */
+static struct hf_measure_minute *current_minute(struct hf_host *host, uint16_t instance,
+                                                const char *name)
 {
     struct hf_demand *usage = HF_STATE(host, demand);
     struct hf_measure_minute **slot = &usage->minutes[instance];
@@ -72,18 +71,18 @@ static struct hf_measure_minute *gathered(struct hf_host *host, uint16_t instanc
     return *slot;
 }
 
-static void note(struct hf_measure_minute *minute, enum hf_measure measure, bool known,
-                 uint64_t value)
+static void add_sample(struct hf_measure_minute *minute, enum hf_measure measure, bool known,
+                       uint64_t value)
 {
     if (known && minute->count[measure] < HF_MEASURE_SAMPLES)
         minute->samples[measure][minute->count[measure]++] = value;
 }
 
-/* The rates as the journal and people have them: by enum hf_measure. */
+/* Converts rates to an array indexed by enum hf_measure. */
 static void amounts_of(const struct hf_rates *rates, struct hf_status_used *ret)
 {
     const struct {
-        uint32_t figure;
+        uint32_t flag;
         uint64_t amount;
     } by_measure[HF_MEASURES] = {
         [HF_MEASURE_CPU] = {HF_USAGE_CPU, rates->cpu_milli},
@@ -94,7 +93,7 @@ static void amounts_of(const struct hf_rates *rates, struct hf_status_used *ret)
     };
     *ret = (struct hf_status_used){.at_ms = hf_wall_ms()};
     for (unsigned m = 0; m < HF_MEASURES; m++) {
-        ret->known |= rates->known & by_measure[m].figure ? 1u << m : 0;
+        ret->known |= rates->known & by_measure[m].flag ? 1u << m : 0;
         ret->amount[m] = by_measure[m].amount;
     }
 }
@@ -105,8 +104,8 @@ static uint64_t mib(uint64_t bytes)
     return (bytes + (UINT64_C(1) << 20) - 1) >> 20;
 }
 
-/* The core is told what this node has once that is known, and when it becomes another one. */
-static void tell_capacity(struct hf_host *host, const struct hf_capacity *capacity)
+/* Submits this node's capacity to the core when it changes. */
+static void submit_capacity(struct hf_host *host, const struct hf_capacity *capacity)
 {
     struct hf_demand *usage = HF_STATE(host, demand);
     struct hf_event event = {.type = HF_EVENT_MEASURED};
@@ -114,18 +113,18 @@ static void tell_capacity(struct hf_host *host, const struct hf_capacity *capaci
     event.measured.amount[HF_CPU] = capacity->cpu_milli;
     event.measured.amount[HF_MEMORY] = capacity->memory_bytes >> 20;
     event.measured.amount[HF_NETWORK] = capacity->network_mbit;
-    if (!memcmp(usage->told_capacity, event.measured.amount, sizeof(event.measured.amount)))
+    if (!memcmp(usage->sent_capacity, event.measured.amount, sizeof(event.measured.amount)))
         return;
-    memcpy(usage->told_capacity, event.measured.amount, sizeof(event.measured.amount));
+    memcpy(usage->sent_capacity, event.measured.amount, sizeof(event.measured.amount));
     hf_host_submit(host, &event);
 }
 
-/* Of what runs here only: of the others their owners know more. */
-static void tell_demand(struct hf_host *host, uint16_t i, const struct hf_measure_demand *demand)
+/* Only for local instances: the owner has the best measurements. */
+static void submit_demand(struct hf_host *host, uint16_t i, const struct hf_measure_demand *demand)
 {
     struct hf_demand *usage = HF_STATE(host, demand);
     struct hf_event event = {.type = HF_EVENT_MEASURED};
-    if (!usage->told[i].name[0] || !demand->known)
+    if (!usage->metered[i].name[0] || !demand->known)
         return;
     event.measured.instance = i;
     event.measured.amount[HF_CPU] = demand->amount[HF_MEASURE_CPU];
@@ -139,7 +138,7 @@ static void tell_demand(struct hf_host *host, uint16_t i, const struct hf_measur
 static void take_machine(struct hf_host *host, const struct hf_meter_sample *sample)
 {
     struct hf_demand *usage = HF_STATE(host, demand);
-    tell_capacity(host, &sample->capacity);
+    submit_capacity(host, &sample->capacity);
     struct hf_status_machine *machine = &usage->machine;
     amounts_of(&sample->rates, &machine->used);
     machine->has.cpu_milli = sample->capacity.cpu_milli;
@@ -156,14 +155,14 @@ static void take_sample(void *user, const struct hf_meter_sample *sample)
         return;
     }
     uint16_t i = hf_spec_find_instance(&hf_core_state(host->core)->spec, sample->instance);
-    /* One that was on its way when the instance left is of no more use. */
-    if (i == HF_INSTANCE_NONE || strcmp(usage->told[i].name, sample->instance) != 0)
+    /* Drop a sample that arrives after the instance has left. */
+    if (i == HF_INSTANCE_NONE || strcmp(usage->metered[i].name, sample->instance) != 0)
         return;
     struct hf_status_used *used = &usage->uses[i].used;
-    struct hf_measure_minute *minute = gathered(host, i, sample->instance);
+    struct hf_measure_minute *minute = current_minute(host, i, sample->instance);
     amounts_of(&sample->rates, used);
     for (unsigned m = 0; minute && m < HF_MEASURES; m++)
-        note(minute, (enum hf_measure)m, used->known >> m & 1, used->amount[m]);
+        add_sample(minute, (enum hf_measure)m, used->known >> m & 1, used->amount[m]);
 }
 
 void hf_demand_known(void *user, const struct hf_measure_demand *demand)
@@ -174,7 +173,7 @@ void hf_demand_known(void *user, const struct hf_measure_demand *demand)
     if (i == HF_INSTANCE_NONE)
         return;
     usage->uses[i].measured = *demand;
-    tell_demand(host, i, demand);
+    submit_demand(host, i, demand);
 }
 
 static int on_open(struct hf_host *host)
@@ -186,46 +185,46 @@ static int on_open(struct hf_host *host)
         hf_log("%s; resource usage will be available once an instance has run on this node for a "
                "minute",
                error.text);
-    return hf_meter_new(hf_host_loop(host), host->node.public_address, LOOK_MS, take_sample, host,
+    return hf_meter_new(hf_host_loop(host), host->node.public_address, SAMPLE_MS, take_sample, host,
                         &usage->meter);
 }
 
-static void follow(struct hf_host *host, uint16_t i)
+static void update_meter(struct hf_host *host, uint16_t i)
 {
     struct hf_demand *usage = HF_STATE(host, demand);
     const struct hf_instance_spec *spec = &hf_core_state(host->core)->spec.instances[i];
-    struct hf_demand_told *told = &usage->told[i];
+    struct metered *metered = &usage->metered[i];
     struct hf_local_view here;
     hf_core_local_view(host->core, i, &here);
     const char *address = hf_family_address(hf_core_state(host->core), i);
     bool runs = spec->name[0] && here.engine_up;
-    bool same = runs && strcmp(told->name, spec->name) == 0 && strcmp(told->address, address) == 0;
-    if (same || (!runs && !told->name[0]))
+    bool same =
+        runs && strcmp(metered->name, spec->name) == 0 && strcmp(metered->address, address) == 0;
+    if (same || (!runs && !metered->name[0]))
         return;
-    if (told->name[0])
-        hf_meter_set(usage->meter, told->name, told->address, false);
-    memset(told, 0, sizeof(*told));
+    if (metered->name[0])
+        hf_meter_set(usage->meter, metered->name, metered->address, false);
+    memset(metered, 0, sizeof(*metered));
     usage->uses[i].used = (struct hf_status_used){.at_ms = 0};
     if (!runs) {
         flush(host, i);
         return;
     }
-    memcpy(told->name, spec->name, sizeof(told->name));
-    (void)snprintf(told->address, sizeof(told->address), "%s", address);
-    hf_meter_set(usage->meter, told->name, told->address, true);
+    memcpy(metered->name, spec->name, sizeof(metered->name));
+    (void)snprintf(metered->address, sizeof(metered->address), "%s", address);
+    hf_meter_set(usage->meter, metered->name, metered->address, true);
 }
 
 static void on_tick(struct hf_host *host)
 {
     struct hf_demand *usage = HF_STATE(host, demand);
     for (uint16_t i = 0; usage->meter && i < hf_core_state(host->core)->instance_end; i++)
-        follow(host, i);
+        update_meter(host, i);
 }
 
 static void on_close(struct hf_host *host)
 {
     struct hf_demand *usage = HF_STATE(host, demand);
-
     hf_meter_free(usage->meter);
     usage->meter = NULL;
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)

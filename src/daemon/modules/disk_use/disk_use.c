@@ -1,10 +1,11 @@
 /*
- * disk_use.c - looks, one instance after the other, at who has its disks in hand on this node.
+ * disk_use.c - checks, one instance at a time, what else uses its disks on this node.
  *
- * Happy path: nobody has; each instance is looked at about thrice a minute (round.h), by a worker,
- * which may hang. What was found is looked at again within seconds, for a person may be ending it;
- * so is what could start nowhere, for a person may begin to repair it. Failure modes: while a
- * worker hangs nothing more is looked at; its deadline ends that.
+ * A worker checks each instance about three times a minute (round.h). A disk in use and an instance
+ * that cannot start anywhere are checked every few seconds, because someone might be working on
+ * them. A hung worker blocks further checks until its deadline.
+ *
+ * The node report gets "uses": {INSTANCE: {"here","text"}} and "versions": {INSTANCE: 15}.
  */
 #include "daemon/modules/disk_use/disk_use.h"
 
@@ -17,220 +18,220 @@
 #include "daemon/words/reply.h"
 
 #define ROUND_S 18u
-#define AGAIN_S 3u
+#define RECHECK_S 3u
 #define DEADLINE_MS 10000u
 
-struct seen {
-    char name[HF_NAME_MAX]; /* another instance's when the name is */
+struct entry {
+    char name[HF_NAME_MAX]; /* detects reuse of the slot */
     bool here, written;
     enum hf_finding_code finding;
     char text[HF_DRIVER_TEXT_MAX];
-    uint16_t version; /* of its data, as who has it mounted tells; 0 = not known */
-    bool settled;     /* it was read here, and its engine has served ever since */
+    uint16_t version; /* data version from the node that mounts it; 0 = unknown */
+    bool settled;     /* version was read here, and the server has been online since */
 };
 
-struct hf_uses_seen {
+struct disk_use {
     struct hf_host *host;
     unsigned seconds;
-    uint16_t next, again; /* the last one of the round, and of those that cannot wait for it */
-    bool looking;
-    struct seen of[HF_INSTANCES_MAX];
+    uint16_t next, again; /* last instance of the regular and of the urgent checks */
+    bool checking;
+    struct entry of[HF_INSTANCES_MAX];
 };
 
-static const struct hf_spec *spec_of(const struct hf_uses_seen *seen)
+static const struct hf_spec *spec_of(const struct disk_use *use)
 {
-    return &hf_core_state(seen->host->core)->spec;
+    return &hf_core_state(use->host->core)->spec;
 }
 
-static bool is_current(const struct hf_uses_seen *seen, uint16_t i)
+static bool is_current(const struct disk_use *use, uint16_t i)
 {
-    const char *name = spec_of(seen)->instances[i].name;
-    return name[0] && seen->of[i].text[0] && strcmp(seen->of[i].name, name) == 0;
+    const char *name = spec_of(use)->instances[i].name;
+    return name[0] && use->of[i].text[0] && strcmp(use->of[i].name, name) == 0;
 }
 
-/* Whether this node has anything of it, rightly. */
-static bool is_here(const struct hf_uses_seen *seen, uint16_t i)
+/* Whether this node owns, mounts or runs the instance. */
+static bool is_here(const struct disk_use *use, uint16_t i)
 {
-    const struct hf_core *core = seen->host->core;
+    const struct hf_core *core = use->host->core;
     struct hf_local_view here;
     hf_core_local_view(core, i, &here);
     return here.mounted || here.engine_up ||
            hf_core_state(core)->instances[i].owner == hf_core_self(core);
 }
 
-static bool serves_here(const struct hf_uses_seen *seen, uint16_t i)
+static bool serves_here(const struct disk_use *use, uint16_t i)
 {
     struct hf_local_view here;
-    hf_core_local_view(seen->host->core, i, &here);
+    hf_core_local_view(use->host->core, i, &here);
     return here.phase == HF_ONLINE && here.engine_up;
 }
 
-static void look(struct hf_uses_seen *seen, uint16_t i)
+static void start_check(struct disk_use *use, uint16_t i)
 {
     struct hf_driver_request request;
-    struct hf_action action = {.id = hf_module_id(seen->host, &hf_disk_use_module) | i,
+    struct hf_action action = {.id = hf_module_id(use->host, &hf_disk_use_module) | i,
                                .type = HF_ACTION_STEP,
                                .step = HF_STEP_INSPECT,
                                .instance = i,
                                .deadline_ms = DEADLINE_MS};
-    hf_host_request(seen->host, &action, &request);
+    hf_host_request(use->host, &action, &request);
     request.op = HF_OP_USES;
-    request.here = seen->of[i].here = is_here(seen, i);
-    request.glance = seen->of[i].settled;
-    seen->looking = true;
-    hf_host_driver_start(seen->host, &request);
+    request.here = use->of[i].here = is_here(use, i);
+    request.glance = use->of[i].settled;
+    use->checking = true;
+    hf_host_driver_start(use->host, &request);
 }
 
-static bool cannot_wait(const struct hf_uses_seen *seen, uint16_t i)
+static bool is_urgent(const struct disk_use *use, uint16_t i)
 {
-    return is_current(seen, i) || hf_core_state(seen->host->core)->instances[i].retry_ms;
+    return is_current(use, i) || hf_core_state(use->host->core)->instances[i].retry_ms;
 }
 
-/* The next one after the last, of those with a disk. urgent: of those that cannot wait. */
-static uint16_t choose(struct hf_uses_seen *seen, bool urgent)
+/* Picks the next instance that has a disk, round robin. */
+static uint16_t choose(struct disk_use *use, bool urgent)
 {
-    uint16_t *last = urgent ? &seen->again : &seen->next;
-    unsigned end = hf_core_state(seen->host->core)->instance_end;
+    uint16_t *last = urgent ? &use->again : &use->next;
+    unsigned end = hf_core_state(use->host->core)->instance_end;
     for (unsigned k = 1; k <= end; k++) {
         uint16_t i = (uint16_t)((*last + k) % end);
-        const struct hf_instance_spec *spec = &spec_of(seen)->instances[i];
-        if (spec->name[0] && spec->disk_count && (!urgent || cannot_wait(seen, i)))
+        const struct hf_instance_spec *spec = &spec_of(use)->instances[i];
+        if (spec->name[0] && spec->disk_count && (!urgent || is_urgent(use, i)))
             return *last = i;
     }
     return HF_INSTANCE_NONE;
 }
 
-static bool is_wanted(const struct hf_uses_seen *seen, uint16_t i)
+static bool is_wanted(const struct disk_use *use, uint16_t i)
 {
-    return hf_core_state(seen->host->core)->instances[i].wanted;
+    return hf_core_state(use->host->core)->instances[i].wanted;
 }
 
 static void on_tick(struct hf_host *host)
 {
-    struct hf_uses_seen *seen = HF_STATE(host, disk_use);
+    struct disk_use *use = HF_STATE(host, disk_use);
     unsigned count = 0;
     for (uint16_t i = 0; i < hf_core_state(host->core)->instance_end; i++) {
-        count += spec_of(seen)->instances[i].name[0] != '\0';
-        if (!is_wanted(seen, i)) /* while it is offline its data may be made that of another one */
-            seen->of[i].version = 0;
-        seen->of[i].settled = seen->of[i].settled && seen->of[i].version && serves_here(seen, i);
+        count += spec_of(use)->instances[i].name[0] != '\0';
+        if (!is_wanted(use, i)) /* the data can be upgraded or replaced while offline */
+            use->of[i].version = 0;
+        use->of[i].settled = use->of[i].settled && use->of[i].version && serves_here(use, i);
     }
-    bool turn = hf_round_has_turn(++seen->seconds, count, hf_round_s(count, ROUND_S));
-    bool again = seen->seconds % AGAIN_S == 1; /* not at every turn of the round */
-    uint16_t i = again ? choose(seen, true) : HF_INSTANCE_NONE;
+    bool turn = hf_round_has_turn(++use->seconds, count, hf_round_s(count, ROUND_S));
+    bool again = use->seconds % RECHECK_S == 1; /* leaves turns for the regular checks */
+    uint16_t i = again ? choose(use, true) : HF_INSTANCE_NONE;
     if (i == HF_INSTANCE_NONE && turn)
-        i = choose(seen, false);
-    if (i != HF_INSTANCE_NONE && !seen->looking)
-        look(seen, i);
+        i = choose(use, false);
+    if (i != HF_INSTANCE_NONE && !use->checking)
+        start_check(use, i);
 }
 
-static bool note_text(struct seen *one, const char *text)
+static bool set_text(struct entry *entry, const char *text)
 {
-    if (strcmp(one->text, text) == 0)
+    if (strcmp(entry->text, text) == 0)
         return false;
-    (void)snprintf(one->text, sizeof(one->text), "%s", text);
-    hf_log("%s: the disk is %s outside this instance on this node%s%s", one->name,
+    (void)snprintf(entry->text, sizeof(entry->text), "%s", text);
+    hf_log("%s: the disk is %s outside this instance on this node%s%s", entry->name,
            text[0] ? "in use" : "no longer in use", text[0] ? ": " : "", text);
     return true;
 }
 
-static bool note_version(struct seen *one, uint16_t version)
+static bool set_version(struct entry *entry, uint16_t version)
 {
-    if (!version || version == one->version)
+    if (!version || version == entry->version)
         return false;
-    one->version = version;
+    entry->version = version;
     return true;
 }
 
-/* What is noted of an instance; nothing when its place was another one's. */
-static struct seen *entry_of(struct hf_uses_seen *seen, uint16_t i)
+/* Resets the entry if another instance has taken the slot. */
+static struct entry *entry_of(struct disk_use *use, uint16_t i)
 {
-    struct seen *one = &seen->of[i];
-    const char *name = spec_of(seen)->instances[i].name;
-    if (strcmp(one->name, name) != 0) {
-        one->text[0] = '\0';
-        one->version = 0;
-        one->settled = false;
-        (void)snprintf(one->name, sizeof(one->name), "%s", name);
+    struct entry *entry = &use->of[i];
+    const char *name = spec_of(use)->instances[i].name;
+    if (strcmp(entry->name, name) != 0) {
+        entry->text[0] = '\0';
+        entry->version = 0;
+        entry->settled = false;
+        (void)snprintf(entry->name, sizeof(entry->name), "%s", name);
     }
-    return one;
+    return entry;
 }
 
 static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
 {
-    struct hf_uses_seen *seen = HF_STATE(host, disk_use);
+    struct disk_use *use = HF_STATE(host, disk_use);
     struct hf_local_view view;
 
-    seen->looking = false;
-    struct seen *one = entry_of(seen, i);
-    if (reply->status != HF_DRV_OK || one->here != is_here(seen, i)) /* it comes, or goes */
+    use->checking = false;
+    struct entry *entry = entry_of(use, i);
+    if (reply->status != HF_DRV_OK || entry->here != is_here(use, i)) /* it is moving */
         return;
     hf_core_local_view(host->core, i, &view);
-    bool changed = note_text(one, reply->text);
-    one->finding = reply->finding;
-    one->written = reply->uses.written;
-    /* Where nothing is mounted, the folder may be that of another server. */
-    changed |= view.mounted && note_version(one, reply->uses.data_version);
+    bool changed = set_text(entry, reply->text);
+    entry->finding = reply->finding;
+    entry->written = reply->uses.written;
+    /* If the disk is not mounted, the directory can belong to another server. */
+    changed |= view.mounted && set_version(entry, reply->uses.data_version);
     if (changed)
         hf_report_changed(host);
-    one->settled |= reply->uses.data_version && serves_here(seen, i);
+    entry->settled |= reply->uses.data_version && serves_here(use, i);
 }
 
 uint8_t hf_disk_use_obstacles(struct hf_host *host, uint16_t instance)
 {
-    struct hf_uses_seen *seen = HF_STATE(host, disk_use);
-    if (!is_current(seen, instance) || seen->of[instance].here)
+    struct disk_use *use = HF_STATE(host, disk_use);
+    if (!is_current(use, instance) || use->of[instance].here)
         return 0;
-    return HF_LACKS_FREE | (seen->of[instance].written ? HF_LACKS_REST : 0);
+    return HF_LACKS_FREE | (use->of[instance].written ? HF_LACKS_REST : 0);
 }
 
 uint16_t hf_disk_use_data_version(struct hf_host *host, uint16_t instance)
 {
-    struct hf_uses_seen *seen = HF_STATE(host, disk_use);
-    return entry_of(seen, instance)->version;
+    struct disk_use *use = HF_STATE(host, disk_use);
+    return entry_of(use, instance)->version;
 }
 
-static json_t *versions_json(const struct hf_uses_seen *seen)
+static json_t *versions_json(const struct disk_use *use)
 {
     json_t *all = json_object();
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
-        if (seen->of[i].here && seen->of[i].version)
-            (void)json_object_set_new(all, seen->of[i].name,
-                                      json_integer((json_int_t)seen->of[i].version));
+        if (use->of[i].here && use->of[i].version)
+            (void)json_object_set_new(all, use->of[i].name,
+                                      json_integer((json_int_t)use->of[i].version));
     return all;
 }
 
 static void on_reported(struct hf_host *host, uint8_t node, const json_t *report)
 {
     (void)node;
-    struct hf_uses_seen *seen = HF_STATE(host, disk_use);
+    struct disk_use *use = HF_STATE(host, disk_use);
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
-        const char *name = spec_of(seen)->instances[i].name;
+        const char *name = spec_of(use)->instances[i].name;
         json_int_t version =
             json_integer_value(json_object_get(json_object_get(report, "versions"), name));
-        if (name[0] && version > 0 && version <= UINT16_MAX && is_wanted(seen, i) &&
-            !is_here(seen, i))
-            (void)note_version(entry_of(seen, i), (uint16_t)version);
+        if (name[0] && version > 0 && version <= UINT16_MAX && is_wanted(use, i) &&
+            !is_here(use, i))
+            (void)set_version(entry_of(use, i), (uint16_t)version);
     }
 }
 
 static void on_report(struct hf_host *host, json_t *report)
 {
-    struct hf_uses_seen *seen = HF_STATE(host, disk_use);
+    struct disk_use *use = HF_STATE(host, disk_use);
     json_t *all = json_object();
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
-        if (is_current(seen, i))
+        if (is_current(use, i))
             (void)json_object_set_new(
-                all, seen->of[i].name,
-                hf_finding_attach(json_pack("{s:b, s:o}", "here", seen->of[i].here, "text",
-                                            hf_control_text(seen->of[i].text)),
-                                  "text", seen->of[i].finding));
+                all, use->of[i].name,
+                hf_finding_attach(json_pack("{s:b, s:o}", "here", use->of[i].here, "text",
+                                            hf_control_text(use->of[i].text)),
+                                  "text", use->of[i].finding));
     (void)json_object_set_new(report, "uses", all);
-    (void)json_object_set_new(report, "versions", versions_json(seen));
+    (void)json_object_set_new(report, "versions", versions_json(use));
 }
 
 const struct hf_module hf_disk_use_module = {
-    .size = sizeof(struct hf_uses_seen),
+    .size = sizeof(struct disk_use),
     .tick = on_tick,
     .reply = on_reply,
     .report = on_report,

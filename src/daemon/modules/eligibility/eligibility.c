@@ -1,12 +1,12 @@
 /*
- * eligibility.c - what the instances that this node may own would need here, and do not find.
+ * eligibility.c - finds what this node lacks to run each instance that it may own.
  *
- * Every few seconds, from the kernel's own files and the programs' places: no disk is touched, so
- * nothing can hang; what might, workers have looked at (uses.c, looks.c). The core hears of each
- * change and tells all nodes (core/lacks.c); `status` warns of it while nothing has failed yet.
- * While a computer boots its disks may come after this daemon: only what is missing at several
- * looks is missing; a disk that was there and has gone, and what is back, count at once. Of what
- * runs here the core hears whether it would start again, from the looks of examined.c.
+ * The checks read only kernel files and program paths, so they cannot hang on a shared disk.
+ * disk_use, failover_check and restart_check supply the results that need a worker. The core shares
+ * each change with all nodes (core/lacks.c), so `status` can warn before a failure.
+ *
+ * Disks can appear late during boot, so a problem must persist for several checks. The loss of a
+ * disk that was present, and a recovery, count at once.
  */
 #include "daemon/modules/eligibility/eligibility.h"
 
@@ -21,27 +21,27 @@
 #include "driver/disk/mark.h"
 #include "driver/engines/kind.h"
 
-#define EVERY_TICKS 5u /* while nothing is missing; else each second */
-#define LOOKS 10u
-#define AT_ONCE (HF_LACKS_OTHER | HF_LACKS_REST) /* these bar no node, and need not be sure */
-#define FAILED_S 600u /* so long a start that failed here is expected to fail again */
+#define EVERY_TICKS 5u /* every tick while something is missing */
+#define CONFIRMATIONS 10u
+#define AT_ONCE (HF_LACKS_OTHER | HF_LACKS_REST) /* exclude no node, so need no confirmation */
+#define FAILED_S 600u /* how long a failed start counts against this node */
 
 /* A start that failed on this node. */
-struct hf_failed_start {
-    uint64_t spec;   /* hash of its configuration then */
-    uint16_t left_s; /* 0 = none has, or it is forgotten */
-    bool counts;     /* another node could start it since */
-    bool explained;  /* something was seen to be missing since */
+struct failed_start {
+    uint64_t spec;   /* hash of the configuration that failed */
+    uint16_t left_s; /* 0 = no recent failure */
+    bool counts;     /* another node has started it since */
+    bool explained;  /* a missing resource was found since */
 };
 
 struct eligibility {
     struct hf_host *host;
-    uint8_t lacks[HF_INSTANCES_MAX];       /* as the core was told last */
-    uint8_t lacks_looks[HF_INSTANCES_MAX]; /* that found something else than that */
-    struct hf_failed_start failed_starts[HF_INSTANCES_MAX];
-    bool had_disks[HF_INSTANCES_MAX]; /* they were seen here, */
-    uint64_t had_version;             /* under this configuration */
-    uint32_t lacks_ticks;
+    uint8_t lacks[HF_INSTANCES_MAX];         /* as last submitted to the core */
+    uint8_t confirmations[HF_INSTANCES_MAX]; /* checks in a row with a different result */
+    struct failed_start failed_starts[HF_INSTANCES_MAX];
+    bool had_disks[HF_INSTANCES_MAX]; /* the disks were seen here */
+    uint64_t had_version;             /* configuration version of had_disks */
+    uint32_t ticks;
     bool lacks_any;
 };
 
@@ -52,8 +52,8 @@ static bool runs_here(struct hf_host *host, uint16_t i)
     return view.acquired || view.mounted || view.engine_up;
 }
 
-/* As the name is another one on the node that runs it. */
-static bool is_another(struct hf_host *host, uint16_t i, struct hf_driver_request *request)
+/* Whether the device name refers to a different disk than on the owner. */
+static bool is_other_disk(struct hf_host *host, uint16_t i, struct hf_driver_request *request)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP found;
     hf_strbuf_init(&found);
@@ -62,7 +62,7 @@ static bool is_another(struct hf_host *host, uint16_t i, struct hf_driver_reques
     return found.length > 0;
 }
 
-/* That is no disk that is late. */
+/* A disk that has lost all its paths is not merely late. */
 static bool is_pathless(struct hf_host *host, uint16_t i)
 {
     const struct hf_instance_spec *instance = &hf_core_state(host->core)->spec.instances[i];
@@ -85,9 +85,9 @@ static uint8_t lacking(struct hf_host *host, uint16_t i)
         seen &= hf_disk_is_seen(instance->disks[d].device);
     bool there = seen;
     struct hf_driver_request request;
-    const struct hf_action asked = {.step = HF_STEP_INSPECT, .instance = i};
-    hf_host_request(host, &asked, &request);
-    seen = seen && !is_another(host, i, &request);
+    const struct hf_action action = {.step = HF_STEP_INSPECT, .instance = i};
+    hf_host_request(host, &action, &request);
+    seen = seen && !is_other_disk(host, i, &request);
     if (there)
         known->had_disks[i] = seen;
     if (!request.engine.version)
@@ -99,12 +99,12 @@ static uint8_t lacking(struct hf_host *host, uint16_t i)
                      (hf_failover_check_failed(host, i) ? HF_LACKS_OTHER : 0));
 }
 
-static void tell(struct hf_host *host, uint16_t i, uint8_t what)
+static void submit(struct hf_host *host, uint16_t i, uint8_t what)
 {
     struct eligibility *known = HF_STATE(host, eligibility);
     struct hf_event event = {.type = HF_EVENT_LACKS, .lacks = {i, what}};
     known->lacks[i] = what;
-    known->lacks_looks[i] = 0;
+    known->confirmations[i] = 0;
     hf_host_submit(host, &event);
 }
 
@@ -113,32 +113,32 @@ void hf_eligibility_restart(struct hf_host *host, uint16_t i, bool possible)
     struct eligibility *known = HF_STATE(host, eligibility);
     uint8_t what = possible ? 0 : HF_LACKS_RESTART;
     if (what != known->lacks[i] && runs_here(host, i))
-        tell(host, i, what);
+        submit(host, i, what);
 }
 
-/* Whether it is to be told. */
-static bool is_sure(struct hf_host *host, uint16_t i, uint8_t what)
+/* Whether a change should be submitted now. */
+static bool is_confirmed(struct hf_host *host, uint16_t i, uint8_t what)
 {
     struct eligibility *known = HF_STATE(host, eligibility);
     if (what == known->lacks[i] || !(what & ~HF_LACKS_OTHER)) {
-        known->lacks_looks[i] = 0;
+        known->confirmations[i] = 0;
         return what != known->lacks[i];
     }
-    return ++known->lacks_looks[i] >= LOOKS;
+    return ++known->confirmations[i] >= CONFIRMATIONS;
 }
 
-/* ---- A start that failed ---- */
+/* ---- Failed starts ---- */
 
 static void on_observe(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
 {
     struct eligibility *known = HF_STATE(host, eligibility);
-    struct hf_failed_start *failed = &known->failed_starts[i];
+    struct failed_start *failed = &known->failed_starts[i];
     bool of_start = reply->op == HF_OP_ACQUIRE || reply->op == HF_OP_MOUNT ||
                     reply->op == HF_OP_ADDRESS_UP || reply->op == HF_OP_ENGINE_START;
     known->lacks_any |= reply->op == HF_OP_HEARTBEAT_WATCH && reply->status == HF_DRV_IO;
     if (reply->op == HF_OP_INSPECT && reply->inspect.engine_running &&
         known->lacks[i] != HF_LACKS_RESTART)
-        tell(host, i, HF_LACKS_RESTART); /* until its files have been checked */
+        submit(host, i, HF_LACKS_RESTART); /* until its files have been checked */
     if (!of_start || reply->status == HF_DRV_RECOVERS || reply->status == HF_DRV_OK ||
         reply->status == HF_DRV_NEWER)
         return;
@@ -146,67 +146,67 @@ static void on_observe(struct hf_host *host, uint16_t i, const struct hf_driver_
     failed->left_s = FAILED_S;
 }
 
-/* What starts on no node says nothing of this one. missing: what it is seen to lack. */
-static void follow_failed(struct hf_host *host, uint16_t i, uint8_t missing)
+/* A failure counts against this node only if another can start the instance. */
+static void update_failed_start(struct hf_host *host, uint16_t i, uint8_t missing)
 {
     struct eligibility *known = HF_STATE(host, eligibility);
     const struct hf_state *state = hf_core_state(host->core);
     const struct hf_instance_state *now = &state->instances[i];
-    struct hf_failed_start *failed = &known->failed_starts[i];
+    struct failed_start *failed = &known->failed_starts[i];
     if (!failed->left_s)
         return;
     bool here = now->owner == hf_core_self(host->core), online = now->phase == HF_ONLINE;
     bool nowhere = !failed->counts && (now->phase == HF_STRANDED || now->phase == HF_FAILED);
-    bool mended = here ? online : failed->explained && !missing;
+    bool fixed = here ? online : failed->explained && !missing;
     failed->counts |= online;
     failed->explained = missing != 0;
-    if (--failed->left_s == 0 || nowhere || mended ||
+    if (--failed->left_s == 0 || nowhere || fixed ||
         failed->spec != hf_hash_instance_spec(state, i))
-        *failed = (struct hf_failed_start){0};
+        *failed = (struct failed_start){0};
 }
 
 void hf_eligibility_reset(struct hf_host *host, uint16_t i)
 {
     struct eligibility *known = HF_STATE(host, eligibility);
-    known->failed_starts[i] = (struct hf_failed_start){0};
+    known->failed_starts[i] = (struct failed_start){0};
     if (known->lacks[i] & HF_LACKS_OTHER && !hf_failover_check_failed(host, i))
-        tell(host, i, known->lacks[i] & (uint8_t)~HF_LACKS_OTHER);
+        submit(host, i, known->lacks[i] & (uint8_t)~HF_LACKS_OTHER);
 }
 
-/* ---- Each second ---- */
+/* ---- Periodic checks ---- */
 
-/* An unfit node is so while it tries: else the core would hear of a mend, and try again at once. */
-static void follow(struct hf_host *host, uint16_t i)
+/* A node stays unfit during a start attempt. Otherwise the core would retry at once. */
+static void check_instance(struct hf_host *host, uint16_t i)
 {
     struct eligibility *known = HF_STATE(host, eligibility);
     bool runs = runs_here(host, i),
          online = hf_core_state(host->core)->instances[i].phase == HF_ONLINE;
-    uint8_t missing = runs ? 0 : lacking(host, i), told = known->lacks[i];
-    follow_failed(host, i, missing);
+    uint8_t missing = runs ? 0 : lacking(host, i), submitted = known->lacks[i];
+    update_failed_start(host, i, missing);
     uint8_t what =
-        (uint8_t)(runs ? told & (HF_LACKS_RESTART | (online ? 0 : HF_LACKS_OTHER))
+        (uint8_t)(runs ? submitted & (HF_LACKS_RESTART | (online ? 0 : HF_LACKS_OTHER))
                        : missing | (known->failed_starts[i].counts ? HF_LACKS_OTHER : 0));
     known->lacks_any |= !runs && what != 0;
     uint8_t at_once = AT_ONCE | (known->had_disks[i] || is_pathless(host, i) ? HF_LACKS_DISK : 0);
-    if (is_sure(host, i, what))
-        tell(host, i, what);
-    else if (what & ~told & at_once)
-        tell(host, i, told | (what & at_once));
+    if (is_confirmed(host, i, what))
+        submit(host, i, what);
+    else if (what & ~submitted & at_once)
+        submit(host, i, submitted | (what & at_once));
 }
 
 static void on_tick(struct hf_host *host)
 {
     struct eligibility *known = HF_STATE(host, eligibility);
     const struct hf_state *state = hf_core_state(host->core);
-    bool all = known->lacks_any || known->lacks_ticks++ % EVERY_TICKS == 0;
+    bool all = known->lacks_any || known->ticks++ % EVERY_TICKS == 0;
     known->lacks_any = false;
-    if (known->had_version != state->config_version) /* it may name disks that are yet to come */
+    if (known->had_version != state->config_version) /* new disks can appear late */
         memset(known->had_disks, 0, sizeof(known->had_disks));
     known->had_version = state->config_version;
     for (uint16_t i = 0; i < state->instance_end; i++)
         if (all || known->failed_starts[i].left_s || hf_failover_check_failed(host, i) ||
             hf_disk_use_obstacles(host, i) || is_pathless(host, i))
-            follow(host, i);
+            check_instance(host, i);
 }
 
 const struct hf_module hf_eligibility_module = {

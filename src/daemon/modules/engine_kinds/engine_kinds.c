@@ -6,24 +6,23 @@
 #include "daemon/words/reply.h"
 #include "group/group.h"
 
-#define HF_KINDS_UNSAID 4u /* supported by a version that does not report */
+#define BASE_KINDS 4u /* supported by a version that does not report */
 
 struct hf_kinds {
     struct hf_host *host;
     uint64_t members;
-    uint8_t said[HF_NODES_MAX]; /* 0 = nothing */
+    uint8_t supported[HF_NODES_MAX]; /* number of types; 0 = not reported */
 };
 
 static void on_members(struct hf_host *host)
 {
     struct hf_kinds *kinds = HF_STATE(host, engine_kinds);
-
-    uint64_t came = host->members & ~kinds->members;
+    uint64_t joined = host->members & ~kinds->members;
     kinds->members = host->members;
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
-        if (came >> n & 1)
-            kinds->said[n] = 0;
-    if (came)
+        if (joined >> n & 1)
+            kinds->supported[n] = 0;
+    if (joined)
         (void)hf_message_send(host, &hf_engine_kinds_module,
                               json_pack("{s:i}", "kinds", (int)HF_ENGINE_KINDS));
 }
@@ -31,13 +30,12 @@ static void on_members(struct hf_host *host)
 static void on_message(struct hf_host *host, unsigned node, json_t *json)
 {
     struct hf_kinds *kinds = HF_STATE(host, engine_kinds);
-
-    json_int_t count = json_integer_value(json_object_get(json, "kinds"));
+    json_int_t count = hf_json_int(json, "kinds");
     if (count > 0 && count <= UINT8_MAX)
-        kinds->said[node] = (uint8_t)count;
+        kinds->supported[node] = (uint8_t)count;
 }
 
-/* The instance whose kind came last; NULL: it has none. */
+/* The instance with the newest engine type, or NULL. */
 static const struct hf_instance_spec *newest(const struct hf_spec *spec)
 {
     const struct hf_instance_spec *found = NULL;
@@ -49,17 +47,17 @@ static const struct hf_instance_spec *newest(const struct hf_spec *spec)
     return found;
 }
 
-/* Where such a kind is in force already there is nobody left to spare. */
+/* If the current configuration has an equally new type, no older daemon is running. */
 json_t *hf_kinds_refuse(struct hf_host *host, const struct hf_spec *from, const struct hf_spec *to,
                         uint8_t self, bool force)
 {
     struct hf_kinds *kinds = HF_STATE(host, engine_kinds);
     const struct hf_instance_spec *had = newest(from), *has = newest(to);
-    if (!has || has->engine.type < HF_KINDS_UNSAID || (had && had->engine.type >= has->engine.type))
+    if (!has || has->engine.type < BASE_KINDS || (had && had->engine.type >= has->engine.type))
         return NULL;
     for (unsigned n = 0; n < HF_NODES_MAX; n++) {
         bool up = kinds->members >> n & 1;
-        if (n == self || !from->nodes[n].name[0] || kinds->said[n] > has->engine.type ||
+        if (n == self || !from->nodes[n].name[0] || kinds->supported[n] > has->engine.type ||
             (!up && force))
             continue;
         return hf_control_errorf(

@@ -1,7 +1,4 @@
-/*
- * facts.c - what gathering the nodes' facts needs of the daemon: the group, the configuration, and
- * the program that reads the facts, which is installed beside holdfastd.
- */
+/* facts.c - connects fact collection (gather.h) to messages, commands and the configuration. */
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,8 +27,7 @@ static int send_to_all(void *user, const void *data, size_t length)
     return hf_message_send_binary(host, data, length);
 }
 
-/* As comments, which every version of the program reads over: what the running servers read of
- * their nodes is looked for here. */
+/* Appends the local files that running servers read, as comments that older versions ignore. */
 static void add_needs(struct hf_host *host, struct hf_strbuf *text)
 {
     const struct hf_state *state = hf_core_state(host->core);
@@ -49,17 +45,17 @@ static void add_needs(struct hf_host *host, struct hf_strbuf *text)
     hf_strbuf_add(text, "\n");
 }
 
-/* Networks that are a guess may not hold all nodes. scratch: is overwritten. */
-static bool is_taken(const struct hf_strbuf *text, struct hf_spec *scratch)
+/* Guessed subnets might not contain all nodes. Overwrites scratch. */
+static bool is_valid(const struct hf_strbuf *text, struct hf_spec *scratch)
 {
     struct hf_config_errors *errors = calloc(1, sizeof(*errors));
-    bool taken =
+    bool valid =
         errors && hf_config_parse("", text->data, text->length, NULL, scratch, errors) == 0;
     free(errors);
-    return taken;
+    return valid;
 }
 
-/* A new cluster has stated no networks: it is asked with those that `export` shows. */
+/* A new cluster has no configured networks, so use those that `export` shows. */
 static char *first_configuration(const struct hf_spec *spec, uint8_t self)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
@@ -69,7 +65,7 @@ static char *first_configuration(const struct hf_spec *spec, uint8_t self)
         return NULL;
     *filled = *spec;
     hf_subnets_fill(filled, self);
-    bool whole = hf_config_write(filled, &text) == 0 && is_taken(&text, filled);
+    bool whole = hf_config_write(filled, &text) == 0 && is_valid(&text, filled);
     free(filled);
     return strdup(whole ? text.data : "");
 }
@@ -78,7 +74,7 @@ static char *whole_configuration(struct hf_host *host, const char *proposed)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     const struct hf_spec *spec = &hf_core_state(host->core)->spec;
-    bool known = spec->nodes[host->node.id - 1].name[0]; /* else nothing was heard yet */
+    bool known = spec->nodes[host->node.id - 1].name[0]; /* false until the state arrives */
     hf_strbuf_init(&text);
     hf_strbuf_add(&text, proposed);
     if (!proposed[0] && known && !spec->cluster.public_subnet[0] &&
@@ -90,10 +86,10 @@ static char *whole_configuration(struct hf_host *host, const char *proposed)
     return hf_strbuf_ok(&text) ? strdup(text.data) : NULL;
 }
 
-static char *configuration(void *user, const char *asked)
+static char *configuration(void *user, const char *requested)
 {
-    if (strcmp(asked, HF_EXAMINE_STORAGE) != 0)
-        return whole_configuration(user, asked);
+    if (strcmp(requested, HF_EXAMINE_STORAGE) != 0)
+        return whole_configuration(user, requested);
     char *whole = whole_configuration(user, ""), *marked = NULL;
     if (!whole || !whole[0] || asprintf(&marked, HF_EXAMINE_STORAGE "%s", whole) < 0)
         return whole;

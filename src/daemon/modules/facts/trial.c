@@ -1,6 +1,6 @@
 /*
- * trial.c - whether the disks of an instance may be tried now, and by whom (driver/disk/trial.h).
- * Every node decides it by its own state, so that none takes part in a trial of a disk that it is
+ * trial.c - decides whether an instance's disks can be tested now, and by which nodes
+ * (driver/disk/trial.h). Each node decides from its own state, so none tests a disk that it is
  * about to use.
  */
 #include <stdio.h>
@@ -29,7 +29,7 @@ static json_t *nodes_of(const struct hf_spec *spec, uint64_t nodes)
     return list;
 }
 
-/* Why not; NULL: it may be tried. */
+/* Returns NULL if the test is allowed. */
 static const char *refusal(const struct hf_state *state, uint16_t i, uint64_t members)
 {
     static char why[HF_NAME_MAX + 160];

@@ -1,5 +1,7 @@
-/* condition.h - what a driver says of an engine that has not failed, and is not well: for the notes
- * (notes.h), from which status/condition.c reads it. */
+/*
+ * condition.h - a server that is recovering or unhealthy but has not failed. status/condition.c
+ * reads this from the node report.
+ */
 #ifndef HF_DAEMON_MODULES_FAILURES_CONDITION_H
 #define HF_DAEMON_MODULES_FAILURES_CONDITION_H
 
@@ -12,16 +14,18 @@
 #include "driver/driver.h"
 
 struct hf_condition {
-    bool recovers; /* from a crash; else it serves, and may fail soon */
-    bool starts;   /* the same, and is not online yet */
-    bool counts;   /* it is a failure when it lasts */
+    bool recovers; /* in crash recovery */
+    bool starts;   /* in recovery and not yet online */
+    bool counts;   /* becomes a failure if it persists */
     enum hf_finding_code finding;
-    char text[HF_DRIVER_TEXT_MAX]; /* "" = it is well */
+    char text[HF_DRIVER_TEXT_MAX]; /* "" = healthy */
 };
 
-/* Silence changes nothing; an answer, a start or a stop ends it. level: of its health. Returns
- * whether it is news. */
-static inline bool hf_condition_note(struct hf_condition *told, unsigned level,
+/*
+ * Returns whether the condition changed. A good probe, a start or a stop clears it, and an
+ * unanswered probe keeps it. level is health.level.
+ */
+static inline bool hf_condition_note(struct hf_condition *last, unsigned level,
                                      const struct hf_driver_reply *reply)
 {
     struct hf_condition now = {.finding = reply->finding};
@@ -36,9 +40,9 @@ static inline bool hf_condition_note(struct hf_condition *told, unsigned level,
         (void)snprintf(now.text, sizeof(now.text), "%s", reply->text);
     else if (probe && (reply->status == HF_DRV_NO_ANSWER || reply->status == HF_DRV_SLOW))
         return false;
-    bool news = strcmp(now.text, told->text) != 0 || now.counts != told->counts;
-    *told = now;
-    return news;
+    bool changed = strcmp(now.text, last->text) != 0 || now.counts != last->counts;
+    *last = now;
+    return changed;
 }
 
 static inline json_t *hf_condition_json(const struct hf_condition *one)

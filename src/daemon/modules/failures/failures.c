@@ -15,14 +15,14 @@
 struct failure {
     uint64_t at_ms; /* wall clock, 0 = none */
     uint32_t op;    /* enum hf_driver_op */
-    uint32_t count; /* of ends without having been asked to, since it last was started on purpose */
-    uint64_t spec;  /* hash of its configuration then */
+    uint32_t count; /* recent unexpected exits */
+    uint64_t spec;  /* hash of the configuration that failed */
     enum hf_finding_code finding;
     char what[96];
     char text[HF_DRIVER_TEXT_MAX];
 };
 
-struct noted {
+struct entry {
     char name[HF_NAME_MAX]; /* detects that another instance has taken the slot */
     struct failure failure;
     struct hf_condition condition;
@@ -30,38 +30,37 @@ struct noted {
 
 struct failures {
     struct hf_host *host;
-    struct noted noted[HF_INSTANCES_MAX];
+    struct entry entries[HF_INSTANCES_MAX];
 };
 
-static struct noted *noted_of(struct failures *failures, uint16_t i)
+static struct entry *entry_of(struct failures *failures, uint16_t i)
 {
-    struct noted *noted = &failures->noted[i];
+    struct entry *entry = &failures->entries[i];
     const char *name = hf_core_state(failures->host->core)->spec.instances[i].name;
-    if (strcmp(noted->name, name) != 0) {
-        memset(noted, 0, sizeof(*noted));
-        (void)snprintf(noted->name, sizeof(noted->name), "%s", name);
+    if (strcmp(entry->name, name) != 0) {
+        memset(entry, 0, sizeof(*entry));
+        (void)snprintf(entry->name, sizeof(entry->name), "%s", name);
     }
-    return noted;
+    return entry;
 }
 
-/* Steps by which an instance comes or goes; of the others the core says what follows. */
+/* The steps of a start or stop. The core reports failures of other operations. */
 static bool is_step(uint32_t op)
 {
     return op == HF_OP_ACQUIRE || op == HF_OP_MOUNT || op == HF_OP_ADDRESS_UP ||
            op == HF_OP_ENGINE_START || op == HF_OP_ENGINE_STOP || op == HF_OP_UNMOUNT;
 }
 
-/* Where the rest of it stands: what the engine said, or what the daemon did, also when the engine
- * did not come to say anything. */
-static void log_of(const struct hf_instance_spec *spec, uint32_t op, char *text, size_t room)
+/* Where to find details: the server log if it applies and exists, or else the daemon's log. */
+static void log_of(const struct hf_instance_spec *spec, uint32_t op, char *text, size_t size)
 {
     const struct hf_engine *kind = hf_engine(spec->engine.type);
     bool engine = op == HF_OP_ENGINE_START || op == HF_OP_ENGINE_STOP;
-    (void)snprintf(text, room, "/var/log/holdfast/%s-%s.log", spec->name, kind->word);
+    (void)snprintf(text, size, "/var/log/holdfast/%s-%s.log", spec->name, kind->word);
     if (engine && kind->is & HF_IS_UNIT)
-        (void)snprintf(text, room, "journalctl -u %s", spec->engine.unit);
+        (void)snprintf(text, size, "journalctl -u %s", spec->engine.unit);
     else if (!engine || access(text, F_OK) < 0)
-        (void)snprintf(text, room, "journalctl -u holdfastd");
+        (void)snprintf(text, size, "journalctl -u holdfastd");
 }
 
 static void add_failure(const struct hf_instance_spec *spec, const struct failure *failure,
@@ -83,8 +82,8 @@ static void on_report(struct hf_host *host, json_t *report)
     const struct hf_state *state = hf_core_state(host->core);
     json_t *all = json_object(), *list = json_array();
     for (uint16_t i = 0; i < state->instance_end; i++) {
-        const struct hf_condition *one = &noted_of(failures, i)->condition;
-        add_failure(&state->spec.instances[i], &failures->noted[i].failure, list);
+        const struct hf_condition *one = &entry_of(failures, i)->condition;
+        add_failure(&state->spec.instances[i], &failures->entries[i].failure, list);
         if (one->text[0])
             (void)json_object_set_new(all, state->spec.instances[i].name, hf_condition_json(one));
     }
@@ -95,21 +94,21 @@ static void on_report(struct hf_host *host, json_t *report)
 static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_driver_reply *reply)
 {
     struct failures *failures = HF_STATE(host, failures);
-    struct noted *noted = noted_of(failures, instance);
-    struct failure *failure = &noted->failure;
+    struct entry *entry = entry_of(failures, instance);
+    struct failure *failure = &entry->failure;
     bool started = reply->op == HF_OP_ENGINE_START && !reply->more;
 
     const struct hf_spec *spec = &hf_core_state(host->core)->spec;
-    if (hf_condition_note(&noted->condition, spec->instances[instance].health.level, reply))
+    if (hf_condition_note(&entry->condition, spec->instances[instance].health.level, reply))
         hf_report_changed(host);
 
-    /* One that is under way, or tried again at once, has not failed. */
+    /* A step that is in progress or is retried at once has not failed. */
     if (!is_step(reply->op) || reply->status == HF_DRV_RECOVERS || reply->status == HF_DRV_NEWER)
         return;
     if (reply->status == HF_DRV_OK) {
-        bool mended = failure->at_ms && !failure->count && !reply->more &&
-                      (started || failure->op == reply->op);
-        if (mended) {
+        bool fixed = failure->at_ms && !failure->count && !reply->more &&
+                     (started || failure->op == reply->op);
+        if (fixed) {
             memset(failure, 0, sizeof(*failure));
             hf_report_changed(host);
         }
@@ -124,17 +123,16 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
                    hf_driver_op_name((enum hf_driver_op)reply->op), vague ? " " : ": ",
                    hf_driver_status_text((enum hf_driver_status)reply->status));
     (void)snprintf(failure->text, sizeof(failure->text), "%s", reply->text);
-    hf_report_send(
-        host); /* before the core does: who waits for the command is told why it failed */
+    hf_report_send(host); /* before the core fails the command */
 }
 
-/* What failed was another configuration. */
+/* Clears failures that happened with a previous configuration. */
 static void on_tick(struct hf_host *host)
 {
     struct failures *failures = HF_STATE(host, failures);
     const struct hf_state *state = hf_core_state(host->core);
     for (uint16_t i = 0; i < state->instance_end; i++) {
-        struct failure *failure = &noted_of(failures, i)->failure;
+        struct failure *failure = &entry_of(failures, i)->failure;
         if (!failure->at_ms || failure->count || failure->spec == hf_hash_instance_spec(state, i))
             continue;
         memset(failure, 0, sizeof(*failure));
@@ -145,7 +143,7 @@ static void on_tick(struct hf_host *host)
 void hf_failures_clear(struct hf_host *host, uint16_t instance)
 {
     struct failures *failures = HF_STATE(host, failures);
-    struct failure *failure = &noted_of(failures, instance)->failure;
+    struct failure *failure = &entry_of(failures, instance)->failure;
     if (!failure->at_ms || failure->count)
         return;
     memset(failure, 0, sizeof(*failure));
@@ -155,7 +153,7 @@ void hf_failures_clear(struct hf_host *host, uint16_t instance)
 static void on_exited(struct hf_host *host, uint16_t instance)
 {
     struct failures *failures = HF_STATE(host, failures);
-    struct failure *failure = &noted_of(failures, instance)->failure;
+    struct failure *failure = &entry_of(failures, instance)->failure;
     uint64_t now_ms = hf_wall_ms();
     uint32_t before = now_ms < failure->at_ms + HF_STATUS_ENDED_MS ? failure->count : 0;
     *failure = (struct failure){.at_ms = now_ms, .op = HF_OP_ENGINE_START, .count = before + 1};

@@ -20,7 +20,7 @@
 
 static const int families[FAMILIES] = {AF_INET, AF_INET6};
 
-struct ear {
+struct listener {
     uv_poll_t poll;
     int fd;
     struct hf_forced *forced;
@@ -29,12 +29,12 @@ struct ear {
 struct hf_forced {
     struct hf_host *host;
     struct hf_forced_note note;
-    struct hf_event_quorum quorum; /* as the core was told last */
-    struct ear *ears[FAMILIES];    /* NULL: nobody is asked, and nobody asks */
+    struct hf_event_quorum quorum;        /* as last submitted to the core */
+    struct listener *listeners[FAMILIES]; /* NULL while not needed */
     struct hf_task *writer;
-    bool dirty;           /* the note must be written */
-    bool writing;         /* unlike writer, stays set if the host cancels the task at exit */
-    bool unwritten, deaf; /* failures that were logged */
+    bool dirty;   /* the note must be written */
+    bool writing; /* unlike writer, stays set if the host cancels the task at exit */
+    bool write_failed, open_failed; /* failures that were logged */
 };
 
 static const struct hf_state *state_of(const struct hf_forced *forced)
@@ -42,7 +42,7 @@ static const struct hf_state *state_of(const struct hf_forced *forced)
     return hf_core_state(forced->host->core);
 }
 
-/* ---- Words ---- */
+/* ---- Warnings ---- */
 
 static json_t *warning_of(const struct hf_forced *forced, json_t *list)
 {
@@ -100,12 +100,12 @@ static void on_status(struct hf_host *host, json_t *status)
                                             "older", (json_int_t)view.older));
     if (!hf_force_bars(forced->note.stage))
         return;
-    /* What else it would say is of a cluster that is no more. */
+    /* The other warnings describe a cluster that no longer exists. */
     (void)json_array_clear(warnings);
     (void)warning_of(forced, warnings);
 }
 
-/* ---- Learning of it ---- */
+/* ---- Detecting exclusion ---- */
 
 static int write_note(void *user)
 {
@@ -120,15 +120,15 @@ static void written(void *user, int status, const char *output)
     (void)output;
     forced->writing = false;
     forced->dirty |= rc < 0;
-    if (rc < 0 && !forced->unwritten)
+    if (rc < 0 && !forced->write_failed)
         hf_log("%s/" HF_FORCED_FILE
                " cannot be written: %s; after a restart, this node will not remember that "
                "force-quorum excluded it; check that file system",
                forced->host->state_dir, uv_strerror(rc));
-    forced->unwritten = rc < 0;
+    forced->write_failed = rc < 0;
 }
 
-static void keep(struct hf_forced *forced)
+static void save(struct hf_forced *forced)
 {
     forced->dirty = forced->writer != NULL;
     forced->writing = true;
@@ -138,7 +138,7 @@ static void keep(struct hf_forced *forced)
             &(struct hf_task_options){.function = write_note, .done = written, .user = forced});
 }
 
-static void learn(struct hf_forced *forced, const struct hf_forced_note *note)
+static void mark_fenced(struct hf_forced *forced, const struct hf_forced_note *note)
 {
     enum hf_force_stage stage = forced->note.stage;
     if (stage == HF_FORCE_BEGUN ||
@@ -151,7 +151,7 @@ static void learn(struct hf_forced *forced, const struct hf_forced_note *note)
         struct hf_event event = {.type = HF_EVENT_QUORUM, .quorum = forced->quorum};
         hf_host_submit(forced->host, &event);
     }
-    keep(forced);
+    save(forced);
     log_note(forced);
 }
 
@@ -166,34 +166,34 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
         key = reply->acquire.key;
     if (key && hf_mark_after(key, hf_state_tag(state_of(forced)), state_of(forced)->forced) &&
         hf_mark_of_key(key) <= HF_MARK_MAX)
-        learn(forced, &(struct hf_forced_note){.mark = hf_mark_of_key(key)});
+        mark_fenced(forced, &(struct hf_forced_note){.mark = hf_mark_of_key(key)});
 }
 
-/* ---- Asking, and being asked ---- */
+/* ---- Queries over UDP ---- */
 
-static void heard(uv_poll_t *poll, int status, int events)
+static void on_readable(uv_poll_t *poll, int status, int events)
 {
-    struct ear *ear = poll->data;
+    struct listener *listener = poll->data;
     struct hf_forced_note note;
     (void)status;
     (void)events;
-    if (hf_notice_take(ear->fd, &ear->forced->note, HF_COROSYNC_KEY_PATH, &note))
-        learn(ear->forced, &note);
+    if (hf_notice_take(listener->fd, &listener->forced->note, HF_COROSYNC_KEY_PATH, &note))
+        mark_fenced(listener->forced, &note);
 }
 
 static void closed(uv_handle_t *handle)
 {
-    struct ear *ear = handle->data;
-    (void)close(ear->fd);
-    free(ear);
+    struct listener *listener = handle->data;
+    (void)close(listener->fd);
+    free(listener);
 }
 
-static void close_ears(struct hf_forced *forced)
+static void close_listeners(struct hf_forced *forced)
 {
     for (unsigned f = 0; f < FAMILIES; f++) {
-        if (forced->ears[f])
-            uv_close((uv_handle_t *)&forced->ears[f]->poll, closed);
-        forced->ears[f] = NULL;
+        if (forced->listeners[f])
+            uv_close((uv_handle_t *)&forced->listeners[f]->poll, closed);
+        forced->listeners[f] = NULL;
     }
 }
 
@@ -203,25 +203,25 @@ static bool has_family(const struct hf_node_file *node, int family)
            !strchr(node->private_address, ':') == (family == AF_INET);
 }
 
-static struct ear *open_ear(struct hf_forced *forced, int family)
+static struct listener *open_listener(struct hf_forced *forced, int family)
 {
     int fd = hf_notice_open(family, forced->note.stage == HF_FORCE_DONE);
-    struct ear *ear = fd < 0 ? NULL : calloc(1, sizeof(*ear));
-    if (ear && uv_poll_init(hf_host_loop(forced->host), &ear->poll, fd) == 0) {
-        ear->poll.data = ear;
-        ear->fd = fd;
-        ear->forced = forced;
-        (void)uv_poll_start(&ear->poll, UV_READABLE, heard);
-        return ear;
+    struct listener *listener = fd < 0 ? NULL : calloc(1, sizeof(*listener));
+    if (listener && uv_poll_init(hf_host_loop(forced->host), &listener->poll, fd) == 0) {
+        listener->poll.data = listener;
+        listener->fd = fd;
+        listener->forced = forced;
+        (void)uv_poll_start(&listener->poll, UV_READABLE, on_readable);
+        return listener;
     }
     if (fd >= 0)
         (void)close(fd);
-    else if (!forced->deaf)
+    else if (!forced->open_failed)
         hf_log("cannot use UDP port %u: %s; this node cannot ask other nodes whether force-quorum "
                "excluded it; check that the port is free",
                HF_NOTICE_PORT, uv_strerror(fd));
-    forced->deaf = true;
-    free(ear);
+    forced->open_failed = true;
+    free(listener);
     return NULL;
 }
 
@@ -233,26 +233,28 @@ static void on_tick(struct hf_host *host)
     uint64_t here = host->members | hf_bit(hf_core_self(host->core));
     bool knows =
         note->stage == HF_FORCE_BEGUN || (note->stage == HF_FORCE_FENCED && note->survivors);
-    uint64_t away = knows ? 0 : hf_spec_nodes(spec) & ~here;
+    uint64_t absent = knows ? 0 : hf_spec_nodes(spec) & ~here;
     if (forced->dirty)
-        keep(forced);
-    if (!away && note->stage != HF_FORCE_DONE) {
-        close_ears(forced);
+        save(forced);
+    if (!absent && note->stage != HF_FORCE_DONE) {
+        close_listeners(forced);
         return;
     }
     for (unsigned f = 0; f < FAMILIES; f++) {
-        if (!forced->ears[f] && has_family(&host->node, families[f]))
-            forced->ears[f] = open_ear(forced, families[f]);
-        for (uint64_t left = away; forced->ears[f] && left; left &= left - 1) {
+        if (!forced->listeners[f] && has_family(&host->node, families[f]))
+            forced->listeners[f] = open_listener(forced, families[f]);
+        for (uint64_t left = absent; forced->listeners[f] && left; left &= left - 1) {
             const struct hf_node_spec *node = &spec->nodes[__builtin_ctzll(left)];
-            hf_notice_ask(forced->ears[f]->fd, families[f], node->private_address);
-            hf_notice_ask(forced->ears[f]->fd, families[f], node->public_address);
+            hf_notice_ask(forced->listeners[f]->fd, families[f], node->private_address);
+            hf_notice_ask(forced->listeners[f]->fd, families[f], node->public_address);
         }
     }
 }
 
-/* A ring that has grown may be an old majority whose network has just come. One that has lost a
- * node has a takeover to do. */
+/*
+ * Query at once if the ring grew: it might be the old majority reconnecting. If it shrank, the
+ * failover comes first.
+ */
 static void on_quorum(struct hf_host *host, struct hf_event_quorum *quorum)
 {
     struct hf_forced *forced = HF_STATE(host, forced_quorum);
@@ -265,7 +267,6 @@ static void on_quorum(struct hf_host *host, struct hf_event_quorum *quorum)
 static int on_open(struct hf_host *host)
 {
     struct hf_forced *forced = HF_STATE(host, forced_quorum);
-
     int rc = hf_forced_read(host->state_dir, &forced->note);
     if (rc < 0)
         hf_log("%s/" HF_FORCED_FILE
@@ -280,7 +281,7 @@ static int on_open(struct hf_host *host)
 static void on_close(struct hf_host *host)
 {
     struct hf_forced *forced = HF_STATE(host, forced_quorum);
-    close_ears(forced);
+    close_listeners(forced);
     if (forced->dirty || forced->writing)
         (void)write_note(forced); /* the loop has ended */
 }

@@ -21,7 +21,6 @@ struct hf_health {
     struct hf_host *host;
     json_t *probe, *disk; /* by instance name: {"code","text"} */
     unsigned seconds, web_misses;
-
     json_t *cached; /* warnings, because load balancers ask many times a second */
     uint64_t cached_ms, cached_index;
 };
@@ -108,7 +107,6 @@ static bool web_is_down(void)
 static void on_tick(struct hf_host *host)
 {
     struct hf_health *health = HF_STATE(host, health);
-
     unsigned before = health->web_misses;
     if (++health->seconds % WEB_CHECK_S == 0)
         health->web_misses = web_is_down() ? before + (before < WEB_MISSES) : 0;
@@ -119,7 +117,6 @@ static void on_tick(struct hf_host *host)
 static void on_close(struct hf_host *host)
 {
     struct hf_health *health = HF_STATE(host, health);
-
     json_decref(health->probe);
     json_decref(health->disk);
     json_decref(health->cached);
@@ -147,7 +144,6 @@ static void add_all(struct hf_host *host, const struct hf_status_input *input, j
 static json_t *serving_json(struct hf_host *host, const struct hf_status_input *input)
 {
     struct hf_health *health = HF_STATE(host, health);
-
     uint64_t index = hf_status_current(input) ? input->state->index : 0;
     if (!health->cached || health->cached_index != index ||
         input->now_ms >= health->cached_ms + CACHE_MS) {

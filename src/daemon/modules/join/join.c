@@ -1,11 +1,9 @@
 /*
- * join.c - tokens; what a joining computer asks for becomes a request of the core.
+ * join.c - creates join tokens and passes join requests to the core.
  *
- * Happy path: a new name is let in. The name of a node that is down, with its addresses, is that
- * node.
- * Failure modes: that name with other addresses is refused, for the node may only be rebooting: who
- * knows that it is gone removes it first; what passes soon is asked for again; all else is refused,
- * with what to do.
+ * A host with the name and addresses of a node that is down replaces that node. With other
+ * addresses it is refused, because the node might only be rebooting: the administrator must remove
+ * it first. The client retries after a temporary refusal.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -33,7 +31,7 @@ struct joins {
     struct hf_join_server *join;
 };
 
-/* As far as this node knows, the private network leads to another node that is up. */
+/* False if the private network is known to reach no other member. */
 static bool private_works(struct hf_host *host)
 {
     struct hf_status_input input;
@@ -92,15 +90,15 @@ static struct hf_event_request translate(const struct hf_join_request *request)
     return out;
 }
 
-/* What keeps a node from joining only for a moment, while others come and go. */
-static bool passes_soon(uint16_t code)
+/* Refusals that end when the membership settles. */
+static bool is_temporary(uint16_t code)
 {
     return code == HF_REASON_INTERRUPTED || code == HF_REASON_JOIN_BUSY ||
            code == HF_REASON_NO_QUORUM || code == HF_REASON_NOT_SYNCED ||
            code == HF_REASON_TOO_MANY_REQUESTS || code == HF_REASON_VOTES_BUSY;
 }
 
-/* It has other addresses than the node of that name, which is down. */
+/* The name belongs to a node that is down and has other addresses. */
 static void refuse_other(const struct hf_state *state, struct hf_join_conn *conn, uint8_t node)
 {
     const struct hf_node_spec *spec = &state->spec.nodes[node];
@@ -131,7 +129,7 @@ static void refuse(struct hf_host *host, struct hf_join_conn *conn, const struct
     (void)hf_reason_text(reason, spec, text, sizeof(text));
     bool more = hf_hint_text(reason, spec, HF_INSTANCE_NONE, hint, sizeof(hint));
     (void)snprintf(both, sizeof(both), "%s%s%s", text, more ? "\n  " : "", hint);
-    hf_join_answer(conn, passes_soon(reason->code) ? -EAGAIN : -EACCES, NULL, both);
+    hf_join_answer(conn, is_temporary(reason->code) ? -EAGAIN : -EACCES, NULL, both);
 }
 
 static int read_key(uint8_t key[HF_JOIN_KEY_BYTES])

@@ -1,13 +1,11 @@
-/*
- * links.c - what corosync says of the networks to the other nodes: kept for status, and logged.
- */
+/* links.c - keeps the state of Corosync's network links for `status`, and logs changes. */
 #include "daemon/module/module.h"
 
 struct networks {
     struct hf_host *host;
     struct hf_status_links links;
     uint64_t links_down[HF_STATUS_NETWORKS]; /* as last logged, by network; bit = node */
-    bool links_lost;                         /* logged as not known */
+    bool links_lost;                         /* a read error was logged */
 };
 
 static void log_node(struct hf_host *host, uint8_t n)

@@ -12,9 +12,9 @@
 
 struct logged {
     struct hf_host *host;
-    uint8_t said[3][HF_INSTANCES_MAX];     /* status last logged: probe, disk check, heartbeat */
-    enum hf_core_condition condition;      /* as last logged */
-    enum hf_core_condition seen_condition; /* a second ago */
+    uint8_t last_status[3][HF_INSTANCES_MAX]; /* status last logged: probe, disk check, heartbeat */
+    enum hf_core_condition condition;         /* as last logged */
+    enum hf_core_condition seen_condition;    /* a second ago */
 };
 
 static void on_history(struct hf_host *host, const struct hf_history_record *record)
@@ -60,23 +60,22 @@ static void on_tick(struct hf_host *host)
     hf_log("%s", condition_text(view.condition));
 }
 
-/* What the streams of health say is logged when it changes; that an engine does not answer yet is
- * no news. */
-static bool is_news(struct hf_host *host, uint16_t instance, const struct hf_driver_reply *reply)
+/* Health checks are logged only when their status changes, and not for a missing answer. */
+static bool should_log(struct hf_host *host, uint16_t instance, const struct hf_driver_reply *reply)
 {
     struct logged *logged = HF_STATE(host, logging);
     bool probe = reply->op == HF_OP_ENGINE_PROBE, beat = reply->op == HF_OP_HEARTBEAT;
-    if (reply->op == HF_OP_DISK_ANSWERS) /* ten a second; a promotion says what came of it */
+    if (reply->op == HF_OP_DISK_ANSWERS) /* ten a second; the promotion logs the outcome */
         return false;
     if (!probe && !beat && reply->op != HF_OP_DISK_CHECK)
         return reply->status != HF_DRV_OK;
-    uint8_t *said = &logged->said[probe ? 0 : beat ? 2 : 1][instance];
-    bool changed = *said != reply->status;
-    *said = (uint8_t)reply->status;
+    uint8_t *last_status = &logged->last_status[probe ? 0 : beat ? 2 : 1][instance];
+    bool changed = *last_status != reply->status;
+    *last_status = (uint8_t)reply->status;
     return changed && reply->status != HF_DRV_OK && reply->status != HF_DRV_NO_ANSWER;
 }
 
-/* What the watch over another node's heartbeat says: once of each. */
+/* The heartbeat watch sends each event only once. */
 static void log_heartbeat(struct hf_host *host, uint16_t instance,
                           const struct hf_driver_reply *reply)
 {
@@ -98,10 +97,10 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
     }
     if (reply->op == HF_OP_ENGINE_START && reply->status == HF_DRV_RECOVERS)
         return;
-    bool says = reply->op == HF_OP_COMPANIONS || reply->op == HF_OP_UNMOUNT ||
-                reply->op == HF_OP_ENGINE_START; /* also when all is well */
-    bool news = (says && reply->text[0]) || is_news(host, instance, reply);
-    if (!news)
+    bool verbose = reply->op == HF_OP_COMPANIONS || reply->op == HF_OP_UNMOUNT ||
+                   reply->op == HF_OP_ENGINE_START; /* logged on success too */
+    bool wanted = (verbose && reply->text[0]) || should_log(host, instance, reply);
+    if (!wanted)
         return;
     hf_log("%s: %s: %s%s%s", hf_core_state(host->core)->spec.instances[instance].name,
            hf_driver_op_name((enum hf_driver_op)reply->op),

@@ -1,12 +1,10 @@
 /*
- * names.c - keeps the instances' network names where the configuration says: in DNS, by whoever has
- * the instance's address; in a hosts file, on every node.
+ * names.c - publishes the instances' network names. The owner updates DNS, and every node updates
+ * its hosts file.
  *
- * Happy path: once a second what should be there is compared with what was set; a difference starts
- * one program (cli/validate/names_here.c), which has a deadline. Nothing waits for it.
- * Failure modes: a name server that is silent or refuses, a file that cannot be written: said in
- * the log and, at all nodes, by `holdfast status`; tried again, ever more seldom, up to once a
- * minute.
+ * Each second, a difference from what was last set starts one background process
+ * (cli/validate/names_here.c). A failure is logged, shown by `status` on all nodes, and retried
+ * with a delay that grows to one minute.
  */
 #include <stdio.h>
 #include <string.h>
@@ -15,27 +13,27 @@
 #include "daemon/words/reply.h"
 
 #define PROGRAM_MS 15000u
-#define AGAIN_MS 2000u
-#define AGAIN_MS_MAX 60000u
-#define ANEW_MS 3600000u /* somebody may have removed it */
+#define RETRY_MS 2000u
+#define RETRY_MS_MAX 60000u
+#define REFRESH_MS 3600000u /* in case someone removed the name */
 
-/* One thing to be kept: the name of an instance in DNS, or the hosts file. */
-struct kept {
-    uint64_t wanted; /* a sum of what it should be; 0 = nothing */
-    uint64_t done;   /* the same of what was set */
-    uint64_t at_ms;  /* when it is looked at again */
+/* A DNS name or the hosts file. */
+struct entry {
+    uint64_t wanted; /* hash of the desired content; 0 = none */
+    uint64_t done;   /* hash of what was last set */
+    uint64_t at_ms;  /* next retry or refresh */
     uint32_t wait_ms;
-    char why[200]; /* it could not be set; "" = it could */
+    char why[200]; /* the last error, or "" */
 };
 
 struct hf_names {
     struct hf_host *host;
     struct hf_task *program;
-    struct kept *doing;
-    struct kept hosts;
-    char hosts_path[HF_PATH_MAX]; /* where our names are; "" = nowhere */
-    json_t *told[HF_NODES_MAX];   /* what each node could not set */
-    struct kept dns[HF_INSTANCES_MAX];
+    struct entry *updating;
+    struct entry hosts;
+    char hosts_path[HF_PATH_MAX]; /* the file last written, or "" */
+    json_t *errors[HF_NODES_MAX]; /* errors by node: [{"name","where","why"}] */
+    struct entry dns[HF_INSTANCES_MAX];
 };
 
 static uint64_t sum_of(uint64_t sum, const char *text)
@@ -50,18 +48,19 @@ static bool has_name(const struct hf_instance_spec *instance)
     return instance->name[0] && instance->network_name[0] && instance->address[0];
 }
 
-/* ---- Telling everybody ---- */
+/* ---- Reporting errors ---- */
 
-static void add_failure(json_t *list, const char *name, const char *where, const struct kept *kept)
+static void add_failure(json_t *list, const char *name, const char *where,
+                        const struct entry *entry)
 {
-    if (kept->why[0])
+    if (entry->why[0])
         (void)json_array_append_new(list,
                                     json_pack("{s:o, s:s, s:o}", "name", hf_control_text(name),
-                                              "where", where, "why", hf_control_text(kept->why)));
+                                              "where", where, "why", hf_control_text(entry->why)));
 }
 
-/* An empty list takes back what was told before. */
-static void tell(struct hf_names *names)
+/* An empty list clears the previous report. */
+static void send_errors(struct hf_names *names)
 {
     const struct hf_spec *spec = &hf_core_state(names->host->core)->spec;
 
@@ -77,8 +76,8 @@ static void on_message(struct hf_host *host, unsigned node, json_t *json)
     struct hf_names *names = HF_STATE(host, names);
     if (!json_is_array(json))
         return;
-    json_decref(names->told[node]);
-    names->told[node] = json_incref(json);
+    json_decref(names->errors[node]);
+    names->errors[node] = json_incref(json);
 }
 
 static void on_members(struct hf_host *host)
@@ -87,65 +86,65 @@ static void on_members(struct hf_host *host)
     for (unsigned n = 0; n < HF_NODES_MAX; n++) {
         if (host->members >> n & 1)
             continue;
-        json_decref(names->told[n]);
-        names->told[n] = NULL;
+        json_decref(names->errors[n]);
+        names->errors[n] = NULL;
     }
     bool failed = names->hosts.why[0];
     for (uint16_t i = 0; i < HF_INSTANCES_MAX && !failed; i++)
         failed = names->dns[i].why[0];
-    if (host->members && failed) /* whoever is new has not heard it */
-        tell(names);
+    if (host->members && failed) /* for new members */
+        send_errors(names);
 }
 
 static void on_describe(struct hf_host *host, struct hf_status_input *input)
 {
     struct hf_names *names = HF_STATE(host, names);
-    input->names = names->told;
+    input->names = names->errors;
 }
 
-/* ---- Doing one thing ---- */
+/* ---- Running an update ---- */
 
-static void note(struct hf_names *names, struct kept *kept, const char *why)
+static void record_result(struct hf_names *names, struct entry *entry, const char *why)
 {
     uint64_t now_ms = hf_host_now_ms(names->host);
-    bool changed = strcmp(kept->why, why) != 0;
-    (void)snprintf(kept->why, sizeof(kept->why), "%s", why);
+    bool changed = strcmp(entry->why, why) != 0;
+    (void)snprintf(entry->why, sizeof(entry->why), "%s", why);
     if (why[0]) {
-        kept->wait_ms = kept->wait_ms ? kept->wait_ms * 2 : AGAIN_MS;
-        kept->wait_ms = kept->wait_ms < AGAIN_MS_MAX ? kept->wait_ms : AGAIN_MS_MAX;
+        entry->wait_ms = entry->wait_ms ? entry->wait_ms * 2 : RETRY_MS;
+        entry->wait_ms = entry->wait_ms < RETRY_MS_MAX ? entry->wait_ms : RETRY_MS_MAX;
     } else {
-        kept->done = kept->wanted;
-        kept->wait_ms = 0;
+        entry->done = entry->wanted;
+        entry->wait_ms = 0;
     }
-    kept->at_ms = now_ms + (why[0] ? kept->wait_ms : ANEW_MS);
+    entry->at_ms = now_ms + (why[0] ? entry->wait_ms : REFRESH_MS);
     if (!changed)
         return;
     if (why[0])
         hf_log("cannot update a network name: %s", why);
     else
         hf_log("network name updates are working again");
-    tell(names);
+    send_errors(names);
 }
 
 static void ended(void *user, int status, const char *output)
 {
     struct hf_names *names = user;
-    struct kept *kept = names->doing;
+    struct entry *entry = names->updating;
     json_t *answer = hf_task_json(status, output);
-    const char *said = json_string_value(json_object_get(answer, "why"));
-    names->doing = NULL;
-    note(names, kept,
-         status != 0               ? "the name update process failed or timed out"
-         : !json_is_object(answer) ? "the name update process returned no result"
-         : said                    ? said
-                                   : "");
+    const char *error = json_string_value(json_object_get(answer, "why"));
+    names->updating = NULL;
+    record_result(names, entry,
+                  status != 0               ? "the name update process failed or timed out"
+                  : !json_is_object(answer) ? "the name update process returned no result"
+                  : error                   ? error
+                                            : "");
     json_decref(answer);
 }
 
 /* Consumes task. */
-static void start(struct hf_names *names, struct kept *kept, json_t *task)
+static void start(struct hf_names *names, struct entry *entry, json_t *task)
 {
-    names->doing = kept;
+    names->updating = entry;
     hf_host_run(
         names->host, &names->program,
         &(struct hf_task_options){.argv = HF_ARGV("holdfast", "inspect", "network-names", "-"),
@@ -155,13 +154,13 @@ static void start(struct hf_names *names, struct kept *kept, json_t *task)
                                   .user = names});
 }
 
-/* ---- What should be there ---- */
+/* ---- Desired names ---- */
 
-static bool is_due(const struct hf_names *names, const struct kept *kept)
+static bool is_due(const struct hf_names *names, const struct entry *entry)
 {
-    bool differs = kept->wanted != kept->done;
-    return (kept->wanted || differs) &&
-           (hf_host_now_ms(names->host) >= kept->at_ms || (differs && !kept->why[0]));
+    bool differs = entry->wanted != entry->done;
+    return (entry->wanted || differs) &&
+           (hf_host_now_ms(names->host) >= entry->at_ms || (differs && !entry->why[0]));
 }
 
 static uint64_t wanted_in_dns(struct hf_names *names, uint16_t i)
@@ -190,27 +189,27 @@ static void set_in_dns(struct hf_names *names, uint16_t i)
                     spec->instances[i].network_name, "address", spec->instances[i].address));
 }
 
-/* So that it is set anew when it is wanted again, and no failure of it is told any longer. */
-static void forget(struct hf_names *names, struct kept *kept)
+/* Clears the error, and forces an update when the name is next needed. */
+static void forget(struct hf_names *names, struct entry *entry)
 {
-    bool failed = kept->why[0];
-    *kept = (struct kept){0};
+    bool failed = entry->why[0];
+    *entry = (struct entry){0};
     if (failed)
-        tell(names);
+        send_errors(names);
 }
 
-/* An instance that has left this node, or lost its name, is nobody's failure here. */
-static bool follow_dns(struct hf_names *names)
+/* Returns whether an update started. Forgets names that this node no longer owns. */
+static bool update_dns(struct hf_names *names)
 {
     for (uint16_t i = 0; i < hf_core_state(names->host->core)->instance_end; i++) {
-        struct kept *kept = &names->dns[i];
-        kept->wanted = wanted_in_dns(names, i);
-        if (kept->wanted && is_due(names, kept)) {
+        struct entry *entry = &names->dns[i];
+        entry->wanted = wanted_in_dns(names, i);
+        if (entry->wanted && is_due(names, entry)) {
             set_in_dns(names, i);
             return true;
         }
-        if (!kept->wanted)
-            forget(names, kept);
+        if (!entry->wanted)
+            forget(names, entry);
     }
     return false;
 }
@@ -229,26 +228,26 @@ static void set_in_file(struct hf_names *names, const char *path, bool all)
         json_pack("{s:s, s:s, s:o}", "hosts", path, "cluster", spec->cluster.name, "names", list));
 }
 
-static bool follow_hosts(struct hf_names *names)
+static bool update_hosts(struct hf_names *names)
 {
     const struct hf_spec *spec = &hf_core_state(names->host->core)->spec;
     const char *path = spec->cluster.names_hosts;
-    struct kept *kept = &names->hosts;
-    if (names->hosts_path[0] && strcmp(names->hosts_path, path) != 0) { /* elsewhere from now on */
-        forget(names, kept);
+    struct entry *entry = &names->hosts;
+    if (names->hosts_path[0] && strcmp(names->hosts_path, path) != 0) { /* the path changed */
+        forget(names, entry);
         set_in_file(names, names->hosts_path, false);
         names->hosts_path[0] = '\0';
         return true;
     }
-    kept->wanted = path[0] ? sum_of(1, path) | 1 : 0;
+    entry->wanted = path[0] ? sum_of(1, path) | 1 : 0;
     for (uint16_t i = 0; path[0] && i < HF_INSTANCES_MAX; i++)
         if (has_name(&spec->instances[i]))
-            kept->wanted = sum_of(sum_of(kept->wanted, spec->instances[i].network_name),
-                                  spec->instances[i].address) |
-                           1;
-    if (!kept->wanted)
-        forget(names, kept);
-    if (!kept->wanted || !is_due(names, kept))
+            entry->wanted = sum_of(sum_of(entry->wanted, spec->instances[i].network_name),
+                                   spec->instances[i].address) |
+                            1;
+    if (!entry->wanted)
+        forget(names, entry);
+    if (!entry->wanted || !is_due(names, entry))
         return false;
     (void)snprintf(names->hosts_path, sizeof(names->hosts_path), "%s", path);
     set_in_file(names, path, true);
@@ -260,18 +259,17 @@ static void on_tick(struct hf_host *host)
     struct hf_names *names = HF_STATE(host, names);
     struct hf_core_view view;
     hf_core_view(host->core, &view);
-    if (names->program || names->doing || view.condition != HF_CORE_MEMBER)
+    if (names->program || names->updating || view.condition != HF_CORE_MEMBER)
         return;
-    if (!follow_dns(names))
-        (void)follow_hosts(names);
+    if (!update_dns(names))
+        (void)update_hosts(names);
 }
 
 static void on_close(struct hf_host *host)
 {
     struct hf_names *names = HF_STATE(host, names);
-
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
-        json_decref(names->told[n]);
+        json_decref(names->errors[n]);
 }
 
 const struct hf_module hf_names_module = {

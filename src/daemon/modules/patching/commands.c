@@ -1,4 +1,4 @@
-/* commands.c - what people ask of a patch run: how it stands; start, pause, resume, abort. */
+/* commands.c - the commands that show, start, pause, resume and abort a patch run. */
 #include <stdio.h>
 #include <string.h>
 
@@ -19,7 +19,7 @@ static void answer_report(struct hf_host *host, uint64_t connection)
     hf_host_answer(host, connection, hf_control_ok(report));
 }
 
-/* At most three lines, each of which a terminal shows as it is. */
+/* At most three lines, without control characters. */
 static bool are_commands(const char *text)
 {
     unsigned lines = 1, length = 0;
@@ -33,7 +33,7 @@ static bool are_commands(const char *text)
     return true;
 }
 
-/* NULL, or what is wrong with them. */
+/* Returns an error text, or NULL. */
 static const char *read_terms(const struct hf_control_patch *given, struct hf_patch_terms *ret)
 {
     *ret =
@@ -59,7 +59,7 @@ static const char *read_terms(const struct hf_control_patch *given, struct hf_pa
     return NULL;
 }
 
-/* A session passes through holdfast-web, which must not get a shell of root's by it. */
+/* Sessions cannot pass commands: that would give holdfast-web a root shell. */
 static json_t *refusal_of(struct hf_host *host, uint64_t connection,
                           const struct hf_control_patch *given, struct hf_patch_terms *ret)
 {

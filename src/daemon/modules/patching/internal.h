@@ -7,12 +7,12 @@
 struct hf_patching {
     struct hf_host *host;
     struct hf_task *starter;        /* systemctl */
-    bool no_order;                  /* none lies there for the work */
-    unsigned rest_s;                /* nothing is begun for so long */
-    uint64_t order;                 /* that was begun last, */
-    unsigned refusals;              /* and how often systemd would not start it */
-    uint64_t told_epoch;            /* in which this node told its packages last */
-    json_t *packages[HF_NODES_MAX]; /* as each told; NULL = it has not */
+    bool no_order;                  /* the order file has been removed */
+    unsigned retry_in_s;            /* seconds until the next attempt */
+    uint64_t order;                 /* the order last started */
+    unsigned refusals;              /* failed attempts to start it */
+    uint64_t sent_epoch;            /* when this node last sent its packages */
+    json_t *packages[HF_NODES_MAX]; /* by node; NULL = not reported */
 };
 
 void hf_command_patch(struct hf_host *host, uint64_t connection,

@@ -1,12 +1,11 @@
 /*
- * patching.c - the work of a patch run on this node.
+ * patching.c - runs this node's steps of a patch run.
  *
- * Happy path: the core says that work is due -> an order is written, and systemd starts a unit of
- * its own for it: outside this daemon's sandbox, and not ended with it -> its note says how it
- * ended -> that is told to the coordinator, until the state has it.
- * Failure modes: the order cannot be written, or the unit does not start -> told as a failure of
- * the work. This daemon is restarted -> the next one reads the same files. The work was killed, or
- * the power went -> its note is begun and nobody has the lock: it was cut off.
+ * For each step, the module writes an `order` file and starts a systemd unit, which runs outside
+ * the daemon's sandbox and survives its restart. The unit writes the result to a `note` file, which
+ * is sent to the coordinator until the state has it. The step fails if the order cannot be written
+ * or the unit does not start. An unfinished note without a lock holder means that the step was
+ * interrupted.
  */
 #include <stdio.h>
 #include <string.h>
@@ -18,11 +17,11 @@
 #include "daemon/patch/files.h"
 
 #define START_MS 20000u
-#define AGAIN_S 3u
+#define RETRY_S 3u
 #define REFUSALS_MAX 3u
 #define FRESH_MS 120000u
 
-static void tell(struct hf_host *host, uint8_t outcome, const char *text)
+static void submit_outcome(struct hf_host *host, uint8_t outcome, const char *text)
 {
     struct hf_event_request request = {.verb = HF_VERB_PATCH,
                                        .instance = HF_INSTANCE_NONE,
@@ -43,7 +42,7 @@ static void share_packages(struct hf_host *host)
     json_t *packages = hf_patch_file_read(host->state_dir, "packages");
     bool current = hf_json_uint(packages, "run") == state->patch.begun_ms;
     if (!current || !packages || hf_message_send(host, &hf_patching_module, json_incref(packages)))
-        patching->told_epoch = state->epoch;
+        patching->sent_epoch = state->epoch;
 
     json_decref(packages);
 }
@@ -55,7 +54,7 @@ static void on_message(struct hf_host *host, unsigned node, json_t *json)
     patching->packages[node] = json_incref(json);
 }
 
-/* ---- Work ---- */
+/* ---- Steps ---- */
 
 static void started(void *user, int status, const char *output)
 {
@@ -73,15 +72,16 @@ static void begin(struct hf_host *host)
     const struct hf_patch_run *run = &state->patch;
     char text[HF_PATCH_DETAIL_MAX];
     if (patching->order != run->order)
-        patching->refusals = patching->rest_s = 0;
+        patching->refusals = patching->retry_in_s = 0;
     patching->order = run->order;
-    if (patching->rest_s || patching->starter)
+    if (patching->retry_in_s || patching->starter)
         return;
-    patching->rest_s = AGAIN_S;
+    patching->retry_in_s = RETRY_S;
     if (patching->refusals >= REFUSALS_MAX) {
         hf_patch_file_remove(host->state_dir, "order");
-        tell(host, HF_PATCH_WENT_WRONG,
-             "systemd failed to start " HF_PATCH_UNIT ": see systemctl status " HF_PATCH_UNIT);
+        submit_outcome(host, HF_PATCH_WENT_WRONG,
+                       "systemd failed to start " HF_PATCH_UNIT
+                       ": see systemctl status " HF_PATCH_UNIT);
         return;
     }
     json_t *order =
@@ -94,7 +94,7 @@ static void begin(struct hf_host *host)
     if (rc < 0) {
         (void)snprintf(text, sizeof(text), "cannot write %.128s/patch/order: %.64s",
                        host->state_dir, uv_strerror(rc));
-        tell(host, HF_PATCH_WENT_WRONG, text);
+        submit_outcome(host, HF_PATCH_WENT_WRONG, text);
     } else {
         hf_host_run(host, &patching->starter,
                     &(struct hf_task_options){
@@ -116,8 +116,8 @@ static struct hf_patch_seen seen_in(const json_t *note, bool running)
     };
 }
 
-/* Work may begin, or end, between a look at the note and one at the lock. */
-static enum hf_patch_deed work(struct hf_host *host)
+/* Reads the note twice, because the unit can start or finish while the lock is checked. */
+static enum hf_patch_deed run_step(struct hf_host *host)
 {
     json_t *earlier = hf_patch_file_read(host->state_dir, "note");
     bool running = hf_patch_is_locked(host->state_dir);
@@ -126,28 +126,27 @@ static enum hf_patch_deed work(struct hf_host *host)
     json_decref(earlier);
     struct hf_patch_seen seen = seen_in(note, running);
     uint8_t outcome = HF_PATCH_UNDER_WAY;
-    enum hf_patch_deed deed = hf_core_patch_deed(host->core, &seen, &outcome);
-    if (deed == HF_PATCH_BEGIN)
+    enum hf_patch_deed action = hf_core_patch_deed(host->core, &seen, &outcome);
+    if (action == HF_PATCH_BEGIN)
         begin(host);
-    if (deed == HF_PATCH_TELL && hf_json_uint(note, "step") == HF_PATCH_UPDATING)
+    if (action == HF_PATCH_TELL && hf_json_uint(note, "step") == HF_PATCH_UPDATING)
         share_packages(host);
-    if (deed == HF_PATCH_TELL)
-        tell(host, outcome, json_string_value(json_object_get(note, "text")));
+    if (action == HF_PATCH_TELL)
+        submit_outcome(host, outcome, json_string_value(json_object_get(note, "text")));
     json_decref(note);
-    return deed;
+    return action;
 }
 
 static void on_tick(struct hf_host *host)
 {
     struct hf_patching *patching = HF_STATE(host, patching);
-
     const struct hf_state *state = hf_core_state(host->core);
     if (state->patch.state == HF_PATCH_NEVER)
         return;
-    patching->rest_s -= patching->rest_s > 0;
-    if (patching->told_epoch != state->epoch && hf_core_condition(host->core) == HF_CORE_MEMBER)
+    patching->retry_in_s -= patching->retry_in_s > 0;
+    if (patching->sent_epoch != state->epoch && hf_core_condition(host->core) == HF_CORE_MEMBER)
         share_packages(host);
-    bool due = hf_patch_awaits(state, hf_core_self(host->core)) && work(host) == HF_PATCH_BEGIN;
+    bool due = hf_patch_awaits(state, hf_core_self(host->core)) && run_step(host) == HF_PATCH_BEGIN;
     if (due || patching->no_order)
         return;
     hf_patch_file_remove(host->state_dir, "order");
@@ -157,7 +156,6 @@ static void on_tick(struct hf_host *host)
 static void on_close(struct hf_host *host)
 {
     struct hf_patching *patching = HF_STATE(host, patching);
-
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         json_decref(patching->packages[n]);
 }

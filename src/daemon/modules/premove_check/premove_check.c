@@ -1,12 +1,10 @@
 /*
- * premove_check.c - a command that stops databases waits until their nodes have looked at their
- * files.
+ * premove_check.c - delays move, drain and resume until the owners have checked that the affected
+ * databases would start again. A configuration error does not affect a running server, but prevents
+ * a start on any node.
  *
- * Happy path: a question to all nodes; whoever runs one of them tells what its engine says:
- * nothing, and the command goes on. Failure modes: a node of an older version does not know the
- * question, and is not asked; no answer comes in time -> what that node told last counts. Without
- * quorum the command goes on, to be refused. What was to be moved runs elsewhere by then -> it is
- * left there.
+ * Older versions are not asked. If an owner does not answer in time, its last report is used.
+ * Without quorum the command continues, and the core refuses it.
  */
 #include "daemon/modules/premove_check/premove_check.h"
 
@@ -23,22 +21,22 @@
 struct waiting {
     json_t *command; /* NULL = free */
     uint64_t connection;
-    json_t *stopped; /* as it was when they were asked */
-    json_t *left;    /* of these, who has not answered */
+    json_t *stopped; /* hf_stopped_by when the check began */
+    json_t *left;    /* those without an answer */
     unsigned seconds;
 };
 
-struct hf_rehearse {
+struct premove {
     struct hf_host *host;
     struct waiting waiting[WAITING_MAX];
 };
 
-static const struct hf_state *state_of(const struct hf_rehearse *rehearse)
+static const struct hf_state *state_of(const struct premove *premove)
 {
-    return hf_core_state(rehearse->host->core);
+    return hf_core_state(premove->host->core);
 }
 
-/* ---- Asking ---- */
+/* ---- Sending requests ---- */
 
 static void forget(struct waiting *waiting)
 {
@@ -48,8 +46,8 @@ static void forget(struct waiting *waiting)
     memset(waiting, 0, sizeof(*waiting));
 }
 
-/* Drops those whose node is gone, or of a version that looks at no engine. */
-static void drop_silent(const struct hf_rehearse *rehearse, json_t *left)
+/* Drops instances whose owner has left or does not support the check. */
+static void drop_unavailable(const struct premove *premove, json_t *left)
 {
     const char *name = NULL;
     json_t *node = NULL;
@@ -57,7 +55,7 @@ static void drop_silent(const struct hf_rehearse *rehearse, json_t *left)
     json_object_foreach_safe(left, next, name, node)
     {
         uint8_t n = (uint8_t)json_integer_value(node);
-        if (!hf_report_may_have(rehearse->host, n, "examined"))
+        if (!hf_report_may_have(premove->host, n, "examined"))
             (void)json_object_del(left, name);
     }
 }
@@ -65,21 +63,21 @@ static void drop_silent(const struct hf_rehearse *rehearse, json_t *left)
 static bool on_intercept(struct hf_host *host, uint64_t connection, const json_t *json,
                          const struct hf_control_request *request)
 {
-    struct hf_rehearse *rehearse = HF_STATE(host, premove_check);
+    struct premove *premove = HF_STATE(host, premove_check);
     bool stops = request->verb == HF_CONTROL_MOVE || request->verb == HF_CONTROL_DRAIN ||
                  request->verb == HF_CONTROL_RESUME;
     unsigned w = 0;
-    while (w < WAITING_MAX && rehearse->waiting[w].command)
+    while (w < WAITING_MAX && premove->waiting[w].command)
         w++;
     if (!stops || request->force || w == WAITING_MAX ||
         hf_core_condition(host->core) != HF_CORE_MEMBER)
         return false;
-    struct waiting *waiting = &rehearse->waiting[w];
+    struct waiting *waiting = &premove->waiting[w];
     waiting->command = json_deep_copy(json);
     waiting->connection = connection;
-    waiting->stopped = hf_stopped_by(state_of(rehearse), request);
+    waiting->stopped = hf_stopped_by(state_of(premove), request);
     waiting->left = json_copy(waiting->stopped);
-    drop_silent(rehearse, waiting->left);
+    drop_unavailable(premove, waiting->left);
     if (json_object_size(waiting->left) > 0 &&
         hf_message_send(host, &hf_premove_check_module, json_pack("{s:O}", "ask", waiting->left)))
         return true;
@@ -87,32 +85,32 @@ static bool on_intercept(struct hf_host *host, uint64_t connection, const json_t
     return false;
 }
 
-/* ---- The answers ---- */
+/* ---- Handling answers ---- */
 
-static void refuse(struct hf_rehearse *rehearse, struct waiting *waiting, json_t *refusal)
+static void refuse(struct premove *premove, struct waiting *waiting, json_t *refusal)
 {
     uint64_t connection = waiting->connection;
     forget(waiting);
-    hf_host_answer(rehearse->host, connection, refusal);
+    hf_host_answer(premove->host, connection, refusal);
 }
 
-/* Else a move that waited would follow a failover, and stop it once more. */
-static bool is_as_it_was(const struct hf_rehearse *rehearse, const struct waiting *waiting,
+/* A delayed move must not stop an instance that has just failed over. */
+static bool is_unchanged(const struct premove *premove, const struct waiting *waiting,
                          const struct hf_control_request *request)
 {
-    json_t *now = hf_stopped_by(state_of(rehearse), request);
+    json_t *now = hf_stopped_by(state_of(premove), request);
     bool same = json_equal(now, waiting->stopped);
     json_decref(now);
     return same || request->verb != HF_CONTROL_MOVE;
 }
 
-static void go_on(struct hf_rehearse *rehearse, struct waiting *waiting)
+static void resume_command(struct premove *premove, struct waiting *waiting)
 {
     struct hf_control_request request;
     struct hf_error error;
     if (hf_control_parse(waiting->command, &request, &error) == 0 &&
-        !is_as_it_was(rehearse, waiting, &request)) {
-        refuse(rehearse, waiting,
+        !is_unchanged(premove, waiting, &request)) {
+        refuse(premove, waiting,
                hf_control_errorf(
                    "not-moved", "Run `holdfast status` to see where the instance is running.",
                    "%s was not moved because it stopped or changed nodes in the meantime",
@@ -122,7 +120,7 @@ static void go_on(struct hf_rehearse *rehearse, struct waiting *waiting)
     json_t *command = json_incref(waiting->command);
     uint64_t connection = waiting->connection;
     forget(waiting);
-    hf_modules_command(rehearse->host, &hf_premove_check_module, connection, command);
+    hf_modules_command(premove->host, &hf_premove_check_module, connection, command);
     json_decref(command);
 }
 
@@ -140,62 +138,63 @@ static json_t *refusal_for(const char *name, struct hf_finding found)
                              found.text);
 }
 
-/* A node that is too busy to look has not withdrawn what status says. */
-static void end_unanswered(struct hf_rehearse *rehearse, struct waiting *waiting)
+/* Falls back on the owners' last reports. */
+static void end_unanswered(struct premove *premove, struct waiting *waiting)
 {
-    json_t *const *told = hf_report_all(rehearse->host);
+    json_t *const *reports = hf_report_all(premove->host);
     const char *name = NULL;
     json_t *node = NULL;
     json_object_foreach(waiting->left, name, node)
     {
-        struct hf_finding found = hf_restart_check_reported(told[json_integer_value(node)], name);
+        struct hf_finding found =
+            hf_restart_check_reported(reports[json_integer_value(node)], name);
         if (found.text[0]) {
-            refuse(rehearse, waiting, refusal_for(name, found));
+            refuse(premove, waiting, refusal_for(name, found));
             return;
         }
     }
-    go_on(rehearse, waiting);
+    resume_command(premove, waiting);
 }
 
-static void take_answer(struct hf_rehearse *rehearse, unsigned node, const char *name,
+static void take_answer(struct premove *premove, unsigned node, const char *name,
                         struct hf_finding found)
 {
     for (unsigned w = 0; w < WAITING_MAX; w++) {
-        struct waiting *waiting = &rehearse->waiting[w];
-        const json_t *asked = json_object_get(waiting->left, name);
-        if (!asked || json_integer_value(asked) != node)
+        struct waiting *waiting = &premove->waiting[w];
+        const json_t *owner = json_object_get(waiting->left, name);
+        if (!owner || json_integer_value(owner) != node)
             continue;
         (void)json_object_del(waiting->left, name);
         if (found.text[0])
-            refuse(rehearse, waiting, refusal_for(name, found));
+            refuse(premove, waiting, refusal_for(name, found));
         else if (!json_object_size(waiting->left))
-            go_on(rehearse, waiting);
+            resume_command(premove, waiting);
     }
 }
 
 static void on_tick(struct hf_host *host)
 {
-    struct hf_rehearse *rehearse = HF_STATE(host, premove_check);
+    struct premove *premove = HF_STATE(host, premove_check);
     for (unsigned w = 0; w < WAITING_MAX; w++) {
-        struct waiting *waiting = &rehearse->waiting[w];
+        struct waiting *waiting = &premove->waiting[w];
         if (!waiting->command)
             continue;
-        drop_silent(rehearse, waiting->left);
+        drop_unavailable(premove, waiting->left);
         if (!json_object_size(waiting->left) || ++waiting->seconds >= ANSWER_S)
-            end_unanswered(rehearse, waiting);
+            end_unanswered(premove, waiting);
     }
 }
 
-/* Who does not wait for the answer wants it done all the same. */
+/* The command still runs if the client disconnects. */
 static void on_hangup(struct hf_host *host, uint64_t connection)
 {
-    struct hf_rehearse *rehearse = HF_STATE(host, premove_check);
+    struct premove *premove = HF_STATE(host, premove_check);
     for (unsigned w = 0; w < WAITING_MAX; w++)
-        if (rehearse->waiting[w].command && rehearse->waiting[w].connection == connection)
-            (void)json_object_del(rehearse->waiting[w].command, "follow");
+        if (premove->waiting[w].command && premove->waiting[w].connection == connection)
+            (void)json_object_del(premove->waiting[w].command, "follow");
 }
 
-/* ---- Being asked ---- */
+/* ---- Answering requests ---- */
 
 static void answer(struct hf_host *host, const char *name, struct hf_finding found)
 {
@@ -204,42 +203,40 @@ static void answer(struct hf_host *host, const char *name, struct hf_finding fou
                           hf_finding_attach(json, "text", found.code));
 }
 
-static void be_asked(struct hf_rehearse *rehearse, json_t *ask)
+static void handle_request(struct premove *premove, json_t *ask)
 {
     const char *name = NULL;
     json_t *node = NULL;
     json_object_foreach(ask, name, node)
     {
-        if (json_integer_value(node) != hf_core_self(rehearse->host->core))
+        if (json_integer_value(node) != hf_core_self(premove->host->core))
             continue;
-        uint16_t i = hf_spec_find_instance(&state_of(rehearse)->spec, name);
-        if (!hf_restart_check_now(rehearse->host, i, answer))
-            answer(rehearse->host, name, (struct hf_finding){.text = ""});
+        uint16_t i = hf_spec_find_instance(&state_of(premove)->spec, name);
+        if (!hf_restart_check_now(premove->host, i, answer))
+            answer(premove->host, name, (struct hf_finding){.text = ""});
     }
 }
 
 static void on_message(struct hf_host *host, unsigned node, json_t *json)
 {
-    struct hf_rehearse *rehearse = HF_STATE(host, premove_check);
-
-    const char *looked = json_string_value(json_object_get(json, "looked"));
+    struct premove *premove = HF_STATE(host, premove_check);
+    const char *checked = json_string_value(json_object_get(json, "looked"));
     const char *text = json_string_value(json_object_get(json, "text"));
-    if (looked && text)
-        take_answer(rehearse, node, looked, hf_finding_get(json, "text", 0));
+    if (checked && text)
+        take_answer(premove, node, checked, hf_finding_get(json, "text", 0));
     else
-        be_asked(rehearse, json_object_get(json, "ask"));
+        handle_request(premove, json_object_get(json, "ask"));
 }
 
 static void on_close(struct hf_host *host)
 {
-    struct hf_rehearse *rehearse = HF_STATE(host, premove_check);
-
+    struct premove *premove = HF_STATE(host, premove_check);
     for (unsigned w = 0; w < WAITING_MAX; w++)
-        forget(&rehearse->waiting[w]);
+        forget(&premove->waiting[w]);
 }
 
 const struct hf_module hf_premove_check_module = {
-    .size = sizeof(struct hf_rehearse),
+    .size = sizeof(struct premove),
     .tag = "HFSR",
     .close = on_close,
     .tick = on_tick,

@@ -1,4 +1,4 @@
-/* stopped.c - the databases that a command stops for a moment, so that they can be asked before. */
+/* stopped.c - finds the databases that a command would stop. */
 #include <string.h>
 
 #include "core/relation.h"
@@ -17,9 +17,9 @@ static bool serves(const struct hf_state *state, uint16_t i)
     return state->instances[i].phase == HF_ONLINE && state->instances[i].owner < HF_NODES_MAX;
 }
 
-/* By itself, not because of what it is kept together with. */
-static bool is_sent_away(const struct hf_state *state, const struct hf_control_request *request,
-                         uint16_t i)
+/* Ignores colocation. */
+static bool is_moved(const struct hf_state *state, const struct hf_control_request *request,
+                     uint16_t i)
 {
     const struct hf_instance_spec *spec = &state->spec.instances[i];
     uint8_t owner = state->instances[i].owner,
@@ -38,7 +38,7 @@ json_t *hf_stopped_by(const struct hf_state *state, const struct hf_control_requ
 {
     static struct hf_relations relations;
     uint16_t all[HF_INSTANCES_MAX];
-    bool goes[HF_INSTANCES_MAX] = {false}; /* by the leader of its group */
+    bool goes[HF_INSTANCES_MAX] = {false}; /* indexed by colocation group leader */
     unsigned count = 0;
     json_t *stopped = json_object();
     for (uint16_t i = 0; i < state->instance_end; i++)
@@ -46,7 +46,7 @@ json_t *hf_stopped_by(const struct hf_state *state, const struct hf_control_requ
             all[count++] = i;
     hf_relations_init(&relations, &state->spec, all, count);
     for (unsigned k = 0; k < count; k++)
-        goes[relations.leader[all[k]]] |= is_sent_away(state, request, all[k]);
+        goes[relations.leader[all[k]]] |= is_moved(state, request, all[k]);
     for (unsigned k = 0; k < count; k++) {
         const struct hf_instance_spec *spec = &state->spec.instances[all[k]];
         if (goes[relations.leader[all[k]]] && serves(state, all[k]) &&

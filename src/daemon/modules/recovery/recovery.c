@@ -1,13 +1,10 @@
 /*
- * recovery.c - collects what takeovers take, for measure/recovery_model.h.
+ * recovery.c - collects failover measurements for measure/recovery_model.h.
  *
- * Happy path: the driver says how much log the start of an engine replayed and how long it took;
- * when the instance is online, that and the takeover's own time become one measurement, kept in
- * the journal. Every member notes the time of every takeover after a lost node; only the node where
- * the engine started knows about its log, and tells the others its rate. The probe of an engine
- * that serves tells how much log a recovery would replay now. Failure modes: what is not known is
- * left out, and the model's defaults stand in; measurements that cannot be read are told in the log
- * and begin anew.
+ * When an instance comes online, the replayed log size, start time and takeover time are saved in
+ * the journal as one sample. Every member records the takeover time after a node failure. Only the
+ * new owner knows the replay rate, and reports it. Probes supply the size of the log that a
+ * recovery would replay now. The model's defaults replace missing or unreadable samples.
  */
 #include "daemon/modules/recovery/recovery.h"
 
@@ -32,8 +29,7 @@ struct hf_recoveries {
     size_t count;
     struct hf_recovery_sample samples[HF_RECOVERY_KEPT]; /* the newest last */
     struct hf_recovery_now now[HF_INSTANCES_MAX];
-    uint16_t patience_ms; /* the longest of what serves here */
-
+    uint16_t patience_ms; /* longest failover delay on this node */
     uint64_t config_version;
 };
 
@@ -84,15 +80,16 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
     hf_report_changed(host);
 }
 
-/* As its last owner told it. */
+/* As reported by the previous owner. */
 static uint32_t swell_of(struct hf_host *host, uint16_t i)
 {
-    const struct hf_past_told *told = &hf_report_past(host)->told[i][0];
-    return strcmp(told->name, hf_core_state(host->core)->spec.instances[i].name) == 0 ? told->swell
-                                                                                      : 0;
+    const struct hf_past_told *reported = &hf_report_past(host)->told[i][0];
+    return strcmp(reported->name, hf_core_state(host->core)->spec.instances[i].name) == 0
+               ? reported->swell
+               : 0;
 }
 
-static void note(struct hf_host *host, const struct hf_history_record *record)
+static void record_sample(struct hf_host *host, const struct hf_history_record *record)
 {
     struct hf_recoveries *all = HF_STATE(host, recovery);
     const struct hf_state *state = hf_core_state(host->core);
@@ -108,7 +105,7 @@ static void note(struct hf_host *host, const struct hf_history_record *record)
         .takeover_ms = hf_takeover_time_ms(state, record->instance, record->number),
     };
     memcpy(sample.instance, state->spec.instances[record->instance].name, sizeof(sample.instance));
-    now->generation = 0; /* each start is noted once */
+    now->generation = 0; /* record each start once */
     if (sample.log_bytes == HF_RECOVERY_UNKNOWN && sample.takeover_ms == HF_RECOVERY_UNKNOWN)
         return;
     add(all, &sample);
@@ -121,10 +118,10 @@ static void on_history(struct hf_host *host, const struct hf_history_record *rec
 {
     if (record->type == HF_CHANGE_PHASE && record->phase == HF_ONLINE &&
         record->instance < HF_INSTANCES_MAX)
-        note(host, record);
+        record_sample(host, record);
 }
 
-/* How long its death goes unnoticed: the next in line sees it first, where there can be one. */
+/* Time to detect the owner's failure. A failover target that watches the disk can be faster. */
 static uint64_t detect_ms(const struct hf_state *state, uint16_t instance, uint16_t pause_ms)
 {
     const struct hf_spec *spec = &state->spec;

@@ -7,11 +7,11 @@
 /* Measurements of a server that runs on this node. */
 struct hf_recovery_now {
     uint32_t generation;  /* of its start, 0 = none seen */
-    uint64_t replayed;    /* by that start; HF_RECOVERY_UNKNOWN */
-    uint64_t engine_ms;   /* that it took */
-    uint64_t log_bytes;   /* a recovery would replay now; HF_RECOVERY_UNKNOWN */
-    uint64_t likely_rate; /* of that replay, by what the log is made of; 0 = not known */
-    uint32_t swell;       /* of that log (recovery_model.h) */
+    uint64_t replayed;    /* log bytes at that start, or HF_RECOVERY_UNKNOWN */
+    uint64_t engine_ms;   /* duration of that start */
+    uint64_t log_bytes;   /* to replay now, or HF_RECOVERY_UNKNOWN */
+    uint64_t likely_rate; /* replay rate estimated from the log's content; 0 = unknown */
+    uint32_t swell;       /* see recovery_model.h */
 };
 
 /* The caller can update these with better measurements. */

@@ -30,8 +30,8 @@ struct hf_command *hf_command_find(struct hf_host *host, uint64_t id)
     return NULL;
 }
 
-/* A line that is not the last. */
-static void say(struct hf_host *host, uint64_t connection, const char *event)
+/* Sends a progress line. */
+static void send_progress(struct hf_host *host, uint64_t connection, const char *event)
 {
     struct hf_status_input input;
     hf_modules_describe(host, &input);
@@ -96,7 +96,7 @@ void hf_command_submit(struct hf_host *host, struct hf_command *command,
     hf_host_submit(host, &event);
 }
 
-/* Those who look on leave room for those who act. */
+/* Handles `subscribe`. A quarter of the slots is reserved for other commands. */
 static void on_command(struct hf_host *host, uint64_t connection,
                        const struct hf_control_request *request)
 {
@@ -116,7 +116,7 @@ static void on_command(struct hf_host *host, uint64_t connection,
     if (!command)
         return;
     command->subscribed = true;
-    say(host, connection, "subscribed");
+    send_progress(host, connection, "subscribed");
 }
 
 static void end_command(struct hf_command *command)
@@ -128,7 +128,6 @@ static void end_command(struct hf_command *command)
 static void on_hangup(struct hf_host *host, uint64_t connection)
 {
     struct requests *requests = HF_STATE(host, requests);
-
     for (unsigned c = 0; c < HF_COMMANDS_MAX; c++) {
         if (requests->commands[c].id && requests->commands[c].connection == connection)
             end_command(&requests->commands[c]);
@@ -166,17 +165,17 @@ static void on_action(struct hf_host *host, const struct hf_action *action)
         return;
     }
     const char *by = hf_control_user(host->control, command->connection);
-    bool of_family = hf_is_copy_verb(command->follow.verb); /* the record may be of its leader */
-    hf_audit_decided(host, &action->reason, of_family ? HF_INSTANCE_NONE : command->follow.instance,
-                     command->after, by);
+    bool replication = hf_is_copy_verb(command->follow.verb); /* the record can name the primary */
+    hf_audit_decided(host, &action->reason,
+                     replication ? HF_INSTANCE_NONE : command->follow.instance, command->after, by);
 
     if (action->ok && command->anew == HF_ANEW_RESUMES) {
         command->anew = HF_ANEW_DRAINS;
         return;
     }
     if (action->ok && command->follows && action->reason.code != HF_REASON_UNCHANGED) {
-        command->accepted = true; /* its end is told when it is reached */
-        say(host, command->connection, "accepted");
+        command->accepted = true; /* hf_requests_poll sends the final answer */
+        send_progress(host, command->connection, "accepted");
         return;
     }
     uint64_t connection = command->connection;
@@ -187,7 +186,7 @@ static void on_action(struct hf_host *host, const struct hf_action *action)
     hf_host_answer(host, connection, message);
 }
 
-static void tell_event(void *user, uint16_t instance, uint8_t node, json_t *line)
+static void send_event(void *user, uint16_t instance, uint8_t node, json_t *line)
 {
     struct hf_host *host = user;
     struct requests *requests = HF_STATE(host, requests);
@@ -203,13 +202,12 @@ static void tell_event(void *user, uint16_t instance, uint8_t node, json_t *line
     }
 }
 
-/* After each step of the core: what changed, and which commands have reached their end. */
 void hf_requests_poll(struct hf_host *host)
 {
     struct requests *requests = HF_STATE(host, requests);
     struct hf_status_input input;
     hf_modules_describe(host, &input);
-    hf_control_events_step(&requests->seen, &input, tell_event, host);
+    hf_control_events_step(&requests->seen, &input, send_event, host);
     for (unsigned c = 0; c < HF_COMMANDS_MAX; c++) {
         struct hf_command *command = &requests->commands[c];
         if (!command->id || !command->accepted)
@@ -242,7 +240,7 @@ static void on_stepped(struct hf_host *host)
         hf_command_submit(
             host, command,
             &(struct hf_event_request){.verb = HF_VERB_DRAIN,
-                                       .force = true, /* as it was for the first half */
+                                       .force = true, /* the resume was already admitted */
                                        .instance = HF_INSTANCE_NONE,
                                        .node = command->follow.node});
     }

@@ -1,10 +1,9 @@
 /*
- * roles.c - follows the file of roles.
+ * roles.c - authorizes commands and monitors the roles file.
  *
- * Happy path: it is read before a right is given, and every few seconds; a change is logged and
- * told to the other nodes. Whether its groups exist is asked of a program (`holdfast inspect roles
- * -`), for a directory service may hang. Failure modes: that program does not answer -> no group is
- * said to be missing.
+ * The file is read before access is granted, and every few seconds. Changes are logged and
+ * reported. `holdfast inspect roles -` checks that the groups exist, because a directory service
+ * can hang. If it fails, no group is reported as missing.
  */
 #include <stdio.h>
 #include <string.h>
@@ -15,17 +14,16 @@
 
 #define PROGRAM_MS 15000u
 #define READ_S 5u
-#define MISSING_S 10u /* until groups are looked up again, while one is missing */
-#define FOUND_S 300u  /* and else */
+#define MISSING_S 10u /* lookup interval while a group is missing */
+#define FOUND_S 300u  /* normal lookup interval */
 
 struct hf_roles_watch {
     struct hf_host *host;
     struct hf_roles roles;
     struct hf_task *program;
-
     unsigned seconds;
-    unsigned ask_in_s; /* 0 = at once */
-    char missing[256]; /* groups */
+    unsigned lookup_in_s; /* 0 = at once */
+    char missing[256];    /* groups */
 };
 
 static void set_missing(struct hf_roles_watch *watch, const char *groups)
@@ -41,10 +39,10 @@ static void ended(void *user, int status, const char *output)
     json_t *answer = hf_task_json(status, output);
     const char *missing = json_string_value(json_object_get(answer, "missing"));
 
-    if (watch->ask_in_s) /* else the file has changed meanwhile */
+    if (watch->lookup_in_s) /* 0 if the file changed during the lookup */
         set_missing(watch, missing ? missing : "");
-    if (watch->ask_in_s && watch->missing[0])
-        watch->ask_in_s = MISSING_S;
+    if (watch->lookup_in_s && watch->missing[0])
+        watch->lookup_in_s = MISSING_S;
     json_decref(answer);
 }
 
@@ -54,10 +52,9 @@ static bool is_default(const struct hf_roles *roles)
            strcmp(roles->given[0].group, HF_ROLES_GROUP) == 0;
 }
 
-static void ask(struct hf_roles_watch *watch)
+static void start_lookup(struct hf_roles_watch *watch)
 {
-
-    watch->ask_in_s = FOUND_S;
+    watch->lookup_in_s = FOUND_S;
     if (watch->roles.count > 0 && !is_default(&watch->roles))
         hf_host_run(watch->host, &watch->program,
                     &(struct hf_task_options){.argv = HF_ARGV("holdfast", "inspect", "roles", "-"),
@@ -86,7 +83,7 @@ static void read_file(struct hf_roles_watch *watch)
         strcmp(now.fault.text, watch->roles.fault.text) != 0) {
         watch->roles = now;
         watch->missing[0] = '\0';
-        watch->ask_in_s = 0;
+        watch->lookup_in_s = 0;
         log_roles(&now);
         hf_report_changed(watch->host);
     }
@@ -99,10 +96,10 @@ static void on_tick(struct hf_host *host)
         read_file(watch);
     if (watch->program)
         return;
-    if (watch->ask_in_s)
-        watch->ask_in_s--;
+    if (watch->lookup_in_s)
+        watch->lookup_in_s--;
     else
-        ask(watch);
+        start_lookup(watch);
 }
 
 static json_t *roles_json(const struct hf_roles_watch *watch)
@@ -133,22 +130,22 @@ static json_t *check_role(struct hf_host *host, uint64_t connection,
         user, hf_role_word(has), host->node.name, hf_role_word(needed));
 }
 
-/* This node's own note is taken as it is now: without a group it does not come back. */
+/* Uses this node's current roles, because its own report does not arrive without Corosync. */
 static void on_warn(struct hf_host *host, json_t *warnings)
 {
     struct hf_roles_watch *watch = HF_STATE(host, roles);
     const struct hf_spec *spec = &hf_core_state(host->core)->spec;
     const char *names[HF_NODES_MAX];
-    const json_t *notes[HF_NODES_MAX];
+    const json_t *reports[HF_NODES_MAX];
     json_t *own = roles_json(watch);
     for (unsigned n = 0; n < HF_NODES_MAX; n++) {
         bool self = n + 1 == host->node.id;
         names[n] = self ? host->node.name : spec->nodes[n].name;
-        notes[n] = self          ? own
-                   : names[n][0] ? json_object_get(hf_report_all(host)[n], "roles")
-                                 : NULL;
+        reports[n] = self          ? own
+                     : names[n][0] ? json_object_get(hf_report_all(host)[n], "roles")
+                                   : NULL;
     }
-    hf_warn_roles(warnings, names, notes);
+    hf_warn_roles(warnings, names, reports);
     json_decref(own);
 }
 

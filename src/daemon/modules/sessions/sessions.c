@@ -1,12 +1,10 @@
 /*
- * sessions.c - people who ask through holdfast-web.
+ * sessions.c - login links and sessions for holdfast-web.
  *
- * Happy path: somebody with a role asks on the socket for a link; this node keeps it in memory, and
- * gives a session (session/ticket.h) to whoever brings it first. A connection that shows a session
- * is that person's from then on. A session that is ended is told to all nodes, and to each that
- * comes later; each writes it down. Failure modes: a restart forgets the links; a node that was
- * away takes an ended session until it has heard the others; one that cannot write hears it again
- * after a restart.
+ * A user with a role requests a single-use link, which is exchanged for a session (ticket.h). A
+ * connection that presents the session acts as that user. Links exist only in memory. Revocations
+ * are sent to all current and new members, which save them. A node that was down, or could not save
+ * them, accepts a revoked session until it gets the list.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -26,24 +24,23 @@
 #define LINKS 64u
 #define LINKS_EACH 8u
 #define LINK_MS 600000u
-#define SETTLE_S 2u /* after a change of the membership there are more urgent messages */
+#define SETTLE_S 2u /* other messages are more urgent after a membership change */
 #define KEY_MAX 4096u
-#define AGAIN "To get a new login link, run on a node: holdfast web login"
+#define LOGIN_HINT "To get a new login link, run on a node: holdfast web login"
 
 struct link {
-    struct hf_ticket ticket; /* its id is the link's; no end yet */
+    struct hf_ticket ticket; /* has the link's ID and no expiry yet */
     uint32_t lasts_s;
     uint64_t until_ms; /* boottime; 0 = free */
 };
 
 struct hf_sessions {
     struct hf_host *host;
-    struct link *links; /* LINKS of them, from the first on */
+    struct link *links; /* LINKS entries, allocated on first use */
     json_t *ended;
     char *path;
-
     uint64_t members;
-    unsigned tell_in_s;
+    unsigned send_in_s;
 };
 
 struct key {
@@ -67,7 +64,7 @@ static bool read_key(struct key *ret)
     return ret->length >= 32;
 }
 
-/* ---- Those that were ended ---- */
+/* ---- Revocation list ---- */
 
 static void written(void *path, int rc)
 {
@@ -77,7 +74,7 @@ static void written(void *path, int rc)
                (char *)path, strerror(-rc));
 }
 
-static void write_down(struct hf_sessions *sessions)
+static void save(struct hf_sessions *sessions)
 {
     char *text = json_dumps(sessions->ended, JSON_COMPACT);
     if (text)
@@ -85,24 +82,24 @@ static void write_down(struct hf_sessions *sessions)
     free(text);
 }
 
-static void keep(struct hf_sessions *sessions, const json_t *list)
+static void add_revoked(struct hf_sessions *sessions, const json_t *list)
 {
     if (hf_ended_add(sessions->ended, list, hf_wall_ms()))
-        write_down(sessions);
+        save(sessions);
 }
 
 static void on_members(struct hf_host *host)
 {
     struct hf_sessions *sessions = HF_STATE(host, sessions);
     if (host->members & ~sessions->members)
-        sessions->tell_in_s = SETTLE_S;
+        sessions->send_in_s = SETTLE_S;
     sessions->members = host->members;
 }
 
 static void on_tick(struct hf_host *host)
 {
     struct hf_sessions *sessions = HF_STATE(host, sessions);
-    if (sessions->tell_in_s && --sessions->tell_in_s == 0 && json_array_size(sessions->ended) > 0)
+    if (sessions->send_in_s && --sessions->send_in_s == 0 && json_array_size(sessions->ended) > 0)
         (void)hf_message_send(host, &hf_sessions_module, json_incref(sessions->ended));
 }
 
@@ -110,14 +107,14 @@ static void on_message(struct hf_host *host, unsigned node, json_t *json)
 {
     (void)node;
     struct hf_sessions *sessions = HF_STATE(host, sessions);
-    keep(sessions, json);
+    add_revoked(sessions, json);
 }
 
-/* ---- Making one ---- */
+/* ---- Creating sessions ---- */
 
-/* For who is at the other end; else the refusal. */
-static json_t *describe(struct hf_sessions *sessions, uint64_t connection,
-                        const struct hf_control_request *request, struct hf_ticket *ret)
+/* Fills a ticket for the client. Returns a refusal, or NULL. */
+static json_t *fill_ticket(struct hf_sessions *sessions, uint64_t connection,
+                           const struct hf_control_request *request, struct hf_ticket *ret)
 {
     const struct hf_control *control = sessions->host->control;
     const char *account = hf_control_account(control, connection);
@@ -160,8 +157,8 @@ static json_t *begin(struct hf_ticket *ticket, uint32_t lasts_s)
                                    (json_int_t)ticket->until_ms));
 }
 
-/* Who has many gives up her own oldest, so that nobody pushes out the links of others. */
-static struct link *room_for(struct link *links, const char *account)
+/* At the per-user limit, replaces that user's oldest link, so that other users keep theirs. */
+static struct link *slot_for(struct link *links, const char *account)
 {
     struct link *oldest = links, *own = NULL;
     unsigned has = 0;
@@ -181,7 +178,7 @@ static json_t *make_link(struct hf_sessions *sessions, const struct hf_ticket *t
 {
     if (!sessions->links && !(sessions->links = calloc(LINKS, sizeof(struct link))))
         return NULL;
-    *room_for(sessions->links, ticket->account) =
+    *slot_for(sessions->links, ticket->account) =
         (struct link){*ticket, lasts_s, hf_boottime_ms() + LINK_MS};
     return hf_control_ok(json_pack("{s:s, s:i, s:o, s:s, s:i}", "token", ticket->id, "ttl_s",
                                    LINK_MS / 1000, "name", hf_control_text(ticket->name), "role",
@@ -198,20 +195,21 @@ static json_t *use_link(struct hf_sessions *sessions, const char *token)
             continue;
         sessions->links[l] = (struct link){0};
         if (hf_ended_has(sessions->ended, &link.ticket))
-            return hf_control_error("no-session", "this login link was revoked by a logout", AGAIN);
+            return hf_control_error("no-session", "this login link was revoked by a logout",
+                                    LOGIN_HINT);
         return begin(&link.ticket, link.lasts_s);
     }
-    return hf_control_errorf("no-session", AGAIN,
+    return hf_control_errorf("no-session", LOGIN_HINT,
                              "this login link was already used, is older than ten minutes, or was "
                              "created on a node other than %s",
                              sessions->host->node.name);
 }
 
-/* ---- Using one, and its end ---- */
+/* ---- Using and revoking sessions ---- */
 
-/* NULL: it is good. */
-static const char *judge(const struct hf_sessions *sessions, const char *text,
-                         struct hf_ticket *ret)
+/* Returns an error text, or NULL if the session is valid. */
+static const char *verify(const struct hf_sessions *sessions, const char *text,
+                          struct hf_ticket *ret)
 {
     struct key KEY_CLEANUP key;
     if (!read_key(&key) || !hf_ticket_read(text, key.bytes, (size_t)key.length, ret))
@@ -221,20 +219,20 @@ static const char *judge(const struct hf_sessions *sessions, const char *text,
     return hf_ended_has(sessions->ended, ret) ? "this session was ended by a logout" : NULL;
 }
 
-/* What follows on a connection that showed a bad one must not be done in another's name. */
-static void show(struct hf_sessions *sessions, uint64_t connection, const char *text)
+/* An invalid session ends the connection, so later commands cannot run as another user. */
+static void authenticate(struct hf_sessions *sessions, uint64_t connection, const char *text)
 {
     struct hf_ticket ticket;
-    const char *fault = judge(sessions, text, &ticket);
+    const char *fault = verify(sessions, text, &ticket);
     if (fault)
-        hf_control_refuse(sessions->host->control, connection, "no-session", fault, AGAIN);
+        hf_control_refuse(sessions->host->control, connection, "no-session", fault, LOGIN_HINT);
     else
         hf_control_become(sessions->host->control, connection, ticket.account, ticket.name,
                           hf_role_find(ticket.role));
 }
 
-/* They hear of it when they are back. */
-static json_t *not_told(const struct hf_sessions *sessions)
+/* These nodes get the revocation when they return. */
+static json_t *absent_nodes(const struct hf_sessions *sessions)
 {
     const struct hf_spec *spec = &hf_core_state(sessions->host->core)->spec;
     json_t *names = json_array();
@@ -245,21 +243,21 @@ static json_t *not_told(const struct hf_sessions *sessions)
     return names;
 }
 
-/* Takes over entry. name: "" = everybody. All are told the whole list: it may have been bounded. */
+/* Consumes entry. name "" means all users. Sends the whole list, which might have been trimmed. */
 static json_t *end(struct hf_sessions *sessions, json_t *entry, const char *name)
 {
     json_t *list = json_pack("[o]", entry);
-    keep(sessions, list);
+    add_revoked(sessions, list);
     (void)hf_message_send(sessions->host, &hf_sessions_module, json_incref(sessions->ended));
     json_decref(list);
     return hf_control_ok(json_pack("{s:o, s:o}", "name", hf_control_text(name[0] ? name : NULL),
-                                   "not_told", not_told(sessions)));
+                                   "not_told", absent_nodes(sessions)));
 }
 
 static json_t *end_one(struct hf_sessions *sessions, const char *text)
 {
     struct hf_ticket ticket;
-    const char *fault = judge(sessions, text, &ticket);
+    const char *fault = verify(sessions, text, &ticket);
     if (fault)
         return hf_control_error("no-session", fault, NULL);
     hf_log("ended a session of %s", ticket.name);
@@ -270,12 +268,12 @@ static json_t *end_all(struct hf_sessions *sessions, uint64_t connection,
                        const struct hf_control_request *request)
 {
     const struct hf_control *control = sessions->host->control;
-    const char *asker = hf_control_user(control, connection);
-    const char *name = request->all ? "" : request->user[0] ? request->user : asker;
-    if (strcmp(name, asker) != 0 && hf_control_role(control, connection) != HF_ROLE_ADMINISTER)
+    const char *caller = hf_control_user(control, connection);
+    const char *name = request->all ? "" : request->user[0] ? request->user : caller;
+    if (strcmp(name, caller) != 0 && hf_control_role(control, connection) != HF_ROLE_ADMINISTER)
         return hf_control_error("not-permitted",
                                 "ending other users' sessions requires the role administer", NULL);
-    hf_log("%s ended all sessions of %s", asker, name[0] ? name : "all users");
+    hf_log("%s ended all sessions of %s", caller, name[0] ? name : "all users");
     return end(sessions, hf_ended_all(sessions->ended, name, hf_wall_ms()), name);
 }
 
@@ -286,14 +284,14 @@ static void on_command(struct hf_host *host, uint64_t connection,
     struct hf_ticket ticket;
     json_t *refusal;
     if (request->verb == HF_CONTROL_SESSION)
-        show(sessions, connection, request->token);
+        authenticate(sessions, connection, request->token);
     else if (request->verb == HF_CONTROL_LOGIN)
         hf_host_answer(host, connection, use_link(sessions, request->token));
     else if (request->verb == HF_CONTROL_LOGOUT)
         hf_host_answer(host, connection,
                        request->token ? end_one(sessions, request->token)
                                       : end_all(sessions, connection, request));
-    else if ((refusal = describe(sessions, connection, request, &ticket)))
+    else if ((refusal = fill_ticket(sessions, connection, request, &ticket)))
         hf_host_answer(host, connection, refusal);
     else if (request->verb == HF_CONTROL_WEB_LINK)
         hf_host_answer(host, connection, make_link(sessions, &ticket, request->lasts_s));
@@ -316,7 +314,6 @@ static int on_open(struct hf_host *host)
 static void on_close(struct hf_host *host)
 {
     struct hf_sessions *sessions = HF_STATE(host, sessions);
-
     json_decref(sessions->ended);
     free(sessions->links);
     free(sessions->path);

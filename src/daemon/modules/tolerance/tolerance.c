@@ -18,9 +18,9 @@ struct hf_tolerance {
     struct hf_host *host;
     struct hf_task *program;
     json_t *answer; /* {"ok","text"}; the text is empty if a failure is tolerated */
-    uint64_t seen_layout, asked_layout, answer_layout;
-    uint64_t asked_demand; /* hash of the measured demand and capacity */
-    uint64_t seen_ms, asked_ms, ended_ms;
+    uint64_t seen_layout, planned_layout, answer_layout;
+    uint64_t planned_demand; /* hash of the measured demand and capacity */
+    uint64_t seen_ms, started_ms, ended_ms;
     bool explained; /* a more specific warning was present at the last check */
 };
 
@@ -69,31 +69,30 @@ static void ended(void *user, int status, const char *output)
     struct hf_tolerance *tolerance = user;
     json_decref(tolerance->answer);
     tolerance->answer = hf_task_json(status, output);
-    tolerance->answer_layout = tolerance->asked_layout;
+    tolerance->answer_layout = tolerance->planned_layout;
     tolerance->ended_ms = hf_boottime_ms();
 }
 
 static void on_tick(struct hf_host *host)
 {
     struct hf_tolerance *tolerance = HF_STATE(host, tolerance);
-
     uint64_t layout = layout_of(host);
     uint64_t now_ms = hf_boottime_ms();
     uint64_t demand = measurements_of(hf_core_state(host->core));
     if (layout != tolerance->seen_layout) {
         tolerance->seen_layout = layout;
         tolerance->seen_ms = now_ms;
-        tolerance->asked_layout = tolerance->answer_layout = 0;
+        tolerance->planned_layout = tolerance->answer_layout = 0;
     }
-    bool soon = demand != tolerance->asked_demand || problem_of(tolerance)[0];
+    bool soon = demand != tolerance->planned_demand || problem_of(tolerance)[0];
     bool due = layout != tolerance->answer_layout ||
                now_ms >= tolerance->ended_ms + (soon ? SOON_MS : AGAIN_MS);
     if (!layout || !due || tolerance->program || now_ms < tolerance->seen_ms + STEADY_MS ||
-        now_ms < tolerance->ended_ms + REST_FACTOR * (tolerance->ended_ms - tolerance->asked_ms))
+        now_ms < tolerance->ended_ms + REST_FACTOR * (tolerance->ended_ms - tolerance->started_ms))
         return;
-    tolerance->asked_layout = layout;
-    tolerance->asked_demand = demand;
-    tolerance->asked_ms = now_ms;
+    tolerance->planned_layout = layout;
+    tolerance->planned_demand = demand;
+    tolerance->started_ms = now_ms;
     hf_host_run(host, &tolerance->program,
                 &(struct hf_task_options){.argv = HF_ARGV("holdfast-alert", "plan"),
                                           .input = json_pack("{s:s}", "socket", host->socket_path),
@@ -112,19 +111,18 @@ bool hf_tolerance_pending(struct hf_host *host)
 static void on_warn(struct hf_host *host, json_t *warnings)
 {
     struct hf_tolerance *tolerance = HF_STATE(host, tolerance);
-
     bool explained = hf_warnings_have(warnings, HF_WARNING_LAST_VOTE, NULL) ||
                      hf_warnings_have(warnings, HF_WARNING_NO_NEXT, NULL) ||
                      hf_warnings_have(warnings, HF_WARNING_WOULD_NOT_START, NULL) ||
                      hf_warnings_have(warnings, HF_WARNING_DATA_ELSEWHERE, NULL);
     if (tolerance->explained && !explained) /* the answer predates the repair */
-        tolerance->asked_layout = tolerance->answer_layout = 0;
+        tolerance->planned_layout = tolerance->answer_layout = 0;
     tolerance->explained = explained;
     const char *problem = problem_of(tolerance);
     if (!problem[0] || !layout_of(host) || hf_tolerance_pending(host) || explained)
         return;
     hf_warning_hint(hf_warning(warnings, HF_WARNING_NOT_CARRIED, "%s one more node failure: %s",
-                               json_is_true(json_object_get(tolerance->answer, "ok"))
+                               hf_json_bool(tolerance->answer, "ok")
                                    ? "the cluster would not tolerate"
                                    : "cannot determine whether the cluster would tolerate",
                                problem),
@@ -134,7 +132,6 @@ static void on_warn(struct hf_host *host, json_t *warnings)
 static void on_close(struct hf_host *host)
 {
     struct hf_tolerance *tolerance = HF_STATE(host, tolerance);
-
     json_decref(tolerance->answer);
 }
 

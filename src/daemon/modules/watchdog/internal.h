@@ -7,23 +7,23 @@
 
 #define BOOT_SIZE 40
 
-struct hf_last_end {
+struct hf_last_boot {
     struct hf_host *host;
     const struct hf_watchdog *device;
     char path[HF_PATH_MAX];
     char note_path[HF_PATH_MAX];
-    int note; /* to who writes that; below 0: nobody does */
+    int note; /* socket to the process of note.h; negative = none */
     char boot[BOOT_SIZE];
-    char how[64];   /* "" = there is nothing to tell */
-    uint64_t up_ms; /* wall clock: the computer runs since */
+    char how[64];   /* how the last boot ended; "" = nothing to report */
+    uint64_t up_ms; /* wall clock at boot */
     unsigned seconds;
     bool unfed;
 };
 
-void hf_last_end_open(struct hf_last_end *last, const char *state_dir);
-void hf_last_end_close(struct hf_last_end *last);
-void hf_last_end_unfed(struct hf_last_end *last, const char *why);
-void hf_last_end_fed(struct hf_last_end *last);
-void hf_last_end_follow(struct hf_last_end *last);
+void hf_last_boot_open(struct hf_last_boot *last, const char *state_dir);
+void hf_last_boot_close(struct hf_last_boot *last);
+void hf_last_boot_unfed(struct hf_last_boot *last, const char *why);
+void hf_last_boot_fed(struct hf_last_boot *last);
+void hf_last_boot_tick(struct hf_last_boot *last);
 
 #endif

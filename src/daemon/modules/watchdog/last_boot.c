@@ -1,13 +1,10 @@
 /*
- * last_boot.c - how this computer went down the last time.
+ * last_boot.c - explains an unclean shutdown of this host in history.
  *
- * Happy path: a file names the boot that the daemon runs in; whoever stops in order removes it. One
- * that is found and names another boot tells that the computer went down without: the reason stands
- * in it when the daemon knew that the watchdog would fire, else the watchdog itself may know. When
- * the cluster has noticed that this node is back, all nodes are told (asked.c).
- * Failure modes: for a daemon that hung or was killed watchdog_note.c leaves the reason. Where the
- * whole computer or its disk stood still, only that it was not in order is known. The file cannot
- * be written: nothing is told.
+ * The file `running` holds the boot ID and is removed by a clean stop, so another boot's ID means
+ * an unclean shutdown. The daemon adds a reason when it expects a watchdog reset, and note.c
+ * records one if the daemon hung or was killed. Otherwise the watchdog device might know. If the
+ * host or its disk stalled, the cause is unknown. Without the file, nothing is reported.
  */
 #include <stdio.h>
 #include <string.h>
@@ -20,7 +17,7 @@
 #include "daemon/modules/watchdog/note.h"
 
 #define BOOT_ID "/proc/sys/kernel/random/boot_id"
-#define NOTICED_S 60u /* until this node is known to be back; later it never was away */
+#define NOTICED_S 60u /* how long to wait for the node-up record */
 
 static void read_boot(char boot[BOOT_SIZE])
 {
@@ -28,15 +25,14 @@ static void read_boot(char boot[BOOT_SIZE])
     boot[strcspn(boot, "\n")] = '\0';
 }
 
-static void write_down(const struct hf_last_end *last, const char *why)
+static void save(const struct hf_last_boot *last, const char *why)
 {
     char text[256];
     (void)snprintf(text, sizeof(text), "%s\n%s\n", last->boot, why);
     hf_host_persist(last->host, last->path, text, 0600, NULL, NULL);
 }
 
-/* Leaves the boot in text, and returns why the watchdog was not fed any more; NULL: no such file.
- */
+/* Puts the boot ID in text. Returns why feeding stopped, or NULL if there is no file. */
 static const char *read_end(const char *path, char *text, size_t size)
 {
     char *why = hf_file_text(path, text, size) > 0 ? strchr(text, '\n') : NULL;
@@ -47,7 +43,7 @@ static const char *read_end(const char *path, char *text, size_t size)
     return why;
 }
 
-static void look_back(struct hf_last_end *last)
+static void find_cause(struct hf_last_boot *last)
 {
     char boot[256], noted_boot[256];
     const char *why = read_end(last->path, boot, sizeof(boot));
@@ -65,19 +61,19 @@ static void look_back(struct hf_last_end *last)
     hf_log("this host restarted without a clean shutdown (%s)", last->how);
 }
 
-void hf_last_end_open(struct hf_last_end *last, const char *state_dir)
+void hf_last_boot_open(struct hf_last_boot *last, const char *state_dir)
 {
     last->up_ms = hf_wall_ms() - hf_boottime_ms();
     (void)snprintf(last->path, sizeof(last->path), "%s/running", state_dir);
     (void)snprintf(last->note_path, sizeof(last->note_path), "%s/unfed", state_dir);
     read_boot(last->boot);
-    look_back(last);
-    write_down(last, "");
+    find_cause(last);
+    save(last, "");
     last->note = last->device->fd < 0 ? -1 : hf_watchdog_note_start(last->note_path, last->boot);
-    hf_last_end_fed(last);
+    hf_last_boot_fed(last);
 }
 
-void hf_last_end_close(struct hf_last_end *last)
+void hf_last_boot_close(struct hf_last_boot *last)
 {
     if (last->note >= 0) {
         hf_watchdog_note_fed(last->note, 0);
@@ -85,30 +81,31 @@ void hf_last_end_close(struct hf_last_end *last)
     }
 }
 
-void hf_last_end_unfed(struct hf_last_end *last, const char *why)
+void hf_last_boot_unfed(struct hf_last_boot *last, const char *why)
 {
     if (!last->unfed && last->device->fd >= 0)
-        write_down(last, why);
+        save(last, why);
     last->unfed = true;
 }
 
-void hf_last_end_fed(struct hf_last_end *last)
+void hf_last_boot_fed(struct hf_last_boot *last)
 {
-    /* A quarter of its time is left for the disk. */
+    /* Leaves a quarter of the timeout for the write. */
     const struct hf_watchdog *dog = last->device;
     hf_watchdog_note_fed(last->note, dog->fd < 0 ? 0 : dog->timeout_s * 750);
     if (!last->unfed || last->host->stopping)
         return;
-    write_down(last, "");
+    save(last, "");
     last->unfed = false;
 }
 
-/* "db1 is up", since this boot. */
-static const struct hf_history_record *return_of(const struct hf_last_end *last)
+/* This node's node-up record since this boot, or NULL. */
+static const struct hf_history_record *node_up_record(const struct hf_last_boot *last)
 {
     const struct hf_state *state = hf_core_state(last->host->core);
-    uint64_t kept = state->history_count < HF_HISTORY_MAX ? state->history_count : HF_HISTORY_MAX;
-    for (uint64_t n = 1; n <= kept; n++) {
+    uint64_t available =
+        state->history_count < HF_HISTORY_MAX ? state->history_count : HF_HISTORY_MAX;
+    for (uint64_t n = 1; n <= available; n++) {
         const struct hf_history_record *record =
             &state->history[(state->history_count - n) % HF_HISTORY_MAX];
         if (record->wall_ms < last->up_ms)
@@ -119,11 +116,11 @@ static const struct hf_history_record *return_of(const struct hf_last_end *last)
     return NULL;
 }
 
-void hf_last_end_follow(struct hf_last_end *last)
+void hf_last_boot_tick(struct hf_last_boot *last)
 {
     if (!last->how[0] || hf_core_condition(last->host->core) != HF_CORE_MEMBER)
         return;
-    const struct hf_history_record *record = return_of(last);
+    const struct hf_history_record *record = node_up_record(last);
     if (record)
         hf_audit_annotate(last->host, record, last->how);
     if (record || ++last->seconds >= NOTICED_S)

@@ -10,9 +10,9 @@
 #include "base/child.h"
 #include "base/durable_file.h"
 
-#define FIRST_FEEDS 30u /* so long the process of the daemon before may still be writing */
+#define FIRST_FEEDS 30u /* the previous daemon's process can still write during these */
 
-static void note(const char *path, const char *boot, const char *why)
+static void write_reason(const char *path, const char *boot, const char *why)
 {
     char text[256];
     int length = snprintf(text, sizeof(text), "%.100s\n%s\n", boot, why);
@@ -27,14 +27,14 @@ static int watch(void *user, int fd)
     for (uint64_t feeds = 0;; feeds++) {
         bool late = poll(&daemon, 1, silence_ms ? (int)silence_ms : -1) == 0;
         if (late)
-            note(path, boot, "holdfastd stalled");
+            write_reason(path, boot, "holdfastd stalled");
         if (recv(daemon.fd, &silence_ms, sizeof(silence_ms), 0) != sizeof(silence_ms))
             break;
         if ((late || feeds < FIRST_FEEDS) && access(path, F_OK) == 0)
             (void)hf_durable_file_remove(path);
     }
     if (silence_ms)
-        note(path, boot, "holdfastd did not restart");
+        write_reason(path, boot, "holdfastd did not restart");
     return 0;
 }
 

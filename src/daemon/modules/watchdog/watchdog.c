@@ -1,13 +1,13 @@
 /*
- * watchdog.c - the watchdog of this node, with the time that the configuration says.
+ * watchdog.c - feeds the watchdog once a second while the core allows it.
  *
- * Happy path: it is fed once a second while the core keeps its promises. Each feeding of a member
- * promises the others: a member still after quorum_loss_stop, or serving nothing, or reset after
- * the watchdog's time more. That outlives the daemon, in a file that goes with the computer's
- * memory. Opening a watchdog feeds it, so the next daemon sets it to the time that is left.
- * A daemon of the first release feeds it and keeps no such file: so who ends in order leaves a link
- * to nowhere in the place of the socket, and a promise is void when that link has been removed.
- * Failure modes: no such file, or a watchdog that cannot do that time -> the whole time anew.
+ * Each feed by a member is a promise to the other nodes: after quorum_loss_stop, this node is still
+ * a member, runs nothing, or is reset within the watchdog timeout. The promise is saved in /run.
+ * Opening the device feeds it, so the next daemon sets the timeout to the remaining time. It uses
+ * the full timeout if the file is missing or the device rejects that value.
+ *
+ * Version 0.1.0 feeds the watchdog without updating the file. To detect that, a clean exit replaces
+ * the control socket with a dangling symlink. The promise is void if the link is gone.
  */
 #include "daemon/modules/watchdog/watchdog.h"
 
@@ -25,10 +25,10 @@
 #include "driver/process/process.h"
 
 #define PROMISE "/run/holdfast/.promise"
-#define LATE_MS 2000u /* a watchdog that was to fire has by then */
+#define LATE_MS 2000u /* allowance for a watchdog that fires late */
 
 struct promise {
-    uint64_t promised_ms, reset_ms; /* when the watchdog is to have reset this node; 0 = none */
+    uint64_t promised_ms, reset_ms; /* reset_ms: deadline of the reset; 0 = none */
     unsigned linked;
 };
 
@@ -37,7 +37,7 @@ static struct hf_watchdog device;
 static unsigned configured_s; /* UINT_MAX = not yet known */
 static uint64_t inherited_ms; /* the previous daemon's promise (hf_core_promise_ms), or 0 */
 
-/* Or may hold: what was not looked at yet counts. */
+/* An instance that has not been inspected yet counts too. */
 static bool holds_anything(struct hf_host *host)
 {
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
@@ -61,7 +61,7 @@ static struct promise read_promise(void)
     return promise;
 }
 
-/* Always of one length, so that it is written in place. */
+/* The length is fixed, so the file can be overwritten in place. */
 static void write_promise(uint64_t promised_ms, uint64_t reset_ms, bool linked)
 {
     int fd = open(PROMISE, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
@@ -72,7 +72,7 @@ static void write_promise(uint64_t promised_ms, uint64_t reset_ms, bool linked)
     (void)close(fd);
 }
 
-/* This daemon will remove the link, too. */
+/* Clears `linked`, because this daemon's socket will replace the link. */
 static struct promise take_over_promise(const char *socket_path)
 {
     struct promise promise = read_promise();
@@ -91,11 +91,11 @@ static struct promise take_over_promise(const char *socket_path)
 
 static void on_close(struct hf_host *host)
 {
-    struct hf_last_end *last = HF_STATE(host, watchdog);
+    struct hf_last_boot *last = HF_STATE(host, watchdog);
     struct promise promise = device.fd < 0 ? (struct promise){0} : read_promise();
     if (promise.reset_ms && symlink(".no-daemon", host->socket_path) == 0)
         write_promise(promise.promised_ms, promise.reset_ms, true);
-    hf_last_end_close(last);
+    hf_last_boot_close(last);
 }
 
 const struct hf_watchdog *hf_watchdog_begin(struct hf_host *host, const char *path)
@@ -132,8 +132,8 @@ void hf_watchdog_starting(void)
         (void)hf_watchdog_pet(&device);
 }
 
-/* The watchdog's time is part of the configuration: the other nodes count on it. */
-static void follow(struct hf_host *host, const struct hf_cluster_spec *cluster)
+/* Applies the configured timeout, which the other nodes rely on. */
+static void update_timeout(struct hf_host *host, const struct hf_cluster_spec *cluster)
 {
     unsigned wanted = (cluster->watchdog_ms + 999) / 1000;
     if (device.fd < 0 || !cluster->public_subnet[0] || wanted == configured_s)
@@ -163,21 +163,21 @@ static void renew_promise(struct hf_host *host, const struct hf_cluster_spec *cl
 
 static void on_tick(struct hf_host *host)
 {
-    struct hf_last_end *last = HF_STATE(host, watchdog);
+    struct hf_last_boot *last = HF_STATE(host, watchdog);
     const struct hf_cluster_spec *cluster = &hf_core_state(host->core)->spec.cluster;
     uint64_t now_ms = hf_boottime_ms();
-    hf_last_end_follow(last);
+    hf_last_boot_tick(last);
     if (hf_core_may_feed_watchdog(host->core, now_ms, inherited_ms)) {
-        follow(host, cluster);
+        update_timeout(host, cluster);
         (void)hf_watchdog_pet(&device);
         renew_promise(host, cluster, now_ms);
-        hf_last_end_fed(last);
+        hf_last_boot_fed(last);
     } else if (hf_core_may_feed_watchdog(host->core, now_ms, 0)) {
         hf_log("holdfastd was down for too long; the watchdog will not be fed until this node "
                "rejoins the cluster or has stopped its instances");
     } else {
         hf_log("an instance that must stop is still running; the watchdog will reset this node");
-        hf_last_end_unfed(last, "an instance could not be stopped");
+        hf_last_boot_unfed(last, "an instance could not be stopped");
     }
 }
 
@@ -188,7 +188,7 @@ int hf_watchdog_release(struct hf_host *host)
 
 void hf_watchdog_exit(struct hf_host *host, const char *event)
 {
-    struct hf_last_end *last = HF_STATE(host, watchdog);
+    struct hf_last_boot *last = HF_STATE(host, watchdog);
     bool holds = holds_anything(host);
     int rc = hf_watchdog_release(host);
     hf_log("%s%s", event,
@@ -196,7 +196,7 @@ void hf_watchdog_exit(struct hf_host *host, const char *event)
                    "watchdog will reset the node"
                  : "; no instances are running on this node");
     if (holds)
-        hf_last_end_unfed(last, "holdfastd did not restart");
+        hf_last_boot_unfed(last, "holdfastd did not restart");
     else
         hf_host_persist(host, last->path, NULL, 0, NULL, NULL);
     if (rc < 0)
@@ -214,14 +214,14 @@ static void on_report(struct hf_host *host, json_t *report)
 
 static int on_open(struct hf_host *host)
 {
-    struct hf_last_end *last = HF_STATE(host, watchdog);
+    struct hf_last_boot *last = HF_STATE(host, watchdog);
     last->device = &device;
-    hf_last_end_open(last, host->state_dir);
+    hf_last_boot_open(last, host->state_dir);
     return 0;
 }
 
 const struct hf_module hf_watchdog_module = {
-    .size = sizeof(struct hf_last_end),
+    .size = sizeof(struct hf_last_boot),
     .open = on_open,
     .close = on_close,
     .tick = on_tick,

@@ -9,20 +9,20 @@
 
 struct witness {
     struct hf_host *host;
-    struct hf_device *device; /* corosync's side */
-    struct hf_witness *disk;  /* the disk's; NULL = there is none */
+    struct hf_device *device; /* Corosync's quorum device */
+    struct hf_witness *disk;  /* NULL = no witness disk */
     char device_path[HF_PATH_MAX];
-    struct hf_group_ring ring;     /* that corosync asked for last, */
-    uint64_t members;              /* and its nodes */
-    bool asked;                    /* no vote was given in it yet */
-    bool waits;                    /* lets the other side go first */
-    struct hf_witness_order order; /* as the process at the disk was told */
+    struct hf_group_ring ring;     /* the latest ring */
+    uint64_t members;              /* its nodes */
+    bool vote_due;                 /* Corosync is waiting for a vote in that ring */
+    bool waits;                    /* giving the other partition a head start */
+    struct hf_witness_order order; /* as last sent to the disk process */
     uint64_t voted_ms;
     struct hf_qdevice *qdevice;
-    struct hf_qdevice_host server; /* no name: there is none */
-    bool well_known;               /* the file that says whether this node is well was written, */
-    enum hf_network network;       /* for this */
-    uint64_t well_version;         /* and this configuration */
+    struct hf_qdevice_host server; /* empty name = no witness host */
+    bool health_written;           /* the health file has been written */
+    enum hf_network network;       /* network state at that time */
+    uint64_t health_version;       /* configuration version at that time */
     struct hf_status_witness status;
 };
 

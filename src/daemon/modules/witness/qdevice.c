@@ -1,10 +1,9 @@
 /*
- * qdevice.c - this node's part in a witness host: keeps corosync-qdevice for it
- * (group/qdevice.h), and a file by which that one tells the host whether clients reach this node.
+ * qdevice.c - manages corosync-qdevice for a witness host (group/qdevice.h), and the file from
+ * which it learns whether clients can reach this node.
  *
- * Happy path: corosync asks corosync-qdevice, that one asks corosync-qnetd, and nothing here takes
- * part; `status` shows what it says of itself. Failure modes: it does not run or does not reach the
- * host -> logged once, `status` warns, and it is started again.
+ * The daemon takes no part in the voting. If the service is down or cannot reach corosync-qnetd,
+ * that is logged once, `status` warns, and the service is restarted.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -21,7 +20,7 @@
 #include "daemon/modules/witness/internal.h"
 #include "group/corosync_conf.h"
 
-static const char *words(const struct hf_qdevice_seen *seen)
+static const char *status_text(const struct hf_qdevice_seen *seen)
 {
     if (!seen->runs)
         return "corosync-qdevice is not running on this node";
@@ -31,7 +30,7 @@ static const char *words(const struct hf_qdevice_seen *seen)
                        : "not giving its vote to this node's partition";
 }
 
-static void told(void *user, const struct hf_qdevice_seen *seen)
+static void on_status(void *user, const struct hf_qdevice_seen *seen)
 {
     struct hf_host *host = user;
     struct witness *w = HF_STATE(host, witness);
@@ -39,10 +38,10 @@ static void told(void *user, const struct hf_qdevice_seen *seen)
         return;
     w->status.answers = seen->answers;
     w->status.votes = seen->votes;
-    hf_witness_log(host, words(seen));
+    hf_witness_log(host, status_text(seen));
 }
 
-/* ---- whether clients reach this node ---- */
+/* ---- Client reachability ---- */
 
 /* The interface with this IPv4 address. */
 static bool find_interface(const char *address, char name[static IF_NAMESIZE])
@@ -64,8 +63,10 @@ static bool find_interface(const char *address, char name[static IF_NAMESIZE])
     return name[0] != '\0';
 }
 
-/* With nobody to ask but the other node, silence says nothing about this one. With IPv6 a gateway
- * is taken to be there. */
+/*
+ * Without a gateway, a silent network does not show which node is at fault. IPv6 is assumed to have
+ * one.
+ */
 static bool has_gateway(const char *address)
 {
     char wanted[IF_NAMESIZE], line[256], name[32];
@@ -92,23 +93,24 @@ static bool mark(const char *path, bool there)
     return fd >= 0 && close(fd) == 0;
 }
 
-static void follow_well(struct hf_host *host)
+static void update_health(struct hf_host *host)
 {
     struct witness *w = HF_STATE(host, witness);
     const struct hf_state *state = hf_core_state(host->core);
     enum hf_network network = hf_core_network(host->core);
-    if (w->well_known && network == w->network && w->well_version == state->config_version)
+    if (w->health_written && network == w->network && w->health_version == state->config_version)
         return;
-    w->well_known = true;
-    w->well_version = state->config_version;
+    w->health_written = true;
+    w->health_version = state->config_version;
     w->network = network;
-    bool well = network != HF_NETWORK_GONE;
+    bool healthy = network != HF_NETWORK_GONE;
     if (network == HF_NETWORK_SILENT)
-        well = !has_gateway(state->spec.nodes[hf_core_self(host->core)].public_address);
-    if (!mark(HF_COROSYNC_WELL_PATH, well))
+        healthy = !has_gateway(state->spec.nodes[hf_core_self(host->core)].public_address);
+    if (!mark(HF_COROSYNC_WELL_PATH, healthy))
         hf_log("%s: %s", HF_COROSYNC_WELL_PATH, strerror(errno));
-    (void)mark(WELL_BEFORE, well && hf_spec_find_instance(&state->spec, HF_COROSYNC_WELL_BEFORE) ==
-                                        HF_INSTANCE_NONE);
+    (void)mark(WELL_BEFORE,
+               healthy && hf_spec_find_instance(&state->spec, HF_COROSYNC_WELL_BEFORE) ==
+                              HF_INSTANCE_NONE);
 }
 
 void hf_witness_host_update(struct hf_host *host)
@@ -121,9 +123,9 @@ void hf_witness_host_update(struct hf_host *host)
         (void)snprintf(server.name, sizeof(server.name), "%s", cluster->witness_host);
         server.port = cluster->witness_port ? cluster->witness_port : HF_WITNESS_PORT;
         server.tls = cluster->witness_tls == HF_WITNESS_TLS_REQUIRED;
-        follow_well(host);
-    } else if (w->well_known) {
-        w->well_known = false;
+        update_health(host);
+    } else if (w->health_written) {
+        w->health_written = false;
         (void)unlink(WELL_BEFORE);
     }
     if (memcmp(&server, &w->server, sizeof(server)) == 0)
@@ -136,10 +138,10 @@ void hf_witness_host_update(struct hf_host *host)
 int hf_witness_host_open(struct hf_host *host)
 {
     struct witness *w = HF_STATE(host, witness);
-    return hf_qdevice_new(hf_host_loop(host), told, host, &w->qdevice);
+    return hf_qdevice_new(hf_host_loop(host), on_status, host, &w->qdevice);
 }
 
-/* The service goes on; clients reach nothing here while no daemon runs. */
+/* Leaves the service running, but marks this node as unreachable for clients. */
 void hf_witness_host_close(struct hf_host *host)
 {
     struct witness *w = HF_STATE(host, witness);

@@ -1,12 +1,10 @@
 /*
- * witness.c - this node's vote for the side that has the witness disk: joins corosync's question
- * (group/device.h) with what the process at the disk finds (driver/witness/witness.h).
+ * witness.c - casts the witness disk's vote in Corosync (group/device.h).
  *
- * Happy path: corosync has made a ring and asks; the process at the disk looks, or takes the disk
- * away from nodes that are not in the ring; its answer is this node's vote, repeated every second.
- * Failure modes: the disk does not answer in time, or with errors -> no vote in a new ring, at
- * once, so that nobody waits for it; when it answers later the vote follows. A vote that was won
- * stands meanwhile, for HF_WITNESS_HELD_MS. What is wrong is logged once and shown by `status`.
+ * For each new ring, the disk process (driver/witness/witness.h) checks the disk or takes it from
+ * nodes outside the ring. The resulting vote is repeated every second. If the disk is slow or
+ * fails, a new ring gets a "no" at once, which a later answer can change. A vote that was already
+ * won lasts for HF_WITNESS_HELD_MS. Errors are logged once and shown by `status`.
  */
 #include "daemon/modules/witness/witness.h"
 
@@ -18,25 +16,25 @@
 #include "daemon/modules/witness/internal.h"
 #include "group/device.h"
 
-#define PATIENCE_MS 1000u /* beyond what this node waits on purpose: then corosync goes on */
+#define GRACE_MS 1000u /* added to the deliberate delay before voting no */
 #define REPEAT_MS 1000u
 
-static void too_late(void *host);
+static void on_timeout(void *host);
 
 static void vote(struct hf_host *host, bool yes)
 {
     struct witness *w = HF_STATE(host, witness);
     uint64_t now = hf_host_now_ms(host);
-    if (yes == w->status.votes && !w->asked && now - w->voted_ms < REPEAT_MS)
+    if (yes == w->status.votes && !w->vote_due && now - w->voted_ms < REPEAT_MS)
         return;
     w->status.votes = yes;
-    w->asked = false;
+    w->vote_due = false;
     w->voted_ms = now;
-    hf_host_timer(host, too_late, host, HF_TIMER_OFF);
+    hf_host_timer(host, on_timeout, host, HF_TIMER_OFF);
     hf_device_vote(w->device, w->ring, yes);
 }
 
-/* Logged when it differs from what was said last. */
+/* Logs only changes. */
 void hf_witness_log(struct hf_host *host, const char *text)
 {
     struct witness *w = HF_STATE(host, witness);
@@ -65,10 +63,10 @@ static void outcome(struct hf_host *host, const struct hf_witness_report *report
     hf_witness_log(host, text);
 }
 
-/* It was won in this very ring. Only a key that is lost takes it back, not a disk that is busy. */
+/* Whether the vote was won in this ring. A lost key revokes it, but a busy disk does not. */
 static bool holds(const struct witness *w)
 {
-    return w->status.votes && !w->asked;
+    return w->status.votes && !w->vote_due;
 }
 
 static void reported(void *user, const struct hf_witness_report *report, const uint8_t *found)
@@ -96,14 +94,14 @@ static void reported(void *user, const struct hf_witness_report *report, const u
     else
         outcome(host, report);
     w->waits = w->status.answers && report->step == HF_WITNESS_WAIT;
-    /* "Not now" is said at once: nothing is decided for as long as corosync waits. */
+    /* Vote no while waiting, because no decision is possible until Corosync has a vote. */
     if (w->status.answers)
         vote(host, report->step == HF_WITNESS_VOTE);
     else if (!w->status.answers && !holds(w))
         vote(host, false);
 }
 
-/* Corosync forgets a vote that is not repeated: while the disk is busy it is repeated from here. */
+/* Repeats the vote while the disk is busy, because Corosync would expire it. */
 static void quiet(void *user, uint64_t since_ms)
 {
     struct hf_host *host = user;
@@ -117,12 +115,12 @@ static void quiet(void *user, uint64_t since_ms)
         vote(host, held);
 }
 
-static void too_late(void *host)
+static void on_timeout(void *host)
 {
     vote(host, false);
 }
 
-/* Corosync asks. When the vote decides nothing, or will not come, it need not wait. */
+/* Corosync requests a vote. Answers no at once if the vote is irrelevant or unavailable. */
 static void ring(void *user, struct hf_group_ring id, uint64_t nodes)
 {
     struct hf_host *host = user;
@@ -130,7 +128,7 @@ static void ring(void *user, struct hf_group_ring id, uint64_t nodes)
     uint32_t delay_ms = hf_core_witness_delay_ms(host->core);
     w->ring = id;
     w->members = nodes;
-    w->asked = true;
+    w->vote_due = true;
     w->waits = false;
     w->order = (struct hf_witness_order){
         .able = hf_core_witness_helps(host->core, nodes),
@@ -144,7 +142,7 @@ static void ring(void *user, struct hf_group_ring id, uint64_t nodes)
     if (!w->disk || !w->status.answers || !hf_core_witness_decides(host->core, nodes))
         vote(host, false);
     else
-        hf_host_timer(host, too_late, host, delay_ms + PATIENCE_MS);
+        hf_host_timer(host, on_timeout, host, delay_ms + GRACE_MS);
 }
 
 static void start(struct hf_host *host, const char *device)
@@ -163,19 +161,19 @@ static void start(struct hf_host *host, const char *device)
         hf_log("witness disk: cannot start the witness process: %s", uv_strerror(rc));
 }
 
-/* What is wrong here may be found while this node lets the other side go first: it waits longer. */
-static void follow_delay(struct hf_host *host)
+/* A local fault found during the other partition's head start extends the delay. */
+static void update_delay(struct hf_host *host)
 {
     struct witness *w = HF_STATE(host, witness);
     uint32_t delay_ms = hf_core_witness_delay_ms(host->core);
-    if (!(w->asked || w->waits) || !w->disk || delay_ms == w->order.delay_ms)
+    if (!(w->vote_due || w->waits) || !w->disk || delay_ms == w->order.delay_ms)
         return;
     w->order.delay_ms = delay_ms;
     hf_witness_ring(w->disk, &w->order);
 }
 
-/* Without corosync this node is in no ring: it shows no sign of life on the disk either. */
-static void follow_group(struct hf_host *host)
+/* Without Corosync, this node is in no ring and stops its heartbeat on the disk. */
+static void update_group(struct hf_host *host)
 {
     struct witness *w = HF_STATE(host, witness);
     bool there = hf_core_condition(host->core) != HF_CORE_NO_GROUP;
@@ -193,8 +191,8 @@ static void on_stepped(struct hf_host *host)
     struct witness *w = HF_STATE(host, witness);
     const char *disk = hf_core_witness_disk(host->core), *device = disk ? disk : "";
     hf_witness_host_update(host);
-    follow_group(host);
-    follow_delay(host);
+    update_group(host);
+    update_delay(host);
     if (strcmp(w->device_path, device) == 0)
         return;
     hf_witness_free(w->disk);
@@ -203,8 +201,8 @@ static void on_stepped(struct hf_host *host)
     (void)snprintf(w->device_path, sizeof(w->device_path), "%s", device);
     if (device[0])
         start(host, device);
-    follow_group(host);
-    if (device[0] && w->members) /* another disk, the same ring */
+    update_group(host);
+    if (device[0] && w->members) /* the disk changed within a ring */
         ring(host, w->ring, w->members);
 }
 
