@@ -6,7 +6,7 @@ from fnmatch import fnmatch
 AREAS = {
     "failover": ("failures early next_in_line pauses replay", "power_cut_of_the_owner"),
     "fencing": ("fencing fence_kinds", "power_switch_fences"),
-    "watchdog": ("watchdog", "daemon_that_hangs"),
+    "watchdog": ("watchdog event_loop", "daemon_that_hangs"),
     "quorum": ("quorum corosync forced*", "node_with_an_old_file_comes_back"),
     "witness": ("witness*", "pair_power_cut_of_db1"),
     "storage": ("storage free_disk places stale", "file_that_names_other_data"),
