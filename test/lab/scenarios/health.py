@@ -2,6 +2,7 @@
 
 import contextlib
 import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from support.answers import mentions, wait_no_warning, wait_warning
@@ -134,15 +135,28 @@ def test_full_disk(world):
         world.in_node("db1", FILL.format(engine=first), check=False, timeout=120)
         return False
 
+    def critical(code, first_command="true"):
+        world.in_node("db1", f"{first_command}; " + FILL.format(engine=engine), check=False, timeout=120)
+        status = world.cluster.status("db3")
+        return status["health"]["severity"] == "critical" and any(one["code"] == code for one in status["warnings"])
+
     try:
         wait_until(noticed, SOON_S, "msgbox: disk-full in history")
         world.cluster.wait_online("msgbox", "db1", SOON_S)
         engine = world.cluster.postmaster("msgbox")
         # A new connection may want a file of its own (pg_internal.init), and is refused then.
         expect(world.serves("db1", "msgbox"), "it is left to serve what it can")
+        world.in_node("db1", "rm -f /srv/msgbox/big*; sync -f /srv/msgbox")
+        world.sql("msgbox", "SELECT 1")
+        wait_until(lambda: critical("commits-blocked"), SOON_S, "a full disk makes the health verdict critical")
+        wait_until(lambda: critical("connections-fail", "rm -f /srv/msgbox/data/global/pg_internal.init"), SOON_S,
+                   "refused connections are reported")
+        time.sleep(2 * TIMEOUT_S)       # A failure would cause a restart within this time.
         expect(world.cluster.postmaster("msgbox") == engine, "it is not started anew again")
     finally:
         world.in_node("db1", "rm -f /srv/msgbox/big*; sync")
+    for code in ("connections-fail", "commits-blocked"):
+        wait_no_warning(world, "db3", code)
     with world.rows("msgbox"):
         expect(world.cluster.owner("msgbox") == "db1", "it stayed")
 
