@@ -173,6 +173,9 @@ struct hf_engine {
     struct hf_engine_owned owned[HF_ENGINE_OWNED_MAX]; /* setting NULL = the end */
     const char *shipping[HF_ENGINE_SHIPPING_MAX]; /* Holdfast's as well while its log is shipped */
 
+    const char *crash_unsafe; /* the tables that can lose rows in a crash; NULL = none */
+    uint16_t backup_port;     /* a new replica fetches its data from this port; 0 = none */
+
     uint16_t own_port; /* it listens there for itself, so engine.port is another; 0 = none */
     struct hf_engine_memory memory;
     struct hf_engine_advice advice;

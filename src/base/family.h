@@ -38,7 +38,11 @@ enum hf_copy_data {
 #define HF_SAID_NO_REPLAY (1u << 24)        /* it cannot apply the log that it has received */
 #define HF_SAID_SOURCE_GONE (1u << 20)      /* the primary's disk does not answer its node */
 #define HF_SAID_VERIFIES (1u << 21)         /* its daemon reports positions in a switchover */
+#define HF_SAID_NO_DUMP (1u << 22)          /* a dump cannot copy all of the primary's tables */
 _Static_assert(HF_MEMBERS_MAX <= 4, "four bits for each thing that is said of members");
+
+/* Begins the progress text of a new replica that has not reached its primary yet. */
+#define HF_COPY_CONNECTS "connecting to "
 
 /* The final log position of a primary that did not shut down cleanly. No replica reaches it. */
 #define HF_POSITION_UNKNOWN UINT64_MAX

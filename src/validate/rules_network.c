@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "config/address.h"
+#include "validate/family.h"
 #include "validate/rules.h"
 
 struct way {
@@ -435,13 +436,17 @@ static void one_firewall(struct hf_run *run, unsigned n, const json_t *facts)
         hf_no_need(run, "no addresses are configured");
 }
 
+static bool admits_tcp(const struct hf_run *run, unsigned n, const json_t *facts, unsigned port)
+{
+    return !drops(facts) || port_opened(hf_fact(facts, "firewall"), "tcp", (long)port) ||
+           source_opened(facts, run->spec->nodes[n].public_address, other_address(run, n, false));
+}
+
 static void one_engine_port(struct hf_run *run, const struct hf_instance_spec *instance, unsigned n,
                             const json_t *facts)
 {
     unsigned port = hf_engine_port(instance);
-    bool open =
-        !drops(facts) || port_opened(hf_fact(facts, "firewall"), "tcp", (long)port) ||
-        source_opened(facts, run->spec->nodes[n].public_address, other_address(run, n, false));
+    bool open = admits_tcp(run, n, facts, port);
     if (port)
         hf_saw(run, open ? HF_RESULT_PASS : HF_RESULT_FAIL, hf_node_name(run, n),
                "TCP port %u of instance %s is %s", port, instance->name,
@@ -449,6 +454,13 @@ static void one_engine_port(struct hf_run *run, const struct hf_instance_spec *i
     else
         hf_saw(run, HF_RESULT_PASS, hf_node_name(run, n), "instance %s has no known port",
                instance->name);
+    unsigned backup = hf_engine(instance->engine.type)->backup_port;
+    if (backup && hf_source_of(run->spec, instance)->copies.credentials[0] &&
+        !admits_tcp(run, n, facts, backup))
+        hf_saw(run, HF_RESULT_WARNING, hf_node_name(run, n),
+               "TCP port %u is blocked by the firewall, so instance %s cannot send a physical "
+               "backup to a new replica",
+               backup, instance->name);
 }
 
 const struct hf_check hf_checks_network[] = {

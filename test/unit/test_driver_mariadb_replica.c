@@ -308,6 +308,19 @@ static void a_rebuild_saves_the_option_file(void **state)
     assert_string_equal(stream_until(&replica, streams).text, "");
 }
 
+static bool rules_out_a_dump(const struct hf_driver_reply *reply)
+{
+    return reply->copies.said & HF_SAID_NO_DUMP;
+}
+
+static void a_float_column_rules_out_a_dump(void **state)
+{
+    (void)state;
+    sql(&primary, "SET STATEMENT sql_log_bin = 0 FOR CREATE TABLE d.parts (weight FLOAT)");
+    assert_false(stream_until(&primary, rules_out_a_dump).copies.said & HF_SAID_CRASH_UNSAFE);
+    sql(&primary, "SET STATEMENT sql_log_bin = 0 FOR DROP TABLE d.parts");
+}
+
 static bool is_unprotected(const struct hf_driver_reply *reply)
 {
     return reply->copies.unprotected[0];
@@ -426,6 +439,7 @@ static int all(void)
         cmocka_unit_test(maintenance_statements_need_no_rebuild),
         cmocka_unit_test(a_local_statement_hides_no_commit),
         cmocka_unit_test(a_rebuild_saves_the_option_file),
+        cmocka_unit_test(a_float_column_rules_out_a_dump),
         cmocka_unit_test(a_crash_with_myisam_tables_stops_the_replica),
         cmocka_unit_test(a_killed_wait_is_reported),
         cmocka_unit_test(obstacles_are_listed_together),

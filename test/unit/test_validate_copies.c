@@ -213,6 +213,21 @@ static void the_shipping_folder_is_mounted_everywhere(void **unused)
     }
 }
 
+static void mariadb_replicas_need_the_backup_port(void **unused)
+{
+    json_auto_t *opens = json_pack("[s, s]", "tcp/3306", "tcp/5432");
+    (void)unused;
+    for (unsigned n = 0; n < NODES; n++)
+        json_object_set_new(facts[n], "firewall",
+                            json_pack("{s:s, s:O}", "policy", "drop", "opens", opens));
+    spec.instances[2].engine.type = HF_ENGINE_MARIADB; /* has no replica */
+    expect("network.firewall-engine", HF_RESULT_PASS, "n1", "");
+    spec.instances[0].engine.type = spec.instances[1].engine.type = HF_ENGINE_MARIADB;
+    expect("network.firewall-engine", HF_RESULT_WARNING, "n1", "5413");
+    json_array_append_new(opens, json_string("tcp/5413"));
+    expect("network.firewall-engine", HF_RESULT_PASS, "n1", "");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -223,6 +238,7 @@ int main(void)
         TEST(the_login_is_closed_whole_and_alike),
         TEST(the_shipping_folder_is_mounted_everywhere),
         TEST(a_family_shares_its_port_and_its_address),
+        TEST(mariadb_replicas_need_the_backup_port),
     };
     return cmocka_run_group_tests_name("validate: copies", tests, NULL, NULL);
 }

@@ -8,6 +8,7 @@
 #include "cli/plan/admit.h"
 #include "cli/progress.h"
 #include "cli/validate/settings.h"
+#include "cli/verbs/apply_replicas.h"
 
 static json_t *make_request(const struct hf_apply_text *what, bool dry_run)
 {
@@ -172,6 +173,8 @@ static int make_changes(const struct hf_apply_text *what, bool *ret_changed)
     if (code == HF_EXIT_OK)
         code = ask(what, false, &reply);
     *ret_changed = code == HF_EXIT_OK;
+    if (code == HF_EXIT_OK && memmem(what->text, what->length, "follows", strlen("follows")))
+        hf_apply_check_replicas(json_object_get(reply, "data"));
     if (code == HF_EXIT_OK)
         code = answer(what->options, reply, admission);
     json_decref(admission);

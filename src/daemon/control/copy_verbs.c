@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/engine.h"
 #include "base/error.h"
 #include "daemon/status/copies.h"
 #include "daemon/words/json.h"
@@ -157,6 +158,27 @@ static json_t *check_switchover(struct ask *ask)
                              ask->name, (unsigned long long)(lag_ms / 1000));
 }
 
+/* If both servers crash, the replica counts as synchronized until it tries to restart. Returns the
+ * kind of tables that may have lost rows, or NULL if the primary is known to have none. */
+static const char *tables_at_risk(const struct ask *ask)
+{
+    const json_t *primary = hf_copies_last(ask->input, ask->leader);
+    if (ask->one->phase == HF_ONLINE ||
+        (primary && !json_string_value(json_object_get(primary, "unprotected"))))
+        return NULL;
+    return hf_engine(ask->state->spec.instances[ask->i].engine.type)->crash_unsafe;
+}
+
+static json_t *promote_crashed(struct ask *ask)
+{
+    (void)snprintf(ask->loss.typed, sizeof(ask->loss.typed), "rows of %s", tables_at_risk(ask));
+    hf_strbuf_addf(
+        &ask->text,
+        "%s is not running and might be missing %s. %s will stay stopped with its data retained.",
+        ask->name, ask->loss.typed, ask->lead_name);
+    return NULL;
+}
+
 /* Only a verified switchover proves that a synchronized replica also has the commits that did not
  * wait for it (finish_switchover in core/decide_promotion.c). */
 static json_t *promotion_caveats(const struct ask *ask)
@@ -171,6 +193,13 @@ static json_t *promotion_caveats(const struct ask *ask)
         "for replication may be missing.",
         ask->name, running ? "some nodes have not been upgraded" : "the primary is not running");
     (void)json_array_append_new(list, json_pack("{s:s, s:o}", "code", "unverified", "text", text));
+    if (tables_at_risk(ask)) {
+        text = json_sprintf(
+            "If %s crashed, any %s may have lost rows. Check them after the promotion.", ask->name,
+            tables_at_risk(ask));
+        (void)json_array_append_new(list,
+                                    json_pack("{s:s, s:o}", "code", "crash-unsafe", "text", text));
+    }
     return list;
 }
 
@@ -192,6 +221,8 @@ static json_t *promote(struct ask *ask)
         return promote_unsafe(ask);
     if (serves && ask->one->phase != HF_ONLINE)
         return refuse(ask, HF_REASON_IN_TRANSITION, ask->i);
+    if (tables_at_risk(ask) && hf_copies_last(ask->input, ask->leader))
+        return promote_crashed(ask);
     json_t *refusal = serves ? check_switchover(ask) : NULL;
     if (refusal)
         return refusal;
@@ -241,6 +272,19 @@ static json_t *demote(struct ask *ask)
     return NULL;
 }
 
+static json_t *refuse_blocked_rebuild(const struct ask *ask)
+{
+    char hint[HF_ERROR_TEXT_MAX];
+    (void)snprintf(hint, sizeof(hint),
+                   "Run `holdfast offline %s` to release the commits, then `holdfast recopy %s`.",
+                   ask->name, ask->name);
+    return hf_control_errorf(
+        hf_reason_word(HF_REASON_CONFIG_RUNNING), hint,
+        "cannot rebuild %s while commits wait for it (copies.required): they would block a "
+        "physical backup of %s, and a dump cannot copy its FLOAT columns or non-InnoDB tables",
+        ask->name, ask->lead_name);
+}
+
 static json_t *recopy(struct ask *ask)
 {
     const struct hf_copy_state *copy = &ask->one->copy;
@@ -251,13 +295,8 @@ static json_t *recopy(struct ask *ask)
         return refuse(ask, HF_REASON_IS_PRIMARY, ask->i);
     if (!site && ask->lead->phase != HF_ONLINE)
         return refuse(ask, HF_REASON_WAITS_FOR, ask->leader);
-    /* Such tables rule out a dump, and waiting commits block a physical backup. */
-    if (needed && hf_figure(hf_copies_now(ask->input, ask->leader), "said") & HF_SAID_CRASH_UNSAFE)
-        return hf_control_errorf(hf_reason_word(HF_REASON_CONFIG_RUNNING),
-                                 "Take the replica offline first, then run holdfast recopy again.",
-                                 "cannot rebuild %s while commits wait for it (copies.required): "
-                                 "they would block the backup of %s",
-                                 ask->name, ask->lead_name);
+    if (needed && hf_figure(hf_copies_now(ask->input, ask->leader), "said") & HF_SAID_NO_DUMP)
+        return refuse_blocked_rebuild(ask);
     hf_strbuf_addf(&ask->text, "The data of %s (%s) will be discarded and copied again from %s.",
                    ask->name, spec->engine.data[0] ? spec->engine.data : spec->disks[0].mount,
                    site ? "the other site" : ask->lead_name);

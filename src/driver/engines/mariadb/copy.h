@@ -10,6 +10,7 @@
 #ifndef HF_DRIVER_MARIADB_COPY_H
 #define HF_DRIVER_MARIADB_COPY_H
 
+#include "base/engine.h"
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/server/credentials.h"
 #include "driver/process/command.h"
@@ -25,6 +26,17 @@
 
 #define HF_MARIADB_OF_USERS                                                                        \
     "table_schema NOT IN ('mysql', 'sys', 'information_schema', 'performance_schema')"
+
+/* A dump is consistent only for InnoDB, and rounds FLOAT values to six digits. */
+/* clang-format off */
+#define HF_MARIADB_DUMP_OBSTACLES \
+    "SELECT CONCAT_WS('; ', " \
+    "(SELECT CONCAT('non-InnoDB tables ', GROUP_CONCAT(table_schema, '.', table_name LIMIT 5)) " \
+    "FROM information_schema.tables WHERE engine IN ('MyISAM', 'Aria') AND " HF_MARIADB_OF_USERS "), " \
+    "(SELECT CONCAT('FLOAT columns ', GROUP_CONCAT(table_schema, '.', table_name, '.', column_name LIMIT 5)) " \
+    "FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name) " \
+    "WHERE data_type = 'float' AND numeric_scale IS NULL AND engine IS NOT NULL AND " HF_MARIADB_OF_USERS "))"
+/* clang-format on */
 
 /* copy_settings.c. Adds what a member's server needs, behind all that people have stated. */
 bool hf_mariadb_copy_arguments(const struct hf_driver_request *request,
@@ -79,6 +91,7 @@ struct hf_mariadb_schema {
     struct hf_mariadb connection;
     uint64_t due_ms, began_ms, took_ms;
     char unprotected[HF_COPY_LIST_MAX], advice[HF_DRIVER_TEXT_MAX];
+    bool no_dump; /* HF_MARIADB_DUMP_OBSTACLES found something */
 };
 
 /* Starts or continues the periodic check. Blocks for a few milliseconds at most. */
@@ -145,7 +158,7 @@ bool hf_mariadb_reset_log(struct hf_mariadb *own, const struct hf_driver_request
 bool hf_mariadb_drop_errant(struct hf_mariadb *own, const struct hf_driver_request *request);
 
 /* copy_transfer.c */
-#define HF_MARIADB_BACKUP_PORT 5413
+#define HF_MARIADB_BACKUP_PORT (hf_engine(HF_ENGINE_MARIADB)->backup_port)
 #define HF_MARIADB_BACKUP_LOCK "'holdfast_backup'"
 
 enum hf_transfer_result {

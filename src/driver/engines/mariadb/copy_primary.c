@@ -249,7 +249,8 @@ static uint32_t one_round(struct lead *lead, bool all)
     if (all)
         tend(lead, said, now_ms);
     check_schema(lead);
-    return said | (lead->schema.unprotected[0] ? HF_SAID_CRASH_UNSAFE : 0);
+    return said | (lead->schema.unprotected[0] ? HF_SAID_CRASH_UNSAFE : 0) |
+           (lead->schema.no_dump ? HF_SAID_NO_DUMP : 0);
 }
 
 void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)

@@ -19,7 +19,7 @@ static const char query[] =
     "ORDER BY table_schema, table_name SEPARATOR ', ' LIMIT 10) FROM information_schema.tables "
     "WHERE "
     "engine IN ('MyISAM', 'Aria', 'CSV', 'ARCHIVE', 'MEMORY') AND " HF_MARIADB_OF_USERS
-    ") AS unprotected, "
+    ") AS unprotected, (" HF_MARIADB_DUMP_OBSTACLES ") AS no_dump, "
     "CONCAT_WS('; ', "
     "(SELECT CONCAT('replication disabled these events (use ALTER EVENT to enable or disable "
     "them): ', "
@@ -33,6 +33,8 @@ static void take_cell(void *user, const char *column, const char *value)
     struct hf_mariadb_schema *schema = user;
     if (!strcmp(column, "unprotected"))
         hf_cut(schema->unprotected, sizeof(schema->unprotected), "%s", value);
+    else if (!strcmp(column, "no_dump"))
+        schema->no_dump = value[0] != '\0';
     else
         hf_cut(schema->advice, sizeof(schema->advice), "%s", value);
 }

@@ -34,15 +34,6 @@ static const char obstacles[] =
     "information_schema.user_privileges WHERE REPLACE(grantee, CHAR(39), '') = CURRENT_USER() AND "
     "privilege_type IN ('SELECT', 'SHOW VIEW', 'TRIGGER', 'EVENT', 'BINLOG MONITOR', "
     "'REPLICATION SLAVE')";
-
-/* A dump is consistent only for InnoDB, and rounds FLOAT values to six digits. */
-static const char dump_obstacles[] =
-    "SELECT CONCAT_WS('; ', "
-    "(SELECT CONCAT('non-InnoDB tables ', GROUP_CONCAT(table_schema, '.', table_name LIMIT 5)) "
-    "FROM information_schema.tables WHERE engine IN ('MyISAM', 'Aria') AND " HF_MARIADB_OF_USERS "), "
-    "(SELECT CONCAT('FLOAT columns ', GROUP_CONCAT(table_schema, '.', table_name, '.', column_name LIMIT 5)) "
-    "FROM information_schema.columns JOIN information_schema.tables USING (table_schema, table_name) "
-    "WHERE data_type = 'float' AND numeric_scale IS NULL AND engine IS NOT NULL AND " HF_MARIADB_OF_USERS "))";
 /* clang-format on */
 
 struct start {
@@ -100,7 +91,7 @@ static bool choose_method(struct start *start, MYSQL *source)
         !start->backup_failed && hf_mariadb_backup_open(start->request, source, &start->backup,
                                                         start->config, &start->backup_error);
     start->backup_failed = false;
-    if (start->physical || hf_mariadb_source_check(source, dump_obstacles, &dump))
+    if (start->physical || hf_mariadb_source_check(source, HF_MARIADB_DUMP_OBSTACLES, &dump))
         return true;
     hf_error_set(&start->error, "cannot use mariadb-backup: %s. Cannot use a dump: %s",
                  start->backup_error.text, dump.text);
@@ -129,7 +120,7 @@ static bool wait_for_source(struct start *start)
 {
     struct hf_driver_reply *waiting = &start->backup.waiting;
     *waiting = (struct hf_driver_reply){
-        .status = HF_DRV_RECOVERS, .more = true, .text = "connecting to the primary"};
+        .status = HF_DRV_RECOVERS, .more = true, .text = HF_COPY_CONNECTS "the primary"};
     while (start->send(start->user, waiting) >= 0) {
         if (source_answers(start))
             return true;

@@ -42,7 +42,7 @@ static bool fail(struct start *start, uint32_t said, const char *text)
 /* Another node would fare no better, and a file that is put right counts at once. */
 static bool wait_for(struct start *start, const char *address, const char *what, bool slot)
 {
-    for (int r = hf_copy_tell(start->send, start->user, "connecting to %s", what); r >= 0;) {
+    for (int r = hf_copy_tell(start->send, start->user, HF_COPY_CONNECTS "%s", what); r >= 0;) {
         hf_source_init(&start->source, start->request, address);
         if (hf_source_look(&start->source, UINT64_MAX) == HF_ANSWER_YES &&
             (!slot || hf_source_slot(&start->source, true)))

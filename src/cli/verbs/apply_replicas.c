@@ -1,0 +1,71 @@
+/* apply_replicas.c - reads the obstacles from status, because only the replica's node can test its
+ * credentials, backup tools and connection to the primary. */
+#include "cli/verbs/apply_replicas.h"
+
+#include <poll.h>
+
+#include "base/clock.h"
+#include "base/family.h"
+#include "cli/control_client.h"
+#include "cli/json_get.h"
+#include "cli/progress.h"
+
+#define WAIT_MS 15000U
+#define POLL_MS 250
+#define BLOCKED "it waits for " /* the marker of HF_FINDING_START_BLOCKED, in all versions */
+
+/* Returns false if the replica has not reported yet. */
+static bool check_replica(const json_t *instances, const json_t *instance, json_t *warnings)
+{
+    const json_t *copy = json_object_get(instance, "copy");
+    const json_t *primary = hf_json_named(instances, hf_json_str(copy, "leader"));
+    const char *name = hf_json_str(instance, "name");
+    const char *text = hf_json_str(copy, "text");
+    if (strcmp(hf_json_str(copy, "role"), "copy") != 0 || hf_json_true(copy, "made") ||
+        !hf_json_true(instance, "wanted") ||
+        strcmp(hf_json_str(instance, "phase"), "stranded") == 0 ||
+        strcmp(hf_json_str(primary, "phase"), "online") != 0)
+        return true;
+    if (strncmp(text, BLOCKED, strlen(BLOCKED)) != 0)
+        return text[0] && !strstr(text, HF_COPY_CONNECTS);
+    const char *obstacles = text + strlen(BLOCKED);
+    (void)json_array_append_new(
+        warnings,
+        json_pack(
+            "{s:s, s:s, s:o, s:s}", "code", "engine-starts", "instance", name, "text",
+            json_sprintf("replica %s cannot be built yet and is waiting for %s", name, obstacles),
+            "hint",
+            "The build starts automatically once the cause is fixed. Follow it with: holdfast "
+            "status"));
+    return true;
+}
+
+static bool check_replicas(json_t *warnings)
+{
+    json_auto_t *request = json_pack("{s:s}", "verb", "status");
+    json_auto_t *reply = NULL;
+    struct hf_error error;
+    if (hf_control_call(request, &reply, &error) != 0)
+        return true; /* the configuration is stored, so apply still succeeds */
+    const json_t *instances = json_object_get(json_object_get(reply, "data"), "instances");
+    bool reported = true;
+    (void)json_array_clear(warnings);
+    for (size_t i = 0; i < json_array_size(instances); i++)
+        reported &= check_replica(instances, json_array_get(instances, i), warnings);
+    return reported;
+}
+
+void hf_apply_check_replicas(json_t *data)
+{
+    json_auto_t *warnings = json_array();
+    struct hf_progress progress = hf_progress_begin();
+    uint64_t until_ms = hf_monotonic_ms() + WAIT_MS;
+    while (!check_replicas(warnings) && hf_left_ms(until_ms)) {
+        hf_progress_say(&progress, "configuration stored; checking that new replicas can be built");
+        (void)poll(NULL, 0, POLL_MS);
+    }
+    hf_progress_end(&progress);
+    if (json_array_size(warnings) &&
+        json_array_extend(json_object_get(data, "warnings"), warnings) < 0)
+        (void)json_object_set(data, "warnings", warnings);
+}
