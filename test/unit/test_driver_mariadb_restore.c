@@ -230,6 +230,11 @@ static void flip_byte(const char *path, long offset)
     assert_int_equal(fclose(file), 0);
 }
 
+static int restore_fails(struct hf_ship *ship, json_t *data)
+{
+    return restore(ship, data) < 0 && strstr(ship->error.text, "binary log") ? 0 : -1;
+}
+
 static void damaged_logs_are_detected(void **state)
 {
     struct hf_ship ship = {.user = SERVER_USER};
@@ -240,6 +245,7 @@ static void damaged_logs_are_detected(void **state)
     assert_false(shipper->log_is_corrupt(&ship, log.text));
     flip_byte(log.text, -500);
     assert_true(shipper->log_is_corrupt(&ship, log.text));
+    json_decref(job(restore_fails, json_pack("{s:O, s:s}", "cut", cut, "query", "SELECT 1")));
     flip_byte(log.text, -500);
     run((const char *[]){"truncate", "-s", "-500", log.text, NULL});
     assert_false(shipper->log_is_corrupt(&ship, log.text)); /* could be the result of a crash */
@@ -261,6 +267,14 @@ static void damaged_pages_are_detected(void **state)
     flip_byte(at_home("base/d/calc.ibd").text, 3 * 16384 + 200);
     assert_string_equal(shipper->base_is_corrupt(&ship, at_home("base").text, NULL).text,
                         "d/calc.ibd");
+
+    const char *limit = NULL;
+    ship.into = home.text;
+    assert_int_equal(rename(at_home("base").text, at_home("data").text), 0);
+    assert_true(shipper->verify_external(&ship, &limit) < 0);
+    flip_byte(at_home("data/d/calc.ibd").text, 3 * 16384 + 200);
+    assert_int_equal(shipper->verify_external(&ship, &limit), 0);
+    assert_non_null(limit);
 }
 
 static int all(void)

@@ -10,6 +10,7 @@
 #define HF_SHIP_MARKS "holdfast.marks" /* in the cluster's part of the folder, NAME.json each */
 #define HF_SHIP_BASE "holdfast.json"   /* in a base backup */
 #define HF_SHIP_CLOCK "retention.json" /* in an instance's directory */
+#define HF_SHIP_SKEW_MS 300000         /* tolerated between the clocks of nodes */
 
 /* Of an instance that runs here. */
 int hf_job_look(struct hf_ship *ship, json_t *ret);

@@ -8,10 +8,15 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include "base/clock.h"
 #include "cli/exits.h"
 #include "cli/ship/jobs.h"
 #include "driver/process/process.h"
+
+#define NEW_ARCHIVE_MS 15000U
+#define POLL_MS 100U
 
 static const struct {
     const char *word;
@@ -20,6 +25,18 @@ static const struct {
             {"record", hf_job_record},  {"list", hf_job_list}, {"drill", hf_job_drill},
             {"backlog", hf_job_backlog}};
 
+/* The tidy job creates a new archive's directories shortly after the server has started. */
+static void wait_for_archive(struct hf_ship *ship)
+{
+    struct hf_ship_path log = hf_ship_path("%s/log", ship->home);
+    if (access(log.text, F_OK) == 0 || errno != ENOENT ||
+        hf_ship_mounted(ship->folder, &ship->error) < 0)
+        return;
+    uint64_t until_ms = hf_monotonic_ms() + NEW_ARCHIVE_MS;
+    while (access(log.text, F_OK) < 0 && hf_left_ms(until_ms))
+        hf_process_sleep(hf_monotonic_ms() + POLL_MS);
+}
+
 /* The archive_command of PostgreSQL, which runs in the data directory. */
 static int put(const char *folder, const char *home, const char *file)
 {
@@ -27,6 +44,7 @@ static int put(const char *folder, const char *home, const char *file)
     json_auto_t *order = json_pack("{s:s, s:s, s:s, s:s}", "type", "postgresql", "data", ".",
                                    "folder", folder, "home", home);
     hf_ship_init(&ship, order);
+    wait_for_archive(&ship);
     const struct hf_shipper *shipper = hf_store_shipper(&ship);
     if (shipper && shipper->put(&ship, file) == 0)
         return HF_EXIT_OK;

@@ -236,6 +236,34 @@ static int unpack(struct hf_ship *ship, const struct hf_shipper *shipper, const 
                                           hf_ship_text(json_object_get(task, "cut"), "at"), NULL});
 }
 
+static void add_warning(json_t *list, const char *code, json_t *text)
+{
+    (void)json_array_append_new(list, json_pack("{s:s, s:o}", "code", code, "text", text));
+}
+
+/* Checks an external base backup, and reports what could not be verified. */
+static int finish_verification(struct hf_ship *ship, const json_t *cut, json_t *ret)
+{
+    const char *limit = NULL;
+    json_t *warnings = json_array();
+    (void)json_object_set_new(ret, "warnings", warnings);
+    if (!hf_store_has_bases(ship) && hf_store_shipper(ship)->verify_external(ship, &limit) < 0)
+        return hf_ship_fail(ship, "the base backup from shipping.unpack failed verification: %s",
+                            ship->error.text);
+    if (limit)
+        add_warning(warnings, "base-unverified",
+                    json_sprintf("cannot fully verify the base backup from shipping.unpack: %s. "
+                                 "Verify it with your backup tool.",
+                                 limit));
+    if (!hf_ship_text(cut, "fingerprint")[0])
+        add_warning(
+            warnings, "log-unverified",
+            json_string(
+                "this restore point has no checksum of its last log file, so a file that was "
+                "replaced in the archive cannot be detected. Check the restored data."));
+    return 0;
+}
+
 static int list_names(struct hf_ship *ship, const struct hf_shipper *shipper, const char *statement,
                       const char *key, json_t *ret)
 {
@@ -311,7 +339,8 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
     (void)json_object_set_new(ret, "answers", answers);
     progress(ship, "unpacking the base backup");
     int r = move_in(ship);
-    if (r < 0 || (r = unpack(ship, shipper, task)) < 0)
+    if (r < 0 || (r = unpack(ship, shipper, task)) < 0 ||
+        (r = finish_verification(ship, cut, ret)) < 0)
         return r;
     progress(ship, "replaying the archived log");
     if ((r = shipper->recover(ship, cut)) == 0 &&

@@ -74,6 +74,7 @@ static json_t *read_mark(const char *home, const char *file)
     json_object_foreach(json_object_get(mark, "instances"), name, cut)
     {
         sound &= hf_name_is(name) && hf_ship_number(cut, "position") > 0;
+        (void)json_object_set(cut, "marked_ms", json_object_get(mark, "time_ms"));
     }
     if (!mark || sound)
         return mark;
@@ -227,6 +228,7 @@ static json_t *describe_cut(const json_t *cluster, const char *name, const json_
     const char *damaged = log == HF_LOG_DAMAGED
                               ? verifier.file.text
                               : json_string_value(json_object_get(base, "damaged"));
+    bool missing = damaged && hf_theirs_access(ship.user, damaged, F_OK) < 0 && errno == ENOENT;
     json_t *shipped =
         hf_backlog_blocks(&ship, base, cut) ? json_false() : is_shipped(&ship, log, cut, known);
     if (shipper && !own)
@@ -234,16 +236,17 @@ static json_t *describe_cut(const json_t *cluster, const char *name, const json_
                     hf_ship_text(order, "unpack"));
     if (shipper && (base || !own))
         shipper->by_hand(&ship, cut, hf_ship_text(base, "path"), lines);
-    return json_pack(
-        "{s:s, s:o, s:o, s:o, s:I, s:o, s:s?, s:o, s:o, s:s?, s:O}", "name", name, "type",
-        hf_ship_string(hf_ship_text(cut, "type")), "at", hf_ship_string(hf_ship_text(cut, "at")),
-        "file", hf_ship_string(hf_ship_text(cut, "file")), "frozen_ms",
-        hf_ship_number(cut, "frozen_ms"), "shipped", shipped, "base",
-        !own   ? "shipping.unpack"
-        : base ? hf_ship_text(base, "path")
-               : NULL,
-        "prepared", last_cells(json_object_get(cut, "prepared")), "by_hand", lines, "damaged",
-        damaged, "restorable", damaged || (own && !base) ? json_false() : shipped);
+    return json_pack("{s:s, s:o, s:o, s:o, s:I, s:o, s:s?, s:o, s:o, s:s?, s:b, s:O}", "name", name,
+                     "type", hf_ship_string(hf_ship_text(cut, "type")), "at",
+                     hf_ship_string(hf_ship_text(cut, "at")), "file",
+                     hf_ship_string(hf_ship_text(cut, "file")), "frozen_ms",
+                     hf_ship_number(cut, "frozen_ms"), "shipped", shipped, "base",
+                     !own   ? "shipping.unpack"
+                     : base ? hf_ship_text(base, "path")
+                            : NULL,
+                     "prepared", last_cells(json_object_get(cut, "prepared")), "by_hand", lines,
+                     "damaged", damaged, "missing", missing, "restorable",
+                     damaged || (own && !base) ? json_false() : shipped);
 }
 
 bool hf_store_restorable(const json_t *cluster, const char *name, const json_t *cut, json_t *known)

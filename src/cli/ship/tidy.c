@@ -22,7 +22,6 @@
 #define AGAIN_MS 10000u
 #define DAY_MS UINT64_C(86400000)
 #define FULL_PASS_MAX_MS (7 * DAY_MS)
-#define CLOCK_SKEW_MS 300000u /* tolerated between nodes */
 #define REPORTED_FILES 10u
 #define DRAFT_S 86400 /* nobody writes at a log file for so long */
 
@@ -251,7 +250,7 @@ static uint64_t tell_bases(struct hf_verifier *verifier, const json_t *cuts, con
                        (uint64_t)hf_ship_number(json_array_get(bases, 0), "time_ms"));
     hf_ship_set_number(ret, "used_bytes", hf_ship_size(ship->home));
     report_damage(verifier, bases, cuts, now, ret);
-    if (json_object_get(newest, "damaged") || made_ms > now_ms + CLOCK_SKEW_MS ||
+    if (json_object_get(newest, "damaged") || made_ms > now_ms + HF_SHIP_SKEW_MS ||
         hf_backlog_blocks(ship, newest, now) ||
         hf_verify_log(verifier, newest, now) == HF_LOG_DAMAGED)
         return 0;

@@ -138,13 +138,22 @@ struct hf_ship_path hf_verify_fingerprint(struct hf_ship *ship, const json_t *po
     return hf_ship_path("%.16s", hf_ship_text(checksum, "sha256"));
 }
 
+/* A base backup that was taken after a restore point, but at an earlier log position, shows that
+ * the server has reused log file names. A fingerprint is better evidence, as it needs no clock. */
+static bool postdates(const json_t *base, const json_t *point)
+{
+    json_int_t marked_ms = hf_ship_number(point, "marked_ms");
+    return marked_ms && !hf_ship_text(point, "fingerprint")[0] &&
+           hf_ship_number(base, "time_ms") > marked_ms + HF_SHIP_SKEW_MS;
+}
+
 /* The file itself is intact, and later restore points may use it. */
-static bool is_replaced(struct hf_verifier *v, const json_t *point)
+static bool is_replaced(struct hf_verifier *v, const json_t *base, const json_t *point)
 {
     const char *expected = hf_ship_text(point, "fingerprint");
     struct hf_ship_path found =
         expected[0] ? hf_verify_fingerprint(v->ship, point) : (struct hf_ship_path){""};
-    if (!found.text[0] || strcmp(found.text, expected) == 0)
+    if (!postdates(base, point) && (!found.text[0] || strcmp(found.text, expected) == 0))
         return false;
     v->file = path_of(v, hf_ship_path("log/%s", hf_ship_text(point, "file")).text);
     v->problem = REPLACED;
@@ -153,7 +162,7 @@ static bool is_replaced(struct hf_verifier *v, const json_t *point)
 
 struct chain {
     struct hf_verifier *verifier;
-    const json_t *point;
+    const json_t *base, *point;
     json_t *names;
     bool archived;
 };
@@ -181,7 +190,7 @@ static int check_chain(void *argument)
             return HF_LOG_DAMAGED;
     }
     if (!absent)
-        return is_replaced(v, chain->point) ? HF_LOG_DAMAGED : HF_LOG_COMPLETE;
+        return is_replaced(v, chain->base, chain->point) ? HF_LOG_DAMAGED : HF_LOG_COMPLETE;
     if (gap)
         (void)report(v, hf_ship_path("log/%s", absent).text, MISSING);
     return gap ? HF_LOG_DAMAGED : HF_LOG_PENDING;
@@ -195,7 +204,7 @@ enum hf_log_state hf_verify_log(struct hf_verifier *v, const json_t *base, const
     if (!shipper || v->ship->by_commands)
         return HF_LOG_COMPLETE;
     shipper->needs(point, base ? hf_ship_text(base, "first") : hf_ship_text(point, "file"), names);
-    struct chain chain = {v, point, names,
+    struct chain chain = {v, base, point, names,
                           v->mode == HF_VERIFY_RESTORE ||
                               json_is_true(json_object_get(point, "shipped"))};
     int state = hf_theirs_do(v->ship->user, check_chain, &chain);
@@ -283,6 +292,7 @@ json_t *hf_verify_base_for(struct hf_verifier *v, const json_t *bases, const jso
 {
     for (size_t b = json_array_size(bases); b-- > 0;)
         if (hf_base_serves(json_array_get(bases, b), point) &&
+            !postdates(json_array_get(bases, b), point) &&
             hf_verify_base(v, json_array_get(bases, b)))
             return json_array_get(bases, b);
     return hf_base_for(bases, point);

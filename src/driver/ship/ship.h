@@ -74,6 +74,9 @@ struct hf_shipper {
     bool (*log_is_corrupt)(struct hf_ship *ship, const char *path);
     struct hf_ship_path (*base_is_corrupt)(struct hf_ship *ship, const char *path,
                                            const json_t *base);
+    /* Checks what shipping.unpack wrote to into/data. Sets *ret_limit if the check is incomplete.
+     */
+    int (*verify_external)(struct hf_ship *ship, const char **ret_limit);
 
     /* A mark: aim while it runs, cut while it is frozen, seal after the thaw. Seal finishes the log
      * file, and succeeds only if this very server has the log up to the cut on its disk. */

@@ -1,5 +1,7 @@
 """The procedures of docs/how-to/restore.md, with the page's own commands."""
 
+import json
+
 from differential.pair import Pair
 from support import database, manual, transcript
 from support.marks import LEFT, ORDERS, REFUSED, SERVED_S, SUMS
@@ -58,6 +60,7 @@ def _expect_rows(pair, count, point):
 def test_restore_guide(world):
     pair = Pair(world, LEFT)
     pair.archive.wait_based()
+    expect(pair.sql("SELECT failed_count FROM pg_stat_archiver") == [["0"]], "a new archive starts without failures")
     pair.sql("CREATE DATABASE shop;\n\\c shop\nCREATE TABLE orders AS SELECT generate_series(1, 1000) AS id")
     pair.must("mark", "before-cleanup")
     (time,), = pair.sql("\\c shop\nINSERT INTO orders VALUES (1001); SELECT now(); DELETE FROM orders WHERE id > 7")
@@ -65,8 +68,8 @@ def test_restore_guide(world):
     _recover_to(pair, time)
 
     rename, copy = _section(pair, "Restore production")[:2]
-    _replace_files(pair, rename, copy)
-    _expect_rows(pair, "1000", "restored")
+    _replace_files(pair, rename, manual.Command(copy.text.replace(f"try/{pair.name}/data", "pitr"), []))
+    _expect_rows(pair, "1001", "restored")
     _replace_files(pair, manual.Command(f"cd /srv/{pair.name}; mv data data.restored; mv data.old data", []))
     _expect_rows(pair, "7", "undone")
 
@@ -80,6 +83,16 @@ def test_restore_guide(world):
     world.cluster.apply(pair.yaml.replace(world.lab.device(LEFT.disk), device))
     _type(pair, online)
     _expect_rows(pair, "1000", "new-lun")
+    timelines = sorted(int(path.stem) for path in (pair.archive.home / pair.name).glob("log/*.history"))
+    expect(timelines == [2, 3], f"each restore has archived a timeline of its own: {timelines}")
+
+
+def _remove_fingerprint(pair, point, age_ms):
+    """Gives a restore point the format of version 0.1.0."""
+    path = pair.archive.home / f"holdfast.marks/{point}.json"
+    stored = json.loads(path.read_text())
+    del stored["instances"][pair.name]["fingerprint"]
+    path.write_text(json.dumps({**stored, "time_ms": stored["time_ms"] - age_ms}))
 
 
 def test_mariadb_archive_survives_restores(world):
@@ -113,12 +126,21 @@ def test_mariadb_archive_survives_restores(world):
     # With the archive renamed, nothing shows the server that it reuses the file name of point4.
     pair.must("offline", pair.name)
     (pair.archive.home / pair.name).rename(pair.archive.shared / "renamed")
+    expect(pair.archive.listed("point4", pair.name)["missing"], "the files are listed as missing")
     _replace_files(pair, revert)
     pair.archive.wait_based()
     commit_and_mark(6)
     expect(not pair.archive.listed("point4", pair.name)["restorable"], "point4 is not listed as restorable")
     done = pair.holdfast("restore", "--to", "point4", "--into", "/srv/spare/other")
     expect(done.rc == REFUSED, f"point4 is not restored from the other log: {done}")
+
+    _remove_fingerprint(pair, "point4", 3_600_000)
+    done = pair.holdfast("restore", "--to", "point4", "--into", "/srv/spare/other")
+    expect(done.rc == REFUSED and not pair.archive.listed("point4", pair.name)["missing"],
+           f"a base backup from after the restore point reveals the other log: {done}")
+    _remove_fingerprint(pair, "point6", 0)
+    warning, = pair.archive.restore("point6")["instances"][0]["warnings"]
+    expect(warning["code"] == "log-unverified", f"an old restore point is restored with a warning: {warning}")
 
 
 def test_mariadb_point_in_time_guide(world):

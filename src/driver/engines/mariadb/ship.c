@@ -423,6 +423,7 @@ const struct hf_shipper hf_mariadb_shipper = {
     .base = base,
     .log_is_corrupt = hf_mariadb_log_is_corrupt,
     .base_is_corrupt = hf_mariadb_base_is_corrupt,
+    .verify_external = hf_mariadb_verify_external,
     .aim = aim,
     .cut = cut,
     .seal = seal,

@@ -46,6 +46,7 @@ struct hf_binlog_shape hf_mariadb_log_shape(int fd);
 bool hf_mariadb_log_is_corrupt(struct hf_ship *ship, const char *path);
 struct hf_ship_path hf_mariadb_base_is_corrupt(struct hf_ship *ship, const char *path,
                                                const json_t *base);
+int hf_mariadb_verify_external(struct hf_ship *ship, const char **ret_limit);
 
 void hf_mariadb_needs(const json_t *cut, const char *first, json_t *files);
 void hf_mariadb_by_hand(const struct hf_ship *ship, const json_t *cut, const char *base,

@@ -119,3 +119,11 @@ struct hf_ship_path hf_mariadb_base_is_corrupt(struct hf_ship *ship, const char 
     }
     return (struct hf_ship_path){""};
 }
+
+int hf_mariadb_verify_external(struct hf_ship *ship, const char **ret_limit)
+{
+    struct hf_ship_path corrupt =
+        hf_mariadb_base_is_corrupt(ship, hf_ship_path("%s/data", ship->into).text, NULL);
+    *ret_limit = "innochecksum can check only uncompressed InnoDB tables";
+    return corrupt.text[0] ? hf_ship_fail(ship, "%s has a corrupt page", corrupt.text) : 0;
+}

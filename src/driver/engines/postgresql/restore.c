@@ -213,23 +213,6 @@ static int write_history(struct hf_ship *ship, const json_t *cut)
                : 0;
 }
 
-/* The restored server does not archive. If its data goes into production, the new timeline's
- * history must reach the archive, or the next restore would choose the same timeline again. */
-static int queue_history(struct hf_ship *ship, const json_t *cut)
-{
-    json_auto_t *names = hf_ship_names(NULL, hf_ship_path("%s/data/pg_wal", ship->into).text);
-    int r = 0;
-    for (size_t n = 0; r == 0 && n < json_array_size(names); n++) {
-        const char *name = json_string_value(json_array_get(names, n));
-        char *suffix;
-        if (strtoll(name, &suffix, 16) > hf_ship_number(cut, "line") &&
-            strcmp(suffix, ".history") == 0)
-            r = write_text(ship, hf_ship_path("data/pg_wal/archive_status/%s.ready", name).text,
-                           "");
-    }
-    return r;
-}
-
 /* A recovery also asks for files that never were: one counts when the log has ended too early. */
 static int why_not(struct hf_ship *ship)
 {
@@ -285,9 +268,7 @@ int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut)
     hf_ship_add(argv, "--recovery_target_timeline=%u", (unsigned)hf_ship_number(cut, "line"));
     hf_ship_add(argv, "--recovery_target_action=promote");
     r = hf_ship_start_server(ship, argv, false);
-    if (r == 0)
-        r = hf_postgresql_reach(ship, 0, NULL);
-    return r < 0 ? r : queue_history(ship, cut);
+    return r < 0 ? r : hf_postgresql_reach(ship, 0, NULL);
 }
 
 int hf_postgresql_query(struct hf_ship *ship, const char *statement, json_t *rows)

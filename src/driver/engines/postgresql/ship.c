@@ -351,6 +351,7 @@ const struct hf_shipper hf_postgresql_shipper = {
     .is_orphan = hf_postgresql_is_orphan,
     .log_is_corrupt = hf_postgresql_log_is_corrupt,
     .base_is_corrupt = hf_postgresql_base_is_corrupt,
+    .verify_external = hf_postgresql_verify_external,
     .aim = aim,
     .cut = cut,
     .seal = seal,

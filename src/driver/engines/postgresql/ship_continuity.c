@@ -1,4 +1,5 @@
 /* ship_continuity.c - keeps the WAL archive continuous across switchovers and major upgrades. */
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -195,4 +196,22 @@ static int fill_spool(void *ship)
 void hf_postgresql_save_unarchived(const char *user, const char *data)
 {
     (void)hf_theirs_do(user, fill_spool, &(struct hf_ship){.user = user, .data = data});
+}
+
+void hf_postgresql_queue_history(const char *user, const char *data)
+{
+    json_auto_t *names = hf_ship_names(user, hf_ship_path("%s/pg_wal", data).text);
+    for (size_t n = json_array_size(names); n-- > 0;) {
+        const char *name = json_string_value(json_array_get(names, n));
+        if (strcmp(strchrnul(name, '.'), ".history") != 0)
+            continue;
+        struct hf_ship_path status = hf_ship_path("%s/pg_wal/archive_status/%s", data, name);
+        if (hf_theirs_access(user, hf_ship_path("%s.done", status.text).text, F_OK) == 0)
+            return;
+        int fd = hf_theirs_open(user, hf_ship_path("%s.ready", status.text).text,
+                                O_WRONLY | O_CREAT, 0600);
+        if (fd >= 0)
+            (void)close(fd);
+        return;
+    }
 }

@@ -1,5 +1,6 @@
 /* ship_verify.c - checks WAL segments and base backups with pg_waldump, tar and pg_verifybackup. */
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -78,4 +79,46 @@ int hf_postgresql_verify_unpacked(struct hf_ship *ship, const char *base)
                   "--no-parse-wal", "--ignore=pg_tblspc", "-m", manifest.text, data.text));
     return r < 0 ? hf_ship_fail(ship, "%s/base.tar failed verification: %s", base, ship->error.text)
                  : 0;
+}
+
+/* A backup can contain the obsolete manifest of the backup from which its server was created. */
+static bool has_own_manifest(struct hf_ship *ship, const char *data)
+{
+    char label[2048] = "";
+    char lsn[32];
+    (void)hf_theirs_text(ship->user, hf_ship_path("%s/backup_label", data).text, label,
+                         sizeof(label));
+    return sscanf(label, "START WAL LOCATION: %31s", lsn) == 1 &&
+           hf_ship_run(ship, data,
+                       json_pack("[s, s, o, s]", "grep", "-qF",
+                                 json_sprintf("\"Start-LSN\": \"%s\"", lsn), "backup_manifest")) ==
+               0;
+}
+
+/* Backup tools add their own files and edit the configuration, so only the data is checked. */
+int hf_postgresql_verify_external(struct hf_ship *ship, const char **ret_limit)
+{
+    struct hf_ship_path data = hf_ship_path("%s/data", ship->into);
+    if (!has_own_manifest(ship, data.text)) {
+        *ret_limit = "it has no matching backup_manifest for pg_verifybackup";
+        return 0;
+    }
+    DIR *directory = hf_theirs_opendir(ship->user, data.text);
+    if (!directory)
+        return hf_ship_fail(ship, "cannot open %s: %s", data.text, strerror(errno));
+    json_t *argv = json_pack("[s, s]", hf_postgresql_tool(ship, data.text, "pg_verifybackup").text,
+                             "--no-parse-wal");
+    for (const struct dirent *entry; (entry = readdir(directory)) != NULL;)
+        if (!strstr("/base/global/pg_xact/pg_multixact/", hf_ship_path("/%s/", entry->d_name).text))
+            hf_ship_add(argv, "--ignore=%s", entry->d_name);
+    (void)closedir(directory);
+    hf_ship_add(argv, "--ignore=tablespace_map");
+    hf_ship_add(argv, "%s", data.text);
+    struct stat map;
+    json_auto_t *links = hf_ship_names(NULL, hf_ship_path("%s/pg_tblspc", data.text).text);
+    if (json_array_size(links) ||
+        (hf_theirs_stat(ship->user, hf_ship_path("%s/tablespace_map", data.text).text, &map) == 0 &&
+         map.st_size))
+        *ret_limit = "tablespaces were not checked";
+    return hf_ship_run(ship, NULL, argv);
 }

@@ -30,6 +30,10 @@ int hf_postgresql_fill_spool(struct hf_ship *ship);
 /* The same as root, before a standby starts. The backlog job retries and reports a failure. */
 void hf_postgresql_save_unarchived(const char *user, const char *data);
 
+/* A recovery with archive_mode = off does not archive the history of its new timeline, so the next
+ * recovery would choose the same timeline. This queues the newest history file for the archiver. */
+void hf_postgresql_queue_history(const char *user, const char *data);
+
 /* What hf_postgresql_put may have appended to the names of this cut's files, or "". */
 struct hf_ship_path hf_postgresql_name_suffix(const struct hf_ship *ship, const json_t *cut);
 
@@ -54,5 +58,6 @@ bool hf_postgresql_log_is_corrupt(struct hf_ship *ship, const char *path);
 struct hf_ship_path hf_postgresql_base_is_corrupt(struct hf_ship *ship, const char *path,
                                                   const json_t *base);
 int hf_postgresql_verify_unpacked(struct hf_ship *ship, const char *base);
+int hf_postgresql_verify_external(struct hf_ship *ship, const char **ret_limit);
 
 #endif

@@ -22,6 +22,7 @@
 #include "base/clock.h"
 #include "base/theirs.h"
 #include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/copy.h"
 #include "driver/engines/server/pace.h"
@@ -164,6 +165,9 @@ static enum hf_driver_status prepare(struct hf_server_start *start)
         return hf_server_fail(start, r);
     if (start->request->engine.paced) /* without it the log is limited by commands */
         (void)hf_pace_write(start->request, "");
+    const struct hf_driver_engine *engine = &start->request->engine;
+    if (engine->ship[0] && !hf_postgresql_has_file(engine, "standby.signal"))
+        hf_postgresql_queue_history(engine->user, engine->data);
     hf_postgresql_make_temporary(start->request, &start->user);
     hf_postgresql_find_collected(&start->request->engine, &control->collected);
     /* For what recoveries take (daemon/recovery.h): without it that is not measured, no more. */
