@@ -532,6 +532,18 @@ static void a_switchover_alerts_only_if_the_replica_stays_away(void **unused)
     assert_true(says(1, "title", "standby: enough replicas are synchronized again"));
 }
 
+static void older_data_raises_an_alert(void **unused)
+{
+    (void)unused;
+    state->instances[MSGBOX].stamp.older_ms = WORLD_NOW_MS + now_ms;
+    pass(8);
+    assert_int_equal(book->letter_count, 1);
+    assert_true(says(0, "severity", "warning") && says(0, "instances", "msgbox"));
+    assert_true(says(0, "what", "older"));
+    pass(16 * 60);
+    assert_string_equal(str(letter(book->letter_count - 1), "kind"), "over");
+}
+
 static void the_severity_is_that_of_the_verdict(void **unused)
 {
     (void)unused;
@@ -567,6 +579,7 @@ int main(void)
         TEST(a_node_passes_on_what_only_it_sees),
         TEST(a_promotion_leads_with_its_cause),
         TEST(a_switchover_alerts_only_if_the_replica_stays_away),
+        TEST(older_data_raises_an_alert),
         TEST(the_severity_is_that_of_the_verdict),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -118,6 +118,25 @@ static void postgresql_that_cannot_commit(void **state)
     server_probe_end(&probe);
 }
 
+/* Backdates a database in the catalog instead of using two billion transaction IDs. */
+static void postgresql_at_transaction_id_wraparound(void **state)
+{
+    struct hf_driver_request request = start_postgresql("autovacuum = off");
+    struct server_probe probe = server_probe(&request);
+    (void)state;
+    server_query(&request,
+                 "UPDATE pg_database SET datfrozenxid = (txid_current() + 4294967296 - "
+                 "2144500000)::text::xid WHERE datname = 'template0'",
+                 NULL, 0);
+    expect(&probe, HF_DRV_OK, EROFS, "VACUUM");
+    server_query(&request,
+                 "UPDATE pg_database SET datfrozenxid = txid_current()::text::xid WHERE datname = "
+                 "'template0'",
+                 NULL, 0);
+    expect(&probe, HF_DRV_OK, 0, "");
+    server_probe_end(&probe);
+}
+
 static int send_reply(void *user, const struct hf_driver_reply *reply)
 {
     return write(*(int *)user, reply, sizeof(*reply)) < 0 ? -errno : 0;
@@ -181,6 +200,7 @@ static int tests(void)
                                   end_postgresql),
         cmocka_unit_test_teardown(postgresql_that_is_full_has_not_failed, end_postgresql),
         cmocka_unit_test_teardown(postgresql_that_cannot_commit, end_postgresql),
+        cmocka_unit_test_teardown(postgresql_at_transaction_id_wraparound, end_postgresql),
         cmocka_unit_test_teardown(mariadb_that_cannot_commit_or_respond, mariadb_end),
     };
     return cmocka_run_group_tests(all, NULL, NULL);

@@ -144,6 +144,36 @@ static void a_manual_promotion_counts_from_the_loss_of_the_primary(void **unused
     assert_int_equal(hf_takeover_outage(state, COPY).ms, 80000);
 }
 
+static void expect_reader(const char *name)
+{
+    (void)verdict(NULL, NULL);
+    const json_t *instances = json_object_get(status, "instances");
+    assert_int_equal(json_array_size(instances), 3);
+    for (size_t i = 0; i < 3; i++) {
+        const json_t *one = json_array_get(instances, i);
+        const json_t *address = json_object_get(json_object_get(one, "copy"), "reader_address");
+        assert_int_equal(json_is_string(address), strcmp(str(one, "name"), name) == 0);
+    }
+}
+
+static void one_of_several_replicas_has_the_reader_address(void **unused)
+{
+    const char *second = state->spec.instances[SSO].name;
+    (void)unused;
+    (void)snprintf(state->spec.instances[MSGBOX].copies.reader, HF_ADDRESS_MAX, "10.77.0.110");
+    state->spec.instances[SSO].copies.follows = MSGBOX + 1;
+    state->instances[SSO] = state->instances[COPY];
+    hf_families_switched(state, WORLD_NOW_MS);
+    expect_reader("standby");
+    state->instances[COPY].phase = HF_STOPPING;
+    expect_reader(second);
+    state->spec.instances[SSO].copies.delay_ms = 60000;
+    expect_reader("");
+    state->spec.instances[SSO].copies.delay_ms = 0;
+    (void)world_promote(state, WORLD_NOW_MS, HF_REASON_REQUESTED_PROMOTION, 0);
+    expect_reader(second);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -152,6 +182,7 @@ int main(void)
         TEST(the_owners_probe_reaches_every_node),
         TEST(the_replica_check_follows_the_role),
         TEST(a_manual_promotion_counts_from_the_loss_of_the_primary),
+        TEST(one_of_several_replicas_has_the_reader_address),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

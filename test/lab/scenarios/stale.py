@@ -1,9 +1,10 @@
 """Older data is served only after `offline` and `online`, and never silently."""
 
-from support.answers import wait_no_warning
+from support.answers import findings, wait_no_warning, wait_warning
 from support.world import INSTANCES, expect, wait_until
 
 CLUSTER = "quick"
+ON_KERNELS = ("logical_volume_is_reported",)
 NAME = "msgbox"
 BACKUP = "/srv/msgbox/backup"
 DATA = "/srv/msgbox/data"
@@ -55,3 +56,24 @@ def test_older_data_needs_consent(world):
     _on_disk(world, f"{RESTORE}; rm -r {BACKUP} {DATA}/holdfast-stamp")     # as from a tool that omits the file
     confirmed = _online_at_terminal(world, "y")
     expect(confirmed.rc == 0 and _count(world, "stamp", "data-older-accepted") == 2, confirmed)
+
+
+def test_logical_volume_is_reported(world):
+    """The volume is a real device-mapper device, with the kind of UUID that LVM assigns."""
+    lun, volume = world.lab.device(INSTANCES[NAME]["lun"]), "/dev/mapper/group-data"
+    text = world.yaml.replace(lun, volume)
+    _offline(world)
+    try:
+        for node in world.lab.nodes:
+            node.run(f'modprobe dm-mod; dmsetup create group-data --uuid LVM-test --table '
+                     f'"0 $(blockdev --getsz {lun}) linear {lun} 0" && dmsetup mknodes', check=True)
+        done = world.cluster.attempt("db1", "apply", "-", "--yes", stdin=text)
+        expect(done.rc == 1 and "LVM" in done.err, f"apply refuses the volume: {done}")
+        world.cluster.apply(text, "db1", "--force", "--yes")
+        wait_warning(world, "db2", "disk-lvm", volume, instance=NAME)
+        expect(findings(world, "db1", "storage.shared", "fail"), "validate fails")
+        world.cluster.apply(world.yaml, "db1", "--force", "--yes")
+        wait_no_warning(world, "db2", "disk-lvm")
+    finally:
+        for node in world.lab.nodes:
+            node.run("dmsetup remove --retry group-data; dmsetup mknodes", check=False)
