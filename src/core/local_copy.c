@@ -242,7 +242,7 @@ void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_
             local->copy.position = step->position;
             local->report = true;
         }
-        if (ok && (step->found & ~HF_SAID_CRASH_UNSAFE) >= HF_SAID_OTHER_SITE)
+        if (ok && (step->found & ~(HF_SAID_CRASH_UNSAFE | HF_SAID_NO_DUMP)) >= HF_SAID_OTHER_SITE)
             hf_keep_text(local->text, step->text);
     } else {
         local->copy.source_fails = !ok && step->more;
