@@ -246,7 +246,7 @@ static int finish_verification(struct hf_ship *ship, const json_t *cut, json_t *
                     json_sprintf("cannot fully verify the base backup from shipping.unpack: %s. "
                                  "Verify it with your backup tool.",
                                  limit));
-    if (!hf_ship_text(cut, "fingerprint")[0])
+    if (!hf_json_text(cut, "fingerprint")[0])
         add_warning(
             warnings, "log-unverified",
             json_string(

@@ -231,14 +231,14 @@ static json_t *describe_cut(const json_t *cluster, const char *name, const json_
         hf_ship_add(lines, "# restore a base backup taken before the restore point: %s",
                     hf_json_text(order, "unpack"));
     if (shipper && (base || !own))
-        shipper->by_hand(&ship, cut, hf_ship_text(base, "path"), lines);
+        shipper->by_hand(&ship, cut, hf_json_text(base, "path"), lines);
     return json_pack("{s:s, s:o, s:o, s:o, s:I, s:o, s:s?, s:o, s:o, s:s?, s:b, s:O}", "name", name,
-                     "type", hf_ship_string(hf_ship_text(cut, "type")), "at",
-                     hf_ship_string(hf_ship_text(cut, "at")), "file",
-                     hf_ship_string(hf_ship_text(cut, "file")), "frozen_ms",
-                     hf_ship_number(cut, "frozen_ms"), "shipped", shipped, "base",
+                     "type", hf_ship_string(hf_json_text(cut, "type")), "at",
+                     hf_ship_string(hf_json_text(cut, "at")), "file",
+                     hf_ship_string(hf_json_text(cut, "file")), "frozen_ms",
+                     (json_int_t)hf_json_int(cut, "frozen_ms"), "shipped", shipped, "base",
                      !own   ? "shipping.unpack"
-                     : base ? hf_ship_text(base, "path")
+                     : base ? hf_json_text(base, "path")
                             : NULL,
                      "prepared", last_cells(json_object_get(cut, "prepared")), "by_hand", lines,
                      "damaged", damaged, "missing", missing, "restorable",

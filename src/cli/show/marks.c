@@ -94,7 +94,7 @@ static const char *lack_of(const json_t *instance)
 {
     const json_t *shipped = json_object_get(instance, "shipped");
     if (hf_json_text(instance, "damaged")[0])
-        return hf_json_true(instance, "missing") ? "backup files missing" : "backup damaged";
+        return hf_json_bool(instance, "missing") ? "backup files missing" : "backup damaged";
     return json_is_false(shipped)               ? "log not archived"
            : !hf_json_text(instance, "base")[0] ? "no base backup"
            : json_is_true(shipped)              ? NULL
@@ -207,7 +207,7 @@ static void show_restored(const json_t *one, struct hf_strbuf *out)
                    hf_json_text(one, "at"), hf_time_took(hf_json_int(one, "took_ms")).text, folder);
     EACH(answer, json_object_get(one, "warnings"))
     {
-        hf_strbuf_addf(out, "  warning: %s\n", hf_json_str(answer, "text"));
+        hf_strbuf_addf(out, "  warning: %s\n", hf_json_text(answer, "text"));
     }
     add_list("  databases: ", json_object_get(one, "databases"), ", ", out);
     add_list("  prepared transactions that you must commit or roll back: ",

@@ -6,8 +6,8 @@
 
 #include "base/clock.h"
 #include "base/family.h"
+#include "base/json.h"
 #include "cli/control_client.h"
-#include "cli/json_get.h"
 #include "cli/progress.h"
 
 #define WAIT_MS 15000U
@@ -18,13 +18,12 @@
 static bool check_replica(const json_t *instances, const json_t *instance, json_t *warnings)
 {
     const json_t *copy = json_object_get(instance, "copy");
-    const json_t *primary = hf_json_named(instances, hf_json_str(copy, "leader"));
-    const char *name = hf_json_str(instance, "name");
-    const char *text = hf_json_str(copy, "text");
-    if (strcmp(hf_json_str(copy, "role"), "copy") != 0 || hf_json_true(copy, "made") ||
-        !hf_json_true(instance, "wanted") ||
-        strcmp(hf_json_str(instance, "phase"), "stranded") == 0 ||
-        strcmp(hf_json_str(primary, "phase"), "online") != 0)
+    const json_t *primary = hf_json_named(instances, hf_json_text(copy, "leader"));
+    const char *name = hf_json_text(instance, "name");
+    const char *text = hf_json_text(copy, "text");
+    if (!hf_json_is(copy, "role", "copy") || hf_json_bool(copy, "made") ||
+        !hf_json_bool(instance, "wanted") || hf_json_is(instance, "phase", "stranded") ||
+        !hf_json_is(primary, "phase", "online"))
         return true;
     if (strncmp(text, BLOCKED, strlen(BLOCKED)) != 0)
         return text[0] && !strstr(text, HF_COPY_CONNECTS);
