@@ -18,7 +18,6 @@
 #include "daemon/modules/audit/audit.h"
 #include "daemon/modules/health/health.h"
 #include "daemon/modules/tolerance/tolerance.h"
-#include "daemon/status/warning.h"
 
 #define IDLE_MS 5000u
 #define SAVE_MS 5000u

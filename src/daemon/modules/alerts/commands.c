@@ -1,6 +1,5 @@
 /* commands.c - `holdfast alerts`, `holdfast alerts test`, and warnings about delivery. */
 #include <stdio.h>
-#include <string.h>
 
 #include "config/config.h"
 #include "daemon/modules/alerts/internal.h"

@@ -3,11 +3,7 @@
  * input, including secrets, goes to standard input. An attempt fails if the program is missing,
  * returns no result or times out.
  */
-#include <stdio.h>
-#include <string.h>
-#include <unistd.h>
 
-#include "base/assert.h"
 #include "daemon/modules/alerts/internal.h"
 
 #define NAME "holdfast-alert"

@@ -3,7 +3,6 @@
  * the command, user, sendmail and ca_file without sending. All nodes get the result.
  */
 #include <stdio.h>
-#include <string.h>
 
 #include "base/clock.h"
 #include "base/encoding.h"

@@ -6,7 +6,6 @@
 #include "daemon/modules/alerts/letter.h"
 #include "daemon/modules/alerts/voice.h"
 
-#define HF_ALERT_WAY_CODE "alerts-way"
 #define HF_ALERT_JOBS 3U /* for each destination: a delivery, a check and a test */
 
 struct hf_alerting;

@@ -5,7 +5,6 @@
  * changes, and other nodes save it to a file. Without a list, clients must detect a failover
  * themselves. A monitoring error is logged once.
  */
-#include <string.h>
 
 #include "daemon/module/module.h"
 #include "daemon/modules/clients/clients_wire.h"

@@ -4,7 +4,6 @@
  * If corosync.conf already has rejected timings, they are replaced at once. Otherwise Corosync
  * could not start, and this node would never become a member and rewrite the file.
  */
-#include <unistd.h>
 
 #include "base/file.h"
 #include "daemon/modules/corosync/corosync.h"

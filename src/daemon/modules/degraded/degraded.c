@@ -5,7 +5,6 @@
  * Only the owner knows the pending settings: a resize reports them, and a start clears them.
  */
 #include <stdio.h>
-#include <string.h>
 
 #include "core/size.h"
 #include "daemon/module/module.h"

@@ -4,7 +4,6 @@
 
 #include "base/engine.h"
 #include "daemon/words/reply.h"
-#include "group/group.h"
 
 #define BASE_KINDS 4u /* supported by a version that does not report */
 

@@ -1,11 +1,6 @@
 /* logging.c - writes decisions, driver failures and this node's membership to the daemon's log. */
-#include <stdarg.h>
-#include <stdio.h>
 #include <string.h>
-#include <time.h>
 
-#include "base/clock.h"
-#include "base/encoding.h"
 #include "core/reason.h"
 #include "daemon/module/module.h"
 #include "daemon/words/history.h"

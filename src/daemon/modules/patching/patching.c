@@ -8,7 +8,6 @@
  * interrupted.
  */
 #include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/clock.h"

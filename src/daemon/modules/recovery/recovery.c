@@ -8,7 +8,6 @@
  */
 #include "daemon/modules/recovery/recovery.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "core/owners.h"

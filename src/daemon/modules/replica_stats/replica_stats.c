@@ -59,11 +59,12 @@ static json_t *followers_json(const struct hf_driver_copies *sample)
 static void put_progress(json_t *json, const struct hf_driver_copies *sample, const json_t *before,
                          bool follows)
 {
-    uint64_t counted = hf_figure(before, "transactions"), applied = hf_figure(before, "applied_ms");
+    uint64_t counted = hf_json_uint(before, "transactions"),
+             applied = hf_json_uint(before, "applied_ms");
     bool frozen = follows && !sample->streams && counted;
     put(json, "transactions", frozen ? counted : most(counted, sample->transactions));
     put(json, "applied_ms", frozen ? applied : most(applied, sample->applied_ms));
-    put(json, "heard_ms", most(hf_figure(before, "heard_ms"), sample->heard_ms));
+    put(json, "heard_ms", most(hf_json_uint(before, "heard_ms"), sample->heard_ms));
     put(json, "position", sample->position);
     put(json, "source_position", sample->source_position);
 }
@@ -97,7 +98,7 @@ static bool should_send(const json_t *now, const json_t *received)
             !json_equal(value, json_object_get(received, key)))
             return true;
     }
-    return hf_figure(now, "at_ms") - hf_figure(received, "at_ms") >= HF_FIGURES_AGAIN_MS;
+    return hf_json_uint(now, "at_ms") - hf_json_uint(received, "at_ms") >= HF_FIGURES_AGAIN_MS;
 }
 
 /* Returns whether the text has changed. */
@@ -118,8 +119,8 @@ static bool record(struct stats *stats, const struct hf_state *state, uint16_t i
                   followers_json(sample), "text", hf_control_text(reply->text));
     const json_t *text = json_object_get(json, "text"), *was = json_object_get(before, "text");
     bool other = was ? !json_equal(text, was) : reply->text[0] != '\0';
-    bool same =
-        hf_figure(before, "edition") == now->copy.edition && hf_figure(before, "role") == role;
+    bool same = hf_json_uint(before, "edition") == now->copy.edition &&
+                hf_json_uint(before, "role") == role;
     put_progress(json, sample, same ? before : NULL, role == HF_COPY_FOLLOWS);
     put_readiness(json, sample);
     put(json, "at_ms", wall_ms);
@@ -199,7 +200,7 @@ static void on_message(struct hf_host *host, unsigned node, json_t *json)
         const json_t *known = json_object_get(stats->received, name);
         bool relayed = json_object_del(one, "hearsay") == 0;
         if (json_is_object(one) &&
-            (!relayed || hf_figure(one, "at_ms") > hf_figure(known, "at_ms")))
+            (!relayed || hf_json_uint(one, "at_ms") > hf_json_uint(known, "at_ms")))
             set(&stats->received, name, one);
     }
 }

@@ -1,6 +1,5 @@
 #include "daemon/modules/watchdog/note.h"
 
-#include <errno.h>
 #include <poll.h>
 #include <stdbool.h>
 #include <stdio.h>
