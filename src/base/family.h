@@ -41,9 +41,6 @@ enum hf_copy_data {
 #define HF_SAID_NO_DUMP (1u << 22)          /* a dump cannot copy all of the primary's tables */
 _Static_assert(HF_MEMBERS_MAX <= 4, "four bits for each thing that is said of members");
 
-/* Begins the progress text of a new replica that has not reached its primary yet. */
-#define HF_COPY_CONNECTS "connecting to "
-
 /* The final log position of a primary that did not shut down cleanly. No replica reaches it. */
 #define HF_POSITION_UNKNOWN UINT64_MAX
 

@@ -5,14 +5,12 @@
 #include <poll.h>
 
 #include "base/clock.h"
-#include "base/family.h"
 #include "base/json.h"
 #include "cli/control_client.h"
 #include "cli/progress.h"
 
 #define WAIT_MS 15000U
 #define POLL_MS 250
-#define BLOCKED "it waits for " /* the marker of HF_FINDING_START_BLOCKED, in all versions */
 
 /* Returns false if the replica has not reported yet. */
 static bool check_replica(const json_t *instances, const json_t *instance, json_t *warnings)
@@ -25,15 +23,13 @@ static bool check_replica(const json_t *instances, const json_t *instance, json_
         !hf_json_bool(instance, "wanted") || hf_json_is(instance, "phase", "stranded") ||
         !hf_json_is(primary, "phase", "online"))
         return true;
-    if (strncmp(text, BLOCKED, strlen(BLOCKED)) != 0)
-        return text[0] && !strstr(text, HF_COPY_CONNECTS);
-    const char *obstacles = text + strlen(BLOCKED);
+    if (!hf_json_is(copy, "start", "blocked"))
+        return text[0] && !hf_json_is(copy, "start", "connecting");
     (void)json_array_append_new(
         warnings,
         json_pack(
             "{s:s, s:s, s:o, s:s}", "code", "engine-starts", "instance", name, "text",
-            json_sprintf("replica %s cannot be built yet and is waiting for %s", name, obstacles),
-            "hint",
+            json_sprintf("replica %s cannot be built yet: %s", name, text), "hint",
             "The build starts automatically once the cause is fixed. Follow it with: holdfast "
             "status"));
     return true;

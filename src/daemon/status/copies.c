@@ -1,5 +1,6 @@
 /* copies.c - who is what in a family, how far it is, and why it is not safe. */
 #include "daemon/status/copies.h"
+#include "base/finding_wire.h"
 
 #include <string.h>
 
@@ -200,14 +201,28 @@ json_t *hf_copies_caveats(const struct hf_status_input *input, uint16_t i)
     return list;
 }
 
-const char *hf_copies_start_text(const struct hf_status_input *input, uint16_t i)
+static struct hf_finding start_progress(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_instance_state *now = &input->state->instances[i];
     const json_t *start =
         json_object_get(json_object_get(hf_status_notes_of(input, now->owner), "conditions"),
                         input->state->spec.instances[i].name);
-    const char *text = json_string_value(json_object_get(start, "text"));
-    return text && now->phase == HF_RECOVERING && hf_json_bool(start, "starts") ? text : "";
+    bool starts = now->phase == HF_RECOVERING && hf_json_bool(start, "starts");
+    return hf_finding_get(starts ? start : NULL, "text", 0);
+}
+
+const char *hf_copies_start_text(const struct hf_status_input *input, uint16_t i)
+{
+    return start_progress(input, i).text;
+}
+
+static json_t *start_json(const struct hf_status_input *input, uint16_t i)
+{
+    struct hf_finding progress = start_progress(input, i);
+    return hf_control_text(!progress.text[0]                           ? NULL
+                           : progress.code == HF_FINDING_CONNECTING    ? "connecting"
+                           : progress.code == HF_FINDING_START_BLOCKED ? "blocked"
+                                                                       : "running");
 }
 
 /* What is amiss, or how far the making of it is. */
@@ -259,6 +274,7 @@ json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
                         hf_control_text(spec->site[0] ? spec->site : NULL), "unsure",
                         state->instances[root].copy.unsure, "promotions",
                         (json_int_t)state->instances[root].copy.term));
+    (void)json_object_set_new(json, "start", start_json(input, i));
     (void)json_object_set_new(json, "caveats", hf_copies_caveats(input, i));
     return json;
 }

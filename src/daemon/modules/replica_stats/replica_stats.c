@@ -56,11 +56,12 @@ static json_t *followers_json(const struct hf_driver_copies *said)
 static void put_progress(json_t *json, const struct hf_driver_copies *said, const json_t *before,
                          bool follows)
 {
-    uint64_t counted = hf_figure(before, "transactions"), applied = hf_figure(before, "applied_ms");
+    uint64_t counted = hf_json_uint(before, "transactions"),
+             applied = hf_json_uint(before, "applied_ms");
     bool stands = follows && !said->streams && counted;
     put(json, "transactions", stands ? counted : most(counted, said->transactions));
     put(json, "applied_ms", stands ? applied : most(applied, said->applied_ms));
-    put(json, "heard_ms", most(hf_figure(before, "heard_ms"), said->heard_ms));
+    put(json, "heard_ms", most(hf_json_uint(before, "heard_ms"), said->heard_ms));
     put(json, "position", said->position);
     put(json, "source_position", said->source_position);
 }
@@ -94,7 +95,7 @@ static bool is_news(const json_t *now, const json_t *told)
             !json_equal(value, json_object_get(told, key)))
             return true;
     }
-    return hf_figure(now, "at_ms") - hf_figure(told, "at_ms") >= HF_FIGURES_AGAIN_MS;
+    return hf_json_uint(now, "at_ms") - hf_json_uint(told, "at_ms") >= HF_FIGURES_AGAIN_MS;
 }
 
 /* Returns whether the text has changed. */
@@ -114,8 +115,8 @@ static bool record(struct hf_figures *figures, const struct hf_state *state, uin
                              followers_json(said), "text", hf_control_text(reply->text));
     const json_t *text = json_object_get(json, "text"), *was = json_object_get(before, "text");
     bool other = was ? !json_equal(text, was) : reply->text[0] != '\0';
-    bool same =
-        hf_figure(before, "edition") == now->copy.edition && hf_figure(before, "role") == role;
+    bool same = hf_json_uint(before, "edition") == now->copy.edition &&
+                hf_json_uint(before, "role") == role;
     put_progress(json, said, same ? before : NULL, role == HF_COPY_FOLLOWS);
     put_readiness(json, said);
     put(json, "at_ms", wall_ms);
@@ -196,7 +197,7 @@ static void on_message(struct hf_host *host, unsigned node, json_t *json)
         const json_t *known = json_object_get(figures->told, name);
         bool hearsay = json_object_del(one, "hearsay") == 0;
         if (json_is_object(one) &&
-            (!hearsay || hf_figure(one, "at_ms") > hf_figure(known, "at_ms")))
+            (!hearsay || hf_json_uint(one, "at_ms") > hf_json_uint(known, "at_ms")))
             set(&figures->told, name, one);
     }
 }

@@ -119,8 +119,10 @@ static bool source_answers(struct start *start)
 static bool wait_for_source(struct start *start)
 {
     struct hf_driver_reply *waiting = &start->backup.waiting;
-    *waiting = (struct hf_driver_reply){
-        .status = HF_DRV_RECOVERS, .more = true, .text = HF_COPY_CONNECTS "the primary"};
+    *waiting = (struct hf_driver_reply){.status = HF_DRV_RECOVERS,
+                                        .more = true,
+                                        .finding = HF_FINDING_CONNECTING,
+                                        .text = "connecting to the primary"};
     while (start->send(start->user, waiting) >= 0) {
         if (source_answers(start))
             return true;

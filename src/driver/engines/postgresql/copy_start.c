@@ -42,15 +42,16 @@ static bool fail(struct start *start, uint32_t said, const char *text)
 /* Another node would fare no better, and a file that is put right counts at once. */
 static bool wait_for(struct start *start, const char *address, const char *what, bool slot)
 {
-    for (int r = hf_copy_tell(start->send, start->user, HF_COPY_CONNECTS "%s", what); r >= 0;) {
+    struct hf_driver_reply reply = {.more = true, .finding = HF_FINDING_CONNECTING};
+    hf_reply_fail(&reply, HF_DRV_RECOVERS, 0, "connecting to %s", what);
+    while (start->send(start->user, &reply) >= 0) {
         hf_source_init(&start->source, start->request, address);
         if (hf_source_look(&start->source, UINT64_MAX) == HF_ANSWER_YES &&
             (!slot || hf_source_slot(&start->source, true)))
             return true;
         hf_source_close(&start->source);
-        struct hf_driver_reply reply = {.more = true, .finding = HF_FINDING_START_BLOCKED};
+        reply.finding = HF_FINDING_START_BLOCKED;
         hf_reply_fail(&reply, HF_DRV_RECOVERS, 0, "waiting for %s: %s", what, start->source.text);
-        r = start->send(start->user, &reply);
         hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
     }
     return fail(start, 0, "the start was cancelled");
