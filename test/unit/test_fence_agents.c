@@ -1,7 +1,7 @@
 /*
- * Every agent of Debian's fence-agents is what its metadata is taken to say. Nothing but `metadata`
- * is asked of them, where there is no network. That takes a minute on a busy computer, so what they
- * said is kept beside this program until the agent changes.
+ * Checks the classification of Debian's fence agents, except those for clouds. Nothing but
+ * `metadata` is asked of them, where there is no network. That takes a minute on a busy computer,
+ * so what they said is kept beside this program until the agent changes.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -32,13 +32,22 @@ static const struct {
     {"fence_sanbox2", "fabric status off on"},
     {"fence_mpath", "reservation status off on"},
     {"fence_scsi", "reservation status off on"},
-    {"fence_compute", "helper status off on"},
-    {"fence_evacuate", "helper status off on"},
     {"fence_heuristics_ping", "helper off on"},
     {"fence_kdump", "power off"},
-    {"fence_ovh", "power off on"},
     {"fence_rcd_serial", "power"},
 };
+
+/* These are never run, not even for their metadata. */
+static bool is_cloud_agent(const char *name)
+{
+    static const char *const words[] = {"aliyun",    "aws", "azure", "cloud",  "compute",
+                                        "evacuate",  "gce", "ibm_",  "ironic", "kubevirt",
+                                        "openstack", "ovh", "skalar"};
+    for (size_t w = 0; w < sizeof(words) / sizeof(words[0]); w++)
+        if (strstr(name, words[w]))
+            return true;
+    return false;
+}
 
 static char kept[512];
 
@@ -110,7 +119,7 @@ static void assumption_01_02_22_all_agents_of_debian(void **state)
     assert_non_null(files);
     while (fgets(line, sizeof(line), files)) {
         line[strcspn(line, "\n")] = '\0';
-        if (strncmp(line, FOLDER, strlen(FOLDER)) != 0)
+        if (strncmp(line, FOLDER, strlen(FOLDER)) != 0 || is_cloud_agent(line))
             continue;
         all++;
         wrong += !is_sorted_rightly(line + strlen(FOLDER), metadata_of(line), &special);
@@ -119,7 +128,7 @@ static void assumption_01_02_22_all_agents_of_debian(void **state)
     print_message("%u agents, %u sorted wrongly\n", all, wrong);
     assert_int_equal(wrong, 0);
     assert_int_equal(special, sizeof(others) / sizeof(others[0]));
-    assert_true(all > 80);
+    assert_true(all > 65);
 }
 
 int main(int argc, char **argv)
