@@ -24,7 +24,7 @@ struct hf_task {
 
 const char *hf_host_program(const char *name)
 {
-    static const char *const directories[] = {"/bin", "/libexec/holdfast", "/driver/pooler"};
+    static const char *const directories[] = {"/bin", "/driver/pooler", "/libexec/holdfast"};
     static char path[PATH_MAX];
     char own[PATH_MAX / 2] = "";
     if (strncmp(name, "holdfast", strlen("holdfast")) != 0 ||

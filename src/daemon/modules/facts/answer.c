@@ -80,6 +80,7 @@ void hf_gather_was_sent(struct hf_gather *gather, const struct hf_gather_message
         rest(answer);
 }
 
+#define NOT_STARTED "cannot start the holdfast program to collect validation data on the node"
 #define OUT_MAX (HF_GATHER_PART_BYTES * HF_GATHER_PARTS_MAX)
 
 static void was_read(void *user, int status, const struct hf_strbuf *out)
@@ -94,7 +95,7 @@ static void was_read(void *user, int status, const struct hf_strbuf *out)
     else if (status != -ENOMEM)
         (void)snprintf(why, sizeof(why), "the validation process exited with status %d", status);
     if (status)
-        send_reason(answer, why);
+        send_reason(answer, status == HF_CHILD_NOT_RUN ? NOT_STARTED : why);
     else if (out->length == 0)
         send_reason(answer, "the node returned no validation data");
     else
@@ -110,23 +111,21 @@ static void timed_out(void *answer)
 static void run(struct hf_gather_answer *answer, const char *const argv[], char *input,
                 uint32_t timeout_ms)
 {
-    const struct hf_uv_child_options options = {
-        .spec = {.argv = argv,
-                 .environment = HF_CHILD_C_ENVIRONMENT,
-                 .user = answer,
-                 .input = input,
-                 .out = HF_CHILD_PIPE,
-                 .err = HF_CHILD_NULL,
-                 .output_max = OUT_MAX,
-                 .flags = HF_CHILD_SESSION | HF_CHILD_CONFIRM},
-        .timeout_ms = timeout_ms,
-        .late = timed_out,
-        .done = was_read};
+    const struct hf_uv_child_options options = {.spec = {.argv = argv,
+                                                         .environment = HF_CHILD_C_ENVIRONMENT,
+                                                         .user = answer,
+                                                         .input = input,
+                                                         .out = HF_CHILD_PIPE,
+                                                         .err = HF_CHILD_NULL,
+                                                         .output_max = OUT_MAX,
+                                                         .flags = HF_CHILD_SESSION},
+                                                .timeout_ms = timeout_ms,
+                                                .late = timed_out,
+                                                .done = was_read};
     int rc = hf_uv_child_start(answer->gather->loop, &options, &answer->program);
     free(input);
     if (rc < 0)
-        send_reason(answer,
-                    "cannot start the holdfast program to collect validation data on the node");
+        send_reason(answer, NOT_STARTED);
 }
 
 /* The next one's text, owned by the caller. */
