@@ -1,7 +1,7 @@
 /*
- * conf.c - corosync.conf: each daemon writes it from the state (src/daemon/nodes.c), its corosync
- * reads it when it starts or when anybody in the ring asks all to read theirs again. A node has no
- * vote until it was a member once. Between two members' writing, the files differ.
+ * conf.c - corosync.conf: each daemon writes it from the state (src/daemon/modules/corosync), its
+ * corosync reads it when it starts or when anybody in the ring asks all to read theirs again. A
+ * node has no vote until it was a member once. Between two members' writing, the files differ.
  * Where a node was removed, all are asked once everybody has heard of that, or after a while.
  */
 #include "world.h"
@@ -60,7 +60,7 @@ void sim_conf_follow(struct sim_world *world, uint8_t n)
         return;
     node->conf_seen = state->nodes_version;
     if (same(&conf, &node->file) && same(&conf, &node->live))
-        return; /* it looks again what counts, in nodes.c, after a start in between */
+        return; /* it looks again what counts, in modules/corosync, after a start in between */
     node->file = conf;
     if (fewer)
         node->reload_by_us = world->now + ALL_WRITE_US;

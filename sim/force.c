@@ -1,5 +1,6 @@
 /*
- * force.c - the twin of `holdfast force-quorum` (src/cli/force) and of src/daemon/forced.c.
+ * force.c - the twin of `holdfast force-quorum` (src/cli/force) and of
+ * src/daemon/modules/forced_quorum.
  *
  * The person is honest but may be wrong later: nodes that are called lost are off when the command
  * is given, and any of them may be switched on again at any time after.

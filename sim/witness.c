@@ -72,7 +72,7 @@ void sim_witness_soon(struct sim_world *world, uint8_t n)
     next(world, n, sim_delay(world, 200, 2000));
 }
 
-/* src/daemon/witness.c has a process for the disk as long as it has a vote. */
+/* src/daemon/modules/witness has a process for the disk as long as it has a vote. */
 static bool takes_part(const struct sim_node *node)
 {
     const struct hf_state *state = hf_core_state(node->core);

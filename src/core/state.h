@@ -281,8 +281,8 @@ void hf_state_node_used(struct hf_state *state, uint8_t node);
 void hf_state_copy(struct hf_state *to, const struct hf_state *from);
 
 /* Set of the nodes whose votes count: those that were members once. corosync.conf gives the others
- * no vote (daemon/nodes.c), so every majority is one of these. Before the first of them: all nodes
- * that are configured. */
+ * no vote (daemon/modules/corosync), so every majority is one of these. Before the first of them:
+ * all nodes that are configured. */
 uint64_t hf_state_voters(const struct hf_state *state);
 /* Whether a witness has a vote: a disk or a host is stated, and there is more than one node. */
 bool hf_state_has_witness(const struct hf_state *state);

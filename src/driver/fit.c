@@ -3,7 +3,7 @@
  *
  * Happy path: nothing is in the way, and no line is added. Failure modes: what cannot be asked (a
  * directory of users, a disk without a path) adds none either; a disk that is not there is told by
- * daemon/lacks.c.
+ * daemon/modules/eligibility.
  */
 #include "driver/fit.h"
 

@@ -17,7 +17,7 @@
 
 #define HF_COROSYNC_CONF_PATH "/etc/corosync/corosync.conf"
 #define HF_COROSYNC_KEY_PATH "/etc/corosync/authkey"
-/* Beside it while it is renewed (daemon/key/files.h). */
+/* Beside it while it is renewed (daemon/modules/key_renewal/files.h). */
 #define HF_COROSYNC_KEY_BEFORE ".before"
 #define HF_COROSYNC_KEY_OFFERED ".offered"
 #define HF_COROSYNC_KEY_NEXT ".next"

@@ -1,6 +1,6 @@
 /*
- * What a node says of itself (daemon/notes.c): whatever it is, status and why have an answer, and
- * what is read is written again and read as the same.
+ * What a node says of itself (daemon/modules/node_report): whatever it is, status and why have an
+ * answer, and what is read is written again and read as the same.
  *
  * Input: the side message.
  */

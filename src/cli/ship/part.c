@@ -1,5 +1,6 @@
-/* The job part: one instance in a mark (daemon/marking.c). It says {} when it is ready and when the
- * instance is frozen, and each time waits for a line; its last one has the cut. */
+/* The job part: one instance in a mark (daemon/modules/backups/restore_points.c). It says {} when
+ * it is ready and when the instance is frozen, and each time waits for a line; its last one has the
+ * cut. */
 #include <stdio.h>
 #include <string.h>
 

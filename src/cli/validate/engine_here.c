@@ -61,7 +61,7 @@ static void examine(const struct hf_driver_request *request, enum hf_examination
             (void)hf_finding_attach(facts, key, hf_strbuf_tag_of(&lines, line));
 }
 
-/* "# msgbox reads hba_file /etc/..." (daemon/facts.c) */
+/* "# msgbox reads hba_file /etc/..." (daemon/modules/facts) */
 static void read_needs(const char *text, const char *instance, char *ret, size_t size)
 {
     char begin[HF_NAME_MAX + 16];

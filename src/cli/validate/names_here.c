@@ -1,7 +1,7 @@
 /*
  * `holdfast inspect network-names -`: sets the network name of an instance in DNS, or those of all
  * in a hosts file. The daemon starts it when the configuration wants names to be kept
- * (daemon/names.c), and reads the answer: {} or {"why": "..."}.
+ * (daemon/modules/names), and reads the answer: {} or {"why": "..."}.
  *
  * DNS: names_dns.c. Hosts file: our lines stand between two marks; everything else in the file
  * stays as it is.

@@ -53,8 +53,8 @@ void hf_disks_here(struct hf_validate_source *source);
 void hf_disk_here(const struct hf_validate_source *source, const char *device);
 
 /* Facts of this node, with what its disks say about reservations; NULL when memory ran out. text:
- * the configuration as a daemon gives it (daemon/facts.c), with what running servers read of their
- * nodes in its comments; NULL = that is not known. */
+ * the configuration as a daemon gives it (daemon/modules/facts), with what running servers read of
+ * their nodes in its comments; NULL = that is not known. */
 json_t *hf_facts_here(const struct hf_spec *spec, const char *text);
 
 /* What speaks against an instance's engine here (engine_here.c), as facts.h wants it; user: that

@@ -1,5 +1,5 @@
 /* addresses.c - the warning of an address that its owner lost and cannot put back, as that one told
- * (daemon/addresses.c). */
+ * (daemon/modules/addresses). */
 #include <stdio.h>
 
 #include "base/error.h"

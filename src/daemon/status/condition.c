@@ -1,5 +1,5 @@
 /* condition.c - an engine that is online, has not failed, and is not well either, as its owner told
- * (daemon/notes.c): it recovers from a crash, or it warns; and how far a long start is. */
+ * (daemon/modules/failures): it recovers from a crash, or it warns; and how far a long start is. */
 #include <stdio.h>
 #include <string.h>
 

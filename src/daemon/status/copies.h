@@ -1,4 +1,5 @@
-/* copies.h - what people are told of families (core/copy.h), by the state and daemon/figures.h. */
+/* copies.h - what people are told of families (core/copy.h), by the state and
+ * daemon/modules/replica_stats. */
 #ifndef HF_DAEMON_STATUS_COPIES_H
 #define HF_DAEMON_STATUS_COPIES_H
 

@@ -1,6 +1,6 @@
 /*
  * engines.c - what a failover of a database would lose, or end at, as the nodes told it
- * (daemon/looks.c): said while it runs and nothing has failed.
+ * (daemon/modules/failover_check): said while it runs and nothing has failed.
  */
 #include <stdio.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /*
  * examined.c - engines that serve and would not start again, or keep not what they acknowledge, as
- * their owners told it (daemon/examined.c).
+ * their owners told it (daemon/modules/restart_check).
  */
 #include <stdio.h>
 #include <string.h>

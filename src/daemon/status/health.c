@@ -1,4 +1,5 @@
-/* health.c - warnings from the nodes' health notes (daemon/health.h). Any field may be missing. */
+/* health.c - warnings from the nodes' health notes (daemon/modules/health). Any field may be
+ * missing. */
 #include <string.h>
 
 #include "daemon/status/verdict.h"

@@ -1,6 +1,6 @@
 /*
- * in_use.c - disks that somebody else has in hand, as the nodes told (daemon/uses.c): a warning,
- * and the refusal of what would end without service.
+ * in_use.c - disks that somebody else has in hand, as the nodes told (daemon/modules/disk_use): a
+ * warning, and the refusal of what would end without service.
  */
 #include <stdio.h>
 #include <string.h>

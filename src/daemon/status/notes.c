@@ -1,5 +1,6 @@
 /*
- * notes.c - what the nodes told of themselves (daemon/notes.c), as `status` and `why` have it.
+ * notes.c - what the nodes told of themselves (daemon/modules/node_report), as `status` and `why`
+ * have it.
  *
  * It comes from other nodes, perhaps of another version: every field may be missing or strange.
  */

@@ -28,7 +28,7 @@ struct hf_past {
     struct hf_past_told told[HF_INSTANCES_MAX][2]; /* the newer one first */
 };
 
-/* node has told these notes (daemon/notes.c). */
+/* node has told these notes (daemon/modules/node_report). */
 void hf_past_hear(struct hf_past *past, const struct hf_state *state, uint8_t node,
                   const json_t *notes);
 

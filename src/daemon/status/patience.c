@@ -1,4 +1,5 @@
-/* patience.c - how long an owner may stand still, and why, as it told (daemon/patience.h). */
+/* patience.c - how long an owner may stand still, and why, as it told
+ * (daemon/modules/failover_delay). */
 #include <stdio.h>
 
 #include "base/error.h"

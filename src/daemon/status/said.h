@@ -1,6 +1,6 @@
 /*
  * said.h - what an owner's driver said of a failure, or of a stop that had to use force. History
- * has no room for that: it stands beside its record, in a row of daemon/asked.c.
+ * has no room for that: it stands beside its record, in a row of daemon/modules/audit.
  */
 #ifndef HF_DAEMON_STATUS_SAID_H
 #define HF_DAEMON_STATUS_SAID_H

@@ -86,14 +86,14 @@ struct hf_status_input {
     const struct hf_status_machine *machine; /* of this node; NULL = not measured */
     const char *timings_refused;             /* by corosync; NULL or "" = none */
     json_t *const *names;  /* by node: network names it cannot keep; NULL = not looked at */
-    json_t *const *notes;  /* by node: what it told of itself (daemon/notes.c); NULL = nothing */
-    const json_t *figures; /* by instance: how far members of families are (daemon/figures.h) */
+    json_t *const *notes;  /* by node: its report (modules/node_report), or NULL */
+    const json_t *figures; /* by instance: replication statistics (modules/replica_stats) */
     uint64_t stopped;      /* nodes that are drained only because they were stopped in order */
     uint64_t untargeted;   /* nodes of a version that does not keep recovery.within */
     uint32_t awaits_ms[HF_NODES_MAX]; /* hf_core_awaits_ms */
     const json_t *shipping;           /* hf_shipping_told */
     const struct hf_past *past;       /* NULL = nothing was kept */
-    const json_t *said;               /* rows of daemon/asked.c; NULL = none */
+    const json_t *said;               /* rows of modules/audit; NULL = none */
     void *local_user;                 /* of local, recovery, next and lacks */
 };
 

@@ -1,5 +1,6 @@
 /* target.c - recovery.within: whether it is kept, by what and at what cost, as the owner told
- * (daemon/targets.c). That may be of another version: every field may be missing or strange. */
+ * (daemon/modules/recovery_target). That may be of another version: every field may be missing or
+ * strange. */
 #include <stdio.h>
 #include <string.h>
 

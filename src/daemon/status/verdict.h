@@ -5,7 +5,7 @@
 #include "base/warning_code.h"
 #include "daemon/status/status.h"
 
-#define HF_HEALTH_NOTE "health" /* key in a node's notes; see daemon/health.h */
+#define HF_HEALTH_NOTE "health" /* key in a node's notes; see daemon/modules/health */
 
 enum hf_severity { HF_SEVERITY_OK, HF_SEVERITY_WARNING, HF_SEVERITY_CRITICAL };
 

@@ -15,8 +15,9 @@ void hf_record_text(const struct hf_state *state, const struct hf_history_record
 /* The newest count records, oldest first; instance: HF_INSTANCE_NONE = all. */
 json_t *hf_history_json(const struct hf_state *state, uint16_t instance, uint32_t count);
 
-/* What asked.c keeps of an address that was gone and was put back: {"index","time_ms","by"}, with
- * by "INSTANCE NODE". Becomes a record of that answer, where its time puts it. instance: "" = all.
+/* What modules/audit keeps of an address that was gone and was put back: {"index","time_ms","by"},
+ * with by "INSTANCE NODE". Becomes a record of that answer, where its time puts it. instance: "" =
+ * all.
  */
 void hf_history_add_address(json_t *history, const json_t *kept, const char *instance,
                             uint32_t count);

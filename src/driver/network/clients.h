@@ -3,12 +3,12 @@
  *
  * The owner looks at the TCP connections at the instance's address and port (sock_diag) when some
  * have come or gone (clients_watch.c), and keeps the list in a file below /run.
- * The daemon shares it with the other nodes (daemon/clients.c), whose daemons keep it in such a
- * file of theirs, marked as another node's. A new owner sends each client on a list from elsewhere
- * one packet when the address comes up, the "tickle" of CTDB: an acknowledgement that makes no
- * sense. A client that waits on a dead connection answers it with what it believes, and the new
- * owner's kernel, which knows no such connection, resets it. A client that is gone, or has a new
- * connection, is not disturbed.
+ * The daemon shares it with the other nodes (daemon/modules/clients), whose daemons keep it in such
+ * a file of theirs, marked as another node's. A new owner sends each client on a list from
+ * elsewhere one packet when the address comes up, the "tickle" of CTDB: an acknowledgement that
+ * makes no sense. A client that waits on a dead connection answers it with what it believes, and
+ * the new owner's kernel, which knows no such connection, resets it. A client that is gone, or has
+ * a new connection, is not disturbed.
  *
  * Failure modes: negative errnos. More than HF_CLIENTS_MAX clients: the first in order are kept.
  * Who is on no list finds out when it sends again, or by keepalives, and loses nothing else.

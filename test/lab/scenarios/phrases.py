@@ -4,16 +4,16 @@ Update an entry when you reword its message. The prompts of `holdfast setup` are
 """
 
 # Daemon log
-WATCHING = "msgbox: watching the heartbeat"                         # src/daemon/steps.c
-WATCHING_GENERATION = WATCHING + " of db1, generation {}:"          # src/daemon/steps.c
-NETWORK_SILENT = "but no host responds"                             # src/daemon/steps.c
-EXIT_WAITS_FOR_ALERT = "waiting for an alert"                       # src/daemon/alerting.c
-EXIT_REQUESTED = "received a stop request"                          # src/daemon/orderly.c
+WATCHING = "msgbox: watching the heartbeat"                         # src/daemon/modules/logging
+WATCHING_GENERATION = WATCHING + " of db1, generation {}:"          # src/daemon/modules/logging
+NETWORK_SILENT = "but no host responds"                             # src/daemon/steps/reply.c
+EXIT_WAITS_FOR_ALERT = "waiting for an alert"                       # src/daemon/modules/alerts
+EXIT_REQUESTED = "received a stop request"                          # src/daemon/modules/shutdown
 EXIT_AFTER_REMOVAL = "stopping: db3 was removed"                    # src/daemon/execute.c
 
 # History
-RESET_STOP_FAILED = "reset by its watchdog: an instance could not be stopped"       # src/daemon/last_end.c, watchdog.c
-RESET_DAEMON_STALLED = "reset by its watchdog: holdfastd stalled"           # src/daemon/last_end.c, watchdog_note.c
+RESET_STOP_FAILED = "reset by its watchdog: an instance could not be stopped"       # src/daemon/modules/watchdog/last_boot.c, watchdog.c
+RESET_DAEMON_STALLED = "reset by its watchdog: holdfastd stalled"           # src/daemon/modules/watchdog/last_boot.c, note.c
 
 # Command output
 MEMBER_LOST = "nodes down: db1"                                     # src/replay/words.c

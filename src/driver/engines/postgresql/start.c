@@ -170,7 +170,8 @@ static enum hf_driver_status prepare(struct hf_server_start *start)
         hf_postgresql_queue_history(engine->user, engine->data);
     hf_postgresql_make_temporary(start->request, &start->user);
     hf_postgresql_find_collected(&start->request->engine, &control->collected);
-    /* For what recoveries take (daemon/recovery.h): without it that is not measured, no more. */
+    /* For what recoveries take (daemon/modules/recovery): without it that is not measured, no more.
+     */
     control->known = hf_postgresql_read_control(&start->request->engine, &control->before) == 0;
     control->signal_ms = hf_monotonic_ms() + ADMIT_MS;
     start->more = more;
