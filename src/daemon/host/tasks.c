@@ -14,6 +14,8 @@
 #define OUTPUT_MAX (4U << 20)
 #define LINE_BYTES_MAX (6U << 20)
 
+static const char *const *const environment = HF_CHILD_C_ENVIRONMENT;
+
 struct hf_task {
     struct hf_task *next, **slot;
     struct hf_host *host;
@@ -100,7 +102,7 @@ static struct hf_child_spec spec_of(struct hf_task *task, const char *input)
     }
     spec.argv = options->argv;
     spec.program = hf_host_program(options->argv[0]);
-    spec.environment = HF_CHILD_C_ENVIRONMENT;
+    spec.environment = environment;
     spec.flags = HF_CHILD_SESSION;
     spec.err = HF_CHILD_NULL;
     if (options->line) {

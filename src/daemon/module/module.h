@@ -24,7 +24,7 @@ struct hf_module {
      * before open. The rest is zeroed. It outlives the closing of libuv handles in it. */
     size_t size;
     int (*open)(struct hf_host *host);       /* a negative errno stops the daemon */
-    void (*close)(struct hf_host *host);     /* the host cancels timers and tasks itself */
+    void (*close)(struct hf_host *host);     /* the host has already cancelled all tasks */
     void (*tick)(struct hf_host *host);      /* once a second */
     void (*terminate)(struct hf_host *host); /* SIGTERM or SIGINT arrived */
 
