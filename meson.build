@@ -75,6 +75,7 @@ if get_option('fuzzers')
   add_project_arguments('-fsanitize=fuzzer-no-link', '-fno-sanitize-recover=all',
     '-DHF_INSTANCES_MAX=48u', language: 'c')
   subdir('src')
+  subdir('test/fake_host')
   subdir('test/fuzz')
 else
   subdir('src')

@@ -1,5 +1,7 @@
 # Unit tests are programs of cmocka; those that need root or a kernel feature skip with 77.
 
+subdir('fake_host')
+
 unit_tests = {
   'test_core_codec': [core],
   'test_core_format': [core],
@@ -74,23 +76,23 @@ unit_tests = {
   'test_driver_watchdog': [driver],
   'test_driver_witness': [driver],
   'test_driver_worker': [driver],
-  'test_addresses': [driver, control, daemon_modules],
-  'test_alerts': [daemon_modules],
+  'test_addresses': [fake_host],
+  'test_alerts': [fake_host],
   'test_verdict': [status],
   'test_driver_availability': [driver],
-  'test_alerts_config': [config, words],
+  'test_alerts_config': [daemon_modules],
   'test_poolers': [pooler, poolers],
-  'test_apply': [config, control, agent],
-  'test_causes': [control],
+  'test_apply': [fake_host, declare_dependency(link_args: '-Wl,--wrap=hf_gather_new,--wrap=hf_subnets_fill')],
+  'test_causes': [fake_host],
   'test_config_copies': [cli],
-  'test_copies': [daemon_modules, control, daemon_modules],
+  'test_copies': [fake_host],
   'test_promote_caveats': [control],
   'test_child': [base, uv],
   'test_clock': [base],
   'test_cut': [base],
   'test_encoding': [base],
   'test_fence_agents': [agent],
-  'test_fence_files': [config, control, agent],
+  'test_fence_files': [daemon_modules],
   'test_file': [base],
   'test_finding': [base, jansson],
   'test_guard': [guard],
@@ -105,16 +107,16 @@ unit_tests = {
   'test_force': [core, forced_note],
   'test_force_keys': [driver],
   'test_key': [daemon_modules],
-  'test_kinds': [control],
-  'test_lacks': [control],
+  'test_kinds': [fake_host],
+  'test_lacks': [fake_host],
   'test_roles': [roles],
   'test_measures': [journal],
   'test_join_tls': [join_server],
   'test_journal': [journal],
   'test_journal_store': [journal],
-  'test_names_kept': [control],
+  'test_names_kept': [fake_host],
   'test_one_disk': [control],
-  'test_orderly': [group_conf, control],
+  'test_orderly': [daemon_modules],
   'test_patience': [control],
   'test_pr_nvme': [pr],
   'test_recovery_model': [control],
@@ -122,11 +124,11 @@ unit_tests = {
   'test_recovery_words': [control, cli],
   'test_replays': [control],
   'test_takeover_time': [control],
-  'test_rehearse': [control, daemon_modules, pr],
+  'test_rehearse': [fake_host],
   'test_place': [core],
   'test_place_samples': [cli],
   'test_place_tight': [core],
-  'test_session': [daemon_modules],
+  'test_session': [fake_host],
   'test_driver_ship': [cli],
   'test_setup_journal': [cli],
   'test_plan': [plan],
@@ -135,26 +137,27 @@ unit_tests = {
   'test_plan_twin': [plan],
   'test_gather': [daemon_modules],
   'test_gather_trial': [daemon_modules],
-  'test_beats': [core, control],
-  'test_looks': [core, control],
-  'test_subnets': [config, control],
+  'test_beats': [fake_host],
+  'test_looks': [fake_host],
+  'test_targets': [fake_host],
+  'test_module_message': [fake_host],
+  'test_node_report': [fake_host],
+  'test_daemon_host': [daemon_dependencies, declare_dependency(link_with: daemon_lib, link_args: '-Wl,--wrap=fsync')],
+  'test_subnets': [daemon_modules],
   'test_validate': [validate],
   'test_validate_copies': [validate],
   'test_validate_engine': [validate],
   'test_validate_facts': [validate],
-  'test_versions': [config, control],
-  'test_watchdog_note': [group_conf],
+  'test_versions': [daemon_modules],
+  'test_watchdog_note': [daemon_modules],
   'test_watchdog_rounds': [base],
 }
 helpers = {
-  'test_addresses': files(),
+  'test_targets': files('unit/test_control_world.c'),
   'test_verdict': files('unit/test_control_world.c'),
   'test_driver_availability': files('unit/test_driver_mariadb_server.c', 'unit/test_driver_postgresql_server.c'),
   'test_alerts': files('unit/test_control_world.c'),
   'test_causes': files('unit/test_control_world.c'),
-  'test_kinds': files(),
-  'test_alerts_config': files(),
-  'test_apply': files(),
   'test_copies': files('unit/test_control_world.c'),
   'test_promote_caveats': files('unit/test_control_world.c'),
   'test_control_status': files('unit/test_control_world.c'),
@@ -190,25 +193,16 @@ helpers = {
   'test_driver_postgresql_recovery': files('unit/test_driver_postgresql_server.c'),
   'test_driver_postgresql_replica': files('unit/test_driver_postgresql_server.c'),
   'test_driver_fit': files('unit/test_driver_loop.c'),
-  'test_fence_files': files(),
-  'test_lacks': files(),
-  'test_one_disk': files('../src/driver/reply.c', '../src/driver/disk/kin.c',
+  'test_one_disk': files('../src/daemon/steps/owned.c', '../src/driver/reply.c', '../src/driver/disk/kin.c',
     '../src/driver/disk/owned.c', '../src/driver/disk/reservation.c', '../src/driver/disk/reservation_rules.c'),
-  'test_orderly': files(),
   'test_plan': files('unit/test_plan_input.c'),
   'test_plan_compare': files('unit/test_plan_input.c'),
   'test_plan_heal': files('unit/test_plan_input.c'),
   'test_plan_twin': files('unit/test_plan_input.c'),
-  'test_beats': files('../src/driver/disk/board.c', '../src/driver/heartbeat/pace.c'),
-  'test_looks': files(),
-  'test_rehearse': files('unit/test_control_world.c', 'unit/test_rehearse_world.c', '../src/driver/disk/kin.c'),
+  'test_rehearse': files('unit/test_control_world.c', 'unit/test_rehearse_world.c'),
   'test_recovery_target': files('unit/test_control_world.c'),
   'test_recovery_words': files('unit/test_control_world.c'),
-  'test_subnets': files(),
-  'test_names_kept': files(),
-  'test_versions': files(),
   'test_watchdog_rounds': files('../src/driver/power/watchdog.c'),
-  'test_watchdog_note': files(),
   'test_place': files('unit/test_place_brute.c', '../bench/planner_gen.c'),
   'test_place_tight': files('../bench/planner_gen.c', '../bench/planner_tight.c'),
 }
@@ -253,11 +247,6 @@ replay_test = executable('test_replay', 'unit/test_replay.c', core_identity,
   include_directories: sim_includes, c_args: small + '-Wno-conversion', link_with: sim_lib,
   dependencies: [base, cmocka], override_options: fast)
 test('test_replay', replay_test, timeout: 300, suite: 'full')
-
-# With a clock of its own.
-targets_test = executable('test_targets', 'unit/test_targets.c', 'unit/test_control_world.c', include_directories: includes, c_args: '-Wno-conversion',
-  link_args: '-Wl,--wrap=hf_boottime_ms', dependencies: [control, daemon_modules, cmocka])
-test('test_targets', targets_test)
 
 # Who is next in line, in the simulated world.
 next_test = executable('test_next', 'unit/test_next.c',
@@ -450,6 +439,10 @@ executable('decision', files('../bench/decision.c'), include_directories: includ
 # A new kind of engine is one folder and one row: builds a copy that has one.
 # It takes longest, and so begins first.
 test('engine', python, args: files('engine/test_engine.py'), timeout: 900, priority: 10, suite: 'full')
+
+# A new module is one directory and one row. The test links a holdfastd with one, reusing this build's objects.
+test('module', python, args: [files('module/test_module.py'), meson.project_build_root()], depends: holdfastd,
+  env: {'CC': ' '.join(cc.cmd_array())}, timeout: 300)
 
 # What looks at new Python and JavaScript finds what is wrong there.
 test('lint', python, args: files('lint/test_lint.py'), timeout: 300)

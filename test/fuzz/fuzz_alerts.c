@@ -8,11 +8,11 @@
 #include <string.h>
 
 #include "daemon/modules/alerts/letter.h"
-#include "daemon/modules/alerts/parts.h"
 #include "daemon/modules/alerts/voice.h"
+#include "fake_host.h"
 #include "target.h"
 
-static json_t *said;
+static json_t *said, *received;
 static unsigned carrying;
 static bool keeping;
 
@@ -64,15 +64,23 @@ static void second(struct hf_voice *voice, struct hf_desk *desk, uint64_t now_ms
         }
 }
 
+static void receive(struct hf_host *host, unsigned node, json_t *json)
+{
+    (void)host, (void)node;
+    received = json_incref(json);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static struct hf_state state;
     struct hf_desk desk = {&state, "demo", "db1", 1700000000000u, NULL};
     struct hf_pen pen = {.head = hf_letter_head, .body = hf_letter_body, .user = &desk};
     struct hf_hands hands = {say, keep, carry, {pen, pen}, NULL};
-    struct hf_strbuf HF_STRBUF_CLEANUP begun;
+    static const struct hf_module module = {
+        .tag = "HFSL", .always_split = true, .message = receive};
     uint64_t now_ms = 1000;
-    hf_strbuf_init(&begun);
+    fake_begin(&state);
+    struct hf_host *host = FAKE_HOST(0, &module);
     said = json_array();
     carrying = keeping = 0;
     struct hf_voice *voice = hf_voice_new(0, &hands, NULL, now_ms);
@@ -80,14 +88,16 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t at = 0, length, lines = 0; at < size && lines < 16; at += length + 1, lines++) {
         const uint8_t *end = memchr(data + at, '\n', size - at);
         length = end ? (size_t)(end - data) - at : size - at;
-        json_t *message = hf_parts_take(&begun, data + at, length);
-        if (message)
-            hf_voice_heard(voice, 1, message, now_ms);
-        json_decref(message);
+        received = NULL;
+        (void)hf_message_dispatch(host, 1, data + at, length);
+        if (received)
+            hf_voice_heard(voice, 1, received, now_ms);
+        json_decref(received);
         for (unsigned s = 0; s < 14; s++)
             second(voice, &desk, now_ms += 1000);
     }
     hf_voice_free(voice);
     json_decref(said);
+    fake_end();
     return 0;
 }

@@ -1,6 +1,6 @@
 /*
- * What a node says of itself (daemon/notes.c): whatever it is, status and why have an answer, and
- * what is read is written again and read as the same.
+ * What a node says of itself (daemon/modules/node_report): whatever it is, status and why have an
+ * answer, and what is read is written again and read as the same.
  *
  * Input: the side message.
  */
@@ -8,11 +8,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "daemon/modules/facts/said.h"
+#include "daemon/modules/node_report/node_report.h"
 #include "daemon/status/status.h"
+#include "fake_host.h"
 #include "target.h"
 
-static const char magic[4] = {'H', 'F', 'S', 'O'};
+static struct hf_state cluster;
 
 /* msgbox is online on db1; main, which db1 did not start, is stranded. */
 static void make(struct hf_state *state)
@@ -32,13 +33,11 @@ static void make(struct hf_state *state)
 
 static void show(json_t *said)
 {
-    static struct hf_state state;
     json_t *notes[HF_NODES_MAX] = {said};
     struct hf_status_input input = {
-        .state = &state, .self_name = "db1", .wall_ms = 1700000000000u, .notes = notes};
+        .state = &cluster, .self_name = "db1", .wall_ms = 1700000000000u, .notes = notes};
     input.view.condition = HF_CORE_MEMBER;
     input.view.members = 1;
-    make(&state);
     json_t *error = json_object();
     hf_status_add_newest(&input, 0, 0, error);
     json_t *answers[] = {hf_status_json(&input), hf_why_json(&input, 0), hf_why_json(&input, 1),
@@ -53,19 +52,18 @@ static void show(json_t *said)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static char written[HF_SAID_MAX];
-    json_t *said, *again;
-    bool ours = hf_said_read(magic, data, size, &said);
+    make(&cluster);
+    fake_begin(&cluster);
+    struct hf_host *host = FAKE_HOST(0, &hf_node_report_module);
+    bool ours = hf_message_dispatch(host, 0, data, size);
+    json_t *said = hf_report_all(host)[0];
     HF_ASSERT(ours || !said);
-    if (json_is_object(said)) {
+    if (said) {
         show(said);
-        size_t length = hf_said_write(magic, said, written);
-        HF_ASSERT(!length || (hf_said_read(magic, written, length, &again) && again));
-        if (length) {
-            HF_ASSERT(json_equal(said, again));
-            json_decref(again);
-        }
+        bool sent = hf_message_send(host, &hf_node_report_module, json_incref(said));
+        (void)fake_deliver(1);
+        HF_ASSERT(!sent || json_equal(said, hf_report_all(host)[1]));
     }
-    json_decref(said);
+    fake_end();
     return 0;
 }

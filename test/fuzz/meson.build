@@ -6,7 +6,7 @@ executable('fuzz_seeds', 'seeds.c', 'check_state.c', 'wire.c', 'world.c', includ
   c_args: '-Wno-conversion', dependencies: control, build_by_default: false)
 
 fuzz_targets = {
-  'alerts': {'uses': [daemon_modules]},
+  'alerts': {'uses': [fake_host]},
   'clients': {'uses': [daemon_modules]},
   'config': {'uses': [config]},
   'control': {'uses': [control]},
@@ -21,7 +21,7 @@ fuzz_targets = {
   'message': {'uses': [core], 'mutator': files('mutate_message.c', 'mutate_wire.c', 'wire.c')},
   'nvme': {'uses': [pr]},
   'place': {'uses': [cli]},
-  'said': {'uses': [control, daemon_modules]},
+  'said': {'uses': [fake_host]},
   'snapshot': {'uses': [control], 'with': files('check_state.c', 'wire.c'),
     'mutator': files('mutate_series.c', 'mutate_wire.c')},
   'web': {'uses': [web, control, daemon_modules]},

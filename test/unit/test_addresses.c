@@ -12,21 +12,21 @@
 
 #include <cmocka.h>
 
-#include "daemon/addresses.h"
-#include "daemon/asked.h"
-#include "daemon/daemon.h"
-#include "daemon/modules/facts/said.h"
+#include "daemon/journal/journal.h"
+#include "daemon/modules/audit/audit.h"
+#include "daemon/modules/node_report/node_report.h"
+#include "daemon/modules/routes/routes.h"
 #include "daemon/words/history.h"
 #include "driver/network/guard.h"
 #include "driver/network/news.h"
+#include "fake_host.h"
 
 #define SELF 1
 #define INSTANCES 20u
 #define INTERFACE 7u
 
-static struct hf_daemon self;
+static struct hf_host *host;
 static struct hf_state *state;
-static struct hf_core_view core_view;
 static struct hf_local_view here[INSTANCES];
 static hf_address_news_fn tell;
 static void *tell_user;
@@ -35,40 +35,14 @@ static unsigned asked_count;
 
 /* ---- What the daemon has around it ---- */
 
-const struct hf_state *hf_core_state(const struct hf_core *core)
+static void local_view(uint8_t node, uint16_t instance, struct hf_local_view *ret)
 {
-    (void)core;
-    return state;
-}
-
-uint8_t hf_core_self(const struct hf_core *core)
-{
-    (void)core;
-    return SELF;
-}
-
-void hf_core_view(const struct hf_core *core, struct hf_core_view *ret)
-{
-    (void)core;
-    *ret = core_view;
-}
-
-void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf_local_view *ret)
-{
-    (void)core;
+    (void)node;
     *ret = here[instance];
 }
 
-void hf_daemon_request(const struct hf_daemon *of, const struct hf_action *action,
-                       struct hf_driver_request *ret)
+static void driver_start(const struct hf_driver_request *request)
 {
-    (void)of;
-    *ret = (struct hf_driver_request){.id = action->id, .slot = action->instance};
-}
-
-void hf_pool_submit(struct hf_pool *pool, const struct hf_driver_request *request)
-{
-    (void)pool;
     assert_int_equal(request->op, HF_OP_ADDRESS_KEEP);
     assert_true(asked_count < INSTANCES);
     asked[asked_count++] = *request;
@@ -89,17 +63,14 @@ void hf_address_news_free(struct hf_address_news *news)
     (void)news;
 }
 
-void hf_notes_news(struct hf_notes *notes)
+void hf_report_changed(struct hf_host *of)
 {
-    (void)notes;
+    (void)of;
 }
 
-int hf_group_send(struct hf_group *group, const void *data, size_t length)
+void hf_routes_refresh(struct hf_host *of)
 {
-    (void)group;
-    (void)data;
-    (void)length;
-    return 0;
+    (void)of;
 }
 
 void hf_journal_asked(struct hf_journal *journal, const struct hf_journal_asked *row)
@@ -118,16 +89,11 @@ int hf_journal_load_asked(const char *dir, hf_journal_asked_fn fn, void *user,
     return 0;
 }
 
-void hf_log(const char *format, ...)
-{
-    (void)format;
-}
-
 /* ---- Helpers ---- */
 
 static void second(void)
 {
-    hf_addresses_follow(self.addresses);
+    fake_tick(host);
 }
 
 /* The worker that was asked first answers. */
@@ -139,7 +105,7 @@ static void answer(enum hf_driver_status status, bool put_back)
     reply.address_keep.interface = INTERFACE;
     (void)snprintf(reply.text, sizeof(reply.text), "%s", put_back ? "announced on public0" : "");
     memmove(asked, asked + 1, --asked_count * sizeof(asked[0]));
-    assert_true(hf_addresses_replied(self.addresses, &reply));
+    assert_true(hf_modules_reply(host, &reply));
 }
 
 static void answer_all(void)
@@ -172,11 +138,10 @@ static bool may_have(unsigned i)
 static const char *warned(unsigned i)
 {
     static char text[HF_DRIVER_TEXT_MAX];
-    json_t *all = hf_addresses_json(self.addresses);
+    json_t *all = json_object_get(fake_report(host), "addresses");
     const json_t *one = json_object_get(all, state->spec.instances[i].name);
     (void)snprintf(text, sizeof(text), "%s",
                    one ? json_string_value(json_object_get(one, "text")) : "");
-    json_decref(all);
     return text;
 }
 
@@ -186,7 +151,9 @@ static int set_up(void **unused)
     (void)unused;
     state = calloc(1, sizeof(*state));
     state->instance_end = INSTANCES;
-    core_view = (struct hf_core_view){.condition = HF_CORE_MEMBER};
+    fake_begin(state);
+    fake.local_view = local_view;
+    fake.driver_start = driver_start;
     for (unsigned i = 0; i < INSTANCES; i++) {
         struct hf_instance_spec *spec = &state->spec.instances[i];
         (void)snprintf(spec->name, sizeof(spec->name), "i%u", i);
@@ -197,10 +164,10 @@ static int set_up(void **unused)
         here[i] = (struct hf_local_view){.phase = HF_ONLINE, .generation = 5, .address_up = true};
     }
     asked_count = 0;
-    if (hf_guard_open() < 0 || !(self.asked = hf_asked_new(&self, "")) ||
-        !(self.addresses = hf_addresses_new(&self)))
+    if (hf_guard_open() < 0)
         return -1;
-    hf_addresses_decided(self.addresses);
+    host = FAKE_HOST(SELF, &hf_audit_module, &hf_addresses_module);
+    HF_NOTIFY(host, decided, host);
     unsigned alone = 0; /* soon after a start others are asked whether they have it, too */
     for (unsigned s = 0; s < 15; s++) {
         second();
@@ -213,8 +180,7 @@ static int set_up(void **unused)
 static int tear_down(void **unused)
 {
     (void)unused;
-    hf_addresses_free(self.addresses);
-    hf_asked_free(self.asked);
+    fake_end();
     free(state);
     return 0;
 }
@@ -223,12 +189,12 @@ static int tear_down(void **unused)
 
 static void no_quorum(void)
 {
-    core_view.condition = HF_CORE_NO_QUORUM;
+    fake.view.condition = HF_CORE_NO_QUORUM;
 }
 
 static void clock_jumped(void)
 {
-    core_view.tilted = true;
+    fake.view.tilted = true;
 }
 
 static void moved(void)
@@ -267,7 +233,7 @@ static void test_what_may_not_be_here_is_left_away(void **unused)
         assert_int_equal(asked_count, 1);
         assert_true(may_have(0));
         all[c]();
-        hf_addresses_decided(self.addresses);
+        HF_NOTIFY(host, decided, host);
         assert_false(may_have(0));
         answer(HF_DRV_FAILED, false);
         gone(0);
@@ -373,12 +339,10 @@ static void test_few_are_looked_at_at_once(void **unused)
 
 static void told_by_group(unsigned index, const char *code, const char *by)
 {
-    static char data[HF_SAID_MAX];
     json_t *list = json_pack("[{s:i, s:i, s:s, s:s}]", "index", index, "time_ms", 1000 + index,
                              "code", code, "by", by);
-    size_t length = hf_said_write("HFSB", list, data);
-    assert_true(hf_asked_message(self.asked, data, length));
-    json_decref(list);
+    assert_true(hf_message_send(host, &hf_audit_module, list));
+    assert_int_equal(fake_deliver(SELF), 1);
 }
 
 static void test_addresses_do_not_push_out_who_asked(void **unused)
@@ -394,7 +358,7 @@ static void test_addresses_do_not_push_out_who_asked(void **unused)
     told_by_group(1, hf_reason_word(HF_REASON_DRAINED), "for the reboot of db2");
     for (unsigned n = 2; n < 400; n++)
         told_by_group(n, HF_ASKED_ADDRESS, "i0 db2");
-    assert_true(hf_asked_stopped(self.asked, SELF));
+    assert_true(hf_audit_stopped(host, SELF));
 }
 
 #define WORLD(test) cmocka_unit_test_setup_teardown(test, set_up, tear_down)

@@ -8,8 +8,8 @@
 #include <cmocka.h>
 
 #include "daemon/modules/alerts/letter.h"
-#include "daemon/modules/alerts/parts.h"
 #include "daemon/status/warning.h"
+#include "fake_host.h"
 #include "test_health_world.h"
 
 static struct hf_state *state;
@@ -452,13 +452,12 @@ static void any_text_is_one_line_of_whole_characters(void **unused)
     assert_true(strlen(title) < 490 && !strchr(title, '?'));
 }
 
-static int collect(void *user, const void *data, size_t length)
+static json_t *heard;
+
+static void receive(struct hf_host *host, unsigned node, json_t *json)
 {
-    static struct hf_strbuf begun;
-    if (!begun.room)
-        hf_strbuf_init(&begun);
-    *(json_t **)user = hf_parts_take(&begun, data, length);
-    return 0;
+    (void)host, (void)node;
+    heard = json_incref(json);
 }
 
 /* Nothing takes the letters, and no trouble ends. */
@@ -475,9 +474,14 @@ static void a_book_is_bounded_and_tells_nothing_twice(void **unused)
     assert_int_equal(book->letter_count, HF_LETTERS_MAX);
     assert_int_equal(book->letters[0].dropped, 100 - HF_LETTERS_MAX);
     assert_true(says(HF_LETTERS_MAX - 1, "instances", "[\"i102\"]"));
-    json_t *json = hf_book_json(book), *heard = NULL;
+    json_t *json = hf_book_json(book);
     assert_true(json_dumpb(json, NULL, 0, JSON_COMPACT) > 32768); /* several parts */
-    assert_true(hf_parts_send(json, collect, &heard));
+    static const struct hf_module module = {
+        .tag = "HFSL", .always_split = true, .message = receive};
+    fake_begin(state);
+    assert_true(hf_message_send(FAKE_HOST(DB1, &module), &module, json_incref(json)));
+    fake_deliver(DB1);
+    fake_end();
     hf_book_free(book);
     book = hf_book_of(heard);
     json_t *again = hf_book_json(book);

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "config/config.h"
-#include "daemon/alerting.h"
+#include "daemon/modules/alerts/alerts.h"
 
 #define SECRET "s3same"
 #define HOOK "{webhook: 'https://chat.example.org/" SECRET "', header: 'Key: " SECRET "'}"
@@ -114,7 +114,7 @@ static const char *refusal(const char *from, const char *to, json_t *of_db2)
     json_t *told[HF_NODES_MAX] = {NULL, of_db2};
     assert_int_equal(parse(from, &one), 0);
     assert_int_equal(parse(to, &other), 0);
-    json_t *answer = hf_alerting_refuse(&one, &other, 0, told);
+    json_t *answer = hf_alerts_refuse(&one, &other, 0, told);
     const char *said = json_string_value(json_object_get(json_object_get(answer, "error"), "text"));
     snprintf(text, sizeof(text), "%s", said ? said : "");
     json_decref(answer);

@@ -9,8 +9,10 @@
 #include <cmocka.h>
 
 #include "config/config.h"
-#include "daemon/apply.h"
-#include "daemon/daemon.h"
+#include "daemon/modules/configuration/apply.h"
+#include "daemon/modules/facts/gather.h"
+#include "daemon/modules/requests/requests.h"
+#include "fake_host.h"
 
 #define NODES                                                                                      \
     "cluster: c\nnetworks: {public: {subnet: 10.0.0.0/24}, private: {subnet: 10.0.1.0/24}}\n"      \
@@ -21,42 +23,25 @@ static struct hf_state state;
 static struct hf_gather_options gathers;
 static const char *guess; /* of the public network */
 
-const struct hf_state *hf_core_state(const struct hf_core *core)
-{
-    (void)core;
-    return &state;
-}
-
-int hf_gather_new(uv_loop_t *loop, const struct hf_gather_options *options, struct hf_gather **ret)
+int __wrap_hf_gather_new(uv_loop_t *loop, const struct hf_gather_options *options,
+                         struct hf_gather **ret)
 {
     (void)loop, (void)ret;
     gathers = *options;
     return 0;
 }
 
-void hf_subnets_fill(struct hf_spec *spec, uint8_t self)
+void __wrap_hf_subnets_fill(struct hf_spec *spec, uint8_t self)
 {
     (void)self;
     strcpy(spec->cluster.public_subnet, guess);
     strcpy(spec->cluster.private_subnet, "10.0.1.0/24");
 }
 
-int hf_group_send(struct hf_group *group, const void *data, size_t length)
+uint16_t hf_command_instance(struct hf_host *host, uint64_t connection, const char *name)
 {
-    (void)group, (void)data, (void)length;
-    return 0;
-}
-
-void hf_notes_needs(const struct hf_notes *notes, uint16_t instance, char *ret, size_t size)
-{
-    (void)notes, (void)instance, (void)ret, (void)size;
-}
-
-char *hf_daemon_trial(void *user, const char *instance, uint64_t members, unsigned round,
-                      const char **ret_why)
-{
-    (void)user, (void)instance, (void)members, (void)round, (void)ret_why;
-    return NULL;
+    (void)host, (void)connection;
+    return hf_spec_find_instance(&state.spec, name);
 }
 
 static void configure(const char *text)
@@ -69,18 +54,18 @@ static void configure(const char *text)
 
 static void a_new_cluster_knows_its_nodes(void **unused)
 {
-    static struct hf_daemon daemon;
     (void)unused;
-    daemon.node.id = 1;
     configure(NODES);
     state.spec.cluster.public_subnet[0] = state.spec.cluster.private_subnet[0] = '\0';
-    assert_int_equal(hf_daemon_gather_new(&daemon), 0);
+    fake_begin(&state);
+    (void)FAKE_HOST(0, &hf_facts_module);
     for (int right = 0; right < 2; right++) {
         guess = right ? "10.0.0.0/24" : "10.0.9.0/24";
-        char *text = gathers.configuration(&daemon, "");
+        char *text = gathers.configuration(gathers.user, "");
         assert_true(right ? strstr(text, "10.0.1.1") != NULL : !text[0]);
         free(text);
     }
+    fake_end();
 }
 
 static void expect_change(const char *text, const char *part)

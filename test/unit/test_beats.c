@@ -7,59 +7,51 @@
 
 #include <cmocka.h>
 
-#include "daemon/daemon.h"
+#include "daemon/modules/node_report/node_report.h"
 #include "driver/disk/board.h"
+#include "fake_host.h"
 
 #define COUNT 6u
 
-static struct hf_daemon owner;
+static struct hf_host *owner;
 static struct hf_state state;
 static json_t *told[HF_NODES_MAX];
 static unsigned online; /* set of slots */
 
-const struct hf_state *hf_core_state(const struct hf_core *core)
+static void local_view(uint8_t node, uint16_t instance, struct hf_local_view *ret)
 {
-    (void)core;
-    return &state;
-}
-
-void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf_local_view *ret)
-{
-    (void)core;
+    (void)node;
     *ret = (struct hf_local_view){.phase = online >> instance & 1 ? HF_ONLINE : HF_OFFLINE};
 }
 
-bool hf_core_beside(const struct hf_core *core, uint16_t *ret_instance, uint64_t *ret_place)
+json_t *const *hf_report_all(struct hf_host *of)
 {
-    (void)core;
-    *ret_place = *ret_instance = 0;
-    return false;
-}
-
-json_t *const *hf_notes_told(const struct hf_notes *notes)
-{
-    (void)notes;
+    (void)of;
     return told;
 }
 
-void hf_notes_news(struct hf_notes *notes)
+void hf_report_changed(struct hf_host *of)
 {
-    (void)notes;
+    (void)of;
 }
 
 static void tell(unsigned node, unsigned slots)
 {
-    struct hf_beats beats = {0};
-    for (unsigned i = 0; i < COUNT; i++)
-        beats.watches[i] = slots >> i & 1;
+    struct hf_host *watcher = node ? FAKE_HOST(node, &hf_heartbeats_module) : owner;
+    for (unsigned i = 0; i < COUNT; i++) {
+        const struct hf_driver_reply reply = {
+            .id = 1u << 16 | i, .op = HF_OP_HEARTBEAT_WATCH, .more = true};
+        if (slots >> i & 1)
+            assert_false(hf_modules_reply(watcher, &reply));
+    }
     json_decref(told[node]);
-    told[node] = json_pack("{s:o}", HF_BEATS_NOTE, hf_beats_json(&beats));
+    told[node] = json_incref(fake_report(watcher));
 }
 
 static unsigned resting(void)
 {
     unsigned slots = 0;
-    hf_beats_follow(&owner);
+    fake_tick(owner);
     for (unsigned i = 0; i < COUNT; i++)
         slots |= (unsigned)hf_board_may_rest(i) << i;
     return slots;
@@ -71,7 +63,10 @@ static int begin(void **unused)
     (void)unused;
     int r = hf_board_open();
     state.instance_end = COUNT;
-    owner.members = 0x7;
+    fake_begin(&state);
+    fake.local_view = local_view;
+    owner = FAKE_HOST(0, &hf_heartbeats_module);
+    owner->members = 0x7;
     online = (1u << COUNT) - 1;
     for (unsigned i = 0; i < COUNT; i++)
         hf_board_arrived(i, 0, 1);
@@ -93,7 +88,7 @@ static void none_rests_beside_an_older_version_or_a_newcomer(void **unused)
     json_object_clear(told[2]);
     assert_int_equal(resting(), 0);
     tell(2, 0x24);
-    owner.members = 0xf;
+    owner->members = 0xf;
     assert_int_equal(resting(), 0);
 }
 

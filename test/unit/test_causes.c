@@ -8,17 +8,17 @@
 
 #include <cmocka.h>
 
-#include "daemon/asked.h"
-#include "daemon/causes.h"
 #include "daemon/control/follow.h"
+#include "daemon/modules/audit/audit.h"
 #include "daemon/status/said.h"
 #include "driver/driver.h"
+#include "fake_host.h"
 #include "test_control_world.h"
 
 #define SAID "check typo: Could not find stored procedure 'SELEKT'"
 
 static struct hf_state *state;
-static struct hf_causes causes;
+static struct hf_host *host;
 static struct hf_status_input input;
 static json_t *rows;
 
@@ -29,17 +29,22 @@ static void add_row(const struct hf_history_record *record, const char *code, co
                                           (json_int_t)record->wall_ms, "code", code, "by", text));
 }
 
-void hf_asked_cause(struct hf_asked *asked, const struct hf_history_record *record,
-                    const char *text)
+void hf_audit_cause(struct hf_host *of, const struct hf_history_record *record, const char *text)
 {
-    (void)asked;
+    (void)of;
     add_row(record, "cause msgbox", text);
 }
 
-void hf_asked_forced(struct hf_asked *asked, uint16_t instance, const char *text)
+void hf_audit_forced(struct hf_host *of, uint16_t instance, const char *text)
 {
-    (void)asked, (void)instance;
+    (void)of, (void)instance;
     add_row(&state->history[(state->history_count - 1) % HF_HISTORY_MAX], "force msgbox", text);
+}
+
+void hf_audit_ended(struct hf_host *of, uint16_t instance, const char *text)
+{
+    (void)of, (void)instance;
+    fail_msg("no disk was unmounted: %s", text);
 }
 
 static void decide(uint8_t type, uint8_t phase, enum hf_reason_code why)
@@ -52,14 +57,21 @@ static void decide(uint8_t type, uint8_t phase, enum hf_reason_code why)
                                                       .wall_ms = input.wall_ms,
                                                       .reason = hf_reason_node(why, DB3)});
     state->instances[MSGBOX].phase = phase;
-    hf_causes_follow(&causes, NULL, state, DB3);
+    hf_modules_stepped(host);
+}
+
+static bool is_logged(const struct hf_driver_reply *one)
+{
+    fake.log_count = 0;
+    HF_NOTIFY(host, observe, host, MSGBOX, one);
+    return fake.log_count > 0;
 }
 
 static bool reply(enum hf_driver_op op, enum hf_driver_status status, const char *text)
 {
     struct hf_driver_reply one = {.op = op, .status = status};
     (void)snprintf(one.text, sizeof(one.text), "%s", text);
-    return hf_causes_replied(&causes, NULL, MSGBOX, &one);
+    return is_logged(&one);
 }
 
 static void expect_why(const char *key, const char *text)
@@ -88,7 +100,8 @@ static int set_up(void **unused)
     state = world_new();
     input = world_input(state);
     input.said = rows = json_array();
-    memset(&causes, 0, sizeof(causes));
+    fake_begin(state);
+    host = FAKE_HOST(DB3, &hf_causes_module);
     return 0;
 }
 
@@ -96,6 +109,7 @@ static int tear_down(void **unused)
 {
     (void)unused;
     json_decref(rows);
+    fake_end();
     free(state);
     return 0;
 }
@@ -138,7 +152,7 @@ static void a_forced_stop_is_told(void **unused)
     assert_false(reply(HF_OP_ENGINE_STOP, HF_DRV_OK, "fast stop after a checkpoint"));
     struct hf_driver_reply forced = {
         .op = HF_OP_ENGINE_STOP, .finding = HF_FINDING_FORCED_STOP, .text = "too long"};
-    assert_true(hf_causes_replied(&causes, NULL, MSGBOX, &forced));
+    assert_true(is_logged(&forced));
     decide(HF_CHANGE_CLEARED, HF_OFFLINE, HF_REASON_REQUESTED_OFFLINE);
     state->instances[MSGBOX].wanted = false;
     state->instances[MSGBOX].owner = HF_NODE_NONE;

@@ -8,27 +8,23 @@
 #include <cmocka.h>
 
 #include "daemon/control/copy_verbs.h"
-#include "daemon/figures.h"
 #include "daemon/modules/alerts/signs.h"
-#include "daemon/modules/facts/said.h"
 #include "daemon/status/copies.h"
 #include "daemon/words/json.h"
 #include "driver/driver.h"
+#include "fake_host.h"
 #include "test_copies_world.h"
 
 static struct hf_state *state;
-static struct hf_figures own, other; /* of the node that tells, and of one that hears */
-static uint64_t now_ms;
+static struct hf_host *own, *other; /* of the node that tells, and of one that hears */
 static unsigned messages;
 static json_t *kept; /* answers, until the test ends */
 static char loss[HF_NAME_MAX];
 
-int hf_group_send(struct hf_group *group, const void *data, size_t length)
+static void tick(void)
 {
-    (void)group;
-    messages++;
-    assert_true(hf_figures_hear(&own, data, length) && hf_figures_hear(&other, data, length));
-    return 0;
+    fake_tick(own);
+    messages += fake_deliver(DB3);
 }
 
 static int begin(void **unused)
@@ -36,17 +32,19 @@ static int begin(void **unused)
     (void)unused;
     state = world_new();
     world_family(state);
-    now_ms = WORLD_NOW_MS;
+    fake_begin(state);
+    fake.wall_ms = WORLD_NOW_MS;
     messages = 0;
     kept = json_array();
+    own = FAKE_HOST(DB3, &hf_replica_stats_module);
+    other = FAKE_HOST(DB1, &hf_replica_stats_module);
     return 0;
 }
 
 static int end(void **unused)
 {
     (void)unused;
-    hf_figures_end(&own);
-    hf_figures_end(&other);
+    fake_end();
     json_decref(kept);
     free(state);
     return 0;
@@ -64,8 +62,8 @@ static const struct hf_status_input *input(void)
     static struct hf_status_input made;
     made = world_input(state);
     made.view.votes = made.view.expected;
-    made.wall_ms = now_ms;
-    made.figures = other.told;
+    made.wall_ms = fake.wall_ms;
+    HF_NOTIFY(other, describe, other, &made);
     return &made;
 }
 
@@ -73,9 +71,10 @@ static bool tell(uint16_t i, struct hf_driver_copies copies, const char *text)
 {
     struct hf_driver_reply reply = {.op = HF_OP_ENGINE_COPIES, .more = true, .copies = copies};
     snprintf(reply.text, sizeof(reply.text), "%s", text);
-    bool news = hf_figures_note(&own, state, i, &reply, now_ms);
-    hf_figures_follow(&own, state, NULL);
-    return news;
+    fake.log_count = 0;
+    HF_NOTIFY(own, observe, own, i, &reply);
+    tick();
+    return fake.log_count > 0;
 }
 
 static void decide(uint16_t i, enum hf_copy_change what, enum hf_reason_code code, uint16_t of,
@@ -96,17 +95,18 @@ static void decide(uint16_t i, enum hf_copy_change what, enum hf_reason_code cod
         change.choice.instance = i;
     }
     state->index++;
-    assert_true(hf_copy_apply(state, &change, now_ms));
+    assert_true(hf_copy_apply(state, &change, fake.wall_ms));
 }
 
 static void stop(uint16_t i, enum hf_phase phase)
 {
     state->instances[i].phase = phase;
     state->instances[i].owner = HF_NODE_NONE;
-    state->instances[i].since_ms = now_ms;
-    world_remember(state,
-                   &(struct hf_history_record){
-                       .type = HF_CHANGE_PHASE, .instance = i, .phase = phase, .wall_ms = now_ms});
+    state->instances[i].since_ms = fake.wall_ms;
+    world_remember(state, &(struct hf_history_record){.type = HF_CHANGE_PHASE,
+                                                      .instance = i,
+                                                      .phase = phase,
+                                                      .wall_ms = fake.wall_ms});
 }
 
 static void promote_by_itself(void)
@@ -184,22 +184,22 @@ static void a_family_at_rest(void **unused)
 static void figures_are_told_when_they_change_or_age(void **unused)
 {
     (void)unused;
-    hf_figures_members(&own);
+    fake_members(own, 7);
     for (unsigned s = 0; s < 5; s++)
-        hf_figures_follow(&own, state, NULL);
+        tick();
     assert_int_equal(messages, 0);
-    for (unsigned s = 0; s < 10; s++, now_ms += 1000)
+    for (unsigned s = 0; s < 10; s++, fake.wall_ms += 1000)
         assert_false(tell(MSGBOX, (struct hf_driver_copies){.transactions = 7}, ""));
     assert_int_equal(messages, 2);
     assert_true(tell(MSGBOX, (struct hf_driver_copies){0}, "it is amiss"));
     assert_false(tell(MSGBOX, (struct hf_driver_copies){0}, "it is amiss"));
     HAS(warning("copy-amiss"), "text", "msgbox: it is amiss");
-    hf_figures_end(&other); /* its daemon begins anew */
-    hf_figures_members(&own);
+    other = FAKE_HOST(DB1, &hf_replica_stats_module); /* its daemon begins anew */
+    fake_members(own, 7);
     for (unsigned s = 0; s < 3; s++)
-        hf_figures_follow(&own, state, NULL);
+        tick();
     assert_int_equal(hf_figure(hf_copies_last(input(), MSGBOX), "transactions"), 7);
-    now_ms += 60000;
+    fake.wall_ms += 60000;
     assert_null(warning("copy-amiss"));
 }
 
@@ -233,7 +233,7 @@ static void commits_wait_among_too_few(void **unused)
     (void)unused;
     leave_safe_set();
     stop(COPY, HF_STRANDED);
-    now_ms += 60000;
+    fake.wall_ms += 60000;
     assert_null(warning("commits-wait"));
     state->nodes[DB2].up = state->nodes[DB3].up = false;
     HAS(warning("commits-wait"), "hint", "holdfast offline standby --force");
@@ -257,7 +257,7 @@ static void a_promotion_says_what_it_waits_for(void **unused)
     HAS(warning("promotion-waits"), "hint", "holdfast confirm-fenced db3");
     assert_string_equal(str(ask(HF_CONTROL_PROMOTE, COPY, "", false), "code"), "promotion-busy");
     decide(COPY, HF_COPY_PROMOTE, HF_REASON_PROMOTED, MSGBOX, 0, 0);
-    now_ms += 5000;
+    fake.wall_ms += 5000;
     HAS(warning("promotion-waits"), "text", "a majority of nodes has recorded");
 }
 
@@ -330,7 +330,7 @@ static unsigned traits(bool *ret_promoted)
     static struct hf_sight sight;
     static struct hf_book book = {.mark = 1};
     unsigned all = 0;
-    hf_sight_begin(&sight, state, &book, now_ms);
+    hf_sight_begin(&sight, state, &book, fake.wall_ms);
     hf_sight_add(&sight, state, keep(hf_status_warnings_json(input())), HF_NODE_NONE);
     for (unsigned s = 0; s < sight.scene.count; s++)
         all |= sight.scene.signs[s].traits;
@@ -389,13 +389,13 @@ static void a_loss_is_a_bound_that_stands_still(void **unused)
     const char *figure = "up to 28 s, 41 or more transactions"; /* 20 s, and 7 s for its stop */
     tell(COPY, (struct hf_driver_copies){.streams = true, .transactions = 1000}, "");
     leave_safe_set();
-    now_ms += 20000;
+    fake.wall_ms += 20000;
     tell(MSGBOX, (struct hf_driver_copies){.transactions = 1041}, "");
     assert_string_equal(str(ask(HF_CONTROL_PROMOTE, COPY, "", true), "code"), "source-serves");
     stop(MSGBOX, HF_FAILED);
     assert_string_equal(typed(COPY), figure);
     for (unsigned round = 1; round < 4; round++) { /* it applies what it has; its source is tried */
-        now_ms += 600000;
+        fake.wall_ms += 600000;
         tell(COPY, (struct hf_driver_copies){.transactions = 1000 + round}, "");
         stop(MSGBOX, HF_STRANDED);
         assert_string_equal(typed(COPY), figure);
@@ -460,7 +460,7 @@ static void sites_swap_only_when_the_other_rests_and_all_is_here(void **unused)
     assert_null(ask(HF_CONTROL_PROMOTE, MSGBOX, "", false));
     assert_string_not_equal(loss, "");
     assert_non_null(warning("no-primary"));
-    now_ms += 60000; /* what was heard so long ago proves nothing */
+    fake.wall_ms += 60000; /* what was heard so long ago proves nothing */
     assert_string_equal(typed(MSGBOX), "all after 2023-11-14 22:13:20 UTC");
     tell(MSGBOX, (struct hf_driver_copies){0}, "its source does not answer");
     assert_string_equal(typed(MSGBOX), "all after 2023-11-14 22:13:20 UTC");
@@ -473,13 +473,13 @@ static void no_site_is_demoted_that_nobody_follows(void **unused)
     snprintf(state->spec.instances[MSGBOX].copies.site, HF_ADDRESS_MAX, "10.88.0.101");
     tell(MSGBOX, (struct hf_driver_copies){0}, "");
     HAS(ask(HF_CONTROL_DEMOTE, MSGBOX, "", false), "code", "site-behind");
-    now_ms += 1000;
+    fake.wall_ms += 1000;
     tell(MSGBOX, (struct hf_driver_copies){.of[HF_MEMBERS_MAX].streams = true}, "");
     assert_null(ask(HF_CONTROL_DEMOTE, MSGBOX, "", false));
     follow_a_site();
     HAS(ask(HF_CONTROL_PROMOTE, COPY, "", true), "text",
         "To swap the sites instead, run `holdfast promote msgbox");
-    now_ms += 5000;
+    fake.wall_ms += 5000;
     tell(COPY, (struct hf_driver_copies){.source_rests = true}, "not in this server's history");
     HAS(warning("copy-cut-off"), "hint", "holdfast recopy standby");
 }
@@ -515,7 +515,7 @@ static void what_was_kept_is_discarded_only_by_its_name(void **unused)
     HAS(ask(HF_CONTROL_RECOPY, MSGBOX, "", false), "text", "PERMANENTLY LOST");
     HAS(ask(HF_CONTROL_RECOPY, MSGBOX, "standby", false), "code", "not-accepted");
     assert_null(ask(HF_CONTROL_RECOPY, MSGBOX, "msgbox", false));
-    now_ms += 100000;
+    fake.wall_ms += 100000;
     stop(COPY, HF_STRANDED);
     HAS(ask(HF_CONTROL_RECOPY, MSGBOX, "msgbox", false), "code", "waits-for");
 }
@@ -524,7 +524,7 @@ static void a_switchover_needs_a_replica_that_keeps_up(void **unused)
 {
     (void)unused;
     struct hf_driver_copies replica = {.applied = 1, .unapplied = 4096, .apply_lag_ms = 40000};
-    now_ms += 10000;
+    fake.wall_ms += 10000;
     tell(COPY, replica, "");
     assert_string_equal(str(ask(HF_CONTROL_PROMOTE, COPY, "", false), "code"), "copy-cut-off");
     replica.streams = true;

@@ -24,7 +24,7 @@
 #include "base/file.h"
 #include "base/theirs.h"
 #include "daemon/events/events.h"
-#include "daemon/round.h"
+#include "daemon/module/round.h"
 #include "driver/disk/direct.h"
 #include "driver/measure/traffic.h"
 #include "driver/process/process.h"

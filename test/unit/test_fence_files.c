@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "config/fence_file.h"
-#include "daemon/fence_files.h"
+#include "daemon/checks/fence_files.h"
 #include "driver/power/fence_options.h"
 
 static struct hf_spec *spec;

@@ -19,7 +19,6 @@
 #include <uv.h>
 
 #include "daemon/modules/facts/gather.h"
-#include "daemon/modules/facts/program.h"
 #include "daemon/modules/facts/wire.h"
 
 #define NODES 3u

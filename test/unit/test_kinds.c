@@ -7,41 +7,37 @@
 #include <cmocka.h>
 
 #include "base/engine.h"
-#include "daemon/kinds.h"
-#include "daemon/modules/facts/said.h"
+#include "daemon/modules/engine_kinds/engine_kinds.h"
+#include "fake_host.h"
 #include "group/group.h"
 
 static struct hf_spec from, to;
-static struct hf_kinds kinds;
-static char sent[HF_SAID_MAX];
-static size_t sent_length;
+static struct hf_host *host;
 
-int hf_group_send(struct hf_group *group, const void *data, size_t length)
+static bool receive_own_kinds_from(unsigned node)
 {
-    (void)group;
-    memcpy(sent, data, length);
-    sent_length = length;
-    return 0;
+    return fake_receive(host, node, json_array_get(fake.sent, 0));
 }
 
 /* Three nodes are up; the second one is of this version. */
 static int begin(void **state)
 {
     (void)state;
-    memset(&kinds, 0, sizeof(kinds));
+    fake_begin(NULL);
+    host = FAKE_HOST(0, &hf_engine_kinds_module);
     memset(&from, 0, sizeof(from));
     for (unsigned n = 0; n < 3; n++)
         snprintf(from.nodes[n].name, sizeof(from.nodes[n].name), "db%u", n + 1);
     to = from;
     to.instances[5] = (struct hf_instance_spec){.name = "new", .engine.type = HF_ENGINE_KINDS - 1};
-    hf_kinds_members(&kinds, NULL, 7);
-    return !hf_kinds_message(&kinds, 1, sent, sent_length);
+    fake_members(host, 7);
+    return !receive_own_kinds_from(1);
 }
 
 static void expect_refusal(bool force, const char *words)
 {
     char text[1024] = "";
-    json_t *answer = hf_kinds_refuse(&kinds, &from, &to, 0, force);
+    json_t *answer = hf_kinds_refuse(host, &from, &to, 0, force);
     if (answer)
         (void)json_dumpb(answer, text, sizeof(text) - 1, 0);
     json_decref(answer);
@@ -53,25 +49,25 @@ static void test_until_all_have_said_it(void **state)
 {
     (void)state;
     expect_refusal(true, "instance new: db3 runs an older version");
-    assert_false(hf_kinds_message(&kinds, 2, "HFSO\1{}", 7));
-    assert_true(hf_kinds_message(&kinds, 2, "HFSE\1{\"kinds\":4}", 16));
+    assert_false(hf_message_dispatch(host, 2, "HFSO\1{}", 7));
+    assert_true(hf_message_dispatch(host, 2, "HFSE\1{\"kinds\":4}", 16));
     expect_refusal(false, "db3 runs an older version");
-    assert_true(hf_kinds_message(&kinds, 2, sent, sent_length));
+    assert_true(receive_own_kinds_from(2));
     expect_refusal(false, NULL);
 }
 
 static void test_who_comes_again_may_be_another(void **state)
 {
     (void)state;
-    assert_true(hf_kinds_message(&kinds, 2, sent, sent_length));
-    sent_length = 0;
-    hf_kinds_members(&kinds, NULL, 3);
-    assert_int_equal(sent_length, 0); /* a takeover has more urgent messages */
+    assert_true(receive_own_kinds_from(2));
+    json_array_clear(fake.sent);
+    fake_members(host, 3);
+    assert_int_equal(json_array_size(fake.sent), 0); /* a takeover has more urgent messages */
     expect_refusal(false, NULL);
-    hf_kinds_members(&kinds, NULL, 7);
-    assert_int_not_equal(sent_length, 0);
+    fake_members(host, 7);
+    assert_int_not_equal(json_array_size(fake.sent), 0);
     expect_refusal(false, "db3 runs an older version");
-    hf_kinds_members(&kinds, NULL, 3);
+    fake_members(host, 3);
     expect_refusal(false, "db3 is down");
     expect_refusal(true, NULL);
 }

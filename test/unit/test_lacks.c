@@ -11,96 +11,69 @@
 
 #include <cmocka.h>
 
-#include "daemon/daemon.h"
-#include "daemon/examined.h"
-#include "daemon/uses.h"
+#include "daemon/modules/audit/audit.h"
+#include "daemon/modules/disk_use/disk_use.h"
+#include "daemon/modules/eligibility/eligibility.h"
+#include "daemon/modules/failover_check/failover_check.h"
+#include "daemon/modules/node_report/node_report.h"
+#include "daemon/modules/restart_check/restart_check.h"
+#include "daemon/modules/storage/storage.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/mark.h"
 #include "driver/engines/kind.h"
+#include "fake_host.h"
 
 #define ROUND 60u /* seconds in which all is looked at, as often as it takes to be sure */
 
 enum { OWNER, OTHER, NODES };
 
 static struct hf_state *cluster;
-static struct hf_daemon *daemons[NODES];
-static struct hf_uses_seen *uses[NODES];
+static struct hf_host *daemons[NODES];
 static struct hf_driver_request asked; /* the last one */
 static unsigned installed;             /* the only version on the other node */
 static int lacks;                      /* as its core was told */
 static const char *owner_has = "";     /* names of disks that may mean others, as it told */
-static const char *slip = "";          /* in the files of what runs */
+static bool news;                      /* the node report has changed */
 static bool gone;                      /* its disk, on the other node */
 static bool unfit;                     /* by the last look */
 
 /* ---- In the place of the daemon ---- */
 
-const struct hf_state *hf_core_state(const struct hf_core *core)
-{
-    (void)core;
-    return cluster;
-}
-
-uint8_t hf_core_self(const struct hf_core *core)
-{
-    return core == daemons[OWNER]->core ? OWNER : OTHER;
-}
-
-void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf_local_view *ret)
+static void local_view(uint8_t node, uint16_t instance, struct hf_local_view *ret)
 {
     const struct hf_instance_state *state = &cluster->instances[instance];
-    bool here = state->wanted && state->owner == hf_core_self(core);
+    bool here = state->wanted && state->owner == node;
     *ret = (struct hf_local_view){
         .acquired = here, .mounted = here, .engine_up = here, .phase = state->phase};
 }
 
-void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *action,
-                       struct hf_driver_request *ret)
-{
-    (void)daemon;
-    *ret = (struct hf_driver_request){.id = action->id};
-    ret->engine.version = cluster->spec.instances[action->instance].engine.version;
-}
-
-void hf_daemon_step(struct hf_daemon *daemon, struct hf_event *event)
+static void submit(struct hf_host *daemon, const struct hf_event *event)
 {
     assert_ptr_equal(daemon, daemons[OTHER]);
     assert_int_equal(event->type, HF_EVENT_LACKS);
     lacks = event->lacks.what;
 }
 
-void hf_pool_submit(struct hf_pool *pool, const struct hf_driver_request *request)
+static void driver_start(const struct hf_driver_request *request)
 {
-    (void)pool;
     asked = *request;
 }
 
-void hf_log(const char *format, ...)
+void hf_report_changed(struct hf_host *host)
 {
-    (void)format;
+    (void)host;
+    news = true;
 }
 
-uint16_t hf_notes_data_version(const struct hf_notes *notes, uint16_t instance)
+bool hf_failover_check_failed(struct hf_host *host, uint16_t instance)
 {
-    (void)notes;
-    return hf_uses_data_version(uses[OTHER], instance);
-}
-
-uint8_t hf_notes_disk_used(const struct hf_notes *notes, uint16_t instance)
-{
-    (void)notes;
-    return hf_uses_hinder(uses[OTHER], instance);
-}
-
-bool hf_notes_unfit(const struct hf_notes *notes, uint16_t instance)
-{
-    (void)notes, (void)instance;
+    (void)host, (void)instance;
     return unfit;
 }
 
-void hf_notes_needs(const struct hf_notes *notes, uint16_t instance, char *ret, size_t size)
+void hf_failover_check_needs(struct hf_host *host, uint16_t instance, char *ret, size_t size)
 {
-    (void)notes;
+    (void)host;
     (void)instance;
     (void)snprintf(ret, size, "%s", owner_has);
 }
@@ -112,21 +85,27 @@ void hf_mark_compare(const struct hf_driver_request *request, struct hf_strbuf *
         hf_strbuf_add(out, "/dev/sdb: it is another disk here\n");
 }
 
-struct hf_examined *hf_notes_examined(const struct hf_notes *notes)
+json_t *const *hf_report_all(struct hf_host *of)
 {
-    (void)notes;
-    return NULL;
+    static json_t *told[HF_NODES_MAX];
+    (void)of;
+    return told;
 }
 
-struct hf_finding hf_examined_slip(const struct hf_examined *examined, uint16_t instance)
+void hf_failover_check_soon(struct hf_host *host, uint16_t instance)
 {
-    (void)examined, (void)instance;
-    return (struct hf_finding){.text = slip};
+    (void)host, (void)instance;
 }
 
-bool hf_notes_pathless(const struct hf_notes *notes, const char *device)
+bool hf_audit_note_stop(struct hf_host *host, uint16_t instance, uint64_t after)
 {
-    (void)notes, (void)device;
+    (void)host, (void)instance, (void)after;
+    return false;
+}
+
+bool hf_storage_pathless(struct hf_host *host, const char *device)
+{
+    (void)host, (void)device;
     return false;
 }
 
@@ -154,22 +133,22 @@ const struct hf_engine_driver *hf_engine_driver_find(const char *type)
 static json_t *owner_finds(uint16_t version)
 {
     struct hf_driver_reply reply = {.op = HF_OP_USES, .uses = {.data_version = version}};
-    bool news = false;
+    news = false;
     asked.id = 0;
     for (unsigned second = 0; second < ROUND && !asked.id; second++)
-        hf_uses_follow(uses[OWNER]);
+        hf_disk_use_module.tick(daemons[OWNER]);
     assert_true(asked.id && asked.here);
     reply.id = asked.id;
-    assert_true(hf_uses_looked(uses[OWNER], &reply, &news));
+    assert_true(hf_modules_reply(daemons[OWNER], &reply));
     assert_true(news);
-    return hf_uses_versions_json(uses[OWNER]);
+    return json_incref(fake_report(daemons[OWNER]));
 }
 
 static int lacks_with(unsigned version)
 {
     installed = version;
     for (unsigned second = 0; second < ROUND; second++)
-        hf_lacks_follow(daemons[OTHER]);
+        hf_eligibility_module.tick(daemons[OTHER]);
     return lacks;
 }
 
@@ -178,10 +157,13 @@ static int begin(void **unused)
     (void)unused;
     cluster = calloc(1, sizeof(*cluster));
     hf_state_init(cluster);
+    fake_begin(cluster);
+    fake.submit = submit;
+    fake.local_view = local_view;
+    fake.driver_start = driver_start;
     for (unsigned n = 0; n < NODES; n++) {
-        daemons[n] = calloc(1, sizeof(*daemons[n]));
-        daemons[n]->core = (struct hf_core *)daemons[n]; /* only told apart */
-        uses[n] = hf_uses_new(daemons[n]);
+        daemons[n] =
+            FAKE_HOST(n, &hf_disk_use_module, &hf_restart_check_module, &hf_eligibility_module);
         cluster->spec.nodes[n].name[0] = (char)('a' + n);
     }
     strcpy(cluster->spec.instances[0].name, "msgbox");
@@ -196,10 +178,7 @@ static int begin(void **unused)
 static int end(void **unused)
 {
     (void)unused;
-    for (unsigned n = 0; n < NODES; n++) {
-        hf_uses_free(uses[n]);
-        free(daemons[n]);
-    }
+    fake_end();
     free(cluster);
     return 0;
 }
@@ -209,7 +188,7 @@ static void server_of_another_version(void **unused)
     (void)unused;
     assert_int_equal(lacks_with(16), 0); /* nobody knows yet */
     json_t *told = owner_finds(15);
-    hf_uses_take_versions(uses[OTHER], told);
+    hf_disk_use_module.reported(daemons[OTHER], OWNER, told);
     assert_int_equal(lacks_with(16), HF_LACKS_SERVER);
     assert_int_equal(lacks_with(15), 0);
     cluster->spec.instances[0].engine.version = 16; /* what the file states counts */
@@ -223,12 +202,12 @@ static void upgraded_while_offline(void **unused)
 {
     (void)unused;
     json_t *told = owner_finds(15);
-    hf_uses_take_versions(uses[OTHER], told);
+    hf_disk_use_module.reported(daemons[OTHER], OWNER, told);
     assert_int_equal(lacks_with(16), HF_LACKS_SERVER);
     cluster->instances[0].wanted = false;
     cluster->instances[0].owner = HF_NODE_NONE;
-    hf_uses_follow(uses[OTHER]);
-    hf_uses_take_versions(uses[OTHER], told); /* it was under way */
+    hf_disk_use_module.tick(daemons[OTHER]);
+    hf_disk_use_module.reported(daemons[OTHER], OWNER, told); /* it was under way */
     cluster->instances[0].wanted = true;
     assert_int_equal(lacks_with(16), 0);
     json_decref(told);
@@ -237,14 +216,13 @@ static void upgraded_while_offline(void **unused)
 /* The owner's next look: whether it reads the version. */
 static bool owner_reads_version(void)
 {
-    bool news;
     asked.id = 0;
     for (unsigned second = 0; second < ROUND && !asked.id; second++)
-        hf_uses_follow(uses[OWNER]);
+        hf_disk_use_module.tick(daemons[OWNER]);
     const struct hf_driver_reply reply = {
         .id = asked.id, .op = HF_OP_USES, .uses = {.data_version = asked.glance ? 0 : 15}};
-    assert_true(hf_uses_looked(uses[OWNER], &reply, &news));
-    assert_int_equal(hf_uses_data_version(uses[OWNER], 0), 15);
+    assert_true(hf_modules_reply(daemons[OWNER], &reply));
+    assert_int_equal(hf_disk_use_data_version(daemons[OWNER], 0), 15);
     return !asked.glance;
 }
 
@@ -276,38 +254,44 @@ static void a_disk_that_has_gone_is_not_waited_for(void **unused)
     const struct hf_driver_reply unread = {.op = HF_OP_HEARTBEAT_WATCH, .status = HF_DRV_IO};
     (void)unused;
     gone = true;
-    hf_lacks_follow(daemons[OTHER]);
+    hf_eligibility_module.tick(daemons[OTHER]);
     assert_int_equal(lacks, 0); /* it may be yet to come */
     assert_int_equal(lacks_with(15), HF_LACKS_DISK);
     gone = false;
     assert_int_equal(lacks_with(15), 0);
     gone = true;
-    hf_lacks_replied(daemons[OTHER], 0, &unread);
-    hf_lacks_follow(daemons[OTHER]);
+    hf_eligibility_module.observe(daemons[OTHER], 0, &unread);
+    hf_eligibility_module.tick(daemons[OTHER]);
     gone = false;
     assert_int_equal(lacks, HF_LACKS_DISK);
+}
+
+static int lacks_after_check(const char *problem)
+{
+    assert_true(hf_restart_check_now(daemons[OTHER], 0, NULL));
+    struct hf_driver_reply reply = {.id = asked.id, .op = asked.op, .recheck.print = 5};
+    strcpy(reply.text, problem);
+    assert_true(hf_modules_reply(daemons[OTHER], &reply));
+    return lacks;
 }
 
 /* An engine that is found running was not looked at yet; then a slip shows, and is corrected. */
 static void would_not_start_again(void **unused)
 {
+    const struct hf_driver_reply found = {.op = HF_OP_INSPECT, .inspect.engine_running = true};
     (void)unused;
-    struct hf_daemon *owner = daemons[OTHER];
     installed = 15;
-    hf_lacks_restarts(owner, 0, true); /* it runs on the other node */
+    cluster->instances[0].phase = HF_ONLINE;
+    hf_eligibility_restart(daemons[OTHER], 0, false); /* it runs on the other node */
     assert_int_equal(lacks, 0);
-    hf_lacks_restarts(owner, 0, false);
+    assert_false(hf_modules_reply(daemons[OTHER], &found));
     assert_int_equal(lacks, HF_LACKS_RESTART);
     cluster->instances[0].owner = OTHER;
     assert_int_equal(lacks_with(15), HF_LACKS_RESTART);
-    hf_lacks_restarts(owner, 0, true);
-    assert_int_equal(lacks, 0);
-    slip = "unrecognized configuration parameter";
-    hf_lacks_restarts(owner, 0, true);
-    assert_int_equal(lacks, HF_LACKS_RESTART);
+    assert_int_equal(lacks_after_check(""), 0);
+    assert_int_equal(lacks_after_check("unrecognized configuration parameter"), HF_LACKS_RESTART);
     cluster->instances[0].owner = OWNER;
     assert_int_equal(lacks_with(15), 0);
-    slip = "";
 }
 
 static void what_a_look_found(void **unused)
@@ -315,7 +299,7 @@ static void what_a_look_found(void **unused)
     (void)unused;
     assert_int_equal(lacks_with(15), 0);
     unfit = true;
-    hf_lacks_follow(daemons[OTHER]);
+    hf_eligibility_module.tick(daemons[OTHER]);
     assert_int_equal(lacks, HF_LACKS_OTHER); /* as soon as status warns of it */
     assert_int_equal(lacks_with(15), HF_LACKS_OTHER);
     unfit = false;
@@ -326,15 +310,14 @@ static void what_a_look_found(void **unused)
 static int lacks_after_use(const char *text, bool written)
 {
     struct hf_driver_reply reply = {.op = HF_OP_USES, .uses = {.written = written}};
-    bool news;
     asked.id = 0;
     for (unsigned second = 0; second < 3; second++)
-        hf_uses_follow(uses[OTHER]);
+        hf_disk_use_module.tick(daemons[OTHER]);
     assert_true(asked.id);
     reply.id = asked.id;
     strcpy(reply.text, text);
-    assert_true(hf_uses_looked(uses[OTHER], &reply, &news));
-    hf_lacks_follow(daemons[OTHER]);
+    assert_true(hf_modules_reply(daemons[OTHER], &reply));
+    hf_eligibility_module.tick(daemons[OTHER]);
     return lacks;
 }
 
@@ -353,7 +336,7 @@ static void a_repair_is_told_at_once(void **unused)
 static void start_fails(enum hf_phase then)
 {
     const struct hf_driver_reply reply = {.op = HF_OP_ENGINE_START, .status = HF_DRV_ENGINE_EXIT};
-    hf_lacks_replied(daemons[OTHER], 0, &reply);
+    hf_eligibility_module.observe(daemons[OTHER], 0, &reply);
     cluster->instances[0].phase = then;
     assert_int_equal(lacks_with(15), then == HF_ONLINE ? HF_LACKS_OTHER : 0);
     cluster->instances[0].phase = HF_ONLINE;
@@ -373,7 +356,7 @@ static void a_failed_start_is_forgotten(void **unused)
 {
     (void)unused;
     start_fails(HF_ONLINE);
-    hf_lacks_forgive(daemons[OTHER], 0);
+    hf_eligibility_reset(daemons[OTHER], 0);
     assert_int_equal(lacks, 0);
     start_fails(HF_ONLINE);
     cluster->spec.instances[0].engine.port++;

@@ -7,8 +7,9 @@
 
 #include <cmocka.h>
 
-#include "daemon/daemon.h"
-#include "daemon/looks.h"
+#include "daemon/modules/failover_check/failover_check.h"
+#include "daemon/modules/node_report/node_report.h"
+#include "fake_host.h"
 
 #define NEEDS "{\"engines\":{\"msgbox\":{\"needs\":[\"hba_file /h\",\"tablespace temporary /f\"]}}}"
 
@@ -16,23 +17,12 @@
 
 static struct hf_state state;
 static struct hf_driver_request asked; /* the newest look, id 0 = none */
-static bool here, hangs;
+static bool here;
+static json_t *told[HF_NODES_MAX];
 
-const struct hf_state *hf_core_state(const struct hf_core *core)
+static void local_view(uint8_t node, uint16_t instance, struct hf_local_view *ret)
 {
-    (void)core;
-    return &state;
-}
-
-uint8_t hf_core_self(const struct hf_core *core)
-{
-    (void)core;
-    return 0;
-}
-
-void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf_local_view *ret)
-{
-    (void)core;
+    (void)node;
     *ret = (struct hf_local_view){.engine_up = here && instance == 0};
 }
 
@@ -42,37 +32,27 @@ const struct hf_engine_driver *hf_engine_driver_find(const char *type)
     return NULL;
 }
 
-void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *action,
-                       struct hf_driver_request *request)
+static void driver_start(const struct hf_driver_request *request)
 {
-    (void)daemon;
-    *request = (struct hf_driver_request){.id = action->id};
-}
-
-void hf_pool_submit(struct hf_pool *pool, const struct hf_driver_request *request)
-{
-    (void)pool;
     asked = *request;
 }
 
-bool hf_pool_hangs(const struct hf_pool *pool, uint64_t id)
+json_t *const *hf_report_all(struct hf_host *of)
 {
-    (void)pool;
-    (void)id;
-    return hangs;
+    (void)of;
+    return told;
 }
 
-void hf_log(const char *format, ...)
+void hf_report_changed(struct hf_host *of)
 {
-    (void)format;
+    (void)of;
 }
 
 /* ---- Tests ---- */
 
 /* db1, this node, may own msgbox or not; it runs on db2, which told something. */
-static struct hf_looks *begin(uint64_t possible, json_t **told, const char *text)
+static struct hf_host *begin(uint64_t possible, const char *text)
 {
-    static struct hf_daemon daemon;
     memset(&state, 0, sizeof(state));
     (void)strcpy(state.spec.nodes[0].name, "db1");
     (void)strcpy(state.spec.nodes[1].name, "db2");
@@ -83,157 +63,150 @@ static struct hf_looks *begin(uint64_t possible, json_t **told, const char *text
     state.instances[0].owner = 1;
     state.instances[0].phase = HF_ONLINE;
     asked.id = 0;
-    here = hangs = false;
+    here = false;
     told[1] = json_loads(text, 0, NULL);
     assert_non_null(told[1]);
-    return hf_looks_new(&daemon);
+    fake_begin(&state);
+    fake.local_view = local_view;
+    fake.driver_start = driver_start;
+    return FAKE_HOST(0, &hf_failover_check_module);
 }
 
-static void end(struct hf_looks *looks, json_t **told)
+static void end(void)
 {
     json_decref(told[1]);
-    hf_looks_free(looks);
+    fake_end();
 }
 
-static void expect_needs(const struct hf_looks *looks, const char *lines)
+static void expect_needs(struct hf_host *host, const char *lines)
 {
     char needs[256];
-    hf_looks_needs(looks, 0, needs, sizeof(needs));
+    hf_failover_check_needs(host, 0, needs, sizeof(needs));
     assert_string_equal(needs, lines);
 }
 
-static void answer(struct hf_looks *looks, enum hf_driver_status status)
+static void answer(struct hf_host *host, enum hf_driver_status status)
 {
     const struct hf_driver_reply reply = {
         .id = asked.id, .op = HF_OP_ENGINE_LOOK, .status = status};
-    bool news;
     asked.id = 0;
-    assert_true(hf_looks_replied(looks, &reply, &news));
+    assert_true(hf_modules_reply(host, &reply));
 }
 
 /* For a file that makes it one, as for a start after the owner is gone. */
 static void known_on_a_node_that_may_not_own_it(void **unused)
 {
-    json_t *told[HF_NODES_MAX] = {0};
-    struct hf_looks *looks = begin(2, told, NEEDS);
+    struct hf_host *host = begin(2, NEEDS);
     (void)unused;
-    hf_looks_follow(looks, told);
+    fake_tick(host);
     assert_int_equal(asked.id, 0);
-    expect_needs(looks, "hba_file /h\ntablespace temporary /f\n");
+    expect_needs(host, "hba_file /h\ntablespace temporary /f\n");
     json_decref(told[1]);
     told[1] = NULL;
-    hf_looks_follow(looks, told);
-    expect_needs(looks, "hba_file /h\ntablespace temporary /f\n");
+    fake_tick(host);
+    expect_needs(host, "hba_file /h\ntablespace temporary /f\n");
     here = true; /* what ran here last has all, and its folders say what is in them */
-    hf_looks_follow(looks, told);
-    expect_needs(looks, "");
-    end(looks, told);
+    fake_tick(host);
+    expect_needs(host, "");
+    end();
 }
 
 static void one_that_hangs_is_left_alone(void **unused)
 {
-    json_t *told[HF_NODES_MAX] = {0};
-    struct hf_looks *looks = begin(3, told, NEEDS);
+    struct hf_host *host = begin(3, NEEDS);
     (void)unused;
-    hf_looks_follow(looks, told);
+    fake_tick(host);
     assert_int_not_equal(asked.id, 0);
     assert_string_equal(asked.needs, "hba_file /h\ntablespace temporary /f\n");
-    answer(looks, HF_DRV_TIMEOUT);
-    hangs = true;
+    answer(host, HF_DRV_TIMEOUT);
+    fake.driver_hangs = true;
     for (unsigned s = 0; s < 200; s++)
-        hf_looks_follow(looks, told);
+        fake_tick(host);
     assert_int_equal(asked.id, 0);
-    hangs = false;
+    fake.driver_hangs = false;
     for (unsigned s = 0; s < 200; s++)
-        hf_looks_follow(looks, told);
+        fake_tick(host);
     assert_int_not_equal(asked.id, 0);
-    end(looks, told);
+    end();
 }
 
-static void say(struct hf_looks *looks, enum hf_look_about about, const char *text)
+static void say(struct hf_host *host, enum hf_look_about about, const char *text)
 {
     struct hf_driver_reply reply = {.id = asked.id, .op = HF_OP_ENGINE_LOOK, .more = true};
-    bool news;
     reply.look.about = about;
     (void)strcpy(reply.text, text);
-    assert_true(hf_looks_replied(looks, &reply, &news));
+    assert_true(hf_modules_reply(host, &reply));
 }
 
-static void expect_told(const struct hf_looks *looks, int brief, const char *text)
+static void expect_told(struct hf_host *host, const char *text)
 {
-    json_t *all = hf_looks_json(looks, brief), *expected = json_loads(text, 0, NULL);
+    json_t *all = json_object_get(fake_report(host), "engines"),
+           *expected = json_loads(text, 0, NULL);
     assert_true(json_equal(all, expected));
-    json_decref(all);
     json_decref(expected);
 }
 
-/* The others forget what was said before where there is no room for what holds now, and where the
- * server does not say whether tables have come to a tablespace. */
+/* The others forget what was said before where the server does not say whether tables have come to
+ * a tablespace. */
 static void no_old_word_of_a_tablespace(void **unused)
 {
-    json_t *told[HF_NODES_MAX] = {0};
-    struct hf_looks *looks = begin(3, told, "{}");
+    struct hf_host *host = begin(3, "{}");
     (void)unused;
     here = true;
-    hf_looks_follow(looks, told);
-    say(looks, HF_LOOK_NEEDS, "");
-    say(looks, HF_LOOK_NEEDS, "tablespace temporary /f");
-    answer(looks, HF_DRV_OK);
-    expect_told(looks, 0, "{\"msgbox\":{\"needs\":[\"tablespace temporary /f\"]}}");
-    expect_told(looks, 1, "{\"msgbox\":{\"needs\":[]}}");
+    fake_tick(host);
+    say(host, HF_LOOK_NEEDS, "");
+    say(host, HF_LOOK_NEEDS, "tablespace temporary /f");
+    answer(host, HF_DRV_OK);
+    expect_told(host, "{\"msgbox\":{\"needs\":[\"tablespace temporary /f\"]}}");
     for (unsigned s = 0; s < 200; s++)
-        hf_looks_follow(looks, told);
-    say(looks, HF_LOOK_ELSEWHERE, "the tablespace /f");
-    answer(looks, HF_DRV_OK);
-    expect_told(looks, 0, "{\"msgbox\":{\"elsewhere\":[\"the tablespace /f\"],\"needs\":[]}}");
-    expect_told(looks, 2, "{\"msgbox\":{\"needs\":[]}}");
-    end(looks, told);
+        fake_tick(host);
+    say(host, HF_LOOK_ELSEWHERE, "the tablespace /f");
+    answer(host, HF_DRV_OK);
+    expect_told(host, "{\"msgbox\":{\"elsewhere\":[\"the tablespace /f\"],\"needs\":[]}}");
+    end();
 }
 
 /* Also of an instance that keeps no data. */
 static void what_is_mended_counts_soon(void **unused)
 {
-    json_t *told[HF_NODES_MAX] = {0};
-    struct hf_looks *looks = begin(3, told, "{}");
+    struct hf_host *host = begin(3, "{}");
     (void)unused;
     state.spec.instances[0].engine.type = HF_ENGINE_SERVICE;
     for (unsigned s = 0; s < 60; s++)
-        hf_looks_follow(looks, told);
+        fake_tick(host);
     assert_int_not_equal(asked.id, 0);
-    say(looks, HF_LOOK_LACKS, "unit a.service: systemd says masked");
-    answer(looks, HF_DRV_OK);
-    assert_true(hf_looks_unfit(looks, 0));
+    say(host, HF_LOOK_LACKS, "unit a.service: systemd says masked");
+    answer(host, HF_DRV_OK);
+    assert_true(hf_failover_check_failed(host, 0));
     for (unsigned s = 0; s < 3; s++)
-        hf_looks_follow(looks, told);
+        fake_tick(host);
     assert_int_not_equal(asked.id, 0);
-    answer(looks, HF_DRV_OK);
-    assert_false(hf_looks_unfit(looks, 0));
-    end(looks, told);
+    answer(host, HF_DRV_OK);
+    assert_false(hf_failover_check_failed(host, 0));
+    end();
 }
 
 static void nothing_stays_of_one_that_was_removed(void **unused)
 {
-    json_t *told[HF_NODES_MAX] = {0};
-    struct hf_looks *looks = begin(3, told, NEEDS);
+    struct hf_host *host = begin(3, NEEDS);
     char first = state.spec.instances[0].name[0];
     (void)unused;
-    hf_looks_follow(looks, told);
-    say(looks, HF_LOOK_LACKS, "hba_file /h: it is not there");
-    answer(looks, HF_DRV_OK);
-    assert_true(hf_looks_unfit(looks, 0));
+    fake_tick(host);
+    say(host, HF_LOOK_LACKS, "hba_file /h: it is not there");
+    answer(host, HF_DRV_OK);
+    assert_true(hf_failover_check_failed(host, 0));
     state.spec.instances[0].name[0] = '\0';
-    hf_looks_follow(looks, told);
+    fake_tick(host);
     state.spec.instances[0].name[0] = first;
-    assert_false(hf_looks_unfit(looks, 0));
-    expect_needs(looks, "");
-    end(looks, told);
+    assert_false(hf_failover_check_failed(host, 0));
+    expect_needs(host, "");
+    end();
 }
 
 /* And systemd is asked no more often for that. */
 static void a_standby_looks_thrice_a_minute(void **unused)
 {
-    json_t *told[HF_NODES_MAX] = {0};
-    struct hf_looks *looks = begin(3, told, "{}");
+    struct hf_host *host = begin(3, "{}");
     unsigned last[10] = {0}, whole = 0;
     (void)unused;
     state.spec.instances[0].engine.type = HF_ENGINE_SERVICE;
@@ -241,17 +214,17 @@ static void a_standby_looks_thrice_a_minute(void **unused)
         state.spec.instances[i] = state.spec.instances[0];
     state.instance_end = 10;
     for (unsigned s = 1; s <= 180; s++) {
-        hf_looks_follow(looks, told);
+        fake_tick(host);
         for (unsigned i = 0; i < 10; i++)
             assert_in_range(s - last[i], 0, 25);
         if (!asked.id)
             continue;
         last[asked.id & 0xffff] = s;
         whole += !asked.glance;
-        answer(looks, HF_DRV_OK);
+        answer(host, HF_DRV_OK);
     }
     assert_int_equal(whole, 30);
-    end(looks, told);
+    end();
 }
 
 int main(void)

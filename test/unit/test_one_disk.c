@@ -17,7 +17,7 @@
 #include <cmocka.h>
 
 #include "../../sim/rng.h"
-#include "daemon/owned.h"
+#include "daemon/steps/owned.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/owned.h"
 #include "driver/disk/reservation_device.h"

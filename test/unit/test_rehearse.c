@@ -11,7 +11,9 @@
 
 #include <cmocka.h>
 
-#include "daemon/examined.h"
+#include "daemon/modules/node_report/node_report.h"
+#include "daemon/modules/premove_check/premove_check.h"
+#include "daemon/modules/restart_check/restart_check.h"
 #include "daemon/status/status.h"
 #include "test_rehearse_world.h"
 
@@ -19,21 +21,17 @@
 
 /* ---- Steps ---- */
 
-static void deliver(void)
+static void stop_node(void)
 {
-    for (unsigned q = 0; q < world.queued; q++)
-        if (!hf_notes_message(world.daemon.notes, DB3, world.queue[q], world.lengths[q]))
-            assert_true(
-                hf_rehearse_message(world.daemon.rehearse, DB3, world.queue[q], world.lengths[q]));
-    world.queued = 0;
+    hf_restart_check_stop(world.host);
+    hf_report_stop(world.host);
 }
 
 static void seconds(unsigned count)
 {
     for (; count > 0; count--) {
-        hf_notes_follow(world.daemon.notes);
-        hf_rehearse_follow(world.daemon.rehearse);
-        deliver();
+        fake_tick(world.host);
+        fake_deliver(DB3);
     }
 }
 
@@ -49,10 +47,9 @@ static void looked(const char *text, uint64_t print)
         reply.recheck.whole = world.whole;
         reply.recheck.stays = world.stays;
         (void)snprintf(reply.text, sizeof(reply.text), "%s", text);
-        assert_true(hf_notes_looked(world.daemon.notes, &reply));
-        hf_rehearse_looked(world.daemon.rehearse, (uint16_t)(reply.id & 0xffff));
+        assert_true(hf_modules_reply(world.host, &reply));
     }
-    deliver();
+    fake_deliver(DB3);
 }
 
 /* Whether it waits until engines were asked. */
@@ -62,9 +59,9 @@ static bool command(const char *text)
     struct hf_error error;
     json_t *json = json_loads(text, 0, NULL);
     assert_int_equal(hf_control_parse(json, &request, &error), 0);
-    bool waits = hf_rehearse_first(world.daemon.rehearse, 7, json, &request);
+    bool waits = hf_premove_check_module.intercept(world.host, 7, json, &request);
     json_decref(json);
-    deliver();
+    fake_deliver(DB3);
     return waits;
 }
 
@@ -72,20 +69,15 @@ static bool command(const char *text)
 
 static const char *known(const char *name)
 {
-    const json_t *told = hf_notes_told(world.daemon.notes)[DB3];
+    const json_t *told = hf_report_all(world.host)[DB3];
     return str(json_object_get(json_object_get(told, "examined"), name), "text");
 }
 
 static int begin(void **state)
 {
     (void)state;
-    memset(&world, 0, sizeof(world));
-    world.state = world_new();
-    world.state->instance_end = SSO + 1;
-    world.daemon.members = 1u << DB2 | 1u << DB3;
-    world.daemon.notes = hf_notes_new(&world.daemon, "/var/lib/holdfast");
-    world.daemon.rehearse = hf_rehearse_new(&world.daemon);
-    hf_notes_members(world.daemon.notes, world.daemon.members);
+    rehearse_begin();
+    fake_members(world.host, 1u << DB2 | 1u << DB3);
     seconds(4); /* its notes are told */
     return 0;
 }
@@ -93,8 +85,7 @@ static int begin(void **state)
 static int end(void **state)
 {
     (void)state;
-    hf_rehearse_free(world.daemon.rehearse);
-    hf_notes_free(world.daemon.notes);
+    fake_end();
     json_decref(world.refusal);
     free(world.state);
     return 0;
@@ -168,7 +159,7 @@ static void what_is_known_holds_without_an_answer(void **state)
 
 static void tell_elsewhere(const char *text)
 {
-    (void)json_object_set_new(hf_notes_told(world.daemon.notes)[DB3], "engines",
+    (void)json_object_set_new(hf_report_all(world.host)[DB3], "engines",
                               json_pack("{s:{s:[s]}}", "msgbox", "elsewhere", text));
 }
 
@@ -211,14 +202,14 @@ static void what_was_just_put_elsewhere(void **state)
 static void a_daemon_that_has_just_started_is_asked(void **state)
 {
     (void)state;
-    hf_notes_members(world.daemon.notes, 0);
-    hf_notes_members(world.daemon.notes, world.daemon.members);
+    fake_members(world.host, 0);
+    fake_members(world.host, 1u << DB2 | 1u << DB3);
     assert_true(command(MOVE));
     looked(SLIP, 5);
     expect_refusal("would-not-start");
-    assert_true(hf_notes_may_have(world.daemon.notes, DB2, "examined"));
+    assert_true(hf_report_may_have(world.host, DB2, "examined"));
     seconds(8);
-    assert_false(hf_notes_may_have(world.daemon.notes, DB2, "examined"));
+    assert_false(hf_report_may_have(world.host, DB2, "examined"));
 }
 
 static void new_doubts_of_the_probe_are_looked_into(void **state)
@@ -227,7 +218,7 @@ static void new_doubts_of_the_probe_are_looked_into(void **state)
     (void)state;
     for (unsigned turn = 0; turn < 4; turn++) {
         reply.probe.doubts = turn / 2;
-        hf_notes_replied(world.daemon.notes, MSGBOX, &reply);
+        HF_NOTIFY(world.host, observe, world.host, MSGBOX, &reply);
         assert_int_equal(world.look_count, turn == 2);
         looked("", 5);
     }
@@ -269,7 +260,7 @@ static void a_node_of_an_older_version_is_not_asked(void **state)
 {
     (void)state;
     static const char old[] = "HFSO\x01{\"boot_ms\":1}";
-    assert_true(hf_notes_message(world.daemon.notes, DB3, old, sizeof(old) - 1));
+    assert_true(hf_message_dispatch(world.host, DB3, old, sizeof(old) - 1));
     assert_false(command(MOVE));
 }
 
@@ -310,7 +301,7 @@ static void history_tells_of_a_stop(void **state)
         (void)begin(NULL);
         assert_true(command(MOVE));
         looked(SLIP, 5);
-        hf_notes_stop(world.daemon.notes);
+        stop_node();
         assert_int_equal(world.look_count, 1); /* it may have been corrected just now */
         world.state->instances[MSGBOX].phase = HF_STOPPING;
         world.stopped = true;
@@ -337,13 +328,14 @@ static void many_findings_silence_nobody(void **state)
     for (unsigned l = 0; l < 401; l++) {
         struct hf_driver_reply reply = {.id = world.looks[l].id, .op = HF_OP_ENGINE_RECHECK};
         memset(reply.text, 'x', sizeof(reply.text) - 1);
-        assert_true(hf_notes_looked(world.daemon.notes, &reply));
+        assert_true(hf_modules_reply(world.host, &reply));
     }
     world.look_count = 0;
-    hf_notes_stop(world.daemon.notes);
-    assert_int_equal(world.queued, 1);
-    deliver();
-    assert_true(hf_notes_stops(world.daemon.notes, DB3));
+    fake_deliver(DB3);
+    stop_node();
+    assert_true(fake_deliver(DB3) > 1);
+    assert_int_equal(strlen(known("more402")), HF_DRIVER_TEXT_MAX - 1);
+    assert_true(hf_report_stops(world.host, DB3));
 }
 
 /* ---- What a command stops ---- */
@@ -392,14 +384,14 @@ static void what_a_command_stops(void **state)
 
 static size_t failures_told(void)
 {
-    return json_array_size(json_object_get(hf_notes_told(world.daemon.notes)[DB3], "failures"));
+    return json_array_size(json_object_get(hf_report_all(world.host)[DB3], "failures"));
 }
 
 static void a_failure_goes_with_its_configuration(void **state)
 {
     (void)state;
     const struct hf_driver_reply reply = {.op = HF_OP_ACQUIRE, .status = HF_DRV_FAILED};
-    hf_notes_replied(world.daemon.notes, MSGBOX, &reply);
+    HF_NOTIFY(world.host, observe, world.host, MSGBOX, &reply);
     world.state->spec.instances[MAIN].disk_count++;
     seconds(3);
     assert_int_equal(failures_told(), 1);
@@ -418,9 +410,9 @@ static void expect_condition(enum hf_driver_op op, enum hf_driver_status status,
     size_t at;
     reply.probe.recovers = strstr(text, "recovery");
     (void)snprintf(reply.text, sizeof(reply.text), "%s", text);
-    hf_notes_replied(world.daemon.notes, MSGBOX, &reply);
+    HF_NOTIFY(world.host, observe, world.host, MSGBOX, &reply);
     seconds(3);
-    input.notes = hf_notes_told(world.daemon.notes);
+    input.notes = hf_report_all(world.host);
     json_t *warnings = hf_status_warnings_json(&input), *why = hf_why_json(&input, MSGBOX);
     json_array_foreach(warnings, at, one)
     {

@@ -2,17 +2,12 @@
 #ifndef HF_TEST_REHEARSE_WORLD_H
 #define HF_TEST_REHEARSE_WORLD_H
 
-#include "daemon/daemon.h"
+#include "fake_host.h"
 #include "test_control_world.h"
 
-#define QUEUED_MAX 16u
-
 struct rehearse_world {
-    struct hf_daemon daemon;
+    struct hf_host *host;
     struct hf_state *state;
-    unsigned queued;
-    size_t lengths[QUEUED_MAX];
-    char queue[QUEUED_MAX][60000];
     struct hf_driver_request looks[HF_INSTANCES_MAX];
     unsigned look_count, gone_on;
     bool starts; /* its settings could be asked */
@@ -24,5 +19,8 @@ struct rehearse_world {
 };
 
 extern struct rehearse_world world;
+
+/* Resets the world and starts db3. */
+void rehearse_begin(void);
 
 #endif

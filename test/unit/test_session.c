@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "daemon/modules/facts/said.h"
 #include "daemon/modules/sessions/ended.h"
+#include "fake_host.h"
 
 #define LONGEST_MS 1000000u
 
@@ -133,7 +133,7 @@ static void test_the_list_is_bounded_and_forgets_none(void **state)
         (void)add(lists[n % 2], hf_ended_one(&tickets[n]), n);
         assert_true(json_array_size(lists[n % 2]) <= HF_ENDED_MAX);
         assert_true(n % 50 ||
-                    json_dumpb(lists[n % 2], NULL, 0, JSON_COMPACT) < HF_SAID_MAX * 3 / 4);
+                    json_dumpb(lists[n % 2], NULL, 0, JSON_COMPACT) < FAKE_FRAME_MAX * 3 / 4);
     }
     (void)hf_ended_add(lists[0], lists[1], count);
     for (unsigned n = 0; n < count; n++)

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "daemon/daemon.h"
+#include "daemon/checks/subnets.h"
 
 #define PUBLIC "10.77.0.0/24"
 #define PRIVATE "10.77.1.0/24"

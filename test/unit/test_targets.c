@@ -11,16 +11,20 @@
 
 #include <cmocka.h>
 
-#include "daemon/daemon.h"
-#include "daemon/patience.h"
+#include "daemon/modules/demand/demand.h"
+#include "daemon/modules/failover_delay/failover_delay.h"
+#include "daemon/modules/node_report/node_report.h"
+#include "daemon/modules/recovery/recovery.h"
+#include "fake_host.h"
 #include "test_control_world.h"
 
 #define MB UINT64_C(1000000)
 
 static struct {
-    struct hf_daemon *daemon;
+    struct hf_host *host;
     struct hf_state *state;
-    uint64_t now_ms;
+    struct hf_recovery_now recovery;
+    struct hf_status_used used;
     enum hf_phase phase;
     uint64_t log_bytes, position;
     bool refuses, hangs, full, fixed, edited, guessed;
@@ -32,54 +36,48 @@ static struct {
     uint16_t others_ms;
 } w;
 
-uint64_t __wrap_hf_boottime_ms(void);
-uint64_t __wrap_hf_boottime_ms(void)
+static void local_view(uint8_t node, uint16_t instance, struct hf_local_view *ret)
 {
-    return w.now_ms;
-}
-
-const struct hf_state *hf_core_state(const struct hf_core *core)
-{
-    (void)core;
-    return w.state;
-}
-
-void hf_core_local_view(const struct hf_core *core, uint16_t instance, struct hf_local_view *ret)
-{
-    (void)core, (void)instance;
+    (void)node, (void)instance;
     *ret = (struct hf_local_view){.phase = w.phase};
 }
 
-bool hf_recovery_now(const struct hf_daemon *daemon, uint16_t i, struct hf_recovery_estimate *ret)
+bool hf_recovery_now(struct hf_host *host, uint16_t i, struct hf_recovery_estimate *ret)
 {
-    *ret = (struct hf_recovery_estimate){.log_bytes = daemon->recoveries.now[i].log_bytes,
+    *ret = (struct hf_recovery_estimate){.log_bytes = hf_recovery_of(host, i)->log_bytes,
                                          .rate = 50 * MB,
                                          .detect_ms = 1000,
                                          .total_ms = 1000u + w.others_ms,
                                          .others_ms = w.others_ms,
                                          .rate_samples = !w.guessed};
-    hf_recovery_assume(ret, daemon->recoveries.now[i].likely_rate);
-    hf_recovery_swells(ret, daemon->recoveries.now[i].swell);
+    hf_recovery_assume(ret, hf_recovery_of(host, i)->likely_rate);
+    hf_recovery_swells(ret, hf_recovery_of(host, i)->swell);
     return true;
 }
 
-uint16_t hf_patient_at_target(const struct hf_daemon *daemon, struct hf_target_ask *ask)
+uint16_t hf_failover_delay_at_target(struct hf_host *host, struct hf_target_ask *ask)
 {
-    (void)daemon, (void)ask;
+    (void)host, (void)ask;
     return 0;
 }
 
-void hf_daemon_request(const struct hf_daemon *daemon, const struct hf_action *action,
-                       struct hf_driver_request *ret)
+struct hf_recovery_now *hf_recovery_of(struct hf_host *host, uint16_t instance)
 {
-    (void)daemon;
-    *ret = (struct hf_driver_request){.id = action->id};
+    (void)host;
+    assert_int_equal(instance, MSGBOX);
+    return &w.recovery;
 }
 
-void hf_pool_submit(struct hf_pool *pool, const struct hf_driver_request *request)
+const struct hf_status_used *hf_demand_now(struct hf_host *host, uint16_t instance)
+{
+    (void)host;
+    assert_int_equal(instance, MSGBOX);
+    return &w.used;
+}
+
+static void driver_start(const struct hf_driver_request *request)
 {
     bool paces = request->op == HF_OP_ENGINE_PACE;
-    (void)pool;
     assert_int_equal(w.open[paces].id, 0);
     w.open[paces] = *request;
     w.paces += paces;
@@ -88,48 +86,39 @@ void hf_pool_submit(struct hf_pool *pool, const struct hf_driver_request *reques
     w.limit = paces && !request->pace.only_tell ? request->pace.limit : w.limit;
 }
 
-void hf_pool_cancel(struct hf_pool *pool, uint64_t id)
+static void driver_cancel(uint64_t id)
 {
-    (void)pool;
     w.cancels += id && (id == w.open[0].id || id == w.open[1].id);
 }
 
-void hf_notes_news(struct hf_notes *notes)
+void hf_report_changed(struct hf_host *of)
 {
-    (void)notes;
+    (void)of;
 }
 
-void hf_log(const char *format, ...)
+bool hf_report_may_have(struct hf_host *host, unsigned node, const char *section)
 {
-    (void)format;
-}
-
-const char *hf_driver_status_text(enum hf_driver_status status)
-{
-    (void)status;
-    return "failed";
+    (void)host, (void)node, (void)section;
+    return true;
 }
 
 static void answer(struct hf_driver_reply reply)
 {
-    (void)(hf_targets_replied(w.daemon->targets, &reply) ||
-           hf_warmth_replied(w.daemon->warmth, &reply));
+    (void)hf_modules_reply(w.host, &reply);
 }
 
 static void pass(unsigned seconds, uint64_t rate)
 {
     while (seconds-- > 0) {
-        w.now_ms += 1000;
+        fake.now_ms += 1000;
         w.position += rate;
         w.log_bytes = w.limit && w.log_bytes + rate > w.limit ? w.limit / 2 : w.log_bytes + rate;
-        w.daemon->demand.uses[MSGBOX].used =
-            (struct hf_status_used){.known = 1, .amount = {rate ? 900 : 3}};
-        if (w.now_ms % 10000 == 0) {
-            w.daemon->recoveries.now[MSGBOX].log_bytes = w.log_bytes;
+        w.used = (struct hf_status_used){.known = 1, .amount = {rate ? 900 : 3}};
+        if (fake.now_ms % 10000 == 0) {
+            w.recovery.log_bytes = w.log_bytes;
             answer((struct hf_driver_reply){.id = MSGBOX, .op = HF_OP_ENGINE_PROBE, .more = true});
         }
-        hf_targets_follow(w.daemon->targets);
-        hf_warmth_follow(w.daemon->warmth);
+        fake_tick(w.host);
         for (int o = 0; o < 2 && !w.hangs; o++) {
             struct hf_driver_reply reply = {.id = w.open[o].id,
                                             .op = w.open[o].op,
@@ -164,10 +153,12 @@ static int begin(void **unused)
 {
     (void)unused;
     memset(&w, 0, sizeof(w));
-    w.daemon = calloc(1, sizeof(*w.daemon));
-    w.daemon->targets = hf_targets_new(w.daemon);
-    w.daemon->warmth = hf_warmth_new(w.daemon);
     w.state = world_new();
+    fake_begin(w.state);
+    fake.local_view = local_view;
+    fake.driver_start = driver_start;
+    fake.driver_cancel = driver_cancel;
+    w.host = FAKE_HOST(DB3, &hf_recovery_target_module, &hf_prewarm_module);
     w.state->spec.instances[MSGBOX].recovery.warm = true;
     w.phase = HF_ONLINE;
     return 0;
@@ -176,9 +167,7 @@ static int begin(void **unused)
 static int end(void **unused)
 {
     (void)unused;
-    hf_targets_free(w.daemon->targets);
-    hf_warmth_free(w.daemon->warmth);
-    free(w.daemon);
+    fake_end();
     free(w.state);
     return 0;
 }
@@ -258,16 +247,14 @@ static void a_failure_is_told(void **unused)
     start();
     w.refuses = true;
     pass(20, 10 * MB);
-    json_t *told = hf_targets_json(w.daemon->targets, true);
+    json_t *told = json_object_get(fake_report(w.host), "targets");
     assert_string_equal(str(json_object_get(told, "msgbox"), "miss"), "failed");
-    json_decref(told);
 }
 
 static void expect_told(const char *key, const char *word)
 {
-    json_t *told = hf_targets_json(w.daemon->targets, true);
+    json_t *told = json_object_get(fake_report(w.host), "targets");
     assert_string_equal(str(json_object_get(told, "msgbox"), key), word);
-    json_decref(told);
 }
 
 static void a_full_run_is_told_as_that(void **unused)

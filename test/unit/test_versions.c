@@ -15,7 +15,7 @@
 #include "core/core.h"
 #include "core/decision.h"
 #include "core/inside.h"
-#include "daemon/versions.h"
+#include "daemon/modules/configuration/versions.h"
 
 #define APPLIED 120u
 

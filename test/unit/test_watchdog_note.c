@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "base/file.h"
-#include "daemon/watchdog_note.h"
+#include "daemon/modules/watchdog/note.h"
 
 /* "" = there is no such file. */
 static void wait_for(int changes, const char *wanted)
