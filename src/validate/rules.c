@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/json.h"
 #include "config/config.h"
 
 /* ---- Facts ---- */
@@ -52,14 +53,7 @@ const json_t *hf_fact_find(const json_t *facts, const char *path, const char *ke
 
 bool hf_fact_has(const json_t *facts, const char *path, const char *text)
 {
-    size_t i = 0;
-    json_t *one = NULL;
-    json_array_foreach(hf_fact(facts, path), i, one)
-    {
-        if (json_is_string(one) && strcmp(json_string_value(one), text) == 0)
-            return true;
-    }
-    return false;
+    return hf_json_contains(hf_fact(facts, path), text);
 }
 
 const json_t *hf_fact_disk(const json_t *facts, const char *device)
@@ -116,7 +110,7 @@ static const json_t *facts_of(struct hf_run *run, unsigned n)
     const json_t *facts = run->in->facts[n];
     if (!facts)
         hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
-               "no facts were collected from this node: %s",
+               "no system information was collected from this node: %s",
                run->in->missing[n] ? run->in->missing[n] : "the node was not queried");
     return facts;
 }
@@ -127,8 +121,8 @@ static const json_t *section_of(struct hf_run *run, unsigned n, const char *path
     if (!facts || !path[0] || hf_fact(facts, path))
         return facts;
     hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
-           "cannot read the node's \"%s\" facts; run `holdfast inspect facts FILE` as root on the "
-           "node to see what is available",
+           "the node's system information has no \"%s\" section; run `holdfast inspect facts FILE` "
+           "as root on the node to see what is available",
            path);
     return NULL;
 }

@@ -36,7 +36,7 @@ static void put_counted(struct hf_metrics *m, const json_t *list, const char *pa
     HF_METRICS_EACH(one, list)
     {
         hf_metrics_known(m, counted(one, part, resource), resource->per, label,
-                         hf_metrics_text(one, "name"), NULL);
+                         hf_json_text(one, "name"), NULL);
     }
 }
 
@@ -50,7 +50,7 @@ static void put_used(struct hf_metrics *m, const json_t *list, const char *part,
         const json_t *used = json_object_get(json_object_get(one, part), "used");
         if (json_integer_value(json_object_get(used, "at_ms")) > now_ms - STALE_MS)
             hf_metrics_known(m, json_object_get(used, resource->key), resource->per, "observer",
-                             m->self, label, hf_metrics_text(one, "name"), NULL);
+                             m->self, label, hf_json_text(one, "name"), NULL);
     }
 }
 
@@ -59,13 +59,15 @@ static void put_resource(struct hf_metrics *m, const struct resource *resource)
     family(m, "node_capacity", resource,
            "Configured capacity of the node, or the measured capacity if none is configured.");
     put_counted(m, m->nodes, "capacity", "node", resource);
-    family(m, "node_used", resource, "Current usage of the node. Each node exports only its own.");
+    family(m, "node_used", resource,
+           "Current resource usage of the node. Each node exports only its own usage.");
     put_used(m, m->nodes, "capacity", "node", resource);
     family(m, "instance_demand", resource,
-           "Configured demand of the instance at full size, or the measured demand if none is "
-           "configured.");
+           "Resources that the instance needs with its normal settings, as configured or else as "
+           "measured.");
     put_counted(m, m->instances, "demand", "name", resource);
-    family(m, "instance_used", resource, "Current usage of the instance, exported by its owner.");
+    family(m, "instance_used", resource,
+           "Current resource usage of the instance, exported by the node that runs it.");
     put_used(m, m->instances, "demand", "name", resource);
 }
 
@@ -76,9 +78,8 @@ static void put_space(struct hf_metrics *m, const char *key)
     {
         HF_METRICS_EACH(space, json_object_get(one, "space"))
         {
-            hf_metrics_known(m, json_object_get(space, key), 1, "name",
-                             hf_metrics_text(one, "name"), "mount", hf_metrics_text(space, "mount"),
-                             NULL);
+            hf_metrics_known(m, json_object_get(space, key), 1, "name", hf_json_text(one, "name"),
+                             "mount", hf_json_text(space, "mount"), NULL);
         }
     }
 }

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/options.h"
 #include "cli/read_file.h"
 #include "cli/verbs.h"
@@ -38,13 +38,13 @@ static void tell_left(const json_t *left)
     json_t *one = NULL;
     json_array_foreach((json_t *)(uintptr_t)left, i, one)
     {
-        const char *where = hf_json_str(one, "where");
+        const char *where = hf_json_text(one, "where");
         json_int_t line = hf_json_int(one, "line");
         (void)fprintf(stderr, "%s", where);
         if (line > 0)
             (void)fprintf(stderr, " (line %lld)", (long long)line);
-        (void)fprintf(stderr, "%s%s\n  %s\n", where[0] ? ": " : "", hf_json_str(one, "what"),
-                      hf_json_str(one, "do"));
+        (void)fprintf(stderr, "%s%s\n  %s\n", where[0] ? ": " : "", hf_json_text(one, "what"),
+                      hf_json_text(one, "do"));
     }
 }
 
@@ -69,7 +69,8 @@ static int check(const struct hf_strbuf *text, struct findings *ret)
     if (r > 0 && errors->left_out)
         (void)json_array_append_new(
             ret->errors,
-            json_sprintf("%u more errors will be shown after these are fixed", errors->left_out));
+            json_sprintf("additional errors that will be shown after these are fixed: %u",
+                         errors->left_out));
     free(errors);
     free(spec);
     return r < 0 ? r : 0;

@@ -6,14 +6,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/durable_file.h"
+#include "base/json.h"
 #include "cli/answer.h"
-#include "cli/json_get.h"
 #include "cli/plan/admit_words.h"
 #include "cli/setup/wizard.h"
 #include "cli/spec_text.h"
 #include "cli/verbs.h"
 #include "cli/verbs/apply_text.h"
-#include "group/durable_file.h"
 
 #define VERB "setup"
 

@@ -10,12 +10,12 @@
 #include "base/error.h"
 #include "base/finding_wire.h"
 #include "base/json.h"
+#include "base/size.h"
 #include "daemon/status/said.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
-#define GIB ((double)(UINT64_C(1) << 30))
 #define LOW_FILES 100000
 #define LOW_PERCENT 10                     /* free: less than this share ... */
 #define LOW_BYTES (INT64_C(20) << 30)      /* ... and than this amount */
@@ -101,9 +101,8 @@ static json_t *warn_room(json_t *list, const char *whose, const json_t *room, co
                           "%s: %s has only %" PRId64 " free inodes out of %" PRId64 " (df -i)",
                           whose, path, hf_json_int(room, "files_free"), hf_json_int(room, "files"));
     double size = (double)hf_json_int(room, "bytes"), free = (double)hf_json_int(room, "free");
-    return hf_warning(list, HF_WARNING_DISK_FILLS, "%s: %s has %.*f GiB free of %.1f GiB (%.0f %%)",
-                      whose, path, free < GIB / 10 ? 2 : 1, free / GIB, size / GIB,
-                      100 * free / size);
+    return hf_warning(list, HF_WARNING_DISK_FILLS, "%s: %s has %s free of %s (%.0f %%)", whose,
+                      path, hf_size(free).text, hf_size(size).text, 100 * free / size);
 }
 
 static void warn_rooms(const struct hf_status_input *input, json_t *list, uint16_t i)
@@ -126,7 +125,7 @@ static void warn_rooms(const struct hf_status_input *input, json_t *list, uint16
 
 static void warn_stops(const struct hf_status_input *input, json_t *list, uint8_t node)
 {
-    if (!json_is_true(json_object_get(hf_status_notes_of(input, node), "stops")))
+    if (!hf_json_bool(hf_status_notes_of(input, node), "stops"))
         return;
     const struct hf_spec *spec = &input->state->spec;
     json_t *warning = hf_warning(list, HF_WARNING_NODE_STOPS,
@@ -162,7 +161,7 @@ static void warn_read_only(json_t *list, const struct hf_spec *spec, uint8_t nod
 /* What a restart of a node's daemon would meet; an older version does not tell. */
 static const char *start_on_full(const json_t *room)
 {
-    return json_is_true(json_object_get(room, "ballast"))
+    return hf_json_bool(room, "ballast")
                ? "Holdfast's reserved disk space is only enough to restart holdfastd"
                : "holdfastd might fail to restart";
 }
@@ -175,7 +174,7 @@ void hf_warn_node_notes(const struct hf_status_input *input, json_t *list, uint8
     const json_t *room = json_object_get(hf_status_notes_of(input, node), "room");
     char hint[HF_ERROR_TEXT_MAX];
     const char *path = hf_json_text(room, "path");
-    if (json_is_true(json_object_get(room, "read_only")))
+    if (hf_json_bool(room, "read_only"))
         warn_read_only(list, spec, node, path);
     if (!is_low(room) && !has_few_files(room))
         return;
@@ -199,8 +198,7 @@ static const json_t *failure_on(const struct hf_status_input *input, uint16_t in
     json_t *failure = NULL;
     json_array_foreach(json_object_get(hf_status_notes_of(input, node), "failures"), i, failure)
     {
-        if (strcmp(hf_json_text(failure, "instance"), name) == 0 &&
-            hf_json_text(failure, "what")[0])
+        if (hf_json_is(failure, "instance", name) && hf_json_text(failure, "what")[0])
             return failure;
     }
     return NULL;
@@ -431,11 +429,11 @@ static void warn_failure(const struct hf_status_input *input, json_t *list, uint
     else
         add_failure(spec, n, failure, warning);
     if (ended <= 0)
-        hf_warning_hint(
-            warning,
-            "For up to ten minutes, that node is the last choice for a failover. After fixing the "
-            "cause, clear this warning by moving the instance there or by running `holdfast "
-            "online`, which causes no downtime. Otherwise the warning expires after an hour.");
+        hf_warning_hint(warning,
+                        "For up to ten minutes, failovers avoid the node where the instance "
+                        "failed. After fixing the cause, clear this warning by moving the instance "
+                        "there or by running `holdfast online`, which causes no downtime. "
+                        "Otherwise the warning expires after an hour.");
     (void)json_object_set_new(warning, "time_ms", json_integer((json_int_t)at_ms));
     (void)json_object_set_new(warning, "instance", hf_json_instance(spec, i));
 }

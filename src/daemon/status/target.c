@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/strbuf.h"
 #include "daemon/measure/recovery_target.h"
 #include "daemon/status/warning.h"
@@ -21,7 +22,7 @@ static const struct miss {
      "Increase recovery.within or add resources. If the message names a server setting as the "
      "limit, raise that setting.",
      true},
-    {"least", "it needs more frequent checkpoints than the server supports",
+    {"least", "meeting the target needs more frequent checkpoints than the server supports",
      "Increase recovery.within. Holdfast shortens crash recovery by lowering PostgreSQL's "
      "max_wal_size, which has a minimum, so a faster disk would not help much.",
      true},
@@ -30,12 +31,13 @@ static const struct miss {
      "Increase recovery.within, or reduce timings.token or timings.patience to fail over sooner. "
      "For the time of each step, see `recovery` in holdfast status --json on the instance's node.",
      false},
-    {"costly", "meeting it would cost too much throughput (set recovery.within to enforce it)",
+    {"costly",
+     "more frequent checkpoints would cost too much throughput (set recovery.within to enforce it)",
      NULL, true},
     {"fixed", "a server setting that you configured lets the transaction log grow too large",
      "Remove that setting from engine.settings, or with ALTER SYSTEM RESET max_wal_size and a "
-     "reload. Or set recovery.within: a duration is enforced despite the setting, and unlimited "
-     "turns off this message.",
+     "reload. Or set recovery.within to a duration to override that setting, or to unlimited to "
+     "turn off this message.",
      false},
     {"others", "another instance on the same node has a longer failover delay",
      "Set recovery.within for this instance to cap the failover delay of all instances on its "
@@ -91,7 +93,7 @@ uint64_t hf_status_expected_ms(const struct hf_status_input *input, uint16_t ins
     json_t *told = hf_status_recovery_ms(input, instance);
     uint64_t ms = (uint64_t)json_integer_value(told);
     json_decref(told);
-    *ret_assumed = ms && json_is_true(json_object_get(told_of(input, instance), "assumed"));
+    *ret_assumed = ms && hf_json_bool(told_of(input, instance), "assumed");
     return ms;
 }
 
