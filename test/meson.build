@@ -81,7 +81,7 @@ unit_tests = {
   'test_verdict': [status],
   'test_driver_availability': [driver],
   'test_alerts_config': [daemon_modules],
-  'test_poolers': [pooler, poolers],
+  'test_poolers': [pooler, daemon_modules],
   'test_apply': [fake_host, declare_dependency(link_args: '-Wl,--wrap=hf_gather_new,--wrap=hf_subnets_fill')],
   'test_causes': [fake_host],
   'test_config_copies': [cli],
