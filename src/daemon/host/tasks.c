@@ -14,6 +14,7 @@
 #define OUTPUT_MAX (4U << 20)
 #define LINE_BYTES_MAX (6U << 20)
 
+/* At file scope, so that the array outlives spec_of. */
 static const char *const *const environment = HF_CHILD_C_ENVIRONMENT;
 
 struct hf_task {

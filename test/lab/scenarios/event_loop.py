@@ -8,8 +8,9 @@ from support.world import expect, wait_until
 
 ALONE = ("hundred_new_instances_on_a_loaded_host",)
 COUNT = 100
-UNIT = "/etc/systemd/system/many@.service"
-INSTANCE = "  many-{0}:\n    engine: {{type: service, unit: many@{0}.service}}\n    online: false\n"
+UNITS = "/etc/systemd/system/many-"
+DISK = "/dev/disk/by-id/wwn-0x6001405a11ce00000000000000000001"
+INSTANCE = "  many-{0}:\n    engine: {{type: service, unit: many-{0}.service}}\n    online: false\n"
 CONF = "/etc/corosync"
 
 
@@ -43,7 +44,8 @@ def test_hundred_new_instances_on_a_loaded_host(world):
     text = "timings: {token: 5s}\n" + world.yaml
     world.cluster.apply(text)
     for node in world.lab.nodes:
-        node.put("[Service]\nExecStart=/usr/bin/sleep infinity\n", UNIT)
+        world.in_node(node.name, f"for n in $(seq 0 {COUNT - 1}); do "
+                                 f"printf '[Service]\\nExecStart=/usr/bin/sleep infinity\\n' >{UNITS}$n.service; done")
     before = _daemons(world)
     try:
         with _busy_processors():
@@ -55,12 +57,13 @@ def test_hundred_new_instances_on_a_loaded_host(world):
     finally:
         world.cluster.apply(text)
         for node in world.lab.nodes:
-            node.run(["rm", UNIT])
+            world.in_node(node.name, f"rm {UNITS}*")
 
 
 def test_stalled_write_of_corosync_conf(world):
     before = _daemons(world)
-    world.in_node("db1", f"mkfs.ext4 -q -d {CONF} /run/conf.img 4M && mount -o loop /run/conf.img {CONF} "
+    world.cluster.run("db1", "offline", "msgbox", "--yes")      # Its disk provides a file system that can be frozen.
+    world.in_node("db1", f"mount {DISK} /mnt && cp -a {CONF} /mnt/conf && mount --bind /mnt/conf {CONF} "
                          f"&& fsfreeze -f {CONF}")
     try:
         world.cluster.apply("timings: {token: 1234ms}\n" + world.yaml, "db2")
@@ -70,5 +73,5 @@ def test_stalled_write_of_corosync_conf(world):
     finally:
         world.in_node("db1", f"fsfreeze -u {CONF}", check=False)
     wait_until(lambda: "token: 1234" in world.in_node("db1", f"cat {CONF}/corosync.conf").out, 60, "the write ends")
-    world.in_node("db1", f"umount -l {CONF} && rm /run/conf.img")
+    world.in_node("db1", f"umount -l {CONF} && rm -r /mnt/conf && umount /mnt")
     expect(_daemons(world) == before, "no node was reset and no daemon restarted")
