@@ -34,7 +34,7 @@ static const char *const steps[HF_STEPS] = {
 };
 
 static const char *const statuses[HF_STEP_STATUSES] = {
-    [HF_STEP_DATA_OLDER] = "the data is older than expected",
+    [HF_STEP_DATA_OLDER] = "the data on disk is older than when the instance last ran",
     [HF_STEP_OK] = "ok",
     [HF_STEP_TIMEOUT] = "timed out",
     [HF_STEP_DISK_MISSING] = "the disk is missing",

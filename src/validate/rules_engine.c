@@ -305,7 +305,7 @@ const struct hf_check hf_checks_engine[] = {
      "The machine key (an encryption key) and the edition are stored on each node and do not fail "
      "over. A server with a different key cannot decrypt its data, and a different edition rejects "
      "databases that use unsupported features.",
-     "Follow the instructions that this check printed. Back up any file before you replace it.",
+     "Apply the fix listed with each finding. Back up any file before you replace it.",
      .run = hf_rule_engine_alike},
     {"engine.limits",
      "The database server supports the number of nodes that may run it, and their host names",

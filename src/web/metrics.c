@@ -60,7 +60,8 @@ static const struct field of_lag[] = {
 static const struct field of_primary[] = {
     {"copies_safe", "safe_copies", 1, "Number of synchronized replicas of the primary."},
     {"copies_wanted", "wanted", 1,
-     "Configured number of synchronized replicas (copies.required and copies.preferred)."},
+     "Configured number of synchronized replicas (the larger of copies.required and "
+     "copies.preferred)."},
 };
 
 static const char *const phases[] = {"offline", "acquiring", "mounting", "recovering",

@@ -197,7 +197,7 @@ class NothingWorse(Case):
         with self.daemon(status=status_of(homes={"main": "db2", "archive": "db2"})) as daemon:
             code, _, err = holdfast(daemon.path, "move", "archive")  # next in line: db3
             self.assertEqual(code, OK)
-            self.assertEqual(err, "afterwards the loss of db1 is still tolerated, but 1 of the instances "
+            self.assertEqual(err, "after this change, all instances can still run if db1 fails, but 1 of the instances "
                                   "on other nodes must move to free capacity (currently 0)\n")
 
     def test_offline_heals(self):
@@ -293,7 +293,7 @@ class Worse(Case):
 class Measured(Case):
     """What is measured and not stated keeps nothing down: no question, no refusal, one sentence."""
 
-    SLOWLY = "with overload: measured demand is"
+    SLOWLY = "would be overloaded: measured demand is"
 
     @staticmethod
     def bare(policy=""):

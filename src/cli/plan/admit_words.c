@@ -125,10 +125,10 @@ static void say_crowds(const struct hf_plan *plan, const struct hf_plan_case *c,
     if (!hf_plan_fullest(plan, c, hf_plan_left(plan->input, c), &fullest))
         return;
     if (c->kind == HF_PLAN_NORMAL)
-        hf_strbuf_add(out, "afterwards all instances can run");
+        hf_strbuf_add(out, "after this change, all instances can run");
     else
-        hf_strbuf_addf(out, "afterwards the loss of %s is tolerated", c->name);
-    hf_strbuf_addf(out, ", with overload: measured demand is ");
+        hf_strbuf_addf(out, "after this change, all instances can still run if %s fails", c->name);
+    hf_strbuf_addf(out, ", but a node would be overloaded: measured demand is ");
     hf_plan_say_permille(fullest.permille, out);
     hf_strbuf_addf(out, " of the %s capacity of %s\n", hf_plan_resource(fullest.resource),
                    plan->input->nodes[fullest.node].name);
@@ -146,7 +146,8 @@ void hf_admit_say_good(const struct hf_admit_plans *plans, struct hf_strbuf *out
     } else if (compared->moves_more >= 0) {
         const char *name = plans->after->cases[compared->moves_more].name;
         hf_strbuf_addf(out,
-                       "afterwards the loss of %s is still tolerated, but %u of the instances on "
+                       "after this change, all instances can still run if %s fails, but %u of the "
+                       "instances on "
                        "other nodes must move to free capacity (currently %u)\n",
                        name, compared->moved_after, compared->moved_before);
     }

@@ -266,7 +266,8 @@ static int ask_names(struct making *making)
                  making->disk_count == 1 ? " is" : "s are",
                  making->disk_count ? ". Each database instance needs its own disk." : ".");
     if (making->bare_count)
-        (void)printf("%zu more cannot be used without an ext4 or xfs file system, for example %s:\n"
+        (void)printf("Other disks that have no ext4 or XFS file system and cannot be used yet: %zu "
+                     "(including %s).\n"
                      "  " PREPARE ".\n",
                      making->bare_count, making->bare);
     return hf_ask(

@@ -100,7 +100,7 @@ static void advise_cut_off(const struct of *of, const json_t *own, bool site,
     else if (answers)
         (void)snprintf(ret, HF_ERROR_TEXT_MAX,
                        "The primary is reachable and the replica keeps retrying. If the problem "
-                       "persists, run: holdfast recopy %s",
+                       "persists, erase and rebuild the replica: holdfast recopy %s",
                        of->name);
     else
         (void)snprintf(ret, HF_ERROR_TEXT_MAX,
