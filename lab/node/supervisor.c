@@ -19,7 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { SERVICES_MAX = 32 };
+enum { SERVICES_MAX = 128 };
 
 static struct service services[SERVICES_MAX];
 static int service_count;

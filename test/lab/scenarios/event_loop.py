@@ -10,7 +10,7 @@ ALONE = ("hundred_new_instances_on_a_loaded_host",)
 COUNT = 100
 UNITS = "/etc/systemd/system/many-"
 DISK = "/dev/disk/by-id/wwn-0x6001405a11ce00000000000000000001"
-INSTANCE = "  many-{0}:\n    engine: {{type: service, unit: many-{0}.service}}\n    online: false\n"
+INSTANCE = "  many-{0}:\n    engine: {{type: service, unit: many-{0}.service}}\n"
 CONF = "/etc/corosync"
 
 
@@ -29,6 +29,10 @@ def _daemons(world):
     return [(node.boots(), world.pid(node.name, "holdfastd")) for node in world.lab.nodes]
 
 
+def _online(world):
+    return sum(one["phase"] == "online" for one in world.cluster.status("db1")["instances"] if "many-" in one["name"])
+
+
 def _uptime(world):
     return float(world.in_node("db1", "cat /proc/uptime").out.split()[0])
 
@@ -40,24 +44,23 @@ def _outlast_watchdog(world):
 
 
 def test_hundred_new_instances_on_a_loaded_host(world):
-    """Every node inspects each new instance in a worker. The watchdog has its default timeout."""
+    """Every node inspects each new instance, and one starts it. The watchdog has its default timeout."""
     text = "timings: {token: 5s}\n" + world.yaml
     world.cluster.apply(text)
     for node in world.lab.nodes:
         world.in_node(node.name, f"for n in $(seq 0 {COUNT - 1}); do "
                                  f"printf '[Service]\\nExecStart=/usr/bin/sleep infinity\\n' >{UNITS}$n.service; done")
     before = _daemons(world)
-    try:
-        with _busy_processors():
-            world.cluster.apply(text + "".join(map(INSTANCE.format, range(COUNT))))
-            world.cluster.run("db1", "online", f"many-{COUNT - 1}", timeout=240)
-            _outlast_watchdog(world)
-        expect(_daemons(world) == before, "no node was reset and no daemon restarted")
-        world.cluster.run("db1", "offline", f"many-{COUNT - 1}", "--yes")
-    finally:
-        world.cluster.apply(text)
-        for node in world.lab.nodes:
-            world.in_node(node.name, f"rm {UNITS}*")
+    with _busy_processors():
+        world.cluster.apply(text + "".join(map(INSTANCE.format, range(COUNT))))
+        wait_until(lambda: _online(world) == COUNT, 300, "all new instances are online")
+        _outlast_watchdog(world)
+    expect(_daemons(world) == before, "no node was reset and no daemon restarted")
+    for number in range(COUNT):
+        world.cluster.run("db1", "offline", f"many-{number}", "--yes")
+    world.cluster.apply(text)
+    for node in world.lab.nodes:
+        world.in_node(node.name, f"rm {UNITS}*")
 
 
 def test_stalled_write_of_corosync_conf(world):
