@@ -18,12 +18,6 @@
 #define PARTS "parts" /* of a head, for its end: {code, name, count, log} of each sign */
 #define SINCE_MAX_MS (UINT64_C(366) * 24 * 3600 * 1000)
 
-static uint64_t number_of(const json_t *object, const char *key)
-{
-    json_int_t number = json_integer_value(json_object_get(object, key));
-    return number > 0 ? (uint64_t)number : 0;
-}
-
 /* One line, cut between two characters. */
 __attribute__((format(printf, 1, 2))) static json_t *line(const char *format, ...)
 {
@@ -84,8 +78,8 @@ static const json_t *item_of(const struct hf_desk *desk, const struct hf_sign *s
 {
     while (*at < json_array_size(desk->items)) {
         const json_t *item = json_array_get(desk->items, (*at)++);
-        if (strcmp(hf_json_text(item, "sign"), sign->code) == 0 &&
-            hf_subjects_has(&sign->of, (unsigned)number_of(item, "subject")))
+        if (hf_json_is(item, "sign", sign->code) &&
+            hf_subjects_has(&sign->of, (unsigned)hf_json_count(item, "subject")))
             return item;
     }
     return NULL;
@@ -172,10 +166,10 @@ static json_t *log_of(const struct hf_desk *desk, uint64_t subject)
 {
     for (size_t at = 0; at < json_array_size(desk->items); at++) {
         const json_t *item = json_array_get(desk->items, at), *log = json_object_get(item, "log");
-        bool former = json_object_get(item, "former") && number_of(item, "former") == subject;
+        bool former = json_object_get(item, "former") && hf_json_count(item, "former") == subject;
         const char *of =
             hf_json_text(log, "of")[0] ? hf_json_text(log, "of") : hf_json_text(item, "instance");
-        if ((former || number_of(item, "subject") == subject) && hf_json_text(log, "path")[0])
+        if ((former || hf_json_count(item, "subject") == subject) && hf_json_text(log, "path")[0])
             return line("Read the log of %s on %s: %s", of, hf_json_text(log, "node"),
                         hf_json_text(log, "path"));
     }
@@ -186,7 +180,7 @@ static json_t *part_json(const struct hf_desk *desk, const struct hf_sign *sign)
 {
     const struct hf_spec *spec = &desk->state->spec;
     const json_t *first = first_item(desk, sign);
-    uint64_t subject = first ? number_of(first, "subject") : HF_SUBJECT_CLUSTER;
+    uint64_t subject = first ? hf_json_count(first, "subject") : HF_SUBJECT_CLUSTER;
     const char *name = subject < HF_INSTANCES_MAX     ? spec->instances[subject].name
                        : subject < HF_SUBJECT_CLUSTER ? spec->nodes[subject - HF_INSTANCES_MAX].name
                                                       : "";
@@ -209,9 +203,9 @@ static void add_subjects(const struct hf_desk *desk, const struct hf_sign *sign,
     const struct hf_spec *spec = &desk->state->spec;
     size_t at = 0;
     for (const json_t *item; (item = item_of(desk, sign, &at)) != NULL;) {
-        uint64_t subject = number_of(item, "subject");
-        uint64_t since_ms = number_of(item, "since_ms") | number_of(item, "time_ms");
-        if (since_ms + SINCE_MAX_MS > desk->wall_ms && since_ms < number_of(head, "since_ms"))
+        uint64_t subject = hf_json_count(item, "subject");
+        uint64_t since_ms = hf_json_count(item, "since_ms") | hf_json_count(item, "time_ms");
+        if (since_ms + SINCE_MAX_MS > desk->wall_ms && since_ms < hf_json_count(head, "since_ms"))
             (void)json_object_set_new(head, "since_ms", json_integer((json_int_t)since_ms));
         if (subject < HF_INSTANCES_MAX)
             put(json_object_get(head, "instances"), NAMES_MAX,
@@ -278,8 +272,8 @@ static json_t *body_json(const struct hf_desk *desk, const json_t *head, const c
 
 static void add_done(const struct hf_desk *desk, const json_t *item, json_t *body)
 {
-    uint64_t node = number_of(item, "subject") - HF_INSTANCES_MAX;
-    uint64_t retry_ms = number_of(item, "retry_ms");
+    uint64_t node = hf_json_count(item, "subject") - HF_INSTANCES_MAX;
+    uint64_t retry_ms = hf_json_count(item, "retry_ms");
     put_text(body, "done", line("%s", hf_json_text(item, "done")));
     if (node < HF_NODES_MAX && !desk->state->nodes[node].up && desk->state->nodes[node].fenced)
         put_text(body, "done", line("%s is fenced", desk->state->spec.nodes[node].name));
@@ -299,10 +293,10 @@ static void add_sign(const struct hf_desk *desk, const struct hf_sign *sign, jso
             break;
         if (!hf_subjects_count(&told)) {
             put_text(body, "todo", line("%s", hf_json_text(item, "hint")));
-            put_text(body, "todo", log_of(desk, number_of(item, "subject")));
+            put_text(body, "todo", log_of(desk, hf_json_count(item, "subject")));
         }
         put_text(body, "what", line("%s", hf_json_text(item, "headline")));
-        hf_subjects_add(&told, (unsigned)number_of(item, "subject"));
+        hf_subjects_add(&told, (unsigned)hf_json_count(item, "subject"));
         put_text(body, "what",
                  line("%s%s%s", hf_json_text(item, "text"), detail[0] ? ": " : "", detail));
         add_done(desk, item, body);
@@ -338,7 +332,7 @@ static void add_places(const struct hf_desk *desk, const json_t *head, json_t *b
         if (i == HF_INSTANCE_NONE)
             continue;
         unsigned restarts =
-            hf_signs_restarts(state, i, number_of(head, "since_ms") - HF_RULE_SETTLE_MS);
+            hf_signs_restarts(state, i, hf_json_count(head, "since_ms") - HF_RULE_SETTLE_MS);
         if (restarts)
             put_text(body, "done",
                      line("%s was restarted %u time%s in total", name, restarts,
@@ -357,7 +351,7 @@ static bool is_of_service(const json_t *head)
     static const char *const codes[] = {HF_SIGN_NOT_SERVED, HF_SIGN_FAILOVER, HF_SIGN_RESTARTED,
                                         "cold-start"};
     for (size_t c = 0; c < sizeof(codes) / sizeof(codes[0]); c++)
-        if (strcmp(hf_json_text(head, "code"), codes[c]) == 0)
+        if (hf_json_is(head, "code", codes[c]))
             return true;
     return hf_code_severity(hf_json_text(head, "code")) == HF_SEVERITY_CRITICAL;
 }
@@ -431,8 +425,9 @@ static json_t *end_of(const struct hf_desk *desk, const json_t *part)
     const char *resolved = hf_warning_resolved(stem);
     if (!name[0])
         return resolved ? line("%s", resolved) : line("warning %s has cleared", code);
-    if (number_of(part, "count") > 1)
-        (void)snprintf(more, sizeof(more), " and %u more", (unsigned)number_of(part, "count") - 1);
+    if (hf_json_count(part, "count") > 1)
+        (void)snprintf(more, sizeof(more), " and %u more",
+                       (unsigned)hf_json_count(part, "count") - 1);
     else if (hf_spec_find_node(spec, name) == HF_NODE_NONE &&
              hf_spec_find_instance(spec, name) == HF_INSTANCE_NONE)
         return line("%s was removed", name);

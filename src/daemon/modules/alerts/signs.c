@@ -167,7 +167,7 @@ static uint64_t ends_of(const struct hf_state *state, const json_t *warning)
 
 static unsigned teller_of(const json_t *warning)
 {
-    return (unsigned)json_integer_value(json_object_get(warning, "teller"));
+    return (unsigned)hf_json_int(warning, "teller");
 }
 
 /* What that node says itself comes first. */
@@ -178,7 +178,7 @@ static void add_cable(struct hf_sight *sight, const struct hf_state *state, cons
     for (unsigned others = 0; others < 2; others++)
         for (size_t at = 0; at < json_array_size(sight->links) && added < TELLERS_MAX; at++) {
             json_t *warning = json_array_get(sight->links, at);
-            if (strcmp(hf_json_text(warning, "network"), network) != 0 ||
+            if (!hf_json_is(warning, "network", network) ||
                 !(others ? ends_of(state, warning) >> node & 1 : teller_of(warning) == node))
                 continue;
             add(sight, warning, HF_SUBJECT_NODE(node));

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/encoding.h"
+#include "base/json.h"
 #include "daemon/modules/alerts/planted.h"
 #include "daemon/modules/alerts/voice_impl.h"
 
@@ -411,7 +412,7 @@ void hf_voice_heard(struct hf_voice *voice, unsigned node, const json_t *message
     voice->quiet_ms = now_ms;
     voice->stirred = true;
     if (node == voice->self)
-        voice->echoed = (uint64_t)json_integer_value(json_object_get(message, "count"));
+        voice->echoed = hf_json_uint(message, "count");
     if (json_is_object(json_object_get(message, "word")))
         hf_voice_take_word(voice, node, json_object_get(message, "word"), now_ms);
     else if (json_object_get(message, "book"))

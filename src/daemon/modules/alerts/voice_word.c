@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/encoding.h"
+#include "base/json.h"
 #include "daemon/modules/alerts/planted.h"
 #include "daemon/modules/alerts/voice_impl.h"
 
@@ -87,8 +88,8 @@ void hf_voice_take_word(struct hf_voice *voice, unsigned node, const json_t *jso
         return;
     struct hf_word *word = voice->words[node];
     voice->heard |= UINT64_C(1) << node;
-    word->fit = json_is_true(json_object_get(json, "fit"));
-    word->steady = json_is_true(json_object_get(json, "steady"));
+    word->fit = hf_json_bool(json, "fit");
+    word->steady = hf_json_bool(json, "steady");
     copy_text(word->unkept, sizeof(word->unkept), json_object_get(json, "unkept"));
     json_decref(word->sees);
     word->sees = json_incref(json_object_get(json, "sees"));
@@ -105,7 +106,7 @@ void hf_voice_take_word(struct hf_voice *voice, unsigned node, const json_t *jso
         if (failed)
             put_off(voice, way, now_ms);
     }
-    bool is_new = node != voice->self && json_is_true(json_object_get(json, "new"));
+    bool is_new = node != voice->self && hf_json_bool(json, "new");
     voice->news |= is_new;
     if (first || is_new)
         memset(voice->spread, 0, sizeof(voice->spread));

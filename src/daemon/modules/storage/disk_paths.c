@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/json.h"
 #include "base/strbuf.h"
 #include "daemon/module/host.h"
 #include "daemon/words/history.h"
@@ -68,8 +69,7 @@ static bool look(struct hf_disk_paths *all, const char *of, const char *device)
     bool news = !full && (was || now) && !json_equal(was, now);
     if (news && now) {
         hf_log("%s: %lld of %lld storage paths are working", device,
-               (long long)json_integer_value(json_object_get(now, "working")),
-               (long long)json_integer_value(json_object_get(now, "count")));
+               (long long)hf_json_int(now, "working"), (long long)hf_json_int(now, "count"));
         (void)json_object_set(all->lacking, device, now);
     } else if (news) {
         hf_log("%s: all storage paths are working again", device);
@@ -126,15 +126,10 @@ bool hf_disk_paths_follow(struct hf_disk_paths *paths, const struct hf_spec *spe
     return news;
 }
 
-static json_int_t number_of(const json_t *disk, const char *key)
-{
-    return json_integer_value(json_object_get(disk, key));
-}
-
 bool hf_disk_paths_none(const struct hf_disk_paths *paths, const char *device)
 {
     const json_t *disk = json_object_get(paths->lacking, device);
-    return disk && !number_of(disk, "working");
+    return disk && !hf_json_int(disk, "working");
 }
 
 const char *hf_disk_paths_deed(struct hf_disk_paths *paths)
@@ -144,7 +139,7 @@ const char *hf_disk_paths_deed(struct hf_disk_paths *paths)
     bool down = false;
     json_object_foreach(paths->lacking, device, disk)
     {
-        down |= number_of(disk, "working") < number_of(disk, "count");
+        down |= hf_json_int(disk, "working") < hf_json_int(disk, "count");
     }
     paths->rest_s -= paths->rest_s > 0;
     if (down == paths->down || (down && paths->rest_s))
