@@ -21,9 +21,7 @@ subdir('endpoint')
 subdir('drill')
 subdir('api')
 subdir('patch')
-subdir('ship')
 subdir('verbs')
-subdir('alert')
 
 cli_dependencies = [core, config, plan, group_conf, join_common, replay, words, validate, importer, driver, roles, pq,
   web_address]
@@ -31,6 +29,7 @@ cli_dependencies += control # for what a request may have
 cli_dependencies += [journal, forced_note] # force-quorum works on this node's own files
 cli_dependencies += patch_files
 cli_dependencies += [pooler, poolers]
+cli_dependencies += ship
 cli_lib = static_library('holdfast-cli', cli_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: cli_dependencies)
 cli = declare_dependency(link_with: cli_lib, dependencies: [cli_dependencies, blkid])
@@ -46,13 +45,3 @@ holdfast_sources = files(
 holdfast = executable('holdfast', holdfast_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: cli,
   link_depends: holdfast_all, install: true)
-
-# What the daemon runs to send an alert; only this has libcurl.
-holdfast_alert = executable('holdfast-alert', alert_sources, include_directories: includes,
-  implicit_include_directories: false, dependencies: [cli, dependency('libcurl', version: '>= 7.87')],
-  install: true, install_dir: get_option('prefix') / 'libexec' / 'holdfast')
-
-# What the daemon and engines run to ship logs, and for marks.
-holdfast_ship = executable('holdfast-ship', ship_sources, include_directories: includes,
-  implicit_include_directories: false, dependencies: cli,
-  install: true, install_dir: get_option('prefix') / 'libexec' / 'holdfast')

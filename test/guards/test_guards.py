@@ -340,7 +340,7 @@ class Scripted(InFolder):
 
 class Build(unittest.TestCase):
     def test_programs_are_hardened(self):
-        beside = [Path(HOLDFAST).with_name(name) for name in ("holdfast-all", "holdfast-alert")]
+        beside = [Path(HOLDFAST).parents[1] / name for name in ("cli/holdfast-all", "alert/holdfast-alert")]
         web = Path(HOLDFASTD).parent.parent / "web/holdfast-web"
         for program in (HOLDFAST, HOLDFASTD, web, *filter(Path.exists, beside)):
             with self.subTest(program):

@@ -11,8 +11,8 @@
 
 #include "base/assert.h"
 #include "daemon/status/verdict.h"
-#include "test_control_world.h"
-#include "test_health_world.h"
+#include "unit/daemon/status/test_control_world.h"
+#include "unit/daemon/status/test_health_world.h"
 #include "web/metrics.h"
 
 static struct hf_state *state;

@@ -447,7 +447,7 @@ CHECKS = [check_takeover, check_newer_is_refused, check_release, check_foreign,
 
 # Only by name: two PREEMPT AND ABORT at the same moment send the array's own kernel (LIO of 7.2) into an
 # endless loop about once in ten runs; docs/internals/lab.md has what was seen. Every interleaving of two
-# takers is enumerated in test/unit/test_driver_reservation.c.
+# takers is enumerated in test/unit/driver/disk/test_driver_reservation.c.
 RACES = [check_race_same_generation, check_race_higher_wins]
 
 

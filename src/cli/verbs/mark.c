@@ -10,12 +10,12 @@
 #include "cli/control_client.h"
 #include "cli/options.h"
 #include "cli/read_file.h"
-#include "cli/ship/jobs.h"
 #include "cli/show/marks.h"
 #include "cli/spec_text.h"
 #include "cli/verbs.h"
 #include "daemon/words/orders.h"
 #include "daemon/words/reply.h"
+#include "ship/jobs.h"
 
 #define MARK_WAIT_MS 180000
 #define LISTED 20

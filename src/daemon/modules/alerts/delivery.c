@@ -1,5 +1,5 @@
 /*
- * delivery.c - runs holdfast-alert (src/cli/alert), which can block and links the HTTP library. Its
+ * delivery.c - runs holdfast-alert (src/alert), which can block and links the HTTP library. Its
  * input, including secrets, goes to standard input. An attempt fails if the program is missing,
  * returns no result or times out.
  */

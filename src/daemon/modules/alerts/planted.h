@@ -1,4 +1,5 @@
-/* planted.h - faults that test/unit/test_alerts_world.c must find; as base/planted.h. */
+/* planted.h - faults that test/unit/daemon/modules/alerts/test_alerts_world.c must find; as
+ * base/planted.h. */
 #ifndef HF_DAEMON_MODULES_ALERTS_PLANTED_H
 #define HF_DAEMON_MODULES_ALERTS_PLANTED_H
 

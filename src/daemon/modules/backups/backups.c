@@ -1,5 +1,5 @@
 /*
- * backups.c - schedules holdfast-ship (src/cli/ship) and sends its results to all nodes.
+ * backups.c - schedules holdfast-ship (src/ship) and sends its results to all nodes.
  *
  * The owner of an archived instance runs the job `look` every few seconds to check or perform
  * archiving, and `tidy` for base backups and retention. One node runs the restore drill. Jobs keep

@@ -1,0 +1,11 @@
+alert_sources = files(
+  'mail.c',
+  'main.c',
+  'run.c',
+  'text.c',
+  'verdict.c',
+  'webhook.c',
+)
+holdfast_alert = executable('holdfast-alert', alert_sources, include_directories: includes,
+  implicit_include_directories: false, dependencies: [cli, dependency('libcurl', version: '>= 7.87')],
+  install: true, install_dir: get_option('prefix') / 'libexec' / 'holdfast')

@@ -1,0 +1,122 @@
+/*
+ * webhook.c - a letter as JSON, by POST.
+ *
+ * Happy path: the receiver answers 2xx.
+ * Failure modes: any other answer, a redirection too, which would take the secrets elsewhere; none
+ * in time; a certificate that is not the host's. What the receiver writes is not told: it may
+ * repeat the address.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+
+#include <curl/curl.h>
+
+#include "alert/alert.h"
+#include "base/json.h"
+
+#define CONNECT_MS 8000L
+
+static size_t ignore(char *bytes, size_t size, size_t count, void *user)
+{
+    (void)bytes;
+    (void)user;
+    return size * count;
+}
+
+static bool add_header(struct curl_slist **headers, const char *header)
+{
+    struct curl_slist *more = header[0] ? curl_slist_append(*headers, header) : *headers;
+    *headers = more ? more : *headers;
+    return more != NULL;
+}
+
+static bool add_headers(const json_t *order, const json_t *letter, struct curl_slist **headers)
+{
+    const char *id = hf_json_text(letter, "id");
+    char key[256];
+    (void)snprintf(key, sizeof(key), "Idempotency-Key: %.*s", (int)strcspn(id, "\r\n"), id);
+    return add_header(headers, "Content-Type: application/json") &&
+           add_header(headers, "Expect:") && add_header(headers, key) &&
+           add_header(headers, hf_json_text(order, "header"));
+}
+
+static CURLcode post(CURL *curl, const json_t *order, const char *body, struct curl_slist *headers)
+{
+    const char *ca_file = hf_json_text(order, "ca_file");
+    CURLcode code = curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
+    code = code ? code : curl_easy_setopt(curl, CURLOPT_URL, hf_json_text(order, "url"));
+    code = code || !ca_file[0] ? code : curl_easy_setopt(curl, CURLOPT_CAINFO, ca_file);
+    if (ca_file[0])
+        (void)curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+    (void)curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body);
+    (void)curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
+    (void)curl_easy_setopt(curl, CURLOPT_USERAGENT, "holdfast/" HF_VERSION);
+    (void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, ignore);
+    (void)curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
+    (void)curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)hf_alert_wait_ms(order));
+    (void)curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); /* a name server may still be silent */
+    return code ? code : curl_easy_perform(curl);
+}
+
+/* With 2xx it has the letter, whatever becomes of the rest of its answer. */
+static bool judge(CURL *curl, CURLcode code, const char *why, struct hf_error *said)
+{
+    long status = 0;
+    (void)curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
+    if (status >= 200)
+        hf_error_set(said, "the webhook returned HTTP %ld%s", status,
+                     status / 100 == 3 ? "; redirects are not followed, so configure the final URL"
+                     : status == 401 || status == 403
+                         ? "; check the credentials in the URL or header"
+                         : "");
+    else if (code == CURLE_SSL_CACERT_BADFILE)
+        hf_error_set(said, "ca_file is missing, contains no certificate, or is not world-readable");
+    else
+        hf_error_set(said, "%s", why[0] ? why : curl_easy_strerror(code));
+    return status / 100 == 2;
+}
+
+bool hf_alert_look_webhook(const json_t *order, struct hf_error *said)
+{
+    const char *ca_file = hf_json_text(order, "ca_file");
+    char line[256];
+    bool found = false;
+    if (!hf_alert_become("", said))
+        return false;
+    if (!ca_file[0])
+        return true;
+    FILE *file = fopen(ca_file, "re");
+    if (!file) {
+        hf_error_set(said, "cannot open ca_file %s, which must be world-readable: %s", ca_file,
+                     strerror(errno));
+        return false;
+    }
+    while (!found && fgets(line, sizeof(line), file))
+        found = strstr(line, "-----BEGIN ") && strstr(line, "CERTIFICATE-----");
+    (void)fclose(file);
+    if (!found)
+        hf_error_set(said, "ca_file %s contains no PEM certificate", ca_file);
+    return found;
+}
+
+bool hf_alert_webhook(const json_t *order, const json_t *letter, struct hf_error *said)
+{
+    char why[CURL_ERROR_SIZE] = "";
+    struct curl_slist *headers = NULL;
+    bool taken = false;
+    if (!hf_alert_become("", said))
+        return false;
+    (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
+    char *body = json_dumps(letter, JSON_COMPACT);
+    CURL *curl = curl_easy_init();
+    hf_error_set(said, "out of memory");
+    if (body && curl && add_headers(order, letter, &headers)) {
+        (void)curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, why);
+        taken = judge(curl, post(curl, order, body, headers), why, said);
+    }
+    curl_easy_cleanup(curl);
+    curl_slist_free_all(headers);
+    free(body);
+    return taken;
+}

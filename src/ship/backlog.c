@@ -1,0 +1,99 @@
+/*
+ * backlog.c - the job backlog: a former primary archives the log files that were still waiting at
+ * the switchover.
+ *
+ * The files first go to a spool directory on the same disk, where the server cannot recycle them.
+ * For an external archive, INSTANCE/backlog/MEMBER in the backup
+ * directory names the first waiting file. That note stays if the spool is lost.
+ */
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "ship/jobs.h"
+
+#define RETRY_MS 5000u
+#define IDLE_MS 3600000u /* the job also runs whenever the member starts */
+
+json_t *hf_backlog_notes(const struct hf_ship *ship)
+{
+    struct hf_ship_path directory = hf_ship_path("%s/backlog", ship->home);
+    json_auto_t *names =
+        ship->by_commands && ship->folder[0] ? hf_ship_names(ship->user, directory.text) : NULL;
+    json_t *notes = json_array();
+    for (size_t n = 0; n < json_array_size(names); n++) {
+        struct hf_ship_path path =
+            hf_ship_path("%s/%s", directory.text, json_string_value(json_array_get(names, n)));
+        json_t *note = hf_ship_read(ship->user, path.text);
+        hf_ship_set_text(note, "path", path.text);
+        (void)json_array_append_new(notes, note);
+    }
+    return notes;
+}
+
+bool hf_backlog_blocks(struct hf_ship *ship, const json_t *base, const json_t *cut)
+{
+    const struct hf_shipper *shipper = hf_store_shipper(ship);
+    json_auto_t *notes = hf_backlog_notes(ship);
+    json_int_t line;
+    for (size_t n = 0; shipper && n < json_array_size(notes); n++) {
+        const json_t *note = json_array_get(notes, n);
+        if (shipper->sequence(hf_json_text(note, "first"), &line) <=
+                shipper->sequence(hf_json_text(cut, "file"), &line) &&
+            shipper->sequence(hf_json_text(note, "last"), &line) >=
+                shipper->sequence(hf_json_text(base, "first"), &line))
+            return true;
+    }
+    return false;
+}
+
+/* A failure must not stop the archiving; the next run tries again. */
+static void write_note(struct hf_ship *ship, const json_t *names)
+{
+    struct hf_ship_path directory = hf_ship_path("%s/backlog", ship->home);
+    json_auto_t *note = json_pack("{s:O, s:O}", "first", json_array_get(names, 0), "last",
+                                  json_array_get(names, json_array_size(names) - 1));
+    if (ship->by_commands && ship->folder[0] && hf_store_make(ship, directory.text, 0700) == 0)
+        (void)hf_ship_write(note, directory.text, hf_json_text(ship->order, "serves"), true, NULL);
+}
+
+static int archive_backlog(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *ret)
+{
+    struct hf_ship_path spool = hf_ship_path("%s/%s", ship->data, shipper->spool);
+    int r = hf_ship_become(ship);
+    if (r < 0 || (r = shipper->fill_spool(ship)) < 0)
+        return r;
+    json_auto_t *names = hf_ship_names(NULL, spool.text);
+    if (!names)
+        return errno == ENOENT ? 0 : hf_ship_fail(ship, "%s: %s", spool.text, strerror(errno));
+    hf_ship_set_number(ret, "files", json_array_size(names));
+    if (json_array_size(names))
+        write_note(ship, names);
+    hf_job_say(ret);
+    for (size_t n = 0; n < json_array_size(names); n++) {
+        const char *name = json_string_value(json_array_get(names, n));
+        struct hf_ship_path relative = hf_ship_path("%s/%s", shipper->spool, name);
+        struct hf_ship_path path = hf_ship_path("%s/%s", spool.text, name);
+        r = ship->by_commands ? hf_ship_shell(ship, "archive", ship->data,
+                                              (const char *[]){"p", relative.text, "f", name, NULL})
+                              : shipper->put(ship, path.text);
+        if (r < 0)
+            return hf_ship_fail(ship, "%s: %s", path.text, ship->error.text);
+        (void)unlink(path.text);
+        hf_ship_set_number(ret, "files", json_array_size(names) - n - 1);
+    }
+    struct hf_ship_path note =
+        hf_ship_path("%s/backlog/%s", ship->home, hf_json_text(ship->order, "serves"));
+    if (ship->folder[0] && unlink(note.text) < 0 && errno != ENOENT)
+        return hf_ship_fail(ship, "%s: %s", note.text, strerror(errno));
+    (void)rmdir(spool.text);
+    return 0;
+}
+
+int hf_job_backlog(struct hf_ship *ship, json_t *ret)
+{
+    const struct hf_shipper *shipper = hf_store_shipper(ship);
+    int r = shipper && shipper->fill_spool ? archive_backlog(ship, shipper, ret) : 0;
+    hf_ship_set_number(ret, "next_ms", r < 0 ? RETRY_MS : IDLE_MS);
+    return r;
+}

@@ -1,0 +1,150 @@
+/*
+ * jobs.h - what holdfast-ship does. Each takes an order (daemon/words/orders.h) and fills its last
+ * line; it returns 0, or a negative errno with a sentence in ship->error.
+ */
+#ifndef HF_SHIP_JOBS_H
+#define HF_SHIP_JOBS_H
+
+#include "driver/ship/ship.h"
+
+#define HF_SHIP_MARKS "holdfast.marks" /* in the cluster's part of the folder, NAME.json each */
+#define HF_SHIP_BASE "holdfast.json"   /* in a base backup */
+#define HF_SHIP_CLOCK "retention.json" /* in an instance's directory */
+#define HF_SHIP_SKEW_MS 300000         /* tolerated between the clocks of nodes */
+
+/* Of an instance that runs here. */
+int hf_job_look(struct hf_ship *ship, json_t *ret);
+int hf_job_tidy(struct hf_ship *ship, json_t *ret);
+int hf_job_part(struct hf_ship *ship, json_t *ret);
+int hf_job_backlog(struct hf_ship *ship, json_t *ret); /* also of a replica */
+
+/* Of the cluster. Record: "mark" is written. List: the one named "mark", or the newest "count". */
+int hf_job_record(struct hf_ship *ship, json_t *ret);
+int hf_job_list(struct hf_ship *ship, json_t *ret);
+int hf_job_drill(struct hf_ship *ship, json_t *ret);
+
+/* "mark", "into", and as wished "only" (a list), "queries" (a list), "port", "progress". When some
+ * instances fail it fails, and ret has all the same what came of each. */
+int hf_job_restore(struct hf_ship *ship, json_t *ret);
+
+/* ---- store.c; what returns JSON is the caller's, or NULL with ship->error ---- */
+
+/* A line before the last. */
+void hf_job_say(const json_t *line);
+
+/* What the order's engine does; NULL with ship->error. */
+const struct hf_shipper *hf_store_shipper(struct hf_ship *ship);
+
+/* Whether Holdfast takes its base backups. */
+bool hf_store_has_bases(const struct hf_ship *ship);
+
+/* What tells a point's base backups from others'. */
+json_t *hf_store_history(const json_t *point);
+
+/* Makes a folder that is not there, and syncs the one above. */
+int hf_store_make(struct hf_ship *ship, const char *path, mode_t mode);
+
+/* The oldest first. home: the cluster's part of the folder. A mark that cannot be read fails it,
+ * unless unread is given, which gets the file's name then. */
+json_t *hf_store_marks(struct hf_ship *ship, const char *home, json_t *unread);
+json_t *hf_store_mark(struct hf_ship *ship, const char *name);
+
+/* The instance's, the oldest first, each with its "path". */
+json_t *hf_store_bases(struct hf_ship *ship);
+
+/* Whether an instance's part of a restore point can be restored, by a quick check. `known` is an
+ * object that caches the base backups between calls. */
+bool hf_store_restorable(const json_t *cluster, const char *name, const json_t *cut, json_t *known);
+
+/* Locks the instance's backups without waiting: shared for a restore, exclusive for retention.
+ * Returns the descriptor that holds the lock, -EWOULDBLOCK, or another negative errno. */
+int hf_store_lock(const struct hf_ship *ship, bool exclusive);
+
+/* ---- backlog.c ---- */
+
+/* For each former primary with unarchived log files: "first", "last", and the note's "path". */
+json_t *hf_backlog_notes(const struct hf_ship *ship);
+
+/* Whether a restore needs one of those files. base: NULL if it is not known. */
+bool hf_backlog_blocks(struct hf_ship *ship, const json_t *base, const json_t *cut);
+
+/* ---- verify.c ---- */
+
+enum hf_verify_mode {
+    HF_VERIFY_QUICK,   /* names, sizes, and the result of the last pass */
+    HF_VERIFY_RESTORE, /* also checksums */
+    HF_VERIFY_CHANGED, /* a pass over new and changed files */
+    HF_VERIFY_ALL,     /* a full pass */
+};
+
+enum hf_log_state { HF_LOG_COMPLETE, HF_LOG_PENDING, HF_LOG_DAMAGED };
+
+struct hf_verifier {
+    struct hf_ship *ship;
+    enum hf_verify_mode mode;
+    json_t *last;             /* the result of the last pass, with "full_ms"; may be NULL */
+    json_t *damaged;          /* every problem found, by the file's path relative to ship->home */
+    struct hf_ship_path file; /* the damaged file found last */
+    const char *problem;      /* for example "is missing" */
+    uint64_t log_bytes;       /* set by hf_verify_log */
+};
+
+#define HF_VERIFIER_CLEANUP __attribute__((cleanup(hf_verifier_free)))
+void hf_verifier_init(struct hf_verifier *v, struct hf_ship *ship, enum hf_verify_mode mode);
+void hf_verifier_free(struct hf_verifier *v);
+
+/* Checks the archived log from a base backup to a point; without a base, the point's file only. */
+enum hf_log_state hf_verify_log(struct hf_verifier *v, const json_t *base, const json_t *point);
+
+/* Identifies the content of the archived file that contains the point; "" if it has no checksum.
+ * A restored server can archive different content under the same name in a new directory. */
+struct hf_ship_path hf_verify_fingerprint(struct hf_ship *ship, const json_t *point);
+
+/* Returns false for a damaged base backup, and sets "damaged" (a path) and "problem" in it. */
+bool hf_verify_base(struct hf_verifier *v, json_t *base);
+
+/* The newest intact base backup for a point, or else the newest damaged one, or NULL. Borrowed. */
+json_t *hf_verify_base_for(struct hf_verifier *v, const json_t *bases, const json_t *point);
+
+/* Runs the engine's check on a base backup and stores its checksums. As the engine's user. */
+int hf_verify_new_base(struct hf_ship *ship, const char *path, const json_t *base,
+                       struct hf_ship_path *ret_corrupt);
+
+/* Checks the instance's directory and stores the result. As the engine's user. */
+int hf_verify_pass(struct hf_verifier *v, enum hf_verify_mode mode);
+
+/* ---- external.c ---- */
+
+/* Reads back newly archived files with shipping.fetch, and records gaps as backlog notes. Needs a
+ * connection to the server. Lowers *next_ms if work remains. */
+int hf_verify_external(struct hf_ship *ship, uint64_t *next_ms);
+
+/* ---- clock.c ---- */
+
+/* Advances the instance's retention clock. Returns its time, which is never after the system's. */
+uint64_t hf_retention_now(struct hf_ship *ship);
+
+/* The pure part of that. boot: the identifier of the node's current boot. */
+uint64_t hf_retention_advance(json_t *clock, const char *boot, uint64_t uptime_ms,
+                              uint64_t wall_ms);
+
+/* ---- retention.c, pure ---- */
+
+bool hf_base_serves(const json_t *base, const json_t *cut);
+
+/* Raises the "time_ms" of each base backup that is dated before an earlier one, because the clock
+ * was behind. Dates after now_ms are ignored. */
+void hf_retention_correct_dates(json_t *bases, uint64_t now_ms);
+
+/* The newest base backup from which the cut can be reached; borrowed, NULL = none. */
+json_t *hf_base_for(const json_t *bases, const json_t *cut);
+
+/* Sets "kept" in the base backups that are needed to reach any time since since_ms, or one of the
+ * cuts. Returns the spans of log that are: objects with "first", and "last" unless it is open.
+ * A base backup with "damaged" never replaces an older one. */
+json_t *hf_retention(json_t *bases, const json_t *cuts, uint64_t since_ms);
+
+/* Whether a log file is in one of the spans, or must stay for another reason. */
+bool hf_retention_keeps(const struct hf_shipper *shipper, const json_t *spans, const char *file);
+
+#endif

@@ -1,0 +1,53 @@
+/* The job look: how far an instance's log is shipped. What waits is told before the store is
+ * touched, which may hang. */
+#include <string.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "ship/jobs.h"
+
+#define NEXT_MS 5000
+
+static int look_at_folder(struct hf_ship *ship, json_t *ret)
+{
+    struct hf_file_room room;
+    if (!ship->folder[0])
+        return 0;
+    int r = hf_ship_mounted(ship->folder, &ship->error);
+    if (r == 0 && hf_file_room(ship->folder, &room) == 0) {
+        hf_ship_set_number(ret, "free_bytes", room.free);
+        hf_ship_set_number(ret, "size_bytes", room.size);
+    }
+    json_auto_t *notes = hf_backlog_notes(ship);
+    (void)json_object_set(ret, "backlog", json_array_get(notes, 0));
+    return ship->by_commands ? 0 : r; /* then it is the base backups' trouble */
+}
+
+static int look(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *ret)
+{
+    struct hf_file_room room;
+    json_auto_t *point = json_object();
+    int r = shipper->connect(ship);
+    if (r < 0 || (r = shipper->look(ship, ret)) < 0 || (r = shipper->check(ship)) < 0 ||
+        (r = shipper->point(ship, point)) < 0)
+        return r;
+    (void)json_object_set_new(ret, "history", hf_store_history(point));
+    if (hf_file_room(ship->data, &room) == 0)
+        hf_ship_set_number(ret, "source_free_bytes", room.free);
+    hf_job_say(ret);
+    if ((r = look_at_folder(ship, ret)) < 0 || !shipper->push)
+        return r;
+    /* The job tidy makes the instance's folders, and says when it cannot. */
+    if (!ship->by_commands && access(hf_ship_path("%s/log", ship->home).text, F_OK) < 0)
+        return 0;
+    r = shipper->push(ship);
+    return r < 0 ? r : shipper->look(ship, ret);
+}
+
+int hf_job_look(struct hf_ship *ship, json_t *ret)
+{
+    const struct hf_shipper *shipper = hf_store_shipper(ship);
+    int r = shipper ? look(ship, shipper, ret) : -ENOTSUP;
+    hf_ship_set_number(ret, "next_ms", NEXT_MS);
+    return r;
+}

@@ -1,0 +1,87 @@
+/*
+ * main.c - holdfast-ship put FOLDER HOME FILE, which an engine's archiver runs; and holdfast-ship
+ * WORD, which holdfastd runs with an order on standard input.
+ */
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "cli/exits.h"
+#include "driver/process/process.h"
+#include "ship/jobs.h"
+
+#define NEW_ARCHIVE_MS 15000U
+#define POLL_MS 100U
+
+static const struct {
+    const char *word;
+    int (*run)(struct hf_ship *ship, json_t *ret);
+} jobs[] = {{"look", hf_job_look},      {"tidy", hf_job_tidy}, {"part", hf_job_part},
+            {"record", hf_job_record},  {"list", hf_job_list}, {"drill", hf_job_drill},
+            {"backlog", hf_job_backlog}};
+
+/* The tidy job creates a new archive's directories shortly after the server has started. */
+static void wait_for_archive(struct hf_ship *ship)
+{
+    struct hf_ship_path log = hf_ship_path("%s/log", ship->home);
+    if (access(log.text, F_OK) == 0 || errno != ENOENT ||
+        hf_ship_mounted(ship->folder, &ship->error) < 0)
+        return;
+    uint64_t until_ms = hf_monotonic_ms() + NEW_ARCHIVE_MS;
+    while (access(log.text, F_OK) < 0 && hf_left_ms(until_ms))
+        hf_process_sleep(hf_monotonic_ms() + POLL_MS);
+}
+
+/* The archive_command of PostgreSQL, which runs in the data directory. */
+static int put(const char *folder, const char *home, const char *file)
+{
+    struct hf_ship ship;
+    json_auto_t *order = json_pack("{s:s, s:s, s:s, s:s}", "type", "postgresql", "data", ".",
+                                   "folder", folder, "home", home);
+    hf_ship_init(&ship, order);
+    wait_for_archive(&ship);
+    const struct hf_shipper *shipper = hf_store_shipper(&ship);
+    if (shipper && shipper->put(&ship, file) == 0)
+        return HF_EXIT_OK;
+    (void)fprintf(stderr, "holdfast-ship: %s\n", ship.error.text);
+    return HF_EXIT_REFUSED;
+}
+
+static int run(int (*job)(struct hf_ship *ship, json_t *ret))
+{
+    struct hf_ship ship;
+    char *line = NULL;
+    size_t room = 0;
+    json_auto_t *order = getline(&line, &room, stdin) > 0 ? json_loads(line, 0, NULL) : NULL;
+    json_auto_t *last = json_object();
+    free(line);
+    (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+    (void)signal(SIGPIPE, SIG_IGN);
+    (void)umask(0022);
+    if (job != hf_job_part) /* that one has clients waiting */
+        hf_process_be_ordinary(0);
+    hf_ship_init(&ship, order);
+    int r =
+        order ? job(&ship, last) : hf_ship_fail(&ship, "cannot read the request from holdfastd");
+    if (r < 0)
+        hf_ship_set_text(last, "fault", ship.error.text);
+    hf_job_say(last);
+    return r < 0 ? HF_EXIT_REFUSED : HF_EXIT_OK;
+}
+
+int main(int argc, char **argv)
+{
+    if (argc == 5 && strcmp(argv[1], "put") == 0)
+        return put(argv[2], argv[3], argv[4]);
+    for (size_t j = 0; argc == 2 && j < sizeof(jobs) / sizeof(jobs[0]); j++)
+        if (strcmp(argv[1], jobs[j].word) == 0)
+            return run(jobs[j].run);
+    (void)fprintf(
+        stderr, "holdfast-ship is an internal program for log archiving; see man holdfast-marks\n");
+    return HF_EXIT_USAGE;
+}

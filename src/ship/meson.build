@@ -1,0 +1,22 @@
+ship_lib_sources = files(
+  'backlog.c',
+  'clock.c',
+  'drill.c',
+  'external.c',
+  'look.c',
+  'part.c',
+  'restore.c',
+  'retention.c',
+  'store.c',
+  'tidy.c',
+  'verify.c',
+)
+ship_dependencies = [words, driver]
+ship_lib = static_library('holdfast-ship', ship_lib_sources, include_directories: includes,
+  implicit_include_directories: false, dependencies: ship_dependencies)
+ship = declare_dependency(link_with: ship_lib, dependencies: ship_dependencies)
+
+ship_sources = files('main.c')
+holdfast_ship = executable('holdfast-ship', ship_sources, include_directories: includes,
+  implicit_include_directories: false, dependencies: ship,
+  install: true, install_dir: get_option('prefix') / 'libexec' / 'holdfast')

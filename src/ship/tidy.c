@@ -1,0 +1,350 @@
+/*
+ * tidy.c - the job tidy: an instance's folders, its base backups, and retention.
+ *
+ * As root it makes the folders and removes marks that are too old; all else as the engine's user.
+ * What cannot be read stops all deleting. A base backup has its name only when it is whole, and
+ * loses it before it is removed.
+ */
+#include <dirent.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/clock.h"
+#include "base/durable_file.h"
+#include "base/file.h"
+#include "base/size.h"
+#include "driver/process/process.h"
+#include "ship/jobs.h"
+
+#define NEXT_MS 300000u
+#define AGAIN_MS 10000u
+#define DAY_MS UINT64_C(86400000)
+#define FULL_PASS_MAX_MS (7 * DAY_MS)
+#define REPORTED_FILES 10u
+#define DRAFT_S 86400 /* nobody writes at a log file for so long */
+
+static int make_home(struct hf_ship *ship)
+{
+    struct hf_process_user user;
+    struct stat found;
+    int r = hf_ship_mounted(ship->folder, &ship->error);
+    if (r < 0 || (r = hf_store_make(ship, hf_json_text(ship->order, "cluster_home"), 0755)) < 0 ||
+        (r = hf_store_make(ship, ship->home, 0700)) < 0)
+        return r;
+    if ((r = hf_process_find_user(ship->user, &user)) < 0 ||
+        (lstat(ship->home, &found) == 0 && found.st_uid == 0 &&
+         (r = lchown(ship->home, user.uid, user.gid) < 0 ? -errno : 0) < 0))
+        return hf_ship_fail(ship, "cannot change the owner of %s to %s: %s", ship->home, ship->user,
+                            strerror(-r));
+    return 0;
+}
+
+/* Removes the restore points from before since_ms, except each instance's newest archived and
+ * newest restorable one. Returns this instance's cuts in those that remain, the newest first, or
+ * NULL. */
+static json_t *expire_marks(struct hf_ship *ship, uint64_t since_ms, json_t *ret)
+{
+    const char *home = hf_json_text(ship->order, "cluster_home"), *name;
+    json_auto_t *marks = hf_store_marks(ship, home, NULL), *seen = json_object();
+    json_auto_t *good = json_object(), *known = json_object(),
+                *cluster = json_pack("{s:s}", "home", home);
+    json_t *cuts = marks ? json_array() : NULL, *cut;
+    for (size_t m = json_array_size(marks); m-- > 0;) {
+        json_t *mark = json_array_get(marks, m), *instances = json_object_get(mark, "instances");
+        size_t before = json_object_size(seen) + json_object_size(good);
+        json_object_foreach(instances, name, cut)
+        {
+            if (hf_json_bool(cut, "shipped"))
+                (void)json_object_set(seen, name, cut);
+            if (!json_object_get(good, name) && hf_store_restorable(cluster, name, cut, known))
+                (void)json_object_set(good, name, cut);
+        }
+        struct hf_ship_path file =
+            hf_ship_path("%s/" HF_SHIP_MARKS "/%s.json", home, hf_json_text(mark, "name"));
+        if (hf_json_uint(mark, "time_ms") < since_ms &&
+            json_object_size(seen) + json_object_size(good) == before &&
+            (unlink(file.text) == 0 || errno == ENOENT))
+            continue;
+        (void)json_array_append(cuts, json_object_get(instances, ship->name));
+        if (!json_object_get(ret, "mark"))
+            (void)json_object_set_new(ret, "mark",
+                                      json_pack("{s:s, s:I}", "name", hf_json_text(mark, "name"),
+                                                "time_ms",
+                                                (json_int_t)hf_json_int(mark, "time_ms")));
+    }
+    return cuts;
+}
+
+static void remove_drafts(const char *folder, time_t age_s)
+{
+    DIR *dir = opendir(folder);
+    struct stat found;
+    for (const struct dirent *entry; dir && (entry = readdir(dir)) != NULL;)
+        if (entry->d_name[0] == '.' && entry->d_name[1] >= '0' && entry->d_name[1] <= '9' &&
+            fstatat(dirfd(dir), entry->d_name, &found, AT_SYMLINK_NOFOLLOW) == 0 &&
+            (!age_s || found.st_mtime + age_s < time(NULL)))
+            (void)hf_ship_remove(hf_ship_path("%s/%s", folder, entry->d_name).text);
+    if (dir)
+        (void)closedir(dir);
+}
+
+static int remove_logs(struct hf_ship *ship, const json_t *bases, const json_t *spans,
+                       const char *directory)
+{
+    const struct hf_shipper *shipper = hf_store_shipper(ship);
+    json_auto_t *files = hf_ship_names(NULL, directory);
+    remove_drafts(directory, DRAFT_S);
+    for (size_t f = 0; f < json_array_size(files); f++) {
+        const char *file = json_string_value(json_array_get(files, f));
+        if ((!hf_retention_keeps(shipper, spans, file) ||
+             (shipper->is_orphan && shipper->is_orphan(ship, bases, file))) &&
+            unlink(hf_ship_path("%s/%s", directory, file).text) < 0 && errno != ENOENT)
+            return hf_ship_fail(ship, "cannot remove %s/%s: %s", directory, file, strerror(errno));
+    }
+    return 0;
+}
+
+static int remove_expired(struct hf_verifier *verifier, const json_t *cuts, uint64_t since_ms)
+{
+    struct hf_ship *ship = verifier->ship;
+    struct hf_ship_path gone = hf_ship_path("%s/base/.0", ship->home);
+    json_auto_t *bases = hf_store_bases(ship);
+    if (!bases)
+        return -EIO;
+    for (size_t b = 0; b < json_array_size(bases); b++) {
+        json_t *base = json_array_get(bases, b); /* it needs the log written while it was taken */
+        if (hf_verify_base(verifier, base) && hf_verify_log(verifier, base, base) == HF_LOG_DAMAGED)
+            hf_ship_set_text(base, "damaged", verifier->file.text);
+    }
+    hf_retention_correct_dates(bases, hf_wall_ms());
+    json_auto_t *spans = hf_retention(bases, cuts, since_ms);
+    remove_drafts(hf_ship_path("%s/base", ship->home).text, 0);
+    for (size_t b = 0; b < json_array_size(bases); b++) {
+        const char *path = hf_json_text(json_array_get(bases, b), "path");
+        if (!json_object_get(json_array_get(bases, b), "kept") &&
+            (rename(path, gone.text) < 0 || hf_ship_remove(gone.text) < 0))
+            return hf_ship_fail(ship, "cannot remove %s: %s", path, strerror(errno));
+    }
+    int r =
+        remove_logs(ship, bases, spans, hf_ship_path("%s/log/" HF_SHIP_CHECKSUMS, ship->home).text);
+    return r < 0 ? r : remove_logs(ship, bases, spans, hf_ship_path("%s/log", ship->home).text);
+}
+
+/* Removes nothing while a restore is running. */
+static int prune(struct hf_verifier *verifier, const json_t *cuts, uint64_t since_ms)
+{
+    int lock = hf_store_lock(verifier->ship, true);
+    int r = lock == -EWOULDBLOCK ? 0 : remove_expired(verifier, cuts, since_ms);
+    if (lock >= 0)
+        (void)close(lock);
+    return r;
+}
+
+static int fill_base(struct hf_ship *ship, const struct hf_shipper *shipper, const json_t *before,
+                     const char *draft)
+{
+    json_auto_t *base = json_object();
+    int r = hf_store_make(ship, draft, 0700);
+    if (r < 0 || (r = shipper->base(ship, draft)) < 0)
+        return r;
+    /* A connection that was idle for hours may be gone; then all of this is done again. */
+    if ((r = shipper->point(ship, base)) < 0)
+        return r;
+    json_auto_t *was = hf_store_history(before), *is = hf_store_history(base);
+    if (!json_equal(was, is))
+        return hf_ship_fail(ship, "the timeline or the tablespaces changed during the base backup");
+    hf_ship_set_text(base, "first", hf_json_text(before, "file"));
+    hf_ship_set_number(base, "time_ms", hf_wall_ms());
+    hf_ship_set_number(base, "bytes", hf_ship_size(draft));
+    if ((r = hf_ship_sync(draft)) < 0)
+        return hf_ship_fail(ship, "%s: %s", draft, strerror(-r));
+    struct hf_ship_path corrupt;
+    json_auto_t *bases = hf_store_bases(ship);
+    if (!bases || hf_verify_new_base(ship, draft, base, &corrupt) < 0)
+        return -EIO;
+    const json_t *newest = json_array_get(bases, json_array_size(bases) - 1);
+    hf_ship_set_number(base, "number", hf_json_uint(newest, "number") + 1);
+    return hf_ship_write(base, draft, HF_SHIP_BASE, false, &ship->error);
+}
+
+/* One that fills the folder would stop the log from being shipped. */
+static int take_base(struct hf_ship *ship, const struct hf_shipper *shipper, const json_t *now,
+                     uint64_t bytes)
+{
+    char name[32];
+    struct tm at;
+    struct hf_file_room room;
+    if (hf_file_room(ship->home, &room) == 0 && room.free < bytes + bytes / 4)
+        return hf_ship_fail(ship,
+                            "not enough space for a base backup: %s has %s left, and the "
+                            "last one took %s",
+                            ship->folder, hf_size((double)room.free).text,
+                            hf_size((double)bytes).text);
+    (void)strftime(name, sizeof(name), "%Y%m%d-%H%M%SZ", gmtime_r(&(time_t){time(NULL)}, &at));
+    struct hf_ship_path folder = hf_ship_path("%s/base", ship->home);
+    struct hf_ship_path draft = hf_ship_path("%s/.%s", folder.text, name);
+    int r = fill_base(ship, shipper, now, draft.text);
+    if (r == 0 && rename(draft.text, hf_ship_path("%s/%s", folder.text, name).text) < 0)
+        r = hf_ship_fail(ship, "%s/%s: %s", folder.text, name, strerror(errno));
+    if (r < 0) {
+        (void)hf_ship_remove(draft.text);
+        return r;
+    }
+    r = hf_durable_file_sync(AT_FDCWD, folder.text);
+    return r < 0 ? hf_ship_fail(ship, "%s: %s", folder.text, strerror(-r)) : 0;
+}
+
+/* Checks each base backup, and the log that a restore point or the current position needs. */
+static void report_damage(struct hf_verifier *verifier, const json_t *bases, const json_t *cuts,
+                          const json_t *now, json_t *ret)
+{
+    const json_t *checked = NULL;
+    json_object_clear(verifier->damaged);
+    for (size_t b = 0; b < json_array_size(bases); b++) {
+        json_t *base = json_array_get(bases, b);
+        (void)hf_verify_base(verifier, base);
+        if (base == hf_base_for(bases, now))
+            (void)hf_verify_log(verifier, base, now);
+    }
+    for (size_t c = 0; c < json_array_size(cuts); c++) {
+        const json_t *base = hf_base_for(bases, json_array_get(cuts, c));
+        if (base && base != checked && hf_json_is(json_array_get(cuts, c), "way", "folder"))
+            (void)hf_verify_log(verifier, base, json_array_get(cuts, c));
+        checked = base;
+    }
+    const char *file;
+    json_t *list = json_array(), *problem;
+    json_object_foreach(verifier->damaged, file, problem)
+    {
+        (void)json_array_insert_new(list, 0,
+                                    json_pack("{s:o, s:O}", "file",
+                                              json_sprintf("%s/%s", verifier->ship->home, file),
+                                              "problem", problem));
+        (void)json_array_remove(list, REPORTED_FILES);
+    }
+    (void)json_object_set_new(ret, "damaged", list);
+    hf_ship_set_number(ret, "verified_ms", hf_json_uint(verifier->last, "full_ms"));
+}
+
+/* Returns when the next base backup is due, from now; *ret_bytes: of the newest. */
+static uint64_t tell_bases(struct hf_verifier *verifier, const json_t *cuts, const json_t *now,
+                           json_t *ret, uint64_t *ret_bytes)
+{
+    struct hf_ship *ship = verifier->ship;
+    json_auto_t *bases = hf_store_bases(ship);
+    const json_t *newest = hf_base_for(bases, now);
+    uint64_t made_ms = hf_json_uint(newest, "time_ms"), now_ms = hf_wall_ms();
+    uint64_t due_ms = made_ms + hf_json_uint(ship->order, "base_ms");
+    *ret_bytes = hf_json_uint(json_array_get(bases, json_array_size(bases) - 1), "bytes");
+    hf_ship_set_number(ret, "bases", json_array_size(bases));
+    hf_ship_set_number(ret, "base_ms", made_ms);
+    hf_ship_set_number(ret, "oldest_ms", hf_json_uint(json_array_get(bases, 0), "time_ms"));
+    hf_ship_set_number(ret, "used_bytes", hf_ship_size(ship->home));
+    report_damage(verifier, bases, cuts, now, ret);
+    if (json_object_get(newest, "damaged") || made_ms > now_ms + HF_SHIP_SKEW_MS ||
+        hf_backlog_blocks(ship, newest, now) ||
+        hf_verify_log(verifier, newest, now) == HF_LOG_DAMAGED)
+        return 0;
+    return due_ms > now_ms ? due_ms - now_ms : 0;
+}
+
+/* Twice per retention period, so that a backup is read again before it replaces an older one. */
+static bool full_pass_is_due(const struct hf_verifier *verifier)
+{
+    uint64_t age_ms = hf_wall_ms() - hf_json_uint(verifier->last, "full_ms");
+    return age_ms >= FULL_PASS_MAX_MS ||
+           age_ms >= hf_json_uint(verifier->ship->order, "keep_ms") / 2;
+}
+
+static uint64_t cutoff(struct hf_ship *ship, struct hf_error *fault)
+{
+    uint64_t keep_ms = hf_json_uint(ship->order, "keep_ms");
+    uint64_t now_ms = hf_retention_now(ship), wall_ms = hf_wall_ms();
+    if (wall_ms > now_ms + keep_ms + DAY_MS)
+        hf_error_set(
+            fault,
+            "the system clock is %llu days ahead of the time recorded for backup expiry, so old "
+            "backups are kept. Check the clock; if it is correct, remove %s/" HF_SHIP_CLOCK,
+            (unsigned long long)((wall_ms - now_ms) / DAY_MS), ship->home);
+    return now_ms > keep_ms ? now_ms - keep_ms : 0;
+}
+
+/* Failures of verification and retention go to *fault: they must not prevent a base backup. */
+static int maintain(struct hf_ship *ship, const json_t *cuts, uint64_t since_ms, json_t *ret,
+                    uint64_t *next_ms, struct hf_error *fault)
+{
+    const struct hf_shipper *shipper = hf_store_shipper(ship);
+    json_auto_t *now = json_object();
+    struct hf_verifier HF_VERIFIER_CLEANUP verifier;
+    hf_verifier_init(&verifier, ship, HF_VERIFY_QUICK);
+    if (hf_store_make(ship, hf_ship_path("%s/log/" HF_SHIP_CHECKSUMS, ship->home).text, 0700) < 0)
+        *fault = ship->error;
+    if (verifier.last && hf_verify_pass(&verifier, HF_VERIFY_CHANGED) < 0)
+        *fault = ship->error;
+    if (cuts && prune(&verifier, cuts, since_ms) < 0)
+        *fault = ship->error;
+    int r = shipper->point(ship, now);
+    if (r < 0)
+        return r;
+    (void)json_object_set_new(ret, "history", hf_store_history(now));
+    uint64_t bytes, due_ms = tell_bases(&verifier, cuts, now, ret, &bytes),
+                    began_ms = hf_monotonic_ms();
+    if (due_ms == 0) {
+        hf_job_say(ret);
+        if ((r = take_base(ship, shipper, now, bytes)) < 0 || (r = shipper->point(ship, now)) < 0)
+            *fault = ship->error;
+        else
+            due_ms = tell_bases(&verifier, cuts, now, ret, &bytes);
+    }
+    uint64_t again_ms = AGAIN_MS + 4 * (hf_monotonic_ms() - began_ms);
+    if (full_pass_is_due(&verifier)) {
+        hf_job_say(ret);
+        if (hf_verify_pass(&verifier, HF_VERIFY_ALL) < 0 && r == 0)
+            *fault = ship->error;
+        due_ms = tell_bases(&verifier, cuts, now, ret, &bytes);
+    }
+    due_ms = due_ms ? due_ms : again_ms;
+    *next_ms = due_ms < *next_ms || r < 0 ? due_ms : *next_ms;
+    return 0;
+}
+
+static int tidy(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *ret,
+                uint64_t *next_ms)
+{
+    struct hf_error fault = {""};
+    int r = make_home(ship);
+    if (r < 0)
+        return r;
+    uint64_t since_ms = cutoff(ship, &fault);
+    json_auto_t *cuts = expire_marks(ship, since_ms, ret);
+    if (!cuts)
+        fault = ship->error;
+    if (hf_store_has_bases(ship) &&
+        ((r = shipper->connect(ship)) < 0 ||
+         (r = hf_store_make(ship, hf_ship_path("%s/log", ship->home).text, 0700)) < 0 ||
+         (r = hf_store_make(ship, hf_ship_path("%s/base", ship->home).text, 0700)) < 0 ||
+         (r = shipper->check(ship)) < 0 ||
+         (r = maintain(ship, cuts, since_ms, ret, next_ms, &fault)) < 0))
+        return r;
+    if (ship->by_commands && shipper->archived) {
+        if (!ship->connection && (shipper->connect(ship) < 0 || shipper->check(ship) < 0))
+            *next_ms = AGAIN_MS; /* for example during a promotion; the look job reports it */
+        else if (hf_verify_external(ship, next_ms) < 0 && !fault.text[0])
+            fault = ship->error;
+    }
+    return fault.text[0] ? hf_ship_fail(ship, "%s", fault.text) : 0;
+}
+
+int hf_job_tidy(struct hf_ship *ship, json_t *ret)
+{
+    const struct hf_shipper *shipper = hf_store_shipper(ship);
+    uint64_t keep_ms = hf_json_uint(ship->order, "keep_ms");
+    uint64_t usual_ms = keep_ms < NEXT_MS ? keep_ms : NEXT_MS, next_ms = usual_ms;
+    int r = !shipper ? -ENOTSUP : ship->folder[0] ? tidy(ship, shipper, ret, &next_ms) : 0;
+    hf_ship_set_number(ret, "next_ms", r < 0 && next_ms == usual_ms ? AGAIN_MS : next_ms);
+    return r;
+}

@@ -1,0 +1,338 @@
+/*
+ * verify.c - checks archived log files and base backups against their checksums.
+ *
+ *   INSTANCE/log/.checksums/FILE         written when FILE is archived
+ *   INSTANCE/base/TIME/.checksums.json   written with the base backup
+ *   INSTANCE/verified.json               the result of the last verification pass
+ *
+ * A pass reads the files whose inodes have changed since the last pass; a full pass reads all. A
+ * file that version 0.1 wrote has no checksum, and gets one after passing the engine's own check.
+ */
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/clock.h"
+#include "base/theirs.h"
+#include "ship/jobs.h"
+
+#define MANIFEST ".checksums.json"
+#define RESULT "verified.json"
+
+#define MISSING "is missing"
+#define UNREADABLE "cannot be read"
+#define WRONG_SIZE "has the wrong size"
+#define WRONG_CHECKSUM "does not match its checksum"
+#define REPLACED "was replaced by a different log after the restore point was created"
+#define INVALID "is truncated or corrupt"
+
+/* Files are named relative to the instance's directory, which may be mounted elsewhere later. */
+static struct hf_ship_path path_of(const struct hf_verifier *v, const char *file)
+{
+    return hf_ship_path("%s/%s", v->ship->home, file);
+}
+
+void hf_verifier_init(struct hf_verifier *v, struct hf_ship *ship, enum hf_verify_mode mode)
+{
+    *v = (struct hf_verifier){.ship = ship, .mode = mode, .damaged = json_object()};
+    v->last = hf_ship_read(ship->user, path_of(v, RESULT).text);
+}
+
+void hf_verifier_free(struct hf_verifier *v)
+{
+    json_decref(v->last);
+    json_decref(v->damaged);
+}
+
+static bool is_pass(const struct hf_verifier *v)
+{
+    return v->mode == HF_VERIFY_CHANGED || v->mode == HF_VERIFY_ALL;
+}
+
+static bool has_changed(const struct hf_verifier *v, const struct stat *found)
+{
+    return v->last && found->st_ctime >= hf_json_int(v->last, "began_s");
+}
+
+static const char *last_problem(const struct hf_verifier *v, const char *file)
+{
+    return json_string_value(json_object_get(json_object_get(v->last, "damaged"), file));
+}
+
+static bool must_read(const struct hf_verifier *v, const char *file, const struct stat *found)
+{
+    const char *last = last_problem(v, file);
+    if (v->mode != HF_VERIFY_CHANGED)
+        return v->mode != HF_VERIFY_QUICK;
+    return has_changed(v, found) ||
+           (last && (strcmp(last, UNREADABLE) == 0 || strcmp(last, MISSING) == 0));
+}
+
+/* Returns true if problem is NULL. */
+static bool report(struct hf_verifier *v, const char *file, const char *problem)
+{
+    if (!problem)
+        return true;
+    hf_ship_set_text(v->damaged, file, problem);
+    v->file = path_of(v, file);
+    v->problem = problem;
+    return false;
+}
+
+static const char *compare(const struct hf_verifier *v, const char *file, const struct stat *found,
+                           const json_t *expected)
+{
+    if (expected && found->st_size != hf_json_int(expected, "bytes"))
+        return WRONG_SIZE;
+    if (!must_read(v, file, found))
+        return last_problem(v, file);
+    if (!expected)
+        return is_pass(v) || has_changed(v, found) ? NULL : last_problem(v, file);
+    json_auto_t *actual = hf_ship_checksum(path_of(v, file).text);
+    if (json_equal(actual, expected))
+        return NULL;
+    if (v->mode == HF_VERIFY_RESTORE) /* so that the next pass reads and reports the file */
+        (void)utimensat(AT_FDCWD, path_of(v, file).text, NULL, 0);
+    return actual ? WRONG_CHECKSUM : UNREADABLE;
+}
+
+static const char *find(const struct hf_verifier *v, const char *file, struct stat *ret)
+{
+    if (stat(path_of(v, file).text, ret) == 0)
+        return NULL;
+    return errno == ENOENT ? MISSING : UNREADABLE;
+}
+
+/* ---- Log files ---- */
+
+static const char *check_log_file(struct hf_verifier *v, const char *name, const struct stat *found)
+{
+    struct hf_ship_path file = hf_ship_path("log/%s", name), log = path_of(v, "log");
+    bool reads = must_read(v, file.text, found);
+    json_auto_t *expected =
+        reads || has_changed(v, found)
+            ? hf_ship_read(NULL, hf_ship_path("%s/" HF_SHIP_CHECKSUMS "/%s", log.text, name).text)
+            : NULL;
+    const char *problem = found->st_size ? compare(v, file.text, found, expected) : WRONG_SIZE;
+    if (problem || !reads || !is_pass(v) ||
+        (expected && v->last && !has_changed(v, found) && !last_problem(v, file.text)))
+        return problem;
+    const struct hf_shipper *shipper = hf_store_shipper(v->ship);
+    if (shipper->log_is_corrupt && shipper->log_is_corrupt(v->ship, path_of(v, file.text).text))
+        return INVALID;
+    if (!expected)
+        (void)hf_ship_record_checksum(path_of(v, file.text).text, log.text, name, NULL);
+    return NULL;
+}
+
+struct hf_ship_path hf_verify_fingerprint(struct hf_ship *ship, const json_t *point)
+{
+    const struct hf_shipper *shipper = hf_store_shipper(ship);
+    json_auto_t *names = json_pack("[s]", hf_json_text(point, "file"));
+    if (shipper->stored_names)
+        shipper->stored_names(ship, point, names);
+    json_auto_t *checksum =
+        hf_ship_read(NULL, hf_ship_path("%s/log/" HF_SHIP_CHECKSUMS "/%s", ship->home,
+                                        json_string_value(json_array_get(names, 0)))
+                               .text);
+    return hf_ship_path("%.16s", hf_json_text(checksum, "sha256"));
+}
+
+/* A base backup that was taken after a restore point, but at an earlier log position, shows that
+ * the server has reused log file names. A fingerprint is better evidence, as it needs no clock. */
+static bool postdates(const json_t *base, const json_t *point)
+{
+    json_int_t marked_ms = (json_int_t)hf_json_int(point, "marked_ms");
+    return marked_ms && !hf_json_text(point, "fingerprint")[0] &&
+           (json_int_t)hf_json_int(base, "time_ms") > marked_ms + HF_SHIP_SKEW_MS;
+}
+
+/* The file itself is intact, and later restore points may use it. */
+static bool is_replaced(struct hf_verifier *v, const json_t *base, const json_t *point)
+{
+    const char *expected = hf_json_text(point, "fingerprint");
+    struct hf_ship_path found =
+        expected[0] ? hf_verify_fingerprint(v->ship, point) : (struct hf_ship_path){""};
+    if (!postdates(base, point) && (!found.text[0] || strcmp(found.text, expected) == 0))
+        return false;
+    v->file = path_of(v, hf_ship_path("log/%s", hf_json_text(point, "file")).text);
+    v->problem = REPLACED;
+    return true;
+}
+
+struct chain {
+    struct hf_verifier *verifier;
+    const json_t *base, *point;
+    json_t *names;
+    bool archived;
+};
+
+static int check_chain(void *argument)
+{
+    const struct chain *chain = argument;
+    struct hf_verifier *v = chain->verifier;
+    const char *absent = NULL;
+    bool gap = chain->archived;
+    const struct hf_shipper *shipper = hf_store_shipper(v->ship);
+    if (shipper->stored_names)
+        shipper->stored_names(v->ship, chain->point, chain->names);
+    for (size_t n = 0; n < json_array_size(chain->names) && !(absent && gap); n++) {
+        const char *name = json_string_value(json_array_get(chain->names, n));
+        struct hf_ship_path file = hf_ship_path("log/%s", name);
+        struct stat found;
+        if (find(v, file.text, &found))
+            absent = absent ? absent : name;
+        else if (absent)
+            gap = true;
+        else if (report(v, file.text, check_log_file(v, name, &found)))
+            v->log_bytes += (uint64_t)found.st_blocks * 512;
+        else
+            return HF_LOG_DAMAGED;
+    }
+    if (!absent)
+        return is_replaced(v, chain->base, chain->point) ? HF_LOG_DAMAGED : HF_LOG_COMPLETE;
+    if (gap)
+        (void)report(v, hf_ship_path("log/%s", absent).text, MISSING);
+    return gap ? HF_LOG_DAMAGED : HF_LOG_PENDING;
+}
+
+enum hf_log_state hf_verify_log(struct hf_verifier *v, const json_t *base, const json_t *point)
+{
+    const struct hf_shipper *shipper = hf_store_shipper(v->ship);
+    json_auto_t *names = json_array();
+    v->log_bytes = 0;
+    if (!shipper || v->ship->by_commands)
+        return HF_LOG_COMPLETE;
+    shipper->needs(point, base ? hf_json_text(base, "first") : hf_json_text(point, "file"), names);
+    struct chain chain = {v, base, point, names,
+                          v->mode == HF_VERIFY_RESTORE || hf_json_bool(point, "shipped")};
+    int state = hf_theirs_do(v->ship->user, check_chain, &chain);
+    return report(v, "log", state < 0 ? UNREADABLE : NULL) ? (enum hf_log_state)state
+                                                           : HF_LOG_DAMAGED;
+}
+
+/* ---- Base backups ---- */
+
+int hf_verify_new_base(struct hf_ship *ship, const char *path, const json_t *base,
+                       struct hf_ship_path *ret_corrupt)
+{
+    const struct hf_shipper *shipper = hf_store_shipper(ship);
+    ret_corrupt->text[0] = '\0';
+    if (shipper->base_is_corrupt)
+        *ret_corrupt = shipper->base_is_corrupt(ship, path, base);
+    if (ret_corrupt->text[0])
+        return hf_ship_fail(ship, "%s/%s " INVALID, path, ret_corrupt->text);
+    json_auto_t *manifest = hf_ship_checksums(path);
+    if (!manifest)
+        return hf_ship_fail(ship, "%s " UNREADABLE ": %s", path, strerror(errno));
+    (void)json_object_del(manifest, MANIFEST);
+    (void)json_object_del(manifest, HF_SHIP_BASE);
+    return hf_ship_write(manifest, path, MANIFEST, true, &ship->error);
+}
+
+static bool check_without_manifest(struct hf_verifier *v, const json_t *base, const char *prefix)
+{
+    const char *file;
+    json_t *problem;
+    struct stat found;
+    struct hf_ship_path corrupt;
+    bool again = v->mode == HF_VERIFY_ALL;
+    json_object_foreach(json_object_get(v->last, "damaged"), file, problem)
+    {
+        if (again || strncmp(file, prefix, strlen(prefix)) != 0)
+            continue;
+        if (find(v, file, &found) || !has_changed(v, &found))
+            return report(v, file, json_string_value(problem));
+        again = is_pass(v);
+    }
+    if (!again || hf_verify_new_base(v->ship, hf_json_text(base, "path"), base, &corrupt) == 0 ||
+        !corrupt.text[0])
+        return true;
+    struct hf_ship_path bad = hf_ship_path("%s%s", prefix, corrupt.text);
+    return report(v, bad.text, find(v, bad.text, &found) ? MISSING : INVALID);
+}
+
+struct backup {
+    struct hf_verifier *verifier;
+    const json_t *base;
+};
+
+static int check_base(void *argument)
+{
+    const struct backup *backup = argument;
+    struct hf_verifier *v = backup->verifier;
+    const char *path = hf_json_text(backup->base, "path"), *name;
+    struct hf_ship_path prefix = hf_ship_path("%s/", path + strlen(v->ship->home) + 1);
+    json_auto_t *manifest = hf_ship_read(NULL, hf_ship_path("%s/" MANIFEST, path).text);
+    json_t *expected;
+    bool intact = manifest || check_without_manifest(v, backup->base, prefix.text);
+    json_object_foreach(manifest, name, expected)
+    {
+        struct hf_ship_path file = hf_ship_path("%s%s", prefix.text, name);
+        struct stat found;
+        const char *problem = find(v, file.text, &found);
+        intact &= report(v, file.text, problem ? problem : compare(v, file.text, &found, expected));
+    }
+    return intact;
+}
+
+bool hf_verify_base(struct hf_verifier *v, json_t *base)
+{
+    if (!json_object_get(base, "checked") &&
+        hf_theirs_do(v->ship->user, check_base, &(struct backup){v, base}) != 1) {
+        hf_ship_set_text(base, "damaged", v->problem ? v->file.text : hf_json_text(base, "path"));
+        hf_ship_set_text(base, "problem", v->problem ? v->problem : UNREADABLE);
+    }
+    (void)json_object_set(base, "checked", json_true());
+    return !json_object_get(base, "damaged");
+}
+
+json_t *hf_verify_base_for(struct hf_verifier *v, const json_t *bases, const json_t *point)
+{
+    for (size_t b = json_array_size(bases); b-- > 0;)
+        if (hf_base_serves(json_array_get(bases, b), point) &&
+            !postdates(json_array_get(bases, b), point) &&
+            hf_verify_base(v, json_array_get(bases, b)))
+            return json_array_get(bases, b);
+    return hf_base_for(bases, point);
+}
+
+/* ---- A pass ---- */
+
+/* The file server's clock, which sets the change times of files. */
+static json_int_t file_system_time_s(const struct hf_verifier *v)
+{
+    struct stat found;
+    return utimensat(AT_FDCWD, v->ship->home, NULL, 0) == 0 && stat(v->ship->home, &found) == 0
+               ? found.st_ctime
+               : hf_json_int(v->last, "began_s");
+}
+
+int hf_verify_pass(struct hf_verifier *v, enum hf_verify_mode mode)
+{
+    json_int_t began_s = file_system_time_s(v);
+    json_auto_t *bases = hf_store_bases(v->ship);
+    json_auto_t *names = hf_ship_names(NULL, path_of(v, "log").text);
+    if (!bases || !names)
+        return bases ? hf_ship_fail(v->ship, "%s/log: %s", v->ship->home, strerror(errno)) : -EIO;
+    v->mode = mode;
+    json_object_clear(v->damaged);
+    for (size_t b = 0; b < json_array_size(bases); b++)
+        (void)hf_verify_base(v, json_array_get(bases, b));
+    for (size_t n = 0; n < json_array_size(names); n++) {
+        const char *name = json_string_value(json_array_get(names, n));
+        struct hf_ship_path file = hf_ship_path("log/%s", name);
+        struct stat found;
+        const char *problem = find(v, file.text, &found);
+        (void)report(v, file.text, problem ? problem : check_log_file(v, name, &found));
+    }
+    json_t *result = json_pack("{s:I, s:I, s:o}", "began_s", began_s, "full_ms",
+                               mode == HF_VERIFY_ALL ? (json_int_t)hf_wall_ms()
+                                                     : (json_int_t)hf_json_int(v->last, "full_ms"),
+                               "damaged", json_copy(v->damaged));
+    json_decref(v->last);
+    v->last = result;
+    v->mode = HF_VERIFY_QUICK;
+    v->problem = NULL;
+    return hf_ship_write(result, v->ship->home, RESULT, true, &v->ship->error);
+}
