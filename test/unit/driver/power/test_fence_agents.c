@@ -42,7 +42,7 @@ static bool is_cloud_agent(const char *name)
 {
     static const char *const words[] = {"aliyun",    "aws", "azure", "cloud",  "compute",
                                         "evacuate",  "gce", "ibm_",  "ironic", "kubevirt",
-                                        "openstack", "ovh", "skalar"};
+                                        "openstack", "ovh", "skala"};
     for (size_t w = 0; w < sizeof(words) / sizeof(words[0]); w++)
         if (strstr(name, words[w]))
             return true;
