@@ -9,6 +9,7 @@ from support.world import expect, wait_until
 ALONE = ("hundred_new_instances_on_a_loaded_host",)
 COUNT = 100
 UNITS = "/etc/systemd/system/many-"
+SERVICES = "/etc/lab/services/many-"
 DISK = "/dev/disk/by-id/wwn-0x6001405a11ce00000000000000000001"
 INSTANCE = "  many-{0}:\n    engine: {{type: service, unit: many-{0}.service}}\n"
 CONF = "/etc/corosync"
@@ -49,7 +50,8 @@ def test_hundred_new_instances_on_a_loaded_host(world):
     world.cluster.apply(text)
     for node in world.lab.nodes:
         world.in_node(node.name, f"for n in $(seq 0 {COUNT - 1}); do "
-                                 f"printf '[Service]\\nExecStart=/usr/bin/sleep infinity\\n' >{UNITS}$n.service; done")
+                                 f"printf '[Service]\\nExecStart=/usr/bin/sleep infinity\\n' >{UNITS}$n.service; "
+                                 f"echo exec /usr/bin/sleep infinity >{SERVICES}$n; done")
     before = _daemons(world)
     with _busy_processors():
         world.cluster.apply(text + "".join(map(INSTANCE.format, range(COUNT))))
@@ -60,7 +62,7 @@ def test_hundred_new_instances_on_a_loaded_host(world):
         world.cluster.run("db1", "offline", f"many-{number}", "--yes")
     world.cluster.apply(text)
     for node in world.lab.nodes:
-        world.in_node(node.name, f"rm {UNITS}*")
+        world.in_node(node.name, f"rm {UNITS}* {SERVICES}*")
 
 
 def test_stalled_write_of_corosync_conf(world):

@@ -10,12 +10,20 @@ struct reports {
     uint64_t boot_ms, members;
     unsigned seconds;
     unsigned send_in_s; /* 0 = nothing has changed */
+    bool throttled;     /* one long report a second, so that the core's messages are not delayed */
     bool stops;         /* this node is shutting down */
     json_t *unseen;     /* hf_status_unseen_json at the last tick */
     json_t *of[HF_NODES_MAX];
     unsigned joined_s[HF_NODES_MAX];
     struct hf_past past;
 };
+
+/* If an entry were dropped instead, the other nodes would keep using its outdated list. */
+static void clear_needs(json_t *engines)
+{
+    for (void *at = json_object_iter(engines); at; at = json_object_iter_next(engines, at))
+        (void)json_array_clear(json_object_get(json_object_iter_value(at), "needs"));
+}
 
 static void halve_largest(json_t *report)
 {
@@ -42,14 +50,20 @@ static void halve_largest(json_t *report)
 void hf_report_send(struct hf_host *host)
 {
     struct reports *reports = HF_STATE(host, node_report);
+    if (reports->throttled) {
+        hf_report_changed(host);
+        return;
+    }
     json_auto_t *report = json_pack("{s:I, s:b, s:O*}", "boot_ms", (json_int_t)reports->boot_ms,
                                     "stops", reports->stops, "unseen", reports->unseen);
     HF_NOTIFY(host, report, host, report);
     bool sent = hf_message_send(host, &hf_node_report_module, json_incref(report));
     if (hf_message_fits(report))
         return;
+    reports->throttled = true;
     json_t *shortened = json_deep_copy(report);
     (void)json_object_set_new(shortened, "duplicate", json_boolean(sent));
+    clear_needs(json_object_get(shortened, "engines"));
     while (!hf_message_fits(shortened))
         halve_largest(shortened);
     (void)hf_message_send(host, &hf_node_report_module, shortened);
@@ -66,6 +80,7 @@ void hf_report_stop(struct hf_host *host)
 {
     struct reports *reports = HF_STATE(host, node_report);
     reports->stops = true;
+    reports->throttled = false;
     hf_report_send(host);
 }
 
@@ -107,6 +122,7 @@ static void on_tick(struct hf_host *host)
     json_decref(reports->unseen);
     reports->unseen = unseen;
     reports->seconds++;
+    reports->throttled = false;
     if (reports->send_in_s && --reports->send_in_s == 0)
         hf_report_send(host);
 }

@@ -118,6 +118,18 @@ static void all_nodes_use_the_shortened_copy_of_an_oversized_report(void **unuse
     assert_int_equal(json_object_size(extra), 2); /* the module's own data is intact */
 }
 
+static void long_reports_are_sent_once_a_second(void **unused)
+{
+    (void)unused;
+    fail_instances(FAILURES);
+    hf_report_send(sender);
+    size_t frames = fake_deliver(0);
+    hf_report_send(sender);
+    assert_int_equal(fake_deliver(0), 0);
+    hf_node_report_module.tick(sender);
+    assert_int_equal(fake_deliver(0), frames);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -125,6 +137,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_short_report_is_sent_once),
         TEST(a_long_report_arrives_whole_and_is_followed_by_a_shortened_copy),
+        TEST(long_reports_are_sent_once_a_second),
         TEST(all_nodes_use_the_shortened_copy_of_an_oversized_report),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
