@@ -74,9 +74,11 @@ void sim_conf_reload(struct sim_world *world, uint32_t r)
     bool changed = false;
     for (uint8_t n = 0; n < SIM_NODES; n++) {
         struct sim_node *node = &world->node[n];
-        if (node->ring != r || !node->corosync || node->frozen || same(&node->live, &node->file))
+        if (node->ring != r || !node->corosync || node->frozen ||
+            (same(&node->live, &node->file) && node->live_key == node->file_key))
             continue;
         node->live = node->file;
+        node->live_key = node->file_key;
         changed = true;
     }
     if (!changed)

@@ -13,6 +13,7 @@ void sim_group_start(struct sim_world *world, uint8_t n)
         return;
     node->corosync = true;
     node->live = node->file;
+    node->live_key = node->file_key;
     node->corosync_life++;
     node->voter.cast_ring = 0;
     node->voter.polled_us = 0;

@@ -97,6 +97,8 @@ static void halted(struct sim_world *world, uint8_t n, const struct hf_reason *r
 static void carry_out(struct sim_world *world, uint8_t n, const struct hf_action *action)
 {
     sim_trace_action(world, n, action);
+    if (world->hooks && world->hooks->action(n, action))
+        return;
     switch ((enum hf_action_type)action->type) {
     case HF_ACTION_MULTICAST:
         multicast(world, n, action);
@@ -176,9 +178,13 @@ static void step(struct sim_world *world, uint8_t n, struct hf_event *event)
 void sim_step(struct sim_world *world, uint8_t n, struct hf_event *event)
 {
     HF_ASSERT(!world->stepping);
+    if (world->hooks && world->hooks->event(n, event))
+        return;
     world->stepping = true;
     step(world, n, event);
     world->stepping = false;
+    if (world->hooks && world->node[n].daemon)
+        world->hooks->stepped(n);
 }
 
 void sim_wake(struct sim_world *world, const struct sim_event *event)
@@ -212,6 +218,8 @@ void sim_daemon_start(struct sim_world *world, uint8_t n)
     sim_record_start(world, n);
     sim_journal_restore(world, n);
     sim_record_ready(world, n);
+    if (world->hooks)
+        world->hooks->started(n);
     /* Too old for its own journal: it never opened the watchdog, whose time runs on. */
     if (node->core->too_new) {
         node->armed = armed;
@@ -243,6 +251,8 @@ void sim_daemon_kill(struct sim_world *world, uint8_t n)
     if (!node->daemon)
         return;
     node->daemon = false;
+    if (world->hooks)
+        world->hooks->ended(n);
     sim_driver_orphans(world, n);
     sim_group_disconnect(world, n);
     node->incarnation++;
@@ -289,6 +299,8 @@ void sim_power_off(struct sim_world *world, uint8_t n)
         node->blind = SIM_BLIND_NOT; /* what hung in its kernel is gone with that */
     node->unfed_us = node->promised_ms = node->promised_us = node->stood_us = 0;
     node->daemon = false;
+    if (world->hooks)
+        world->hooks->ended(n);
     node->life++;
     node->incarnation++;
     sim_group_stop(world, n);

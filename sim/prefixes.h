@@ -94,4 +94,7 @@ unsigned sim_forced(struct sim_world *world);
 /* halves.c: four nodes and a witness, two halves in turn. */
 unsigned sim_halves(struct sim_world *world);
 
+/* daemon/run.c: fixed seeds with the daemon's modules. */
+unsigned sim_modules(struct sim_world *world);
+
 #endif

@@ -299,6 +299,9 @@ static void dispatch(struct sim_world *world, const struct sim_event *event)
         if (world->on_fault)
             world->on_fault(world, event->a, event->b);
         return;
+    case SIM_EV_HOOK:
+        world->hooks->wake(event->node, event->a);
+        return;
     case SIM_EV_CHECK:
         return;
     case SIM_EV_MEASURE:

@@ -19,6 +19,7 @@
 #include "fault.h"
 #include "force.h"
 #include "heartbeat.h"
+#include "hooks.h"
 #include "path.h"
 #include "rng.h"
 #include "sick.h"
@@ -56,6 +57,7 @@ enum sim_event_type {
     SIM_EV_POWER,   /* a fence agent reaches its switch, or answers */
     SIM_EV_LEFT,    /* a node that was removed stops its corosync, too */
     SIM_EV_STATE,   /* the state on the witness disk was read, or written */
+    SIM_EV_HOOK,    /* calls hooks->wake */
 };
 
 struct sim_event {
@@ -213,7 +215,8 @@ struct sim_node {
     struct sim_queue out; /* not yet ordered */
     struct sim_item *inbox;
     uint32_t inbox_head, inbox_count, inbox_room;
-    struct sim_conf file, live; /* on the disk; as its corosync read it */
+    struct sim_conf file, live;  /* on the disk; as its corosync read it */
+    uint64_t file_key, live_key; /* the same for a renewed cluster key */
     struct sim_voter voter;
     struct sim_forced forced;
     struct sim_beats paces;
@@ -357,6 +360,7 @@ struct sim_world {
     uint64_t violation_at;
     struct sim_coverage *coverage;
     void (*on_fault)(struct sim_world *, uint64_t a, uint64_t b);
+    const struct sim_hooks *hooks; /* NULL = the nodes run only their cores */
     void *user;
     uint8_t *arena;
     size_t arena_used;

@@ -1,0 +1,319 @@
+/* run.c - draws the cluster, the administrator's operations and the faults of one seed. */
+#include <ftw.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "base/assert.h"
+#include "daemon/modules/audit/audit.h"
+#include "daemon/modules/poolers/poolers.h"
+#include "daemon/words/reply.h"
+#include "host.h"
+#include "prefixes.h"
+
+#define OPERATIONS_MAX 6U
+#define CALM_S 100U        /* exceeds the modules' timeouts */
+#define RENEWAL_MAX_S 900U /* isolated nodes find a common key by chance */
+#define PLANTED_SEEDS 1000U
+
+enum operation { MOVE, SHUTDOWN, RESTORE_POINT, RENEW_KEY, OPERATIONS };
+
+static struct sim_fault faults[128];
+static unsigned fault_count;
+static uint64_t faults_end_us;
+
+/* ---- Commands ---- */
+
+const char *hf_control_user(const struct hf_control *control, uint64_t connection)
+{
+    (void)control;
+    (void)connection;
+    return "root";
+}
+
+bool hf_control_reply(struct hf_control *control, uint64_t connection, json_t *message, bool last)
+{
+    struct sim_client *client = &sim.clients[connection];
+    const json_t *error = json_object_get(message, "error");
+    (void)control;
+    if (!connection || client->answered)
+        sim_violation(sim.world, "commands: an answer has no waiting client");
+    client->answered = last;
+    if (last)
+        sim_trace(sim.world, "command %u: %s", (unsigned)connection,
+                  error ? hf_json_text(error, "text") : "ok");
+    if (last && !error && client->verb == HF_CONTROL_RENEW_KEY)
+        sim_keys_check_renewed(client->old_key);
+    json_decref(message);
+    return true;
+}
+
+static void answered(struct hf_host *host, const struct hf_command *command,
+                     const struct hf_action *action)
+{
+    hf_audit_decided(host, &action->reason, HF_INSTANCE_NONE, command->after, "root");
+    if (action->ok && action->reason.code == HF_REASON_DRAINED)
+        sim.hosts[action->reason.node].admin_drain = SIM_DRAIN_CONFIRMED;
+    hf_host_answer(host, command->connection,
+                   action->ok ? hf_control_ok(NULL) : hf_control_error("refused", "refused", NULL));
+}
+
+static void move_or_drain(struct hf_host *host, uint64_t connection,
+                          struct hf_control_request *request)
+{
+    struct hf_event_request event = {
+        .verb = HF_VERB_MOVE, .instance = HF_INSTANCE_NONE, .node = HF_NODE_NONE};
+    struct hf_command *command = hf_command_new(host, connection);
+    if (request->verb == HF_CONTROL_MOVE) {
+        event.instance = (uint16_t)sim_draw(0, SIM_DATABASES - 1);
+        memcpy(request->instance, sim.world->spec->instances[event.instance].name, HF_NAME_MAX);
+    } else { /* always the first node, so that the others can run the instances */
+        event.verb = HF_VERB_DRAIN;
+        event.node = 0;
+        memcpy(request->node, sim.world->spec->nodes[0].name, HF_NAME_MAX);
+        if (sim.hosts[0].admin_drain == SIM_DRAIN_NEVER)
+            sim.hosts[0].admin_drain = SIM_DRAIN_POSSIBLE;
+    }
+    request->anyway = sim_one_in(5);
+    command->answered = answered;
+    hf_poolers_submit(host, command, request, &event);
+}
+
+static void send_command(struct sim_host *host, enum hf_control_verb verb)
+{
+    const struct sim_node *node = &sim.world->node[host->n];
+    struct hf_control_request request = {.verb = verb, .mark = "point"};
+    if (!host->running || node->frozen)
+        return;
+    unsigned connection = ++sim.client_count;
+    sim.clients[connection] =
+        (struct sim_client){verb, host->n, node->incarnation, host->keys.in_file, false};
+    sim.current = host;
+    sim_trace(sim.world, "command %u on %s: %s", connection, host->host.node.name,
+              hf_control_verb_word(verb));
+    if (verb == HF_CONTROL_MARK)
+        hf_backups_module.command(&host->host, connection, &request);
+    else if (verb == HF_CONTROL_RENEW_KEY)
+        hf_key_renewal_module.command(&host->host, connection, &request);
+    else
+        move_or_drain(&host->host, connection, &request);
+}
+
+static struct sim_host *draw_host(void)
+{
+    return &sim.hosts[sim_draw(0, sim.world->nodes - 1)];
+}
+
+static void operate(struct sim_host *host, enum operation operation)
+{
+    if (operation == RESTORE_POINT)
+        send_command(host, HF_CONTROL_MARK);
+    else if (operation == RENEW_KEY)
+        send_command(host, HF_CONTROL_RENEW_KEY);
+    else if (sim_one_in(5))
+        send_command(host, HF_CONTROL_DRAIN);
+    else if (operation == MOVE)
+        send_command(host, HF_CONTROL_MOVE);
+    else if (!sim_one_in(5))
+        sim_shutdown_signal(host, (enum sim_signal)sim_draw(SIM_RESTART, SIM_REBOOT));
+    else
+        for (unsigned n = 0; n < sim.world->nodes; n++)
+            sim_shutdown_signal(&sim.hosts[n], SIM_REBOOT);
+}
+
+/* ---- Faults ---- */
+
+static void on_fault(struct sim_world *world, uint64_t index, uint64_t ends)
+{
+    (ends ? sim_fault_end : sim_fault_start)(world, &faults[index]);
+}
+
+void sim_modules_fault(struct sim_fault fault)
+{
+    uint64_t start_us = sim.world->now + fault.at, end_us = start_us + fault.lasts;
+    HF_ASSERT(fault_count < sizeof(faults) / sizeof(faults[0]));
+    sim_at(sim.world, start_us, SIM_EV_FAULT, 0, 0, fault_count, false);
+    sim_at(sim.world, end_us, SIM_EV_FAULT, 0, 0, fault_count, true);
+    faults[fault_count++] = fault;
+    faults_end_us = end_us > faults_end_us ? end_us : faults_end_us;
+}
+
+/* From 1 ms to 16 s on a logarithmic scale, to hit both message exchanges and timeouts. */
+static uint64_t draw_delay(void)
+{
+    uint64_t most_us = SIM_MS << sim_draw(1, 14);
+    return sim_draw(most_us / 2, most_us);
+}
+
+static void draw_fault(struct sim_host *host)
+{
+    static const uint8_t kinds[] = {SIM_F_POWER,  SIM_F_DAEMON,   SIM_F_COROSYNC, SIM_F_PARTITION,
+                                    SIM_F_FREEZE, SIM_F_BLACKOUT, SIM_F_RING,     SIM_F_ENGINE};
+    static const char *const names[] = {"children", "writes", "pooler down", "pooler busy"};
+    struct sim_pooler *pooler = &sim.poolers[sim_draw(0, SIM_POOLERS - 1)];
+    uint64_t *ends_us[] = {&host->bad_children_us, &host->bad_disk_us, &pooler->down_us,
+                           &pooler->busy_us};
+    struct sim_fault fault = {.a = host->n, .lasts = sim_draw(100, 25000) * SIM_MS};
+    if (sim_one_in(3)) {
+        uint64_t k = sim_draw(0, 3);
+        sim_trace(sim.world, "FAULT %s %s", names[k], host->host.node.name);
+        *ends_us[k] = sim.world->now + fault.lasts;
+        return;
+    }
+    fault.kind = kinds[sim_draw(0, sizeof(kinds) - 1)];
+    fault.at = draw_delay();
+    fault.b = sim_draw(1, sim_bit(sim.world->nodes) - 2);
+    sim_modules_fault(fault);
+}
+
+/* ---- A run ---- */
+
+static void check(bool final)
+{
+    sim_keys_check(final);
+    sim_poolers_check(final);
+    sim_shutdown_check(final);
+    sim_backups_check();
+    for (unsigned c = 1; final && c <= sim.client_count; c++) {
+        const struct sim_client *client = &sim.clients[c];
+        if (!client->answered && sim.world->node[client->node].incarnation == client->incarnation)
+            sim_violation(sim.world, "commands: command %u was never answered", c);
+    }
+}
+
+/* Runs the checkers once a second. Returns false after a violation. */
+static bool pass(uint64_t us)
+{
+    sim_run(sim.world, sim.world->now + us % SIM_S);
+    for (; us >= SIM_S && !sim.world->violation[0]; us -= SIM_S) {
+        sim_run(sim.world, sim.world->now + SIM_S);
+        check(false);
+    }
+    return !sim.world->violation[0];
+}
+
+static bool is_disturbed(void)
+{
+    for (unsigned n = 0; n < sim.world->nodes; n++)
+        if (sim.hosts[n].signal)
+            return true;
+    return sim.world->now <= faults_end_us;
+}
+
+static bool is_renewing(void)
+{
+    for (unsigned n = 0; n < sim.world->nodes; n++)
+        if (sim.hosts[n].keys.next)
+            return true;
+    return false;
+}
+
+static bool create_cluster(struct sim_world *world)
+{
+    struct hf_spec *spec = world->spec;
+    world->first = sim_bit(world->nodes) - 1;
+    for (unsigned n = 0; n < world->nodes; n++)
+        sim_version(world, (uint8_t)n, HF_FORMAT_NEWEST);
+    if (!sim_bootstrap(world, world->nodes) || !pass(2 * SIM_S))
+        return false;
+    *spec = hf_core_state(world->node[0].core)->spec;
+    for (uint16_t i = 0; i < SIM_DATABASES; i++) {
+        sim_spec_instance(spec, i, (const char[]){'p', 'g', (char)('0' + i), '\0'});
+        spec->instances[i].ship = HF_SHIP_FOLDER;
+        spec->instances[i].stop_timeout_ms = sim_one_in(2) ? 10000 : 40000;
+    }
+    spec->cluster.pooler_count = SIM_POOLERS;
+    for (unsigned p = 0; p < SIM_POOLERS; p++)
+        spec->cluster.poolers[p] =
+            (struct hf_pooler_spec){.host = {(char)('a' + p)}, .user = "admin"};
+    spec->cluster.shipping =
+        (struct hf_shipping_spec){.folder = "/archive", .mark_ms = sim_one_in(4) ? 60000 : 0};
+    return sim_apply(world, spec) && pass(6 * SIM_S);
+}
+
+/* Each seed favours one operation, so that it often overlaps with itself. */
+static void exercise(struct sim_world *world)
+{
+    for (uint64_t left = sim_draw(1, OPERATIONS_MAX); left > 0; left--) {
+        struct sim_host *host = draw_host();
+        for (uint64_t count = sim_draw(0, 2); count > 0; count--)
+            draw_fault(sim_one_in(2) ? host : draw_host());
+        operate(host, (enum operation)(sim_one_in(4) ? sim_draw(0, OPERATIONS - 1)
+                                                     : world->seed % OPERATIONS));
+        if (!pass(sim_one_in(2) ? draw_delay() : sim_draw(1, 40) * SIM_S))
+            return;
+    }
+    while (is_disturbed())
+        if (!pass(SIM_S))
+            return;
+    sim_heal(world);
+    for (unsigned s = 0; s < RENEWAL_MAX_S && is_renewing(); s++)
+        (void)pass(SIM_S);
+    if (!pass(CALM_S * SIM_S))
+        return;
+    check(true);
+    if (!world->violation[0])
+        sim_ends_well(world);
+}
+
+static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *walk)
+{
+    (void)status;
+    (void)type;
+    (void)walk;
+    return remove(path);
+}
+
+static bool create_host(struct sim_host *host, const char *directory)
+{
+    char paused[sizeof(host->state_dir) + 8];
+    host->n = (uint8_t)(host - sim.hosts);
+    host->audit = json_object();
+    (void)snprintf(host->state_dir, sizeof(host->state_dir), "%s/%u", directory, host->n);
+    (void)snprintf(paused, sizeof(paused), "%s/paused", host->state_dir);
+    return mkdir(host->state_dir, 0700) == 0 && mkdir(paused, 0700) == 0;
+}
+
+static void run_seed(struct sim_world *world, uint64_t seed)
+{
+    char directory[] = "/dev/shm/holdfast-sim-XXXXXX";
+    unsigned nodes = 2 + (unsigned)(seed / OPERATIONS % (SIM_HOSTS - 1));
+    sim_world_reset(world, seed, nodes, false);
+    sim = (struct sim_cluster){.world = world, .counts = sim.counts};
+    faults_end_us = fault_count = 0;
+    world->hooks = &sim_host_hooks;
+    world->on_fault = on_fault;
+    sim_keys_init();
+    bool ready = mkdtemp(directory) != NULL;
+    for (unsigned n = 0; ready && n < nodes; n++)
+        ready = create_host(&sim.hosts[n], directory);
+    if (ready && create_cluster(world))
+        exercise(world);
+    else
+        sim_violation(world, "cannot create the cluster");
+    for (unsigned n = 0; n < nodes; n++) {
+        sim_host_hooks.ended((uint8_t)n);
+        json_decref(sim.hosts[n].audit);
+    }
+    world->hooks = NULL;
+    world->on_fault = NULL;
+    (void)nftw(directory, remove_entry, 4, FTW_DEPTH | FTW_PHYS);
+}
+
+unsigned sim_modules_seeds(struct sim_world *world, uint64_t first, uint64_t count)
+{
+    unsigned bad = 0;
+    for (uint64_t seed = first; seed - first < count && !(bad && world->hunting); seed++) {
+        run_seed(world, seed);
+        if (!world->violation[0])
+            continue;
+        printf("modules --seed %llu: %s\n", (unsigned long long)seed, world->violation);
+        (void)fflush(stdout);
+        bad++;
+    }
+    return bad;
+}
+
+unsigned sim_modules(struct sim_world *world)
+{
+    return sim_modules_seeds(world, 1, PLANTED_SEEDS);
+}
