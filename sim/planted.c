@@ -132,6 +132,15 @@ static const struct directed {
     {HF_PLANT_STAMP_ONLY_AT_START, sim_stale},
     {HF_PLANT_STAMP_NOT_AT_STOP, sim_stale},
     {HF_PLANT_STAMP_RECORDED_UNWRITTEN, sim_stale},
+    {HF_PLANT_POOLERS_NOT_PAUSED, sim_modules},
+    {HF_PLANT_PAUSE_RECORD_UNREAD, sim_modules},
+    {HF_PLANT_DRAIN_BEFORE_SAVED, sim_modules},
+    {HF_PLANT_ANY_DRAIN_UNDONE, sim_modules},
+    {HF_PLANT_EXIT_BEFORE_HANDOVER, sim_modules},
+    {HF_PLANT_FREEZE_WITHOUT_BARRIER, sim_modules},
+    {HF_PLANT_FREEZE_NOT_ENDED, sim_modules},
+    {HF_PLANT_NEW_KEY_FOR_MAJORITY, sim_modules},
+    {HF_PLANT_OTHER_KEY_UNTRIED, sim_modules},
 };
 
 #define DIRECTED (sizeof(directed) / sizeof(directed[0]))

@@ -108,7 +108,7 @@ static void checkpointed(struct hf_task *task)
 
 void hf_host_driver_start(struct hf_host *host, const struct hf_driver_request *request)
 {
-    struct sim_host *self = sim_host_of(host);
+    struct sim_daemon *self = sim_host_of(host);
     uint16_t i = request->slot;
     if (request->op == HF_OP_ENGINE_SETTLE) {
         uint64_t ms = sim_draw(1, sim_one_in(8) ? request->deadline_ms : 200);

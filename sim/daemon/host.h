@@ -18,7 +18,7 @@
 /* Anything that completes later: a child, a timer, a write or a driver operation. */
 struct hf_task {
     struct hf_task *next, **slot;
-    struct sim_host *host;
+    struct sim_daemon *host;
     uint64_t id;
     bool ended;
     struct hf_task_options options;
@@ -39,7 +39,7 @@ struct sim_freeze {
     unsigned seconds;
 };
 
-struct sim_host {
+struct sim_daemon {
     struct hf_host host; /* first, so that the pointers convert */
     uint8_t n;
     bool running;
@@ -67,7 +67,7 @@ struct sim_module_counts {
 /* The current run. It is global because functions such as hf_log take no host. */
 extern struct sim_cluster {
     struct sim_world *world;
-    struct sim_host hosts[SIM_HOSTS], *current;
+    struct sim_daemon hosts[SIM_HOSTS], *current;
     uint64_t last_id;
     struct sim_pooler {
         uint64_t down_us, busy_us; /* unreachable, or blocked by a transaction, until then */
@@ -94,12 +94,12 @@ static inline bool sim_one_in(uint64_t count)
     return sim_draw(1, count) == 1;
 }
 
-static inline struct sim_host *sim_host_of(struct hf_host *host)
+static inline struct sim_daemon *sim_host_of(struct hf_host *host)
 {
-    return (struct sim_host *)host;
+    return (struct sim_daemon *)host;
 }
 
-static inline bool sim_host_is_member(const struct sim_host *host)
+static inline bool sim_host_is_member(const struct sim_daemon *host)
 {
     return host->running && !sim.world->node[host->n].frozen &&
            hf_core_condition(host->host.core) == HF_CORE_MEMBER;
@@ -109,27 +109,28 @@ static inline bool sim_host_is_member(const struct sim_host *host)
 extern const struct sim_hooks sim_host_hooks;
 
 /* tasks.c */
-struct hf_task *sim_task_new(struct sim_host *host, uint64_t in_us, void (*step)(struct hf_task *));
+struct hf_task *sim_task_new(struct sim_daemon *host, uint64_t in_us,
+                             void (*step)(struct hf_task *));
 void sim_task_after(struct hf_task *task, uint64_t in_us, void (*step)(struct hf_task *));
 void sim_task_read(struct hf_task *task, void (*step)(struct hf_task *)); /* waits for a line */
 void sim_task_print(struct hf_task *task, json_t *line);                  /* consumes line */
 void sim_task_exit(struct hf_task *task, int status, const char *output);
 void sim_task_end(struct hf_task *task); /* without a callback */
-void sim_tasks_run(struct sim_host *host, uint64_t id);
-void sim_tasks_kill(struct sim_host *host);
-uint64_t sim_child_delay(const struct sim_host *host);
-bool sim_write_fails(const struct sim_host *host);
+void sim_tasks_run(struct sim_daemon *host, uint64_t id);
+void sim_tasks_kill(struct sim_daemon *host);
+uint64_t sim_child_delay(const struct sim_daemon *host);
+bool sim_write_fails(const struct sim_daemon *host);
 
 /* poolers.c */
 void sim_pooler_program(struct hf_task *task);
-void sim_poolers_stop_requested(struct sim_host *host, uint16_t instance);
-void sim_poolers_check_stop(const struct sim_host *host, uint16_t instance);
+void sim_poolers_stop_requested(struct sim_daemon *host, uint16_t instance);
+void sim_poolers_check_stop(const struct sim_daemon *host, uint16_t instance);
 void sim_poolers_check(bool final);
 
 /* shutdown.c */
 void sim_systemctl_program(struct hf_task *task);
-void sim_shutdown_signal(struct sim_host *host, enum sim_signal signal);
-void sim_shutdown_exit(struct sim_host *host);
+void sim_shutdown_signal(struct sim_daemon *host, enum sim_signal signal);
+void sim_shutdown_exit(struct sim_daemon *host);
 void sim_shutdown_check(bool final);
 
 /* backups.c */

@@ -58,12 +58,12 @@ static bool is_recent(uint64_t fault_end_us)
     return fault_end_us && sim.world->now < fault_end_us + EXCUSE_US;
 }
 
-static bool is_impaired(const struct sim_host *host, const struct sim_pooler *pooler)
+static bool is_impaired(const struct sim_daemon *host, const struct sim_pooler *pooler)
 {
     return is_recent(host->bad_children_us) || is_recent(pooler->down_us);
 }
 
-void sim_poolers_stop_requested(struct sim_host *host, uint16_t i)
+void sim_poolers_stop_requested(struct sim_daemon *host, uint16_t i)
 {
     const struct hf_instance_state *state = &hf_core_state(host->host.core)->instances[i];
     host->stop_requested_us[i] = sim.world->now;
@@ -74,7 +74,7 @@ void sim_poolers_stop_requested(struct sim_host *host, uint16_t i)
 }
 
 /* A planned stop starts only when the poolers are paused, or after half of its timeout. */
-void sim_poolers_check_stop(const struct sim_host *host, uint16_t i)
+void sim_poolers_check_stop(const struct sim_daemon *host, uint16_t i)
 {
     uint64_t waited_ms = (sim.world->now - host->stop_requested_us[i]) / SIM_MS + 2; /* rounding */
     if (!host->stop_is_planned[i] || waited_ms >= host->stops[i].deadline_ms / 2)

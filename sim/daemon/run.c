@@ -78,7 +78,7 @@ static void move_or_drain(struct hf_host *host, uint64_t connection,
     hf_poolers_submit(host, command, request, &event);
 }
 
-static void send_command(struct sim_host *host, enum hf_control_verb verb)
+static void send_command(struct sim_daemon *host, enum hf_control_verb verb)
 {
     const struct sim_node *node = &sim.world->node[host->n];
     struct hf_control_request request = {.verb = verb, .mark = "point"};
@@ -98,12 +98,12 @@ static void send_command(struct sim_host *host, enum hf_control_verb verb)
         move_or_drain(&host->host, connection, &request);
 }
 
-static struct sim_host *draw_host(void)
+static struct sim_daemon *draw_host(void)
 {
     return &sim.hosts[sim_draw(0, sim.world->nodes - 1)];
 }
 
-static void operate(struct sim_host *host, enum operation operation)
+static void operate(struct sim_daemon *host, enum operation operation)
 {
     if (operation == RESTORE_POINT)
         send_command(host, HF_CONTROL_MARK);
@@ -144,7 +144,7 @@ static uint64_t draw_delay(void)
     return sim_draw(most_us / 2, most_us);
 }
 
-static void draw_fault(struct sim_host *host)
+static void draw_fault(struct sim_daemon *host)
 {
     static const uint8_t kinds[] = {SIM_F_POWER,  SIM_F_DAEMON,   SIM_F_COROSYNC, SIM_F_PARTITION,
                                     SIM_F_FREEZE, SIM_F_BLACKOUT, SIM_F_RING,     SIM_F_ENGINE};
@@ -234,7 +234,7 @@ static bool create_cluster(struct sim_world *world)
 static void exercise(struct sim_world *world)
 {
     for (uint64_t left = sim_draw(1, OPERATIONS_MAX); left > 0; left--) {
-        struct sim_host *host = draw_host();
+        struct sim_daemon *host = draw_host();
         for (uint64_t count = sim_draw(0, 2); count > 0; count--)
             draw_fault(sim_one_in(2) ? host : draw_host());
         operate(host, (enum operation)(sim_one_in(4) ? sim_draw(0, OPERATIONS - 1)
@@ -263,7 +263,7 @@ static int remove_entry(const char *path, const struct stat *status, int type, s
     return remove(path);
 }
 
-static bool create_host(struct sim_host *host, const char *directory)
+static bool create_host(struct sim_daemon *host, const char *directory)
 {
     char paused[sizeof(host->state_dir) + 8];
     host->n = (uint8_t)(host - sim.hosts);

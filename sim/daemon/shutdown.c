@@ -19,7 +19,7 @@ static void deliver(struct hf_task *task)
     HF_NOTIFY(&task->host->host, terminate, &task->host->host);
 }
 
-void sim_shutdown_signal(struct sim_host *host, enum sim_signal signal)
+void sim_shutdown_signal(struct sim_daemon *host, enum sim_signal signal)
 {
     if (!host->running || host->signal)
         return;
@@ -35,7 +35,7 @@ void hf_host_stop(struct hf_host *host)
 }
 
 /* A daemon that stops leaves no server or address behind. One that restarts hands nothing over. */
-void sim_shutdown_exit(struct sim_host *host)
+void sim_shutdown_exit(struct sim_daemon *host)
 {
     const struct sim_node *node = &sim.world->node[host->n];
     bool restart = host->signal == SIM_RESTART;
@@ -57,7 +57,7 @@ void sim_shutdown_check(bool final)
     const struct hf_state *state = final ? sim_state_of(sim.world) : NULL;
     bool all_saved = true; /* a node that cannot write its undo file only logs that */
     for (unsigned n = 0; n < sim.world->nodes; n++) {
-        const struct sim_host *host = &sim.hosts[n];
+        const struct sim_daemon *host = &sim.hosts[n];
         const char *name = host->host.node.name;
         if (host->signal && sim.world->now > host->signal_us + SHUTDOWN_MAX_US)
             sim_violation(sim.world, "shutdown: %s does not exit", name);

@@ -19,7 +19,8 @@ void sim_task_after(struct hf_task *task, uint64_t in_us, void (*step)(struct hf
 }
 
 /* The task ends with the first step that neither schedules another nor belongs to a child. */
-struct hf_task *sim_task_new(struct sim_host *host, uint64_t in_us, void (*step)(struct hf_task *))
+struct hf_task *sim_task_new(struct sim_daemon *host, uint64_t in_us,
+                             void (*step)(struct hf_task *))
 {
     struct hf_task *task = malloc(sizeof(*task));
     HF_ASSERT(task);
@@ -55,7 +56,7 @@ void sim_task_print(struct hf_task *task, json_t *line)
     json_decref(line);
 }
 
-static void free_ended(struct sim_host *host)
+static void free_ended(struct sim_daemon *host)
 {
     for (struct hf_task **at = &host->tasks; *at;) {
         struct hf_task *task = *at;
@@ -69,7 +70,7 @@ static void free_ended(struct sim_host *host)
     }
 }
 
-void sim_tasks_run(struct sim_host *host, uint64_t id)
+void sim_tasks_run(struct sim_daemon *host, uint64_t id)
 {
     free_ended(host);
     struct hf_task *task = host->tasks;
@@ -111,12 +112,12 @@ void hf_host_timer(struct hf_host *host, void (*fn)(void *user), void *user, uin
 
 /* ---- Files. They are real, because modules read their state directory directly. ---- */
 
-bool sim_write_fails(const struct sim_host *host)
+bool sim_write_fails(const struct sim_daemon *host)
 {
     return sim.world->now < host->bad_disk_us && sim_one_in(3);
 }
 
-static uint64_t write_delay(const struct sim_host *host)
+static uint64_t write_delay(const struct sim_daemon *host)
 {
     return sim_draw(1, sim.world->now < host->bad_disk_us ? 15000 : 60) * SIM_MS;
 }
@@ -145,7 +146,7 @@ static void complete_write(struct hf_task *task)
 void hf_host_persist(struct hf_host *host, const char *path, const char *text, mode_t mode,
                      void (*done)(void *user, int rc), void *user)
 {
-    struct sim_host *self = sim_host_of(host);
+    struct sim_daemon *self = sim_host_of(host);
     (void)mode;
     if (self->writes_done_us < sim.world->now)
         self->writes_done_us = sim.world->now;
@@ -157,7 +158,7 @@ void hf_host_persist(struct hf_host *host, const char *path, const char *text, m
     task->written = done;
 }
 
-static struct hf_task *oldest_write(const struct sim_host *host)
+static struct hf_task *oldest_write(const struct sim_daemon *host)
 {
     struct hf_task *oldest = NULL;
     for (struct hf_task *task = host->tasks; task; task = task->next)
@@ -167,7 +168,7 @@ static struct hf_task *oldest_write(const struct sim_host *host)
 }
 
 /* A clean exit completes all queued writes. A crash completes some of the oldest. */
-void sim_tasks_kill(struct sim_host *host)
+void sim_tasks_kill(struct sim_daemon *host)
 {
     struct hf_task *task;
     while ((task = oldest_write(host)) != NULL && (host->host.stopping || sim_one_in(3))) {
@@ -182,7 +183,7 @@ void sim_tasks_kill(struct sim_host *host)
 
 /* ---- Children ---- */
 
-uint64_t sim_child_delay(const struct sim_host *host)
+uint64_t sim_child_delay(const struct sim_daemon *host)
 {
     bool slow = sim.world->now < host->bad_children_us && sim_one_in(2);
     return sim_draw(1, !slow ? 40 : sim_one_in(2) ? 800 : 20000) * SIM_MS;
@@ -201,7 +202,7 @@ static void crash(struct hf_task *task)
 
 void hf_host_run(struct hf_host *host, struct hf_task **slot, const struct hf_task_options *options)
 {
-    struct sim_host *self = sim_host_of(host);
+    struct sim_daemon *self = sim_host_of(host);
     HF_ASSERT(!*slot);
     struct hf_task *task =
         sim_task_new(self, options->function ? write_delay(self) : sim_child_delay(self), crash);

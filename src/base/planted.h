@@ -177,7 +177,16 @@
     X(STAMP_IGNORED, 0, "an instance starts on an older copy of its data")                         \
     X(STAMP_ONLY_AT_START, 0, "the data stamp does not advance while an instance runs")            \
     X(STAMP_NOT_AT_STOP, 0, "a clean stop does not advance the data stamp")                        \
-    X(STAMP_RECORDED_UNWRITTEN, 0, "a data stamp is recorded although its write failed")
+    X(STAMP_RECORDED_UNWRITTEN, 0, "a data stamp is recorded although its write failed")           \
+    X(POOLERS_NOT_PAUSED, 0, "a planned stop does not wait for the poolers to pause")              \
+    X(PAUSE_RECORD_UNREAD, 0, "a restarted daemon ignores the pause records on its disk")          \
+    X(DRAIN_BEFORE_SAVED, 0, "a shutdown drains the node before its undo file is durable")         \
+    X(ANY_DRAIN_UNDONE, 0, "a node that returns undoes an administrator's drain")                  \
+    X(EXIT_BEFORE_HANDOVER, 0, "a shutdown does not wait for its instances to stop")               \
+    X(FREEZE_WITHOUT_BARRIER, 0, "an instance thaws before the others are frozen")                 \
+    X(FREEZE_NOT_ENDED, 0, "an instance stays frozen after its job was killed")                    \
+    X(NEW_KEY_FOR_MAJORITY, 0, "a key renewal continues without the absent nodes")                 \
+    X(OTHER_KEY_UNTRIED, 0, "a node without quorum never tries its other cluster key")
 
 #define HF_PLANT_NAME(name, within, what) HF_PLANT_##name,
 enum hf_plant { HF_PLANT_NONE, HF_PLANTS_LIST(HF_PLANT_NAME) };

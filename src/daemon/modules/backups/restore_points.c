@@ -15,6 +15,7 @@
 #include <time.h>
 
 #include "base/clock.h"
+#include "base/planted.h"
 #include "daemon/modules/backups/internal.h"
 #include "daemon/words/orders.h"
 #include "daemon/words/reply.h"
@@ -255,7 +256,8 @@ static void end_round(struct hf_restore_points *points)
     for (unsigned p = 0; p < points->round.count; p++) {
         struct part *part = &points->round.parts[p];
         hf_task_cancel(&part->job.task);
-        if (part->node == hf_core_self(points->host->core) && part->step < CUT)
+        if (part->node == hf_core_self(points->host->core) && part->step < CUT &&
+            !HF_PLANTED(FREEZE_NOT_ENDED))
             hf_thaw_anyway(state_of(points)->spec.instances[part->serving].name);
     }
     points->round.id = points->round.count = 0;
@@ -360,7 +362,7 @@ static void take_step(struct hf_restore_points *points, const char *name, json_t
     }
     if (own && step == CUT)
         (void)json_object_set(json_object_get(points->own.mark, "instances"), name, cut);
-    if (step != least || step == BEGUN)
+    if ((step != least && !(step == FROZEN && HF_PLANTED(FREEZE_WITHOUT_BARRIER))) || step == BEGUN)
         return;
     for (unsigned p = 0; step < CUT && p < points->round.count; p++)
         if (points->round.parts[p].job.task)

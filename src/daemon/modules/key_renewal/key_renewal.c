@@ -17,6 +17,7 @@
 
 #include <sodium.h>
 
+#include "base/planted.h"
 #include "core/node_set.h"
 #include "daemon/modules/audit/audit.h"
 #include "daemon/modules/key_renewal/files.h"
@@ -405,7 +406,8 @@ static void end_round(struct renewal *renewal)
     struct hf_key_set has[HF_NODES_MAX];
     unsigned count = 0;
     bool asker = renewal->round.asker == hf_core_self(renewal->host->core);
-    bool whole = renewal->round.members == hf_spec_nodes(spec_of(renewal));
+    bool whole = renewal->round.members == hf_spec_nodes(spec_of(renewal)) ||
+                 HF_PLANTED(NEW_KEY_FOR_MAJORITY);
     for (uint8_t n = 0; n < HF_NODES_MAX; n++)
         if (renewal->round.members & hf_bit(n))
             has[count++] = renewal->round.has[n];
@@ -495,7 +497,7 @@ static void tick(struct hf_host *host)
         renewal->isolated_s = 0;
     else if (!renewal->isolated_s)
         renewal->isolated_s = ISOLATED_S + (unsigned)(random_id() >> 1) % ISOLATED_S;
-    else if (--renewal->isolated_s == 0)
+    else if (--renewal->isolated_s == 0 && !HF_PLANTED(OTHER_KEY_UNTRIED))
         try_other(renewal);
     if (renewal->ask_in_s > 1) {
         renewal->ask_in_s--;

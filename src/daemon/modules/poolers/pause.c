@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/planted.h"
 #include "core/case.h"
 #include "daemon/modules/poolers/internal.h"
 
@@ -167,7 +168,7 @@ static void announce(struct hf_pooler_target *target)
 {
     struct hf_hold *hold = &target->hold;
     enter(target, HF_HOLD_ANNOUNCING, ANNOUNCE_MS);
-    if (!hf_pause_is_needed(hold->checked))
+    if (!hf_pause_is_needed(hold->checked) || (hold->stop && HF_PLANTED(POOLERS_NOT_PAUSED)))
         paused(target, NULL);
     else if (!hf_poolers_publish(target,
                                  hf_pause_begin(target->record, address_json(target), hold->checked,

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/planted.h"
 #include "daemon/modules/poolers/internal.h"
 #include "daemon/words/json.h"
 
@@ -160,7 +161,7 @@ static int read_records(struct hf_host *host)
             continue;
         hf_poolers_record_path(target, path, sizeof(path));
         json_t *record = json_load_file(path, 0, NULL);
-        if (hf_pause_instance(record))
+        if (hf_pause_instance(record) && !HF_PLANTED(PAUSE_RECORD_UNREAD))
             store(target, json_incref(record));
         target->on_disk = true;
         target->due_ms = hf_host_now_ms(poolers->host) + READ_MS;

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/planted.h"
 #include "daemon/modules/alerts/alerts.h"
 #include "daemon/modules/audit/audit.h"
 #include "daemon/modules/node_report/node_report.h"
@@ -291,7 +292,8 @@ static bool is_finished(struct shutdown *shutdown)
 {
     enum held here = held(shutdown);
     if (here != HELD_NOTHING)
-        return here == HELD_UNCLEAN && shutdown->unclean_s >= UNCLEAN_S;
+        return (here == HELD_UNCLEAN && shutdown->unclean_s >= UNCLEAN_S) ||
+               HF_PLANTED(EXIT_BEFORE_HANDOVER);
     if (!is_member(shutdown))
         return shutdown->away_s >= AWAY_S;
     return !is_moving(shutdown, shutdown->idle_s < ARRIVES_S) && !vote_is_needed(shutdown);
@@ -305,7 +307,8 @@ static void hand_over(struct shutdown *shutdown)
         return;
     }
     drop_superseded(shutdown);
-    bool writing = shutdown->writes && shutdown->writing_s < WRITE_S;
+    bool writing =
+        shutdown->writes && shutdown->writing_s < WRITE_S && !HF_PLANTED(DRAIN_BEFORE_SAVED);
     if (member && (shutdown->busy || shutdown->refused || writing))
         return;
     /* A node that is joining or was removed cannot be drained. */
@@ -341,7 +344,8 @@ static bool must_resume(const struct shutdown *shutdown)
     const struct hf_node_state *now = &state_of(shutdown)->nodes[self_of(shutdown)];
     if (!now->drained || now->quarantined)
         return false;
-    return (shutdown->undo.drained && !was_drained_again(shutdown)) ||
+    return HF_PLANTED(ANY_DRAIN_UNDONE) ||
+           (shutdown->undo.drained && !was_drained_again(shutdown)) ||
            hf_audit_stopped(shutdown->host, self_of(shutdown));
 }
 
