@@ -134,6 +134,7 @@ static const struct directed {
     {HF_PLANT_STAMP_RECORDED_UNWRITTEN, sim_stale},
     {HF_PLANT_POOLERS_NOT_PAUSED, sim_modules},
     {HF_PLANT_PAUSE_RECORD_UNREAD, sim_modules},
+    {HF_PLANT_UNSEEN_PAUSE_DROPPED, sim_modules},
     {HF_PLANT_DRAIN_BEFORE_SAVED, sim_modules},
     {HF_PLANT_ANY_DRAIN_UNDONE, sim_modules},
     {HF_PLANT_EXIT_BEFORE_HANDOVER, sim_modules},

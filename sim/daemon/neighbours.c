@@ -45,6 +45,18 @@ void hf_command_submit(struct hf_host *host, struct hf_command *command,
     hf_host_submit(host, &event);
 }
 
+void hf_control_follow_begin(struct hf_control_follow *follow, enum hf_control_verb verb,
+                             uint16_t instance, uint8_t node, const struct hf_state *state)
+{
+    *follow = (struct hf_control_follow){
+        .verb = verb, .instance = instance, .node = node, .decisions = state->index};
+}
+
+bool hf_control_follow_wants(const struct hf_control_follow *follow, uint16_t instance)
+{
+    return follow->instance == instance;
+}
+
 static void requests_action(struct hf_host *host, const struct hf_action *action)
 {
     struct hf_command *found =
@@ -77,14 +89,19 @@ static const struct hf_history_record *last_drain(const struct hf_state *state, 
 
 static void audit_send(void *host)
 {
-    if (json_object_size(sim_host_of(host)->audit))
+    if (json_array_size(sim_host_of(host)->audit))
         (void)hf_message_send(host, &hf_audit_module, json_incref(sim_host_of(host)->audit));
 }
 
-static json_t *audit_key(const struct hf_history_record *record)
+static const json_t *audit_find(struct hf_host *host, uint64_t index, uint64_t time_ms)
 {
-    return json_sprintf("%llu %llu", (unsigned long long)record->index,
-                        (unsigned long long)record->wall_ms);
+    const json_t *rows = sim_host_of(host)->audit;
+    for (size_t r = 0; r < json_array_size(rows); r++) {
+        const json_t *row = json_array_get(rows, r);
+        if (hf_json_uint(row, "index") == index && hf_json_uint(row, "time_ms") == time_ms)
+            return row;
+    }
+    return NULL;
 }
 
 void hf_audit_decided(struct hf_host *host, const struct hf_reason *reason, uint16_t instance,
@@ -94,8 +111,10 @@ void hf_audit_decided(struct hf_host *host, const struct hf_reason *reason, uint
     (void)instance;
     if (reason->code != HF_REASON_DRAINED || !record || record->index <= after)
         return;
-    json_auto_t *key = audit_key(record);
-    (void)json_object_set_new(sim_host_of(host)->audit, json_string_value(key), json_string(by));
+    (void)json_array_append_new(
+        sim_host_of(host)->audit,
+        json_pack("{s:I, s:I, s:s, s:s}", "index", (json_int_t)record->index, "time_ms",
+                  (json_int_t)record->wall_ms, "code", hf_reason_word(reason->code), "by", by));
     audit_send(host);
 }
 
@@ -104,9 +123,8 @@ bool hf_audit_stopped(struct hf_host *host, uint8_t node)
     const struct hf_state *state = hf_core_state(host->core);
     const struct hf_history_record *record =
         state->nodes[node].drained ? last_drain(state, node) : NULL;
-    json_auto_t *key = record ? audit_key(record) : NULL;
-    return key && hf_finding_is(hf_json_text(sim_host_of(host)->audit, json_string_value(key)),
-                                HF_FINDING_NODE_SHUTDOWN);
+    const json_t *row = record ? audit_find(host, record->index, record->wall_ms) : NULL;
+    return hf_finding_is(hf_json_text(row, "by"), HF_FINDING_NODE_SHUTDOWN);
 }
 
 static void audit_members(struct hf_host *host)
@@ -117,11 +135,20 @@ static void audit_members(struct hf_host *host)
 static void audit_receive(struct hf_host *host, unsigned node, json_t *json)
 {
     (void)node;
-    (void)json_object_update(sim_host_of(host)->audit, json);
+    for (size_t r = 0; r < json_array_size(json); r++) {
+        json_t *row = json_array_get(json, r);
+        if (!audit_find(host, hf_json_uint(row, "index"), hf_json_uint(row, "time_ms")))
+            (void)json_array_append(sim_host_of(host)->audit, row);
+    }
+}
+
+static void audit_describe(struct hf_host *host, struct hf_status_input *input)
+{
+    input->said = sim_host_of(host)->audit;
 }
 
 const struct hf_module hf_audit_module = {
-    .members = audit_members, .tag = "HFSB", .message = audit_receive};
+    .members = audit_members, .tag = "HFSB", .message = audit_receive, .describe = audit_describe};
 
 /* ---- node_report, alerts and watchdog ---- */
 

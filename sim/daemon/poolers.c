@@ -73,11 +73,13 @@ void sim_poolers_stop_requested(struct sim_daemon *host, uint16_t i)
                                sim.world->node[host->n].real[i].seen_phase == HF_ONLINE;
 }
 
-/* A planned stop starts only when the poolers are paused, or after half of its timeout. */
+/* With quorum, a planned stop starts only when the poolers are paused, or after half of its
+ * timeout. */
 void sim_poolers_check_stop(const struct sim_daemon *host, uint16_t i)
 {
     uint64_t waited_ms = (sim.world->now - host->stop_requested_us[i]) / SIM_MS + 2; /* rounding */
-    if (!host->stop_is_planned[i] || waited_ms >= host->stops[i].deadline_ms / 2)
+    if (!host->stop_is_planned[i] || !sim_host_is_member(host) ||
+        waited_ms >= host->stops[i].deadline_ms / 2)
         return;
     for (unsigned p = 0; p < SIM_POOLERS; p++)
         if (!sim.poolers[p].paused[i] && !is_impaired(host, &sim.poolers[p]))

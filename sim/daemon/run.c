@@ -100,7 +100,8 @@ static void send_command(struct sim_daemon *host, enum hf_control_verb verb)
 
 static struct sim_daemon *draw_host(void)
 {
-    return &sim.hosts[sim_draw(0, sim.world->nodes - 1)];
+    /* The instances start on the first node, so it is the most interesting one. */
+    return &sim.hosts[sim_one_in(4) ? 0 : sim_draw(0, sim.world->nodes - 1)];
 }
 
 static void operate(struct sim_daemon *host, enum operation operation)
@@ -267,7 +268,7 @@ static bool create_host(struct sim_daemon *host, const char *directory)
 {
     char paused[sizeof(host->state_dir) + 8];
     host->n = (uint8_t)(host - sim.hosts);
-    host->audit = json_object();
+    host->audit = json_array();
     (void)snprintf(host->state_dir, sizeof(host->state_dir), "%s/%u", directory, host->n);
     (void)snprintf(paused, sizeof(paused), "%s/paused", host->state_dir);
     return mkdir(host->state_dir, 0700) == 0 && mkdir(paused, 0700) == 0;

@@ -180,6 +180,7 @@
     X(STAMP_RECORDED_UNWRITTEN, 0, "a data stamp is recorded although its write failed")           \
     X(POOLERS_NOT_PAUSED, 0, "a planned stop does not wait for the poolers to pause")              \
     X(PAUSE_RECORD_UNREAD, 0, "a restarted daemon ignores the pause records on its disk")          \
+    X(UNSEEN_PAUSE_DROPPED, 0, "a pause record replaces one that its author never saw")            \
     X(DRAIN_BEFORE_SAVED, 0, "a shutdown drains the node before its undo file is durable")         \
     X(ANY_DRAIN_UNDONE, 0, "a node that returns undoes an administrator's drain")                  \
     X(EXIT_BEFORE_HANDOVER, 0, "a shutdown does not wait for its instances to stop")               \

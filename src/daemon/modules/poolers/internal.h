@@ -38,7 +38,7 @@ struct hf_hold {
     uint8_t asker;     /* the command's node */
     bool strict;       /* an obstacle refuses the command */
     bool hurry;        /* use short timeouts */
-    bool announced;    /* only waiting for `removals` */
+    bool announced;    /* waiting only for quorum or for `removals` */
     unsigned tries;
     uint64_t checkpoint_id, checkpoint_ms;
     json_t *checked;                /* results of the check */

@@ -152,7 +152,12 @@ void hf_hold_announced(struct hf_pooler_target *target)
     if (hold->stage != HF_HOLD_ANNOUNCING)
         return;
     hold->announced = true;
-    if (target->poolers->removals) /* a queued removal could delete the new record */
+    /* Without quorum, the nodes that take over might not have the record and would not resume. */
+    enum hf_core_condition condition = hf_core_condition(target->poolers->host->core);
+    if (condition == HF_CORE_NO_QUORUM || !target->poolers->host->members)
+        hf_hold_end(target);
+    /* A queued removal could delete the new record file. */
+    if (!hold->stage || condition != HF_CORE_MEMBER || target->poolers->removals)
         return;
     target->on_disk = true;
     json_t *task = hf_poolers_task(target, "pause", 0, NULL);
@@ -173,7 +178,7 @@ static void announce(struct hf_pooler_target *target)
     else if (!hf_poolers_publish(target,
                                  hf_pause_begin(target->record, address_json(target), hold->checked,
                                                 hf_host_wall_ms(target->poolers->host))))
-        hf_hold_announced(target); /* the record will at least be on this node's disk */
+        hf_hold_announced(target);
 }
 
 static void checked(void *user, const json_t *answers)

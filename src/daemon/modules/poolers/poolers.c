@@ -131,13 +131,19 @@ static void receive_record(struct hf_poolers *poolers, unsigned node, json_t *re
     struct hf_pooler_target *target = name ? hf_poolers_get(poolers, name) : NULL;
     if (!target)
         return;
-    if (node == hf_core_self(poolers->host->core)) {
-        if (hf_pause_is_same_pause(record, target->record))
+    bool own = node == hf_core_self(poolers->host->core),
+         same = hf_pause_is_same_pause(record, target->record);
+    bool newer = !own && hf_pause_is_newer(record, target->record);
+    json_t *merged =
+        own || HF_PLANTED(UNSEEN_PAUSE_DROPPED) ? NULL : hf_pause_merge(record, target->record);
+    if ((merged || (newer && !same)) && !target->hold.stage)
+        hf_pooler_cancel(&target->run); /* its RESUME is based on the previous record */
+    if (own) {
+        if (same)
             hf_hold_announced(target);
-    } else if (hf_pause_is_newer(record, target->record)) {
-        if (!hf_pause_is_same_pause(record, target->record) && !target->new_server &&
-            !target->hold.stage)
-            hf_pooler_cancel(&target->run); /* its RESUME would end the new pause */
+    } else if (merged) {
+        (void)hf_poolers_publish(target, merged);
+    } else if (newer) {
         store(target, json_incref(record));
     } else if (hf_pause_needs_resume(record) && hf_pause_is_newer(target->record, record)) {
         (void)hf_poolers_send(poolers, json_pack("{s:O}", "note", target->record));
@@ -339,8 +345,11 @@ static void stepped(struct hf_host *host)
     if (configured)
         track_servers(poolers);
     poolers->following = configured;
-    for (struct hf_pooler_target *target = poolers->targets; target; target = target->next)
+    for (struct hf_pooler_target *target = poolers->targets; target; target = target->next) {
+        if (target->hold.announced)
+            hf_hold_announced(target);
         hf_poolers_resume_if_due(target);
+    }
 }
 
 static void tick(struct hf_host *host)

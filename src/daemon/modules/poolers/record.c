@@ -3,6 +3,7 @@
 #include "base/json.h"
 
 #define FINDINGS_MAX 8u
+#define FOLLOWS_MAX 32u
 
 static void set_number(json_t *object, const char *key, json_int_t number)
 {
@@ -72,13 +73,68 @@ static void merge_answers(json_t *record, const json_t *answers)
     }
 }
 
+static bool contains(const json_t *array, const json_t *value)
+{
+    for (size_t k = 0; k < json_array_size(array); k++)
+        if (json_equal(json_array_get(array, k), value))
+            return true;
+    return false;
+}
+
+/* Notes that record takes over the poolers of another pause and of its predecessors. */
+static void follow(json_t *record, const json_t *earlier)
+{
+    json_t *follows = json_object_get(record, "follows");
+    const json_t *inherited = json_object_get(earlier, "follows");
+    for (size_t k = 0; k < json_array_size(inherited); k++)
+        if (!contains(follows, json_array_get(inherited, k)))
+            (void)json_array_append(follows, json_array_get(inherited, k));
+    (void)json_array_append(follows, json_object_get(earlier, "stamp"));
+    while (json_array_size(follows) > FOLLOWS_MAX)
+        (void)json_array_remove(follows, 0);
+}
+
+/* A database counts as paused by an administrator only if no record claims it for Holdfast. */
+static void hold(json_t *record, const char *label, const json_t *by_hand)
+{
+    json_t *held = json_object_get(record, "held"), *known = json_object_get(held, label);
+    if (!known)
+        (void)json_object_set_new(held, label, json_deep_copy(by_hand));
+    for (size_t k = json_array_size(known); k-- > 0;)
+        if (!contains(by_hand, json_array_get(known, k)))
+            (void)json_array_remove(known, k);
+}
+
+json_t *hf_pause_merge(const json_t *one, const json_t *other)
+{
+    const json_t *newer = hf_pause_is_newer(one, other) ? one : other;
+    const json_t *older = newer == one ? other : one, *follows = json_object_get(newer, "follows");
+    json_t *held = json_object_get(older, "held"), *by_hand;
+    const char *label;
+    if (hf_pause_is_same_pause(one, other) || !json_object_size(held) || !json_is_array(follows) ||
+        contains(follows, json_object_get(older, "stamp")))
+        return NULL;
+    json_t *merged = json_deep_copy(newer);
+    set_number(merged, "stamp", hf_json_int(newer, "stamp") + 1);
+    follow(merged, older);
+    (void)json_array_append(json_object_get(merged, "follows"), json_object_get(newer, "stamp"));
+    json_object_foreach(held, label, by_hand)
+    {
+        hold(merged, label, by_hand);
+    }
+    return merged;
+}
+
 json_t *hf_pause_unplanned(const json_t *before, json_t *instance, uint64_t wall_ms)
 {
     json_int_t stamp = hf_json_int(before, "stamp") + 1;
     json_t *held = json_deep_copy(json_object_get(before, "held"));
-    return json_pack("{s:o, s:I, s:i, s:o, s:b, s:[]}", "instance", instance, "stamp",
-                     stamp > (json_int_t)wall_ms ? stamp : (json_int_t)wall_ms, "turn", 0, "held",
-                     held ? held : json_object(), "open", true, "findings");
+    json_t *record =
+        json_pack("{s:o, s:I, s:i, s:o, s:b, s:[], s:[]}", "instance", instance, "stamp",
+                  stamp > (json_int_t)wall_ms ? stamp : (json_int_t)wall_ms, "turn", 0, "held",
+                  held ? held : json_object(), "open", true, "findings", "follows");
+    follow(record, before);
+    return record;
 }
 
 json_t *hf_pause_begin(const json_t *before, json_t *instance, const json_t *answers,
@@ -90,8 +146,7 @@ json_t *hf_pause_begin(const json_t *before, json_t *instance, const json_t *ans
         const json_t *answer = json_array_get(answers, a);
         if (!is_reached(answer) || hf_json_int(answer, "leads") == 0)
             continue;
-        (void)json_object_set_new(json_object_get(record, "held"), hf_json_text(answer, "label"),
-                                  json_deep_copy(json_object_get(answer, "by_hand")));
+        hold(record, hf_json_text(answer, "label"), json_object_get(answer, "by_hand"));
         count++;
     }
     (void)json_object_set_new(record, "planned", json_true());

@@ -5,6 +5,7 @@
  *   stamp, turn  identify the pause and the revision of its record
  *   held         {pooler: [databases]}: the poolers to resume, each with the databases that
  *                an administrator paused and that must stay paused
+ *   follows      stamps of the earlier pauses that `held` accounts for; absent in version 0.1.0
  *   open         no attempt to resume has finished yet
  *   owed         the finding that explains why a pooler could not be resumed
  *   planned, poolers, waited_ms, findings, generation: for display
@@ -29,6 +30,10 @@ json_t *hf_pause_unplanned(const json_t *before, json_t *instance, uint64_t wall
 json_t *hf_pause_updated(const json_t *record, const json_t *answers);
 /* Applies the results of resuming. Drops poolers that are no longer configured. */
 json_t *hf_pause_released(const json_t *record, const json_t *answers, uint32_t generation);
+
+/* Combines two records if the newer one was made without knowing of the older, whose poolers
+ * would otherwise never be resumed. Returns NULL if the newer one is sufficient. */
+json_t *hf_pause_merge(const json_t *one, const json_t *other);
 
 /* Marks the poolers that Holdfast paused in a task. With `only`, removes the others. */
 void hf_pause_into_task(const json_t *record, json_t *task, bool only);

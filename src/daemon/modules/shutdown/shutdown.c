@@ -29,6 +29,7 @@
 
 #define ASK_MS 10000u
 #define WRITE_S 10u   /* a stalled system disk must not prevent the handover */
+#define AUDIT_S 8u    /* for the audit records to arrive after a membership change */
 #define MOVES_S 10u   /* for another node to make room */
 #define ARRIVES_S 60u /* for moved instances to start */
 #define VOTE_S 20u    /* for the other nodes to begin their shutdown too */
@@ -44,15 +45,16 @@ struct shutdown {
     char by[128];
     struct hf_task *systemctl;
     unsigned writes, writing_s; /* unfinished writes of the undo file, and their duration */
-    bool drain_saved, drain_submitted;
+    bool drain_saved;
     uint16_t stop_saved; /* instance that is in the file but not yet submitted */
     bool signalled, active, host_stops;
     bool busy, refused; /* a request is pending; one was refused since the last tick */
     bool ever_refused;
     bool exiting; /* waiting only for alerts to be sent */
     bool waits_logged;
-    unsigned seconds, stalled_s, away_s, idle_s, unclean_s;
-    uint64_t owned[HF_INSTANCES_MAX / 64]; /* instances that were here when the shutdown began */
+    unsigned seconds, stalled_s, away_s, idle_s, unclean_s, member_s;
+    uint64_t
+        owned[(HF_INSTANCES_MAX + 63) / 64]; /* instances that were here when the shutdown began */
 };
 
 static const struct hf_state *state_of(const struct shutdown *shutdown)
@@ -165,7 +167,6 @@ static void drain(struct shutdown *shutdown)
 {
     if (shutdown->drain_saved) {
         shutdown->drain_saved = false;
-        shutdown->drain_submitted = true;
         submit(shutdown, HF_VERB_DRAIN, HF_INSTANCE_NONE);
         return;
     }
@@ -174,16 +175,11 @@ static void drain(struct shutdown *shutdown)
     save_undo(shutdown);
 }
 
-/* If an administrator made the same change during the write, it must not be undone. */
+/* An instance that an administrator took offline during the write must stay offline. */
 static void drop_superseded(struct shutdown *shutdown)
 {
     const struct hf_state *state = state_of(shutdown);
     uint16_t i = shutdown->stop_saved;
-    if (shutdown->drain_saved && !shutdown->drain_submitted &&
-        state->nodes[self_of(shutdown)].drained) {
-        shutdown->undo.drained = shutdown->drain_saved = false;
-        save_undo(shutdown);
-    }
     if (i != HF_INSTANCE_NONE && !state->instances[i].wanted) {
         shutdown->stop_saved = HF_INSTANCE_NONE;
         hf_shutdown_undo_drop(&shutdown->undo, state->spec.instances[i].name);
@@ -320,8 +316,23 @@ static void hand_over(struct shutdown *shutdown)
         exit_after_alerts(shutdown);
 }
 
-/* Whether an administrator drained the node after the shutdown did. */
-static bool was_drained_again(const struct shutdown *shutdown)
+static bool is_audited(struct hf_host *host, const struct hf_history_record *record)
+{
+    struct hf_status_input input;
+    hf_modules_describe(host, &input);
+    for (size_t r = 0; r < json_array_size(input.said); r++) {
+        const json_t *row = json_array_get(input.said, r);
+        if (hf_json_uint(row, "index") == record->index &&
+            hf_json_uint(row, "time_ms") == record->wall_ms &&
+            hf_json_is(row, "code", hf_reason_word(record->reason.code)))
+            return true;
+    }
+    return false;
+}
+
+/* The file shows only an intention: an administrator might have drained the node instead of the
+ * shutdown, or after it. The caller has ruled out an audit record that names the shutdown. */
+static bool is_drained_by_other(const struct shutdown *shutdown)
 {
     const struct hf_state *state = state_of(shutdown);
     uint64_t kept = state->history_count < HF_HISTORY_MAX ? state->history_count : HF_HISTORY_MAX;
@@ -331,10 +342,12 @@ static bool was_drained_again(const struct shutdown *shutdown)
             &state->history[(state->history_count - n) % HF_HISTORY_MAX];
         if (record->index <= shutdown->undo.after)
             break;
-        drains += record->reason.code == HF_REASON_DRAINED && record->node == self_of(shutdown) &&
-                  record->type == HF_CHANGE_NODE_FLAGS;
+        if (record->reason.code == HF_REASON_DRAINED && record->node == self_of(shutdown) &&
+            record->type == HF_CHANGE_NODE_FLAGS &&
+            (++drains > 1 || is_audited(shutdown->host, record)))
+            return true;
     }
-    return drains > 1;
+    return false;
 }
 
 /* The audit records cover a host that lost its file or was replaced. A quarantined node stays
@@ -344,9 +357,9 @@ static bool must_resume(const struct shutdown *shutdown)
     const struct hf_node_state *now = &state_of(shutdown)->nodes[self_of(shutdown)];
     if (!now->drained || now->quarantined)
         return false;
-    return HF_PLANTED(ANY_DRAIN_UNDONE) ||
-           (shutdown->undo.drained && !was_drained_again(shutdown)) ||
-           hf_audit_stopped(shutdown->host, self_of(shutdown));
+    return hf_audit_stopped(shutdown->host, self_of(shutdown)) ||
+           (shutdown->undo.drained && !is_drained_by_other(shutdown)) ||
+           HF_PLANTED(ANY_DRAIN_UNDONE);
 }
 
 static void undo_shutdown(struct shutdown *shutdown)
@@ -356,7 +369,8 @@ static void undo_shutdown(struct shutdown *shutdown)
     if (shutdown->busy || shutdown->refused || !is_member(shutdown))
         return;
     if (must_resume(shutdown)) {
-        submit(shutdown, HF_VERB_RESUME, HF_INSTANCE_NONE);
+        if (shutdown->member_s >= AUDIT_S || hf_audit_stopped(shutdown->host, self_of(shutdown)))
+            submit(shutdown, HF_VERB_RESUME, HF_INSTANCE_NONE);
         return;
     }
     if (!undo->drained && !undo->stopped_count)
@@ -398,6 +412,7 @@ static void tick(struct hf_host *host)
 {
     struct shutdown *shutdown = HF_STATE(host, shutdown);
     shutdown->refused = false;
+    shutdown->member_s = is_member(shutdown) ? shutdown->member_s + 1 : 0;
     if (shutdown->exiting && !shutdown->host->stopping)
         exit_after_alerts(shutdown);
     if (shutdown->active) {
@@ -414,6 +429,12 @@ static void tick(struct hf_host *host)
         shutdown->idle_s = here == HELD_NOTHING ? shutdown->idle_s + 1 : 0;
     }
     schedule(shutdown->host);
+}
+
+static void members_changed(struct hf_host *host)
+{
+    struct shutdown *shutdown = HF_STATE(host, shutdown);
+    shutdown->member_s = 0;
 }
 
 /* ---- Signals ---- */
@@ -483,4 +504,5 @@ const struct hf_module hf_shutdown_module = {
     .tick = tick,
     .terminate = terminate,
     .stepped = schedule,
+    .members = members_changed,
 };
