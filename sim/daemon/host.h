@@ -45,7 +45,7 @@ struct sim_daemon {
     bool running;
     struct hf_task *tasks;
     char state_dir[128];
-    uint64_t writes_done_us;
+    uint64_t writes_done_us, child_timeout_us;
     uint64_t bad_children_us, bad_disk_us; /* these faults last until then */
     struct hf_action step, stops[SIM_DATABASES];
     uint64_t stop_requested_us[SIM_DATABASES];
@@ -56,7 +56,12 @@ struct sim_daemon {
     enum sim_signal { SIM_NO_SIGNAL, SIM_RESTART, SIM_STOP, SIM_REBOOT } signal;
     uint64_t signal_us;
     bool hands_over; /* it learned that the signal means a stop */
-    enum { SIM_DRAIN_NEVER, SIM_DRAIN_POSSIBLE, SIM_DRAIN_CONFIRMED } admin_drain;
+    enum {
+        SIM_DRAIN_NEVER,
+        SIM_DRAIN_POSSIBLE,
+        SIM_DRAIN_ACKNOWLEDGED,
+        SIM_DRAIN_CONFIRMED
+    } admin_drain;
 };
 
 /* Shows that the seeds reach what the checkers examine. */

@@ -60,7 +60,8 @@ static bool is_recent(uint64_t fault_end_us)
 
 static bool is_impaired(const struct sim_daemon *host, const struct sim_pooler *pooler)
 {
-    return is_recent(host->bad_children_us) || is_recent(pooler->down_us);
+    return is_recent(host->bad_children_us) || is_recent(host->child_timeout_us) ||
+           is_recent(pooler->down_us);
 }
 
 void sim_poolers_stop_requested(struct sim_daemon *host, uint16_t i)

@@ -47,12 +47,24 @@ bool hf_control_reply(struct hf_control *control, uint64_t connection, json_t *m
     return true;
 }
 
+/* More than one means that a shutdown drained the node at the same time, and either may count. */
+static unsigned count_drains(const struct hf_state *state, uint64_t after)
+{
+    unsigned count = 0;
+    for (uint64_t k = 0; k < state->history_count && k < HF_HISTORY_MAX; k++) {
+        const struct hf_history_record *record = &state->history[k];
+        count += record->index > after && record->type == HF_CHANGE_NODE_FLAGS && record->node == 0;
+    }
+    return count;
+}
+
 static void answered(struct hf_host *host, const struct hf_command *command,
                      const struct hf_action *action)
 {
     hf_audit_decided(host, &action->reason, HF_INSTANCE_NONE, command->after, "root");
-    if (action->ok && action->reason.code == HF_REASON_DRAINED)
-        sim.hosts[action->reason.node].admin_drain = SIM_DRAIN_CONFIRMED;
+    if (action->ok && action->reason.code == HF_REASON_DRAINED &&
+        count_drains(hf_core_state(host->core), command->after) == 1)
+        sim.hosts[0].admin_drain = SIM_DRAIN_ACKNOWLEDGED;
     hf_host_answer(host, command->connection,
                    action->ok ? hf_control_ok(NULL) : hf_control_error("refused", "refused", NULL));
 }

@@ -51,11 +51,28 @@ void sim_shutdown_exit(struct sim_daemon *host)
         .kind = kind, .a = host->n, .lasts = sim_draw(100, restart ? 1000 : 30000) * SIM_MS});
 }
 
+/* A returning node can recognize an administrator's drain once its peers have the audit record. */
+static void confirm_admin_drain(void)
+{
+    unsigned informed = 1;
+    for (unsigned n = 1; n < sim.world->nodes; n++) {
+        bool found = false;
+        for (size_t r = 0; r < json_array_size(sim.hosts[n].audit); r++)
+            found |= hf_json_is(json_array_get(sim.hosts[n].audit, r), "by", "root");
+        informed += found;
+    }
+    uint8_t member = sim_member(sim.world);
+    if (sim.hosts[0].admin_drain == SIM_DRAIN_ACKNOWLEDGED && informed == sim.world->nodes &&
+        member != HF_NODE_NONE && sim_state_of(sim.world)->nodes[0].drained)
+        sim.hosts[0].admin_drain = SIM_DRAIN_CONFIRMED;
+}
+
 /* Every shutdown ends. Its own changes are undone, and an administrator's drain is kept. */
 void sim_shutdown_check(bool final)
 {
     const struct hf_state *state = final ? sim_state_of(sim.world) : NULL;
     bool all_saved = true; /* a node that cannot write its undo file only logs that */
+    confirm_admin_drain();
     for (unsigned n = 0; n < sim.world->nodes; n++) {
         const struct sim_daemon *host = &sim.hosts[n];
         const char *name = host->host.node.name;

@@ -79,6 +79,7 @@ void sim_tasks_run(struct sim_daemon *host, uint64_t id)
     if (!task)
         return;
     if (sim.world->now >= task->deadline_us) {
+        host->child_timeout_us = sim.world->now;
         sim_task_exit(task, -ETIMEDOUT, "");
     } else if (task->step && sim.world->now >= task->step_us) {
         void (*step)(struct hf_task *) = task->step;

@@ -53,6 +53,8 @@ struct hf_pooler_target {
     struct hf_poolers *poolers;
     char name[HF_NAME_MAX];
     json_t *record;
+    json_t *own_pause;    /* record of the PAUSE that this node sent, until it is resumed */
+    bool interrupted;     /* a member left during own_pause */
     json_t *missed;       /* latest record of a patch run in which clients were not paused */
     uint64_t received_ms; /* when this pause became known here */
     uint64_t due_ms;      /* earliest time to resume */
@@ -70,7 +72,7 @@ struct hf_poolers {
     struct hf_pooler_run watch;
     unsigned removals; /* of record files, in progress */
     struct hf_pooler_command *pending;
-    uint64_t checkpoints;
+    uint64_t checkpoints, members;
     uint16_t served[HF_INSTANCES_MAX]; /* 1 + the instance whose address it serves here, or 0 */
     bool seen[HF_INSTANCES_MAX];       /* started here, or seen online */
     bool starts[HF_INSTANCES_MAX];     /* started here, but not online yet */

@@ -160,6 +160,8 @@ void hf_hold_announced(struct hf_pooler_target *target)
     if (!hold->stage || condition != HF_CORE_MEMBER || target->poolers->removals)
         return;
     target->on_disk = true;
+    json_decref(target->own_pause);
+    target->own_pause = json_incref(target->record);
     json_t *task = hf_poolers_task(target, "pause", 0, NULL);
     hf_poolers_record_path(target, path, sizeof(path));
     (void)json_object_update_new(task,

@@ -279,8 +279,25 @@ static unsigned count_runs(const struct hf_poolers *poolers)
     return count;
 }
 
+/* If this node stalled or was cut off, its PAUSE might have arrived after another node's RESUME. */
+static void review_own_pause(struct hf_pooler_target *target)
+{
+    if (!target->own_pause || target->hold.stage)
+        return;
+    if (target->interrupted) {
+        hf_pooler_cancel(&target->run);
+        (void)hf_poolers_publish(target, hf_pause_combine(target->record, target->own_pause));
+    } else if (hf_pause_needs_resume(target->record)) {
+        return;
+    }
+    json_decref(target->own_pause);
+    target->own_pause = NULL;
+    target->interrupted = false;
+}
+
 void hf_poolers_resume_if_due(struct hf_pooler_target *target)
 {
+    review_own_pause(target);
     if (!hf_pause_needs_resume(target->record) || target->run.task || target->hold.stage ||
         hf_host_now_ms(target->poolers->host) < target->due_ms || !is_due(target) ||
         count_runs(target->poolers) >= RUNS_MAX)
@@ -379,8 +396,18 @@ static void members_changed(struct hf_host *host)
     for (const struct hf_pooler_target *target = poolers->targets; target; target = target->next)
         if (in_patch_run(poolers, target->missed))
             (void)hf_poolers_send(poolers, json_pack("{s:O}", "missed", target->missed));
+    for (struct hf_pooler_target *target = poolers->targets; target; target = target->next)
+        target->interrupted |= target->own_pause && poolers->members & ~host->members;
+    poolers->members = host->members;
     hf_pooler_commands_members(poolers);
     hf_pooler_monitor_members(poolers);
+}
+
+static void disconnected(struct hf_host *host)
+{
+    struct hf_poolers *poolers = HF_STATE(host, poolers);
+    for (struct hf_pooler_target *target = poolers->targets; target; target = target->next)
+        target->interrupted = target->own_pause != NULL;
 }
 
 static void receive(struct hf_host *host, unsigned sender, json_t *message)
@@ -493,6 +520,7 @@ static void close_module(struct hf_host *host)
         hf_pooler_cancel(&target->run);
         json_decref(target->record);
         json_decref(target->missed);
+        json_decref(target->own_pause);
         json_decref(target->hold.checked);
         free(target->hold.stop);
         free(target);
@@ -513,6 +541,7 @@ const struct hf_module hf_poolers_module = {
     .delay = hf_hold_delay_stop,
     .reply = hf_hold_checkpointed,
     .members = members_changed,
+    .disconnected = disconnected,
     .tag = "HFSZ",
     .message = receive,
     .warn = hf_poolers_warn,

@@ -105,15 +105,10 @@ static void hold(json_t *record, const char *label, const json_t *by_hand)
             (void)json_array_remove(known, k);
 }
 
-json_t *hf_pause_merge(const json_t *one, const json_t *other)
+json_t *hf_pause_combine(const json_t *newer, const json_t *older)
 {
-    const json_t *newer = hf_pause_is_newer(one, other) ? one : other;
-    const json_t *older = newer == one ? other : one, *follows = json_object_get(newer, "follows");
     json_t *held = json_object_get(older, "held"), *by_hand;
     const char *label;
-    if (hf_pause_is_same_pause(one, other) || !json_object_size(held) || !json_is_array(follows) ||
-        contains(follows, json_object_get(older, "stamp")))
-        return NULL;
     json_t *merged = json_deep_copy(newer);
     set_number(merged, "stamp", hf_json_int(newer, "stamp") + 1);
     follow(merged, older);
@@ -123,6 +118,16 @@ json_t *hf_pause_merge(const json_t *one, const json_t *other)
         hold(merged, label, by_hand);
     }
     return merged;
+}
+
+json_t *hf_pause_merge(const json_t *one, const json_t *other)
+{
+    const json_t *newer = hf_pause_is_newer(one, other) ? one : other;
+    const json_t *older = newer == one ? other : one, *follows = json_object_get(newer, "follows");
+    if (hf_pause_is_same_pause(one, other) || !json_object_size(json_object_get(older, "held")) ||
+        !json_is_array(follows) || contains(follows, json_object_get(older, "stamp")))
+        return NULL;
+    return hf_pause_combine(newer, older);
 }
 
 json_t *hf_pause_unplanned(const json_t *before, json_t *instance, uint64_t wall_ms)

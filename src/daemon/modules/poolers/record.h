@@ -31,6 +31,9 @@ json_t *hf_pause_updated(const json_t *record, const json_t *answers);
 /* Applies the results of resuming. Drops poolers that are no longer configured. */
 json_t *hf_pause_released(const json_t *record, const json_t *answers, uint32_t generation);
 
+/* Returns a successor of `newer` that also has the poolers of `older` to resume. */
+json_t *hf_pause_combine(const json_t *newer, const json_t *older);
+
 /* Combines two records if the newer one was made without knowing of the older, whose poolers
  * would otherwise never be resumed. Returns NULL if the newer one is sufficient. */
 json_t *hf_pause_merge(const json_t *one, const json_t *other);

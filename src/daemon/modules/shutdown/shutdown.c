@@ -50,6 +50,7 @@ struct shutdown {
     bool signalled, active, host_stops;
     bool busy, refused; /* a request is pending; one was refused since the last tick */
     bool ever_refused;
+    bool unsafe;  /* the last request for an instance might not be on a majority of disks */
     bool exiting; /* waiting only for alerts to be sent */
     bool waits_logged;
     unsigned seconds, stalled_s, away_s, idle_s, unclean_s, member_s;
@@ -94,11 +95,22 @@ static void request_ended(struct shutdown *shutdown, bool ok)
     shutdown->ever_refused |= !ok;
 }
 
+static bool has_majority(const struct hf_host *host)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    unsigned up = hf_state_has_witness(state), all = up;
+    for (uint64_t voters = hf_state_voters(state); voters; voters &= voters - 1, all++)
+        up += host->members & voters & -voters && state->nodes[__builtin_ctzll(voters)].up;
+    return 2 * up > all;
+}
+
 static void answered(struct hf_host *host, const struct hf_command *command,
                      const struct hf_action *action)
 {
     struct shutdown *shutdown = HF_STATE(host, shutdown);
     hf_audit_decided(host, &action->reason, command->follow.instance, command->after, shutdown->by);
+    if (command->follow.instance != HF_INSTANCE_NONE)
+        shutdown->unsafe = !action->ok || !has_majority(host);
     request_ended(shutdown, action->ok);
 }
 
@@ -201,7 +213,7 @@ static bool stop_if_stranded(struct shutdown *shutdown, uint16_t i)
             submit(shutdown, HF_VERB_ONLINE, i);
         return true;
     }
-    if (recorded && leaves) {
+    if (recorded && leaves && !shutdown->unsafe) {
         hf_shutdown_undo_drop(&shutdown->undo, name);
         save_undo(shutdown);
     }
