@@ -61,6 +61,7 @@ struct hf_engine_owned {
  * These names and separators are a wire format that released nodes parse: do not reword them.
  */
 #define HF_STATED_IS " is "
+#define HF_STATED_UNKNOWN " cannot be told: "
 #define HF_STATED_MISSING " lacks: "
 #define HF_STATED_FITS " that fits is "   /* a server has opened all of the data with that */
 #define HF_STATED_FAILS " that fails is " /* and with that it could not */
@@ -172,6 +173,9 @@ struct hf_engine {
 
     struct hf_engine_owned owned[HF_ENGINE_OWNED_MAX]; /* setting NULL = the end */
     const char *shipping[HF_ENGINE_SHIPPING_MAX]; /* Holdfast's as well while its log is shipped */
+
+    const char *crash_unsafe; /* the tables that can lose rows in a crash; NULL = none */
+    uint16_t backup_port;     /* a new replica fetches its data from this port; 0 = none */
 
     uint16_t own_port; /* it listens there for itself, so engine.port is another; 0 = none */
     struct hf_engine_memory memory;

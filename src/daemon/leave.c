@@ -1,68 +1,39 @@
 /*
- * leave.c - this node was removed from its cluster: what it has of it goes.
+ * leave.c - cleans up after this node was removed from the cluster.
  *
- * Nothing runs here any more, or it would not have been removed. Its corosync goes on until the
- * others have dropped it from their lists and it is alone: until then its vote may keep the quorum.
- * Then the services are disabled, first of all, so that whatever interrupts the rest they do not
- * come back; then the cluster's files go, its key among them, and this node's copy of the state.
- * /etc/holdfast/node goes last: who sets the node up anew waits for that (cli/setup/wait.c). The
- * event log stays: it is for people.
- * A node that was away when it was removed never hears of it: alone, it has no quorum.
+ * No instance runs here at that point. Corosync keeps running until the other nodes have dropped
+ * this one, because quorum can depend on its vote. The services are disabled first, so that they
+ * stay down if the cleanup is interrupted. Then the cluster key, corosync.conf and the state are
+ * deleted. /etc/holdfast/node is deleted last, because setup waits for that (cli/setup/wait.c). The
+ * event log is kept. A node that was down during its removal never learns of it, and has no quorum.
  */
 #include <stdio.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "base/child.h"
+#include "base/durable_file.h"
 #include "daemon/daemon.h"
 #include "daemon/forced/note.h"
 #include "daemon/journal/ballast.h"
+#include "daemon/modules/alerts/alerts.h"
+#include "daemon/modules/routes/routes.h"
 #include "group/corosync_conf.h"
-#include "group/durable_file.h"
 
-#define ALONE_TICKS 10u /* seconds in which the others should have dropped it */
-
-/* Or may hold: what was not looked at yet counts. */
-bool hf_daemon_holds_anything(struct hf_daemon *daemon)
-{
-    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
-        struct hf_local_view view;
-        hf_core_local_view(daemon->core, i, &view);
-        bool unknown = hf_core_state(daemon->core)->spec.instances[i].name[0] && !view.inspected;
-        if (view.engine_up || view.mounted || unknown)
-            return true;
-    }
-    return false;
-}
-
-void hf_leave_begin(struct hf_daemon *daemon)
-{
-    if (!hf_daemon_holds_anything(daemon))
-        (void)hf_daemon_watchdog_close(daemon);
-    daemon->leaving = 1;
-}
+#define ALONE_TICKS 10u /* seconds to wait for the other nodes to drop this one */
 
 void hf_leave_follow(struct hf_daemon *daemon)
 {
-    uint64_t self = 1ull << (daemon->node.id - 1);
-    if (!daemon->leaving || (daemon->members & ~self && daemon->leaving++ < ALONE_TICKS))
+    struct hf_host *host = &daemon->host;
+    uint64_t self = 1ull << (host->node.id - 1);
+    if (host->members & ~self && ++daemon->leaving_s < ALONE_TICKS)
         return;
-    hf_dead_ends_remove(daemon);
-    daemon->stopping = true;
-    uv_stop(&daemon->loop);
+    hf_routes_remove(host);
+    hf_host_stop(host);
 }
 
 static void systemctl(char *verb, char *service, char *other)
 {
-    char *const argv[] = {"systemctl", verb, service, other, NULL};
-    int status = 0;
-    pid_t pid = fork();
-    if (pid == 0) {
-        hf_child_signals();
-        (void)execvp(argv[0], argv);
-        _exit(127);
-    }
-    if (pid < 0 || waitpid(pid, &status, 0) != pid || status != 0)
+    const struct hf_child_spec spec = {.argv = HF_ARGV("systemctl", verb, service, other)};
+    if (hf_child_run(&spec, HF_CHILD_FOREVER, NULL) != 0)
         hf_log("`systemctl %s %s` failed; run it manually", verb, service);
 }
 
@@ -87,7 +58,7 @@ void hf_leave_finish(const char *state_dir, const char *node_path)
         (void)snprintf(path, sizeof(path), "%s/%s", state_dir, journal[f]);
         drop_file(path);
     }
-    /* Not waited for: when systemd stops this daemon as well, corosync comes only after it. */
+    /* Do not wait: if systemd is stopping this daemon too, it stops Corosync afterwards. */
     systemctl("stop", "corosync", "--no-block");
     drop_file(node_path);
     hf_log("this node has left the cluster: its services are disabled and its cluster files are "

@@ -1,10 +1,8 @@
 group_conf_sources = files(
   'corosync_conf.c',
   'corosync_judge.c',
-  'durable_file.c',
 )
 group_sources = files(
-  'child.c',
   'corosync.c',
   'corosync_cpg.c',
   'corosync_hurry.c',

@@ -19,8 +19,8 @@
 #include "base/clock.h"
 #include "base/encoding.h"
 #include "base/file.h"
+#include "base/json.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "guard/guard.h"
 
 #define AGAIN_MS 1000
@@ -43,7 +43,7 @@ __attribute__((format(printf, 4, 5))) static void tell(struct hf_guard *g, int l
     (void)vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
     hf_encoding_clean(text);
-    if (strcmp(text, hf_json_str(g->said, subject)) == 0)
+    if (strcmp(text, hf_json_text(g->said, subject)) == 0)
         return;
     (void)json_object_set_new(g->said, subject, json_string(text));
     say(text[0] ? level : LOG_INFO, subject, text[0] ? text : "the problem is resolved");
@@ -68,15 +68,18 @@ static void tell_note(struct hf_guard *g, unsigned u)
         [HF_NOTE_MISSING] = {LOG_WARNING,
                              "systemd has no such unit; correct its name in guard.yaml"},
         [HF_NOTE_STOPPED] = {LOG_INFO, "the unit was stopped or exited normally"},
-        [HF_NOTE_FROZEN] = {LOG_INFO, "the unit was frozen outside holdfast-guard"},
-        [HF_NOTE_TIED_FROZEN] =
+        [HF_NOTE_FROZEN] = {LOG_INFO,
+                            "the unit was paused (frozen) by someone other than holdfast-guard"},
+        [HF_NOTE_TIED_FROZEN] = {LOG_WARNING, "restarting this unit would also restart a unit that "
+                                              "someone else has paused (frozen)"},
+        [HF_NOTE_THAWED] = {LOG_INFO,
+                            "the unit was resumed (thawed) by someone other than holdfast-guard"},
+        [HF_NOTE_FAILED_BEFORE] =
             {LOG_WARNING,
-             "a restart would also restart a unit that was frozen outside holdfast-guard"},
-        [HF_NOTE_THAWED] = {LOG_INFO, "the unit was thawed outside holdfast-guard"},
-        [HF_NOTE_FAILED_BEFORE] = {LOG_WARNING, "the unit had failed long before the outage"},
+             "the unit had failed long before the database outage, so it is not restarted"},
         [HF_NOTE_WATCHDOG] = {LOG_WARNING,
-                              "WatchdogSec would kill the unit while frozen; configure 'pause' and "
-                              "'resume' commands, or use 'rule: recycle'"},
+                              "WatchdogSec would kill the unit while it is frozen (paused); "
+                              "configure 'pause' and 'resume' commands, or use 'rule: recycle'"},
         [HF_NOTE_FRESH] = {LOG_INFO,
                            "the unit was started after its database instances came back online"},
         [HF_NOTE_GIVEN_UP] = {LOG_ERR, "giving up after three attempts; see the unit's journal"},
@@ -99,7 +102,7 @@ static void tell_of_instance(struct hf_guard *g, const char *name)
         tell(g, LOG_NOTICE, subject, "unavailable");
     else
         tell(g, LOG_INFO, subject, "online on %s (generation %lld, attempt %lld)",
-             hf_json_str(one, "owner"), (long long)hf_json_int(one, "generation"),
+             hf_json_text(one, "owner"), (long long)hf_json_int(one, "generation"),
              (long long)hf_json_int(one, "attempt"));
 }
 
@@ -183,10 +186,10 @@ static void reap(struct hf_guard *g)
     struct hf_error fault;
     for (unsigned u = 0; u < g->settings.count; u++) {
         struct hf_guard_work *work = &g->work[u];
-        if (!work->job.pid || !hf_guard_job_over(&work->job, g->world.now_ms, &fault))
+        if (!work->job.child.pid || !hf_guard_job_over(&work->job, g->world.now_ms, &fault))
             continue;
         int r = work->resets ? restart(g, u) : 0;
-        if (!work->job.pid)
+        if (!work->job.child.pid)
             finish(g, u, r < 0 ? strerror(-r) : fault.text);
     }
 }
@@ -273,7 +276,7 @@ static int64_t turn(struct hf_guard *g)
     int r = hf_guard_publish(g);
     tell(g, LOG_WARNING, "status", "%s", r < 0 ? strerror(-r) : "");
     for (unsigned u = 0; u < w->count; u++)
-        if (g->work[u].job.pid && g->work[u].job.until_ms < wake_ms)
+        if (g->work[u].job.child.pid && g->work[u].job.until_ms < wake_ms)
             wake_ms = g->work[u].job.until_ms;
     return wake_ms;
 }
@@ -324,7 +327,8 @@ static unsigned host_permille(void)
 static void assume_the_worst(struct hf_guard *g)
 {
     say(LOG_ERR, "memory",
-        "the state file is damaged; assuming that the guard paused every unit with 'rule: pause'");
+        "the state file is damaged; every unit with 'rule: pause' will be resumed in case it was "
+        "left paused");
     for (unsigned u = 0; u < g->settings.count; u++) {
         const struct hf_guard_rule *rule = &g->settings.rules[u];
         if (rule->pauses)
@@ -347,7 +351,7 @@ static bool prepare(struct hf_guard *g, bool follows)
     } else if (r < 0) {
         tell(g, LOG_ERR, g->options->state, "cannot load the state file memory.json: %s",
              r == -E2BIG ? "too many paused units are no longer in the configuration; run "
-                           "`holdfast-guard release`"
+                           "`holdfast-guard release` to resume them"
                          : strerror(-r));
         return false;
     }

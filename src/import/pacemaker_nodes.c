@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/match.h"
 #include "config/address.h"
 #include "import/pacemaker_impl.h"
 
@@ -84,7 +85,7 @@ static bool is_theirs(const struct hf_importing *importing, const struct network
     json_t *node = NULL;
     json_array_foreach(json_object_get(importing->cib, "nodes"), i, node)
     {
-        if (i < HF_NODES_MAX && !member_of(networks, hf_cib_text(node, "name")))
+        if (i < HF_NODES_MAX && !member_of(networks, hf_json_text(node, "name")))
             return false;
     }
     return true;
@@ -97,12 +98,12 @@ static void find_public(const struct hf_importing *importing, struct networks *n
     for (unsigned p = 0; p < importing->part_count && !networks->moving; p++) {
         const json_t *params = json_object_get(importing->parts[p].resource, "params");
         char text[HF_ADDRESS_MAX + 8];
-        const char *prefix = hf_cib_text(params, "cidr_netmask");
+        const char *prefix = hf_json_text(params, "cidr_netmask");
         if (importing->parts[p].role != HF_PART_ADDRESS)
             continue;
         bool stated = prefix[0] && prefix[strspn(prefix, "0123456789")] == '\0';
         (void)snprintf(text, sizeof(text), "%.*s/%.3s", (int)HF_ADDRESS_MAX - 1,
-                       hf_cib_text(params, "ip"), stated ? prefix : "24");
+                       hf_json_text(params, "ip"), stated ? prefix : "24");
         networks->moving = hf_subnet_parse(text, &networks->subnet[0]);
     }
     networks->known[0] = networks->moving;
@@ -184,7 +185,7 @@ static void write_capacity(struct hf_importing *importing, const json_t *node)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP amounts;
     hf_strbuf_init(&amounts);
-    hf_import_amounts(importing, hf_cib_text(node, "name"), node, &amounts);
+    hf_import_amounts(importing, hf_json_text(node, "name"), node, &amounts);
     if (amounts.length)
         hf_strbuf_addf(&importing->out->text, ", capacity: {%s}", amounts.data);
 }
@@ -196,7 +197,7 @@ static void write_address(struct hf_importing *importing, const json_t *node, co
     bool known = hf_config_address_parse(address, &parsed);
     hf_strbuf_addf(&importing->out->text, "%s: %s", network, known ? address : "FILL-IN");
     if (!known)
-        hf_import_left(importing, hf_cib_text(node, "name"),
+        hf_import_left(importing, hf_json_text(node, "name"),
                        json_integer_value(json_object_get(node, "line")),
                        "Replace FILL-IN with the address from `ip -br addr` on the node, or import "
                        "again with corosync.conf as the second file.",
@@ -207,7 +208,7 @@ static void write_node(struct hf_importing *importing, const struct networks *ne
                        const json_t *node)
 {
     struct hf_strbuf *out = &importing->out->text;
-    const char *uname = hf_cib_text(node, "name");
+    const char *uname = hf_json_text(node, "name");
     const struct member *member = member_of(networks, uname);
     if (importing->node_count == HF_NODES_MAX) {
         hf_import_lost(importing, uname, json_integer_value(json_object_get(node, "line")),
@@ -233,7 +234,7 @@ static void write_node(struct hf_importing *importing, const struct networks *ne
     } else {
         hf_strbuf_add(out, "\n");
     }
-    if (strcmp(hf_cib_text(json_object_get(node, "attributes"), "standby"), "on") == 0)
+    if (hf_json_is(json_object_get(node, "attributes"), "standby", "on"))
         hf_import_left(importing, uname, json_integer_value(json_object_get(node, "line")),
                        "After the node has joined, run: holdfast drain NODE",
                        "the node is in standby mode");
@@ -256,17 +257,11 @@ static void write_witness(struct hf_importing *importing, const struct networks 
         hf_import_left(
             importing, networks->witness, 0,
             "If you rename the cluster, create new certificates; see docs/how-to/witness.md.",
-            "the nodes' certificates for the witness host contain the cluster name");
+            "the nodes' certificates for the witness host (corosync-qnetd) are valid only for the "
+            "current cluster name");
 }
 
 /* ---- Fencing ---- */
-
-static bool is_one_of(const char *type, const char *const *list)
-{
-    while (*list && strcmp(*list, type) != 0)
-        list++;
-    return *list != NULL;
-}
 
 /* Reservations are always taken; a power switch comes behind them. Passwords stay where they are.
  */
@@ -277,10 +272,10 @@ static void write_fencing(struct hf_importing *importing)
     const char *agent = NULL;
     for (unsigned p = 0; p < importing->part_count; p++) {
         const json_t *resource = importing->parts[p].resource;
-        const char *type = hf_cib_text(resource, "type"), *id = hf_cib_text(resource, "id");
+        const char *type = hf_json_text(resource, "type"), *id = hf_json_text(resource, "id");
         json_int_t line = json_integer_value(json_object_get(resource, "line"));
-        if (importing->parts[p].role != HF_PART_FENCE || is_one_of(type, by_disk) ||
-            is_one_of(type, by_watchdog))
+        if (importing->parts[p].role != HF_PART_FENCE || hf_word_in(strcmp, type, by_disk) ||
+            hf_word_in(strcmp, type, by_watchdog))
             continue;
         if (strncmp(type, "fence_", 6) != 0 || (agent && strcmp(agent, type) != 0)) {
             hf_import_lost(importing, id, line, "See `fencing` in docs/reference/cluster-yaml.md.",
@@ -315,11 +310,11 @@ void hf_import_write_cluster(struct hf_importing *importing, const char *corosyn
         networks.count = 0;
         hf_import_left(importing, "corosync.conf", 0,
                        "Use /etc/corosync/corosync.conf from a node of this cluster.",
-                       "the file was ignored because it does not list every node in the CIB");
+                       "corosync.conf was ignored because it does not list every node in the CIB");
     }
-    hf_import_name(hf_cib_text(properties, "cluster-name"), name);
+    hf_import_name(hf_json_text(properties, "cluster-name"), name);
     hf_strbuf_addf(out, "cluster: %s\n",
-                   hf_cib_text(properties, "cluster-name")[0] ? name : "imported");
+                   hf_json_text(properties, "cluster-name")[0] ? name : "imported");
     find_networks(importing, &networks);
     write_networks(importing, &networks);
     hf_strbuf_add(out, "nodes:\n");

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "validate/facts_impl.h"
 
 static json_t *take_addresses(const json_t *from)
@@ -21,21 +22,14 @@ static json_t *take_addresses(const json_t *from)
             continue;
         (void)json_array_append_new(list, json_pack("{s:s, s:O, s:b}", "address", local, "prefix",
                                                     json_object_get(one, "prefixlen"), "dynamic",
-                                                    json_is_true(json_object_get(one, "dynamic"))));
+                                                    hf_json_bool(one, "dynamic")));
     }
     return list;
 }
 
 static bool has_flag(const json_t *interface, const char *flag)
 {
-    size_t i = 0;
-    json_t *one = NULL;
-    json_array_foreach(json_object_get(interface, "flags"), i, one)
-    {
-        if (strcmp(json_string_value(one), flag) == 0)
-            return true;
-    }
-    return false;
+    return hf_json_contains(json_object_get(interface, "flags"), flag);
 }
 
 static void take_interface(const struct hf_facts_source *source, const json_t *from, json_t *list)
@@ -301,7 +295,7 @@ json_t *hf_facts_virtual(const struct hf_facts_source *source, const struct hf_s
     json_array_foreach(list, i, one)
     {
         const json_t *others = json_object_get(one, "others");
-        bool here = json_is_true(json_object_get(one, "here"));
+        bool here = hf_json_bool(one, "here");
         if (others)
             (void)json_object_set_new(one, "answers",
                                       json_boolean(here || json_array_size(others) > 0));

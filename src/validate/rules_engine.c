@@ -63,6 +63,8 @@ static const char *other_major(const struct hf_run *run, const json_t *facts,
     return NULL;
 }
 
+#define OTHERS_RUN_IT "; until this is fixed, only other nodes can run the instance"
+
 static void one_installed(struct hf_run *run, const struct hf_instance_spec *instance, unsigned n,
                           const json_t *facts)
 {
@@ -75,13 +77,14 @@ static void one_installed(struct hf_run *run, const struct hf_instance_spec *ins
                   engine->package          ? engine->package
                   : engine->advice.package ? engine->advice.package
                                            : "for the database server");
+    run->about.partial = other_major(run, facts, instance);
     bool untold = has && !hf_fact_text(has, "version")[0] && engine->package;
     if (untold && instance->engine.version) {
         hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
                "instance %s: version %u is required, but neither dpkg nor rpm reports a version "
                "for the package %s%s",
                instance->name, (unsigned)instance->engine.version, engine->package,
-               other_major(run, facts, instance) ? HF_SEEN_OTHERS_RUN_IT : "");
+               other_major(run, facts, instance) ? OTHERS_RUN_IT : "");
         hf_advise(run, "Install the package %s, or remove engine.version from cluster.yaml.",
                   engine->package);
     } else if (untold)
@@ -99,7 +102,7 @@ static void one_installed(struct hf_run *run, const struct hf_instance_spec *ins
     else if (other_major(run, facts, instance))
         hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
                "instance %s: %s version %s is installed, but version %lld is "
-               "required" HF_SEEN_OTHERS_RUN_IT,
+               "required" OTHERS_RUN_IT,
                instance->name, engine->name, other_major(run, facts, instance),
                (long long)major_of(run, instance));
     else if (engine->package && !instance->engine.version)
@@ -200,7 +203,7 @@ static void locales(struct hf_run *run)
             hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
                    "locale %s is installed on another node but not on this one", lacks);
         else
-            hf_saw(run, HF_RESULT_PASS, hf_node_name(run, n), "all %zu locales are installed",
+            hf_saw(run, HF_RESULT_PASS, hf_node_name(run, n), "all locales (%zu) are installed",
                    json_array_size(hf_fact(own, "locale.locales")));
     }
 }
@@ -302,7 +305,7 @@ const struct hf_check hf_checks_engine[] = {
      "The machine key (an encryption key) and the edition are stored on each node and do not fail "
      "over. A server with a different key cannot decrypt its data, and a different edition rejects "
      "databases that use unsupported features.",
-     "Follow the instructions in the finding. Back up any file before you replace it.",
+     "Follow the instructions that this check printed. Back up any file before you replace it.",
      .run = hf_rule_engine_alike},
     {"engine.limits",
      "The database server supports the number of nodes that may run it, and their host names",
@@ -314,7 +317,7 @@ const struct hf_check hf_checks_engine[] = {
      "Every possible owner has a protected database login with the required privileges",
      "Without a login, Holdfast can detect that the server responds but cannot check its health. "
      "Anyone who can read the password gains the login's privileges.",
-     "Follow the instructions in the finding, either on that node or as the database "
+     "Follow the instructions that this check printed, either on that node or as the database "
      "administrator.",
      .run = hf_rule_engine_login},
     {"engine.copy-login",

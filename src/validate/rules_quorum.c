@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/match.h"
 #include "config/config.h"
 #include "validate/rules.h"
 
@@ -59,11 +60,6 @@ static void sites(struct hf_run *run)
 
 #define CONF "corosync.conf"
 
-static int by_text(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* "db1=10.77.1.11,db2=..." in the order of the names. */
 static bool list_of(const struct hf_run *run, unsigned n, const json_t *facts, const void *user,
                     char *value)
@@ -77,7 +73,7 @@ static bool list_of(const struct hf_run *run, unsigned n, const json_t *facts, c
     count = count < HF_NODES_MAX ? count : HF_NODES_MAX;
     for (size_t k = 0; k < count; k++)
         names[k] = hf_fact_text(json_array_get(hf_fact(facts, CONF ".nodes"), k), "name");
-    qsort(names, count, sizeof(names[0]), by_text);
+    qsort(names, count, sizeof(names[0]), hf_compare_strings);
     value[0] = '\0';
     for (size_t k = 0; k < count && at < HF_VALUE_MAX; k++) {
         const json_t *node = hf_fact_find(facts, CONF ".nodes", "name", names[k]);
@@ -106,7 +102,7 @@ static bool needs_conf(struct hf_run *run)
             continue;
         hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n), "%s",
                facts ? "this node has not joined a cluster yet"
-                     : "no facts were collected from this node");
+                     : "no system information was collected from this node");
     }
     return with_conf(run) != 0;
 }
@@ -143,7 +139,8 @@ static void one_conf_nodes(struct hf_run *run, unsigned n, const json_t *facts)
         }
     }
     hf_saw(run, json_array_size(nodes) > count_nodes(run) ? HF_RESULT_FAIL : HF_RESULT_PASS,
-           hf_node_name(run, n), "corosync.conf lists %zu nodes, and cluster.yaml lists %u",
+           hf_node_name(run, n),
+           "corosync.conf and cluster.yaml list different numbers of nodes (%zu and %u)",
            json_array_size(nodes), count_nodes(run));
 }
 
@@ -165,8 +162,8 @@ static void one_timings(struct hf_run *run, unsigned n, const json_t *facts)
     const char *refused = hf_fact_text(facts, "timings.refused");
     if (!is_judged(run, facts))
         hf_saw(run, HF_RESULT_NOT_RUN, hf_node_name(run, n),
-               "Corosync on this node was checked against different timings; run `holdfast inspect "
-               "facts FILE` again with this configuration file");
+               "this node's system information was collected with different `timings` settings; "
+               "run `holdfast inspect facts FILE` again with this configuration file");
     else
         hf_saw(run, refused[0] ? HF_RESULT_FAIL : HF_RESULT_PASS, hf_node_name(run, n), "%s",
                refused[0] ? refused : "Corosync accepts the timings");

@@ -10,10 +10,11 @@
 #include <event2/http.h>
 
 #include "base/encoding.h"
+#include "base/json.h"
 
 #define PATH_ROOM 256u
 #define LETTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
-#define DESCRIBED HF_WEB_API "openapi.json describes the API."
+#define DESCRIBED HF_WEB_API "See openapi.json for a description of the API."
 
 json_t *hf_web_error(const char *code, const char *hint, const char *format, ...)
 {
@@ -53,7 +54,7 @@ int hf_web_status(const json_t *answer)
         {"timed-out", 504},
     };
     const char *code = json_string_value(json_object_get(json_object_get(answer, "error"), "code"));
-    if (json_is_true(json_object_get(answer, "ok")))
+    if (hf_json_bool(answer, "ok"))
         return 200;
     for (size_t s = 0; code && s < sizeof(statuses) / sizeof(statuses[0]); s++)
         if (strcmp(code, statuses[s].code) == 0)
@@ -214,7 +215,8 @@ static void route_api(const struct hf_web_request *request, const char *word, co
     else if (strcmp(word, "peers") == 0)
         only_read(request, HF_WEB_PEERS, route);
     else if (strcmp(word, "events") == 0 && query[0])
-        refuse(route, hf_web_error("bad-request", NULL, "events accepts no query parameters"));
+        refuse(route, hf_web_error("bad-request", NULL,
+                                   "the events endpoint accepts no query parameters"));
     else if (strcmp(word, "events") == 0 && request->method == HF_WEB_GET)
         route->kind = HF_WEB_EVENTS;
     else if (strcmp(word, "events") == 0)

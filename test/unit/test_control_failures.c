@@ -248,7 +248,7 @@ static void what_a_check_keeps_down_has_a_way_out(void **unused)
             hf_reason_make(k < 2 ? HF_REASON_TOO_MANY_FAILOVERS : HF_REASON_NO_OWNER_LEFT);
         state->spec.instances[MAIN].health.check_count = k % 2;
         assert_true(hf_hint_text(&reason, &state->spec, MAIN, text, sizeof(text)));
-        assert_int_equal(strstr(text, "or lower health.level, and apply") != NULL, k % 2);
+        assert_int_equal(strstr(text, "or lower health.level, and run") != NULL, k % 2);
     }
     free(state);
 }
@@ -300,9 +300,10 @@ static void lost_paths_are_counted(void **unused)
 static void another_major_version_prevents_a_start(void **unused)
 {
     (void)unused;
-    json_t *warning = warning_for("{\"engines\":{\"msgbox\":{\"lacks\":[\"17" HF_OTHER_VERSION
-                                  "16 is needed\"]}}}",
-                                  "file-missing");
+    json_t *warning =
+        warning_for("{\"engines\":{\"msgbox\":{\"lacks\":[\"17 is installed on this node, and "
+                    "16 is needed\"]}}}",
+                    "file-missing");
     assert_non_null(strstr(str(warning, "hint"), "db2 cannot start the instance"));
     json_decref(warning);
 }

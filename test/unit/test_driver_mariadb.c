@@ -120,7 +120,7 @@ static void test_start_and_planned_stop(void **state)
     mariadb_query(&request, "SELECT CONCAT(CURRENT_USER(), ' ', @@bind_address)", value,
                   sizeof(value), NULL);
     assert_string_equal(value, "root@localhost 127.0.0.2");
-    hf_mariadb_inspect(&request, &found);
+    hf_server_inspect(&request, &found);
     assert_true(found.inspect.engine_running);
     assert_int_equal(found.inspect.engine_pid, replies.last.pid);
     mariadb_must_stop(&request);
@@ -222,6 +222,7 @@ static void test_hanging_server_is_killed(void **state)
     struct hf_driver_reply reply = mariadb_stop(&request, HF_STOP_PLANNED);
     assert_int_equal(reply.status, HF_DRV_OK);
     assert_string_equal(reply.text, "killed: the shutdown timed out");
+    assert_int_equal(reply.finding, HF_FINDING_FORCED_STOP);
     assert_false(server_runs(&request));
 }
 

@@ -103,8 +103,9 @@ static int drop_place(void **unused)
     (void)snprintf(command, sizeof(command), "/var/log/holdfast/%s-ocf.log", group);
     (void)unlink(command);
     const char *const argv[] = {"/bin/rm", "-rf", root, NULL};
-    return hf_command_run(&(struct hf_command){.argv = argv, .output = -1},
-                          hf_monotonic_ms() + 10000);
+    char output[1];
+    return hf_command_read(&(struct hf_command){.argv = argv, .output = -1},
+                           hf_monotonic_ms() + 10000, output, sizeof(output));
 }
 
 /* Replies; a stream ends when a status other than those before has come, or after most. */
@@ -259,6 +260,7 @@ static void stop_that_fails(void **unused)
     struct hf_driver_reply reply = run(HF_OP_ENGINE_STOP);
     assert_int_equal(reply.status, HF_DRV_OK);
     assert_string_equal(reply.text, "killed: the resource agent could not stop the service");
+    assert_int_equal(reply.finding, HF_FINDING_FORCED_STOP);
     wait_gone(pid);
     ask_for("good", 20000);
     assert_int_equal(run(HF_OP_ENGINE_START).status, HF_DRV_OK);

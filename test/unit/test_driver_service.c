@@ -74,8 +74,9 @@ static int drop_place(void **unused)
 {
     (void)unused;
     const char *const argv[] = {"/bin/rm", "-rf", root, NULL};
-    return hf_command_run(&(struct hf_command){.argv = argv, .output = -1},
-                          hf_monotonic_ms() + 10000);
+    char output[1];
+    return hf_command_read(&(struct hf_command){.argv = argv, .output = -1},
+                           hf_monotonic_ms() + 10000, output, sizeof(output));
 }
 
 static void ask_for(const char *unit, uint32_t deadline_ms)
@@ -182,7 +183,7 @@ static void what_is_not_stopped_is_killed(void **unused)
     (void)unused;
     ask_for("stubborn.service", 20000);
     pid_t pid = run(HF_OP_ENGINE_START).pid;
-    assert_string_equal(run(HF_OP_ENGINE_STOP).text, "killed: the unit did not stop on request");
+    assert_int_equal(run(HF_OP_ENGINE_STOP).finding, HF_FINDING_FORCED_STOP);
     wait_gone(pid);
 }
 

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/size.h"
+
 const char *hf_plan_resource(unsigned resource)
 {
     static const char *const names[HF_RESOURCES] = {
@@ -83,13 +85,12 @@ static void say_tenths(int64_t amount, int64_t unit, struct hf_strbuf *out)
 
 void hf_plan_say_amount(unsigned resource, int64_t amount, struct hf_strbuf *out)
 {
-    bool large = amount >= (resource == HF_MEMORY ? 1024 : 1000);
+    bool large = amount >= 1000;
     if (resource == HF_CPU) {
         say_tenths(amount, 1000, out);
         hf_strbuf_add(out, amount == 1000 ? " core" : " cores");
     } else if (resource == HF_MEMORY) {
-        say_tenths(amount, large ? 1024 : 1, out);
-        hf_strbuf_add(out, large ? " GiB" : " MiB");
+        hf_strbuf_add(out, hf_size_up((double)amount * (1 << 20)).text);
     } else if (resource == HF_NETWORK) {
         say_tenths(amount, large ? 1000 : 1, out);
         hf_strbuf_add(out, large ? " Gbit/s" : " Mbit/s");
@@ -178,7 +179,7 @@ void hf_plan_say_no_quorum(const struct hf_plan *plan, const struct hf_plan_case
 {
     unsigned left = hf_plan_votes_left(plan->input, c->lost);
     if (!hf_plan_left(plan->input, c))
-        hf_strbuf_add(out, "all instances: no node remains");
+        hf_strbuf_add(out, "all instances are down: no node remains");
     else
         hf_strbuf_addf(out, "all instances: no quorum (%u of %u votes left, %u needed)", left,
                        plan->votes, plan->needed);
@@ -295,7 +296,8 @@ void hf_plan_say_why(const struct hf_plan *plan, const struct hf_plan_left_out *
                        other);
         return;
     case HF_PLAN_NOT_FOUND:
-        hf_strbuf_add(out, "the search found no placement for the instance, but one may exist");
+        hf_strbuf_add(
+            out, "the search for a node with enough capacity stopped early; such a node may exist");
         return;
     }
 }
@@ -366,8 +368,8 @@ static void say_kind(const struct hf_plan *plan, const struct hf_plan_change *ch
         hf_strbuf_add(out, "add a passive node");
         hf_strbuf_add(out, has_amounts(change) ? " with " : "");
         say_amounts(change, "", out);
-        hf_strbuf_add(out, input->standard ? ", as a possible owner of every instance that has "
-                                             "fewer than two (the limit with edition: standard)"
+        hf_strbuf_add(out, input->standard ? ", and allow it to run every instance that has only "
+                                             "one possible owner (edition: standard allows two)"
                                            : ", as a possible owner of all instances");
         return;
     }

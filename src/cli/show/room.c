@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "cli/json_get.h"
+#include "base/json.h"
+#include "base/size.h"
 
-#define GIB ((double)(1u << 30))
 #define SHOWN 5u
 #define ROOMS 4096u
 
@@ -33,13 +33,13 @@ static size_t collect(const json_t *data, struct room *rooms)
         const json_t *list = json_object_get(one, "space");
         bool several = json_array_size(list) > 1;
         json_array_foreach((json_t *)(uintptr_t)list, r, room)
-            add(rooms, &count, hf_json_str(one, "name"), several ? hf_json_str(room, "mount") : "",
-                room);
+            add(rooms, &count, hf_json_text(one, "name"),
+                several ? hf_json_text(room, "mount") : "", room);
     }
     json_array_foreach(json_object_get(data, "nodes"), i, one)
     {
         const json_t *own = json_object_get(one, "space");
-        add(rooms, &count, hf_json_str(one, "name"), hf_json_str(own, "path"), own);
+        add(rooms, &count, hf_json_text(one, "name"), hf_json_text(own, "path"), own);
     }
     return count;
 }
@@ -60,10 +60,9 @@ void hf_show_room(const json_t *data, const struct hf_terminal *terminal, struct
     if (count > 0)
         qsort(rooms, count, sizeof(*rooms), by_share);
     for (size_t r = 0; r < count && r < SHOWN; r++) {
-        int digits = rooms[r].size < GIB ? 2 : 1;
-        hf_strbuf_addf(&text, "%s%s%s%s %.*f of %.*f GiB", r ? ", " : "", rooms[r].whose,
-                       rooms[r].path[0] ? " " : "", rooms[r].path, digits, rooms[r].free / GIB,
-                       digits, rooms[r].size / GIB);
+        hf_strbuf_addf(&text, "%s%s%s%s %s of %s", r ? ", " : "", rooms[r].whose,
+                       rooms[r].path[0] ? " " : "", rooms[r].path, hf_size(rooms[r].free).text,
+                       hf_size(rooms[r].size).text);
     }
     if (count > SHOWN)
         hf_strbuf_addf(&text, "; %zu more not shown (they are less full)", count - SHOWN);
@@ -78,9 +77,9 @@ void hf_show_log(const json_t *log, const struct hf_terminal *terminal, struct h
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
-    if (!hf_json_str(log, "path")[0])
+    if (!hf_json_text(log, "path")[0])
         return;
-    hf_strbuf_addf(&text, "%s, on %s", hf_json_str(log, "path"), hf_json_str(log, "node"));
+    hf_strbuf_addf(&text, "%s, on %s", hf_json_text(log, "path"), hf_json_text(log, "node"));
     hf_strbuf_add(out, "  full log: ");
     hf_terminal_wrap(terminal, out, 12, 4, text.data);
 }

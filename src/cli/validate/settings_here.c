@@ -11,29 +11,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/finding_wire.h"
+#include "base/json.h"
 #include "base/pages.h"
 #include "cli/control_client.h"
 #include "cli/exits.h"
-#include "cli/json_get.h"
 #include "cli/read_file.h"
 #include "cli/validate/source.h"
 #include "config/config.h"
 
 #define WAIT_MS 3000
-
-/* NULL, without a word, when it cannot be read: whoever applies it is told by the daemon, and of a
- * new cluster there is no whole configuration yet. */
-static struct hf_spec *read_spec(const char *text, size_t length)
-{
-    struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
-    struct hf_config_errors *errors = calloc(1, sizeof(*errors));
-    if (!spec || !errors || hf_config_parse_in_force("", text, length, spec, errors) != 0) {
-        free(spec);
-        spec = NULL;
-    }
-    free(errors);
-    return spec;
-}
 
 /* NULL also without a daemon. */
 static struct hf_spec *in_force(void)
@@ -43,8 +30,8 @@ static struct hf_spec *in_force(void)
     json_t *reply = NULL;
     json_t *request = json_pack("{s:s}", "verb", "export");
     if (hf_control_stream(request, WAIT_MS, NULL, NULL, &reply, &error) == 0) {
-        const char *text = hf_json_str(json_object_get(reply, "data"), "text");
-        spec = read_spec(text, strlen(text));
+        const char *text = hf_json_text(json_object_get(reply, "data"), "text");
+        spec = hf_config_try_parse(text, strlen(text));
     }
     json_decref(request);
     json_decref(reply);
@@ -75,18 +62,17 @@ static bool try_one(const struct hf_instance_spec *new, const struct hf_instance
     json_t *one = NULL;
     const struct hf_engine *engine = hf_engine(new->engine.type);
     bool fine = true;
-    json_array_foreach(says, i, one)
+    json_array_foreach(json_object_get(says, "settings"), i, one)
     {
-        const char *text = json_string_value(one);
-        if (!text || has(said, one))
+        struct hf_finding found = hf_finding_get(says, "settings", i);
+        if (has(json_object_get(said, "settings"), one))
             continue;
-        bool doubt = hf_finding_is(text, HF_FINDING_DOUBTFUL);
+        bool doubt = hf_finding_severity(found.code) == HF_FINDING_IS_WARNING;
         if (doubt)
-            (void)fprintf(stderr, "warning: instance %s: %s\n", new->name,
-                          text + strlen(HF_STATED_DOUBT));
+            (void)fprintf(stderr, "warning: instance %s: %s\n", new->name, found.text);
         else
             (void)fprintf(stderr, "instance %s: %s rejects the settings: %s\n", new->name,
-                          engine->name, text);
+                          engine->name, found.text);
         fine &= doubt;
     }
     if (!fine && engine->advice.settings)
@@ -101,7 +87,7 @@ int hf_inspect_settings(const char *file)
     size_t length = 0;
     int code = HF_EXIT_OK;
     char *text = hf_read_file("inspect", file ? file : "-", &length, "");
-    struct hf_spec *spec = text ? read_spec(text, length) : NULL;
+    struct hf_spec *spec = text ? hf_config_try_parse(text, length) : NULL;
     free(text);
     if (!spec)
         return HF_EXIT_FILE;

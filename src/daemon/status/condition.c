@@ -1,16 +1,17 @@
 /* condition.c - an engine that is online, has not failed, and is not well either, as its owner told
- * (daemon/notes.c): it recovers from a crash, or it warns; and how far a long start is. */
+ * (daemon/modules/failures): it recovers from a crash, or it warns; and how far a long start is. */
 #include <stdio.h>
 #include <string.h>
 
 #include "base/error.h"
-#include "base/finding.h"
+#include "base/finding_wire.h"
+#include "base/json.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
 struct words {
-    const char *code;
+    enum hf_warning_code code;
     char text[HF_ERROR_TEXT_MAX], hint[HF_ERROR_TEXT_MAX];
 };
 
@@ -21,26 +22,24 @@ static bool find(const struct hf_status_input *input, uint16_t instance, struct 
     const json_t *one = json_object_get(
         json_object_get(hf_status_notes_of(input, now->owner), "conditions"), spec->name);
     const char *said = json_string_value(json_object_get(one, "text"));
-    bool starts = json_is_true(json_object_get(one, "starts"));
+    bool starts = hf_json_bool(one, "starts");
     if (now->phase != (starts ? HF_RECOVERING : HF_ONLINE) || !said)
         return false;
     const char *node = hf_name_node(&input->state->spec, now->owner);
     if (starts) {
-        char shown[HF_ERROR_TEXT_MAX];
-        hf_finding_copy(shown, sizeof(shown), said);
-        hf_finding_render(shown, sizeof(shown));
-        ret->code = "engine-starts";
+        struct hf_finding found = hf_finding_get(one, "text", 0);
+        ret->code = HF_WARNING_ENGINE_STARTS;
         (void)snprintf(ret->text, sizeof(ret->text), "%s is starting on %s: %.256s", spec->name,
-                       node, shown);
-        bool waits = hf_finding_is(said, HF_FINDING_START_BLOCKED);
+                       node, found.text);
+        bool waits = found.code == HF_FINDING_START_BLOCKED;
         (void)snprintf(ret->hint, sizeof(ret->hint), "%s",
                        waits ? "Startup continues automatically once the cause is fixed."
                              : "Wait: a move or restart would begin the startup again. Holdfast "
                                "aborts it only if it makes no progress for start_timeout.");
         return true;
     }
-    if (json_is_true(json_object_get(one, "counts"))) {
-        ret->code = "engine-unwell";
+    if (hf_json_bool(one, "counts")) {
+        ret->code = HF_WARNING_ENGINE_UNWELL;
         (void)snprintf(ret->text, sizeof(ret->text), "%s reports an error on %s: %.256s",
                        spec->name, node, said);
         (void)snprintf(ret->hint, sizeof(ret->hint),
@@ -49,8 +48,8 @@ static bool find(const struct hf_status_input *input, uint16_t instance, struct 
                        spec->name, hf_engine(spec->engine.type)->word, node);
         return true;
     }
-    bool recovers = json_is_true(json_object_get(one, "recovers"));
-    ret->code = recovers ? "engine-recovers" : "engine-ailing";
+    bool recovers = hf_json_bool(one, "recovers");
+    ret->code = recovers ? HF_WARNING_ENGINE_RECOVERS : HF_WARNING_ENGINE_AILING;
     (void)snprintf(
         ret->text, sizeof(ret->text),
         recovers ? "%s is not accepting connections on %s: %.256s"

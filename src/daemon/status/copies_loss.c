@@ -10,6 +10,7 @@
 #include <time.h>
 
 #include "daemon/status/copies.h"
+#include "daemon/words/json.h"
 
 #define MARGIN_MS 2000u /* beyond the time in which a node without quorum has stopped */
 
@@ -17,12 +18,12 @@ static uint64_t had_all_ms(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_instance_state *now = &input->state->instances[i];
     const json_t *figures = hf_copies_last(input, i);
-    uint64_t heard_ms = hf_figure(figures, "heard_ms");
+    uint64_t heard_ms = hf_json_uint(figures, "heard_ms");
     if (now->copy.role == HF_COPY_KEPT)
         return now->reason.code == HF_REASON_SUPERSEDED ? now->copy.since_ms : 0;
     if (now->copy.was_safe && now->copy.since_ms > heard_ms)
         return now->copy.since_ms;
-    return heard_ms ? heard_ms : hf_figure(figures, "applied_ms");
+    return heard_ms ? heard_ms : hf_json_uint(figures, "applied_ms");
 }
 
 static bool is_of_service(const struct hf_history_record *record)
@@ -44,9 +45,8 @@ static uint64_t ended_ms(const struct hf_state *state, uint16_t primary)
 {
     const struct hf_history_record *first = NULL, *second = NULL;
     uint64_t margin_ms = state->spec.cluster.quorum_loss_stop_ms + MARGIN_MS;
-    for (uint64_t n = 1; n <= state->history_count && n <= HF_HISTORY_MAX; n++) {
-        const struct hf_history_record *record =
-            &state->history[(state->history_count - n) % HF_HISTORY_MAX];
+    const struct hf_history_record *record;
+    for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++) {
         if (record->instance != primary || !is_of_service(record))
             continue;
         if (record->type == HF_CHANGE_PHASE && record->phase == HF_ONLINE)
@@ -70,8 +70,8 @@ static uint64_t ended_ms(const struct hf_state *state, uint16_t primary)
 /* Numbers of transactions of what has gone its own way say nothing of each other. */
 static uint64_t counted(const struct hf_status_input *input, uint16_t i, uint16_t primary)
 {
-    uint64_t has = hf_figure(hf_copies_last(input, i), "transactions");
-    uint64_t all = hf_figure(hf_copies_last(input, primary), "transactions");
+    uint64_t has = hf_json_uint(hf_copies_last(input, i), "transactions");
+    uint64_t all = hf_json_uint(hf_copies_last(input, primary), "transactions");
     bool follows = input->state->instances[i].copy.role == HF_COPY_FOLLOWS;
     return follows && has && all > has ? all - has : 0;
 }

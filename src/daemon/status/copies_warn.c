@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "base/error.h"
+#include "base/size.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
@@ -61,9 +62,9 @@ static void warn_kept(const struct of *of)
     if (superseded || own)
         (void)hf_reason_text(reason, &of->state->spec, text, sizeof(text));
     json_t *warning = hf_warning(of->list,
-                                 ahead        ? "copy-ahead"
-                                 : superseded ? "superseded"
-                                              : "copy-kept",
+                                 ahead        ? HF_WARNING_COPY_AHEAD
+                                 : superseded ? HF_WARNING_SUPERSEDED
+                                              : HF_WARNING_COPY_KEPT,
                                  "%s is stopped: %s", of->name, text);
     hf_warning_advise(about(of, warning, NULL), superseded || own ? reason : &kept,
                       &of->state->spec, of->i);
@@ -76,7 +77,7 @@ static uint64_t least_free(const struct of *of)
     json_t *rooms = hf_status_instance_room_json(of->input, of->i);
     uint64_t least = UINT64_MAX;
     for (size_t d = 0; d < json_array_size(rooms); d++) {
-        uint64_t free_bytes = hf_figure(json_array_get(rooms, d), "free_bytes");
+        uint64_t free_bytes = hf_json_uint(json_array_get(rooms, d), "free_bytes");
         least = free_bytes < least ? free_bytes : least;
     }
     json_decref(rooms);
@@ -86,16 +87,16 @@ static uint64_t least_free(const struct of *of)
 static void advise_cut_off(const struct of *of, const json_t *own, bool site,
                            char ret[HF_ERROR_TEXT_MAX])
 {
-    bool answers = hf_figure_says(own, "source_serves") || hf_figure_says(own, "source_rests");
+    bool answers = hf_json_bool(own, "source_serves") || hf_json_bool(own, "source_rests");
     if (least_free(of) < FULL)
         (void)snprintf(ret, HF_ERROR_TEXT_MAX, "%s",
                        "The replica's disk is full. Enlarge it, or reduce transaction log "
                        "retention in engine.settings.");
     else if (answers && of->state->spec.instances[of->i].copies.delay_ms)
         (void)snprintf(ret, HF_ERROR_TEXT_MAX, "%s",
-                       "The primary is reachable. After an interruption, a replica with "
-                       "copies.delay reconnects only when it has applied the log that it already "
-                       "has. The primary retains the rest until then.");
+                       "The primary is reachable. A delayed replica (copies.delay) reconnects only "
+                       "after it has applied the WAL that it already received. The primary retains "
+                       "newer WAL until then.");
     else if (answers)
         (void)snprintf(ret, HF_ERROR_TEXT_MAX,
                        "The primary is reachable and the replica keeps retrying. If the problem "
@@ -119,23 +120,25 @@ static void warn_following(const struct of *of)
     if (!own || !there || !lasts(of, of->now->since_ms) ||
         !lasts(of, of->state->instances[leader].since_ms))
         return;
-    if (site && hf_figure_says(own, "source_rests")) {
+    if (site && hf_json_bool(own, "source_rests")) {
         (void)snprintf(hint, sizeof(hint), "Run at one of the two sites: holdfast promote %s",
                        of->name);
         (void)about(of,
-                    hf_warning(of->list, "no-primary",
+                    hf_warning(of->list, HF_WARNING_NO_PRIMARY,
                                "%s has no primary: it is a read-only replica at both sites",
                                of->name),
                     hint);
-    } else if (!hf_figure_says(own, "streams")) {
+    } else if (!hf_json_bool(own, "streams")) {
         advise_cut_off(of, own, site, hint);
         said(about(of,
-                   hf_warning(of->list, "copy-cut-off", "%s is not replicating from %s", of->name,
+                   hf_warning(of->list, HF_WARNING_COPY_CUT_OFF, "%s is not replicating from %s",
+                              of->name,
                               site ? "the other site" : of->state->spec.instances[leader].name),
                    hint),
              amiss);
     } else if (amiss[0]) {
-        (void)about(of, hf_warning(of->list, "copy-amiss", "%s: %s", of->name, amiss), NULL);
+        (void)about(of, hf_warning(of->list, HF_WARNING_COPY_AMISS, "%s: %s", of->name, amiss),
+                    NULL);
     }
 }
 
@@ -150,22 +153,23 @@ static void warn_readiness(const struct of *of)
         (hf_copies_differ(of->input, of->i, "rules_sum") ||
          hf_copies_differ(of->input, of->i, "settings_sum")))
         (void)about(of,
-                    hf_warning(of->list, "copy-amiss", "%s cannot copy the configuration of %s: %s",
-                               of->name, primary->name, sync_error),
+                    hf_warning(of->list, HF_WARNING_COPY_AMISS,
+                               "%s cannot copy the configuration of %s: %s", of->name,
+                               primary->name, sync_error),
                     NULL);
-    uint64_t lag_ms = hf_figure(own, "apply_lag_ms");
+    uint64_t lag_ms = hf_json_uint(own, "apply_lag_ms");
     if (lag_ms >= (uint64_t)spec->instances[of->i].copies.delay_ms + APPLY_LAG_MS)
         (void)about(of,
-                    hf_warning(of->list, "copy-apply-lag",
+                    hf_warning(of->list, HF_WARNING_COPY_APPLY_LAG,
                                "%s is more than %u s late in applying the log it received",
                                of->name, APPLY_LAG_MS / 1000),
-                    hf_figure_says(own, "readers_block")
+                    hf_json_bool(own, "readers_block")
                         ? "Queries on the replica are blocking log replay. End the long "
                           "transactions on the replica."
                         : "Check the replica's server log and load.");
     if (own && hf_copies_differ(of->input, of->i, "rules_sum"))
         (void)about(of,
-                    hf_warning(of->list, "copy-rules-differ",
+                    hf_warning(of->list, HF_WARNING_COPY_RULES_DIFFER,
                                "the access rules of %s differ from those of %s", of->name,
                                primary->name),
                     "A promotion changes who can log in. Run holdfast status to see why the rules "
@@ -173,7 +177,7 @@ static void warn_readiness(const struct of *of)
     if (of->now->copy.stand == HF_STAND_SAFE && of->now->owner != HF_NODE_NONE &&
         !(hf_spec_possible(spec, primary) >> of->now->owner & 1))
         (void)about(of,
-                    hf_warning(of->list, "copy-cannot-watch",
+                    hf_warning(of->list, HF_WARNING_COPY_CANNOT_WATCH,
                                "%s is not promoted automatically if all nodes of %s fail", of->name,
                                primary->name),
                     "The replica's node cannot check the primary's disk. Add that node to the "
@@ -204,7 +208,7 @@ static bool is_held(const struct of *of, uint16_t copy)
 
 static bool warn_waits(const struct of *of)
 {
-    uint64_t says = hf_figure(hf_copies_now(of->input, of->i), "said");
+    uint64_t says = hf_json_uint(hf_copies_now(of->input, of->i), "said");
     bool any = false;
     for (unsigned k = 0; k < of->count; k++) {
         const struct hf_instance_state *one = &of->state->instances[of->members[k]];
@@ -223,8 +227,8 @@ static bool warn_waits(const struct of *of)
         (void)about(
             of,
             hf_warning(
-                of->list, "commits-wait", "commits on %s are blocked waiting for %s, %s", of->name,
-                name,
+                of->list, HF_WARNING_COMMITS_WAIT, "commits on %s are blocked waiting for %s, %s",
+                of->name, name,
                 required
                     ? "which is not responding and is needed for copies.required"
                     : "until a majority of nodes can record that the replica is not synchronized"),
@@ -256,8 +260,9 @@ static void warn_few(const struct of *of)
     }
     (void)about(
         of,
-        hf_warning(of->list, "copies-few", "%s has %u synchronized replica%s but should have %u%s",
-                   of->name, safe, safe == 1 ? "" : "s", wanted,
+        hf_warning(of->list, HF_WARNING_COPIES_FEW,
+                   "%s has %u synchronized replica%s but should have %u%s", of->name, safe,
+                   safe == 1 ? "" : "s", wanted,
                    safe ? ""
                         : ": if its disk fails now, no replica will be promoted automatically"),
         why.length
@@ -269,13 +274,13 @@ static void warn_slots(const struct of *of)
 {
     const json_t *all = json_object_get(hf_copies_now(of->input, of->i), "of");
     for (unsigned k = 0; k <= HF_MEMBERS_MAX; k++) {
-        uint64_t kept = hf_figure(json_array_get(all, k), "kept");
+        uint64_t kept = hf_json_uint(json_array_get(all, k), "kept");
         if (kept < SLOT_LITTLE || (kept < SLOT_MUCH && kept < least_free(of) / 4))
             continue;
         (void)about(of,
-                    hf_warning(of->list, "copy-log-kept",
-                               "%s is retaining %llu MiB of transaction log for %s", of->name,
-                               (unsigned long long)(kept / MIB),
+                    hf_warning(of->list, HF_WARNING_COPY_LOG_KEPT,
+                               "%s is retaining %s of transaction log for %s", of->name,
+                               hf_size((double)kept).text,
                                k < of->count ? of->state->spec.instances[of->members[k]].name
                                              : "the other site"),
                     "Let the replica catch up. If the log has to be discarded to keep the disk "
@@ -289,8 +294,8 @@ static void warn_unprotected(const struct of *of)
         json_string_value(json_object_get(hf_copies_now(of->input, of->i), "unprotected"));
     if (list)
         (void)about(of,
-                    hf_warning(of->list, "copy-unprotected", "replicas of %s do not protect: %s",
-                               of->name, list),
+                    hf_warning(of->list, HF_WARNING_COPY_UNPROTECTED,
+                               "replicas of %s do not protect: %s", of->name, list),
                     "A promotion can lose commits that use the listed settings or tables. Reset "
                     "the settings, or convert the MariaDB tables to InnoDB.");
 }
@@ -303,14 +308,15 @@ static void warn_primary(const struct of *of)
     hf_strbuf_init(&text);
     hf_strbuf_init(&hint);
     if (hf_copies_say_unpromoted(of->input, of->i, &text, &hint))
-        (void)about(of, hf_warning(of->list, "no-promotion", "%s", text.data), hint.data);
+        (void)about(of, hf_warning(of->list, HF_WARNING_NO_PROMOTION, "%s", text.data), hint.data);
     if (of->now->phase != HF_ONLINE)
         return;
     if (!warn_waits(of))
         warn_few(of);
     warn_unprotected(of);
     if (amiss[0])
-        (void)about(of, hf_warning(of->list, "copy-amiss", "%s: %s", of->name, amiss), NULL);
+        (void)about(of, hf_warning(of->list, HF_WARNING_COPY_AMISS, "%s: %s", of->name, amiss),
+                    NULL);
 }
 
 /* ---- On the way to another primary ---- */
@@ -337,9 +343,9 @@ static void warn_gives_way(const struct of *of)
         return;
     json_t *warning =
         lost == HF_NODE_NONE
-            ? hf_warning(of->list, "promotion-waits",
+            ? hf_warning(of->list, HF_WARNING_PROMOTION_WAITS,
                          "%s will be promoted as soon as %s has stopped", next, of->name)
-            : hf_warning(of->list, "promotion-waits",
+            : hf_warning(of->list, HF_WARNING_PROMOTION_WAITS,
                          "%s will be promoted once the lost node %s can no longer be running %s",
                          next, of->state->spec.nodes[lost].name, of->name);
     if (lost != HF_NODE_NONE)
@@ -353,7 +359,7 @@ static void warn_promoted(const struct of *of)
         return;
     since(about(of,
                 hf_warning(
-                    of->list, "promotion-waits",
+                    of->list, HF_WARNING_PROMOTION_WAITS,
                     "%s will accept writes once a majority of nodes has recorded its promotion",
                     of->name),
                 "Start more nodes. If they are permanently lost, run: holdfast force-quorum"),
@@ -374,7 +380,7 @@ static void warn_unsure(const struct of *of)
                    "the one that was promoted last (this site: %s).",
                    of->name, when);
     said(about(of,
-               hf_warning(of->list, "site-unheard",
+               hf_warning(of->list, HF_WARNING_SITE_UNHEARD,
                           "%s is waiting for the other site (%s) to confirm that it was not "
                           "promoted while this cluster was down",
                           of->name, of->state->spec.instances[of->members[0]].copies.site),
@@ -386,8 +392,9 @@ static void warn_in_doubt(const struct of *of)
 {
     char text[HF_ERROR_TEXT_MAX];
     (void)hf_reason_text(&of->now->reason, &of->state->spec, text, sizeof(text));
-    (void)about(of, hf_warning(of->list, "copy-in-doubt", "%s is not running: %s", of->name, text),
-                NULL);
+    (void)about(
+        of, hf_warning(of->list, HF_WARNING_COPY_IN_DOUBT, "%s is not running: %s", of->name, text),
+        NULL);
 }
 
 void hf_warn_copies(const struct hf_status_input *input, json_t *list, uint16_t i)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "base/json.h"
 #include "base/strbuf.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
@@ -173,7 +174,7 @@ void hf_warn_patch(const struct hf_status_input *input, json_t *list)
         return;
     json_t *text = text_json(state), *detail = hf_control_text(run->detail);
     json_t *warning =
-        hf_warning(list, "patch-failed", "%s%s%s", text ? json_string_value(text) : "",
+        hf_warning(list, HF_WARNING_PATCH_FAILED, "%s%s%s", text ? json_string_value(text) : "",
                    run->detail[0] ? ": " : "", detail ? json_string_value(detail) : "");
     (void)json_object_set_new(warning, "hint", hint_json(state));
     (void)json_object_set_new(warning, "since_ms", json_integer((json_int_t)run->ended_ms));
@@ -203,8 +204,7 @@ static json_t *packages_json(const json_t *told)
 static json_t *node_json(const struct hf_state *state, uint8_t n, const json_t *told)
 {
     const struct hf_patch_run *run = &state->patch;
-    bool known = (uint64_t)json_integer_value(json_object_get(told, "run")) == run->begun_ms &&
-                 !json_is_true(json_object_get(told, "unknown"));
+    bool known = hf_json_uint(told, "run") == run->begun_ms && !hf_json_bool(told, "unknown");
     return json_pack("{s:o, s:s, s:b, s:b, s:o, s:o?, s:I}", "name", hf_json_node(&state->spec, n),
                      "step", hf_patch_step_word(run->steps[n]), "drained", state->nodes[n].drained,
                      "rebooted", (int)(run->rebooted >> n & 1), "served",

@@ -1,7 +1,9 @@
-/* patience.c - how long an owner may stand still, and why, as it told (daemon/patience.h). */
+/* patience.c - how long an owner may stand still, and why, as it told
+ * (daemon/modules/failover_delay). */
 #include <stdio.h>
 
 #include "base/error.h"
+#include "base/json.h"
 #include "core/patience.h"
 #include "daemon/status/past.h"
 #include "daemon/status/warning.h"
@@ -54,7 +56,7 @@ json_t *hf_status_patience_json(const struct hf_status_input *input, uint16_t in
     if (!ground || which >= sizeof(grounds) / sizeof(grounds[0]))
         return json_null();
     return json_pack("{s:s, s:b, s:o, s:o, s:o}", "ground", grounds[which], "virtual",
-                     json_is_true(json_object_get(node, "virtual")), "takeover_ms",
+                     hf_json_bool(node, "virtual"), "takeover_ms",
                      positive(told(input, instance, 2)), "pause_ms",
                      positive(json_object_get(node, "pause_ms")), "pause_time_ms",
                      positive(json_object_get(node, "pause_time_ms")));
@@ -97,7 +99,7 @@ void hf_warn_awaited(const struct hf_status_input *input, json_t *list, uint8_t 
 {
     if (!input->awaits_ms[node])
         return;
-    json_t *warning = hf_warning(list, "node-awaited",
+    json_t *warning = hf_warning(list, HF_WARNING_NODE_AWAITED,
                                  "%s is not responding and might be paused. Its instances will "
                                  "fail over when the failover delay expires",
                                  input->state->spec.nodes[node].name);

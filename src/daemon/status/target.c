@@ -1,8 +1,10 @@
 /* target.c - recovery.within: whether it is kept, by what and at what cost, as the owner told
- * (daemon/targets.c). That may be of another version: every field may be missing or strange. */
+ * (daemon/modules/recovery_target). That may be of another version: every field may be missing or
+ * strange. */
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/strbuf.h"
 #include "daemon/measure/recovery_target.h"
 #include "daemon/status/warning.h"
@@ -21,7 +23,7 @@ static const struct miss {
      "Increase recovery.within or add resources. If the message names a server setting as the "
      "limit, raise that setting.",
      true},
-    {"least", "it needs more frequent checkpoints than the server supports",
+    {"least", "meeting the target needs more frequent checkpoints than the server supports",
      "Increase recovery.within. Holdfast shortens crash recovery by lowering PostgreSQL's "
      "max_wal_size, which has a minimum, so a faster disk would not help much.",
      true},
@@ -30,12 +32,13 @@ static const struct miss {
      "Increase recovery.within, or reduce timings.token or timings.patience to fail over sooner. "
      "For the time of each step, see `recovery` in holdfast status --json on the instance's node.",
      false},
-    {"costly", "meeting it would cost too much throughput (set recovery.within to enforce it)",
+    {"costly",
+     "more frequent checkpoints would cost too much throughput (set recovery.within to enforce it)",
      NULL, true},
     {"fixed", "a server setting that you configured lets the transaction log grow too large",
      "Remove that setting from engine.settings, or with ALTER SYSTEM RESET max_wal_size and a "
-     "reload. Or set recovery.within: a duration is enforced despite the setting, and unlimited "
-     "turns off this message.",
+     "reload. Or set recovery.within to a duration to override that setting, or to unlimited to "
+     "turn off this message.",
      false},
     {"others", "another instance on the same node has a longer failover delay",
      "Set recovery.within for this instance to cap the failover delay of all instances on its "
@@ -91,7 +94,7 @@ uint64_t hf_status_expected_ms(const struct hf_status_input *input, uint16_t ins
     json_t *told = hf_status_recovery_ms(input, instance);
     uint64_t ms = (uint64_t)json_integer_value(told);
     json_decref(told);
-    *ret_assumed = ms && json_is_true(json_object_get(told_of(input, instance), "assumed"));
+    *ret_assumed = ms && hf_json_bool(told_of(input, instance), "assumed");
     return ms;
 }
 
@@ -225,7 +228,7 @@ json_t *hf_status_target_json(const struct hf_status_input *input, uint16_t inst
 }
 
 static void warn(const struct hf_status_input *input, json_t *list, uint16_t instance,
-                 const char *code, const char *text, const char *hint)
+                 enum hf_warning_code code, const char *text, const char *hint)
 {
     const struct hf_spec *spec = &input->state->spec;
     json_t *warning = hf_warning(list, code, "%s: %s", spec->instances[instance].name, text);
@@ -247,7 +250,7 @@ static void warn_stays(const struct hf_status_input *input, json_t *list, uint16
                    edited ? "the transaction log is still limited by"
                           : "the server's original settings cannot be restored:",
                    how ? how : "?");
-    warn(input, list, instance, "recovery-limit-stays", text,
+    warn(input, list, instance, HF_WARNING_RECOVERY_LIMIT_STAYS, text,
          edited ? "Holdfast does not reload the server while you have pending configuration edits. "
                   "When they are ready, run SELECT pg_reload_conf(); which also removes the limit."
          : file_hint(told)
@@ -265,6 +268,6 @@ void hf_warn_target(const struct hf_status_input *input, json_t *list, uint16_t 
         warn_stays(input, list, instance);
     } else if (target.stated && target.word && strcmp(target.word, "over") != 0) {
         add_words(&target, &text);
-        warn(input, list, instance, "recovery-not-kept", text.data, hint_of(&target));
+        warn(input, list, instance, HF_WARNING_RECOVERY_NOT_KEPT, text.data, hint_of(&target));
     }
 }

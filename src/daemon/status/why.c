@@ -141,9 +141,8 @@ static const char *short_device(const char *device)
 static uint64_t asked_online_ms(const struct hf_state *state, uint16_t i)
 {
     const struct hf_takeover *takeover = &state->instances[i].takeover;
-    for (uint64_t n = 1; n <= state->history_count && n <= HF_HISTORY_MAX; n++) {
-        const struct hf_history_record *record =
-            &state->history[(state->history_count - n) % HF_HISTORY_MAX];
+    const struct hf_history_record *record;
+    for (uint64_t age = 0; (record = hf_history_at(state, age)) != NULL; age++) {
         if (record->instance == i && record->type == HF_CHANGE_WANTED &&
             record->reason.code == HF_REASON_REQUESTED_ONLINE &&
             record->wall_ms <= takeover->decided_ms)
@@ -195,10 +194,10 @@ static void tell_reservation(const struct hf_state *state, uint16_t i, json_t *l
         json = entry(list, at_ms, "reservation", "reservation taken from %s (generation %u -> %u)",
                      from, before, now->generation);
     else
-        json =
-            entry(list, at_ms, "reservation", "reservation taken (generation %u -> %u); %s", before,
-                  now->generation,
-                  takeover->preempted_key ? "a former owner held it" : "the disk was not reserved");
+        json = entry(list, at_ms, "reservation", "reservation taken (generation %u -> %u); %s",
+                     before, now->generation,
+                     takeover->preempted_key ? "a previous owner had reserved the disk"
+                                             : "the disk was not reserved");
     took(json, takeover->timings[HF_TIMING_ACQUIRE]);
     if (!takeover->preempted_key)
         return;

@@ -1,0 +1,235 @@
+/*
+ * corosync.c - generates this node's corosync.conf from the cluster state.
+ *
+ * When the nodes, timings or witness change, every daemon writes the same text and requests a
+ * reload. A reload affects all nodes, so the last writer completes the change.
+ *
+ * A removal adds two waits. The write waits until every possible quorum knows of the removal, or a
+ * quorum could continue with the removed node and lose contact with this one. The reload waits
+ * until every member has written, or a member with the old list could form a ring with the removed
+ * node. Corosync can need another reload to lower its expected votes.
+ *
+ * A new node has no vote until it first becomes a member, so adding a node never costs quorum. It
+ * gets this text and the key over its join connection.
+ */
+#include "daemon/modules/corosync/corosync.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "core/node_set.h"
+#include "daemon/module/system.h"
+#include "daemon/modules/corosync/internal.h"
+#include "group/corosync_conf.h"
+
+#define OTHERS_WRITE_MS 200u /* the members start to write at about the same time */
+#define ALL_WRITE_MS 3000u   /* limits the wait for a member whose disk hangs */
+
+int hf_corosync_render(struct hf_host *host, struct hf_strbuf *text, struct hf_error *error)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    struct hf_corosync_node nodes[HF_NODES_MAX];
+    uint32_t count = 0;
+    for (uint32_t n = 0; n < HF_NODES_MAX; n++) {
+        const struct hf_node_spec *spec = &state->spec.nodes[n];
+        if (spec->name[0])
+            nodes[count++] =
+                (struct hf_corosync_node){n + 1, spec->name, spec->private_address,
+                                          spec->public_address, !state->nodes[n].joined_epoch};
+    }
+    const struct hf_cluster_spec *cluster = &state->spec.cluster;
+    struct hf_corosync_conf conf = {
+        .cluster = state->spec.cluster.name,
+        .node_count = count,
+        .nodes = nodes,
+        .witness = hf_state_has_witness(state),
+        .host = cluster->witness_host[0] ? cluster->witness_host : NULL,
+        .port = cluster->witness_port ? cluster->witness_port : HF_WITNESS_PORT,
+        .tls = cluster->witness_tls == HF_WITNESS_TLS_REQUIRED,
+    };
+    hf_timings_usable(host, &conf.token_ms, &conf.consensus_ms);
+    return hf_corosync_conf_render(&conf, text, error);
+}
+
+static bool same_as_file(const struct hf_strbuf *text)
+{
+    char *now = malloc(text->length + 2);
+    int fd = now ? open(HF_COROSYNC_CONF_PATH, O_RDONLY | O_CLOEXEC) : -1;
+    ssize_t got = fd < 0 ? -1 : read(fd, now, text->length + 1);
+    if (fd >= 0)
+        (void)close(fd);
+    bool same = got == (ssize_t)text->length && !memcmp(now, text->data, text->length);
+    free(now);
+    return same;
+}
+
+/* After a restart of the daemon, the file can still list a removed node. */
+static uint64_t listed_in_file(void)
+{
+    static char text[HF_COROSYNC_CONF_MAX];
+    return hf_file_text(HF_COROSYNC_CONF_PATH, text, sizeof(text)) < 0
+               ? 0
+               : hf_corosync_conf_nodes(text);
+}
+
+static void reload(struct hf_host *host)
+{
+    struct corosync *corosync = HF_STATE(host, corosync);
+    int rc = hf_host_reload(host);
+    corosync->reload_by_ms = 0;
+    if (rc == -EBUSY)
+        corosync->reload_again = true;
+    else if (rc < 0)
+        hf_log("cannot make corosync reload " HF_COROSYNC_CONF_PATH
+               ": %s; run `corosync-cfgtool -R`",
+               uv_strerror(rc));
+}
+
+/*
+ * Whether the file's votes apply. Without quorum, they do if the file matches the state, because a
+ * restarted Corosync would use them too.
+ */
+static bool file_counts(struct hf_host *host, enum hf_core_condition condition)
+{
+    struct corosync *corosync = HF_STATE(host, corosync);
+    const struct hf_state *state = hf_core_state(host->core);
+    if (corosync->nodes_version == state->nodes_version)
+        return condition == HF_CORE_MEMBER || condition == HF_CORE_NO_QUORUM;
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    hf_strbuf_init(&text);
+    return condition == HF_CORE_NO_QUORUM && hf_corosync_render(host, &text, NULL) == 0 &&
+           same_as_file(&text);
+}
+
+static void count_votes(struct hf_host *host)
+{
+    struct corosync *corosync = HF_STATE(host, corosync);
+    const struct hf_state *state = hf_core_state(host->core);
+    uint32_t votes = hf_count_bits(hf_state_voters(state)) + hf_state_has_witness(state);
+    struct hf_core_view view;
+    hf_core_view(host->core, &view);
+    if (host->leaving || corosync->writing || corosync->reload_by_ms || view.expected <= votes ||
+        !file_counts(host, view.condition))
+        return;
+    /* A failure is retried at the next tick. */
+    (void)hf_group_recount(hf_host_group(host), votes, hf_spec_nodes(&state->spec),
+                           view.condition == HF_CORE_MEMBER);
+}
+
+static void check_votes(struct hf_host *host)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    if (hf_core_condition(host->core) == HF_CORE_MEMBER)
+        hf_group_check_votes(hf_host_group(host),
+                             hf_count_bits(hf_state_voters(state)) + hf_state_has_witness(state));
+}
+
+static void write_nodes(struct hf_host *host);
+
+static void written(void *user, int rc)
+{
+    struct corosync *corosync = user;
+    corosync->writing = false;
+    if (rc < 0)
+        hf_log("cannot update " HF_COROSYNC_CONF_PATH ": %s", uv_strerror(rc));
+    else if (corosync->fewer)
+        corosync->reload_by_ms = hf_host_now_ms(corosync->host) + ALL_WRITE_MS;
+    else
+        reload(corosync->host);
+    write_nodes(corosync->host); /* the list can have changed meanwhile */
+}
+
+static void write_nodes(struct hf_host *host)
+{
+    struct corosync *corosync = HF_STATE(host, corosync);
+    const struct hf_state *state = hf_core_state(host->core);
+    struct hf_core_view view;
+    uint64_t early_ms = hf_core_votes_known(host->core) ? ALL_WRITE_MS - OTHERS_WRITE_MS : 0;
+    if (corosync->reload_by_ms && hf_host_now_ms(host) + early_ms >= corosync->reload_by_ms)
+        reload(host);
+    hf_timings_update(host);
+    if (corosync->timings.changed && !corosync->reload_by_ms) {
+        corosync->timings.changed = false;
+        corosync->nodes_version = 0;
+    }
+    hf_core_view(host->core, &view);
+    uint64_t listed = hf_spec_nodes(&state->spec);
+    if (!corosync->nodes_listed)
+        corosync->nodes_listed = listed_in_file();
+    bool fewer = corosync->nodes_listed & ~listed;
+    bool may = view.condition == HF_CORE_MEMBER || hf_core_list_outdated(host->core);
+    if (!may || corosync->writing || corosync->nodes_version == state->nodes_version ||
+        !(listed & hf_bit(hf_core_self(host->core))) || !hf_core_second_settled(host->core) ||
+        (fewer && !hf_core_removal_settled(host->core)))
+        return;
+    /*
+     * A node without a vote writes too, because others can have joined since it got its file. Only
+     * the cluster's first node waits until it is up.
+     */
+    bool first = true;
+    for (uint32_t n = 0; n < HF_NODES_MAX && first; n++)
+        first = !state->nodes[n].joined_epoch;
+    if (first)
+        return;
+    corosync->nodes_version = state->nodes_version;
+    corosync->nodes_listed = listed;
+    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    struct hf_error error = {""};
+    hf_strbuf_init(&text);
+    int rc = hf_corosync_render(host, &text, &error);
+    if (rc == 0 && same_as_file(&text))
+        return;
+    corosync->fewer = fewer;
+    corosync->writing = rc == 0;
+    if (rc == 0)
+        hf_host_persist(host, HF_COROSYNC_CONF_PATH, text.data, 0644, written, corosync);
+    else
+        hf_log("cannot update " HF_COROSYNC_CONF_PATH ": %s",
+               error.text[0] ? error.text : uv_strerror(rc));
+}
+
+static void on_stepped(struct hf_host *host)
+{
+    write_nodes(host);
+    count_votes(host);
+}
+
+static void on_tick(struct hf_host *host)
+{
+    on_stepped(host);
+    check_votes(host);
+}
+
+static void on_reloaded(struct hf_host *host, int rc)
+{
+    struct corosync *corosync = HF_STATE(host, corosync);
+    if (rc < 0)
+        hf_log("corosync failed to reload its configuration: %s", uv_strerror(rc));
+    if (corosync->reload_again)
+        (void)hf_host_reload(host);
+    corosync->reload_again = false;
+}
+
+static void on_describe(struct hf_host *host, struct hf_status_input *input)
+{
+    struct corosync *corosync = HF_STATE(host, corosync);
+    input->timings_refused = corosync->timings.refusal.text;
+}
+
+bool hf_corosync_is_writing(struct hf_host *host)
+{
+    const struct corosync *corosync = HF_STATE(host, corosync);
+    return corosync->writing;
+}
+
+const struct hf_module hf_corosync_module = {
+    .size = sizeof(struct corosync),
+    .tick = on_tick,
+    .stepped = on_stepped,
+    .reloaded = on_reloaded,
+    .describe = on_describe,
+};

@@ -1,0 +1,30 @@
+/* internal.h - state and functions that the files of this module share. */
+#ifndef HF_DAEMON_MODULES_COROSYNC_INTERNAL_H
+#define HF_DAEMON_MODULES_COROSYNC_INTERNAL_H
+
+#include "daemon/module/module.h"
+#include "group/corosync_judge.h"
+
+struct hf_timings {
+    struct hf_task *child;
+    uint32_t token_ms, consensus_ms; /* the values last checked */
+    bool validated;
+    uint64_t retry_ms; /* when to retry a check that had no result */
+    enum hf_corosync_verdict verdict;
+    bool changed;            /* a new result; write_nodes clears this */
+    struct hf_error refusal; /* for `status`; "" = none */
+};
+
+struct corosync {
+    struct hf_host *host;
+    struct hf_timings timings;
+    uint64_t nodes_version; /* the version in corosync.conf */
+    uint64_t nodes_listed;  /* the nodes in that file; 0 = unknown */
+    uint64_t reload_by_ms;  /* deadline of a deferred reload; 0 = none */
+    bool reload_again;      /* the file changed during a reload */
+    bool writing, fewer;    /* a write is in progress; it removes a node */
+};
+
+void hf_timings_update(struct hf_host *host);
+
+#endif

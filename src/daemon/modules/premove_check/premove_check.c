@@ -1,0 +1,246 @@
+/*
+ * premove_check.c - delays move, drain and resume until the owners have checked that the affected
+ * databases would start again. A configuration error does not affect a running server, but prevents
+ * a start on any node.
+ *
+ * Older versions are not asked. If an owner does not answer in time, its last report is used.
+ * Without quorum the command continues, and the core refuses it.
+ */
+#include "daemon/modules/premove_check/premove_check.h"
+
+#include <string.h>
+
+#include "base/finding_wire.h"
+#include "daemon/modules/node_report/node_report.h"
+#include "daemon/modules/restart_check/restart_check.h"
+#include "daemon/words/reply.h"
+
+#define WAITING_MAX 8u
+#define ANSWER_S 8u
+
+struct waiting {
+    json_t *command; /* NULL = free */
+    uint64_t connection;
+    json_t *stopped; /* hf_stopped_by when the check began */
+    json_t *left;    /* those without an answer */
+    unsigned seconds;
+};
+
+struct premove {
+    struct hf_host *host;
+    struct waiting waiting[WAITING_MAX];
+};
+
+static const struct hf_state *state_of(const struct premove *premove)
+{
+    return hf_core_state(premove->host->core);
+}
+
+/* ---- Sending requests ---- */
+
+static void forget(struct waiting *waiting)
+{
+    json_decref(waiting->command);
+    json_decref(waiting->stopped);
+    json_decref(waiting->left);
+    memset(waiting, 0, sizeof(*waiting));
+}
+
+/* Drops instances whose owner has left or does not support the check. */
+static void drop_unavailable(const struct premove *premove, json_t *left)
+{
+    const char *name = NULL;
+    json_t *node = NULL;
+    void *next = NULL;
+    json_object_foreach_safe(left, next, name, node)
+    {
+        uint8_t n = (uint8_t)json_integer_value(node);
+        if (!hf_report_may_have(premove->host, n, "examined"))
+            (void)json_object_del(left, name);
+    }
+}
+
+static bool on_intercept(struct hf_host *host, uint64_t connection, const json_t *json,
+                         const struct hf_control_request *request)
+{
+    struct premove *premove = HF_STATE(host, premove_check);
+    bool stops = request->verb == HF_CONTROL_MOVE || request->verb == HF_CONTROL_DRAIN ||
+                 request->verb == HF_CONTROL_RESUME;
+    unsigned w = 0;
+    while (w < WAITING_MAX && premove->waiting[w].command)
+        w++;
+    if (!stops || request->force || w == WAITING_MAX ||
+        hf_core_condition(host->core) != HF_CORE_MEMBER)
+        return false;
+    struct waiting *waiting = &premove->waiting[w];
+    waiting->command = json_deep_copy(json);
+    waiting->connection = connection;
+    waiting->stopped = hf_stopped_by(state_of(premove), request);
+    waiting->left = json_copy(waiting->stopped);
+    drop_unavailable(premove, waiting->left);
+    if (json_object_size(waiting->left) > 0 &&
+        hf_message_send(host, &hf_premove_check_module, json_pack("{s:O}", "ask", waiting->left)))
+        return true;
+    forget(waiting);
+    return false;
+}
+
+/* ---- Handling answers ---- */
+
+static void refuse(struct premove *premove, struct waiting *waiting, json_t *refusal)
+{
+    uint64_t connection = waiting->connection;
+    forget(waiting);
+    hf_host_answer(premove->host, connection, refusal);
+}
+
+/* A delayed move must not stop an instance that has just failed over. */
+static bool is_unchanged(const struct premove *premove, const struct waiting *waiting,
+                         const struct hf_control_request *request)
+{
+    json_t *now = hf_stopped_by(state_of(premove), request);
+    bool same = json_equal(now, waiting->stopped);
+    json_decref(now);
+    return same || request->verb != HF_CONTROL_MOVE;
+}
+
+static void resume_command(struct premove *premove, struct waiting *waiting)
+{
+    struct hf_control_request request;
+    struct hf_error error;
+    if (hf_control_parse(waiting->command, &request, &error) == 0 &&
+        !is_unchanged(premove, waiting, &request)) {
+        refuse(premove, waiting,
+               hf_control_errorf(
+                   "not-moved", "Run `holdfast status` to see where the instance is running.",
+                   "%s was not moved because it stopped or changed nodes in the meantime",
+                   request.instance));
+        return;
+    }
+    json_t *command = json_incref(waiting->command);
+    uint64_t connection = waiting->connection;
+    forget(waiting);
+    hf_modules_command(premove->host, &hf_premove_check_module, connection, command);
+    json_decref(command);
+}
+
+static json_t *refusal_for(const char *name, struct hf_finding found)
+{
+    if (hf_finding_severity(found.code) == HF_FINDING_IS_DATA_LOSS)
+        return hf_control_errorf("data-elsewhere",
+                                 "Move the data to a shared disk first. With --force, the instance "
+                                 "moves without that data and might not start on any node.",
+                                 "cannot move %s: %s", name, found.text);
+    return hf_control_errorf("would-not-start",
+                             "Fix the problem first. With --force, the instance stops and cannot "
+                             "start on any node until the problem is fixed.",
+                             "cannot move %s because it would not start again: %s", name,
+                             found.text);
+}
+
+/* Falls back on the owners' last reports. */
+static void end_unanswered(struct premove *premove, struct waiting *waiting)
+{
+    json_t *const *reports = hf_report_all(premove->host);
+    const char *name = NULL;
+    json_t *node = NULL;
+    json_object_foreach(waiting->left, name, node)
+    {
+        struct hf_finding found =
+            hf_restart_check_reported(reports[json_integer_value(node)], name);
+        if (found.text[0]) {
+            refuse(premove, waiting, refusal_for(name, found));
+            return;
+        }
+    }
+    resume_command(premove, waiting);
+}
+
+static void take_answer(struct premove *premove, unsigned node, const char *name,
+                        struct hf_finding found)
+{
+    for (unsigned w = 0; w < WAITING_MAX; w++) {
+        struct waiting *waiting = &premove->waiting[w];
+        const json_t *owner = json_object_get(waiting->left, name);
+        if (!owner || json_integer_value(owner) != node)
+            continue;
+        (void)json_object_del(waiting->left, name);
+        if (found.text[0])
+            refuse(premove, waiting, refusal_for(name, found));
+        else if (!json_object_size(waiting->left))
+            resume_command(premove, waiting);
+    }
+}
+
+static void on_tick(struct hf_host *host)
+{
+    struct premove *premove = HF_STATE(host, premove_check);
+    for (unsigned w = 0; w < WAITING_MAX; w++) {
+        struct waiting *waiting = &premove->waiting[w];
+        if (!waiting->command)
+            continue;
+        drop_unavailable(premove, waiting->left);
+        if (!json_object_size(waiting->left) || ++waiting->seconds >= ANSWER_S)
+            end_unanswered(premove, waiting);
+    }
+}
+
+/* The command still runs if the client disconnects. */
+static void on_hangup(struct hf_host *host, uint64_t connection)
+{
+    struct premove *premove = HF_STATE(host, premove_check);
+    for (unsigned w = 0; w < WAITING_MAX; w++)
+        if (premove->waiting[w].command && premove->waiting[w].connection == connection)
+            (void)json_object_del(premove->waiting[w].command, "follow");
+}
+
+/* ---- Answering requests ---- */
+
+static void answer(struct hf_host *host, const char *name, struct hf_finding found)
+{
+    json_t *json = json_pack("{s:s, s:o}", "looked", name, "text", hf_control_text(found.text));
+    (void)hf_message_send(host, &hf_premove_check_module,
+                          hf_finding_attach(json, "text", found.code));
+}
+
+static void handle_request(struct premove *premove, json_t *ask)
+{
+    const char *name = NULL;
+    json_t *node = NULL;
+    json_object_foreach(ask, name, node)
+    {
+        if (json_integer_value(node) != hf_core_self(premove->host->core))
+            continue;
+        uint16_t i = hf_spec_find_instance(&state_of(premove)->spec, name);
+        if (!hf_restart_check_now(premove->host, i, answer))
+            answer(premove->host, name, (struct hf_finding){.text = ""});
+    }
+}
+
+static void on_message(struct hf_host *host, unsigned node, json_t *json)
+{
+    struct premove *premove = HF_STATE(host, premove_check);
+    const char *checked = json_string_value(json_object_get(json, "looked"));
+    const char *text = json_string_value(json_object_get(json, "text"));
+    if (checked && text)
+        take_answer(premove, node, checked, hf_finding_get(json, "text", 0));
+    else
+        handle_request(premove, json_object_get(json, "ask"));
+}
+
+static void on_close(struct hf_host *host)
+{
+    struct premove *premove = HF_STATE(host, premove_check);
+    for (unsigned w = 0; w < WAITING_MAX; w++)
+        forget(&premove->waiting[w]);
+}
+
+const struct hf_module hf_premove_check_module = {
+    .size = sizeof(struct premove),
+    .tag = "HFSR",
+    .close = on_close,
+    .tick = on_tick,
+    .message = on_message,
+    .intercept = on_intercept,
+    .hangup = on_hangup,
+};
