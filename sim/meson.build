@@ -34,10 +34,13 @@ copies = executable('copies', 'copies.c', include_directories: sim_includes, c_a
 golden = executable('golden', 'golden.c', include_directories: sim_includes, c_args: small,
   link_with: sim_lib, dependencies: base, override_options: fast)
 
+subdir('daemon')
+modules = executable('modules', 'daemon/main.c', include_directories: sim_includes, c_args: small,
+  link_with: sim_lib, dependencies: simulated_daemon)
+
 planted_lib = static_library('holdfast-planted', world_sources, core_sources, place_sources, replay_sources,
   core_identity,
   include_directories: sim_includes, c_args: small + '-DHF_PLANTS', dependencies: base,
   override_options: fast)
 planted = executable('planted', 'planted.c', 'fences.c', 'forced.c', 'pauses.c', 'rests.c', 'stale.c', 'stops.c', 'storms.c', 'trades.c', 'unseen.c', 'votes.c', include_directories: sim_includes,
-  c_args: small + '-DHF_PLANTS', link_with: planted_lib, dependencies: base,
-  override_options: fast)
+  c_args: small + '-DHF_PLANTS', link_with: planted_lib, dependencies: simulated_daemon)

@@ -97,6 +97,17 @@ static void what_is_held_is_owed_until_it_is_reached(void **unused)
     assert_false(hf_pause_is_newer(again, done) || hf_pause_is_newer(begun, done));
     assert_true(hf_pause_is_newer(next, done));
     assert_non_null(json_object_get(json_object_get(next, "held"), "b"));
+
+    /* A record replaces the pauses that it follows. Any other pause still has to be resumed. */
+    json_t *aware JSON_CLEANUP = hf_pause_unplanned(done, json_incref(shop), 2000);
+    json_t *unaware JSON_CLEANUP = hf_pause_unplanned(NULL, json_incref(shop), 2000);
+    json_t *merged JSON_CLEANUP = hf_pause_merge(begun, unaware);
+    assert_null(hf_pause_merge(begun, aware));
+    assert_true(hf_pause_is_newer(merged, unaware));
+    assert_true(json_equal(json_object_get(merged, "held"), json_object_get(begun, "held")));
+    assert_null(hf_pause_merge(merged, begun));
+    (void)json_object_del(unaware, "follows"); /* as version 0.1.0 sends it */
+    assert_null(hf_pause_merge(begun, unaware));
 }
 
 static void the_short_delay_says_what_it_was(void **unused)

@@ -124,7 +124,7 @@ static json_t *moved_by(const struct hf_poolers *poolers, const struct hf_contro
 {
     if (is_patch(request))
         return nodes_to_check(poolers, request);
-    if (request->verb == HF_CONTROL_PROMOTE || request->verb == HF_CONTROL_DEMOTE)
+    if (hf_control_verbs[request->verb].changes_primary)
         return replaced_primary(poolers, request);
     const struct hf_core *core = poolers->host->core;
     const struct hf_spec *spec = &hf_core_state(core)->spec;

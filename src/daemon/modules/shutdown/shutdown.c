@@ -425,7 +425,8 @@ static void tick(struct hf_host *host)
     struct shutdown *shutdown = HF_STATE(host, shutdown);
     shutdown->refused = false;
     shutdown->member_s = is_member(shutdown) ? shutdown->member_s + 1 : 0;
-    if (shutdown->exiting && !shutdown->host->stopping)
+    /* A handover checks again in hand_over, because an instance might have started meanwhile. */
+    if (shutdown->exiting && !shutdown->active && !host->stopping)
         exit_after_alerts(shutdown);
     if (shutdown->active) {
         enum held here = held(shutdown);
@@ -472,7 +473,7 @@ static void jobs_listed(void *user, int status, const char *output)
 {
     struct shutdown *shutdown = user;
     const char *what = "";
-    if (status != 0 && status != -ENOENT) /* ENOENT: the host has no systemd */
+    if (status != 0 && status != 127) /* 127: the host has no systemd */
         hf_log("cannot determine from systemd whether this is a stop or a restart; instances will "
                "not be moved");
     if (status == 0 && hf_shutdown_kind(output, &what) == HF_SHUTDOWN_STOP)
