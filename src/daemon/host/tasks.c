@@ -16,6 +16,9 @@
 
 static const char *const *const environment = HF_CHILD_C_ENVIRONMENT;
 
+/* At file scope, so that the array outlives spec_of. */
+static const char *const *const environment = HF_CHILD_C_ENVIRONMENT;
+
 struct hf_task {
     struct hf_task *next, **slot;
     struct hf_host *host;
