@@ -1,6 +1,6 @@
 /* neighbours.c - reduced models of the modules that the simulated ones depend on. */
 #include "base/assert.h"
-#include "base/finding.h"
+#include "base/finding_wire.h"
 #include "daemon/modules/alerts/alerts.h"
 #include "daemon/modules/audit/audit.h"
 #include "daemon/modules/node_report/node_report.h"
@@ -124,7 +124,7 @@ bool hf_audit_stopped(struct hf_host *host, uint8_t node)
     const struct hf_history_record *record =
         state->nodes[node].drained ? last_drain(state, node) : NULL;
     const json_t *row = record ? audit_find(host, record->index, record->wall_ms) : NULL;
-    return hf_finding_is(hf_json_text(row, "by"), HF_FINDING_NODE_SHUTDOWN);
+    return hf_finding_stored_is(hf_json_text(row, "by"), HF_FINDING_NODE_SHUTDOWN);
 }
 
 static void audit_members(struct hf_host *host)
