@@ -47,13 +47,13 @@ bool hf_control_reply(struct hf_control *control, uint64_t connection, json_t *m
     return true;
 }
 
-/* More than one means that a shutdown drained the node at the same time, and either may count. */
+/* If a shutdown drained a node at the same time, the audit records cannot separate the two. */
 static unsigned count_drains(const struct hf_state *state, uint64_t after)
 {
     unsigned count = 0;
     for (uint64_t k = 0; k < state->history_count && k < HF_HISTORY_MAX; k++) {
         const struct hf_history_record *record = &state->history[k];
-        count += record->index > after && record->type == HF_CHANGE_NODE_FLAGS && record->node == 0;
+        count += record->index > after && record->type == HF_CHANGE_NODE_FLAGS;
     }
     return count;
 }

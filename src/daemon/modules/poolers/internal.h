@@ -54,7 +54,7 @@ struct hf_pooler_target {
     char name[HF_NAME_MAX];
     json_t *record;
     json_t *own_pause;    /* record of the PAUSE that this node sent, until it is resumed */
-    bool interrupted;     /* a member left during own_pause */
+    bool interrupted;     /* another node might have resumed before that PAUSE */
     json_t *missed;       /* latest record of a patch run in which clients were not paused */
     uint64_t received_ms; /* when this pause became known here */
     uint64_t due_ms;      /* earliest time to resume */

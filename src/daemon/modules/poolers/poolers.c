@@ -279,12 +279,18 @@ static unsigned count_runs(const struct hf_poolers *poolers)
     return count;
 }
 
-/* If this node stalled or was cut off, its PAUSE might have arrived after another node's RESUME. */
+/* This node's PAUSE can arrive after another node's RESUME, if this node stalls or the instance
+ * goes offline meanwhile. The poolers are then resumed once more. */
 static void review_own_pause(struct hf_pooler_target *target)
 {
-    if (!target->own_pause || target->hold.stage)
+    const struct hf_instance_state *now =
+        &hf_poolers_state(target->poolers)->instances[target->hold.instance];
+    if (target->hold.stage == HF_HOLD_ANNOUNCING || target->hold.stage == HF_HOLD_PAUSING)
+        target->interrupted |= (!now->wanted && now->copy.turn == HF_TURN_NONE) ||
+                               hf_gave_up(now) || !hf_pause_is_open(target->record);
+    if (target->hold.stage)
         return;
-    if (target->interrupted) {
+    if (target->own_pause && target->interrupted) {
         hf_pooler_cancel(&target->run);
         (void)hf_poolers_publish(target, hf_pause_combine(target->record, target->own_pause));
     } else if (hf_pause_needs_resume(target->record)) {
