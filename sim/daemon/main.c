@@ -5,6 +5,9 @@
 
 #define COVERAGE_SEEDS 100U /* this many seeds must complete every kind of operation */
 
+/* Seeds that have exposed a bug. They run together with any range that starts at 1. */
+static const uint64_t regressions[] = {2612, 6041, 8209, 12105, 13153, 13597};
+
 int main(int argc, char **argv)
 {
     static struct sim_coverage coverage;
@@ -20,6 +23,8 @@ int main(int argc, char **argv)
     world->coverage = &coverage;
     world->trace = one ? stdout : NULL;
     unsigned bad = sim_modules_seeds(world, first, count);
+    for (size_t r = 0; !one && first == 1 && r < sizeof(regressions) / sizeof(regressions[0]); r++)
+        bad += sim_modules_seeds(world, regressions[r], 1);
     sim_world_free(world);
     const struct sim_module_counts *done = &sim.counts;
     printf("checked %u paused stops, %u shutdowns, %u restore points, %u key renewals\n",

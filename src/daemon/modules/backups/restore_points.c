@@ -117,7 +117,7 @@ static void request_round(struct hf_restore_points *points)
     {
         (void)json_array_append_new(names, json_string(name));
     }
-    points->own.id = (json_int_t)(hf_wall_ms() * HF_NODES_MAX + hf_core_self(host->core));
+    points->own.id = (json_int_t)hf_wall_ms() * HF_NODES_MAX + hf_core_self(host->core);
     points->own.tried_ms = hf_host_now_ms(host);
     if (!hf_backups_send(host, json_pack("{s:I, s:o}", "id", points->own.id, "begin", names)))
         conclude(points, "the other nodes cannot be reached", NULL);

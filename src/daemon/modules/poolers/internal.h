@@ -38,7 +38,7 @@ struct hf_hold {
     uint8_t asker;     /* the command's node */
     bool strict;       /* an obstacle refuses the command */
     bool hurry;        /* use short timeouts */
-    bool announced;    /* waiting only for quorum or for `removals` */
+    bool announced;    /* waiting only for quorum or for `writes` */
     unsigned tries;
     uint64_t checkpoint_id, checkpoint_ms;
     json_t *checked;                /* results of the check */
@@ -70,7 +70,7 @@ struct hf_poolers {
     struct hf_host *host;
     struct hf_pooler_target *targets;
     struct hf_pooler_run watch;
-    unsigned removals; /* of record files, in progress */
+    unsigned writes; /* of record files, in progress */
     struct hf_pooler_command *pending;
     uint64_t checkpoints, members;
     uint16_t served[HF_INSTANCES_MAX]; /* 1 + the instance whose address it serves here, or 0 */

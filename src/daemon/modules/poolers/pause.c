@@ -156,8 +156,8 @@ void hf_hold_announced(struct hf_pooler_target *target)
     enum hf_core_condition condition = hf_core_condition(target->poolers->host->core);
     if (condition == HF_CORE_NO_QUORUM || !target->poolers->host->members)
         hf_hold_end(target);
-    /* A queued removal could delete the new record file. */
-    if (!hold->stage || condition != HF_CORE_MEMBER || target->poolers->removals)
+    /* A queued write could replace the new record file. */
+    if (!hold->stage || condition != HF_CORE_MEMBER || target->poolers->writes)
         return;
     target->on_disk = true;
     json_decref(target->own_pause);

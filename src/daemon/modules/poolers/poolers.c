@@ -87,29 +87,35 @@ static void store_missed(struct hf_pooler_target *target, json_t *record)
     target->missed = json_incref(record);
 }
 
-static void removed(void *user, int rc)
+static void written(void *user, int rc)
 {
     struct hf_poolers *poolers = user;
-    (void)rc; /* a leftover record only repeats the RESUME */
-    poolers->removals--;
+    (void)rc; /* the nodes still have the current record in memory */
+    poolers->writes--;
     for (struct hf_pooler_target *target = poolers->targets; target; target = target->next)
         if (target->hold.announced)
             hf_hold_announced(target);
 }
 
+/* Removes the file if record is NULL. */
+static void write_file(struct hf_pooler_target *target, const json_t *record)
+{
+    char path[400], *text = json_dumps(record, JSON_COMPACT);
+    hf_poolers_record_path(target, path, sizeof(path));
+    target->on_disk = text != NULL;
+    target->poolers->writes++;
+    hf_host_persist(target->poolers->host, path, text, 0600, written, target->poolers);
+    free(text);
+}
+
 static void store(struct hf_pooler_target *target, json_t *record)
 {
-    char path[400];
     if (!hf_pause_is_same_pause(record, target->record)) {
         target->received_ms = hf_host_now_ms(target->poolers->host);
         target->due_ms = target->awaited_ms = target->failures = 0;
     }
-    hf_poolers_record_path(target, path, sizeof(path));
-    if (target->on_disk && !hf_pause_needs_resume(record)) {
-        target->on_disk = false;
-        target->poolers->removals++;
-        hf_host_persist(target->poolers->host, path, NULL, 0, removed, target->poolers);
-    }
+    if (target->on_disk && !hf_pause_needs_resume(record))
+        write_file(target, NULL);
     json_decref(target->record);
     target->record = record;
     target->poolers->records_stored++;
@@ -288,11 +294,12 @@ static void review_own_pause(struct hf_pooler_target *target)
     if (target->hold.stage == HF_HOLD_ANNOUNCING || target->hold.stage == HF_HOLD_PAUSING)
         target->interrupted |= (!now->wanted && now->copy.turn == HF_TURN_NONE) ||
                                hf_gave_up(now) || !hf_pause_is_open(target->record);
-    if (target->hold.stage)
+    if (target->hold.stage && target->hold.stage != HF_HOLD_PAUSED)
         return;
     if (target->own_pause && target->interrupted) {
         hf_pooler_cancel(&target->run);
         (void)hf_poolers_publish(target, hf_pause_combine(target->record, target->own_pause));
+        write_file(target, target->record);
     } else if (hf_pause_needs_resume(target->record)) {
         return;
     }
