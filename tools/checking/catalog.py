@@ -76,11 +76,13 @@ def simulator(full: bool) -> Iterator[Job]:
         yield job("planted-faults", "planted")
         yield job("fresh-seeds", "sim", "--seeds", 10000, "--first", first, "--jobs", 1)
         yield job("fresh-replica-seeds", "copies", "--seeds", 5000, "--first", first)
+        yield job("fresh-module-seeds", "modules", "--seeds", 3000, "--first", first)
         yield job("replica-fault-orders", "copies", "--orders", "--every", 7)
         yield job("interrupted-prefixes", "worlds", "prefixes")
         yield job("small-worlds", "worlds", "small", 2)
     yield job("fixed-seeds", "sim", "--seeds", 1000, "--first", 1, "--jobs", 1)
     yield job("fixed-replica-seeds", "copies", "--seeds", 500)
+    yield job("fixed-module-seeds", "modules", "--seeds", 300)
     yield job("regression-seeds", "sim", "--regressions", "sim/regressions.txt")
     yield Job("sim/published-result", ["tools/verified", "check"])
     yield Job("sim/core-purity", ["sh", "-c", 'test/core_purity.sh "$0"/src/core/libholdfast-core.a.p/*.o', str(BUILD)],

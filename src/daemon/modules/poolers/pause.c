@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/planted.h"
 #include "core/case.h"
 #include "daemon/modules/poolers/internal.h"
 
@@ -151,9 +152,16 @@ void hf_hold_announced(struct hf_pooler_target *target)
     if (hold->stage != HF_HOLD_ANNOUNCING)
         return;
     hold->announced = true;
-    if (target->poolers->removals) /* a queued removal could delete the new record */
+    /* Without quorum, the nodes that take over might not have the record and would not resume. */
+    enum hf_core_condition condition = hf_core_condition(target->poolers->host->core);
+    if (condition == HF_CORE_NO_QUORUM || !target->poolers->host->members)
+        hf_hold_end(target);
+    /* A queued write could replace the new record file. */
+    if (!hold->stage || condition != HF_CORE_MEMBER || target->poolers->writes)
         return;
     target->on_disk = true;
+    json_decref(target->own_pause);
+    target->own_pause = json_incref(target->record);
     json_t *task = hf_poolers_task(target, "pause", 0, NULL);
     hf_poolers_record_path(target, path, sizeof(path));
     (void)json_object_update_new(task,
@@ -167,12 +175,12 @@ static void announce(struct hf_pooler_target *target)
 {
     struct hf_hold *hold = &target->hold;
     enter(target, HF_HOLD_ANNOUNCING, ANNOUNCE_MS);
-    if (!hf_pause_is_needed(hold->checked))
+    if (!hf_pause_is_needed(hold->checked) || (hold->stop && HF_PLANTED(POOLERS_NOT_PAUSED)))
         paused(target, NULL);
     else if (!hf_poolers_publish(target,
                                  hf_pause_begin(target->record, address_json(target), hold->checked,
                                                 hf_host_wall_ms(target->poolers->host))))
-        hf_hold_announced(target); /* the record will at least be on this node's disk */
+        hf_hold_announced(target);
 }
 
 static void checked(void *user, const json_t *answers)

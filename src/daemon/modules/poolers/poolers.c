@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/planted.h"
 #include "daemon/modules/poolers/internal.h"
 #include "daemon/words/json.h"
 
@@ -86,29 +87,35 @@ static void store_missed(struct hf_pooler_target *target, json_t *record)
     target->missed = json_incref(record);
 }
 
-static void removed(void *user, int rc)
+static void written(void *user, int rc)
 {
     struct hf_poolers *poolers = user;
-    (void)rc; /* a leftover record only repeats the RESUME */
-    poolers->removals--;
+    (void)rc; /* the nodes still have the current record in memory */
+    poolers->writes--;
     for (struct hf_pooler_target *target = poolers->targets; target; target = target->next)
         if (target->hold.announced)
             hf_hold_announced(target);
 }
 
+/* Removes the file if record is NULL. */
+static void write_file(struct hf_pooler_target *target, const json_t *record)
+{
+    char path[400], *text = json_dumps(record, JSON_COMPACT);
+    hf_poolers_record_path(target, path, sizeof(path));
+    target->on_disk = text != NULL;
+    target->poolers->writes++;
+    hf_host_persist(target->poolers->host, path, text, 0600, written, target->poolers);
+    free(text);
+}
+
 static void store(struct hf_pooler_target *target, json_t *record)
 {
-    char path[400];
     if (!hf_pause_is_same_pause(record, target->record)) {
         target->received_ms = hf_host_now_ms(target->poolers->host);
         target->due_ms = target->awaited_ms = target->failures = 0;
     }
-    hf_poolers_record_path(target, path, sizeof(path));
-    if (target->on_disk && !hf_pause_needs_resume(record)) {
-        target->on_disk = false;
-        target->poolers->removals++;
-        hf_host_persist(target->poolers->host, path, NULL, 0, removed, target->poolers);
-    }
+    if (target->on_disk && !hf_pause_needs_resume(record))
+        write_file(target, NULL);
     json_decref(target->record);
     target->record = record;
     target->poolers->records_stored++;
@@ -130,13 +137,19 @@ static void receive_record(struct hf_poolers *poolers, unsigned node, json_t *re
     struct hf_pooler_target *target = name ? hf_poolers_get(poolers, name) : NULL;
     if (!target)
         return;
-    if (node == hf_core_self(poolers->host->core)) {
-        if (hf_pause_is_same_pause(record, target->record))
+    bool own = node == hf_core_self(poolers->host->core),
+         same = hf_pause_is_same_pause(record, target->record);
+    bool newer = !own && hf_pause_is_newer(record, target->record);
+    json_t *merged =
+        own || HF_PLANTED(UNSEEN_PAUSE_DROPPED) ? NULL : hf_pause_merge(record, target->record);
+    if ((merged || (newer && !same)) && !target->hold.stage)
+        hf_pooler_cancel(&target->run); /* its RESUME is based on the previous record */
+    if (own) {
+        if (same)
             hf_hold_announced(target);
-    } else if (hf_pause_is_newer(record, target->record)) {
-        if (!hf_pause_is_same_pause(record, target->record) && !target->new_server &&
-            !target->hold.stage)
-            hf_pooler_cancel(&target->run); /* its RESUME would end the new pause */
+    } else if (merged) {
+        (void)hf_poolers_publish(target, merged);
+    } else if (newer) {
         store(target, json_incref(record));
     } else if (hf_pause_needs_resume(record) && hf_pause_is_newer(target->record, record)) {
         (void)hf_poolers_send(poolers, json_pack("{s:O}", "note", target->record));
@@ -160,7 +173,7 @@ static int read_records(struct hf_host *host)
             continue;
         hf_poolers_record_path(target, path, sizeof(path));
         json_t *record = json_load_file(path, 0, NULL);
-        if (hf_pause_instance(record))
+        if (hf_pause_instance(record) && !HF_PLANTED(PAUSE_RECORD_UNREAD))
             store(target, json_incref(record));
         target->on_disk = true;
         target->due_ms = hf_host_now_ms(poolers->host) + READ_MS;
@@ -272,8 +285,32 @@ static unsigned count_runs(const struct hf_poolers *poolers)
     return count;
 }
 
+/* This node's PAUSE can arrive after another node's RESUME, if this node stalls or the instance
+ * goes offline meanwhile. The poolers are then resumed once more. */
+static void review_own_pause(struct hf_pooler_target *target)
+{
+    const struct hf_instance_state *now =
+        &hf_poolers_state(target->poolers)->instances[target->hold.instance];
+    if (target->hold.stage == HF_HOLD_ANNOUNCING || target->hold.stage == HF_HOLD_PAUSING)
+        target->interrupted |= (!now->wanted && now->copy.turn == HF_TURN_NONE) ||
+                               hf_gave_up(now) || !hf_pause_is_open(target->record);
+    if (target->hold.stage && target->hold.stage != HF_HOLD_PAUSED)
+        return;
+    if (target->own_pause && target->interrupted) {
+        hf_pooler_cancel(&target->run);
+        (void)hf_poolers_publish(target, hf_pause_combine(target->record, target->own_pause));
+        write_file(target, target->record);
+    } else if (hf_pause_needs_resume(target->record)) {
+        return;
+    }
+    json_decref(target->own_pause);
+    target->own_pause = NULL;
+    target->interrupted = false;
+}
+
 void hf_poolers_resume_if_due(struct hf_pooler_target *target)
 {
+    review_own_pause(target);
     if (!hf_pause_needs_resume(target->record) || target->run.task || target->hold.stage ||
         hf_host_now_ms(target->poolers->host) < target->due_ms || !is_due(target) ||
         count_runs(target->poolers) >= RUNS_MAX)
@@ -338,8 +375,11 @@ static void stepped(struct hf_host *host)
     if (configured)
         track_servers(poolers);
     poolers->following = configured;
-    for (struct hf_pooler_target *target = poolers->targets; target; target = target->next)
+    for (struct hf_pooler_target *target = poolers->targets; target; target = target->next) {
+        if (target->hold.announced)
+            hf_hold_announced(target);
         hf_poolers_resume_if_due(target);
+    }
 }
 
 static void tick(struct hf_host *host)
@@ -369,8 +409,18 @@ static void members_changed(struct hf_host *host)
     for (const struct hf_pooler_target *target = poolers->targets; target; target = target->next)
         if (in_patch_run(poolers, target->missed))
             (void)hf_poolers_send(poolers, json_pack("{s:O}", "missed", target->missed));
+    for (struct hf_pooler_target *target = poolers->targets; target; target = target->next)
+        target->interrupted |= target->own_pause && poolers->members & ~host->members;
+    poolers->members = host->members;
     hf_pooler_commands_members(poolers);
     hf_pooler_monitor_members(poolers);
+}
+
+static void disconnected(struct hf_host *host)
+{
+    struct hf_poolers *poolers = HF_STATE(host, poolers);
+    for (struct hf_pooler_target *target = poolers->targets; target; target = target->next)
+        target->interrupted = target->own_pause != NULL;
 }
 
 static void receive(struct hf_host *host, unsigned sender, json_t *message)
@@ -483,6 +533,7 @@ static void close_module(struct hf_host *host)
         hf_pooler_cancel(&target->run);
         json_decref(target->record);
         json_decref(target->missed);
+        json_decref(target->own_pause);
         json_decref(target->hold.checked);
         free(target->hold.stop);
         free(target);
@@ -503,6 +554,7 @@ const struct hf_module hf_poolers_module = {
     .delay = hf_hold_delay_stop,
     .reply = hf_hold_checkpointed,
     .members = members_changed,
+    .disconnected = disconnected,
     .tag = "HFSZ",
     .message = receive,
     .warn = hf_poolers_warn,

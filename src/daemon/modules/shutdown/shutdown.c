@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/planted.h"
 #include "daemon/modules/alerts/alerts.h"
 #include "daemon/modules/audit/audit.h"
 #include "daemon/modules/node_report/node_report.h"
@@ -28,6 +29,7 @@
 
 #define ASK_MS 10000u
 #define WRITE_S 10u   /* a stalled system disk must not prevent the handover */
+#define AUDIT_S 8u    /* for the audit records to arrive after a membership change */
 #define MOVES_S 10u   /* for another node to make room */
 #define ARRIVES_S 60u /* for moved instances to start */
 #define VOTE_S 20u    /* for the other nodes to begin their shutdown too */
@@ -43,15 +45,17 @@ struct shutdown {
     char by[128];
     struct hf_task *systemctl;
     unsigned writes, writing_s; /* unfinished writes of the undo file, and their duration */
-    bool drain_saved, drain_submitted;
+    bool drain_saved;
     uint16_t stop_saved; /* instance that is in the file but not yet submitted */
     bool signalled, active, host_stops;
     bool busy, refused; /* a request is pending; one was refused since the last tick */
     bool ever_refused;
+    bool unsafe;  /* the last request for an instance might not be on a majority of disks */
     bool exiting; /* waiting only for alerts to be sent */
     bool waits_logged;
-    unsigned seconds, stalled_s, away_s, idle_s, unclean_s;
-    uint64_t owned[HF_INSTANCES_MAX / 64]; /* instances that were here when the shutdown began */
+    unsigned seconds, stalled_s, away_s, idle_s, unclean_s, member_s;
+    uint64_t
+        owned[(HF_INSTANCES_MAX + 63) / 64]; /* instances that were here when the shutdown began */
 };
 
 static const struct hf_state *state_of(const struct shutdown *shutdown)
@@ -91,11 +95,22 @@ static void request_ended(struct shutdown *shutdown, bool ok)
     shutdown->ever_refused |= !ok;
 }
 
+static bool has_majority(const struct hf_host *host)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    unsigned up = hf_state_has_witness(state), all = up;
+    for (uint64_t voters = hf_state_voters(state); voters; voters &= voters - 1, all++)
+        up += host->members & voters & -voters && state->nodes[__builtin_ctzll(voters)].up;
+    return 2 * up > all;
+}
+
 static void answered(struct hf_host *host, const struct hf_command *command,
                      const struct hf_action *action)
 {
     struct shutdown *shutdown = HF_STATE(host, shutdown);
     hf_audit_decided(host, &action->reason, command->follow.instance, command->after, shutdown->by);
+    if (command->follow.instance != HF_INSTANCE_NONE)
+        shutdown->unsafe = !action->ok || !has_majority(host);
     request_ended(shutdown, action->ok);
 }
 
@@ -164,7 +179,6 @@ static void drain(struct shutdown *shutdown)
 {
     if (shutdown->drain_saved) {
         shutdown->drain_saved = false;
-        shutdown->drain_submitted = true;
         submit(shutdown, HF_VERB_DRAIN, HF_INSTANCE_NONE);
         return;
     }
@@ -173,16 +187,11 @@ static void drain(struct shutdown *shutdown)
     save_undo(shutdown);
 }
 
-/* If an administrator made the same change during the write, it must not be undone. */
+/* An instance that an administrator took offline during the write must stay offline. */
 static void drop_superseded(struct shutdown *shutdown)
 {
     const struct hf_state *state = state_of(shutdown);
     uint16_t i = shutdown->stop_saved;
-    if (shutdown->drain_saved && !shutdown->drain_submitted &&
-        state->nodes[self_of(shutdown)].drained) {
-        shutdown->undo.drained = shutdown->drain_saved = false;
-        save_undo(shutdown);
-    }
     if (i != HF_INSTANCE_NONE && !state->instances[i].wanted) {
         shutdown->stop_saved = HF_INSTANCE_NONE;
         hf_shutdown_undo_drop(&shutdown->undo, state->spec.instances[i].name);
@@ -204,7 +213,7 @@ static bool stop_if_stranded(struct shutdown *shutdown, uint16_t i)
             submit(shutdown, HF_VERB_ONLINE, i);
         return true;
     }
-    if (recorded && leaves) {
+    if (recorded && leaves && !shutdown->unsafe) {
         hf_shutdown_undo_drop(&shutdown->undo, name);
         save_undo(shutdown);
     }
@@ -291,7 +300,8 @@ static bool is_finished(struct shutdown *shutdown)
 {
     enum held here = held(shutdown);
     if (here != HELD_NOTHING)
-        return here == HELD_UNCLEAN && shutdown->unclean_s >= UNCLEAN_S;
+        return (here == HELD_UNCLEAN && shutdown->unclean_s >= UNCLEAN_S) ||
+               HF_PLANTED(EXIT_BEFORE_HANDOVER);
     if (!is_member(shutdown))
         return shutdown->away_s >= AWAY_S;
     return !is_moving(shutdown, shutdown->idle_s < ARRIVES_S) && !vote_is_needed(shutdown);
@@ -305,7 +315,8 @@ static void hand_over(struct shutdown *shutdown)
         return;
     }
     drop_superseded(shutdown);
-    bool writing = shutdown->writes && shutdown->writing_s < WRITE_S;
+    bool writing =
+        shutdown->writes && shutdown->writing_s < WRITE_S && !HF_PLANTED(DRAIN_BEFORE_SAVED);
     if (member && (shutdown->busy || shutdown->refused || writing))
         return;
     /* A node that is joining or was removed cannot be drained. */
@@ -317,32 +328,58 @@ static void hand_over(struct shutdown *shutdown)
         exit_after_alerts(shutdown);
 }
 
-/* Whether an administrator drained the node after the shutdown did. */
-static bool was_drained_again(const struct shutdown *shutdown)
+/* Returns who asked for a decision, or "" if that is unknown. */
+static const char *requester(struct hf_host *host, const struct hf_history_record *record)
 {
-    const struct hf_state *state = state_of(shutdown);
-    uint64_t kept = state->history_count < HF_HISTORY_MAX ? state->history_count : HF_HISTORY_MAX;
-    unsigned drains = 0;
-    for (uint64_t n = 1; n <= kept; n++) {
-        const struct hf_history_record *record =
-            &state->history[(state->history_count - n) % HF_HISTORY_MAX];
-        if (record->index <= shutdown->undo.after)
-            break;
-        drains += record->reason.code == HF_REASON_DRAINED && record->node == self_of(shutdown) &&
-                  record->type == HF_CHANGE_NODE_FLAGS;
+    struct hf_status_input input;
+    hf_modules_describe(host, &input);
+    for (size_t r = 0; r < json_array_size(input.said); r++) {
+        const json_t *row = json_array_get(input.said, r);
+        if (hf_json_uint(row, "index") == record->index &&
+            hf_json_uint(row, "time_ms") == record->wall_ms &&
+            hf_json_is(row, "code", hf_reason_word(record->reason.code)))
+            return hf_json_text(row, "by");
     }
-    return drains > 1;
+    return "";
 }
 
-/* The audit records cover a host that lost its file or was replaced. A quarantined node stays
- * drained, because resuming would also end the quarantine. */
-static bool must_resume(const struct shutdown *shutdown)
+enum drainer { SOMEONE_ELSE, THIS_SHUTDOWN, PROBABLY_THIS_SHUTDOWN };
+
+static const struct hf_history_record *drain_at(const struct hf_state *state, uint64_t age)
 {
-    const struct hf_node_state *now = &state_of(shutdown)->nodes[self_of(shutdown)];
-    if (!now->drained || now->quarantined)
-        return false;
-    return (shutdown->undo.drained && !was_drained_again(shutdown)) ||
-           hf_audit_stopped(shutdown->host, self_of(shutdown));
+    const struct hf_history_record *record =
+        &state->history[(state->history_count - age) % HF_HISTORY_MAX];
+    return record->type == HF_CHANGE_NODE_FLAGS && record->reason.code == HF_REASON_DRAINED ? record
+                                                                                            : NULL;
+}
+
+/*
+ * The undo file shows only an intention: an administrator might have drained the node first, or
+ * again. The audit record settles that, and also covers a host that lost its file. It is ambiguous
+ * if one decision drained several nodes, unless it ends with this node's name.
+ */
+static enum drainer who_drained(const struct shutdown *shutdown)
+{
+    const struct hf_state *state = state_of(shutdown);
+    const struct hf_history_record *last = NULL;
+    uint64_t kept = state->history_count < HF_HISTORY_MAX ? state->history_count : HF_HISTORY_MAX;
+    bool intended = shutdown->undo.drained, ambiguous = false;
+    for (uint64_t age = 1; age <= kept && !last; age++)
+        if (drain_at(state, age) && drain_at(state, age)->node == self_of(shutdown))
+            last = drain_at(state, age);
+    for (uint64_t age = 1; age <= kept && last; age++) {
+        const struct hf_history_record *record = drain_at(state, age);
+        if (record && record->index == last->index)
+            ambiguous |= record->node != last->node;
+        else if (record && record->node == last->node && record->index > shutdown->undo.after)
+            intended = false;
+    }
+    const char *by = last ? requester(shutdown->host, last) : "", *named = strrchr(by, ' ');
+    if (ambiguous && !(named && strcmp(named + 1, shutdown->host->node.name) == 0))
+        return intended ? THIS_SHUTDOWN : SOMEONE_ELSE;
+    if (hf_audit_stopped(shutdown->host, self_of(shutdown)) || HF_PLANTED(ANY_DRAIN_UNDONE))
+        return THIS_SHUTDOWN;
+    return intended && !by[0] ? PROBABLY_THIS_SHUTDOWN : SOMEONE_ELSE;
 }
 
 static void undo_shutdown(struct shutdown *shutdown)
@@ -351,8 +388,13 @@ static void undo_shutdown(struct shutdown *shutdown)
     struct hf_shutdown_undo *undo = &shutdown->undo;
     if (shutdown->busy || shutdown->refused || !is_member(shutdown))
         return;
-    if (must_resume(shutdown)) {
-        submit(shutdown, HF_VERB_RESUME, HF_INSTANCE_NONE);
+    /* A quarantined node stays drained, because resuming would also end the quarantine. */
+    const struct hf_node_state *node = &state->nodes[self_of(shutdown)];
+    enum drainer drainer =
+        node->drained && !node->quarantined ? who_drained(shutdown) : SOMEONE_ELSE;
+    if (drainer != SOMEONE_ELSE) {
+        if (drainer == THIS_SHUTDOWN || shutdown->member_s >= AUDIT_S)
+            submit(shutdown, HF_VERB_RESUME, HF_INSTANCE_NONE);
         return;
     }
     if (!undo->drained && !undo->stopped_count)
@@ -394,7 +436,9 @@ static void tick(struct hf_host *host)
 {
     struct shutdown *shutdown = HF_STATE(host, shutdown);
     shutdown->refused = false;
-    if (shutdown->exiting && !shutdown->host->stopping)
+    shutdown->member_s = is_member(shutdown) ? shutdown->member_s + 1 : 0;
+    /* A handover checks again in hand_over, because an instance might have started meanwhile. */
+    if (shutdown->exiting && !shutdown->active && !host->stopping)
         exit_after_alerts(shutdown);
     if (shutdown->active) {
         enum held here = held(shutdown);
@@ -410,6 +454,12 @@ static void tick(struct hf_host *host)
         shutdown->idle_s = here == HELD_NOTHING ? shutdown->idle_s + 1 : 0;
     }
     schedule(shutdown->host);
+}
+
+static void members_changed(struct hf_host *host)
+{
+    struct shutdown *shutdown = HF_STATE(host, shutdown);
+    shutdown->member_s = 0;
 }
 
 /* ---- Signals ---- */
@@ -435,7 +485,7 @@ static void jobs_listed(void *user, int status, const char *output)
 {
     struct shutdown *shutdown = user;
     const char *what = "";
-    if (status != 0 && status != -ENOENT) /* ENOENT: the host has no systemd */
+    if (status != 0 && status != 127) /* 127: the host has no systemd */
         hf_log("cannot determine from systemd whether this is a stop or a restart; instances will "
                "not be moved");
     if (status == 0 && hf_shutdown_kind(output, &what) == HF_SHUTDOWN_STOP)
@@ -479,4 +529,5 @@ const struct hf_module hf_shutdown_module = {
     .tick = tick,
     .terminate = terminate,
     .stepped = schedule,
+    .members = members_changed,
 };
