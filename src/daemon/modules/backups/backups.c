@@ -22,6 +22,7 @@
 #define STALLED_MS (2 * MINUTE_MS)
 #define LOOK_TIMEOUT_MS (30 * MINUTE_MS)
 #define LONG_TIMEOUT_MS (48 * 60 * MINUTE_MS)
+#define FORKS_MS 200u /* for starting jobs in one tick; the others wait for the next */
 #define LISTS 4u
 
 /* A repeating job. "next_ms" in its last line is the delay until the next run. */
@@ -64,7 +65,8 @@ struct backups {
     uint16_t end; /* highest instance index used, plus 1 */
     struct periodic drill;
     struct list lists[LISTS];
-    uint64_t config_version;
+    uint64_t config_version, tick_ms;
+    unsigned turn; /* rotates the instance whose jobs start first */
     json_t *results;
 };
 
@@ -191,7 +193,10 @@ static void periodic_output(void *user, json_t *line)
 
 static bool is_due(const struct periodic *periodic)
 {
-    return !periodic->job.task && hf_host_now_ms(periodic->host) >= periodic->due_ms;
+    const struct backups *backups = HF_STATE(periodic->host, backups);
+    uint64_t now_ms = hf_host_now_ms(periodic->host);
+    return !periodic->job.task && now_ms >= periodic->due_ms &&
+           now_ms < backups->tick_ms + FORKS_MS;
 }
 
 static void begin(struct periodic *periodic, json_t *input, uint64_t timeout_ms)
@@ -335,7 +340,10 @@ static void tick(struct hf_host *host)
         return;
     if (backups->end < state->instance_end)
         backups->end = state->instance_end;
-    for (uint16_t i = 0; i < backups->end; i++) {
+    backups->tick_ms = hf_host_now_ms(host);
+    backups->turn++;
+    for (unsigned k = 0; k < backups->end; k++) {
+        uint16_t i = (uint16_t)((backups->turn + k) % backups->end);
         update_archiver(host, i);
         update_backlog(host, i);
     }

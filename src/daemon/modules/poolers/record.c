@@ -46,8 +46,7 @@ static void add_finding(json_t *list, const char *label, const json_t *finding)
 {
     for (size_t f = 0; f < json_array_size(list); f++)
         if (hf_json_is(json_array_get(list, f), "pooler", label) &&
-            strcmp(hf_json_text(json_array_get(list, f), "code"), hf_json_text(finding, "code")) ==
-                0)
+            hf_json_is(json_array_get(list, f), "code", hf_json_text(finding, "code")))
             return;
     /* The original hint names a process ID, which might be reused by the time it is read. */
     bool over = hf_json_is(finding, "code", "long-transaction");
