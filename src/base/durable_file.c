@@ -50,7 +50,7 @@ static int fill(int fd, const struct hf_durable_file *file)
         (fchown(fd, like->st_uid, like->st_gid) < 0 || fchmod(fd, like->st_mode & 07777) < 0))
         return -errno;
     int rc = file->fill ? file->fill(fd, file->user) : write_all(fd, file->data, file->length);
-    return rc == 0 && file->sync != HF_SYNC_NONE && fsync(fd) < 0 ? -errno : rc;
+    return rc == 0 && file->sync != HF_FSYNC_NONE && fsync(fd) < 0 ? -errno : rc;
 }
 
 /* NFS lacks RENAME_NOREPLACE, and some other file systems lack hard links. */
@@ -85,7 +85,7 @@ int hf_durable_file_write_at(int directory, const char *name, const struct hf_du
         rc = publish(directory, temporary, name, file->keep_existing);
     if (rc < 0)
         (void)unlinkat(directory, temporary, 0);
-    return rc == 0 && file->sync == HF_SYNC_ALL ? sync_parent(directory, name) : rc;
+    return rc == 0 && file->sync == HF_FSYNC_ALL ? sync_parent(directory, name) : rc;
 }
 
 int hf_durable_file_write(const char *path, const void *data, size_t length, mode_t mode)

@@ -26,9 +26,9 @@ int hf_durable_file_rename(const char *from, const char *to);
 int hf_durable_file_remove(const char *path);
 
 enum hf_file_sync {
-    HF_SYNC_ALL,      /* the contents and the directory */
-    HF_SYNC_CONTENTS, /* a power failure may bring back the old file */
-    HF_SYNC_NONE,     /* only atomic for concurrent readers */
+    HF_FSYNC_ALL,      /* the contents and the directory */
+    HF_FSYNC_CONTENTS, /* a power failure may bring back the old file */
+    HF_FSYNC_NONE,     /* only atomic for concurrent readers */
 };
 
 struct hf_durable_file {

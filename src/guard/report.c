@@ -118,7 +118,7 @@ int hf_guard_publish(struct hf_guard *g)
     if (!text)
         return -ENOMEM;
     const struct hf_durable_file file = {
-        .data = text, .length = strlen(text), .sync = HF_SYNC_NONE};
+        .data = text, .length = strlen(text), .sync = HF_FSYNC_NONE};
     int r = hf_durable_file_write_at(AT_FDCWD, path_of(g->options, "status.json", path), &file);
     free(text);
     json_decref(g->published);

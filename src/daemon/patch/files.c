@@ -36,7 +36,7 @@ int hf_patch_file_write(const char *state_dir, const char *name, json_t *object,
     (void)mkdir(path_of(state_dir, "").text, 0700);
     struct path path = path_of(state_dir, name);
     const struct hf_durable_file file = {
-        .data = text, .length = text ? strlen(text) : 0, .sync = HF_SYNC_NONE};
+        .data = text, .length = text ? strlen(text) : 0, .sync = HF_FSYNC_NONE};
     int rc = !text     ? -ENOMEM
              : durable ? hf_durable_file_write(path.text, text, file.length, 0600)
                        : hf_durable_file_write_at(AT_FDCWD, path.text, &file);

@@ -125,7 +125,7 @@ int hf_clients_save(const char *instance, const struct hf_clients *clients)
         return r;
     (void)mkdir(FOLDER, 0700);
     const struct hf_durable_file file = {
-        .data = clients, .length = hf_clients_bytes(clients), .sync = HF_SYNC_NONE};
+        .data = clients, .length = hf_clients_bytes(clients), .sync = HF_FSYNC_NONE};
     return hf_durable_file_write_at(AT_FDCWD, path, &file);
 }
 

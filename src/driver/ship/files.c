@@ -137,7 +137,7 @@ int hf_ship_put(const char *from, const char *folder, const char *name, struct h
     }
     const struct hf_durable_file file = {.fill = copy_verified,
                                          .user = &(struct copy){source, draft.text},
-                                         .sync = HF_SYNC_CONTENTS,
+                                         .sync = HF_FSYNC_CONTENTS,
                                          .keep_existing = true,
                                          .unique = draft.text};
     r = hf_durable_file_write_at(AT_FDCWD, path.text, &file);

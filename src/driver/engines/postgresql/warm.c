@@ -147,7 +147,7 @@ static int write_list(void *argument)
     char path[HF_DRIVER_PATH_MAX + 32];
     const struct stat like = {.st_mode = 0640, .st_uid = (uid_t)-1, .st_gid = (gid_t)-1};
     const struct hf_durable_file file = {
-        .fill = fill_list, .user = warm, .like = &like, .sync = HF_SYNC_CONTENTS};
+        .fill = fill_list, .user = warm, .like = &like, .sync = HF_FSYNC_CONTENTS};
     step_back(warm);
     (void)snprintf(path, sizeof(path), "%s/" LIST, warm->engine->data);
     errno = -hf_durable_file_write_at(AT_FDCWD, path, &file);

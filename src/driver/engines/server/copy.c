@@ -79,7 +79,7 @@ static int put(int folder, const struct work *work)
 {
     const struct hf_durable_file file = {.data = work->text,
                                          .length = strlen(work->text),
-                                         .sync = HF_SYNC_CONTENTS,
+                                         .sync = HF_FSYNC_CONTENTS,
                                          .temporary = HF_COPY_NOTE ".new"};
     errno = -hf_durable_file_write_at(folder, work->name, &file);
     return errno ? -1 : 0;

@@ -119,7 +119,7 @@ int hf_server_write_own(const char *instance, const struct hf_process_user *user
         return folder;
     const struct stat like = {.st_mode = 0600, .st_uid = user->uid, .st_gid = user->gid};
     const struct hf_durable_file file = {
-        .data = text->data, .length = text->length, .like = &like, .sync = HF_SYNC_NONE};
+        .data = text->data, .length = text->length, .like = &like, .sync = HF_FSYNC_NONE};
     int r = hf_durable_file_write_at(folder, name, &file);
     (void)close(folder);
     return r;
