@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/assert.h"
 #include "daemon/module/module.h"
 
 #define TAG 4U
@@ -42,6 +43,7 @@ bool hf_message_fits(const json_t *json)
 bool hf_message_send(struct hf_host *host, const struct hf_module *module, json_t *json)
 {
     static char frame[TAG + 1 + WHOLE_MAX];
+    HF_ASSERT(module->tag);
     char *text = json_dumps(json, JSON_COMPACT);
     size_t length = text ? strlen(text) : 0;
     bool split = module->always_split || length > WHOLE_MAX;

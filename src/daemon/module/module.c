@@ -27,8 +27,21 @@ uint64_t hf_module_id(const struct hf_host *host, const struct hf_module *module
     return (uint64_t)(index_of(host, module) + 1) << ID_SHIFT;
 }
 
+/* Catches mistakes in a module's definition at start-up, rather than at its first message. */
+static void check_table(const struct hf_module *const *table)
+{
+    for (uint64_t commands = 0; *table; table++) {
+        const struct hf_module *module = *table;
+        HF_ASSERT(!module->tag == !(module->message || module->binary));
+        HF_ASSERT(!module->commands == !module->command);
+        HF_ASSERT(!(module->commands & commands)); /* another module handles the command */
+        commands |= module->commands;
+    }
+}
+
 int hf_modules_open(struct hf_host *host, const struct hf_module *const *table)
 {
+    check_table(table);
     host->modules = table;
     host->history_count = hf_core_state(host->core)->history_count;
     host->states = calloc(index_of(host, NULL) + 1, sizeof(void *));
