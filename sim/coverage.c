@@ -43,6 +43,7 @@ static const struct {
     {"move stranded-acquiring", "a phase of the state, never of a node"},
     {"move stranded-offline", "a phase of the state, never of a node"},
     {"move offline-failed", "the first step of a start is asked for at once"},
+    {"reason copy-cannot-replay", "no instance has copies: family_stories.c"},
     {"change copy", "no instance has copies: copies.c"},
     {"step copies", "no instance has copies: copies.c"},
     {"step source-disk", "no instance has copies: copies.c"},
