@@ -272,7 +272,8 @@ static void test_probe_of_a_starved_server(void **state)
     pid_t spinners[SPINNERS];
     (void)state;
     pid_t server = server_must_start(&request);
-    request.interval_ms = 1000;
+    /* A backend starts its own session and so gets a full share. It can answer within a second. */
+    request.interval_ms = 100;
     struct server_probe probe = server_probe(&request);
     (void)server_probe_expect(&probe, HF_DRV_OK);
     starve(server, spinners);

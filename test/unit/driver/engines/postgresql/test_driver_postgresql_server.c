@@ -329,12 +329,13 @@ void server_probe_end(struct server_probe *probe)
 
 struct hf_driver_reply server_probe_expect(const struct server_probe *probe, uint32_t status)
 {
-    struct hf_driver_reply reply;
+    struct hf_driver_reply reply = {0};
     struct pollfd wait = {.fd = probe->fd, .events = POLLIN};
     uint64_t until_ms = hf_monotonic_ms() + DEADLINE_MS;
     do {
         if (poll(&wait, 1, hf_left_ms(until_ms)) != 1)
-            fail_msg("no reply with status %u", status);
+            fail_msg("no reply with status %u; the last had %u: %s", status, reply.status,
+                     reply.text);
         assert_int_equal(read(probe->fd, &reply, sizeof(reply)), sizeof(reply));
         assert_true(reply.more);
     } while (reply.status != status);
