@@ -33,7 +33,7 @@ static void check_reserves(struct hf_reader *r, const struct hf_yaml *at)
              "witness.host requires `reservation` in fencing.\n"
              "  A witness host stores no cluster state, so a returning node needs disk "
              "reservations to detect instances started elsewhere. Without reservations, use a "
-             "witness disk or a third node.");
+             "third node.");
 }
 
 void hf_check_witness(struct hf_reader *r)
