@@ -21,8 +21,9 @@ struct hf_driver_copy {
     char source[48]; /* the address that a copy follows; that of the other site, if it leads */
     char site[48];   /* "" = there is none */
     bool leads;
-    bool made;   /* the state takes its disk to hold a copy: it must hear that none is there */
-    bool unsure; /* a primary starts only once the other site has said that it does not serve */
+    bool made;     /* the state takes its disk to hold a copy: it must hear that none is there */
+    bool was_down; /* long enough for the other site to have been promoted meanwhile */
+    bool unsure;   /* a primary starts only once the other site has said that it does not serve */
     uint64_t site_ms;      /* when this site was promoted: of two primaries the later one stays */
     char credentials[128]; /* "" = copies log in as the engine's user */
     char listens[2][48];   /* its own address, and the one that it has while it leads */

@@ -41,6 +41,25 @@ static void fill_addresses(const struct hf_state *state, uint8_t self,
         name_former(state, i, copy);
 }
 
+/* False for an ordinary move or failover, which must not wait for another site. */
+static bool was_down(const struct hf_state *state, uint16_t i)
+{
+    uint16_t cause = state->instances[i].takeover.cause.code;
+    if (state->instances[i].takeover.online_ms)
+        return false; /* an early takeover, which the state does not show yet */
+    for (uint64_t n = 1; n <= state->history_count && n <= HF_HISTORY_MAX; n++) {
+        const struct hf_history_record *record =
+            &state->history[(state->history_count - n) % HF_HISTORY_MAX];
+        if (record->instance != i || record->type != HF_CHANGE_PHASE)
+            continue;
+        if (record->phase == HF_STRANDED)
+            return true;
+        if (record->phase == HF_ONLINE)
+            break;
+    }
+    return cause == HF_REASON_REQUESTED_ONLINE || cause == HF_REASON_RETRY;
+}
+
 void hf_family_request(const struct hf_state *state, uint8_t self, const struct hf_action *action,
                        struct hf_driver_request *request)
 {
@@ -68,6 +87,7 @@ void hf_family_request(const struct hf_state *state, uint8_t self, const struct 
     copy->delay_ms = state->spec.instances[i].copies.delay_ms;
     copy->leads = hf_copy_leader(state, i) == i;
     copy->unsure = state->instances[members[0]].copy.unsure;
+    copy->was_down = action->step == HF_STEP_ENGINE_START && was_down(state, i);
     copy->site_ms = state->instances[members[0]].copy.site_ms;
     SET(copy->site, root->copies.site);
     SET(copy->source,

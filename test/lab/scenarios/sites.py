@@ -97,6 +97,19 @@ def _delay(world):
     expect(_sql(world, THERE, "SELECT count(*) FROM before") == "0", "a promotion applies all that was put off")
 
 
+def _online_after_a_promotion(world):
+    """The former primary must not accept a single commit."""
+    def starts():
+        return world.in_node(THERE, "grep -c 'starting PostgreSQL' /var/log/holdfast/orders-postgresql.log").out
+
+    world.cluster.run(THERE, "offline", "orders")
+    before = starts()
+    _promote_with_loss(world, HERE)
+    world.cluster.attempt(THERE, "online", "orders")
+    _wait(world, THERE, "kept", "offline")
+    expect(starts() == before, "its server was never started")
+
+
 def test_site_is_lost_and_regained(world):
     _begin(world)
     _swap(world, HERE, THERE)
@@ -139,3 +152,4 @@ def test_site_is_lost_and_regained(world):
            f"a promotion is timed from its command: {history}")
     expect(world.cluster.instance("orders", HERE)["copy"]["wanted"] == 0, "it misses no safe copy")
     _delay(world)
+    _online_after_a_promotion(world)

@@ -184,6 +184,18 @@ static bool ask_site(struct start *start, const struct hf_postgresql_control *ow
     }
 }
 
+/* Asks once. Unlike a cold start, this start continues if the other site does not answer. */
+static bool site_was_promoted(struct start *start)
+{
+    const struct hf_driver_copy *copy = &start->request->copy;
+    if (!copy->site[0])
+        return false;
+    hf_source_init(&start->source, start->request, copy->site);
+    bool answers = hf_source_look(&start->source, UINT64_MAX) == HF_ANSWER_YES;
+    hf_source_close(&start->source);
+    return answers && start->source.promoted_ms > copy->site_ms;
+}
+
 static bool prepare_primary(struct start *start, bool *ret_promote)
 {
     const struct hf_driver_request *request = start->request;
@@ -195,7 +207,7 @@ static bool prepare_primary(struct start *start, bool *ret_promote)
                     "cannot start as the primary: the replica's initial copy is incomplete");
     if (*ret_promote && hf_postgresql_has_file(&request->engine, HF_WAL_DAMAGED_FILE))
         return fail(start, 0, HF_WAL_DAMAGED_TEXT);
-    if (!request->copy.unsure)
+    if (!request->copy.unsure && !(request->copy.was_down && site_was_promoted(start)))
         return true;
     if (hf_postgresql_ask_control(&request->engine, &control) < 0)
         return fail(
