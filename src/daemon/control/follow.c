@@ -111,6 +111,8 @@ static json_t *end_of_online(const struct hf_control_follow *follow, const struc
     const struct hf_instance_state *now = &state->instances[follow->instance];
     if (now->phase == HF_ONLINE)
         return done_takeover(state, follow->instance);
+    if (now->copy.role == HF_COPY_KEPT && now->owner == HF_NODE_NONE) /* superseded meanwhile */
+        return hf_control_refusal(&now->reason, &state->spec, follow->instance);
     if (hf_gave_up(now) && state->index > follow->decisions + 1)
         return hf_control_follow_failed(state, follow->instance);
     return NULL;

@@ -105,7 +105,7 @@ def _online_after_a_promotion(world):
     world.cluster.run(THERE, "offline", "orders")
     before = starts()
     _promote_with_loss(world, HERE)
-    world.cluster.attempt(THERE, "online", "orders")
+    expect(world.cluster.attempt(THERE, "online", "orders").rc == REFUSED, "online fails")
     _wait(world, THERE, "kept", "offline")
     expect(starts() == before, "its server was never started")
 
