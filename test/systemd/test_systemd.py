@@ -139,7 +139,8 @@ def start_limits(folder):
     done = subprocess.run([program, "validate", "--json", "--only", "system.start-limit", f"{folder}/cluster.yaml"],
                           capture_output=True, text=True, check=False)
     assert done.stdout, done
-    return {seen["text"].split()[0]: seen["result"] for seen in json.loads(done.stdout)["checks"][0]["seen"]}
+    return {re.search(r"\w+\.service", seen["text"])[0]: seen["result"]
+            for seen in json.loads(done.stdout)["checks"][0]["seen"]}
 
 
 def assumption_26_start_limit_gives_up_an_application(folder):
