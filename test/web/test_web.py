@@ -245,7 +245,8 @@ class Settings(WebTest):
     def test_slips_are_named(self):
         for text, said in (("\nprot: 1", 'web.yaml:2:1: unknown key "prot"'), ("port: 70000", ":1:7: port must be"),
                            ("port: 1\nport: 2", ':2:1: key "port" appears twice'), ("port: 5411", "the same"),
-                           ("name: {node}.example.com", "needs quotes"), ("name: db1.example.com", ":1:7: name must be"),
+                           ("name: {node}.example.com", "needs quotes"),
+                           ("name: db1.example.com", ":1:7: name must be"),
                            ("\tport: 1", "with a tab"), (b"# K\xf6ln\n", "UTF-8"),
                            ("port: off\nmetrics: login", "which is off"),
                            ("listen: db1", "not an IP address"), ("port=5412", ":1:1: must be a map"),

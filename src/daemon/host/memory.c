@@ -20,6 +20,7 @@ static size_t own_bytes(void)
         fd = open("/proc/self/statm", O_RDONLY | O_CLOEXEC);
     ssize_t n = fd < 0 ? 0 : pread(fd, text, sizeof(text) - 1, 0);
     text[n > 0 ? n : 0] = '\0';
+    /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers */
     if (sscanf(text, "%*u %zu %zu", &resident, &file_backed) != 2 || resident < file_backed)
         return 0;
     return (resident - file_backed) * (size_t)sysconf(_SC_PAGESIZE);

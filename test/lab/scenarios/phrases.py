@@ -12,8 +12,8 @@ EXIT_REQUESTED = "received a stop request"                          # src/daemon
 EXIT_AFTER_REMOVAL = "stopping: db3 was removed"                    # src/daemon/execute.c
 
 # History
-RESET_STOP_FAILED = "reset by its watchdog: an instance could not be stopped"       # src/daemon/modules/watchdog/last_boot.c, watchdog.c
-RESET_DAEMON_STALLED = "reset by its watchdog: holdfastd stalled"           # src/daemon/modules/watchdog/last_boot.c, note.c
+RESET_STOP_FAILED = "reset by its watchdog: an instance could not be stopped"    # src/daemon/modules/watchdog
+RESET_DAEMON_STALLED = "reset by its watchdog: holdfastd stalled"    # src/daemon/modules/watchdog
 
 # Command output
 MEMBER_LOST = "nodes down: db1"                                     # src/replay/words.c

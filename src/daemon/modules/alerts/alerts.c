@@ -43,9 +43,8 @@ static bool send_message(void *user, const json_t *message)
 {
     struct hf_alerting *alerting = user;
     if (alerting->host->members)
-        return hf_message_send(alerting->host, &hf_alerts_module,
-                               json_incref((json_t *)(uintptr_t)message));
-    return json_array_append(alerting->looped, (json_t *)(uintptr_t)message) == 0;
+        return hf_message_send(alerting->host, &hf_alerts_module, json_incref((json_t *)message));
+    return json_array_append(alerting->looped, (json_t *)message) == 0;
 }
 
 static void drain_loopback(struct hf_alerting *alerting)

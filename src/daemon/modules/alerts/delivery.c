@@ -29,7 +29,7 @@ void hf_alert_job_start(struct hf_alerting *alerting, unsigned way, const json_t
             ? json_pack("{s:s, s:s, s:s}", "to", spec->mail, "from", spec->from, "user", spec->user)
             : json_pack("{s:s, s:s}", "program", spec->command, "user", spec->user);
     (void)json_object_set(order, letter ? "letter" : "look",
-                          letter ? (json_t *)(uintptr_t)letter : json_true());
+                          letter ? (json_t *)letter : json_true());
     struct hf_alert_job *job = alerting->jobs[way];
     while (job->done && job->done != done)
         job++;

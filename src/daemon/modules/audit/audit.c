@@ -109,7 +109,7 @@ static void add_rows(struct audit *audit, const json_t *list)
 {
     size_t i = 0;
     json_t *one = NULL;
-    json_array_foreach((json_t *)(uintptr_t)list, i, one)
+    json_array_foreach((json_t *)list, i, one)
     {
         if (add_row(audit, one))
             save_row(audit, one);

@@ -62,7 +62,7 @@ static bool same_as_file(const struct hf_strbuf *text)
     ssize_t got = fd < 0 ? -1 : read(fd, now, text->length + 1);
     if (fd >= 0)
         (void)close(fd);
-    bool same = got == (ssize_t)text->length && !memcmp(now, text->data, text->length);
+    bool same = now && got == (ssize_t)text->length && !memcmp(now, text->data, text->length);
     free(now);
     return same;
 }

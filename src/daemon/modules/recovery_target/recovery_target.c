@@ -199,11 +199,11 @@ static void on_tick(struct hf_host *host)
         if (!targets->server[i])
             continue;
         hf_core_local_view(host->core, i, &here);
-        if (hf_copy_acts_as(hf_core_state(host->core), i) == HF_COPY_FOLLOWS)
-            end(targets, i); /* a replica follows its primary's checkpoints */
-        else if (here.phase == HF_ONLINE)
+        /* A replica follows its primary's checkpoints. */
+        bool replica = hf_copy_acts_as(hf_core_state(host->core), i) == HF_COPY_FOLLOWS;
+        if (!replica && here.phase == HF_ONLINE)
             update(targets, i, now_ms);
-        else if (here.phase != HF_RECOVERING)
+        else if (replica || here.phase != HF_RECOVERING)
             end(targets, i);
     }
 }

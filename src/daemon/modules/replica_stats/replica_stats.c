@@ -92,7 +92,7 @@ static bool should_send(const json_t *now, const json_t *received)
     json_t *value = NULL;
     if (json_object_size(now) != json_object_size(received))
         return true;
-    json_object_foreach((json_t *)(uintptr_t)now, key, value)
+    json_object_foreach((json_t *)now, key, value)
     {
         if (strcmp(key, "at_ms") != 0 && strcmp(key, "heard_ms") != 0 &&
             !json_equal(value, json_object_get(received, key)))

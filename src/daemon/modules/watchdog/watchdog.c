@@ -55,6 +55,7 @@ static struct promise read_promise(void)
     char text[64];
     struct promise promise = {0};
     if (hf_file_text(PROMISE, text, sizeof(text)) <= 0 ||
+        /* NOLINTNEXTLINE(cert-err34-c): holdfastd wrote these numbers */
         sscanf(text, "%" SCNu64 " %" SCNu64 " %u", &promise.promised_ms, &promise.reset_ms,
                &promise.linked) < 2)
         return (struct promise){0};

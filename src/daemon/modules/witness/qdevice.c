@@ -76,6 +76,7 @@ static bool has_gateway(const char *address)
     FILE *routes = find_interface(address, wanted) ? fopen("/proc/net/route", "re") : NULL;
     bool found = false;
     while (routes && !found && fgets(line, sizeof(line), routes))
+        /* NOLINTNEXTLINE(cert-err34-c): the kernel writes these numbers */
         found = sscanf(line, "%31s %lx %lx", name, &to, &over) == 3 && over != 0 &&
                 strcmp(name, wanted) == 0;
     if (routes)
@@ -128,7 +129,8 @@ void hf_witness_host_update(struct hf_host *host)
         w->health_written = false;
         (void)unlink(WELL_BEFORE);
     }
-    if (memcmp(&server, &w->server, sizeof(server)) == 0)
+    if (strcmp(server.name, w->server.name) == 0 && server.port == w->server.port &&
+        server.tls == w->server.tls)
         return;
     w->server = server;
     w->status = (struct hf_status_witness){0};
