@@ -2,6 +2,7 @@
 
 from scenarios import marks, marks_copies as replicas
 from support import database
+from support.answers import wait_no_warning
 from support.marks import LEFT, NOT_ARCHIVED, SERVED_S, TABLE, Shipped, Writers, expect_consistent, mark, steps_of
 from support.world import expect, wait_until
 
@@ -103,6 +104,7 @@ def _mark_on_a_new_timeline(world, shipped, writers, name):
     owner = world.cluster.owner("left")
     _sql(world, "ALTER SYSTEM SET restore_command = 'false'")
     world.in_node(owner, "runuser -u postgres touch /srv/left/data/recovery.signal")
+    wait_no_warning(world, "db1", "disk-in-use")        # A periodic check may have seen the manual mount.
     world.cluster.run("db1", "move", "left", "db3" if owner == "db1" else "db1", timeout=SERVED_S)
     writers.wait_more()
     point = mark(shipped, writers, name)
