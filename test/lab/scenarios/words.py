@@ -154,8 +154,8 @@ def _documented(title):
     """The commands of a section of a how-to guide, for the disk of msgbox."""
     page = _guides()
     section = re.search(rf"^###? {title}\n(.*?)^##", page, re.M | re.S)[1]
-    block = re.search(r"^```\n(.*?)^```", section, re.M | re.S)[1]
-    return [line.removeprefix("# ") for line in block.splitlines()]
+    block = re.search(r"^```(?:console)?\n(.*?)^```", section, re.M | re.S)[1]
+    return [line.removeprefix("# ") for line in block.splitlines() if line.startswith("# ")]
 
 
 def _type(world, node, command):
