@@ -46,7 +46,7 @@ READ = {
 NOT_RUN = {f"{name}.md" for name in """
     alerts backup backup-and-replica connect console drill host-guard install integration-platform mariadb
     migrate-from-pacemaker node-maintenance postgresql promote-replica storage switchover tls
-    upgrade-database""".split()}
+    load-balancer tune-failover upgrade-database witness""".split()}
 # Typed with the test's own names and options, in these words.
 ALIKE = {
     "holdfast offline msgbox": (LAB + "storage.py", '"offline", name'),
@@ -60,6 +60,8 @@ ALIKE = {
     "holdfast status": ("lab/support/cluster.py", '"status"'),
     "holdfast why msgbox": (LAB + "engines.py", '"why"'),
     "holdfast history": (LAB + "roles.py", '"history"'),
+    "holdfast demote orders": (LAB + "sites.py", '"demote", "orders"'),
+    "holdfast promote orders": (LAB + "sites.py", '"promote", "orders"'),
     "holdfast marks": (LAB + "marks.py", '"marks"'),
     "holdfast drain db3": ("test/plan/test_admit.py", '"drain"'),
     "holdfast drill --report drill.json": ("test/drill/test_drill.py", '"--report"'),
