@@ -71,11 +71,11 @@ static void command_on_node(struct hf_host *host, uint64_t connection,
     command->follows = request->follow;
     hf_control_follow_begin(&command->follow, request->verb, HF_INSTANCE_NONE, node,
                             hf_core_state(host->core));
-    bool anew =
+    bool redrain =
         verb == HF_VERB_DRAIN && !(host->members >> node & 1) && hf_audit_stopped(host, node);
-    command->anew = anew ? HF_ANEW_RESUMES : HF_ANEW_NO;
+    command->redrain = redrain ? HF_REDRAIN_RESUMES : HF_REDRAIN_NO;
     hf_poolers_submit(host, command, request,
-                      &(struct hf_event_request){.verb = (uint8_t)(anew ? HF_VERB_RESUME : verb),
+                      &(struct hf_event_request){.verb = (uint8_t)(redrain ? HF_VERB_RESUME : verb),
                                                  .force = request->force,
                                                  .instance = HF_INSTANCE_NONE,
                                                  .node = node});

@@ -233,7 +233,7 @@ static bool begin(struct hf_poolers *poolers, const struct hf_command *command,
                   const struct hf_control_request *request, const struct hf_event_request *event)
 {
     const struct hf_spec *spec = &hf_poolers_state(poolers)->spec;
-    bool may = spec->cluster.pooler_count && !command->anew &&
+    bool may = spec->cluster.pooler_count && !command->redrain &&
                hf_core_condition(poolers->host->core) == HF_CORE_MEMBER;
     struct hf_pooler_command *pending = may ? calloc(1, sizeof(*pending)) : NULL;
     if (pending) {

@@ -169,8 +169,8 @@ static void on_action(struct hf_host *host, const struct hf_action *action)
     hf_audit_decided(host, &action->reason,
                      replication ? HF_INSTANCE_NONE : command->follow.instance, command->after, by);
 
-    if (action->ok && command->anew == HF_ANEW_RESUMES) {
-        command->anew = HF_ANEW_DRAINS;
+    if (action->ok && command->redrain == HF_REDRAIN_RESUMES) {
+        command->redrain = HF_REDRAIN_DRAINS;
         return;
     }
     if (action->ok && command->follows && action->reason.code != HF_REASON_UNCHANGED) {
@@ -232,9 +232,9 @@ static void on_stepped(struct hf_host *host)
     hf_requests_poll(host);
     for (unsigned c = 0; c < HF_COMMANDS_MAX; c++) {
         struct hf_command *command = &requests->commands[c];
-        if (!command->id || command->anew != HF_ANEW_DRAINS)
+        if (!command->id || command->redrain != HF_REDRAIN_DRAINS)
             continue;
-        command->anew = HF_ANEW_NO;
+        command->redrain = HF_REDRAIN_NO;
         command->id = ++requests->last_request;
         command->after = hf_core_state(host->core)->index;
         hf_command_submit(

@@ -20,7 +20,7 @@ struct hf_command {
     void *user;
     /* Draining a node that its shutdown drained takes two requests: resume, then drain. Otherwise
      * nothing would change, and the node would resume when it starts. */
-    enum { HF_ANEW_NO, HF_ANEW_RESUMES, HF_ANEW_DRAINS } anew;
+    enum { HF_REDRAIN_NO, HF_REDRAIN_RESUMES, HF_REDRAIN_DRAINS } redrain;
     bool accepted, follows, subscribed;
     json_t *result; /* data for a successful answer; owned */
     struct hf_control_follow follow;
