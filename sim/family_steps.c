@@ -125,7 +125,7 @@ static void take_writes(struct sim_world *world, uint8_t n, uint16_t i)
     }
 }
 
-static void refuse(struct sim_world *world, struct sim_pending *pending, uint32_t said)
+static void refuse(struct sim_world *world, struct sim_pending *pending, uint64_t said)
 {
     sim_engine_set(&world->node[pending->node], pending->instance, 0);
     pending->status = HF_STEP_ENGINE_EXIT;
@@ -218,11 +218,11 @@ void sim_family_effect(struct sim_world *world, struct sim_pending *pending)
         sim_family_work(world);
 }
 
-static uint32_t of_primary(struct sim_world *world, uint8_t n, uint16_t i)
+static uint64_t of_primary(struct sim_world *world, uint8_t n, uint16_t i)
 {
     const struct sim_family *family = world->family;
     struct sim_server *server = &world->family->server[n][i];
-    uint32_t rows = sim_log_rows(&family->member[i].log), said = HF_SAID_IN_FORCE;
+    uint64_t rows = sim_log_rows(&family->member[i].log), said = HF_SAID_IN_FORCE;
     server->awaited = server->told;
     said |= family->primary_says;
     for (unsigned k = 0; k < family->count; k++) {
@@ -241,7 +241,7 @@ static uint32_t of_primary(struct sim_world *world, uint8_t n, uint16_t i)
     return said | (family->site_serves && !family->site_cut ? HF_SAID_OTHER_SITE : 0);
 }
 
-static uint32_t of_copy(const struct sim_world *world, uint8_t n, uint16_t i)
+static uint64_t of_copy(const struct sim_world *world, uint8_t n, uint16_t i)
 {
     const struct sim_member *copy = &world->family->member[i];
     uint16_t of = 0;
@@ -255,7 +255,7 @@ static uint32_t of_copy(const struct sim_world *world, uint8_t n, uint16_t i)
     return copy->log_gone ? HF_SAID_LOG_GONE : 0;
 }
 
-static void answer(struct sim_world *world, uint8_t n, uint64_t id, uint8_t status, uint32_t said,
+static void answer(struct sim_world *world, uint8_t n, uint64_t id, uint8_t status, uint64_t said,
                    uint64_t position)
 {
     struct hf_event event = {.type = HF_EVENT_STEP};
@@ -276,7 +276,7 @@ static void streams_of(struct sim_world *world, uint8_t n, uint16_t i)
     if (!world->node[n].daemon || !server->id || server->id != core->local[i].copy.id ||
         !sim_server_runs(world, n, i))
         return;
-    uint32_t said =
+    uint64_t said =
         server->role == HF_COPY_PRIMARY ? of_primary(world, n, i) : of_copy(world, n, i);
     uint64_t position = hf_copy_switchover(&core->state, i) ? sim_family_position(world, i) : 0;
     if (said == server->said && position == server->position)

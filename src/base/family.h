@@ -4,13 +4,14 @@
 
 #include <stdint.h>
 
-#define HF_MEMBERS_MAX 4u
+#define HF_MEMBERS_MAX 8u
 
 enum hf_copy_role {
     HF_COPY_NONE, /* it has no copies, and is none */
     HF_COPY_PRIMARY,
     HF_COPY_FOLLOWS,
-    HF_COPY_KEPT, /* superseded, or it cannot follow: its data stays until a person decides */
+    HF_COPY_KEPT,  /* superseded, or it cannot follow: its data stays until a person decides */
+    HF_COPY_GROUP, /* a replicated instance as configured: only its members run */
     HF_COPY_ROLES
 };
 
@@ -19,27 +20,45 @@ enum hf_copy_data {
     HF_DATA_SPARE,
     HF_DATA_ADOPT,   /* it follows with it, if the source has all of it */
     HF_DATA_DISCARD, /* a person said so */
+    HF_DATA_REWIND,  /* undo what the primary lacks; copy everything if that fails */
+    HF_DATA_SURVEY,  /* start nothing, and report HF_SAID_HOLDS_* until cancelled */
+    HF_DATA_CREATE,  /* of a primary: create a database if the directory is empty */
     HF_DATA_WAYS
 };
 
 /* What drivers say of a member (hf_event_step.found), and its owner to all. k: a member's number.
  */
-#define HF_SAID_NEAR(k) (1u << (k))         /* it streams, and keeps up */
-#define HF_SAID_PROVED(k) (1u << (4 + (k))) /* it is seen to be waited for, and has all before */
-#define HF_SAID_SILENT(k) (1u << (8 + (k))) /* commits wait for it in vain */
-#define HF_SAID_IN_FORCE (1u << 12)         /* the server waits for exactly those it was told */
-#define HF_SAID_DEFIED (1u << 13)           /* a setting of its own keeps it from waiting */
-#define HF_SAID_OTHER_SITE (1u << 14)       /* that one was promoted, and serves */
-#define HF_SAID_CRASH_UNSAFE (1u << 15)     /* it has tables that can lose rows in a crash */
-#define HF_SAID_LOG_GONE (1u << 16)         /* of a copy: its source no longer has what it needs */
-#define HF_SAID_FORKED (1u << 17)           /* it has what its source does not */
-#define HF_SAID_AHEAD (1u << 18)            /* which its source had, and lost in a crash */
-#define HF_SAID_FOREIGN (1u << 19)          /* its disk holds what is no copy of its source */
-#define HF_SAID_NO_REPLAY (1u << 24)        /* it cannot apply the log that it has received */
-#define HF_SAID_SOURCE_GONE (1u << 20)      /* the primary's disk does not answer its node */
-#define HF_SAID_VERIFIES (1u << 21)         /* its daemon reports positions in a switchover */
-#define HF_SAID_NO_DUMP (1u << 22)          /* a dump cannot copy all of the primary's tables */
-_Static_assert(HF_MEMBERS_MAX <= 4, "four bits for each thing that is said of members");
+#define HF_SAID_OF(k) (UINT64_C(1) << ((k) % 4 + (k) / 4 * 32)) /* releases know four members */
+#define HF_SAID_NEAR(k) HF_SAID_OF(k)                           /* it streams, and keeps up */
+#define HF_SAID_PROVED(k)                                                                          \
+    (HF_SAID_OF(k) << 4)                       /* it is seen to be waited for, and has all before  \
+                                                */
+#define HF_SAID_SILENT(k) (HF_SAID_OF(k) << 8) /* commits wait for it in vain */
+#define HF_SAID_IN_FORCE (UINT64_C(1) << 12)   /* the server waits for exactly those it was told */
+#define HF_SAID_DEFIED (UINT64_C(1) << 13)     /* a setting of its own keeps it from waiting */
+#define HF_SAID_OTHER_SITE (UINT64_C(1) << 14) /* that one was promoted, and serves */
+#define HF_SAID_CRASH_UNSAFE (UINT64_C(1) << 15) /* it has tables that can lose rows in a crash */
+#define HF_SAID_LOG_GONE                                                                           \
+    (UINT64_C(1) << 16)                       /* of a copy: its source no longer has what it needs \
+                                               */
+#define HF_SAID_FORKED (UINT64_C(1) << 17)    /* it has what its source does not */
+#define HF_SAID_AHEAD (UINT64_C(1) << 18)     /* which its source had, and lost in a crash */
+#define HF_SAID_FOREIGN (UINT64_C(1) << 19)   /* its disk holds what is no copy of its source */
+#define HF_SAID_NO_REPLAY (UINT64_C(1) << 24) /* it cannot apply the log that it has received */
+#define HF_SAID_SOURCE_GONE (UINT64_C(1) << 20) /* the primary's disk does not answer its node */
+#define HF_SAID_VERIFIES (UINT64_C(1) << 21)    /* its daemon reports positions in a switchover */
+#define HF_SAID_NO_DUMP (UINT64_C(1) << 22)     /* a dump cannot copy all of the primary's tables */
+#define HF_SAID_DETACHED                                                                           \
+    (UINT64_C(1) << 25) /* it receives no more log, and its position is final */
+#define HF_SAID_HOLDS_NOTHING                                                                      \
+    (UINT64_C(1) << 26) /* survey: the data directory is empty or missing */
+#define HF_SAID_HOLDS_PRIMARY                                                                      \
+    (UINT64_C(1) << 27) /* survey: a stopped database that is not a replica */
+#define HF_SAID_HOLDS_REPLICA (UINT64_C(1) << 28) /* survey: a stopped replica */
+#define HF_SAID_FORMER_BACK                                                                        \
+    (UINT64_C(1) << 29) /* the disk of the former primary responds again                           \
+                         */
+_Static_assert(HF_MEMBERS_MAX <= 8, "a set of members is one byte");
 
 /* The final log position of a primary that did not shut down cleanly. No replica reaches it. */
 #define HF_POSITION_UNKNOWN UINT64_MAX

@@ -137,9 +137,9 @@ static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsig
                  "%u replicas are configured, but %s.\n"
                  "  Keep only one replica.",
                  copies, one_copy);
-    else if (copies > HF_COPIES_MAX)
+    else if (copies > HF_FOLLOWERS_MAX)
         hf_fault(r, r->instances[i], "%u replicas are configured; the maximum is %u.", copies,
-                 HF_COPIES_MAX);
+                 HF_FOLLOWERS_MAX);
     if (!copies && !spec->site[0])
         return;
     check_member(r, i);
@@ -175,7 +175,8 @@ void hf_check_copies(struct hf_reader *r)
             prompt[one->copies.follows - 1]++;
     }
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (!r->instances[i] || r->spec->instances[i].copies.follows)
+        if (!r->instances[i] || r->spec->instances[i].copies.follows ||
+            hf_spec_is_group(&r->spec->instances[i]))
             continue;
         hf_reader_enter(r, "instance", r->spec->instances[i].name);
         check_source(r, i, copies[i], prompt[i]);

@@ -169,7 +169,7 @@ static void check_data(struct hf_reader *r, unsigned slot)
 {
     const struct hf_instance_spec *instance = &r->spec->instances[slot];
     const char *data = instance->engine.data;
-    if (!data[0])
+    if (!data[0] || instance->storage == HF_STORAGE_REPLICATED)
         return;
     for (unsigned d = 0; d < instance->disk_count; d++) {
         const char *mount = instance->disks[d].mount;

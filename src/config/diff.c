@@ -197,7 +197,7 @@ static void diff_instances(struct pair *pair)
         uint16_t slot = hf_spec_find_instance(pair->from_spec, to->name);
         if (to->name[0] && slot == HF_INSTANCE_NONE)
             report_added(pair, to);
-        else if (to->name[0])
+        else if (to->name[0] && !hf_spec_is_member(to))
             diff_instance(pair, &pair->from_spec->instances[slot], to);
     }
 }

@@ -31,6 +31,7 @@ config_sources = files(
   'parse.c',
   'read.c',
   'reader.c',
+  'replicated.c',
   'sample.c',
   'schema.c',
   'schema_alerts.c',

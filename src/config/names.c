@@ -140,6 +140,18 @@ static void read_names(struct hf_reader *r, const struct slots *slots)
     take_names(r, slots, map, false);
 }
 
+unsigned hf_read_member_name(struct hf_reader *r, const char *name)
+{
+    const struct slots slots = {
+        .max = HF_INSTANCES_MAX, .none = HF_INSTANCE_NONE, .is_free = instance_is_free};
+    unsigned slot = r->current ? instance_find(r->current, name) : slots.none;
+    if (slot == slots.none || !instance_is_free(r->spec, slot))
+        slot = free_slot(r, &slots);
+    if (slot != slots.none)
+        instance_take(r, slot, name, false);
+    return slot;
+}
+
 void hf_read_names(struct hf_reader *r)
 {
     const struct slots nodes = {"node",   "nodes",   HF_NODES_MAX, HF_NODE_NONE,

@@ -24,6 +24,7 @@ static void read_and_check(struct hf_reader *r)
     hf_check_timings(r);
     hf_check_alerts(r);
     hf_check_poolers(r);
+    hf_expand_replicated(r);
 }
 
 static int parse(struct hf_reader *r, const char *text, size_t length, struct hf_spec *ret_spec)

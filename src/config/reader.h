@@ -55,5 +55,7 @@ void hf_read_spec(struct hf_reader *r);
 
 /* Gives each name under nodes and instances its slot. */
 void hf_read_names(struct hf_reader *r);
+/* The same for a member of a replicated instance; HF_INSTANCE_NONE if no slot is free. */
+unsigned hf_read_member_name(struct hf_reader *r, const char *name);
 
 #endif

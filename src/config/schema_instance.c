@@ -11,6 +11,7 @@
 enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE };
 
 static const char *const fs_names[] = {"ext4", "xfs", NULL};
+static const char *const storage_names[] = {"shared", "replicated", NULL};
 static const char *const ship_names[] = {"nowhere", "folder", "commands", NULL};
 static const char *const writer_names[] = {"runtime", "tools", NULL};
 
@@ -41,7 +42,7 @@ static const struct hf_key engine_keys[] = {
      .effect = HF_EFFECT_OFFLINE,
      .unset = "none",
      .example = "/srv/msgbox/data",
-     .doc = "data directory, on one of the instance's disks"},
+     .doc = "data directory, on one of the instance's disks unless storage is replicated"},
     {.name = "port",
      .kind = HF_KIND_NUMBER,
      INSTANCE(engine.port),
@@ -412,6 +413,16 @@ const struct hf_key hf_instance_keys[] = {
      .required = true,
      .keys = engine_keys,
      .doc = "the database server or service that the instance runs"},
+    {.name = "storage",
+     .kind = HF_KIND_CHOICE,
+     INSTANCE(storage),
+     .choices = storage_names,
+     .unset = "shared",
+     .engines = HF_CAN_COPY,
+     .effect = HF_EFFECT_OFFLINE,
+     .example = "shared",
+     .doc = "where the data is kept: on shared disks, or replicated between local directories on "
+            "all possible owners"},
     {.name = "disks",
      .kind = HF_KIND_LIST,
      .shown = true,

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "config/check.h"
 #include "config/kind.h"
 #include "config/text.h"
 
@@ -66,6 +67,8 @@ static void write_nodes(struct writer *w)
 static void write_instance(struct writer *w, const struct hf_instance_spec *instance)
 {
     unsigned engine_is = hf_engine(instance->engine.type)->is;
+    hf_instance_spec_init(&w->instance);
+    hf_replicated_defaults(w->spec, instance, &w->instance);
     hf_strbuf_add(w->out, "  ");
     hf_text_quote(w->out, instance->name);
     hf_strbuf_add(w->out, ":\n");
@@ -80,7 +83,7 @@ static void write_instances(struct writer *w)
 {
     bool first = true;
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (!w->spec->instances[i].name[0])
+        if (!w->spec->instances[i].name[0] || hf_spec_is_member(&w->spec->instances[i]))
             continue;
         if (first)
             hf_strbuf_add(w->out, "instances:\n");
@@ -98,7 +101,6 @@ int hf_config_write(const struct hf_spec *spec, struct hf_strbuf *out)
     w->out = out;
     hf_cluster_spec_init(&w->cluster);
     hf_node_spec_init(&w->node);
-    hf_instance_spec_init(&w->instance);
     for (const struct hf_key *key = hf_cluster_keys; key->name; key++)
         if (key->kind == HF_KIND_NODES)
             write_nodes(w);

@@ -45,6 +45,28 @@ uint64_t hf_copy_switchover(const struct hf_state *state, uint16_t i)
     return target ? lead->turn_order : 0;
 }
 
+bool hf_copy_is_replicated(const struct hf_state *state, uint16_t i)
+{
+    return state->spec.instances[i].storage == HF_STORAGE_REPLICATED;
+}
+
+bool hf_copy_is_vacant(const struct hf_state *state, uint16_t i)
+{
+    return hf_copy_is_replicated(state, i) &&
+           state->instances[hf_copy_leader(state, i)].copy.role != HF_COPY_PRIMARY;
+}
+
+uint16_t hf_copy_member_on(const struct hf_state *state, uint16_t i, uint8_t node)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    for (unsigned k = 1, count = hf_copy_members(state, i, members); k < count; k++) {
+        const struct hf_instance_spec *member = &state->spec.instances[members[k]];
+        if (hf_spec_is_member(member) && hf_member_node(member) == node)
+            return members[k];
+    }
+    return HF_INSTANCE_NONE;
+}
+
 uint8_t hf_copy_awaited(const struct hf_state *state, uint16_t i)
 {
     uint16_t members[HF_MEMBERS_MAX];
@@ -115,7 +137,7 @@ uint64_t hf_copy_terms(const struct hf_state *state)
 
 const char *hf_copy_role_word(uint8_t role)
 {
-    static const char *const words[HF_COPY_ROLES] = {"none", "primary", "copy", "kept"};
+    static const char *const words[HF_COPY_ROLES] = {"none", "primary", "copy", "kept", "group"};
     return role < HF_COPY_ROLES ? words[role] : "unknown";
 }
 

@@ -33,9 +33,13 @@ enum hf_copy_turn {
     HF_TURNS
 };
 
+/* A synchronized member that has restarted might have been restored from a snapshot. */
+enum hf_copy_proof { HF_PROOF_HOLDS, HF_PROOF_LAPSED, HF_PROOF_REQUESTED, HF_PROOFS };
+
 /* In the replicated state, of each member. */
 struct hf_copy_state {
     uint8_t role, stand, turn, data;
+    uint8_t proof;     /* enum hf_copy_proof; since format 3 */
     uint64_t edition;  /* names what its disk is to hold: a start that finds another one makes it */
     uint64_t since_ms; /* in its role; of a copy that is out: since it was safe */
     bool made;         /* it was online with this edition */
@@ -63,14 +67,19 @@ enum hf_copy_change {
     HF_COPY_GIVE_WAY, /* of the leader; number = its successor; flags: on = asked, planned, forced
                        */
     HF_COPY_STAY,     /* no more */
-    HF_COPY_PROMOTE,  /* flags: forced */
+    HF_COPY_PROMOTE,  /* flags: forced; number = set of members that stay synchronized */
     HF_COPY_GO,       /* that is durable */
     HF_COPY_ANEW,     /* flags on: whatever its disk holds is discarded */
     HF_COPY_KEEP,     /* text: what the driver said */
     HF_COPY_DEMOTE,   /* the primary follows the other site */
     HF_COPY_DOUBT,    /* number = the cold start */
     HF_COPY_SURE,
-    HF_COPY_ALONE, /* its last copy is gone, and its server waits for none */
+    HF_COPY_ALONE,   /* its last copy is gone, and its server waits for none */
+    HF_COPY_VACATE,  /* the primary of a replicated instance becomes a replica; an election follows
+                      */
+    HF_COPY_ADOPT,   /* its first primary; flags on: it creates the database */
+    HF_COPY_RECHECK, /* the primary must prove again that this member is synchronized */
+    HF_COPY_REWIND,
     HF_COPY_CHANGES
 };
 
@@ -100,6 +109,12 @@ unsigned hf_copy_members(const struct hf_state *state, uint16_t instance,
 enum hf_copy_role hf_copy_acts_as(const struct hf_state *state, uint16_t instance);
 /* The turn_order of the switchover that is about to promote this replica; 0 = none. */
 uint64_t hf_copy_switchover(const struct hf_state *state, uint16_t instance);
+/* Whether it is, or belongs to, a replicated instance; and whether that has no primary now. Before
+ * the first primary is chosen, the group itself is the leader. */
+bool hf_copy_is_replicated(const struct hf_state *state, uint16_t instance);
+bool hf_copy_is_vacant(const struct hf_state *state, uint16_t instance);
+/* The member of a replicated instance on that node, or HF_INSTANCE_NONE. */
+uint16_t hf_copy_member_on(const struct hf_state *state, uint16_t instance, uint8_t node);
 /* Set of the members for which the primary is to wait; how many it is to have of them. */
 uint8_t hf_copy_awaited(const struct hf_state *state, uint16_t instance);
 unsigned hf_copy_wanted(const struct hf_state *state, uint16_t instance);

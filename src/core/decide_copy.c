@@ -59,7 +59,7 @@ const struct hf_report *hf_family_report(const struct hf_family *f, uint16_t i)
                : NULL;
 }
 
-uint32_t hf_family_copy_says(const struct hf_family *f, uint16_t i)
+uint64_t hf_family_copy_says(const struct hf_family *f, uint16_t i)
 {
     const struct hf_copy_state *copy = &f->core->state.instances[i].copy;
     const struct hf_report *report = hf_family_report(f, i);
@@ -86,7 +86,7 @@ static bool predates_restore(const struct hf_family *f, const struct hf_copy_sta
 static bool decide_on_copy(const struct hf_family *f, uint16_t i)
 {
     const struct hf_copy_state *copy = &f->core->state.instances[i].copy;
-    uint32_t said = hf_family_copy_says(f, i);
+    uint64_t said = hf_family_copy_says(f, i);
     if (said & HF_SAID_AHEAD && !HF_PLANTED(AHEAD_MADE_ANEW))
         return keep(f, i, predates_restore(f, copy) ? HF_REASON_COPY_FORKED : HF_REASON_COPY_AHEAD);
     /* Retaining it would release the commits that wait for it, which only an administrator may do.

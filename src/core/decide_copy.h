@@ -24,7 +24,7 @@ bool hf_family_propose(const struct hf_family *f, const struct hf_change *change
 /* What the owner says of this very start of it; NULL = nothing. */
 const struct hf_report *hf_family_report(const struct hf_family *f, uint16_t i);
 /* What a copy's owner says of its edition: HF_SAID_*. */
-uint32_t hf_family_copy_says(const struct hf_family *f, uint16_t i);
+uint64_t hf_family_copy_says(const struct hf_family *f, uint16_t i);
 /* True: something was proposed, and all else is looked at when that is in force. */
 bool hf_propose_copies(struct hf_core *core, struct hf_proposal *proposal);
 /* The member that it cannot start without, and that is not online; HF_INSTANCE_NONE = none. */

@@ -20,7 +20,7 @@
 
 struct set {
     const struct hf_family *f;
-    uint32_t said;           /* by the primary, of the family as it is now */
+    uint64_t said;           /* by the primary, of the family as it is now */
     uint8_t awaited;         /* set of members */
     unsigned staying, alive; /* of these: not leaving; and not silent either */
 };
@@ -31,7 +31,7 @@ static const struct hf_instance_state *member(const struct set *set, unsigned k)
 }
 
 /* Who has lost the disk is about to need its copies, however they look from there. */
-static uint32_t primary_says(const struct hf_family *f)
+static uint64_t primary_says(const struct hf_family *f)
 {
     const struct hf_report *report = hf_family_report(f, f->leader);
     bool serves = report && report->phase == HF_ONLINE && f->lead->goal == HF_GOAL_RUN &&
@@ -97,7 +97,7 @@ static enum hf_reason_code why_it_leaves(const struct set *set, unsigned k)
 /* Why the replica cannot count as synchronized. If it is required, commits still wait for it. */
 static enum hf_reason_code doubt(const struct set *set, unsigned k)
 {
-    uint32_t own = hf_family_copy_says(set->f, set->f->members[k]);
+    uint64_t own = hf_family_copy_says(set->f, set->f->members[k]);
     if (set->said & HF_SAID_DEFIED)
         return HF_REASON_COPY_DEFIED;
     if (cannot_replay(set, k))

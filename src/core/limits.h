@@ -20,7 +20,8 @@
 #define HF_CHECKS_MAX 4u        /* query checks of an instance */
 #define HF_QUERY_MAX 200u       /* bytes of one query, its NUL included */
 #define HF_COMPANIONS_MAX 4u    /* services that run beside an instance */
-#define HF_COPIES_MAX 3u        /* copies of an instance */
+#define HF_COPIES_MAX 7u        /* members of a replicated instance */
+#define HF_FOLLOWERS_MAX 3u     /* replicas of an instance on shared disks */
 #define HF_RESTARTS_KEPT 8u     /* latest restarts of an instance, losses of a node */
 #define HF_FAILOVERS_KEPT 16u   /* latest failovers that an instance caused */
 #define HF_DATABASES_MAX 16u    /* databases listed for an instance */

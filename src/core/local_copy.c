@@ -63,7 +63,7 @@ static uint64_t subject(const struct hf_core *core, uint16_t i, uint8_t role)
                                    : core->state.instances[i].copy.edition + root->term;
 }
 
-static void say(struct hf_local *local, uint32_t said)
+static void say(struct hf_local *local, uint64_t said)
 {
     local->report |= local->copy.said != said;
     local->copy.said = said;
@@ -220,7 +220,7 @@ void hf_local_promoted(struct hf_core *core, uint16_t i, const struct hf_event_s
 void hf_local_copy_started(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
 {
     if (step->status != HF_STEP_OK && core->local[i].copy.role != HF_COPY_NONE)
-        say(&core->local[i], (uint32_t)step->found);
+        say(&core->local[i], step->found);
 }
 
 void hf_local_copy_stopped(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
@@ -237,7 +237,7 @@ void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_
     if (step->id != *id)
         return;
     if (id == &local->copy.id) {
-        say(local, ok && step->more ? (uint32_t)step->found : 0);
+        say(local, ok && step->more ? step->found : 0);
         if (ok && local->copy.switchover && step->position > local->copy.position) {
             local->copy.position = step->position;
             local->report = true;

@@ -50,7 +50,7 @@ static const struct hf_field report_rows[] = {
     HF_U32(R, 62, silent_ms),
     HF_U64(R, 63, yields),
     HF_U16(R, 64, patience_ms),
-    HF_U32(R, 65, copy_said),
+    HF_U64(R, 65, copy_said),
     HF_U64(R, 66, copy_order),
     HF_U64(R, 67, gave_way),
     HF_U64(R, 68, copy_position),

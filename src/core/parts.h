@@ -89,14 +89,14 @@ struct hf_early {
 /* Of a member of a family (local_copy.c). */
 struct hf_local_copy {
     uint8_t role, addressed; /* enum hf_copy_role: of its engine; by which it has its addresses */
-    uint32_t said;
+    uint64_t said;
     uint64_t subject; /* what that is said of */
     uint64_t id, source_id, retry_ms;
     uint64_t source_ok_ms; /* the primary's disk answered */
     uint64_t forced_epoch; /* of the root: in it a person has done without a majority */
     uint64_t switchover;   /* turn_order of the switchover that position belongs to; 0 = none */
     uint64_t position;     /* see hf_report.copy_position */
-    bool source_fails, source_gone;
+    bool source_fails, source_gone, former_back;
 };
 
 /* Who has said that nothing of a leader that gives way serves there. */
@@ -104,6 +104,7 @@ struct hf_gave_way {
     uint64_t order, nodes;
     uint64_t position, position_ms; /* final log position (0 = none), and when it was reported */
     bool unverifiable;              /* an older daemon, or the engine, cannot report positions */
+    uint64_t wait_key, wait_ms; /* what the coordinator waits for in this group, and since when */
 };
 
 struct hf_local {

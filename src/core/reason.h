@@ -347,7 +347,17 @@
     X(DATA_OLDER_ACCEPTED, "data-older-accepted",                                                  \
       "an administrator brought the instance online on %n with older or replaced data")            \
     X(COPY_NO_REPLAY, "copy-cannot-replay",                                                        \
-      "the replica cannot apply the log from %i and is no longer synchronized")
+      "the replica cannot apply the log from %i and is no longer synchronized")                    \
+    X(ADOPTED, "adopted", "the existing database on %n became the primary")                        \
+    X(CREATED, "created", "no node had a database, so a new one is created on %n")                 \
+    X(ELECTION, "election",                                                                        \
+      "the primary on %n stopped; the member with the newest data takes over")                     \
+    X(COPY_REWIND, "copy-rewind",                                                                  \
+      "the member discards unacknowledged changes and then replicates from %i")                    \
+    X(NO_REPLICA_READY, "no-replica-ready",                                                        \
+      "no eligible replica of %i is streaming and up to date")                                     \
+    X(IS_GROUP, "is-replicated",                                                                   \
+      "%i is a replicated instance; name one of its members, as in %i@NODE")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,

@@ -24,6 +24,7 @@ enum hf_resource { HF_CPU, HF_MEMORY, HF_NETWORK, HF_IOPS, HF_RESOURCES };
 enum hf_edition { HF_EDITION_ENTERPRISE, HF_EDITION_STANDARD };
 enum hf_role { HF_ROLE_ACTIVE, HF_ROLE_PASSIVE };
 enum hf_fs { HF_FS_EXT4, HF_FS_XFS };
+enum hf_storage { HF_STORAGE_SHARED, HF_STORAGE_REPLICATED };
 enum hf_writer { HF_WRITER_RUNTIME, HF_WRITER_TOOLS };
 enum hf_failback { HF_FAILBACK_NEVER, HF_FAILBACK_IMMEDIATE, HF_FAILBACK_WINDOW };
 enum hf_measured_use { HF_MEASURED_PLANNED, HF_MEASURED_COUNTS, HF_MEASURED_SHOWN };
@@ -143,6 +144,7 @@ struct hf_instance_spec {
     struct hf_failure_spec failure;
     struct hf_recovery_spec recovery;
     struct hf_copies_spec copies; /* since format 2 */
+    uint8_t storage;              /* enum hf_storage */
     uint8_t ship;                 /* enum hf_ship_way: where its log goes */
     uint32_t start_timeout_ms;    /* of each start step; a recovery that advances is not cut */
     uint32_t stop_timeout_ms;     /* of the whole stopping ladder */
@@ -288,6 +290,23 @@ bool hf_spec_reserves(const struct hf_spec *spec, uint16_t instance);
 /* Whether its disks carry the key of their owner: then, or with `preempt`, which leaves what the
  * old owner has in flight to another fence. */
 bool hf_spec_keyed(const struct hf_spec *spec, uint16_t instance);
+
+/* An instance with `storage: replicated` is a group that never runs itself. Its members follow it,
+ * and each has one possible owner. */
+static inline bool hf_spec_is_group(const struct hf_instance_spec *instance)
+{
+    return instance->storage == HF_STORAGE_REPLICATED && !instance->copies.follows;
+}
+
+static inline bool hf_spec_is_member(const struct hf_instance_spec *instance)
+{
+    return instance->storage == HF_STORAGE_REPLICATED && instance->copies.follows;
+}
+
+static inline uint8_t hf_member_node(const struct hf_instance_spec *member)
+{
+    return (uint8_t)__builtin_ctzll(member->possible);
+}
 
 /* The agent of a fencing level; NULL = that level is none. */
 const struct hf_agent_spec *hf_spec_agent(const struct hf_cluster_spec *cluster, unsigned level);

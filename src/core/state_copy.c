@@ -222,6 +222,10 @@ static bool apply(const struct family *f)
     case HF_COPY_ALONE:
         memset(copy, 0, sizeof(*copy));
         return true;
+    case HF_COPY_VACATE:
+    case HF_COPY_ADOPT:
+    case HF_COPY_RECHECK:
+    case HF_COPY_REWIND:
     case HF_COPY_CHANGES:
         break;
     }

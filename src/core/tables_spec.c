@@ -191,6 +191,7 @@ static const struct hf_field instance_rows[] = {
     HF_BOOL_SINCE(2, I, 67, copies.site_copy),
     HF_TEXT_SINCE(3, I, 85, copies.reader),
     HF_U8_SINCE(2, I, 90, ship),
+    HF_U8_SINCE(3, I, 160, storage),
 };
 HF_TABLE_EXT(hf_table_instance_spec, I, instance_rows);
 #undef I

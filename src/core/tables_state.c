@@ -85,6 +85,7 @@ static const struct hf_field instance_rows[] = {
     HF_U64_SINCE(2, I, 80, copy.site_ms),
     HF_U64_SINCE(2, I, 81, copy.cold_ms),
     HF_BOOL_SINCE(2, I, 82, copy.unsure),
+    HF_U8_SINCE(3, I, 160, copy.proof),
     HF_U64_SINCE(3, I, 90, stamp.value),
     HF_U64_SINCE(3, I, 91, stamp.older_ms),
     HF_U32_SINCE(3, I, 92, stamp.older_generation),

@@ -51,6 +51,8 @@ bool hf_instance_spec_valid(const struct hf_instance_spec *spec)
         if (spec->disks[d].type > HF_FS_XFS)
             return false;
     }
+    if (spec->storage > HF_STORAGE_REPLICATED || (hf_spec_is_member(spec) && !spec->possible))
+        return false;
     return spec->engine.type < HF_ENGINE_KINDS && spec->failback <= HF_FAILBACK_WINDOW &&
            spec->failback_from_min < DAY_MIN && spec->failback_to_min < DAY_MIN &&
            spec->health.level <= 5 && spec->ship <= HF_SHIP_COMMANDS &&

@@ -35,7 +35,12 @@ struct hf_driver_copy {
     /* This replica is the target of a switchover: its stream ends readers that block replay, and
      * reports every change of `applied` at once. */
     bool switchover;
-    char mounts[HF_MEMBERS_MAX * 4][128]; /* mount points of all members; "" = unused */
+    /* Of `storage: replicated`. Member 0 is the group, which has no server and the name "". */
+    bool replicated;
+    bool detach;    /* an election: follow nobody, and report HF_SAID_DETACHED and `position` */
+    char group[64]; /* name of the configured instance */
+    char nodes[HF_MEMBERS_MAX][48]; /* address of each member's node */
+    char mounts[4 * 4][128];        /* mount points of all members; "" = unused */
 };
 
 #define HF_COPY_LISTEN_MAX (3u * 48u)
@@ -89,7 +94,7 @@ static inline uint64_t hf_apply_lag_ms(struct hf_apply_timer *timer, uint64_t re
 /* HF_OP_ENGINE_COPIES: when `said` has changed, at each look while one is `held`, and every second.
  * The text says what is amiss. */
 struct hf_driver_copies {
-    uint32_t said;            /* HF_SAID_*; also of a start that failed */
+    uint64_t said;            /* HF_SAID_*; also of a start that failed */
     uint8_t held;             /* of a primary: set of the members for which commits wait just now */
     bool streams;             /* of a copy: it gets its source's log now */
     bool source_serves;       /* it answers, as a primary; */

@@ -11,7 +11,7 @@
 static void name_member(const struct hf_state *state, uint16_t i, char ret[64])
 {
     (void)snprintf(ret, 64, HF_COPY_PREFIX "%u_%.40s", i, state->spec.instances[i].name);
-    for (char *dash = strchr(ret, '-'); dash; dash = strchr(dash, '-'))
+    for (char *dash = strpbrk(ret, "-@"); dash; dash = strpbrk(dash, "-@"))
         *dash = '_';
 }
 
@@ -60,6 +60,22 @@ static bool was_down(const struct hf_state *state, uint16_t i)
     return cause == HF_REASON_REQUESTED_ONLINE || cause == HF_REASON_RETRY;
 }
 
+static void fill_replicated(const struct hf_state *state, uint16_t i, const uint16_t *members,
+                            struct hf_driver_copy *copy)
+{
+    copy->replicated = true;
+    copy->detach = hf_copy_is_vacant(state, i) || (copy->leads && copy->role != HF_COPY_PRIMARY);
+    copy->members[0][0] = copy->source[0] = '\0';
+    SET(copy->group, state->spec.instances[members[0]].name);
+    for (unsigned k = 1; k < copy->count; k++) {
+        uint8_t node = hf_member_node(&state->spec.instances[members[k]]);
+        SET(copy->nodes[k], state->spec.nodes[node].public_address);
+        if (members[k] == hf_copy_leader(state, i) && !copy->detach)
+            SET(copy->source, state->spec.nodes[node].public_address);
+    }
+    copy->leads &= !copy->detach;
+}
+
 void hf_family_request(const struct hf_state *state, uint8_t self, const struct hf_action *action,
                        struct hf_driver_request *request)
 {
@@ -104,5 +120,7 @@ void hf_family_request(const struct hf_state *state, uint8_t self, const struct 
     request->engine.copied = true;
     if (!request->engine.settings[0])
         SET(request->engine.settings, root->engine.settings);
+    if (hf_spec_is_group(root))
+        fill_replicated(state, i, members, copy);
     fill_addresses(state, self, action, request);
 }

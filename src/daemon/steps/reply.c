@@ -106,7 +106,8 @@ static void fill_found(const struct hf_driver_reply *reply, bool address, struct
         ret->silent_ms = reply->key_watch.rest_ms;
     } else if (reply->op == HF_OP_ENGINE_COPIES || reply->op == HF_OP_ENGINE_START) {
         ret->found = reply->copies.said;
-        ret->position = reply->copies.applied;
+        ret->position =
+            ret->found & HF_SAID_DETACHED ? reply->copies.position : reply->copies.applied;
     } else if (reply->op == HF_OP_ENGINE_STOP) {
         ret->position = reply->copies.applied;
     } else if (reply->op == HF_OP_HEARTBEAT) {

@@ -37,7 +37,7 @@ struct follow {
 };
 
 /* One number stands for all that a source refuses; these words of it are not translated. */
-static uint32_t verdict_of(const struct hf_replica *replica)
+static uint64_t verdict_of(const struct hf_replica *replica)
 {
     const char *text = replica->receive_text;
     if (replica->receive_error != ER_MASTER_FATAL_ERROR_READING_BINLOG || replica->receives)
@@ -49,7 +49,7 @@ static uint32_t verdict_of(const struct hf_replica *replica)
                : 0;
 }
 
-static uint32_t say(struct follow *f, uint32_t verdict, const char *text)
+static uint64_t say(struct follow *f, uint64_t verdict, const char *text)
 {
     hf_cut(f->reply.text, sizeof(f->reply.text), "%s", text);
     return verdict;
@@ -117,7 +117,7 @@ static void hurry(struct follow *f, uint64_t now_ms)
     f->readers_ms = now_ms + READERS_MS;
 }
 
-static uint32_t one_round(struct follow *f, uint64_t now_ms)
+static uint64_t one_round(struct follow *f, uint64_t now_ms)
 {
     struct hf_driver_copies *copies = &f->reply.copies;
     struct hf_replica replica;

@@ -201,7 +201,7 @@ static uint32_t judge_copy(struct lead *lead, uint64_t now_ms)
 }
 
 /* Behind commits that wait, whatever asks for the binary log waits, too. */
-static void tend(struct lead *lead, uint32_t said, uint64_t now_ms)
+static void tend(struct lead *lead, uint64_t said, uint64_t now_ms)
 {
     struct hf_gtids all = {0};
     if (ask(lead, "SELECT @@gtid_binlog_pos") && hf_gtids_add(&all, lead->main.value))
@@ -223,7 +223,7 @@ static void check_schema(struct lead *lead)
         hf_cut(reply->text, sizeof(reply->text), "%s", lead->schema.advice);
 }
 
-static uint32_t one_round(struct lead *lead, bool all)
+static uint64_t one_round(struct lead *lead, bool all)
 {
     lead->reply.copies.held = 0;
     if (!look(lead)) {
@@ -243,7 +243,7 @@ static uint32_t one_round(struct lead *lead, bool all)
         forget_proof(lead);
         hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", why);
     }
-    uint32_t said = why ? HF_SAID_DEFIED : HF_SAID_IN_FORCE | judge_copy(lead, now_ms);
+    uint64_t said = why ? HF_SAID_DEFIED : HF_SAID_IN_FORCE | judge_copy(lead, now_ms);
     if (why == skipped_text)
         said |= HF_SAID_IN_FORCE;
     if (all)
@@ -267,7 +267,7 @@ void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn
     for (bool heard = true; heard;) {
         uint64_t now_ms = hf_monotonic_ms();
         bool due = now_ms >= told_ms + TELL_MS;
-        uint32_t said = one_round(&lead, due);
+        uint64_t said = one_round(&lead, due);
         if (due || said != lead.reply.copies.said || lead.reply.copies.held) {
             lead.reply.copies.said = said;
             heard = send(user, &lead.reply) >= 0;

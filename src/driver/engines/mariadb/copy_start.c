@@ -46,13 +46,13 @@ struct start {
     struct hf_mariadb_backup backup;
     struct hf_error backup_error;
     bool physical, backup_failed;
-    uint32_t said;
+    uint64_t said;
     bool loads, promotes; /* once its server answers */
     bool serves;
     struct hf_driver_reply last;
 };
 
-static bool fail(struct start *start, uint32_t said, const char *text)
+static bool fail(struct start *start, uint64_t said, const char *text)
 {
     hf_error_set(&start->error, "%s", text);
     start->said = said;

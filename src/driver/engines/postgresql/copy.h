@@ -193,7 +193,7 @@ bool hf_source_slot(struct hf_source *source, bool anew);
 bool hf_source_tablespaces(struct hf_source *source, json_t *locations);
 /* Would it send the log from there? HF_SAID_LOG_GONE, HF_SAID_FORKED, or 0. Closes the connection.
  */
-uint32_t hf_source_would_send(struct hf_source *source, uint64_t position, uint64_t timeline);
+uint64_t hf_source_would_send(struct hf_source *source, uint64_t position, uint64_t timeline);
 /* The other site was promoted after this one; and it serves. */
 bool hf_source_is_later(const struct hf_source *source, uint64_t own_system);
 bool hf_source_supersedes(const struct hf_source *source, uint64_t own_system);

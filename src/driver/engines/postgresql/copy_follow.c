@@ -67,7 +67,7 @@ struct follow {
     /* The last receiver whose source's start is known, that start (0: before it had copies), and
      * what it had got. */
     uint64_t receiver, began, got;
-    uint32_t verdict;
+    uint64_t verdict;
     char of_source[HF_DRIVER_TEXT_MAX], raised[HF_DRIVER_TEXT_MAX]; /* for people */
 };
 
@@ -97,7 +97,7 @@ static bool connect_to(struct follow *f)
     return f->main.pg && ask(f, question);
 }
 
-static void conclude(struct follow *f, uint32_t verdict, const char *text)
+static void conclude(struct follow *f, uint64_t verdict, const char *text)
 {
     f->verdict = verdict;
     if (verdict)
@@ -176,7 +176,7 @@ static void find_out(struct follow *f)
     if (!hf_source_slot(&f->source, false) || !ask(f, timeline_question) ||
         !hf_pace_numbers(f->main.value, &timeline, 1))
         return;
-    uint32_t said = hf_source_would_send(&f->source, f->facts[REPLAYED],
+    uint64_t said = hf_source_would_send(&f->source, f->facts[REPLAYED],
                                          timeline > f->timeline ? timeline : f->timeline);
     if (f->source.serves || (said == HF_SAID_LOG_GONE && !f->request->copy.leads))
         conclude(f, said, f->source.text);

@@ -143,7 +143,7 @@ static const char *defiance(const struct lead *lead)
                : "commits do not wait for replicas; set synchronous_commit to on or remote_apply";
 }
 
-static uint32_t judge_setting(struct lead *lead, uint64_t now_ms)
+static uint64_t judge_setting(struct lead *lead, uint64_t now_ms)
 {
     const char *why = defiance(lead);
     bool alone = lead->request->copy.count == 1;
@@ -174,7 +174,7 @@ static void cut_off(struct lead *lead, unsigned k)
     lead->other[k].cut_off = lead->main.pg && ask(lead, statement);
 }
 
-static uint32_t judge_other(struct lead *lead, unsigned k, uint64_t now_ms)
+static uint64_t judge_other(struct lead *lead, unsigned k, uint64_t now_ms)
 {
     const uint64_t *facts = &lead->facts[FIRST_OTHER + EACH * k];
     struct other *other = &lead->other[k];
@@ -249,7 +249,7 @@ static void prove(struct lead *lead, uint64_t until_ms)
 }
 
 /* One that follows does not serve. */
-static uint32_t ask_site(struct lead *lead, uint64_t now_ms)
+static uint64_t ask_site(struct lead *lead, uint64_t now_ms)
 {
     bool follows = lead->reply.copies.of[HF_MEMBERS_MAX].streams;
     if (lead->request->copy.site[0] && !follows && now_ms >= lead->site_ms) {
@@ -266,7 +266,7 @@ static uint32_t ask_site(struct lead *lead, uint64_t now_ms)
     return lead->superseded ? HF_SAID_OTHER_SITE : 0;
 }
 
-static uint32_t one_round(struct lead *lead, bool all)
+static uint64_t one_round(struct lead *lead, bool all)
 {
     const struct hf_driver_copy *copy = &lead->request->copy;
     uint8_t spared = 0;
@@ -275,7 +275,7 @@ static uint32_t one_round(struct lead *lead, bool all)
     if ((!lead->main.pg && !connect_to(lead)) || !look(lead, all))
         return 0;
     uint64_t now_ms = hf_monotonic_ms();
-    uint32_t said = judge_setting(lead, now_ms);
+    uint64_t said = judge_setting(lead, now_ms);
     lead->reply.copies.position = lead->facts[POSITION];
     lead->reply.copies.transactions = lead->facts[TRANSACTIONS];
     for (unsigned k = 0; k < OTHERS; k++) {
@@ -310,7 +310,7 @@ void hf_postgresql_lead(const struct hf_driver_request *request, hf_driver_reply
     for (bool heard = hf_strbuf_ok(&lead.question); heard;) {
         uint64_t now_ms = hf_monotonic_ms();
         bool due = now_ms >= told_ms + TELL_MS;
-        uint32_t said = one_round(&lead, due);
+        uint64_t said = one_round(&lead, due);
         if (due || said != lead.reply.copies.said || lead.reply.copies.held) {
             lead.reply.copies.said = said;
             heard = send(user, &lead.reply) >= 0;

@@ -205,7 +205,7 @@ static PGresult *first_sent(PGconn *pg, uint64_t until_ms)
     }
 }
 
-uint32_t hf_source_would_send(struct hf_source *source, uint64_t position, uint64_t timeline)
+uint64_t hf_source_would_send(struct hf_source *source, uint64_t position, uint64_t timeline)
 {
     PGconn *pg = source->connection.pg;
     uint64_t until_ms = hf_monotonic_ms() + 500;
@@ -220,7 +220,7 @@ uint32_t hf_source_would_send(struct hf_source *source, uint64_t position, uint6
     }
     const char *code = PQresultErrorField(result, PG_DIAG_SQLSTATE);
     const char *where = PQresultErrorField(result, PG_DIAG_SOURCE_FUNCTION);
-    uint32_t said = code && !strcmp(code, "58P01") ? HF_SAID_LOG_GONE : 0;
+    uint64_t said = code && !strcmp(code, "58P01") ? HF_SAID_LOG_GONE : 0;
     /* It has no code for "not in my history" and "ahead of me", and its words may be translated. */
     if (code && where && !strcmp(code, "XX000") &&
         (!strcmp(where, "StartReplication") || !strcmp(where, "tliSwitchPoint")))

@@ -32,7 +32,7 @@ struct start {
     struct hf_error error;
 };
 
-static bool fail(struct start *start, uint32_t said, const char *text)
+static bool fail(struct start *start, uint64_t said, const char *text)
 {
     hf_reply_fail(start->reply, HF_DRV_FAILED, 0, "%s", text);
     start->reply->copies.said = said;

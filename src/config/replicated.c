@@ -1,0 +1,185 @@
+/*
+ * replicated.c - `storage: replicated`: its rules, its defaults, and its members.
+ *
+ * The configured instance never runs itself. It gets one member, NAME@NODE, for each possible
+ * owner. Members exist in the specification but never in cluster.yaml.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/match.h"
+#include "config/check.h"
+
+#define RETRY_MS 60000U
+
+static unsigned count_members(const struct hf_spec *spec, const struct hf_instance_spec *instance)
+{
+    return (unsigned)__builtin_popcountll(hf_spec_possible(spec, instance));
+}
+
+void hf_replicated_defaults(const struct hf_spec *spec, const struct hf_instance_spec *instance,
+                            struct hf_instance_spec *defaults)
+{
+    if (!hf_spec_is_group(instance))
+        return;
+    bool spare = count_members(spec, instance) > 2;
+    defaults->copies.required = spare ? 1 : 0;
+    defaults->copies.preferred = spare ? 2 : 1;
+    defaults->failure.retry_ms = RETRY_MS;
+}
+
+static void apply_defaults(struct hf_reader *r, unsigned i)
+{
+    struct hf_instance_spec *instance = &r->spec->instances[i];
+    const struct hf_yaml *copies = hf_yaml_get(r->instances[i], "copies");
+    struct hf_copies_spec configured = instance->copies;
+    uint32_t retry_ms = instance->failure.retry_ms;
+    hf_replicated_defaults(r->spec, instance, instance);
+    if (hf_yaml_get(copies, "required"))
+        instance->copies.required = configured.required;
+    if (hf_yaml_get(copies, "preferred"))
+        instance->copies.preferred = configured.preferred;
+    if (hf_yaml_get(hf_yaml_get(r->instances[i], "failure"), "retry"))
+        instance->failure.retry_ms = retry_ms;
+}
+
+static void check_keys(struct hf_reader *r, unsigned i)
+{
+    const struct hf_instance_spec *one = &r->spec->instances[i];
+    const struct {
+        bool set;
+        const char *section, *key, *why;
+    } rules[] = {
+        {one->disk_count, "disks", "disks", "each node keeps its data in a local directory"},
+        {one->copies.follows, "engine", "engine.follows", "the instance has its own primary"},
+        {one->companion_count, "companions", "companions", "they would not follow the primary"},
+        {one->apart_count, "apart_from", "apart_from", "a member runs on every possible owner"},
+        {one->together_count, "together_with", "together_with",
+         "a member runs on every possible owner"},
+        {one->copies.delay_ms, "copies", "copies.delay", "any member can become the primary"},
+        {one->copies.patience_ms, "copies", "copies.patience", "there is no array to wait for"},
+        {one->copies.site[0] || one->copies.site_copy, "copies", "copies.site",
+         "replication to another cluster needs shared disks"},
+    };
+    for (size_t k = 0; k < sizeof(rules) / sizeof(rules[0]); k++) {
+        if (rules[k].set)
+            hf_fault(r, hf_check_at(r->instances[i], rules[k].section),
+                     "%s cannot be used with `storage: replicated`: %s.\n  Remove %s.",
+                     rules[k].key, rules[k].why, rules[k].key);
+    }
+}
+
+static void check_count(struct hf_reader *r, unsigned i)
+{
+    const struct hf_instance_spec *instance = &r->spec->instances[i];
+    const struct hf_yaml *owners = hf_check_at(r->instances[i], "owners");
+    const char *one_copy = hf_engine(instance->engine.type)->one_copy;
+    unsigned count = count_members(r->spec, instance);
+    if (one_copy && count > 2)
+        hf_fault(r, owners,
+                 "the instance would have %u members, but %s.\n"
+                 "  List two nodes in `owners: {possible: [...]}`; the other nodes still vote.",
+                 count, one_copy);
+    else if (count > HF_COPIES_MAX)
+        hf_fault(r, owners,
+                 "the instance would have %u members; the maximum is %u.\n"
+                 "  List the nodes that hold its data in `owners: {possible: [...]}`.",
+                 count, HF_COPIES_MAX);
+    else if (count && instance->copies.required >= count)
+        hf_fault(r, hf_check_at(r->instances[i], "copies"),
+                 "copies.required is %u, but the number of replicas is %u.\n"
+                 "  Lower copies.required, or add a possible owner.",
+                 instance->copies.required, count - 1);
+}
+
+static bool overlaps(const char *a, const char *b)
+{
+    return a[0] && b[0] && (hf_path_within(a, b) || hf_path_within(b, a));
+}
+
+static void check_neighbour(struct hf_reader *r, unsigned i, unsigned j)
+{
+    const struct hf_instance_spec *group = &r->spec->instances[i], *other = &r->spec->instances[j];
+    bool refers = other->copies.follows == i + 1;
+    bool clash =
+        (j < i || !hf_spec_is_group(other)) && overlaps(group->engine.data, other->engine.data);
+    for (unsigned k = 0; k < other->apart_count; k++)
+        refers |= other->apart_from[k] == i;
+    for (unsigned k = 0; k < other->together_count; k++)
+        refers |= other->together_with[k] == i;
+    for (unsigned d = 0; d < other->disk_count; d++)
+        clash |= overlaps(group->engine.data, other->disks[d].mount);
+    if (refers)
+        hf_fault(r, r->instances[j],
+                 "instance %s names this replicated instance in engine.follows, apart_from or "
+                 "together_with.\n  Remove the entry. Only `after` can name a replicated instance.",
+                 other->name);
+    if (clash && hf_spec_possible(r->spec, group) & hf_spec_possible(r->spec, other))
+        hf_fault(r, hf_check_at(r->instances[i], "engine"),
+                 "engine.data %s overlaps the data directory or a mount point of instance %s.\n"
+                 "  Use a separate directory on a local disk.",
+                 group->engine.data, other->name);
+}
+
+static void derive_member(struct hf_instance_spec *member, const struct hf_instance_spec *group)
+{
+    char name[HF_NAME_MAX];
+    memcpy(name, member->name, sizeof(name));
+    *member = *group;
+    memcpy(member->name, name, sizeof(name));
+    memset(member->address, 0, sizeof(member->address));
+    memset(member->network_name, 0, sizeof(member->network_name));
+    memset(member->databases, 0, member->database_count * sizeof(member->databases[0]));
+    memset(member->preferred, 0, sizeof(member->preferred));
+    memset(&member->copies, 0, sizeof(member->copies));
+    member->database_count = member->preferred_count = 0;
+    member->priority = hf_spec_priority(group);
+    member->priority_stated = true;
+    member->failback = HF_FAILBACK_NEVER;
+    member->ship = HF_SHIP_NO;
+}
+
+static void add_member(struct hf_reader *r, unsigned i, unsigned node)
+{
+    char name[2 * HF_NAME_MAX];
+    const struct hf_instance_spec *group = &r->spec->instances[i];
+    (void)snprintf(name, sizeof(name), "%s@%s", group->name, r->spec->nodes[node].name);
+    if (strlen(name) >= HF_NAME_MAX) {
+        hf_fault(r, r->instances[i],
+                 "the member name %s is longer than %u characters.\n  Shorten the instance name.",
+                 name, HF_NAME_MAX - 1);
+        return;
+    }
+    unsigned slot = hf_read_member_name(r, name);
+    if (slot == HF_INSTANCE_NONE) {
+        hf_fault(r, r->instances[i], "the cluster would have more than %u instances and members.",
+                 HF_INSTANCES_MAX);
+        return;
+    }
+    struct hf_instance_spec *member = &r->spec->instances[slot];
+    derive_member(member, group);
+    member->copies.follows = (uint16_t)(i + 1);
+    member->possible = UINT64_C(1) << node;
+}
+
+void hf_expand_replicated(struct hf_reader *r)
+{
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *group = &r->spec->instances[i];
+        if (!r->instances[i] || group->storage != HF_STORAGE_REPLICATED)
+            continue;
+        hf_reader_enter(r, "instance", group->name);
+        apply_defaults(r, i);
+        check_keys(r, i);
+        if (!r->in_force)
+            check_count(r, i);
+        for (unsigned j = 0; j < HF_INSTANCES_MAX; j++) {
+            if (j != i && r->instances[j])
+                check_neighbour(r, i, j);
+        }
+        uint64_t nodes = hf_spec_possible(r->spec, group);
+        for (unsigned k = 0; nodes && k < HF_COPIES_MAX && !r->errors->count;
+             k++, nodes &= nodes - 1)
+            add_member(r, i, (unsigned)__builtin_ctzll(nodes));
+    }
+}
