@@ -93,7 +93,8 @@ void sim_check_window(struct sim_world *world, uint8_t n, const struct hf_histor
     if (record->type != HF_CHANGE_GOAL_STOP || record->reason.code != HF_REASON_FAILBACK ||
         record->index != state->index || i >= SIM_INSTANCES)
         return;
-    const struct hf_instance_spec *spec = &state->spec.instances[i];
+    const struct hf_instance_spec *spec =
+        &state->spec.instances[hf_copy_is_replicated(state, i) ? hf_copy_root(state, i) : i];
     if (spec->failback == HF_FAILBACK_NEVER)
         sim_violation(world, "window: %s fails back, and never is to", spec->name);
     if (spec->failback != HF_FAILBACK_WINDOW)

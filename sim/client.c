@@ -164,7 +164,7 @@ void sim_engine_exit(struct sim_world *world, uint8_t n, uint16_t i)
     uint32_t generation = real->engine - 1;
     sim_engine_set(&world->node[n], i, 0);
     real->ready = false;
-    if (!disked(hf_core_state(world->node[n].core), i))
+    if (!hf_spec_has_data(&hf_core_state(world->node[n].core)->spec.instances[i]))
         return;
     sim_at(world, world->now + sim_delay(world, 1, 10) * SIM_MS, SIM_EV_EXITED, n,
            world->node[n].incarnation, i, generation);

@@ -4,11 +4,12 @@
  *   copies --seeds N [--first K]   drawn clusters and faults
  *   copies --orders [--every K]    every order of three faults, at three distances; each Kth
  *   copies --seed S, --order N     one of these, with all printed
+ *   copies --replicated ...        seeds for a replicated instance (replicated.h), or --stories
  */
 #include <stdlib.h>
 #include <string.h>
 
-#include "family.h"
+#include "replicated.h"
 
 #define TOLD_MAX 10u
 
@@ -25,17 +26,33 @@ static uint64_t number(int argc, char **argv, int at)
 static int usage(void)
 {
     (void)fputs(
-        "usage: copies --seeds N [--first K] | --orders [--every K] | --seed S | --order N\n",
+        "usage: copies --seeds N [--first K] | --orders [--every K] | --seed S | --order N\n"
+        "       copies --replicated --seeds N [--first K] | --seed S | --stories [--trace]\n",
         stderr);
     return 2;
+}
+
+static int tell_stories(struct sim_coverage *coverage, bool trace)
+{
+    struct sim_world *world = sim_world_new();
+    world->coverage = coverage;
+    world->trace = trace ? stdout : NULL;
+    unsigned bad = sim_replicated_stories(world);
+    sim_world_free(world);
+    return bad ? 1 : 0;
 }
 
 int main(int argc, char **argv)
 {
     static struct sim_coverage coverage;
+    bool replicated = is(argc, argv, 1, "--replicated");
+    argc -= replicated;
+    argv += replicated;
+    if (replicated && is(argc, argv, 1, "--stories"))
+        return tell_stories(&coverage, is(argc, argv, 2, "--trace"));
     bool one = is(argc, argv, 1, "--seed") || is(argc, argv, 1, "--order");
     bool orders = is(argc, argv, 1, "--orders") || is(argc, argv, 1, "--order");
-    if (!one && !orders && !is(argc, argv, 1, "--seeds"))
+    if ((replicated && orders) || (!one && !orders && !is(argc, argv, 1, "--seeds")))
         return usage();
     uint64_t first = number(argc, argv, one ? 2 : 4), runs = 0, bad = 0;
     uint64_t step = is(argc, argv, 2, "--every") ? number(argc, argv, 3) : 1;
@@ -53,11 +70,14 @@ int main(int argc, char **argv)
             sim_family_draw(&plan, at);
         else if (!sim_family_order(&plan, at))
             break;
-        sim_family_run(world, &plan);
+        if (replicated)
+            sim_replicated_run(world, at);
+        else
+            sim_family_run(world, &plan);
         bad += world->violation[0] != '\0';
         if (world->violation[0])
-            printf("copies --%s %llu: %s\n", orders ? "order" : "seed", (unsigned long long)at,
-                   world->violation);
+            printf("copies%s --%s %llu: %s\n", replicated ? " --replicated" : "",
+                   orders ? "order" : "seed", (unsigned long long)at, world->violation);
         (void)fflush(stdout);
     }
     printf("copies: %llu %s, %llu violations\n", (unsigned long long)runs,

@@ -354,9 +354,10 @@ static void do_step(struct sim_world *world, struct sim_pending *pending)
             sim_disk_release(&world->disk[i], n);
         return;
     case HF_STEP_MOUNT:
+        if (sim_has_disks(world, n, i) || sim_is_member(world, i))
+            pending->key = sim_stamp_read(world, n, i);
         if (!sim_has_disks(world, n, i))
             return;
-        pending->key = sim_stamp_read(world, n, i);
         if (pending->answered && sim_is_keyed(world, n, i) &&
             sim_disk_generation(&world->disk[i], n) != pending->generation)
             return; /* the kernel has the file system of a later mount already */

@@ -26,7 +26,7 @@ bool sim_log_within(const struct sim_log *log, const struct sim_log *whole)
     return true;
 }
 
-static void cut_to(struct sim_log *log, uint32_t rows)
+void sim_log_cut(struct sim_log *log, uint32_t rows)
 {
     while (log->count && (log->count > 1 ? log->part[log->count - 2].end : 0) >= rows)
         log->count--;
@@ -68,11 +68,28 @@ static bool has_root_address(const struct sim_world *world, uint8_t n, uint16_t 
            sim_reachable(world, n);
 }
 
+static bool has_network(const struct sim_world *world, uint8_t n)
+{
+    return world->node[n].network != HF_NETWORK_GONE && world->node[n].network != HF_NETWORK_SILENT;
+}
+
+static uint8_t source_by_node(const struct sim_world *world, uint8_t n, uint16_t copy,
+                              uint16_t *ret_member)
+{
+    uint16_t i = *ret_member = world->family->server[n][copy].source;
+    uint8_t m = (uint8_t)(i - 1);
+    bool reaches = i && !world->family->member[copy].cut && world->link[n][m] &&
+                   world->link[m][n] && has_network(world, n) && has_network(world, m);
+    return reaches && sim_server_runs(world, m, i) ? m : (uint8_t)HF_NODE_NONE;
+}
+
 uint8_t sim_source_of(const struct sim_world *world, uint8_t n, uint16_t copy, uint16_t *ret_member)
 {
     const struct sim_family *family = world->family;
     uint8_t found = HF_NODE_NONE;
     uint64_t announced = 0;
+    if (family->replicated)
+        return source_by_node(world, n, copy, ret_member);
     for (uint8_t m = 0; m < world->nodes && !family->member[copy].cut; m++) {
         for (uint16_t i = 0; i < family->count; i++) {
             if (!has_root_address(world, m, i) || !world->link[n][m] || !world->link[m][n] ||
@@ -112,7 +129,7 @@ static void acknowledge(struct sim_world *world, uint8_t n, uint16_t i)
             return;
     }
     struct sim_log told = family->member[i].log;
-    cut_to(&told, server->pending);
+    sim_log_cut(&told, server->pending);
     server->pending = 0;
     if (server->term < family->excused || sim_log_within(&told, &family->acknowledged))
         return;
@@ -120,6 +137,8 @@ static void acknowledge(struct sim_world *world, uint8_t n, uint16_t i)
         sim_violation(world, "I2: member %u on %s acknowledges row %u without all of %u before", i,
                       sim_node_name(world, n), sim_log_rows(&told),
                       sim_log_rows(&family->acknowledged));
+    if (__builtin_popcount(server->awaited) < family->required)
+        sim_violation(world, "I2: member %u acknowledges without its required replicas", i);
     if (family->site_serves)
         sim_violation(world, "I2: %s acknowledges a row while the other site serves",
                       sim_node_name(world, n));
@@ -130,7 +149,7 @@ static void acknowledge(struct sim_world *world, uint8_t n, uint16_t i)
 static bool takes_commits(const struct sim_world *world, uint8_t n, uint16_t i)
 {
     return world->family->server[n][i].role == HF_COPY_PRIMARY && writes(world, n, i) &&
-           has_root_address(world, n, i);
+           (world->family->replicated || has_root_address(world, n, i));
 }
 
 void sim_family_work(struct sim_world *world)
@@ -169,8 +188,11 @@ static void check_safe_set(struct sim_world *world)
     if (!hf_enough_nodes(hf_up_nodes(world->node[n].core), hf_state_voters(state)) &&
         state->epoch < world->history_epoch)
         return;
+    if (hf_tiebreak_keeps_epoch(world->node[n].core))
+        return;
     for (uint16_t i = 0; i < family->count; i++) {
-        if (state->instances[i].copy.stand == HF_STAND_SAFE &&
+        if (state->instances[i].copy.stand == HF_STAND_SAFE && !family->member[i].restored &&
+            !family->member[i].half &&
             !sim_log_within(&family->acknowledged, &family->member[i].log))
             sim_violation(world, "I6: member %u is called safe, and has %u of %u rows", i,
                           sim_log_rows(&family->member[i].log),
@@ -197,8 +219,8 @@ void sim_array_lies(struct sim_world *world, uint16_t i)
             return;
     }
     struct sim_log before = liar->log;
-    cut_to(&liar->log, rows - 3);
-    cut_to(&family->acknowledged, rows - 3);
+    sim_log_cut(&liar->log, rows - 3);
+    sim_log_cut(&family->acknowledged, rows - 3);
     liar->writer = ++family->writers;
     for (uint16_t k = 0; k < family->count; k++) {
         struct sim_member *copy = &family->member[k];

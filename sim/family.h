@@ -31,6 +31,8 @@ struct sim_member {
     bool log_gone;      /* its source has thrown away what it needs */
     bool no_replay;     /* it receives rows, and cannot apply them */
     bool precious;      /* it has rows that its source's array lost */
+    bool half;          /* a rewind or a build has begun and not ended */
+    bool restored;      /* from a snapshot, once */
     bool accepted;      /* a person has accepted the loss of its promotion */
 };
 
@@ -43,17 +45,22 @@ struct sim_server {
     uint8_t connected; /* set of the members that stream from it */
     uint8_t told;      /* whom its stream wants it to wait for */
     uint64_t id, source_id, incarnation;
-    uint32_t said;
+    uint64_t said;
     uint64_t position; /* last reported in a switchover */
     uint64_t kept_up_us[HF_MEMBERS_MAX];
     struct hf_copy_step main, side; /* of the steps under way */
     uint64_t edition;
     uint8_t data;
+    uint16_t source, next_source; /* replicated: the member that it follows; 0 = none */
+    uint64_t survey_id;
+    bool made;
     bool unsure;
 };
 
 struct sim_family {
     unsigned count;
+    bool replicated, taken_offline;
+    uint8_t required; /* replicated: every commit must wait for so many */
     struct sim_member member[HF_MEMBERS_MAX];
     struct sim_server server[SIM_NODES][HF_MEMBERS_MAX];
     struct sim_log acknowledged;
@@ -69,6 +76,7 @@ struct sim_family {
 
 /* family.c */
 bool sim_log_within(const struct sim_log *log, const struct sim_log *whole);
+void sim_log_cut(struct sim_log *log, uint32_t rows);
 uint32_t sim_log_rows(const struct sim_log *log);
 bool sim_is_member(const struct sim_world *world, uint16_t instance);
 /* The node whose server a copy on node n reaches by the root's address, and which member that is.
@@ -97,6 +105,8 @@ struct sim_family_plan {
     struct sim_fault fault[SIM_FAMILY_FAULTS];
 };
 
+/* A stage of SIM_STRIKE. `late` is the node that returns last, plus one; 0 = none. */
+void sim_family_strike(struct sim_world *world, uint64_t stage, uint64_t late);
 void sim_family_draw(struct sim_family_plan *plan, uint64_t seed);
 /* Every order of three faults, numbered from 0; false beyond the last. */
 bool sim_family_order(struct sim_family_plan *plan, uint64_t number);

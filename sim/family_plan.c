@@ -122,22 +122,29 @@ static void happens(struct sim_world *world, struct sim_fault *fault, bool begin
 }
 
 /* All lose their power, and one of them may come back much later than the others. */
+void sim_family_strike(struct sim_world *world, uint64_t stage, uint64_t late)
+{
+    if (!stage) {
+        blackout(world, true);
+        sim_at(world, world->now + SIM_S, SIM_EV_FAULT, 0, 0, SIM_STRIKE, 1);
+        sim_at(world, world->now + 14 * SIM_S, SIM_EV_FAULT, 0, 0, SIM_STRIKE, 2);
+        return;
+    }
+    if (stage == 2 && late) /* who went on without it has nothing on disk yet */
+        blackout(world, true);
+    for (uint8_t n = 0; n < world->nodes; n++) {
+        if (stage == 2 || n + 1u != late)
+            sim_power_on(world, n);
+    }
+}
+
 static void on_fault(struct sim_world *world, uint64_t index, uint64_t end)
 {
     struct run *run = world->user;
     if (world->calm)
         return;
-    if (index == SIM_STRIKE && !end) {
-        blackout(world, true);
-        sim_at(world, world->now + SIM_S, SIM_EV_FAULT, 0, 0, SIM_STRIKE, 1);
-        sim_at(world, world->now + 14 * SIM_S, SIM_EV_FAULT, 0, 0, SIM_STRIKE, 2);
-    } else if (index == SIM_STRIKE) {
-        if (end == 2 && run->strikes) /* who went on without it has nothing on disk yet */
-            blackout(world, true);
-        for (uint8_t n = 0; n < world->nodes; n++) {
-            if (end == 2 || n + 1u != run->strikes)
-                sim_power_on(world, n);
-        }
+    if (index == SIM_STRIKE) {
+        sim_family_strike(world, end, run->strikes);
     } else {
         if (!end)
             aim(world, &run->plan.fault[index]);
@@ -281,7 +288,8 @@ static void administer(struct sim_world *world)
         bool down = !one->wanted || one->phase == HF_STRANDED || one->phase == HF_FAILED;
         if (i == leader && one->copy.role != HF_COPY_PRIMARY && one->copy.made)
             (void)ask(world, HF_VERB_PROMOTE, i);
-        else if (one->copy.role == HF_COPY_KEPT && is_served(world))
+        else if (one->copy.role == HF_COPY_KEPT && is_served(world) &&
+                 hf_copy_rejoiner(state, 0) != i)
             (void)ask(world, HF_VERB_RECOPY, i);
         else if (down && one->copy.role != HF_COPY_KEPT && sim_member(world) != HF_NODE_NONE)
             (void)sim_ask(world, sim_member(world), HF_VERB_ONLINE, i, HF_NODE_NONE, NULL);

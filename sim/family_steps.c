@@ -19,6 +19,35 @@ static void strike(struct sim_world *world)
                SIM_STRIKE, 0);
 }
 
+static uint16_t source_at(const struct sim_world *world, uint8_t n, uint16_t i)
+{
+    const struct hf_state *state = hf_core_state(world->node[n].core);
+    return hf_copy_is_vacant(state, i) || hf_copy_leader(state, i) == i ? 0
+                                                                        : hf_copy_leader(state, i);
+}
+
+/* Returns true for a survey. A rewind or a build destroys the old data before it has the new. */
+static bool member_begins(struct sim_world *world, uint8_t n, const struct hf_action *action)
+{
+    uint16_t i = action->instance, of = 0;
+    struct sim_server *server = &world->family->server[n][i];
+    struct sim_member *member = &world->family->member[i];
+    server->source = server->next_source = source_at(world, n, i);
+    server->made = copy_at(world, n, i)->made;
+    if (server->data == HF_DATA_SURVEY) {
+        server->survey_id = action->id;
+        server->incarnation = world->node[n].incarnation;
+        return true;
+    }
+    if (!server->made && member->edition != server->edition &&
+        sim_source_of(world, n, i, &of) != HF_NODE_NONE) {
+        member->half = true;
+        member->log.count = 0;
+        member->edition = 0;
+    }
+    return false;
+}
+
 static void stream_begins(struct sim_world *world, uint8_t n, const struct hf_action *action)
 {
     struct sim_server *server = &world->family->server[n][action->instance];
@@ -31,6 +60,7 @@ static void stream_begins(struct sim_world *world, uint8_t n, const struct hf_ac
     }
     server->id = action->id;
     server->told = action->copy.awaited;
+    server->next_source = source_at(world, n, action->instance);
     server->said = UINT32_MAX;
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
         server->kept_up_us[k] = world->now;
@@ -58,13 +88,15 @@ bool sim_family_begin(struct sim_world *world, uint8_t n, const struct hf_action
     if (action->step != HF_STEP_ENGINE_START && action->step != HF_STEP_PROMOTE)
         return false;
     server->main = action->copy;
+    server->survey_id = 0;
     server->edition = copy_at(world, n, i)->edition;
     server->data = copy_at(world, n, i)->data;
     server->unsure = copy_at(world, n, 0)->unsure;
     server->term = copy_at(world, n, 0)->term;
     if (action->step == HF_STEP_PROMOTE && !sim_chance(&world->rng, 500))
         strike(world);
-    return false;
+    return world->family->replicated && action->step == HF_STEP_ENGINE_START &&
+           member_begins(world, n, action);
 }
 
 /* Whoever could have stopped it has. */
@@ -115,7 +147,8 @@ static void take_writes(struct sim_world *world, uint8_t n, uint16_t i)
     family->term = server->term;
     for (uint16_t k = 0; k < family->count; k++)
         family->member[k].precious = false;
-    check_source_stopped(world, i);
+    if (!family->replicated)
+        check_source_stopped(world, i);
     if (member->accepted && was_asked_for(hf_core_state(world->node[n].core), i)) {
         family->acknowledged = member->log;
         family->excused = server->term;
@@ -148,7 +181,8 @@ static void start_copy(struct sim_world *world, struct sim_pending *pending)
         copy->edition = server->edition; /* of the other site, which has all */
         return;
     }
-    bool own = !copy->edition && copy->log.count && server->data != HF_DATA_DISCARD;
+    bool own = !copy->edition && copy->log.count && server->data != HF_DATA_DISCARD &&
+               server->data != HF_DATA_REWIND;
     if (sim_source_of(world, pending->node, i, &of) == HF_NODE_NONE) {
         refuse(world, pending, 0);
     } else if (own && (server->data != HF_DATA_ADOPT ||
@@ -163,6 +197,24 @@ static void start_copy(struct sim_world *world, struct sim_pending *pending)
     }
 }
 
+static void start_member(struct sim_world *world, struct sim_pending *pending)
+{
+    uint16_t i = pending->instance, of = 0;
+    const struct sim_server *server = &world->family->server[pending->node][i];
+    struct sim_member *member = &world->family->member[i];
+    if (member->edition == server->edition || (server->data == HF_DATA_ADOPT && !member->half)) {
+        member->edition = server->edition;
+    } else if (server->made) {
+        refuse(world, pending, member->half ? HF_SAID_LOG_GONE : HF_SAID_FORKED);
+    } else if (sim_source_of(world, pending->node, i, &of) == HF_NODE_NONE) {
+        refuse(world, pending, 0);
+    } else {
+        member->log = world->family->member[of].log;
+        member->edition = server->edition;
+        member->half = member->log_gone = false;
+    }
+}
+
 static void start(struct sim_world *world, struct sim_pending *pending)
 {
     struct sim_family *family = world->family;
@@ -170,7 +222,9 @@ static void start(struct sim_world *world, struct sim_pending *pending)
     server->pending = 0;
     server->role = HF_COPY_FOLLOWS;
     if (server->main.role == HF_COPY_FOLLOWS)
-        start_copy(world, pending);
+        (family->replicated ? start_member : start_copy)(world, pending);
+    else if (family->member[pending->instance].half)
+        refuse(world, pending, 0);
     else if (server->unsure && (family->site_serves || family->site_cut))
         refuse(world, pending, family->site_cut ? 0 : HF_SAID_OTHER_SITE);
     else
@@ -246,7 +300,10 @@ static uint64_t of_copy(const struct sim_world *world, uint8_t n, uint16_t i)
     const struct sim_member *copy = &world->family->member[i];
     uint16_t of = 0;
     uint8_t m = sim_source_of(world, n, i, &of);
-    if (m == HF_NODE_NONE || world->family->server[m][of].term < world->family->term)
+    if (world->family->replicated && !world->family->server[n][i].source)
+        return HF_SAID_DETACHED;
+    if (m == HF_NODE_NONE || world->family->server[m][of].term < world->family->term ||
+        (world->family->replicated && world->family->server[m][of].role != HF_COPY_PRIMARY))
         return 0;
     if (!sim_log_within(&copy->log, &world->family->member[of].log))
         return copy->precious ? HF_SAID_AHEAD : HF_SAID_FORKED;
@@ -269,6 +326,13 @@ static void streams_of(struct sim_world *world, uint8_t n, uint16_t i)
     struct sim_server *server = &world->family->server[n][i];
     const struct hf_core *core = world->node[n].core;
     uint16_t leader = hf_copy_leader(&core->state, i);
+    if (leader == i && hf_copy_rejoiner(&core->state, i) != HF_INSTANCE_NONE)
+        leader = hf_copy_rejoiner(&core->state, i);
+    if (server->survey_id && server->survey_id == core->local[i].main.id &&
+        sim_chance(&world->rng, 300))
+        answer(world, n, server->survey_id, HF_STEP_OK,
+               world->family->member[i].log.count ? HF_SAID_HOLDS_PRIMARY : HF_SAID_HOLDS_NOTHING,
+               0);
     if (server->source_id && server->source_id == core->local[i].copy.source_id &&
         !sim_disk_hangs(world, n, leader))
         answer(world, n, server->source_id,
@@ -276,9 +340,15 @@ static void streams_of(struct sim_world *world, uint8_t n, uint16_t i)
     if (!world->node[n].daemon || !server->id || server->id != core->local[i].copy.id ||
         !sim_server_runs(world, n, i))
         return;
+    server->source = server->next_source;
     uint64_t said =
         server->role == HF_COPY_PRIMARY ? of_primary(world, n, i) : of_copy(world, n, i);
-    uint64_t position = hf_copy_switchover(&core->state, i) ? sim_family_position(world, i) : 0;
+    if (world->family->replicated && server->role == HF_COPY_PRIMARY &&
+        core->local[i].copy.role == HF_COPY_FOLLOWS)
+        said = HF_SAID_FORKED;
+    uint64_t position = hf_copy_switchover(&core->state, i) || said & HF_SAID_DETACHED
+                            ? sim_family_position(world, i)
+                            : 0;
     if (said == server->said && position == server->position)
         return;
     server->position = position;

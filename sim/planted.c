@@ -11,8 +11,8 @@
 #include <string.h>
 
 #include "base/planted.h"
-#include "family.h"
 #include "prefixes.h"
+#include "replicated.h"
 
 #define KNOWN "sim/planted.txt"
 #define WHOLE_EVERY 5u /* some faults need more of a world than most seeds keep */
@@ -128,6 +128,15 @@ static const struct directed {
     {HF_PLANT_CRASHED_STAYS_SAFE, sim_families},
     {HF_PLANT_SITE_NOT_ASKED, sim_families},
     {HF_PLANT_SWITCHOVER_UNVERIFIED, sim_families},
+    {HF_PLANT_CREATED_UNSURVEYED, sim_replicated_stories},
+    {HF_PLANT_ANY_MEMBER_ELECTED, sim_replicated_stories},
+    {HF_PLANT_FURTHEST_IGNORED, sim_replicated_stories},
+    {HF_PLANT_RESTARTED_TRUSTED, sim_replicated_stories},
+    {HF_PLANT_CRASHED_PRIMARY_TRUSTED, sim_replicated_stories},
+    {HF_PLANT_ELECTED_BEFORE_DURABLE, sim_replicated_stories},
+    {HF_PLANT_NEW_PRIMARY_ALONE, sim_replicated_stories},
+    {HF_PLANT_LONE_NODE_RECORDS, sim_replicated_stories},
+    {HF_PLANT_LONE_NODE_OUTRANKS, sim_replicated_stories},
     {HF_PLANT_STAMP_IGNORED, sim_stale},
     {HF_PLANT_STAMP_ONLY_AT_START, sim_stale},
     {HF_PLANT_STAMP_NOT_AT_STOP, sim_stale},

@@ -174,6 +174,15 @@
     X(CRASHED_STAYS_SAFE, 0, "a crashed replica with MyISAM tables counts as synchronized")        \
     X(SITE_NOT_ASKED, 0, "a site serves after a cold start without a word of the other one")       \
     X(SWITCHOVER_UNVERIFIED, 0, "a switchover promotes a replica that lacks the last record")      \
+    X(CREATED_UNSURVEYED, 0, "a database is created before every node has reported its data")      \
+    X(ANY_MEMBER_ELECTED, 0, "a member that is not synchronized is elected")                       \
+    X(FURTHEST_IGNORED, 0, "an election ignores how much log the members have")                    \
+    X(RESTARTED_TRUSTED, 0, "a restarted member is elected without a comparison")                  \
+    X(CRASHED_PRIMARY_TRUSTED, 0, "a crashed primary restarts without an election")                \
+    X(ELECTED_BEFORE_DURABLE, 0, "an elected member serves before the decision is durable")        \
+    X(NEW_PRIMARY_ALONE, 0, "a new primary acknowledges alone despite copies.required")            \
+    X(LONE_NODE_RECORDS, 0, "any node with the vote of a witness host decides alone")              \
+    X(LONE_NODE_OUTRANKS, 0, "an outdated node with that vote opens a newer epoch")                \
     X(STAMP_IGNORED, 0, "an instance starts on an older copy of its data")                         \
     X(STAMP_ONLY_AT_START, 0, "the data stamp does not advance while an instance runs")            \
     X(STAMP_NOT_AT_STOP, 0, "a clean stop does not advance the data stamp")                        \

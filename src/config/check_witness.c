@@ -25,6 +25,13 @@ static void check_apart(struct hf_reader *r, const struct hf_yaml *at)
 static void check_reserves(struct hf_reader *r, const struct hf_yaml *at)
 {
     const struct hf_cluster_spec *cluster = &r->spec->cluster;
+    bool replicated = false, others = false;
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        if (r->instances[i])
+            *(hf_spec_is_group(&r->spec->instances[i]) ? &replicated : &others) = true;
+    }
+    if (replicated && !others)
+        return; /* core/tiebreak.h */
     for (unsigned f = 0; f < cluster->fencing_count; f++) {
         if (cluster->fencing[f] == HF_FENCING_RESERVATION)
             return;

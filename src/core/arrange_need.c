@@ -32,11 +32,12 @@ static bool waits_for_others(const struct hf_core *core, uint16_t i)
 {
     const struct hf_instance_spec *spec = &core->state.spec.instances[i];
     for (unsigned a = 0; a < spec->after_count; a++) {
-        const struct hf_instance_state *first = &core->state.instances[spec->after[a]];
+        uint16_t other = hf_copy_meant(&core->state, spec->after[a]);
+        const struct hf_instance_state *first = &core->state.instances[other];
         bool moved = first->wanted && (first->reason.code == HF_REASON_MAKES_ROOM ||
                                        first->reason.code == HF_REASON_MOVES_ALONG);
-        if (core->state.spec.instances[spec->after[a]].name[0] && first->phase != HF_ONLINE &&
-            !moved && !hf_does_without(core, i, spec->after[a]))
+        if (core->state.spec.instances[other].name[0] && first->phase != HF_ONLINE && !moved &&
+            !hf_does_without(core, i, other))
             return true;
     }
     return false;
@@ -71,6 +72,8 @@ static enum hf_need need_of_owned(struct hf_core *core, uint16_t i)
         return usable(core, i, state->target) ? HF_NEED_MOVING : HF_NEED_HOMELESS;
     if (says_offline(core, i))
         return need_of_ownerless(core, i);
+    if (hf_copy_is_replicated(&core->state, i))
+        return HF_NEED_PLACED;
     bool bad = core->state.nodes[state->owner].drained || hf_network_leaves(core, i);
     return bad && state->phase == HF_ONLINE ? HF_NEED_LEAVING : HF_NEED_PLACED;
 }
@@ -115,7 +118,7 @@ static bool may_come(const struct hf_core *core, uint16_t i)
 {
     const struct hf_instance_spec *spec = &core->state.spec.instances[i];
     for (unsigned a = 0; a < spec->after_count; a++) {
-        uint16_t other = spec->after[a];
+        uint16_t other = hf_copy_meant(&core->state, spec->after[a]);
         if (core->state.spec.instances[other].name[0] &&
             core->arrange.need[other] == HF_NEED_ABSENT)
             return false;

@@ -82,6 +82,7 @@ bool hf_case_companions(const struct hf_case *v, const struct hf_report *report)
 /* decide_failure.c */
 /* Whether a reason says that an instance failed on a node, whatever failed there. */
 bool hf_reason_is_failure(uint16_t code);
+enum hf_reason_code hf_failure_code(const struct hf_report *report);
 void hf_case_failed(const struct hf_case *v, const struct hf_report *report);
 
 /* decide_move.c */
@@ -92,6 +93,8 @@ bool hf_case_make_room(const struct hf_case *v);
 
 /* decide_failback.c */
 void hf_case_fail_back(const struct hf_case *v);
+/* Whether its policy and its recent failures allow a failback now. */
+bool hf_case_may_fail_back(const struct hf_case *v);
 
 /* decide_instance.c */
 struct hf_case hf_case_of(struct hf_core *core, uint16_t i, struct hf_proposal *proposal);

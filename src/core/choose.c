@@ -3,6 +3,7 @@
 #include "base/planted.h"
 #include "core/arrange.h"
 #include "core/case.h"
+#include "core/decide_copy.h"
 #include "core/decision.h"
 #include "core/demand.h"
 #include "core/early.h"
@@ -308,6 +309,8 @@ uint8_t hf_core_next(const struct hf_core *core, uint16_t i)
 {
     const struct hf_state *state = &core->state;
     uint8_t order[HF_NODES_MAX], owner = state->instances[i].owner, full = HF_NODE_NONE;
+    if (hf_copy_is_replicated(state, i) && hf_copy_meant(state, i) == hf_copy_leader(state, i))
+        return hf_switchover_target(core, i);
     unsigned count = hf_owners_order(state, i, owner, order);
     for (unsigned k = 0; k < count; k++) {
         if (order[k] == owner || hf_node_obstacle(core, i, order[k]) != HF_REASON_NONE ||

@@ -34,7 +34,8 @@ unsigned hf_copy_members(const struct hf_state *state, uint16_t i, uint16_t ret[
 enum hf_copy_role hf_copy_acts_as(const struct hf_state *state, uint16_t i)
 {
     const struct hf_copy_state *copy = &state->instances[i].copy;
-    bool waits = copy->turn == HF_TURN_PROMOTED && !HF_PLANTED(PROMOTED_BEFORE_DURABLE);
+    bool waits = copy->turn == HF_TURN_PROMOTED && !HF_PLANTED(PROMOTED_BEFORE_DURABLE) &&
+                 !HF_PLANTED(ELECTED_BEFORE_DURABLE);
     return waits ? HF_COPY_FOLLOWS : (enum hf_copy_role)copy->role;
 }
 
@@ -62,6 +63,46 @@ uint16_t hf_copy_member_on(const struct hf_state *state, uint16_t i, uint8_t nod
     for (unsigned k = 1, count = hf_copy_members(state, i, members); k < count; k++) {
         const struct hf_instance_spec *member = &state->spec.instances[members[k]];
         if (hf_spec_is_member(member) && hf_member_node(member) == node)
+            return members[k];
+    }
+    return HF_INSTANCE_NONE;
+}
+
+uint64_t hf_copy_subject(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_copy_state *root = &state->instances[hf_copy_root(state, i)].copy;
+    bool by_node = hf_copy_is_replicated(state, i) && !hf_copy_is_vacant(state, i);
+    uint64_t source = by_node ? (hf_copy_leader(state, i) + UINT64_C(1)) << 48 : 0;
+    return state->instances[i].copy.edition + root->term + source;
+}
+
+uint16_t hf_copy_substitute(const struct hf_state *state, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX], best = HF_INSTANCE_NONE;
+    unsigned best_rank = 0;
+    for (unsigned k = 1, count = hf_copy_members(state, i, members); k < count; k++) {
+        const struct hf_instance_state *one = &state->instances[members[k]];
+        const struct hf_node_state *node =
+            &state->nodes[hf_member_node(&state->spec.instances[members[k]])];
+        bool outside = one->copy.stand == HF_STAND_OUT || one->copy.stand == HF_STAND_LEAVING;
+        bool counts =
+            one->copy.role == HF_COPY_KEPT || (one->copy.role == HF_COPY_FOLLOWS && one->wanted);
+        unsigned rank =
+            1u + (one->wanted && node->up && !node->drained) + (one->phase == HF_ONLINE);
+        if (outside && counts && rank > best_rank) {
+            best = members[k];
+            best_rank = rank;
+        }
+    }
+    return best;
+}
+
+uint16_t hf_copy_rejoiner(const struct hf_state *state, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++) {
+        const struct hf_copy_state *copy = &state->instances[members[k]].copy;
+        if (copy->role == HF_COPY_KEPT && copy->data == HF_DATA_REWIND && copy->forked)
             return members[k];
     }
     return HF_INSTANCE_NONE;
@@ -112,7 +153,7 @@ void hf_copy_weigh(const struct hf_state *state, int32_t weight[HF_INSTANCES_MAX
 {
     for (uint16_t root = 0; root < state->instance_end; root++) {
         uint16_t members[HF_MEMBERS_MAX];
-        if (!state->instances[root].copy.count)
+        if (!state->instances[root].copy.count || hf_copy_is_replicated(state, root))
             continue;
         uint16_t leader = hf_copy_leader(state, root);
         int32_t most = weight[root] > INT32_MIN ? weight[root] : INT32_MIN + 1;

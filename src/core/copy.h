@@ -33,7 +33,8 @@ enum hf_copy_turn {
     HF_TURNS
 };
 
-/* A synchronized member that has restarted might have been restored from a snapshot. */
+/* A synchronized member that has restarted might have been restored from a snapshot. For
+ * a stopped primary, HF_PROOF_HOLDS means that it stopped cleanly. */
 enum hf_copy_proof { HF_PROOF_HOLDS, HF_PROOF_LAPSED, HF_PROOF_REQUESTED, HF_PROOFS };
 
 /* In the replicated state, of each member. */
@@ -115,6 +116,12 @@ bool hf_copy_is_replicated(const struct hf_state *state, uint16_t instance);
 bool hf_copy_is_vacant(const struct hf_state *state, uint16_t instance);
 /* The member of a replicated instance on that node, or HF_INSTANCE_NONE. */
 uint16_t hf_copy_member_on(const struct hf_state *state, uint16_t instance, uint8_t node);
+/* Changes whenever a replica's data or its source does. Its observations refer to this value. */
+uint64_t hf_copy_subject(const struct hf_state *state, uint16_t instance);
+/* The member outside the synchronous set that commits can best wait for, or HF_INSTANCE_NONE. */
+uint16_t hf_copy_substitute(const struct hf_state *state, uint16_t instance);
+/* A former primary on shared disks that rejoins when its array responds, or HF_INSTANCE_NONE. */
+uint16_t hf_copy_rejoiner(const struct hf_state *state, uint16_t instance);
 /* Set of the members for which the primary is to wait; how many it is to have of them. */
 uint8_t hf_copy_awaited(const struct hf_state *state, uint16_t instance);
 unsigned hf_copy_wanted(const struct hf_state *state, uint16_t instance);

@@ -254,6 +254,7 @@ static void watch_quorum(struct hf_core *core)
         core->quorum_lost_ms = 0;
     else if (!core->quorum_lost_ms)
         core->quorum_lost_ms = core->now_ms ? core->now_ms : 1;
+    hf_tiebreak_run(core);
 }
 
 /* A node that is cut off for good, or was removed meanwhile, hears no more of what it asked. */

@@ -116,9 +116,10 @@ static void propose_regime(struct hf_core *core, struct hf_proposal *proposal)
     HF_ASSERT(up & hf_bit(self));
     bool in_order = core->state.epoch >> EPOCH_RING_SHIFT >= witness_term(core);
     /* Too few to outvote what others may hold: they go on, but are no newer than those. */
-    bool enough = hf_enough_nodes(up, hf_state_voters(&core->state));
+    bool enough =
+        hf_enough_nodes(up, hf_state_voters(&core->state)) && !hf_tiebreak_keeps_epoch(core);
     if (core->synced_self && core->state.coordinator == self && core->state.members == up &&
-        in_order && !(enough && may_be_outranked(core)))
+        in_order && !(enough && may_be_outranked(core)) && !hf_tiebreak_needs_epoch(core))
         return;
     struct hf_change change = hf_change_make(HF_CHANGE_REGIME, HF_REASON_NEW_REGIME);
     change.key = enough ? epoch_after(core) : core->state.epoch;

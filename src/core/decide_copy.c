@@ -13,16 +13,19 @@
 #include <string.h>
 
 #include "base/planted.h"
+#include "core/actions.h"
 #include "core/decision.h"
 #include "core/inside.h"
 #include "core/membership.h"
 #include "core/node_set.h"
+#include "core/request.h"
 
 struct hf_family hf_family_of(struct hf_core *core, uint16_t i, struct hf_proposal *proposal)
 {
     struct hf_family f = {.core = core, .proposal = proposal};
     f.count = hf_copy_members(&core->state, i, f.members);
     f.leader = hf_copy_leader(&core->state, i);
+    f.replicated = hf_copy_is_replicated(&core->state, i);
     f.spec = &core->state.spec.instances[f.members[0]].copies;
     f.root = &core->state.instances[f.members[0]].copy;
     f.lead = &core->state.instances[f.leader];
@@ -48,12 +51,35 @@ bool hf_family_propose(const struct hf_family *f, const struct hf_change *change
     return true;
 }
 
+bool hf_family_is_durable(const struct hf_family *f)
+{
+    return (f->replicated ? hf_group_is_recorded : hf_is_durable)(f->core, f->root->order);
+}
+
+bool hf_family_waited(const struct hf_family *f, enum hf_family_wait what, uint32_t ms)
+{
+    struct hf_gave_way *wait = &f->core->gave_way[f->members[0]];
+    uint64_t key = f->root->order << 2 | what;
+    if (wait->wait_key != key || wait->wait_ms < f->core->quorum_since_ms)
+        wait->wait_ms = f->core->now_ms;
+    wait->wait_key = key;
+    wait->waiting = true;
+    if (f->core->now_ms < wait->wait_ms + ms)
+        hf_wake_at(f->core, wait->wait_ms + ms);
+    return f->core->now_ms >= wait->wait_ms + ms;
+}
+
 const struct hf_report *hf_family_report(const struct hf_family *f, uint16_t i)
 {
-    const struct hf_instance_state *state = &f->core->state.instances[i];
-    const struct hf_report *report = &f->core->reports[i];
-    bool told = state->owner != HF_NODE_NONE && f->core->report_node[i] == state->owner &&
-                hf_up_nodes(f->core) & hf_bit(state->owner);
+    return hf_member_report(f->core, i);
+}
+
+const struct hf_report *hf_member_report(const struct hf_core *core, uint16_t i)
+{
+    const struct hf_instance_state *state = &core->state.instances[i];
+    const struct hf_report *report = &core->reports[i];
+    bool told = state->owner != HF_NODE_NONE && core->report_node[i] == state->owner &&
+                hf_up_nodes(core) & hf_bit(state->owner);
     return told && report->generation == state->generation && report->attempt == state->attempt
                ? report
                : NULL;
@@ -64,14 +90,15 @@ uint64_t hf_family_copy_says(const struct hf_family *f, uint16_t i)
     const struct hf_copy_state *copy = &f->core->state.instances[i].copy;
     const struct hf_report *report = hf_family_report(f, i);
     bool current = report && copy->role == HF_COPY_FOLLOWS &&
-                   report->copy_order == copy->edition + f->root->term;
+                   report->copy_order == hf_copy_subject(&f->core->state, i);
     return current ? report->copy_said : 0;
 }
 
 static bool keep(const struct hf_family *f, uint16_t i, enum hf_reason_code code)
 {
     struct hf_change change = hf_family_change(i, HF_COPY_KEEP, code, f->leader);
-    memcpy(change.text, hf_family_report(f, i)->text, sizeof(change.text));
+    if (hf_family_report(f, i))
+        memcpy(change.text, hf_family_report(f, i)->text, sizeof(change.text));
     return hf_family_propose(f, &change, true);
 }
 
@@ -80,6 +107,20 @@ static bool keep(const struct hf_family *f, uint16_t i, enum hf_reason_code code
 static bool predates_restore(const struct hf_family *f, const struct hf_copy_state *copy)
 {
     return f->lead->stamp.older_ms > copy->edition >> 16;
+}
+
+static bool rewind_member(const struct hf_family *f, uint16_t i)
+{
+    struct hf_change change = hf_family_change(i, HF_COPY_REWIND, HF_REASON_COPY_REWIND, f->leader);
+    return hf_family_propose(f, &change, true);
+}
+
+static bool decide_on_former(const struct hf_family *f)
+{
+    uint16_t i = hf_copy_rejoiner(&f->core->state, f->leader);
+    return i != HF_INSTANCE_NONE && hf_member_runs(f->core, f->leader) &&
+           hf_family_report(f, f->leader)->copy_said & HF_SAID_FORMER_BACK &&
+           !predates_restore(f, &f->core->state.instances[i].copy) && rewind_member(f, i);
 }
 
 /* What a promotion of a safe copy left out was told to nobody. Anything else may have been. */
@@ -96,10 +137,12 @@ static bool decide_on_copy(const struct hf_family *f, uint16_t i)
         return false;
     if (said & HF_SAID_FOREIGN)
         return keep(f, i, HF_REASON_COPY_FOREIGN);
-    if (said & HF_SAID_FORKED && (!copy->forked || predates_restore(f, copy)))
+    if (said & HF_SAID_FORKED && (!(copy->forked || f->replicated) || predates_restore(f, copy)))
         return keep(f, i, HF_REASON_COPY_FORKED);
     if (!(said & (HF_SAID_FORKED | HF_SAID_LOG_GONE | HF_SAID_AHEAD)))
         return false;
+    if (said & HF_SAID_FORKED && f->core->state.format >= HF_FORMAT_THIRD)
+        return rewind_member(f, i);
     struct hf_change change = hf_family_change(i, HF_COPY_ANEW, HF_REASON_COPY_ANEW, f->leader);
     return hf_family_propose(f, &change, true);
 }
@@ -142,13 +185,53 @@ static bool is_alone(const struct hf_family *f)
     return hf_family_propose(f, &change, false);
 }
 
+/* A survey, a build or a rewind cannot switch to another primary, so it starts again. A replica
+ * on a drained node stops once no commit waits for it. */
+static bool stop_member(const struct hf_family *f, uint16_t i)
+{
+    struct hf_case v = hf_case_of(f->core, i, f->proposal);
+    const struct hf_report *report = hf_family_report(f, i);
+    if (!report || v.state->goal != HF_GOAL_RUN || v.state->copy.role != HF_COPY_FOLLOWS)
+        return false;
+    bool outdated = !v.state->copy.made && report->phase == HF_RECOVERING &&
+                    report->copy_order != hf_copy_subject(&f->core->state, i);
+    bool drained =
+        f->core->state.nodes[v.state->owner].drained && v.state->copy.stand == HF_STAND_OUT;
+    struct hf_reason why =
+        hf_reason_node(drained ? HF_REASON_DRAINED : HF_REASON_WAITS_FOR, v.state->owner);
+    why.instance = f->members[0];
+    if (outdated || drained)
+        hf_case_stop(&v, &why, HF_NODE_NONE, 0);
+    return outdated || drained;
+}
+
+/* Data is discarded, and the synchronous set shrinks, only while the primary serves. */
+static bool decide_replicated(const struct hf_family *f)
+{
+    bool vacant = f->lead->copy.role != HF_COPY_PRIMARY;
+    if (vacant ? hf_decide_election(f) : hf_decide_vacancy(f))
+        return true;
+    bool serves = !vacant && hf_member_runs(f->core, f->leader);
+    for (unsigned k = 1; k < f->count; k++) {
+        uint16_t i = f->members[k];
+        const struct hf_copy_state *copy = &f->core->state.instances[i].copy;
+        if (!vacant && copy->role == HF_COPY_FOLLOWS && copy->made && predates_restore(f, copy))
+            return keep(f, i, HF_REASON_COPY_FORKED);
+        if (stop_member(f, i) || (serves && decide_on_copy(f, i)))
+            return true;
+    }
+    return serves && (hf_decide_safe_set(f) || hf_decide_switchover(f));
+}
+
 static bool decide(const struct hf_family *f)
 {
     if (decide_to_doubt(f))
         return true;
     if (f->lead->copy.turn != HF_TURN_NONE)
         return hf_decide_turn(f);
-    if (decide_on_site(f) || is_alone(f))
+    if (f->replicated)
+        return decide_replicated(f);
+    if (decide_on_site(f) || is_alone(f) || decide_on_former(f))
         return true;
     for (unsigned k = 0; k < f->count; k++) {
         if (decide_on_copy(f, f->members[k]))
@@ -165,7 +248,10 @@ bool hf_propose_copies(struct hf_core *core, struct hf_proposal *proposal)
             core->state.spec.instances[i].copies.follows)
             continue;
         struct hf_family f = hf_family_of(core, i, proposal);
+        core->gave_way[i].waiting = false;
         any |= decide(&f);
+        if (!core->gave_way[i].waiting)
+            core->gave_way[i].wait_key = 0;
     }
     return any;
 }
@@ -174,6 +260,11 @@ uint16_t hf_copy_waits_for(const struct hf_state *state, uint16_t i)
 {
     const struct hf_copy_state *copy = &state->instances[i].copy;
     uint16_t leader = hf_copy_leader(state, i);
+    if (hf_copy_is_vacant(state, i))
+        return copy->made || copy->data == HF_DATA_SURVEY ? (uint16_t)HF_INSTANCE_NONE
+                                                          : hf_copy_root(state, i);
+    if (hf_copy_is_replicated(state, i) && copy->turn == HF_TURN_PROMOTED)
+        return hf_copy_root(state, i);
     bool needs = copy->role == HF_COPY_FOLLOWS && (!copy->made || copy->data == HF_DATA_ADOPT);
     return needs && leader != i && state->instances[leader].phase != HF_ONLINE
                ? leader

@@ -90,6 +90,11 @@ static bool may_now(const struct hf_case *v)
     return false;
 }
 
+bool hf_case_may_fail_back(const struct hf_case *v)
+{
+    return may_now(v) && !failed_lately(v);
+}
+
 /* Whether it is preferred there to where it is. */
 static bool prefers(const struct hf_case *v, uint8_t node)
 {

@@ -7,7 +7,7 @@
 #include "core/inside.h"
 #include "core/times.h"
 
-static enum hf_reason_code failure_code(const struct hf_report *report)
+enum hf_reason_code hf_failure_code(const struct hf_report *report)
 {
     switch ((enum hf_step_status)report->status) {
     case HF_STEP_ENGINE_EXIT:
@@ -73,7 +73,7 @@ bool hf_reason_is_failure(uint16_t code)
         code == HF_REASON_COMPANION_FAILS)
         return true;
     for (report.status = HF_STEP_TIMEOUT; report.status < HF_STEP_STATUSES; report.status++) {
-        if (failure_code(&report) == code)
+        if (hf_failure_code(&report) == code)
             return true;
     }
     return false;
@@ -118,7 +118,7 @@ static void note_detail(struct hf_change *change, const struct hf_report *report
 void hf_case_failed(const struct hf_case *v, const struct hf_report *report)
 {
     HF_ASSERT(report->phase == HF_FAILED && report->generation == v->state->generation);
-    struct hf_reason reason = hf_reason_node(failure_code(report), v->state->owner);
+    struct hf_reason reason = hf_reason_node(hf_failure_code(report), v->state->owner);
     reason.number = v->spec->health.timeout_ms;
     if (report->status == HF_STEP_KEY_LOST)
         return; /* its owner cleans up by itself and then says that it is offline */

@@ -13,6 +13,7 @@
 #include "base/planted.h"
 #include "core/actions.h"
 #include "core/case.h"
+#include "core/decide_copy.h"
 #include "core/decision.h"
 #include "core/inside.h"
 #include "core/lacks.h"
@@ -357,6 +358,12 @@ static void returning(const struct turn *t)
     for (unsigned k = 0; settled && k < t->core->order_count && !HF_PLANTED(PATCH_NOT_HOME); k++) {
         struct hf_case v = hf_case_of(t->core, t->core->order[k], t->proposal);
         uint8_t home = (uint8_t)(v.state->patch_home - 1u);
+        if (hf_spec_is_group(v.spec) && home < HF_NODES_MAX && !is_late(t)) {
+            struct hf_family f = hf_family_of(t->core, v.i, t->proposal);
+            if (hf_switch_over(&f, home, HF_REASON_PATCH_HOME))
+                return;
+            may_pass |= f.lead->owner != home;
+        }
         if (v.state->phase != HF_ONLINE || home >= HF_NODES_MAX || home == v.state->owner ||
             t->core->relations.leader[v.i] != v.i || state->nodes[home].drained)
             continue;

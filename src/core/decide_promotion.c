@@ -156,12 +156,14 @@ static bool let_serve(const struct hf_family *f, const struct hf_change *change)
 static bool promote(const struct hf_family *f)
 {
     uint16_t next = f->lead->copy.successor;
-    bool safe = f->core->state.instances[next].copy.stand == HF_STAND_SAFE;
+    bool safe = f->core->state.instances[next].copy.stand == HF_STAND_SAFE ||
+                (f->replicated && f->lead->copy.planned);
     struct hf_change change = hf_family_change(
         next, HF_COPY_PROMOTE, safe ? HF_REASON_PROMOTED : HF_REASON_PROMOTED_UNSAFE, f->leader);
     change.choice =
         hf_reason_make(f->lead->copy.planned ? HF_REASON_FOLLOWS_NOW : HF_REASON_SUPERSEDED);
     change.choice.instance = next;
+    change.number = f->replicated && f->lead->copy.planned ? UINT8_MAX : 0;
     change.flags = f->lead->copy.forced ? HF_FLAG_FORCED : 0;
     return f->lead->copy.forced ? let_serve(f, &change) : hf_family_propose(f, &change, false);
 }
@@ -198,9 +200,15 @@ bool hf_decide_turn(const struct hf_family *f)
     struct hf_change change =
         hf_family_change(f->leader, HF_COPY_GO, HF_REASON_NONE, HF_INSTANCE_NONE);
     if (f->lead->copy.turn == HF_TURN_PROMOTED)
-        return hf_is_durable(f->core, f->root->order) && let_serve(f, &change);
+        return hf_family_is_durable(f) && let_serve(f, &change);
     if (is_called_off(f))
         return stay(f, HF_REASON_PROMOTION_OFF);
+    if (f->replicated && f->lead->copy.planned) {
+        if (hf_node_lost(f->core, hf_member_node(&f->core->state.spec.instances[f->leader])))
+            return stay(f, HF_REASON_SWITCHOVER_UNDONE); /* an election follows */
+        if (!hf_family_is_durable(f))
+            return false; /* the target may have joined the synchronous set only now */
+    }
     if (!has_given_way(f))
         return false;
     return f->lead->copy.planned && !HF_PLANTED(SWITCHOVER_UNVERIFIED) ? finish_switchover(f)

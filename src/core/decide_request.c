@@ -46,8 +46,7 @@ static void decide_move(const struct hf_case *v, const struct hf_head *head,
     change->reason = reason;
 }
 
-static void decide_wanted(const struct hf_case *v, const struct hf_head *head,
-                          struct hf_change *change)
+void hf_decide_wanted(const struct hf_case *v, const struct hf_head *head, struct hf_change *change)
 {
     bool online = head->verb == HF_VERB_ONLINE;
     bool retry = online && v->state->phase != HF_ONLINE && v->state->wanted;
@@ -59,7 +58,9 @@ static void decide_wanted(const struct hf_case *v, const struct hf_head *head,
     change->type = HF_CHANGE_WANTED;
     change->flags = online ? HF_FLAG_ON : 0;
     /* A backup may have been restored while the instance was offline. A retry accepts nothing. */
-    if (online && !retry && v->state->stamp.value && strcmp(head->text, HF_STAMP_REFUSE_OLDER) != 0)
+    bool replica = hf_spec_is_member(v->spec) && hf_copy_leader(&v->core->state, v->i) != v->i;
+    if (online && !retry && !replica && v->state->stamp.value &&
+        strcmp(head->text, HF_STAMP_REFUSE_OLDER) != 0)
         change->flags |= HF_FLAG_ACCEPT_OLDER;
     change->reason =
         hf_reason_make(online ? HF_REASON_REQUESTED_ONLINE : HF_REASON_REQUESTED_OFFLINE);
@@ -82,7 +83,7 @@ static void decide_on_instance(struct hf_core *core, const struct hf_head *head,
     if (head->verb == HF_VERB_MOVE)
         decide_move(&v, head, change);
     else
-        decide_wanted(&v, head, change);
+        hf_decide_wanted(&v, head, change);
 }
 
 uint32_t hf_node_flags(const struct hf_node_state *node)

@@ -21,6 +21,8 @@
 static bool lacks_disk(const struct hf_case *v)
 {
     uint16_t why = v->state->reason.code;
+    if (hf_spec_is_member(v->spec))
+        return true; /* no other node can run it, so it is retried as promptly */
     return why == HF_REASON_DISK_LOST || why == HF_REASON_DISK_MISSING ||
            why == HF_REASON_MOUNT_FAILED;
 }

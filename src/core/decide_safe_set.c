@@ -16,7 +16,8 @@
 #include "core/node_set.h"
 #include "core/request.h"
 
-#define REST_MS 3000u /* a copy that was too slow stops writes again no sooner */
+#define NETWORK_MS 1500u /* the primary's node knows by then whether it has lost its network */
+#define REST_MS 3000u    /* a copy that was too slow stops writes again no sooner */
 
 struct set {
     const struct hf_family *f;
@@ -45,7 +46,8 @@ static uint64_t primary_says(const struct hf_family *f)
 static enum hf_reason_code unfit(const struct set *set, unsigned k)
 {
     const struct hf_instance_state *one = member(set, k);
-    if (one->copy.role != HF_COPY_FOLLOWS || !one->wanted)
+    bool retained = set->f->replicated && one->copy.role == HF_COPY_KEPT;
+    if (!retained && (one->copy.role != HF_COPY_FOLLOWS || !one->wanted))
         return HF_REASON_COPY_OFFLINE;
     if (set->said & HF_SAID_DEFIED &&
         (!(set->said & HF_SAID_IN_FORCE) || HF_PLANTED(CANCEL_RELEASES)))
@@ -63,8 +65,37 @@ static bool cannot_replay(const struct set *set, unsigned k)
            !HF_PLANTED(SAFE_WITHOUT_REPLAY);
 }
 
+static bool is_drained(const struct set *set, unsigned k)
+{
+    uint8_t owner = member(set, k)->owner;
+    return set->f->replicated && owner != HF_NODE_NONE && set->f->core->state.nodes[owner].drained;
+}
+
+static unsigned others_safe(const struct set *set, unsigned but)
+{
+    unsigned count = 0;
+    for (unsigned k = 0; k < set->f->count; k++)
+        count += k != but && member(set, k)->copy.stand == HF_STAND_SAFE &&
+                 hf_member_runs(set->f->core, set->f->members[k]);
+    return count;
+}
+
+/* A primary that has lost its network finds its replicas silent, just when one has to take over. */
+static bool may_be_needed(const struct set *set, unsigned k)
+{
+    const struct hf_family *f = set->f;
+    if (!f->replicated || member(set, k)->copy.stand != HF_STAND_SAFE || others_safe(set, k) ||
+        !hf_member_runs(f->core, f->members[k]))
+        return false;
+    uint8_t own = f->core->network[f->lead->owner];
+    return (own != HF_NETWORK_UNKNOWN && own < f->core->network[member(set, k)->owner]) ||
+           !hf_family_waited(f, HF_WAIT_LAST_REPLICA, NETWORK_MS);
+}
+
 static bool is_useless(const struct set *set, unsigned k)
 {
+    if (set->f->replicated && set->said && member(set, k)->owner == HF_NODE_NONE)
+        return true;
     return set->said & HF_SAID_SILENT(k) || cannot_replay(set, k);
 }
 
@@ -79,7 +110,11 @@ static bool stand(const struct set *set, unsigned k, enum hf_copy_stand to,
 
 static bool all_proved(const struct set *set)
 {
-    return (set->said / HF_SAID_PROVED(0) & set->awaited) == set->awaited;
+    for (unsigned k = 0; k < set->f->count; k++) {
+        if (set->awaited >> k & 1 && !(set->said & HF_SAID_PROVED(k)))
+            return false;
+    }
+    return true;
 }
 
 static enum hf_reason_code why_it_leaves(const struct set *set, unsigned k)
@@ -87,9 +122,12 @@ static enum hf_reason_code why_it_leaves(const struct set *set, unsigned k)
     enum hf_reason_code code = unfit(set, k);
     if (code != HF_REASON_NONE)
         return code;
-    if (is_useless(set, k) && set->staying > set->f->spec->required)
+    if (is_useless(set, k) && set->staying > set->f->spec->required && !may_be_needed(set, k))
         return HF_REASON_COPY_SILENT;
-    bool spare = set->staying > hf_copy_wanted(&set->f->core->state, set->f->leader);
+    if (is_drained(set, k) && others_safe(set, k) >= set->f->spec->required)
+        return HF_REASON_COPY_OFFLINE;
+    bool spare = (set->f->replicated ? set->alive : set->staying) >
+                 hf_copy_wanted(&set->f->core->state, set->f->leader);
     return spare && all_proved(set) && set->awaited >> k == 1 ? HF_REASON_COPY_SPARE
                                                               : HF_REASON_NONE;
 }
@@ -100,6 +138,8 @@ static enum hf_reason_code doubt(const struct set *set, unsigned k)
     uint64_t own = hf_family_copy_says(set->f, set->f->members[k]);
     if (set->said & HF_SAID_DEFIED)
         return HF_REASON_COPY_DEFIED;
+    if (set->f->replicated && member(set, k)->stamp.refused)
+        return HF_REASON_COPY_SILENT;
     if (cannot_replay(set, k))
         return HF_REASON_COPY_NO_REPLAY;
     bool crashed = own & HF_SAID_CRASH_UNSAFE ||
@@ -124,14 +164,35 @@ static bool comes(const struct set *set, unsigned k)
 {
     const struct hf_instance_state *one = member(set, k);
     return set->said & HF_SAID_NEAR(k) && unfit(set, k) == HF_REASON_NONE && one->copy.made &&
-           one->phase == HF_ONLINE && !cannot_replay(set, k) &&
-           set->alive < hf_copy_wanted(&set->f->core->state, set->f->leader) && is_rested(set, k);
+           one->phase == HF_ONLINE && !cannot_replay(set, k) && !is_drained(set, k) &&
+           one->wanted && set->alive < hf_copy_wanted(&set->f->core->state, set->f->leader) &&
+           is_rested(set, k);
+}
+
+/* Proofs are remembered for as long as the order stays the same, so a restart needs a new order. */
+static bool prove_again(const struct set *set, unsigned k)
+{
+    const struct hf_family *f = set->f;
+    struct hf_change change =
+        hf_family_change(f->members[k], HF_COPY_RECHECK, HF_REASON_NONE, f->leader);
+    return hf_member_runs(f->core, f->members[k]) && hf_family_propose(f, &change, false);
+}
+
+/* Another member takes its place first, so that the primary never acknowledges alone. */
+static bool substitute(const struct set *set)
+{
+    uint16_t i = hf_copy_substitute(&set->f->core->state, set->f->leader);
+    for (unsigned k = 1; k < set->f->count; k++) {
+        if (set->f->members[k] == i && unfit(set, k) == HF_REASON_NONE)
+            return stand(set, k, HF_STAND_NAMED, HF_REASON_NONE);
+    }
+    return false;
 }
 
 static bool decide_on(const struct set *set, unsigned k)
 {
     const struct hf_copy_state *copy = &member(set, k)->copy;
-    bool durable = hf_is_durable(set->f->core, set->f->root->order);
+    bool durable = hf_family_is_durable(set->f);
     enum hf_reason_code leaves = why_it_leaves(set, k);
     switch ((enum hf_copy_stand)copy->stand) {
     case HF_STAND_OUT:
@@ -142,13 +203,23 @@ static bool decide_on(const struct set *set, unsigned k)
     case HF_STAND_NAMED:
         if (leaves != HF_REASON_NONE || set->said & HF_SAID_DEFIED)
             return stand(set, k, HF_STAND_LEAVING, HF_REASON_NONE);
-        return set->said & HF_SAID_PROVED(k) && copy->made && doubt(set, k) == HF_REASON_NONE &&
-               (durable || HF_PLANTED(SAFE_BEFORE_DURABLE)) &&
+        if (copy->proof == HF_PROOF_LAPSED)
+            return prove_again(set, k);
+        return set->said & HF_SAID_PROVED(k) && copy->made && copy->role == HF_COPY_FOLLOWS &&
+               doubt(set, k) == HF_REASON_NONE && (durable || HF_PLANTED(SAFE_BEFORE_DURABLE)) &&
                stand(set, k, HF_STAND_SAFE, HF_REASON_COPY_SAFE);
     case HF_STAND_SAFE:
         leaves = leaves != HF_REASON_NONE ? leaves : doubt(set, k);
-        return leaves != HF_REASON_NONE && stand(set, k, HF_STAND_LEAVING, leaves);
+        if (leaves != HF_REASON_NONE)
+            return stand(set, k, HF_STAND_LEAVING, leaves);
+        if (copy->proof == HF_PROOF_LAPSED)
+            return prove_again(set, k);
+        return copy->proof == HF_PROOF_REQUESTED && set->said & HF_SAID_PROVED(k) &&
+               stand(set, k, HF_STAND_SAFE, HF_REASON_NONE);
     case HF_STAND_LEAVING: {
+        if (set->f->replicated && durable && set->staying < set->f->spec->required &&
+            substitute(set))
+            return true;
         bool needed = unfit(set, k) == HF_REASON_NONE && set->staying < set->f->spec->required;
         return durable && stand(set, k, needed ? HF_STAND_NAMED : HF_STAND_OUT, HF_REASON_NONE);
     }
@@ -167,7 +238,7 @@ bool hf_decide_safe_set(const struct hf_family *f)
             continue;
         set.awaited |= (uint8_t)(1u << k);
         set.staying++;
-        set.alive += !is_useless(&set, k);
+        set.alive += !is_useless(&set, k) && !is_drained(&set, k);
     }
     /* Who is out comes last: after any decision the primary has to find a silent one anew, and
      * commits wait meanwhile. */

@@ -285,6 +285,8 @@ enum hf_fence_need hf_watchdog_missing(struct hf_core *core, uint8_t lost)
 enum hf_fence_need hf_fence_missing(struct hf_core *core, uint16_t i, uint8_t lost)
 {
     HF_ASSERT(lost < HF_NODES_MAX);
+    if (hf_copy_is_replicated(&core->state, i))
+        return HF_FENCE_DONE; /* no other node uses its data */
     if (core->state.nodes[lost].fenced || hf_spec_reserves(&core->state.spec, i) ||
         hf_path_fences(&core->state, i, lost) || HF_PLANTED(OWNER_NOT_AWAITED) ||
         (HF_PLANTED(PREEMPT_IS_FENCE) && hf_spec_keyed(&core->state.spec, i)))

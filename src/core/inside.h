@@ -11,6 +11,7 @@
 #include "core/arrange.h"
 #include "core/core.h"
 #include "core/parts.h"
+#include "core/tiebreak.h"
 
 #define HF_TILT_GAP_MS 2000u /* a wake-up this late means that the node stood still */
 
@@ -40,6 +41,7 @@ struct hf_core {
     uint64_t quorum_lost_ms;  /* 0 = in a regime, with quorum */
     bool sure; /* since this ring formed: nobody else can have decided what is not known here */
     uint64_t doubted; /* set of nodes that may have been given something then, and not seen since */
+    struct hf_tiebreak tiebreak;
     uint64_t tilt_until_ms;
     uint64_t tilt_gap_ms; /* how long it stood still, or how far its clock went back */
     uint64_t behind_ms;   /* so far the clock of the events went back; our own goes on */

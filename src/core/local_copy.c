@@ -20,8 +20,12 @@
 
 #define ADDRESS_MS 5000u
 #define RETRY_MS 500u
-#define LOOK_MS 50u         /* of a primary at its copies */
-#define SOURCE_LOOK_MS 100u /* at the primary's disk */
+#define LOOK_MS 50u          /* of a primary at its copies */
+#define SOURCE_LOOK_MS 100u  /* at the primary's disk */
+#define FORMER_LOOK_MS 2000u /* at the former primary's */
+#define TROUBLES                                                                                   \
+    (HF_SAID_OTHER_SITE | HF_SAID_LOG_GONE | HF_SAID_FORKED | HF_SAID_AHEAD | HF_SAID_FOREIGN |    \
+     HF_SAID_NO_REPLAY)
 
 static const struct hf_copy_state *root_of(const struct hf_core *core, uint16_t i)
 {
@@ -48,7 +52,8 @@ static uint8_t awaited_at_start(const struct hf_core *core, uint16_t i)
     if (!hf_copy_wanted(&core->state, i) || !(early || may_be_outdated(core, i)))
         return (uint8_t)awaited;
     for (unsigned k = 0, count = hf_copy_members(&core->state, i, members); k < count; k++) {
-        if (members[k] != i && !core->state.spec.instances[members[k]].copies.delay_ms)
+        const struct hf_instance_spec *spec = &core->state.spec.instances[members[k]];
+        if (members[k] != i && !spec->copies.delay_ms && !hf_spec_is_group(spec))
             awaited |= 1u << k;
     }
     return (uint8_t)awaited;
@@ -58,9 +63,7 @@ static uint8_t awaited_at_start(const struct hf_core *core, uint16_t i)
  * its source. */
 static uint64_t subject(const struct hf_core *core, uint16_t i, uint8_t role)
 {
-    const struct hf_copy_state *root = root_of(core, i);
-    return role == HF_COPY_PRIMARY ? root->order
-                                   : core->state.instances[i].copy.edition + root->term;
+    return role == HF_COPY_PRIMARY ? root_of(core, i)->order : hf_copy_subject(&core->state, i);
 }
 
 static void say(struct hf_local *local, uint64_t said)
@@ -79,6 +82,9 @@ struct hf_copy_step hf_local_copy_step(struct hf_core *core, uint16_t i, enum hf
         local->copy.role = ret.role;
     if (ret.role == HF_COPY_NONE)
         return ret;
+    /* A server that runs in a surveyed directory is not ours to shut down. */
+    local->kill |=
+        step == HF_STEP_ENGINE_START && core->state.instances[i].copy.data == HF_DATA_SURVEY;
     if (step == HF_STEP_ANNOUNCE)
         ret.role = local->copy.addressed;
     ret.silence = step == HF_STEP_ADDRESS_DOWN && local->kill && local->engine_up;
@@ -140,17 +146,23 @@ static void watch_source(struct hf_core *core, uint16_t i)
 {
     struct hf_local *local = &core->local[i];
     uint16_t leader = hf_copy_leader(&core->state, i);
-    uint64_t possible = hf_spec_possible(&core->state.spec, &core->state.spec.instances[leader]);
-    bool wanted = core->state.instances[i].copy.stand != HF_STAND_OUT ||
-                  (HF_PLANTED(ANY_COPY_PROMOTED) && leader != i);
+    uint16_t watched = leader == i ? hf_copy_rejoiner(&core->state, i) : leader;
+    const struct hf_spec *spec = &core->state.spec;
+    bool shared = watched != HF_INSTANCE_NONE && !hf_copy_is_replicated(&core->state, i);
+    uint64_t possible = shared ? hf_spec_possible(spec, &spec->instances[watched]) : 0;
+    bool wanted = core->state.instances[i].copy.stand != HF_STAND_OUT || leader == i ||
+                  HF_PLANTED(ANY_COPY_PROMOTED);
     if (!wanted || !(possible & hf_bit(core->config.node))) {
         hf_emit_cancel(core, &local->copy.source_id);
+        local->copy.former_back = false;
     } else if (!local->copy.source_id && may_begin(core, local)) {
-        local->copy.source_id = hf_emit_step(core, HF_STEP_SOURCE_DISK, i, 0, SOURCE_LOOK_MS);
+        local->copy.source_id = hf_emit_step(core, HF_STEP_SOURCE_DISK, i, 0,
+                                             leader == i ? FORMER_LOOK_MS : SOURCE_LOOK_MS);
         local->copy.source_ok_ms = core->now_ms;
         local->copy.source_fails = false;
     }
-    judge_source(core, i);
+    if (leader != i)
+        judge_source(core, i);
 }
 
 /* Clients never reach what does not take their writes yet. */
@@ -195,7 +207,7 @@ void hf_local_copy_unwatch(struct hf_core *core, uint16_t i)
     struct hf_local_copy *copy = &core->local[i].copy;
     hf_emit_cancel(core, &copy->id);
     hf_emit_cancel(core, &copy->source_id);
-    copy->source_gone = false;
+    copy->source_gone = copy->former_back = false;
 }
 
 /* Whether its promotion came to its end nobody knows, and to repeat one does no harm. */
@@ -219,7 +231,9 @@ void hf_local_promoted(struct hf_core *core, uint16_t i, const struct hf_event_s
 
 void hf_local_copy_started(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
 {
-    if (step->status != HF_STEP_OK && core->local[i].copy.role != HF_COPY_NONE)
+    bool news = step->more ? core->state.instances[i].copy.data == HF_DATA_SURVEY
+                           : step->status != HF_STEP_OK;
+    if (news && core->local[i].copy.role != HF_COPY_NONE)
         say(&core->local[i], step->found);
 }
 
@@ -238,12 +252,16 @@ void hf_local_copy_said(struct hf_core *core, uint16_t i, const struct hf_event_
         return;
     if (id == &local->copy.id) {
         say(local, ok && step->more ? step->found : 0);
-        if (ok && local->copy.switchover && step->position > local->copy.position) {
+        bool compared = local->copy.switchover || local->copy.said & HF_SAID_DETACHED;
+        if (ok && compared && step->position > local->copy.position) {
             local->copy.position = step->position;
             local->report = true;
         }
-        if (ok && (step->found & ~(HF_SAID_CRASH_UNSAFE | HF_SAID_NO_DUMP)) >= HF_SAID_OTHER_SITE)
+        if (ok && step->found & TROUBLES)
             hf_keep_text(local->text, step->text);
+    } else if (local->copy.role == HF_COPY_PRIMARY) {
+        local->report |= local->copy.former_back != ok;
+        local->copy.former_back = ok;
     } else {
         local->copy.source_fails = !ok && step->more;
         local->copy.source_ok_ms = ok ? core->now_ms : local->copy.source_ok_ms;
@@ -266,7 +284,8 @@ bool hf_local_copy_usurps(const struct hf_core *core, uint16_t i)
 bool hf_local_copy_silenced(const struct hf_core *core, uint16_t i)
 {
     const struct hf_copy_state *copy = &core->state.instances[i].copy;
-    return copy->turn == HF_TURN_GIVES_WAY && !copy->planned;
+    bool deposed = hf_copy_is_replicated(&core->state, i) && hf_local_copy_usurps(core, i);
+    return deposed || (copy->turn == HF_TURN_GIVES_WAY && !copy->planned);
 }
 
 static bool has_given_way(const struct hf_local *local)
@@ -284,6 +303,7 @@ void hf_local_copy_report(const struct hf_core *core, uint16_t i, struct hf_repo
         return;
     report->copy_order = local->copy.subject;
     report->copy_said = local->copy.said | (local->copy.source_gone ? HF_SAID_SOURCE_GONE : 0);
+    report->copy_said |= local->copy.former_back ? HF_SAID_FORMER_BACK : 0;
     if (local->copy.source_gone && !(report->flags & HF_REPORT_EARLY))
         report->noticed_ms = core->wall_ms;
     if (copy->turn == HF_TURN_GIVES_WAY && has_given_way(local)) {
@@ -292,7 +312,8 @@ void hf_local_copy_report(const struct hf_core *core, uint16_t i, struct hf_repo
         report->copy_position = stopped_here ? local->copy.position : HF_POSITION_UNKNOWN;
     } else if (copy->role == HF_COPY_FOLLOWS) {
         report->copy_said |= HF_SAID_VERIFIES;
-        report->copy_position = local->copy.switchover ? local->copy.position : 0;
+        bool compared = local->copy.switchover || local->copy.said & HF_SAID_DETACHED;
+        report->copy_position = compared ? local->copy.position : 0;
     }
 }
 
@@ -316,5 +337,7 @@ void hf_local_copy_decided(struct hf_core *core, const struct hf_change *change)
     uint16_t i = change->instance;
     if (change->flags & HF_FLAG_FORCED)
         core->local[hf_copy_root(&core->state, i)].copy.forced_epoch = core->state.epoch;
+    if (change->flags & HF_FLAG_FORCED && hf_copy_is_replicated(&core->state, i))
+        hf_tiebreak_grant(core);
     core->local[i].report |= core->state.instances[i].copy.turn == HF_TURN_GIVES_WAY;
 }

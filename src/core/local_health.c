@@ -191,7 +191,7 @@ void hf_local_watch(struct hf_core *core, uint16_t i)
         local->slow_since_ms = 0;
         memset(&local->engine_sick, 0, sizeof(local->engine_sick));
     }
-    if (!local->disk_id && spec->disk_count && counts(core, i, HF_STEP_DISK_IO)) {
+    if (!local->disk_id && hf_spec_has_data(spec) && counts(core, i, HF_STEP_DISK_IO)) {
         local->disk_id = hf_emit_step(core, HF_STEP_DISK_CHECK, i, 0, spec->health.timeout_ms / 3);
         local->write_ok_ms = core->now_ms;
         memset(&local->disk_sick, 0, sizeof(local->disk_sick));

@@ -64,6 +64,7 @@ static void adopt_or_not(struct hf_core *core, uint16_t i, const struct hf_event
     local->generation = local->ordered = state->generation;
     local->attempt = state->attempt;
     local->done = HF_DONE_ALL;
+    local->mounted |= hf_spec_is_member(spec); /* its stop writes the final data stamp */
     hf_local_copy_adopted(core, i);
     hf_local_move(core, i, HF_ADOPT);
     hf_local_watch(core, i);

@@ -28,7 +28,7 @@ uint64_t hf_local_stamp_request(struct hf_core *core, uint16_t i, uint8_t step)
     if (step != HF_STEP_MOUNT)
         return step == HF_STEP_STAMP ? next_value(core, i) : 0;
     memset(stamp, 0, sizeof(*stamp));
-    if (core->state.spec.instances[i].disk_count)
+    if (hf_spec_has_data(&core->state.spec.instances[i]))
         stamp->expected = hf_stamp_expected(&core->state, i);
     return stamp->expected;
 }
@@ -64,7 +64,7 @@ bool hf_local_stamp_waits(const struct hf_core *core, uint16_t i)
 void hf_local_stamp_run(struct hf_core *core, uint16_t i)
 {
     struct hf_local_stamp *stamp = &core->local[i].stamp;
-    if (core->state.format < HF_FORMAT_THIRD || !core->state.spec.instances[i].disk_count ||
+    if (core->state.format < HF_FORMAT_THIRD || !hf_spec_has_data(&core->state.spec.instances[i]) ||
         stamp->id || (HF_PLANTED(STAMP_ONLY_AT_START) && stamp->next_ms))
         return;
     stamp->final_due = !HF_PLANTED(STAMP_NOT_AT_STOP);

@@ -252,6 +252,8 @@ void hf_local_step_event(struct hf_core *core, const struct hf_event_step *step)
             main_ended(core, i, step);
         else if (local->main.step == HF_STEP_INSPECT)
             hf_local_found(core, i, step);
+        else if (local->main.step == HF_STEP_ENGINE_START)
+            hf_local_copy_started(core, i, step);
     } else if (step->id == local->side.id) {
         side_ended(core, i, step);
     } else if (step->id == local->watch_id) {

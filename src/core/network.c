@@ -94,7 +94,8 @@ void hf_network_told(struct hf_core *core, uint8_t node, uint8_t level)
 bool hf_network_matters(const struct hf_core *core, uint16_t i)
 {
     const struct hf_instance_spec *spec = &core->state.spec.instances[i];
-    return (spec->address[0] || spec->copies.follows) && spec->health.level >= 3;
+    return (spec->address[0] || spec->copies.follows || hf_spec_is_group(spec)) &&
+           spec->health.level >= 3;
 }
 
 /* What hits all nodes, or ends for all, is not seen by all at the same moment. Of itself a node may

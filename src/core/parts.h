@@ -104,6 +104,7 @@ struct hf_gave_way {
     uint64_t order, nodes;
     uint64_t position, position_ms; /* final log position (0 = none), and when it was reported */
     bool unverifiable;              /* an older daemon, or the engine, cannot report positions */
+    bool waiting;
     uint64_t wait_key, wait_ms; /* what the coordinator waits for in this group, and since when */
 };
 

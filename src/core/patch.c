@@ -66,13 +66,30 @@ struct hf_reason hf_patch_hinders(const struct hf_state *state, uint8_t node, ui
     return hf_reason_make(HF_REASON_NONE);
 }
 
+static bool is_synchronizing(const struct hf_state *state, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    const struct hf_copy_state *copy = &state->instances[i].copy;
+    unsigned safe = 0;
+    for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++)
+        safe += state->instances[members[k]].copy.stand == HF_STAND_SAFE;
+    return hf_copy_is_vacant(state, i) ||
+           (copy->role == HF_COPY_FOLLOWS && copy->stand != HF_STAND_SAFE &&
+            safe < hf_copy_wanted(state, i));
+}
+
 uint16_t hf_patch_unsettled(const struct hf_state *state, uint64_t up)
 {
     for (uint16_t i = 0; i < state->instance_end; i++) {
         const struct hf_instance_state *now = &state->instances[i];
         bool idle = now->owner == HF_NODE_NONE;
         bool excused = !now->wanted || (state->patch.terms.despite && !now->patch_home);
-        if (!state->spec.instances[i].name[0] || (idle && excused))
+        const struct hf_instance_spec *spec = &state->spec.instances[i];
+        if (hf_spec_is_member(spec) &&
+            (now->copy.turn != HF_TURN_NONE || (!idle && is_synchronizing(state, i))))
+            return i;
+        excused |= hf_spec_is_member(spec) && state->nodes[hf_member_node(spec)].drained;
+        if (!spec->name[0] || (idle && excused))
             continue;
         if (idle || !now->wanted || now->phase != HF_ONLINE || !(up & hf_bit(now->owner)))
             return i;

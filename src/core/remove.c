@@ -20,6 +20,13 @@
 #include "core/request.h"
 #include "core/witness_state.h"
 
+/* Such a member is deleted together with its node. */
+static bool is_dispensable(const struct hf_state *state, uint16_t i)
+{
+    return hf_spec_is_member(&state->spec.instances[i]) && hf_copy_leader(state, i) != i &&
+           state->instances[i].copy.stand == HF_STAND_OUT;
+}
+
 /* An instance that needs the node; HF_REASON_NONE = none does. */
 static struct hf_reason needed_by(const struct hf_state *state, uint8_t node)
 {
@@ -30,7 +37,7 @@ static struct hf_reason needed_by(const struct hf_state *state, uint8_t node)
             continue;
         if (instance->owner == node || instance->target == node)
             reason.code = HF_REASON_REMOVE_RUNS;
-        else if (state->spec.instances[i].possible == hf_bit(node))
+        else if (state->spec.instances[i].possible == hf_bit(node) && !is_dispensable(state, i))
             reason.code = HF_REASON_REMOVE_ONLY_OWNER;
         reason.instance = i;
     }
@@ -67,6 +74,7 @@ void hf_node_forget(struct hf_state *state, uint8_t node)
 {
     struct hf_node_spec *spec = &state->spec.nodes[node];
     char former[HF_NAME_MAX];
+    bool members = false;
     HF_ASSERT(spec->name[0]);
     hf_versions_keep(state, HF_RECORD_NODE_SPEC, node);
     memcpy(former, spec->name, sizeof(former));
@@ -79,6 +87,11 @@ void hf_node_forget(struct hf_state *state, uint8_t node)
         HF_ASSERT(!instance->name[0] || (now->owner != node && now->target != node));
         if (instance->name[0] && mentions(instance, node))
             hf_versions_keep(state, HF_RECORD_INSTANCE_SPEC, i);
+        if (hf_spec_is_member(instance) && hf_member_node(instance) == node) {
+            memset(instance, 0, sizeof(*instance));
+            hf_instance_state_clear(state, i);
+            members = true;
+        }
         forget_preferred(instance, node);
         instance->possible &= ~hf_bit(node);
         now->excluded &= ~hf_bit(node);
@@ -89,6 +102,8 @@ void hf_node_forget(struct hf_state *state, uint8_t node)
         }
         state->hash ^= hf_hash_instance_spec(state, i) ^ hf_hash_instance(state, i);
     }
+    if (members)
+        hf_families_switched(state, state->wall_ms);
 }
 
 /*

@@ -303,6 +303,11 @@ static inline bool hf_spec_is_member(const struct hf_instance_spec *instance)
     return instance->storage == HF_STORAGE_REPLICATED && instance->copies.follows;
 }
 
+static inline bool hf_spec_has_data(const struct hf_instance_spec *instance)
+{
+    return instance->disk_count || hf_spec_is_member(instance);
+}
+
 static inline uint8_t hf_member_node(const struct hf_instance_spec *member)
 {
     return (uint8_t)__builtin_ctzll(member->possible);

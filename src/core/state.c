@@ -278,6 +278,18 @@ static bool apply_node_flags(struct hf_state *state, const struct hf_change *cha
     return true;
 }
 
+void hf_instance_state_clear(struct hf_state *state, uint16_t i)
+{
+    struct hf_instance_state before = state->instances[i];
+    instance_state_init(&state->instances[i]);
+    state->instances[i].generation = before.generation;
+    if (before.generation < hf_mark_generation(state->forced))
+        state->instances[i].generation = hf_mark_generation(state->forced);
+    state->instances[i].heir = before.heir;
+    state->instances[i].heir_order = before.heir_order;
+    hf_heir_ends(&state->instances[i]);
+}
+
 static void switch_instance(struct hf_state *state, uint16_t i, const struct hf_spec *staged,
                             uint64_t wall_ms)
 {
@@ -290,14 +302,7 @@ static void switch_instance(struct hf_state *state, uint16_t i, const struct hf_
     *from = *to;
     hf_state_used(state, i);
     if (!same_name) {
-        struct hf_instance_state before = state->instances[i];
-        instance_state_init(&state->instances[i]);
-        state->instances[i].generation = before.generation;
-        if (before.generation < hf_mark_generation(state->forced))
-            state->instances[i].generation = hf_mark_generation(state->forced);
-        state->instances[i].heir = before.heir;
-        state->instances[i].heir_order = before.heir_order;
-        hf_heir_ends(&state->instances[i]);
+        hf_instance_state_clear(state, i);
         state->instances[i].wanted = to->online;
         state->instances[i].since_ms = wall_ms;
         if (to->name[0])

@@ -221,6 +221,8 @@ const char *hf_change_word(enum hf_change_type type);
 /* The empty state. */
 void hf_state_init(struct hf_state *state);
 void hf_node_state_init(struct hf_node_state *node);
+/* Prepares a slot for another instance. The caller updates the hash. */
+void hf_instance_state_clear(struct hf_state *state, uint16_t instance);
 
 /* The same; when it was made before, at the cost of what is in use of it. Sets made. */
 void hf_state_empty(struct hf_state *state, bool *made);

@@ -1,8 +1,11 @@
 /* state_copy.c - what a decision changes of a family: the safe set, roles, a promotion. */
 #include <string.h>
 
+#include "base/planted.h"
+#include "core/case.h"
 #include "core/hash.h"
 #include "core/state.h"
+#include "core/times.h"
 
 struct family {
     struct hf_state *state;
@@ -34,6 +37,8 @@ static void stand(const struct family *f, struct hf_copy_state *copy, uint8_t to
         copy->since_ms = f->wall_ms;
     copy->was_safe |= to == HF_STAND_SAFE;
     copy->stand = to;
+    if (to == HF_STAND_SAFE)
+        copy->proof = HF_PROOF_HOLDS;
 }
 
 static void follow(const struct family *f, struct hf_instance_state *instance,
@@ -51,6 +56,8 @@ static void follow(const struct family *f, struct hf_instance_state *instance,
 static void keep(const struct family *f, struct hf_instance_state *instance)
 {
     instance->copy.role = HF_COPY_KEPT;
+    if (instance->copy.data == HF_DATA_REWIND)
+        instance->copy.data = HF_DATA_SPARE;
     instance->copy.since_ms = f->wall_ms;
     want(f, instance, false);
 }
@@ -67,6 +74,23 @@ static void take_from_site(const struct family *f)
 {
     f->root->site_ms = f->wall_ms;
     f->root->unsure = false;
+}
+
+static bool is_replicated(const struct family *f)
+{
+    return f->root->role == HF_COPY_GROUP;
+}
+
+/* The group remembers why its primary went, for the next primary's takeover record. */
+static void note_cause(const struct family *f)
+{
+    struct hf_instance_state *group = &f->state->instances[f->members[0]];
+    uint16_t code = f->change->reason.code;
+    group->takeover.cause = f->change->reason;
+    group->takeover.noticed_ms = f->change->noticed_ms ? f->change->noticed_ms : f->wall_ms;
+    group->takeover.from = hf_member_node(&f->state->spec.instances[f->change->instance]);
+    if (hf_reason_is_failure(code) || code == HF_REASON_SWITCHOVER_UNDONE) /* delays a failback */
+        hf_push_time(group->failovers, &group->failover_count, HF_FAILOVERS_KEPT, f->wall_ms);
 }
 
 static bool give_way(const struct family *f)
@@ -87,6 +111,11 @@ static bool give_way(const struct family *f)
     copy->forced = f->change->flags & HF_FLAG_FORCED;
     copy->was_wanted = f->one->wanted;
     want(f, f->one, false);
+    if (!is_replicated(f))
+        return true;
+    note_cause(f);
+    if (copy->planned && f->state->instances[copy->successor].copy.stand != HF_STAND_SAFE)
+        f->state->instances[copy->successor].copy.stand = HF_STAND_NAMED;
     return true;
 }
 
@@ -100,12 +129,14 @@ static void turn_ends(struct hf_copy_state *copy)
 static void supersede(const struct family *f, struct hf_instance_state *old)
 {
     bool follows = old->copy.planned;
+    bool rejoins = old->copy.forked && !old->copy.asked && f->state->format >= HF_FORMAT_THIRD;
     turn_ends(&old->copy);
     if (follows) {
         follow(f, old, HF_DATA_ADOPT);
         want(f, old, true);
     } else {
         keep(f, old);
+        old->copy.data = rejoins ? HF_DATA_REWIND : old->copy.data;
     }
     old->reason = f->change->choice;
 }
@@ -157,12 +188,104 @@ static bool promote(const struct family *f)
     return true;
 }
 
+/* ---- Replicated instances ---- */
+
+static bool vacate(const struct family *f)
+{
+    if (!is_replicated(f) || f->one->copy.role != HF_COPY_PRIMARY)
+        return false;
+    note_cause(f);
+    follow(f, f->one, HF_DATA_ADOPT);
+    stand(f, &f->one->copy, HF_STAND_SAFE);
+    f->one->copy.proof = HF_PROOF_LAPSED;
+    f->root->term++;
+    return true;
+}
+
+/* After a promotion with possible loss, members that had every commit retain their data. */
+static void follow_elected(const struct family *f, unsigned k, uint16_t former)
+{
+    struct hf_instance_state *one = &f->state->instances[f->members[k]];
+    bool led = f->members[k] == former, planned = one->copy.planned;
+    bool synchronized = one->copy.stand == HF_STAND_SAFE;
+    bool wanted = one->copy.turn == HF_TURN_GIVES_WAY ? one->copy.was_wanted : one->wanted;
+    one->stamp.older_ms = 0;
+    one->stamp.accept_older = false;
+    if (synchronized && f->change->number >> k & 1)
+        return;
+    stand(f, &one->copy, HF_STAND_OUT);
+    turn_ends(&one->copy);
+    struct hf_reason why = hf_reason_make(planned ? HF_REASON_FOLLOWS_NOW : HF_REASON_COPY_REWIND);
+    why.instance = f->change->instance;
+    if ((led || synchronized) && f->change->reason.code == HF_REASON_PROMOTED_UNSAFE) {
+        keep(f, one);
+        why.code = HF_REASON_SUPERSEDED;
+        one->reason = why;
+    } else if (led && (one->owner == HF_NODE_NONE || one->goal == HF_GOAL_STOP)) {
+        follow(f, one, planned ? HF_DATA_ADOPT : HF_DATA_REWIND);
+        want(f, one, wanted);
+        one->reason = why;
+    }
+}
+
+static void require_replicas(const struct family *f)
+{
+    unsigned awaited = (unsigned)__builtin_popcount(hf_copy_awaited(f->state, f->members[0]));
+    for (; awaited < f->state->spec.instances[f->members[0]].copies.required; awaited++) {
+        uint16_t i = hf_copy_substitute(f->state, f->members[0]);
+        if (i != HF_INSTANCE_NONE && !HF_PLANTED(NEW_PRIMARY_ALONE))
+            f->state->instances[i].copy.stand = HF_STAND_NAMED;
+    }
+}
+
+static bool elect(const struct family *f)
+{
+    uint16_t former = hf_copy_leader(f->state, f->members[0]);
+    const struct hf_takeover *vacancy = &f->state->instances[f->members[0]].takeover;
+    if (f->one->copy.role == HF_COPY_PRIMARY || f->one->copy.role == HF_COPY_GROUP)
+        return false;
+    for (uint8_t k = 1; k < f->count; k++) {
+        if (f->members[k] == f->change->instance)
+            f->root->lead = k;
+        else
+            follow_elected(f, k, former);
+    }
+    stand(f, &f->one->copy, HF_STAND_OUT);
+    f->one->copy.proof = HF_PROOF_LAPSED;
+    f->root->term++;
+    serve(f, former, vacancy->noticed_ms);
+    f->one->takeover.cause = vacancy->cause;
+    f->one->takeover.from = vacancy->from;
+    require_replicas(f);
+    return true;
+}
+
+static bool adopt(const struct family *f)
+{
+    if (!is_replicated(f) || f->root->term || f->one->copy.role != HF_COPY_FOLLOWS)
+        return false;
+    for (uint8_t k = 1; k < f->count; k++) {
+        f->state->instances[f->members[k]].copy.data = HF_DATA_SPARE;
+        f->root->lead = f->members[k] == f->change->instance ? k : f->root->lead;
+    }
+    f->root->term++;
+    f->one->copy.role = HF_COPY_PRIMARY;
+    f->one->copy.turn = HF_TURN_PROMOTED;
+    f->one->copy.made = true;
+    f->one->copy.data = f->change->flags & HF_FLAG_ON ? HF_DATA_CREATE : HF_DATA_SPARE;
+    return true;
+}
+
+/* ---- All groups ---- */
+
 static bool anew(const struct family *f)
 {
     struct hf_copy_state *copy = &f->one->copy;
     if (copy->role == HF_COPY_PRIMARY)
         return false;
     follow(f, f->one, f->change->flags & HF_FLAG_ON ? HF_DATA_DISCARD : HF_DATA_SPARE);
+    if (f->change->phase == HF_COPY_REWIND)
+        copy->data = HF_DATA_REWIND;
     if (copy->stand == HF_STAND_SAFE)
         copy->stand = HF_STAND_LEAVING;
     want(f, f->one, true);
@@ -194,15 +317,18 @@ static bool apply(const struct family *f)
     case HF_COPY_GIVE_WAY:
         return give_way(f);
     case HF_COPY_STAY:
+        if (is_replicated(f))
+            note_cause(f);
         want(f, f->one, copy->was_wanted);
         turn_ends(copy);
         return true;
     case HF_COPY_PROMOTE:
-        return promote(f);
+        return is_replicated(f) ? elect(f) : promote(f);
     case HF_COPY_GO:
         turn_ends(copy);
         return true;
     case HF_COPY_ANEW:
+    case HF_COPY_REWIND:
         return anew(f);
     case HF_COPY_KEEP:
         return set_aside(f);
@@ -223,9 +349,12 @@ static bool apply(const struct family *f)
         memset(copy, 0, sizeof(*copy));
         return true;
     case HF_COPY_VACATE:
+        return vacate(f);
     case HF_COPY_ADOPT:
+        return adopt(f);
     case HF_COPY_RECHECK:
-    case HF_COPY_REWIND:
+        copy->proof = HF_PROOF_REQUESTED;
+        return true;
     case HF_COPY_CHANGES:
         break;
     }
@@ -266,9 +395,23 @@ static bool is_of_disk(uint16_t code)
            code == HF_REASON_READ_ONLY;
 }
 
+static bool stopped_cleanly(const struct hf_copy_state *copy, const struct hf_change *change)
+{
+    uint16_t why = change->reason.code;
+    bool planned = copy->planned || why == HF_REASON_REQUESTED_OFFLINE ||
+                   why == HF_REASON_REQUESTED_ONLINE || why == HF_REASON_PROMOTION_OFF;
+    return change->type == HF_CHANGE_CLEARED && planned && change->timings[HF_TIMING_STOP];
+}
+
 void hf_copy_changed(struct hf_state *state, const struct hf_change *change)
 {
     struct hf_copy_state *copy = &state->instances[change->instance].copy;
+    if (hf_copy_is_replicated(state, change->instance) &&
+        (change->type == HF_CHANGE_ASSIGN || change->type == HF_CHANGE_CLEARED ||
+         change->type == HF_CHANGE_RESTART))
+        copy->proof = copy->role == HF_COPY_PRIMARY && stopped_cleanly(copy, change)
+                          ? HF_PROOF_HOLDS
+                          : HF_PROOF_LAPSED;
     if (copy->role == HF_COPY_NONE || change->type != HF_CHANGE_PHASE)
         return;
     if (change->phase == HF_FAILED && change->reason.code != HF_REASON_TOO_MANY_FAILOVERS)
@@ -308,6 +451,6 @@ bool hf_copy_state_valid(const struct hf_copy_state *copy)
             return false;
     }
     return copy->role < HF_COPY_ROLES && copy->stand < HF_STANDS && copy->turn < HF_TURNS &&
-           copy->data < HF_DATA_WAYS && copy->count <= HF_COPIES_MAX && copy->lead <= copy->count &&
-           copy->successor < HF_INSTANCES_MAX;
+           copy->data < HF_DATA_WAYS && copy->proof < HF_PROOFS && copy->count <= HF_COPIES_MAX &&
+           copy->lead <= copy->count && copy->successor < HF_INSTANCES_MAX;
 }

@@ -52,6 +52,12 @@ static enum hf_reason_code against_member(const struct hf_state *state, const st
     if (runs && one->copy.role != HF_COPY_PRIMARY &&
         strcmp(was->copies.reader, is->copies.reader) != 0)
         return HF_REASON_CONFIG_RUNNING;
+    if (hf_spec_is_group(was)) {
+        if (member || !stays(&state->spec, to, root) || !hf_spec_is_group(is))
+            return HF_REASON_NONE;
+        if (i == leader)
+            return HF_REASON_CONFIG_LEADER;
+    }
     if (one->copy.stand != HF_STAND_OUT &&
         (!member || !same_place(&state->spec.instances[i], &to->instances[i])))
         return HF_REASON_CONFIG_RUNNING;
@@ -102,6 +108,30 @@ static void begin(struct hf_state *state, uint16_t i, enum hf_copy_role role, ui
                                .made = role == HF_COPY_PRIMARY};
 }
 
+static void begin_replica(struct hf_state *state, uint16_t i, uint64_t wall_ms)
+{
+    begin(state, i, HF_COPY_FOLLOWS, wall_ms);
+    if (!hf_copy_is_replicated(state, i))
+        return;
+    if (state->instances[hf_copy_root(state, i)].copy.term)
+        state->instances[i].wanted = state->instances[hf_copy_leader(state, i)].wanted;
+    else
+        state->instances[i].copy.data = HF_DATA_SURVEY;
+}
+
+/* The instance is new, or its `storage` has changed while it was offline. */
+static void change_storage(struct hf_state *state, uint16_t i)
+{
+    struct hf_instance_state *one = &state->instances[i];
+    bool group = hf_spec_is_group(&state->spec.instances[i]);
+    if (group == (one->copy.role == HF_COPY_GROUP))
+        return;
+    one->copy = (struct hf_copy_state){.role = group ? HF_COPY_GROUP : HF_COPY_NONE};
+    memset(&one->stamp, 0, sizeof(one->stamp));
+    one->wanted = false;
+    one->phase = HF_OFFLINE;
+}
+
 static bool is_listed(const struct hf_copy_state *root, uint16_t i)
 {
     for (unsigned c = 0; c < root->count; c++) {
@@ -122,7 +152,7 @@ static void gather(struct hf_state *state, uint16_t r, uint64_t wall_ms)
         if (!state->spec.instances[i].name[0] || state->spec.instances[i].copies.follows != r + 1)
             continue;
         if (!is_listed(&before, i) || state->instances[i].copy.role == HF_COPY_NONE)
-            begin(state, i, HF_COPY_FOLLOWS, wall_ms);
+            begin_replica(state, i, wall_ms);
         copies[count++] = i;
         lead = i == leader ? count : lead;
     }
@@ -166,8 +196,10 @@ void hf_families_switched(struct hf_state *state, uint64_t wall_ms)
     if (!any)
         return;
     state->hash ^= hash_all(state);
-    for (uint16_t i = 0; i < state->instance_end; i++)
+    for (uint16_t i = 0; i < state->instance_end; i++) {
         leave(state, i);
+        change_storage(state, i);
+    }
     for (uint16_t i = 0; i < state->instance_end; i++) {
         if (state->spec.instances[i].name[0] && !state->spec.instances[i].copies.follows)
             gather(state, i, wall_ms);

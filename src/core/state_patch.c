@@ -48,6 +48,9 @@ static void note_homes(struct hf_state *state)
         uint8_t home = now->goal == HF_GOAL_STOP ? now->target : now->owner;
         state->hash ^= hf_hash_instance(state, i);
         now->patch_home = now->owner == HF_NODE_NONE || home == HF_NODE_NONE ? 0 : home + 1u;
+        uint8_t primary = state->instances[hf_copy_leader(state, i)].owner;
+        if (now->copy.role == HF_COPY_GROUP && primary != HF_NODE_NONE)
+            now->patch_home = primary + 1u;
         now->patch_outages = 0;
         now->patch_outage_ms = now->patch_longest_ms = 0;
         state->hash ^= hf_hash_instance(state, i);

@@ -214,7 +214,9 @@ void hf_host_request(struct hf_host *host, const struct hf_action *action,
     ret->wanted = state->instances[action->instance].wanted;
     ret->barred = is_barred(state, action->instance, hf_core_self(host->core));
     uint16_t leader = hf_copy_leader(state, action->instance);
-    fill_disks(action->step == HF_STEP_SOURCE_DISK ? &state->spec.instances[leader] : spec, ret);
+    uint16_t watched = leader == action->instance ? hf_copy_rejoiner(state, leader) : leader;
+    bool watches = action->step == HF_STEP_SOURCE_DISK && watched != HF_INSTANCE_NONE;
+    fill_disks(watches ? &state->spec.instances[watched] : spec, ret);
     copy(ret->address, sizeof(ret->address), spec->address);
     ret->prefix = spec->prefix;
 

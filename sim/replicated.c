@@ -1,0 +1,132 @@
+/* replicated.c - builds a cluster with a replicated instance, and checks how a run ends. */
+#include "replicated.h"
+
+#include <string.h>
+
+static void configure(struct hf_spec *spec, const struct sim_layout *layout)
+{
+    for (uint16_t i = 0; i <= layout->members; i++) {
+        struct hf_instance_spec *one = &spec->instances[i];
+        char name[16];
+        (void)snprintf(name, sizeof(name), i ? "pg@db%u" : "pg", i);
+        sim_spec_instance(spec, i, name);
+        memset(&one->disks[0], 0, sizeof(one->disks[0]));
+        one->disk_count = 0;
+        one->storage = HF_STORAGE_REPLICATED;
+        one->copies.follows = i > 0;
+        one->possible = i ? sim_bit(i - 1U) : sim_bit(layout->members) - 1;
+        one->failure.retry_ms = 60000;
+    }
+    struct hf_instance_spec *group = &spec->instances[0];
+    group->copies.required = layout->required;
+    group->copies.preferred = layout->preferred;
+    group->preferred_count = 1;
+    group->failback = layout->failback ? HF_FAILBACK_IMMEDIATE : HF_FAILBACK_NEVER;
+    if (layout->neighbour) {
+        sim_spec_instance(spec, layout->members + 1U, "app");
+        spec->instances[layout->members + 1].after_count = 1;
+        spec->instances[layout->members + 1].failure.retry_ms = 60000;
+    }
+    if (layout->witness_host)
+        (void)snprintf(spec->cluster.witness_host, HF_PATH_MAX, "qnetd");
+    else if (layout->nodes == 2)
+        (void)snprintf(spec->cluster.witness_disk, HF_PATH_MAX, "/dev/disk/by-id/witness");
+}
+
+void sim_replicated_boot(struct sim_world *world, const struct sim_layout *layout, uint64_t seed)
+{
+    static struct sim_family family;
+    sim_world_reset(world, seed + 1, layout->nodes, false);
+    family = (struct sim_family){.replicated = true, .count = layout->members + 1U};
+    world->family = &family;
+    if (layout->holder) {
+        family.acknowledged = (struct sim_log){.count = 1, .part = {{.end = 5}}};
+        family.member[layout->holder].log = family.acknowledged;
+    }
+    for (uint8_t n = 0; n < SIM_NODES; n++) {
+        world->node[n].config.speaks = HF_FORMAT_THIRD;
+        world->node[n].watchdog = seed % 3 == 2;
+    }
+    world->first = sim_bit(layout->nodes) - 1;
+    world->aimed = world->slots = (uint16_t)family.count;
+    if (!sim_bootstrap(world, layout->nodes))
+        sim_violation(world, "setup: the cluster did not form");
+    *world->spec = hf_core_state(world->node[0].core)->spec;
+    configure(world->spec, layout);
+}
+
+bool sim_replicated_is_whole(struct sim_world *world)
+{
+    if (sim_member(world) == HF_NODE_NONE)
+        return false;
+    const struct hf_state *state = sim_state_of(world);
+    unsigned safe = 0;
+    for (uint16_t i = 1; i < state->instance_end; i++) {
+        const struct hf_instance_state *one = &state->instances[i];
+        if (one->phase != HF_ONLINE || !sim_server_runs(world, one->owner, i))
+            return false;
+        safe += one->copy.stand == HF_STAND_SAFE && one->copy.proof == HF_PROOF_HOLDS;
+    }
+    return !hf_copy_is_vacant(state, 0) && safe == hf_copy_wanted(state, 0);
+}
+
+/* Takes back only what an administrator did during the run. */
+static void undo_commands(struct sim_world *world)
+{
+    uint8_t n = sim_member(world);
+    if (n == HF_NODE_NONE)
+        return;
+    const struct hf_state *state = sim_state_of(world);
+    bool offline = false;
+    for (uint16_t i = 1; i < world->family->count; i++)
+        offline |= !state->instances[i].wanted && world->family->taken_offline;
+    for (uint8_t m = 0; m < world->nodes; m++) {
+        if (state->nodes[m].drained)
+            (void)sim_ask(world, n, HF_VERB_RESUME, HF_INSTANCE_NONE, m, NULL);
+    }
+    if (offline)
+        (void)sim_ask(world, n, HF_VERB_ONLINE, 0, HF_NODE_NONE, NULL);
+}
+
+static void expect_whole(struct sim_world *world)
+{
+    for (unsigned second = 0; second < 300 && !world->violation[0]; second++) {
+        uint64_t commits = world->family->commits;
+        if (second % 5 == 0)
+            undo_commands(world);
+        sim_run(world, world->now + SIM_S);
+        if (sim_replicated_is_whole(world) && world->family->commits > commits)
+            return;
+    }
+    sim_violation(world, "I4: the replicated instance does not recover by itself");
+}
+
+void sim_replicated_build(struct sim_world *world)
+{
+    if (!sim_apply(world, world->spec))
+        sim_violation(world, "setup: the configuration was refused");
+    expect_whole(world);
+    sim_run(world, world->now + 3 * SIM_S);
+    world->family->required = world->spec->instances[0].copies.required;
+}
+
+void sim_replicated_finish(struct sim_world *world)
+{
+    sim_heal(world);
+    for (uint16_t i = 0; i < world->family->count; i++) {
+        struct sim_member *member = &world->family->member[i];
+        member->cut = member->slow = member->gone = false;
+    }
+    expect_whole(world);
+}
+
+void sim_replicated_restore(struct sim_world *world, uint16_t i, bool old)
+{
+    struct sim_member *member = &world->family->member[i];
+    sim_trace(world, "FAULT member %u is restored from a snapshot", i);
+    sim_power_off(world, (uint8_t)(i - 1));
+    sim_log_cut(&member->log, sim_log_rows(&member->log) / 2);
+    member->writer = ++world->family->writers;
+    member->restored = true;
+    world->disk[i].stamp = old ? 1 : world->disk[i].stamp;
+}

@@ -1,0 +1,223 @@
+/*
+ * replicated_stories.c - scripted cases for a replicated instance: how promptly it acts, and the
+ * coincidences that seeds rarely draw. Member 1 on the first node starts as the primary.
+ */
+#include "replicated.h"
+
+#define VARIANTS 6U
+
+static void pass(struct sim_world *world, uint64_t ms)
+{
+    sim_run(world, world->now + ms * SIM_MS);
+}
+
+static const struct hf_instance_state *member(const struct sim_world *world, uint16_t i)
+{
+    return &sim_state_of(world)->instances[i];
+}
+
+static void expect(struct sim_world *world, bool holds, const char *what)
+{
+    if (!holds)
+        sim_violation(world, "I4: expected that %s", what);
+}
+
+/* Returns the primary, which must acknowledge commits after that time. */
+static uint16_t serves_after(struct sim_world *world, uint64_t ms)
+{
+    pass(world, ms);
+    uint64_t commits = world->family->commits;
+    pass(world, 1000);
+    expect(world, world->family->commits > commits, "commits are acknowledged");
+    return hf_copy_leader(sim_state_of(world), 0);
+}
+
+static void ask(struct sim_world *world, enum hf_verb verb, uint16_t i, uint8_t node)
+{
+    uint64_t id = sim_ask(world, sim_member(world), verb, i, node, NULL);
+    expect(world, sim_wait_reply(world, id, 10 * SIM_S), "the command is accepted");
+}
+
+/* Journals lose what they have not synced. */
+static void power_cycle(struct sim_world *world, uint64_t back)
+{
+    for (uint8_t n = 0; n < world->nodes; n++) {
+        world->node[n].journal.count = world->node[n].journal.synced;
+        sim_power_off(world, n);
+    }
+    pass(world, 1000);
+    for (uint8_t n = 0; n < world->nodes; n++) {
+        if (back & sim_bit(n))
+            sim_power_on(world, n);
+    }
+}
+
+static void primary_fails(struct sim_world *world, unsigned variant)
+{
+    static const uint8_t kinds[] = {SIM_F_POWER,  SIM_F_FREEZE,  SIM_F_PARTITION,
+                                    SIM_F_ENGINE, SIM_F_NETWORK, SIM_F_DISK};
+    uint8_t kind = kinds[variant];
+    sim_fault_start(world, &(struct sim_fault){.kind = kind, .b = kind == SIM_F_PARTITION});
+    uint64_t ms = kind == SIM_F_NETWORK || kind == SIM_F_DISK ? 6000 : 2500;
+    expect(world,
+           serves_after(world, world->nodes == 2 ? 11000 : ms) != 1 || kind == SIM_F_ENGINE ||
+               (world->nodes == 2 && kind == SIM_F_PARTITION),
+           "a replica takes over");
+}
+
+static void furthest_wins(struct sim_world *world, unsigned variant)
+{
+    uint16_t behind = variant % 2 ? 2 : 3;
+    world->family->member[behind].cut = true;
+    for (unsigned k = 0; k < 20; k++)
+        sim_family_work(world);
+    bool differs =
+        !sim_log_within(&world->family->member[5 - behind].log, &world->family->member[behind].log);
+    sim_power_off(world, 0);
+    world->family->member[behind].cut = false;
+    expect(world, serves_after(world, 2500) != behind || !differs,
+           "the furthest replica is promoted");
+}
+
+/* The restored node and one other return first. */
+static void recent_snapshot(struct sim_world *world, unsigned variant)
+{
+    uint16_t i = (uint16_t)(1 + variant % 3);
+    sim_replicated_restore(world, i, false);
+    power_cycle(world, world->first & ~sim_bit((i + variant / 3) % 3));
+    expect(world, serves_after(world, 45000) != i, "the restored member does not serve");
+}
+
+static void election_forgotten(struct sim_world *world, unsigned variant)
+{
+    for (uint8_t n = 0; n < world->nodes; n++)
+        world->node[n].journal.busy_until = world->now + 600 * SIM_S;
+    sim_power_off(world, 0);
+    pass(world, 5000 + 100 * variant);
+    power_cycle(world, world->first & ~sim_bit(1));
+    pass(world, 45000);
+}
+
+static void only_outdated_left(struct sim_world *world, unsigned variant)
+{
+    world->family->member[2].cut = true;
+    pass(world, 6000 + 100 * variant);
+    sim_power_off(world, 0);
+    pass(world, 30000);
+}
+
+/* The survivor of a pair serves alone and fails. Then the outdated node gets the witness's vote. */
+static void pair_takes_turns(struct sim_world *world, unsigned variant)
+{
+    uint8_t first = variant % 2;
+    sim_power_off(world, first);
+    (void)serves_after(world, 11000);
+    for (unsigned boots = 0; boots < 3; boots++) {
+        power_cycle(world, sim_bit(first));
+        pass(world, 40000);
+    }
+}
+
+static void pair_is_forced(struct sim_world *world, unsigned variant)
+{
+    uint8_t left = variant % 2;
+    power_cycle(world, sim_bit(left));
+    pass(world, 40000);
+    world->force = true;
+    ask(world, HF_VERB_PROMOTE, left + 1U, HF_NODE_NONE);
+    expect(world, serves_after(world, 2000) == left + 1, "the forced member serves");
+    sim_power_on(world, 1 - left);
+    pass(world, 20000);
+    expect(world, member(world, 2U - left)->copy.role == HF_COPY_KEPT,
+           "the other retains its data");
+    ask(world, HF_VERB_RECOPY, 2U - left, HF_NODE_NONE);
+}
+
+static void planned_changes(struct sim_world *world, unsigned variant)
+{
+    uint8_t node = variant % 2 ? 1 : 2;
+    ask(world, HF_VERB_MOVE, 0, node);
+    expect(world, serves_after(world, 12000) == node + 1, "the move is a switchover");
+    ask(world, HF_VERB_DRAIN, HF_INSTANCE_NONE, node);
+    uint16_t primary = serves_after(world, 8000);
+    expect(world, member(world, node + 1U)->owner == HF_NODE_NONE, "the drained node is empty");
+    ask(world, HF_VERB_DRAIN, HF_INSTANCE_NONE, (uint8_t)(primary - 1));
+    expect(world, serves_after(world, 8000) == primary, "a second drain does not block commits");
+    ask(world, HF_VERB_RESUME, HF_INSTANCE_NONE, (uint8_t)(primary - 1));
+    uint32_t term = member(world, 0)->copy.term;
+    ask(world, HF_VERB_OFFLINE, 0, HF_NODE_NONE);
+    pass(world, 5000);
+    ask(world, HF_VERB_ONLINE, 0, HF_NODE_NONE);
+    (void)serves_after(world, 8000);
+    expect(world, member(world, 0)->copy.term == term, "a clean restart needs no election");
+}
+
+static void fails_back(struct sim_world *world, unsigned variant)
+{
+    sim_power_off(world, 0);
+    (void)serves_after(world, 3000 + 100 * variant);
+    sim_power_on(world, 0);
+    expect(world, serves_after(world, 30000) == 1, "the preferred node is the primary again");
+}
+
+static void member_is_replaced(struct sim_world *world, unsigned variant)
+{
+    const uint16_t i = 3;
+    static struct hf_instance_spec removed;
+    ask(world, HF_VERB_OFFLINE, i, HF_NODE_NONE);
+    (void)serves_after(world, 4000 + 100 * variant);
+    removed = world->spec->instances[i];
+    world->spec->instances[i] = (struct hf_instance_spec){0};
+    expect(world, sim_apply(world, world->spec), "an offline member can be removed");
+    world->spec->instances[i] = removed;
+    expect(world, sim_apply(world, world->spec), "a member can be added");
+}
+
+static const struct {
+    const char *name;
+    sim_family_story *tell;
+    struct sim_layout layout;
+} stories[] = {
+#define TRIO .nodes = 3, .members = 3, .required = 1, .holder = 1
+#define DUO .members = 2, .preferred = 1
+    {"the primary fails", primary_fails, {TRIO, .preferred = 2}},
+    {"one of two members fails", primary_fails, {DUO, .nodes = 3}},
+    {"one of two nodes fails", primary_fails, {DUO, .nodes = 2, .witness_host = true}},
+    {"the furthest replica wins", furthest_wins, {TRIO, .preferred = 2}},
+    {"a recent snapshot", recent_snapshot, {TRIO, .preferred = 2}},
+    {"an election is forgotten", election_forgotten, {DUO, .nodes = 3}},
+    {"only an outdated member is left", only_outdated_left, {DUO, .nodes = 3}},
+    {"two nodes take turns", pair_takes_turns, {DUO, .nodes = 2, .witness_host = true}},
+    {"one of two nodes is forced", pair_is_forced, {DUO, .nodes = 2, .witness_host = true}},
+    {"planned changes", planned_changes, {TRIO, .preferred = 2}},
+    {"planned changes with a spare", planned_changes, {TRIO, .preferred = 1}},
+    {"failback", fails_back, {TRIO, .preferred = 2, .failback = true}},
+    {"a member is replaced", member_is_replaced, {TRIO, .preferred = 2}},
+};
+
+unsigned sim_replicated_stories(struct sim_world *world)
+{
+    sim_saved_forget(world);
+    for (unsigned k = 0; k < VARIANTS * sizeof(stories) / sizeof(stories[0]); k++) {
+        sim_replicated_boot(world, &stories[k / VARIANTS].layout, k);
+        sim_replicated_build(world);
+        if (!world->violation[0])
+            stories[k / VARIANTS].tell(world, k % VARIANTS);
+        if (!world->violation[0])
+            sim_replicated_finish(world);
+        if (world->violation[0]) {
+            printf("     %s (%u): %s\n", stories[k / VARIANTS].name, k % VARIANTS,
+                   world->violation);
+            return 1;
+        }
+    }
+    for (uint64_t k = 0; k < 1024 && !world->violation[0]; k++) {
+        uint64_t seed = k / 16 * SIM_FAMILY_ALIKE + k % 16;
+        sim_replicated_run(world, seed);
+        if (world->violation[0])
+            printf("     copies --replicated --seed %llu: %s\n", (unsigned long long)seed,
+                   world->violation);
+    }
+    sim_saved_forget(world);
+    return world->violation[0] != '\0';
+}
