@@ -112,7 +112,7 @@ swarm:
 swarm-copies:
 	@tools/install-packages build test-programs
 	@$(COMPILE) -Dtests=true --only sim/copies
-	@tools/swarm-copies $(DIR)/sim/copies $(or $(SEEDS),1000000) $(or $(FIRST),0)
+	@tools/swarm-copies $(DIR)/sim/copies $(or $(SEEDS),1000000) $(or $(FIRST),0) $(if $(filter replicated,$(STORAGE)),--replicated)
 
 fuzz:
 	@HOLDFAST_BUILD=$(DIR) tools/fuzz --seconds $(or $(T),60) $(ARGS)

@@ -26,7 +26,10 @@ void sim_check_i3(struct sim_world *world, uint8_t n)
     /* Too few to open an epoch of their own go on in the one they have; what they decide is known
      * to them alone, and lost with their daemons. So it is compared among them only. */
     uint64_t few = 0;
-    if (!hf_enough_nodes(state->members, hf_state_voters(state)) && state->coordinator < SIM_NODES)
+    bool lone = world->family && state->spec.cluster.witness_host[0] &&
+                state->members != hf_state_voters(state);
+    if ((lone || !hf_enough_nodes(state->members, hf_state_voters(state))) &&
+        state->coordinator < SIM_NODES)
         few = world->node[state->coordinator].incarnation << 8 | state->coordinator;
     uint64_t words[5] = {node->ring, state->epoch, state->index, few, state->hash};
     if (compared(node, words))

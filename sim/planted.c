@@ -135,6 +135,7 @@ static const struct directed {
     {HF_PLANT_CRASHED_PRIMARY_TRUSTED, sim_replicated_stories},
     {HF_PLANT_ELECTED_BEFORE_DURABLE, sim_replicated_stories},
     {HF_PLANT_NEW_PRIMARY_ALONE, sim_replicated_stories},
+    {HF_PLANT_DEPOSED_ADOPTED, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_RECORDS, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_OUTRANKS, sim_replicated_stories},
     {HF_PLANT_STAMP_IGNORED, sim_stale},

@@ -34,7 +34,8 @@ static uint16_t serves_after(struct sim_world *world, uint64_t ms)
 
 static void ask(struct sim_world *world, enum hf_verb verb, uint16_t i, uint8_t node)
 {
-    uint64_t id = sim_ask(world, sim_member(world), verb, i, node, NULL);
+    uint8_t n = sim_member(world);
+    uint64_t id = n == HF_NODE_NONE ? 0 : sim_ask(world, n, verb, i, node, NULL);
     expect(world, sim_wait_reply(world, id, 10 * SIM_S), "the command is accepted");
 }
 
@@ -96,6 +97,15 @@ static void election_forgotten(struct sim_world *world, unsigned variant)
     pass(world, 5000 + 100 * variant);
     power_cycle(world, world->first & ~sim_bit(1));
     pass(world, 45000);
+}
+
+/* The old server keeps running without its daemon, which returns after the failover. */
+static void daemon_returns(struct sim_world *world, unsigned variant)
+{
+    sim_daemon_kill(world, 0);
+    (void)serves_after(world, 7000 + 100 * variant);
+    sim_daemon_start(world, 0);
+    pass(world, 5000);
 }
 
 static void only_outdated_left(struct sim_world *world, unsigned variant)
@@ -173,6 +183,18 @@ static void member_is_replaced(struct sim_world *world, unsigned variant)
     expect(world, sim_apply(world, world->spec), "a member can be added");
 }
 
+static void node_is_replaced(struct sim_world *world, unsigned variant)
+{
+    sim_power_off(world, 2);
+    (void)serves_after(world, 8000 + 100 * variant);
+    ask(world, HF_VERB_REMOVE, HF_INSTANCE_NONE, 2);
+    (void)serves_after(world, 8000);
+    expect(world, member(world, 0)->copy.count == 2, "the member is removed with its node");
+    ask(world, HF_VERB_JOIN, HF_INSTANCE_NONE, 2);
+    (void)serves_after(world, 30000);
+    expect(world, sim_apply(world, world->spec), "the new node gets a member");
+}
+
 static const struct {
     const char *name;
     sim_family_story *tell;
@@ -186,11 +208,13 @@ static const struct {
     {"the furthest replica wins", furthest_wins, {TRIO, .preferred = 2}},
     {"a recent snapshot", recent_snapshot, {TRIO, .preferred = 2}},
     {"an election is forgotten", election_forgotten, {DUO, .nodes = 3}},
+    {"a daemon returns", daemon_returns, {DUO, .nodes = 3}},
     {"only an outdated member is left", only_outdated_left, {DUO, .nodes = 3}},
     {"two nodes take turns", pair_takes_turns, {DUO, .nodes = 2, .witness_host = true}},
     {"one of two nodes is forced", pair_is_forced, {DUO, .nodes = 2, .witness_host = true}},
     {"planned changes", planned_changes, {TRIO, .preferred = 2}},
     {"planned changes with a spare", planned_changes, {TRIO, .preferred = 1}},
+    {"a node is replaced", node_is_replaced, {TRIO, .preferred = 2}},
     {"failback", fails_back, {TRIO, .preferred = 2, .failback = true}},
     {"a member is replaced", member_is_replaced, {TRIO, .preferred = 2}},
 };

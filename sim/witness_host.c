@@ -104,7 +104,7 @@ uint64_t sim_host_beat(struct sim_world *world, uint8_t n)
         return BEAT_US;
     }
     /* Who was away for so long was no client meanwhile, whether or not anybody noticed. */
-    bool news = !is_client(world, n) || host->ring[n] != node->ring ||
+    bool news = !is_client(world, n) || !node->voter.cast_us || host->ring[n] != node->ring ||
                 world->now - host->heard_us[n] >= LOST_US;
     host->clients |= sim_bit(n);
     host->ring[n] = node->ring;

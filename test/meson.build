@@ -16,6 +16,7 @@ unit_tests = {
   'cli/setup/test_setup_journal': [cli],
   'cli/show/test_cli_show': [cli],
   'config/test_config_copies': [cli],
+  'config/test_config_replicated': [config],
   'config/test_config_diff': [config],
   'config/test_config_docs': [config],
   'config/test_config_errors': [config],

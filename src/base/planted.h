@@ -181,6 +181,7 @@
     X(CRASHED_PRIMARY_TRUSTED, 0, "a crashed primary restarts without an election")                \
     X(ELECTED_BEFORE_DURABLE, 0, "an elected member serves before the decision is durable")        \
     X(NEW_PRIMARY_ALONE, 0, "a new primary acknowledges alone despite copies.required")            \
+    X(DEPOSED_ADOPTED, 0, "a restarted daemon takes a deposed primary for a replica")              \
     X(LONE_NODE_RECORDS, 0, "any node with the vote of a witness host decides alone")              \
     X(LONE_NODE_OUTRANKS, 0, "an outdated node with that vote opens a newer epoch")                \
     X(STAMP_IGNORED, 0, "an instance starts on an older copy of its data")                         \

@@ -51,6 +51,10 @@ static void adopt_or_not(struct hf_core *core, uint16_t i, const struct hf_event
     bool whole = step->engine_running && (step->mounted || !spec->disk_count) &&
                  (step->key_held || !reserves) &&
                  (step->address_up || !hf_copy_has_address(&core->state, i));
+    /* A member's server from before its latest assignment may be a deposed primary. */
+    if (hf_spec_is_member(spec) && !HF_PLANTED(DEPOSED_ADOPTED))
+        whole &= local->ordered != state->generation &&
+                 (state->phase == HF_ONLINE || state->phase == HF_RECOVERING);
     if (state->owner != core->config.node || (reserves && step->generation != state->generation))
         return;
     if (!whole || state->goal != HF_GOAL_RUN) {

@@ -62,6 +62,8 @@ void hf_tiebreak_run(struct hf_core *core)
         hf_tiebreak_grant(core);
     else if (tie->state == HF_TIE_OPEN)
         contend(core);
+    if (hf_tiebreak_needs_epoch(core))
+        tie->index = core->state.index + 1;
     if (paused || tie->state == HF_TIE_OPEN || tie->state == HF_TIE_TOGETHER)
         hf_wake_at(core, core->now_ms + LOOK_MS); /* a late timer reveals a pause */
 }
@@ -79,7 +81,8 @@ bool hf_tiebreak_needs_epoch(const struct hf_core *core)
 
 static bool records_alone(const struct hf_core *core)
 {
-    return core->tiebreak.state == HF_TIE_WON && !hf_tiebreak_needs_epoch(core);
+    return core->tiebreak.state == HF_TIE_WON && !hf_tiebreak_needs_epoch(core) &&
+           hf_nodes_holding(core, core->tiebreak.index);
 }
 
 bool hf_group_can_record(const struct hf_core *core)

@@ -18,6 +18,7 @@ struct hf_tiebreak {
     uint8_t state; /* enum hf_tie */
     uint64_t parted_ms;
     uint64_t epoch; /* in which it was won */
+    uint64_t index; /* of the decision that opens the next epoch */
 };
 
 struct hf_core;
