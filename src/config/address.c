@@ -86,6 +86,26 @@ bool hf_subnet_is_reserved(const struct hf_subnet *subnet, const struct hf_subne
     return all_zero || all_one;
 }
 
+bool hf_config_address_is_routable(const struct hf_subnet *address)
+{
+    static const char *const special[] = {
+        "0.0.0.0/8",          "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/4",
+        "255.255.255.255/32", "::/64",       "fe80::/10",      "ff00::/8"};
+    struct hf_subnet subnet;
+    for (size_t k = 0; k < sizeof(special) / sizeof(special[0]); k++) {
+        if (hf_subnet_parse(special[k], &subnet) && hf_subnet_contains(&subnet, address))
+            return false;
+    }
+    return true;
+}
+
+bool hf_subnet_has(const char *subnet, const char *address)
+{
+    struct hf_subnet network, one;
+    return hf_subnet_parse(subnet, &network) && hf_config_address_parse(address, &one) &&
+           hf_subnet_contains(&network, &one);
+}
+
 void hf_address_print(const struct hf_subnet *address, char *text)
 {
     (void)inet_ntop(address->family, address->bytes, text, HF_ADDRESS_MAX);

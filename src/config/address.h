@@ -27,6 +27,12 @@ bool hf_subnet_contains(const struct hf_subnet *subnet, const struct hf_subnet *
 /* IPv4: the subnet's own address or its broadcast address, which no host may have. */
 bool hf_subnet_is_reserved(const struct hf_subnet *subnet, const struct hf_subnet *address);
 
+/* False for unspecified, loopback, link-local, multicast and IPv4-mapped addresses. */
+bool hf_config_address_is_routable(const struct hf_subnet *address);
+
+/* Both arguments are texts. False if either is invalid. */
+bool hf_subnet_has(const char *subnet, const char *address);
+
 /* The one way to write each; text has HF_ADDRESS_MAX bytes. */
 void hf_address_print(const struct hf_subnet *address, char *text);
 void hf_subnet_print(const struct hf_subnet *subnet, char *text);

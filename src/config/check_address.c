@@ -1,3 +1,4 @@
+#include <stdlib.h>
 #include <string.h>
 
 #include "config/address.h"
@@ -13,7 +14,7 @@ struct claim {
 
 struct claims {
     unsigned count;
-    struct claim items[2 * HF_NODES_MAX + 2 * HF_INSTANCES_MAX];
+    struct claim items[2 * HF_NODES_MAX + (HF_ADDRESSES_MAX + 1) * HF_INSTANCES_MAX];
 };
 
 static void claim(struct hf_reader *r, struct claims *claims, const struct claim *new)
@@ -42,7 +43,8 @@ static void check_subnet(struct hf_reader *r, const struct claim *claim, const c
     if (!hf_subnet_contains(&subnet, &address))
         hf_fault(r, claim->yaml,
                  "address %s is not in the %s network %s.\n"
-                 "  Correct the address or networks.%s.subnet.",
+                 "  Correct the address or networks.%s.subnet. If the nodes are in different "
+                 "subnets, remove `networks`.",
                  claim->address, network, subnet_text, network);
     else if (hf_subnet_is_reserved(&subnet, &address))
         hf_fault(r, claim->yaml,
@@ -58,25 +60,40 @@ static void check_node_address(struct hf_reader *r, struct claims *claims, unsig
     const struct claim own = {address, "node", r->spec->nodes[slot].name, yaml};
     bool stated = hf_yaml_get(r->nodes[slot], network) != NULL;
     bool has_network = hf_yaml_get(hf_yaml_get(r->root, "networks"), network) != NULL;
-    if (stated && !has_network)
+    if (stated && !has_network && !r->spec->cluster.networks_omitted)
         hf_fault(r, yaml,
                  "a %s address is set, but no %s network is configured.\n"
                  "  Add networks.%s.subnet, or remove the address.",
                  network, network, network);
-    if (!stated && has_network && strcmp(network, "private") == 0)
+    if (!stated &&
+        (has_network || (r->spec->cluster.networks_omitted && hf_spec_has_private(r->spec))) &&
+        strcmp(network, "private") == 0)
         hf_fault(r, yaml,
                  "%s is missing: every node needs an address on the private network.\n"
                  "  Add `%s: ADDRESS` with an address in %s.",
-                 network, network, subnet);
+                 network, network, subnet[0] ? subnet : "that network");
     if (!address[0])
         return;
     check_subnet(r, &own, network, subnet);
     claim(r, claims, &own);
 }
 
+/* With `networks`, the subnet already enforces this. */
+static void check_family(struct hf_reader *r, unsigned slot, const char *network,
+                         const char *address, const char *first)
+{
+    if (r->spec->cluster.networks_omitted && address[0] && first[0] &&
+        !strchr(address, ':') != !strchr(first, ':'))
+        hf_fault(r, hf_check_at(r->nodes[slot], network),
+                 "the %s addresses %s and %s mix IPv4 and IPv6.\n"
+                 "  Use one address family for all nodes of a network.",
+                 network, first, address);
+}
+
 static void check_nodes(struct hf_reader *r, struct claims *claims)
 {
     const struct hf_cluster_spec *cluster = &r->spec->cluster;
+    const struct hf_node_spec *first = NULL;
     for (unsigned i = 0; i < HF_NODES_MAX; i++) {
         const struct hf_node_spec *node = &r->spec->nodes[i];
         if (!r->nodes[i])
@@ -84,32 +101,58 @@ static void check_nodes(struct hf_reader *r, struct claims *claims)
         hf_reader_enter(r, "node", node->name);
         check_node_address(r, claims, i, "public", node->public_address, cluster->public_subnet);
         check_node_address(r, claims, i, "private", node->private_address, cluster->private_subnet);
+        first = first ? first : node;
+        check_family(r, i, "public", node->public_address, first->public_address);
+        check_family(r, i, "private", node->private_address, first->private_address);
     }
+}
+
+/* Returns the prefix length of the public subnet, or 0 if the address is outside it. Only the nodes
+ * know their other networks, so `apply` checks those (network.virtual-network). */
+static uint8_t check_virtual(struct hf_reader *r, struct claims *claims, const struct claim *own)
+{
+    struct hf_subnet subnet, address;
+    const char *public = r->spec->cluster.public_subnet;
+    claim(r, claims, own);
+    if (!hf_config_address_parse(own->address, &address))
+        return 0;
+    if (hf_subnet_parse(public, &subnet) && hf_subnet_contains(&subnet, &address)) {
+        check_subnet(r, own, "public", public);
+        return (uint8_t)subnet.prefix;
+    }
+    if (!hf_config_address_is_routable(&address))
+        hf_fault(
+            r, own->yaml,
+            "address %s cannot be a virtual IP address.\n"
+            "  Use a unicast address that is not a loopback, link-local or IPv4-mapped address.",
+            own->address);
+    return 0;
 }
 
 static void check_instances(struct hf_reader *r, struct claims *claims)
 {
-    struct hf_subnet subnet;
-    const char *text = r->spec->cluster.public_subnet;
-    bool known = hf_subnet_parse(text, &subnet);
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         struct hf_instance_spec *instance = &r->spec->instances[i];
-        if (!r->instances[i] || !instance->address[0])
+        if (!r->instances[i])
             continue;
-        const struct claim own = {instance->address, "instance", instance->name,
-                                  hf_check_at(r->instances[i], "address")};
+        const struct hf_yaml *list = hf_check_at(r->instances[i], "address");
         hf_reader_enter(r, "instance", instance->name);
-        if (known)
-            instance->prefix = (uint8_t)subnet.prefix;
-        check_subnet(r, &own, "public", text);
-        claim(r, claims, &own);
+        for (unsigned k = 0; hf_spec_address(instance, k); k++) {
+            const struct hf_yaml *item = hf_yaml_nth(list, k);
+            const struct claim own = {hf_spec_address(instance, k), "instance", instance->name,
+                                      item ? item : list};
+            uint8_t prefix = check_virtual(r, claims, &own);
+            if (k == 0) {
+                instance->prefix = prefix;
+                instance->addresses.outside = !prefix;
+            }
+        }
         if (!instance->copies.reader[0])
             continue;
         const struct claim reader = {
             instance->copies.reader, "the readers of", instance->name,
             hf_check_at(hf_check_at(r->instances[i], "copies"), "reader_address")};
-        check_subnet(r, &reader, "public", text);
-        claim(r, claims, &reader);
+        (void)check_virtual(r, claims, &reader);
     }
 }
 
@@ -132,9 +175,19 @@ static void check_networks(struct hf_reader *r)
 
 void hf_check_addresses(struct hf_reader *r)
 {
-    struct claims claims = {.count = 0};
+    struct hf_cluster_spec *cluster = &r->spec->cluster;
+    struct claims *claims = malloc(sizeof(*claims));
+    if (!claims) {
+        r->failed = true;
+        return;
+    }
+    claims->count = 0;
+    cluster->networks_omitted = !hf_yaml_get(r->root, "networks");
+    cluster->private_added =
+        r->current && hf_spec_public_first(r->current) && hf_spec_has_private(r->spec);
     hf_reader_enter(r, "", "");
     check_networks(r);
-    check_nodes(r, &claims);
-    check_instances(r, &claims);
+    check_nodes(r, claims);
+    check_instances(r, claims);
+    free(claims);
 }

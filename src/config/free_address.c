@@ -14,7 +14,7 @@ static bool is_taken(const struct hf_spec *spec, const char *address)
             return true;
     }
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (spec->instances[i].name[0] && (strcmp(spec->instances[i].address, address) == 0 ||
+        if (spec->instances[i].name[0] && (hf_spec_has_address(&spec->instances[i], address) ||
                                            strcmp(spec->instances[i].copies.reader, address) == 0))
             return true;
     }

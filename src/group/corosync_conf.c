@@ -50,7 +50,7 @@ static int check_node(const struct hf_corosync_node *node, struct hf_error *erro
         return -EINVAL;
     }
     const char *addresses[] = {node->ring0, node->ring1};
-    for (int i = 0; i < 2; i++) {
+    for (int i = node->ring0 && !node->ring0[0]; i < 2; i++) {
         if (address_family(addresses[i]) != 0)
             continue;
         hf_error_set(error, "node %s: the %s address \"%s\" is not an IPv4 or IPv6 address",
@@ -60,8 +60,8 @@ static int check_node(const struct hf_corosync_node *node, struct hf_error *erro
     if (strcmp(node->ring0, node->ring1) != 0)
         return 0;
     hf_error_set(error,
-                 "node %s: the private and the public address are both %s; each node needs an "
-                 "address on two separate networks",
+                 "node %s: the private and the public address are both %s; omit the private "
+                 "address, or use two separate networks",
                  node->name, node->ring0);
     return -EINVAL;
 }
@@ -73,13 +73,18 @@ static int check_pair(const struct hf_corosync_node *a, const struct hf_corosync
     const char *same = NULL;
     if (strcmp(a->name, b->name) == 0)
         same = a->name;
-    else if (strcmp(a->ring0, b->ring0) == 0 || strcmp(a->ring0, b->ring1) == 0)
+    else if ((a->ring0[0] && strcmp(a->ring0, b->ring0) == 0) || strcmp(a->ring0, b->ring1) == 0)
         same = a->ring0;
     else if (strcmp(a->ring1, b->ring0) == 0 || strcmp(a->ring1, b->ring1) == 0)
         same = a->ring1;
     if (same) {
         hf_error_set(error, "node %s (id %" PRIu32 ") and node %s (id %" PRIu32 ") both use %s",
                      a->name, a->id, b->name, b->id, same);
+        return -EINVAL;
+    }
+    if (!a->ring0[0] != !b->ring0[0]) {
+        hf_error_set(error, "only one of the nodes %s and %s has a private address", a->name,
+                     b->name);
         return -EINVAL;
     }
     if (address_family(a->ring0) != address_family(b->ring0) ||
@@ -200,7 +205,8 @@ uint32_t hf_corosync_detect_ms(uint32_t token_ms, uint32_t consensus_ms)
 
 /* No config_version: a node whose file is older than the others' would end its corosync as often as
  * it comes, and never get the newer file, which holdfastd writes once it is a member. */
-static void render_totem(const struct hf_corosync_conf *conf, bool keyed, struct hf_strbuf *out)
+static void render_totem(const struct hf_corosync_conf *conf, bool keyed, bool two_links,
+                         struct hf_strbuf *out)
 {
     hf_strbuf_addf(out,
                    "totem {\n"
@@ -219,7 +225,8 @@ static void render_totem(const struct hf_corosync_conf *conf, bool keyed, struct
                    PACKET_BYTES, conf->token_ms, IDLE_ROUNDS,
                    consensus(conf->token_ms, conf->consensus_ms));
     render_link(0, 2, conf->token_ms, out);
-    render_link(1, 1, conf->token_ms, out);
+    if (two_links)
+        render_link(1, 1, conf->token_ms, out);
     hf_strbuf_add(out, "}\n\n");
 }
 
@@ -228,16 +235,16 @@ static void render_nodes(const struct hf_corosync_conf *conf, struct hf_strbuf *
     hf_strbuf_add(out, "nodelist {\n");
     for (uint32_t i = 0; i < conf->node_count; i++) {
         const struct hf_corosync_node *node = &conf->nodes[i];
+        bool swap = conf->public_first || !node->ring0[0];
         hf_strbuf_addf(out,
                        "    node {\n"
                        "        nodeid: %" PRIu32 "\n"
                        "        name: %s\n"
-                       "        ring0_addr: %s\n"
-                       "        ring1_addr: %s\n"
-                       "%s"
-                       "    }\n",
-                       node->id, node->name, node->ring0, node->ring1,
-                       node->no_vote ? "        quorum_votes: 0\n" : "");
+                       "        ring0_addr: %s\n",
+                       node->id, node->name, swap ? node->ring1 : node->ring0);
+        if (node->ring0[0])
+            hf_strbuf_addf(out, "        ring1_addr: %s\n", swap ? node->ring0 : node->ring1);
+        hf_strbuf_addf(out, "%s    }\n", node->no_vote ? "        quorum_votes: 0\n" : "");
     }
     hf_strbuf_add(out, "}\n\n");
 }
@@ -312,7 +319,7 @@ int hf_corosync_conf_render(const struct hf_corosync_conf *conf, struct hf_strbu
         return rc;
     hf_strbuf_add(out, "# Written by Holdfast; changes by hand are overwritten.\n"
                        "# Nodes: holdfast join. Timings: cluster.yaml and holdfast apply.\n\n");
-    render_totem(conf, true, out);
+    render_totem(conf, true, conf->nodes[0].ring0[0] != '\0', out);
     render_nodes(conf, out);
     render_quorum(conf, out);
     hf_strbuf_add(out, "system {\n"
@@ -351,7 +358,7 @@ int hf_corosync_conf_retime(const char *text, const struct hf_corosync_conf *con
     if (!to || !is_name(conf->cluster))
         return -EINVAL;
     hf_strbuf_add_bytes(out, text, (size_t)(from + 1 - text));
-    render_totem(conf, true, out);
+    render_totem(conf, true, strstr(text, "ring1_addr:") != NULL, out);
     hf_strbuf_add(out, to + strlen(end));
     return hf_strbuf_ok(out) ? 0 : -ENOMEM;
 }
@@ -364,7 +371,7 @@ void hf_corosync_conf_trial(uint32_t token_ms, uint32_t consensus_ms, struct hf_
                                           .consensus_ms = consensus_ms,
                                           .node_count = 1,
                                           .nodes = &node};
-    render_totem(&conf, false, out);
+    render_totem(&conf, false, true, out);
     render_nodes(&conf, out);
     render_quorum(&conf, out);
     hf_strbuf_add(out, "logging {\n"

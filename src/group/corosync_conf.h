@@ -3,6 +3,8 @@
  *
  * Two knet links a node: ring 0 on the private network, ring 1 on the public one. Every packet
  * goes over both (link_mode active), so that the loss of one network costs no switch-over.
+ * A cluster that is created with one network has the public network on ring 0. It stays there when
+ * a private network is added, because a reload cannot change the addresses of a link.
  * Everything encrypted and authenticated with the cluster's key (HF_COROSYNC_KEY_PATH). Each node
  * has one vote once it has been a member.
  */
@@ -52,7 +54,7 @@
 struct hf_corosync_node {
     uint32_t id;       /* 1 to 64 */
     const char *name;  /* letters, digits, - _ . */
-    const char *ring0; /* private address */
+    const char *ring0; /* private address; "" = the cluster has one network */
     const char *ring1; /* public address */
     bool no_vote;      /* it has not been there yet: its absence must not cost quorum */
 };
@@ -68,6 +70,7 @@ struct hf_corosync_conf {
     const char *host; /* it is corosync-qnetd on this computer; NULL = it is a disk */
     uint16_t port;
     bool tls;
+    bool public_first; /* swaps the two links */
 };
 
 /* Appends the file's text. Returns 0, or -EINVAL (error says what is wrong) or -ENOMEM. */

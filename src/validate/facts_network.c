@@ -99,13 +99,14 @@ json_t *hf_facts_names(const struct hf_facts_source *source, const struct hf_spe
 
 /* ---- What answers ---- */
 
-#define PINGS_MAX (4u * HF_NODES_MAX)
+#define PINGS_MAX (6u * HF_NODES_MAX)
 
 struct ping {
     const char *peer;
     const char *network;
     const char *address;
     bool full;
+    bool one_hop; /* with a TTL of 1, which no router forwards; follows the ordinary ping */
 };
 
 struct pings {
@@ -140,9 +141,21 @@ static void add_ping(struct pings *pings, struct ping ping, json_int_t mtu)
     unsigned k = pings->count++;
     (void)snprintf(pings->bytes[k], sizeof(pings->bytes[k]), "%d",
                    ping.full ? (int)mtu - (six ? 48 : 28) : 56);
-    const char *const argv[] = {"ping",          "-n",         "-q", "-c", "5",  "-i",
-                                "0.05",          "-w",         "2",  "-M", "do", "-s",
-                                pings->bytes[k], ping.address, NULL};
+    const char *const argv[] = {"ping",
+                                "-n",
+                                "-q",
+                                "-c",
+                                "5",
+                                "-i",
+                                "0.05",
+                                "-w",
+                                "2",
+                                ping.one_hop ? "-t" : "-M",
+                                ping.one_hop ? "1" : "do",
+                                "-s",
+                                pings->bytes[k],
+                                ping.address,
+                                NULL};
     memcpy(pings->argv[k], argv, sizeof(argv));
     pings->of[k] = ping;
     hf_strbuf_init(&pings->out[k]);
@@ -179,12 +192,22 @@ static void add_peer(struct pings *pings, const struct hf_spec *spec, const json
                 {"private", own->private_address, peer->private_address}};
     for (unsigned k = 0; k < 2; k++) {
         json_int_t mtu = mtu_of(interfaces, ways[k].from);
-        if (!ways[k].to[0] || pings->count + 2 > PINGS_MAX)
+        if (!ways[k].to[0] || pings->count + 3 > PINGS_MAX)
             continue;
-        add_ping(pings, (struct ping){peer->name, ways[k].network, ways[k].to, false}, 0);
+        add_ping(pings, (struct ping){peer->name, ways[k].network, ways[k].to, false, false}, 0);
+        add_ping(pings, (struct ping){peer->name, ways[k].network, ways[k].to, false, true}, 0);
         if (mtu > 100)
-            add_ping(pings, (struct ping){peer->name, ways[k].network, ways[k].to, true}, mtu);
+            add_ping(pings, (struct ping){peer->name, ways[k].network, ways[k].to, true, false},
+                     mtu);
     }
+}
+
+static void note_router(json_t *ordinary, const struct ping *ping, const char *text)
+{
+    json_auto_t *one_hop = read_ping(ping, text);
+    if (hf_json_int(ordinary, "received") && hf_json_int(one_hop, "sent") &&
+        !hf_json_int(one_hop, "received"))
+        (void)json_object_set_new(ordinary, "routed", json_true());
 }
 
 /* Answers of all pings; NULL when there is no ping here. */
@@ -196,8 +219,12 @@ static json_t *run_pings(const struct hf_facts_source *source, struct pings *pin
                      pings->status);
     for (unsigned k = 0; k < pings->count; k++) {
         /* 0: all came back, 1: some did not; anything else is no answer about the network. */
-        can &= pings->status[k] == 0 || pings->status[k] == 1;
-        (void)json_array_append_new(list, read_ping(&pings->of[k], pings->out[k].data));
+        can &= pings->of[k].one_hop || pings->status[k] == 0 || pings->status[k] == 1;
+        if (pings->of[k].one_hop)
+            note_router(json_array_get(list, json_array_size(list) - 1), &pings->of[k],
+                        pings->out[k].data);
+        else
+            (void)json_array_append_new(list, read_ping(&pings->of[k], pings->out[k].data));
         hf_strbuf_release(&pings->out[k]);
     }
     if (can)
@@ -230,10 +257,11 @@ static json_t *list_addresses(const struct hf_spec *spec, const json_t *interfac
     json_t *list = json_array();
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *instance = &spec->instances[i];
-        if (instance->name[0] && instance->address[0])
-            (void)json_array_append_new(list, json_pack("{s:s, s:b}", "address", instance->address,
-                                                        "here",
-                                                        mtu_of(interfaces, instance->address) > 0));
+        const char *ip;
+        for (unsigned k = 0; instance->name[0] && (ip = hf_spec_address(instance, k)) != NULL; k++)
+            if (!hf_spec_address_agent(instance, ip))
+                (void)json_array_append_new(list, json_pack("{s:s, s:b}", "address", ip, "here",
+                                                            mtu_of(interfaces, ip) > 0));
     }
     return list;
 }
@@ -246,10 +274,10 @@ static void add_unasked(const json_t *list, struct pings *pings)
     json_array_foreach(list, i, one)
     {
         if (!json_object_get(one, "others") && pings->count < PINGS_MAX)
-            add_ping(
-                pings,
-                (struct ping){"", "", json_string_value(json_object_get(one, "address")), false},
-                0);
+            add_ping(pings,
+                     (struct ping){"", "", json_string_value(json_object_get(one, "address")),
+                                   false, false},
+                     0);
     }
 }
 
@@ -284,6 +312,19 @@ static void ping_unasked(const struct hf_facts_source *source, json_t *list)
     free(pings);
 }
 
+/* These addresses are not probed, because a router can answer for them. The agent is not run. */
+static void add_agents(const struct hf_facts_source *source,
+                       const struct hf_instance_spec *instance, json_t *list)
+{
+    for (unsigned k = 0; k < instance->addresses.agent_count; k++) {
+        const struct hf_address_agent_spec *agent = &instance->addresses.agents[k];
+        char path[HF_PATH_MAX];
+        (void)snprintf(path, sizeof(path), "/usr/lib/ocf/resource.d/%s", agent->agent);
+        (void)json_array_append_new(list, json_pack("{s:s, s:b}", "address", agent->ip, "agent",
+                                                    hf_facts_exists(source, path)));
+    }
+}
+
 json_t *hf_facts_virtual(const struct hf_facts_source *source, const struct hf_spec *spec,
                          const json_t *interfaces)
 {
@@ -301,5 +342,8 @@ json_t *hf_facts_virtual(const struct hf_facts_source *source, const struct hf_s
                                       json_boolean(here || json_array_size(others) > 0));
     }
     ping_unasked(source, list);
+    for (i = 0; i < HF_INSTANCES_MAX; i++)
+        if (spec->instances[i].name[0])
+            add_agents(source, &spec->instances[i], list);
     return list;
 }

@@ -39,37 +39,37 @@ static const char *owner_of(const struct hf_run *run, const struct hf_instance_s
 static void judge_here(struct hf_run *run, const struct hf_instance_spec *instance, unsigned n,
                        const json_t *facts, const json_t *entry)
 {
-    const char *other = other_holder(entry);
+    const char *ip = hf_fact_text(entry, "address"), *other = other_holder(entry);
     const char *node = hf_node_name(run, n);
     if (other && other[0])
         hf_saw(
             run, HF_RESULT_FAIL, node,
             "virtual IP address %s of instance %s is active on this node, but is also in use by %s",
-            instance->address, instance->name, other);
+            ip, instance->name, other);
     else if (is_unasked(run, facts))
         hf_saw(run, HF_RESULT_NOT_RUN, node,
                "virtual IP address %s is in use; cannot determine whether by the node that runs "
                "the instance or by another host",
-               instance->address);
+               ip);
     else if (strcmp(owner_of(run, instance), node) != 0)
         hf_saw(
             run, HF_RESULT_FAIL, node,
             "virtual IP address %s of instance %s is active on this node, which is not the owner",
-            instance->address, instance->name);
+            ip, instance->name);
     else if (!other)
         hf_saw(run, HF_RESULT_NOT_RUN, node,
-               "address %s was not checked for a conflict with another host", instance->address);
+               "address %s was not checked for a conflict with another host", ip);
     else
         hf_saw(run, HF_RESULT_PASS, node,
-               "virtual IP address %s of instance %s is active only on the owner",
-               instance->address, instance->name);
+               "virtual IP address %s of instance %s is active only on the owner", ip,
+               instance->name);
 }
 
 /* Who answers from elsewhere is the owner, if there is one, and he is asked himself. */
 static void judge_elsewhere(struct hf_run *run, const struct hf_instance_spec *instance, unsigned n,
                             const json_t *facts, const json_t *entry)
 {
-    const char *other = other_holder(entry);
+    const char *ip = hf_fact_text(entry, "address"), *other = other_holder(entry);
     const char *owner = owner_of(run, instance);
     const char *node = hf_node_name(run, n);
     bool answers = json_is_true(hf_fact(entry, "answers"));
@@ -77,33 +77,44 @@ static void judge_elsewhere(struct hf_run *run, const struct hf_instance_spec *i
         hf_saw(run, HF_RESULT_NOT_RUN, node,
                "virtual IP address %s is in use; cannot determine whether by the node that runs "
                "the instance or by another host",
-               instance->address);
+               ip);
     else if (answers && (!owner[0] || strcmp(owner, node) == 0))
         hf_saw(run, HF_RESULT_FAIL, node,
                "%s is already using virtual IP address %s of instance %s",
-               other && other[0] ? other : "another host", instance->address, instance->name);
+               other && other[0] ? other : "another host", ip, instance->name);
     else if (strcmp(owner, node) == 0 && is_online(run, holder_of(run, instance)))
         hf_saw(run, HF_RESULT_FAIL, node,
                "virtual IP address %s of instance %s is not active on this node, which is the "
                "owner; see `holdfast status`",
-               instance->address, instance->name);
+               ip, instance->name);
     else
-        hf_saw(run, HF_RESULT_PASS, node, "virtual IP address %s of instance %s is %s",
-               instance->address, instance->name, owner[0] ? "assigned to the owner" : "free");
+        hf_saw(run, HF_RESULT_PASS, node, "virtual IP address %s of instance %s is %s", ip,
+               instance->name, owner[0] ? "assigned to the owner" : "free");
+}
+
+static void judge(struct hf_run *run, const struct hf_instance_spec *instance, unsigned n,
+                  const json_t *facts, const char *ip)
+{
+    const json_t *entry = hf_fact_find(facts, "virtual", "address", ip);
+    const char *node = hf_node_name(run, n);
+    if (hf_spec_address_agent(instance, ip))
+        hf_saw(run, HF_RESULT_PASS, node,
+               "virtual IP address %s of instance %s is assigned by its agent", ip, instance->name);
+    else if (json_is_true(hf_fact(entry, "here")))
+        judge_here(run, instance, n, facts, entry);
+    else if (!hf_fact(entry, "answers"))
+        hf_saw(run, HF_RESULT_NOT_RUN, node,
+               "address %s was not probed for a conflict with another host", ip);
+    else
+        judge_elsewhere(run, instance, n, facts, entry);
 }
 
 void hf_rule_virtual_address(struct hf_run *run, const struct hf_instance_spec *instance,
                              unsigned n, const json_t *facts)
 {
-    const json_t *entry = hf_fact_find(facts, "virtual", "address", instance->address);
-    const char *node = hf_node_name(run, n);
     if (!instance->address[0])
-        hf_saw(run, HF_RESULT_PASS, node, "instance %s has no virtual IP address", instance->name);
-    else if (json_is_true(hf_fact(entry, "here")))
-        judge_here(run, instance, n, facts, entry);
-    else if (!hf_fact(entry, "answers"))
-        hf_saw(run, HF_RESULT_NOT_RUN, node,
-               "address %s was not probed for a conflict with another host", instance->address);
-    else
-        judge_elsewhere(run, instance, n, facts, entry);
+        hf_saw(run, HF_RESULT_PASS, hf_node_name(run, n), "instance %s has no virtual IP address",
+               instance->name);
+    for (unsigned k = 0; hf_spec_address(instance, k); k++)
+        judge(run, instance, n, facts, hf_spec_address(instance, k));
 }

@@ -2,9 +2,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/json.h"
 #include "config/address.h"
 #include "validate/family.h"
 #include "validate/rules.h"
+#include "validate/virtual_network.h"
 
 struct way {
     const char *name;
@@ -88,7 +90,7 @@ static void way_prefix(struct hf_run *run, unsigned n, const json_t *facts, cons
     json_int_t prefix = hf_fact_number(entry, "prefix", -1);
     (void)facts;
     if (!hf_subnet_parse(way->subnet, &subnet)) {
-        hf_no_need(run, "the %s network is not configured", way->name);
+        hf_no_need(run, "no %s subnet is configured", way->name);
         return;
     }
     bool same = prefix == (json_int_t)subnet.prefix;
@@ -157,12 +159,12 @@ static void each_network(struct hf_run *run, const char *key, const char *what,
     char text[HF_VALUE_MAX];
     for (unsigned way = 0; way < 2; way++) {
         struct of_way of = {way, key};
-        if (!(way ? run->spec->cluster.private_subnet : run->spec->cluster.public_subnet)[0])
+        if (!(way ? hf_spec_has_private(run->spec) : hf_spec_is_configured(&run->spec->cluster)))
             continue;
         (void)snprintf(text, sizeof(text), "%s of the %s network", what, names[way]);
         hf_alike(run, hf_all_nodes(run), text, differs, way_value, &of);
     }
-    if (!run->spec->cluster.public_subnet[0] && !run->spec->cluster.private_subnet[0])
+    if (!hf_spec_is_configured(&run->spec->cluster))
         hf_no_need(run, "no networks are configured");
 }
 
@@ -198,7 +200,7 @@ static void speed(struct hf_run *run)
 
 static void two_networks(struct hf_run *run)
 {
-    bool both = run->spec->cluster.public_subnet[0] && run->spec->cluster.private_subnet[0];
+    bool both = hf_spec_has_private(run->spec);
     if (!run->in->configured)
         hf_no_need(run, "no configuration was given");
     else
@@ -345,16 +347,26 @@ static void one_names(struct hf_run *run, unsigned n, const json_t *facts)
         hf_no_need(run, "the cluster has no other nodes");
 }
 
+/* The name can resolve to any address of the instance. Returns the first if it resolves to none. */
+static const char *named_address(const json_t *facts, const struct hf_instance_spec *instance)
+{
+    const json_t *list = json_object_get(hf_fact(facts, "names"), instance->network_name);
+    for (unsigned k = 0; hf_spec_address(instance, k); k++)
+        if (hf_json_contains(list, hf_spec_address(instance, k)))
+            return hf_spec_address(instance, k);
+    return instance->address;
+}
+
 static void one_network_names(struct hf_run *run, unsigned n, const json_t *facts)
 {
     bool any = false;
-    (void)facts;
     HF_EACH_INSTANCE(run, i, instance)
     {
         if (!instance->network_name[0] || !instance->address[0])
             continue;
         any = true;
-        name_resolves(run, n, instance->network_name, instance->address, instance->address);
+        name_resolves(run, n, instance->network_name, named_address(facts, instance),
+                      instance->address);
     }
     if (!any)
         hf_no_need(run, "no instance has a network name");
@@ -421,12 +433,16 @@ static void one_firewall(struct hf_run *run, unsigned n, const json_t *facts)
 {
     const struct hf_node_spec *node = &run->spec->nodes[n];
     const json_t *firewall = hf_fact(facts, "firewall");
+    const json_t *listed = hf_fact_find(facts, "corosync.conf.nodes", "name", node->name);
+    bool public_first =
+        !node->private_address[0] || hf_json_is(listed, "ring0_addr", node->public_address);
     for (unsigned link = 0; link < 2; link++) {
-        const char *own = link ? node->public_address : node->private_address;
+        bool public = (link == 0) == public_first;
+        const char *own = public ? node->public_address : node->private_address;
         const json_t *stated = json_array_get(hf_fact(facts, "corosync.conf.ports"), link);
         long port = stated ? (long)json_integer_value(stated) : 5405 + (long)link;
         bool open = !drops(facts) || port_opened(firewall, "udp", port) ||
-                    source_opened(facts, own, other_address(run, n, !link));
+                    source_opened(facts, own, other_address(run, n, !public));
         if (own[0])
             hf_saw(run, open ? HF_RESULT_PASS : HF_RESULT_FAIL, node->name,
                    "UDP port %ld for Corosync link %u is %s", port, link,
@@ -475,7 +491,8 @@ const struct hf_check hf_checks_network[] = {
      .section = "interfaces"},
     {"network.prefix", "Interface prefix lengths match the configured subnets",
      "A node with the wrong prefix length may send traffic for other nodes through the router.",
-     "Use the same prefix length on the interface and under `networks:` in cluster.yaml.",
+     "Use the same prefix length on the interface and under `networks:` in cluster.yaml. If the "
+     "nodes are in different subnets, remove `networks`.",
      .node = one_prefix, .section = "interfaces"},
     {"network.link", "The cluster's network interfaces are up",
      "While one network is down, cluster communication has no redundancy.",
@@ -494,7 +511,8 @@ const struct hf_check hf_checks_network[] = {
      "Check the cable, the switch and the output of `ethtool INTERFACE`.", .run = speed},
     {"network.redundant", "The cluster has two networks",
      "With only one network, its switch is a single point of failure.",
-     "Add `networks: {private: ...}` to cluster.yaml, and give each node a private address.",
+     "Give each node a `private` address in cluster.yaml, add networks.private if the file has "
+     "`networks`, and apply the file. Instances keep running.",
      .run = two_networks},
     {"network.separate", "The two networks are on different interfaces",
      "Two networks that share an interface fail together.",
@@ -527,6 +545,11 @@ const struct hf_check hf_checks_network[] = {
      "Find the other host with `arping ADDRESS` and remove the address from it, or choose a "
      "different address.",
      .owner = hf_rule_virtual_address, .section = "virtual"},
+    {"network.virtual-network", "Each virtual IP address can move to all possible owners",
+     "After a failover to a node on another network, clients cannot reach the address.",
+     "Choose an address in a subnet that all possible owners share. Across routers, use `address: "
+     "none`, or install an OCF agent that moves the address.",
+     .run = hf_rule_virtual_network},
     {"network.firewall-corosync", "The firewall allows Corosync traffic",
      "A node cannot join the cluster while its Corosync traffic is blocked.",
      "Allow UDP ports 5405 and 5406 from the other nodes' addresses.", .node = one_firewall,

@@ -18,6 +18,7 @@ static bool counts(const struct hf_spec *spec, const struct hf_instance_spec *in
                    const char *only)
 {
     bool unseen = instance->copies.follows && !instance->address[0] &&
+                  !instance->addresses.on_node &&
                   !reader_of(spec, instance); /* no client can reach it */
     return instance->name[0] && (only ? strcmp(instance->name, only) == 0 : !unseen);
 }
@@ -46,14 +47,20 @@ struct hf_endpoint *hf_endpoints(const struct hf_spec *spec, const char *only, s
     for (unsigned i = 0; list && i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *instance = &spec->instances[i], *lister = lister_of(spec, i);
         const char *reader = reader_of(spec, instance);
+        const char *host = reader                      ? reader
+                           : instance->network_name[0] ? instance->network_name
+                                                       : instance->address;
+        uint64_t nodes = !host[0] && hf_spec_listens_on_node(instance)
+                             ? hf_spec_serving_nodes(spec, instance)
+                             : 0;
         for (unsigned d = 0; counts(spec, instance, only) && d < rows_of(lister); d++)
             *at++ = (struct hf_endpoint){
                 .instance = instance,
                 .source = lister != instance ? lister : NULL,
                 .database = d < lister->database_count ? &lister->databases[d] : NULL,
-                .host = reader                      ? reader
-                        : instance->network_name[0] ? instance->network_name
-                                                    : instance->address,
+                .spec = spec,
+                .nodes = nodes,
+                .host = nodes ? spec->nodes[__builtin_ctzll(nodes)].public_address : host,
                 .port = hf_config_engine_port(&instance->engine)};
     }
     return list;

@@ -2,7 +2,7 @@
  * endpoint.h - where clients find the databases of a cluster, and the strings that drivers take.
  *
  * A client connects to what moves with the instance: its network name, or its virtual address where
- * no name is stated. Never to a node: another one may run the instance tomorrow. User and password
+ * no name is stated. With `address: none`, it tries every possible owner. User and password
  * are the client's own and stand in no string.
  */
 #ifndef HF_CLI_ENDPOINT_H
@@ -22,6 +22,8 @@ struct hf_endpoint {
     const struct hf_database_spec *database; /* NULL = none is listed */
     const char *host;                        /* "" = the instance has neither name nor address */
     uint16_t port;                           /* 0 = not known for this kind of engine */
+    const struct hf_spec *spec;
+    uint64_t nodes; /* if not 0, clients try these nodes, and host is the first of them */
 };
 
 enum hf_driver {
@@ -44,6 +46,9 @@ enum hf_driver hf_driver_first(const struct hf_instance_spec *instance);
  * the caller's (free); NULL with *ret_count = 0 when there is none, and NULL with *ret_count > 0
  * when memory ran out. */
 struct hf_endpoint *hf_endpoints(const struct hf_spec *spec, const char *only, size_t *ret_count);
+
+/* Appends the hosts, separated by commas. with_port: each as host:port, as in a URL. */
+void hf_endpoint_hosts(const struct hf_endpoint *endpoint, bool with_port, struct hf_strbuf *out);
 
 /* Appends what the driver takes to connect: a URI of libpq (PostgreSQL's documentation, 34.1.1.2),
  * a JDBC URL, a connection string of ODBC, .NET or libmariadb, the settings of node's pg as JSON.

@@ -97,7 +97,10 @@ static void add_endpoint(const struct hf_endpoint *e, const char *stem, struct h
     char port[8] = "";
     if (e->port)
         (void)snprintf(port, sizeof(port), "%u", e->port);
-    add_assignment(out, stem, "HOST", e->host);
+    struct hf_strbuf HF_STRBUF_CLEANUP hosts;
+    hf_strbuf_init(&hosts);
+    hf_endpoint_hosts(e, false, &hosts);
+    add_assignment(out, stem, "HOST", hosts.data);
     add_assignment(out, stem, "PORT", port);
     add_assignment(out, stem, "NAME", e->database ? e->database->name : "");
     for (int d = 0; d < HF_DRIVERS; d++) {

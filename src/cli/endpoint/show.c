@@ -31,13 +31,20 @@ static void show_table(const struct hf_endpoint *list, size_t count,
     for (size_t i = 0; table && i < count; i++) {
         const struct hf_endpoint *e = &list[i];
         char port[8] = "";
+        struct hf_strbuf HF_STRBUF_CLEANUP hosts;
+        struct hf_strbuf HF_STRBUF_CLEANUP addresses;
+        hf_strbuf_init(&hosts);
+        hf_strbuf_init(&addresses);
+        hf_endpoint_hosts(e, false, &hosts);
+        for (unsigned k = 0; hf_spec_address(e->instance, k); k++)
+            hf_strbuf_addf(&addresses, "%s%s", k ? "," : "", hf_spec_address(e->instance, k));
         if (e->port)
             (void)snprintf(port, sizeof(port), "%u", e->port);
         hf_table_cell(table, HF_BOLD, e->database ? e->database->name : "");
         hf_table_cell(table, HF_PLAIN, e->instance->name);
-        hf_table_cell(table, e->host[0] ? HF_PLAIN : HF_YELLOW, e->host);
+        hf_table_cell(table, e->host[0] ? HF_PLAIN : HF_YELLOW, hosts.data);
         hf_table_cell(table, HF_PLAIN, port);
-        hf_table_cell(table, HF_PLAIN, e->instance->address);
+        hf_table_cell(table, HF_PLAIN, addresses.data);
         hf_table_cell(table, HF_PLAIN, engine(e));
         hf_table_cell(table, HF_PLAIN, e->source ? "read-only replica" : writer(e));
     }
@@ -86,8 +93,13 @@ void hf_endpoint_text(const struct hf_endpoint *list, size_t count,
     if (count == 0)
         hf_strbuf_add(out, "no instances are configured\n");
     show_table(list, count, terminal, out);
-    for (size_t i = 0; i < count; i++)
+    bool on_nodes = false;
+    for (size_t i = 0; i < count; i++) {
         show_string(&list[i], terminal, out);
+        on_nodes |= list[i].nodes != 0;
+    }
+    if (on_nodes)
+        hf_strbuf_add(out, "\nFor an HAProxy configuration, run: holdfast databases --haproxy\n");
 }
 
 void hf_endpoint_poolers(const struct hf_endpoint *list, size_t count,
@@ -155,7 +167,7 @@ static json_t *endpoint_json(const struct hf_endpoint *e)
                      "instance", e->instance->name,                                            //
                      "database", text_or_null(e->database ? e->database->name : ""),           //
                      "engine", engine(e),                                                      //
-                     "host", text_or_null(e->host),                                            //
+                     "host", text_or_null(e->nodes ? "" : e->host),                            //
                      "port", e->port ? json_integer(e->port) : json_null(),                    //
                      "network_name", text_or_null(e->instance->network_name),                  //
                      "address", text_or_null(e->instance->address),                            //
@@ -168,12 +180,26 @@ static json_t *endpoint_json(const struct hf_endpoint *e)
                      "libmariadb", string_of(e, HF_DRIVER_LIBMARIADB));
 }
 
+static void add_lists(const struct hf_endpoint *e, json_t *to)
+{
+    json_t *hosts = e->nodes || !e->host[0] ? json_array() : json_pack("[s]", e->host);
+    json_t *addresses = json_array();
+    for (uint64_t left = e->nodes; left; left &= left - 1)
+        (void)json_array_append_new(
+            hosts, json_string(e->spec->nodes[__builtin_ctzll(left)].public_address));
+    for (unsigned k = 0; hf_spec_address(e->instance, k); k++)
+        (void)json_array_append_new(addresses, json_string(hf_spec_address(e->instance, k)));
+    (void)json_object_set_new(to, "hosts", hosts);
+    (void)json_object_set_new(to, "addresses", addresses);
+}
+
 void hf_endpoint_json(const struct hf_endpoint *list, size_t count, struct hf_strbuf *out)
 {
     json_t *all = json_array();
     bool whole = all != NULL;
     for (size_t i = 0; whole && i < count; i++) {
         json_t *one = endpoint_json(&list[i]);
+        add_lists(&list[i], one);
         whole = json_array_append_new(all, one) == 0 &&
                 (!list[i].source ||
                  json_object_set_new(one, "copy_of", json_string(list[i].source->name)) == 0);

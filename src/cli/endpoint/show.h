@@ -32,6 +32,10 @@ void hf_endpoint_json(const struct hf_endpoint *list, size_t count, struct hf_st
 void hf_endpoint_env(const struct hf_endpoint *list, size_t count, struct hf_strbuf *out,
                      struct hf_strbuf *notes);
 
+/* A complete HAProxy configuration with one proxy for each instance. */
+void hf_endpoint_haproxy(const struct hf_endpoint *list, size_t count, struct hf_strbuf *out,
+                         struct hf_strbuf *notes);
+
 /* One string a line. */
 void hf_endpoint_lines(const struct hf_endpoint *list, size_t count, enum hf_driver driver,
                        struct hf_strbuf *out, struct hf_strbuf *notes);

@@ -46,11 +46,27 @@ static void add_json(struct hf_strbuf *out, const char *text)
     hf_strbuf_add(out, "\"");
 }
 
-/* An IPv6 address stands in brackets. */
-static void add_authority(const struct hf_endpoint *e, struct hf_strbuf *out)
+static bool has_several(const struct hf_endpoint *e)
 {
-    bool bracket = strchr(e->host, ':') != NULL;
-    hf_strbuf_addf(out, "%s%s%s:%u", bracket ? "[" : "", e->host, bracket ? "]" : "", e->port);
+    return (e->nodes & (e->nodes - 1)) != 0;
+}
+
+static void add_host(const struct hf_endpoint *e, const char *host, bool with_port,
+                     struct hf_strbuf *out)
+{
+    if (with_port)
+        hf_strbuf_addf(out, strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, e->port);
+    else
+        hf_strbuf_add(out, host);
+}
+
+void hf_endpoint_hosts(const struct hf_endpoint *e, bool with_port, struct hf_strbuf *out)
+{
+    add_host(e, e->host, with_port, out);
+    for (uint64_t left = e->nodes & (e->nodes - 1); left; left &= left - 1) {
+        hf_strbuf_add(out, ",");
+        add_host(e, e->spec->nodes[__builtin_ctzll(left)].public_address, with_port, out);
+    }
 }
 
 static const char *database(const struct hf_endpoint *e)
@@ -61,10 +77,10 @@ static const char *database(const struct hf_endpoint *e)
 /* The value for the letter after a %. */
 static void add_value(const struct hf_endpoint *e, char letter, struct hf_strbuf *out)
 {
-    if (letter == 'a')
-        add_authority(e, out);
-    else if (letter == 'h')
-        hf_strbuf_add(out, e->host);
+    if (letter == 'a' || letter == 'h')
+        hf_endpoint_hosts(e, letter == 'a', out);
+    else if (letter == 'l')
+        hf_endpoint_hosts(e, has_several(e), out);
     else if (letter == 'p')
         hf_strbuf_addf(out, "%u", e->port);
     else if (letter == 'e')
@@ -86,9 +102,11 @@ static void fill_in(const struct hf_endpoint *e, const char *text, struct hf_str
             at += strcspn(at, "]");
         else if (*at == '<' && e->source)
             at += strcspn(at, ">");
+        else if (*at == '(' && !has_several(e))
+            at += strcspn(at, ")");
         else if (*at == '%' && at[1])
             add_value(e, *++at, out);
-        else if (!strchr("[]<>", *at))
+        else if (!strchr("[]<>()", *at))
             hf_strbuf_add_bytes(out, at, 1);
     }
 }
@@ -129,6 +147,9 @@ const char *hf_endpoint_string(const struct hf_endpoint *endpoint, enum hf_drive
         return "the client protocol is not known for this engine type";
     if (!string->text || (string->never && strpbrk(database(endpoint), string->never)))
         return string->why;
+    if (has_several(endpoint) && !string->several)
+        return "this driver accepts only one host; connect through a load balancer (holdfast "
+               "databases --haproxy)";
     bool ipv6 = string->ipv6 && strchr(endpoint->host, ':');
     fill_in(endpoint, ipv6 ? string->ipv6 : string->text, out);
     return NULL;

@@ -227,12 +227,13 @@ int hf_setup_check(const struct hf_setup_options *options, struct hf_setup_subne
     if (rc == 0)
         rc = check_local("public", options->public_address, options->public_subnet,
                          ret->public_subnet, sizeof(ret->public_subnet), error);
-    if (rc == 0)
+    ret->private_subnet[0] = '\0';
+    if (rc == 0 && options->private_address[0])
         rc = check_local("private", options->private_address, options->private_subnet,
                          ret->private_subnet, sizeof(ret->private_subnet), error);
     if (rc == 0 && strcmp(ret->public_subnet, ret->private_subnet) == 0) {
         hf_error_set(error,
-                     "%s and %s are both in %s: the cluster requires two independent networks",
+                     "%s and %s are both in %s: use two independent networks, or omit --private",
                      options->public_address, options->private_address, ret->public_subnet);
         rc = -EINVAL;
     }

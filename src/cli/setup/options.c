@@ -68,7 +68,7 @@ static int take(int option, const char *value, struct hf_setup_options *to, stru
 static int check_complete(const struct hf_setup_options *o, bool init, struct hf_error *error)
 {
     const char *missing = NULL;
-    if (!o->private_address)
+    if (!o->private_address[0] && o->private_subnet[0])
         missing = "--private ADDRESS (this node's address in the private network)";
     if (!o->public_address)
         missing = "--public ADDRESS (this node's address in the public network)";
@@ -85,8 +85,11 @@ static int check_complete(const struct hf_setup_options *o, bool init, struct hf
 int hf_setup_options_read(int argc, char **argv, struct hf_setup_options *ret,
                           struct hf_error *error)
 {
-    struct hf_setup_options o = {
-        .public_subnet = "", .private_subnet = "", .token_file = "", .timeout_s = TIMEOUT_S};
+    struct hf_setup_options o = {.private_address = "",
+                                 .public_subnet = "",
+                                 .private_subnet = "",
+                                 .token_file = "",
+                                 .timeout_s = TIMEOUT_S};
     bool init = strcmp(argv[0], "init") == 0;
     opterr = 0;
     optind = 0;

@@ -4,6 +4,7 @@
 #include <net/if.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "base/json.h"
@@ -73,6 +74,8 @@ static bool is_own_address(void *user, const char *value, char *why, size_t room
     const struct own_address *own = user;
     char subnet[64] = "", other[64] = "";
     struct hf_error error = {""};
+    if (own->other && strcasecmp(value, "none") == 0)
+        return true;
     if (hf_setup_check_address(own->which, value, subnet, sizeof(subnet), &error) < 0) {
         const char *what = strstr(error.text, ": "); /* behind the option's name */
         (void)snprintf(why, room, "%s", what ? what + 2 : error.text);
@@ -82,7 +85,7 @@ static bool is_own_address(void *user, const char *value, char *why, size_t room
         hf_setup_check_address(own->which, own->other, other, sizeof(other), &error) < 0)
         return true;
     (void)snprintf(why, room,
-                   "%s and %s are both in %s: the cluster requires two independent networks",
+                   "%s and %s are both in %s: use two independent networks, or answer none",
                    own->other, value, subnet);
     return strcmp(subnet, other) != 0;
 }
@@ -126,8 +129,9 @@ static int make_cluster(struct hf_ask *ask)
         {{"public", "IP address of this host in the public (client) network", found.public_address,
           false, is_own_address, &public},
          public_address},
-        {{"private", "IP address of this host in the private (cluster) network",
-          found.private_address, false, is_own_address, &private},
+        {{"private", "IP address of this host in the private (cluster) network, or none",
+          found.private_address[0] ? found.private_address : "none", false, is_own_address,
+          &private},
          private_address},
     };
     (void)printf("This host is not in a cluster yet.\n");
@@ -140,6 +144,8 @@ static int make_cluster(struct hf_ask *ask)
         hf_ask_yes(ask, "init", "Create the cluster with this host as its first node?", true, &go);
     if (code != HF_EXIT_OK || !go)
         return code != HF_EXIT_OK ? code : HF_EXIT_REFUSED;
+    if (strcasecmp(private_address, "none") == 0)
+        private_address[0] = '\0';
     char *argv[] = {"init",     "--cluster",    cluster,     "--node",        node,
                     "--public", public_address, "--private", private_address, NULL};
     return hf_setup_init(9, argv, true);

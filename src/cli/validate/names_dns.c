@@ -19,13 +19,14 @@
 #include "base/child.h"
 #include "base/json.h"
 
-#define TTL_S 60
+#define TTL_S "60"
 #define SAID_MAX 2048
 #define NAME_BYTES 256
 #define OBSTACLES_MAX NAME_BYTES /* two a label */
 
 struct update {
-    const char *server, *key_file, *address, *kind;
+    const char *server, *key_file, *address;
+    const json_t *addresses;
     char name[NAME_BYTES], zone[NAME_BYTES]; /* without the last dot */
     char said[SAID_MAX];                     /* by the last program */
 };
@@ -196,17 +197,27 @@ static void look_for_other_zone(struct update *update, struct hf_strbuf *why)
 
 /* ---- The update ---- */
 
+static void add_records(const struct update *update, const char *command, const char *ttl,
+                        struct hf_strbuf *lines)
+{
+    for (size_t k = 0; k == 0 || k < json_array_size(update->addresses); k++) {
+        const char *ip = json_string_value(json_array_get(update->addresses, k));
+        ip = ip ? ip : update->address;
+        hf_strbuf_addf(lines, "%s %s. %s%s %s\n", command, update->name, ttl,
+                       strchr(ip, ':') ? "AAAA" : "A", ip);
+    }
+}
+
 static void verify(struct update *update, struct hf_strbuf *why)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP line;
     hf_strbuf_init(&line);
-    hf_strbuf_addf(&line, "prereq yxrrset %s. %s %s\n", update->name, update->kind,
-                   update->address);
+    add_records(update, "prereq yxrrset", "", &line);
     int status = send_lines(update, line.data);
     if (status > 0 && strstr(update->said, "NXRRSET"))
         hf_strbuf_addf(
             why, "the DNS server accepted the update, but the name does not resolve to only %s",
-            update->address);
+            json_array_size(update->addresses) > 1 ? "the instance's addresses" : update->address);
     else if (status != 0)
         tell_failure(update, status, why);
     else
@@ -223,8 +234,7 @@ static void set(struct update *update, struct hf_strbuf *why)
         add_condition(&obstacles[k], &lines);
     hf_strbuf_addf(&lines, "update delete %s. A\nupdate delete %s. AAAA\n", update->name,
                    update->name);
-    hf_strbuf_addf(&lines, "update add %s. %d %s %s\n", update->name, TTL_S, update->kind,
-                   update->address);
+    add_records(update, "update add", TTL_S " ", &lines);
     int status = hf_strbuf_ok(&lines) ? send_lines(update, lines.data) : -1;
     if (is_in_the_way(update, status))
         tell_obstacle(update, obstacles, count, why);
@@ -247,7 +257,7 @@ void hf_names_set_in_dns(const json_t *task, struct hf_strbuf *why)
     struct update update = {.server = hf_json_text(dns, "server"),
                             .key_file = hf_json_text(dns, "key_file"),
                             .address = hf_json_text(task, "address")};
-    update.kind = strchr(update.address, ':') ? "AAAA" : "A";
+    update.addresses = json_object_get(task, "addresses");
     take_name(hf_json_text(task, "name"), update.name);
     take_name(hf_json_text(dns, "zone"), update.zone);
     if (!update.key_file[0] || is_key_file(update.key_file, why))

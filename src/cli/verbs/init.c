@@ -58,19 +58,23 @@ static int set_up(const struct hf_setup_options *o, struct hf_error *error)
 
 static void print_next(const struct hf_setup_options *o, const struct hf_setup_subnets *subnets)
 {
+    bool private = o->private_address[0] != '\0';
     printf("\nNext steps:\n"
            "  1. For each additional node, run `holdfast token` here, then on the new node:\n"
-           "     holdfast join --node NAME --public ADDRESS --private ADDRESS\n"
+           "     holdfast join --node NAME --public ADDRESS%s\n"
            "  2. Write cluster.yaml, starting with:\n"
-           "       cluster: %s\n"
-           "       networks:\n"
-           "         public:  {subnet: %s}\n"
-           "         private: {subnet: %s}\n"
-           "       nodes:\n"
-           "         %s: {public: %s, private: %s}\n"
+           "       cluster: %s\n",
+           private ? " --private ADDRESS" : "", o->cluster);
+    if (private || o->public_subnet[0])
+        printf("       networks:\n"
+               "         public:  {subnet: %s}\n",
+               subnets->public_subnet);
+    if (private)
+        printf("         private: {subnet: %s}\n", subnets->private_subnet);
+    printf("       nodes:\n"
+           "         %s: {public: %s%s%s}\n"
            "  3. holdfast apply cluster.yaml\n",
-           o->cluster, subnets->public_subnet, subnets->private_subnet, o->node, o->public_address,
-           o->private_address);
+           o->node, o->public_address, private ? ", private: " : "", o->private_address);
 }
 
 int hf_setup_init(int argc, char **argv, bool guided)

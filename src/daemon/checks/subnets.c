@@ -68,20 +68,21 @@ void hf_subnets_fill(struct hf_spec *spec, uint8_t self)
     fill(all, node->public_address, spec->cluster.public_subnet);
     fill(all, node->private_address, spec->cluster.private_subnet);
     freeifaddrs(all);
-}
-
-static bool is_in(const char *subnet, const char *address)
-{
-    struct hf_subnet network, one;
-    return hf_subnet_parse(subnet, &network) && hf_config_address_parse(address, &one) &&
-           hf_subnet_contains(&network, &one);
+    /* Nodes in different subnets have no `networks`. */
+    struct hf_cluster_spec *cluster = &spec->cluster;
+    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+        node = &spec->nodes[n];
+        if (node->name[0] &&
+            hf_subnets_check(cluster, true, node->public_address, node->private_address, NULL) < 0)
+            cluster->public_subnet[0] = cluster->private_subnet[0] = '\0';
+    }
 }
 
 static int check_one(const char *which, const char *address, const char *subnet, bool stated,
                      const char *other, const char *other_subnet, struct hf_error *error)
 {
-    bool crossed = is_in(other_subnet, address);
-    if (!subnet[0] || is_in(subnet, address) || (!stated && !crossed))
+    bool crossed = hf_subnet_has(other_subnet, address);
+    if (!subnet[0] || hf_subnet_has(subnet, address) || (!stated && !crossed))
         return 0;
     hf_error_set(error, "--%s: %s is not in the %s network of the cluster, %s%s%s%s", which,
                  address, which, subnet, crossed ? ", but in the " : "", crossed ? other : "",
@@ -99,9 +100,32 @@ int hf_subnets_check(const struct hf_cluster_spec *networks, bool stated,
                   : check_one("private", private_address, private, stated, "public", public, error);
 }
 
+/* Corosync needs the same links, with the same address families, on all nodes. */
+static int check_link(const char *which, const char *address, const char *own,
+                      struct hf_error *error)
+{
+    if (own[0] && !address[0])
+        hf_error_set(error, "--%s is required, because the cluster has a %s network", which, which);
+    else if (!own[0] && address[0])
+        hf_error_set(error,
+                     "--%s: the cluster has no %s network; join without this option, then add the "
+                     "network to cluster.yaml",
+                     which, which);
+    else if (!strchr(own, ':') != !strchr(address, ':'))
+        hf_error_set(error, "--%s: the %s network of the cluster uses IPv%d addresses", which,
+                     which, strchr(own, ':') ? 6 : 4);
+    else
+        return 0;
+    return -EINVAL;
+}
+
 int hf_subnets_check_join(const struct hf_spec *spec, uint8_t self, const char *public_address,
                           const char *private_address, struct hf_error *error)
 {
+    if (self < HF_NODES_MAX && spec->nodes[self].public_address[0] &&
+        (check_link("public", public_address, spec->nodes[self].public_address, error) < 0 ||
+         check_link("private", private_address, spec->nodes[self].private_address, error) < 0))
+        return -EINVAL;
     bool stated = spec->cluster.public_subnet[0];
     struct hf_spec *filled =
         stated || self >= HF_NODES_MAX ? NULL : hf_pages_calloc(sizeof(*filled));

@@ -106,6 +106,14 @@ static bool take_text(const json_t *object, const char *key, char *to, size_t ro
     return true;
 }
 
+/* The private address is empty in a cluster with one network. */
+static bool take_private(const json_t *object, char to[HF_JOIN_TEXT_MAX])
+{
+    const char *text = json_string_value(json_object_get(object, "private"));
+    to[0] = '\0';
+    return (text && !text[0]) || take_text(object, "private", to, HF_JOIN_TEXT_MAX);
+}
+
 static bool take_id(const json_t *object, uint32_t *id)
 {
     json_int_t value = json_integer_value(json_object_get(object, "id"));
@@ -124,7 +132,7 @@ int hf_join_request_decode(const char *text, size_t length, struct hf_join_reque
         return -EBADMSG;
     bool ok = take_text(o, "name", r.name, sizeof(r.name)) &&
               take_text(o, "public", r.public_address, sizeof(r.public_address)) &&
-              take_text(o, "private", r.private_address, sizeof(r.private_address)) &&
+              take_private(o, r.private_address) &&
               take_text(o, "corosync", r.corosync_version, sizeof(r.corosync_version)) &&
               take_text(o, "holdfast", r.holdfast_version, sizeof(r.holdfast_version));
     json_decref(o);
@@ -169,7 +177,7 @@ static bool take_nodes(const json_t *object, struct hf_join_bundle *bundle)
         struct hf_join_node *n = &bundle->nodes[i];
         if (!take_id(o, &n->id) || !take_text(o, "name", n->name, sizeof(n->name)) ||
             !take_text(o, "public", n->public_address, sizeof(n->public_address)) ||
-            !take_text(o, "private", n->private_address, sizeof(n->private_address)))
+            !take_private(o, n->private_address))
             return false;
     }
     bundle->node_count = (unsigned)count;

@@ -50,6 +50,13 @@ static void fail(const struct hf_driver_request *request, const char *what, int 
                    strerror(-r));
 }
 
+static void reset_clients(const struct hf_driver_request *request)
+{
+    char name[HF_CLIENTS_NAME_MAX];
+    (void)hf_clients_tickle(hf_clients_name(request->instance, request->addresses.index, name),
+                            request->address);
+}
+
 static void up(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
     struct hf_place place;
@@ -69,7 +76,7 @@ static void up(const struct hf_driver_request *request, struct hf_driver_reply *
         return;
     }
     hf_place_announce(&place, &link, reply);
-    (void)hf_clients_tickle(request->instance, request->address);
+    reset_clients(request);
 }
 
 void hf_address_up(const struct hf_driver_request *request, struct hf_driver_reply *reply)
@@ -138,7 +145,7 @@ void hf_address_announce(const struct hf_driver_request *request, struct hf_driv
                        request->address);
     } else if (hf_place_link(&place, &link, reply)) {
         hf_place_announce(&place, &link, reply);
-        (void)hf_clients_tickle(request->instance, request->address);
+        reset_clients(request);
     }
     reply->took_ms = (uint32_t)(hf_monotonic_ms() - began_ms);
 }

@@ -110,6 +110,12 @@ bool hf_clients_same(const struct hf_clients *a, const struct hf_clients *b)
            a->count == b->count && memcmp(a->list, b->list, a->count * sizeof(a->list[0])) == 0;
 }
 
+const char *hf_clients_name(const char *instance, unsigned index, char ret[HF_CLIENTS_NAME_MAX])
+{
+    (void)snprintf(ret, HF_CLIENTS_NAME_MAX, "%s@%u", instance, index);
+    return index ? ret : instance;
+}
+
 static int path_of(const char *instance, char *ret, size_t size)
 {
     int length = snprintf(ret, size, "%s/%s", FOLDER, instance);

@@ -58,6 +58,11 @@ bool hf_clients_add(struct hf_clients *clients, const struct hf_client *client);
 size_t hf_clients_bytes(const struct hf_clients *clients);
 bool hf_clients_same(const struct hf_clients *a, const struct hf_clients *b);
 
+/* Each virtual IP address of an instance has its own list. Returns the name to use as `instance`
+ * below for address number index. */
+#define HF_CLIENTS_NAME_MAX (HF_DRIVER_NAME_MAX + 12U)
+const char *hf_clients_name(const char *instance, unsigned index, char ret[HF_CLIENTS_NAME_MAX]);
+
 /* The file of an instance: written whole or not at all. -ENOENT: there is none. */
 int hf_clients_save(const char *instance, const struct hf_clients *clients);
 int hf_clients_load(const char *instance, struct hf_clients *ret);

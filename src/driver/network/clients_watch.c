@@ -29,7 +29,9 @@
 #define STEADY 10u /* readings in a row that found new ones */
 #define SHARE 20u  /* looks take at most one part in so many of a processor */
 
+/* One for each virtual IP address. */
 struct watch {
+    unsigned index;
     struct hf_clients_wanted wanted;
     const struct hf_driver_request *request;
     hf_driver_reply_fn send;
@@ -117,9 +119,9 @@ static void fail(const struct watch *watch, int r)
     (void)watch->send(watch->user, &reply);
 }
 
-static uint64_t turn(void *argument)
+static uint64_t update(struct watch *watch, bool *changed)
 {
-    struct watch *watch = argument;
+    char name[HF_CLIENTS_NAME_MAX];
     pthread_mutex_lock(&census.lock);
     uint64_t now_ms = hf_monotonic_ms();
     keep_up(watch, now_ms);
@@ -131,13 +133,27 @@ static uint64_t turn(void *argument)
     pthread_mutex_unlock(&census.lock);
     if (news) {
         watch->told_ms = now_ms;
-        r = hf_clients_save(watch->request->instance, watch->told);
+        r = hf_clients_save(hf_clients_name(watch->request->instance, watch->index, name),
+                            watch->told);
     }
     if (r < 0)
         fail(watch, r);
-    else if (news)
-        r = watch->send(watch->user, &(struct hf_driver_reply){.more = true});
+    *changed |= news;
     return r == 0 ? next_ms : HF_TURNS_OVER;
+}
+
+static uint64_t turn(void *argument)
+{
+    struct watch *watches = argument;
+    bool changed = false;
+    uint64_t next_ms = update(watches, &changed);
+    for (unsigned k = 1; k <= watches->request->addresses.more_count && next_ms != HF_TURNS_OVER;
+         k++)
+        next_ms = update(&watches[k], &changed);
+    if (changed && next_ms != HF_TURNS_OVER &&
+        watches->send(watches->user, &(struct hf_driver_reply){.more = true}) != 0)
+        return HF_TURNS_OVER;
+    return next_ms;
 }
 
 static void join(struct watch *watch)
@@ -164,22 +180,33 @@ static void leave(const struct watch *watch)
 
 void hf_clients_watch(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
-    struct hf_clients *lists = hf_pages_new(2 * sizeof(*lists));
-    struct watch watch = {
-        .wanted = {.port = request->engine.port, .clients = lists},
+    size_t count = request->addresses.more_count + 1u;
+    struct hf_clients *lists = hf_pages_new(2 * count * sizeof(*lists));
+    struct watch watches[HF_DRIVER_ADDRESSES_MAX];
+    const struct watch common = {
+        .wanted.port = request->engine.port,
         .request = request,
         .send = send,
         .user = user,
         .interval_ms = request->interval_ms ? request->interval_ms : INTERVAL_DEFAULT_MS,
-        .told = lists ? lists + 1 : NULL,
     };
-    int r = lists ? hf_address_parse(request->address, &watch.wanted.address) : -ENOMEM;
-    if (r < 0) {
-        fail(&watch, r);
-    } else {
-        join(&watch);
-        hf_turns_take(turn, &watch, 0);
-        leave(&watch);
+    int r = lists ? 0 : -ENOMEM;
+    for (unsigned k = 0; r == 0 && k < count; k++) {
+        const char *ip = hf_driver_address(request, k);
+        watches[k] = common;
+        watches[k].index = k;
+        watches[k].wanted.clients = &lists[k];
+        watches[k].told = &lists[count + k];
+        r = ip ? hf_address_parse(ip, &watches[k].wanted.address) : -EINVAL;
     }
-    hf_pages_free(lists, 2 * sizeof(*lists));
+    if (r < 0) {
+        fail(&common, r);
+    } else {
+        for (unsigned k = 0; k < count; k++)
+            join(&watches[k]);
+        hf_turns_take(turn, watches, 0);
+        for (unsigned k = 0; k < count; k++)
+            leave(&watches[k]);
+    }
+    hf_pages_free(lists, 2 * count * sizeof(*lists));
 }

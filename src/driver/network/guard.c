@@ -7,16 +7,18 @@
 #include <sys/mman.h>
 
 #include "base/assert.h"
+#include "driver/addresses.h"
 
 /* turn is odd while it is allowed; only the daemon changes it, which waits for no worker. */
 struct entry {
     atomic_uint turn;
     unsigned seen_turn; /* in which seen was written */
-    struct hf_address_link seen;
     pthread_mutex_t held;
 };
 
 static struct entry *entries; /* NULL = nobody opened it */
+/* Separate from the locks, so that unused slots take no memory. */
+static struct hf_address_link (*seen)[HF_DRIVER_ADDRESSES_MAX + 1];
 
 static int make_locks(void)
 {
@@ -36,11 +38,12 @@ int hf_guard_open(void)
 {
     if (entries)
         return 0;
-    void *shared = mmap(NULL, HF_GUARD_MAX * sizeof(*entries), PROT_READ | PROT_WRITE,
-                        MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    void *shared = mmap(NULL, HF_GUARD_MAX * (sizeof(*entries) + sizeof(*seen)),
+                        PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (shared == MAP_FAILED)
         return -errno;
     entries = shared;
+    seen = (void *)(entries + HF_GUARD_MAX);
     return make_locks();
 }
 
@@ -66,10 +69,10 @@ void hf_guard_leave(unsigned slot)
 
 struct hf_address_link *hf_guard_enter(unsigned slot)
 {
-    static struct hf_address_link anybody;
+    static struct hf_address_link anybody[HF_DRIVER_ADDRESSES_MAX + 1];
     hf_guard_hold(slot);
     if (!entries)
-        return &anybody;
+        return anybody;
     struct entry *entry = &entries[slot];
     unsigned turn = atomic_load(&entry->turn);
     if (!(turn & 1)) {
@@ -77,7 +80,7 @@ struct hf_address_link *hf_guard_enter(unsigned slot)
         return NULL;
     }
     if (entry->seen_turn != turn)
-        memset(&entry->seen, 0, sizeof(entry->seen));
+        memset(seen[slot], 0, sizeof(seen[slot]));
     entry->seen_turn = turn;
-    return &entry->seen;
+    return seen[slot];
 }

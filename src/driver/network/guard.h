@@ -20,8 +20,8 @@ int hf_guard_open(void);
 /* The daemon: from now on the instance in that slot has its address here, or has not. */
 void hf_guard_allow(unsigned slot, bool allowed);
 
-/* For workers. Returns the interface on which the address was seen, or announced, last; index 0 =
- * none since it is allowed. NULL: it is not allowed, and nothing is held. */
+/* For workers. Returns an array with the interface on which each address was seen, or announced,
+ * last; index 0 = none since it is allowed. NULL: it is not allowed, and nothing is held. */
 struct hf_address_link *hf_guard_enter(unsigned slot);
 
 /* Holds it whatever is allowed. */

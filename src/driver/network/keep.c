@@ -67,10 +67,16 @@ static int is_taken(const struct hf_place *place, const struct hf_address_link *
     return r;
 }
 
+static struct hf_address_link *enter(const struct hf_driver_request *request)
+{
+    struct hf_address_link *seen = hf_guard_enter(request->slot);
+    return seen ? &seen[request->addresses.index] : NULL;
+}
+
 /* It stands on link, which carries: whether the neighbours know it there, or need not be told. */
 static bool is_known(const struct hf_driver_request *request, const struct hf_address_link *link)
 {
-    struct hf_address_link *seen = hf_guard_enter(request->slot);
+    struct hf_address_link *seen = enter(request);
     if (!seen)
         return true;
     bool known =
@@ -84,7 +90,7 @@ static bool is_known(const struct hf_driver_request *request, const struct hf_ad
 
 static void lose(const struct hf_driver_request *request)
 {
-    struct hf_address_link *seen = hf_guard_enter(request->slot);
+    struct hf_address_link *seen = enter(request);
     if (!seen)
         return;
     *seen = nowhere;
@@ -97,7 +103,7 @@ static bool put_back(const struct hf_driver_request *request, const struct hf_pl
                      const struct hf_address_link *link, uint64_t looked_ms,
                      struct hf_driver_reply *reply)
 {
-    struct hf_address_link *seen = hf_guard_enter(request->slot);
+    struct hf_address_link *seen = enter(request);
     if (!seen) {
         hf_reply_fail(reply, HF_DRV_FAILED, 0,
                       "this node is no longer allowed to hold the virtual IP address");

@@ -48,8 +48,14 @@ int hf_place_look(const struct hf_driver_request *request, struct hf_place *ret)
     memset(ret, 0, sizeof(*ret));
     ret->prefix = request->prefix;
     int r = hf_address_parse(request->address, &ret->wanted);
-    return r < 0 ? r
-                 : hf_address_list(ret->wanted.family, consider, &(struct search){.place = ret});
+    if (r == 0)
+        r = hf_address_list(ret->wanted.family, consider, &(struct search){.place = ret});
+    if (r == 0 && request->addresses.routed && !ret->fits && !ret->idle.index) {
+        ret->fits = true;
+        ret->prefix = (uint8_t)(ret->wanted.length * 8u);
+        ret->best = (struct hf_address_row){.index = if_nametoindex("lo")};
+    }
+    return r;
 }
 
 /* The network as people write it: 192.0.2.0/24. */

@@ -25,7 +25,7 @@
 #include "driver/network/guard.h"
 #include "driver/network/news.h"
 
-#define DEADLINE_MS 5000u
+#define MONITOR_S 10u /* for an address that an agent moves */
 #define RETRY_S 3u
 #define CHECKS_MAX 3u     /* concurrent checks; leaves spare workers for starts */
 #define REPEAT_S 32u      /* announcements repeat after 1, 2, 4 ... s, up to this */
@@ -52,6 +52,7 @@ struct address {
     unsigned restored_s, restores; /* last restore, and restores in a row */
     unsigned next_s;               /* earliest next check */
     unsigned probe_s;              /* next duplicate address detection */
+    char ip[HF_ADDRESS_MAX];       /* the address that the last check reported on */
     char why[HF_DRIVER_TEXT_MAX];  /* why it might be unreachable, or "" */
 };
 
@@ -77,7 +78,9 @@ static void start_check(struct addresses *addresses, uint16_t i)
                                      .step = HF_STEP_ADDRESS_UP,
                                      .instance = i,
                                      .node = HF_NODE_NONE,
-                                     .deadline_ms = DEADLINE_MS};
+                                     .interval_ms = MONITOR_S * 1000,
+                                     .deadline_ms =
+                                         hf_spec_address_timeout_ms(&state_of(addresses)->spec, i)};
     hf_host_request(addresses->host, &action, &request);
     request.op = HF_OP_ADDRESS_KEEP;
     request.again = address->again;
@@ -149,11 +152,12 @@ static bool is_affected(const struct addresses *addresses, uint16_t i, unsigned 
 {
     const struct address *address = &addresses->of[i];
     struct hf_address own;
-    if (what == RTM_DELADDR &&
-        (address->reader || state_of(addresses)->spec.instances[i].copies.follows))
-        return true; /* the instance can have two addresses */
+    const struct hf_instance_spec *spec = &state_of(addresses)->spec.instances[i];
+    if (what != RTM_NEWADDR &&
+        (address->reader || spec->copies.follows || spec->addresses.more_count))
+        return true; /* the instance can have several addresses, on several interfaces */
     if (what == RTM_DELADDR)
-        return hf_address_parse(state_of(addresses)->spec.instances[i].address, &own) == 0 &&
+        return hf_address_parse(spec->address, &own) == 0 &&
                hf_address_same_network(&own, &row->address, own.length * 8u);
     return address->why[0] || address->checking || what == 0 ||
            (what != RTM_NEWADDR && row->index == address->interface);
@@ -182,6 +186,8 @@ static void on_tick(struct hf_host *host)
             address->due = address->again = true;
             address->probe_s = addresses->seconds + PROBE_S;
         }
+        address->due |= address->here && addresses->seconds % MONITOR_S == 0 &&
+                        hf_spec_uses_address_agent(&state_of(addresses)->spec, i);
         address->due |= retry && address->why[0];
         address->again |= retry && address->used;
     }
@@ -212,8 +218,7 @@ static void record_success(struct addresses *addresses, uint16_t i,
     if (!reply->text[0])
         return;
     address->announced_s = addresses->seconds;
-    hf_log("%s: virtual IP address %s %s: %s", spec->name,
-           hf_family_address(state_of(addresses), i),
+    hf_log("%s: virtual IP address %s %s: %s", spec->name, address->ip,
            reply->address_keep.put_back ? "disappeared from this node and was restored"
                                         : "is reachable on this node again",
            reply->text);
@@ -243,7 +248,7 @@ static void update_problem(struct addresses *addresses, uint16_t i,
     (void)snprintf(address->why, sizeof(address->why), "%s", why);
     if (why[0])
         hf_log("%s: virtual IP address %s might be unreachable on this node: %s; retrying",
-               spec->name, hf_family_address(state_of(addresses), i), why);
+               spec->name, address->ip, why);
     hf_report_changed(addresses->host);
 }
 
@@ -253,6 +258,9 @@ static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_re
     struct address *address = &addresses->of[i];
     address->checking = false;
     addresses->checks--;
+    (void)snprintf(address->ip, sizeof(address->ip), "%s",
+                   reply->address_keep.address[0] ? reply->address_keep.address
+                                                  : hf_family_address(state_of(addresses), i));
     if (address->here && reply->status == HF_DRV_OK)
         record_success(addresses, i, reply);
     if (address->here)
@@ -268,8 +276,8 @@ static void on_report(struct hf_host *host, json_t *report)
         const struct address *address = &addresses->of[i];
         if (address->here && address->why[0])
             (void)json_object_set_new(all, state_of(addresses)->spec.instances[i].name,
-                                      json_pack("{s:o, s:b, s:b}", "text",
-                                                hf_control_text(address->why), "used",
+                                      json_pack("{s:s, s:o, s:b, s:b}", "address", address->ip,
+                                                "text", hf_control_text(address->why), "used",
                                                 address->used, "removed", address->removed));
     }
     (void)json_object_set_new(report, "addresses", all);

@@ -15,6 +15,7 @@
 struct watches {
     struct hf_host *host;
     uint64_t clients[HF_INSTANCES_MAX]; /* ID of the monitoring request; 0 = none */
+    uint8_t lists[HF_INSTANCES_MAX];    /* number of monitored addresses */
     uint64_t last_id;                   /* counter for those IDs */
     bool failed;                        /* the last reply was an error, and was logged */
 };
@@ -22,11 +23,18 @@ struct watches {
 static void share(struct hf_host *host, uint16_t i)
 {
     static struct hf_clients clients;
-    static uint8_t data[HF_CLIENTS_MESSAGE_MAX];
+    static uint8_t data[HF_CLIENTS_MESSAGE_MAX + 1];
+    char list[HF_CLIENTS_NAME_MAX];
+    const struct watches *watches = HF_STATE(host, clients);
     const char *name = hf_core_state(host->core)->spec.instances[i].name;
-    if (!name[0] || hf_clients_load(name, &clients) < 0 || clients.elsewhere)
-        return;
-    (void)hf_message_send_binary(host, data, hf_clients_write(name, &clients, data));
+    for (uint8_t k = 0; name[0] && k < watches->lists[i]; k++) {
+        if (hf_clients_load(hf_clients_name(name, k, list), &clients) < 0 || clients.elsewhere)
+            continue;
+        size_t length = hf_clients_write(name, &clients, data);
+        if (k)
+            data[length++] = k;
+        (void)hf_message_send_binary(host, data, length);
+    }
 }
 
 static void watch(struct hf_host *host, uint16_t i)
@@ -42,6 +50,9 @@ static void watch(struct hf_host *host, uint16_t i)
     hf_host_request(host, &action, &request);
     request.op = HF_OP_CLIENTS;
     watches->clients[i] = action.id;
+    /* Released nodes would take every list for that of the first address. */
+    watches->lists[i] =
+        hf_core_state(host->core)->format >= 3 ? (uint8_t)(request.addresses.more_count + 1) : 1;
     hf_host_driver_start(host, &request);
 }
 
@@ -94,14 +105,15 @@ static void on_members(struct hf_host *host)
 static void on_binary(struct hf_host *host, unsigned node, const void *data, size_t length)
 {
     static struct hf_clients clients;
-    char name[HF_DRIVER_NAME_MAX];
+    char name[HF_DRIVER_NAME_MAX], list[HF_CLIENTS_NAME_MAX];
     const struct hf_state *state = hf_core_state(host->core);
 
     if (node == hf_core_self(host->core) || !hf_clients_read(data, length, name, &clients))
         return;
     uint16_t i = hf_spec_find_instance(&state->spec, name);
     if (i != HF_INSTANCE_NONE && state->instances[i].owner == node)
-        (void)hf_clients_save(name, &clients);
+        (void)hf_clients_save(hf_clients_name(name, hf_clients_index(data, length), list),
+                              &clients);
 }
 
 /* A promoted replica gets another address. */

@@ -57,3 +57,10 @@ size_t hf_clients_write(const char *name, const struct hf_clients *clients, uint
     }
     return (size_t)(at - data);
 }
+
+unsigned hf_clients_index(const uint8_t *data, size_t length)
+{
+    size_t end =
+        HF_CLIENTS_HEADER + data[10] + hf_little_get(data + 8, 2) * (data[5] == 4 ? 6 : 18);
+    return length > end ? data[end] : 0;
+}

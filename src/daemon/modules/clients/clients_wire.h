@@ -22,4 +22,8 @@ bool hf_clients_read(const void *data, size_t length, char *name, struct hf_clie
 /* Returns the message's length. data has HF_CLIENTS_MESSAGE_MAX bytes. */
 size_t hf_clients_write(const char *name, const struct hf_clients *clients, uint8_t *data);
 
+/* The number of the virtual IP address that a valid message is for. It follows the clients as one
+ * byte, unless it is 0. */
+unsigned hf_clients_index(const uint8_t *data, size_t length);
+
 #endif

@@ -46,6 +46,7 @@ int hf_corosync_render(struct hf_host *host, struct hf_strbuf *text, struct hf_e
         .cluster = state->spec.cluster.name,
         .node_count = count,
         .nodes = nodes,
+        .public_first = hf_spec_public_first(&state->spec),
         .witness = hf_state_has_witness(state),
         .host = cluster->witness_host[0] ? cluster->witness_host : NULL,
         .port = cluster->witness_port ? cluster->witness_port : HF_WITNESS_PORT,

@@ -50,7 +50,8 @@ static void on_command(struct hf_host *host, uint64_t connection,
     const char *addresses[] = {self->private_address, self->public_address};
     struct hf_strbuf HF_STRBUF_CLEANUP token;
     struct hf_error error = {""};
-    unsigned count = request->also_public || !private_works(host) ? 2 : 1;
+    unsigned skipped = !self->private_address[0];
+    unsigned count = skipped || request->also_public || !private_works(host) ? 2 : 1;
     int rc = -EADDRNOTAVAIL;
     char about[HF_NAME_MAX];
     hf_strbuf_init(&token);
@@ -64,8 +65,8 @@ static void on_command(struct hf_host *host, uint64_t connection,
     }
     hf_history_token_about(request->node, request->ttl_s, about);
     for (; self->name[0] && rc == -EADDRNOTAVAIL && count <= 2; count++)
-        rc = hf_join_server_token(joins->join, request->node, request->ttl_s, addresses, count,
-                                  HF_JOIN_PORT, &token, &error);
+        rc = hf_join_server_token(joins->join, request->node, request->ttl_s, addresses + skipped,
+                                  count - skipped, HF_JOIN_PORT, &token, &error);
     json_t *message =
         !self->name[0]
             ? hf_control_error("not-synced", "this node is not yet a member of a cluster",
@@ -109,11 +110,12 @@ static void refuse_other(const struct hf_state *state, struct hf_join_conn *conn
     (void)strftime(when, sizeof(when), "%F %T %z", &tm);
     (void)snprintf(
         text, sizeof(text),
-        "the cluster already has a node %s, with addresses %s and %s, which has been down since "
+        "the cluster already has a node %s, with %s %s%s%s, which has been down since "
         "%s.\n"
         "  If that host is permanently lost, run on a node that is up: holdfast node remove %s\n"
         "  Then join again.",
-        spec->name, spec->public_address, spec->private_address, when, spec->name);
+        spec->name, spec->private_address[0] ? "addresses" : "address", spec->public_address,
+        spec->private_address[0] ? " and " : "", spec->private_address, when, spec->name);
     hf_join_answer(conn, -EACCES, NULL, text);
 }
 

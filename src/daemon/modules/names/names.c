@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "daemon/module/module.h"
+#include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
 #define PROGRAM_MS 15000u
@@ -41,6 +42,13 @@ static uint64_t sum_of(uint64_t sum, const char *text)
     for (; *text; text++)
         sum = (sum ^ (uint8_t)*text) * UINT64_C(1099511628211);
     return (sum ^ 0xff) * UINT64_C(1099511628211);
+}
+
+static uint64_t sum_of_addresses(uint64_t sum, const struct hf_instance_spec *instance)
+{
+    for (unsigned k = 0; hf_spec_address(instance, k); k++)
+        sum = sum_of(sum, hf_spec_address(instance, k));
+    return sum;
 }
 
 static bool has_name(const struct hf_instance_spec *instance)
@@ -175,7 +183,7 @@ static uint64_t wanted_in_dns(struct hf_names *names, uint16_t i)
     if (!here.address_up || state->instances[i].owner != hf_core_self(names->host->core))
         return 0;
     uint64_t sum = sum_of(state->instances[i].generation, instance->network_name);
-    sum = sum_of(sum_of(sum, instance->address), cluster->dns_server);
+    sum = sum_of(sum_of_addresses(sum, instance), cluster->dns_server);
     return sum_of(sum_of(sum, cluster->dns_zone), cluster->dns_key_file) | 1;
 }
 
@@ -184,9 +192,10 @@ static void set_in_dns(struct hf_names *names, uint16_t i)
     const struct hf_spec *spec = &hf_core_state(names->host->core)->spec;
     const struct hf_cluster_spec *cluster = &spec->cluster;
     start(names, &names->dns[i],
-          json_pack("{s:{s:s, s:s, s:s}, s:s, s:s}", "dns", "server", cluster->dns_server, "zone",
-                    cluster->dns_zone, "key_file", cluster->dns_key_file, "name",
-                    spec->instances[i].network_name, "address", spec->instances[i].address));
+          json_pack("{s:{s:s, s:s, s:s}, s:s, s:s, s:o}", "dns", "server", cluster->dns_server,
+                    "zone", cluster->dns_zone, "key_file", cluster->dns_key_file, "name",
+                    spec->instances[i].network_name, "address", spec->instances[i].address,
+                    "addresses", hf_json_addresses(&spec->instances[i])));
 }
 
 /* Clears the error, and forces an update when the name is next needed. */
@@ -219,10 +228,11 @@ static void set_in_file(struct hf_names *names, const char *path, bool all)
     const struct hf_spec *spec = &hf_core_state(names->host->core)->spec;
     json_t *list = json_array();
     for (uint16_t i = 0; all && i < HF_INSTANCES_MAX; i++)
-        if (has_name(&spec->instances[i]))
+        for (unsigned k = 0;
+             has_name(&spec->instances[i]) && hf_spec_address(&spec->instances[i], k); k++)
             (void)json_array_append_new(list, json_pack("{s:s, s:s}", "name",
                                                         spec->instances[i].network_name, "address",
-                                                        spec->instances[i].address));
+                                                        hf_spec_address(&spec->instances[i], k)));
     start(
         names, &names->hosts,
         json_pack("{s:s, s:s, s:o}", "hosts", path, "cluster", spec->cluster.name, "names", list));
@@ -242,8 +252,8 @@ static bool update_hosts(struct hf_names *names)
     entry->wanted = path[0] ? sum_of(1, path) | 1 : 0;
     for (uint16_t i = 0; path[0] && i < HF_INSTANCES_MAX; i++)
         if (has_name(&spec->instances[i]))
-            entry->wanted = sum_of(sum_of(entry->wanted, spec->instances[i].network_name),
-                                   spec->instances[i].address) |
+            entry->wanted = sum_of_addresses(sum_of(entry->wanted, spec->instances[i].network_name),
+                                             &spec->instances[i]) |
                             1;
     if (!entry->wanted)
         forget(names, entry);
