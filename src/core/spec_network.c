@@ -82,7 +82,7 @@ uint32_t hf_spec_address_timeout_ms(const struct hf_spec *spec, uint16_t instanc
 
 bool hf_spec_listens_on_node(const struct hf_instance_spec *instance)
 {
-    return instance->addresses.on_node;
+    return instance->addresses.on_node || instance->storage == HF_STORAGE_REPLICATED;
 }
 
 uint64_t hf_spec_serving_nodes(const struct hf_spec *spec, const struct hf_instance_spec *instance)
