@@ -115,6 +115,6 @@ static void format_addresses(const struct hf_spec *spec, const struct hf_key *ke
 
 const struct hf_kind_row hf_kind_addresses[] = {
     {HF_KIND_ADDRESSES, read_addresses, format_addresses,
-     "IP address or {ip, agent, settings}, a list of up to 8 of these, or none"},
+     "IP address or {ip: ..., agent: ..., settings: ...}, a list of up to 8 of these, or none"},
     {0},
 };

@@ -20,6 +20,10 @@ static bool counts(const struct hf_spec *spec, const struct hf_instance_spec *in
     bool unseen = instance->copies.follows && !instance->address[0] &&
                   !instance->addresses.on_node &&
                   !reader_of(spec, instance); /* no client can reach it */
+    /* The members of a replicated instance share the reader address, so one stands for all. */
+    if (hf_spec_is_member(instance))
+        unseen |= (hf_spec_possible(spec, &spec->instances[instance->copies.follows - 1]) &
+                   (instance->possible - 1)) != 0;
     return instance->name[0] && (only ? strcmp(instance->name, only) == 0 : !unseen);
 }
 

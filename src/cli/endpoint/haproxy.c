@@ -26,15 +26,17 @@ static const char *virtual_address(const struct hf_endpoint *e)
     return e->instance->address[0] || !e->source ? e->instance->address : e->source->copies.reader;
 }
 
-static void add_proxy(const struct hf_endpoint *e, unsigned port, struct hf_strbuf *out)
+static void add_proxy(const struct hf_endpoint *e, bool replicas, unsigned port,
+                      struct hf_strbuf *out)
 {
     const char *name = e->instance->name;
     hf_strbuf_addf(out,
-                   "\nlisten %s\n"
+                   "\nlisten %s%s\n"
                    "    bind *:%u\n"
                    "    option httpchk GET /instances/%s/%s\n"
                    "    http-check expect status 200\n",
-                   name, port, name, e->source ? "replica" : "primary");
+                   name, replicas ? ".replicas" : "", port, name,
+                   e->source || replicas ? "replica" : "primary");
     for (uint64_t left = hf_spec_serving_nodes(e->spec, e->instance); left; left &= left - 1) {
         const struct hf_node_spec *node = &e->spec->nodes[__builtin_ctzll(left)];
         bool on_node = hf_spec_listens_on_node(e->instance);
@@ -70,7 +72,7 @@ void hf_endpoint_haproxy(const struct hf_endpoint *list, size_t count, struct hf
         ports[list[i].port] = PORT_RESERVED;
     for (size_t i = 0; i < count; i++) {
         const struct hf_endpoint *e = &list[i];
-        if (i > 0 && list[i - 1].instance == e->instance)
+        if (hf_spec_is_member(e->instance) || (i > 0 && list[i - 1].instance == e->instance))
             continue;
         if (!e->port || (!virtual_address(e)[0] && !hf_spec_listens_on_node(e->instance))) {
             hf_strbuf_addf(notes, "no proxy for instance %s: its %s is not set in cluster.yaml\n",
@@ -78,6 +80,8 @@ void hf_endpoint_haproxy(const struct hf_endpoint *list, size_t count, struct hf
             continue;
         }
         hf_strbuf_add(out, out->length ? "" : defaults);
-        add_proxy(e, bind_port(ports, e->port), out);
+        add_proxy(e, false, bind_port(ports, e->port), out);
+        if (hf_spec_is_group(e->instance))
+            add_proxy(e, true, bind_port(ports, e->port), out);
     }
 }

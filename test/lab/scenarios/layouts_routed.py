@@ -79,6 +79,6 @@ def test_routed_subnets(world):
         expect(all(f"{address} listed.example" in names for address in layouts.listed), f"all are published: {names}")
         _restores_addresses(layouts)
         layouts.survive_faults()
-        world.cluster.run("db1", "drill", "plain", "--confirm", "plain", timeout=WAIT_S)
+        world.cluster.run("db1", "drill", "--live", "plain", "--confirm", "plain", timeout=WAIT_S)
         _adds_a_second_network(layouts)
         _promotes_a_replica(layouts)
