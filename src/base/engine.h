@@ -41,12 +41,15 @@ enum hf_engine_trait {
  * for each alone; for the name of the database %d as it is, %e as a URL has it, and, quoted where
  * it must be, %b in ODBC's braces and %q in the quotes of .NET; %j as a text of JSON. What is in []
  * is left out where no database is listed, what is in <> for a copy, which takes no writes.
+ * With several hosts, %a and %h are lists, and text in () is included. %l is %h for one host and %a
+ * for several.
  */
 struct hf_engine_string {
     const char *text;  /* NULL = none */
     const char *ipv6;  /* in its place where the host is such an address; NULL = the same */
     const char *never; /* characters of a name that cannot stand in it; NULL = any can */
     const char *why;   /* there is none, for such a name or at all; NULL = it is not known */
+    bool several;      /* the driver accepts a list of hosts */
 };
 
 /* A setting of the engine that Holdfast states itself: it follows from the instance. */
@@ -177,6 +180,7 @@ struct hf_engine {
     const char *crash_unsafe; /* the tables that can lose rows in a crash; NULL = none */
     uint16_t backup_port;     /* a new replica fetches its data from this port; 0 = none */
 
+    bool one_address;  /* it listens on one IP address or on all, but not on a list */
     uint16_t own_port; /* it listens there for itself, so engine.port is another; 0 = none */
     struct hf_engine_memory memory;
     struct hf_engine_advice advice;

@@ -38,6 +38,7 @@ static const struct option all_options[] = {
     {"dotnet", no_argument, NULL, HF_OPTION_DOTNET},
     {"javascript", no_argument, NULL, HF_OPTION_JAVASCRIPT},
     {"libmariadb", no_argument, NULL, HF_OPTION_LIBMARIADB},
+    {"haproxy", no_argument, NULL, HF_OPTION_HAPROXY},
     {"per", required_argument, NULL, HF_OPTION_PER},
     {"answers", required_argument, NULL, HF_OPTION_ANSWERS},
     {"override-survive", no_argument, NULL, HF_OPTION_OVERRIDE},
@@ -81,6 +82,7 @@ static void take_flag(unsigned option, struct hf_options *ret)
     ret->jdbc |= option == HF_OPTION_JDBC;
     ret->javascript |= option == HF_OPTION_JAVASCRIPT;
     ret->libmariadb |= option == HF_OPTION_LIBMARIADB;
+    ret->haproxy |= option == HF_OPTION_HAPROXY;
     ret->odbc |= option == HF_OPTION_ODBC;
     ret->dotnet |= option == HF_OPTION_DOTNET;
 }

@@ -42,6 +42,7 @@ enum hf_option {
     /* No bits of their own: who takes the other strings takes these. */
     HF_OPTION_JAVASCRIPT = HF_OPTION_LIBPQ | HF_OPTION_JDBC,
     HF_OPTION_LIBMARIADB = HF_OPTION_LIBPQ | HF_OPTION_ODBC,
+    HF_OPTION_HAPROXY = HF_OPTION_JDBC | HF_OPTION_ODBC,
     HF_OPTION_DATABASE = HF_OPTION_LIBPQ | HF_OPTION_ENV,
     HF_OPTION_WAITING = HF_OPTION_FORCE | HF_OPTION_NO_WAIT | HF_OPTION_TIMEOUT,
     HF_OPTION_ADMITTED = HF_OPTION_YES | HF_OPTION_OVERRIDE /* what cli/plan/admit.h looks at */
@@ -54,7 +55,7 @@ enum hf_option {
 
 struct hf_options {
     bool json, watch, force, no_wait, dry_run, yes, mermaid, all, list;
-    bool env, libpq, jdbc, odbc, dotnet, javascript, libmariadb;
+    bool env, libpq, jdbc, odbc, dotnet, javascript, libmariadb, haproxy;
     bool override;        /* --override-survive */
     bool also_public;     /* --public */
     bool storage;         /* --storage */

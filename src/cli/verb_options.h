@@ -58,7 +58,7 @@
 #define SETTING_UP                                                                                 \
     {"--node", NULL, "NAME", "this node's name in the cluster"},                                   \
         {"--public", NULL, "ADDRESS", "this node's IP address in the public network"},             \
-        {"--private", NULL, "ADDRESS", "this node's IP address in the private network"},           \
+        {"--private", NULL, "ADDRESS", "this node's IP address in the private network, if any"},   \
         {"--timeout", NULL, "S", "wait at most S seconds for the node to be up (default 60)"},     \
     {                                                                                              \
         "--force", NULL, NULL,                                                                     \

@@ -10,6 +10,7 @@
 #include "config/reader.h"
 
 /* Addresses are in their subnets and used once; sets each instance's prefix. */
+void hf_check_ports(struct hf_reader *r);
 void hf_check_addresses(struct hf_reader *r);
 
 /* A disk and a mount point belong to one instance; data is on a disk. */

@@ -116,7 +116,7 @@ static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsig
         hf_fault(r, copies_at(r, i, "follows_site"),
                  "copies.follows_site requires copies.site.\n"
                  "  Set copies.site to the instance's virtual IP address at the other site.");
-    if (spec->site[0] && !strcmp(spec->site, source->address))
+    if (spec->site[0] && hf_spec_has_address(source, spec->site))
         hf_fault(r, copies_at(r, i, "site"),
                  "copies.site is this instance's own address.\n"
                  "  Set copies.site to the instance's virtual IP address at the other site.");

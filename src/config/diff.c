@@ -38,6 +38,11 @@ static bool hide_secrets(struct hf_instance_spec *instance)
         hf_secrets_in(instance->engine.settings) || hf_secrets_in(instance->degraded_settings);
     hf_secrets_hide(instance->engine.settings, sizeof(instance->engine.settings));
     hf_secrets_hide(instance->degraded_settings, sizeof(instance->degraded_settings));
+    for (unsigned k = 0; k < instance->addresses.agent_count; k++) {
+        struct hf_address_agent_spec *agent = &instance->addresses.agents[k];
+        any |= hf_secrets_in(agent->settings);
+        hf_secrets_hide(agent->settings, sizeof(agent->settings));
+    }
     return any;
 }
 
@@ -69,6 +74,18 @@ static bool hidden_way(const struct hf_spec *spec, const struct hf_key *key, str
     return strstr(out->data, HF_SECRET_HIDDEN) != NULL;
 }
 
+/* A subnet can always be omitted. A cluster that began with one network can add or remove the
+ * other. */
+static enum hf_config_effect effect_of(const struct pair *pair, const struct hf_key *key)
+{
+    if (key->kind == HF_KIND_SUBNET && !*(const char *)hf_kind_const_field(key, pair->to))
+        return HF_EFFECT_NONE;
+    if (key == hf_key_find(hf_node_keys, "private") && hf_spec_public_first(pair->from_spec) &&
+        hf_spec_has_private(pair->from_spec) != hf_spec_has_private(pair->to_spec))
+        return HF_EFFECT_NONE;
+    return key->effect;
+}
+
 static void diff_value(struct pair *pair, const struct hf_key *key, const char *path)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP from;
@@ -82,7 +99,7 @@ static void diff_value(struct pair *pair, const struct hf_key *key, const char *
     if (strcmp(from.data, to.data) == 0)
         return;
     struct hf_config_change change = pair->change;
-    if (key->kind == HF_KIND_SETTINGS) {
+    if (key->kind == HF_KIND_SETTINGS || key->kind == HF_KIND_ADDRESSES) {
         hidden_text(pair->from_spec, key, pair->from, pair->from_engine, &from);
         hidden_text(pair->to_spec, key, pair->to, pair->to_engine, &to);
         pair->failed |= !hf_strbuf_ok(&from) || !hf_strbuf_ok(&to);
@@ -98,7 +115,7 @@ static void diff_value(struct pair *pair, const struct hf_key *key, const char *
     change.key = path;
     change.from = from.data;
     change.to = to.data;
-    change.effect = key->effect;
+    change.effect = effect_of(pair, key);
     pair->fn(&change, pair->userdata);
 }
 

@@ -95,7 +95,8 @@ static const struct hf_kind_row nested[] = {
 static const struct hf_kind_row *find(enum hf_kind kind)
 {
     static const struct hf_kind_row *const tables[] = {
-        hf_kind_texts, hf_kind_numbers, hf_kind_names, hf_kind_specials, hf_kind_alerts, nested};
+        hf_kind_texts,  hf_kind_numbers,   hf_kind_names, hf_kind_specials,
+        hf_kind_alerts, hf_kind_addresses, nested};
     for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
         for (const struct hf_kind_row *row = tables[i]; row->text; row++)
             if (row->kind == kind)

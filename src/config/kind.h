@@ -39,6 +39,7 @@ extern const struct hf_kind_row hf_kind_texts[];
 extern const struct hf_kind_row hf_kind_numbers[];
 extern const struct hf_kind_row hf_kind_names[];
 extern const struct hf_kind_row hf_kind_specials[];
+extern const struct hf_kind_row hf_kind_addresses[];
 extern const struct hf_kind_row hf_kind_alerts[]; /* schema_alerts.c */
 
 static inline void *hf_kind_field(const struct hf_key *key, void *entity)

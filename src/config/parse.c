@@ -15,6 +15,7 @@ static void read_and_check(struct hf_reader *r)
     hf_check_owners(r);
     hf_check_names(r);
     hf_check_copies(r);
+    hf_check_ports(r);
     hf_check_relations(r);
     hf_check_units(r);
     hf_check_shipping(r);

@@ -128,6 +128,7 @@ static void derive_member(struct hf_instance_spec *member, const struct hf_insta
     *member = *group;
     memcpy(member->name, name, sizeof(name));
     memset(member->address, 0, sizeof(member->address));
+    memset(&member->addresses, 0, sizeof(member->addresses));
     memset(member->network_name, 0, sizeof(member->network_name));
     memset(member->databases, 0, member->database_count * sizeof(member->databases[0]));
     memset(member->preferred, 0, sizeof(member->preferred));

@@ -19,7 +19,7 @@ static const struct hf_key public_keys[] = {
      .effect = HF_EFFECT_FIXED,
      .unset = "none",
      .example = "10.77.0.0/24",
-     .doc = "subnet of the client network; it contains the virtual IP addresses"},
+     .doc = "subnet of the client network"},
     {0},
 };
 
@@ -45,8 +45,7 @@ static const struct hf_key network_keys[] = {
      .kind = HF_KIND_MAP,
      .shown = true,
      .keys = private_keys,
-     .doc = "network for the second Corosync link. A running cluster requires it; only a file "
-            "for holdfast plan can omit it"},
+     .doc = "optional network for a second Corosync link"},
     {0},
 };
 
@@ -270,9 +269,9 @@ const struct hf_key hf_cluster_keys[] = {
             "`enterprise`"},
     {.name = "networks",
      .kind = HF_KIND_MAP,
-     .required = true,
+     .shown = true,
      .keys = network_keys,
-     .doc = "networks that connect all nodes"},
+     .doc = "subnets that contain all nodes. Omit this key if the nodes are in different subnets"},
     {.name = "names",
      .kind = HF_KIND_MAP,
      .keys = names_keys,
@@ -390,7 +389,8 @@ const struct hf_key hf_node_keys[] = {
      .effect = HF_EFFECT_REJOIN,
      .unset = "none",
      .example = "10.77.1.11",
-     .doc = "the node's IP address in the private network, required if networks.private is set"},
+     .doc = "the node's IP address in the private network, set for all nodes or for none. A "
+            "cluster with one network can add it while running"},
     {.name = "site",
      .kind = HF_KIND_WORD,
      NODE(site),

@@ -96,7 +96,8 @@ static void check_stays(struct hf_reader *r, const struct hf_yaml *at, const cha
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *instance = &r->spec->instances[i];
         if (instance->name[0] &&
-            (is_same_host(host, instance->address) || is_same_host(host, instance->network_name)))
+            (is_same_host(host, instance->address) || hf_spec_has_address(instance, host) ||
+             is_same_host(host, instance->network_name)))
             hf_fault(r, at,
                      "poolers: %s moves with instance %s, so a pooler at that address would lose "
                      "its clients in a switchover.\n"

@@ -25,7 +25,6 @@
 
 #define UNREACHED_STOP_MS 4000u /* for stopping what no client reaches, at most */
 #define ACQUIRE_MS 10000u
-#define ADDRESS_MS 5000u
 
 enum want {
     WANT_HOLD, /* leave it as it is */
@@ -235,7 +234,8 @@ static void mounting(struct hf_core *core, uint16_t i)
     if (!(local->done & HF_DONE_ADDRESS) && !local->side.id) {
         local->address_before = local->address_up;
         local->address_up = true;
-        hf_local_submit(core, i, &local->side, HF_STEP_ADDRESS_UP, ADDRESS_MS);
+        hf_local_submit(core, i, &local->side, HF_STEP_ADDRESS_UP,
+                        hf_spec_address_timeout_ms(&core->state.spec, i));
     }
     uint8_t both = HF_DONE_MOUNT | HF_DONE_ADDRESS;
     if ((local->done & both) != both || hf_local_stamp_waits(core, i))
@@ -276,7 +276,8 @@ static void announce(struct hf_core *core, uint16_t i)
         return;
     }
     if (!local->side.id)
-        hf_local_submit(core, i, &local->side, HF_STEP_ANNOUNCE, ADDRESS_MS);
+        hf_local_submit(core, i, &local->side, HF_STEP_ANNOUNCE,
+                        hf_spec_address_timeout_ms(&core->state.spec, i));
     uint64_t gap = (uint64_t)HF_ANNOUNCE_MS << local->announces;
     local->announces++;
     local->announce_ms = local->announces < HF_ANNOUNCES ? core->now_ms + gap : 0;
@@ -382,7 +383,8 @@ static void run_to(struct hf_core *core, uint16_t i, enum want want)
             local->report = true;
         }
         bool moves = state->target != HF_NODE_NONE && state->target != core->config.node;
-        hf_local_stop(core, i, moves, budget);
+        /* An agent's stop could undo the next owner's start, so the two must not overlap. */
+        hf_local_stop(core, i, moves && !hf_spec_uses_address_agent(&core->state.spec, i), budget);
         break;
     }
     case WANT_DUTY:

@@ -18,7 +18,6 @@
 #include "core/membership.h"
 #include "core/node_set.h"
 
-#define ADDRESS_MS 5000u
 #define RETRY_MS 500u
 #define LOOK_MS 50u          /* of a primary at its copies */
 #define SOURCE_LOOK_MS 100u  /* at the primary's disk */
@@ -178,7 +177,8 @@ static bool become(struct hf_core *core, uint16_t i, uint8_t role)
     }
     if (role == HF_COPY_PRIMARY && local->copy.addressed == HF_COPY_FOLLOWS && !local->side.id) {
         local->address_before = local->address_up;
-        hf_local_submit(core, i, &local->side, HF_STEP_ADDRESS_UP, ADDRESS_MS);
+        hf_local_submit(core, i, &local->side, HF_STEP_ADDRESS_UP,
+                        hf_spec_address_timeout_ms(&core->state.spec, i));
     }
     local->copy.role = role;
     return role != HF_COPY_PRIMARY || (local->copy.addressed != HF_COPY_FOLLOWS &&

@@ -20,7 +20,6 @@
 #include "core/local_health.h"
 
 #define HANDOVER_MS 5000u /* the old owner keeps the address at most so long */
-#define ADDRESS_MS 5000u
 
 /* What the last daemon was stopping, and not for a failure, is no remains to be killed. */
 static bool stop_goes_on(const struct hf_core *core, uint16_t i)
@@ -99,7 +98,8 @@ static void drop_address(struct hf_core *core, uint16_t i)
     if (HF_PLANTED(ADDRESS_LEFT))
         local->address_up = false;
     if (local->address_up && !local->side.id)
-        hf_local_submit(core, i, &local->side, HF_STEP_ADDRESS_DOWN, ADDRESS_MS);
+        hf_local_submit(core, i, &local->side, HF_STEP_ADDRESS_DOWN,
+                        hf_spec_address_timeout_ms(&core->state.spec, i));
 }
 
 static void stop_end(struct hf_core *core, uint16_t i, bool keep_address)

@@ -71,6 +71,7 @@ core_sources = files(
   'size.c',
   'snapshot.c',
   'spec.c',
+  'spec_network.c',
   'stage.c',
   'stamp.c',
   'state.c',

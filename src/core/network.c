@@ -94,7 +94,7 @@ void hf_network_told(struct hf_core *core, uint8_t node, uint8_t level)
 bool hf_network_matters(const struct hf_core *core, uint16_t i)
 {
     const struct hf_instance_spec *spec = &core->state.spec.instances[i];
-    return (spec->address[0] || spec->copies.follows || hf_spec_is_group(spec)) &&
+    return (spec->address[0] || spec->copies.follows || hf_spec_listens_on_node(spec)) &&
            spec->health.level >= 3;
 }
 

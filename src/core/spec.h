@@ -111,6 +111,29 @@ struct hf_copies_spec {
     char reader[HF_ADDRESS_MAX];   /* virtual IP address that follows the replica role; "" = none */
 };
 
+#define HF_ADDRESSES_MAX 8U /* virtual IP addresses of an instance */
+#define HF_ADDRESS_AGENTS_MAX 2U
+
+struct hf_address_spec {
+    char ip[HF_ADDRESS_MAX];
+};
+
+/* An OCF agent that moves one of the instance's virtual IP addresses. */
+struct hf_address_agent_spec {
+    char ip[HF_ADDRESS_MAX];
+    char agent[HF_NAME_MAX]; /* provider/type */
+    char settings[384];      /* "key = value" lines */
+};
+
+/* The `address` key, apart from its first address. Since format 3. */
+struct hf_addresses_spec {
+    bool on_node; /* `address: none` */
+    bool outside; /* the first address is outside networks.public, which format 2 rejects */
+    uint8_t more_count, agent_count;
+    struct hf_address_spec more[HF_ADDRESSES_MAX - 1];
+    struct hf_address_agent_spec agents[HF_ADDRESS_AGENTS_MAX];
+};
+
 /* A service that runs where the instance runs. */
 struct hf_companion_spec {
     char unit[HF_PATH_MAX]; /* systemd unit */
@@ -122,8 +145,9 @@ struct hf_instance_spec {
     struct hf_engine_spec engine;
     uint8_t disk_count;
     struct hf_disk_spec disks[HF_DISKS_MAX];
-    char address[HF_ADDRESS_MAX]; /* virtual address, "" = none */
-    uint8_t prefix;               /* its length, from the public subnet */
+    char address[HF_ADDRESS_MAX]; /* first virtual IP address, "" = none */
+    uint8_t prefix;               /* of the public subnet; 0 = taken from the interface */
+    struct hf_addresses_spec addresses;
     char network_name[HF_PATH_MAX];
     uint8_t database_count;
     struct hf_database_spec databases[HF_DATABASES_MAX];
@@ -222,6 +246,8 @@ struct hf_cluster_spec {
     uint8_t edition;                    /* enum hf_edition */
     char public_subnet[HF_ADDRESS_MAX]; /* "10.77.0.0/24" */
     char private_subnet[HF_ADDRESS_MAX];
+    bool networks_omitted;        /* cluster.yaml has no `networks` */
+    bool private_added;           /* the cluster was created without its private network */
     char dns_server[HF_PATH_MAX]; /* where the instances' network names are kept; "" = not in DNS */
     char dns_zone[HF_PATH_MAX];
     char dns_key_file[HF_PATH_MAX]; /* "" = updates are not signed */
@@ -290,6 +316,29 @@ bool hf_spec_reserves(const struct hf_spec *spec, uint16_t instance);
 /* Whether its disks carry the key of their owner: then, or with `preempt`, which leaves what the
  * old owner has in flight to another fence. */
 bool hf_spec_keyed(const struct hf_spec *spec, uint16_t instance);
+
+/* False until the first cluster.yaml is applied. */
+bool hf_spec_is_configured(const struct hf_cluster_spec *cluster);
+bool hf_spec_has_private(const struct hf_spec *spec);
+/* Whether Corosync link 0 is the public network: the cluster was created with one network. */
+bool hf_spec_public_first(const struct hf_spec *spec);
+
+/* Virtual IP address number k, or NULL after the last one. */
+const char *hf_spec_address(const struct hf_instance_spec *instance, unsigned k);
+bool hf_spec_has_address(const struct hf_instance_spec *instance, const char *ip);
+bool hf_spec_same_addresses(const struct hf_instance_spec *a, const struct hf_instance_spec *b);
+/* NULL if Holdfast moves the address itself. */
+const struct hf_address_agent_spec *hf_spec_address_agent(const struct hf_instance_spec *instance,
+                                                          const char *ip);
+/* Whether an agent moves an address of the instance or of its configured primary. */
+bool hf_spec_uses_address_agent(const struct hf_spec *spec, uint16_t instance);
+/* The deadline for adding or removing all addresses of the instance. */
+uint32_t hf_spec_address_timeout_ms(const struct hf_spec *spec, uint16_t instance);
+/* Whether the engine listens on its owner's public address, besides any virtual IP addresses. */
+bool hf_spec_listens_on_node(const struct hf_instance_spec *instance);
+/* The possible owners of the instance and of its replicas: its addresses can move to any of them.
+ */
+uint64_t hf_spec_serving_nodes(const struct hf_spec *spec, const struct hf_instance_spec *instance);
 
 /* An instance with `storage: replicated` is a group that never runs itself. Its members follow it,
  * and each has one possible owner. */

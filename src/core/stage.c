@@ -174,10 +174,13 @@ void hf_stage_message(struct hf_core *core, uint8_t node, struct hf_message *mes
 
 static bool same_members(const struct hf_spec *from, const struct hf_spec *to)
 {
+    /* Corosync can add or remove link 1 while it runs, but it cannot change an address. */
+    bool link_changes = hf_spec_public_first(from) && hf_spec_public_first(to) &&
+                        hf_spec_has_private(from) != hf_spec_has_private(to);
     for (unsigned n = 0; n < HF_NODES_MAX; n++) {
         if (strcmp(from->nodes[n].name, to->nodes[n].name) ||
             strcmp(from->nodes[n].public_address, to->nodes[n].public_address) ||
-            strcmp(from->nodes[n].private_address, to->nodes[n].private_address))
+            (!link_changes && strcmp(from->nodes[n].private_address, to->nodes[n].private_address)))
             return false;
     }
     return !strcmp(from->cluster.name, to->cluster.name);
@@ -209,7 +212,7 @@ static bool needs_offline(const struct hf_instance_spec *from, const struct hf_i
     return strcmp(from->name, to->name) || !same_disks(from, to) ||
            from->engine.type != to->engine.type || strcmp(from->engine.data, to->engine.data) ||
            strcmp(from->engine.user, to->engine.user) || from->engine.port != to->engine.port ||
-           strcmp(from->address, to->address);
+           !hf_spec_same_addresses(from, to);
 }
 
 /* A node of an earlier version would wait for those that are down, if it was asked there. */

@@ -323,6 +323,7 @@ static bool apply_config(struct hf_state *state, const struct hf_change *change,
     hf_versions_keep_replaced(state, staged);
     if (state->spec.cluster.token_ms != staged->cluster.token_ms ||
         state->spec.cluster.consensus_ms != staged->cluster.consensus_ms ||
+        state->spec.cluster.private_added != staged->cluster.private_added ||
         hf_spec_other_witness(&state->spec.cluster, &staged->cluster))
         state->nodes_version++;
     hf_state_witness_set(state, &staged->cluster, wall_ms);

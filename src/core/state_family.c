@@ -45,7 +45,7 @@ static enum hf_reason_code against_member(const struct hf_state *state, const st
     bool member = stays_member(state, to, i), runs = one->owner != HF_NODE_NONE;
     if (one->copy.turn != HF_TURN_NONE)
         return HF_REASON_CONFIG_BUSY;
-    if (runs && (!member || strcmp(was->address, is->address) != 0))
+    if (runs && (!member || !hf_spec_same_addresses(was, is)))
         return HF_REASON_CONFIG_RUNNING;
     /* A server listens on the reader address from its start. A primary restarts before it needs it.
      */

@@ -69,6 +69,8 @@ static const struct hf_field cluster_rows[] = {
     HF_U64_SINCE(2, C, 97, shipping.drill_ms),
     HF_TEXT_SINCE(2, C, 98, shipping.scratch),
     HF_STRUCTS_SINCE(2, C, 110, poolers, pooler_count, &pooler_table),
+    HF_BOOL_SINCE(3, C, 130, networks_omitted),
+    HF_BOOL_SINCE(3, C, 131, private_added),
 };
 HF_TABLE_EXT(hf_table_cluster_spec, C, cluster_rows);
 #undef C
@@ -148,6 +150,18 @@ static const struct hf_field companion_rows[] = {
 HF_TABLE_STATIC(companion_table, P, companion_rows);
 #undef P
 
+static const struct hf_field address_rows[] = {HF_TEXT(struct hf_address_spec, 1, ip)};
+HF_TABLE_STATIC(address_table, struct hf_address_spec, address_rows);
+
+#define G struct hf_address_agent_spec
+static const struct hf_field address_agent_rows[] = {
+    HF_TEXT(G, 1, ip),
+    HF_TEXT(G, 2, agent),
+    HF_TEXT(G, 3, settings),
+};
+HF_TABLE_STATIC(address_agent_table, G, address_agent_rows);
+#undef G
+
 #define I struct hf_instance_spec
 static const struct hf_field instance_rows[] = {
     HF_TEXT(I, 1, name),
@@ -190,6 +204,10 @@ static const struct hf_field instance_rows[] = {
     HF_TEXT_SINCE(2, I, 66, copies.site),
     HF_BOOL_SINCE(2, I, 67, copies.site_copy),
     HF_TEXT_SINCE(3, I, 85, copies.reader),
+    HF_BOOL_SINCE(3, I, 130, addresses.on_node),
+    HF_BOOL_SINCE(3, I, 131, addresses.outside),
+    HF_STRUCTS_SINCE(3, I, 132, addresses.more, addresses.more_count, &address_table),
+    HF_STRUCTS_SINCE(3, I, 133, addresses.agents, addresses.agent_count, &address_agent_table),
     HF_U8_SINCE(2, I, 90, ship),
     HF_U8_SINCE(3, I, 160, storage),
 };

@@ -27,7 +27,6 @@ struct hf_driver_copy {
     uint64_t site_ms;      /* when this site was promoted: of two primaries the later one stays */
     char credentials[128]; /* "" = copies log in as the engine's user */
     char listens[2][48];   /* its own address, and the one that it has while it leads */
-    char also[48];         /* address up, down, announce, keep: a second one; "" = none */
     char reader[48];       /* the group's reader address; "" = none, or leave it alone */
     bool has_reader;       /* the reader address belongs on this member now */
     char former[64];       /* who led before: its clients are told, too */
@@ -42,18 +41,6 @@ struct hf_driver_copy {
     char nodes[HF_MEMBERS_MAX][48]; /* address of each member's node */
     char mounts[4 * 4][128];        /* mount points of all members; "" = unused */
 };
-
-#define HF_COPY_LISTEN_MAX (3u * 48u)
-
-/* Every address that a member may get while it runs, separated by commas. */
-static inline const char *hf_copy_listen_list(const struct hf_driver_copy *copy,
-                                              char ret[HF_COPY_LISTEN_MAX])
-{
-    (void)snprintf(ret, HF_COPY_LISTEN_MAX, "%.47s%s%.47s%s%.47s", copy->listens[1],
-                   copy->listens[0][0] ? "," : "", copy->listens[0], copy->reader[0] ? "," : "",
-                   copy->reader);
-    return ret;
-}
 
 /* A copy that streams tries its login so often: it needs it at its source's next takeover. */
 #define HF_COPY_LOGIN_MS 15000u

@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "driver/addresses.h"
 #include "driver/reply.h"
 
 #define HF_DRIVER_NAME_MAX 64u
@@ -137,6 +138,7 @@ struct hf_driver_request {
     struct hf_driver_disk disks[HF_DRIVER_DISKS_MAX];
     char address[HF_DRIVER_ADDRESS_MAX]; /* "" = none */
     uint8_t prefix;
+    struct hf_driver_addresses addresses;
     struct hf_driver_engine engine;
     char needs[HF_DRIVER_NEEDS_MAX]; /* engine start and look, where it did not run: what the last
                                         server read of its node, "setting path" lines */
@@ -217,7 +219,7 @@ void hf_address_up(const struct hf_driver_request *request, struct hf_driver_rep
 void hf_address_down(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_address_announce(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_address_keep(const struct hf_driver_request *request, struct hf_driver_reply *reply);
-/* addresses.c: does that for its address, and for the second one that a copy may have. */
+/* addresses.c: runs one of these operations for every virtual IP address of the request. */
 void hf_each_address(const struct hf_driver_request *request,
                      void (*does)(const struct hf_driver_request *, struct hf_driver_reply *),
                      struct hf_driver_reply *reply);

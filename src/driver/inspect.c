@@ -21,7 +21,6 @@
 #include "driver/disk/reservation_rules.h"
 #include "driver/driver.h"
 #include "driver/engines/kind.h"
-#include "driver/network/address.h"
 
 /* A name may mean a disk of this node alone, which is nobody's to unmount: on the shared one stands
  * a key of the cluster. Without reservations nothing tells but who may run the instance. */
@@ -97,12 +96,6 @@ static bool any_held(const struct hf_driver_request *request)
             return true;
     }
     return false;
-}
-
-static bool address_is_up(const char *text)
-{
-    bool up = false;
-    return hf_address_is_up(text, &up) == 0 && up;
 }
 
 static void inspect_engine(const struct hf_driver_request *request, struct hf_driver_reply *reply)
@@ -189,9 +182,7 @@ void hf_inspect(const struct hf_driver_request *request, hf_driver_reply_fn send
     reply.inspect.mounted =
         any_mounted(request, false) ||
         ((!request->reserve || request->no_abort) && !request->barred && any_held(request));
-    reply.inspect.address_up = address_is_up(request->address) ||
-                               address_is_up(request->copy.also) ||
-                               address_is_up(request->copy.reader);
+    reply.inspect.address_up = hf_any_address_is_up(request);
     inspect_engine(request, &reply);
     reply.inspect.companions_may_run = hf_companions_may_run(request->instance);
     reply.more = request->reserve;

@@ -1,4 +1,6 @@
 driver_sources = files(
+  'address_agent.c',
+  'address_list.c',
   'addresses.c',
   'backlog.c',
   'driver.c',

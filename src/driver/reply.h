@@ -119,6 +119,7 @@ struct hf_driver_reply {
         struct {
             bool put_back;      /* it was gone */
             uint32_t interface; /* on which it stands; 0 = none */
+            char address[48];   /* the address that the reply describes */
         } address_keep;
         struct {
             uint16_t data_version; /* major, of the engine's data; 0 = it is not known */

@@ -46,6 +46,7 @@ validate_sources = files(
   'rules_witness.c',
   'same_disk.c',
   'unshared.c',
+  'virtual_network.c',
 )
 validate_lib = static_library('holdfast-validate', validate_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: [config, plan, jansson, gnutls])

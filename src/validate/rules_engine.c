@@ -222,7 +222,9 @@ static void ports(struct hf_run *run)
         {
             const char *own = hf_source_of(run->spec, instance)->address;
             const char *its = hf_source_of(run->spec, other)->address;
+            /* The parser has already checked instances that listen on a node's address. */
             bool apart = (own[0] && its[0] && strcmp(own, its) != 0) ||
+                         hf_spec_listens_on_node(instance) || hf_spec_listens_on_node(other) ||
                          hf_are_kin(run->spec, instance, other);
             if (k < i && !apart && hf_engine_port(instance) &&
                 hf_engine_port(other) == hf_engine_port(instance) &&

@@ -126,10 +126,13 @@ static void one_conf_nodes(struct hf_run *run, unsigned n, const json_t *facts)
                    node->name);
             return;
         }
+        const char *ring0 = hf_fact_text(entry, "ring0_addr"),
+                   *ring1 = hf_fact_text(entry, "ring1_addr");
+        bool public_first = strcmp(ring0, node->public_address) == 0;
         if ((node->private_address[0] &&
-             strcmp(hf_fact_text(entry, "ring0_addr"), node->private_address) != 0) ||
-            (node->public_address[0] &&
-             strcmp(hf_fact_text(entry, "ring1_addr"), node->public_address) != 0)) {
+             strcmp(public_first ? ring1 : ring0, node->private_address) != 0) ||
+            (node->public_address[0] && !public_first &&
+             strcmp(ring1, node->public_address) != 0)) {
             hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
                    "corosync.conf and cluster.yaml have different addresses for %s; corosync.conf "
                    "has %s, %s",

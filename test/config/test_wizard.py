@@ -151,6 +151,15 @@ class Setup(unittest.TestCase):
             self.assertEqual((code, err, daemon.applied()), (OK, "", None), out)
         self.assertRegex(self.file.read_text(), r"(?s)\n  pg3:\n.*address: 10\.77\.0\.150\n")
 
+    def test_address_lists_and_none(self):
+        for answers, written in (("a.address: 10.77.0.150, 10.77.0.151\n", r"address: \[10.77.0.150, 10.77.0.151\]"),
+                                 ("a.address: none\nb.address: None\n", r"(?s)address: none.*port: 5433.*address: none")):
+            self.file.unlink(missing_ok=True)
+            with Cluster() as daemon:
+                code, out, err = self.setup_verb(daemon, answers=f"instances: a b\n{answers}apply: no\n")
+                self.assertEqual((code, err), (OK, ""), out)
+            self.assertRegex(self.file.read_text(), written)
+
     def test_wrong_answers_change_nothing(self):
         for answers, said in (("typing: a\n", "answers:1: 'typing' does not match any question"),
                               ("instances: a\npassive: db9\n", "answers:2: unknown node db9"),

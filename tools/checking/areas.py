@@ -11,7 +11,7 @@ AREAS = {
     "witness": ("witness*", "pair_power_cut_of_db1"),
     "storage": ("storage free_disk places stale", "file_that_names_other_data"),
     "multipath": ("multipath*", "assumption_03_one_cable_of_the_owner"),
-    "network": ("addresses names", "address_taken_away"),
+    "network": ("addresses names layouts*", "address_taken_away"),
     "health": ("health recovery_time", "hung_postmaster"),
     "daemon": ("processes unseen leaks rest orderly*", "drain_of_an_administrator_stays"),
     "administration": ("administration versions export said words", "config_history_and_rollback"),

@@ -61,7 +61,9 @@ static int echo(struct hf_force *force, uint64_t *nodes)
         const struct hf_node_spec *spec =
             &hf_force_state(force)->spec.nodes[__builtin_ctzll(*nodes)];
         asked[ping.count / 2] = spec;
-        rc = hf_address_parse(spec->private_address, &ping.targets[ping.count++]);
+        rc = hf_address_parse(spec->private_address[0] ? spec->private_address
+                                                       : spec->public_address,
+                              &ping.targets[ping.count++]);
         if (rc == 0)
             rc = hf_address_parse(spec->public_address, &ping.targets[ping.count++]);
     }
@@ -77,12 +79,13 @@ static int echo(struct hf_force *force, uint64_t *nodes)
     if (from < 0)
         return HF_EXIT_OK;
     const struct hf_node_spec *spec = asked[from / 2];
+    bool public = from % 2 || !spec->private_address[0];
     return hf_force_refuse(
         force, "node-answers",
         "%s is not lost: %s responds on the %s network\n"
         "  Start the cluster services on that node, or power off the host that uses this address.",
-        spec->name, from % 2 ? spec->public_address : spec->private_address,
-        from % 2 ? "public" : "private");
+        spec->name, public ? spec->public_address : spec->private_address,
+        public ? "public" : "private");
 }
 
 /* ---- In a process of its own ---- */

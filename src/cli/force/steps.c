@@ -60,7 +60,8 @@ static int write_list(struct hf_force *force)
     static char before[HF_COROSYNC_CONF_MAX];
     const struct hf_spec *spec = &hf_force_state(force)->spec;
     struct hf_corosync_node nodes[HF_NODES_MAX];
-    struct hf_corosync_conf conf = {.cluster = spec->cluster.name, .nodes = nodes};
+    struct hf_corosync_conf conf = {
+        .cluster = spec->cluster.name, .nodes = nodes, .public_first = hf_spec_public_first(spec)};
     for (uint64_t left = force->note.survivors & hf_spec_nodes(spec); left; left &= left - 1) {
         uint32_t n = (uint32_t)__builtin_ctzll(left);
         nodes[conf.node_count++] =

@@ -87,18 +87,26 @@ static bool new_agents(const struct hf_spec *before, const struct hf_spec *after
     return false;
 }
 
+static bool new_link(const struct hf_spec *before, const struct hf_spec *after)
+{
+    return hf_spec_public_first(before) && hf_spec_has_private(after);
+}
+
 /* Whether a subnet or a virtual IP address is new. An existing mismatch blocks no other change. */
 static bool new_addresses(const struct hf_spec *before, const struct hf_spec *after)
 {
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *is = &after->instances[i];
-        if (!is->name[0] || !is->address[0])
+        if (!is->name[0] || (!is->address[0] && !is->copies.follows && !is->copies.reader[0]))
             continue;
         uint16_t slot = hf_spec_find_instance(before, is->name);
-        if (slot == HF_INSTANCE_NONE || strcmp(before->instances[slot].address, is->address) != 0)
+        if (slot == HF_INSTANCE_NONE || !hf_spec_same_addresses(&before->instances[slot], is) ||
+            strcmp(before->instances[slot].copies.reader, is->copies.reader) != 0 ||
+            hf_admit_new_owner(before, &before->instances[slot], after, is))
             return true;
     }
-    return strcmp(before->cluster.public_subnet, after->cluster.public_subnet) != 0 ||
+    return new_link(before, after) ||
+           strcmp(before->cluster.public_subnet, after->cluster.public_subnet) != 0 ||
            strcmp(before->cluster.private_subnet, after->cluster.private_subnet) != 0;
 }
 
@@ -216,10 +224,16 @@ static int judge(const struct hf_admit_text *file, const struct hf_validate_sour
     return HF_EXIT_REFUSED;
 }
 
-static int check_prefixes(const struct hf_admit_text *file, const struct hf_validate_source *source,
-                          bool force)
+static int check_networks(const struct hf_admit_text *file, const struct hf_validate_source *source,
+                          bool link, bool force)
 {
-    static const char *const ids[] = {"network.prefix", NULL};
+    static const char *const ids[] = {"network.prefix", "network.virtual-network", NULL};
+    static const char *const link_ids[] = {"network.address", "network.address-twice", NULL};
+    /* Corosync does not start if it cannot bind a link, so --force does not skip these. */
+    if (link && run_checks(file, source, link_ids, &(bool){false})) {
+        (void)fputs("nothing was changed.\n", stderr);
+        return HF_EXIT_REFUSED;
+    }
     if (!run_checks(file, source, ids, &(bool){false}) || force)
         return HF_EXIT_OK;
     (void)fputs("  To skip this check, use --force.\nnothing was changed.\n", stderr);
@@ -253,7 +267,7 @@ static int ask_nodes(const struct hf_admit_text *file, const struct hf_spec *bef
         tell_missing(verb, &source);
         code = judge(file, &source, ret_partly);
         if (code == HF_EXIT_OK && new_addresses(before, spec))
-            code = check_prefixes(file, &source, force);
+            code = check_networks(file, &source, new_link(before, spec), force);
         if (code == HF_EXIT_OK)
             code = hf_admit_disks(verb, before, &source.input, force);
         if (code == HF_EXIT_OK)

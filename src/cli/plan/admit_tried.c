@@ -60,7 +60,7 @@ static bool other_devices(const struct hf_instance_spec *was, const struct hf_in
 
 static bool other_address(const struct hf_instance_spec *was, const struct hf_instance_spec *is)
 {
-    return strcmp(was->address, is->address) != 0;
+    return !hf_spec_same_addresses(was, is);
 }
 
 /* key: where it stands in the file, below the instance. A new owner has everything to try. */
@@ -89,7 +89,7 @@ static const struct hf_instance_spec *find(const struct hf_spec *spec, const cha
 static bool was_given(const struct hf_spec *before, const char *address)
 {
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
-        if (before->instances[i].name[0] && strcmp(before->instances[i].address, address) == 0)
+        if (before->instances[i].name[0] && hf_spec_has_address(&before->instances[i], address))
             return true;
     return false;
 }
@@ -98,7 +98,10 @@ static bool touches(const struct tried *one, const struct hf_spec *before,
                     const struct hf_spec *after, const struct hf_instance_spec *is)
 {
     const struct hf_instance_spec *was = find(before, is->name);
-    if (one->changed == other_address && was_given(before, is->address))
+    bool given = one->changed == other_address;
+    for (unsigned k = 0; given && hf_spec_address(is, k); k++)
+        given = was_given(before, hf_spec_address(is, k));
+    if (given)
         return false;
     if (one->changed == other_checks)
         return was ? other_checks(was, is) : is->health.check_count > 0;

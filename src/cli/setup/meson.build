@@ -8,6 +8,7 @@ cli_sources += files(
   'services.c',
   'token_option.c',
   'wait.c',
+  'wizard_address.c',
   'wizard_check.c',
   'wizard_choose.c',
   'wizard_start.c',

@@ -7,6 +7,7 @@
 #include "cli/answer.h"
 #include "cli/setup/disks.h"
 #include "cli/setup/wizard.h"
+#include "cli/setup/wizard_address.h"
 #include "cli/setup/wizard_check.h"
 #include "config/config.h"
 
@@ -216,7 +217,7 @@ static const char *next_disk(const struct making *making)
 
 static int ask_instance(struct making *making, struct hf_instance_spec *instance)
 {
-    char address[HF_ADDRESS_MAX], disk[HF_PATH_MAX], name[HF_NAME_MAX];
+    char disk[HF_PATH_MAX], name[HF_NAME_MAX];
     (void)snprintf(name, sizeof(name), "%s", instance->name);
     (void)snprintf(disk, sizeof(disk), "%s", next_disk(making));
     instance->disk_count = 1;
@@ -226,12 +227,9 @@ static int ask_instance(struct making *making, struct hf_instance_spec *instance
                       HF_PATH_MAX);
     if (code == HF_EXIT_OK)
         code = ask_engine(making, instance);
-    if (!hf_config_free_address(making->spec, address))
-        address[0] = '\0';
-    if (code == HF_EXIT_OK)
-        code = ask_of(making, instance, "address", "virtual IP address for clients", address,
-                      instance->address, HF_ADDRESS_MAX);
-    return code;
+    return code == HF_EXIT_OK
+               ? hf_wizard_ask_address(making->ask, making->input, making->spec, instance)
+               : code;
 }
 
 static int add_instance(struct making *making, const char *name)

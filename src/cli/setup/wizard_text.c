@@ -11,7 +11,7 @@ static const struct {
     {"cluster:",
      "# Written by `holdfast setup`. After editing this file, run holdfast apply FILE.\n"
      "# For all available keys, see holdfast sample and cluster.yaml(5).\n"},
-    {"networks:", "\n# Clients use the public network. Cluster traffic uses both networks.\n"},
+    {"networks:", "\n# Clients use the public network. Cluster traffic uses every network.\n"},
     {"witness:", "\n# The witness provides a tie-breaking quorum vote (docs/how-to/witness.md).\n"},
     {"nodes:", "\n# A passive node is a spare that stays empty until a failover needs it.\n"
                "# Add and remove nodes with `holdfast node add` and `holdfast node remove`.\n"},

@@ -6,8 +6,9 @@
 
 #include "base/strbuf.h"
 
-/* task: {"dns": {"server", "zone", "key_file"}, "name", "address"}. why stays empty when the
- * server has the name with that address alone. */
+/* task: {"dns": {"server", "zone", "key_file"}, "name", "address"}, and optionally the list
+ * "addresses", which replaces "address". why stays empty when the server has the name with that
+ * address alone. */
 void hf_names_set_in_dns(const json_t *task, struct hf_strbuf *why);
 
 #endif

@@ -96,6 +96,17 @@ static char *old_text(const char *path, struct stat *like, int *error)
     return text;
 }
 
+static bool is_listed(const json_t *names, const char *name, const char *address)
+{
+    for (size_t k = 0; k < json_array_size(names); k++) {
+        const json_t *one = json_array_get(names, k);
+        if (strcasecmp(name, hf_json_text(one, "name")) == 0 &&
+            strcasecmp(hf_json_text(one, "address"), address) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Of a line "ADDRESS NAME...": whether it gives one of our names another address. */
 static bool contradicts(char *line, const json_t *names, const char *path, struct hf_strbuf *why)
 {
@@ -104,8 +115,7 @@ static bool contradicts(char *line, const json_t *names, const char *path, struc
     for (const char *name; address && (name = strtok_r(NULL, " \t\r", &rest)) != NULL;)
         for (size_t k = 0; k < json_array_size(names); k++) {
             const json_t *one = json_array_get(names, k);
-            if (strcasecmp(name, hf_json_text(one, "name")) != 0 ||
-                strcasecmp(address, hf_json_text(one, "address")) == 0)
+            if (strcasecmp(name, hf_json_text(one, "name")) != 0 || is_listed(names, name, address))
                 continue;
             hf_strbuf_addf(why, "another line in %s maps %s to %s; remove that line", path, name,
                            address);

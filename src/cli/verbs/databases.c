@@ -43,6 +43,8 @@ static void make(const struct hf_options *options, const struct hf_endpoint *lis
         hf_endpoint_json(list, count, out);
     else if (options->env)
         hf_endpoint_env(list, count, out, notes);
+    else if (options->haproxy)
+        hf_endpoint_haproxy(list, count, out, notes);
     else if (options->libpq)
         hf_endpoint_lines(list, count, HF_DRIVER_LIBPQ, out, notes);
     else if (options->jdbc)
@@ -63,7 +65,7 @@ static void make(const struct hf_options *options, const struct hf_endpoint *lis
 static int strings_wanted(const struct hf_options *options)
 {
     return options->libpq + options->jdbc + options->odbc + options->dotnet + options->javascript +
-           options->libmariadb;
+           options->libmariadb + options->haproxy;
 }
 
 /* The configuration does not say who was promoted. */
@@ -149,8 +151,9 @@ static int check_set(const struct hf_options *options)
         return hf_answer_usage(
             "databases", "--database is not valid with set; use: holdfast databases set NAME");
     if (options->file || options->env || strings_wanted(options) > 0)
-        return hf_answer_usage("databases", "--file, --env, --libpq, --jdbc, --odbc, --dotnet, "
-                                            "--javascript and --libmariadb are not valid with set");
+        return hf_answer_usage("databases",
+                               "--file, --env, --libpq, --jdbc, --odbc, --dotnet, "
+                               "--haproxy, --javascript and --libmariadb are not valid with set");
     return HF_EXIT_OK;
 }
 
@@ -163,7 +166,7 @@ static int check_list(const struct hf_options *options)
     if (options->json + options->env + strings_wanted(options) > 1)
         return hf_answer_usage("databases",
                                "choose only one output format: --json, --env, --libpq, --jdbc, "
-                               "--odbc, --dotnet, --javascript or --libmariadb");
+                               "--odbc, --dotnet, --haproxy, --javascript or --libmariadb");
     return HF_EXIT_OK;
 }
 

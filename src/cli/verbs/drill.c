@@ -15,12 +15,14 @@
 #include "cli/drill/family.h"
 #include "cli/drill/live.h"
 #include "cli/drill/report.h"
+#include "cli/endpoint/endpoint.h"
 #include "cli/output/page.h"
 #include "cli/read_file.h"
 #include "cli/verbs.h"
+#include "config/config.h"
 #include "core/limits.h"
 
-#define CONNINFO_MAX 512
+#define CONNINFO_MAX 4096
 
 struct drill {
     bool live, json;
@@ -142,6 +144,29 @@ static bool confirmed(const struct drill *drill, bool counts)
     return strcmp(line, drill->instance) == 0;
 }
 
+/* Adds the port, and the possible owners of an instance without a virtual IP address. The last
+ * value of a keyword counts. */
+static void add_endpoint(const char *instance, char *conninfo, size_t room)
+{
+    json_auto_t *request = json_pack("{s:s}", "verb", "export");
+    json_auto_t *reply = NULL;
+    struct hf_strbuf HF_STRBUF_CLEANUP hosts;
+    size_t count = 0, used = strlen(conninfo);
+    hf_strbuf_init(&hosts);
+    (void)hf_control_call(request, &reply, &(struct hf_error){""});
+    const char *text = hf_json_text(json_object_get(reply, "data"), "text");
+    struct hf_spec *spec = hf_config_try_parse(text, strlen(text));
+    struct hf_endpoint *list = spec ? hf_endpoints(spec, instance, &count) : NULL;
+    if (list && !list->instance->address[0] && hf_spec_listens_on_node(list->instance)) {
+        hf_strbuf_add(&hosts, " target_session_attrs=read-write host=");
+        hf_endpoint_hosts(list, false, &hosts);
+    }
+    if (list)
+        (void)snprintf(conninfo + used, room - used, " port=%u%s", list->port, hosts.data);
+    free(list);
+    free(spec);
+}
+
 /* To the instance's address, as the user that its engine was made with; "" = it is a database
  * that libpq does not speak to. ret_meant: who serves under that name. */
 static int default_conninfo(const char *instance, char *ret, size_t room,
@@ -164,7 +189,7 @@ static int default_conninfo(const char *instance, char *ret, size_t room,
     engine = one ? hf_engine(hf_engine_find(hf_json_text(one, "engine"))) : NULL;
     if (engine && engine->libpq.text)
         (void)snprintf(ret, room,
-                       "host=%s user=postgres dbname=postgres application_name=holdfast-drill",
+                       "host='%s' user=postgres dbname=postgres application_name=holdfast-drill",
                        hf_json_text(one, "address"));
     json_decref(reply);
     if (!writes) {
@@ -199,6 +224,8 @@ static int live(const struct drill *drill)
     if (code != HF_EXIT_OK)
         return code;
     bool counts = conninfo[0] != '\0';
+    if (counts && !drill->connect)
+        add_endpoint(drill->instance, conninfo, sizeof(conninfo));
     if (!counts && drill->connect) {
         (void)fprintf(
             stderr,

@@ -53,7 +53,7 @@ int hf_token_print(const struct hf_options *options, const char *node)
         int64_t ttl_ms = hf_json_int(data, "ttl_s") * 1000;
         (void)fprintf(stderr,
                       "Run this as root on the new node within %s:\n"
-                      "  holdfast join --node %s --public ADDRESS --private ADDRESS\n"
+                      "  holdfast join --node %s --public ADDRESS [--private ADDRESS]\n"
                       "Enter the following token when prompted. Keep it secret: it allows one host "
                       "to join the cluster.\n",
                       hf_time_period(ttl_ms).text, node ? node : "NAME");

@@ -11,9 +11,12 @@ bool hf_pooler_may_lead(const struct hf_instance_spec *instance)
 
 json_t *hf_pooler_instance(const struct hf_instance_spec *instance)
 {
-    return json_pack("{s:s, s:s, s:s, s:i}", "name", instance->name, "address", instance->address,
-                     "network_name", instance->network_name, "port",
-                     (int)hf_config_engine_port(&instance->engine));
+    json_t *more = instance->addresses.more_count ? json_array() : NULL;
+    for (unsigned k = 1; hf_spec_address(instance, k); k++)
+        (void)json_array_append_new(more, json_string(hf_spec_address(instance, k)));
+    return json_pack("{s:s, s:s, s:o*, s:s, s:i}", "name", instance->name, "address",
+                     instance->address, "more_addresses", more, "network_name",
+                     instance->network_name, "port", (int)hf_config_engine_port(&instance->engine));
 }
 
 static const char *stated(const char *text)

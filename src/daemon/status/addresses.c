@@ -19,10 +19,12 @@ void hf_warn_address(const struct hf_status_input *input, json_t *list, uint16_t
     if (!why)
         return;
     const char *node = hf_name_node(spec, owner);
+    const char *address =
+        json_object_get(one, "address") ? hf_json_text(one, "address") : own->address;
     bool removed = hf_json_bool(one, "removed"), used = hf_json_bool(one, "used");
     json_t *warning = hf_warning(list, HF_WARNING_ADDRESS_LOST,
                                  "%s: clients cannot %s the instance: %s %s %s: %s", own->name,
-                                 removed || used ? "reliably reach" : "reach", own->address,
+                                 removed || used ? "reliably reach" : "reach", address,
                                  used      ? "is also used by"
                                  : removed ? "keeps disappearing from"
                                            : "cannot be restored on",
@@ -31,12 +33,19 @@ void hf_warn_address(const struct hf_status_input *input, json_t *list, uint16_t
         (void)snprintf(hint, sizeof(hint),
                        "Find the other host (on %s: arping %s) and remove the address from it. The "
                        "instance recovers the address within seconds.",
-                       node, own->address);
+                       node, address);
+    else if (hf_spec_address_agent(&spec->instances[hf_copy_root(input->state, instance)],
+                                   address) ||
+             hf_spec_address_agent(own, address))
+        (void)snprintf(hint, sizeof(hint),
+                       "Check the agent's output in /var/log/holdfast/address-*-ocf.log on %s. Or "
+                       "run: holdfast move %s",
+                       node, own->name);
     else if (removed)
         (void)snprintf(hint, sizeof(hint),
                        "Check journalctl on %s for the program that removes the address, usually a "
                        "network manager or another cluster manager. Configure it to ignore %s.",
-                       node, own->address);
+                       node, address);
     else
         (void)snprintf(
             hint, sizeof(hint),

@@ -200,6 +200,7 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t i)
         (int)now->failover_count, "retry_ms", (json_int_t)now->retry_ms, "priority_stated",
         spec->priority_stated, "demand", hf_status_demand_json(input, i));
     (void)json_object_set_new(more, "attempt", json_integer(now->attempt));
+    (void)json_object_set_new(more, "addresses", hf_family_addresses(state, i));
     hf_status_add_times(input, i, more);
     json_t *size = hf_status_size_json(input, i);
     if (json && more)

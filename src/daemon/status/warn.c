@@ -85,7 +85,8 @@ static struct hf_reason why_down(const struct hf_status_input *input, uint8_t n)
     struct hf_reason reason = input->state->nodes[n].reason;
     bool heard = !links;
     for (unsigned network = 0; links && network < HF_STATUS_NETWORKS; network++)
-        heard |= !(links->known[network] >> n & 1) || links->up[network] >> n & 1;
+        if (network == HF_STATUS_PUBLIC || input->state->spec.nodes[n].private_address[0])
+            heard |= !(links->known[network] >> n & 1) || links->up[network] >> n & 1;
     if (!heard && reason.code == HF_REASON_DAEMON_LOST)
         reason.code = HF_REASON_NODE_LOST;
     return reason;

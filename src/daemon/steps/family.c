@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "daemon/steps/addresses.h"
 #include "daemon/words/json.h"
 
 #define SET(to, from) (void)snprintf(to, sizeof(to), "%s", from)
@@ -28,15 +29,16 @@ static void fill_addresses(const struct hf_state *state, uint8_t self,
 {
     struct hf_driver_copy *copy = &request->copy;
     uint16_t i = action->instance, leader = hf_copy_leader(state, i);
-    const char *own = copy->listens[0], *shared = copy->listens[1];
+    const struct hf_instance_spec *own = &state->spec.instances[i];
+    const struct hf_instance_spec *root = &state->spec.instances[hf_copy_root(state, i)];
     bool has = leader == i && (copy->role == HF_COPY_PRIMARY || copy->site[0]);
     if (action->step == HF_STEP_ADDRESS_DOWN || action->step == HF_STEP_INSPECT)
         has = leader == i || state->instances[leader].owner != self;
     if (action->step == HF_STEP_INSPECT && leader != i && copy->role == HF_COPY_FOLLOWS)
         has = false;
-    (void)snprintf(request->address, sizeof(request->address), "%.47s", has ? shared : own);
-    if (has)
-        memcpy(copy->also, own, sizeof(copy->also));
+    hf_request_set_addresses(request, has ? root : NULL, own != root ? own : NULL);
+    if (own != root)
+        hf_request_add_listeners(request, root, &state->spec.nodes[self]);
     if (has && leader == i)
         name_former(state, i, copy);
 }
@@ -116,7 +118,6 @@ void hf_family_request(const struct hf_state *state, uint8_t self, const struct 
     /* Cleaning up after one member must not take the address from another on this node. */
     if (reader == i || reader == HF_INSTANCE_NONE || state->instances[reader].owner != self)
         SET(copy->reader, root->copies.reader);
-    request->prefix = root->prefix;
     request->engine.copied = true;
     if (!request->engine.settings[0])
         SET(request->engine.settings, root->engine.settings);

@@ -1,4 +1,5 @@
 host_sources += files(
+  'addresses.c',
   'family.c',
   'owned.c',
   'reply.c',

@@ -7,6 +7,7 @@
 #include "core/force.h"
 #include "daemon/module/module.h"
 #include "daemon/status/status.h"
+#include "daemon/steps/addresses.h"
 #include "daemon/steps/family.h"
 #include "daemon/steps/owned.h"
 #include "driver/heartbeat/block.h"
@@ -217,8 +218,8 @@ void hf_host_request(struct hf_host *host, const struct hf_action *action,
     uint16_t watched = leader == action->instance ? hf_copy_rejoiner(state, leader) : leader;
     bool watches = action->step == HF_STEP_SOURCE_DISK && watched != HF_INSTANCE_NONE;
     fill_disks(watches ? &state->spec.instances[watched] : spec, ret);
-    copy(ret->address, sizeof(ret->address), spec->address);
-    ret->prefix = spec->prefix;
+    hf_request_set_addresses(ret, spec, NULL);
+    hf_request_add_listeners(ret, spec, &state->spec.nodes[hf_core_self(host->core)]);
 
     fill_engine(&spec->engine, &ret->engine);
     ret->engine.paced = spec->recovery.within_ms != HF_WITHIN_UNLIMITED;

@@ -16,7 +16,7 @@ static const char *changed_key(const struct hf_spec *from, const struct hf_spec 
         return "fencing";
     if (was->follows != is->follows)
         return "engine.follows";
-    if (strcmp(from->instances[root].address, to->instances[root].address) != 0)
+    if (!hf_spec_same_addresses(&from->instances[root], &to->instances[root]))
         return "the primary's address";
     if (was->site_copy != is->site_copy)
         return "copies.follows_site";

@@ -101,3 +101,26 @@ const char *hf_family_address(const struct hf_state *state, uint16_t i)
         return state->spec.instances[i].address;
     return hf_family_reader(state, i) == i ? state->spec.instances[root].copies.reader : "";
 }
+
+static json_t *append_addresses(json_t *list, const struct hf_instance_spec *instance)
+{
+    for (unsigned k = 0; hf_spec_address(instance, k); k++)
+        (void)json_array_append_new(list, json_string(hf_spec_address(instance, k)));
+    return list;
+}
+
+json_t *hf_json_addresses(const struct hf_instance_spec *instance)
+{
+    return append_addresses(json_array(), instance);
+}
+
+json_t *hf_family_addresses(const struct hf_state *state, uint16_t i)
+{
+    const struct hf_instance_spec *root = &state->spec.instances[hf_copy_root(state, i)];
+    json_t *list = hf_copy_leader(state, i) == i ? hf_json_addresses(root) : json_array();
+    if (root != &state->spec.instances[i])
+        (void)append_addresses(list, &state->spec.instances[i]);
+    if (hf_family_reader(state, i) == i)
+        (void)json_array_append_new(list, json_string(root->copies.reader));
+    return list;
+}

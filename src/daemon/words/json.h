@@ -41,6 +41,10 @@ uint8_t hf_reserved_for(const struct hf_state *state, uint16_t instance);
 
 /* The address at which its clients come now: its root's while it leads. "" = none. */
 const char *hf_family_address(const struct hf_state *state, uint16_t instance);
+/* The configured virtual IP addresses of an instance, as an array. */
+json_t *hf_json_addresses(const struct hf_instance_spec *instance);
+/* All virtual IP addresses that belong to the instance in its current role. */
+json_t *hf_family_addresses(const struct hf_state *state, uint16_t instance);
 /* The member of the instance's group that holds copies.reader_address, or HF_INSTANCE_NONE. */
 uint16_t hf_family_reader(const struct hf_state *state, uint16_t instance);
 

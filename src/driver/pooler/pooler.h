@@ -6,7 +6,7 @@
  *              through, at once; "watch": is anything wrong, for any instance?
  *   poolers    [{label, login: {host, port, user, passfile, ssl...}, by_hand, held}]
  *              by_hand: databases that somebody else has paused; held: the others are ours
- *   instances  [{name, address, network_name, port, held}]; one, but for "watch"
+ *   instances  [{name, address, more_addresses, network_name, port, held}]; one, but for "watch"
  *   within_ms  for all of it; wait_ms: for transactions to end
  *   long       look: {server's process: seconds} of transactions that are open for long
  *   anew       release: the server is a new one

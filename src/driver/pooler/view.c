@@ -46,19 +46,27 @@ static bool has_address(const char *list, const char *address)
     return false;
 }
 
+static bool resolves_to(const struct hf_job *job, const char *host, const char *address)
+{
+    for (int row = 0; row < PQntuples(job->names); row++)
+        if (strcmp(hf_cell(job->names, row, "hostname"), host) == 0 &&
+            has_address(hf_cell(job->names, row, "addrs"), address))
+            return true;
+    return hf_view_is_same_address(host, address);
+}
+
 static bool is_host_of(const struct hf_job *job, const char *host, const json_t *instance)
 {
-    const char *address = hf_json_text(instance, "address");
+    const json_t *more = json_object_get(instance, "more_addresses");
     const char *name = hf_json_text(instance, "network_name");
     size_t length = strlen(name);
-    if (hf_view_is_same_address(host, address) ||
-        (length && strncasecmp(host, name, length) == 0 &&
-         (!host[length] || strcmp(host + length, ".") == 0)))
-        return true;
-    for (int row = 0; row < PQntuples(job->names); row++)
-        if (strcmp(hf_cell(job->names, row, "hostname"), host) == 0)
-            return has_address(hf_cell(job->names, row, "addrs"), address);
-    return false;
+    for (size_t k = 0; k < json_array_size(more); k++)
+        if (json_is_string(json_array_get(more, k)) &&
+            resolves_to(job, host, json_string_value(json_array_get(more, k))))
+            return true;
+    return resolves_to(job, host, hf_json_text(instance, "address")) ||
+           (length && strncasecmp(host, name, length) == 0 &&
+            (!host[length] || strcmp(host + length, ".") == 0));
 }
 
 const json_t *hf_view_leads(const struct hf_job *job, int row)

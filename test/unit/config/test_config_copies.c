@@ -51,7 +51,7 @@ static void slips_are_refused_with_the_mend(void **unused)
         {"10.0.0.102\n", "10.0.0.102\n    copies: {required: 1}\n", "Set it on the primary, a"},
         {"10.0.0.102\n", "10.0.0.102\n    after: [a]\n", "`after` cannot link"},
         {"required: 1", "reader_address: 10.0.0.102", "10.0.0.102"},
-        {"required: 1", "reader_address: 10.9.0.1", "10.9.0.1"},
+        {"required: 1", "reader_address: 224.0.0.1", "224.0.0.1"},
         {"10.0.0.102\n", "10.0.0.102\n    copies: {reader_address: 10.0.0.9}\n", "reader_address"},
         {"10.0.0.102\n", "10.0.0.102\n    together_with: [a]\n", "together_with"},
         {"10.0.0.102\n", "10.0.0.102\n    companions: [{unit: x.service}]\n", "companions"},

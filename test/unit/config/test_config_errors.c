@@ -73,7 +73,6 @@ static const struct bad syntax[] = {
 static const struct bad values[] = {
     {"x: 1\n", "1:1: unknown key \"x\".\n"
                "1:1: cluster is missing: name of the cluster, used in disk reservation keys and reports.\n"
-               "1:1: networks is missing: networks that connect all nodes.\n"
                "1:1: nodes is missing: hosts that form the cluster, by node name."},
     {NET "nodes: {}\n", "3:8: nodes is empty."},
     {NET "nodes:\n", "3:7: nodes must be a map with one entry for each name."},
@@ -197,8 +196,8 @@ static const struct bad instances[] = {
     {ONE "    disks: [{device: /dev/x, mount: /m}, {device: /dev/y, mount: /m/n}]\n", "10:66: instance a: mount point /m/n and mount point /m of instance a (line 10) are nested."},
     {ONE "    address: 10.0.0.256\n", "10:14: instance a: address \"10.0.0.256\" is not an IP address."},
     {ONE "    address: 10.0.0.9/24\n", "10:14: instance a: address \"10.0.0.9/24\" is not an IP address."},
-    {ONE "    address: 10.0.1.9\n", "10:14: instance a: address 10.0.1.9 is not in the public network 10.0.0.0/24."},
-    {ONE "    address: fd00::9\n", "10:14: instance a: address fd00::9 is not in the public network 10.0.0.0/24."},
+    {ONE "    address: 127.0.1.9\n", "10:14: instance a: address 127.0.1.9 cannot be a virtual IP address."},
+    {ONE "    address: ff02::9\n", "10:14: instance a: address ff02::9 cannot be a virtual IP address."},
     {ONE "    address: 10.0.0.255\n", "10:14: instance a: address 10.0.0.255 is the network or broadcast address of 10.0.0.0/24."},
     {ONE "    companions: [{unit: x.service}]\n  b: {engine: {type: service, unit: x.service}}\n", "11:15: instance b: unit x.service is already used by instance a (line 9)."},
     {ONE "    companions: [{unit: x.service}, {unit: x.service}]\n", "10:17: instance a: unit x.service is already used by instance a (line 9)."},

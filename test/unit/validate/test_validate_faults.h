@@ -213,6 +213,8 @@ struct mistake {
 #define TRIED_ALONE "storage.try-conflict storage.try-preempt"
 
 static const struct mistake mistakes[] = {
+    {"network.virtual-network", FAIL, "address: 10.77.0.102", "address: [10.77.0.102, 10.88.0.9]",
+     "network.virtual-address"},
     {"storage.name", WARN, DEVICE "1", "/dev/dm-0", NOT_TRIED},
     {"storage.barrier", FAIL, "mount: /srv/main,", "mount: /srv/main, options: nobarrier,", NULL},
     {"quorum.patience", WARN, "instances:", "timings: {patience: 8s}\ninstances:", NULL},

@@ -106,7 +106,11 @@ static json_t *parse(const struct hf_state *state, const struct hf_control_reque
 static json_t *find_hidden(const struct hf_spec *spec)
 {
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (strstr(spec->instances[i].engine.settings, "= " HF_SECRET_HIDDEN "\n") ||
+        const struct hf_addresses_spec *addresses = &spec->instances[i].addresses;
+        bool hidden = false;
+        for (unsigned k = 0; k < addresses->agent_count; k++)
+            hidden |= strstr(addresses->agents[k].settings, "= " HF_SECRET_HIDDEN "\n") != NULL;
+        if (hidden || strstr(spec->instances[i].engine.settings, "= " HF_SECRET_HIDDEN "\n") ||
             strstr(spec->instances[i].degraded_settings, "= " HF_SECRET_HIDDEN "\n"))
             return hf_control_errorf(
                 "bad-file", NULL,

@@ -211,7 +211,7 @@ json_t *hf_export_answer(const struct hf_state *state, const struct hf_control_r
         *spec = state->spec;
         if (request->node[0])
             with_node(state, request->node, spec);
-        if (self < HF_NODES_MAX && !spec->cluster.public_subnet[0])
+        if (self < HF_NODES_MAX && !hf_spec_is_configured(&spec->cluster))
             hf_subnets_fill(spec, self);
         answer = write_text(state, spec, 0, hide);
     }

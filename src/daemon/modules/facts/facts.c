@@ -76,8 +76,7 @@ static char *whole_configuration(struct hf_host *host, const char *proposed)
     bool known = spec->nodes[host->node.id - 1].name[0]; /* false until the state arrives */
     hf_strbuf_init(&text);
     hf_strbuf_add(&text, proposed);
-    if (!proposed[0] && known && !spec->cluster.public_subnet[0] &&
-        !spec->cluster.private_subnet[0])
+    if (!proposed[0] && known && !hf_spec_is_configured(&spec->cluster))
         return first_configuration(spec, (uint8_t)(host->node.id - 1));
     if (!known || (!proposed[0] && hf_config_write(spec, &text) < 0))
         return NULL;

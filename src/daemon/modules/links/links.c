@@ -3,6 +3,7 @@
 
 struct networks {
     struct hf_host *host;
+    struct hf_group_links numbered; /* by Corosync link number */
     struct hf_status_links links;
     uint64_t links_down[HF_STATUS_NETWORKS]; /* as last logged, by network; bit = node */
     bool links_lost;                         /* a read error was logged */
@@ -29,16 +30,24 @@ static void log_node(struct hf_host *host, uint8_t n)
            now->up[HF_STATUS_PUBLIC] & bit ? "up" : "down");
 }
 
+/* A joining node can hear of its links before it has the state that says which is which. */
+static void name_links(struct hf_host *host)
+{
+    struct networks *networks = HF_STATE(host, links);
+    unsigned swap = hf_spec_public_first(&hf_core_state(host->core)->spec);
+    for (unsigned network = 0; network < HF_STATUS_NETWORKS; network++) {
+        networks->links.known[network] = networks->numbered.known[network ^ swap];
+        networks->links.up[network] = networks->numbered.up[network ^ swap];
+    }
+}
+
 static void on_links(struct hf_host *host, const struct hf_group_links *links, const char *why)
 {
     struct networks *networks = HF_STATE(host, links);
-    uint64_t known = 0;
+    uint64_t known = links->known[0] | links->known[1];
     _Static_assert(HF_STATUS_NETWORKS == HF_GROUP_LINKS_MAX, "a link is a network");
-    for (unsigned network = 0; network < HF_STATUS_NETWORKS; network++) {
-        networks->links.known[network] = links->known[network];
-        networks->links.up[network] = links->up[network];
-        known |= links->known[network];
-    }
+    networks->numbered = *links;
+    name_links(host);
     for (uint8_t n = 0; n < HF_NODES_MAX; n++)
         log_node(host, n);
     if (why)
@@ -51,6 +60,7 @@ static void on_links(struct hf_host *host, const struct hf_group_links *links, c
 static void on_describe(struct hf_host *host, struct hf_status_input *input)
 {
     struct networks *networks = HF_STATE(host, links);
+    name_links(host);
     input->links = &networks->links;
 }
 

@@ -137,7 +137,7 @@ void hf_watchdog_starting(void)
 static void update_timeout(struct hf_host *host, const struct hf_cluster_spec *cluster)
 {
     unsigned wanted = (cluster->watchdog_ms + 999) / 1000;
-    if (device.fd < 0 || !cluster->public_subnet[0] || wanted == configured_s)
+    if (device.fd < 0 || !hf_spec_is_configured(cluster) || wanted == configured_s)
         return;
     int rc = wanted ? hf_watchdog_set(&device, wanted) : disarm();
     if (rc < 0)
@@ -154,7 +154,7 @@ static void renew_promise(struct hf_host *host, const struct hf_cluster_spec *cl
                           uint64_t now_ms)
 {
     uint64_t promise_ms = hf_core_promise_ms(host->core, now_ms);
-    if (device.fd < 0 || !cluster->public_subnet[0])
+    if (device.fd < 0 || !hf_spec_is_configured(cluster))
         return;
     if (promise_ms)
         write_promise(promise_ms, promise_ms + device.timeout_s * UINT64_C(1000), false);

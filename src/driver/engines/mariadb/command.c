@@ -103,9 +103,8 @@ static bool add_defaults(const struct hf_driver_engine *engine, struct hf_server
 /* Without an address it may have a socket only. */
 static bool add_address(const struct hf_driver_request *request, struct hf_server_command *command)
 {
-    char list[HF_COPY_LISTEN_MAX];
-    const char *addresses =
-        request->copy.listens[1][0] ? hf_copy_listen_list(&request->copy, list) : request->address;
+    char list[HF_DRIVER_LISTEN_MAX];
+    const char *addresses = hf_driver_listen_list(request, list);
     return !addresses[0] || (hf_server_add(command, "--skip-networking=0") &&
                              hf_server_add(command, "--bind-address=%s", addresses));
 }

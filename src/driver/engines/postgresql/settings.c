@@ -107,9 +107,8 @@ int hf_postgresql_command(const struct hf_driver_request *request, unsigned vers
     if (fits && hf_postgresql_has_profile(&request->engine))
         fits = add_setting(ret, "config_file", profile);
     /* No reload changes them: a copy listens where it will be reached once it is promoted. */
-    char list[HF_COPY_LISTEN_MAX];
-    const char *addresses =
-        request->copy.role ? hf_copy_listen_list(&request->copy, list) : request->address;
+    char list[HF_DRIVER_LISTEN_MAX];
+    const char *addresses = hf_driver_listen_list(request, list);
     if (fits && addresses[0])
         fits = add_setting(ret, "listen_addresses", addresses);
     if (fits && request->engine.port != 0)

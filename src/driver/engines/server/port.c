@@ -110,7 +110,10 @@ bool hf_server_port_taken(const struct hf_driver_request *request, char *ret, si
     unsigned long sockets[16];
     char who[64] = "another program";
     uint16_t port = (uint16_t)request->engine.port;
-    if (!port || !is_taken(request->address, port))
+    const char *address = request->addresses.node;
+    for (unsigned k = 0; port && address && !is_taken(address, port); k++)
+        address = hf_driver_address(request, k);
+    if (!port || !address)
         return false;
     size_t count = find_sockets("/proc/net/tcp", port, sockets, 8);
     count += find_sockets("/proc/net/tcp6", port, sockets + count, 8);
@@ -123,6 +126,6 @@ bool hf_server_port_taken(const struct hf_driver_request *request, char *ret, si
     (void)snprintf(ret, size,
                    "port %u on %s is already in use on this node by %s; stop that process or use a "
                    "different port",
-                   port, request->address, who);
+                   port, address, who);
     return true;
 }

@@ -65,10 +65,10 @@ static enum hf_driver_status launch(struct hf_server_start *start)
                                          .view = &start->view,
                                          .oom_score_adj = HF_SERVER_OOM_SCORE};
     struct stat log;
-    if (start->request->address[0])
-        hf_server_allow_early_bind(start->request->address);
-    if (start->request->copy.role != HF_COPY_NONE)
-        hf_server_allow_early_bind(start->request->copy.listens[1]);
+    char list[HF_DRIVER_LISTEN_MAX], *rest = list;
+    (void)hf_driver_listen_list(start->request, list);
+    while (rest && *rest)
+        hf_server_allow_early_bind(strsep(&rest, ","));
     start->log_offset = stat(start->log, &log) == 0 ? log.st_size : 0;
     int r = hf_process_start(&spec, &start->pid, &start->pidfd, &start->error);
     hf_view_release(&start->view);

@@ -127,7 +127,8 @@ static enum hf_driver_status prepare(struct hf_server_start *start)
     (void)snprintf(own->port, sizeof(own->port), "MSSQL_TCP_PORT=%u", request->engine.port);
     (void)snprintf(own->address, sizeof(own->address), "MSSQL_IP_ADDRESS=%s", request->address);
     own->more[0] = own->port;
-    own->more[1] = request->address[0] ? own->address : NULL;
+    /* The server takes no list. Without the variable, it listens on all addresses. */
+    own->more[1] = request->address[0] && !request->addresses.more_count ? own->address : NULL;
     start->more = own->more;
     hf_sqlserver_ran_launch(request, &start->user, own->version);
     int r = hf_sqlserver_furnish(start);

@@ -52,11 +52,24 @@ static void networks_that_are_guessed(void **unused)
            ", but in the public network; check whether the two addresses are swapped");
 }
 
+static void a_new_node_needs_the_same_links(void **unused)
+{
+    static struct hf_spec spec;
+    (void)unused;
+    spec.nodes[0] = (struct hf_node_spec){.name = "db1", .public_address = "10.77.0.11"};
+    assert_int_equal(hf_subnets_check_join(&spec, 0, "10.88.0.12", "", NULL), 0);
+    assert_int_equal(hf_subnets_check_join(&spec, 0, "fd00::12", "", NULL), -EINVAL);
+    assert_int_equal(hf_subnets_check_join(&spec, 0, "10.77.0.12", "10.77.1.12", NULL), -EINVAL);
+    strcpy(spec.nodes[0].private_address, "10.77.1.11");
+    assert_int_equal(hf_subnets_check_join(&spec, 0, "10.77.0.12", "", NULL), -EINVAL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(networks_that_are_stated),
         cmocka_unit_test(networks_that_are_guessed),
+        cmocka_unit_test(a_new_node_needs_the_same_links),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
