@@ -11,6 +11,10 @@
 #define HF_COPY_PREFIX "holdfast_" /* of the name by which its source knows a copy */
 #define HF_COPY_SITE HF_COPY_PREFIX "site"
 
+/* Only a group on shared disks can have another site. Released nodes expect it at this index. */
+#define HF_SHARED_MEMBERS_MAX 4u
+#define HF_SITE_INDEX HF_SHARED_MEMBERS_MAX
+
 struct hf_driver_copy {
     uint8_t role;                     /* enum hf_copy_role; HF_COPY_NONE: all else is empty */
     uint8_t data;                     /* enum hf_copy_data */
@@ -119,9 +123,9 @@ struct hf_driver_copies {
     char sync_error[256]; /* replica: why it lacks its primary's configuration; "" = it has it */
     struct {
         bool streams;
-        uint64_t behind;      /* bytes of log that it lacks, */
-        uint64_t kept;        /* and that are kept here for it */
-    } of[HF_MEMBERS_MAX + 1]; /* who follows it, by member; then the other site */
+        uint64_t behind;  /* bytes of log that it lacks, */
+        uint64_t kept;    /* and that are kept here for it */
+    } of[HF_MEMBERS_MAX]; /* who follows it: by member, or HF_SITE_INDEX */
 };
 
 #endif

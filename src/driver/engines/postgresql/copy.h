@@ -18,9 +18,19 @@ struct hf_wal;
 
 #define HF_COPIES_FILE "copies.conf"
 #define HF_CONNINFO_MAX 1536u
+#define HF_AWAITED_MAX (16u + 66u * HF_MEMBERS_MAX)
+#define HF_TRANSFER_OPTIONS "tcp_user_timeout=20000 keepalives_idle=5"
+#define HF_PROMOTED_BY_HAND_TEXT "the replica was promoted outside Holdfast and accepts writes"
+#define HF_OTHER_SYSTEM_TEXT "the primary's system identifier differs from the replica's"
+
+/* stop.c. Both act only on processes of the instance. */
+#define HF_POSTGRESQL_TITLE_MAX 256u
+bool hf_postgresql_terminate(const char *instance, pid_t pid);
+bool hf_postgresql_find_title(const char *instance, const char *part,
+                              char ret[HF_POSTGRESQL_TITLE_MAX]);
 
 /* copy_settings.c. The value of synchronous_standby_names; "" = it waits for none. */
-void hf_postgresql_awaited(const struct hf_driver_copy *copy, char ret[320]);
+void hf_postgresql_awaited(const struct hf_driver_copy *copy, char ret[HF_AWAITED_MAX]);
 /* As which name a copy is known to its source. */
 const char *hf_postgresql_slot(const struct hf_driver_copy *copy);
 /* How that address is reached; writes the password beside the sockets. */
@@ -30,6 +40,11 @@ int hf_postgresql_conninfo(const struct hf_driver_request *request, const char *
  */
 int hf_postgresql_copies_write(const struct hf_driver_request *request, const char *began,
                                struct hf_error *error);
+/* A member of a replicated instance starts detached, and follows copy.source only after this call.
+ * Returns the same as hf_postgresql_copies_write. */
+int hf_postgresql_attach(const struct hf_driver_request *request, bool attach,
+                         struct hf_error *error);
+bool hf_postgresql_is_attached(const struct hf_driver_request *request);
 /* A session of its own server, in which no commit waits. */
 bool hf_postgresql_own_session(const struct hf_driver_request *request,
                                struct hf_connection *connection, uint64_t until_ms);
@@ -66,6 +81,9 @@ int hf_postgresql_disinherit(const struct hf_driver_request *request,
 bool hf_postgresql_disinherit_running(const struct hf_driver_request *request,
                                       struct hf_connection *own);
 
+#define HF_DISABLED_PREFIX "# disabled by Holdfast: "
+/* Whether a line such as "name = value" sets one of the names, which end with NULL. */
+bool hf_postgresql_sets(const char *line, const char *const *names);
 /* Appends the text of a postgresql.auto.conf with those settings commented out. */
 void hf_postgresql_disinherit_text(const struct hf_driver_copy *copy, const char *text,
                                    struct hf_strbuf *out);
@@ -86,6 +104,11 @@ extern const char hf_postgresql_slots_sql[];
 /* slots: the primary's result of that query. Lists the slots that are not usable here yet. */
 void hf_postgresql_mirror_slots(const struct hf_driver_request *request, struct hf_connection *own,
                                 json_t *slots, char ret[HF_COPY_LIST_MAX]);
+/* The same for the slots of the members of a replicated instance. */
+extern const char hf_postgresql_member_slots_sql[];
+void hf_postgresql_mirror_member_slots(const struct hf_driver_request *request,
+                                       struct hf_connection *own, const json_t *positions);
+bool hf_postgresql_is_slot_name(const char *name);
 
 /* copy_sync.c. Starts zeroed; the caller closes `primary` at the end. */
 #define HF_SYNC_APPLICATION "holdfast-sync"
@@ -116,10 +139,12 @@ int hf_postgresql_map_tablespace(const struct hf_driver_request *request, const 
 /* Prepares this node to replay CREATE TABLESPACE. Returns 1 if it changed something. */
 int hf_postgresql_redirect_tablespace(const struct hf_driver_request *request, const char *location,
                                       struct hf_error *error);
+bool hf_postgresql_same_file(const char *user, const char *first, const char *second);
 /* Makes the links in pg_tblspc independent of this node. The server may be running. */
 void hf_postgresql_relink_tablespaces(const struct hf_driver_request *request);
 
 /* copy_received.c. How far a replica has flushed WAL, kept across restarts; 0 = not known. */
+#define HF_RECEIVED_FILE "holdfast.received"
 uint64_t hf_postgresql_received(const struct hf_driver_request *request);
 void hf_postgresql_note_received(const struct hf_driver_request *request, uint64_t timeline,
                                  uint64_t position);
@@ -189,7 +214,11 @@ enum hf_answer hf_source_look(struct hf_source *source, uint64_t until_ms);
 void hf_source_close(struct hf_source *source);
 /* Whether it has a slot for this copy now. anew: one that keeps nothing from before. */
 bool hf_source_slot(struct hf_source *source, bool anew);
-/* Appends the location of each tablespace. Closes the connection. False: see source->text. */
+/* Replaces `out` with a timeline's history file, or empties it if there is none. False: no answer.
+ */
+bool hf_source_history(struct hf_source *source, uint32_t timeline, struct hf_strbuf *out);
+/* Forces a checkpoint, and sets the location of each tablespace by its OID. Closes the connection.
+ * False: see source->text. */
 bool hf_source_tablespaces(struct hf_source *source, json_t *locations);
 /* Would it send the log from there? HF_SAID_LOG_GONE, HF_SAID_FORKED, or 0. Closes the connection.
  */
@@ -202,6 +231,12 @@ bool hf_source_supersedes(const struct hf_source *source, uint64_t own_system);
 void hf_postgresql_tend_slots(const struct hf_driver_request *request,
                               struct hf_connection *connection, bool site_follows, uint8_t spared,
                               struct hf_driver_reply *reply);
+/* Creates the missing slots of a server that is, or is about to be, the primary. */
+void hf_postgresql_make_slots(const struct hf_driver_copy *copy, struct hf_connection *own,
+                              uint64_t until_ms);
+
+/* copy_start.c. Parses a line of pg_basebackup or pg_rewind for hf_copy_task.progress. */
+bool hf_postgresql_progress(const char *line, char *ret, size_t size);
 
 /* copy_start.c: what has to be before the server is started. False: the reply says why not.
  * *ret_promote: it is started as a copy, and promoted then. */

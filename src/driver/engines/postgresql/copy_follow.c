@@ -15,7 +15,7 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
-#include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/server/pace.h"
 
 #define ASK_MS 2000u
@@ -93,6 +93,7 @@ static bool connect_to(struct follow *f)
         f->system = control.system;
     if (!hf_postgresql_own_session(f->request, &f->main, hf_monotonic_ms() + ASK_MS))
         return false;
+    hf_postgresql_unmark_rewind(f->request); /* if the daemon was restarted during the start */
     hf_postgresql_limits_tell(&f->main, f->raised, sizeof(f->raised));
     return f->main.pg && ask(f, question);
 }
@@ -129,8 +130,8 @@ static bool look(struct follow *f, uint64_t now_ms)
     if ((!f->main.pg && !connect_to(f)) || !ask(f, "EXECUTE look"))
         return false;
     if (!f->main.value[0])
-        conclude(f, HF_SAID_FOREIGN,
-                 "the replica was promoted outside Holdfast and accepts writes");
+        conclude(f, f->request->copy.replicated ? HF_SAID_FORKED : HF_SAID_FOREIGN,
+                 HF_PROMOTED_BY_HAND_TEXT);
     if (!hf_pace_numbers(f->main.value, f->facts, FACTS))
         return false;
     copies->streams = receiver && receiver == f->facts[RECEIVER];
@@ -176,6 +177,8 @@ static void find_out(struct follow *f)
     if (!hf_source_slot(&f->source, false) || !ask(f, timeline_question) ||
         !hf_pace_numbers(f->main.value, &timeline, 1))
         return;
+    if (f->request->copy.replicated) /* pg_control lags behind a timeline switch */
+        timeline = hf_postgresql_timelines(&f->request->engine).written;
     uint64_t said = hf_source_would_send(&f->source, f->facts[REPLAYED],
                                          timeline > f->timeline ? timeline : f->timeline);
     if (f->source.serves || (said == HF_SAID_LOG_GONE && !f->request->copy.leads))
@@ -208,7 +211,7 @@ static void ask_source(struct follow *f, uint64_t now_ms)
     copies->source_rests = answered && !f->source.serves && !foreign;
     copies->rested_ms = copies->source_rests && f->request->copy.leads ? f->asked_ms : 0;
     if (answered && foreign) {
-        conclude(f, HF_SAID_FOREIGN, "the primary's system identifier differs from the replica's");
+        conclude(f, HF_SAID_FOREIGN, HF_OTHER_SYSTEM_TEXT);
     } else if (answered) {
         copies->source_position = f->source.position;
         compare_starts(f);
@@ -299,6 +302,13 @@ void hf_postgresql_follow(const struct hf_driver_request *request, hf_driver_rep
     bool switchover = request->copy.switchover;
     f = (struct follow){.request = request, .reply.more = true};
     hf_connection_init(&f.main);
+    if (request->copy.replicated) {
+        if (!hf_postgresql_retarget(request, &f.reply, send, user))
+            return;
+        f.verdict = f.reply.copies.said;
+        /* Commits may be waiting for the new WAL receiver, so these checks come later. */
+        f.source_ms = f.audit.next_ms = f.audit.next_scan_ms = hf_monotonic_ms() + TELL_MS / 2;
+    }
     hf_source_init(&f.source, request, request->copy.source);
     for (bool heard = true; heard;) {
         uint64_t now_ms = hf_monotonic_ms();

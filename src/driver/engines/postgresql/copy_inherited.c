@@ -39,8 +39,7 @@ static const char *const leftovers[] = {
     "promote_trigger_file", "recovery_target_action",      "recovery_target_inclusive",
     "wal_receiver_timeout", "wal_retrieve_retry_interval", NULL};
 
-/* Whether a line such as "name = value" sets one of the names. */
-static bool sets(const char *line, const char *const *names)
+bool hf_postgresql_sets(const char *line, const char *const *names)
 {
     line += strspn(line, " \t");
     size_t length = strcspn(line, " \t='\n");
@@ -54,8 +53,9 @@ static bool sets(const char *line, const char *const *names)
 static bool is_inherited(const struct hf_driver_copy *copy, const char *line)
 {
     static const char *const standbys[] = {"synchronous_standby_names", NULL};
-    return sets(line, pinned) || sets(line, managed) || sets(line, leftovers) ||
-           (copy->count > 1 && sets(line, standbys));
+    return hf_postgresql_sets(line, pinned) || hf_postgresql_sets(line, managed) ||
+           hf_postgresql_sets(line, leftovers) ||
+           (copy->count > 1 && hf_postgresql_sets(line, standbys));
 }
 
 void hf_postgresql_disinherit_text(const struct hf_driver_copy *copy, const char *text,
@@ -65,7 +65,7 @@ void hf_postgresql_disinherit_text(const struct hf_driver_copy *copy, const char
         size_t length = strcspn(line, "\n");
         length += line[length] == '\n';
         if (is_inherited(copy, line))
-            hf_strbuf_add(out, "# disabled by Holdfast: ");
+            hf_strbuf_add(out, HF_DISABLED_PREFIX);
         hf_strbuf_add_bytes(out, line, length);
         line += length;
     }
@@ -107,7 +107,7 @@ static bool clean_command(struct hf_server_command *command, bool promotes)
     for (size_t a = 0; a < command->count; a++) {
         char *word = command->argv[a];
         if (kept && strcmp(command->argv[kept - 1], "-c") == 0 &&
-            (sets(word, pinned) || sets(word, managed)))
+            (hf_postgresql_sets(word, pinned) || hf_postgresql_sets(word, managed)))
             kept--;
         else
             command->argv[kept++] = word;

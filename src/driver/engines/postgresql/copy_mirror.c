@@ -24,6 +24,10 @@ const char hf_postgresql_slots_sql[] =
     "FROM pg_replication_slots s WHERE NOT temporary AND slot_name !~ '^" HF_COPY_PREFIX
     "' AND " HF_SLOT_CARRIES_SQL;
 
+const char hf_postgresql_member_slots_sql[] =
+    "SELECT json_object_agg(slot_name, restart_lsn - '0/0') FROM pg_replication_slots "
+    "WHERE slot_name ~ '^" HF_COPY_PREFIX "'";
+
 /* Evaluates an expression for the slot if it meets the condition. Returns whether it did. */
 static bool on_slot(struct hf_connection *own, const char *name, const char *expression,
                     const char *condition)
@@ -34,7 +38,7 @@ static bool on_slot(struct hf_connection *own, const char *name, const char *exp
     return hf_postgresql_own_ask(own, statement.text, hf_monotonic_ms() + ASK_MS) && own->value[0];
 }
 
-static bool is_slot_name(const char *name)
+bool hf_postgresql_is_slot_name(const char *name)
 {
     return !name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")];
 }
@@ -94,7 +98,7 @@ static bool drop_removed(const struct hf_driver_request *request, struct hf_conn
     bool logical = false;
     json_object_foreach(before, name, type)
     {
-        if (json_object_get(types, name) || !is_slot_name(name))
+        if (json_object_get(types, name) || !hf_postgresql_is_slot_name(name))
             continue;
         (void)on_slot(own, name, "pg_drop_replication_slot(slot_name)",
                       "NOT active AND NOT to_jsonb(s) @> '{\"synced\": true}'");
@@ -121,7 +125,7 @@ void hf_postgresql_mirror_slots(const struct hf_driver_request *request, struct 
     ret[0] = '\0';
     json_object_foreach(slots, name, slot)
     {
-        if (!is_slot_name(name))
+        if (!hf_postgresql_is_slot_name(name))
             continue;
         const char *type = hf_json_text(slot, "type");
         bool ready = strcmp(type, "logical") == 0
@@ -135,4 +139,32 @@ void hf_postgresql_mirror_slots(const struct hf_driver_request *request, struct 
     }
     /* The feedback of a delayed replica would hold back VACUUM for the whole delay. */
     enable_logical(request, drop_removed(request, own, types) && !request->copy.delay_ms);
+}
+
+/* The replica's own slot follows the primary's own, and keeps the WAL that a rewind would read. A
+ * slot with an xmin dates from this server's time as the primary, and would hold back VACUUM. */
+void hf_postgresql_mirror_member_slots(const struct hf_driver_request *request,
+                                       struct hf_connection *own, const json_t *positions)
+{
+    const struct hf_driver_copy *copy = &request->copy;
+    struct hf_strbuf HF_STRBUF_CLEANUP wanted;
+    unsigned primary = 0;
+    hf_strbuf_init(&wanted);
+    for (unsigned k = 1; k < copy->count; k++)
+        primary = strcmp(copy->nodes[k], copy->source) == 0 ? k : primary;
+    for (unsigned k = 1; k < copy->count; k++)
+        hf_strbuf_addf(
+            &wanted, "%s('%s', '0/0'::pg_lsn + %lld)", k > 1 ? ", " : "", copy->members[k],
+            (long long)hf_json_int(positions, copy->members[k == copy->self ? primary : k]));
+    struct hf_ship_path statement = hf_ship_path(
+        "SELECT CASE WHEN slot_name IS NULL THEN CASE WHEN lsn > '0/0' THEN "
+        "pg_create_physical_replication_slot(name, true)::text END WHEN active THEN '' "
+        "WHEN lsn = '0/0' OR restart_lsn IS NULL OR coalesce(xmin, catalog_xmin) IS NOT NULL THEN "
+        "pg_drop_replication_slot(name)::text "
+        "WHEN restart_lsn < least(lsn, pg_last_wal_replay_lsn()) THEN "
+        "pg_replication_slot_advance(name, lsn)::text END "
+        "FROM (VALUES %s) wanted(name, lsn) LEFT JOIN pg_get_replication_slots() ON slot_name = "
+        "name",
+        wanted.data);
+    (void)hf_postgresql_own_ask(own, statement.text, hf_monotonic_ms() + ASK_MS);
 }

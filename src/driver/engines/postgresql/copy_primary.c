@@ -15,7 +15,7 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
-#include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/server/pace.h"
 
 #define ASK_MS 2000u
@@ -24,7 +24,8 @@
 #define TAKES_MS 3000u /* a reload */
 #define TELL_MS 1000u
 #define SITE_MS 2000u
-#define OTHERS (HF_MEMBERS_MAX + 1u)
+#define PROMOTED_MS 3000u /* for replicas to attach to a new primary */
+#define ACCESS_MS 5000u
 
 enum { POSITION, TRANSACTIONS, SYSTEM, INCLUDED, IN_FORCE, WAITS, RUNS_MS, FIRST_OTHER };
 enum { STREAMS, FLUSHED, PRIORITY, EACH };
@@ -42,9 +43,9 @@ struct lead {
     struct hf_audit audit;
     struct hf_driver_reply reply;
     struct hf_strbuf question;
-    uint64_t facts[FIRST_OTHER + EACH * OTHERS];
-    struct other other[OTHERS];
-    uint64_t reloaded_ms, site_ms;
+    uint64_t facts[FIRST_OTHER + EACH * HF_MEMBERS_MAX];
+    struct other other[HF_MEMBERS_MAX];
+    uint64_t reloaded_ms, site_ms, access_ms;
     bool was_in_force, caught, superseded;
     bool changed; /* this stream has given the server another set to wait for */
     char raised[HF_DRIVER_TEXT_MAX];
@@ -54,14 +55,14 @@ struct lead {
 
 static const char *name_of(const struct hf_driver_copy *copy, unsigned k)
 {
-    return k == HF_MEMBERS_MAX ? HF_COPY_SITE : k < copy->count ? copy->members[k] : "";
+    return k < copy->count ? copy->members[k] : k == HF_SITE_INDEX ? HF_COPY_SITE : "";
 }
 
 /* One row, however many follow. What one that is away has, its slot knows. */
 static void compose(struct lead *lead)
 {
     const struct hf_driver_copy *copy = &lead->request->copy;
-    char awaited[320];
+    char awaited[HF_AWAITED_MAX];
     hf_postgresql_awaited(copy, awaited);
     hf_strbuf_addf(
         &lead->question,
@@ -69,15 +70,19 @@ static void compose(struct lead *lead)
         "txid_snapshot_xmax(txid_current_snapshot()), $1::numeric, "
         "(current_setting('holdfast.promoted', true) <> '' IS TRUE)::int, "
         "(current_setting('synchronous_standby_names') = '%s')::int, $2::int, (extract(epoch FROM "
-        "now() - pg_postmaster_start_time()) * 1000)::bigint & 2147483647, (SELECT string_agg("
+        "now() - greatest(pg_postmaster_start_time(), to_timestamp(nullif(split_part("
+        "current_setting('holdfast.began', true), ' ', 1), '')::float8 / 1000))) * 1000)::bigint & "
+        "2147483647, (SELECT string_agg("
         "concat_ws(' ', (r.state = 'streaming' IS TRUE)::int, coalesce(greatest(r.flush_lsn, "
         "s.restart_lsn) - '0/0', 0), coalesce(r.sync_priority, 0)), ' ' ORDER BY k) FROM "
-        "unnest(ARRAY['%s', '%s', '%s', '%s', '%s']) WITH ORDINALITY m(name, k) LEFT JOIN "
-        "pg_get_replication_slots() s ON s.slot_name = m.name LEFT JOIN pg_stat_get_wal_senders() "
-        "r "
-        "ON r.pid = s.active_pid))",
-        awaited, name_of(copy, 0), name_of(copy, 1), name_of(copy, 2), name_of(copy, 3),
-        name_of(copy, 4));
+        "unnest(ARRAY[",
+        awaited);
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
+        hf_strbuf_addf(&lead->question, "%s'%s'", k ? ", " : "", name_of(copy, k));
+    hf_strbuf_add(
+        &lead->question,
+        "]) WITH ORDINALITY m(name, k) LEFT JOIN pg_get_replication_slots() s ON "
+        "s.slot_name = m.name LEFT JOIN pg_stat_get_wal_senders() r ON r.pid = s.active_pid))");
 }
 
 static bool ask(struct lead *lead, const char *statement)
@@ -127,7 +132,7 @@ static bool look(struct lead *lead, bool all)
     (void)snprintf(statement, sizeof(statement), "EXECUTE look(%" PRIu64 ", %" PRIu64 ")",
                    lead->facts[SYSTEM], lead->facts[WAITS]);
     return ask(lead, statement) &&
-           hf_pace_numbers(lead->main.value, lead->facts, FIRST_OTHER + EACH * OTHERS);
+           hf_pace_numbers(lead->main.value, lead->facts, FIRST_OTHER + EACH * HF_MEMBERS_MAX);
 }
 
 static const char *defiance(const struct lead *lead)
@@ -192,12 +197,13 @@ static uint64_t judge_other(struct lead *lead, unsigned k, uint64_t now_ms)
         other->cut_off = false;
     }
     /* After its start they have to find it first. */
-    bool late = now_ms >= other->due_ms + SILENT_MS && lead->facts[RUNS_MS] > 3 * SILENT_MS;
+    uint64_t grace_ms = lead->request->copy.replicated ? PROMOTED_MS : 3 * SILENT_MS;
+    bool late = now_ms >= other->due_ms + SILENT_MS && lead->facts[RUNS_MS] > grace_ms;
     if (late || !facts[STREAMS])
         other->steady_ms = 0;
     else if (!other->steady_ms)
         other->steady_ms = now_ms;
-    if (k == HF_MEMBERS_MAX)
+    if (k >= lead->request->copy.count)
         return 0;
     if (awaited && hf_copy_is_held(other->due_ms, now_ms))
         lead->reply.copies.held |= (uint8_t)(1u << k);
@@ -251,7 +257,7 @@ static void prove(struct lead *lead, uint64_t until_ms)
 /* One that follows does not serve. */
 static uint64_t ask_site(struct lead *lead, uint64_t now_ms)
 {
-    bool follows = lead->reply.copies.of[HF_MEMBERS_MAX].streams;
+    bool follows = lead->reply.copies.of[HF_SITE_INDEX].streams;
     if (lead->request->copy.site[0] && !follows && now_ms >= lead->site_ms) {
         if (lead->site.refuses)
             hf_source_init(&lead->site, lead->request, lead->request->copy.site);
@@ -266,6 +272,20 @@ static uint64_t ask_site(struct lead *lead, uint64_t now_ms)
     return lead->superseded ? HF_SAID_OTHER_SITE : 0;
 }
 
+static void maintain_access(struct lead *lead, uint64_t now_ms)
+{
+    struct hf_error error;
+    bool all_stream = true;
+    for (unsigned k = 1; k < lead->request->copy.count; k++)
+        all_stream &= k == lead->request->copy.self || lead->reply.copies.of[k].streams;
+    if (all_stream && now_ms < lead->access_ms)
+        return;
+    if (hf_postgresql_maintain_access(lead->request, &lead->main, &error) == 0)
+        lead->access_ms = now_ms + ACCESS_MS;
+    else
+        hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", error.text);
+}
+
 static uint64_t one_round(struct lead *lead, bool all)
 {
     const struct hf_driver_copy *copy = &lead->request->copy;
@@ -278,7 +298,7 @@ static uint64_t one_round(struct lead *lead, bool all)
     uint64_t said = judge_setting(lead, now_ms);
     lead->reply.copies.position = lead->facts[POSITION];
     lead->reply.copies.transactions = lead->facts[TRANSACTIONS];
-    for (unsigned k = 0; k < OTHERS; k++) {
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
         said |= k == copy->self ? 0 : judge_other(lead, k, now_ms);
         spared |= (uint8_t)((copy->awaited >> k & 1 && lead->other[k].steady_ms) << k);
     }
@@ -287,6 +307,8 @@ static uint64_t one_round(struct lead *lead, bool all)
         said &= ~HF_SAID_NEAR(k);
     if (said & HF_SAID_IN_FORCE && !lead->proved_from && all_in_place(lead))
         prove(lead, now_ms + 40);
+    if (all && lead->main.pg && copy->replicated)
+        maintain_access(lead, now_ms);
     if (all && lead->main.pg)
         hf_postgresql_tend_slots(lead->request, &lead->main, copy->site[0], spared, &lead->reply);
     hf_postgresql_audit(lead->request, &lead->main, &lead->audit, &lead->reply.copies);

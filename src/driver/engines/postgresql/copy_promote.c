@@ -6,11 +6,13 @@
  * goes. Of a primary nothing is left to do. Failure modes: no answer, or its replay stands still
  * for the whole deadline -> HF_DRV_FAILED.
  */
+#include <inttypes.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "base/clock.h"
-#include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/server/copy.h"
 
 #define LOOK_MS 2u
@@ -21,25 +23,65 @@ static bool ask(struct hf_connection *own, const char *statement, uint64_t until
     return hf_connection_ask(own, statement, until_ms) == HF_ANSWER_YES;
 }
 
-/* Without one a copy makes its own, and may have to be made anew. */
-static void make_slots(const struct hf_driver_copy *copy, struct hf_connection *own,
-                       uint64_t until_ms)
+/* A member's replicas get time to attach from now on, as after a start. */
+static bool write_settings(const struct hf_driver_request *request, struct hf_connection *own)
 {
-    char statement[160];
-    for (unsigned k = 0; k <= copy->count && own->state == HF_CONNECTION_IDLE; k++) {
-        (void)snprintf(statement, sizeof(statement),
-                       "SELECT pg_create_physical_replication_slot('%.63s', true)",
-                       k < copy->count ? copy->members[k] : HF_COPY_SITE);
-        if (k != copy->self && (k < copy->count || copy->site[0]))
-            (void)ask(own, statement, until_ms);
+    struct hf_ship_path began = hf_ship_path("%" PRIu64 " 0", hf_wall_ms());
+    struct hf_error error;
+    if (hf_postgresql_copies_write(request, request->copy.replicated ? began.text : NULL, &error) >=
+        0)
+        return true;
+    (void)snprintf(own->text, sizeof(own->text), "%.199s", error.text);
+    return false;
+}
+
+/* The first commit must already wait for the right replicas, whatever ALTER SYSTEM has set. */
+static bool enforce_awaited(const struct hf_driver_request *request, struct hf_connection *own,
+                            uint64_t until_ms)
+{
+    char awaited[HF_AWAITED_MAX];
+    hf_postgresql_awaited(&request->copy, awaited);
+    struct hf_ship_path question =
+        hf_ship_path("SELECT 1 WHERE current_setting('synchronous_standby_names') = '%s'", awaited);
+    for (unsigned looks = 1; hf_monotonic_ms() < until_ms; looks++) {
+        if (!hf_postgresql_own_ask(own, question.text, until_ms))
+            return false;
+        if (own->value[0])
+            return true;
+        if (looks == LOOKS_A_WATCH &&
+            hf_postgresql_own_ask(own, "ALTER SYSTEM RESET synchronous_standby_names", until_ms))
+            (void)hf_postgresql_signal(request, SIGHUP);
+        hf_process_sleep(hf_monotonic_ms() + LOOK_MS);
     }
+    (void)snprintf(own->text, sizeof(own->text),
+                   "the server did not apply synchronous_standby_names; see the server log");
+    return false;
+}
+
+/* An elected member may accept no session until it is promoted (see promote_by_signal in start.c).
+ */
+static bool open_session(const struct hf_driver_request *request, struct hf_connection *own,
+                         uint64_t until_ms)
+{
+    if (hf_postgresql_own_session(request, own, until_ms))
+        return true;
+    if (!request->copy.replicated || strcmp(own->sqlstate, "57P03") != 0 ||
+        hf_postgresql_is_rewinding(request) || !write_settings(request, own))
+        return false;
+    hf_postgresql_tag_timeline(request);
+    if (!hf_postgresql_signal(request, SIGHUP) || hf_copy_data_touch(request, "promote") < 0 ||
+        !hf_postgresql_signal(request, SIGUSR1))
+        return false;
+    while (!hf_postgresql_own_session(request, own, until_ms) && hf_monotonic_ms() < until_ms &&
+           strcmp(own->sqlstate, "57P03") == 0)
+        hf_process_sleep(hf_monotonic_ms() + 10 * LOOK_MS);
+    return own->pg != NULL;
 }
 
 static bool promote(const struct hf_driver_request *request, struct hf_connection *own,
                     uint64_t until_ms)
 {
     static const char waits[] = "SELECT 1 WHERE pg_is_in_recovery()";
-    struct hf_error error;
     if (!ask(own, waits, until_ms))
         return false;
     if (!own->value[0])
@@ -51,13 +93,12 @@ static bool promote(const struct hf_driver_request *request, struct hf_connectio
     hf_postgresql_config_undo(request);
     if (!hf_postgresql_disinherit_running(request, own))
         return false;
-    make_slots(&request->copy, own, until_ms);
-    if (hf_postgresql_copies_write(request, NULL, &error) < 0) {
-        (void)snprintf(own->text, sizeof(own->text), "%.199s", error.text);
-        return false;
-    }
-    if (!hf_postgresql_own_ask(own, "SELECT pg_reload_conf()", until_ms) ||
+    hf_postgresql_make_slots(&request->copy, own, until_ms);
+    hf_postgresql_tag_timeline(request);
+    if (!write_settings(request, own) ||
+        !hf_postgresql_own_ask(own, "SELECT pg_reload_conf()", until_ms) ||
         !hf_postgresql_replay_all(request, own, until_ms) ||
+        (request->copy.replicated && !enforce_awaited(request, own, until_ms)) ||
         !hf_postgresql_own_ask(own, "SELECT pg_promote(false)", until_ms))
         return false;
     for (unsigned looks = 1; own->pg && ask(own, waits, until_ms) && hf_monotonic_ms() < until_ms;
@@ -80,8 +121,9 @@ void hf_postgresql_promote(const struct hf_driver_request *request, struct hf_dr
     struct hf_connection own;
     hf_connection_init(&own);
     memset(reply, 0, sizeof(*reply));
-    if (hf_postgresql_own_session(request, &own, until_ms) && promote(request, &own, until_ms)) {
+    if (open_session(request, &own, until_ms) && promote(request, &own, until_ms)) {
         hf_postgresql_relink_tablespaces(request);
+        hf_postgresql_untag_timeline(request);
         hf_postgresql_forget_received(request);
         (void)hf_copy_data_promoted(request);
     } else {

@@ -13,12 +13,10 @@
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/copy.h"
 
-#define RECEIVED_FILE "holdfast.received"
-
 static uint64_t load(const struct hf_driver_engine *engine, uint64_t *ret_timeline)
 {
     char text[64], *rest;
-    if (hf_server_read_file(engine->user, engine->data, RECEIVED_FILE, text, sizeof(text)) < 0)
+    if (hf_server_read_file(engine->user, engine->data, HF_RECEIVED_FILE, text, sizeof(text)) < 0)
         text[0] = '\0';
     *ret_timeline = strtoull(text, &rest, 10);
     return strtoull(rest, NULL, 10);
@@ -36,13 +34,13 @@ void hf_postgresql_note_received(const struct hf_driver_request *request, uint64
     uint64_t before;
     if (load(&request->engine, &before) < position || before != timeline)
         (void)hf_copy_data_write(
-            request, RECEIVED_FILE,
+            request, HF_RECEIVED_FILE,
             hf_ship_path("%" PRIu64 " %" PRIu64 "\n", timeline, position).text);
 }
 
 void hf_postgresql_forget_received(const struct hf_driver_request *request)
 {
-    (void)hf_postgresql_remove_file(&request->engine, RECEIVED_FILE);
+    (void)hf_postgresql_remove_file(&request->engine, HF_RECEIVED_FILE);
 }
 
 /* From now on the marker alone prevents a promotion, so deleting it accepts the loss. */

@@ -13,6 +13,7 @@
 #include "base/cut.h"
 #include "driver/engines/postgresql/copy.h"
 #include "driver/engines/server/copy.h"
+#include "driver/ship/ship.h"
 
 #define ASK_MS 200u
 
@@ -45,11 +46,50 @@ static bool is_ours(const char *name)
 /* Its place in hf_driver_copies.of; beyond that: nobody follows through it. */
 static unsigned whose(const struct hf_driver_copy *copy, const char *name, bool site_follows)
 {
-    for (unsigned k = 0; k < copy->count && copy->leads; k++) {
-        if (k != copy->self && !strcmp(copy->members[k], name))
+    for (unsigned k = 0; k < copy->count && (copy->leads || copy->replicated); k++) {
+        if ((k != copy->self || copy->replicated) && !strcmp(copy->members[k], name))
             return k;
     }
-    return HF_MEMBERS_MAX + !(site_follows && !strcmp(name, HF_COPY_SITE));
+    return site_follows && !strcmp(name, HF_COPY_SITE) ? HF_SITE_INDEX : HF_MEMBERS_MAX;
+}
+
+static void make_slot(struct hf_connection *own, const char *name, uint64_t until_ms)
+{
+    struct hf_ship_path statement =
+        hf_ship_path("SELECT pg_create_physical_replication_slot('%s', true) WHERE NOT EXISTS "
+                     "(SELECT FROM pg_get_replication_slots() WHERE slot_name = '%s')",
+                     name, name);
+    (void)hf_postgresql_own_ask(own, statement.text, until_ms);
+}
+
+void hf_postgresql_make_slots(const struct hf_driver_copy *copy, struct hf_connection *own,
+                              uint64_t until_ms)
+{
+    for (unsigned k = 0; k < copy->count; k++) {
+        if (copy->replicated ? k > 0 : k != copy->self)
+            make_slot(own, copy->members[k], until_ms);
+    }
+    if (copy->site[0])
+        make_slot(own, HF_COPY_SITE, until_ms);
+}
+
+/* pg_rewind reads back to the last checkpoint that the next primary also has. The primary's own
+ * slot therefore moves to a checkpoint only when the synchronous replicas have received it. A slot
+ * that max_slot_wal_keep_size has invalidated is dropped, so that its member can create it again.
+ */
+static void advance_own_slot(const struct hf_driver_copy *copy, struct hf_connection *own)
+{
+    uint64_t until_ms = hf_monotonic_ms() + 10 * ASK_MS;
+    struct hf_ship_path statement = hf_ship_path(
+        "SELECT CASE WHEN wal_status = 'lost' THEN pg_drop_replication_slot(slot_name)::text "
+        "WHEN slot_name = '%s' AND restart_lsn < redo_lsn AND (SELECT count(*) FROM "
+        "pg_stat_get_wal_senders() WHERE sync_priority > 0 AND flush_lsn > checkpoint_lsn) >= %d "
+        "THEN pg_replication_slot_advance(slot_name, redo_lsn)::text END "
+        "FROM pg_get_replication_slots(), pg_control_checkpoint() "
+        "WHERE NOT active AND starts_with(slot_name, '" HF_COPY_PREFIX "')",
+        copy->members[copy->self], __builtin_popcount(copy->awaited));
+    make_slot(own, copy->members[copy->self], until_ms);
+    (void)hf_postgresql_own_ask(own, statement.text, until_ms);
 }
 
 void hf_postgresql_tend_slots(const struct hf_driver_request *request,
@@ -71,13 +111,15 @@ void hf_postgresql_tend_slots(const struct hf_driver_request *request,
             continue;
         unsigned k = whose(&request->copy, name, site_follows);
         /* A slot that a former primary had for an application holds WAL that nobody will fetch. */
-        bool wanted = k <= HF_MEMBERS_MAX || !is_ours(name);
-        if (k <= HF_MEMBERS_MAX)
+        bool wanted = k < HF_MEMBERS_MAX || !is_ours(name);
+        bool reserve = request->copy.replicated && is_ours(name) &&
+                       (!request->copy.leads || k == request->copy.self);
+        if (k < HF_MEMBERS_MAX && !reserve)
             reply->copies.of[k].kept = kept;
         if (wanted && (spared >> k & 1 || !hf_copy_keeps_too_much(request, folder, kept)))
             continue;
         drop(connection, name, active);
-        if (wanted)
+        if (wanted && !reserve)
             hf_cut(reply->text, sizeof(reply->text),
                    "dropping replication slot %s: it retains %" PRIu64
                    " MiB of WAL and could fill the disk",
@@ -85,4 +127,6 @@ void hf_postgresql_tend_slots(const struct hf_driver_request *request,
     }
     if (connection->state == HF_CONNECTION_ASKING)
         hf_connection_close(connection);
+    if (request->copy.replicated && request->copy.role == HF_COPY_PRIMARY)
+        advance_own_slot(&request->copy, connection);
 }

@@ -18,9 +18,10 @@
 
 #define LOOK_MS 3000u
 
-enum { IDENTITY, STANDBY, PROMOTED, BEGAN, QUESTIONS };
+/* STANDBY comes first: the timeline of a server that counts as a primary must be its new one. */
+enum { STANDBY, IDENTITY, PROMOTED, BEGAN, QUESTIONS };
 
-static const char *const questions[QUESTIONS] = {"IDENTIFY_SYSTEM", "SHOW in_hot_standby",
+static const char *const questions[QUESTIONS] = {"SHOW in_hot_standby", "IDENTIFY_SYSTEM",
                                                  "SHOW holdfast.promoted", "SHOW holdfast.began"};
 
 void hf_source_init(struct hf_source *source, const struct hf_driver_request *request,
@@ -58,6 +59,8 @@ static enum hf_answer failed(struct hf_source *source, bool late)
     if (!strcmp(connection->sqlstate, "42501"))
         advice = "; run ALTER ROLE ... REPLICATION";
     source->refuses = !late && advice[0];
+    if (source->request->copy.replicated && !source->request->copy.credentials[0])
+        advice = ""; /* the primary repairs the login itself */
     hf_cut(source->text, sizeof(source->text), "%.170s%s",
            late   ? "the upstream server is not responding"
            : said ? said
@@ -165,6 +168,29 @@ static PGresult *next_result(PGconn *pg, uint64_t until_ms)
     return PQgetResult(pg);
 }
 
+bool hf_source_history(struct hf_source *source, uint32_t timeline, struct hf_strbuf *out)
+{
+    PGconn *pg = source->connection.pg;
+    uint64_t until_ms = hf_monotonic_ms() + LOOK_MS;
+    char command[32];
+    bool answered = false;
+    hf_strbuf_clear(out);
+    if (timeline <= 1)
+        return true;
+    (void)snprintf(command, sizeof(command), "TIMELINE_HISTORY %" PRIu32, timeline);
+    bool sent = source->connection.state == HF_CONNECTION_IDLE && PQsendQuery(pg, command);
+    for (PGresult *result; sent && (result = next_result(pg, until_ms)) != NULL; PQclear(result)) {
+        const char *code = PQresultErrorField(result, PG_DIAG_SQLSTATE);
+        if (PQntuples(result) == 1 && PQnfields(result) == 2)
+            hf_strbuf_add(out, PQgetvalue(result, 0, 1));
+        answered |= PQntuples(result) == 1 || (code && !strcmp(code, "58P01"));
+    }
+    if (answered && !PQisBusy(pg) && hf_strbuf_ok(out))
+        return true;
+    (void)failed(source, true);
+    return false;
+}
+
 /* A replication login can list tablespaces only by starting a base backup: its second result has
  * them. The checkpoint is not wasted, because it shortens that of the real backup. */
 bool hf_source_tablespaces(struct hf_source *source, json_t *locations)
@@ -178,8 +204,8 @@ bool hf_source_tablespaces(struct hf_source *source, json_t *locations)
         ok = PQresultStatus(result) == PGRES_TUPLES_OK;
         for (int row = 0; ok && n == 1 && row < PQntuples(result); row++)
             if (PQgetvalue(result, row, 1)[0] == '/')
-                (void)json_array_append_new(locations,
-                                            json_string_nocheck(PQgetvalue(result, row, 1)));
+                (void)json_object_set_new(locations, PQgetvalue(result, row, 0),
+                                          json_string_nocheck(PQgetvalue(result, row, 1)));
         PQclear(result);
     }
     const char *why = PQerrorMessage(pg)[0] ? PQerrorMessage(pg) : "timed out";

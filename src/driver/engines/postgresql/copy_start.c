@@ -15,12 +15,12 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "driver/engines/postgresql/copy.h"
+#include "driver/disk/stamp.h"
+#include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/server/copy.h"
 #include "driver/engines/server/places.h"
 
-#define SIGNAL "standby.signal"
 #define AGAIN_MS 1000u
 
 struct start {
@@ -39,15 +39,17 @@ static bool fail(struct start *start, uint64_t said, const char *text)
     return false;
 }
 
+enum slot { NO_SLOT, ANY_SLOT, NEW_SLOT };
+
 /* Another node would fare no better, and a file that is put right counts at once. */
-static bool wait_for(struct start *start, const char *address, const char *what, bool slot)
+static bool wait_for(struct start *start, const char *address, const char *what, enum slot slot)
 {
     struct hf_driver_reply reply = {.more = true, .finding = HF_FINDING_CONNECTING};
     hf_reply_fail(&reply, HF_DRV_RECOVERS, 0, "connecting to %s", what);
     while (start->send(start->user, &reply) >= 0) {
         hf_source_init(&start->source, start->request, address);
         if (hf_source_look(&start->source, UINT64_MAX) == HF_ANSWER_YES &&
-            (!slot || hf_source_slot(&start->source, true)))
+            (slot == NO_SLOT || hf_source_slot(&start->source, slot == NEW_SLOT)))
             return true;
         hf_source_close(&start->source);
         reply.finding = HF_FINDING_START_BLOCKED;
@@ -58,7 +60,7 @@ static bool wait_for(struct start *start, const char *address, const char *what,
 }
 
 /* "  1234/56789 kB (2%), 0/1 tablespace" */
-static bool progress(const char *line, char *ret, size_t size)
+bool hf_postgresql_progress(const char *line, char *ret, size_t size)
 {
     uint64_t done, all;
     if (sscanf(line, "%" SCNu64 "/%" SCNu64 " kB", &done, &all) == 2)
@@ -70,7 +72,7 @@ static bool progress(const char *line, char *ret, size_t size)
     return true;
 }
 
-static int back_up(struct start *start, int version, const json_t *tablespaces)
+static int back_up(struct start *start, int version, json_t *tablespaces, const char *wal)
 {
     const struct hf_driver_request *request = start->request;
     struct hf_server_command command = {0};
@@ -79,29 +81,35 @@ static int back_up(struct start *start, int version, const json_t *tablespaces)
     if (r < 0)
         return r;
     (void)hf_server_add(&command, "/usr/lib/postgresql/%d/bin/pg_basebackup", version);
-    (void)hf_server_add(&command, "--dbname=%s tcp_user_timeout=20000 keepalives_idle=5", conninfo);
+    (void)hf_server_add(&command, "--dbname=%s " HF_TRANSFER_OPTIONS, conninfo);
     (void)hf_server_add(&command, "--pgdata=%s/" HF_COPY_MAKING, request->engine.data);
     (void)hf_server_add(&command, "--wal-method=fetch");
     (void)hf_server_add(&command, "--checkpoint=fast");
     (void)hf_server_add(&command, "--progress");
-    (void)hf_server_add(&command, "--no-sync");
+    if (wal[0])
+        (void)hf_server_add(&command, "--waldir=%s", wal);
+    else if (!request->copy.replicated || !json_object_size(tablespaces))
+        (void)hf_server_add(&command, "--no-sync"); /* hf_copy_data_end syncs one file system */
     (void)hf_server_add(&command, "--no-password");
     if (version >= 13)
         (void)hf_server_add(&command, "--no-manifest");
-    for (size_t n = 0; r == 0 && n < json_array_size(tablespaces); n++)
-        r = hf_postgresql_map_tablespace(request, json_string_value(json_array_get(tablespaces, n)),
+    for (void *at = json_object_iter(tablespaces); at && r == 0 && !request->copy.replicated;
+         at = json_object_iter_next(tablespaces, at))
+        r = hf_postgresql_map_tablespace(request, json_string_value(json_object_iter_value(at)),
                                          &command, &start->error);
     if (r < 0)
         return r;
-    return hf_copy_data_run(request, &command, progress, start->send, start->user, &start->error);
+    return hf_copy_data_run(request, &command, hf_postgresql_progress, start->send, start->user,
+                            &start->error);
 }
 
 static bool become_copy(struct start *start)
 {
     hf_postgresql_forget_received(start->request);
-    int r = hf_copy_data_touch(start->request, SIGNAL);
+    int r = hf_copy_data_touch(start->request, HF_STANDBY_SIGNAL);
     if (r < 0)
-        hf_error_set(&start->error, "%s/" SIGNAL ": %s", start->request->engine.data, strerror(-r));
+        hf_error_set(&start->error, "%s/" HF_STANDBY_SIGNAL ": %s", start->request->engine.data,
+                     strerror(-r));
     return (r == 0 && hf_copy_data_note(start->request, &start->error) == 0) ||
            fail(start, 0, start->error.text);
 }
@@ -119,41 +127,140 @@ static bool is_on_its_disk(struct start *start)
     return !out.length || fail(start, 0, out.data);
 }
 
+static bool is_other_database(const struct start *start)
+{
+    struct hf_postgresql_control control;
+    return hf_postgresql_ask_control(&start->request->engine, &control) == 0 &&
+           control.system != start->source.system;
+}
+
+/* A member keeps its own link pg_wal. Without one, it gets the primary's. */
+static struct hf_ship_path wal_directory(struct start *start)
+{
+    struct hf_connection *primary = &start->source.connection;
+    if (!start->request->copy.replicated)
+        return (struct hf_ship_path){""};
+    struct hf_ship_path own = hf_postgresql_wal_directory(&start->request->engine);
+    if (own.text[0] || !hf_postgresql_own_ask(primary, "SHOW holdfast.wal_directory",
+                                              hf_monotonic_ms() + 10 * AGAIN_MS))
+        return own;
+    return hf_ship_path("%s", primary->value);
+}
+
 static bool make(struct start *start, enum hf_copy_found found)
 {
     const struct hf_driver_request *request = start->request;
-    struct hf_postgresql_control control;
     struct hf_process_user user;
     if (hf_process_find_user(request->engine.user, &user) < 0)
         return fail(start, 0, "the account in engine.user does not exist on this node");
-    if (!is_on_its_disk(start) || !wait_for(start, request->copy.source, "the primary", true))
+    if (!is_on_its_disk(start) || !wait_for(start, request->copy.source, "the primary", NEW_SLOT))
         return false;
     int version = PQserverVersion(start->source.connection.pg) / 10000;
-    json_auto_t *tablespaces = json_array();
+    json_auto_t *tablespaces = json_object();
+    struct hf_ship_path wal = wal_directory(start);
     if (!hf_source_tablespaces(&start->source, tablespaces))
         return fail(start, 0, start->source.text);
-    if (found == HF_FOUND_OTHER && request->copy.data != HF_DATA_DISCARD &&
-        hf_postgresql_ask_control(&request->engine, &control) == 0 &&
-        control.system != start->source.system)
+    if ((found == HF_FOUND_OTHER || hf_postgresql_is_rewinding(request)) &&
+        request->copy.data != HF_DATA_DISCARD && is_other_database(start))
         return fail(start, HF_SAID_FOREIGN,
                     "the data directory contains a replica of a different database");
-    if (hf_postgresql_clear_data(request, &user, &start->error) < 0 ||
-        back_up(start, version, tablespaces) < 0 || hf_copy_data_end(request, &start->error) < 0)
+    int r = request->copy.replicated
+                ? hf_postgresql_clear_member(request, tablespaces, wal.text, &start->error)
+                : hf_postgresql_clear_data(request, &user, &start->error);
+    if (r < 0 || back_up(start, version, tablespaces, wal.text) < 0 ||
+        hf_copy_data_end(request, &start->error) < 0)
         return fail(start, 0, start->error.text);
+    (void)hf_postgresql_remove_file(&request->engine, HF_CLAIMED_FILE);
+    hf_postgresql_restore_files(request);
+    hf_postgresql_unmark_rewind(request);
     return become_copy(start);
+}
+
+static bool connect_to_same_database(struct start *start)
+{
+    if (!wait_for(start, start->request->copy.source, "the primary", ANY_SLOT))
+        return false;
+    return !is_other_database(start) ||
+           fail(start, HF_SAID_FOREIGN, "the data directory contains a different database");
+}
+
+/* The reply's text goes to the daemon's log when the server has started. */
+static bool rejoin(struct start *start)
+{
+    if (!is_on_its_disk(start))
+        return false;
+    while (connect_to_same_database(start)) {
+        int r = hf_postgresql_rewind(&start->source, start->send, start->user, &start->error);
+        hf_source_close(&start->source);
+        if (r == 0 && hf_postgresql_is_rewinding(start->request))
+            hf_reply_fail(start->reply, HF_DRV_OK, 0, "rewound with pg_rewind");
+        if (r == 0)
+            return become_copy(start);
+        if (r != -EAGAIN) {
+            hf_reply_fail(start->reply, HF_DRV_OK, 0, "made a full copy: %s", start->error.text);
+            return make(start, HF_FOUND_OTHER);
+        }
+        hf_process_sleep(hf_monotonic_ms() + AGAIN_MS);
+    }
+    return false;
+}
+
+/* WAL from before the adoption may hold acknowledged commits, so it is never rewound. */
+static bool adopt_standby(struct start *start)
+{
+    uint64_t fork = 0, end = hf_postgresql_wal_end(start->request, &(uint64_t){0});
+    if (!connect_to_same_database(start))
+        return false;
+    enum hf_lineage lineage = hf_postgresql_lineage(&start->source, &fork);
+    if (lineage == HF_LINEAGE_UNKNOWN)
+        return fail(start, 0, start->source.text);
+    if (end && (lineage != HF_LINEAGE_ANCESTOR || end > fork))
+        return fail(start, HF_SAID_FOREIGN, "the standby has WAL that the primary does not have");
+    if (hf_postgresql_import_config(start->request, &start->error) < 0)
+        return fail(start, 0, start->error.text);
+    hf_postgresql_drop_former_slot(start->request, &start->source);
+    return become_copy(start);
+}
+
+static enum hf_copy_found look(const struct hf_driver_request *request)
+{
+    return hf_postgresql_is_rewinding(request) ? HF_FOUND_HALF : hf_copy_data_look(request);
+}
+
+/* What is left of a member whose files were deleted while it ran. */
+static bool is_remnant(const struct hf_driver_engine *engine)
+{
+    return hf_postgresql_has_file(engine, HF_COPY_NOTE) ||
+           hf_postgresql_has_file(engine, HF_STAMP_FILE) ||
+           hf_postgresql_has_file(engine, HF_RECEIVED_FILE);
 }
 
 static bool prepare_copy(struct start *start)
 {
     const struct hf_driver_request *request = start->request;
-    enum hf_copy_found found = hf_copy_data_look(request);
+    enum hf_copy_found found = look(request);
+    bool member = request->copy.replicated;
+    bool database = hf_postgresql_has_file(&request->engine, "global/pg_control");
+    if (member && !database && errno == ENOENT && is_remnant(&request->engine))
+        found = HF_FOUND_HALF;
     if ((found == HF_FOUND_COPY || found == HF_FOUND_OTHER) &&
-        !hf_postgresql_has_file(&request->engine, SIGNAL))
+        !hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL))
         found = HF_FOUND_OWN; /* it has taken writes since */
     if (found == HF_FOUND_COPY)
         return true;
-    if (request->copy.data == HF_DATA_ADOPT && (found == HF_FOUND_OWN || found == HF_FOUND_OTHER))
+    if (request->copy.data == HF_DATA_ADOPT && database &&
+        (found == HF_FOUND_OWN || found == HF_FOUND_OTHER))
         return become_copy(start);
+    if (database && found != HF_FOUND_HALF) {
+        if (member && request->copy.made)
+            return fail(start, HF_SAID_FORKED,
+                        "the data directory was replaced, or promoted outside Holdfast");
+        if (request->copy.data == HF_DATA_REWIND)
+            return rejoin(start);
+        if (member && request->copy.data == HF_DATA_SPARE && found == HF_FOUND_OWN &&
+            hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL))
+            return adopt_standby(start);
+    }
     if (found == HF_FOUND_OWN && request->copy.data != HF_DATA_DISCARD)
         return fail(start, HF_SAID_FOREIGN,
                     "the data directory is not empty and does not contain a replica");
@@ -168,7 +275,8 @@ static bool ask_site(struct start *start, const struct hf_postgresql_control *ow
     const char *site = start->request->copy.site;
     struct hf_source *source = &start->source;
     for (bool heard = false;; heard = hf_source_look(source, UINT64_MAX) == HF_ANSWER_YES) {
-        if (!heard && !wait_for(start, site, "the other site, which may have been promoted", false))
+        if (!heard &&
+            !wait_for(start, site, "the other site, which may have been promoted", NO_SLOT))
             return false;
         hf_source_close(source);
         if (!hf_source_is_later(source, own->system) ||
@@ -201,7 +309,16 @@ static bool prepare_primary(struct start *start, bool *ret_promote)
     const struct hf_driver_request *request = start->request;
     enum hf_copy_found found = hf_copy_data_look(request);
     struct hf_postgresql_control control;
-    *ret_promote = found == HF_FOUND_COPY || found == HF_FOUND_OTHER;
+    if (request->copy.data == HF_DATA_CREATE &&
+        (found == HF_FOUND_NOTHING || found == HF_FOUND_HALF))
+        return hf_postgresql_create(request, start->send, start->user, &start->error) == 0 ||
+               fail(start, 0, start->error.text);
+    *ret_promote =
+        found == HF_FOUND_COPY || found == HF_FOUND_OTHER ||
+        (request->copy.replicated && hf_postgresql_has_file(&request->engine, HF_STANDBY_SIGNAL));
+    if (request->copy.replicated && found == HF_FOUND_OWN &&
+        hf_postgresql_import_config(request, &start->error) < 0)
+        return fail(start, 0, start->error.text);
     if (found == HF_FOUND_HALF)
         return fail(start, 0,
                     "cannot start as the primary: the replica's initial copy is incomplete");
@@ -222,11 +339,24 @@ bool hf_postgresql_copy_prepare(const struct hf_driver_request *request, hf_driv
     static struct start start;
     start = (struct start){.request = request, .send = send, .user = user, .reply = reply};
     *ret_promote = false;
+    if (request->copy.data == HF_DATA_SURVEY) {
+        hf_member_survey(request, hf_postgresql_classify, send, user);
+        return fail(&start, 0, "the start was cancelled");
+    }
+    if (request->copy.replicated && (hf_postgresql_has_foreign_server(request, &start.error) ||
+                                     hf_server_clear(request->instance, &start.error) < 0))
+        return fail(&start, 0, start.error.text);
+    if (request->copy.role == HF_COPY_PRIMARY && request->copy.data != HF_DATA_CREATE &&
+        hf_postgresql_is_rewinding(request))
+        return fail(&start, 0,
+                    "cannot start as the primary: a rewind of this data was interrupted");
     if (request->copy.role == HF_COPY_PRIMARY)
         return prepare_primary(&start, ret_promote);
     if (request->copy.role == HF_COPY_NONE)
         return true;
-    if (!prepare_copy(&start))
+    bool prepared = prepare_copy(&start);
+    hf_source_close(&start.source);
+    if (!prepared)
         return false;
     if (request->engine.ship[0])
         hf_postgresql_save_unarchived(request->engine.user, request->engine.data);

@@ -15,7 +15,7 @@
 
 #include "base/theirs.h"
 #include "driver/disk/folder.h"
-#include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/server/copy.h"
 #include "driver/ship/ship.h"
 
@@ -83,7 +83,7 @@ static bool exists(const char *user, const char *path)
     return hf_theirs_access(user, path, F_OK) == 0;
 }
 
-static bool is_same(const char *user, const char *first, const char *second)
+bool hf_postgresql_same_file(const char *user, const char *first, const char *second)
 {
     struct stat a, b;
     return hf_theirs_stat(user, first, &a) == 0 && hf_theirs_stat(user, second, &b) == 0 &&
@@ -97,8 +97,12 @@ int hf_postgresql_redirect_tablespace(const struct hf_driver_request *request, c
     const char *user = request->engine.user;
     struct hf_ship_path target = target_of(request, location);
     bool allowed = false;
+    if (copy->replicated && exists(user, location))
+        return 0;
+    if (copy->replicated)
+        return hf_postgresql_make_directory(request, location, error) < 0 ? -ENOENT : 1;
     if (exists(user, target.text)
-            ? is_same(user, location, target.text)
+            ? hf_postgresql_same_file(user, location, target.text)
             : exists(user, location) || !hf_postgresql_has_file(&request->engine, "standby.signal"))
         return 0;
     for (size_t m = 0; m < sizeof(copy->mounts) / sizeof(copy->mounts[0]); m++)
@@ -106,7 +110,7 @@ int hf_postgresql_redirect_tablespace(const struct hf_driver_request *request, c
     if (allowed && make_target(request, target.text, error) < 0)
         return -EIO;
     if (allowed && hf_postgresql_link_as_root(target.text, location) &&
-        is_same(user, location, target.text))
+        hf_postgresql_same_file(user, location, target.text))
         return 1;
     hf_error_set(error,
                  "cannot replay CREATE TABLESPACE: %s is not available on this node; run `holdfast "
@@ -144,7 +148,8 @@ static bool relink(void *argument, const char *oid)
     struct hf_ship_path target = target_of(walk->request, location.text);
     struct hf_ship_path draft = hf_ship_path("%s/link", home_of(walk->request).text);
     if (!exists(engine->user, target.text) ||
-        (exists(engine->user, location.text) && !is_same(engine->user, location.text, target.text)))
+        (exists(engine->user, location.text) &&
+         !hf_postgresql_same_file(engine->user, location.text, target.text)))
         return true;
     (void)unlink(draft.text);
     if (symlink(target.text, draft.text) == 0)
@@ -160,7 +165,7 @@ static int relink_all(void *walk)
 
 void hf_postgresql_relink_tablespaces(const struct hf_driver_request *request)
 {
-    if (request->copy.role != HF_COPY_NONE)
+    if (request->copy.role != HF_COPY_NONE && !request->copy.replicated)
         (void)hf_theirs_do(request->engine.user, relink_all, &(struct walk){.request = request});
 }
 

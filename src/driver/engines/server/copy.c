@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <limits.h>
 #include <poll.h>
 #include <stdarg.h>
@@ -17,11 +18,13 @@
 #include "base/durable_file.h"
 #include "base/theirs.h"
 #include "driver/disk/folder.h"
+#include "driver/disk/stamp.h"
 #include "driver/process/command.h"
 
 #define SETPRIV "/usr/bin/setpriv"
 #define MAKING "making\n"
 #define DEPTH_MAX 32u
+#define FILE_MAX (16u << 20)
 #define TELL_MS 1000u
 #define LEAST_KEPT (UINT64_C(64) << 20)
 
@@ -50,7 +53,8 @@ enum hf_copy_found hf_copy_data_look(const struct hf_driver_request *request)
     if (!folder)
         return errno == ENOENT ? HF_FOUND_NOTHING : HF_FOUND_OWN;
     const struct dirent *entry;
-    while ((entry = readdir(folder)) != NULL && is_nobodys(entry->d_name))
+    while ((entry = readdir(folder)) != NULL &&
+           (is_nobodys(entry->d_name) || !strcmp(entry->d_name, HF_STAMP_FILE)))
         continue;
     (void)closedir(folder);
     return entry ? HF_FOUND_OWN : HF_FOUND_NOTHING;
@@ -132,7 +136,7 @@ static int move_up(int folder, const struct work *work)
     int r = made ? 0 : -1;
     (void)work;
     for (const struct dirent *entry; r == 0 && (entry = readdir(made)) != NULL;) {
-        if (!is_nobodys(entry->d_name))
+        if (!is_nobodys(entry->d_name) && strcmp(entry->d_name, HF_STAMP_FILE) != 0)
             r = renameat(dirfd(made), entry->d_name, folder, entry->d_name);
     }
     if (made)
@@ -177,10 +181,64 @@ int hf_copy_data_write(const struct hf_driver_request *request, const char *name
     return as_user(request, put, name, text, NULL);
 }
 
+int hf_copy_file_write(const struct hf_driver_request *request, const char *path, const char *text)
+{
+    char directory[PATH_MAX];
+    hf_cut(directory, sizeof(directory), "%s", path);
+    struct work work = {request->engine.user, dirname(directory), path, text, put};
+    return hf_theirs_do(work.user, in_data, &work) < 0 ? -errno : 0;
+}
+
+static int open_file(const struct hf_driver_engine *engine, const char *name, int flags)
+{
+    char path[PATH_MAX];
+    hf_cut(path, sizeof(path), "%s/%s", engine->data, name);
+    return hf_theirs_open(engine->user, name[0] == '/' ? name : path, flags, 0600);
+}
+
+int hf_copy_data_append(const struct hf_driver_request *request, const char *name, const char *text)
+{
+    int fd = open_file(&request->engine, name, O_WRONLY | O_APPEND | O_CREAT);
+    if (fd < 0)
+        return -errno;
+    errno = ENOSPC; /* a short write sets none */
+    int r = write(fd, text, strlen(text)) == (ssize_t)strlen(text) ? 0 : -errno;
+    (void)close(fd);
+    return r;
+}
+
+int hf_copy_data_read(const struct hf_driver_request *request, const char *name,
+                      struct hf_strbuf *out)
+{
+    char bytes[8192];
+    ssize_t n;
+    hf_strbuf_clear(out);
+    int fd = open_file(&request->engine, name, O_RDONLY);
+    if (fd < 0)
+        return -errno;
+    while ((n = read(fd, bytes, sizeof(bytes))) > 0 && out->length < FILE_MAX && hf_strbuf_ok(out))
+        hf_strbuf_add_bytes(out, bytes, (size_t)n);
+    int r = n < 0 ? -errno : n > 0 || !hf_strbuf_ok(out) ? -EFBIG : 0;
+    (void)close(fd);
+    return r;
+}
+
+bool hf_copy_make_directory(const char *user, const char *path)
+{
+    char part[PATH_MAX];
+    bool made = true;
+    for (const char *end = path; made && *end;) {
+        end += 1 + strcspn(end + 1, "/");
+        (void)snprintf(part, sizeof(part), "%.*s", (int)(end - path), path);
+        made = hf_theirs_mkdir(user, part, 0700) == 0 || errno == EEXIST;
+    }
+    return made;
+}
+
 int hf_copy_data_begin(const struct hf_driver_request *request, const struct hf_process_user *user,
                        struct hf_error *error)
 {
-    if (hf_theirs_mkdir(user->name, request->engine.data, 0700) < 0 && errno != EEXIST)
+    if (!hf_copy_make_directory(user->name, request->engine.data))
         (void)hf_folder_make(request->engine.data, user->uid, user->gid);
     return as_user(request, clear, HF_COPY_NOTE, MAKING, error);
 }
@@ -226,8 +284,9 @@ static void take_line(struct output *out)
     out->line[out->length] = '\0';
     out->length = 0;
     if (!out->progress || !out->progress(out->line, far, sizeof(far))) {
-        if (out->line[0] && (!out->said[0] || strstr(out->line, "ERROR") ||
-                             (strstr(out->line, "rror") && !strstr(out->said, "ERROR"))))
+        if (out->line[0] &&
+            (!out->said[0] || strstr(out->line, "ERROR") || strstr(out->line, "FATAL") ||
+             (strstr(out->line, "rror") && !strstr(out->said, "ERROR"))))
             hf_cut(out->said, sizeof(out->said), "%s", out->line);
     } else if (strcmp(far, out->far) != 0) {
         memcpy(out->far, far, sizeof(far));
@@ -277,7 +336,16 @@ int hf_copy_data_run(const struct hf_driver_request *request,
                      bool (*progress)(const char *line, char *ret, size_t size),
                      hf_driver_reply_fn send, void *user, struct hf_error *error)
 {
-    struct output out = {.progress = progress, .news_ms = hf_monotonic_ms(), .far = "starting"};
+    const struct hf_copy_task task = {"building the replica", "build the replica", progress};
+    return hf_copy_run_task(request, command, &task, send, user, error);
+}
+
+int hf_copy_run_task(const struct hf_driver_request *request,
+                     const struct hf_server_command *command, const struct hf_copy_task *task,
+                     hf_driver_reply_fn send, void *user, struct hf_error *error)
+{
+    struct output out = {
+        .progress = task->progress, .news_ms = hf_monotonic_ms(), .far = "starting"};
     struct hf_child child = {0};
     uint64_t told_ms = 0, patience_ms = 10ull * request->deadline_ms;
     int ends[2] = {-1, -1};
@@ -290,14 +358,14 @@ int hf_copy_data_run(const struct hf_driver_request *request,
         if (now_ms > out.news_ms + patience_ms)
             r = -ETIMEDOUT;
         else if (now_ms >= told_ms + TELL_MS)
-            r = hf_copy_tell(send, user, "building the replica: %s", out.far), told_ms = now_ms;
+            r = hf_copy_tell(send, user, "%s: %s", task->doing, out.far), told_ms = now_ms;
     }
     (void)close(ends[0]);
     if (r == 0)
         r = hf_child_wait(&child, hf_monotonic_ms() + request->deadline_ms);
     (void)hf_child_stop(&child);
     if (r != 0)
-        hf_error_set(error, "cannot build the replica: %s",
+        hf_error_set(error, "cannot %s: %s", task->verb,
                      out.said[0] ? out.said : strerror(r < 0 ? -r : EIO));
     return r > 0 ? -EIO : r;
 }

@@ -37,6 +37,20 @@ int hf_copy_data_touch(const struct hf_driver_request *request, const char *name
 /* Replaces a file of the data directory atomically, synced. */
 int hf_copy_data_write(const struct hf_driver_request *request, const char *name, const char *text);
 
+/* The same for a file anywhere that the engine's user can write. */
+int hf_copy_file_write(const struct hf_driver_request *request, const char *path, const char *text);
+
+/* Appends to a file of the data directory, or creates it. Not synced. */
+int hf_copy_data_append(const struct hf_driver_request *request, const char *name,
+                        const char *text);
+
+/* Replaces `out` with a file's contents. name is absolute, or relative to the data directory. */
+int hf_copy_data_read(const struct hf_driver_request *request, const char *name,
+                      struct hf_strbuf *out);
+
+/* mkdir -p as that user. Sets errno if it fails. */
+bool hf_copy_make_directory(const char *user, const char *path);
+
 /* Removes all that is there. */
 int hf_copy_data_begin(const struct hf_driver_request *request, const struct hf_process_user *user,
                        struct hf_error *error);
@@ -47,6 +61,15 @@ int hf_copy_data_begin(const struct hf_driver_request *request, const struct hf_
 int hf_copy_data_run(const struct hf_driver_request *request,
                      const struct hf_server_command *command,
                      bool (*progress)(const char *line, char *ret, size_t size),
+                     hf_driver_reply_fn send, void *user, struct hf_error *error);
+
+/* The same for work other than building a replica. */
+struct hf_copy_task {
+    const char *doing, *verb; /* for messages: "rewinding", and "rewind" after "cannot" */
+    bool (*progress)(const char *line, char *ret, size_t size);
+};
+int hf_copy_run_task(const struct hf_driver_request *request,
+                     const struct hf_server_command *command, const struct hf_copy_task *task,
                      hf_driver_reply_fn send, void *user, struct hf_error *error);
 
 /* The same with two programs, of which the second reads what the first writes. Without a writer,

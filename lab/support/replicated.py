@@ -1,0 +1,131 @@
+"""A world for `storage: replicated`: native nodes with local directories and no fence device.
+
+    orders = Replicated(world).begin()
+    with orders.rows() as client:
+        world.lab.power_off(orders.primary())
+        client.wait_rows(30)
+"""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+from typing import Any
+
+from . import REPOSITORY, database
+from .client import RowClient
+from .evidence import keep
+from .world import RESTORE_S, World, expect
+from holdfast_lab import DeadlineMissed, wait_until
+
+YAML = REPOSITORY / "test/lab/replicated.yaml"
+HOME = "/var/lib/postgresql"
+DATA = f"{HOME}/orders"
+ADDRESS = "10.77.0.100"
+DEADLINE_S = 120
+TRUST = "host all postgres 10.77.0.0/24 trust"
+
+
+class ReplicatedWorld(World):
+    """Between scenarios all nodes are in service, and there is no instance and no data."""
+
+    def bring_up(self, bare: bool = False) -> None:
+        self.lab.up(self.size, luns=1, lun_size="16M", install=self.install, on_host=True)
+        try:
+            if not bare:
+                self._form_cluster()
+        except BaseException:
+            keep(self.lab, "bring-up")
+            self.lab.down()
+            raise
+
+    def _form_cluster(self) -> None:
+        for count, node in enumerate(self.lab.nodes, 1):
+            identity = ["--node", node.name, "--public", node.address("public")]
+            if count == 1:
+                self.cluster.run(node.name, "init", "--cluster", self.cluster.name, *identity)
+            else:
+                self.cluster.run(node.name, "join", *identity, stdin=self.cluster.run("db1", "node", "add", node.name))
+            self.cluster.wait_members(count)
+
+    def restore(self) -> None:
+        self._power_and_networks()
+        self.cluster.wait_members(self.size, RESTORE_S)
+        status = wait_until(self.cluster.status, RESTORE_S, "a node that answers")
+        for instance in status["instances"]:
+            self.cluster.run("db1", "offline", instance["name"], "--yes")
+        for node in status["nodes"]:
+            if node["drained"] or node["quarantined"]:
+                self.cluster.run("db1", "resume", node["name"])
+        self.cluster.apply(self.yaml, "db1", "--yes")
+        for node in self.lab.nodes:
+            node.run(f"rm -rf {DATA} {DATA}.* /etc/postgresql/*/orders")
+
+
+class Replicated:
+    """The PostgreSQL instance `orders`. `more` has further lines of its configuration."""
+
+    def __init__(self, world: World, address: str | None = ADDRESS, more: str = "") -> None:
+        self.world, self.cluster, self.lab = world, world.cluster, world.lab
+        self.address, self.more = address, more
+
+    def yaml(self) -> str:
+        address = f"    address: {self.address}\n" if self.address else ""
+        return (f"{self.world.yaml}instances:\n  orders:\n    engine: {{type: postgresql, data: {DATA}}}\n"
+                f"    storage: replicated\n{address}{self.more}")
+
+    def begin(self, node: str = "db1") -> "Replicated":
+        """Put a database on one node, and wait until Holdfast has replicated it."""
+        database.unpack(self.lab[node], DATA)
+        self.cluster.apply(self.yaml())
+        self.wait_healthy()
+        return self
+
+    def members(self, asked: str | None = None) -> dict[str, dict[str, Any]]:
+        """Their status by node, as the node `asked` or any other has it."""
+        status = self.cluster.status(asked) or {"instances": []}
+        return {member["name"].partition("@")[2]: member for instance in status["instances"]
+                for member in instance.get("members") or [instance] if member["name"].startswith("orders@")}
+
+    def wait_healthy(self, replicas: int | None = None, but: str | None = None) -> str:
+        """Wait for a primary with so many synchronized replicas (default: all), none on `but`. Returns its node."""
+        asked = next(node for node in self.cluster.members() if node != but) if but else None
+
+        def healthy() -> str | None:
+            members = self.members(asked)
+            online = {node: m["copy"] for node, m in members.items() if m["phase"] == "online" and node != but}
+            synchronized = sum(bool(copy["safe"] and copy["streams"]) for copy in online.values()
+                               if copy["role"] != "primary")
+            enough = synchronized >= (len(members) - 1 if replicas is None else replicas)
+            return next((node for node, copy in online.items() if copy["role"] == "primary" and enough), None)
+        try:
+            return str(wait_until(healthy, DEADLINE_S, "a primary with synchronized replicas"))
+        except DeadlineMissed as missed:
+            states = {node: (m["phase"], m["reason"]) for node, m in self.members(asked).items()}
+            raise DeadlineMissed(f"{missed}: {states}") from None
+
+    def primary(self) -> str:
+        return self.wait_healthy(0)
+
+    def sql(self, statement: str, node: str | None = None) -> str:
+        """Through the virtual IP address, or on one member."""
+        address = self.lab[node].address("public") if node else self.address
+        return str(database.sql(self.lab, address, statement, timeout=DEADLINE_S))
+
+    def run(self, *argv: str) -> str:
+        return str(self.cluster.run(self.cluster.any_member(), *argv))
+
+    def kill(self, node: str) -> None:
+        self.lab[node].run(f"kill -KILL $(head -1 {DATA}/postmaster.pid)")
+
+    @contextmanager
+    def rows(self) -> Iterator[RowClient]:
+        """A client that commits through the virtual IP address. No acknowledged row may be lost."""
+        client = RowClient(self.lab, self.address, self.world.folder, 10, rest_ms=self.world.rest_ms)
+        try:
+            client.wait_rows(30, DEADLINE_S)
+            yield client
+            client.wait_rows(30, DEADLINE_S)
+        except BaseException:
+            client.process.kill()
+            raise
+        found = client.finish()
+        expect(found["lost"] == 0 and found["doubled"] == 0, f"no row is lost or doubled: {found}")

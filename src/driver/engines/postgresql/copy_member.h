@@ -1,0 +1,105 @@
+/*
+ * copy_member.h - members of a replicated instance, and rewinding for every kind of replica.
+ *
+ * A function that returns int gives 0, or a negative errno with an error.
+ */
+#ifndef HF_DRIVER_POSTGRESQL_COPY_MEMBER_H
+#define HF_DRIVER_POSTGRESQL_COPY_MEMBER_H
+
+#include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/shipper.h"
+#include "driver/engines/server/copy_member.h"
+
+#define HF_STANDBY_SIGNAL "standby.signal"
+
+/* ---- copy_adopt.c ---- */
+
+/* version 0: engine.version, or else the newest one that is installed. */
+struct hf_ship_path hf_postgresql_copy_program(const struct hf_driver_engine *engine,
+                                               unsigned version, const char *name);
+bool hf_postgresql_has_foreign_server(const struct hf_driver_request *request,
+                                      struct hf_error *error);
+uint64_t hf_postgresql_classify(const struct hf_driver_request *request, struct hf_error *error);
+/* Runs initdb in an empty or missing data directory. */
+int hf_postgresql_create(const struct hf_driver_request *request, hf_driver_reply_fn send,
+                         void *user, struct hf_error *error);
+/* Copies the configuration into a data directory that has none, as after pg_createcluster. */
+int hf_postgresql_import_config(const struct hf_driver_request *request, struct hf_error *error);
+/* Drops the slot on the primary that an adopted standby has used so far. */
+void hf_postgresql_drop_former_slot(const struct hf_driver_request *request,
+                                    struct hf_source *source);
+void hf_postgresql_drop_patroni_slots(const struct hf_driver_request *request,
+                                      struct hf_connection *own);
+
+/* ---- copy_access.c ---- */
+
+/* On a primary: creates or repairs the replication login, its grants and its rules. */
+int hf_postgresql_maintain_access(const struct hf_driver_request *request,
+                                  struct hf_connection *own, struct hf_error *error);
+/* Prepares a member that has just started. The primary's stream repeats and reports what fails. */
+void hf_postgresql_member_started(const struct hf_driver_request *request);
+
+/* ---- copy_timeline.c ---- */
+
+struct hf_timelines {
+    uint32_t written; /* the highest timeline with a WAL segment */
+    uint32_t known;   /* the highest with a segment or a history file */
+};
+struct hf_timelines hf_postgresql_timelines(const struct hf_driver_engine *engine);
+
+enum hf_lineage {
+    HF_LINEAGE_UNKNOWN,   /* the source did not answer */
+    HF_LINEAGE_ANCESTOR,  /* the source has the local timeline up to *ret_fork */
+    HF_LINEAGE_BRANCH,    /* the local timeline, which begins at *ret_fork, is not in its history */
+    HF_LINEAGE_AMBIGUOUS, /* two promotions have used the same timeline number */
+};
+/* The source's connection must be open. */
+enum hf_lineage hf_postgresql_lineage(struct hf_source *source, uint64_t *ret_fork);
+/* Removes the history of timelines that a stopped standby has heard of but never entered. */
+void hf_postgresql_forget_timelines(const struct hf_driver_engine *engine);
+/* Call before and after a promotion, to make the new history file unique. */
+void hf_postgresql_tag_timeline(const struct hf_driver_request *request);
+void hf_postgresql_untag_timeline(const struct hf_driver_request *request);
+/* The end of the last complete record in pg_wal, or 0. */
+uint64_t hf_postgresql_wal_end(const struct hf_driver_request *request,
+                               uint64_t *ret_segment_bytes);
+
+/* ---- copy_attach.c ---- */
+
+/* Points a running member at copy.source. Returns true when the caller should monitor it, with any
+ * obstacle in reply->copies.said. With copy.detach, it reports the position until `send` fails. */
+bool hf_postgresql_retarget(const struct hf_driver_request *request, struct hf_driver_reply *reply,
+                            hf_driver_reply_fn send, void *user);
+
+/* ---- copy_rewind.c ---- */
+
+/* Makes the stopped data fit to follow the source, whose connection must be open. After -EAGAIN the
+ * data is unchanged and the source did not answer. Any other error calls for a full copy. */
+int hf_postgresql_rewind(struct hf_source *source, hf_driver_reply_fn send, void *user,
+                         struct hf_error *error);
+
+/* ---- copy_rewind_files.c: the directory DATA.rewind, which pg_rewind does not touch ---- */
+
+/* The marker exists from the start of a rewind until the server has become consistent. */
+int hf_postgresql_mark_rewind(const struct hf_driver_request *request, struct hf_error *error);
+bool hf_postgresql_is_rewinding(const struct hf_driver_request *request);
+void hf_postgresql_unmark_rewind(const struct hf_driver_request *request);
+/* Saves the WAL between fork and end, earlier WAL that is not archived, and the configuration. */
+void hf_postgresql_save_files(const struct hf_driver_request *request, uint64_t fork, uint64_t end,
+                              uint64_t segment_bytes);
+/* Puts the last two back, after a rewind or a full copy. */
+void hf_postgresql_restore_files(const struct hf_driver_request *request);
+
+/* ---- copy_directories.c ---- */
+
+/* The target of the link pg_wal, or "". */
+struct hf_ship_path hf_postgresql_wal_directory(const struct hf_driver_engine *engine);
+int hf_postgresql_make_directory(const struct hf_driver_request *request, const char *path,
+                                 struct hf_error *error);
+/* Empties a member for a full copy, including its directories outside the data directory.
+ * tablespaces: locations by OID. wal: may be "". Fails if any of them holds other files. */
+int hf_postgresql_clear_member(const struct hf_driver_request *request, json_t *tablespaces,
+                               const char *wal, struct hf_error *error);
+#define HF_CLAIMED_FILE ".holdfast.directories" /* remove it when the copy is complete */
+
+#endif

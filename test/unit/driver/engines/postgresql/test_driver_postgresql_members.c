@@ -1,0 +1,499 @@
+/* Three real servers as the members of a replicated instance. The tests take the core's part. */
+#include <fcntl.h>
+#include <setjmp.h>
+#include <signal.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "base/clock.h"
+#include "base/durable_file.h"
+#include "driver/disk/stamp.h"
+#include "driver/engines/kind.h"
+#include "driver/engines/postgresql/copy_member.h"
+#include "test_driver_postgresql_server.h"
+
+#define WAIT_MS 60000U
+#define UNTIL(condition)                                                                           \
+    for (uint64_t until_ms = hf_monotonic_ms() + WAIT_MS; !(condition); (void)usleep(20000))       \
+        if (hf_monotonic_ms() > until_ms)                                                          \
+    fail_msg("timed out: %s (%s)", #condition, last.text)
+#define SHELL(...) run((const char *const[]){"sh", "-ec", hf_ship_path(__VA_ARGS__).text, NULL})
+#define SETTINGS "fsync = off\nshared_buffers = 4MB\nautovacuum = off\n"
+#define LOCAL "SET synchronous_commit = local; "
+
+/* The high numbers exercise the members beyond the fourth. */
+enum { A = 1, B = 4, C = 7 };
+static const unsigned all[] = {A, B, C};
+static struct hf_driver_request members[HF_MEMBERS_MAX];
+static struct server_probe streams[HF_MEMBERS_MAX];
+static struct hf_driver_reply last;
+
+static const char *data(unsigned m)
+{
+    return members[m].engine.data;
+}
+
+static uint64_t sql(unsigned m, const char *statement)
+{
+    char value[64];
+    server_query(&members[m], statement, value, sizeof(value));
+    return strtoull(value, NULL, 10);
+}
+
+static int forward(void *fd, const struct hf_driver_reply *reply)
+{
+    (void)!write(*(const int *)fd, reply, sizeof(*reply)); /* a full pipe drops it */
+    return 0;
+}
+
+static void unwatch(unsigned m)
+{
+    if (streams[m].pid)
+        server_probe_end(&streams[m]);
+    streams[m].pid = 0;
+}
+
+static void watch(unsigned m)
+{
+    int ends[2];
+    unwatch(m);
+    assert_int_equal(pipe2(ends, O_CLOEXEC), 0);
+    streams[m] = (struct server_probe){.pid = fork(), .fd = ends[0]};
+    assert_true(streams[m].pid >= 0);
+    if (streams[m].pid == 0) {
+        (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+        (void)fcntl(ends[1], F_SETFL, O_NONBLOCK);
+        hf_postgresql_driver.copies(&members[m], forward, &ends[1]);
+        _exit(0);
+    }
+    (void)close(ends[1]);
+}
+
+static void expect_said(unsigned m, uint64_t said)
+{
+    UNTIL((last = server_probe_next(&streams[m]), (last.copies.said & said) == said));
+}
+
+static int keep_last(void *unused, const struct hf_driver_reply *reply)
+{
+    (void)unused;
+    last = *reply;
+    return 0;
+}
+
+static int cancel(void *unused, const struct hf_driver_reply *reply)
+{
+    return reply->more ? keep_last(unused, reply) - 1 : 0;
+}
+
+static uint64_t survey(unsigned m)
+{
+    members[m].copy.data = HF_DATA_SURVEY;
+    hf_postgresql_start(&members[m], cancel, NULL);
+    return last.copies.said;
+}
+
+static bool try_start(unsigned m, enum hf_copy_data how)
+{
+    struct hf_driver_copy *copy = &members[m].copy;
+    copy->data = (uint8_t)how;
+    if (how != HF_DATA_SPARE) {
+        copy->edition++;
+        copy->made = how == HF_DATA_ADOPT;
+    }
+    hf_postgresql_start(&members[m], keep_last, NULL);
+    return last.status == HF_DRV_OK;
+}
+
+static void start(unsigned m, enum hf_copy_data how)
+{
+    if (!try_start(m, how))
+        fail_msg("start of member %u: %s", m, last.text);
+    members[m].copy.made = true;
+    watch(m);
+}
+
+static void crash(unsigned m)
+{
+    unwatch(m);
+    (void)server_stop(&members[m], HF_STOP_KILL);
+}
+
+/* primary 0: an election. */
+static void assign(unsigned primary, unsigned awaited)
+{
+    for (size_t n = 0; n < 3; n++) {
+        struct hf_driver_copy *copy = &members[all[n]].copy;
+        copy->leads = all[n] == primary;
+        copy->role = copy->leads ? HF_COPY_PRIMARY : HF_COPY_FOLLOWS;
+        copy->detach = !primary;
+        copy->awaited = copy->leads && awaited ? (uint8_t)(1U << awaited) : 0;
+        memcpy(copy->source, copy->nodes[primary], sizeof(copy->source));
+    }
+}
+
+static uint64_t detach(unsigned m)
+{
+    assign(0, 0);
+    watch(m);
+    expect_said(m, HF_SAID_DETACHED);
+    return last.copies.position;
+}
+
+static void promote(unsigned m, unsigned awaited)
+{
+    unwatch(m);
+    assign(m, awaited);
+    hf_postgresql_promote(&members[m], &last);
+    assert_string_equal(last.text, "");
+}
+
+static void expect_sum(unsigned m, uint64_t sum)
+{
+    UNTIL(sql(m, "SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'") &&
+          sql(m, "SELECT sum(n) FROM t") == sum);
+}
+
+/* Starts a commit, and returns when it waits for a replica. */
+static PGconn *blocked_commit(unsigned m, const char *statement)
+{
+    PGconn *client = PQconnectdb(hf_ship_path("host=%s user=postgres", members[m].address).text);
+    assert_true(PQsendQuery(client, statement));
+    UNTIL(sql(m, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND "
+                 "client_addr IS NOT NULL"));
+    return client;
+}
+
+/* A second link to a file shows whether it was kept or replaced by a full copy. */
+static void link_file(unsigned m)
+{
+    SHELL("ln -f %s/global/1262 %s.link", data(m), data(m));
+}
+
+static bool was_copied(unsigned m)
+{
+    struct stat file;
+    assert_int_equal(stat(hf_ship_path("%s.link", data(m)).text, &file), 0);
+    return file.st_nlink == 1;
+}
+
+static void set_key(const char *key)
+{
+    assert_int_equal(hf_durable_file_write(hf_cluster_key_path, key, strlen(key), 0600), 0);
+}
+
+/* A holds a database. Connections on loopback come from 127.0.0.1, the absent members' address. */
+static int set_up(void **unused)
+{
+    (void)unused;
+    struct hf_driver_copy copy = {.replicated = true, .count = HF_MEMBERS_MAX, .group = "orders"};
+    for (unsigned k = 1; k < HF_MEMBERS_MAX; k++) {
+        (void)snprintf(copy.members[k], sizeof(copy.members[k]), "holdfast_%u_orders", k);
+        (void)snprintf(copy.nodes[k], sizeof(copy.nodes[k]), "127.0.0.%u",
+                       k % 3 == 1 ? k / 3 + 2 : 1);
+    }
+    for (size_t n = 0; n < 3; n++) {
+        struct hf_driver_request *member = &members[all[n]];
+        if (n)
+            SHELL("mkdir %s/%c", servers_folder(), (char)('a' + n));
+        *member = server_request((char)('a' + n));
+        member->copy = copy;
+        member->node = member->copy.self = (uint8_t)all[n];
+        member->engine.copied = true;
+        member->engine.version = hf_postgresql_data_version(&members[A]);
+        memcpy(member->copy.listens[1], member->address, sizeof(member->address));
+        (void)rmdir(member->engine.data);
+    }
+    hf_cluster_key_path = "/run/authkey";
+    set_key("first");
+    server_write(&members[A], "postgresql.conf", SETTINGS);
+    server_write(&members[A], "pg_hba.conf",
+                 "local all all peer\nhost all postgres samehost trust\n");
+    assign(A, 0);
+    return 0;
+}
+
+static int tear_down(void **unused)
+{
+    (void)unused;
+    for (size_t n = 0; n < 3; n++)
+        crash(all[n]);
+    SHELL("rm -rf %s/[abc] %s/[abc].*", servers_folder(), servers_folder());
+    return 0;
+}
+
+static void start_members(size_t count)
+{
+    start(A, HF_DATA_SPARE);
+    sql(A, "CREATE TABLE t AS SELECT 1 AS n");
+    for (size_t n = 1; n < count; n++) {
+        start(all[n], HF_DATA_SPARE);
+        expect_sum(all[n], 1);
+    }
+    assign(A, B);
+    watch(A);
+    expect_said(A, HF_SAID_PROVED(B));
+    link_file(A);
+}
+
+/* B takes over, and lacks the row 100. */
+static void diverge(void)
+{
+    detach(B);
+    sql(A, LOCAL "INSERT INTO t VALUES (100)");
+    crash(A);
+    promote(B, 0);
+    sql(B, "INSERT INTO t VALUES (2)");
+}
+
+static void failover_and_rewind(void **unused)
+{
+    (void)unused;
+    start_members(3);
+    UNTIL(sql(B, "SELECT count(*) FROM pg_replication_slots") == HF_MEMBERS_MAX - 1);
+    uint64_t position = detach(B);
+    PQfinish(blocked_commit(A, "INSERT INTO t VALUES (100)"));
+    expect_sum(C, 101);
+    assert_true(detach(C) > position);
+    sql(A, "SELECT pg_switch_wal(); CHECKPOINT");
+    sql(A, "ALTER SYSTEM SET work_mem = '77kB'");
+    crash(A);
+    sql(B, "ALTER SYSTEM SET synchronous_standby_names = 'other'");
+    promote(B, C);
+    server_write(&members[B], HF_STAMP_FILE, "");
+    PGconn *client = blocked_commit(B, "INSERT INTO t VALUES (2)");
+    watch(B);
+    watch(C);
+    expect_said(C, HF_SAID_FORKED);
+    assert_true(PQconsumeInput(client) && PQisBusy(client));
+    crash(C);
+    link_file(C);
+    start(C, HF_DATA_REWIND);
+    expect_said(B, HF_SAID_PROVED(C));
+    PQfinish(client);
+    assert_true(try_start(A, HF_DATA_REWIND));
+    expect_sum(A, 3);
+    expect_sum(C, 3);
+    assert_false(was_copied(A) || was_copied(C) || server_has(&members[A], HF_STAMP_FILE));
+    assert_int_equal(sql(A, "SHOW work_mem"), 77);
+    SHELL("cd %s.rewind; test ! -e incomplete; ls discarded | grep -q ^00000001", data(A));
+}
+
+static void switchover_and_cold_start(void **unused)
+{
+    (void)unused;
+    start_members(3);
+    unwatch(A);
+    server_must_stop(&members[A]);
+    assign(B, C);
+    watch(C);
+    promote(B, C);
+    sql(B, "INSERT INTO t VALUES (2)");
+    start(A, HF_DATA_ADOPT);
+    expect_sum(A, 3);
+    crash(A);
+    sql(B, "INSERT INTO t VALUES (4)");
+    uint64_t end = sql(B, "SELECT pg_current_wal_flush_lsn() - '0/0'");
+    crash(B);
+    assign(0, 0);
+    start(A, HF_DATA_SPARE);
+    start(B, HF_DATA_ADOPT);
+    assert_true(detach(A) < end && detach(B) >= end && detach(B) >= detach(C));
+    promote(B, A);
+    set_key("renewed");
+    watch(B);
+    watch(A);
+    expect_said(B, HF_SAID_PROVED(A));
+    expect_sum(A, 7);
+}
+
+static void a_standby_without_sessions_can_be_elected(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    PGconn *client = PQconnectdb("host=127.0.0.2 user=postgres");
+    PQclear(PQexec(client, "BEGIN"));
+    for (int n = 0; n < 80; n++)
+        PQclear(PQexec(client, "SAVEPOINT s; INSERT INTO t VALUES (100)"));
+    sql(A, "CHECKPOINT; INSERT INTO t VALUES (2)");
+    crash(A);
+    PQfinish(client);
+    assign(0, 0);
+    start(A, HF_DATA_ADOPT);
+    assert_int_equal(PQping("host=127.0.0.2"), PQPING_REJECT);
+    assert_true(detach(A) >= detach(B));
+    promote(A, B);
+    watch(B);
+    sql(A, "INSERT INTO t VALUES (4)");
+    expect_sum(B, 7);
+}
+
+static void a_reused_timeline_number_is_detected(void **unused)
+{
+    (void)unused;
+    start_members(3);
+    unwatch(A);
+    server_must_stop(&members[A]);
+    assert_int_equal(detach(B), detach(C));
+    promote(C, 0);
+    sql(C, "INSERT INTO t VALUES (100)");
+    crash(C);
+    promote(B, 0);
+    sql(B, "INSERT INTO t VALUES (2); SELECT pg_switch_wal()");
+    start(C, HF_DATA_ADOPT);
+    expect_said(C, HF_SAID_FORKED);
+    crash(C);
+    start(C, HF_DATA_REWIND);
+    expect_sum(C, 3);
+    start(A, HF_DATA_REWIND); /* it has not diverged */
+    expect_sum(A, 3);
+    assert_false(was_copied(A));
+}
+
+static void an_interrupted_rewind_becomes_a_full_copy(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    diverge();
+    members[A].copy.data = HF_DATA_REWIND;
+    members[A].copy.made = false;
+    assert_true(hf_postgresql_copy_prepare(&members[A], keep_last, NULL, &(bool){false}, &last));
+    assign(A, 0);
+    assert_false(try_start(A, HF_DATA_SPARE));
+    assign(0, 0);
+    assert_false(try_start(A, HF_DATA_ADOPT));
+    assign(B, 0);
+    start(A, HF_DATA_REWIND);
+    expect_sum(A, 3);
+    assert_true(was_copied(A));
+}
+
+static void a_failed_rewind_becomes_a_full_copy(void **unused)
+{
+    (void)unused;
+    SHELL("d=%s; mv $d/pg_wal $d.wal; ln -s $d.wal $d/pg_wal", data(A));
+    start(A, HF_DATA_SPARE);
+    assert_false(try_start(B, HF_DATA_SPARE)); /* on this host, the primary's path is in use */
+    SHELL("d=%s; install -d -o postgres $d.wal; ln -s $d.wal $d/pg_wal", data(B));
+    crash(A);
+    start_members(2);
+    diverge();
+    sql(B, "REVOKE EXECUTE ON FUNCTION pg_ls_dir(text, bool, bool) FROM " HF_MEMBER_LOGIN);
+    start(A, HF_DATA_REWIND);
+    expect_sum(A, 3);
+    assert_true(was_copied(A));
+    SHELL("d=%s; test $(readlink $d/pg_wal) = $d.wal", data(A));
+}
+
+static void other_data_is_never_overwritten(void **unused)
+{
+    (void)unused;
+    assert_int_equal(survey(A), HF_SAID_HOLDS_PRIMARY);
+    assert_int_equal(survey(B), HF_SAID_HOLDS_NOTHING);
+    last = (struct hf_driver_reply){0};
+    assert_true(hf_disk_stamp_read(&members[B], &last) && last.stamp.missing == 1);
+    SHELL("install -d -o postgres %s; touch %s/notes", data(C), data(C));
+    assert_int_equal(survey(C), 0);
+    assign(B, 0);
+    start(B, HF_DATA_CREATE);
+    assert_true(sql(B, "SELECT data_page_checksum_version FROM pg_control_init()"));
+    for (int n = 0; n < 4; n++) {
+        assert_false(try_start(n % 2 ? A : C, n / 2 ? HF_DATA_REWIND : HF_DATA_SPARE));
+        assert_int_equal(last.copies.said, HF_SAID_FOREIGN);
+    }
+    server_write(&members[A], HF_STANDBY_SIGNAL, "");
+    assert_int_equal(survey(A), HF_SAID_HOLDS_REPLICA);
+    assert_false(try_start(A, HF_DATA_SPARE));
+    assert_int_equal(last.copies.said, HF_SAID_FOREIGN);
+    assert_true(server_has(&members[C], "notes") && server_has(&members[A], "PG_VERSION"));
+
+    members[C].engine = members[B].engine; /* for C, B's server is a foreign one */
+    assert_int_equal(survey(C), 0);
+    assert_false(try_start(C, HF_DATA_DISCARD));
+    assert_int_equal(sql(B, "SELECT 1"), 1);
+}
+
+static void patroni_members_are_adopted(void **unused)
+{
+    (void)unused;
+    members[A].copy.role = HF_COPY_NONE;
+    members[A].copy.replicated = false;
+    server_must_start(&members[A]);
+    sql(A,
+        "CREATE TABLE t AS SELECT 1 AS n; SELECT pg_create_physical_replication_slot(name, true) "
+        "FROM unnest(ARRAY['node2', 'barman']) name");
+    server_must_stop(&members[A]);
+    server_write(&members[A], "patroni.dynamic.json", "{\"slots\": {\"barman\": {}}}");
+    server_write(&members[A], "postgresql.conf",
+                 SETTINGS "synchronous_standby_names = 'node2'\n"
+                          "primary_conninfo = 'host=127.0.0.9'\nrecovery_target = ''\n");
+    server_write(&members[A], "pg_hba.conf", "local all all md5\nhost all all all reject");
+    SHELL("cp -a %s %s", data(A), data(B));
+    server_write(&members[B], HF_STANDBY_SIGNAL, "");
+    link_file(B);
+    members[A].copy.replicated = true;
+    SHELL("printf '%%s\\n' \"it's \\\"me\" 'pass:word' >/run/login");
+    for (size_t n = 0; n < 2; n++)
+        (void)snprintf(members[all[n]].copy.credentials, HF_DRIVER_PATH_MAX, "/run/login");
+    assign(A, 0);
+    start(A, HF_DATA_SPARE);
+    start(B, HF_DATA_SPARE);
+    sql(A, "INSERT INTO t VALUES (2)");
+    expect_sum(B, 3);
+    assert_false(was_copied(B));
+    assert_true(server_has(&members[A], "pg_replslot/barman"));
+    assert_false(server_has(&members[A], "pg_replslot/node2") ||
+                 server_has(&members[B], "pg_replslot/node2"));
+}
+
+static void slots_advance_on_every_member(void **unused)
+{
+    (void)unused;
+    start_members(3);
+    uint64_t end = sql(A, "SELECT pg_switch_wal() - '0/0'");
+    sql(A, "CHECKPOINT");
+    struct hf_ship_path advanced =
+        hf_ship_path("SELECT count(*) FROM pg_replication_slots WHERE restart_lsn - '0/0' > %llu",
+                     (unsigned long long)end);
+    for (size_t n = 0; n < 3; n++)
+        UNTIL(sql(all[n], advanced.text) >= 3);
+    sql(A, "SELECT pg_drop_replication_slot('holdfast_2_orders')");
+    UNTIL(!server_has(&members[B], "pg_replslot/holdfast_2_orders"));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+static int tests(void)
+{
+    const struct CMUnitTest list[] = {
+        TEST(failover_and_rewind),
+        TEST(switchover_and_cold_start),
+        TEST(a_standby_without_sessions_can_be_elected),
+        TEST(a_reused_timeline_number_is_detected),
+        TEST(an_interrupted_rewind_becomes_a_full_copy),
+        TEST(a_failed_rewind_becomes_a_full_copy),
+        TEST(other_data_is_never_overwritten),
+        TEST(patroni_members_are_adopted),
+        TEST(slots_advance_on_every_member),
+    };
+    /* The slot limits depend on the free space, which must not be the host's. */
+    assert_int_equal(mount("tmpfs", servers_folder(), "tmpfs", 0, "mode=755,size=2g"), 0);
+    int failed = cmocka_run_group_tests(list, NULL, NULL);
+    if (failed)
+        SHELL("tail -n 40 " HF_SERVER_LOGS "/*");
+    return failed;
+}
+
+int main(int argc, char **argv)
+{
+    if (argc > 1)
+        cmocka_set_test_filter(argv[1]);
+    return geteuid() == 0 ? servers_supervise(tests) : 77;
+}
