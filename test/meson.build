@@ -113,6 +113,7 @@ unit_tests = {
   'driver/engines/postgresql/test_driver_postgresql_files': [driver],
   'driver/engines/postgresql/test_driver_postgresql_health': [driver],
   'driver/engines/postgresql/test_driver_postgresql_log': [driver],
+  'driver/engines/postgresql/test_driver_postgresql_members': [driver],
   'driver/engines/postgresql/test_driver_postgresql_profile': [driver],
   'driver/engines/postgresql/test_driver_postgresql_promotion': [driver],
   'driver/engines/postgresql/test_driver_postgresql_recovery': [driver],
@@ -194,6 +195,7 @@ helpers = {
   'test_driver_postgresql_files': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_health': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_log': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
+  'test_driver_postgresql_members': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_profile': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_promotion': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_recovery': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
@@ -222,6 +224,7 @@ mariadb_plugin = shared_module('mariadb_plugin', 'unit/driver/engines/mariadb/ma
 slow = ['test_driver_mariadb_files', 'test_driver_mariadb_replica', 'test_driver_shared',
   'test_place_tight', 'test_plan', 'test_plan_heal', 'test_driver_availability']
 slow += 'test_driver_postgresql_promotion'
+slow += 'test_driver_postgresql_members'
 foreach path, libraries : unit_tests
   name = path.split('/')[-1]
   program = executable(name, 'unit' / path + '.c', helpers.get(name, []),

@@ -50,6 +50,12 @@ def prepare(node, device, mount, subnet="10.77.0.0/24", settings=SETTINGS):
              stdin=_empty_database(subnet, settings))
 
 
+def unpack(node, directory, subnet="10.77.0.0/24", settings=SETTINGS):
+    """Put an empty database in a local directory."""
+    node.run(["sh", "-ec", f"install -d -o postgres -m 700 {directory}; tar -xzm -C {directory} --strip-components=1"],
+             timeout=180, stdin=_empty_database(subnet, settings))
+
+
 def write_image(image: Path, subnet: str = "10.77.0.0/24") -> None:
     """Like prepare(), but directly in the file of a LUN that no node has used yet. Saves seconds with lab kernels."""
     with tempfile.TemporaryDirectory(prefix="holdfast-image-") as root:

@@ -184,6 +184,7 @@ void hf_inspect(const struct hf_driver_request *request, hf_driver_reply_fn send
         ((!request->reserve || request->no_abort) && !request->barred && any_held(request));
     reply.inspect.address_up = hf_any_address_is_up(request);
     inspect_engine(request, &reply);
+    reply.inspect.mounted |= request->copy.replicated && reply.inspect.engine_running;
     reply.inspect.companions_may_run = hf_companions_may_run(request->instance);
     reply.more = request->reserve;
     if (send(user, &reply) < 0 || !reply.more)

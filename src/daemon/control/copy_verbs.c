@@ -15,6 +15,7 @@
 #include "daemon/status/copies.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
+#include "driver/copy.h"
 
 #define FIGURES_LATE_MS 3000u /* figures can be this much older than the state */
 #define APPLY_LAG_MAX_MS 3000u
@@ -245,7 +246,7 @@ static json_t *promote(struct ask *ask)
 static json_t *demote(struct ask *ask)
 {
     const json_t *all = json_object_get(hf_copies_now(ask->input, ask->leader), "of");
-    bool followed = hf_json_bool(json_array_get(all, HF_MEMBERS_MAX), "streams");
+    bool followed = hf_json_bool(json_array_get(all, HF_SITE_INDEX), "streams");
     if (!ask->site[0])
         return refuse(ask, HF_REASON_NO_SITE, hf_copy_root(ask->state, ask->i));
     ask->unchanged = ask->lead->copy.role == HF_COPY_FOLLOWS;

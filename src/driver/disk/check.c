@@ -27,6 +27,7 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/match.h"
+#include "base/theirs.h"
 #include "driver/disk/ballast.h"
 #include "driver/disk/disk.h"
 #include "driver/driver.h"
@@ -57,6 +58,13 @@ struct check {
 
 static void find_places(const struct hf_driver_request *request, struct check *check)
 {
+    if (request->copy.replicated) {
+        struct place *place = &check->places[check->count++];
+        struct stat data;
+        (void)snprintf(place->path, sizeof(place->path), "%s", request->engine.data);
+        if (hf_theirs_stat(request->engine.user, place->path, &data) == 0)
+            place->number = data.st_dev;
+    }
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
         const char *mount = request->disks[d].mount;
         struct place *place = &check->places[check->count];
@@ -152,6 +160,8 @@ static void write_all(struct check *check, bool theirs)
     for (unsigned p = 0; p < check->count && r == 0; p++)
         r = write_block(check->places[p].path);
     fill(r, &check->found);
+    if (r == ENOENT && check->request->copy.replicated)
+        check->found.status = HF_DRV_IO; /* the data directory is gone */
     if (theirs && (check->found.status == HF_DRV_OK || check->found.status == HF_DRV_DISK_FULL))
         look_at_room(check, &check->found);
 }

@@ -121,7 +121,8 @@ static unsigned open_all(const struct hf_driver_request *request, bool create,
         if (is_stamped(&request->disks[d]))
             all[count++] = (struct location){.path = request->disks[d].mount};
     }
-    if (count && hf_engine(hf_engine_find(request->engine.type))->is & HF_IS_DATABASE)
+    if ((count || request->copy.replicated) &&
+        hf_engine(hf_engine_find(request->engine.type))->is & HF_IS_DATABASE)
         all[count++] = (struct location){.path = request->engine.data, .data_directory = true};
     for (unsigned k = 0; k < count; k++) {
         all[k].request = request;
@@ -169,7 +170,7 @@ bool hf_disk_stamp_read(const struct hf_driver_request *request, struct hf_drive
                 at->path, strerror(at->error));
             return false;
         }
-        if (at->directory < 0)
+        if (at->directory < 0 && !(request->copy.replicated && at->error == ENOENT))
             continue;
         if (at->stamp < request->stamp)
             describe(at, reply);

@@ -139,7 +139,7 @@ static const struct bad instances[] = {
     {BODY "  a: {}\n", "8:6: instance a: engine is missing: the database server or service that the instance runs."},
     {BODY "  a: {engine: {}}\n", "8:15: instance a: engine.type is missing: type of database server or service."},
     {BODY "  a: {engine: {type: oracle}}\n", "8:22: instance a: engine.type \"oracle\" is not valid."},
-    {BODY "  a: {engine: {type: postgresql}}\n", "8:15: instance a: engine.data is missing: data directory, on one of the instance's disks."},
+    {BODY "  a: {engine: {type: postgresql}}\n", "8:15: instance a: engine.data is missing: data directory, on one of the instance's disks unless storage is replicated."},
     {BODY "  a: {engine: {type: service}}\n", "8:15: instance a: engine.unit is missing: systemd unit to run; it must not be enabled on any node."},
     {BODY "  a: {engine: {type: ocf}}\n", "8:15: instance a: engine.agent is missing: OCF resource agent as provider/type."},
     {BODY "  a: {engine: {type: ocf, agent: redis}}\n", "8:34: instance a: engine.agent \"redis\" is not an OCF agent."},

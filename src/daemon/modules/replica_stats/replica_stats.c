@@ -44,7 +44,7 @@ static uint64_t most(uint64_t a, uint64_t b)
 static json_t *followers_json(const struct hf_driver_copies *sample)
 {
     json_t *list = json_array();
-    for (unsigned k = 0; k <= HF_MEMBERS_MAX; k++)
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
         (void)json_array_append_new(list,
                                     json_pack("{s:b, s:I, s:I}", "streams", sample->of[k].streams,
                                               "behind", (json_int_t)sample->of[k].behind, "kept",

@@ -28,7 +28,7 @@ static const char *const of_copy[] = {"read-only=1",
 /* Another one with each edition: what is made anew numbers its binary logs from 1 again. */
 static uint32_t server_id(const struct hf_driver_copy *copy)
 {
-    return (uint32_t)((copy->edition % 536870909u + 1) * HF_MEMBERS_MAX + copy->self);
+    return (uint32_t)((copy->edition % 536870909u + 1) * HF_SHARED_MEMBERS_MAX + copy->self);
 }
 
 bool hf_mariadb_copy_arguments(const struct hf_driver_request *request,

@@ -22,9 +22,9 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "driver/engines/mariadb/copy.h"
+#include "driver/engines/server/copy_member.h"
 #include "driver/ship/ship.h"
 
-#define CLUSTER_KEY "/etc/corosync/authkey"
 #define CIPHERS "NORMAL:-VERS-ALL:+VERS-TLS1.3:-KX-ALL:+ECDHE-PSK"
 #define LISTEN_MS 10000u
 #define CONNECT_MS 5000u
@@ -34,18 +34,12 @@
 #define RECEIVE_S 600 /* mariadb-backup sends nothing while it waits for a lock */
 #define RECORD_BYTES 16384
 
-static unsigned char key[32];
+static unsigned char key[HF_COPY_KEY_BYTES];
 
 /* The key is valid for one primary's address only. */
 static bool derive_key(const char *address)
 {
-    char secret[4097];
-    struct hf_ship_path label = hf_ship_path("holdfast mariadb-backup %s", address);
-    int length = hf_file_text(CLUSTER_KEY, secret, sizeof(secret));
-    bool derived = length > 0 && gnutls_hmac_fast(GNUTLS_MAC_SHA256, secret, (size_t)length,
-                                                  label.text, strlen(label.text), key) == 0;
-    explicit_bzero(secret, sizeof(secret));
-    return derived;
+    return hf_copy_derive_key(hf_ship_path("holdfast mariadb-backup %s", address).text, key);
 }
 
 static void set_timeout(int fd, int option, time_t seconds)

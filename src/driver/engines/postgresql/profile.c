@@ -122,6 +122,8 @@ int hf_postgresql_profile_render(const struct hf_driver_request *request, struct
                    "# Change settings in cluster.yaml or in the file included below.\n",
                    request->instance, request->degraded ? "degraded profile" : "normal settings");
     add_defaults(engine, out);
+    if (request->copy.replicated) /* each member needs a slot, and at times two senders */
+        hf_strbuf_add(out, "max_wal_senders = 24\nmax_replication_slots = 24\n");
     int r = add_include(engine, out, error);
     if (r == 0)
         r = add_lines(engine, engine->settings, true, out, error);

@@ -100,6 +100,8 @@ int hf_postgresql_command(const struct hf_driver_request *request, unsigned vers
     /* Older servers have only the slow way of syncing before a recovery. */
     if (fits && version >= 14)
         fits = add_setting(ret, "recovery_init_sync_method", "syncfs");
+    if (fits && request->copy.role != HF_COPY_NONE) /* for pg_rewind */
+        fits = add_setting(ret, "wal_log_hints", "on");
     fits = fits && add_shipping(ret, request->engine.ship);
     int r = add_settings(ret, request, error);
     if (r < 0)

@@ -21,7 +21,7 @@
 
 #include "base/clock.h"
 #include "base/theirs.h"
-#include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/copy.h"
@@ -39,7 +39,8 @@ struct control {
     uint64_t signal_ms; /* when to promote by signal */
     struct hf_wal wal;  /* of a standby: what it has to replay */
     struct hf_copy_raised raised;
-    char began[48]; /* what a primary tells its copies of this start */
+    const char *prepared; /* for the log: what was done to the data */
+    char began[48];       /* what a primary tells its copies of this start */
 };
 
 /* Which program goes with the data directory? */
@@ -99,6 +100,9 @@ static enum hf_driver_status find(struct hf_server_start *start)
     int r = hf_postgresql_command(start->request, version, &start->command, &start->error);
     if (r == 0 && (start->request->copy.role == HF_COPY_FOLLOWS || control->promote))
         r = prepare_standby(start);
+    else if (r == 0 && start->request->copy.replicated)
+        r = hf_postgresql_disinherit(start->request, &start->command, &start->error);
+    (void)snprintf(start->note, sizeof(start->note), "%s", control->prepared);
     return r < 0 ? hf_server_fail(start, r) : HF_DRV_OK;
 }
 
@@ -193,6 +197,7 @@ static void promote_by_signal(struct hf_server_start *start)
     if (!control->promote || hf_monotonic_ms() < control->signal_ms)
         return;
     control->signal_ms = hf_monotonic_ms() + ADMIT_MS;
+    hf_postgresql_tag_timeline(start->request);
     if (hf_copy_data_touch(start->request, "promote") == 0)
         (void)hf_process_signal(start->pidfd, SIGUSR1);
 }
@@ -206,14 +211,17 @@ static bool waits_for_lost_primary(struct hf_server_start *start)
     struct hf_server_progress progress;
     struct hf_source primary;
     char last[HF_WAL_NAME_MAX];
-    if (request->copy.role != HF_COPY_FOLLOWS || !request->copy.made || !control->wal.next ||
-        hf_monotonic_ms() < control->signal_ms)
+    bool detached = request->copy.replicated && !hf_postgresql_is_attached(request);
+    if (request->copy.role != HF_COPY_FOLLOWS || !(request->copy.made || detached) ||
+        !control->wal.next || hf_monotonic_ms() < control->signal_ms)
         return false;
     control->signal_ms = hf_monotonic_ms() + ADMIT_MS;
     hf_server_progress_look(request, &progress);
     hf_wal_name(control->wal.timeline, control->wal.next, control->wal.file_bytes, last);
     if (!strstr(progress.title, last) && !strstr(progress.title, "waiting for"))
         return false;
+    if (detached)
+        return true;
     hf_source_init(&primary, request, request->copy.source);
     bool lost = hf_source_look(&primary, UINT64_MAX) != HF_ANSWER_YES && !primary.refuses;
     hf_source_close(&primary);
@@ -232,6 +240,10 @@ static bool serves(struct hf_server_start *start)
         promote_by_signal(start);
         return waits_for_lost_primary(start);
     }
+    if (start->request->copy.role == HF_COPY_FOLLOWS)
+        hf_postgresql_unmark_rewind(start->request);
+    if (start->request->copy.replicated)
+        hf_postgresql_member_started(start->request);
     if (control->promote)
         hf_postgresql_promote(start->request, &promoted);
     return promoted.status == HF_DRV_OK;
@@ -306,8 +318,8 @@ void hf_postgresql_start(const struct hf_driver_request *request, hf_driver_repl
                                                .mend = mend,
                                                .replayed = note_replayed,
                                                .reason = reason};
-    struct control control = {0};
     struct hf_driver_reply refused = {0};
+    struct control control = {.prepared = refused.text};
     if (hf_postgresql_copy_prepare(request, send, user, &control.promote, &refused))
         hf_server_start(request, &kind, &control, send, user);
     else

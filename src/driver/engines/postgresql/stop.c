@@ -24,7 +24,6 @@
 #define POLL_MS 500u
 #define SENDER_MS 3000u
 #define ARCHIVER_MS 5000u /* for one WAL segment */
-#define TITLE_MAX 256u
 
 static const char long_transactions[] =
     "SELECT pg_catalog.string_agg(pid || ':' || age || ' ', '') FROM (SELECT pid, "
@@ -89,7 +88,7 @@ static void list_consumers(const struct hf_driver_request *request, struct hf_st
     hf_connection_close(&own);
 }
 
-static bool terminate(const char *instance, pid_t pid)
+bool hf_postgresql_terminate(const char *instance, pid_t pid)
 {
     int pidfd = hf_process_pidfd(pid);
     bool ours = false;
@@ -105,7 +104,7 @@ static void end_consumers(const struct hf_server_stop *stop, const char *lines,
                           char how[HF_DRIVER_TEXT_MAX])
 {
     for (const char *end; (end = strchr(lines, '\n')) != NULL; lines = end + 1) {
-        if (!terminate(stop->request->instance, (pid_t)strtol(lines, NULL, 10)))
+        if (!hf_postgresql_terminate(stop->request->instance, (pid_t)strtol(lines, NULL, 10)))
             continue;
         stop->reply->finding = HF_FINDING_FORCED_STOP;
         (void)snprintf(how, HF_DRIVER_TEXT_MAX,
@@ -115,12 +114,13 @@ static void end_consumers(const struct hf_server_stop *stop, const char *lines,
 }
 
 /* Finds a process of the instance by a part of its title. */
-static bool find_title(const char *instance, const char *part, char ret[TITLE_MAX])
+bool hf_postgresql_find_title(const char *instance, const char *part,
+                              char ret[HF_POSTGRESQL_TITLE_MAX])
 {
     char pids[4096];
     char *rest = hf_cgroup_read(instance, "cgroup.procs", pids, sizeof(pids)) > 0 ? pids : NULL;
     while (rest && *rest) {
-        hf_server_title((pid_t)strtol(strsep(&rest, "\n"), NULL, 10), ret, TITLE_MAX);
+        hf_server_title((pid_t)strtol(strsep(&rest, "\n"), NULL, 10), ret, HF_POSTGRESQL_TITLE_MAX);
         if (strstr(ret, part))
             return true;
     }
@@ -137,14 +137,14 @@ static void end_silent_clients(const char *instance)
     while (rest && strchr(rest, '\n')) {
         pid_t pid = (pid_t)strtol(strsep(&rest, "\n"), NULL, 10);
         if (pid != postmaster)
-            (void)terminate(instance, pid);
+            (void)hf_postgresql_terminate(instance, pid);
     }
 }
 
 struct shutdown {
     struct hf_strbuf consumers;
-    uint64_t senders_ms, archiver_ms; /* they have been waited for since then */
-    char archiver[TITLE_MAX];         /* its title names the segment */
+    uint64_t senders_ms, archiver_ms;       /* they have been waited for since then */
+    char archiver[HF_POSTGRESQL_TITLE_MAX]; /* its title names the segment */
 };
 
 /* The time of the shutdown checkpoint counts against nobody. After it, SIGQUIT loses nothing. */
@@ -154,7 +154,7 @@ static void unblock(const struct hf_server_stop *stop, struct shutdown *state,
     const char *instance = stop->request->instance;
     struct hf_postgresql_control control = {0};
     uint64_t now_ms = hf_monotonic_ms();
-    char title[TITLE_MAX];
+    char title[HF_POSTGRESQL_TITLE_MAX];
     (void)hf_postgresql_ask_control(&stop->request->engine, &control);
     if (!control.running && !control.stopped)
         state->senders_ms = now_ms;
@@ -162,8 +162,8 @@ static void unblock(const struct hf_server_stop *stop, struct shutdown *state,
         end_consumers(stop, state->consumers.data, how);
     if (!control.stopped)
         return;
-    if (!find_title(instance, ": archiver ", title)) {
-        if (!find_title(instance, ": walsender ", title))
+    if (!hf_postgresql_find_title(instance, ": archiver ", title)) {
+        if (!hf_postgresql_find_title(instance, ": walsender ", title))
             end_silent_clients(instance);
         return;
     }
@@ -172,7 +172,7 @@ static void unblock(const struct hf_server_stop *stop, struct shutdown *state,
         state->archiver_ms = now_ms;
     }
     if (now_ms >= state->archiver_ms + ARCHIVER_MS &&
-        !find_title(instance, ": walsender ", title) &&
+        !hf_postgresql_find_title(instance, ": walsender ", title) &&
         hf_process_signal(stop->pidfd, SIGQUIT) == 0)
         (void)snprintf(how, HF_DRIVER_TEXT_MAX, "%s",
                        hf_server_stop_forced(

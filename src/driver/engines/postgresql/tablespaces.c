@@ -22,6 +22,7 @@
 
 #include "base/theirs.h"
 #include "driver/engines/postgresql/postgresql.h"
+#include "driver/engines/server/copy.h"
 
 /* ---- What is in one ---- */
 
@@ -121,19 +122,6 @@ struct making {
     char version[32]; /* PG_15_202209061 */
 };
 
-/* mkdir -p */
-static bool make_as_user(const struct hf_process_user *user, const char *path)
-{
-    char part[PATH_MAX];
-    bool made = true;
-    for (const char *end = path; made && *end;) {
-        end += 1 + strcspn(end + 1, "/");
-        (void)snprintf(part, sizeof(part), "%.*s", (int)(end - path), path);
-        made = hf_theirs_mkdir(user->name, part, 0700) == 0 || errno == EEXIST;
-    }
-    return made;
-}
-
 /* mkdir -p that follows no link. Returns a descriptor of the directory, or -1. */
 static int open_as_root(const char *path, bool *ret_made)
 {
@@ -186,8 +174,8 @@ static bool make_one(void *user, const char *name)
     (void)snprintf(whole, sizeof(whole), "%s/%s", path, making->version);
     if (was_told(making->request->needs, TEMPORARY, path) &&
         hf_theirs_access(making->user->name, whole, F_OK) < 0 &&
-        !make_as_user(making->user, whole) && make_as_root(making->user, path))
-        (void)make_as_user(making->user, whole);
+        !hf_copy_make_directory(making->user->name, whole) && make_as_root(making->user, path))
+        (void)hf_copy_make_directory(making->user->name, whole);
     return true;
 }
 

@@ -1,6 +1,7 @@
 driver_sources += files(
   'checks.c',
   'copy.c',
+  'copy_member.c',
   'credentials.c',
   'examine.c',
   'home.c',

@@ -235,6 +235,24 @@ static void unarchived_wal_is_saved_before_a_standby_starts(void **unused)
     assert_true(server_has(&primary, saved.text));
 }
 
+static void the_former_primary_is_rewound(void **unused)
+{
+    (void)unused;
+    start(&replica);
+    insert_rows();
+    replica.copy.role = HF_COPY_PRIMARY;
+    hf_postgresql_promote(&replica, &last);
+    sql(&primary, "DELETE FROM t");
+    (void)server_stop(&primary, HF_STOP_KILL);
+    primary.copy.role = HF_COPY_FOLLOWS;
+    primary.copy.data = HF_DATA_REWIND;
+    primary.copy.leads = false;
+    memcpy(primary.copy.source, replica.address, sizeof(primary.copy.source));
+    start(&primary);
+    assert_int_equal(number(&primary, "count(*) FROM t"), 20);
+    assert_true(number(&primary, "strpos(pg_read_file('backup_label.old'), 'pg_rewind')"));
+}
+
 static int tests(void)
 {
     const struct CMUnitTest all[] = {
@@ -247,6 +265,7 @@ static int tests(void)
         TEST(damaged_wal_is_noticed_after_a_restart),
         TEST(a_partial_last_record_allows_a_start_as_primary),
         TEST(an_aborted_record_and_a_new_timeline_are_not_damage),
+        TEST(the_former_primary_is_rewound),
         TEST(stalled_replay_is_reported),
         TEST(unarchived_wal_is_saved_before_a_standby_starts),
     };

@@ -71,7 +71,7 @@ static void isolate(void)
 
 static void clean_up(void)
 {
-    for (char name = 'a'; name <= 'b'; name++) {
+    for (char name = 'a'; name <= 'c'; name++) {
         char instance[64], temporary[96];
         const char *const remove[] = {"rm", "-rf", folder, temporary, NULL};
         name_of(name, instance, sizeof(instance));
