@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "alert/alert.h"
+#include "base/compat.h"
 #include "base/encoding.h"
 #include "base/json.h"
 #include "cli/exits.h"
@@ -40,7 +41,7 @@ static bool carry_out(const char *what, const json_t *order, struct hf_error *sa
 int main(int argc, char **argv)
 {
     struct hf_error said = {""};
-    (void)close_range(STDERR_FILENO + 1, ~0u, 0);
+    (void)hf_close_range(STDERR_FILENO + 1, ~0u, 0);
     (void)signal(SIGPIPE, SIG_IGN);
     json_t *order = argc == 2 ? json_loadf(stdin, 0, NULL) : NULL;
     bool ok = carry_out(order ? argv[1] : "", order, &said);

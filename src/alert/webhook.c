@@ -44,7 +44,12 @@ static bool add_headers(const json_t *order, const json_t *letter, struct curl_s
 static CURLcode post(CURL *curl, const json_t *order, const char *body, struct curl_slist *headers)
 {
     const char *ca_file = hf_json_text(order, "ca_file");
+#if CURL_AT_LEAST_VERSION(7, 85, 0)
     CURLcode code = curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
+#else
+    CURLcode code =
+        curl_easy_setopt(curl, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
+#endif
     code = code ? code : curl_easy_setopt(curl, CURLOPT_URL, hf_json_text(order, "url"));
     code = code || !ca_file[0] ? code : curl_easy_setopt(curl, CURLOPT_CAINFO, ca_file);
     if (ca_file[0])
@@ -55,7 +60,9 @@ static CURLcode post(CURL *curl, const json_t *order, const char *body, struct c
     (void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, ignore);
     (void)curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
     (void)curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)hf_alert_wait_ms(order));
+#if CURL_AT_LEAST_VERSION(7, 87, 0)
     (void)curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); /* a name server may still be silent */
+#endif
     return code ? code : curl_easy_perform(curl);
 }
 

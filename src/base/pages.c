@@ -7,6 +7,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/compat.h"
+
 #define PIECE 1024u
 
 void *hf_pages_new(size_t size)
@@ -27,7 +29,8 @@ static bool is_empty(const uint8_t *page, size_t size)
 /* Locked memory needs the first, of Linux 5.18; before, it has to be unlocked for a moment. */
 static void drop(uint8_t *from, size_t size)
 {
-    if (madvise(from, size, MADV_DONTNEED_LOCKED) == 0 || madvise(from, size, MADV_DONTNEED) == 0)
+    if (madvise(from, size, HF_MADV_DONTNEED_LOCKED) == 0 ||
+        madvise(from, size, MADV_DONTNEED) == 0)
         return;
     (void)munlock(from, size);
     (void)madvise(from, size, MADV_DONTNEED);
@@ -70,6 +73,6 @@ void *hf_pages_calloc(size_t size)
     if (!bytes)
         return NULL;
     size_t before = (uintptr_t)bytes % (size_t)sysconf(_SC_PAGESIZE);
-    (void)madvise((void *)((uintptr_t)bytes - before), before + size, MADV_POPULATE_WRITE);
+    (void)madvise((void *)((uintptr_t)bytes - before), before + size, HF_MADV_POPULATE_WRITE);
     return memset(bytes, 0, size);
 }

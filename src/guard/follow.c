@@ -74,8 +74,12 @@ static size_t on_events(char *bytes, size_t size, size_t count, void *user)
 
 static bool secure(CURL *curl, const char *certificates, const char *token)
 {
-    return curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https") == CURLE_OK &&
-           curl_easy_setopt(curl, CURLOPT_PROXY, "") == CURLE_OK &&
+#if CURL_AT_LEAST_VERSION(7, 85, 0)
+    CURLcode code = curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "https");
+#else
+    CURLcode code = curl_easy_setopt(curl, CURLOPT_PROTOCOLS, (long)CURLPROTO_HTTPS);
+#endif
+    return code == CURLE_OK && curl_easy_setopt(curl, CURLOPT_PROXY, "") == CURLE_OK &&
            curl_easy_setopt(curl, CURLOPT_CAINFO, certificates) == CURLE_OK &&
            curl_easy_setopt(curl, CURLOPT_CAPATH, NULL) == CURLE_OK &&
            curl_easy_setopt(curl, CURLOPT_SSL_SESSIONID_CACHE, 0L) == CURLE_OK &&
@@ -105,8 +109,10 @@ static CURL *request(struct hf_guard_follow *f, unsigned n, const char *verb,
     (void)curl_easy_setopt(curl, CURLOPT_USERAGENT, "holdfast-guard/" HF_VERSION);
     (void)curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     (void)curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, ANSWER_MS);
+#if CURL_AT_LEAST_VERSION(7, 87, 0)
     (void)curl_easy_setopt(curl, CURLOPT_QUICK_EXIT,
                            1L); /* a silent name server holds nothing up */
+#endif
     (void)curl_easy_setopt(curl, CURLOPT_WRITEDATA, &f->nodes[n]);
     return curl;
 }
@@ -278,6 +284,10 @@ bool hf_guard_follow_trusted(const struct hf_guard_follow *f)
 
 void hf_guard_follow_begin(struct hf_guard_follow *f)
 {
+#if !CURL_AT_LEAST_VERSION(7, 87, 0)
+    /* Without CURLOPT_QUICK_EXIT, a request that times out blocks until its DNS lookup ends. */
+    (void)setenv("RES_OPTIONS", "timeout:1 attempts:1", 0);
+#endif
     f->all = curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK ? curl_multi_init() : NULL;
     HF_ASSERT(f->all);
     (void)curl_multi_setopt(f->all, CURLMOPT_MAXCONNECTS, 2L * HF_GUARD_NODES_MAX);

@@ -179,7 +179,7 @@ static bool fill(X509 *certificate, EVP_PKEY *key, const json_t *name)
     bool whole =
         serial && BN_rand(serial, 127, BN_RAND_TOP_ANY, BN_RAND_BOTTOM_ANY) &&
         BN_to_ASN1_INTEGER(serial, X509_get_serialNumber(certificate)) &&
-        X509_set_version(certificate, X509_VERSION_3) &&
+        X509_set_version(certificate, 2 /* X.509 v3 */) &&
         X509_gmtime_adj(X509_getm_notBefore(certificate), -DAY_S) &&
         X509_gmtime_adj(X509_getm_notAfter(certificate), LASTS_S - DAY_S) &&
         X509_NAME_add_entry_by_txt(subject, "O", MBSTRING_ASC, (const uint8_t *)"Holdfast", -1, -1,
@@ -208,6 +208,17 @@ static bool store(const char *path, X509 *certificate, EVP_PKEY *key)
     return fclose(file) == 0 && whole;
 }
 
+static EVP_PKEY *generate_key(void)
+{
+    EVP_PKEY *key = NULL;
+    EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_id(EVP_PKEY_EC, NULL);
+    if (context && EVP_PKEY_keygen_init(context) > 0 &&
+        EVP_PKEY_CTX_set_ec_paramgen_curve_nid(context, NID_X9_62_prime256v1) > 0)
+        (void)EVP_PKEY_keygen(context, &key);
+    EVP_PKEY_CTX_free(context);
+    return key;
+}
+
 static bool use_own(SSL_CTX *tls, const json_t *name, const char *state, struct hf_error *error)
 {
     char path[PATH_MAX], key_path[PATH_MAX];
@@ -216,7 +227,7 @@ static bool use_own(SSL_CTX *tls, const json_t *name, const char *state, struct 
     if (load(tls, path, key_path, NULL) && is_valid(tls, RENEW_S) &&
         is_for(tls, stated_host(name).text))
         return true;
-    EVP_PKEY *key = EVP_EC_gen("P-256");
+    EVP_PKEY *key = generate_key();
     X509 *certificate = X509_new();
     bool made = key && certificate && fill(certificate, key, name) &&
                 SSL_CTX_use_cert_and_key(tls, certificate, key, NULL, 1) == 1;
@@ -243,7 +254,10 @@ SSL_CTX *hf_web_tls(const struct hf_web_settings *settings, const char *state,
         return NULL;
     }
     (void)SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION);
-    (void)SSL_CTX_set_options(tls, SSL_OP_NO_RENEGOTIATION | SSL_OP_IGNORE_UNEXPECTED_EOF);
+    (void)SSL_CTX_set_options(tls, SSL_OP_NO_RENEGOTIATION);
+#ifdef SSL_OP_IGNORE_UNEXPECTED_EOF /* OpenSSL 1.1 always ignores it */
+    (void)SSL_CTX_set_options(tls, SSL_OP_IGNORE_UNEXPECTED_EOF);
+#endif
     (void)SSL_CTX_set_mode(tls, SSL_MODE_RELEASE_BUFFERS);
     (void)SSL_CTX_set_session_cache_mode(tls, SSL_SESS_CACHE_OFF);
     if (stated[0] ? !load(tls, stated, settings->key[0] ? settings->key : stated, error)

@@ -12,15 +12,15 @@
 static const char *const schema =
     "PRAGMA journal_mode = WAL;"
     "PRAGMA synchronous = FULL;"
-    "CREATE TABLE IF NOT EXISTS snapshot (part INTEGER PRIMARY KEY, bytes BLOB NOT NULL) STRICT;"
+    "CREATE TABLE IF NOT EXISTS snapshot (part INTEGER PRIMARY KEY, bytes BLOB NOT NULL);"
     "CREATE TABLE IF NOT EXISTS decision (id INTEGER PRIMARY KEY AUTOINCREMENT,"
-    " state_index INTEGER NOT NULL, bytes BLOB NOT NULL) STRICT;"
+    " state_index INTEGER NOT NULL, bytes BLOB NOT NULL);"
     "CREATE TABLE IF NOT EXISTS recovery (id INTEGER PRIMARY KEY AUTOINCREMENT,"
     " instance TEXT NOT NULL, wall_ms INTEGER NOT NULL, log_bytes INTEGER, engine_ms INTEGER,"
-    " takeover_ms INTEGER) STRICT;"
+    " takeover_ms INTEGER);"
     "CREATE TABLE IF NOT EXISTS asked (id INTEGER PRIMARY KEY AUTOINCREMENT,"
     " state_index INTEGER NOT NULL, wall_ms INTEGER NOT NULL, reason TEXT NOT NULL,"
-    " who TEXT NOT NULL) STRICT;";
+    " who TEXT NOT NULL);";
 
 static int run(struct hf_store *store, const char *sql)
 {
@@ -82,6 +82,26 @@ static void keep_private(const char *path)
     }
 }
 
+static int open_file(struct hf_store *store, const char *path)
+{
+    int rc = sqlite3_open_v2(
+        path, &store->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, NULL);
+    return rc == SQLITE_OK ? sqlite3_busy_timeout(store->db, 10000) : rc;
+}
+
+/* Holdfast 0.1.0 created STRICT tables, which SQLite before 3.37 reports as a malformed schema.
+ * The keyword does not affect how rows are stored. Returns true if the file must be reopened. */
+static bool remove_strict(struct hf_store *store)
+{
+    if (sqlite3_libversion_number() >= 3037000 ||
+        sqlite3_exec(store->db, "SELECT 1 FROM sqlite_master", NULL, NULL, NULL) != SQLITE_CORRUPT)
+        return false;
+    (void)run(store, "PRAGMA writable_schema = ON;"
+                     "UPDATE sqlite_master SET sql = replace(replace(sql, ') STRICT,', ')'),"
+                     " ') STRICT', ')') WHERE sql LIKE '%) STRICT%'");
+    return true;
+}
+
 int hf_store_open(struct hf_store *store, const char *dir, struct hf_error *error)
 {
     char path[4096];
@@ -93,10 +113,11 @@ int hf_store_open(struct hf_store *store, const char *dir, struct hf_error *erro
     }
     (void)snprintf(path, sizeof(path), "%s/journal.db", dir);
     keep_private(path);
-    int rc = sqlite3_open_v2(
-        path, &store->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, NULL);
-    if (rc == SQLITE_OK)
-        (void)sqlite3_busy_timeout(store->db, 10000);
+    int rc = open_file(store, path);
+    if (rc == SQLITE_OK && remove_strict(store)) {
+        hf_store_close(store); /* reloads the schema */
+        rc = open_file(store, path);
+    }
     bool ok =
         rc == SQLITE_OK && is_made(store) &&
         sqlite3_prepare_v2(store->db, "INSERT INTO decision (state_index, bytes) VALUES (?, ?)", -1,

@@ -23,7 +23,7 @@ static const char *const schema =
     "CREATE TABLE IF NOT EXISTS measure (level INTEGER NOT NULL, instance TEXT NOT NULL,"
     " start_s INTEGER NOT NULL, resource INTEGER NOT NULL, samples INTEGER NOT NULL,"
     " p50 INTEGER NOT NULL, p95 INTEGER NOT NULL, p99 INTEGER NOT NULL, largest INTEGER NOT NULL,"
-    " histogram BLOB, PRIMARY KEY (level, instance, start_s, resource)) STRICT, WITHOUT ROWID";
+    " histogram BLOB, PRIMARY KEY (level, instance, start_s, resource)) WITHOUT ROWID";
 
 int hf_measures_open(sqlite3 *db)
 {
