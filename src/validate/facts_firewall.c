@@ -1,9 +1,8 @@
 /*
- * The firewall for what comes in, out of the kernel's own rules (nft shows those of iptables too).
+ * facts_firewall.c - collects the rules for incoming packets from the kernel (see firewall.h).
  *
- * Read, not simulated: the strictest policy of the chains that see incoming packets, and what the
- * tables accept by port, by source or altogether. A rule that accepts nothing, or that asks for
- * more than that, opens nothing here.
+ * nft shows rules that iptables created, but not their extensions, so those tables are read again
+ * with iptables-save. The fields policy, opens and sources summarize the rules for Holdfast 0.1.0.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -12,139 +11,111 @@
 
 #include "base/json.h"
 #include "validate/facts_impl.h"
+#include "validate/firewall.h"
 
-/* "5405" or "5405-5412" of a value; several of a set. */
-static void open_ports(json_t *opens, const char *protocol, const json_t *right)
+#define RULES_BYTES_MAX (512u << 10) /* a node can send 2 MiB of facts */
+
+static void summarize_rule(const json_t *rule, json_t *facts)
 {
-    char entry[64];
-    size_t i = 0;
-    json_t *one = NULL;
-    const json_t *range = json_object_get(right, "range");
-    json_array_foreach(json_object_get(right, "set"), i, one) open_ports(opens, protocol, one);
-    if (json_is_integer(right))
-        (void)snprintf(entry, sizeof(entry), "%s/%lld", protocol,
-                       (long long)json_integer_value(right));
-    else if (json_array_size(range) == 2)
-        (void)snprintf(entry, sizeof(entry), "%s/%lld-%lld", protocol,
-                       (long long)json_integer_value(json_array_get(range, 0)),
-                       (long long)json_integer_value(json_array_get(range, 1)));
-    else
-        return;
-    (void)json_array_append_new(opens, json_string(entry));
-}
-
-/* "10.77.1.0/24", "10.77.1.12" or the name of an interface. */
-static void open_source(json_t *sources, const json_t *right)
-{
-    char entry[128];
-    size_t i = 0;
-    json_t *one = NULL;
-    const json_t *prefix = json_object_get(right, "prefix");
-    json_array_foreach(json_object_get(right, "set"), i, one) open_source(sources, one);
-    if (json_is_string(right))
-        (void)snprintf(entry, sizeof(entry), "%s", json_string_value(right));
-    else if (prefix)
-        (void)snprintf(entry, sizeof(entry), "%s/%lld", hf_json_text(prefix, "addr"),
-                       (long long)hf_json_int(prefix, "len"));
-    else
-        return;
-    (void)json_array_append_new(sources, json_string(entry));
-}
-
-struct rule {
-    const char *protocol;
-    const json_t *ports, *sources;
-    bool accepts, other;
-};
-
-static void take_match(struct rule *rule, const json_t *match)
-{
-    const json_t *left = json_object_get(match, "left");
-    const json_t *payload = json_object_get(left, "payload");
-    const json_t *right = json_object_get(match, "right");
-    const char *field = hf_json_text(payload, "field");
-    const char *meta = hf_json_text(json_object_get(left, "meta"), "key");
-    if (!hf_json_is(match, "op", "==")) {
-        rule->other = true;
-    } else if (strcmp(field, "dport") == 0) {
-        rule->protocol = hf_json_text(payload, "protocol");
-        rule->ports = right;
-    } else if (strcmp(field, "saddr") == 0 || strcmp(meta, "iifname") == 0) {
-        rule->sources = right;
-    } else if (strcmp(meta, "l4proto") != 0) {
-        rule->other = true;
+    const json_t *conditions = json_object_get(rule, "if");
+    json_t *ports = NULL, *sources = NULL;
+    const char *protocol = "th";
+    for (size_t i = 0; i < json_array_size(conditions); i++) {
+        const json_t *one = json_array_get(conditions, i);
+        json_t *values = json_object_get(one, "in");
+        if (hf_json_bool(one, "not") || hf_json_is(one, "field", "unknown"))
+            return;
+        if (hf_json_is(one, "field", "port"))
+            ports = values;
+        else if (hf_json_is(one, "field", "protocol"))
+            (void)json_unpack(values, "[s!]", &protocol);
+        else if (hf_json_is(one, "field", "source") || hf_json_is(one, "field", "interface"))
+            sources = values;
+    }
+    const json_t *values = ports ? ports : sources;
+    for (size_t i = 0; i < json_array_size(values); i++) {
+        const char *text = json_string_value(json_array_get(values, i));
+        if (text)
+            (void)json_array_append_new(json_object_get(facts, ports ? "opens" : "sources"),
+                                        ports ? json_sprintf("%s/%s", protocol, text)
+                                              : json_string(text));
     }
 }
 
-static void take_rule(const json_t *from, json_t *opens, json_t *sources, bool *all)
+/* Copies a chain and those that it can reach. Forwarding and NAT rules can be numerous. */
+static void copy_chain(const json_t *all, const char *name, json_t *facts)
 {
-    size_t i = 0;
-    json_t *one = NULL;
-    struct rule rule = {0};
-    json_array_foreach(json_object_get(from, "expr"), i, one)
-    {
-        const json_t *match = json_object_get(one, "match");
-        rule.accepts |= json_object_get(one, "accept") != NULL;
-        if (match)
-            take_match(&rule, match);
-    }
-    if (!rule.accepts || rule.other)
+    json_t *chain = json_object_get(all, name), *copied = json_object_get(facts, "chains");
+    if (json_object_get(copied, name) || json_object_set(copied, name, chain) < 0)
         return;
-    if (rule.ports)
-        open_ports(opens, rule.protocol, rule.ports);
-    else if (rule.sources)
-        open_source(sources, rule.sources);
-    else
-        *all = true;
-}
-
-static json_t *read_rules(const json_t *answer)
-{
-    size_t i = 0;
-    json_t *one = NULL;
-    json_t *opens = json_array();
-    json_t *sources = json_array();
-    bool drops = false;
-    bool all = false;
-    json_array_foreach(json_object_get(answer, "nftables"), i, one)
-    {
-        const json_t *chain = json_object_get(one, "chain");
-        const json_t *rule = json_object_get(one, "rule");
-        if (chain && hf_json_is(chain, "hook", "input"))
-            drops |= hf_json_is(chain, "policy", "drop");
-        if (rule)
-            take_rule(rule, opens, sources, &all);
+    for (size_t i = 0; i < json_array_size(chain); i++) {
+        const json_t *rule = json_array_get(chain, i);
+        copy_chain(all, hf_json_text(rule, "to"), facts);
+        if (hf_json_is(rule, "then", "accept"))
+            summarize_rule(rule, facts);
     }
-    return json_pack("{s:s, s:o, s:o}", "policy", drops && !all ? "drop" : "accept", "opens", opens,
-                     "sources", sources);
 }
 
-/* Without nft there are rules all the same when the kernel has loaded what keeps them. */
-static bool may_have_rules(const struct hf_facts_source *source)
+static json_t *facts_of(const json_t *rules)
 {
-    static const char *const kinds[] = {"nf_tables ", "ip_tables ", "ip6_tables "};
-    char line[HF_FACTS_LINE];
-    char *modules = hf_facts_text(source, "/proc/modules");
-    const char *at = modules ? modules : "";
-    bool may = hf_facts_line(source, "/proc/net/ip_tables_names", line, sizeof(line));
-    while (!may && hf_facts_next(&at, line, sizeof(line)))
-        for (size_t k = 0; k < sizeof(kinds) / sizeof(kinds[0]); k++)
-            may |= strncmp(line, kinds[k], strlen(kinds[k])) == 0;
-    free(modules);
-    return may;
+    const struct hf_packet stray = {"tcp", 0, HF_FIREWALL_CLIENT4, HF_FIREWALL_CLIENT4, ""};
+    const char *chain = NULL;
+    bool open = hf_firewall_test(rules, &stray, &chain) == HF_FIREWALL_OPEN;
+    json_t *inputs = json_object_get(rules, "inputs");
+    json_auto_t *facts =
+        json_pack("{s:s, s:[], s:[], s:O, s:{}}", "policy", open ? "accept" : "drop", "opens",
+                  "sources", "inputs", inputs, "chains");
+    for (void *at = json_object_iter(inputs); at; at = json_object_iter_next(inputs, at))
+        copy_chain(json_object_get(rules, "chains"), json_object_iter_key(at), facts);
+    return json_dumpb(facts, NULL, 0, JSON_COMPACT) <= RULES_BYTES_MAX ? json_incref(facts) : NULL;
 }
 
-/* NULL: that cannot be told (not root, or rules without nft to list them). */
-json_t *hf_facts_firewall(const struct hf_facts_source *source)
+static bool read_iptables(const struct hf_facts_source *source, const char *program,
+                          const char *family, json_t *rules)
 {
-    static const char *const argv[] = {"nft", "-j", "list", "ruleset", NULL};
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
-    int status = hf_facts_run(source, argv, &out);
-    if (status == -ENOENT && !may_have_rules(source))
-        return json_pack("{s:s, s:[], s:[]}", "policy", "accept", "opens", "sources");
-    json_t *answer = status == 0 ? json_loads(out.data, 0, NULL) : NULL;
-    json_t *rules = answer ? read_rules(answer) : NULL;
-    json_decref(answer);
-    return rules;
+    if (hf_facts_run(source, HF_ARGV(program), &out) != 0)
+        return false;
+    hf_firewall_read_iptables(rules, family, out.data);
+    return true;
+}
+
+static bool nftables_is_loaded(const struct hf_facts_source *source)
+{
+    char *modules = hf_facts_text(source, "/proc/modules");
+    bool loaded = modules && strstr(modules, "nf_tables ");
+    free(modules);
+    return loaded;
+}
+
+static bool read_nftables(const struct hf_facts_source *source, json_t *rules)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    hf_strbuf_init(&out);
+    int status = hf_facts_run(source, HF_ARGV("nft", "-j", "list", "ruleset"), &out);
+    bool listed = status == 0 && hf_firewall_read_nft(rules, out.data);
+    if (listed && !strstr(out.data, "\"xt\""))
+        return true;
+    if (!listed && (status != -ENOENT || hf_facts_exists(source, "/run/firewalld")))
+        return false;
+    (void)read_iptables(source, "iptables-nft-save", "ip", rules);
+    (void)read_iptables(source, "ip6tables-nft-save", "ip6", rules);
+    return listed || json_object_size(json_object_get(rules, "inputs")) ||
+           !nftables_is_loaded(source);
+}
+
+/* Returns NULL if the rules cannot be read: without root, or without a program to list them. */
+json_t *hf_facts_firewall(const struct hf_facts_source *source)
+{
+    static const char *const legacy[][3] = {
+        {"/proc/net/ip_tables_names", "iptables-legacy-save", "ip legacy"},
+        {"/proc/net/ip6_tables_names", "ip6tables-legacy-save", "ip6 legacy"}};
+    char line[HF_FACTS_LINE];
+    json_auto_t *rules = hf_firewall_new();
+    for (size_t i = 0; i < 2; i++)
+        if (hf_facts_line(source, legacy[i][0], line, sizeof(line)) &&
+            !read_iptables(source, legacy[i][1], legacy[i][2], rules))
+            return NULL;
+    return read_nftables(source, rules) ? facts_of(rules) : NULL;
 }
