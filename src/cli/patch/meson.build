@@ -1,4 +1,5 @@
 cli_sources += files(
+  'managers.c',
   'packages.c',
   'run.c',
   'show.c',

@@ -3,20 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "base/match.h"
 #include "cli/patch/patch.h"
-#include "daemon/words/reply.h"
-
-#define APT "apt-get -q -y -o DPkg::Lock::Timeout=600 "
-
-/* dpkg first ends what an update that was cut off has left; where that fails, a newer package may
- * mend it. A list that cannot be fetched is a failure, not "nothing new". Changed files stay. */
-const char hf_patch_apt[] =
-    "dpkg --force-confdef --force-confold --configure -a; " APT
-    "-o APT::Update::Error-Mode=any update && " APT
-    "-o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold --with-new-pkgs upgrade";
 
 /* Lines "STATUS NAME VERSION". rpm has several versions of one name: of kernels. */
 static json_t *listed_by(const char *const argv[])
@@ -48,7 +37,7 @@ json_t *hf_patch_installed(void)
         NULL};
     static const char *const rpm[] = {"rpm", "--query", "--all",
                                       "--queryformat=installed %{NAME} %{EVR}\\n", NULL};
-    json_t *all = listed_by(dpkg);
+    json_t *all = hf_patch_manager()->rpm ? NULL : listed_by(dpkg);
     return all ? all : listed_by(rpm);
 }
 
@@ -79,37 +68,20 @@ json_t *hf_patch_changes(const json_t *before, const json_t *after)
  * restarts corosync for the sake of its libraries. */
 bool hf_patch_wants_reboot(const json_t *changes)
 {
-    static const char *const lasting[] = {"linux-image-*", "kernel", "kernel-core",  "*-microcode",
-                                          "firmware-*",    "libc6",  "libc6:*",      "glibc",
-                                          "systemd",       "dbus",   "libssl[0-9]*", "openssl-libs",
-                                          "libknet*",      "libqb*", "libcpg*",      "libnss3*"};
+    static const char *const lasting[] = {
+        "linux-image-*", "kernel", "kernel-core", "*-microcode", "firmware-*", "libc6", "libc6:*",
+        "glibc", "systemd", "dbus", "libssl[0-9]*", "openssl-libs", "libknet*", "libqb*", "libcpg*",
+        "libnss3*",
+        /* RHEL and SUSE */
+        "kernel-@(default|azure|rt|uek|64k|64kb)?(-base|-core)", "kernel-firmware*",
+        "linux-firmware*", "microcode_ctl", "ucode-*", "dbus-@(1|broker|daemon)",
+        "libopenssl[0-9]*", "corosync@(lib|-libs)", "?(mozilla-)nss"};
     for (size_t k = 0; k < json_array_size(changes); k++) {
         const json_t *one = json_array_get(changes, k);
         for (size_t p = 0; p < sizeof(lasting) / sizeof(lasting[0]); p++)
-            if (fnmatch(lasting[p], json_string_value(json_array_get(one, 0)), 0) == 0 &&
+            if (fnmatch(lasting[p], json_string_value(json_array_get(one, 0)), FNM_EXTMATCH) == 0 &&
                 !json_is_null(json_array_get(one, 2)))
                 return true;
     }
-    return access("/run/reboot-required", F_OK) == 0;
-}
-
-/* Lines "Inst NAME [OLD] (NEW ...)"; one that is new has no OLD. */
-json_t *hf_patch_pending(void)
-{
-    static const char *const argv[] = {"apt-get", "--simulate", "--with-new-pkgs", "upgrade", NULL};
-    struct hf_strbuf HF_STRBUF_CLEANUP out;
-    hf_strbuf_init(&out);
-    if (hf_patch_capture(argv, &out) != 0 || !out.length)
-        return NULL;
-    json_t *changes = json_array();
-    char *rest = out.data, *line;
-    while ((line = strsep(&rest, "\n")) != NULL) {
-        char name[128], old[128] = "", fresh[128];
-        if (sscanf(line, "Inst %127s [%127[^]]] (%127s", name, old, fresh) == 3 ||
-            sscanf(line, "Inst %127s (%127s", name, fresh) == 2)
-            (void)json_array_append_new(changes, json_pack("[o, o, o]", hf_control_text(name),
-                                                           hf_control_text(old[0] ? old : NULL),
-                                                           hf_control_text(fresh)));
-    }
-    return changes;
+    return hf_patch_reboot_requested();
 }

@@ -31,14 +31,32 @@ int hf_patch_capture(const char *const argv[], struct hf_strbuf *out);
 int hf_patch_shell(const char *command, struct hf_strbuf *said);
 
 /* packages.c */
-extern const char hf_patch_apt[]; /* the update, where no other is given */
 /* Name -> version of what is installed; NULL = neither dpkg nor rpm tells. */
 json_t *hf_patch_installed(void);
 /* [name, before, after] of each that differs, by name; null = not installed. */
 json_t *hf_patch_changes(const json_t *before, const json_t *after);
 /* Whether one of them is in use until the computer is started anew. */
 bool hf_patch_wants_reboot(const json_t *changes);
-/* The same list of what apt would install here, by the lists that it has; NULL = it cannot tell. */
+
+/* managers.c */
+struct hf_patch_update {
+    char name[128], from[128], to[128];
+};
+
+struct hf_patch_manager {
+    const char *name;
+    const char *distributions; /* pattern for ID and ID_LIKE in os-release(5) */
+    bool rpm;
+    const char *update;   /* shell command */
+    const char *list[10]; /* prints the pending updates */
+    bool (*parse)(const char *line, struct hf_patch_update *ret);
+};
+
+/* Returns this node's package manager, never NULL. */
+const struct hf_patch_manager *hf_patch_manager(void);
+/* Returns whether the package manager asks for a reboot. */
+bool hf_patch_reboot_requested(void);
+/* Returns the pending updates in the format of hf_patch_changes, or NULL if they are unknown. */
 json_t *hf_patch_pending(void);
 
 #endif

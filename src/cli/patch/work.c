@@ -185,10 +185,11 @@ static enum hf_patch_outcome update(struct work *work)
     json_t *before = kept(work, "before");
     if (!before && !(before = hf_patch_installed()))
         before = json_object();
+    const struct hf_patch_manager *manager = hf_patch_manager();
     const char *own = work->commands[UPDATE];
-    bool good = keep(work, "before", before) &&
-                run_command(work, "--before", work->commands[BEFORE]) &&
-                run_command(work, own[0] ? "--command" : "apt", own[0] ? own : hf_patch_apt);
+    bool good =
+        keep(work, "before", before) && run_command(work, "--before", work->commands[BEFORE]) &&
+        run_command(work, own[0] ? "--command" : manager->name, own[0] ? own : manager->update);
     json_t *after = hf_patch_installed();
     json_t *changes = after ? hf_patch_changes(before, after) : json_array();
     bool reboots = hf_patch_wants_reboot(changes);

@@ -166,7 +166,7 @@ static void tell_verdicts(const json_t *verdicts, bool all, struct hf_strbuf *ou
 
 static int foretell(const struct wish *wish, json_t *verdicts)
 {
-    const char *command = wish->given[COMMAND] ? wish->given[COMMAND] : hf_patch_apt;
+    const char *command = wish->given[COMMAND] ? wish->given[COMMAND] : hf_patch_manager()->update;
     json_t *pending = wish->given[COMMAND] ? NULL : hf_patch_pending();
     json_t *reply = json_pack("{s:{s:O, s:s, s:o?}}", "data", "nodes", verdicts, "command", command,
                               "pending", pending);
@@ -177,8 +177,8 @@ static int foretell(const struct wish *wish, json_t *verdicts)
     hf_strbuf_addf(&out, "Update command: %s\n", command);
     if (reply && pending)
         hf_strbuf_addf(&out,
-                       "Pending updates on this node, according to apt's current package lists%s\n",
-                       json_array_size(pending) ? ":" : ": none.");
+                       "Pending updates on this node, according to %s's current package lists%s\n",
+                       hf_patch_manager()->name, json_array_size(pending) ? ":" : ": none.");
     for (size_t k = 0; reply && k < json_array_size(pending); k++) {
         const json_t *one = json_array_get(pending, k);
         const char *before = json_string_value(json_array_get(one, 1));
