@@ -1,6 +1,6 @@
 project('holdfast', 'c',
   version: '0.2.0',
-  meson_version: '>= 1.0',
+  meson_version: '>= 0.56',
   default_options: [
     'c_std=c17',
     'warning_level=2',
@@ -25,6 +25,10 @@ if get_option('optimization') not in ['0', 'plain'] and get_option('b_sanitize')
 endif
 add_project_arguments(hardening, language: 'c')
 add_project_link_arguments('-Wl,-z,relro', '-Wl,-z,now', '-Wl,-z,noexecstack', language: 'c')
+# These are separate libraries before glibc 2.34.
+if not cc.has_function('dlopen')
+  add_project_link_arguments('-pthread', '-ldl', language: 'c')
+endif
 includes = include_directories('src')
 
 cmocka = dependency('cmocka', required: get_option('tests'))
@@ -39,7 +43,7 @@ blkid = dependency('blkid')
 xml = dependency('libxml-2.0')
 event = [dependency('libevent_core'), dependency('libevent_extra'), dependency('libevent_openssl')]
 openssl = dependency('openssl')
-corosync = [dependency('libcpg'), dependency('libquorum'), dependency('libvotequorum'),
+corosync = [dependency('libcpg', version: '>= 3.1'), dependency('libquorum'), dependency('libvotequorum'),
   dependency('libcfg'), dependency('libcmap')]
 
 units = get_option('systemd_units')
@@ -58,6 +62,8 @@ configure_file(input: 'systemd/holdfast-patch.service', output: 'holdfast-patch.
 # needrestart and apt read /etc alone; who installs elsewhere than for the whole system gets these beside the rest.
 etc = get_option('prefix') in ['/usr', '/usr/local'] ? '/etc' : get_option('sysconfdir')
 install_data('debian/needrestart/holdfast.conf', install_dir: etc / 'needrestart/conf.d')
+install_data('rpm/firewalld/holdfast.xml', 'rpm/firewalld/holdfast-web.xml',
+  install_dir: get_option('prefix') / 'lib/firewalld/services')
 install_data('debian/apt/51holdfast-cluster', install_dir: etc / 'apt/apt.conf.d')
 configure_file(input: 'systemd/holdfast-guard.service', output: 'holdfast-guard.service',
   configuration: {'sbindir': get_option('prefix') / get_option('sbindir')},
