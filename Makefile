@@ -4,6 +4,8 @@
 # make build          compile Holdfast into BUILD (default: build)
 # make install        install it; PREFIX=/usr/local DESTDIR=
 # make deb            build the Debian packages into build/deb
+# make rpm            build the RPM packages into build/rpm
+# make check-builds   build on Debian 11, with gcc 14, with clang and for arm64; ENTRY=... selects some
 # make demo           show a failover; KEEP=1 leaves the cluster running
 # make docs           build the manual as a web site
 # make check          run the tests that every change must pass; CHECK=... selects some
@@ -49,6 +51,13 @@ install: build
 
 deb:
 	@tools/deb $(DIR)/deb
+
+.PHONY: rpm check-builds
+rpm:
+	@tools/rpm $(DIR)/rpm
+
+check-builds:
+	@HOLDFAST_BUILD=$(DIR)/check tools/build-matrix $(ENTRY)
 
 # The stock kernel is slower, but it comes from a stable Debian release.
 demo: export HOLDFAST_LAB_KERNEL ?= stock,fast

@@ -6,7 +6,7 @@ tables = custom_target('tables', output: 'tables.json', capture: true,
   command: tables_program)
 
 verbs = []
-foreach line : import('fs').read('../src/cli/verbs.def').split('\n')
+foreach line : run_command('cat', files('../src/cli/verbs.def'), check: true).stdout().split('\n')
   if line.startswith('VERB(')
     verbs += line.split('"')[1]
   endif

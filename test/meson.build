@@ -284,6 +284,7 @@ executable('hf_mariadb_client', 'tool/hf_mariadb_client.c', 'tool/hf_client_ledg
   dependencies: [pq.partial_dependency(compile_args: true, includes: true), mariadb])
 driver_tool = executable('hf_driver_tool', 'tool/hf_driver_tool.c', include_directories: includes,
   dependencies: driver)
+executable('pending_updates', 'platform/pending_updates.c', dependencies: cli)
 executable('hf_nvme_tool', 'nvme/hf_nvme_tool.c', include_directories: includes, dependencies: pr)
 # The next version of the daemon, for the test of an upgrade: it speaks the format that is planned.
 executable('holdfastd_next', speaking_sources, include_directories: includes,

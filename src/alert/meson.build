@@ -7,5 +7,5 @@ alert_sources = files(
   'webhook.c',
 )
 holdfast_alert = executable('holdfast-alert', alert_sources, include_directories: includes,
-  implicit_include_directories: false, dependencies: [cli, dependency('libcurl', version: '>= 7.87')],
+  implicit_include_directories: false, dependencies: [cli, dependency('libcurl', version: '>= 7.74')],
   install: true, install_dir: get_option('prefix') / 'libexec' / 'holdfast')

@@ -8,7 +8,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
-#include <sys/pidfd.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -17,6 +16,15 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/compat.h"
+
+#if __GLIBC_PREREQ(2, 34)
+#define FORK_WITHOUT_HANDLERS() _Fork()
+#define ERROR_TEXT(error) strerrordesc_np(error)
+#else
+#define FORK_WITHOUT_HANDLERS() ((pid_t)syscall(SYS_clone, (long)SIGCHLD, NULL, NULL, NULL, NULL))
+#define ERROR_TEXT(error) strerror(error) /* does not allocate in the C locale */
+#endif
 
 #define RETRY_MS 10 /* between checks if no pidfd is available */
 
@@ -95,8 +103,8 @@ static bool close_others(int *fd, bool function)
         if (*fd < 0 || fcntl(*fd, F_SETFD, function ? FD_CLOEXEC : 0) < 0)
             return false;
     }
-    return close_range(*fd < 0 ? HF_CHILD_FD : HF_CHILD_FD + 1, ~0U,
-                       function ? 0 : CLOSE_RANGE_CLOEXEC) == 0;
+    return hf_close_range(*fd < 0 ? HF_CHILD_FD : HF_CHILD_FD + 1, ~0U,
+                          function ? 0 : HF_CLOSE_RANGE_CLOEXEC) == 0;
 }
 
 /* Returns NULL, or the step that failed. */
@@ -147,7 +155,7 @@ _Noreturn static void child_main(struct launch *launch)
     if (!failure)
         (void)(strchr(program, '/') ? execv : execvp)(program, (char **)spec->argv);
     int error = errno ? errno : EIO;
-    (void)snprintf(text, sizeof(text), "cannot run %s: %s%s\n", program, strerrordesc_np(error),
+    (void)snprintf(text, sizeof(text), "cannot run %s: %s%s\n", program, ERROR_TEXT(error),
                    error == ENOENT && !failure ? ": install it on this node" : "");
     if (!send_report(launch, error, failure ? failure : "cannot be executed"))
         (void)!write(STDERR_FILENO, text, strlen(text));
@@ -217,7 +225,8 @@ static pid_t fork_orphan(struct launch *launch)
     pid_t intermediate = vfork();
     if (intermediate == 0) {
         (void)setsid();
-        pid_t pid = args.cgroup ? (pid_t)syscall(SYS_clone3, &args, sizeof(args)) : _Fork();
+        pid_t pid =
+            args.cgroup ? (pid_t)syscall(SYS_clone3, &args, sizeof(args)) : FORK_WITHOUT_HANDLERS();
         if (pid == 0)
             child_main(launch);
         launch->orphan = pid < 0 ? -errno : pid;
@@ -233,7 +242,7 @@ static pid_t fork_orphan(struct launch *launch)
 /* A function may allocate, so it needs fork(), which resets the locks of other threads. */
 static pid_t fork_child(struct launch *launch)
 {
-    pid_t pid = launch->spec->run && !skip_fork_handlers ? fork() : _Fork();
+    pid_t pid = launch->spec->run && !skip_fork_handlers ? fork() : FORK_WITHOUT_HANDLERS();
     if (pid == 0)
         child_main(launch);
     return pid < 0 ? -errno : pid;
@@ -259,7 +268,7 @@ static int start(struct launch *launch, struct hf_child *child)
     close_fd(&launch->report[1]);
     if (flags & HF_CHILD_CONFIRM && !read_report(launch->report[0], &report))
         return -ECHILD;
-    child->pidfd = flags & HF_CHILD_PIDFD ? pidfd_open(pid, 0) : -1;
+    child->pidfd = flags & HF_CHILD_PIDFD ? hf_pidfd_open(pid) : -1;
     if (flags & HF_CHILD_PIDFD && child->pidfd < 0)
         report = (struct report){errno, "exited immediately"};
     (void)read_report(launch->report[0], &report); /* a successful exec closes the pipe */
@@ -320,7 +329,7 @@ int hf_child_wait(struct hf_child *child, uint64_t until_ms)
     while ((reaped = TEMP_FAILURE_RETRY(waitpid(child->pid, &status, how))) == 0) {
         if (hf_left_ms(until_ms) == 0)
             return -ETIMEDOUT;
-        int pidfd = pidfd_open(child->pid, 0);
+        int pidfd = hf_pidfd_open(child->pid);
         (void)hf_child_poll(pidfd, pidfd < 0 ? hf_monotonic_ms() + RETRY_MS : until_ms);
         close_fd(&pidfd);
     }

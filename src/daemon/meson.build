@@ -13,7 +13,7 @@ subdir('poolers')
 module_sources = []
 subdir('module')
 subdir('checks')
-foreach row : import('fs').read('modules.def').split('\n')
+foreach row : run_command('cat', files('modules.def'), check: true).stdout().split('\n')
   if row.startswith('HF_MODULE(')
     subdir('modules' / row.split('(')[1].split(')')[0])
   endif

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/child.h"
+#include "base/compat.h"
 #include "driver/heartbeat/heartbeat.h"
 #include "driver/process/turns.h"
 #include "driver/shared.h"
@@ -97,7 +98,7 @@ static void end(uint64_t id)
 static _Noreturn void leave(int status)
 {
     (void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, 0});
-    (void)close_range(HF_CHILD_FD, ~0U, 0);
+    (void)hf_close_range(HF_CHILD_FD, ~0U, 0);
     _exit(status);
 }
 

@@ -6,12 +6,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/child.h"
+#include "base/compat.h"
 #include "driver/backlog.h"
 #include "driver/disk/board.h"
 #include "driver/disk/owned.h"
@@ -123,7 +123,7 @@ static void lose(struct worker *worker)
     (void)uv_poll_stop(&worker->io);
     if (shared) /* it closes the files of all disks first */
         (void)shutdown(worker->process.fd, SHUT_RDWR);
-    (void)pidfd_send_signal(worker->process.pidfd, shared ? SIGCONT : SIGKILL, NULL, 0);
+    (void)hf_pidfd_send_signal(worker->process.pidfd, shared ? SIGCONT : SIGKILL);
 }
 
 static void answer_for(struct worker *worker, enum hf_driver_status status, int error,

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "validate/facts_impl.h"
+#include "validate/platform.h"
 
 /* For all programs together: who asked a daemon for the facts waits 20 s
  * (daemon/modules/facts/program.h), and facts with gaps are better than none. */
@@ -84,6 +85,7 @@ static void put_storage(json_t *facts, const struct hf_facts_source *source,
 static void put_neighbours(json_t *facts, const struct hf_facts_source *source,
                            const struct hf_spec *spec)
 {
+    put(facts, "platform", hf_facts_platform(source));
     put(facts, "updates", hf_facts_updates(source, spec));
     if (!spec)
         return;

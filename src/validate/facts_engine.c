@@ -255,6 +255,7 @@ json_t *hf_facts_locale(const struct hf_facts_source *source)
             (void)json_object_set_new(locale, "libc", json_string(libc));
     }
     hf_facts_folder(source, "/usr/lib", one_architecture, &walk);
+    hf_facts_folder(source, "/usr/lib64", one_library, &walk);
     (void)json_object_set_new(locale, "icu", json_string(walk.version));
     json_t *all = locales(source);
     if (all)

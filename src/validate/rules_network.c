@@ -4,7 +4,7 @@
 
 #include "base/json.h"
 #include "config/address.h"
-#include "validate/family.h"
+#include "validate/platform.h"
 #include "validate/rules.h"
 #include "validate/virtual_network.h"
 
@@ -372,113 +372,6 @@ static void one_network_names(struct hf_run *run, unsigned n, const json_t *fact
         hf_no_need(run, "no instance has a network name");
 }
 
-/* ---- Firewall ---- */
-
-static bool port_opened(const json_t *firewall, const char *protocol, long port)
-{
-    size_t i = 0;
-    json_t *one = NULL;
-    size_t length = strlen(protocol);
-    json_array_foreach(hf_fact(firewall, "opens"), i, one)
-    {
-        const char *text = json_string_value(one);
-        char *end = NULL;
-        bool either = strncmp(text, "th/", 3) == 0; /* whatever the protocol */
-        if (!either && (strncmp(text, protocol, length) != 0 || text[length] != '/'))
-            continue;
-        long low = strtol(strchr(text, '/') + 1, &end, 10);
-        long high = *end == '-' ? strtol(end + 1, NULL, 10) : low;
-        if (port >= low && port <= high)
-            return true;
-    }
-    return false;
-}
-
-/* All of a network is let in: by its interface or by a prefix that has the address. */
-static bool source_opened(const json_t *facts, const char *own, const char *from)
-{
-    const json_t *interface = hf_fact_interface(facts, own, NULL);
-    size_t i = 0;
-    json_t *one = NULL;
-    struct hf_subnet subnet, address;
-    json_array_foreach(hf_fact(facts, "firewall.sources"), i, one)
-    {
-        const char *text = json_string_value(one);
-        if (interface && strcmp(text, hf_fact_text(interface, "name")) == 0)
-            return true;
-        if (strcmp(text, from) == 0 ||
-            (hf_subnet_parse(text, &subnet) && hf_config_address_parse(from, &address) &&
-             hf_subnet_contains(&subnet, &address)))
-            return true;
-    }
-    return false;
-}
-
-static bool drops(const json_t *facts)
-{
-    return strcmp(hf_fact_text(facts, "firewall.policy"), "drop") == 0;
-}
-
-/* The address of some other node in the same network. */
-static const char *other_address(const struct hf_run *run, unsigned n, bool private)
-{
-    for (unsigned k = 0; k < HF_NODES_MAX; k++)
-        if (k != n && hf_all_nodes(run) >> k & 1)
-            return private ? run->spec->nodes[k].private_address
-                           : run->spec->nodes[k].public_address;
-    return "";
-}
-
-static void one_firewall(struct hf_run *run, unsigned n, const json_t *facts)
-{
-    const struct hf_node_spec *node = &run->spec->nodes[n];
-    const json_t *firewall = hf_fact(facts, "firewall");
-    const json_t *listed = hf_fact_find(facts, "corosync.conf.nodes", "name", node->name);
-    bool public_first =
-        !node->private_address[0] || hf_json_is(listed, "ring0_addr", node->public_address);
-    for (unsigned link = 0; link < 2; link++) {
-        bool public = (link == 0) == public_first;
-        const char *own = public ? node->public_address : node->private_address;
-        const json_t *stated = json_array_get(hf_fact(facts, "corosync.conf.ports"), link);
-        long port = stated ? (long)json_integer_value(stated) : 5405 + (long)link;
-        bool open = !drops(facts) || port_opened(firewall, "udp", port) ||
-                    source_opened(facts, own, other_address(run, n, !public));
-        if (own[0])
-            hf_saw(run, open ? HF_RESULT_PASS : HF_RESULT_FAIL, node->name,
-                   "UDP port %ld for Corosync link %u is %s", port, link,
-                   open ? "open" : "blocked by the firewall's default drop policy");
-    }
-    if (!node->private_address[0] && !node->public_address[0])
-        hf_no_need(run, "no addresses are configured");
-}
-
-static bool admits_tcp(const struct hf_run *run, unsigned n, const json_t *facts, unsigned port)
-{
-    return !drops(facts) || port_opened(hf_fact(facts, "firewall"), "tcp", (long)port) ||
-           source_opened(facts, run->spec->nodes[n].public_address, other_address(run, n, false));
-}
-
-static void one_engine_port(struct hf_run *run, const struct hf_instance_spec *instance, unsigned n,
-                            const json_t *facts)
-{
-    unsigned port = hf_engine_port(instance);
-    bool open = admits_tcp(run, n, facts, port);
-    if (port)
-        hf_saw(run, open ? HF_RESULT_PASS : HF_RESULT_FAIL, hf_node_name(run, n),
-               "TCP port %u of instance %s is %s", port, instance->name,
-               open ? "open" : "blocked by the firewall's default drop policy");
-    else
-        hf_saw(run, HF_RESULT_PASS, hf_node_name(run, n), "instance %s has no known port",
-               instance->name);
-    unsigned backup = hf_engine(instance->engine.type)->backup_port;
-    if (backup && hf_source_of(run->spec, instance)->copies.credentials[0] &&
-        !admits_tcp(run, n, facts, backup))
-        hf_saw(run, HF_RESULT_WARNING, hf_node_name(run, n),
-               "TCP port %u is blocked by the firewall, so instance %s cannot send a physical "
-               "backup to a new replica",
-               backup, instance->name);
-}
-
 const struct hf_check hf_checks_network[] = {
     {"network.address", "Every node has its configured IP addresses",
      "Corosync binds to the node addresses in cluster.yaml, and virtual IP addresses are added to "
@@ -552,11 +445,11 @@ const struct hf_check hf_checks_network[] = {
      .run = hf_rule_virtual_network},
     {"network.firewall-corosync", "The firewall allows Corosync traffic",
      "A node cannot join the cluster while its Corosync traffic is blocked.",
-     "Allow UDP ports 5405 and 5406 from the other nodes' addresses.", .node = one_firewall,
-     .section = "firewall"},
+     "Allow UDP ports 5405 and 5406 from the other nodes' addresses.",
+     .node = hf_rule_firewall_corosync, .section = "firewall"},
     {"network.firewall-engine", "The firewall allows client connections to the database servers",
      "Clients cannot connect after a failover to a node that blocks the server's port.",
      "Open the server's TCP port in the firewall of every possible owner.",
-     .owner = one_engine_port, .section = "firewall"},
+     .owner = hf_rule_firewall_engine, .section = "firewall"},
 };
 HF_TABLE_OF(network);

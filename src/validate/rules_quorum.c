@@ -388,7 +388,7 @@ const struct hf_check hf_checks_quorum[] = {
      "Use a small dedicated disk for the witness.", .run = hf_rule_witness_apart},
     {"quorum.witness-service", "corosync-qdevice is installed on every node",
      "A node needs corosync-qdevice to request the vote of a witness host.",
-     "Run `apt install corosync-qdevice`.", .run = hf_rule_witness_service},
+     "Install the package corosync-qdevice.", .run = hf_rule_witness_service},
     {"quorum.witness-certificate", "Every node has a certificate for the witness host",
      "corosync-qnetd rejects a node without a certificate. Without TLS, it does not authenticate "
      "nodes at all.",
@@ -451,7 +451,7 @@ const struct hf_check hf_checks_quorum[] = {
      .run = fencing},
     {"quorum.fence-agents", "The fence agents are installed on every node",
      "Any node may need to fence another node.",
-     "Run `apt install fence-agents`, or correct `agent:` under `fencing:`. A custom agent and its "
+     "Install the agent's package, or correct `agent:` under `fencing:`. A custom agent and its "
      "parent directories must be owned by root and writable only by root.",
      .run = hf_rule_fence_agents},
     {"quorum.fence-options", "Only root can read the fence agents' options files",

@@ -4,6 +4,7 @@
 
 #include "base/match.h"
 #include "base/warning_code.h"
+#include "validate/platform.h"
 #include "validate/rules.h"
 
 #define CLOCKS_MS 1000
@@ -301,6 +302,22 @@ const struct hf_check hf_checks_system[] = {
      "Add the lines shown to /etc/apt/apt.conf.d/51holdfast. Use `holdfast patch` to upgrade these "
      "packages.",
      .node = hf_rule_unattended, .section = "updates"},
+    {"system.dnf-automatic", "dnf-automatic does not upgrade cluster packages",
+     "Automatic upgrades run on all nodes at about the same time, without moving instances away.",
+     "Set `excludepkgs = corosync* holdfast` under [base] in /etc/dnf/automatic.conf, and add your "
+     "database server's packages. Use `holdfast patch` to upgrade them.",
+     .node = hf_rule_dnf_automatic, .section = "platform.dnf_automatic"},
+    {"system.selinux", "SELinux does not restrict the cluster",
+     "Holdfast has no SELinux policy and does not label its disks. A confined server can be denied "
+     "access to its data, socket or port, which may first show at a failover.",
+     "Move each instance to each node, and check `ausearch -m avc -ts recent` for denials. Label "
+     "the paths and ports with `semanage`, or set SELINUX=permissive in /etc/selinux/config.",
+     .node = hf_rule_selinux, .section = "platform.selinux"},
+    {"system.network-manager", "NetworkManager does not interfere with the cluster's addresses",
+     "Corosync needs the node's addresses at all times. A virtual IP address in a connection "
+     "profile comes up even while another node runs the instance.",
+     "Correct the connection profile with `nmcli connection modify`.",
+     .node = hf_rule_network_manager, .section = "platform.network_manager"},
     {"system.pooler", "PgBouncer retries a failed server connection within a second",
      "A longer retry interval keeps clients waiting after a failover has finished.",
      "Set `server_login_retry = 1` under [pgbouncer] in PgBouncer's configuration file, then run "

@@ -133,10 +133,15 @@ def end_to_end(full: bool) -> Iterator[Job]:
     packages = str(BUILD.with_name(BUILD.name + "-deb"))
     yield replace(in_lab("package/deb", "kernels", "sh", "-c", 'exec test/deb/run "$0"/holdfast_*.deb', packages),
                   prepare=("tools/deb", packages))
+    rpms = str(BUILD.with_name(BUILD.name + "-rpm"))
+    yield Job("package/rpm", ["test/rpm/run", rpms], needs="host", prepare=("tools/rpm", rpms))
 
 
 def jobs(full: bool, selectors: list[str]) -> list[Job]:
     found = [job for part in (static, simulator, unit, end_to_end, scenarios) for job in part(full)]
+    if selectors:                   # Only on request: they download Debian 11 and 13.
+        found += [Job(f"builds/{entry}", ["tools/build-matrix", entry], {"HOLDFAST_BUILD": str(BUILD)},
+                      timeout_s=3600, slots=SLOTS) for entry in ("debian11", "gcc14", "clang", "arm64")]
     if "nvme" in selectors:         # Only on request: it downloads an emulator and two kernels.
         found.append(Job("nvme/target", ["test/nvme/run"], slots=SLOTS, counted=True,
                          targets={BUILD: [*PRODUCT, "test/hf_nvme_tool"]},

@@ -103,7 +103,7 @@ static void tell_failure(const struct update *update, int status, struct hf_strb
     if (status < 0)
         hf_strbuf_add(why, "nsupdate could not be started or did not finish");
     else if (status == HF_CHILD_NOT_RUN)
-        hf_strbuf_add(why, "nsupdate is not installed; run `apt install bind9-dnsutils`");
+        hf_strbuf_add(why, "nsupdate is not installed; install bind9-dnsutils (RPM: bind-utils)");
     else
         take_reason(update->said, update->key_file, why);
     if (!why->length)

@@ -9,12 +9,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/pidfd.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/compat.h"
 #include "driver/process/process.h"
 
 static bool link_is_on(int directory, const char *name, dev_t number)
@@ -181,7 +181,7 @@ static bool may_kill(pid_t pid)
 static int take_hold(const struct hf_holders *holders, pid_t pid)
 {
     char path[32];
-    int pidfd = may_kill(pid) ? pidfd_open(pid, 0) : -1;
+    int pidfd = may_kill(pid) ? hf_pidfd_open(pid) : -1;
     (void)snprintf(path, sizeof(path), "/proc/%d", (int)pid);
     int process = pidfd < 0 ? -1 : open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     bool same = process >= 0 && holders->matches(process, holders->number);
@@ -199,7 +199,7 @@ int hf_holders_kill(const struct hf_holders *holders, uint64_t end_ms)
     for (size_t i = 0; i < holders->count; i++) {
         pidfds[i] = take_hold(holders, holders->pids[i]);
         if (pidfds[i] >= 0)
-            (void)pidfd_send_signal(pidfds[i], SIGKILL, NULL, 0);
+            (void)hf_pidfd_send_signal(pidfds[i], SIGKILL);
     }
     for (size_t i = 0; i < holders->count; i++) {
         if (pidfds[i] < 0)

@@ -5,7 +5,7 @@ driver_sources += files(
 subdir('server')
 
 # A kind's folder has the word of its row.
-foreach line : import('fs').read('../../base/engines.def').split('\n')
+foreach line : run_command('cat', files('../../base/engines.def'), check: true).stdout().split('\n')
   if line.startswith('HF_ENGINE(')
     subdir(line.split(',')[1].strip())
   endif

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/compat.h"
 #include "base/theirs.h"
 
 int hf_view_add(struct hf_view *view, const char *user, const char *path, const char *name)
@@ -16,8 +17,7 @@ int hf_view_add(struct hf_view *view, const char *user, const char *path, const 
     int fd = hf_theirs_open(user, path, O_PATH, 0);
     if (fd < 0)
         return -errno;
-    int tree =
-        open_tree(fd, "", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC | AT_EMPTY_PATH | AT_RECURSIVE);
+    int tree = hf_open_tree(fd, "", HF_OPEN_TREE_CLONE | O_CLOEXEC | AT_EMPTY_PATH | AT_RECURSIVE);
     int r = tree < 0 ? -errno : 0;
     (void)close(fd);
     if (r == 0) {
@@ -43,8 +43,8 @@ int hf_view_enter(const struct hf_view *view)
     /* A link at a name is not followed. */
     for (unsigned p = 0; p < view->count; p++)
         if (chdir(view->folder) < 0 ||
-            move_mount(view->parts[p].tree, "", AT_FDCWD, view->parts[p].name,
-                       MOVE_MOUNT_F_EMPTY_PATH) < 0 ||
+            hf_move_mount(view->parts[p].tree, "", AT_FDCWD, view->parts[p].name,
+                          HF_MOVE_MOUNT_F_EMPTY_PATH) < 0 ||
             only_follow() < 0)
             return -1;
     return chdir(view->folder ? view->folder : "/");

@@ -11,6 +11,7 @@
 
 #include "base/child.h"
 #include "base/clock.h"
+#include "base/compat.h"
 #include "driver/process/cgroup.h"
 
 static bool is_frozen(int events)
@@ -72,7 +73,7 @@ static int run_guard(void *user, int fd)
     (void)fd;
     (void)sigfillset(&all);
     (void)sigprocmask(SIG_BLOCK, &all, NULL);
-    (void)close_range(STDIN_FILENO, STDERR_FILENO, 0);
+    (void)hf_close_range(STDIN_FILENO, STDERR_FILENO, 0);
     tell(guard_it(guard->instance, guard->deadline_ms));
     return 0;
 }

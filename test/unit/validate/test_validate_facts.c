@@ -146,13 +146,17 @@ static const struct answer answers[] = {
     {"nft -j list ruleset", 0,
      "{\"nftables\":[{\"metainfo\":{}},{\"chain\":{\"family\":\"inet\",\"hook\":\"input\","
      "\"policy\":\"drop\"}},"
-     "{\"rule\":{\"expr\":[{\"match\":{\"op\":\"==\",\"left\":{\"payload\":{\"protocol\":\"udp\","
+     "{\"rule\":{\"family\":\"inet\","
+     "\"expr\":[{\"match\":{\"op\":\"==\",\"left\":{\"payload\":{\"protocol\":\"udp\","
      "\"field\":\"dport\"}},\"right\":{\"range\":[5405,5406]}}},{\"accept\":null}]}},"
-     "{\"rule\":{\"expr\":[{\"match\":{\"op\":\"==\",\"left\":{\"payload\":{\"protocol\":\"tcp\","
+     "{\"rule\":{\"family\":\"inet\","
+     "\"expr\":[{\"match\":{\"op\":\"==\",\"left\":{\"payload\":{\"protocol\":\"tcp\","
      "\"field\":\"dport\"}},\"right\":{\"set\":[22,5432]}}},{\"accept\":null}]}},"
-     "{\"rule\":{\"expr\":[{\"match\":{\"op\":\"==\",\"left\":{\"payload\":{\"protocol\":\"tcp\","
+     "{\"rule\":{\"family\":\"inet\","
+     "\"expr\":[{\"match\":{\"op\":\"==\",\"left\":{\"payload\":{\"protocol\":\"tcp\","
      "\"field\":\"dport\"}},\"right\":80}},{\"drop\":null}]}},"
-     "{\"rule\":{\"expr\":[{\"match\":{\"op\":\"==\",\"left\":{\"payload\":{\"protocol\":\"ip\","
+     "{\"rule\":{\"family\":\"inet\","
+     "\"expr\":[{\"match\":{\"op\":\"==\",\"left\":{\"payload\":{\"protocol\":\"ip\","
      "\"field\":\"saddr\"}},\"right\":{\"prefix\":{\"addr\":\"10.77.1.0\",\"len\":24}}}},"
      "{\"accept\":null}]}}]}"},
     {NULL, 0, NULL},
@@ -303,9 +307,11 @@ static void network_is_read(void **state)
     expect(hf_facts_virtual(&source, spec, interfaces),
            "[{\"address\":\"10.77.0.101\",\"answers\":false,\"here\":false}]");
     json_decref(interfaces);
-    expect(hf_facts_firewall(&source),
-           "{\"opens\":[\"udp/5405-5406\",\"tcp/22\",\"tcp/5432\"],\"policy\":\"drop\","
-           "\"sources\":[\"10.77.1.0/24\"]}");
+    json_t *firewall = hf_facts_firewall(&source);
+    assert_int_equal(json_object_del(firewall, "inputs"), 0);
+    assert_int_equal(json_object_del(firewall, "chains"), 0);
+    expect(firewall, "{\"opens\":[\"udp/5405-5406\",\"tcp/22\",\"tcp/5432\"],\"policy\":\"drop\","
+                     "\"sources\":[\"10.77.1.0/24\"]}");
     free(spec);
 }
 

@@ -1,6 +1,5 @@
 # Only its header: the library is loaded by the process that talks to a server (talker.c).
 cc.has_header('sybdb.h', required: true)
-engine_dependencies += dependency('dl')
 driver_sources += files(
   'connection.c',
   'examine.c',

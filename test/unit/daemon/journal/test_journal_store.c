@@ -21,6 +21,7 @@
 
 #include "daemon/journal/ballast.h"
 #include "daemon/journal/store.h"
+#include "daemon/measure/measures.h"
 #include "unit/driver/disk/test_driver_loop.h"
 
 #define RECORDS 300u
@@ -133,6 +134,34 @@ static void round_trip_test(void **state)
         hf_store_close(&store);
         expect_all();
     }
+    empty_folder();
+}
+
+/* The schema is edited directly, because an old SQLite cannot create STRICT tables. */
+static void strict_tables_stay_readable(void **state)
+{
+    static const char strict[] =
+        "INSERT INTO measure VALUES (0, 'a', 60, 0, 1, 2, 3, 4, 5, NULL);"
+        "PRAGMA writable_schema = ON;"
+        "UPDATE sqlite_master SET sql = replace(sql || ' STRICT', 'WITHOUT ROWID STRICT',"
+        " 'STRICT, WITHOUT ROWID') WHERE type = 'table' AND name NOT LIKE 'sqlite%'";
+    struct hf_store store;
+    struct hf_error error = {""};
+    (void)state;
+    assert_int_equal(hf_store_open(&store, folder, &error), 0);
+    assert_int_equal(hf_measures_open(store.db), 0);
+    fill(&store);
+    assert_int_equal(sqlite3_exec(store.db, strict, NULL, NULL, NULL), SQLITE_OK);
+    hf_store_close(&store);
+    expect_all();
+    assert_int_equal(hf_store_open(&store, folder, &error), 0);
+    assert_int_equal(
+        sqlite3_exec(store.db, "DELETE FROM measure WHERE largest = 5", NULL, NULL, NULL),
+        SQLITE_OK);
+    assert_int_equal(sqlite3_changes(store.db), 1);
+    fill(&store);
+    hf_store_close(&store);
+    expect_all();
     empty_folder();
 }
 
@@ -498,6 +527,7 @@ int main(void)
         cmocka_unit_test(a_start_on_a_full_disk),
         cmocka_unit_test(a_start_with_room_for_root),
         cmocka_unit_test(round_trip_test),
+        cmocka_unit_test(strict_tables_stay_readable),
         cmocka_unit_test(rollback_test),
         cmocka_unit_test(stop_test),
         cmocka_unit_test(damage_test),
