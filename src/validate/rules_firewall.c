@@ -197,9 +197,12 @@ void hf_rule_firewall_corosync(struct hf_run *run, unsigned n, const json_t *fac
 {
     const struct hf_node_spec *node = &run->spec->nodes[n];
     const char *const addresses[] = {node->private_address, node->public_address};
+    const json_t *listed = hf_fact_find(facts, "corosync.conf.nodes", "name", node->name);
+    unsigned first = hf_json_is(listed, "ring0_addr", node->public_address);
     char what[HF_VALUE_MAX];
     unsigned link = 0;
-    for (unsigned a = 0; a < 2; a++) {
+    for (unsigned k = 0; k < 2; k++) {
+        unsigned a = k ^ first; /* a private network that was added later is link 1 */
         if (!addresses[a][0])
             continue;
         const json_t *configured = json_array_get(hf_fact(facts, "corosync.conf.ports"), link);
