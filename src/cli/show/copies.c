@@ -81,20 +81,61 @@ static void show_caveats(const json_t *instance, const struct hf_terminal *termi
     }
 }
 
+static void add_member_row(const json_t *member, struct hf_table *table)
+{
+    bool runs = hf_json_is(member, "state", "running") || hf_json_is(member, "state", "streaming");
+    bool replica = hf_json_is(member, "role", "replica");
+    char text[HF_TABLE_CELL_MAX];
+    hf_table_cell(table, HF_PLAIN, hf_json_text(member, "name"));
+    hf_table_cell(table, HF_PLAIN,
+                  hf_json_is(member, "state", "surveying") ? "" : role_text(member));
+    hf_table_cell(table, runs ? HF_GREEN : HF_YELLOW, hf_json_text(member, "state"));
+    hf_table_cell(table, HF_PLAIN,
+                  !replica                               ? ""
+                  : hf_json_bool(member, "synchronized") ? "yes"
+                                                         : "no");
+    lag_text(json_object_get(member, "lag"), "bytes", "ms", text, sizeof(text));
+    hf_table_cell(table, HF_PLAIN, text);
+    lag_text(json_object_get(member, "lag"), "apply_bytes", "apply_ms", text, sizeof(text));
+    hf_table_cell(table, HF_PLAIN, text);
+}
+
+void hf_show_members(const json_t *members, const struct hf_terminal *terminal,
+                     struct hf_strbuf *out)
+{
+    static const struct hf_table_column columns[] = {{"MEMBER", 0}, {"ROLE", 0},
+                                                     {"STATE", 0},  {"SYNCHRONIZED", 0},
+                                                     {"BEHIND", 1}, {"UNAPPLIED", 2}};
+    if (!json_array_size(members))
+        return;
+    struct hf_table *table = hf_table_new(columns, 6);
+    for (size_t k = 0; k < json_array_size(members); k++)
+        add_member_row(json_array_get(members, k), table);
+    hf_strbuf_add(out, "\n");
+    hf_table_render(table, terminal, out);
+    hf_table_free(table);
+    for (size_t k = 0; k < json_array_size(members); k++)
+        show_caveats(json_array_get(members, k), terminal, out);
+}
+
 void hf_show_copies(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out)
 {
     static const struct hf_table_column columns[] = {{"REPLICATION", 0}, {"ROLE", 0},
                                                      {"FOLLOWS", 1},     {"SYNCHRONIZED", 0},
                                                      {"BEHIND", 2},      {"UNAPPLIED", 2}};
     struct hf_table *table = NULL;
+    json_auto_t *members = json_array();
     size_t i = 0;
     json_t *instance = NULL;
     json_array_foreach(json_object_get(data, "instances"), i, instance)
     {
         const json_t *copy = json_object_get(instance, "copy");
-        if (json_is_object(copy) && (table || (table = hf_table_new(columns, 6))))
+        if (json_object_get(instance, "members"))
+            (void)json_array_extend(members, json_object_get(instance, "members"));
+        else if (json_is_object(copy) && (table || (table = hf_table_new(columns, 6))))
             show_member(instance, copy, table);
     }
+    hf_show_members(members, terminal, out);
     if (!table)
         return;
     hf_strbuf_add(out, "\n");
@@ -119,4 +160,5 @@ void hf_show_copy_story(const json_t *data, const struct hf_terminal *terminal,
                        time_ms ? "  " : "");
         hf_terminal_wrap(terminal, out, indent, indent + 2, hf_json_text(one, "text"));
     }
+    hf_show_members(json_object_get(data, "members"), terminal, out);
 }

@@ -13,4 +13,8 @@ void hf_show_copies(const json_t *data, const struct hf_terminal *terminal, stru
 void hf_show_copy_story(const json_t *data, const struct hf_terminal *terminal,
                         struct hf_strbuf *out);
 
+/* The table of members of replicated instances. Appends nothing for an empty list. */
+void hf_show_members(const json_t *members, const struct hf_terminal *terminal,
+                     struct hf_strbuf *out);
+
 #endif

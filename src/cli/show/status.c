@@ -125,7 +125,15 @@ static void show_nodes(const json_t *data, const struct hf_terminal *terminal,
         node_state(node, text, sizeof(text));
         hf_table_cell(table, node_colour(node), text);
         hf_table_cell(table, HF_PLAIN, since(node, now_ms, &time));
-        join_names(json_object_get(node, "instances"), text, terminal->width ? 40 : sizeof(text));
+        json_auto_t *names = json_copy(json_object_get(node, "instances"));
+        const json_t *replicas = json_object_get(node, "replicas");
+        for (size_t k = 0; k < json_array_size(replicas); k++) {
+            const char *member = json_string_value(json_array_get(replicas, k));
+            if (member)
+                (void)json_array_append_new(
+                    names, json_sprintf("%.*s (replica)", (int)strcspn(member, "@"), member));
+        }
+        join_names(names, text, terminal->width ? 40 : sizeof(text));
         hf_table_cell(table, HF_PLAIN, text);
     }
     hf_table_render(table, terminal, out);

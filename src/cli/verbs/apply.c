@@ -10,8 +10,8 @@ int verb_apply(int argc, char **argv)
 {
     struct hf_options options;
     int code = hf_options_parse(
-        argc, argv, HF_OPTION_DRY_RUN | HF_OPTION_FORCE | HF_OPTION_JSON | HF_OPTION_ADMITTED, 1, 1,
-        "a file name, for example: holdfast apply cluster.yaml", &options);
+        argc, argv, HF_OPTION_DRY_RUN | HF_OPTION_WAITING | HF_OPTION_JSON | HF_OPTION_ADMITTED, 1,
+        1, "a file name, for example: holdfast apply cluster.yaml", &options);
     if (code != 0)
         return code;
     size_t length = 0;

@@ -6,8 +6,8 @@
 
 #include "base/clock.h"
 #include "base/json.h"
-#include "cli/control_client.h"
 #include "cli/progress.h"
+#include "cli/verbs/apply_members.h"
 
 #define WAIT_MS 15000U
 #define POLL_MS 250
@@ -37,12 +37,10 @@ static bool check_replica(const json_t *instances, const json_t *instance, json_
 
 static bool check_replicas(json_t *warnings)
 {
-    json_auto_t *request = json_pack("{s:s}", "verb", "status");
-    json_auto_t *reply = NULL;
-    struct hf_error error;
-    if (hf_control_call(request, &reply, &error) != 0)
+    json_auto_t *status = hf_apply_status();
+    if (!status)
         return true; /* the configuration is stored, so apply still succeeds */
-    const json_t *instances = json_object_get(json_object_get(reply, "data"), "instances");
+    const json_t *instances = json_object_get(status, "instances");
     bool reported = true;
     (void)json_array_clear(warnings);
     for (size_t i = 0; i < json_array_size(instances); i++)

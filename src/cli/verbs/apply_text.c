@@ -8,6 +8,7 @@
 #include "cli/plan/admit.h"
 #include "cli/progress.h"
 #include "cli/validate/settings.h"
+#include "cli/verbs/apply_members.h"
 #include "cli/verbs/apply_replicas.h"
 
 static json_t *make_request(const struct hf_apply_text *what, bool dry_run)
@@ -35,6 +36,16 @@ static bool changes_alerts(const json_t *changes)
     return false;
 }
 
+static void add_warnings(const json_t *warnings, struct hf_strbuf *out)
+{
+    for (size_t w = 0; w < json_array_size(warnings); w++) {
+        const json_t *warning = json_array_get(warnings, w);
+        const char *detail = hf_json_text(warning, "detail");
+        hf_strbuf_addf(out, "! %s%s%s.\n  %s\n", hf_json_text(warning, "text"),
+                       detail[0] ? ": " : "", detail, hf_json_text(warning, "hint"));
+    }
+}
+
 static int tell(const json_t *reply, bool dry_run)
 {
     const json_t *data = json_object_get(reply, "data");
@@ -53,9 +64,7 @@ static int tell(const json_t *reply, bool dry_run)
     else
         hf_strbuf_addf(&out, "%zu change%s %s.\n", i, i == 1 ? "" : "s",
                        dry_run ? "would be made; nothing was changed" : "made");
-    json_t *warning = NULL;
-    json_array_foreach(json_object_get(data, "warnings"), i, warning) hf_strbuf_addf(
-        &out, "! %s.\n  %s\n", hf_json_text(warning, "text"), hf_json_text(warning, "hint"));
+    add_warnings(json_object_get(data, "warnings"), &out);
     if (!dry_run && changes_alerts(changes))
         hf_strbuf_add(
             &out, "The alert settings changed. Test them on every node: holdfast alerts test\n");
@@ -70,6 +79,25 @@ static int answer(const struct hf_options *options, json_t *reply, json_t *admis
     if (admission)
         (void)json_object_set(json_object_get(reply, "data"), "admission", admission);
     return hf_answer_print_json(reply);
+}
+
+/* Text output lists the changes before the progress. JSON output is one document at the end. */
+static int answer_and_follow(const struct hf_options *options, json_t *reply, json_t *admission,
+                             const json_t *before)
+{
+    json_auto_t *warnings = json_array();
+    json_t *data = json_object_get(reply, "data");
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    hf_strbuf_init(&out);
+    int code = options->json ? HF_EXIT_OK : answer(options, reply, admission);
+    if (code == HF_EXIT_OK)
+        code = hf_apply_follow_members(before, options, warnings);
+    add_warnings(warnings, &out);
+    if (json_array_size(warnings) &&
+        json_array_extend(json_object_get(data, "warnings"), warnings) < 0)
+        (void)json_object_set(data, "warnings", warnings);
+    int printed = options->json ? answer(options, reply, admission) : hf_answer_print(&out);
+    return code == HF_EXIT_OK ? printed : code;
 }
 
 static int ask(const struct hf_apply_text *what, bool dry_run, json_t **ret_reply)
@@ -168,6 +196,9 @@ static int make_changes(const struct hf_apply_text *what, bool *ret_changed)
                              &admission);
     if (code != HF_EXIT_OK && what->options->json && admission)
         print_refused(admission);
+    bool follows = code == HF_EXIT_OK && what->options->timeout_s && !what->options->no_wait &&
+                   memmem(what->text, what->length, "storage", strlen("storage"));
+    json_auto_t *before = follows ? hf_apply_status() : NULL;
     if (code == HF_EXIT_OK && what->edits)
         code = still_the_same(what);
     if (code == HF_EXIT_OK)
@@ -176,7 +207,8 @@ static int make_changes(const struct hf_apply_text *what, bool *ret_changed)
     if (code == HF_EXIT_OK && memmem(what->text, what->length, "follows", strlen("follows")))
         hf_apply_check_replicas(json_object_get(reply, "data"));
     if (code == HF_EXIT_OK)
-        code = answer(what->options, reply, admission);
+        code = before ? answer_and_follow(what->options, reply, admission, before)
+                      : answer(what->options, reply, admission);
     json_decref(admission);
     json_decref(reply);
     return code;

@@ -22,7 +22,7 @@
 struct command {
     const char *verb, *doing;
     const char *lose; /* NULL = nothing is accepted */
-    char typed[TYPED_MAX];
+    char typed[TYPED_MAX], member[TYPED_MAX];
     struct hf_options options;
 };
 
@@ -172,8 +172,15 @@ static int take_lose(int *argc, char **argv, const char **ret)
 
 static int parse(int argc, char **argv, unsigned more, struct command *command)
 {
-    return hf_options_parse(argc, argv, ACCEPTED | more, 1, 1, "an instance name",
-                            &command->options);
+    struct hf_options *options = &command->options;
+    int most = strcmp(command->verb, "demote") == 0 ? 1 : 2;
+    int code = hf_options_parse(argc, argv, ACCEPTED | more, 1, most, "an instance name", options);
+    if (code == HF_EXIT_OK && options->argument_count == 2) {
+        (void)snprintf(command->member, sizeof(command->member), "%s@%s", options->arguments[0],
+                       options->arguments[1]);
+        options->arguments[0] = command->member;
+    }
+    return code;
 }
 
 int verb_promote(int argc, char **argv)

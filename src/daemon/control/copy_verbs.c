@@ -13,6 +13,7 @@
 #include "base/engine.h"
 #include "base/error.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/members.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
@@ -203,6 +204,50 @@ static json_t *promotion_caveats(const struct ask *ask)
     return list;
 }
 
+static json_t *adopt(struct ask *ask)
+{
+    enum hf_holds holds = hf_member_holds(ask->input, ask->i);
+    const char *data = ask->state->spec.instances[ask->i].engine.data;
+    ask->settles = holds == HF_HOLDS_UNKNOWN || holds == HF_HOLDS_OTHER;
+    if (holds != HF_HOLDS_PRIMARY && holds != HF_HOLDS_REPLICA)
+        return hf_control_errorf(
+            hf_reason_word(HF_REASON_COPY_NOT_MADE), "`holdfast status` shows what each node has.",
+            "cannot promote %s: no stopped database was found in %s", ask->name, data);
+    hf_strbuf_addf(&ask->text,
+                   "The database of %s (%s) will become the primary. Other databases are retained "
+                   "until you run `holdfast recopy`.",
+                   ask->name, data);
+    return NULL;
+}
+
+static json_t *promote_vacant(struct ask *ask)
+{
+    if (ask->one->copy.stand != HF_STAND_SAFE || ask->one->stamp.refused) {
+        say_loss(ask);
+        hf_strbuf_add(
+            &ask->text,
+            " Members that have those commits will stay stopped with their data retained.");
+    } else {
+        hf_strbuf_addf(&ask->text,
+                       "%s is synchronized and will become the primary without being compared with "
+                       "the other members.",
+                       ask->name);
+    }
+    return NULL;
+}
+
+/* Any member that keeps up can be the target, because the switchover verifies its position. */
+static json_t *switch_to_member(struct ask *ask)
+{
+    hf_strbuf_addf(&ask->text,
+                   "%s will stop, which disconnects its clients. %s will become the primary once "
+                   "it has every commit.",
+                   ask->lead_name, ask->name);
+    if (ask->one->phase != HF_ONLINE)
+        return refuse(ask, HF_REASON_NO_REPLICA_READY, hf_copy_root(ask->state, ask->i));
+    return check_switchover(ask);
+}
+
 static json_t *promote(struct ask *ask)
 {
     const struct hf_copy_state *copy = &ask->one->copy;
@@ -213,8 +258,14 @@ static json_t *promote(struct ask *ask)
         hf_strbuf_addf(&ask->text, "%s is already the primary.", ask->name);
         return NULL;
     }
+    if (hf_is_group(ask->state, ask->leader))
+        return adopt(ask);
     if (!copy->made)
         return refuse(ask, HF_REASON_COPY_NOT_MADE, ask->i);
+    if (hf_copy_is_vacant(ask->state, ask->i))
+        return promote_vacant(ask);
+    if (serves && hf_is_member(ask->state, ask->i))
+        return switch_to_member(ask);
     if (ask->i == ask->leader || ask->lead->copy.role != HF_COPY_PRIMARY)
         return promote_site(ask);
     if (copy->stand != HF_STAND_SAFE)
@@ -295,6 +346,8 @@ static json_t *recopy(struct ask *ask)
     bool unheard = site && !hf_json_bool(hf_copies_now(ask->input, ask->i), "source_serves");
     if (copy->role == HF_COPY_PRIMARY)
         return refuse(ask, HF_REASON_IS_PRIMARY, ask->i);
+    if (hf_copy_is_vacant(ask->state, ask->i))
+        return refuse(ask, HF_REASON_WAITS_FOR, hf_copy_root(ask->state, ask->i));
     if (!site && ask->lead->phase != HF_ONLINE)
         return refuse(ask, HF_REASON_WAITS_FOR, ask->leader);
     if (needed && hf_json_uint(hf_copies_now(ask->input, ask->leader), "said") & HF_SAID_NO_DUMP)
@@ -333,6 +386,8 @@ static json_t *foresee(struct ask *ask)
                       ask->i);
     if (ask->one->copy.role == HF_COPY_NONE)
         return refuse(ask, HF_REASON_NO_COPY, ask->i);
+    if (hf_is_group(ask->state, ask->i) && ask->request->verb != HF_CONTROL_DEMOTE)
+        return refuse(ask, HF_REASON_IS_GROUP, ask->i);
     if (ask->lead->copy.turn != HF_TURN_NONE)
         return refuse(ask, HF_REASON_PROMOTION_BUSY, hf_copy_root(ask->state, ask->i));
     if (ask->request->verb == HF_CONTROL_PROMOTE)

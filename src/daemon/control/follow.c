@@ -7,12 +7,26 @@
 #include "base/error.h"
 #include "core/owners.h"
 #include "daemon/control/copy_verbs.h"
+#include "daemon/control/follow_group.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/said.h"
 #include "daemon/status/stale.h"
+#include "daemon/words/group.h"
 #include "daemon/words/hint.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
+
+static void carry(struct hf_control_follow *follow, uint16_t instance)
+{
+    follow->carried[instance / 64] |= 1ull << (instance % 64);
+}
+
+static void carry_group(struct hf_control_follow *follow, const struct hf_state *state, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    for (unsigned k = 0, count = hf_copy_members(state, i, members); k < count; k++)
+        carry(follow, members[k]);
+}
 
 void hf_control_follow_begin(struct hf_control_follow *follow, enum hf_control_verb verb,
                              uint16_t instance, uint8_t node, const struct hf_state *state)
@@ -26,14 +40,20 @@ void hf_control_follow_begin(struct hf_control_follow *follow, enum hf_control_v
     follow->decisions = state->index;
     if (instance < HF_INSTANCES_MAX) {
         follow->from = state->instances[instance].owner;
-        follow->generation = state->instances[instance].generation;
+        follow->generation = state->instances[hf_group_server(state, instance)].generation;
         follow->leader = hf_copy_leader(state, instance);
     }
     if (hf_control_verbs[verb].changes_primary)
-        follow->carried[follow->leader / 64] |= 1ull << (follow->leader % 64);
-    for (uint16_t i = 0; verb == HF_CONTROL_DRAIN && i < HF_INSTANCES_MAX; i++)
-        if (state->spec.instances[i].name[0] && state->instances[i].owner == node)
-            follow->carried[i / 64] |= 1ull << (i % 64);
+        carry(follow, follow->leader);
+    if (hf_follow_is_of_group(follow, state))
+        carry_group(follow, state, instance);
+    for (uint16_t i = 0; verb == HF_CONTROL_DRAIN && i < HF_INSTANCES_MAX; i++) {
+        if (!state->spec.instances[i].name[0] || state->instances[i].owner != node)
+            continue;
+        carry(follow, i);
+        if (hf_group_served(state, i) != i)
+            carry_group(follow, state, i);
+    }
 }
 
 static bool carried(const struct hf_control_follow *follow, uint16_t instance)
@@ -177,31 +197,38 @@ static json_t *stays_answer(const struct hf_state *state, uint8_t node, unsigned
         hf_name_node(&state->spec, node), count, count == 1 ? "" : "s");
 }
 
+static enum hf_drain_progress drain_progress(const struct hf_control_follow *follow,
+                                             const struct hf_status_input *input, uint16_t i)
+{
+    const struct hf_instance_state *now = &input->state->instances[i];
+    if (hf_is_member(input->state, i))
+        return hf_follow_member_drain(follow, input, i);
+    if (now->phase == HF_ONLINE && now->owner != follow->node)
+        return HF_DRAIN_MOVED;
+    if (hf_gave_up(now) || (hf_phase_of(now) == HF_OFFLINE && !now->wanted))
+        return HF_DRAIN_DOWN;
+    return stays(follow, input, i) ? HF_DRAIN_STAYS : HF_DRAIN_PENDING;
+}
+
 /* Everything that ran there is served elsewhere, or certainly cannot be now. */
 static json_t *end_of_drain(const struct hf_control_follow *follow,
                             const struct hf_status_input *input)
 {
     const struct hf_state *state = input->state;
-    unsigned moved = 0;
-    unsigned stopped = 0;
-    unsigned left = 0;
+    unsigned count[HF_DRAIN_RESULTS] = {0};
     if (!state->nodes[follow->node].drained)
         return NULL;
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
-        const struct hf_instance_state *now = &state->instances[i];
-        if (!carried(follow, i))
-            continue;
-        if (now->phase == HF_ONLINE && now->owner != follow->node)
-            moved++;
-        else if (hf_gave_up(now) || (hf_phase_of(now) == HF_OFFLINE && !now->wanted))
-            stopped++;
-        else if (stays(follow, input, i))
-            left++;
-        else
-            return NULL;
+        if (carried(follow, i) &&
+            (!hf_copy_is_replicated(state, i) || hf_copy_member_on(state, i, follow->node) == i))
+            count[drain_progress(follow, input, i)]++;
     }
-    if (left)
-        return stays_answer(state, follow->node, left);
+    unsigned moved = count[HF_DRAIN_MOVED], stopped = count[HF_DRAIN_DOWN];
+    unsigned replicas = count[HF_DRAIN_REPLICA_STOPPED];
+    if (count[HF_DRAIN_PENDING])
+        return NULL;
+    if (count[HF_DRAIN_STAYS])
+        return stays_answer(state, follow->node, count[HF_DRAIN_STAYS]);
     char text[HF_ERROR_TEXT_MAX];
     const char *node = hf_name_node(&state->spec, follow->node);
     (void)snprintf(text, sizeof(text), "%s is drained: %u moved, %u not running", node, moved,
@@ -215,9 +242,12 @@ static json_t *end_of_drain(const struct hf_control_follow *follow,
         return hf_control_error("drained-with-loss", text, hint);
     }
     (void)snprintf(text, sizeof(text),
-                   moved ? "%s is drained: %u instance%s moved away"
-                         : "%s is drained: it was not running any instances",
+                   moved || replicas ? "%s is drained: %u instance%s moved away"
+                                     : "%s is drained: it was not running any instances",
                    node, moved, moved == 1 ? "" : "s");
+    if (replicas)
+        (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), ", %u replica%s stopped",
+                       replicas, replicas == 1 ? "" : "s");
     return done(text, 0);
 }
 
@@ -235,6 +265,8 @@ static json_t *end_of_resume(const struct hf_control_follow *follow, const struc
 static json_t *end_of(const struct hf_control_follow *follow, const struct hf_status_input *input)
 {
     const struct hf_state *state = input->state;
+    if (hf_follow_is_of_group(follow, state))
+        return hf_follow_group_end(follow, input);
     if (follow->verb == HF_CONTROL_MOVE)
         return end_of_move(follow, state);
     if (follow->verb == HF_CONTROL_ONLINE)

@@ -13,6 +13,7 @@ control_sources = files(
   'copy_verbs.c',
   'events.c',
   'follow.c',
+  'follow_group.c',
   'parse.c',
   'peer.c',
 )

@@ -23,7 +23,8 @@ static bool find(const struct hf_status_input *input, uint16_t instance, struct 
         json_object_get(hf_status_notes_of(input, now->owner), "conditions"), spec->name);
     const char *said = json_string_value(json_object_get(one, "text"));
     bool starts = hf_json_bool(one, "starts");
-    if (now->phase != (starts ? HF_RECOVERING : HF_ONLINE) || !said)
+    if (now->phase != (starts ? HF_RECOVERING : HF_ONLINE) || !said ||
+        now->copy.data == HF_DATA_SURVEY)
         return false;
     const char *node = hf_name_node(&input->state->spec, now->owner);
     if (starts) {

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "daemon/status/warning.h"
+#include "daemon/words/group.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
@@ -34,9 +35,29 @@ const char *hf_copies_amiss(const struct hf_status_input *input, uint16_t i)
     return text ? text : "";
 }
 
+/* A replica can take long to notice a dead connection, so the primary's view counts too. */
+bool hf_copies_streaming(const struct hf_status_input *input, uint16_t i)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    uint16_t leader = hf_copy_leader(input->state, i);
+    const json_t *primary = input->state->instances[leader].copy.role == HF_COPY_PRIMARY
+                                ? hf_copies_now(input, leader)
+                                : NULL;
+    uint64_t said = hf_json_uint(primary, "said");
+    for (unsigned k = 0, count = hf_copy_members(input->state, i, members); k < count; k++) {
+        bool connected = hf_json_bool(json_array_get(json_object_get(primary, "of"), k), "streams");
+        if (members[k] == i &&
+            (said & HF_SAID_SILENT(k) || (said & HF_SAID_IN_FORCE && !connected)))
+            return false;
+    }
+    return hf_json_bool(hf_copies_now(input, i), "streams");
+}
+
 unsigned hf_copies_to_be_safe(const struct hf_state *state, uint16_t i)
 {
-    return state->instances[hf_copy_root(state, i)].copy.count ? hf_copy_wanted(state, i) : 0;
+    unsigned count = state->instances[hf_copy_root(state, i)].copy.count;
+    unsigned wanted = count ? hf_copy_wanted(state, i) : 0;
+    return count && wanted >= count && hf_copy_is_replicated(state, i) ? count - 1 : wanted;
 }
 
 unsigned hf_copies_safe(const struct hf_state *state, uint16_t i, uint16_t *ret_first)
@@ -79,7 +100,9 @@ bool hf_copies_wanted(const struct hf_instance_state *instance)
 static bool say_never(const struct hf_state *state, uint16_t i, struct hf_strbuf *out)
 {
     uint16_t leader = hf_copy_leader(state, i);
-    if (state->instances[leader].copy.role != HF_COPY_PRIMARY)
+    if (hf_copy_is_vacant(state, i))
+        hf_strbuf_add(out, "there is no primary");
+    else if (state->instances[leader].copy.role != HF_COPY_PRIMARY)
         hf_strbuf_add(out, "replication from the other site is asynchronous");
     else if (state->spec.instances[i].copies.delay_ms)
         hf_strbuf_add(out, "a delayed replica is always asynchronous");
@@ -104,6 +127,10 @@ void hf_copies_say_unsafe(const struct hf_status_input *input, uint16_t i, struc
         return;
     if (!now->wanted)
         hf_strbuf_add(out, "the replica was taken offline");
+    else if (hf_member_is_excused(state, i))
+        hf_strbuf_add(out, "its node is down or out of service");
+    else if (now->copy.data == HF_DATA_REWIND)
+        hf_strbuf_add(out, "the former primary has not been rewound yet");
     else if (!now->copy.made)
         hf_strbuf_add(out, "the initial copy of the data has not finished");
     else if (now->phase != HF_ONLINE)
@@ -281,7 +308,7 @@ json_t *hf_copies_json(const struct hf_status_input *input, uint16_t i)
 
 json_t *hf_copies_tell_leader(const struct hf_state *state, uint16_t i, json_t *answer)
 {
-    if (i >= HF_INSTANCES_MAX || hf_copy_meant(state, i) == i)
+    if (i >= HF_INSTANCES_MAX || hf_copy_meant(state, i) == i || hf_is_group(state, i))
         return answer;
     json_t *error = json_object_get(answer, "error");
     json_t *part = error ? error : json_object_get(answer, "data");

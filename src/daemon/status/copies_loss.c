@@ -104,6 +104,8 @@ void hf_copies_loss(const struct hf_status_input *input, uint16_t i, struct hf_l
     *ret = (struct hf_loss){0};
     if (i == leader && lead->role == HF_COPY_FOLLOWS) /* nobody here knows when that site ended */
         ret->after_ms = had_all_ms(input, i);
+    if (hf_copy_is_vacant(state, i))
+        ret->after_ms = state->instances[i].stamp.refused ? 0 : had_all_ms(input, i);
     if (i != leader && lead->role == HF_COPY_PRIMARY) {
         uint64_t end_ms = ended_ms(state, leader);
         ret->after_ms = had_all_ms(input, i);

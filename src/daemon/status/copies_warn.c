@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "base/size.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/members.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
@@ -117,7 +118,7 @@ static void warn_following(const struct of *of)
     const char *amiss = hf_copies_amiss(of->input, of->i);
     bool site = leader == of->i, there = site || of->state->instances[leader].phase == HF_ONLINE;
     char hint[HF_ERROR_TEXT_MAX];
-    if (!own || !there || !lasts(of, of->now->since_ms) ||
+    if (!own || !there || hf_copy_is_vacant(of->state, of->i) || !lasts(of, of->now->since_ms) ||
         !lasts(of, of->state->instances[leader].since_ms))
         return;
     if (site && hf_json_bool(own, "source_rests")) {
@@ -174,8 +175,8 @@ static void warn_readiness(const struct of *of)
                                primary->name),
                     "A promotion changes who can log in. Run holdfast status to see why the rules "
                     "are not copied, and make sure that the primary was reloaded.");
-    if (of->now->copy.stand == HF_STAND_SAFE && of->now->owner != HF_NODE_NONE &&
-        !(hf_spec_possible(spec, primary) >> of->now->owner & 1))
+    if (of->now->copy.stand == HF_STAND_SAFE && !hf_is_member(of->state, of->i) &&
+        of->now->owner != HF_NODE_NONE && !(hf_spec_possible(spec, primary) >> of->now->owner & 1))
         (void)about(of,
                     hf_warning(of->list, HF_WARNING_COPY_CANNOT_WATCH,
                                "%s is not promoted automatically if all nodes of %s fail", of->name,
@@ -200,7 +201,8 @@ static bool can_be_durable(const struct hf_state *state)
 static bool is_held(const struct of *of, uint16_t copy)
 {
     bool unheard = !hf_copies_now(of->input, of->i) && lasts(of, of->now->since_ms) &&
-                   copy != of->i && hf_copy_wanted(of->state, of->i) &&
+                   copy != of->i && !hf_is_group(of->state, copy) &&
+                   hf_copy_wanted(of->state, of->i) &&
                    !of->state->spec.instances[copy].copies.delay_ms;
     return (of->state->instances[copy].copy.stand == HF_STAND_LEAVING || unheard) &&
            !can_be_durable(of->state);
@@ -241,12 +243,14 @@ static bool warn_waits(const struct of *of)
 static void warn_few(const struct of *of)
 {
     unsigned safe = hf_copies_safe(of->state, of->i, NULL),
-             wanted = hf_copy_wanted(of->state, of->i);
+             wanted = hf_copies_to_be_safe(of->state, of->i);
+    bool member = hf_is_member(of->state, of->i);
     struct hf_strbuf HF_STRBUF_CLEANUP why;
     hf_strbuf_init(&why);
-    if (safe >= wanted || of->count < 2)
+    /* A node that is down or drained has its own warning. */
+    if (safe >= wanted || (member && safe && safe >= hf_members_expected(of->state, of->i)))
         return;
-    for (unsigned k = 0; k < of->count; k++) {
+    for (unsigned k = member; k < of->count; k++) {
         const struct hf_copy_state *copy = &of->state->instances[of->members[k]].copy;
         if (of->members[k] == of->i || copy->stand == HF_STAND_SAFE)
             continue;
@@ -263,8 +267,9 @@ static void warn_few(const struct of *of)
         hf_warning(of->list, HF_WARNING_COPIES_FEW,
                    "%s has %u synchronized replica%s but should have %u%s", of->name, safe,
                    safe == 1 ? "" : "s", wanted,
-                   safe ? ""
-                        : ": if its disk fails now, no replica will be promoted automatically"),
+                   safe     ? ""
+                   : member ? ": if the primary fails now, there will be no automatic failover"
+                            : ": if its disk fails now, no replica will be promoted automatically"),
         why.length
             ? why.data
             : "Add a replica (engine.follows), or lower copies.preferred or copies.required.");
@@ -344,7 +349,8 @@ static void warn_gives_way(const struct of *of)
     json_t *warning =
         lost == HF_NODE_NONE
             ? hf_warning(of->list, HF_WARNING_PROMOTION_WAITS,
-                         "%s will be promoted as soon as %s has stopped", next, of->name)
+                         "%s will be promoted as soon as %s has stopped", next,
+                         of->state->spec.instances[of->i].name)
             : hf_warning(of->list, HF_WARNING_PROMOTION_WAITS,
                          "%s will be promoted once the lost node %s can no longer be running %s",
                          next, of->state->spec.nodes[lost].name, of->name);
@@ -404,10 +410,10 @@ void hf_warn_copies(const struct hf_status_input *input, json_t *list, uint16_t 
                     .state = state,
                     .now = &state->instances[i],
                     .i = i,
-                    .name = state->spec.instances[i].name,
+                    .name = state->spec.instances[hf_group_served(state, i)].name,
                     .list = list};
     const struct hf_copy_state *copy = &of.now->copy;
-    if (copy->role == HF_COPY_NONE)
+    if (copy->role == HF_COPY_NONE || copy->role == HF_COPY_GROUP)
         return;
     of.count = hf_copy_members(state, i, of.members);
     bool unsure = state->instances[of.members[0]].copy.unsure;

@@ -3,6 +3,7 @@
 
 #include "base/error.h"
 #include "daemon/status/copies.h"
+#include "daemon/words/group.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
@@ -86,6 +87,10 @@ static void tell_promotion(const struct hf_state *state, uint16_t leader, json_t
     const struct hf_history_record *promoted = hf_copies_newest(state, leader, HF_COPY_PROMOTE);
     if (!promoted || state->instances[leader].copy.role != HF_COPY_PRIMARY)
         return;
+    if (hf_is_member(state, leader)) { /* the timeline has the cause */
+        tell_record(state, promoted, "was promoted", story);
+        return;
+    }
     const struct hf_history_record *gave =
         promoted->reason.instance != leader
             ? hf_copies_newest(state, promoted->reason.instance, HF_COPY_GIVE_WAY)
@@ -111,7 +116,9 @@ static void tell_copy(const struct hf_status_input *input, uint16_t i, json_t *s
     if (copy->was_safe && left && left->number != HF_STAND_SAFE && copy->stand != HF_STAND_SAFE)
         tell_record(state, left, "is no longer synchronized", story);
     hf_strbuf_addf(&text, "The instance is a replica of %s and is ",
-                   leader == i ? "the other site" : state->spec.instances[leader].name);
+                   hf_copy_is_vacant(state, i) ? state->spec.instances[hf_copy_root(state, i)].name
+                   : leader == i               ? "the other site"
+                                               : state->spec.instances[leader].name);
     if (copy->stand == HF_STAND_SAFE) {
         hf_strbuf_add(&text, "synchronized: it has every acknowledged commit");
     } else {
@@ -139,7 +146,8 @@ static void tell_role(const struct hf_status_input *input, uint16_t i, json_t *s
         hf_strbuf_addf(&text, "The instance is stopped with its data retained; %s is the primary",
                        leader == i ? "the other site" : state->spec.instances[leader].name);
     else
-        hf_strbuf_addf(&text, "The instance is the primary; synchronized replicas: %u of %u",
+        hf_strbuf_addf(&text, "%s is the primary; synchronized replicas: %u of %u",
+                       hf_is_member(state, i) ? state->spec.instances[i].name : "The instance",
                        hf_copies_safe(state, i, NULL), hf_copies_to_be_safe(state, i));
     tell(story, 0, &text);
 }
@@ -172,7 +180,7 @@ static void tell_troubles(const struct hf_status_input *input, uint16_t i, json_
 void hf_copies_why(const struct hf_status_input *input, uint16_t i, json_t *why)
 {
     json_t *copy = hf_copies_json(input, i);
-    if (json_is_object(copy) && hf_status_current(input)) {
+    if (json_is_object(copy) && !hf_is_group(input->state, i) && hf_status_current(input)) {
         json_t *story = json_array();
         tell_promotion(input->state, hf_copy_leader(input->state, i), story);
         tell_role(input, i, story);

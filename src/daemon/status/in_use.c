@@ -9,6 +9,7 @@
 #include "base/finding_wire.h"
 #include "base/json.h"
 #include "daemon/status/warning.h"
+#include "daemon/words/group.h"
 #include "daemon/words/hint.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
@@ -108,6 +109,12 @@ static json_t *refuse(const struct hf_status_input *input, uint16_t i, uint8_t n
 json_t *hf_status_refuse_move(const struct hf_status_input *input, uint16_t instance, uint8_t node)
 {
     const struct hf_instance_state *now = &input->state->instances[instance];
+    if (hf_is_replica_member(input->state, instance))
+        return hf_control_errorf(hf_reason_word(HF_REASON_IS_GROUP),
+                                 "To switch over, name the instance: holdfast move INSTANCE NODE. "
+                                 "To keep a replica on another node, change owners.possible.",
+                                 "cannot move %s: a member stays on its node",
+                                 input->state->spec.instances[instance].name);
     if (!hf_status_current(input) || now->phase != HF_ONLINE)
         return NULL;
     json_t *refusal = refuse(input, instance, now->owner);
@@ -120,7 +127,8 @@ json_t *hf_status_refuse_drain(const struct hf_status_input *input, uint8_t node
 {
     json_t *refusal = NULL;
     for (uint16_t i = 0; i < HF_INSTANCES_MAX && !refusal; i++)
-        if (input->state->spec.instances[i].name[0] && input->state->instances[i].owner == node)
+        if (input->state->spec.instances[i].name[0] && input->state->instances[i].owner == node &&
+            !hf_is_member(input->state, i))
             refusal = hf_status_refuse_move(input, i, HF_NODE_NONE);
     return refusal;
 }

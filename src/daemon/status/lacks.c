@@ -6,10 +6,29 @@
 #include "core/node_set.h"
 #include "core/owners.h"
 #include "daemon/status/warning.h"
+#include "daemon/words/group.h"
 #include "daemon/words/json.h"
+
+/* A failover needs a synchronized replica, whereas a switchover can use any that keeps up. */
+static uint8_t failover_target(const struct hf_status_input *input, uint16_t primary)
+{
+    uint8_t nodes[HF_NODES_MAX];
+    const struct hf_state *state = input->state;
+    unsigned count = hf_owners_order(state, hf_copy_root(state, primary), HF_NODE_NONE, nodes);
+    for (unsigned n = 0; n < count; n++) {
+        uint16_t i = hf_copy_member_on(state, primary, nodes[n]);
+        if (i != HF_INSTANCE_NONE && state->instances[i].copy.stand == HF_STAND_SAFE &&
+            state->instances[i].phase == HF_ONLINE)
+            return nodes[n];
+    }
+    return HF_NODE_NONE;
+}
 
 uint8_t hf_status_next(const struct hf_status_input *input, uint16_t instance)
 {
+    if (hf_is_member(input->state, instance))
+        return hf_is_replica_member(input->state, instance) ? HF_NODE_NONE
+                                                            : failover_target(input, instance);
     return input->next ? input->next(input->local_user, instance)
                        : hf_owners_next(input->state, instance);
 }
@@ -36,7 +55,8 @@ json_t *hf_status_could_not_json(const struct hf_status_input *input, uint16_t i
 static bool is_told(const struct hf_status_input *input, uint16_t i, uint8_t node, uint16_t code)
 {
     const struct hf_spec *spec = &input->state->spec;
-    return spec->instances[i].name[0] && input->state->instances[i].owner != node &&
+    return spec->instances[i].name[0] && !hf_is_group(input->state, i) &&
+           input->state->instances[i].owner != node &&
            hf_spec_possible(spec, &spec->instances[i]) & hf_bit(node) &&
            input->lacks(input->local_user, i, node) == code;
 }

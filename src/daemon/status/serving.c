@@ -1,6 +1,7 @@
 /* serving.c - the little of status that balancers ask for many times a second. */
 #include "daemon/status/copies.h"
 #include "daemon/status/status.h"
+#include "daemon/words/group.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
@@ -20,18 +21,20 @@ static bool serves(const struct hf_status_input *input, uint16_t i)
 static json_t *instance_json(const struct hf_status_input *input, uint16_t named)
 {
     const struct hf_state *state = input->state;
-    uint16_t i = hf_copy_meant(state, named);
+    uint16_t i =
+        hf_is_group(state, named) ? hf_group_server(state, named) : hf_copy_meant(state, named);
     const struct hf_instance_state *now = &state->instances[i];
     enum hf_copy_role role = hf_copy_acts_as(state, i);
     bool writes = role == HF_COPY_NONE || role == HF_COPY_PRIMARY;
     json_t *json = json_pack("{s:s, s:o, s:b, s:b}", "phase", hf_status_phase(input, i), "owner",
                              hf_json_node(&state->spec, now->owner), "wanted",
-                             hf_copies_wanted(now), "here", writes && serves(input, i));
+                             hf_group_wanted(state, i), "here", writes && serves(input, i));
     if (role != HF_COPY_NONE)
         (void)json_object_update_new(
             json, json_pack("{s:o, s:b}", "leader",
                             hf_json_instance(&state->spec, hf_copy_leader(state, i)), "copy",
-                            now->copy.role != HF_COPY_PRIMARY || named != hf_copy_root(state, i)));
+                            !hf_is_group(state, named) && (now->copy.role != HF_COPY_PRIMARY ||
+                                                           named != hf_copy_root(state, i))));
     return json;
 }
 
@@ -44,7 +47,7 @@ json_t *hf_status_serving_json(const struct hf_status_input *input)
             (void)json_object_set_new(nodes, state->spec.nodes[n].name,
                                       hf_control_text(state->spec.nodes[n].public_address));
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
-        if (state->spec.instances[i].name[0])
+        if (state->spec.instances[i].name[0] && !hf_is_member(state, i))
             (void)json_object_set_new(instances, state->spec.instances[i].name,
                                       instance_json(input, i));
     return json_pack("{s:o, s:o, s:o}", "self", hf_status_self_json(input), "nodes", nodes,

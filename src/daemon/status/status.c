@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "daemon/status/copies.h"
+#include "daemon/status/members.h"
 #include "daemon/status/patch.h"
 #include "daemon/status/said.h"
 #include "daemon/status/warning.h"
@@ -36,12 +37,14 @@ static const char *node_word(const struct hf_status_input *input, uint8_t node)
     return seen ? "joining" : "down";
 }
 
-static json_t *carried_json(const struct hf_state *state, uint8_t node)
+static json_t *carried_json(const struct hf_state *state, uint8_t node, bool replicas)
 {
     json_t *list = json_array();
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
-        if (state->spec.instances[i].name[0] && state->instances[i].owner == node)
-            (void)json_array_append_new(list, hf_json_instance(&state->spec, i));
+        if (state->spec.instances[i].name[0] && state->instances[i].owner == node &&
+            hf_is_replica_member(state, i) == replicas)
+            (void)json_array_append_new(list,
+                                        hf_json_instance(&state->spec, hf_group_served(state, i)));
     return list;
 }
 
@@ -73,22 +76,25 @@ static json_t *node_json(const struct hf_status_input *input, uint8_t node)
     const struct hf_state *state = input->state;
     const struct hf_node_spec *spec = &state->spec.nodes[node];
     const struct hf_node_state *now = &state->nodes[node];
-    return json_pack("{s:o, s:s, s:s, s:o, s:o, s:o, s:b, s:b, s:b, s:i, s:I, s:o, s:o, s:o, s:o}",
-                     "name", hf_json_node(&state->spec, node), "state", node_word(input, node),
-                     "role", spec->role == HF_ROLE_PASSIVE ? "passive" : "active", "site",
-                     hf_control_text(spec->site[0] ? spec->site : NULL), "public",
-                     hf_control_text(spec->public_address), "private",
-                     hf_control_text(spec->private_address), "drained", now->drained, "quarantined",
-                     now->quarantined, "fenced", now->fenced, "failures", (int)now->failure_count,
-                     "since_ms", since_json(input, hf_status_up_since(input, node)), "reason",
-                     hf_json_reason(&now->reason, &state->spec), "instances",
-                     carried_json(state, node), "links", links_json(input, node), "capacity",
-                     hf_status_capacity_json(input, node));
+    return json_pack(
+        "{s:o, s:s, s:s, s:o, s:o, s:o, s:b, s:b, s:b, s:i, s:I, s:o, s:o, s:o, s:o, s:o}", "name",
+        hf_json_node(&state->spec, node), "state", node_word(input, node), "role",
+        spec->role == HF_ROLE_PASSIVE ? "passive" : "active", "site",
+        hf_control_text(spec->site[0] ? spec->site : NULL), "public",
+        hf_control_text(spec->public_address), "private", hf_control_text(spec->private_address),
+        "drained", now->drained, "quarantined", now->quarantined, "fenced", now->fenced, "failures",
+        (int)now->failure_count, "since_ms", since_json(input, hf_status_up_since(input, node)),
+        "reason", hf_json_reason(&now->reason, &state->spec), "instances",
+        carried_json(state, node, false), "replicas", carried_json(state, node, true), "links",
+        links_json(input, node), "capacity", hf_status_capacity_json(input, node));
 }
 
 const char *hf_status_phase(const struct hf_status_input *input, uint16_t instance)
 {
+    instance = hf_group_server(input->state, instance);
     const struct hf_instance_state *now = &input->state->instances[instance];
+    if (hf_status_current(input) && hf_is_group(input->state, instance))
+        return hf_phase_word(hf_group_wanted(input->state, instance) ? HF_RECOVERING : HF_OFFLINE);
     if (hf_status_current(input))
         return hf_phase_word(hf_phase_of(now));
     if (now->owner != input->self || !input->local)
@@ -176,15 +182,17 @@ static json_t *companions_json(const struct hf_status_input *input, uint16_t i)
     return list;
 }
 
-static json_t *instance_json(const struct hf_status_input *input, uint16_t i)
+/* A replicated instance has its own configuration and the state of its primary. */
+static json_t *instance_json(const struct hf_status_input *input, uint16_t named)
 {
     const struct hf_state *state = input->state;
-    const struct hf_instance_spec *spec = &state->spec.instances[i];
+    uint16_t i = hf_group_server(state, named);
+    const struct hf_instance_spec *spec = &state->spec.instances[named];
     const struct hf_instance_state *now = &state->instances[i];
-    const char *address = hf_family_address(state, i);
+    const char *address = hf_is_group(state, named) ? spec->address : hf_family_address(state, i);
     json_t *json = json_pack(
         "{s:o, s:s, s:o, s:o, s:o, s:I, s:b, s:I, s:s, s:i, s:o, s:o, s:o}", "name",
-        hf_json_instance(&state->spec, i), "phase", hf_status_phase(input, i), "owner",
+        hf_json_instance(&state->spec, named), "phase", hf_status_phase(input, i), "owner",
         hf_json_node(&state->spec, now->owner), "target", hf_json_node(&state->spec, now->target),
         "last_owner", hf_json_node(&state->spec, now->last_owner), "generation",
         (json_int_t)now->generation, "wanted", now->wanted, "since_ms",
@@ -211,8 +219,40 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t i)
     if (json)
         (void)json_object_set_new(json, "could_not", hf_status_could_not_json(input, i));
     (void)json_object_set_new(json, "copy", hf_copies_json(input, i));
+    (void)json_object_set_new(json, "space", hf_status_instance_room_json(input, i));
+    (void)json_object_set_new(
+        json, "storage", json_string(hf_copy_is_replicated(state, i) ? "replicated" : "shared"));
     json_decref(size);
     json_decref(more);
+    return json;
+}
+
+static json_t *group_json(const struct hf_status_input *input, uint16_t group)
+{
+    const struct hf_state *state = input->state;
+    const struct hf_takeover *vacancy = &state->instances[group].takeover;
+    uint16_t members[HF_MEMBERS_MAX], server = hf_group_server(state, group);
+    const struct hf_copy_state *copy = &state->instances[server].copy;
+    json_t *json = instance_json(input, group), *list = json_array();
+    for (unsigned k = 1, count = hf_copy_members(state, group, members); k < count; k++) {
+        json_t *member = instance_json(input, members[k]);
+        (void)json_object_update_new(member, hf_member_json(input, members[k]));
+        (void)json_array_append_new(list, member);
+    }
+    (void)json_object_update_new(
+        json, json_pack("{s:b, s:o, s:o}", "wanted", hf_group_wanted(state, group), "primary",
+                        server == group ? json_null() : hf_json_instance(&state->spec, server),
+                        "members", list));
+    if (copy->turn == HF_TURN_GIVES_WAY)
+        (void)json_object_set_new(
+            json, "target",
+            hf_json_node(&state->spec, hf_member_node(&state->spec.instances[copy->successor])));
+    if (server == group && copy->term)
+        (void)json_object_update_new(json,
+                                     json_pack("{s:o, s:o, s:I}", "last_owner",
+                                               hf_json_node(&state->spec, vacancy->from), "reason",
+                                               hf_json_reason(&vacancy->cause, &state->spec),
+                                               "since_ms", since_json(input, vacancy->noticed_ms)));
     return json;
 }
 
@@ -270,9 +310,9 @@ json_t *hf_status_json(const struct hf_status_input *input)
                 nodes, with(with_format(node_json(input, n), "speaks", state->nodes[n].speaks),
                             "space", hf_status_node_room_json(input, n)));
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
-        if (state->spec.instances[i].name[0])
-            (void)json_array_append_new(instances, with(instance_json(input, i), "space",
-                                                        hf_status_instance_room_json(input, i)));
+        if (state->spec.instances[i].name[0] && !hf_is_member(state, i))
+            (void)json_array_append_new(instances, hf_is_group(state, i) ? group_json(input, i)
+                                                                         : instance_json(input, i));
     json_t *status = json_pack(
         "{s:I, s:o, s:o, s:o, s:o, s:o, s:o, s:o*}", "time_ms", (json_int_t)input->wall_ms,
         "cluster", with_format(cluster_json(input), "format", state->format), "self",

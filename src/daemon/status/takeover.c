@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "daemon/status/status.h"
+#include "daemon/words/group.h"
 #include "daemon/words/history.h"
 #include "daemon/words/json.h"
 #include "daemon/words/promotion.h"
@@ -21,6 +22,9 @@ struct hf_outage hf_takeover_outage(const struct hf_state *state, uint16_t insta
     outage.undated |= hf_reason_undated(takeover->cause.code); /* history may have lost it */
     if (outage.undated)
         outage.ms = 0;
+    else if (outage.ms && hf_is_member(state, instance) &&
+             takeover->choice.code == HF_REASON_PROMOTED_IN_PLACE)
+        return outage;
     else if (!outage.failed && !outage.wanted_ms && takeover->cause.code != HF_REASON_PROMOTED &&
              takeover->cause.code != HF_REASON_PROMOTED_UNSAFE)
         outage.ms = takeover->online_ms > takeover->noticed_ms
@@ -38,7 +42,7 @@ void hf_takeover_text(const struct hf_state *state, uint16_t instance, char *tex
 {
     const struct hf_spec *spec = &state->spec;
     const struct hf_takeover *takeover = &state->instances[instance].takeover;
-    const char *name = hf_name_instance(spec, instance);
+    const char *name = hf_name_instance(spec, hf_group_served(state, instance));
     const char *from = hf_name_node(spec, takeover->from);
     const char *to = hf_name_node(spec, takeover->to);
     if (takeover->cause.code == HF_REASON_PROMOTED ||
@@ -50,7 +54,8 @@ void hf_takeover_text(const struct hf_state *state, uint16_t instance, char *tex
     else if (!was_elsewhere(takeover))
         (void)snprintf(text, room, "%s restarted on %s", name, to);
     else if (hf_takeover_planned(takeover))
-        (void)snprintf(text, room, "%s moved %s -> %s", name, from, to);
+        (void)snprintf(text, room, "%s %s %s -> %s", name,
+                       hf_is_member(state, instance) ? "switched over" : "moved", from, to);
     else
         (void)snprintf(text, room, "%s failed over %s -> %s", name, from, to);
 }
@@ -60,7 +65,7 @@ json_t *hf_status_last_json(const struct hf_state *state)
     uint16_t newest = HF_INSTANCE_NONE;
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
         uint64_t online_ms = state->instances[i].takeover.online_ms;
-        if (!state->spec.instances[i].name[0] || online_ms == 0)
+        if (!state->spec.instances[i].name[0] || online_ms == 0 || hf_is_replica_member(state, i))
             continue;
         if (newest == HF_INSTANCE_NONE || online_ms > state->instances[newest].takeover.online_ms)
             newest = i;
@@ -78,7 +83,7 @@ json_t *hf_status_last_json(const struct hf_state *state)
                        : !outage.failed && hf_takeover_planned(takeover);
     hf_takeover_text(state, newest, text, sizeof(text));
     return json_pack("{s:I, s:o, s:o, s:b, s:I, s:o}", "time_ms", (json_int_t)takeover->online_ms,
-                     "instance", hf_json_instance(&state->spec, newest), "text",
+                     "instance", hf_json_instance(&state->spec, hf_group_of(state, newest)), "text",
                      hf_control_text(text), "planned", planned, "outage_ms", (json_int_t)outage.ms,
                      "reason", hf_json_cause(&takeover->cause, &state->spec));
 }

@@ -106,6 +106,8 @@ static bool find(const struct hf_status_input *input, uint16_t i, struct target 
     uint32_t within_ms = spec->recovery.within_ms;
     if (!(hf_engine(spec->engine.type)->is & HF_IS_PACED) || within_ms == HF_WITHIN_UNLIMITED)
         return false;
+    if (hf_copy_is_replicated(input->state, i)) /* a failover needs no crash recovery */
+        return false;
     if (input->state->instances[i].copy.role ==
         HF_COPY_FOLLOWS) /* its checkpoints are its source's */
         return false;

@@ -16,6 +16,7 @@ static const struct row {
     {HF_SEVERITY_WARNING, NULL},
 #define HF_WARNING(id, name, severity, sign, traits, resolved) {HF_SEVERITY_##severity, resolved},
 #include "base/warnings.def"
+#include "daemon/words/group.h"
 #undef HF_WARNING
 };
 
@@ -88,30 +89,25 @@ static bool worsen(struct health *health, enum hf_severity severity, const json_
     return true;
 }
 
-/* A replica can take long to notice a dead connection, so the primary's view counts too. */
-static bool is_streaming(const struct hf_status_input *input, uint16_t i)
-{
-    uint16_t members[HF_MEMBERS_MAX];
-    uint16_t leader = hf_copy_leader(input->state, i);
-    const json_t *primary = input->state->instances[leader].copy.role == HF_COPY_PRIMARY
-                                ? hf_copies_now(input, leader)
-                                : NULL;
-    uint64_t said = hf_json_uint(primary, "said");
-    for (unsigned k = 0, count = hf_copy_members(input->state, i, members); k < count; k++) {
-        bool connected = hf_json_bool(json_array_get(json_object_get(primary, "of"), k), "streams");
-        if (members[k] == i &&
-            (said & HF_SAID_SILENT(k) || (said & HF_SAID_IN_FORCE && !connected)))
-            return false;
-    }
-    return hf_json_bool(hf_copies_now(input, i), "streams");
-}
-
 static bool is_up(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_instance_state *now = &input->state->instances[i];
     return hf_status_current(input) && hf_phase_of(now) == HF_ONLINE && now->owner < HF_NODES_MAX &&
            !input->awaits_ms[now->owner] &&
-           (now->copy.role != HF_COPY_FOLLOWS || is_streaming(input, i));
+           (now->copy.role != HF_COPY_FOLLOWS || hf_copies_streaming(input, i));
+}
+
+/* A group is available if its primary is, and has the worst severity of its members. */
+static void judge_groups(const struct hf_state *state, struct verdict *verdict)
+{
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        if (!hf_is_member(state, i))
+            continue;
+        struct health *group = &verdict->instances[hf_copy_root(state, i)];
+        (void)worsen(group, verdict->instances[i].severity, verdict->instances[i].warning);
+        if (!hf_is_replica_member(state, i))
+            group->available = verdict->instances[i].available;
+    }
 }
 
 static void judge(const struct hf_status_input *input, const json_t *warnings, struct verdict *ret)
@@ -134,12 +130,13 @@ static void judge(const struct hf_status_input *input, const json_t *warnings, s
     /* An instance that is starting or moving has no warning, but clients cannot use it. */
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
         if (!state->spec.instances[i].name[0] || ret->instances[i].available ||
-            !hf_copies_wanted(&state->instances[i]))
+            !hf_group_wanted(state, i) || hf_group_server(state, i) != i)
             continue;
         (void)worsen(&ret->instances[i], outage_severity(state, i), NULL);
         if (worsen(&ret->cluster, outage_severity(state, i), NULL))
-            ret->down = i;
+            ret->down = hf_group_served(state, i);
     }
+    judge_groups(state, ret);
 }
 
 static json_t *instance_json(const struct health *health)
@@ -174,11 +171,18 @@ void hf_verdict_status(const struct hf_status_input *input, json_t *status)
         json_t *warning = json_array_get(warnings, at);
         (void)json_object_set_new(warning, "severity",
                                   json_string(words[hf_warning_severity(input->state, warning)]));
+        hf_group_rename(input->state, warning);
     }
-    for (size_t i = 0, at = 0; i < HF_INSTANCES_MAX; i++)
-        if (input->state->spec.instances[i].name[0])
-            (void)json_object_set_new(json_array_get(instances, at++), "health",
-                                      instance_json(&verdict.instances[i]));
+    for (uint16_t i = 0, at = 0; i < HF_INSTANCES_MAX; i++) {
+        if (!input->state->spec.instances[i].name[0] || hf_is_member(input->state, i))
+            continue;
+        json_t *one = json_array_get(instances, at++), *members = json_object_get(one, "members");
+        (void)json_object_set_new(one, "health", instance_json(&verdict.instances[i]));
+        for (size_t k = 0; k < json_array_size(members); k++)
+            (void)json_object_set_new(
+                json_array_get(members, k), "health",
+                instance_json(&verdict.instances[input->state->instances[i].copy.copies[k]]));
+    }
     json_t *health = cluster_json(&verdict.cluster);
     (void)json_object_set_new(health, "text", summary(input->state, &verdict));
     (void)json_object_set_new(status, "health", health);
@@ -220,7 +224,8 @@ void hf_verdict_serving(const struct hf_status_input *input, const json_t *warni
         if (!one)
             continue;
         uint16_t meant = hf_copy_meant(state, i);
-        (void)json_object_set_new(one, "health", instance_json(&verdict.instances[meant]));
+        (void)json_object_set_new(
+            one, "health", instance_json(&verdict.instances[hf_is_group(state, i) ? i : meant]));
         /* A full or blocked primary stays in the load balancer, where its sessions can continue. */
         if (!verdict.instances[meant].available &&
             hf_warnings_have(warnings, HF_WARNING_CONNECTIONS_FAIL,

@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "base/strbuf.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/members.h"
 #include "daemon/status/patch.h"
 #include "daemon/status/stale.h"
 #include "daemon/status/warning.h"
@@ -222,7 +223,8 @@ static void warn_not_served(const struct hf_status_input *input, json_t *list, u
     const struct hf_instance_state *now = &state->instances[i];
     enum hf_phase phase = hf_phase_of(now);
     bool down = phase == HF_STRANDED || phase == HF_FAILED || (phase == HF_OFFLINE && now->wanted);
-    if (!down)
+    bool waits = hf_is_replica_member(state, i) && now->reason.code == HF_REASON_WAITS_FOR;
+    if (!down || waits || hf_member_is_excused(state, i))
         return;
     char text[HF_ERROR_TEXT_MAX];
     (void)hf_reason_text(&now->reason, &state->spec, text, sizeof(text));
@@ -257,7 +259,9 @@ static void warn_no_next(const struct hf_status_input *input, json_t *list, uint
     if (now->phase != HF_ONLINE || alone || now->copy.role == HF_COPY_FOLLOWS ||
         hf_status_next(input, i) != HF_NODE_NONE)
         return;
-    const char *name = state->spec.instances[i].name;
+    if (hf_is_member(state, i) && hf_copies_to_be_safe(state, i))
+        return; /* copies-few or commits-wait gives the cause */
+    const char *name = state->spec.instances[hf_group_of(state, i)].name;
     bool displaces = copy_has_its_node(state, i);
     json_t *warning =
         hf_warning(list, HF_WARNING_NO_NEXT, "%s has no %snode to fail over to: if %s fails, %s",
@@ -414,6 +418,11 @@ json_t *hf_status_warnings_json(const struct hf_status_input *input)
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
         if (!spec->instances[i].name[0])
             continue;
+        if (hf_is_group(input->state, i)) {
+            if (current)
+                hf_warn_vacancy(input, list, i);
+            continue;
+        }
         if (current) {
             warn_not_served(input, list, i);
             warn_no_next(input, list, i);

@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "daemon/status/copies.h"
+#include "daemon/status/members.h"
 #include "daemon/status/said.h"
 #include "daemon/status/status.h"
 #include "daemon/words/hint.h"
@@ -105,7 +106,8 @@ static json_t *candidates_json(const struct hf_status_input *input, uint16_t ins
     bool owned = state->instances[instance].owner != HF_NODE_NONE;
     uint8_t next = owned ? hf_status_next(input, instance) : HF_NODE_NONE;
     for (uint8_t n = 0; n < HF_NODES_MAX; n++)
-        if (state->spec.nodes[n].name[0])
+        if (state->spec.nodes[n].name[0] && (!hf_is_member(state, instance) ||
+                                             n == hf_member_node(&state->spec.instances[instance])))
             (void)json_array_append_new(list, candidate_json(input, instance, n, next));
     return list;
 }
@@ -227,7 +229,7 @@ static void tell_steps(const struct hf_state *state, uint16_t i, json_t *list)
     const uint32_t *timings = takeover->timings;
     bool ended = takeover->online_ms != 0;
     bool promoted = takeover->choice.code == HF_REASON_PROMOTED_IN_PLACE;
-    bool in_place = takeover->from == takeover->to && timings[HF_TIMING_ACQUIRE] == 0;
+    bool in_place = (promoted || takeover->from == takeover->to) && timings[HF_TIMING_ACQUIRE] == 0;
     const char *own = hf_family_address(state, i);
     uint64_t at_ms = takeover->decided_ms;
     if (!in_place && spec->disk_count > 0 && (ended || timings[HF_TIMING_ACQUIRE])) {
@@ -296,11 +298,12 @@ static const char *what_is_missing(const struct hf_status_input *input)
 }
 
 /* "msgbox runs on db3": what is the case, without time and reason. */
-static json_t *what_json(const struct hf_status_input *input, uint16_t i)
+static json_t *what_json(const struct hf_status_input *input, uint16_t named)
 {
+    uint16_t i = hf_group_server(input->state, named);
     const struct hf_spec *spec = &input->state->spec;
     const struct hf_instance_state *now = &input->state->instances[i];
-    const char *name = spec->instances[i].name;
+    const char *name = spec->instances[named].name;
     const char *owner = hf_name_node(spec, now->owner);
     char text[HF_ERROR_TEXT_MAX];
     if (!hf_status_current(input))
@@ -366,7 +369,7 @@ static void add_reserved(const struct hf_state *state, uint16_t i, char *hint, s
 
 static json_t *hint_json(const struct hf_state *state, uint16_t i)
 {
-    const struct hf_instance_state *now = &state->instances[i];
+    const struct hf_instance_state *now = &state->instances[hf_group_server(state, i)];
     char hint[HF_ERROR_TEXT_MAX] = "";
     if (now->phase == HF_ONLINE)
         return json_null();
@@ -392,9 +395,10 @@ static json_t *fenced_json(const struct hf_state *state, uint16_t i)
                      "reservation");
 }
 
-json_t *hf_why_json(const struct hf_status_input *input, uint16_t instance)
+json_t *hf_why_json(const struct hf_status_input *input, uint16_t named)
 {
     const struct hf_state *state = input->state;
+    uint16_t instance = hf_group_server(state, named);
     const struct hf_instance_state *now = &state->instances[instance];
     const struct hf_takeover *takeover = &now->takeover;
     bool current = hf_status_current(input);
@@ -404,14 +408,14 @@ json_t *hf_why_json(const struct hf_status_input *input, uint16_t instance)
         "{s:I, s:o, s:s, s:b, s:o, s:o, s:o, s:I, s:I, s:o, s:b, s:I, s:o, s:o, s:o, s:I, s:o}",
         "time_ms", (json_int_t)input->wall_ms, "instance", hf_json_instance(&state->spec, instance),
         "phase", hf_status_phase(input, instance), "wanted", now->wanted, "what",
-        what_json(input, instance), "because", because_json(state, instance), "owner",
+        what_json(input, named), "because", because_json(state, instance), "owner",
         hf_json_node(&state->spec, now->owner), "generation", (json_int_t)now->generation,
         "since_ms", (json_int_t)now->since_ms, "timeline", timeline_json(state, instance),
         "planned", !outage.failed && hf_takeover_planned(takeover), "outage_ms",
         (json_int_t)outage.ms, "fenced", fenced_json(state, instance), "detail",
         hf_control_text(now->detail[0] ? now->detail : NULL), "nodes",
         current ? candidates_json(input, instance) : json_array(), "retry_ms",
-        (json_int_t)now->retry_ms, "hint", hint_json(state, instance));
+        (json_int_t)now->retry_ms, "hint", hint_json(state, now->wanted ? instance : named));
     if (json && size)
         (void)json_object_update(json, size);
     json_decref(size);
@@ -426,5 +430,7 @@ json_t *hf_why_json(const struct hf_status_input *input, uint16_t instance)
     char forced[HF_ERROR_TEXT_MAX];
     if (hf_said_forced(input, instance, 0, forced, sizeof(forced)))
         (void)json_object_set_new(json, "forced_stop", hf_control_text(forced));
+    if (hf_is_group(state, named))
+        hf_members_why(input, named, json);
     return json;
 }

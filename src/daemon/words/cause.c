@@ -26,6 +26,8 @@ bool hf_reason_planned(uint16_t code)
     case HF_REASON_FOLLOWS_NOW:
     case HF_REASON_DEMOTED:
     case HF_REASON_REQUESTED_ANEW:
+    case HF_REASON_ADOPTED:
+    case HF_REASON_CREATED:
     case HF_REASON_FIRST_START:
         return true;
     default:
@@ -36,6 +38,8 @@ bool hf_reason_planned(uint16_t code)
 bool hf_reason_was_down(uint16_t code)
 {
     switch (code) {
+    case HF_REASON_ADOPTED:
+    case HF_REASON_CREATED:
     case HF_REASON_FIRST_START:
     case HF_REASON_COLD_START:
     case HF_REASON_REQUESTED_ONLINE:

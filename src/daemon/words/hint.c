@@ -161,12 +161,42 @@ static const struct hint hints[] = {
                               "{other}, see man holdfast-promote."},
     {HF_REASON_IS_PRIMARY, "To rebuild this instance, first promote one of its replicas."},
     {HF_REASON_PROMOTION_BUSY, "To see what the promotion is waiting for, run: holdfast status"},
+    {HF_REASON_NO_REPLICA_READY,
+     "A switchover needs a streaming replica, and enough running members for copies.required. To "
+     "see their state, run: holdfast why {other}"},
+    {HF_REASON_IS_GROUP, "`holdfast status` lists the members. To switch over to any replica, run: "
+                         "holdfast move {other}"},
     {HF_REASON_STATE_DIFFERS, "Run `systemctl restart holdfastd` to fetch the cluster state from "
                               "the other nodes. Please report this as a bug."},
 };
 
-static const char *find(uint16_t code)
+/* These replace the hints about shared disks for a member of a replicated instance. */
+static const struct hint member_hints[] = {
+    {HF_REASON_NO_OWNER_LEFT,
+     "Fix the problem on the member's node. {checks}To retry now, run `holdfast online "
+     "{instance}`. To erase and rebuild a replica, run: holdfast recopy {instance}"},
+    {HF_REASON_DISK_LOST, "On {node}, check dmesg and the file system of {device}."},
+    {HF_REASON_DISK_MISSING, "On {node}, check that the file system of {device} is mounted."},
+    {HF_REASON_MOUNT_FAILED,
+     "On {node}, check that {device} is writable. Then run: holdfast online {instance}"},
+    {HF_REASON_STOP_STUCK, "If the cleanup does not finish, reboot {node}."},
+    {HF_REASON_COPY_FOREIGN,
+     "{device} on that node has other data, which Holdfast has not changed. Save it if you need "
+     "it. To erase it and build the replica, run: holdfast recopy {instance}"},
+    {HF_REASON_SUPERSEDED, "{device} on that node might have commits that the new primary lacks. "
+                           "Recover those that you need. Then run: holdfast recopy {instance}"},
+};
+
+static bool is_member(const struct hf_spec *spec, uint16_t instance)
 {
+    return instance < HF_INSTANCES_MAX && hf_spec_is_member(&spec->instances[instance]);
+}
+
+static const char *find(uint16_t code, bool member)
+{
+    for (size_t i = 0; member && i < sizeof(member_hints) / sizeof(member_hints[0]); i++)
+        if (member_hints[i].code == code)
+            return member_hints[i].text;
     for (size_t i = 0; i < sizeof(hints) / sizeof(hints[0]); i++)
         if (hints[i].code == code)
             return hints[i].text;
@@ -186,6 +216,8 @@ static const char *instance_name(const struct hf_spec *spec, uint16_t instance)
 
 static const char *device_name(const struct hf_spec *spec, uint16_t instance)
 {
+    if (is_member(spec, instance))
+        return spec->instances[instance].engine.data;
     bool known = instance < HF_INSTANCES_MAX && spec->instances[instance].disk_count > 0;
     return known ? spec->instances[instance].disks[0].device : "the disk";
 }
@@ -231,7 +263,7 @@ static const char *value(const char *text, const struct hf_reason *reason,
 bool hf_hint_text(const struct hf_reason *reason, const struct hf_spec *spec, uint16_t instance,
                   char *text, size_t room)
 {
-    const char *from = find(reason->code);
+    const char *from = find(reason->code, is_member(spec, instance));
     size_t used = 0;
     text[0] = '\0';
     while (from && *from && used + 1 < room) {

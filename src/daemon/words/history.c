@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 #include "base/json.h"
+#include "daemon/words/group.h"
 #include "daemon/words/history.h"
 #include "daemon/words/json.h"
 #include "daemon/words/promotion.h"
@@ -88,6 +89,10 @@ static const char *copy_text(const struct hf_history_record *record)
         [HF_COPY_ANEW] = "is being rebuilt",
         [HF_COPY_KEEP] = "stopped with its data retained",
         [HF_COPY_DEMOTE] = "demoted",
+        [HF_COPY_VACATE] = "is no longer the primary",
+        [HF_COPY_ADOPT] = "is the first primary",
+        [HF_COPY_RECHECK] = "is being compared with the primary",
+        [HF_COPY_REWIND] = "is being rewound",
         [HF_COPY_SURE] = "runs as primary without confirmation from the other site"};
     if (record->phase == HF_COPY_STAND && record->number == HF_STAND_SAFE)
         return "is synchronized";
@@ -237,7 +242,7 @@ static const char *time_text(const struct hf_state *state, uint64_t n)
         return " (recorded late: this happened while the cluster could not make decisions)";
     if (record->type == HF_CHANGE_CLEARED && hf_history_undated(state, n))
         return " (exact time unknown)";
-    if (online && hf_history_outage(state, n).undated)
+    if (online && !hf_record_is_of_replica(state, n) && hf_history_outage(state, n).undated)
         return "; the length of the outage is unknown";
     return "";
 }
@@ -278,16 +283,20 @@ static json_t *record_json(const struct hf_state *state, uint64_t n, uint64_t ol
                                             "replaces", hf_json_instance(spec, promotion.former),
                                             "from", hf_json_node(spec, promotion.from), "node",
                                             hf_json_node(spec, record->node2)));
-    if (json && online)
+    bool starts = record->type == HF_CHANGE_ASSIGN || record->type == HF_CHANGE_RESTART;
+    if ((online || starts) && hf_record_is_of_replica(state, n))
+        (void)json_object_set_new(json, "replica", json_true());
+    else if (json && online)
         add_outage(state, n, oldest, json);
-    if (json && (record->type == HF_CHANGE_ASSIGN || record->type == HF_CHANGE_RESTART))
+    if (json && starts)
         (void)json_object_set_new(json, "planned",
                                   json_boolean(hf_reason_planned(record->reason.code)));
     return json;
 }
 
 /* Records about nodes and the cluster carry no instance; a change's unused field may be 0. */
-static bool concerns(const struct hf_history_record *record, uint16_t instance)
+static bool concerns(const struct hf_state *state, const struct hf_history_record *record,
+                     uint16_t instance)
 {
     if (instance == HF_INSTANCE_NONE)
         return true;
@@ -304,7 +313,7 @@ static bool concerns(const struct hf_history_record *record, uint16_t instance)
     case HF_CHANGE_COPY:
     case HF_CHANGE_STAMP:
     case HF_CHANGE_NOTED:
-        return record->instance == instance;
+        return record->instance == instance || hf_group_of(state, record->instance) == instance;
     default:
         return false;
     }
@@ -317,7 +326,7 @@ json_t *hf_history_json(const struct hf_state *state, uint16_t instance, uint32_
     uint64_t oldest = state->history_count - kept;
     for (uint64_t n = state->history_count; n > oldest && json_array_size(records) < count; n--) {
         const struct hf_history_record *record = &state->history[(n - 1) % HF_HISTORY_MAX];
-        if (concerns(record, instance))
+        if (concerns(state, record, instance))
             (void)json_array_insert_new(records, 0, record_json(state, n - 1, oldest));
     }
     return json_pack("{s:o, s:o, s:I, s:I}", "cluster", hf_control_text(state->spec.cluster.name),

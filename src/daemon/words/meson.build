@@ -2,6 +2,7 @@
 words_sources = files(
   'apply_refusal.c',
   'cause.c',
+  'group.c',
   'hint.c',
   'history.c',
   'json.c',

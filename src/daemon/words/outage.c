@@ -62,6 +62,8 @@ static struct hf_outage promotion_outage(const struct hf_history_record *online,
                                          const struct hf_promotion *promotion)
 {
     uint64_t began_ms = online->wall_ms - online->number;
+    if (promotion->undated)
+        return (struct hf_outage){.undated = true};
     if (began_ms <= promotion->served_ms || began_ms > promotion->lost_ms)
         began_ms = promotion->lost_ms;
     return (struct hf_outage){.ms = online->wall_ms > began_ms ? online->wall_ms - began_ms : 0};

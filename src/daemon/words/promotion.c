@@ -1,5 +1,7 @@
 /* promotion.c - finds the cause of a promotion and the start of its outage in history. */
 #include "daemon/words/promotion.h"
+#include "daemon/words/group.h"
+#include "daemon/words/history.h"
 
 static uint64_t oldest_of(const struct hf_state *state)
 {
@@ -18,6 +20,43 @@ static bool interrupts(const struct hf_history_record *record)
            (record->type == HF_CHANGE_COPY && record->phase == HF_COPY_GIVE_WAY);
 }
 
+static bool is_change(const struct hf_history_record *record, enum hf_copy_change what)
+{
+    return record->type == HF_CHANGE_COPY && record->phase == what;
+}
+
+/* A former primary can be online as a replica before the election, and a promoted member can fail
+ * before it serves. Neither ends the outage of a replicated instance. */
+static void trace_group(const struct hf_state *state, uint64_t n, struct hf_promotion *ret)
+{
+    uint16_t former = ret->former;
+    bool was_primary = false;
+    while (n-- > oldest_of(state)) {
+        const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
+        ret->served_ms = record->wall_ms;
+        if (record->instance != former)
+            continue;
+        if (record->type == HF_CHANGE_WANTED &&
+            record->reason.code == HF_REASON_REQUESTED_OFFLINE) {
+            ret->undated = true;
+            return;
+        }
+        if (is_change(record, HF_COPY_PROMOTE)) {
+            former = record->reason.instance;
+            was_primary = false;
+        }
+        was_primary |= is_change(record, HF_COPY_VACATE) || is_change(record, HF_COPY_GIVE_WAY);
+        if (!was_primary || !(interrupts(record) || is_change(record, HF_COPY_VACATE)))
+            continue;
+        if (record->type == HF_CHANGE_PHASE && record->phase == HF_ONLINE)
+            return;
+        ret->lost_ms = record->wall_ms;
+        ret->undated |= hf_history_undated(state, n);
+        if (record->reason.code != HF_REASON_NONE)
+            ret->cause = record->reason;
+    }
+}
+
 bool hf_promotion_at(const struct hf_state *state, uint64_t n, struct hf_promotion *ret)
 {
     const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
@@ -30,6 +69,11 @@ bool hf_promotion_at(const struct hf_state *state, uint64_t n, struct hf_promoti
                                  .from = HF_NODE_NONE,
                                  .served_ms = record->wall_ms,
                                  .lost_ms = record->wall_ms};
+    if (hf_is_member(state, ret->former)) {
+        ret->from = hf_member_node(&state->spec.instances[ret->former]);
+        trace_group(state, n, ret);
+        return true;
+    }
     while (n-- > oldest_of(state)) {
         record = &state->history[n % HF_HISTORY_MAX];
         ret->served_ms = record->wall_ms;

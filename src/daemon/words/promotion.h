@@ -7,6 +7,7 @@
 
 struct hf_promotion {
     bool planned;
+    bool undated;           /* the outage began at an unknown time */
     uint16_t former;        /* the former primary */
     uint8_t from;           /* the node on which it last served, or HF_NODE_NONE */
     struct hf_reason cause; /* why it stopped serving */

@@ -6,6 +6,7 @@
 #include "daemon/modules/commands/internal.h"
 #include "daemon/modules/node_report/node_report.h"
 #include "daemon/modules/poolers/poolers.h"
+#include "daemon/words/group.h"
 #include "daemon/words/reply.h"
 
 #define ON_NODES (HF_COMMAND(DRAIN) | HF_COMMAND(RESUME) | HF_COMMAND(CONFIRM_FENCED))
@@ -121,6 +122,9 @@ static void answer_history(struct hf_host *host, uint64_t connection,
     json_t *history = hf_history_json(hf_core_state(host->core), i, request->count);
     hf_audit_sign(host, history);
     hf_audit_add_undecided(host, history, request);
+    const json_t *records = json_object_get(history, "records");
+    for (size_t r = 0; r < json_array_size(records); r++)
+        hf_group_rename(hf_core_state(host->core), json_array_get(records, r));
     hf_host_answer(host, connection, hf_control_ok(history));
 }
 
@@ -133,7 +137,7 @@ static void answer_why(struct hf_host *host, uint64_t connection,
         return;
     hf_modules_describe(host, &input);
     json_t *why = hf_why_json(&input, i);
-    hf_poolers_why(host, i, why);
+    hf_poolers_why(host, hf_group_server(input.state, i), why);
     hf_host_answer(host, connection, hf_control_ok(why));
 }
 

@@ -14,9 +14,10 @@
 #include "driver/driver.h"
 
 struct hf_condition {
-    bool recovers; /* in crash recovery */
-    bool starts;   /* in recovery and not yet online */
-    bool counts;   /* becomes a failure if it persists */
+    bool recovers;  /* in crash recovery */
+    bool starts;    /* in recovery and not yet online */
+    bool counts;    /* becomes a failure if it persists */
+    uint64_t holds; /* HF_SAID_HOLDS_*, while a member surveys its data directory */
     enum hf_finding_code finding;
     char text[HF_DRIVER_TEXT_MAX]; /* "" = healthy */
 };
@@ -33,6 +34,9 @@ static inline bool hf_condition_note(struct hf_condition *last, unsigned level,
     if (!probe && reply->op != HF_OP_ENGINE_START && reply->op != HF_OP_ENGINE_STOP)
         return false;
     now.starts = !probe && reply->status == HF_DRV_RECOVERS;
+    if (reply->op == HF_OP_ENGINE_START && reply->more)
+        now.holds = reply->copies.said &
+                    (HF_SAID_HOLDS_NOTHING | HF_SAID_HOLDS_PRIMARY | HF_SAID_HOLDS_REPLICA);
     now.recovers = probe && reply->probe.recovers;
     now.counts = reply->status == HF_DRV_UNWELL || reply->status == HF_DRV_CHECK_FAILED ||
                  (reply->status == HF_DRV_EXHAUSTED && level >= 4);
@@ -40,7 +44,8 @@ static inline bool hf_condition_note(struct hf_condition *last, unsigned level,
         (void)snprintf(now.text, sizeof(now.text), "%s", reply->text);
     else if (probe && (reply->status == HF_DRV_NO_ANSWER || reply->status == HF_DRV_SLOW))
         return false;
-    bool changed = strcmp(now.text, last->text) != 0 || now.counts != last->counts;
+    bool changed =
+        strcmp(now.text, last->text) != 0 || now.counts != last->counts || now.holds != last->holds;
     *last = now;
     return changed;
 }
@@ -50,6 +55,8 @@ static inline json_t *hf_condition_json(const struct hf_condition *one)
     json_t *json =
         json_pack("{s:b, s:b, s:b, s:o}", "starts", one->starts, "recovers", one->recovers,
                   "counts", one->counts, "text", hf_control_text(one->text));
+    if (one->holds)
+        (void)json_object_set_new(json, "holds", json_integer((json_int_t)one->holds));
     return hf_finding_attach(json, "text", one->finding);
 }
 

@@ -3,6 +3,7 @@
 
 #include "core/relation.h"
 #include "daemon/modules/premove_check/premove_check.h"
+#include "daemon/words/group.h"
 
 static unsigned rank(const struct hf_instance_spec *spec, uint8_t node)
 {
@@ -21,13 +22,15 @@ static bool serves(const struct hf_state *state, uint16_t i)
 static bool is_moved(const struct hf_state *state, const struct hf_control_request *request,
                      uint16_t i)
 {
-    const struct hf_instance_spec *spec = &state->spec.instances[i];
+    const struct hf_instance_spec *spec = &state->spec.instances[hf_group_of(state, i)];
     uint8_t owner = state->instances[i].owner,
             node = hf_spec_find_node(&state->spec, request->node);
-    if (!serves(state, i))
+    if (!serves(state, i) || hf_is_replica_member(state, i))
         return false;
     if (request->verb == HF_CONTROL_MOVE)
-        return strcmp(spec->name, request->instance) == 0 && owner != node;
+        return (strcmp(spec->name, request->instance) == 0 ||
+                strcmp(state->spec.instances[i].name, request->instance) == 0) &&
+               owner != node;
     if (request->verb == HF_CONTROL_DRAIN)
         return owner == node;
     return request->verb == HF_CONTROL_RESUME && node != HF_NODE_NONE &&

@@ -1,0 +1,95 @@
+/* members.c - the role, state and progress of each member of a replicated instance. */
+#include "daemon/status/members.h"
+
+#include "daemon/status/copies.h"
+#include "daemon/status/warning.h"
+#include "daemon/words/json.h"
+
+enum hf_holds hf_member_holds(const struct hf_status_input *input, uint16_t member)
+{
+    const struct hf_instance_state *now = &input->state->instances[member];
+    const json_t *condition =
+        json_object_get(json_object_get(hf_status_notes_of(input, now->owner), "conditions"),
+                        input->state->spec.instances[member].name);
+    uint64_t said = hf_json_uint(condition, "holds");
+    if (now->copy.data != HF_DATA_SURVEY || !condition)
+        return HF_HOLDS_UNKNOWN;
+    if (said & HF_SAID_HOLDS_PRIMARY)
+        return HF_HOLDS_PRIMARY;
+    if (said & HF_SAID_HOLDS_REPLICA)
+        return HF_HOLDS_REPLICA;
+    return said & HF_SAID_HOLDS_NOTHING ? HF_HOLDS_NOTHING : HF_HOLDS_OTHER;
+}
+
+static const char *stopped_state(const struct hf_instance_state *now,
+                                 const struct hf_node_state *node)
+{
+    if (!now->wanted)
+        return "stopped";
+    if (node->drained || node->quarantined)
+        return "drained";
+    return hf_gave_up(now) && now->reason.code != HF_REASON_WAITS_FOR ? "failed" : "waiting";
+}
+
+static const char *starting_state(const struct hf_copy_state *copy)
+{
+    if (copy->data == HF_DATA_SURVEY)
+        return "surveying";
+    if (copy->data == HF_DATA_REWIND)
+        return "rewinding";
+    return copy->made ? "starting" : "building";
+}
+
+const char *hf_member_state(const struct hf_status_input *input, uint16_t member)
+{
+    const struct hf_state *state = input->state;
+    const struct hf_instance_state *now = &state->instances[member];
+    const struct hf_node_state *node =
+        &state->nodes[hf_member_node(&state->spec.instances[member])];
+    if (!hf_status_current(input))
+        return "unknown";
+    if (!node->up)
+        return "down";
+    if (now->owner == HF_NODE_NONE)
+        return stopped_state(now, node);
+    if (now->goal == HF_GOAL_STOP)
+        return "stopping";
+    if (now->phase == HF_FAILED)
+        return "failed";
+    if (now->phase != HF_ONLINE)
+        return starting_state(&now->copy);
+    if (now->copy.role == HF_COPY_PRIMARY)
+        return "running";
+    if (hf_copy_is_vacant(state, member))
+        return "waiting";
+    if (!hf_copies_now(input, member))
+        return "starting";
+    return hf_copies_streaming(input, member) ? "streaming" : "disconnected";
+}
+
+json_t *hf_member_json(const struct hf_status_input *input, uint16_t member)
+{
+    static const char *const holds[] = {NULL, "nothing", "primary", "replica", "other"};
+    const struct hf_spec *spec = &input->state->spec;
+    const struct hf_copy_state *copy = &input->state->instances[member].copy;
+    json_auto_t *replication = hf_copies_json(input, member);
+    bool starts = hf_copies_start_text(input, member)[0] != '\0';
+    return json_pack("{s:o, s:o, s:s, s:s, s:b, s:O?, s:O?, s:s?}", "name",
+                     hf_json_instance(spec, member), "node",
+                     hf_json_node(spec, hf_member_node(&spec->instances[member])), "role",
+                     copy->role == HF_COPY_FOLLOWS ? "replica" : hf_copy_role_word(copy->role),
+                     "state", hf_member_state(input, member), "synchronized",
+                     copy->stand == HF_STAND_SAFE, "lag", json_object_get(replication, "lag"),
+                     "progress", starts ? json_object_get(replication, "text") : NULL, "holds",
+                     holds[hf_member_holds(input, member)]);
+}
+
+unsigned hf_members_expected(const struct hf_state *state, uint16_t instance)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    unsigned present = 0, wanted = hf_copy_wanted(state, instance);
+    for (unsigned k = 1, count = hf_copy_members(state, instance, members); k < count; k++)
+        present +=
+            hf_is_replica_member(state, members[k]) && !hf_member_is_excused(state, members[k]);
+    return present < wanted ? present : wanted;
+}
