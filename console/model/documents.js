@@ -18,9 +18,13 @@
  *     could_not?: {node: string, reason: Reason}[], generation: number, since_ms: number, reason: Reason?,
  *     engine: string, address: string?, network_name: string?, recovery_ms: number?, degraded: boolean,
  *     demand?: {counts: Amounts?}, last_owner?: string?, recovery_assumed?: boolean, health?: Health,
- *     copy?: Copy?, awaited?: {text: string}?, recovery_target?: {text: string, hint?: string?}?}} Instance
+ *     copy?: Copy?, awaited?: {text: string}?, recovery_target?: {text: string, hint?: string?}?,
+ *     primary?: string?, members?: Member[]}} Instance
+ * @typedef {{name: string, node: string, owner: string?, role: string, state: string, synchronized: boolean,
+ *     lag: {bytes: number?, ms: number?}?, progress: string?, reason: Reason?, demand?: {counts: Amounts?}}} Member
  * @typedef {{code: string, text: string, hint?: string, node?: string, instance?: string, since_ms?: number,
- *     retry_ms?: number, detail?: string, log?: Log, rejected?: Rejected[], severity?: Severity}} Warning
+ *     retry_ms?: number, detail?: string, log?: Log, rejected?: Rejected[], severity?: Severity,
+ *     member?: string}} Warning
  * @typedef {{answers: boolean, text: string}} Witness
  * @typedef {{name: string, quorate: boolean, current: boolean, decided_ms: number, votes: number, expected: number,
  *     witness_disk: Witness?, witness_host: Witness?, coordinator: string?, config_version: number}} Cluster
@@ -39,7 +43,8 @@
  * @typedef {{name: string, at_ms: number, took_ms?: number}} Phase
  * @typedef {{index: number, time_ms: number, kind: string, instance: string?, node: string?, from: string?,
  *     text: string, reason: Reason?, choice: Reason?, by?: string, planned?: boolean, outage_ms?: number,
- *     phases?: Phase[], how?: string, version?: Version, promotion?: {planned: boolean}}} Entry
+ *     phases?: Phase[], how?: string, version?: Version, promotion?: {planned: boolean}, member?: string,
+ *     replica?: boolean}} Entry
  * @typedef {{cluster: string, kept: number, ever: number, records: Entry[]}} History
  *
  * @typedef {{version: number, time_ms: number, what: string, node: string?, who: string?, source: string?,

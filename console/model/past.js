@@ -26,16 +26,20 @@ export function takeoversOf(records) {
     const starts = new Map();
     /** @type {Map<string?, number>} */
     const offline = new Map();
-    for (const record of records) {
+    for (const record of records.filter(one => !one.replica)) {
         const { instance, kind } = record;
         if (kind === "assign" || kind === "restart" || record.promotion) {
-            starts.set(instance, record);
-        } else if (kind === "wanted" && record.reason?.code === "requested-offline" && !offline.has(instance)) {
+            if (!record.member || record.promotion || !starts.get(instance)?.promotion)
+                starts.set(instance, record);
+        } else if (kind === "wanted" && record.reason?.code === "requested-offline" && !record.member
+            && !offline.has(instance)) {
             offline.set(instance, record.time_ms);
         } else if (record.outage_ms !== undefined) {
             takeovers.unshift({ start: starts.get(instance) ?? null, end: record,
                 offlineMs: offline.get(instance) ?? 0 });
             offline.delete(instance);
+            if (record.member)
+                starts.delete(instance);
         }
     }
     return takeovers;

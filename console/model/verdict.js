@@ -38,7 +38,9 @@ export function toneOf({ phase, awaited, copy, health }) {
 }
 
 /** Its role among copies, and how safe; "" if it has none. @param {Instance} instance */
-export function sayRole({ name, copy }) {
+export function sayRole({ name, copy, members, primary, wanted }) {
+    if (members)
+        return primary || !wanted ? "replicated" : "replicated, no primary";
     if (copy?.role === "primary")
         return copy.wanted ? `primary, ${copy.safe_copies} of ${copy.wanted} replicas synchronized` : "primary";
     if (copy?.role === "copy")

@@ -89,7 +89,7 @@ function row(record, n, all) {
         && h("tr.day", { key: day(time_ms) }, h("th", { colspan: 4, scope: "colgroup" }, day(time_ms))),
     h("tr.record", { class: KINDS.failures(record) && "failure" },
         h("td.time", null, h("time", { datetime: new Date(time_ms).toISOString() }, clock(time_ms))),
-        h("td.of", null, instance && whyLink(instance)),
+        h("td.of", null, instance && whyLink(instance, record.member)),
         h("td.what", null, isFailover(record) && h("b", null, "Failover: "), text,
             outage_ms ? h("b", null, ` after ${duration(outage_ms)}`) : null,
             outage_ms && !record.planned ? " (excluding detection time)" : null, why && quiet(why),

@@ -7,8 +7,9 @@ import { headline, hindrance, sayRole, toneOf } from "../model/verdict.js";
 import { badge, button, card, icon, meter, more, quiet, searchField, whyLink } from "../parts/bits.js";
 import { instanceButtons, nodeButton, wordsOfNode } from "../parts/commands.js";
 import { latest } from "../parts/latest.js";
+import { memberBadge, memberDetail } from "../parts/members.js";
 
-/** @import { Instance, Node, Status } from "../model/documents.js" */
+/** @import { Instance, Member, Node, Status } from "../model/documents.js" */
 
 const MANY_NODES = 12;
 const SEARCH_FROM = 10;
@@ -37,7 +38,7 @@ function summary(status) {
             witness && fact("Witness", witness.answers ? "reachable" : "unreachable")));
 }
 
-/** What its instances count for, of what it has. @param {Node} node @param {Instance[]} own */
+/** What its instances count for, of what it has. @param {Node} node @param {(Instance | Member)[]} own */
 function meters(node, own) {
     return /** @type {const} */ ([["CPU", "cpu_milli"], ["Memory", "memory_bytes"]]).map(([label, field]) => {
         const has = node.capacity?.counts?.[field], needs = own.map(one => one.demand?.counts?.[field] ?? 0);
@@ -50,6 +51,9 @@ function meters(node, own) {
 /** @param {Node} node @param {Status} status */
 function tile(node, { instances, cluster, nodes }) {
     const words = wordsOfNode(node), [word] = words, own = instances.filter(one => one.owner === node.name);
+    const replicas = instances.flatMap(one => one.members ?? [])
+        .filter(one => one.owner === node.name && one.role !== "primary");
+    const counts = [count(own.length, "instance"), replicas.length > 0 && count(replicas.length, "replica")];
     const cut = Object.keys(node.links ?? {}).filter(network => word === "up" && node.links[network] === false);
     const tone = !isSure() ? "none" : word === "up" ? (cut.length ? "warn" : "good") : word === "down" ? "bad" : "warn";
     const facts = [node.role === "passive" && "passive", node.site, cluster.coordinator === node.name && "coordinator"];
@@ -58,9 +62,9 @@ function tile(node, { instances, cluster, nodes }) {
         h("div.head", null, button(node.name, () => change(view, { node: chosen ? "" : node.name }),
             { class: "name", "aria-pressed": String(chosen), title: "Show only its instances" }),
         words.map((one, n) => badge(n && isSure() ? "warn" : tone, one))),
-        h("p.quiet", null, [count(own.length, "instance"), ...brief ? [] : facts].filter(Boolean).join(" · ")),
+        h("p.quiet", null, [...counts, ...brief ? [] : facts].filter(Boolean).join(" · ")),
         cut.map(network => h("p.cut", null, `${network} network down`)),
-        !brief && h("div.meters", null, node.state === "up" && meters(node, own)),
+        !brief && h("div.meters", null, node.state === "up" && meters(node, [...own, ...replicas])),
         (!brief || chosen) && h("div.tools", null, nodeButton(node)));
 }
 
@@ -95,6 +99,17 @@ function acrossNodes(instance, way, nodes) {
     n === from && !instance.owner && quiet(`last ran here${instance.reason ? `; ${instance.reason.text}` : ""}`)));
 }
 
+/** One cell per node, with its member. @param {Instance} instance @param {ReturnType<wayOf>} way
+ * @param {Node[]} nodes */
+function acrossMembers({ members = [] }, way, nodes) {
+    return nodes.map(({ name }) => {
+        const member = members.find(one => one.node === name);
+        return h("td.cell", { key: name, "data-on": name }, member && h("span.member", null, memberBadge(member),
+            h("span.quiet", null, memberDetail(member)), name === way.to && h("span.next", null, way.text),
+            member.role === "primary" && !way.to && way.text && h("span.stuck", null, way.text)));
+    });
+}
+
 /** Where the nodes are too many for that, or the screen too small. @param {Instance} instance
  * @param {ReturnType<wayOf>} way */
 function inWords(instance, way) {
@@ -109,7 +124,7 @@ function inWords(instance, way) {
 function table({ nodes, instances }) {
     const rem = parseFloat(getComputedStyle(document.documentElement).fontSize);
     const wide = Math.min(innerWidth / rem, 110) >= BESIDE + COLUMN * nodes.length;
-    const found = instances.filter(one => (!view.node || one.owner === view.node)
+    const found = instances.filter(one => (!view.node || (one.members ?? [one]).some(at => at.owner === view.node))
         && matches(view.search, [one.name, one.owner, one.phase, one.engine, one.address, one.network_name]));
     if (instances.length > view.most)   // what needs an eye must not be among those that are not shown
         found.sort((a, b) => RANK[toneOf(a)] - RANK[toneOf(b)]);
@@ -117,7 +132,7 @@ function table({ nodes, instances }) {
         h("th", { scope: "row" }, whyLink(one.name), h("span.quiet", null,
             [one.engine, one.network_name || one.address, one.degraded && "degraded", sayRole(one)]
                 .filter(Boolean).join(" · "))),
-        wide ? acrossNodes(one, wayOf(one), nodes) : inWords(one, wayOf(one)),
+        wide ? (one.members ? acrossMembers : acrossNodes)(one, wayOf(one), nodes) : inWords(one, wayOf(one)),
         h("td.acts", { key: "acts" }, h("div.tools", null, instanceButtons(one))));
     if (!found.length)
         return quiet(instances.length ? "No instance matches." : "No instances are configured.");
@@ -127,7 +142,7 @@ function table({ nodes, instances }) {
                 .map(name => h("th.place", { scope: "col" }, name)),
             h("th.acts", { scope: "col" }, h("span.unseen", null, "Actions")))),
         h("tbody", null, found.slice(0, view.most).map(row))), more(view, found.length),
-    wide && isSure() && h("p.legend", null, "An arrow points to the instance's failover target. ",
+    wide && isSure() && h("p.legend", null, "The node marked “next” is the instance's failover target. ",
         "The time is the estimated outage.")];
 }
 

@@ -65,8 +65,9 @@ function changedBefore({ name }, sinceMs) {
 function ofWarning(warning, status) {
     const { code, text, hint, since_ms, retry_ms } = warning;
     const instance = status.instances.find(one => one.name === warning.instance);
+    const key = [code, warning.node, warning.member ?? warning.instance].join();
     const node = RESUMED.test(code) && status.nodes.find(one => one.name === warning.node);
-    return item([code, warning.node, warning.instance].join(), isCritical(warning) ? "bad" : "warn", text,
+    return item(key, isCritical(warning) ? "bad" : "warn", text,
         since_ms ? quiet(`Since ${moment(since_ms)} (${ago(since_ms, status.time_ms)})`
             + (retry_ms ? `; next retry at ${moment(retry_ms)}.` : ".")) : null,
         said(warning), passedOver(warning.rejected),

@@ -8,6 +8,7 @@ import { isLive, state } from "../model/state.js";
 import { hindrance, toneOf } from "../model/verdict.js";
 import { awaited, badge, card, choice, note, passedOver, quiet, remedy, said, scroller } from "../parts/bits.js";
 import { instanceButtons } from "../parts/commands.js";
+import { membersCard } from "../parts/members.js";
 
 /** @import { History, Instance, Status, Step, Why } from "../model/documents.js" */
 
@@ -102,8 +103,8 @@ function lead(why, instance, status) {
 /** Without a name in the address: what is not served, else what changed hands last. @param {Status} status */
 export function why(status) {
     const { instances, last } = status;
-    const name = state.route[1] || (instances.find(one => toneOf(one) === "bad")?.name ?? last?.instance
-        ?? instances[0]?.name);
+    const name = state.route[1]?.split("@")[0] || (instances.find(one => toneOf(one) === "bad")?.name
+        ?? last?.instance ?? instances[0]?.name);
     const instance = instances.find(one => one.name === name);
     const picker = h("div.tools", null, choice("Instance", name ?? "", instances.map(one => one.name),
         chosen => location.hash = `#/why/${chosen}`));
@@ -111,5 +112,6 @@ export function why(status) {
         return [picker, note("none", name ? `There is no instance ${name}.` : "There is no instance yet.")];
     const answer = explanation.get({ instance: name }), { data } = answer;
     return [picker, !data || answer.failure ? awaited(answer, isLive())
-        : [lead(data, instance, status), timeline(data), choices(data, instance), failures(data), earlier(name)]];
+        : [lead(data, instance, status), membersCard(instance), timeline(data), choices(data, instance),
+            failures(data), earlier(name)]];
 }

@@ -8,6 +8,8 @@
 /* Edition standard allows an instance two possible owners. */
 static bool may_have_more(const struct hf_plan_input *input, unsigned i)
 {
+    if (input->instances[i].group)
+        return false; /* that would add a member, which is not modelled */
     return !input->standard || __builtin_popcountll(input->instances[i].owners) < 2;
 }
 

@@ -63,9 +63,13 @@ void hf_plan_act_remove(struct hf_plan_input *input, unsigned node)
 
 void hf_plan_act_wanted(struct hf_plan_input *input, unsigned instance, bool wanted)
 {
-    input->instances[instance].wanted = wanted;
-    if (!wanted)
-        input->instances[instance].now = HF_PLAN_NOWHERE;
+    for (unsigned i = 0; i < input->n_instances; i++) {
+        if (i != instance && input->instances[i].group != instance + 1)
+            continue;
+        input->instances[i].wanted = wanted;
+        if (!wanted)
+            input->instances[i].now = HF_PLAN_NOWHERE;
+    }
 }
 
 /* ---- Losses side by side ---- */

@@ -81,7 +81,9 @@ struct hf_plan_left_out hf_plan_explain(const struct hf_plan_input *input, uint6
     struct shortage shortage = {.node = HF_PLAN_NOWHERE};
     bool too_big = owners && least_shortage(input, owners, NULL, instance, &shortage);
     uint64_t apart = apart_nodes(input, place, instance, &out.other, &out.node);
-    if (!owners) {
+    if (hf_plan_is_group(input, instance)) {
+        out.why = hf_plan_explain_group(input, place, instance);
+    } else if (!owners) {
         out.why = HF_PLAN_NO_OWNER;
         out.node = HF_PLAN_NOWHERE;
     } else if (too_big || ((owners & ~apart) &&

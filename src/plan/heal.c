@@ -48,6 +48,7 @@ struct healing {
 /* More is wanted than the nodes that are left have, all together: no search is needed. */
 static bool exceeds(const struct hf_plan_input *input, uint64_t lost)
 {
+    uint64_t left = hf_plan_in_service(input) & ~lost;
     for (unsigned r = 0; r < HF_RESOURCES; r++) {
         int64_t room = 0;
         bool limited = true;
@@ -58,7 +59,7 @@ static bool exceeds(const struct hf_plan_input *input, uint64_t lost)
             room += hf_plan_usable(input, input->nodes[n].capacity[r]);
         }
         for (unsigned i = 0; i < input->n_instances && limited; i++)
-            room -= input->instances[i].wanted ? hf_plan_need(&input->instances[i], r) : 0;
+            room -= hf_plan_needs_place(input, i, left) ? hf_plan_need(&input->instances[i], r) : 0;
         if (limited && room < 0)
             return true;
     }
@@ -339,7 +340,7 @@ static int try_owners(struct healing *h)
         for (unsigned n = 0; n < input->n_nodes && found < OWNERS_MAX; n++) {
             struct hf_plan_change change = {
                 .kind = HF_PLAN_ADD_OWNER, .instance = (uint16_t)i, .node = (uint8_t)n};
-            if (!input->instances[i].wanted ||
+            if (!input->instances[i].wanted || input->instances[i].group ||
                 ((input->instances[i].owners | input->instances[i].unable) & hf_plan_bit(n)) ||
                 !carries(h, &change))
                 continue;

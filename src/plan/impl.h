@@ -102,6 +102,15 @@ static inline uint64_t hf_plan_bit(unsigned n)
     return (uint64_t)1 << n;
 }
 
+/* replicated.c. Whether it is a failure if the instance has no place on the nodes that are left. A
+ * member is not missed when its node is gone. */
+bool hf_plan_needs_place(const struct hf_plan_input *input, unsigned instance, uint64_t left);
+/* Completes a placement of all other instances. lost and from are as for hf_plan_solve. */
+void hf_plan_place_groups(const struct hf_plan_input *input, uint64_t lost, const int8_t *from,
+                          int8_t *place);
+enum hf_plan_why hf_plan_explain_group(const struct hf_plan_input *input, const int8_t *place,
+                                       unsigned group);
+
 /* Nodes in service. */
 uint64_t hf_plan_in_service(const struct hf_plan_input *input);
 

@@ -102,7 +102,8 @@ static void take_instance(const struct hf_spec *all, const struct hf_instance_sp
     instance->wanted = spec->online;
     instance->now = HF_PLAN_NOWHERE;
     instance->recovery_ms = HF_PLAN_RECOVERY_UNKNOWN;
-    take_demand(spec, instance);
+    if (!hf_spec_is_group(spec))
+        take_demand(spec, instance);
     take_owners(all, spec, slots, instance);
     for (unsigned k = 0; k < spec->apart_count; k++) {
         int other = slots->instance[spec->apart_from[k]];
@@ -155,6 +156,12 @@ static void take_families(const struct hf_spec *spec, const struct slots *slots,
             continue;
         struct hf_plan_copy *copy = &input->instances[slots->instance[s]].copy;
         copy->disks = spec->instances[s].disk_count > 0;
+        if (spec->instances[s].storage == HF_STORAGE_REPLICATED) {
+            input->instances[slots->instance[s]].group = (uint16_t)(slots->instance[r] + 1);
+            input->instances[slots->instance[s]].required = own->required;
+            copy->safe = root->required || root->preferred;
+            continue;
+        }
         if (!own->follows && !own->site[0])
             continue;
         copy->family = input->instances[slots->instance[r]].copy.family =

@@ -135,7 +135,7 @@ static int explain(const struct hf_plan_input *input, struct hf_plan_case *c, un
         for (unsigned r = 0; c->place[i] >= 0 && r < HF_RESOURCES; r++)
             shared[c->place[i]][r] += hf_plan_need(&input->instances[i], r);
     for (unsigned i = 0; i < input->n_instances; i++)
-        if (input->instances[i].wanted && c->place[i] < 0)
+        if (c->place[i] < 0 && hf_plan_needs_place(input, i, hf_plan_left(input, c)))
             c->left_out[c->n_left_out++] =
                 hf_plan_explain(input, hf_plan_left(input, c), c->place, shared, i);
     return 0;

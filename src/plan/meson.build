@@ -8,6 +8,7 @@ plan_sources = files(
   'many.c',
   'near.c',
   'problem.c',
+  'replicated.c',
   'simple.c',
   'topology.c',
   'verdict.c',

@@ -63,6 +63,9 @@ struct hf_plan_instance {
     uint16_t together;                /* 0, or the number of its group: these always share a node */
     int8_t now;                       /* node where it runs, or HF_PLAN_NOWHERE */
     struct hf_plan_copy copy;
+    uint16_t group;      /* of a replicated instance and its members: its number plus one; else 0 */
+    uint8_t required;    /* of a replicated instance: copies.required */
+    bool broken;         /* of a member: it cannot start */
     int64_t recovery_ms; /* expected after a failure now; HF_PLAN_RECOVERY_UNKNOWN: not measured */
 };
 
@@ -79,6 +82,21 @@ struct hf_plan_input {
     struct hf_plan_node nodes[HF_NODES_MAX];
     struct hf_plan_instance instances[HF_INSTANCES_MAX];
 };
+
+/* A replicated instance has no demand, and is placed where its primary is. Each of its members has
+ * one possible owner and the full demand. */
+static inline bool hf_plan_is_group(const struct hf_plan_input *input, unsigned i)
+{
+    return input->instances[i].group == i + 1;
+}
+
+static inline bool hf_plan_is_member(const struct hf_plan_input *input, unsigned i)
+{
+    return input->instances[i].group && !hf_plan_is_group(input, i);
+}
+
+/* Without members. */
+unsigned hf_plan_count_instances(const struct hf_plan_input *input);
 
 /* The specification as an input: every node in service, nothing running. */
 void hf_plan_input_from_spec(const struct hf_spec *spec, struct hf_plan_input *input);
@@ -105,12 +123,14 @@ enum hf_plan_kind { HF_PLAN_NORMAL, HF_PLAN_NODE, HF_PLAN_SITE, HF_PLAN_PAIR, HF
 
 /* Why an instance is left out. */
 enum hf_plan_why {
-    HF_PLAN_NO_OWNER,  /* no possible owner is left */
-    HF_PLAN_TOO_BIG,   /* no possible owner that is left could hold it even alone */
-    HF_PLAN_NO_ROOM,   /* possible owners are left and have too little room */
-    HF_PLAN_APART,     /* where there is room, an instance runs that it is kept apart from */
-    HF_PLAN_TOGETHER,  /* it must share a node with another, and no node has room for both */
-    HF_PLAN_NOT_FOUND, /* no placement was found, and none is proved not to exist */
+    HF_PLAN_NO_OWNER,         /* no possible owner is left */
+    HF_PLAN_TOO_BIG,          /* no possible owner that is left could hold it even alone */
+    HF_PLAN_NO_ROOM,          /* possible owners are left and have too little room */
+    HF_PLAN_APART,            /* where there is room, an instance runs that it is kept apart from */
+    HF_PLAN_TOGETHER,         /* it must share a node with another, and no node has room for both */
+    HF_PLAN_NOT_FOUND,        /* no placement was found, and none is proved not to exist */
+    HF_PLAN_FEW_REPLICAS,     /* too few members remain for copies.required */
+    HF_PLAN_NOT_SYNCHRONIZED, /* no remaining member can be promoted automatically */
 };
 
 struct hf_plan_left_out {

@@ -144,7 +144,7 @@ void hf_plan_solver_set(struct hf_plan_solver *s, const struct hf_plan_input *in
 {
     s->n_wanted = 0;
     for (unsigned i = 0; i < input->n_instances; i++) {
-        if (!input->instances[i].wanted)
+        if (!input->instances[i].wanted || hf_plan_is_group(input, i))
             continue;
         set_instance(&input->instances[i], &s->problem.instances[s->n_wanted]);
         s->wanted[s->n_wanted++] = (uint16_t)i;
@@ -293,14 +293,16 @@ static void solve(struct hf_plan_solver *s, uint64_t steps, bool normal)
 
 /* Returns how many that are wanted are not served. */
 static unsigned take_result(struct hf_plan_solver *s, const struct hf_plan_input *input,
-                            int8_t *place)
+                            uint64_t lost, const int8_t *from, int8_t *place)
 {
     unsigned left_out = 0;
     memset(place, HF_PLAN_NOWHERE, input->n_instances * sizeof(*place));
-    for (unsigned row = 0; row < s->n_wanted; row++) {
+    for (unsigned row = 0; row < s->n_wanted; row++)
         place[s->wanted[row]] = s->result.node[row];
-        left_out += s->result.node[row] < 0;
-    }
+    hf_plan_place_groups(input, lost, from, place);
+    uint64_t left = hf_plan_in_service(input) & ~lost;
+    for (unsigned i = 0; i < input->n_instances; i++)
+        left_out += place[i] < 0 && hf_plan_needs_place(input, i, left);
     s->proved |= left_out == 0;
     return left_out;
 }
@@ -310,7 +312,7 @@ unsigned hf_plan_solve(struct hf_plan_solver *s, const struct hf_plan_input *inp
 {
     set_loss(s, input, lost, from);
     solve(s, steps, !lost && !from);
-    return take_result(s, input, place);
+    return take_result(s, input, lost, from, place);
 }
 
 unsigned hf_plan_solve_one_of_many(struct hf_plan_solver *s, const struct hf_plan_input *input,
@@ -320,7 +322,7 @@ unsigned hf_plan_solve_one_of_many(struct hf_plan_solver *s, const struct hf_pla
     set_loss(s, input, lost, from);
     if (!place_simply(s))
         hf_plan_place_one_of_many(s, lost, how);
-    return take_result(s, input, place);
+    return take_result(s, input, lost, from, place);
 }
 
 /* Full demand for what has a node of its own with room for it, else what it does with. */
@@ -339,7 +341,7 @@ void hf_plan_load(const struct hf_plan_input *input, const int8_t *place,
     unsigned count[HF_NODES_MAX] = {0};
     memset(load, 0, input->n_nodes * sizeof(*load));
     for (unsigned i = 0; i < input->n_instances; i++)
-        if (place[i] >= 0)
+        if (place[i] >= 0 && !hf_plan_is_group(input, i))
             count[place[i]]++;
     for (unsigned i = 0; i < input->n_instances; i++) {
         const struct hf_plan_instance *instance = &input->instances[i];

@@ -69,6 +69,23 @@ static unsigned must_carry(const struct hf_plan_shape *shape)
     return shape->passive >= 2 ? 2 : 1;
 }
 
+/* Spreads the members evenly. A group has at most one on each node. */
+static void pin_members(struct hf_plan_input *input)
+{
+    unsigned next = 0;
+    for (unsigned group = 0; group < input->n_instances; group++) {
+        unsigned count = 0;
+        for (unsigned i = 0; hf_plan_is_group(input, group) && i < input->n_instances; i++) {
+            struct hf_plan_instance *member = &input->instances[i];
+            if (i == group || member->group != group + 1)
+                continue;
+            member->unable = 0;
+            member->owners = count++ < input->n_nodes ? hf_plan_bit(next++ % input->n_nodes) : 0;
+            member->wanted &= member->owners != 0;
+        }
+    }
+}
+
 static void lay_out(const struct hf_plan_input *from, unsigned active, unsigned passive,
                     struct hf_plan_input *to)
 {
@@ -94,6 +111,7 @@ static void lay_out(const struct hf_plan_input *from, unsigned active, unsigned 
         to->instances[i].n_preferred = 0;
         to->instances[i].now = HF_PLAN_NOWHERE;
     }
+    pin_members(to);
 }
 
 /* Passive nodes are empty in normal times, or they would be active ones. */
@@ -101,7 +119,7 @@ static bool passive_free(const struct hf_plan *plan)
 {
     for (unsigned i = 0; i < plan->input->n_instances; i++) {
         int home = hf_plan_home(plan, i);
-        if (home >= 0 && plan->input->nodes[home].passive)
+        if (home >= 0 && !plan->input->instances[i].group && plan->input->nodes[home].passive)
             return false;
     }
     return true;
@@ -124,7 +142,9 @@ static unsigned least_nodes(const struct hf_plan_input *input, unsigned lost)
         int64_t usable = hf_plan_usable(input, input->nodes[0].capacity[r]);
         int64_t total = 0;
         for (unsigned i = 0; i < input->n_instances; i++)
-            total += input->instances[i].wanted ? hf_plan_need(&input->instances[i], r) : 0;
+            total += input->instances[i].wanted && !input->instances[i].group
+                         ? hf_plan_need(&input->instances[i], r)
+                         : 0;
         if (usable > 0 && (total + usable - 1) / usable > least)
             least = (unsigned)((total + usable - 1) / usable);
     }
@@ -135,7 +155,9 @@ static void worst_of(const struct hf_plan *plan, const struct hf_plan_case *c, u
                      struct hf_plan_topology *ret)
 {
     struct hf_plan_fullest fullest;
-    unsigned served = ret->instances - c->n_left_out;
+    unsigned served = ret->instances;
+    for (unsigned k = 0; k < c->n_left_out; k++)
+        served -= !hf_plan_is_member(plan->input, c->left_out[k].instance);
     if (hf_plan_fullest(plan, c, hf_plan_left(plan->input, c), &fullest) &&
         fullest.permille > ret->permille[failures]) {
         ret->permille[failures] = fullest.permille;
@@ -151,7 +173,7 @@ void hf_plan_summarise(const struct hf_plan *plan, struct hf_plan_topology *ret)
     ret->instances = 0;
     ret->active = ret->passive = 0;
     for (unsigned i = 0; i < plan->input->n_instances; i++)
-        ret->instances += plan->input->instances[i].wanted;
+        ret->instances += plan->input->instances[i].wanted && !hf_plan_is_member(plan->input, i);
     for (unsigned n = 0; n < plan->input->n_nodes; n++)
         *(plan->input->nodes[n].passive ? &ret->passive : &ret->active) += 1;
     ret->witness = plan->input->witness;

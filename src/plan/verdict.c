@@ -73,10 +73,13 @@ static bool demands_anything(const struct hf_plan_instance *instance)
 
 static void count_unknown(const struct hf_plan_input *input, struct hf_plan_verdict *ret)
 {
-    bool demanded[HF_RESOURCES] = {false};
+    bool demanded[HF_RESOURCES] = {false}, known[HF_INSTANCES_MAX] = {false};
+    for (unsigned i = 0; i < input->n_instances; i++)
+        known[input->instances[i].group ? input->instances[i].group - 1u : i] |=
+            demands_anything(&input->instances[i]);
     for (unsigned i = 0; i < input->n_instances; i++) {
         ret->unknown_demands +=
-            input->instances[i].wanted && !demands_anything(&input->instances[i]);
+            input->instances[i].wanted && !known[i] && !hf_plan_is_member(input, i);
         for (unsigned r = 0; r < HF_RESOURCES; r++)
             demanded[r] |= input->instances[i].demand[r] > 0;
     }

@@ -49,7 +49,7 @@ static void tell_normal(struct hf_run *run, const struct hf_plan *plan,
 {
     if (verdict->normal)
         hf_saw(run, HF_RESULT_PASS, "", "all instances (%u) can run when all nodes are up",
-               plan->input->n_instances);
+               hf_plan_count_instances(plan->input));
     for (unsigned k = 0; !verdict->normal && k < plan->n_cases; k++)
         if (plan->cases[k].kind == HF_PLAN_NORMAL)
             tell_case(run, plan, &plan->cases[k]);

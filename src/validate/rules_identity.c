@@ -37,6 +37,17 @@ static void one_user(struct hf_run *run, const struct hf_instance_spec *instance
                there ? "exists" : "does not exist");
 }
 
+/* The nodes of a replicated instance share no files, except the archive. */
+static bool ids_may_differ(struct hf_run *run, const struct hf_instance_spec *instance,
+                           const char *node)
+{
+    bool local = hf_spec_is_group(instance) && instance->ship == HF_SHIP_NO;
+    if (local)
+        hf_saw(run, HF_RESULT_PASS, node,
+               "instance %s has only local files, so user IDs may differ", instance->name);
+    return local;
+}
+
 struct number {
     const char *user, *key;
 };
@@ -62,7 +73,8 @@ static void each_user_number(struct hf_run *run, const char *key)
         any = true;
         (void)snprintf(what, sizeof(what), "instance %s: %s of %s", instance->name, key,
                        number.user);
-        hf_alike(run, hf_owners(run, instance), what, HF_RESULT_FAIL, number_of, &number);
+        if (!ids_may_differ(run, instance, ""))
+            hf_alike(run, hf_owners(run, instance), what, HF_RESULT_FAIL, number_of, &number);
     }
     if (!any)
         hf_no_need(run, "no instances are configured");
@@ -87,6 +99,8 @@ static void one_pinned(struct hf_run *run, const struct hf_instance_spec *instan
     json_int_t uid = hf_fact_number(entry, "uid", -1);
     json_int_t pinned = hf_fact_number(entry, "pinned", uid);
     const char *node = hf_node_name(run, n);
+    if (ids_may_differ(run, instance, node))
+        return;
     if (!entry)
         hf_saw(run, HF_RESULT_NOT_RUN, node, "the user %s does not exist", user);
     else if (strcmp(hf_fact_text(entry, "from"), "directory") == 0)
@@ -121,6 +135,8 @@ static void one_clash(struct hf_run *run, const struct hf_instance_spec *instanc
     const char *user = hf_engine_user(instance);
     size_t i = 0;
     json_t *entry = NULL;
+    if (ids_may_differ(run, instance, hf_node_name(run, n)))
+        return;
     for (unsigned k = 0; k < HF_NODES_MAX; k++) {
         const json_t *theirs = hf_fact_find(run->in->facts[k], "users", "name", user);
         json_int_t uid = hf_fact_number(theirs, "uid", -1);

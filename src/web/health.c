@@ -27,8 +27,12 @@ static bool has_replica(const struct hf_web_route *route, const json_t *instance
 {
     const json_t *replicas = json_object_get(instance, "replicas");
     for (size_t at = 0; at < json_array_size(replicas); at++) {
-        const json_t *lag = json_object_get(json_array_get(replicas, at), "lag");
-        if (is_within(lag, "bytes", "apply_bytes", route->lag_bytes) &&
+        const json_t *replica = json_array_get(replicas, at),
+                     *lag = json_object_get(replica, "lag");
+        bool excluded =
+            route->replicas ==
+            (hf_json_bool(replica, "synchronized") ? HF_WEB_ASYNCHRONOUS : HF_WEB_SYNCHRONOUS);
+        if (!excluded && is_within(lag, "bytes", "apply_bytes", route->lag_bytes) &&
             is_within(lag, "ms", "apply_ms", route->lag_ms))
             return true;
     }
@@ -51,12 +55,59 @@ static bool all_served(const json_t *instances, json_t *body)
     return count == 0;
 }
 
+/* A path without a name means the only instance, or else the only replicated one. */
+static const char *name_of(const struct hf_web_route *route, const json_t *instances)
+{
+    const char *name, *found = "";
+    json_t *one;
+    unsigned count = 0;
+    if (route->name[0])
+        return route->name;
+    json_object_foreach((json_t *)(uintptr_t)instances, name, one)
+    {
+        if (json_object_size(instances) == 1 || hf_json_bool(one, "replicated"))
+            found = count++ ? "" : name;
+    }
+    return found;
+}
+
+static bool passes(const struct hf_web_route *route, const json_t *instance)
+{
+    if (route->kind == HF_WEB_HEALTH)
+        return is_available(instance);
+    if (route->kind != HF_WEB_REPLICA && hf_json_bool(instance, "here"))
+        return true;
+    if (route->kind == HF_WEB_RUNNING)
+        return hf_json_bool(instance, "member_runs") ||
+               json_array_size(json_object_get(instance, "replicas"));
+    return route->kind != HF_WEB_PRIMARY && has_replica(route, instance);
+}
+
+static bool checks_role(const struct hf_web_route *route)
+{
+    return route->kind == HF_WEB_PRIMARY || route->kind == HF_WEB_REPLICA ||
+           route->kind == HF_WEB_READ_ONLY || route->kind == HF_WEB_RUNNING;
+}
+
+const json_t *hf_web_health_basis(const struct hf_web_route *route, const json_t *serving,
+                                  const json_t *before)
+{
+    const char *name = name_of(route, json_object_get(before, "instances"));
+    const json_t *was = json_object_get(json_object_get(before, "instances"), name);
+    const json_t *now = json_object_get(json_object_get(serving, "instances"), name);
+    if (!checks_role(route) || !hf_json_bool(was, "replicated") || !passes(route, was))
+        return serving;
+    const json_t *self = json_object_get(serving, "self");
+    bool changed = hf_json_is(self, "state", "up") &&
+                   (!hf_json_is(now, "leader", hf_json_text(was, "leader")) ||
+                    !hf_json_bool(now, "member_runs"));
+    return changed ? serving : before;
+}
+
 static int of_instance(const struct hf_web_route *route, const json_t *instances, bool up,
                        json_t **body)
 {
-    const char *name = route->name;
-    if (!name[0] && json_object_size(instances) == 1)
-        name = json_object_iter_key(json_object_iter((json_t *)(uintptr_t)instances));
+    const char *name = name_of(route, instances);
     json_t *one = json_object_get(instances, name);
     if (!one && !up) /* it may not have heard of it yet */
         return 503;
@@ -72,10 +123,7 @@ static int of_instance(const struct hf_web_route *route, const json_t *instances
     }
     (void)json_object_set_new(*body, "instance", json_string(name));
     (void)json_object_update(*body, one);
-    bool good = route->kind == HF_WEB_PRIMARY   ? hf_json_bool(one, "here")
-                : route->kind == HF_WEB_REPLICA ? has_replica(route, one)
-                                                : is_available(one);
-    return up && good ? 200 : 503;
+    return up && passes(route, one) ? 200 : 503;
 }
 
 int hf_web_health(const struct hf_web_route *route, const json_t *serving, json_t **ret_body)
@@ -91,7 +139,7 @@ int hf_web_health(const struct hf_web_route *route, const json_t *serving, json_
                           json_object_get(self, "state"));
     if (route->kind == HF_WEB_LIVENESS)
         return 200;
-    if (route->kind == HF_WEB_PRIMARY || route->kind == HF_WEB_REPLICA || route->name[0])
+    if (checks_role(route) || route->name[0])
         return of_instance(route, instances, up, ret_body);
     if (!up || route->kind == HF_WEB_READINESS)
         return up ? 200 : 503;

@@ -8,4 +8,9 @@
  * *ret_body is the caller's. */
 int hf_web_health(const struct hf_web_route *route, const json_t *serving, json_t **ret_body);
 
+/* Chooses the data for hf_web_health. The members of a replicated instance keep their roles while
+ * holdfastd restarts, until the new daemon knows of a change. before: hf_known_before_restart. */
+const json_t *hf_web_health_basis(const struct hf_web_route *route, const json_t *serving,
+                                  const json_t *before);
+
 #endif

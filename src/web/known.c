@@ -1,9 +1,11 @@
 #include "web/known.h"
 
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 #include "base/clock.h"
+#include "base/json.h"
 #include "web/address.h"
 #include "web/ask.h"
 
@@ -14,19 +16,40 @@
  * was so before a pause is not told after it. */
 static struct {
     json_t *serving; /* as it was last heard */
+    json_t *before;  /* the last answer of a daemon that has exited */
     bool answers, hangs;
     uint64_t of_ms, asked_ms;
     struct hf_ask *ask;
 } known;
 
+static void keep_newer(json_t *answer)
+{
+    if (hf_json_uint(answer, "valid_until_ms") <= hf_json_uint(known.before, "valid_until_ms"))
+        return;
+    json_decref(known.before);
+    known.before = json_incref(answer);
+}
+
+/* A daemon leaves its final answer next to its socket, unless it crashes. */
+static void note_restart(const struct hf_web *web)
+{
+    char path[PATH_MAX];
+    (void)snprintf(path, sizeof(path), "%s.serving", web->socket);
+    json_auto_t *final = json_load_file(path, 0, NULL);
+    keep_newer(final);
+    keep_newer(known.serving);
+}
+
 static void on_answer(void *user, struct hf_line line)
 {
     json_t *data = hf_line_data(line);
-    (void)user;
     known.ask = NULL;
     known.hangs = hf_boottime_ms() - known.asked_ms >= WITHIN_MS;
     known.answers = data && !known.hangs;
     known.of_ms = known.hangs ? hf_boottime_ms() : known.asked_ms;
+    if (!known.hangs &&
+        (!data || hf_json_uint(data, "started_ms") != hf_json_uint(known.serving, "started_ms")))
+        note_restart(user);
     if (data) {
         json_decref(known.serving);
         known.serving = data;
@@ -43,7 +66,8 @@ void hf_known_then(struct hf_visit *visit, void (*go_on)(struct hf_visit *visit)
         known.ask = hf_ask(visit->web, &(struct hf_question){.lane = HF_LANE_KEPT,
                                                              .request = request,
                                                              .within_ms = WITHIN_MS,
-                                                             .answer = on_answer});
+                                                             .answer = on_answer,
+                                                             .user = visit->web});
         json_decref(request);
     }
     if (age_ms < (known.hangs ? 2 * WITHIN_MS : FRESH_MS))
@@ -55,6 +79,15 @@ void hf_known_then(struct hf_visit *visit, void (*go_on)(struct hf_visit *visit)
 const json_t *hf_known_serving(void)
 {
     return known.answers ? known.serving : NULL;
+}
+
+const json_t *hf_known_before_restart(void)
+{
+    bool same_daemon = known.answers && hf_json_uint(known.before, "started_ms") ==
+                                            hf_json_uint(known.serving, "started_ms");
+    return !same_daemon && hf_boottime_ms() < hf_json_uint(known.before, "valid_until_ms")
+               ? known.before
+               : NULL;
 }
 
 json_t *hf_known_peers(const struct hf_web *web)

@@ -14,6 +14,10 @@ void hf_known_then(struct hf_visit *visit, void (*go_on)(struct hf_visit *visit)
 /* NULL: holdfastd does not answer. */
 const json_t *hf_known_serving(void);
 
+/* The last answer of the previous holdfastd, while the other nodes still wait for its restart
+ * (timings.daemon_grace). Otherwise NULL. */
+const json_t *hf_known_before_restart(void);
+
 /* [{"name","url","self"}], as it was last heard; the caller's. */
 json_t *hf_known_peers(const struct hf_web *web);
 

@@ -95,6 +95,19 @@ static void announce(struct hf_web *web, const char *run)
                    strerror(errno));
 }
 
+static bool open_ports(struct hf_web *web, struct hf_error *error)
+{
+    const struct hf_web_settings *settings = &web->settings;
+    if ((settings->port && hf_web_listen(web, settings->port, true, NULL, error) < 0) ||
+        (settings->plain_port && hf_web_listen(web, settings->plain_port, false, NULL, error) < 0))
+        return false;
+    for (unsigned k = 0; k < settings->instance_port_count; k++)
+        if (hf_web_listen(web, settings->instance_ports[k].port, false,
+                          settings->instance_ports[k].instance, error) < 0)
+            return false;
+    return true;
+}
+
 static int run(struct hf_web *web, const struct places *places)
 {
     struct hf_error error = {""};
@@ -110,9 +123,7 @@ static int run(struct hf_web *web, const struct places *places)
     }
     if (error.text[0])
         hf_web_log("%s", error.text);
-    if (!(web->loop = event_base_new()) ||
-        (settings->port && hf_web_listen(web, settings->port, true, &error) < 0) ||
-        (settings->plain_port && hf_web_listen(web, settings->plain_port, false, &error) < 0)) {
+    if (!(web->loop = event_base_new()) || !open_ports(web, &error)) {
         hf_web_log("%s", error.text);
         return 1;
     }

@@ -1,4 +1,5 @@
 /* What this node sees itself; and what the cluster has decided of nodes and instances. */
+#include "base/members_json.h"
 #include "web/metrics_text.h"
 
 /* A field of an answer that is a metric as it is. */
@@ -227,13 +228,13 @@ static void put_instances(struct hf_metrics *m)
 }
 
 /* Of those that have the role. part: of "copy"; NULL = itself. */
-static void put_of_role(struct hf_metrics *m, const struct field *fields, size_t count,
-                        const char *role, const char *part)
+static void put_of_role(struct hf_metrics *m, const json_t *list, const struct field *fields,
+                        size_t count, const char *role, const char *part)
 {
     const json_t *one = NULL;
     for (const struct field *field = fields; field < fields + count; field++) {
         hf_metrics_family(m, field->metric, field->help);
-        HF_METRICS_EACH(one, m->instances)
+        HF_METRICS_EACH(one, list)
         {
             const json_t *copy = json_object_get(one, "copy");
             if (hf_json_is(copy, "role", role))
@@ -244,13 +245,30 @@ static void put_of_role(struct hf_metrics *m, const struct field *fields, size_t
     }
 }
 
+static void put_members(struct hf_metrics *m)
+{
+    const json_t *one = NULL, *member = NULL;
+    hf_metrics_family(m, "member_state",
+                      "1 for the current role and state of a member of a replicated instance.");
+    HF_METRICS_EACH(one, m->instances)
+    {
+        HF_METRICS_EACH(member, json_object_get(one, "members"))
+        {
+            hf_metrics_put(m, 1, "name", hf_json_text(one, "name"), "node",
+                           hf_json_text(member, "node"), "role", hf_json_text(member, "role"),
+                           "state", hf_json_text(member, "state"), NULL);
+        }
+    }
+}
+
 static void put_copies(struct hf_metrics *m)
 {
+    json_auto_t *servers = hf_json_servers(m->instances);
     const json_t *one = NULL;
     hf_metrics_family(m, "instance_role",
                       "1 for the instance's replication role: primary, copy (replica) or kept "
                       "(stopped with its data retained).");
-    HF_METRICS_EACH(one, m->instances)
+    HF_METRICS_EACH(one, servers)
     {
         const json_t *copy = json_object_get(one, "copy");
         if (json_is_object(copy))
@@ -258,9 +276,9 @@ static void put_copies(struct hf_metrics *m)
                            hf_json_text(copy, "role"), "source", hf_json_text(copy, "source"),
                            NULL);
     }
-    put_of_role(m, of_copy, COUNT(of_copy), "copy", NULL);
-    put_of_role(m, of_lag, COUNT(of_lag), "copy", "lag");
-    put_of_role(m, of_primary, COUNT(of_primary), "primary", NULL);
+    put_of_role(m, servers, of_copy, COUNT(of_copy), "copy", NULL);
+    put_of_role(m, servers, of_lag, COUNT(of_lag), "copy", "lag");
+    put_of_role(m, m->instances, of_primary, COUNT(of_primary), "primary", NULL);
 }
 
 void hf_web_metrics(const struct hf_web_picture *picture, struct hf_strbuf *out)
@@ -285,6 +303,7 @@ void hf_web_metrics(const struct hf_web_picture *picture, struct hf_strbuf *out)
     put_nodes(&m, cluster);
     put_instances(&m);
     put_copies(&m);
+    put_members(&m);
     hf_metrics_newest(&m);
     hf_metrics_use(&m);
     hf_metrics_shipping(&m);

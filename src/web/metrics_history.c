@@ -28,7 +28,7 @@ static bool is_failover(const json_t *record)
 
 static bool is_restart(const json_t *record)
 {
-    return hf_json_is(record, "kind", "restart");
+    return hf_json_is(record, "kind", "restart") && !hf_json_bool(record, "replica");
 }
 
 static bool ends_outage(const json_t *record)

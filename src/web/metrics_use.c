@@ -1,6 +1,7 @@
 /* Use against capacity: what the cluster plans with, and what this node measures. */
 #include <stdio.h>
 
+#include "base/members_json.h"
 #include "web/metrics_text.h"
 
 #define STALE_MS 300000 /* a look that is older is not how things are: who measures hangs */
@@ -68,13 +69,15 @@ static void put_resource(struct hf_metrics *m, const struct resource *resource)
     put_counted(m, m->instances, "demand", "name", resource);
     family(m, "instance_used", resource,
            "Current resource usage of the instance, exported by the node that runs it.");
-    put_used(m, m->instances, "demand", "name", resource);
+    json_auto_t *servers = hf_json_servers(m->instances);
+    put_used(m, servers, "demand", "name", resource);
 }
 
 static void put_space(struct hf_metrics *m, const char *key)
 {
     const json_t *one = NULL, *space = NULL;
-    HF_METRICS_EACH(one, m->instances)
+    json_auto_t *servers = hf_json_servers(m->instances);
+    HF_METRICS_EACH(one, servers)
     {
         HF_METRICS_EACH(space, json_object_get(one, "space"))
         {

@@ -231,47 +231,71 @@ static void route_api(const struct hf_web_request *request, const char *word, co
                                    route->operation.reads ? "GET or POST" : "POST"));
 }
 
+/* The paths that need no login. Those of an instance have the names that Patroni uses. */
+static const struct {
+    const char *path;
+    enum hf_web_kind kind;
+    bool of_instance;
+    enum hf_web_replicas replicas;
+} checks[] = {
+    {"/liveness", HF_WEB_LIVENESS, false, HF_WEB_ANY_REPLICA},
+    {"/readiness", HF_WEB_READINESS, false, HF_WEB_ANY_REPLICA},
+    {"/metrics", HF_WEB_METRICS, false, HF_WEB_ANY_REPLICA},
+    {"/health", HF_WEB_HEALTH, true, HF_WEB_ANY_REPLICA},
+    {"/primary", HF_WEB_PRIMARY, true, HF_WEB_ANY_REPLICA},
+    {"/read-write", HF_WEB_PRIMARY, true, HF_WEB_ANY_REPLICA},
+    {"/master", HF_WEB_PRIMARY, true, HF_WEB_ANY_REPLICA},
+    {"/leader", HF_WEB_PRIMARY, true, HF_WEB_ANY_REPLICA},
+    {"/replica", HF_WEB_REPLICA, true, HF_WEB_ANY_REPLICA},
+    {"/sync", HF_WEB_REPLICA, true, HF_WEB_SYNCHRONOUS},
+    {"/synchronous", HF_WEB_REPLICA, true, HF_WEB_SYNCHRONOUS},
+    {"/async", HF_WEB_REPLICA, true, HF_WEB_ASYNCHRONOUS},
+    {"/asynchronous", HF_WEB_REPLICA, true, HF_WEB_ASYNCHRONOUS},
+    {"/read-only", HF_WEB_READ_ONLY, true, HF_WEB_ANY_REPLICA},
+    {"/read-only-sync", HF_WEB_READ_ONLY, true, HF_WEB_SYNCHRONOUS},
+    {"/read-only-synchronous", HF_WEB_READ_ONLY, true, HF_WEB_SYNCHRONOUS},
+};
+
 /* HF_WEB_REFUSED: it is none of those that every port has. */
-static enum hf_web_kind find_open(const char *path, struct hf_web_route *route)
+static enum hf_web_kind find_open(const char *path, const char *instance,
+                                  struct hf_web_route *route)
 {
-    static const struct {
-        const char *path;
-        enum hf_web_kind kind;
-        bool of_instance;
-    } open[] = {{"/liveness", HF_WEB_LIVENESS, false}, {"/readiness", HF_WEB_READINESS, false},
-                {"/metrics", HF_WEB_METRICS, false},   {"/health", HF_WEB_HEALTH, true},
-                {"/primary", HF_WEB_PRIMARY, true},    {"/read-write", HF_WEB_PRIMARY, true},
-                {"/replica", HF_WEB_REPLICA, true}};
     static const char prefix[] = "/instances/";
     const char *name = strncmp(path, prefix, strlen(prefix)) == 0 ? path + strlen(prefix) : "";
     size_t length = strcspn(name, "/");
-    for (size_t o = 0; length < sizeof(route->name) && o < sizeof(open) / sizeof(open[0]); o++) {
-        if (strcmp(length ? name + length : path, open[o].path) != 0 ||
-            (length && !open[o].of_instance))
+    for (size_t o = 0; length < sizeof(route->name) && o < sizeof(checks) / sizeof(checks[0]);
+         o++) {
+        if (strcmp(length ? name + length : path, checks[o].path) != 0 ||
+            (length && !checks[o].of_instance))
             continue;
         (void)snprintf(route->name, sizeof(route->name), "%.*s", (int)length, name);
-        return open[o].kind;
+        route->replicas = checks[o].replicas;
+        if (length || !instance || !checks[o].of_instance)
+            return checks[o].kind;
+        (void)snprintf(route->name, sizeof(route->name), "%s", instance);
+        return checks[o].kind == HF_WEB_HEALTH ? HF_WEB_RUNNING : checks[o].kind;
     }
     return HF_WEB_REFUSED;
 }
 
 /* Parses "lag=16MB" or "lag=10s". A number without a unit means bytes, as in Patroni. */
-static bool take_limit(const char *pair, size_t length, struct hf_web_route *route)
+static bool take_limit(const char *pair, struct hf_web_route *route)
 {
     static const struct {
         const char *name;
         json_int_t factor;
         bool time;
     } units[] = {{"", 1, false},         {"B", 1, false},        {"kB", 1 << 10, false},
-                 {"MB", 1 << 20, false}, {"GB", 1 << 30, false}, {"ms", 1, true},
-                 {"s", 1000, true},      {"min", 60000, true},   {"h", 3600000, true}};
+                 {"MB", 1 << 20, false}, {"GB", 1 << 30, false}, {"TB", 1LL << 40, false},
+                 {"ms", 1, true},        {"s", 1000, true},      {"min", 60000, true},
+                 {"h", 3600000, true}};
     char *unit = NULL;
     if (strncmp(pair, "lag=", 4) != 0 || !isdigit((unsigned char)pair[4]))
         return false;
     json_int_t number = strtoll(pair + 4, &unit, 10);
-    length -= (size_t)(unit - pair);
+    unit += strspn(unit, " ");
     for (size_t u = 0; u < sizeof(units) / sizeof(units[0]); u++)
-        if (strlen(units[u].name) == length && strncasecmp(unit, units[u].name, length) == 0)
+        if (strcasecmp(unit, units[u].name) == 0)
             return !__builtin_mul_overflow(number, units[u].factor,
                                            units[u].time ? &route->lag_ms : &route->lag_bytes);
     return false;
@@ -282,7 +306,10 @@ static void take_limits(const char *query, struct hf_web_route *route)
     route->lag_bytes = route->lag_ms = -1;
     for (; *query; query += strspn(query, "&")) {
         size_t length = strcspn(query, "&");
-        if (!take_limit(query, length, route)) {
+        char *pair = decode(query, length, true);
+        bool valid = pair && take_limit(pair, route);
+        free(pair);
+        if (!valid) {
             refuse(route,
                    hf_web_error("bad-request", "Use a size or a time, such as lag=16MB or lag=10s.",
                                 "invalid lag limit '%.*s'", (int)length, query));
@@ -305,10 +332,11 @@ static void route_path(const struct hf_web_request *request, char *path, const c
     size_t length = strlen(path);
     if (length > 1 && path[length - 1] == '/')
         path[length - 1] = '\0';
-    enum hf_web_kind kind = find_open(path, route);
+    bool root = strcmp(path, "/") == 0 && (!request->tls || request->method == HF_WEB_OPTIONS);
+    enum hf_web_kind kind = find_open(root ? "/primary" : path, request->instance, route);
     if (kind != HF_WEB_REFUSED) {
         only_read(request, kind, route);
-        if (route->kind == HF_WEB_REPLICA)
+        if (route->kind == HF_WEB_REPLICA || route->kind == HF_WEB_READ_ONLY)
             take_limits(query, route);
     } else if (!request->tls) {
         refuse(
@@ -317,7 +345,7 @@ static void route_path(const struct hf_web_request *request, char *path, const c
                 "not-found",
                 "The console and API use the HTTPS port. Run `holdfast web login` to get the URL.",
                 "path not found; this port serves /metrics, /health, /readiness, /liveness and "
-                "/instances/NAME/{primary,replica,health}"));
+                "/instances/NAME/{primary,replica,read-only,sync,async,health}"));
     } else if (strncmp(path, HF_WEB_API, strlen(HF_WEB_API)) == 0) {
         route_api(request, path + strlen(HF_WEB_API), query, route);
     } else if (is_file(path, sizeof(route->name))) {

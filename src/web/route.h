@@ -18,6 +18,7 @@ struct hf_web_request {
     enum hf_web_method method;
     bool tls;
     const char *target;        /* path and query, as they were sent */
+    const char *instance;      /* of the port (instance_ports in web.yaml), or NULL */
     const char *authorization; /* the header; NULL = none */
     bool has_body;             /* a header says how long it is, if only 0 */
     const char *body;
@@ -28,9 +29,11 @@ enum hf_web_kind {
     HF_WEB_REFUSED,
     HF_WEB_LIVENESS,
     HF_WEB_READINESS,
-    HF_WEB_HEALTH,  /* name: of an instance, "" = of all */
-    HF_WEB_PRIMARY, /* name: "" = the only one */
-    HF_WEB_REPLICA, /* name: as for HF_WEB_PRIMARY */
+    HF_WEB_HEALTH,    /* name: of an instance, "" = of all */
+    HF_WEB_PRIMARY,   /* name: "" = the only one */
+    HF_WEB_REPLICA,   /* name: as for HF_WEB_PRIMARY */
+    HF_WEB_READ_ONLY, /* the primary or a replica */
+    HF_WEB_RUNNING,   /* the local server, whatever its role */
     HF_WEB_METRICS,
     HF_WEB_FILE, /* name: below the console's folder */
     HF_WEB_OPENAPI,
@@ -40,6 +43,8 @@ enum hf_web_kind {
     HF_WEB_CALL
 };
 
+enum hf_web_replicas { HF_WEB_ANY_REPLICA, HF_WEB_SYNCHRONOUS, HF_WEB_ASYNCHRONOUS };
+
 struct hf_web_route {
     enum hf_web_kind kind;
     char name[128];
@@ -47,7 +52,8 @@ struct hf_web_route {
     /* HF_WEB_CALL: the request for the control socket. HF_WEB_REFUSED: the answer. The caller's. */
     json_t *json;
     struct hf_web_operation operation;
-    json_int_t lag_bytes, lag_ms; /* HF_WEB_REPLICA: the limits; -1 = none */
+    enum hf_web_replicas replicas;
+    json_int_t lag_bytes, lag_ms; /* limits for replicas; -1 = none */
 };
 
 void hf_web_route(const struct hf_web_request *request, struct hf_web_route *ret);

@@ -27,7 +27,9 @@
 static void send_health(struct hf_visit *visit)
 {
     json_t *body = NULL;
-    int status = hf_web_health(&visit->route, hf_known_serving(), &body);
+    const json_t *serving =
+        hf_web_health_basis(&visit->route, hf_known_serving(), hf_known_before_restart());
+    int status = hf_web_health(&visit->route, serving, &body);
     hf_reply_json(visit, status, body);
 }
 
@@ -72,6 +74,8 @@ static void dispatch(struct hf_visit *visit)
     case HF_WEB_HEALTH:
     case HF_WEB_PRIMARY:
     case HF_WEB_REPLICA:
+    case HF_WEB_READ_ONLY:
+    case HF_WEB_RUNNING:
         hf_known_then(visit, send_health);
         return;
     case HF_WEB_METRICS:
@@ -136,11 +140,11 @@ static void on_request(struct evhttp_request *request, void *user)
 {
     struct hf_visit *visit = hf_visit_begin(request);
     struct evbuffer *body = evhttp_request_get_input_buffer(request);
-    (void)user;
     if (!visit)
         return;
     hf_web_route(&(struct hf_web_request){.method = method_of(request),
                                           .tls = visit->tls,
+                                          .instance = user,
                                           .target = evhttp_request_get_uri(request),
                                           .authorization = hf_visit_header(visit, "Authorization"),
                                           .has_body = hf_visit_header(visit, "Content-Length") ||
@@ -184,7 +188,8 @@ static int open_port(const char *address, uint16_t port)
     return r;
 }
 
-int hf_web_listen(struct hf_web *web, uint16_t port, bool tls, struct hf_error *error)
+int hf_web_listen(struct hf_web *web, uint16_t port, bool tls, const char *instance,
+                  struct hf_error *error)
 {
     const char *address = web->settings.listen;
     int fd = open_port(address[0] ? address : "::", port);
@@ -207,6 +212,6 @@ int hf_web_listen(struct hf_web *web, uint16_t port, bool tls, struct hf_error *
     evhttp_set_max_headers_size(server, HF_WEB_HEADERS_MAX);
     evhttp_set_max_body_size(server, tls ? HF_WEB_BODY_MAX : PLAIN_BODY_MAX);
     evhttp_set_bevcb(server, tls ? hf_visit_tls : hf_visit_plain, web);
-    evhttp_set_gencb(server, on_request, NULL);
+    evhttp_set_gencb(server, on_request, (void *)(uintptr_t)instance);
     return 0;
 }

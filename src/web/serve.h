@@ -4,7 +4,9 @@
 
 #include "web/web.h"
 
-/* 0, or a negative errno with a text. */
-int hf_web_listen(struct hf_web *web, uint16_t port, bool tls, struct hf_error *error);
+/* instance: what health checks without a name refer to, or NULL; it must stay valid. Returns 0, or
+ * a negative errno with a text. */
+int hf_web_listen(struct hf_web *web, uint16_t port, bool tls, const char *instance,
+                  struct hf_error *error);
 
 #endif

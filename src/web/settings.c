@@ -47,12 +47,53 @@ static void read_name(struct hf_reader *r, const struct hf_key *key, const struc
                  key->name);
 }
 
+static bool add_instance_port(struct hf_web_settings *settings, const struct hf_yaml *entry)
+{
+    char *end = NULL;
+    unsigned long port = strtoul(entry->text, &end, 10);
+    unsigned k = settings->instance_port_count;
+    size_t length = strlen(entry->key->text);
+    if (k == HF_WEB_INSTANCE_PORTS_MAX || *end || !port || port > UINT16_MAX || !length ||
+        length >= sizeof(settings->instance_ports[k].instance))
+        return false;
+    memcpy(settings->instance_ports[k].instance, entry->key->text, length + 1);
+    settings->instance_ports[settings->instance_port_count++].port = (uint16_t)port;
+    return true;
+}
+
+static void read_instance_ports(struct hf_reader *r, const struct hf_key *key,
+                                const struct hf_yaml *value, void *entity)
+{
+    bool valid = value->type == HF_YAML_MAP;
+    for (const struct hf_yaml *entry = value->first; valid && entry; entry = entry->next)
+        valid = add_instance_port(entity, entry);
+    if (!valid)
+        hf_fault(r, value,
+                 "%s must map up to %u instances to ports, such as {orders: 8008, billing: 8009}",
+                 key->name, HF_WEB_INSTANCE_PORTS_MAX);
+}
+
+/* Returns an instance port that is configured twice, or 0. */
+static unsigned repeated_port(const struct hf_web_settings *settings)
+{
+    for (unsigned k = 0; k < settings->instance_port_count; k++) {
+        uint16_t port = settings->instance_ports[k].port;
+        bool repeated = port == settings->port || port == settings->plain_port;
+        for (unsigned j = 0; j < k; j++)
+            repeated |= port == settings->instance_ports[j].port;
+        if (repeated)
+            return port;
+    }
+    return 0;
+}
+
 #define FIELD(field) HF_FIELD(hf_web_settings, field)
 
 static const char *const metrics_access[] = {"login", "open", NULL};
 static const struct hf_key keys[] = {
     {"port", FIELD(port), .read = read_port, .example = "5412"},
     {"plain_port", FIELD(plain_port), .read = read_port},
+    {"instance_ports", .read = read_instance_ports},
     {"listen", HF_KIND_ADDRESS, FIELD(listen)},
     {"name", .read = read_name},
     {"certificate", HF_KIND_PATH, FIELD(certificate), .read = hf_settings_text},
@@ -81,6 +122,10 @@ int hf_web_settings_read(const char *path, struct hf_web_settings *ret, struct h
     else if (ret->port == ret->plain_port)
         hf_error_set(error, "%s: port and plain_port are %s", path,
                      ret->port ? "the same; use two different ports" : "both off");
+    else if (repeated_port(ret))
+        hf_error_set(error,
+                     "%s: port %u is used twice; give each entry of instance_ports its own port",
+                     path, repeated_port(ret));
     else if (!ret->port && !ret->metrics_open)
         hf_error_set(error, "%s: `metrics: login` requires the HTTPS port, which is off", path);
     else if (ret->key[0] && !ret->certificate[0])

@@ -15,6 +15,7 @@
 #define HF_WEB_SETTINGS "/etc/holdfast/web.yaml"
 #define HF_WEB_PORT 5412u
 #define HF_WEB_PLAIN_PORT 5411u
+#define HF_WEB_INSTANCE_PORTS_MAX 64u
 
 struct hf_web_settings {
     char listen[64];                           /* "" = every address */
@@ -22,6 +23,11 @@ struct hf_web_settings {
     json_t *name;                              /* as in address.h; the caller's */
     char certificate[PATH_MAX], key[PATH_MAX]; /* "" = its own */
     bool metrics_open;
+    unsigned instance_port_count;
+    struct {
+        char instance[64];
+        uint16_t port;
+    } instance_ports[HF_WEB_INSTANCE_PORTS_MAX];
 };
 
 /* No file gives the defaults. 0, or a negative errno with a text that has file and line. */

@@ -21,6 +21,7 @@ import jsonschema
 
 sys.dont_write_bytecode = True
 from double import SESSION, Daemon, WebTest, refusal, wait_until  # noqa: E402
+from patroni_checks import PatroniChecks  # noqa: E402, F401
 
 INSIDE = "HF_TEST_WEB_INSIDE"
 SKIP = 77

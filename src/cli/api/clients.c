@@ -115,6 +115,10 @@ static json_t *ask_moves(void)
     {
         const char *name = hf_json_text(record, "instance");
         json_t *outage = json_object_get(record, "outage_ms");
+        if (hf_json_bool(record, "replica"))
+            continue;
+        if (json_object_get(record, "member") && json_object_get(record, "promotion"))
+            (void)json_object_set_new(moving, name, json_true());
         if (!outage && json_object_get(record, "planned")) /* a start */
             (void)json_object_set_new(moving, name, json_boolean(is_planned_move(record)));
         if (json_integer_value(outage) > 0 && hf_json_bool(record, "planned") &&
@@ -191,6 +195,12 @@ static json_t *look_at(struct outlook *outlook, unsigned i)
     if (outlook->request->verb == HF_CONTROL_MOVE && (named || from))
         to = node_name(with, instance->now); /* a move makes no room */
     bool drained = outlook->request->verb == HF_CONTROL_DRAIN && same(from, outlook->request->node);
+    if (hf_plan_is_member(with->input, i) && !named) {
+        if (drained)
+            hf_strbuf_addf(outlook->text, "The member %s stops until the node is resumed.\n",
+                           instance->name);
+        return NULL;
+    }
     if (!to && drained)
         hf_strbuf_addf(outlook->text,
                        "%s stays on %s and keeps running, because no other node can take it now.\n",

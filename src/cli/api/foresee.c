@@ -122,6 +122,9 @@ static json_t *refuse_target(const struct sight *sight, const char *target)
         const json_t *reason = json_object_get(one, "reason");
         bool forced = sight->request->force && (hf_json_is(reason, "code", "node-unfit") ||
                                                 hf_json_is(reason, "code", "disk-in-use"));
+        forced |=
+            hf_json_is(reason, "code",
+                       hf_reason_word(HF_REASON_COPY_NOT_SAFE)); /* needed only for a failover */
         if (!refusal && hf_json_is(one, "node", target) && hf_json_is(one, "role", "not") &&
             !forced)
             refusal = hf_control_errorf(hf_json_text(reason, "code"), hf_json_text(one, "hint"),
@@ -149,6 +152,8 @@ static json_t *refuse_move(const struct sight *sight)
     const struct hf_control_request *request = sight->request;
     const json_t *instance =
         hf_json_named(json_object_get(sight->status, "instances"), request->instance);
+    if (!instance)
+        return NULL; /* a member, which the daemon judges */
     const char *target = request->node[0] ? request->node : hf_json_text(instance, "next");
     uint8_t node = target[0] ? hf_spec_find_node(sight->spec, target) : HF_NODE_NONE;
     if (!hf_json_is(instance, "phase", "online"))

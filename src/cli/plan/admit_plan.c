@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "base/members_json.h"
 #include "cli/answer.h"
 #include "cli/control_client.h"
 #include "cli/plan/admit_lacks.h"
@@ -66,7 +67,8 @@ static enum hf_admit_result act_move(struct work *work, const json_t *status,
 {
     int i = hf_plan_find_instance(work->now, action->options->arguments[0]);
     int n = target_of(status, action, work->now);
-    if (i < 0 || n < 0 || work->now->instances[i].now < 0 || work->now->instances[i].now == n ||
+    if (i < 0 || n < 0 || hf_plan_is_member(work->now, (unsigned)i) ||
+        work->now->instances[i].now < 0 || work->now->instances[i].now == n ||
         !work->now->nodes[n].in_service)
         return HF_ADMIT_NOTHING;
     /* It ends up there only if that node could run it after all; else the daemon says why not. */
@@ -169,7 +171,8 @@ static enum hf_admit_result act_by_verb(struct work *work, const json_t *status,
     if (action->text)
         return act_apply(work, status, action);
     const json_t *all = json_object_get(json_object_get(status, "data"), "instances");
-    const json_t *copy = json_object_get(hf_json_named(all, action->options->arguments[0]), "copy");
+    const json_t *copy =
+        json_object_get(hf_json_instance_or_member(all, action->options->arguments[0]), "copy");
     const char *role = json_string_value(json_object_get(copy, "role"));
     if (role && strcmp(role, "kept") == 0)
         return HF_ADMIT_NOTHING;

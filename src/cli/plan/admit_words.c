@@ -97,11 +97,18 @@ void hf_admit_say_worse(const struct hf_admit_action *action, const struct hf_ad
     const struct hf_plan_comparison *compared = &plans->compared;
     hf_admit_say_action(action, out);
     hf_strbuf_add(out, ": this change reduces the cluster's failure tolerance.\n");
-    if (plans->stands_in)
+    bool member = (plans->stands_in || plans->bares) && strchr(action->options->arguments[0], '@');
+    if (member)
+        hf_strbuf_add(out, plans->stands_in
+                               ? "  this member is the primary, and taking it offline causes no "
+                                 "failover. To switch over first, run holdfast move.\n"
+                               : "  this member is needed for copies.required. While it is "
+                                 "offline, new commits might exist only on the primary's disk\n");
+    if (plans->stands_in && !member)
         hf_strbuf_add(out, "  this instance was promoted and is now the primary, so clients of the "
                            "original primary would lose service. To switch back first, run "
                            "holdfast promote for the original primary.\n");
-    if (plans->bares)
+    if (plans->bares && !member)
         hf_strbuf_add(out, "  this replica is needed for copies.required. While it is offline, the "
                            "primary would not wait for it, so any new commits could be lost if the "
                            "primary's storage array failed\n");

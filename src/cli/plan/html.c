@@ -207,7 +207,8 @@ void hf_plan_html(const struct hf_plan_report *report, struct hf_strbuf *out)
     hf_page_begin("Failover plan for ", plan->input->cluster, out);
     hf_strbuf_addf(out, "<p class=\"dim\">nodes: %u%s, instances: %u, %s</p>\n",
                    plan->input->n_nodes, plan->input->witness ? " and a witness disk" : "",
-                   plan->input->n_instances, report->live ? "current placement" : "as configured");
+                   hf_plan_count_instances(plan->input),
+                   report->live ? "current placement" : "as configured");
     verdict(report, out);
     heal(report, out);
     topologies(report, out);

@@ -45,16 +45,19 @@ static json_t *instances_json(const struct hf_plan *plan)
     json_t *list = json_array();
     for (unsigned i = 0; i < plan->input->n_instances; i++) {
         const struct hf_plan_instance *instance = &plan->input->instances[i];
+        const char *group = hf_plan_is_member(plan->input, i)
+                                ? plan->input->instances[instance->group - 1].name
+                                : NULL;
         json_t *recovery = instance->recovery_ms == HF_PLAN_RECOVERY_UNKNOWN
                                ? json_null()
                                : json_integer(instance->recovery_ms);
         (void)json_array_append_new(
-            list,
-            json_pack("{s:s, s:i, s:b, s:o, s:o, s:o, s:o}", "name", instance->name, "priority",
-                      (int)instance->priority, "wanted", instance->wanted, "demand",
-                      amounts(instance->demand, true), "now",
-                      name_or_null(plan->input, instance->now), "node",
-                      name_or_null(plan->input, hf_plan_home(plan, i)), "recovery_ms", recovery));
+            list, json_pack("{s:s, s:i, s:b, s:o, s:o, s:o, s:o, s:s*}", "name", instance->name,
+                            "priority", (int)instance->priority, "wanted", instance->wanted,
+                            "demand", amounts(instance->demand, true), "now",
+                            name_or_null(plan->input, instance->now), "node",
+                            name_or_null(plan->input, hf_plan_home(plan, i)), "recovery_ms",
+                            recovery, "member_of", group));
     }
     return list;
 }
@@ -67,10 +70,12 @@ static json_t *moves_json(const struct hf_plan *plan, const struct hf_plan_case 
             c->kind == HF_PLAN_NORMAL ? plan->input->instances[i].now : hf_plan_home(plan, i);
         if (c->place[i] < 0 || c->place[i] == from)
             continue;
-        (void)json_array_append_new(list, json_pack("{s:s, s:o, s:o}", "instance",
+        bool promotion = from >= 0 && hf_plan_is_group(plan->input, i);
+        (void)json_array_append_new(list, json_pack("{s:s, s:o, s:o, s:o*}", "instance",
                                                     plan->input->instances[i].name, "from",
                                                     name_or_null(plan->input, from), "to",
-                                                    name_or_null(plan->input, c->place[i])));
+                                                    name_or_null(plan->input, c->place[i]),
+                                                    "promotion", promotion ? json_true() : NULL));
     }
     return list;
 }

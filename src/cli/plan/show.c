@@ -59,7 +59,9 @@ static void show_node(const struct hf_plan *plan, unsigned n, struct hf_table *t
     }
     unsigned count = 0;
     for (unsigned i = 0; i < plan->input->n_instances; i++) {
-        if (hf_plan_home(plan, i) != (int)n)
+        bool primary = hf_plan_is_member(plan->input, i) &&
+                       hf_plan_home(plan, plan->input->instances[i].group - 1u) == (int)n;
+        if (hf_plan_home(plan, i) != (int)n || primary) /* which has its group's name */
             continue;
         if (text.length > CELL - 30)
             count++;
@@ -278,7 +280,8 @@ void hf_plan_show(const struct hf_plan_report *report, const struct hf_terminal 
     const struct hf_plan *plan = report->plan;
     hf_strbuf_addf(out, "cluster %s   nodes: %u%s, instances: %u, %s\n", plan->input->cluster,
                    plan->input->n_nodes, plan->input->witness ? " + witness" : "",
-                   plan->input->n_instances, report->live ? "current placement" : "as configured");
+                   hf_plan_count_instances(plan->input),
+                   report->live ? "current placement" : "as configured");
     if (report->n_topologies == 0) {
         show_nodes(plan, terminal, out);
         show_losses(report, terminal, out);

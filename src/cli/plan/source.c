@@ -93,6 +93,17 @@ static void take_copy(const json_t *copy, struct hf_plan_input *input, unsigned 
         hf_plan_input_leads(input, i);
 }
 
+static void take_demand(const json_t *json, const struct hf_plan_input *input,
+                        struct hf_plan_instance *instance)
+{
+    int64_t full[HF_RESOURCES];
+    memcpy(full, instance->demand, sizeof(full));
+    uint8_t taken = take_amounts(json_object_get(json_object_get(json, "demand"), "counts"), full);
+    if (taken)
+        hf_plan_input_demand(instance, full);
+    instance->measured = input->measured_counts ? 0 : taken;
+}
+
 /* A move that is under way counts as done. */
 static void take_instance(const json_t *json, struct hf_plan_input *input)
 {
@@ -103,12 +114,8 @@ static void take_instance(const json_t *json, struct hf_plan_input *input)
     const char *target = hf_json_text(json, "target");
     int n = hf_plan_find_node(input, target[0] ? target : hf_json_text(json, "owner"));
     const json_t *recovery = json_object_get(json, "recovery_ms");
-    int64_t full[HF_RESOURCES];
-    memcpy(full, instance->demand, sizeof(full));
-    uint8_t taken = take_amounts(json_object_get(json_object_get(json, "demand"), "counts"), full);
-    if (taken)
-        hf_plan_input_demand(instance, full);
-    instance->measured = input->measured_counts ? 0 : taken;
+    if (!instance->group)
+        take_demand(json, input, instance);
     size_t k;
     const json_t *one;
     json_array_foreach(json_object_get(json, "could_not"), k, one)
@@ -125,6 +132,31 @@ static void take_instance(const json_t *json, struct hf_plan_input *input)
         json_is_integer(recovery) ? json_integer_value(recovery) : HF_PLAN_RECOVERY_UNKNOWN;
 }
 
+/* Any member can become the primary, so each counts with the primary's demand. */
+static void take_members(const json_t *json, struct hf_plan_input *input)
+{
+    const json_t *members = json_object_get(json, "members");
+    int group = members ? hf_plan_find_instance(input, hf_json_text(json, "name")) : -1;
+    for (unsigned i = 0; group >= 0 && i < input->n_instances; i++) {
+        struct hf_plan_instance *one = &input->instances[i];
+        if (one->group != group + 1 || !hf_plan_is_member(input, i))
+            continue;
+        const json_t *member = hf_json_named(members, one->name);
+        take_demand(json, input, one);
+        if (!member)
+            continue;
+        take_instance(member, input);
+        one->recovery_ms = HF_PLAN_RECOVERY_UNKNOWN;
+        one->wanted |= hf_json_is(member, "role", "primary") && hf_json_bool(json, "wanted");
+        one->broken = hf_json_is(member, "state", "failed");
+        /* With enough synchronized replicas, another that streams would replace one that leaves. */
+        const json_t *copy = json_object_get(member, "copy");
+        if (hf_json_is(json, "phase", "online") && hf_json_is(member, "role", "replica") &&
+            hf_json_int(copy, "safe_copies") < hf_json_int(copy, "wanted"))
+            one->copy.safe &= hf_json_bool(member, "synchronized");
+    }
+}
+
 void hf_plan_take_status(const json_t *data, struct hf_plan_input *input)
 {
     size_t i = 0;
@@ -136,6 +168,7 @@ void hf_plan_take_status(const json_t *data, struct hf_plan_input *input)
         input->nodes[n].up = input->nodes[n].in_service = false;
     json_array_foreach(json_object_get(data, "nodes"), i, json) take_node(json, input);
     json_array_foreach(json_object_get(data, "instances"), i, json) take_instance(json, input);
+    json_array_foreach(json_object_get(data, "instances"), i, json) take_members(json, input);
 }
 
 bool hf_plan_is_tie(const json_t *warning)
@@ -168,7 +201,7 @@ void hf_plan_take_ties(const json_t *data, struct hf_plan_input *input)
         if (hf_warning_is(warning, HF_WARNING_WITNESS_LOST))
             input->witness_lost = only_nodes_vote(data);
         for (unsigned n = 0; i >= 0 && hf_plan_is_tie(warning) && n < input->n_nodes; n++)
-            if ((int)n != input->instances[i].now)
+            if ((int)n != input->instances[i].now && !input->instances[i].group)
                 hf_plan_input_unable(&input->instances[i], n);
     }
 }

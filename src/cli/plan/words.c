@@ -51,6 +51,10 @@ const char *hf_plan_why_word(enum hf_plan_why why)
         return "kept-together";
     case HF_PLAN_NOT_FOUND:
         return "not-found";
+    case HF_PLAN_FEW_REPLICAS:
+        return "too-few-replicas";
+    case HF_PLAN_NOT_SYNCHRONIZED:
+        return "not-synchronized";
     }
     return "";
 }
@@ -205,8 +209,11 @@ static void say_arrivals(const struct hf_plan *plan, const struct hf_plan_case *
     struct list list = list_begin(out, most);
     for (unsigned i = 0; i < plan->input->n_instances; i++) {
         int home = c->place[i] == (int)n ? home_before(plan, c, i) : (int)n;
-        if (home != (int)n && makes_room(plan, c, home) == room)
-            list_add(&list, plan->input->instances[i].name);
+        if (home == (int)n || makes_room(plan, c, home) != room)
+            continue;
+        list_add(&list, plan->input->instances[i].name);
+        if (home >= 0 && !list.cut && hf_plan_is_group(plan->input, i))
+            hf_strbuf_add(out, " (promotion)");
     }
     list_end(&list);
     hf_strbuf_addf(out, " -> %s", plan->input->nodes[n].name);
@@ -298,6 +305,15 @@ void hf_plan_say_why(const struct hf_plan *plan, const struct hf_plan_left_out *
     case HF_PLAN_NOT_FOUND:
         hf_strbuf_add(
             out, "the search for a node with enough capacity stopped early; such a node may exist");
+        return;
+    case HF_PLAN_FEW_REPLICAS:
+        hf_strbuf_addf(
+            out, "commits would block, because copies.required is %u and fewer replicas remain",
+            (unsigned)input->instances[left_out->instance].required);
+        return;
+    case HF_PLAN_NOT_SYNCHRONIZED:
+        hf_strbuf_add(
+            out, "no remaining replica is synchronized, so none would be promoted automatically");
         return;
     }
 }

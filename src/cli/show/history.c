@@ -8,7 +8,8 @@
 /* Whom a line is about: the instance, else nothing. */
 static const char *subject(const json_t *record)
 {
-    const char *name = hf_json_text(record, "instance");
+    const char *name =
+        hf_json_text(record, json_object_get(record, "member") ? "member" : "instance");
     return name[0] ? name : "-";
 }
 

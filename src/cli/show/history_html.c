@@ -30,7 +30,7 @@ static bool begins(const json_t *record, const char *instance)
 {
     return (is(record, "assign") || is(record, "restart") ||
             json_object_get(record, "promotion")) &&
-           hf_json_is(record, "instance", instance);
+           hf_json_is(record, "instance", instance) && !hf_json_bool(record, "replica");
 }
 
 /* The records that online closes; false when nobody was interrupted, or the beginning is forgotten.

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "base/json.h"
+#include "base/members_json.h"
 #include "base/size.h"
 
 #define SHOWN 5u
@@ -28,7 +29,8 @@ static size_t collect(const json_t *data, struct room *rooms)
 {
     size_t count = 0, i = 0, r = 0;
     json_t *one = NULL, *room = NULL;
-    json_array_foreach(json_object_get(data, "instances"), i, one)
+    json_auto_t *servers = hf_json_servers(json_object_get(data, "instances"));
+    json_array_foreach(servers, i, one)
     {
         const json_t *list = json_object_get(one, "space");
         bool several = json_array_size(list) > 1;

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/members_json.h"
 #include "cli/output/amount.h"
 #include "cli/output/table.h"
 #include "cli/show/use.h"
@@ -59,7 +60,8 @@ void hf_show_use(const json_t *data, const struct hf_terminal *terminal, struct 
         columns[1 + a] = (struct hf_table_column){hf_amount_title(a), (int)a};
     struct hf_table *table = hf_table_new(columns, 1 + HF_AMOUNTS);
     json_array_foreach(json_object_get(data, "nodes"), i, one) add_node(table, one);
-    json_array_foreach(json_object_get(data, "instances"), i, one) add_instance(table, one);
+    json_auto_t *servers = hf_json_servers(json_object_get(data, "instances"));
+    json_array_foreach(servers, i, one) add_instance(table, one);
     hf_strbuf_init(&text);
     hf_table_render(table, terminal, &text);
     if (text.length)

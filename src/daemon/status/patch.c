@@ -8,6 +8,8 @@
 #include "base/json.h"
 #include "base/strbuf.h"
 #include "daemon/status/warning.h"
+#include "daemon/words/group.h"
+#include "daemon/words/history.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
@@ -46,8 +48,8 @@ static void add_wait(struct hf_strbuf *out, const struct hf_state *state)
         hf_strbuf_add(out, "; waiting: ");
         add_reason(out, state, &reason);
     } else if (unsettled != HF_INSTANCE_NONE && step == HF_PATCH_WAITING) {
-        hf_strbuf_addf(out, "; waiting for %s to come online",
-                       state->spec.instances[unsettled].name);
+        hf_strbuf_addf(out, "; waiting for %s to %s", state->spec.instances[unsettled].name,
+                       hf_is_replica_member(state, unsettled) ? "be synchronized" : "come online");
     }
 }
 
@@ -213,14 +215,41 @@ static json_t *node_json(const struct hf_state *state, uint8_t n, const json_t *
                      known ? json_integer_value(json_object_get(told, "more")) : (json_int_t)0);
 }
 
+struct outages {
+    uint64_t count, total_ms, longest_ms;
+};
+
+/* The state counts the restarts of each member. Those of replicas are not outages. */
+static struct outages outages_of_group(const struct hf_state *state, uint16_t group)
+{
+    const struct hf_patch_run *run = &state->patch;
+    struct outages sum = {0};
+    uint64_t end = state->history_count;
+    for (uint64_t n = end > HF_HISTORY_MAX ? end - HF_HISTORY_MAX : 0; n < end; n++) {
+        const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
+        if (record->type != HF_CHANGE_PHASE || record->phase != HF_ONLINE ||
+            record->wall_ms < run->begun_ms || (run->ended_ms && record->wall_ms > run->ended_ms) ||
+            hf_group_of(state, record->instance) != group || hf_record_is_of_replica(state, n))
+            continue;
+        uint64_t ms = hf_history_outage(state, n).ms;
+        sum.count += ms > 0;
+        sum.total_ms += ms;
+        sum.longest_ms = ms > sum.longest_ms ? ms : sum.longest_ms;
+    }
+    return sum;
+}
+
 static json_t *instance_json(const struct hf_state *state, uint16_t i)
 {
     const struct hf_instance_state *now = &state->instances[i];
-    return json_pack("{s:o, s:o, s:o, s:i, s:I, s:I}", "name", hf_json_instance(&state->spec, i),
+    struct outages outages = {now->patch_outages, now->patch_outage_ms, now->patch_longest_ms};
+    if (hf_is_group(state, i))
+        outages = outages_of_group(state, i);
+    return json_pack("{s:o, s:o, s:o, s:I, s:I, s:I}", "name", hf_json_instance(&state->spec, i),
                      "home", hf_json_node(&state->spec, (uint8_t)(now->patch_home - 1u)), "owner",
-                     hf_json_node(&state->spec, now->owner), "outages", (int)now->patch_outages,
-                     "outage_ms", (json_int_t)now->patch_outage_ms, "longest_ms",
-                     (json_int_t)now->patch_longest_ms);
+                     hf_json_node(&state->spec, state->instances[hf_group_server(state, i)].owner),
+                     "outages", (json_int_t)outages.count, "outage_ms",
+                     (json_int_t)outages.total_ms, "longest_ms", (json_int_t)outages.longest_ms);
 }
 
 static json_t *terms_json(const struct hf_patch_run *run, bool commands)
@@ -265,7 +294,7 @@ json_t *hf_status_patch_report(const struct hf_status_input *input,
         if (run->steps[n] != HF_PATCH_OUTSIDE && state->spec.nodes[n].name[0])
             (void)json_array_append_new(nodes, node_json(state, n, packages[n]));
     for (uint16_t i = 0; i < state->instance_end; i++)
-        if (state->spec.instances[i].name[0])
+        if (state->spec.instances[i].name[0] && !hf_is_member(state, i))
             (void)json_array_append_new(instances, instance_json(state, i));
     (void)json_object_update_new(
         report,

@@ -35,6 +35,13 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t named
                             hf_json_instance(&state->spec, hf_copy_leader(state, i)), "copy",
                             !hf_is_group(state, named) && (now->copy.role != HF_COPY_PRIMARY ||
                                                            named != hf_copy_root(state, i))));
+    uint16_t local =
+        hf_is_group(state, named) ? hf_copy_member_on(state, named, input->self) : HF_INSTANCE_NONE;
+    if (hf_is_group(state, named))
+        (void)json_object_update_new(
+            json,
+            json_pack("{s:b, s:b}", "replicated", true, "member_runs",
+                      local != HF_INSTANCE_NONE && state->instances[local].phase == HF_ONLINE));
     return json;
 }
 

@@ -243,6 +243,8 @@ static json_t *group_json(const struct hf_status_input *input, uint16_t group)
         json, json_pack("{s:b, s:o, s:o}", "wanted", hf_group_wanted(state, group), "primary",
                         server == group ? json_null() : hf_json_instance(&state->spec, server),
                         "members", list));
+    /* Clients such as holdfast-guard look the leader up in "instances". */
+    (void)json_object_set(json_object_get(json, "copy"), "leader", json_object_get(json, "name"));
     if (copy->turn == HF_TURN_GIVES_WAY)
         (void)json_object_set_new(
             json, "target",

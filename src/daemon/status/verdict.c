@@ -5,6 +5,7 @@
 
 #include "base/json.h"
 #include "daemon/status/copies.h"
+#include "daemon/words/group.h"
 #include "daemon/words/json.h"
 
 static const char *const words[] = {"ok", "warning", "critical"};
@@ -16,7 +17,6 @@ static const struct row {
     {HF_SEVERITY_WARNING, NULL},
 #define HF_WARNING(id, name, severity, sign, traits, resolved) {HF_SEVERITY_##severity, resolved},
 #include "base/warnings.def"
-#include "daemon/words/group.h"
 #undef HF_WARNING
 };
 
@@ -92,9 +92,12 @@ static bool worsen(struct health *health, enum hf_severity severity, const json_
 static bool is_up(const struct hf_status_input *input, uint16_t i)
 {
     const struct hf_instance_state *now = &input->state->instances[i];
+    /* A synchronized member has every commit, so readers can stay during a failover. */
+    bool current = hf_is_member(input->state, i) && now->copy.stand == HF_STAND_SAFE &&
+                   now->copy.proof == HF_PROOF_HOLDS;
     return hf_status_current(input) && hf_phase_of(now) == HF_ONLINE && now->owner < HF_NODES_MAX &&
            !input->awaits_ms[now->owner] &&
-           (now->copy.role != HF_COPY_FOLLOWS || hf_copies_streaming(input, i));
+           (now->copy.role != HF_COPY_FOLLOWS || current || hf_copies_streaming(input, i));
 }
 
 /* A group is available if its primary is, and has the worst severity of its members. */
@@ -204,9 +207,10 @@ static json_t *replicas_json(const struct hf_status_input *input, const struct v
             state->instances[i].owner != input->self || !verdict->instances[i].available)
             continue;
         json_t *copy = hf_copies_json(input, i);
-        (void)json_array_append_new(list,
-                                    json_pack("{s:s, s:O?}", "name", state->spec.instances[i].name,
-                                              "lag", json_object_get(copy, "lag")));
+        (void)json_array_append_new(list, json_pack("{s:s, s:b, s:O?}", "name",
+                                                    state->spec.instances[i].name, "synchronized",
+                                                    hf_json_bool(copy, "safe"), "lag",
+                                                    json_object_get(copy, "lag")));
         json_decref(copy);
     }
     return list;

@@ -45,7 +45,7 @@ static json_t *settings_of(const struct hf_spec *spec)
     json_t *all = json_object();
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *one = &spec->instances[i];
-        if (!one->name[0] || !one->engine.settings[0])
+        if (!one->name[0] || !one->engine.settings[0] || hf_spec_is_member(one))
             continue;
         char text[HF_SETTINGS_MAX], *rest = memcpy(text, one->engine.settings, sizeof(text));
         struct hf_strbuf HF_STRBUF_CLEANUP out;
@@ -64,6 +64,9 @@ json_t *hf_order_cluster(const struct hf_spec *spec)
         for (unsigned d = 0; spec->instances[i].name[0] && d < spec->instances[i].disk_count; d++)
             if (spec->instances[i].disks[d].mount[0])
                 (void)json_array_append_new(mounts, json_string(spec->instances[i].disks[d].mount));
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
+        if (spec->instances[i].name[0] && hf_spec_is_group(&spec->instances[i]))
+            (void)json_array_append_new(mounts, json_string(spec->instances[i].engine.data));
     (void)json_object_set_new(order, "mounts", mounts);
     (void)json_object_set_new(order, "settings", settings_of(spec));
     return order;

@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "daemon/modules/alerts/voice.h"
 #include "daemon/status/verdict.h"
+#include "daemon/words/group.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
@@ -110,7 +111,8 @@ static json_t *failed_over(const struct hf_desk *desk, const struct hf_sign *sig
 {
     unsigned count = 0, one = 0;
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
-        if (hf_subjects_has(&sign->of, i) && desk->state->instances[i].phase == HF_ONLINE) {
+        if (hf_subjects_has(&sign->of, i) &&
+            desk->state->instances[hf_group_server(desk->state, (uint16_t)i)].phase == HF_ONLINE) {
             count++;
             one = i;
         }
@@ -331,6 +333,7 @@ static void add_places(const struct hf_desk *desk, const json_t *head, json_t *b
         uint16_t i = name ? hf_spec_find_instance(&state->spec, name) : HF_INSTANCE_NONE;
         if (i == HF_INSTANCE_NONE)
             continue;
+        i = hf_group_server(state, i);
         unsigned restarts =
             hf_signs_restarts(state, i, hf_json_count(head, "since_ms") - HF_RULE_SETTLE_MS);
         if (restarts)
@@ -341,7 +344,7 @@ static void add_places(const struct hf_desk *desk, const json_t *head, json_t *b
             put_text(
                 body, "done",
                 line("%s runs on %s", name, hf_name_node(&state->spec, state->instances[i].owner)));
-        else if (!state->instances[i].wanted)
+        else if (!hf_group_wanted(state, i))
             put_text(body, "done", line("%s was taken offline", name));
     }
 }
@@ -381,10 +384,10 @@ static json_t *add_offline(const struct hf_desk *desk, const json_t *head, json_
     for (size_t at = 0; at < json_array_size(instances); at++) {
         const char *name = json_string_value(json_array_get(instances, at));
         uint16_t i = name ? hf_spec_find_instance(&desk->state->spec, name) : HF_INSTANCE_NONE;
-        if (i == HF_INSTANCE_NONE || desk->state->instances[i].wanted)
+        if (i == HF_INSTANCE_NONE || hf_group_wanted(desk->state, i))
             continue;
         if (hf_code_severity(hf_json_text(head, "code")) != HF_SEVERITY_CRITICAL &&
-            was_served(desk->state, i)) {
+            was_served(desk->state, hf_group_server(desk->state, i))) {
             title = both(title, line("%s was taken offline", name));
             continue;
         }

@@ -9,6 +9,7 @@
 #include "daemon/status/said.h"
 #include "daemon/status/verdict.h"
 #include "daemon/status/warning.h"
+#include "daemon/words/group.h"
 #include "daemon/words/json.h"
 #include "daemon/words/promotion.h"
 #include "daemon/words/reply.h"
@@ -136,8 +137,9 @@ static void add_planned(struct hf_sight *sight, const struct hf_state *state, js
     char done[HF_ERROR_TEXT_MAX], moved[64] = "";
     unsigned count = 0;
     for (uint64_t n = 0; (record = hf_history_at(state, n)) != drain; n++)
-        count += record->type == HF_CHANGE_ASSIGN && record->node2 == node &&
-                 record->reason.code == HF_REASON_DRAINED;
+        count += (record->type == HF_CHANGE_ASSIGN ||
+                  (record->type == HF_CHANGE_COPY && record->phase == HF_COPY_GIVE_WAY)) &&
+                 record->node2 == node && record->reason.code == HF_REASON_DRAINED;
     if (count)
         (void)snprintf(moved, sizeof(moved), "; %s%u instance%s moved away",
                        drain ? "" : "at least ", count, count == 1 ? "" : "s");
@@ -292,7 +294,7 @@ void hf_sight_add(struct hf_sight *sight, const struct hf_state *state, const js
             add_planned(sight, state, warning, n);
         else if (!(row_of(hf_json_text(warning, "code")).traits & QUORUM))
             add_warning(sight, state, warning,
-                        i != HF_INSTANCE_NONE ? i
+                        i != HF_INSTANCE_NONE ? hf_group_served(state, i)
                         : n != HF_NODE_NONE   ? HF_SUBJECT_NODE(n)
                                               : HF_SUBJECT_CLUSTER);
     }
@@ -352,13 +354,14 @@ static void add_cause(const struct hf_state *state, uint16_t i, json_t *warning)
 static void add_takeover(struct hf_sight *sight, const struct hf_state *state, uint16_t i,
                          const char *code, const struct hf_reason *cause, uint64_t since_ms)
 {
-    const char *name = state->spec.instances[i].name;
+    uint16_t subject = hf_group_served(state, i);
+    const char *name = state->spec.instances[subject].name;
     char why[HF_ERROR_TEXT_MAX], hint[HF_NAME_MAX + 64];
     json_t *list = json_array();
     hf_cause_text(cause, &state->spec, why, sizeof(why));
     bool promoted = cause->code == HF_REASON_PROMOTED || cause->code == HF_REASON_PROMOTED_UNSAFE;
     json_t *warning = hf_warning_named(list, code, "%s was %s: %s", name,
-                                       promoted ? "promoted" : "interrupted", why);
+                                       promoted && subject == i ? "promoted" : "interrupted", why);
     (void)snprintf(hint, sizeof(hint), "For a timeline, run: holdfast why %s", name);
     hf_warning_hint(warning, hint);
     (void)json_object_update_new(warning,
@@ -369,7 +372,7 @@ static void add_takeover(struct hf_sight *sight, const struct hf_state *state, u
     if (cause->code == HF_REASON_COLD_START && strcmp(code, RESTARTED) != 0)
         (void)json_object_set_new(warning, "headline",
                                   json_string("the whole cluster was down and has restarted"));
-    add(sight, warning, i);
+    add(sight, warning, subject);
     json_decref(list);
 }
 
@@ -403,7 +406,7 @@ static void add_events(struct hf_sight *sight, const struct hf_state *state,
         const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
         bool promotes = record->type == HF_CHANGE_COPY && record->phase == HF_COPY_PROMOTE &&
                         record->choice.code != HF_REASON_FOLLOWS_NOW; /* that is a planned swap */
-        if (record->type == HF_CHANGE_ASSIGN || promotes)
+        if (promotes || (record->type == HF_CHANGE_ASSIGN && !hf_record_is_of_replica(state, n)))
             add_event(sight, state, record->instance, &record->reason, record->wall_ms, &added);
     }
     for (uint16_t i = 0; !all && i < state->instance_end; i++) {
@@ -461,8 +464,11 @@ static void add_wandering(struct hf_sight *sight, const struct hf_state *state)
         uint16_t i = record->instance;
         if (i < HF_INSTANCES_MAX && record->type == HF_CHANGE_WANTED)
             hf_subjects_add(&asked, i);
-        if (i < HF_INSTANCES_MAX && record->type == HF_CHANGE_ASSIGN && !hf_subjects_has(&asked, i))
-            times[i] += hf_said_is_engines(record->reason.code);
+        bool leaves = hf_is_member(state, i)
+                          ? record->type == HF_CHANGE_COPY && record->phase == HF_COPY_VACATE
+                          : record->type == HF_CHANGE_ASSIGN;
+        if (i < HF_INSTANCES_MAX && leaves && !hf_subjects_has(&asked, i))
+            times[hf_group_of(state, i)] += hf_said_is_engines(record->reason.code);
     }
     for (uint16_t i = 0; i < state->instance_end; i++)
         if (times[i] >= OFTEN && state->spec.instances[i].name[0])
@@ -494,7 +500,9 @@ void hf_sight_begin(struct hf_sight *sight, const struct hf_state *state,
     for (uint16_t i = 0; i < state->instance_end; i++) {
         if (!state->spec.instances[i].name[0])
             continue;
-        if (state->instances[i].wanted && state->instances[i].phase != HF_ONLINE)
+        bool wanted =
+            hf_is_group(state, i) ? hf_group_wanted(state, i) : state->instances[i].wanted;
+        if (wanted && state->instances[hf_group_server(state, i)].phase != HF_ONLINE)
             hf_subjects_add(&scene->unsure, i);
         add_restart(sight, state, i);
     }

@@ -18,6 +18,7 @@
 #include "daemon/journal/journal.h"
 #include "daemon/module/system.h"
 #include "daemon/status/said.h"
+#include "daemon/words/group.h"
 #include "daemon/words/history.h"
 #include "daemon/words/reply.h"
 
@@ -183,7 +184,8 @@ static const struct hf_history_record *record_of(const struct hf_state *state,
             &state->history[(state->history_count - n) % HF_HISTORY_MAX];
         if (record->index <= after)
             break;
-        bool about = instance == HF_INSTANCE_NONE || record->instance == instance;
+        bool about = instance == HF_INSTANCE_NONE || record->instance == instance ||
+                     hf_group_of(state, record->instance) == instance;
         if (about && record->reason.code == reason->code && record->reason.node == reason->node)
             found = record;
     }

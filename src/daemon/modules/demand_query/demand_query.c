@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "daemon/measure/measures.h"
 #include "daemon/module/module.h"
+#include "daemon/words/group.h"
 #include "daemon/words/reply.h"
 
 #define DEADLINE_MS 10000u
@@ -139,6 +140,13 @@ static void on_command(struct hf_host *host, uint64_t connection,
                             .count = request->count,
                             .started_ms = hf_wall_ms() / 1000 * 1000};
     memcpy(query->instance, request->instance, sizeof(query->instance));
+    const struct hf_state *state = hf_core_state(host->core);
+    uint16_t named = hf_spec_find_instance(&state->spec, request->instance);
+    uint16_t local = hf_is_group(state, named)
+                         ? hf_copy_member_on(state, named, hf_core_self(host->core))
+                         : HF_INSTANCE_NONE;
+    if (local != HF_INSTANCE_NONE)
+        memcpy(query->instance, state->spec.instances[local].name, sizeof(query->instance));
     hf_host_run(
         host, &query->child,
         &(struct hf_task_options){

@@ -126,6 +126,12 @@ static void remember_needs(struct checks *checks, json_t *const *reports)
     }
 }
 
+static bool may_run_on(const struct hf_spec *spec, uint16_t i, uint8_t node)
+{
+    return !hf_spec_is_group(&spec->instances[i]) &&
+           hf_spec_possible(spec, &spec->instances[i]) >> node & 1;
+}
+
 /* A generic service can be a database with its data in /var/lib. */
 static bool keeps_data(const struct hf_instance_spec *instance)
 {
@@ -147,8 +153,7 @@ static uint16_t choose(struct checks *checks, bool *ret_due, unsigned *ret_count
         uint16_t i = (uint16_t)((checks->next + k) % end);
         const struct hf_instance_spec *instance = &spec->instances[i];
         if (!instance->name[0] ||
-            !(runs_here(checks, i) ? keeps_data(instance)
-                                   : hf_spec_possible(spec, instance) >> self & 1) ||
+            !(runs_here(checks, i) ? keeps_data(instance) : may_run_on(spec, i, self)) ||
             is_hanging(checks->host, i))
             continue;
         *ret_due = checks->of[i].due || checks->of[i].served != is_served(checks, i);
@@ -230,8 +235,7 @@ static void recheck_failed(struct checks *checks)
     unsigned end = hf_core_state(checks->host->core)->instance_end;
     for (unsigned k = 1; k <= end; k++) {
         uint16_t i = (uint16_t)((checks->again + k) % end);
-        if (!hf_failover_check_failed(checks->host, i) ||
-            !(hf_spec_possible(spec, &spec->instances[i]) >> self & 1) ||
+        if (!hf_failover_check_failed(checks->host, i) || !may_run_on(spec, i, self) ||
             is_hanging(checks->host, i))
             continue;
         checks->again = i;
@@ -250,8 +254,7 @@ static void check_standby(struct checks *checks)
     for (unsigned k = 1; k <= end; k++) {
         uint16_t i = (uint16_t)((checks->standby + k) % end);
         if (!spec->instances[i].name[0] || runs_here(checks, i) ||
-            hf_failover_check_failed(checks->host, i) ||
-            !(hf_spec_possible(spec, &spec->instances[i]) >> self & 1) ||
+            hf_failover_check_failed(checks->host, i) || !may_run_on(spec, i, self) ||
             is_hanging(checks->host, i))
             continue;
         next = count++ ? next : i;

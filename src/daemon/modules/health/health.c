@@ -3,9 +3,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "daemon/modules/node_report/node_report.h"
 #include "daemon/modules/tolerance/tolerance.h"
 #include "daemon/status/verdict.h"
@@ -23,6 +26,8 @@ struct hf_health {
     unsigned seconds, web_misses;
     json_t *cached; /* warnings, because load balancers ask many times a second */
     uint64_t cached_ms, cached_index;
+    uint64_t started_ms;
+    json_t *final; /* the answer to `serving` when the daemon was told to exit */
 };
 
 /* The errors are described in driver/engines/server/probe.h. */
@@ -114,9 +119,46 @@ static void on_tick(struct hf_host *host)
         hf_report_changed(host);
 }
 
+/* Lets holdfast-web recognise a restart, and tells it how long the other nodes wait for one. */
+static void add_validity(struct hf_host *host, json_t *serving)
+{
+    struct hf_health *health = HF_STATE(host, health);
+    uint64_t now_ms = hf_boottime_ms();
+    health->started_ms = health->started_ms ? health->started_ms : now_ms;
+    (void)json_object_update_new(
+        serving,
+        json_pack("{s:I, s:I}", "started_ms", (json_int_t)health->started_ms, "valid_until_ms",
+                  (json_int_t)(now_ms + hf_core_state(host->core)->spec.cluster.daemon_grace_ms)));
+}
+
+/* After a shutdown, as opposed to a restart, the servers are no longer running. */
+static void leave_final_answer(struct hf_host *host, json_t *final)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    char path[HF_PATH_MAX + 16];
+    bool runs = false, any = false;
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        struct hf_local_view here;
+        hf_core_local_view(host->core, i, &here);
+        any |= hf_spec_is_member(&state->spec.instances[i]);
+        runs |= hf_spec_is_member(&state->spec.instances[i]) && here.phase == HF_ONLINE;
+    }
+    if (!any)
+        return;
+    if (!runs || state->nodes[hf_core_self(host->core)].drained)
+        (void)json_object_clear(final);
+    add_validity(host, final);
+    (void)snprintf(path, sizeof(path), "%s.serving", host->socket_path);
+    if (json_dump_file(final, path, JSON_COMPACT) == 0)
+        (void)chmod(path, 0644);
+}
+
 static void on_close(struct hf_host *host)
 {
     struct hf_health *health = HF_STATE(host, health);
+    if (health->final)
+        leave_final_answer(host, health->final);
+    json_decref(health->final);
     json_decref(health->probe);
     json_decref(health->disk);
     json_decref(health->cached);
@@ -155,7 +197,17 @@ static json_t *serving_json(struct hf_host *host, const struct hf_status_input *
     }
     json_t *serving = hf_status_serving_json(input);
     hf_verdict_serving(input, json_object_get(health->cached, "warnings"), serving);
+    add_validity(host, serving);
     return serving;
+}
+
+static void on_terminate(struct hf_host *host)
+{
+    struct hf_health *health = HF_STATE(host, health);
+    struct hf_status_input input;
+    hf_modules_describe(host, &input);
+    json_decref(health->final);
+    health->final = serving_json(host, &input);
 }
 
 static void on_command(struct hf_host *host, uint64_t connection,
@@ -184,6 +236,7 @@ const struct hf_module hf_health_module = {
     .commands = HF_COMMAND(STATUS) | HF_COMMAND(SERVING),
     .close = on_close,
     .tick = on_tick,
+    .terminate = on_terminate,
     .observe = on_observe,
     .report = on_report,
     .command = on_command,

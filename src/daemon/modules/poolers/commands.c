@@ -13,6 +13,7 @@
 
 #include "daemon/modules/poolers/internal.h"
 #include "daemon/modules/premove_check/premove_check.h"
+#include "daemon/words/group.h"
 #include "daemon/words/json.h"
 #include "daemon/words/reply.h"
 
@@ -111,12 +112,24 @@ static json_t *replaced_primary(const struct hf_poolers *poolers,
     uint16_t leader = hf_copy_leader(state, i);
     const struct hf_instance_state *lead = &state->instances[leader];
     bool stops = request->verb == HF_CONTROL_DEMOTE ||
-                 (i != leader && state->instances[i].copy.stand == HF_STAND_SAFE);
+                 (i != leader &&
+                  (state->instances[i].copy.stand == HF_STAND_SAFE || hf_is_member(state, i)));
     if (!stops || lead->copy.role != HF_COPY_PRIMARY || lead->phase != HF_ONLINE ||
         lead->owner >= HF_NODES_MAX || !(poolers->host->members >> lead->owner & 1) ||
         hf_poolers_address_owner(state, leader) == HF_INSTANCE_NONE)
         return json_object();
     return json_pack("{s:i}", state->spec.instances[leader].name, lead->owner);
+}
+
+static bool can_move(const struct hf_core *core, uint16_t i, uint8_t to)
+{
+    const struct hf_state *state = hf_core_state(core);
+    if (to == HF_NODE_NONE)
+        return hf_core_next(core, i) != HF_NODE_NONE;
+    if (!hf_is_member(state, i))
+        return hf_core_lacks(core, i, to) == HF_REASON_NONE;
+    uint16_t target = hf_copy_member_on(state, i, to);
+    return target != HF_INSTANCE_NONE && state->instances[target].phase == HF_ONLINE;
 }
 
 /* Omits instances that have no eligible node, because the core will not stop them. */
@@ -136,9 +149,7 @@ static json_t *moved_by(const struct hf_poolers *poolers, const struct hf_contro
     json_object_foreach_safe(moved, next, name, owner)
     {
         uint16_t i = hf_spec_find_instance(spec, name);
-        bool goes = request->verb == HF_CONTROL_RESUME ||
-                    (to == HF_NODE_NONE ? hf_core_next(core, i) != HF_NODE_NONE
-                                        : hf_core_lacks(core, i, to) == HF_REASON_NONE);
+        bool goes = request->verb == HF_CONTROL_RESUME || can_move(core, i, to);
         if (!goes || hf_poolers_address_owner(hf_core_state(core), i) == HF_INSTANCE_NONE ||
             !(poolers->host->members >> json_integer_value(owner) & 1))
             (void)json_object_del(moved, name);
@@ -164,6 +175,9 @@ static bool has_left(const struct hf_poolers *poolers, const struct hf_pooler_co
     const struct hf_state *state = hf_poolers_state(poolers);
     const json_t *owner = json_object_get(pending->moved, pending->request.instance);
     uint16_t i = pending->event.instance;
+    if (pending->request.verb == HF_CONTROL_MOVE && hf_is_group(state, i))
+        return !json_object_get(pending->moved,
+                                state->spec.instances[hf_group_server(state, i)].name);
     return pending->request.verb == HF_CONTROL_MOVE && owner &&
            (hf_spec_find_instance(&state->spec, pending->request.instance) != i ||
             state->instances[i].owner != json_integer_value(owner) ||

@@ -12,6 +12,7 @@
 
 #include "base/planted.h"
 #include "daemon/modules/poolers/internal.h"
+#include "daemon/words/group.h"
 #include "daemon/words/json.h"
 
 #define RELEASE_MS 5000u
@@ -24,7 +25,8 @@
 
 uint16_t hf_poolers_address_owner(const struct hf_state *state, uint16_t instance)
 {
-    if (instance >= HF_INSTANCES_MAX || !hf_family_address(state, instance)[0])
+    if (instance >= HF_INSTANCES_MAX || !hf_family_address(state, instance)[0] ||
+        hf_is_replica_member(state, instance))
         return HF_INSTANCE_NONE;
     bool leads = hf_copy_leader(state, instance) == instance;
     uint16_t address_owner = leads ? hf_copy_root(state, instance) : instance;
@@ -270,6 +272,8 @@ static bool is_due(const struct hf_pooler_target *target)
     uint16_t i = server_of(state, target->name);
     if (i != HF_INSTANCE_NONE && state->instances[i].copy.turn != HF_TURN_NONE)
         return false; /* the new primary will resume the poolers */
+    if (i != HF_INSTANCE_NONE && hf_copy_is_vacant(state, i))
+        return !hf_group_wanted(state, hf_copy_root(state, i));
     if (i == HF_INSTANCE_NONE || !state->instances[i].wanted || hf_gave_up(&state->instances[i]))
         return true;
     const struct hf_instance_state *now = &state->instances[i];

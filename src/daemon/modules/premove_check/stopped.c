@@ -33,7 +33,8 @@ static bool is_moved(const struct hf_state *state, const struct hf_control_reque
                owner != node;
     if (request->verb == HF_CONTROL_DRAIN)
         return owner == node;
-    return request->verb == HF_CONTROL_RESUME && node != HF_NODE_NONE &&
+    /* A replicated instance fails back later, when the member on that node has caught up. */
+    return request->verb == HF_CONTROL_RESUME && !hf_is_member(state, i) && node != HF_NODE_NONE &&
            spec->failback == HF_FAILBACK_IMMEDIATE && rank(spec, node) < rank(spec, owner);
 }
 

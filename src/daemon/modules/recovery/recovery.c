@@ -16,10 +16,13 @@
 #include "daemon/measure/takeover_time.h"
 #include "daemon/module/system.h"
 #include "daemon/modules/node_report/node_report.h"
+#include "daemon/words/group.h"
 #include "driver/heartbeat/rules.h"
 #include "group/corosync_conf.h"
 
 #define REPORT_S 10u
+#define PROMOTION_MS 300u /* assumed until a promotion has been measured */
+#define TIEBREAK_MS 2000u /* beyond quorum_loss_stop; see core/tiebreak.h */
 
 struct hf_recoveries {
     struct hf_host *host;
@@ -116,7 +119,8 @@ static void record_sample(struct hf_host *host, const struct hf_history_record *
 static void on_history(struct hf_host *host, const struct hf_history_record *record)
 {
     if (record->type == HF_CHANGE_PHASE && record->phase == HF_ONLINE &&
-        record->instance < HF_INSTANCES_MAX)
+        record->instance < HF_INSTANCES_MAX &&
+        !hf_is_member(hf_core_state(host->core), record->instance))
         record_sample(host, record);
 }
 
@@ -174,6 +178,23 @@ static uint8_t next_of(const struct hf_state *state, uint16_t instance)
     return heir != HF_NODE_NONE ? heir : hf_owners_next(state, instance);
 }
 
+/* A replicated instance fails over by a promotion, which needs no crash recovery. */
+static struct hf_recovery_estimate expect_promotion(const struct hf_state *state, uint16_t primary,
+                                                    uint16_t patience_ms)
+{
+    const struct hf_takeover *last = &state->instances[primary].takeover;
+    bool measured = last->choice.code == HF_REASON_PROMOTED_IN_PLACE && last->online_ms;
+    struct hf_recovery_estimate expected = {.rate = HF_RECOVERY_RATE,
+                                            .detect_ms = detect_ms(state, primary, patience_ms),
+                                            .takeover_ms = measured ? last->timings[HF_TIMING_TOTAL]
+                                                                    : PROMOTION_MS,
+                                            .patience_ms = patience_ms};
+    if (__builtin_popcountll(hf_state_voters(state)) == 2 && !hf_state_on_witness(state))
+        expected.detect_ms += state->spec.cluster.quorum_loss_stop_ms + TIEBREAK_MS;
+    expected.total_ms = expected.detect_ms + expected.takeover_ms;
+    return expected;
+}
+
 bool hf_recovery_now(struct hf_host *host, uint16_t instance, struct hf_recovery_estimate *ret)
 {
     struct hf_recoveries *all = HF_STATE(host, recovery);
@@ -182,6 +203,10 @@ bool hf_recovery_now(struct hf_host *host, uint16_t instance, struct hf_recovery
     uint64_t log_bytes = all->now[instance].log_bytes;
     struct hf_local_view here;
     hf_core_local_view(host->core, instance, &here);
+    if (hf_is_member(state, instance)) {
+        *ret = expect_promotion(state, instance, all->patience_ms);
+        return here.phase == HF_ONLINE && !hf_is_replica_member(state, instance);
+    }
     if (here.phase != HF_ONLINE || log_bytes == HF_RECOVERY_UNKNOWN)
         return false;
     const struct hf_instance_spec *spec = &state->spec.instances[instance];

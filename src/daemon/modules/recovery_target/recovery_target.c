@@ -213,6 +213,8 @@ static void begin(struct hf_targets *targets, uint16_t i, bool adopted)
 {
     if (targets->server[i] || !(hf_engine(spec_of(targets, i)->engine.type)->is & HF_IS_PACED))
         return;
+    if (hf_spec_is_member(spec_of(targets, i)))
+        return; /* it fails over without crash recovery */
     targets->server[i] = calloc(1, sizeof(struct server));
     if (targets->server[i])
         targets->server[i]->maybe_limited = targets->server[i]->adopted = adopted;

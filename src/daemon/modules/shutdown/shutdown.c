@@ -24,6 +24,7 @@
 #include "daemon/modules/shutdown/systemd_jobs.h"
 #include "daemon/modules/shutdown/undo.h"
 #include "daemon/modules/watchdog/watchdog.h"
+#include "daemon/words/group.h"
 #include "daemon/words/json.h"
 #include "driver/engines/service/unit_order.h"
 
@@ -121,6 +122,8 @@ static void submit(struct shutdown *shutdown, enum hf_verb verb, uint16_t instan
         request_ended(shutdown, false);
         return;
     }
+    /* Taking only one member offline would let the primary commit without it. */
+    instance = hf_group_of(state_of(shutdown), instance);
     uint8_t node = instance == HF_INSTANCE_NONE ? self_of(shutdown) : HF_NODE_NONE;
     struct hf_event_request request = {
         .verb = (uint8_t)verb, .force = true, .instance = instance, .node = node};
@@ -199,6 +202,18 @@ static void drop_superseded(struct shutdown *shutdown)
     }
 }
 
+/* The core stops a replica on a drained node by itself, unless commits need it. */
+static bool may_still_leave(const struct shutdown *shutdown, uint16_t i)
+{
+    const struct hf_state *state = state_of(shutdown);
+    if (!hf_is_member(state, i))
+        return hf_core_next(shutdown->host->core, i) != HF_NODE_NONE &&
+               shutdown->stalled_s < MOVES_S;
+    bool released =
+        hf_is_replica_member(state, i) && state->instances[i].copy.stand == HF_STAND_OUT;
+    return shutdown->stalled_s < (released ? ARRIVES_S : MOVES_S);
+}
+
 /* Takes an instance offline if no other node can run it, and sets it online again once the stop is
  * decided, so that the first eligible node starts it. Returns true while that is in progress. */
 static bool stop_if_stranded(struct shutdown *shutdown, uint16_t i)
@@ -219,7 +234,7 @@ static bool stop_if_stranded(struct shutdown *shutdown, uint16_t i)
     }
     if (leaves || !now->wanted)
         return false;
-    if (hf_core_next(shutdown->host->core, i) != HF_NODE_NONE && shutdown->stalled_s < MOVES_S)
+    if (may_still_leave(shutdown, i))
         return false;
     if (recorded) {
         shutdown->stop_saved = HF_INSTANCE_NONE;
@@ -249,7 +264,11 @@ static bool is_moving(const struct shutdown *shutdown, bool arrives)
     for (uint16_t i = 0; i < state->instance_end; i++) {
         const struct hf_instance_state *now = &state->instances[i];
         bool owned = shutdown->owned[i / 64] >> (i % 64) & 1;
-        bool starts = now->owner != HF_NODE_NONE && now->phase != HF_ONLINE;
+        /* A switchover needs this daemon to report the old primary's final position. */
+        const struct hf_instance_state *next =
+            &state->instances[hf_group_server(state, hf_group_of(state, i))];
+        bool starts = (next->owner != HF_NODE_NONE && next->phase != HF_ONLINE) ||
+                      (hf_is_member(state, i) && next->copy.turn != HF_TURN_NONE);
         if (now->owner == self_of(shutdown) || (arrives && owned && starts))
             return true;
     }

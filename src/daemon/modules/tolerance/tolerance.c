@@ -41,7 +41,9 @@ static uint64_t layout_of(struct hf_host *host)
     }
     for (unsigned i = 0; i < state->instance_end; i++) {
         const struct hf_instance_state *now = &state->instances[i];
-        const uint8_t instance[] = {now->owner, now->phase, now->wanted};
+        const uint8_t instance[] = {now->owner, now->phase, now->wanted, now->copy.lead,
+                                    hf_spec_is_member(&state->spec.instances[i]) &&
+                                        now->copy.stand == HF_STAND_SAFE};
         hash = hf_hash(hash, instance, sizeof(instance));
     }
     return hash | 1;

@@ -1,0 +1,34 @@
+// The members of a replicated instance.
+
+import { h } from "../lib/dom.js";
+import { duration } from "../lib/words.js";
+import { isSure } from "../model/state.js";
+import { badge, card, quiet } from "./bits.js";
+
+/** @import { Instance, Member } from "../model/documents.js" */
+
+/** @type {Record<string, import("../model/verdict.js").Tone>} The other states are transitions. */
+const TONES = { running: "good", streaming: "good", disconnected: "warn", failed: "bad", down: "bad", stopped: "none",
+    drained: "none", unknown: "none" };
+
+/** Its role if it works normally, and otherwise its state. @param {Member} member */
+export function memberBadge({ role, state }) {
+    const tone = TONES[state] ?? "busy";
+    return badge(isSure() ? tone : "none", tone === "good" ? role : state);
+}
+
+/** @param {Member} member */
+export function memberDetail({ role, state, synchronized, lag, progress }) {
+    if (progress || role === "primary")
+        return progress ?? (state === "running" ? "" : "primary");
+    if (role === "kept")
+        return "data retained";
+    return synchronized ? "synchronized" : `not synchronized${lag?.ms ? `, ${duration(lag.ms)} behind` : ""}`;
+}
+
+/** @param {Instance} instance */
+export function membersCard({ members }) {
+    return members && card("Members", null, h("ul.reasons", null, members.map(member => h("li", { key: member.name },
+        h("b", null, member.node), h("span", null, memberBadge(member), " ", memberDetail(member),
+            member.state === "failed" && member.reason && quiet(member.reason.text))))));
+}

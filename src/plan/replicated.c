@@ -1,0 +1,91 @@
+/*
+ * replicated.c - where a replicated instance has its primary after a failure.
+ *
+ * The optimiser places the members, each with the full demand of a primary. The group needs no
+ * capacity of its own, and is placed on the node of the member that would be promoted.
+ */
+#include "plan/impl.h"
+
+/* Sets of nodes. */
+struct members {
+    uint64_t running, synchronized;
+    unsigned wanted; /* number of members that are not offline */
+};
+
+bool hf_plan_needs_place(const struct hf_plan_input *input, unsigned i, uint64_t left)
+{
+    const struct hf_plan_instance *one = &input->instances[i];
+    return one->wanted && (!hf_plan_is_member(input, i) || (one->owners | one->unable) & left);
+}
+
+static struct members members_of(const struct hf_plan_input *input, unsigned group,
+                                 const int8_t *place)
+{
+    struct members found = {0};
+    for (unsigned i = 0; i < input->n_instances; i++) {
+        const struct hf_plan_instance *one = &input->instances[i];
+        if (i == group || one->group != group + 1)
+            continue;
+        found.wanted += one->wanted && (one->owners | one->unable);
+        if (place[i] < 0 || one->broken)
+            continue;
+        found.running |= hf_plan_bit((unsigned)place[i]);
+        found.synchronized |= one->copy.safe ? hf_plan_bit((unsigned)place[i]) : 0;
+    }
+    return found;
+}
+
+static int8_t most_preferred(const struct hf_plan_instance *group, uint64_t nodes)
+{
+    for (unsigned p = 0; p < group->n_preferred; p++) {
+        if (nodes & hf_plan_bit(group->preferred[p]))
+            return (int8_t)group->preferred[p];
+    }
+    return (int8_t)(nodes ? __builtin_ctzll(nodes) : HF_PLAN_NOWHERE);
+}
+
+/* Commits do not wait for a member that an administrator took offline. */
+static bool blocks_commits(const struct hf_plan_instance *group, struct members members)
+{
+    unsigned running = (unsigned)__builtin_popcountll(members.running);
+    return running <= group->required && running < members.wanted;
+}
+
+void hf_plan_place_groups(const struct hf_plan_input *input, uint64_t lost, const int8_t *from,
+                          int8_t *place)
+{
+    for (unsigned i = 0; i < input->n_instances; i++) {
+        const struct hf_plan_instance *group = &input->instances[i];
+        if (!hf_plan_is_group(input, i) || !group->wanted)
+            continue;
+        struct members members = members_of(input, i, place);
+        int8_t at = (int8_t)(from ? from[i] : group->now);
+        uint64_t primary = at < 0 ? 0 : hf_plan_bit((unsigned)at);
+        if (blocks_commits(group, members))
+            place[i] = HF_PLAN_NOWHERE;
+        else if (members.running & primary)
+            place[i] = at;
+        else if (lost & primary || (primary && !input->nodes[at].up))
+            place[i] = most_preferred(group, members.synchronized);
+        else
+            place[i] = most_preferred(group, members.running); /* a start or a switchover */
+    }
+}
+
+enum hf_plan_why hf_plan_explain_group(const struct hf_plan_input *input, const int8_t *place,
+                                       unsigned group)
+{
+    struct members members = members_of(input, group, place);
+    if (!members.running)
+        return HF_PLAN_NO_OWNER;
+    return blocks_commits(&input->instances[group], members) ? HF_PLAN_FEW_REPLICAS
+                                                             : HF_PLAN_NOT_SYNCHRONIZED;
+}
+
+unsigned hf_plan_count_instances(const struct hf_plan_input *input)
+{
+    unsigned count = 0;
+    for (unsigned i = 0; i < input->n_instances; i++)
+        count += !hf_plan_is_member(input, i);
+    return count;
+}
