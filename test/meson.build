@@ -16,6 +16,8 @@ unit_tests = {
   'cli/setup/test_setup_journal': [cli],
   'cli/show/test_cli_show': [cli],
   'config/test_config_copies': [cli],
+  'config/test_config_replicated': [config],
+  'config/test_config_networks': [cli],
   'config/test_config_diff': [config],
   'config/test_config_docs': [config],
   'config/test_config_errors': [config],
@@ -111,6 +113,7 @@ unit_tests = {
   'driver/engines/postgresql/test_driver_postgresql_files': [driver],
   'driver/engines/postgresql/test_driver_postgresql_health': [driver],
   'driver/engines/postgresql/test_driver_postgresql_log': [driver],
+  'driver/engines/postgresql/test_driver_postgresql_members': [driver],
   'driver/engines/postgresql/test_driver_postgresql_profile': [driver],
   'driver/engines/postgresql/test_driver_postgresql_promotion': [driver],
   'driver/engines/postgresql/test_driver_postgresql_recovery': [driver],
@@ -124,6 +127,7 @@ unit_tests = {
   'driver/measure/test_driver_usage': [driver],
   'driver/network/test_driver_address': [driver],
   'driver/network/test_driver_address_keep': [driver],
+  'driver/network/test_driver_address_list': [driver],
   'driver/network/test_driver_clients': [driver, daemon_modules],
   'driver/network/test_driver_clients_watch': [driver],
   'driver/network/test_driver_dead_end': [driver],
@@ -191,6 +195,7 @@ helpers = {
   'test_driver_postgresql_files': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_health': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_log': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
+  'test_driver_postgresql_members': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_profile': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_promotion': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_recovery': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
@@ -219,6 +224,7 @@ mariadb_plugin = shared_module('mariadb_plugin', 'unit/driver/engines/mariadb/ma
 slow = ['test_driver_mariadb_files', 'test_driver_mariadb_replica', 'test_driver_shared',
   'test_place_tight', 'test_plan', 'test_plan_heal', 'test_driver_availability']
 slow += 'test_driver_postgresql_promotion'
+slow += 'test_driver_postgresql_members'
 foreach path, libraries : unit_tests
   name = path.split('/')[-1]
   program = executable(name, 'unit' / path + '.c', helpers.get(name, []),
@@ -278,6 +284,7 @@ executable('hf_mariadb_client', 'tool/hf_mariadb_client.c', 'tool/hf_client_ledg
   dependencies: [pq.partial_dependency(compile_args: true, includes: true), mariadb])
 driver_tool = executable('hf_driver_tool', 'tool/hf_driver_tool.c', include_directories: includes,
   dependencies: driver)
+executable('pending_updates', 'platform/pending_updates.c', dependencies: cli)
 executable('hf_nvme_tool', 'nvme/hf_nvme_tool.c', include_directories: includes, dependencies: pr)
 # The next version of the daemon, for the test of an upgrade: it speaks the format that is planned.
 executable('holdfastd_next', speaking_sources, include_directories: includes,

@@ -73,7 +73,6 @@ static const struct bad syntax[] = {
 static const struct bad values[] = {
     {"x: 1\n", "1:1: unknown key \"x\".\n"
                "1:1: cluster is missing: name of the cluster, used in disk reservation keys and reports.\n"
-               "1:1: networks is missing: networks that connect all nodes.\n"
                "1:1: nodes is missing: hosts that form the cluster, by node name."},
     {NET "nodes: {}\n", "3:8: nodes is empty."},
     {NET "nodes:\n", "3:7: nodes must be a map with one entry for each name."},
@@ -140,7 +139,7 @@ static const struct bad instances[] = {
     {BODY "  a: {}\n", "8:6: instance a: engine is missing: the database server or service that the instance runs."},
     {BODY "  a: {engine: {}}\n", "8:15: instance a: engine.type is missing: type of database server or service."},
     {BODY "  a: {engine: {type: oracle}}\n", "8:22: instance a: engine.type \"oracle\" is not valid."},
-    {BODY "  a: {engine: {type: postgresql}}\n", "8:15: instance a: engine.data is missing: data directory, on one of the instance's disks."},
+    {BODY "  a: {engine: {type: postgresql}}\n", "8:15: instance a: engine.data is missing: data directory, on one of the instance's disks unless storage is replicated."},
     {BODY "  a: {engine: {type: service}}\n", "8:15: instance a: engine.unit is missing: systemd unit to run; it must not be enabled on any node."},
     {BODY "  a: {engine: {type: ocf}}\n", "8:15: instance a: engine.agent is missing: OCF resource agent as provider/type."},
     {BODY "  a: {engine: {type: ocf, agent: redis}}\n", "8:34: instance a: engine.agent \"redis\" is not an OCF agent."},
@@ -197,8 +196,8 @@ static const struct bad instances[] = {
     {ONE "    disks: [{device: /dev/x, mount: /m}, {device: /dev/y, mount: /m/n}]\n", "10:66: instance a: mount point /m/n and mount point /m of instance a (line 10) are nested."},
     {ONE "    address: 10.0.0.256\n", "10:14: instance a: address \"10.0.0.256\" is not an IP address."},
     {ONE "    address: 10.0.0.9/24\n", "10:14: instance a: address \"10.0.0.9/24\" is not an IP address."},
-    {ONE "    address: 10.0.1.9\n", "10:14: instance a: address 10.0.1.9 is not in the public network 10.0.0.0/24."},
-    {ONE "    address: fd00::9\n", "10:14: instance a: address fd00::9 is not in the public network 10.0.0.0/24."},
+    {ONE "    address: 127.0.1.9\n", "10:14: instance a: address 127.0.1.9 cannot be a virtual IP address."},
+    {ONE "    address: ff02::9\n", "10:14: instance a: address ff02::9 cannot be a virtual IP address."},
     {ONE "    address: 10.0.0.255\n", "10:14: instance a: address 10.0.0.255 is the network or broadcast address of 10.0.0.0/24."},
     {ONE "    companions: [{unit: x.service}]\n  b: {engine: {type: service, unit: x.service}}\n", "11:15: instance b: unit x.service is already used by instance a (line 9)."},
     {ONE "    companions: [{unit: x.service}, {unit: x.service}]\n", "10:17: instance a: unit x.service is already used by instance a (line 9)."},
