@@ -86,6 +86,7 @@ unit_tests = {
   'daemon/status/test_control_status': [control],
   'daemon/status/test_control_votes': [control],
   'daemon/status/test_copies': [fake_host],
+  'daemon/status/test_members': [control, config],
   'daemon/status/test_recovery_words': [control, cli],
   'daemon/status/test_verdict': [status],
   'daemon/words/test_control_history': [control],
@@ -158,6 +159,7 @@ unit_tests = {
   'validate/test_validate_copies': [validate],
   'validate/test_validate_engine': [validate],
   'validate/test_validate_facts': [validate],
+  'validate/test_validate_replicated': [validate],
 }
 helpers = {
   'test_targets': files('unit/daemon/status/test_control_world.c'),
@@ -166,6 +168,7 @@ helpers = {
   'test_alerts': files('unit/daemon/status/test_control_world.c'),
   'test_causes': files('unit/daemon/status/test_control_world.c'),
   'test_copies': files('unit/daemon/status/test_control_world.c'),
+  'test_members': files('unit/daemon/status/test_control_world.c'),
   'test_promote_caveats': files('unit/daemon/status/test_control_world.c'),
   'test_control_status': files('unit/daemon/status/test_control_world.c'),
   'test_control_address': files('unit/daemon/status/test_control_world.c'),

@@ -150,6 +150,8 @@ static json_t *collect(const struct hf_facts_source *source, const struct hf_spe
         put(facts, "copies", hf_facts_copies(source, spec));
     if (spec)
         put(facts, "shipping", hf_facts_shipping(source, spec));
+    if (spec)
+        put(facts, "local_data", hf_facts_local_data(source, spec));
     put(facts, "fence_agents", hf_facts_fence_agents(source));
     if (spec)
         put(facts, "mount_options", hf_facts_mount_options(source, spec));

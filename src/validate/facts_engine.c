@@ -185,6 +185,10 @@ static json_t *examine(const struct hf_facts_source *source, const struct hf_spe
         if (hf_are_kin(spec, instance, &spec->instances[k]) &&
             data_version(source, &spec->instances[k].engine, line, sizeof(line)))
             own.address[0] = '\0';
+    for (unsigned k = 0; hf_spec_is_group(instance) && k < HF_INSTANCES_MAX; k++)
+        if (hf_are_kin(spec, instance, &spec->instances[k]) &&
+            may_own(source, spec, &spec->instances[k]))
+            memcpy(own.name, spec->instances[k].name, sizeof(own.name)); /* the local server */
     return source->engine(source->user, &own, source->until_ms);
 }
 
@@ -197,7 +201,7 @@ json_t *hf_facts_examined(const struct hf_facts_source *source, const struct hf_
     json_t *examined = json_object();
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *instance = &spec->instances[i];
-        if (!instance->name[0] ||
+        if (!instance->name[0] || hf_spec_is_member(instance) ||
             !(hf_engine(instance->engine.type)->is & (HF_IS_DATABASE | HF_IS_AGENT)) ||
             !may_own(source, spec, instance) || count++ % every != first)
             continue;

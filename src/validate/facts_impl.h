@@ -82,6 +82,7 @@ json_t *hf_facts_disks(const struct hf_facts_source *source, const struct hf_spe
 json_t *hf_facts_devices(const struct hf_facts_source *source);
 json_t *hf_facts_mounts(const struct hf_facts_source *source);
 json_t *hf_facts_shipping(const struct hf_facts_source *source, const struct hf_spec *spec);
+json_t *hf_facts_local_data(const struct hf_facts_source *source, const struct hf_spec *spec);
 json_t *hf_facts_fstab(const struct hf_facts_source *source);
 /* By instance that this node may own, what its file systems say against their mount options. */
 json_t *hf_facts_mount_options(const struct hf_facts_source *source, const struct hf_spec *spec);

@@ -218,3 +218,32 @@ json_t *hf_facts_pg_clusters(const struct hf_facts_source *source)
     hf_facts_folder(source, "/etc/postgresql", one_version, &walk);
     return walk.list;
 }
+
+/* The last mount on a mount point hides the earlier ones. */
+static json_t *type_of(const struct hf_facts_source *source, const char *mount)
+{
+    char line[HF_FACTS_LINE], type[32] = "", *words[4];
+    char *text = hf_facts_text(source, "/proc/self/mounts");
+    for (const char *at = text; at && mount && hf_facts_next(&at, line, sizeof(line));)
+        if (hf_facts_words(line, words, 4) >= 3 && strcmp(words[1], mount) == 0)
+            (void)snprintf(type, sizeof(type), "%s", words[2]);
+    free(text);
+    return json_string(type);
+}
+
+json_t *hf_facts_local_data(const struct hf_facts_source *source, const struct hf_spec *spec)
+{
+    json_t *all = NULL;
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *one = &spec->instances[i];
+        if (!one->name[0] || !hf_spec_is_group(one))
+            continue;
+        json_t *mount = mount_above(source, "/proc/self/mounts", one->engine.data);
+        all = all ? all : json_object();
+        (void)json_object_set_new(all, one->name,
+                                  json_pack("{s:o, s:o, s:o}", "mount", mount, "type",
+                                            type_of(source, json_string_value(mount)), "fstab",
+                                            mount_above(source, "/etc/fstab", one->engine.data)));
+    }
+    return all;
+}

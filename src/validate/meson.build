@@ -42,6 +42,7 @@ validate_sources = files(
   'rules_network.c',
   'rules_platform.c',
   'rules_quorum.c',
+  'rules_replicated.c',
   'rules_same_disk.c',
   'rules_services.c',
   'rules_shipping.c',

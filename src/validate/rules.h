@@ -69,11 +69,11 @@ void hf_alike(struct hf_run *run, uint64_t nodes, const char *what, enum hf_resu
 void hf_alike_fact(struct hf_run *run, uint64_t nodes, const char *what, enum hf_result differs,
                    const char *path);
 
-/* Instances of the specification. */
+/* Instances of the specification. A replicated instance stands for its members. */
 #define HF_EACH_INSTANCE(run, i, instance)                                                         \
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)                                                \
         for (const struct hf_instance_spec *instance = &(run)->spec->instances[i];                 \
-             instance && instance->name[0]; instance = NULL)
+             instance && instance->name[0] && !hf_spec_is_member(instance); instance = NULL)
 
 uint64_t hf_owners(const struct hf_run *run, const struct hf_instance_spec *instance);
 
@@ -133,6 +133,10 @@ void hf_rule_filesystem(struct hf_run *run, const struct hf_instance_spec *insta
 void hf_rule_copy_apart(struct hf_run *run);
 void hf_rule_copy_watches(struct hf_run *run);
 void hf_rule_copy_login(struct hf_run *run);
+
+/* rules_replicated.c: a row of the table of storage; and whether every instance is replicated. */
+void hf_rule_local_data(struct hf_run *run);
+bool hf_all_replicated(const struct hf_run *run);
 
 /* rules_shipping.c: a row of the table of storage. */
 void hf_rule_shipping_folder(struct hf_run *run);

@@ -65,7 +65,8 @@ static bool has_watchdog_alone(const struct hf_run *run, uint16_t i)
             return false;
         watchdog |= cluster->fencing[f] == HF_FENCING_WATCHDOG;
     }
-    return watchdog && !hf_spec_reserves(run->spec, i);
+    return watchdog && !hf_spec_reserves(run->spec, i) &&
+           !hf_spec_is_group(&run->spec->instances[i]);
 }
 
 bool hf_rule_watchdog_of_guest(struct hf_run *run, unsigned n, const json_t *facts)

@@ -349,6 +349,11 @@ static void fencing(struct hf_run *run)
     HF_EACH_INSTANCE(run, i, instance)
     {
         any = true;
+        if (hf_spec_is_group(instance)) {
+            hf_saw(run, HF_RESULT_PASS, "", "instance %s is replicated and needs no fencing",
+                   instance->name);
+            continue;
+        }
         bool disks = hf_spec_reserves(run->spec, (uint16_t)i);
         hf_saw(run, disks || other ? HF_RESULT_PASS : HF_RESULT_WARNING, "", "instance %s %s",
                instance->name,

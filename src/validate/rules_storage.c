@@ -505,6 +505,9 @@ const struct hf_check hf_checks_storage[] = {
      "there, the cluster rejects configuration changes.",
      "Free at least 256 MiB, or remount the file system read-write.", .node = one_state_dir,
      .section = "state_dir"},
+    {"storage.local-data", "Each member of a replicated instance has persistent local storage",
+     "A member whose data disappears must be rebuilt, and members must not share a directory.",
+     "Mount a local file system at or above engine.data on that node.", .run = hf_rule_local_data},
     {"storage.shipping", "The archive directory (shipping.folder) is mounted on every node",
      "After a failover to a node without the directory, archiving stops. WAL or binary logs then "
      "fill the instance's disk, and restore points cannot be created.",

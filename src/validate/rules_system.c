@@ -137,6 +137,10 @@ static void one_watchdog(struct hf_run *run, unsigned n, const json_t *facts)
 {
     const json_t *dog = json_array_get(hf_fact(facts, "watchdogs"), 0);
     enum hf_result without = needs_watchdog(run) ? HF_RESULT_FAIL : HF_RESULT_WARNING;
+    if (!dog && hf_all_replicated(run)) {
+        hf_saw(run, HF_RESULT_PASS, hf_node_name(run, n), "replicated instances need no watchdog");
+        return;
+    }
     if (dog && hf_rule_watchdog_of_guest(run, n, facts))
         return;
     hf_saw(run, dog ? HF_RESULT_PASS : without, hf_node_name(run, n), "%s%s",

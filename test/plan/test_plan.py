@@ -297,6 +297,32 @@ class Refused(unittest.TestCase):
         self.assertEqual((code, answer["verdict"]["required"]), (NOT_CARRIED, 2))
 
 
+class Replicated(unittest.TestCase):
+    @staticmethod
+    def cluster(memory, more=""):
+        nodes = "".join(f"  db{n}: {{public: 10.0.0.{n}, capacity: {{cpu: 16, memory: {memory}GiB}}}}\n"
+                        for n in (1, 2, 3))
+        return (f"cluster: c\nnetworks: {{public: {{subnet: 10.0.0.0/24}}}}\nnodes:\n{nodes}instances:\n"
+                "  orders:\n    storage: replicated\n    engine: {type: postgresql, data: /var/lib/orders}\n"
+                f"    address: 10.0.0.100\n    demand: {{cpu: 1, memory: 16GiB}}\n{more}")
+
+    def test_losing_the_primary_is_a_promotion(self):
+        code, answer = plan_json("-", text=self.cluster(32))
+        self.assertEqual((code, answer["verdict"]["node"]["carried"]), (0, 3))
+        self.assertEqual([(one["instance"], one["promotion"]) for one in loss(answer, "db1")["moves"]],
+                         [("orders", True)])
+        self.assertEqual(loss(answer, "db2")["moves"], [])
+
+    def test_replicas_use_capacity(self):
+        other = "  app:\n    engine: {type: service, unit: app.service}\n    demand: {cpu: 1, memory: 20GiB}\n"
+        self.assertEqual(plan("-", text=self.cluster(32, other))[0], NOT_CARRIED)
+        self.assertEqual(plan("-", text=self.cluster(64, other))[0], 0)
+
+    def test_blocked_commits_are_not_tolerated(self):
+        code, answer = plan_json("-", text=self.cluster(32, "    copies: {required: 2}\n"))
+        self.assertEqual((code, answer["verdict"]["node"]["carried"]), (NOT_CARRIED, 0))
+
+
 if __name__ == "__main__":
     HOLDFAST = str(Path(sys.argv.pop(1)).resolve())
     unittest.main()

@@ -22,8 +22,10 @@ struct live {
     struct hf_drill_client *client; /* NULL: none speaks to its engine */
     json_t *scenarios;
     char self[NAME_MAX_], home[NAME_MAX_], cluster[NAME_MAX_], copy[NAME_MAX_];
+    char server[NAME_MAX_]; /* the instance, or its primary member */
     int64_t nodes, restarts;
-    bool drained; /* its node, by us */
+    bool replicated, redundant; /* redundant: all replicas that should be synchronized are */
+    bool drained;               /* its node, by us */
     int64_t acknowledged;
 };
 
@@ -53,6 +55,19 @@ static bool command(json_t *request, char *why, size_t room)
     return good;
 }
 
+static bool is_redundant(const json_t *instance)
+{
+    const json_t *members = json_object_get(instance, "members"),
+                 *copy = json_object_get(instance, "copy");
+    for (size_t k = 0; k < json_array_size(members); k++) {
+        const json_t *member = json_array_get(members, k);
+        if (hf_json_bool(member, "wanted") && !hf_json_is(member, "state", "running") &&
+            !hf_json_is(member, "state", "streaming"))
+            return false;
+    }
+    return !members || hf_json_int(copy, "safe_copies") >= hf_json_int(copy, "wanted");
+}
+
 /* Where it is, and on which node we are. */
 static int look(struct live *live, char *ret_owner, size_t room)
 {
@@ -76,6 +91,10 @@ static int look(struct live *live, char *ret_owner, size_t room)
         bool online = hf_json_is(instance, "phase", "online");
         (void)snprintf(ret_owner, room, "%s", hf_json_text(instance, "owner"));
         live->restarts = hf_json_int(instance, "restarts");
+        live->replicated = json_object_get(instance, "members") != NULL;
+        live->redundant = is_redundant(instance);
+        (void)snprintf(live->server, sizeof(live->server), "%s",
+                       hf_json_text(instance, live->replicated ? "primary" : "name"));
         code = online ? HF_EXIT_OK : HF_EXIT_REFUSED;
     }
     json_decref(reply);
@@ -91,6 +110,17 @@ static bool wait_online(struct live *live)
     while ((code = look(live, owner, sizeof(owner))) == HF_EXIT_REFUSED && hf_left_ms(end_ms) > 0)
         (void)poll(NULL, 0, LOOK_MS);
     return code == HF_EXIT_OK;
+}
+
+/* The former primary of a replicated instance must rejoin before the next step. */
+static void wait_redundant(struct live *live)
+{
+    char owner[NAME_MAX_];
+    uint64_t end_ms = hf_monotonic_ms() + COMMAND_MS;
+    while (live->replicated &&
+           (look(live, owner, sizeof(owner)) == HF_EXIT_REFUSED || !live->redundant) &&
+           hf_left_ms(end_ms) > 0)
+        (void)poll(NULL, 0, 5 * LOOK_MS);
 }
 
 /* Until the daemon knows of an end, it says online of the server that was. */
@@ -151,6 +181,7 @@ static json_t *record_new(const struct live *live, const char *name, const char 
 static int64_t step_begin(struct live *live)
 {
     int64_t end_ms = 0;
+    wait_redundant(live);
     if (live->client)
         (void)hf_drill_client_gap(live->client, &end_ms);
     return (int64_t)hf_wall_ms();
@@ -229,8 +260,10 @@ static void step_move(struct live *live, const char *name, const char *title, co
 static void step_kill(struct live *live)
 {
     char why[HF_ERROR_TEXT_MAX] = "", owner[NAME_MAX_] = "";
-    json_t *record = record_new(live, "engine-killed", "The server's main process is killed",
-                                "the instance restarts on the same node");
+    json_t *record =
+        record_new(live, "engine-killed", "The server's main process is killed",
+                   live->replicated ? "a synchronized replica is promoted, and no row is lost"
+                                    : "the instance restarts on the same node");
     (void)look(live, owner, sizeof(owner));
     if (strcmp(owner, live->self) != 0 || geteuid() != 0) {
         (void)snprintf(why, sizeof(why),
@@ -241,12 +274,12 @@ static void step_kill(struct live *live)
     }
     say("The server's main process is killed");
     int64_t since_ms = step_begin(live);
-    pid_t pid = hf_drill_engine_pid(live->instance);
+    pid_t pid = hf_drill_engine_pid(live->server);
     bool good = pid > 0 && kill(pid, SIGKILL) == 0;
     if (!good)
         (void)snprintf(why, sizeof(why), "cannot find or kill the server process: %s",
                        strerror(errno));
-    else if (!live->client && !(good = wait_noticed(live)))
+    else if ((!live->client || live->replicated) && !(good = wait_noticed(live)))
         (void)snprintf(why, sizeof(why),
                        "the cluster did not detect that the server process was killed");
     record_end(live, record, since_ms, good, why);
@@ -352,6 +385,11 @@ static void steps(struct live *live)
     if (!step_swap(live))
         return;
     step_kill(live);
+    char owner[NAME_MAX_];
+    if (live->replicated && look(live, owner, sizeof(owner)) == HF_EXIT_OK &&
+        strcmp(owner, live->home) != 0)
+        step_move(live, "rejoin", "Switchover to the former primary after it has rejoined",
+                  live->home);
     step_move(live, "move", "Planned move to the failover target", NULL);
     step_move(live, "move-back", "Planned move back", live->home);
     step_drain(live);
@@ -387,6 +425,14 @@ static int begin(struct live *live, const char *conninfo)
                       "holdfast drill: instance %s is not online or does not exist.\n"
                       "  A drill needs an online instance; see holdfast status\n",
                       live->instance);
+    if (code == HF_EXIT_OK && !live->redundant) {
+        (void)fprintf(stderr,
+                      "holdfast drill: not all replicas of %s are ready, so a drill could cause a "
+                      "long outage.\n"
+                      "  See holdfast status\n",
+                      live->instance);
+        return HF_EXIT_REFUSED;
+    }
     if (code != HF_EXIT_OK || !conninfo)
         return code;
     int r = hf_drill_client_start(conninfo, &live->client);

@@ -47,7 +47,7 @@ json_t *hf_force_json(const struct hf_force *force)
     json_t *instances = json_array();
     uint64_t idle = 0;
     for (uint16_t i = 0; i < state->instance_end; i++) {
-        if (state->spec.instances[i].name[0])
+        if (state->spec.instances[i].name[0] && !hf_spec_is_group(&state->spec.instances[i]))
             (void)json_array_append_new(instances, instance_json(force, i));
     }
     for (uint8_t n = 0; n < state->node_end; n++)

@@ -72,7 +72,10 @@ static void say_not_carried(const struct judging *j, struct hf_strbuf *out)
         if (hf_plan_fits(c))
             continue;
         hf_strbuf_addf(out, "while %s is drained, the loss of %s would ", j->name, c->name);
-        if (c->quorum && c->n_left_out)
+        if (c->quorum && c->n_left_out && c->left_out[0].why == HF_PLAN_FEW_REPLICAS)
+            hf_strbuf_addf(out, "block commits on %s (copies.required)",
+                           plan->input->instances[c->left_out[0].instance].name);
+        else if (c->quorum && c->n_left_out)
             hf_strbuf_addf(out, "leave no node for %s",
                            plan->input->instances[c->left_out[0].instance].name);
         else
@@ -182,7 +185,7 @@ static unsigned next_of(const struct hf_plan_input *input, uint64_t taken)
     for (unsigned n = 0; n < input->n_nodes; n++) {
         unsigned cost = input->nodes[n].up ? input->nodes[n].in_service : 2 * HF_INSTANCES_MAX;
         for (unsigned i = 0; i < input->n_instances; i++)
-            cost += input->instances[i].now == (int)n;
+            cost += input->instances[i].now == (int)n && !hf_plan_is_group(input, i);
         if (!(taken >> n & 1) && cost < least) {
             best = n;
             least = cost;

@@ -15,9 +15,13 @@
 #include "config/config.h"
 
 /* What refuses a file, and what is only told: it may never come to that. */
-static const char *const refusing[] = {"engine.installed",    "engine.services",
-                                       "storage.checker",     "identity.engine-user",
-                                       "quorum.fence-agents", NULL};
+static const char *const refusing[] = {"engine.installed",
+                                       "engine.services",
+                                       "storage.checker",
+                                       "identity.engine-user",
+                                       "quorum.fence-agents",
+                                       "storage.local-data",
+                                       NULL};
 static const char *const told_only[] = {"engine.alike",       "engine.port",
                                         "storage.filesystem", "storage.copy-apart",
                                         "engine.copy-login",  NULL};

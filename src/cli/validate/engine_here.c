@@ -31,6 +31,7 @@ static void fill(const struct hf_instance_spec *spec, struct hf_driver_request *
     COPY(ret->engine.user, hf_config_engine_user(engine));
     COPY(ret->engine.settings, engine->settings);
     COPY(ret->engine.degraded, spec->degraded_settings);
+    ret->copy.replicated = spec->storage == HF_STORAGE_REPLICATED;
     ret->health_level = spec->health.level;
     ret->check_count = spec->health.check_count;
     for (unsigned c = 0; c < ret->check_count; c++) {

@@ -119,7 +119,8 @@ static int check(const struct trial *trial)
     if (who_is_gone(trial) || !hf_json_bool(json_object_get(trial->status, "cluster"), "current"))
         return refuse("all nodes must be up so that the test can detect which one loses power; see "
                       "`holdfast status`");
-    if (!hf_json_bool(node, "drained") || json_array_size(json_object_get(node, "instances")) > 0)
+    if (!hf_json_bool(node, "drained") || json_array_size(json_object_get(node, "instances")) > 0 ||
+        json_array_size(json_object_get(node, "replicas")) > 0)
         return refuse("node %s must be drained first; run `holdfast drain %s`", trial->node,
                       trial->node);
     json_array_foreach(json_object_get(trial->status, "instances"), k, instance)

@@ -98,7 +98,7 @@ int hf_inspect_settings(const char *file)
             before && new->name[0] ? hf_spec_find_instance(before, new->name) : HF_INSTANCE_NONE;
         const struct hf_instance_spec *old = k == HF_INSTANCE_NONE ? NULL : &before->instances[k];
         if (new->name[0] && (hf_engine(new->engine.type)->is & HF_IS_DATABASE) &&
-            !is_as_before(new, old) && !try_one(new, old))
+            !hf_spec_is_member(new) && !is_as_before(new, old) && !try_one(new, old))
             code = HF_EXIT_CHECK_FAILED;
     }
     if (code == HF_EXIT_OK && !hf_agents_fence(spec))

@@ -2,6 +2,7 @@ cli_sources += files(
   'api.c',
   'alerts.c',
   'apply.c',
+  'apply_members.c',
   'apply_replicas.c',
   'apply_text.c',
   'config.c',

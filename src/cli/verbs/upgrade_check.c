@@ -168,7 +168,8 @@ static void check_formats(struct looking *look, struct hf_strbuf *older)
 
 static void next_step(const struct looking *look, const char *older, struct hf_strbuf *out)
 {
-    bool carries = json_array_size(json_object_get(look->node, "instances")) > 0;
+    bool carries = json_array_size(json_object_get(look->node, "instances")) > 0 ||
+                   json_array_size(json_object_get(look->node, "replicas")) > 0;
     bool drained = hf_json_bool(look->node, "drained");
     bool done = older[0] && hf_json_int(look->node, "speaks") == newest_spoken(look);
     if (drained && !carries && !done)

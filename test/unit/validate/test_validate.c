@@ -526,6 +526,8 @@ static void every_check_has_a_planted_fault(void **state)
         "quorum.witness-certificate", "quorum.fencing",
         /* of other kinds than these: test/engine, test/sqlserver */
         "engine.alike", "engine.limits", "engine.login",
+        /* test_validate_replicated.c */
+        "storage.local-data",
         /* test_validate_copies.c */
         "storage.copy-apart", "storage.copy-watches", "storage.shipping", "engine.copy-login"};
     size_t count = 0;

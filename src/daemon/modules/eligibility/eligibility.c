@@ -79,7 +79,8 @@ static uint8_t lacking(struct hf_host *host, uint16_t i)
     const struct hf_instance_spec *instance = &spec->instances[i];
     uint8_t self = hf_core_self(host->core);
     bool seen = !is_pathless(host, i);
-    if (!instance->name[0] || !(hf_spec_possible(spec, instance) & hf_bit(self)))
+    if (!instance->name[0] || hf_spec_is_group(instance) ||
+        !(hf_spec_possible(spec, instance) & hf_bit(self)))
         return 0;
     for (unsigned d = 0; d < instance->disk_count; d++)
         seen &= hf_disk_is_seen(instance->disks[d].device);

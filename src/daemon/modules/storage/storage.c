@@ -157,6 +157,8 @@ static void on_report(struct hf_host *host, json_t *report)
             if (space[d].bytes && state->instances[i].owner == hf_core_self(host->core))
                 (void)json_array_append_new(list,
                                             space_json("mount", spec->disks[d].mount, &space[d]));
+        if (hf_spec_is_member(spec) && space[0].bytes)
+            (void)json_array_append_new(list, space_json("mount", spec->engine.data, &space[0]));
         if (json_array_size(list) > 0)
             (void)json_object_set(spaces, spec->name, list);
     }
