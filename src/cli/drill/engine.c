@@ -1,28 +1,15 @@
 #include "cli/drill/engine.h"
 
 #include <errno.h>
-#include <mntent.h>
+#include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
+
+#include "driver/process/cgroup.h"
 
 #define PROCESSES_MAX 1024u
-
-/* Where cgroup2 is mounted: its own place, or beside the older hierarchies. */
-static bool find_cgroup2(char *ret, size_t room)
-{
-    FILE *mounts = setmntent("/proc/self/mounts", "re");
-    const struct mntent *entry;
-    bool found = false;
-    while (mounts && !found && (entry = getmntent(mounts))) {
-        found = strcmp(entry->mnt_type, "cgroup2") == 0;
-        if (found)
-            (void)snprintf(ret, room, "%s", entry->mnt_dir);
-    }
-    if (mounts)
-        (void)endmntent(mounts);
-    return found;
-}
 
 static pid_t parent_of(pid_t pid)
 {
@@ -51,18 +38,19 @@ static bool among(const pid_t *list, size_t count, pid_t pid)
 
 pid_t hf_drill_engine_pid(const char *instance)
 {
-    char root[256], path[512];
     pid_t list[PROCESSES_MAX];
     size_t count = 0;
     int pid = 0;
-    if (!find_cgroup2(root, sizeof(root))) {
-        errno = ENOENT;
+    int fd = hf_cgroup_open(instance, "cgroup.procs", O_RDONLY);
+    if (fd < 0) {
+        errno = -fd;
         return 0;
     }
-    (void)snprintf(path, sizeof(path), "%s/holdfast.slice/%s/cgroup.procs", root, instance);
-    FILE *procs = fopen(path, "re");
-    if (!procs)
+    FILE *procs = fdopen(fd, "r");
+    if (!procs) {
+        (void)close(fd);
         return 0;
+    }
     while (count < PROCESSES_MAX && fscanf(procs, "%d", &pid) == 1)
         list[count++] = pid;
     (void)fclose(procs);

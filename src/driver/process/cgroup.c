@@ -16,6 +16,8 @@
 #include "base/file.h"
 
 #define SLICE "holdfast.slice"
+#define UNIT SLICE "/holdfast-instances.service"
+#define UNIT_PROCESS ".unit" /* not a valid instance name */
 #define NAME_MAX_LENGTH 64u
 #define DEPTH_MAX 16
 #define KILL_AGAIN_MS 20
@@ -60,6 +62,23 @@ static bool name_is_safe(const char *instance)
            strncmp(instance, "cgroup.", 7) != 0;
 }
 
+static bool exists(const char *parent, const char *name)
+{
+    char path[512];
+    int n = snprintf(path, sizeof(path), "%s/%s/%s", root, parent, name);
+    return n > 0 && (size_t)n < sizeof(path) && access(path, F_OK) == 0;
+}
+
+static bool is_delegated(const char *instance)
+{
+    return exists(UNIT, "") && !exists(SLICE, instance);
+}
+
+static const char *parent_of(const char *instance)
+{
+    return is_delegated(instance) ? UNIT : SLICE;
+}
+
 /* Path of a file in the group; "" gives the group itself. */
 static int path_of(const char *instance, const char *file, char *ret, size_t size)
 {
@@ -68,18 +87,19 @@ static int path_of(const char *instance, const char *file, char *ret, size_t siz
     int r = find_root();
     if (r < 0)
         return r;
-    int n = snprintf(ret, size, "%s/" SLICE "/%s%s%s", root, instance, *file ? "/" : "", file);
+    int n = snprintf(ret, size, "%s/%s/%s%s%s", root, parent_of(instance), instance,
+                     *file ? "/" : "", file);
     return n < 0 || (size_t)n >= size ? -ENAMETOOLONG : 0;
 }
 
 /* Lets the groups below a folder count memory and disk I/O, each if the kernel has it. Not having
  * it costs figures and nothing else, so it is no error. The cpu controller is left alone: cpu.stat
  * is there without it, and it would share out processor time anew. */
-static void enable_counters(const char *directory)
+static void enable_counters(const char *group)
 {
     static const char *const controllers[] = {"+memory", "+io"};
     char path[512];
-    int n = snprintf(path, sizeof(path), "%s/cgroup.subtree_control", directory);
+    int n = snprintf(path, sizeof(path), "%s/%s/cgroup.subtree_control", root, group);
     if (n < 0 || (size_t)n >= sizeof(path))
         return;
     int fd = open(path, O_WRONLY | O_CLOEXEC);
@@ -92,6 +112,36 @@ static void enable_counters(const char *directory)
     (void)close(fd);
 }
 
+/* A group that contains a process cannot enable controllers, so the unit's own process moves to a
+ * subgroup. DelegateSubgroup= would do this, but requires systemd 254. */
+static void move_unit_process(void)
+{
+    char path[512], pid[32];
+    (void)snprintf(path, sizeof(path), "%s/" UNIT "/cgroup.procs", root);
+    if (hf_file_text(path, pid, sizeof(pid)) <= 0)
+        return;
+    (void)snprintf(path, sizeof(path), "%s/" UNIT "/" UNIT_PROCESS, root);
+    (void)mkdir(path, 0755);
+    (void)snprintf(path, sizeof(path), "%s/" UNIT "/" UNIT_PROCESS "/cgroup.procs", root);
+    int fd = open(path, O_WRONLY | O_CLOEXEC);
+    if (fd < 0)
+        return;
+    ssize_t ignored = write(fd, pid, strcspn(pid, "\n"));
+    (void)ignored;
+    (void)close(fd);
+}
+
+void hf_cgroup_enable_counters(const char *instance)
+{
+    if (find_root() < 0)
+        return;
+    if (is_delegated(instance))
+        move_unit_process();
+    else
+        enable_counters("");
+    enable_counters(parent_of(instance));
+}
+
 int hf_cgroup_make(const char *instance)
 {
     char path[512];
@@ -102,8 +152,7 @@ int hf_cgroup_make(const char *instance)
     (void)snprintf(slice, sizeof(slice), "%s/" SLICE, root);
     if (mkdir(slice, 0755) < 0 && errno != EEXIST)
         return -errno;
-    enable_counters(root);
-    enable_counters(slice);
+    hf_cgroup_enable_counters(instance);
     if (mkdir(path, 0755) < 0 && errno != EEXIST)
         return -errno;
     return 0;
@@ -200,7 +249,7 @@ int hf_cgroup_contains(const char *instance, pid_t pid, bool *ret)
         return errno == ENOENT || errno == ESRCH ? 0 : -errno;
 
     char want[128];
-    int length = snprintf(want, sizeof(want), "/" SLICE "/%s", instance);
+    int length = snprintf(want, sizeof(want), "/%s/%s", parent_of(instance), instance);
     char line[1024];
     while (!*ret && fgets(line, sizeof(line), file)) {
         const char *at = strncmp(line, "0::", 3) == 0 ? strstr(line, want) : NULL;
@@ -333,6 +382,37 @@ int hf_cgroup_wait_empty_at(const char *path, uint32_t timeout_ms)
     }
     (void)close(fd);
     return r == -ENOENT ? 0 : r;
+}
+
+/* systemd puts "_" before a unit name that could be mistaken for a file of the kernel. */
+static int unit_populated(const char *slice, const char *unit, int depth)
+{
+    char path[512];
+    (void)snprintf(path, sizeof(path), "%s%s", root, slice);
+    DIR *dir = opendir(path);
+    if (!dir)
+        return errno == ENOENT ? 0 : -errno;
+    int r = 0;
+    for (const struct dirent *entry; r == 0 && (entry = readdir(dir));) {
+        const char *name = entry->d_name, *suffix = strrchr(name, '.');
+        char group[256];
+        if (entry->d_type != DT_DIR || !suffix)
+            continue;
+        if (snprintf(group, sizeof(group), "%s/%s", slice, name) >= (int)sizeof(group))
+            r = -ENAMETOOLONG;
+        else if (strcmp(name + (name[0] == '_'), unit) == 0)
+            r = hf_cgroup_wait_empty_at(group, 0);
+        else if (strcmp(suffix, ".slice") == 0 && depth < DEPTH_MAX)
+            r = unit_populated(group, unit, depth + 1);
+    }
+    (void)closedir(dir);
+    return r == -ETIMEDOUT ? 1 : r;
+}
+
+int hf_cgroup_unit_populated(const char *unit)
+{
+    int r = find_root();
+    return r < 0 ? r : unit_populated("", unit, 0);
 }
 
 int hf_cgroup_kill(const char *instance, uint32_t timeout_ms)

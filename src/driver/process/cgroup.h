@@ -4,8 +4,10 @@
  * Happy path: hf_cgroup_make; a child that becomes the engine calls hf_cgroup_enter before exec;
  * from then on everything it forks is in the group, whatever it does with sessions and process
  * groups. hf_cgroup_kill ends all of them at once; hf_cgroup_remove takes the empty group away.
- * The group is <cgroup2>/holdfast.slice/INSTANCE; cgroup2 may be mounted anywhere (a hybrid layout
- * has it in /sys/fs/cgroup/unified).
+ * The group is holdfast.slice/holdfast-instances.service/INSTANCE, in the subtree that systemd
+ * delegates to Holdfast. Without that unit, it is holdfast.slice/INSTANCE. Version 0.1.0 always
+ * used the second path, so a group that exists there is used until it is removed. cgroup2 may be
+ * mounted anywhere (a hybrid layout has it in /sys/fs/cgroup/unified).
  *
  * Failure modes (negative errno): -EINVAL an instance name that is no file name; -ENOENT no cgroup2
  * is mounted, or the group does not exist (kill, wait and remove take that for success: nothing
@@ -25,6 +27,9 @@
 /* Makes the group; that it exists already is fine. Memory and disk I/O of the groups are counted
  * from then on where the kernel can (their files are otherwise missing: see measure/usage.h). */
 int hf_cgroup_make(const char *instance);
+
+/* Enables these counters again. A restart of the delegated unit disables them. */
+void hf_cgroup_enable_counters(const char *instance);
 
 /* Reads a file of the group as text; returns its length, at most size - 1 bytes are taken.
  * -ENOENT: no such group, or the kernel does not count that. */
@@ -50,6 +55,9 @@ int hf_cgroup_wait_empty(const char *instance, uint32_t timeout_ms);
 
 /* The same of any group, by its path as /proc/PID/cgroup has it. */
 int hf_cgroup_wait_empty_at(const char *path, uint32_t timeout_ms);
+
+/* Whether a systemd unit has processes, without asking systemd: 1, 0 or a negative errno. */
+int hf_cgroup_unit_populated(const char *unit);
 
 /* Kills every process in the group and below, and waits until it is empty. */
 int hf_cgroup_kill(const char *instance, uint32_t timeout_ms);

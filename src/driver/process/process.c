@@ -20,6 +20,7 @@
 #include "base/assert.h"
 #include "base/child.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/theirs.h"
 #include "driver/process/cgroup.h"
 
@@ -30,6 +31,7 @@ struct launch {
     const struct hf_process_spec *spec;
     const char *environment[ENVIRONMENT_MAX + 1];
     char lines[3][320];
+    rlim_t files;
     int procs_fd;
     bool in_cgroup; /* the process starts there */
 };
@@ -136,10 +138,34 @@ static int take_user(const struct hf_process_user *user)
     return setresuid(user->uid, user->uid, user->uid);
 }
 
+/* Never lowers a limit. Without CAP_SYS_RESOURCE, the inherited hard limit is the maximum. */
+static void raise_limit(unsigned resource, rlim_t wanted)
+{
+    struct rlimit now;
+    if (getrlimit(resource, &now) < 0 || now.rlim_cur >= wanted)
+        return;
+    const struct rlimit raised = {wanted, wanted > now.rlim_max ? wanted : now.rlim_max};
+    if (setrlimit(resource, &raised) < 0)
+        (void)setrlimit(resource, &(struct rlimit){now.rlim_max, now.rlim_max});
+}
+
+/* The kernel rejects a limit on open files that exceeds fs.nr_open. */
+static rlim_t possible_files(rlim_t wanted)
+{
+    char text[32];
+    if (wanted == 0 || hf_file_text("/proc/sys/fs/nr_open", text, sizeof(text)) <= 0)
+        return wanted;
+    rlim_t most = strtoull(text, NULL, 10);
+    return most < wanted ? most : wanted;
+}
+
 static const char *prepare_engine(void *user)
 {
     const struct launch *launch = user;
     hf_process_be_ordinary(launch->spec->oom_score_adj);
+    raise_limit(RLIMIT_NOFILE, launch->files);
+    raise_limit(RLIMIT_NPROC, launch->spec->rlimits.processes);
+    raise_limit(RLIMIT_MEMLOCK, launch->spec->rlimits.locked_bytes);
     (void)umask(0077);
     if (!launch->in_cgroup && hf_cgroup_enter(launch->procs_fd) < 0)
         return "cannot join its cgroup";
@@ -178,7 +204,7 @@ int hf_process_start(const struct hf_process_spec *spec, pid_t *ret_pid, int *re
                      struct hf_error *error)
 {
     HF_ASSERT(spec->argv[0] && spec->argv[0][0] == '/');
-    struct launch launch = {.spec = spec};
+    struct launch launch = {.spec = spec, .files = possible_files(spec->rlimits.files)};
     struct hf_child child;
     build_environment(&launch);
     int r = hf_cgroup_open_procs(spec->instance, &launch.procs_fd);

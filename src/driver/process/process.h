@@ -16,6 +16,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "base/engine.h"
 #include "base/error.h"
 #include "driver/process/view.h"
 
@@ -40,6 +41,7 @@ struct hf_process_spec {
     const char *const *more; /* "NAME=value" for its environment, besides LANG, PATH, HOME, USER */
     const struct hf_view *view; /* where it works; NULL = in / */
     int oom_score_adj;
+    struct hf_engine_rlimits rlimits;
 };
 
 /* Returns 0, -ENOENT or another negative errno. */

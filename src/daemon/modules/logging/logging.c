@@ -12,6 +12,27 @@ struct logged {
     enum hf_core_condition seen_condition;    /* a second ago */
 };
 
+static enum hf_log_level level_of(const struct hf_history_record *record)
+{
+    static const uint16_t warnings[] = {
+        HF_REASON_NODE_LOST,          HF_REASON_DAEMON_LOST,       HF_REASON_HEARTBEAT_STOPPED,
+        HF_REASON_QUORUM_LOST,        HF_REASON_QUORUM_FORCED,     HF_REASON_NODE_QUARANTINED,
+        HF_REASON_STOP_STUCK,         HF_REASON_STOP_HANGS,        HF_REASON_COMPANION_ENDED,
+        HF_REASON_COMPANION_FAILS,    HF_REASON_COPY_SILENT,       HF_REASON_COPY_FORKED,
+        HF_REASON_PROMOTED_UNSAFE,    HF_REASON_SWITCHOVER_UNDONE, HF_REASON_PATCH_UPDATE_FAILED,
+        HF_REASON_PATCH_CHECK_FAILED, HF_REASON_PATCH_CUT_OFF,     HF_REASON_PATCH_LATE,
+        HF_REASON_PATCH_NOT_BACK,     HF_REASON_PATCH_NOT_SERVED};
+    if (record->type == HF_CHANGE_PHASE &&
+        (record->phase == HF_FAILED || record->phase == HF_STRANDED))
+        return HF_LEVEL_ERROR;
+    for (size_t w = 0; w < sizeof(warnings) / sizeof(warnings[0]); w++) {
+        if (record->reason.code == warnings[w])
+            return HF_LEVEL_WARNING;
+    }
+    return hf_warning_if(record->type == HF_CHANGE_RESTART || record->type == HF_CHANGE_EXCLUDE ||
+                         record->type == HF_CHANGE_POWER);
+}
+
 static void on_history(struct hf_host *host, const struct hf_history_record *record)
 {
     const struct hf_state *state = hf_core_state(host->core);
@@ -23,8 +44,8 @@ static void on_history(struct hf_host *host, const struct hf_history_record *rec
         record->instance < HF_INSTANCES_MAX ? state->spec.instances[record->instance].name : "";
     if (strcmp(reason, what) == 0)
         reason[0] = '\0';
-    hf_log("%s%s%s%s%s%s%s", name, name[0] ? ": " : "", what, reason[0] ? ": " : "", reason,
-           choice[0] ? "; " : "", choice);
+    hf_log_at(level_of(record), "%s%s%s%s%s%s%s", name, name[0] ? ": " : "", what,
+              reason[0] ? ": " : "", reason, choice[0] ? "; " : "", choice);
 }
 
 static const char *condition_text(enum hf_core_condition condition)
@@ -52,7 +73,9 @@ static void on_tick(struct hf_host *host)
     if (!lasts || view.condition == logged->condition)
         return;
     logged->condition = view.condition;
-    hf_log("%s", condition_text(view.condition));
+    hf_log_at(
+        hf_warning_if(view.condition == HF_CORE_NO_GROUP || view.condition == HF_CORE_NO_QUORUM),
+        "%s", condition_text(view.condition));
 }
 
 /* Health checks are logged only when their status changes, and not for a missing answer. */
@@ -81,7 +104,7 @@ static void log_heartbeat(struct hf_host *host, uint16_t instance,
         hf_log("%s: watching the heartbeat of %s, generation %u: this node is the failover target",
                name, state->spec.nodes[owner].name, state->instances[instance].generation);
     else if (reply->text[0])
-        hf_log("%s: %s", name, reply->text);
+        hf_log_warning("%s: %s", name, reply->text);
 }
 
 static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_driver_reply *reply)
@@ -97,10 +120,11 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
     bool wanted = (verbose && reply->text[0]) || should_log(host, instance, reply);
     if (!wanted)
         return;
-    hf_log("%s: %s: %s%s%s", hf_core_state(host->core)->spec.instances[instance].name,
-           hf_driver_op_name((enum hf_driver_op)reply->op),
-           hf_driver_status_text((enum hf_driver_status)reply->status), reply->text[0] ? ": " : "",
-           reply->text);
+    hf_log_at(hf_warning_if(reply->status != HF_DRV_OK), "%s: %s: %s%s%s",
+              hf_core_state(host->core)->spec.instances[instance].name,
+              hf_driver_op_name((enum hf_driver_op)reply->op),
+              hf_driver_status_text((enum hf_driver_status)reply->status),
+              reply->text[0] ? ": " : "", reply->text);
 }
 
 const struct hf_module hf_logging_module = {
