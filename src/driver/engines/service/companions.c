@@ -141,7 +141,9 @@ void hf_companions_stop(const struct hf_driver_request *request, struct hf_drive
     unsigned count = 0;
     unsigned more = read_left(request, left);
     for (uint32_t c = 0; c < request->companion_count; c++)
-        names[count++] = request->companions[c];
+        if (!hf_unit_is_absent(request->companions[c]) ||
+            !hf_unit_is_stopped(request->companions[c], now + deadline / 4))
+            names[count++] = request->companions[c];
     for (unsigned c = 0; c < more; c++)
         names[count++] = left[c];
     int r = stop_all(names, count, now + deadline / 2, now + deadline - deadline / 8, reply->text,

@@ -9,8 +9,9 @@
  *   the unit is not installed here, or masked  -> HF_DRV_NO_ENGINE
  *   it ends while it starts                    -> HF_DRV_ENGINE_EXIT, text = what systemd says
  *   it is not up at the deadline               -> stopped again, HF_DRV_TIMEOUT
- *   probe: it does not run                     -> HF_DRV_ENGINE_EXIT; systemd is silent ->
- *                                                 HF_DRV_NO_ANSWER
+ *   probe: it does not run                     -> HF_DRV_ENGINE_EXIT
+ *   systemd does not answer                    -> the unit's cgroup decides; if it is empty, the
+ *                                                 probe reports HF_DRV_NO_ANSWER
  *   stop: processes that cannot be killed      -> HF_DRV_BUSY
  *
  * Its processes stay in the cgroup that systemd gives them, not in the instance's.
@@ -97,16 +98,14 @@ static void start(const struct hf_driver_request *request, hf_driver_reply_fn se
 static void stop(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
     uint64_t now = hf_monotonic_ms();
-    struct hf_unit unit;
-    int r = hf_unit_look(request->engine.unit, hf_driver_eighths(request, now, 2), &unit);
-    if (r == 0 && hf_unit_is_off(&unit) && !unit.group[0]) {
+    if (hf_unit_is_stopped(request->engine.unit, hf_driver_eighths(request, now, 2))) {
         reply->status = HF_DRV_OK;
         (void)snprintf(reply->text, sizeof(reply->text), "the unit was not running");
         return;
     }
     uint64_t ask_ms = request->stop_mode == HF_STOP_KILL ? now : hf_driver_eighths(request, now, 6);
-    r = hf_unit_stop(request->engine.unit, ask_ms, hf_driver_eighths(request, now, 7), reply->text,
-                     sizeof(reply->text));
+    int r = hf_unit_stop(request->engine.unit, ask_ms, hf_driver_eighths(request, now, 7),
+                         reply->text, sizeof(reply->text));
     if (r == HF_UNIT_KILLED) {
         reply->finding = HF_FINDING_FORCED_STOP;
         r = 0;
@@ -115,11 +114,26 @@ static void stop(const struct hf_driver_request *request, struct hf_driver_reply
     reply->error = -r;
 }
 
+/* systemd answers nothing during a daemon-reload, which says nothing about the unit's health.
+ * `last` is systemd's previous answer. */
+static bool still_runs(const char *name, const struct hf_unit *last)
+{
+    if (!last->active[0])
+        return hf_cgroup_unit_populated(name) > 0;
+    return hf_unit_runs(last) &&
+           (!last->group[0] || hf_cgroup_wait_empty_at(last->group, 0) == -ETIMEDOUT);
+}
+
 static void look(const struct hf_driver_request *request, uint64_t until_ms, struct hf_unit *unit,
                  struct hf_driver_reply *reply)
 {
-    int r = hf_unit_look(request->engine.unit, until_ms, unit);
+    struct hf_unit now;
+    int r = hf_unit_look(request->engine.unit, until_ms, &now);
     *reply = (struct hf_driver_reply){.more = true, .status = HF_DRV_OK};
+    if (r == 0)
+        *unit = now;
+    else if (still_runs(request->engine.unit, unit))
+        return;
     if (r < 0) {
         silent(reply, HF_DRV_NO_ANSWER, r);
         reply->more = true;
@@ -164,7 +178,9 @@ static void inspect(const struct hf_driver_request *request, struct hf_driver_re
     if (r == -ENOENT)
         return; /* no systemd, no units */
     if (r < 0) {
-        silent(reply, HF_DRV_FAILED, r);
+        reply->inspect.engine_running = hf_cgroup_unit_populated(request->engine.unit) > 0;
+        if (!reply->inspect.engine_running && !hf_unit_is_absent(request->engine.unit))
+            silent(reply, HF_DRV_FAILED, r);
         return;
     }
     if (strcmp(unit.load, "loaded") == 0) /* here, so that no failover has to wait for it */

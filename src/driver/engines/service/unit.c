@@ -1,11 +1,15 @@
 #include "driver/engines/service/unit.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/clock.h"
+#include "driver/driver.h"
 #include "driver/engines/service/unit_order.h"
 #include "driver/process/cgroup.h"
 #include "driver/process/command.h"
@@ -36,6 +40,40 @@ static void value_of(const char *text, const char *name, char *ret, size_t size)
     }
 }
 
+/* A marker file below /run exists from the moment that a unit is started or seen running until it
+ * has been stopped. It covers pending start jobs, aliases and units without processes. */
+static const char *marker(const char *name, char path[static PATH_MAX])
+{
+    (void)snprintf(path, PATH_MAX, "%s/.started-%s", hf_companions_run, name);
+    return path;
+}
+
+static void set_started(const char *name, bool started)
+{
+    char path[PATH_MAX];
+    if (started)
+        (void)mknod(marker(name, path), S_IFREG | 0600, 0);
+    else
+        (void)unlink(marker(name, path));
+}
+
+bool hf_unit_is_absent(const char *name)
+{
+    char path[PATH_MAX];
+    return access(marker(name, path), F_OK) < 0 && hf_cgroup_unit_populated(name) == 0;
+}
+
+bool hf_unit_is_stopped(const char *name, uint64_t until_ms)
+{
+    struct hf_unit unit;
+    if (hf_unit_look(name, at_most(until_ms, LOOK_MS), &unit) < 0)
+        return hf_unit_is_absent(name);
+    if (!hf_unit_is_off(&unit) || unit.group[0])
+        return false;
+    set_started(name, false);
+    return true;
+}
+
 int hf_unit_look(const char *name, uint64_t until_ms, struct hf_unit *ret)
 {
     const char *const argv[] = {hf_unit_program,
@@ -52,7 +90,7 @@ int hf_unit_look(const char *name, uint64_t until_ms, struct hf_unit *ret)
     char text[2048];
     char pid[HF_UNIT_WORD];
     memset(ret, 0, sizeof(*ret));
-    int r = hf_command_read(&command, at_most(until_ms, LOOK_MS), text, sizeof(text));
+    int r = hf_command_read(&command, until_ms, text, sizeof(text));
     if (r != 0)
         return r < 0 ? r : -EIO;
     value_of(text, "LoadState", ret->load, sizeof(ret->load));
@@ -61,6 +99,8 @@ int hf_unit_look(const char *name, uint64_t until_ms, struct hf_unit *ret)
     value_of(text, "ControlGroup", ret->group, sizeof(ret->group));
     value_of(text, "MainPID", pid, sizeof(pid));
     ret->pid = (pid_t)strtol(pid, NULL, 10);
+    if (!hf_unit_is_off(ret))
+        set_started(name, true);
     return ret->active[0] ? 0 : -EPROTO;
 }
 
@@ -101,6 +141,7 @@ static int ask(const char *verb, const char *option, const char *name, uint64_t 
 
 int hf_unit_start(const char *name, uint64_t until_ms, char *text, size_t size)
 {
+    set_started(name, true);
     hf_unit_order(name, at_most(until_ms, LOOK_MS));
     /* A unit that failed often is not started by systemd for a while: that is for us to judge. */
     (void)ask("reset-failed", "--quiet", name, until_ms, text, size);
@@ -119,7 +160,7 @@ static int nobody_left(const struct hf_unit *unit)
 static int is_gone(const char *name, uint64_t until_ms)
 {
     struct hf_unit unit;
-    int r = hf_unit_look(name, at_most(until_ms + LEFT_MS, LOOK_MS), &unit);
+    int r = hf_unit_look(name, until_ms + LEFT_MS, &unit);
     if (r < 0)
         return r;
     if (!hf_unit_is_off(&unit))
@@ -157,6 +198,8 @@ int hf_unit_stop(const char *name, uint64_t ask_ms, uint64_t until_ms, char *tex
         how = asks ? "killed: the unit did not stop on request" : "killed";
     }
     r = is_gone(name, until_ms);
+    if (r == 0)
+        set_started(name, false);
     if (r == 0)
         (void)snprintf(text, size, "%s", how);
     else if (r == -EBUSY)

@@ -35,6 +35,12 @@ int hf_unit_look(const char *name, uint64_t until_ms, struct hf_unit *ret);
 bool hf_unit_runs(const struct hf_unit *unit);
 bool hf_unit_is_off(const struct hf_unit *unit);
 
+/* Whether the unit has no processes and Holdfast has not started it. Does not ask systemd. */
+bool hf_unit_is_absent(const char *name);
+
+/* Whether there is nothing to stop. If systemd does not answer in time: whether it is absent. */
+bool hf_unit_is_stopped(const char *name, uint64_t until_ms);
+
 int hf_unit_start(const char *name, uint64_t until_ms, char *text, size_t size);
 
 /* Asks for its end and does not wait. */

@@ -23,6 +23,7 @@
 #include "driver/engines/service/kept.h"
 #include "driver/engines/service/unit.h"
 #include "driver/engines/service/unit_order.h"
+#include "driver/process/cgroup.h"
 #include "driver/process/command.h"
 #include "driver/process/process.h"
 #include "unit/driver/engines/test_driver_reaper.h"
@@ -193,6 +194,14 @@ static void silence(void **unused)
     (void)unused;
     ask_for("silent.service", 2000);
     assert_non_null(strstr(probe_until(HF_DRV_NO_ANSWER).text, "systemd is not responding"));
+    /* A unit that was never started needs no stop. After a start request, only systemd knows. */
+    if (hf_cgroup_unit_populated("silent.service") != -ENOENT) /* cgroup v2 is mounted */
+        assert_int_equal(run(HF_OP_ENGINE_STOP).status, HF_DRV_OK);
+    char text[HF_DRIVER_TEXT_MAX];
+    hf_unit_program = "/bin/true";
+    assert_int_equal(hf_unit_start("silent.service", hf_monotonic_ms() + 10000, text, sizeof(text)),
+                     0);
+    hf_unit_program = program;
     assert_int_equal(run(HF_OP_ENGINE_STOP).status, HF_DRV_FAILED);
     hf_unit_program = "/nowhere/systemctl";
     assert_false(run(HF_OP_INSPECT).inspect.engine_running);
