@@ -1,7 +1,7 @@
 """A server of applications: a real systemd in namespaces of its own, with holdfast-guard in its real unit.
 
 systemd runs as a user's, whose folders are made to be the system's; it sees no service of this machine. The
-folder `files` is /mnt there.
+folder `files` is /mnt there. /tmp and /var/tmp are private, because a killed systemd leaves its PrivateTmp directories behind.
 """
 
 import json
@@ -26,6 +26,8 @@ BOOT = """
 mount --bind "$0" /mnt
 mount -t tmpfs -o mode=755 run /run
 mount -t tmpfs -o mode=755 lib /var/lib
+mount -t tmpfs tmp /tmp
+mount -t tmpfs tmp /var/tmp
 mount -t cgroup2 cgroup /sys/fs/cgroup
 mkdir -p /run/systemd/system /run/dbus
 ln -s /run/bus /run/dbus/system_bus_socket
