@@ -31,7 +31,8 @@ def do_prepare(_lab, _args):
 
 
 def do_up(lab, args):
-    lab.up(args.nodes, args.luns, args.lun_size, args.install, args.mem, say, args.native, args.paths, args.arrays)
+    lab.up(args.nodes, args.luns, args.lun_size, args.install, args.mem, say, args.native, args.paths, args.arrays,
+           args.systemd)
     print_disks(lab)
 
 
@@ -175,7 +176,8 @@ def parser():
     p.add_argument("--luns", type=int, default=2, help="data disks, besides the witness (default 2)")
     p.add_argument("--lun-size", default="1G")
     p.add_argument("--install", help="staged product for /usr/local in the nodes")
-    p.add_argument("--mem", default="512M")
+    p.add_argument("--mem", help="of each node (default: 512M, or 1024M with --systemd)")
+    p.add_argument("--systemd", action="store_true", help="Debian 13 nodes with systemd, udev and journald")
     p.add_argument("--native", action="store_true",
                    help="nodes as namespaces on this machine's kernel: its speed, no reservations")
     p.add_argument("--paths", type=int, default=1, help="2: a second storage network, and multipathd")

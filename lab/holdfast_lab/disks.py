@@ -1,6 +1,7 @@
 """The disks of a lab: sparse files, made new by every `lab up`.
 
     NODE.img   the upper layer of a node's root, ext4
+    NODE.files its initial contents (optional)
     lunK.img   the array's disks; LUN 0 is the witness (16 MiB)
 
 Failure: no space shows only when it is written; the files are sparse.
@@ -31,9 +32,11 @@ def _sparse(path, size):
 def _begin_empty(folder: Path, name: str) -> subprocess.Popen[bytes]:
     """A node's disk with an empty file system: returns the mkfs that is under way."""
     _sparse(folder / f"{name}.img", NODE_SIZE)
+    files = folder / f"{name}.files"
     return subprocess.Popen(
         ["mkfs.ext4", "-q", "-F", "-m0", "-E", "lazy_itable_init=1,lazy_journal_init=1,nodiscard",
-         "-i", "65536", str(folder / f"{name}.img")], stdin=subprocess.DEVNULL)
+         "-i", "65536", *(["-d", str(files)] if files.exists() else []), str(folder / f"{name}.img")],
+        stdin=subprocess.DEVNULL)
 
 
 def _end(process: subprocess.Popen[bytes]) -> None:
@@ -57,7 +60,7 @@ def wipe(folder: Path, array: str, luns: range) -> None:
 def create(folder, machines, luns, lun_size):
     """Make all disks."""
     size = parse_size(lun_size)
-    folder.mkdir(parents=True)
+    folder.mkdir(parents=True, exist_ok=True)
     formats = [_begin_empty(folder, name) for name in machines]
     _sparse(folder / "lun0.img", WITNESS_SIZE)
     for lun in range(1, luns + 1):

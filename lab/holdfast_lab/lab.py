@@ -17,7 +17,7 @@ import time
 from dataclasses import asdict
 from pathlib import Path
 
-from . import disks, guard, kernel, loops, native, network, places, processes
+from . import disks, guard, kernel, loops, native, network, places, processes, systemd
 from .node import Node, NodeGone
 from .waiting import DeadlineMissed, wait_until
 
@@ -55,6 +55,10 @@ class Lab:
             return json.loads((self.folder / "state.json").read_text())
         except FileNotFoundError:
             raise LabError(f"lab {self.name} is not up: `lab up N` starts one") from None
+
+    @property
+    def has_systemd(self) -> bool:
+        return bool(self.config().get("root"))
 
     def is_up(self):
         record = self._read_record()
@@ -99,13 +103,14 @@ class Lab:
 
     # -- up and down
 
-    def up(self, nodes, luns=2, lun_size="1G", install=None, mem="512M", say=lambda text: None,
-           on_host=False, paths=1, arrays=1):
+    def up(self, nodes, luns=2, lun_size="1G", install=None, mem=None, say=lambda text: None,
+           on_host=False, paths=1, arrays=1, with_systemd=False):
         """Boot N nodes and the array with a witness and `luns` data disks; return when ready.
 
         on_host: nodes that are namespaces on the machine's own kernel, see native.py.
         paths: 2 = a second storage network, and udev and multipathd in the nodes.
         arrays: 2 = array2 as well, with as many data disks, whose numbers go on after the first one's.
+        with_systemd: Debian 13 nodes with systemd as pid 1 and without Holdfast, see systemd.py.
         """
         most = places.NATIVE_LUNS_MAX if on_host else places.LUNS_MAX
         if not 1 <= nodes <= 64 or not 0 <= luns <= most:
@@ -114,6 +119,11 @@ class Lab:
             raise LabError("nodes have one path to the array, or two; native ones have none")
         if arrays not in (1, 2) or (on_host and arrays > 1):
             raise LabError("a lab has one array, or two; one of native nodes has none")
+        if with_systemd and (on_host or install):
+            raise LabError("systemd nodes have their own kernel and get Holdfast from a package: "
+                           "omit --native and --install")
+        root = systemd.prepare_root() if with_systemd else ""
+        mem = mem or (systemd.MEMORY if with_systemd else "512M")
         begin = time.monotonic()
         guard.leave_on_sigterm()
         chosen = kernel.native() if on_host else kernel.prepare(retry=False)
@@ -124,7 +134,7 @@ class Lab:
             say(f"{nodes} nodes{'' if on_host else ' and the array' + 's' * (arrays - 1)}, {chosen.kind} kernel "
                 f"{chosen.release}")
             try:
-                self._begin(nodes, luns * arrays, lun_size, install, mem, chosen, paths, arrays)
+                self._begin(nodes, luns * arrays, lun_size, install, mem, chosen, paths, arrays, root)
                 for node in self.nodes if on_host else [*(self[name] for name in places.ARRAYS[:arrays]), *self.nodes]:
                     _wait_for_boot(node)
                     say(f"{node.name} is up after {time.monotonic() - begin:.1f} s")
@@ -133,17 +143,19 @@ class Lab:
                 raise
         return self
 
-    def _begin(self, nodes, luns, lun_size, install, mem, chosen, paths, arrays):
+    def _begin(self, nodes, luns, lun_size, install, mem, chosen, paths, arrays, root):
         on_host = chosen.kind == "native"
         program = self.folder / ("program" if on_host else "initramfs")
         machines = [] if on_host else [*places.ARRAYS[:arrays], *places.node_names(nodes)]
         self.folder.mkdir(parents=True)
         self._config = {"name": self.name, "nodes": nodes, "luns": luns + 1, "mem": mem,
-                        "install": _install_folder(install), "kernel": asdict(chosen),
+                        "install": "" if root else _install_folder(install), "root": root, "kernel": asdict(chosen),
                         "native": on_host, "paths": paths, "arrays": arrays, program.name: str(program)}
         shutil.copy(kernel.node_program() if on_host else kernel.initramfs(), program)
         (self.folder / "config.json").write_text(json.dumps(self._config))
         network.create(self.name, machines, paths)
+        for name in places.node_names(nodes) if root else []:
+            systemd.write_layer(places.disk_folder(self.name) / f"{name}.files/root", self._config, name)
         disks.create(places.disk_folder(self.name), machines, luns, lun_size)
         self._start_monitor()
 

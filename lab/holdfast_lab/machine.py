@@ -14,7 +14,7 @@ import shutil
 import signal
 import subprocess
 
-from . import network, places, processes, processors
+from . import network, places, processes, processors, systemd
 from .waiting import wait_until
 
 START_S = 10
@@ -47,10 +47,12 @@ class Machine:
         c = self.config
         interfaces = enumerate(places.networks_of(self.name, c["paths"]))
         luns = self.arrays.get(self.name, range(c["luns"]))
+        real = c["root"] and self.name not in self.arrays
         return [f"mem={c['mem']}", f"umid={self.name}", f"uml_dir={self.folder}/uml",
                 f"initrd={c['initramfs']}", "con=null", "con0=null,fd:1", "console=tty0",
                 "panic=1", "noreboot", "quiet", "selinux=0", "apparmor=0", "rt_group_sched=0",
                 *c["kernel"]["arguments"], *self._disks(),
+                *([f"hf.root={c['root']}", *systemd.KERNEL_ARGUMENTS] if real else []),
                 *(network.vector(i, self.name, n) for i, n in interfaces),
                 f"hf.lab={c['name']}", f"hf.name={self.name}", f"hf.nodes={c['nodes']}",
                 f"hf.host={places.host_number(self.name)}", f"hf.luns={len(luns)}", f"hf.paths={c['paths']}",

@@ -14,7 +14,7 @@ import threading
 import time
 from collections import namedtuple
 
-from . import network, places
+from . import network, places, systemd
 from .waiting import wait_until
 
 
@@ -177,7 +177,9 @@ class Node:
     def show(self, folder, path):
         """A folder of this machine, read-only at a path of the node until its next boot. Not in a native node."""
         self.run(["mkdir", "-p", path])
-        self.run(["mount", "-t", "hostfs", "-o", f"ro,{os.path.abspath(folder)}", "host", path])
+        # hostfs accepts a bare path as an option only through the old mount API.
+        self.run(["mount", "-t", "hostfs", "-o", f"ro,{os.path.abspath(folder)}", "host", path],
+                 env={"LIBMOUNT_FORCE_MOUNT2": "always"})
 
     def install(self, folder):
         """Another staged product takes the place of /usr/local, and keeps it over power cuts. As with a package,
@@ -203,9 +205,18 @@ class Node:
         return all(f"wwn-0x{places.wwn(i)}{to}" in listing for name, luns in arrays.items() for i in luns
                    if len(arrays) == 1 or self.lab[name].state()["power"] == "on")
 
+    def _booted(self) -> bool:
+        try:
+            state = self.run(["systemctl", "is-system-running", "--wait"], timeout=systemd.BOOT_S, check=False).out
+        except NodeGone:
+            return False
+        return state.strip() in ("running", "degraded")
+
     def wait_ready(self, deadline_s=60, disks=True):
         """Until the agent answers and, for database nodes, the disks are there."""
         wait_until(self.answers, deadline_s, f"{self.name}: agent", rest=0)
+        if self.lab.has_systemd and self.name not in places.ARRAYS:
+            wait_until(self._booted, systemd.BOOT_S, f"{self.name}: end of the boot")
         if disks and self.name not in places.ARRAYS:
             wait_until(self.sees_disks, deadline_s, f"{self.name}: disks of the array")
         return self

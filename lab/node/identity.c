@@ -18,6 +18,8 @@ static void take_word(struct identity *self, const char *key, const char *value)
         snprintf(self->modules, sizeof self->modules, "%s", value);
     else if (strcmp(key, "hf.install") == 0)
         snprintf(self->install, sizeof self->install, "%s", value);
+    else if (strcmp(key, "hf.root") == 0)
+        snprintf(self->root, sizeof self->root, "%s", value);
     else if (strcmp(key, "hf.folder") == 0)
         snprintf(self->folder, sizeof self->folder, "%s", value);
     else if (strcmp(key, "hf.loops") == 0)

@@ -1,6 +1,6 @@
 /* The node's program: what it is depends on how it is called.
  *
- *     pid 1 (/init)            boot, then the supervisor of services
+ *     pid 1 (/init)            boot, then the supervisor of services, or systemd
  *     pid 1, native WORD...    the same in namespaces on the host's kernel
  *     systemctl ...            the client of that supervisor
  *     reboot, shutdown ...     the same, for the whole node
@@ -86,6 +86,15 @@ static void boot_kernel(const struct identity *self)
     }
 }
 
+static void boot_systemd(const struct identity *self)
+{
+    settle_files(self);
+    if (net_configure(self) < 0)
+        note("network incomplete");
+    execl("/sbin/init", "/sbin/init", (char *)NULL);
+    give_up(strerror(errno));
+}
+
 static void boot(const struct identity *self)
 {
     int r = root_build(self);
@@ -94,6 +103,8 @@ static void boot(const struct identity *self)
         note("root: %s", strerror(-r));
         give_up("no root");
     }
+    if (self->root[0])
+        boot_systemd(self);
     mounts_late();
     set_environment();
     settle_files(self);

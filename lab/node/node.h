@@ -30,6 +30,7 @@ struct identity {
     char name[64];     /* db1, db2, ..., array, array2 */
     char modules[512]; /* folder of this kernel's modules, on the host */
     char install[512]; /* staged product on the host, empty: none */
+    char root[512];    /* root of a systemd node on the host; empty: use the host's own */
     int host;          /* last number of the node's addresses */
     int nodes;         /* how many database nodes the lab has */
     int luns;          /* disks of the array, witness included */

@@ -3,6 +3,7 @@
  *     lower   hostfs of the host's /, read-only: every program installed there is here
  *     upper   ext4 on the first ubd disk: survives a power cut, made new by `lab up`
  *
+ * The lower layer of a systemd node is a Debian root in a directory of the host.
  * A native node (native.c) has /lower and /disk already, as binds of the host's own folders.
  *
  * Folders that would carry the host's state into the node are made opaque (empty) in the upper
@@ -90,26 +91,29 @@ static int mount_upper(const struct identity *self)
     return mount_or("/dev/ubda", "/disk", "ext4", flags, NULL);
 }
 
-static int fill_upper(void)
+static int fill_upper(const struct identity *self)
 {
     int r = 0;
 
     folder_make("/disk/root/usr/sbin", 0755);
     folder_make("/disk/root/usr/bin", 0755);
     folder_make("/disk/work", 0755);
+    if (self->root[0])
+        return 0;
     for (size_t i = 0; r == 0 && i < sizeof own_folders / sizeof *own_folders; i++)
         r = own_folder(own_folders[i]);
     return r;
 }
 
 /* The program, and its other names. */
-static int install_program(void)
+static int install_program(const struct identity *self)
 {
     static const char *const names[] = {"/disk/root/usr/bin/systemctl",
                                         "/disk/root/usr/sbin/fence_lab"};
     int r = file_copy("/init", "/disk/root" LAB_PROGRAM, 0755);
 
-    for (size_t i = 0; r == 0 && i < sizeof names / sizeof *names; i++) {
+    /* A systemd node keeps its own systemctl. */
+    for (size_t i = self->root[0] ? 1 : 0; r == 0 && i < sizeof names / sizeof *names; i++) {
         (void)unlink(names[i]);
         if (symlink(LAB_PROGRAM, names[i]) < 0)
             r = -errno;
@@ -130,10 +134,13 @@ static int load_overlay(const struct identity *self)
     return r;
 }
 
-static int mount_overlay(void)
+static int mount_overlay(const struct identity *self)
 {
-    return mount_or("overlay", "/new", "overlay", MS_NOATIME,
-                    "lowerdir=/lower,upperdir=/disk/root,workdir=/disk/work");
+    char options[LAB_TEXT_MAX];
+
+    snprintf(options, sizeof options, "lowerdir=/lower%s,upperdir=/disk/root,workdir=/disk/work",
+             self->root);
+    return mount_or("overlay", "/new", "overlay", MS_NOATIME, options);
 }
 
 /* The staged product, read-only (a bind takes that flag only from a second call). */
@@ -202,11 +209,11 @@ int root_build(const struct identity *self)
     int r = self->native ? 0 : mount_layers(self);
 
     if (r == 0)
-        r = fill_upper();
+        r = fill_upper(self);
     if (r == 0)
-        r = install_program();
+        r = install_program(self);
     if (r == 0)
-        r = mount_overlay();
+        r = mount_overlay(self);
     if (r == 0)
         r = self->native ? bind_install(self) : mount_host_folders(self);
     if (r == 0 && self->array)

@@ -117,6 +117,8 @@ void settle_files(const struct identity *self)
         note("host name: %s", strerror(errno));
     write_hosts(self);
     write_machine_id(self);
+    if (self->root[0])
+        return;
     define_services(self);
     folder_make("/var/log/corosync", 0755);
     folder_make("/run/corosync", 0755);

@@ -45,7 +45,8 @@ class Cluster:
         def prepare(instance, node):
             i = INSTANCES[instance]
             if unused and not self.lab.config()["native"]:
-                database.write_image(places.disk_folder(self.lab.name) / f"lun{i['lun']}.img")
+                database.write_image(places.disk_folder(self.lab.name) / f"lun{i['lun']}.img",
+                                     for_systemd=self.lab.has_systemd)
                 self.lab[node].run(["mkdir", "-p", i["mount"]])
             else:
                 database.prepare(self.lab[node], self.lab.device(i["lun"]), i["mount"])
@@ -66,6 +67,9 @@ class Cluster:
         """Apply this cluster.yaml; returns what the command said."""
         if text.count("timings:") > 1:
             text = text.replace(TOLERANT, "")
+        if self.lab.has_systemd:        # scenarios name the database versions of Debian 12
+            text = text.replace("version: 15", f"version: {database.version_in(self.lab)}")
+            text = text.replace("version: 10", "version: 11")
         self.lab[node].put(text, YAML)
         return self.run(node, "apply", *options, YAML)
 

@@ -10,8 +10,21 @@ import subprocess
 import tempfile
 from pathlib import Path
 
+from holdfast_lab import Lab, systemd
+
+
+def _version(root: str) -> int:
+    servers = Path(f"{root}/usr/lib/postgresql").glob("[1-9][0-9]/bin/postgres")
+    return max((int(server.parts[-3]) for server in servers), default=0)
+
+
+def version_in(lab: Lab) -> int:
+    """The PostgreSQL version of the lab's nodes."""
+    return _version(lab.config().get("root", ""))
+
+
 # The newest installed PostgreSQL server: 15 on Debian 12, 17 on Debian 13, and 0 if there is none.
-VERSION = max((int(server.parts[-3]) for server in Path("/usr/lib/postgresql").glob("[1-9][0-9]/bin/postgres")), default=0)
+VERSION = _version("")
 BIN = f"/usr/lib/postgresql/{VERSION}/bin"
 
 SETTINGS = """
@@ -31,29 +44,35 @@ umount {mount}
 
 
 @functools.cache
-def _empty_database(subnet: str, settings: str) -> bytes:
+def _empty_database(subnet: str, settings: str, for_systemd: bool = False) -> bytes:
     """The folder `data`, as tar packs it."""
     with tempfile.TemporaryDirectory(prefix="holdfast-initdb-") as folder:
-        shutil.chown(folder, "postgres")
-        subprocess.run([f"{BIN}/initdb", "-D", "data", "-A", "trust", "--no-sync"], cwd=folder, env={},
-                       user="postgres", group="postgres", extra_groups=[], stdout=subprocess.DEVNULL, check=True)
+        options = ["-D", "data", "-A", "trust", "--no-sync"]
+        if for_systemd:
+            script = 'chown postgres . && runuser -u postgres -- /usr/lib/postgresql/*/bin/initdb "$@"'
+            subprocess.run([systemd.TOOL, "run", systemd.ROOT, "--bind", f"{folder}:/mnt", "--chdir", "/mnt",
+                            "sh", "-c", script, "sh", *options], stdout=subprocess.DEVNULL, check=True)
+        else:
+            shutil.chown(folder, "postgres")
+            subprocess.run([f"{BIN}/initdb", *options], cwd=folder, env={},
+                           user="postgres", group="postgres", extra_groups=[], stdout=subprocess.DEVNULL, check=True)
         for name, more in (("pg_hba.conf", f"host all all {subnet} trust\n"), ("postgresql.conf", settings)):
             with Path(folder, "data", name).open("a", encoding="utf-8") as file:
                 file.write(more)
-        return subprocess.run(["tar", "-c", "-I", "gzip -1", "data"], cwd=folder, stdout=subprocess.PIPE,
-                              check=True).stdout
+        return subprocess.run(["tar", "-c", "--numeric-owner", "-I", "gzip -1", "data"], cwd=folder,
+                              stdout=subprocess.PIPE, check=True).stdout
 
 
 def prepare(node, device, mount, subnet="10.77.0.0/24", settings=SETTINGS):
     """Make the file system and an empty database on the disk."""
     node.run(["sh", "-c", SCRIPT.format(device=device, mount=mount)], timeout=180,
-             stdin=_empty_database(subnet, settings))
+             stdin=_empty_database(subnet, settings, node.lab.has_systemd))
 
 
-def write_image(image: Path, subnet: str = "10.77.0.0/24") -> None:
+def write_image(image: Path, subnet: str = "10.77.0.0/24", for_systemd: bool = False) -> None:
     """Like prepare(), but directly in the file of a LUN that no node has used yet. Saves seconds with lab kernels."""
     with tempfile.TemporaryDirectory(prefix="holdfast-image-") as root:
-        subprocess.run(["tar", "-xzm", "-C", root], input=_empty_database(subnet, SETTINGS), check=True)
+        subprocess.run(["tar", "-xzm", "-C", root], input=_empty_database(subnet, SETTINGS, for_systemd), check=True)
         subprocess.run(["mkfs.ext4", "-q", "-F", "-E", "lazy_itable_init=0,lazy_journal_init=0", "-m", "0",
                         "-d", root, image], stdin=subprocess.DEVNULL, check=True)
 

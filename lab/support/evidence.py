@@ -26,6 +26,8 @@ EVIDENCE = {
     "reservations": "for d in /dev/disk/by-id/*0001 /dev/disk/by-id/*0002; do "
                     "timeout 5 sg_persist -k $d; timeout 5 sg_persist -r $d; done",
 }
+JOURNAL = {"holdfastd.log": "journalctl -u holdfastd -o short-precise",
+           "journal": "systemctl --failed; journalctl -n 3000 -o short-precise"}
 
 
 def write(folder, name, text):
@@ -38,7 +40,7 @@ def collect(lab, folder):
     os.makedirs(folder, exist_ok=True)
     for node in lab.nodes:
         write(folder, f"{node.name}.console", node.console())
-        for name, command in EVIDENCE.items():
+        for name, command in (EVIDENCE | JOURNAL if lab.has_systemd else EVIDENCE).items():
             try:
                 done = node.run(command, timeout=15, check=False)
                 write(folder, f"{node.name}.{name}", done.out + done.err)

@@ -25,6 +25,7 @@ PAIR = REPOSITORY / "test/lab/pair.yaml"
 HOSTED = REPOSITORY / "test/lab/hosted.yaml"
 HOME = {"msgbox": "db1", "main": "db2"}
 SERVICES = ("corosync", "holdfastd")
+SLICE = "/sys/fs/cgroup/holdfast.slice"
 RESTORE_S = 90
 ROWS = 50
 PAUSE_MS = 10           # between two rows of a client: all nodes share this machine's processors
@@ -195,13 +196,14 @@ class World:
         return self.lab[name].run(command, check=check, timeout=timeout)
 
     def pid(self, node, service):
-        done = self.in_node(node, ["systemctl", "pid", service], check=False)
+        verb = ["show", "--value", "--property=MainPID"] if self.lab.has_systemd else ["pid"]
+        done = self.in_node(node, ["systemctl", *verb, service], check=False)
         return int(done.out) if done.out.strip().isdigit() else 0
 
     def serves(self, node, name):
         """Does this node have an engine process, the mount or the address of the instance?"""
         i = INSTANCES[name]
-        script = (f"grep . /sys/fs/cgroup/holdfast.slice/{name}/cgroup.procs 2>/dev/null || "
+        script = (f"cat {SLICE}/{name}/cgroup.procs {SLICE}/*/{name}/cgroup.procs 2>/dev/null | grep . || "
                   f"grep ' {i['mount']} ' /proc/mounts || ip -br addr | grep {i['address']}/")
         return self.in_node(node, script, check=False).rc == 0
 
@@ -211,7 +213,8 @@ class World:
     def check_logs(self):
         """A daemon that complained about itself fails the scenario, whatever else was fine."""
         for node in map(self.node, self.cluster.members()):
-            log = self.in_node(node.name, "cat /var/log/holdfastd.log").out
+            command = "journalctl -u holdfastd -o cat" if self.lab.has_systemd else "cat /var/log/holdfastd.log"
+            log = self.in_node(node.name, command).out
             bad = [line for line in log.splitlines() if any(s in line for s in BAD_SIGNS)]
             expect(not bad, f"{node.name}: holdfastd's log is clean, found: {bad[:1]}")
 
