@@ -22,8 +22,8 @@ KERNEL_ARGUMENTS = ("initcall_blacklist=harddog_miscdev_init", "softdog.nowayout
 UNITS = "etc/systemd/system"
 COPIED = {"lab-agent.service": UNITS, "lab-storage.service": UNITS, "lab-storage": "usr/sbin",
           "lab-poweroff": "usr/lib/systemd/system-shutdown"}
-DISABLED = ("postgresql.service", "mariadb.service", "corosync.service", "nfs-*", "fsidd.service", "nfsdcld.service",
-            "rpcbind.service", "getty@*", "e2scrub*", "*.timer")
+DISABLED = ("postgresql.service", "mariadb.service", "nfs-*", "fsidd.service", "nfsdcld.service", "rpcbind.service",
+            "getty@*", "e2scrub*", "*.timer")
 MASKED = ("getty-static.service", "ldconfig.service", "systemd-hwdb-update.service", "systemd-firstboot.service")
 MULTIPATH = """defaults {
  find_multipaths greedy

@@ -73,7 +73,8 @@ class TutorialWorld(SystemdWorld):
         assert not bare
         try:
             done = subprocess.run([REPOSITORY / "test/guide/run", "--systemd", "--keep", "--package", package()],
-                                  env={**os.environ, "LAB": self.lab.name}, stdout=subprocess.PIPE, text=True, check=False)
+                                  env={**os.environ, "LAB": self.lab.name}, stdout=subprocess.PIPE, text=True,
+                                  check=False)
             if done.returncode != 0:
                 raise RuntimeError("the tutorial failed:\n" + "\n".join(done.stdout.splitlines()[-40:-2]))
             print(f"  commands of the tutorial: {done.stdout.splitlines()[-1]}", flush=True)
@@ -88,7 +89,8 @@ class TutorialWorld(SystemdWorld):
         for name in HOME:
             data = INSTANCES[name]["data"]
             self.shell(self.cluster.wait_online(name)["owner"],
-                       f"sed -i s/scram-sha-256/trust/ {data}/pg_hba.conf; sync; kill -HUP $(head -1 {data}/postmaster.pid)")
+                       f"sed -i s/scram-sha-256/trust/ {data}/pg_hba.conf; sync; "
+                       f"kill -HUP $(head -1 {data}/postmaster.pid)")
 
 
 class EmptyWorld(SystemdWorld):

@@ -71,8 +71,9 @@ def test_systemd_reboot(world):
         _wait_in_service(world)
     moves = [(one["instance"], one["reason"]["code"]) for one in records(world, "db2", since, kind="assign")]
     expect(moves[:1] == [("msgbox", "drained")], f"the reboot caused a switchover, not a failover: {moves}")
-    jobs = [line["UNIT"] for line in world.journal("db1", "-b -1 JOB_TYPE=stop UNIT=holdfastd.service UNIT=mnt-backup.mount")]
-    expect(jobs[-4:] == 2 * ["holdfastd.service"] + 2 * ["mnt-backup.mount"], f"the unmount began after the stop: {jobs}")
+    daemon, mount = "holdfastd.service", "mnt-backup.mount"
+    jobs = [line["UNIT"] for line in world.journal("db1", f"-b -1 JOB_TYPE=stop UNIT={daemon} UNIT={mount}")]
+    expect(jobs[-4:] == [daemon, daemon, mount, mount], f"the unmount began after the stop: {jobs}")
     world.shell("db3", "systemctl stop nfs-server")
 
 
@@ -124,7 +125,8 @@ def test_systemd_purge(world):
                                            "    address: 10.77.0.101\n    companions: [{unit: keys.service}]\n"))
     wait_until(lambda: world.pid("db1", "keys"), SLOW_S, "the companion runs")
     found = world.shell("db1", LEFTOVERS)
-    expect(all(word in found for word in ("authkey", "keys.service.d", "5405", "metric 100")), f"before the purge: {found}")
+    expect(all(word in found for word in ("authkey", "keys.service.d", "5405", "metric 100")),
+           f"before the purge: {found}")
     for name in HOME:
         world.cluster.run("db1", "offline", name)
     world.mixed = True      # the cluster cannot be restored

@@ -70,7 +70,8 @@ def test_systemd_delegated_cgroup(world):
 
 def test_systemd_slow_reload(world):
     """db2 runs a service, and db3 must find out that a new service does not run there."""
-    world.on_all("cd /etc/systemd/system; printf '[Service]\\nExecStart=/bin/sleep infinity\\n' | tee old.service new.service")
+    world.on_all("cd /etc/systemd/system; "
+                 "printf '[Service]\\nExecStart=/bin/sleep infinity\\n' | tee old.service new.service")
     with_old = world.yaml + SERVICE.format(name="old")
     world.cluster.apply(with_old)
     world.cluster.wait_online("old", "db2")
