@@ -10,6 +10,7 @@
 #include "config/reader.h"
 
 /* Addresses are in their subnets and used once; sets each instance's prefix. */
+void hf_check_ports(struct hf_reader *r);
 void hf_check_addresses(struct hf_reader *r);
 
 /* A disk and a mount point belong to one instance; data is on a disk. */
@@ -49,5 +50,11 @@ static inline const struct hf_yaml *hf_check_at(const struct hf_yaml *map, const
     const struct hf_yaml *yaml = hf_yaml_get(map, key);
     return yaml ? yaml : map;
 }
+
+/* replicated.c. Runs last: it adds members, which have no place in the file. */
+void hf_expand_replicated(struct hf_reader *r);
+/* Sets the defaults that differ for a replicated instance. */
+void hf_replicated_defaults(const struct hf_spec *spec, const struct hf_instance_spec *instance,
+                            struct hf_instance_spec *defaults);
 
 #endif

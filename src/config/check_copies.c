@@ -116,7 +116,7 @@ static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsig
         hf_fault(r, copies_at(r, i, "follows_site"),
                  "copies.follows_site requires copies.site.\n"
                  "  Set copies.site to the instance's virtual IP address at the other site.");
-    if (spec->site[0] && !strcmp(spec->site, source->address))
+    if (spec->site[0] && hf_spec_has_address(source, spec->site))
         hf_fault(r, copies_at(r, i, "site"),
                  "copies.site is this instance's own address.\n"
                  "  Set copies.site to the instance's virtual IP address at the other site.");
@@ -137,9 +137,9 @@ static void check_source(struct hf_reader *r, unsigned i, unsigned copies, unsig
                  "%u replicas are configured, but %s.\n"
                  "  Keep only one replica.",
                  copies, one_copy);
-    else if (copies > HF_COPIES_MAX)
+    else if (copies > HF_FOLLOWERS_MAX)
         hf_fault(r, r->instances[i], "%u replicas are configured; the maximum is %u.", copies,
-                 HF_COPIES_MAX);
+                 HF_FOLLOWERS_MAX);
     if (!copies && !spec->site[0])
         return;
     check_member(r, i);
@@ -175,7 +175,8 @@ void hf_check_copies(struct hf_reader *r)
             prompt[one->copies.follows - 1]++;
     }
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (!r->instances[i] || r->spec->instances[i].copies.follows)
+        if (!r->instances[i] || r->spec->instances[i].copies.follows ||
+            hf_spec_is_group(&r->spec->instances[i]))
             continue;
         hf_reader_enter(r, "instance", r->spec->instances[i].name);
         check_source(r, i, copies[i], prompt[i]);

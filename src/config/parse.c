@@ -15,6 +15,7 @@ static void read_and_check(struct hf_reader *r)
     hf_check_owners(r);
     hf_check_names(r);
     hf_check_copies(r);
+    hf_check_ports(r);
     hf_check_relations(r);
     hf_check_units(r);
     hf_check_shipping(r);
@@ -24,6 +25,7 @@ static void read_and_check(struct hf_reader *r)
     hf_check_timings(r);
     hf_check_alerts(r);
     hf_check_poolers(r);
+    hf_expand_replicated(r);
 }
 
 static int parse(struct hf_reader *r, const char *text, size_t length, struct hf_spec *ret_spec)

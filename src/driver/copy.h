@@ -11,6 +11,10 @@
 #define HF_COPY_PREFIX "holdfast_" /* of the name by which its source knows a copy */
 #define HF_COPY_SITE HF_COPY_PREFIX "site"
 
+/* Only a group on shared disks can have another site. Released nodes expect it at this index. */
+#define HF_SHARED_MEMBERS_MAX 4u
+#define HF_SITE_INDEX HF_SHARED_MEMBERS_MAX
+
 struct hf_driver_copy {
     uint8_t role;                     /* enum hf_copy_role; HF_COPY_NONE: all else is empty */
     uint8_t data;                     /* enum hf_copy_data */
@@ -27,7 +31,6 @@ struct hf_driver_copy {
     uint64_t site_ms;      /* when this site was promoted: of two primaries the later one stays */
     char credentials[128]; /* "" = copies log in as the engine's user */
     char listens[2][48];   /* its own address, and the one that it has while it leads */
-    char also[48];         /* address up, down, announce, keep: a second one; "" = none */
     char reader[48];       /* the group's reader address; "" = none, or leave it alone */
     bool has_reader;       /* the reader address belongs on this member now */
     char former[64];       /* who led before: its clients are told, too */
@@ -35,20 +38,13 @@ struct hf_driver_copy {
     /* This replica is the target of a switchover: its stream ends readers that block replay, and
      * reports every change of `applied` at once. */
     bool switchover;
-    char mounts[HF_MEMBERS_MAX * 4][128]; /* mount points of all members; "" = unused */
+    /* Of `storage: replicated`. Member 0 is the group, which has no server and the name "". */
+    bool replicated;
+    bool detach;    /* an election: follow nobody, and report HF_SAID_DETACHED and `position` */
+    char group[64]; /* name of the configured instance */
+    char nodes[HF_MEMBERS_MAX][48]; /* address of each member's node */
+    char mounts[4 * 4][128];        /* mount points of all members; "" = unused */
 };
-
-#define HF_COPY_LISTEN_MAX (3u * 48u)
-
-/* Every address that a member may get while it runs, separated by commas. */
-static inline const char *hf_copy_listen_list(const struct hf_driver_copy *copy,
-                                              char ret[HF_COPY_LISTEN_MAX])
-{
-    (void)snprintf(ret, HF_COPY_LISTEN_MAX, "%.47s%s%.47s%s%.47s", copy->listens[1],
-                   copy->listens[0][0] ? "," : "", copy->listens[0], copy->reader[0] ? "," : "",
-                   copy->reader);
-    return ret;
-}
 
 /* A copy that streams tries its login so often: it needs it at its source's next takeover. */
 #define HF_COPY_LOGIN_MS 15000u
@@ -89,7 +85,7 @@ static inline uint64_t hf_apply_lag_ms(struct hf_apply_timer *timer, uint64_t re
 /* HF_OP_ENGINE_COPIES: when `said` has changed, at each look while one is `held`, and every second.
  * The text says what is amiss. */
 struct hf_driver_copies {
-    uint32_t said;            /* HF_SAID_*; also of a start that failed */
+    uint64_t said;            /* HF_SAID_*; also of a start that failed */
     uint8_t held;             /* of a primary: set of the members for which commits wait just now */
     bool streams;             /* of a copy: it gets its source's log now */
     bool source_serves;       /* it answers, as a primary; */
@@ -114,9 +110,9 @@ struct hf_driver_copies {
     char sync_error[256]; /* replica: why it lacks its primary's configuration; "" = it has it */
     struct {
         bool streams;
-        uint64_t behind;      /* bytes of log that it lacks, */
-        uint64_t kept;        /* and that are kept here for it */
-    } of[HF_MEMBERS_MAX + 1]; /* who follows it, by member; then the other site */
+        uint64_t behind;  /* bytes of log that it lacks, */
+        uint64_t kept;    /* and that are kept here for it */
+    } of[HF_MEMBERS_MAX]; /* who follows it: by member, or HF_SITE_INDEX */
 };
 
 #endif

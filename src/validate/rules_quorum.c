@@ -126,10 +126,13 @@ static void one_conf_nodes(struct hf_run *run, unsigned n, const json_t *facts)
                    node->name);
             return;
         }
+        const char *ring0 = hf_fact_text(entry, "ring0_addr"),
+                   *ring1 = hf_fact_text(entry, "ring1_addr");
+        bool public_first = strcmp(ring0, node->public_address) == 0;
         if ((node->private_address[0] &&
-             strcmp(hf_fact_text(entry, "ring0_addr"), node->private_address) != 0) ||
-            (node->public_address[0] &&
-             strcmp(hf_fact_text(entry, "ring1_addr"), node->public_address) != 0)) {
+             strcmp(public_first ? ring1 : ring0, node->private_address) != 0) ||
+            (node->public_address[0] && !public_first &&
+             strcmp(ring1, node->public_address) != 0)) {
             hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
                    "corosync.conf and cluster.yaml have different addresses for %s; corosync.conf "
                    "has %s, %s",
@@ -385,7 +388,7 @@ const struct hf_check hf_checks_quorum[] = {
      "Use a small dedicated disk for the witness.", .run = hf_rule_witness_apart},
     {"quorum.witness-service", "corosync-qdevice is installed on every node",
      "A node needs corosync-qdevice to request the vote of a witness host.",
-     "Run `apt install corosync-qdevice`.", .run = hf_rule_witness_service},
+     "Install the package corosync-qdevice.", .run = hf_rule_witness_service},
     {"quorum.witness-certificate", "Every node has a certificate for the witness host",
      "corosync-qnetd rejects a node without a certificate. Without TLS, it does not authenticate "
      "nodes at all.",
@@ -448,7 +451,7 @@ const struct hf_check hf_checks_quorum[] = {
      .run = fencing},
     {"quorum.fence-agents", "The fence agents are installed on every node",
      "Any node may need to fence another node.",
-     "Run `apt install fence-agents`, or correct `agent:` under `fencing:`. A custom agent and its "
+     "Install the agent's package, or correct `agent:` under `fencing:`. A custom agent and its "
      "parent directories must be owned by root and writable only by root.",
      .run = hf_rule_fence_agents},
     {"quorum.fence-options", "Only root can read the fence agents' options files",
