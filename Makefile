@@ -10,6 +10,7 @@
 # make docs           build the manual as a web site
 # make check          run the tests that every change must pass; CHECK=... selects some
 # make check-full     run all tests; RESUME=1 continues an interrupted run
+# make check-systemd  test the Debian 13 package on nodes with systemd: the tutorial, power cuts, reboots, patch, purge
 # make lab            prepare for lab/up and test/lab/run
 # make guide          set up three lab nodes with the commands of the manual, and leave them running
 # make drill          inject every failure of the checklist and write a report; JSON=FILE HTML=FILE
@@ -86,6 +87,11 @@ stage:
 
 lab: stage
 	@lab/prepare
+
+.PHONY: check-systemd
+check-systemd: lab
+	@lab/prepare-systemd $(DIR)
+	@$(IN_LAB) test/lab/run $(or $(ARGS),--only systemd_)
 
 guide: lab
 	@LAB=$(or $(LAB),holdfast) $(IN_LAB) test/guide/run --keep $(ARGS)

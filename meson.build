@@ -68,6 +68,8 @@ install_data('debian/apt/51holdfast-cluster', install_dir: etc / 'apt/apt.conf.d
 configure_file(input: 'systemd/holdfast-guard.service', output: 'holdfast-guard.service',
   configuration: {'sbindir': get_option('prefix') / get_option('sbindir')},
   install: true, install_dir: units)
+install_data('systemd/holdfast-instances.service', install_dir: units)
+install_data('systemd/corosync.conf', rename: '10-holdfast.conf', install_dir: units / 'corosync.service.d')
 install_data('systemd/sysusers.conf', rename: 'holdfast.conf',
   install_dir: get_option('prefix') / 'lib/sysusers.d')
 configure_file(input: 'systemd/59-holdfast.rules', output: '59-holdfast.rules',

@@ -17,8 +17,9 @@ static const struct hf_module *const modules[] = {&hf_audit_module,
                                                   &hf_shutdown_module,
                                                   NULL};
 
-void hf_log(const char *format, ...)
+void hf_log_at(enum hf_log_level level, const char *format, ...)
 {
+    (void)level;
     char text[SIM_TEXT];
     va_list arguments;
     va_start(arguments, format);

@@ -138,6 +138,12 @@ struct hf_engine_memory {
 /* What a driver states (HF_STATED_IS) where its node's own files may have that setting. */
 #define HF_STATED_MEMORY "its memory"
 
+/* Minimum resource limits of a server, as in its vendor's systemd unit. 0 = inherit the limit. */
+#define HF_RLIMIT_MAX UINT64_MAX
+struct hf_engine_rlimits {
+    uint64_t files, processes, locked_bytes;
+};
+
 #define HF_ENGINE_ALIKE_MAX 4u
 #define HF_ENGINE_YEARS_MAX 4u
 #define HF_ENGINE_LIMITS_MAX 4u
@@ -183,6 +189,7 @@ struct hf_engine {
     bool one_address;  /* it listens on one IP address or on all, but not on a list */
     uint16_t own_port; /* it listens there for itself, so engine.port is another; 0 = none */
     struct hf_engine_memory memory;
+    struct hf_engine_rlimits rlimits;
     struct hf_engine_advice advice;
 
     struct hf_engine_string libpq, jdbc, odbc, dotnet, javascript, libmariadb;

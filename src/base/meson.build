@@ -18,6 +18,7 @@ base_sources = files(
   'secret.c',
   'size.c',
   'strbuf.c',
+  'systemd.c',
   'theirs.c',
   'warning_code.c',
 )

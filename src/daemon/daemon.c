@@ -37,7 +37,7 @@ static void group_up(void *user, uint32_t node)
 {
     struct hf_daemon *daemon = user;
     if (node != daemon->host.node.id)
-        hf_log(
+        hf_log_error(
             "node ID mismatch: corosync reports %u but %s contains %u; holdfastd cannot continue",
             node, HF_NODE_FILE_PATH, daemon->host.node.id);
     HF_ASSERT(node == daemon->host.node.id);
@@ -48,7 +48,7 @@ static void group_up(void *user, uint32_t node)
 static void group_down(void *user, const char *why)
 {
     struct hf_daemon *daemon = user;
-    hf_log("corosync: %s", why);
+    hf_log_warning("corosync: %s", why);
     daemon->host.members = 0;
     HF_NOTIFY(&daemon->host, disconnected, user);
     struct hf_event event = {.type = HF_EVENT_GROUP_DOWN};
@@ -137,7 +137,7 @@ static void journal_synced(void *user, uint64_t mark)
 static void journal_problem(void *user, const char *text)
 {
     (void)user;
-    hf_log("journal: %s", text);
+    hf_log_error("journal: %s", text);
 }
 
 static bool restore(void *user, bool snapshot, const uint8_t *bytes, size_t length)
@@ -148,9 +148,10 @@ static bool restore(void *user, bool snapshot, const uint8_t *bytes, size_t leng
     if (daemon->events)
         hf_recorder_restored(hf_events_recorder(daemon->events), snapshot, ok, bytes, length);
     if (!ok)
-        hf_log("journal replay stopped at decision %llu: the next record is invalid or out of "
-               "sequence",
-               (unsigned long long)hf_core_state(daemon->core)->index);
+        hf_log_error(
+            "journal replay stopped at decision %llu: the next record is invalid or out of "
+            "sequence",
+            (unsigned long long)hf_core_state(daemon->core)->index);
     return ok;
 }
 
@@ -165,7 +166,7 @@ static void on_tick(uv_timer_t *timer)
     HF_NOTIFY(&daemon->host, tick, &daemon->host);
     const char *unrecorded = hf_events_check(daemon->events);
     if (unrecorded)
-        hf_log("%s", unrecorded);
+        hf_log_warning("%s", unrecorded);
     hf_memory_trim(daemon->core);
 }
 
@@ -206,7 +207,8 @@ static void open_events(struct hf_daemon *daemon, const char *state_dir)
 {
     int rc = hf_events_new(state_dir, &daemon->events);
     if (rc < 0)
-        hf_log("cannot start the event log, so events will not be recorded: %s", uv_strerror(rc));
+        hf_log_warning("cannot start the event log, so events will not be recorded: %s",
+                       uv_strerror(rc));
 }
 
 static int open_loop(struct hf_daemon *daemon)
@@ -237,7 +239,7 @@ static int open_control(struct hf_daemon *daemon, const char *socket_path)
     };
     int rc = hf_control_new(&daemon->loop, &options, &daemon->host.control, &error);
     if (rc < 0)
-        hf_log("%s", error.text);
+        hf_log_error("%s", error.text);
     return rc;
 }
 
@@ -305,14 +307,14 @@ static int load(struct hf_daemon *daemon, const char *state_dir, const char *nod
     struct hf_error error = {""};
     int rc = hf_node_file_read(node_path, &daemon->host.node, &error);
     if (rc < 0) {
-        hf_log("%s", error.text);
+        hf_log_error("%s", error.text);
         return rc;
     }
     open_events(daemon, state_dir);
     make_core(daemon, watchdog);
     rc = hf_journal_load(state_dir, restore, daemon, &error);
     if (rc < 0)
-        hf_log("%s", error.text);
+        hf_log_error("%s", error.text);
     if (daemon->events)
         hf_recorder_ready(hf_events_recorder(daemon->events), daemon->core);
     return rc;
@@ -321,6 +323,7 @@ static int load(struct hf_daemon *daemon, const char *state_dir, const char *nod
 int hf_daemon_run(const char *state_dir, const char *socket_path, const char *node_path,
                   const char *watchdog_path)
 {
+    hf_systemd_init();
     if (!hf_daemon_can_read(state_dir))
         return HF_DAEMON_TOO_OLD;
     struct hf_daemon *daemon = calloc(1, sizeof(*daemon));
@@ -340,6 +343,9 @@ int hf_daemon_run(const char *state_dir, const char *socket_path, const char *no
     if (rc == 0) {
         hf_log("holdfastd started on %s (node %u of %s)", daemon->host.node.name,
                daemon->host.node.id, daemon->host.node.cluster);
+        /* Ready means that the control socket accepts commands. A boot must not wait for quorum. */
+        if ((rc = hf_systemd_ready()) < 0)
+            hf_log_error("cannot report readiness to systemd: %s", uv_strerror(rc));
         struct hf_event event = {.type = HF_EVENT_TICK};
         hf_host_submit(&daemon->host, &event);
         (void)uv_run(&daemon->loop, UV_RUN_DEFAULT);

@@ -29,7 +29,8 @@ static void halt(struct hf_daemon *daemon, const struct hf_action *action)
     uint16_t code = action->reason.code;
     char text[512];
     (void)hf_reason_text(&action->reason, &hf_core_state(daemon->core)->spec, text, sizeof(text));
-    hf_log("stopping: %s", text);
+    hf_log_at(code == HF_REASON_NODE_REMOVED ? HF_LEVEL_INFO : HF_LEVEL_ERROR, "stopping: %s",
+              text);
     daemon->host.leaving = code == HF_REASON_NODE_REMOVED;
     daemon->too_old = code == HF_REASON_FORMAT_TOO_NEW || code == HF_REASON_CONFIG_UNREADABLE;
     if (!daemon->host.leaving && !daemon->too_old)
@@ -49,7 +50,7 @@ static void multicast(struct hf_daemon *daemon, const struct hf_action *action)
 {
     int rc = hf_group_send(daemon->group, bytes_of(daemon, action), action->length);
     if (rc < 0 && rc != -ENOTCONN)
-        hf_log("cannot send a cluster message: %s", uv_strerror(rc));
+        hf_log_warning("cannot send a cluster message: %s", uv_strerror(rc));
 }
 
 static void execute(struct hf_daemon *daemon, const struct hf_action *action)

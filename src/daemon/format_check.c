@@ -24,9 +24,10 @@ bool hf_daemon_can_read(const char *state_dir)
     /* Read errors are reported later, when the journal is loaded. */
     if (hf_journal_load(state_dir, check_record, &newest, &error) < 0 || newest <= HF_FORMAT_NEWEST)
         return true;
-    hf_log("cannot start: the cluster state in %s has format %u, but holdfastd %s supports only "
-           "formats up to %u; install the version that the other nodes run, then start holdfastd "
-           "again",
-           state_dir, newest, HF_VERSION, HF_FORMAT_NEWEST);
+    hf_log_error(
+        "cannot start: the cluster state in %s has format %u, but holdfastd %s supports only "
+        "formats up to %u; install the version that the other nodes run, then start holdfastd "
+        "again",
+        state_dir, newest, HF_VERSION, HF_FORMAT_NEWEST);
     return false;
 }

@@ -34,14 +34,14 @@ static void systemctl(char *verb, char *service, char *other)
 {
     const struct hf_child_spec spec = {.argv = HF_ARGV("systemctl", verb, service, other)};
     if (hf_child_run(&spec, HF_CHILD_FOREVER, NULL) != 0)
-        hf_log("`systemctl %s %s` failed; run it manually", verb, service);
+        hf_log_error("`systemctl %s %s` failed; run it manually", verb, service);
 }
 
 static void drop_file(const char *path)
 {
     int rc = hf_durable_file_remove(path);
     if (rc < 0)
-        hf_log("cannot remove %s: %s; remove it manually", path, uv_strerror(rc));
+        hf_log_error("cannot remove %s: %s; remove it manually", path, uv_strerror(rc));
 }
 
 void hf_leave_finish(const char *state_dir, const char *node_path)

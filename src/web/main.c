@@ -52,8 +52,8 @@ static bool leave_root(const struct places *places)
         return true;
     const struct passwd *user = getpwnam(HF_ROLES_WEB_USER);
     if (!user || user->pw_uid == 0) {
-        hf_web_log("refusing to run as root: user " HF_ROLES_WEB_USER
-                   " is missing; run systemd-sysusers to create it");
+        hf_web_log(HF_LEVEL_ERROR, "refusing to run as root: user " HF_ROLES_WEB_USER
+                                   " is missing; run systemd-sysusers to create it");
         return false;
     }
     for (size_t f = 0; f < 2; f++)
@@ -62,7 +62,7 @@ static bool leave_root(const struct places *places)
     if (initgroups(user->pw_name, user->pw_gid) == 0 && setgid(user->pw_gid) == 0 &&
         setuid(user->pw_uid) == 0 && prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0)
         return true;
-    hf_web_log("cannot switch to user " HF_ROLES_WEB_USER ": %s", strerror(errno));
+    hf_web_log(HF_LEVEL_ERROR, "cannot switch to user " HF_ROLES_WEB_USER ": %s", strerror(errno));
     return false;
 }
 
@@ -91,7 +91,8 @@ static void announce(struct hf_web *web, const char *run)
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
     if (fd < 0 || fchmod(fd, 0644) < 0 || json_dumpfd(web->announced, fd, JSON_COMPACT) < 0 ||
         flock(fd, LOCK_EX) < 0)
-        hf_web_log("cannot write %s: %s; `holdfast web login` will not find this service", path,
+        hf_web_log(HF_LEVEL_ERROR,
+                   "cannot write %s: %s; `holdfast web login` will not find this service", path,
                    strerror(errno));
 }
 
@@ -118,18 +119,18 @@ static int run(struct hf_web *web, const struct places *places)
         (void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max});
     if (hf_web_settings_read(places->settings, &web->settings, &error) < 0 ||
         (settings->port && !(web->tls = hf_web_tls(settings, places->state, &error)))) {
-        hf_web_log("%s", error.text);
+        hf_web_log(HF_LEVEL_ERROR, "%s", error.text);
         return EXIT_SETTINGS;
     }
     if (error.text[0])
-        hf_web_log("%s", error.text);
+        hf_web_log(HF_LEVEL_ERROR, "%s", error.text);
     if (!(web->loop = event_base_new()) || !open_ports(web, &error)) {
-        hf_web_log("%s", error.text);
+        hf_web_log(HF_LEVEL_ERROR, "%s", error.text);
         return 1;
     }
     web->tally = hf_web_tally_new(hf_wall_ms());
     announce(web, places->run);
-    hf_web_log("started on %s: HTTPS port %u, HTTP port %u (0 = off)",
+    hf_web_log(HF_LEVEL_INFO, "started on %s: HTTPS port %u, HTTP port %u (0 = off)",
                settings->listen[0] ? settings->listen : "all addresses", settings->port,
                settings->plain_port);
     return event_base_dispatch(web->loop) < 0;

@@ -7,14 +7,14 @@
 
 #define POLICY "Content-Security-Policy"
 
-void hf_web_log(const char *format, ...)
+void hf_web_log(enum hf_log_level level, const char *format, ...)
 {
     struct hf_error line;
     va_list arguments;
     va_start(arguments, format);
     (void)vsnprintf(line.text, sizeof(line.text), format, arguments);
     va_end(arguments);
-    (void)fprintf(stderr, "holdfast-web: %s\n", line.text);
+    (void)fprintf(stderr, "%sholdfast-web: %s\n", hf_systemd_prefix(level), line.text);
 }
 
 void hf_web_after(struct event *timer, uint64_t ms)

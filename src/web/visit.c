@@ -54,7 +54,8 @@ static void turn_away(struct hf_visit *visit, const char *why)
 {
     static uint64_t next_ms;
     if (hf_monotonic_ms() >= next_ms) {
-        hf_web_log("closed a connection from %s: %s (logged at most once a minute)", visit->address,
+        hf_web_log(HF_LEVEL_WARNING,
+                   "closed a connection from %s: %s (logged at most once a minute)", visit->address,
                    why);
         next_ms = hf_monotonic_ms() + TOLD_EVERY_MS;
     }

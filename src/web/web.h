@@ -5,6 +5,7 @@
 #include <event2/event.h>
 #include <openssl/ssl.h>
 
+#include "base/systemd.h"
 #include "web/settings.h"
 
 struct hf_web {
@@ -19,7 +20,8 @@ struct hf_web {
 };
 
 /* One line to standard error, which is the journal. */
-__attribute__((format(printf, 1, 2))) void hf_web_log(const char *format, ...);
+__attribute__((format(printf, 2, 3))) void hf_web_log(enum hf_log_level level, const char *format,
+                                                      ...);
 
 /* Runs after so many ms, in place of when it was to. */
 void hf_web_after(struct event *timer, uint64_t ms);

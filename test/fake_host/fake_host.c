@@ -100,8 +100,9 @@ json_t *fake_report(struct hf_host *host)
 
 /* ---- The host interface ---- */
 
-void hf_log(const char *format, ...)
+void hf_log_at(enum hf_log_level level, const char *format, ...)
 {
+    (void)level;
     va_list args;
     va_start(args, format);
     (void)vsnprintf(fake.log, sizeof(fake.log), format, args);

@@ -28,6 +28,7 @@ AREAS = {
     "alerts": ("alerts", "alerts_tell_a_cable_and_a_broken_way_but_no_drain"),
     "monitoring": ("watched web", "haproxy_follows_the_instance"),
     "security": ("keys roles", "key_is_renewed who_may_do_what"),
+    "systemd": ("systemd_*", ""),
     "upgrade": ("upgrade released* patch", "rolling_upgrade"),
 }
 

@@ -113,7 +113,8 @@ def scenarios(full: bool) -> Iterator[Job]:
         job = in_lab(name, nodes, "test/lab/run", *([] if full else ["--tolerant"]), *tests, alone=alone)
         if full and "/differential/" in name:
             job = replace(job, env={"SEED": str(secrets.randbelow(2 ** 31)), "ROUNDS": "10"})
-        yield replace(job, tests=tests, prepare=("tools/released", str(BUILD)) if "/released" in name else ())
+        tool = "lab/prepare-systemd" if "/systemd/" in name else "tools/released" if "/released" in name else ""
+        yield replace(job, tests=tests, prepare=(tool, str(BUILD)) if tool else ())
 
 
 def end_to_end(full: bool) -> Iterator[Job]:

@@ -17,9 +17,9 @@ struct hf_timer {
     void *user;
 };
 
-void hf_log(const char *format, ...)
+void hf_log_at(enum hf_log_level level, const char *format, ...)
 {
-    if (!getenv("JOURNAL_STREAM")) {
+    if (!hf_systemd_has_journal()) {
         uint64_t now_ms = hf_wall_ms();
         time_t now = (time_t)(now_ms / 1000);
         struct tm tm;
@@ -37,7 +37,7 @@ void hf_log(const char *format, ...)
     for (char *rest = message;
          (line = rest) != NULL;) { /* the text can come from other programs or nodes */
         hf_encoding_clean(strsep(&rest, "\n"));
-        (void)fprintf(stderr, "%s\n", line);
+        (void)fprintf(stderr, "%s%s\n", hf_systemd_prefix(level), line);
     }
 }
 
@@ -47,9 +47,10 @@ uint64_t hf_host_wall_ms(struct hf_host *host)
     uint64_t since_ms = daemon->clock.since_ms, wall_ms = hf_wall_ms();
     uint64_t kept_ms = hf_kept_wall_ms(&daemon->clock, hf_boottime_ms(), wall_ms);
     if (daemon->clock.since_ms && daemon->clock.since_ms != since_ms)
-        hf_log("the system clock changed by %+lld s; the new time will be used if it is stable for "
-               "%u minutes",
-               (long long)(wall_ms - kept_ms) / 1000, HF_CLOCK_HOLDS_MS / 60000);
+        hf_log_warning(
+            "the system clock changed by %+lld s; the new time will be used if it is stable for "
+            "%u minutes",
+            (long long)(wall_ms - kept_ms) / 1000, HF_CLOCK_HOLDS_MS / 60000);
     return kept_ms;
 }
 

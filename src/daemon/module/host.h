@@ -9,6 +9,7 @@
 #include <jansson.h>
 
 #include "base/child.h"
+#include "base/systemd.h"
 #include "core/core.h"
 #include "daemon/control/control.h"
 #include "daemon/join/node_file.h"
@@ -33,7 +34,16 @@ struct hf_host {
     struct hf_strbuf parts[HF_NODES_MAX];
 };
 
-__attribute__((format(printf, 1, 2))) void hf_log(const char *format, ...);
+__attribute__((format(printf, 2, 3))) void hf_log_at(enum hf_log_level level, const char *format,
+                                                     ...);
+#define hf_log(...) hf_log_at(HF_LEVEL_INFO, __VA_ARGS__)
+#define hf_log_warning(...) hf_log_at(HF_LEVEL_WARNING, __VA_ARGS__)
+#define hf_log_error(...) hf_log_at(HF_LEVEL_ERROR, __VA_ARGS__)
+
+static inline enum hf_log_level hf_warning_if(bool problem)
+{
+    return problem ? HF_LEVEL_WARNING : HF_LEVEL_INFO;
+}
 
 /* Time since boot, and the wall clock with sudden jumps filtered out. */
 uint64_t hf_host_now_ms(const struct hf_host *host);

@@ -30,8 +30,8 @@ int hf_message_send_binary(struct hf_host *host, const void *data, size_t length
 {
     int rc = hf_host_send(host, data, length);
     if (rc < 0 && rc != -ENOTCONN)
-        hf_log("cannot send a message to the other nodes (type %.4s): %s", (const char *)data,
-               strerror(-rc));
+        hf_log_warning("cannot send a message to the other nodes (type %.4s): %s",
+                       (const char *)data, strerror(-rc));
     return rc;
 }
 
@@ -51,8 +51,8 @@ bool hf_message_send(struct hf_host *host, const struct hf_module *module, json_
     size_t most = split ? PART_MAX : WHOLE_MAX;
     bool sent = length > 0 && length <= TOTAL_MAX;
     if (!sent)
-        hf_log("cannot send a message to the other nodes (type %.4s): it is %s", module->tag,
-               length ? "too large" : "invalid");
+        hf_log_warning("cannot send a message to the other nodes (type %.4s): it is %s",
+                       module->tag, length ? "too large" : "invalid");
     memcpy(frame, module->tag, TAG);
     frame[TAG] = (char)(split ? split_version(module) : 1);
     for (size_t at = 0; sent && at < length; at += most) {

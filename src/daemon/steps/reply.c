@@ -76,7 +76,8 @@ static void log_network(const struct hf_driver_reply *reply)
         how = reply->status == HF_DRV_OK
                   ? "available"
                   : hf_driver_status_text((enum hf_driver_status)reply->status);
-    hf_log("public network: %s%s%s", how, reply->text[0] ? ": " : "", reply->text);
+    hf_log_at(hf_warning_if(reply->status != HF_DRV_OK), "public network: %s%s%s", how,
+              reply->text[0] ? ": " : "", reply->text);
 }
 
 /* Copies the operation's results. address: the instance has a virtual IP address. */
@@ -125,9 +126,10 @@ void hf_step_replied(struct hf_host *host, const struct hf_driver_reply *reply)
     if (reply->op == HF_OP_NETWORK)
         log_network(reply);
     else if (instance >= HF_INSTANCES_MAX)
-        hf_log("%s: %s%s%s", hf_driver_op_name((enum hf_driver_op)reply->op),
-               hf_driver_status_text((enum hf_driver_status)reply->status),
-               reply->text[0] ? ": " : "", reply->text);
+        hf_log_at(hf_warning_if(reply->status != HF_DRV_OK), "%s: %s%s%s",
+                  hf_driver_op_name((enum hf_driver_op)reply->op),
+                  hf_driver_status_text((enum hf_driver_status)reply->status),
+                  reply->text[0] ? ": " : "", reply->text);
     event.step = (struct hf_event_step){
         .id = reply->id,
         .status = (uint8_t)status_of((enum hf_driver_status)reply->status),

@@ -115,6 +115,8 @@ int hf_usage_read(const char *instance, struct hf_usage *ret)
     if (hf_cgroup_read(instance, "io.stat", text, sizeof(text)) >= 0 &&
         hf_usage_parse_io(text, hf_usage_lowest_device, ret))
         ret->known |= HF_USAGE_IO;
+    if (~ret->known & (HF_USAGE_MEMORY | HF_USAGE_IO))
+        hf_cgroup_enable_counters(instance);
     return 0;
 }
 

@@ -218,10 +218,10 @@ static void record_success(struct addresses *addresses, uint16_t i,
     if (!reply->text[0])
         return;
     address->announced_s = addresses->seconds;
-    hf_log("%s: virtual IP address %s %s: %s", spec->name, address->ip,
-           reply->address_keep.put_back ? "disappeared from this node and was restored"
-                                        : "is reachable on this node again",
-           reply->text);
+    hf_log_warning("%s: virtual IP address %s %s: %s", spec->name, address->ip,
+                   reply->address_keep.put_back ? "disappeared from this node and was restored"
+                                                : "is reachable on this node again",
+                   reply->text);
 }
 
 static const char *problem_of(const struct address *address, const struct hf_driver_reply *reply)
@@ -247,8 +247,8 @@ static void update_problem(struct addresses *addresses, uint16_t i,
         return;
     (void)snprintf(address->why, sizeof(address->why), "%s", why);
     if (why[0])
-        hf_log("%s: virtual IP address %s might be unreachable on this node: %s; retrying",
-               spec->name, address->ip, why);
+        hf_log_warning("%s: virtual IP address %s might be unreachable on this node: %s; retrying",
+                       spec->name, address->ip, why);
     hf_report_changed(addresses->host);
 }
 

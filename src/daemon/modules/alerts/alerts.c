@@ -99,7 +99,8 @@ static void delivered(struct hf_alerting *alerting, unsigned way, bool ok, const
 {
     hf_voice_carried(alerting->voice, way, ok ? NULL : text, hf_boottime_ms());
     if (ok || !alerting->failing[way])
-        hf_log("alert by %s: %s%s", hf_way_word(way), text, ok ? "" : "; will retry");
+        hf_log_at(hf_warning_if(!ok), "alert by %s: %s%s", hf_way_word(way), text,
+                  ok ? "" : "; will retry");
     alerting->failing[way] = !ok;
     drain_loopback(alerting);
 }
@@ -233,9 +234,10 @@ static json_t *read_file(const struct hf_alerting *alerting)
     bool ours = cluster && strcmp(cluster, alerting->host->node.cluster) == 0;
     json_t *all = ours ? json_incref(json_object_get(file, "kept")) : NULL;
     if (!all && access(alerting->path, F_OK) == 0)
-        hf_log("ignoring %s, which is corrupt or belongs to another cluster; using the alert queue "
-               "of the other nodes",
-               alerting->path);
+        hf_log_warning(
+            "ignoring %s, which is corrupt or belongs to another cluster; using the alert queue "
+            "of the other nodes",
+            alerting->path);
     json_decref(file);
     return all;
 }

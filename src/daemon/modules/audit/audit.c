@@ -444,7 +444,7 @@ static int on_open(struct hf_host *host)
 
     audit->list = json_array();
     if (hf_journal_load_asked(host->state_dir, loaded, audit, &error) < 0)
-        hf_log("%s; older history entries will not show who ran the command", error.text);
+        hf_log_warning("%s; older history entries will not show who ran the command", error.text);
     return 0;
 }
 

@@ -177,8 +177,8 @@ static void periodic_output(void *user, json_t *line)
     const json_t *next = json_object_get(result, "next_ms");
     const char *fault = hf_json_text(result, "fault");
     if (fault[0] && strcmp(fault, hf_json_text(periodic->result, "fault")) != 0)
-        hf_log("%s: backup job \"%s\" failed: %s", periodic->name ? periodic->name : "cluster",
-               periodic->word, fault);
+        hf_log_error("%s: backup job \"%s\" failed: %s",
+                     periodic->name ? periodic->name : "cluster", periodic->word, fault);
     periodic->answered = next != NULL;
     if (next)
         periodic->due_ms = hf_host_now_ms(periodic->host) + (uint64_t)json_integer_value(next);

@@ -75,7 +75,8 @@ static void conclude(struct hf_restore_points *points, const char *fault, json_t
     struct hf_host *host = points->host;
     const char *name = hf_json_text(points->own.mark, "name");
     if (fault[0] || points->own.connection)
-        hf_log("restore point %s: %s%s", name, fault[0] ? "failed: " : "created", fault);
+        hf_log_at(hf_warning_if(fault[0]), "restore point %s: %s%s", name,
+                  fault[0] ? "failed: " : "created", fault);
     if (points->own.connection)
         hf_host_answer(host, points->own.connection,
                        fault[0] ? hf_control_errorf("no-mark", NULL,

@@ -47,8 +47,8 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
         reply->finding != HF_FINDING_FORCED_STOP)
         return;
     hf_audit_forced(host, instance, reply->text);
-    hf_log("%s did not stop cleanly (%s)", hf_core_state(host->core)->spec.instances[instance].name,
-           reply->text);
+    hf_log_warning("%s did not stop cleanly (%s)",
+                   hf_core_state(host->core)->spec.instances[instance].name, reply->text);
 }
 
 static void on_history(struct hf_host *host, const struct hf_history_record *record)

@@ -87,7 +87,7 @@ static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_re
     if (reply->status == HF_DRV_OK)
         share(host, i);
     else if (!watches->failed)
-        hf_log(
+        hf_log_warning(
             "cannot track client connections, so they will not be reset after a failover: %s: %s",
             hf_driver_status_text((enum hf_driver_status)reply->status), reply->text);
     watches->failed = reply->status != HF_DRV_OK;

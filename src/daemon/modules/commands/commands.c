@@ -105,8 +105,8 @@ static void command_on_replica(struct hf_host *host, uint64_t connection,
     if (!command)
         return;
     if (out.verb == HF_VERB_PROMOTE && out.text[0])
-        hf_log("promote %s: %s accepted the data loss: %s", request->instance,
-               hf_control_user(host->control, connection), out.text);
+        hf_log_warning("promote %s: %s accepted the data loss: %s", request->instance,
+                       hf_control_user(host->control, connection), out.text);
     command->follows = request->follow;
     hf_control_follow_begin(&command->follow, request->verb, i, HF_NODE_NONE, input.state);
     hf_poolers_submit(host, command, request, &out);
@@ -147,8 +147,8 @@ static void log_override(const char *user, const struct hf_control_request *requ
     const char *subject = request->instance[0] ? request->instance
                           : request->node[0]   ? request->node
                                                : request->file_name;
-    hf_log("%s %s: %s overrides policy.survive", hf_control_verb_word(request->verb), subject,
-           user[0] ? user : "an administrator");
+    hf_log_warning("%s %s: %s overrides policy.survive", hf_control_verb_word(request->verb),
+                   subject, user[0] ? user : "an administrator");
 }
 
 static bool on_intercept(struct hf_host *host, uint64_t connection, const json_t *json,

@@ -86,7 +86,7 @@ static void check_answers(void *user)
     if (stall->logged_ms && now_ms < stall->logged_ms + LOG_MS)
         return;
     stall->logged_ms = now_ms;
-    hf_log(
+    hf_log_warning(
         "commits are waiting for a replica on %s, which is not responding on any network; reducing "
         "the corosync consensus timeout to %u ms so that commits can continue without the replica",
         hf_core_state(host->core)->spec.nodes[__builtin_ctzll(silent)].name, consensus_ms);

@@ -85,9 +85,9 @@ static void reload(struct hf_host *host)
     if (rc == -EBUSY)
         corosync->reload_again = true;
     else if (rc < 0)
-        hf_log("cannot make corosync reload " HF_COROSYNC_CONF_PATH
-               ": %s; run `corosync-cfgtool -R`",
-               uv_strerror(rc));
+        hf_log_error("cannot make corosync reload " HF_COROSYNC_CONF_PATH
+                     ": %s; run `corosync-cfgtool -R`",
+                     uv_strerror(rc));
 }
 
 /*
@@ -136,7 +136,7 @@ static void written(void *user, int rc)
     struct corosync *corosync = user;
     corosync->writing = false;
     if (rc < 0)
-        hf_log("cannot update " HF_COROSYNC_CONF_PATH ": %s", uv_strerror(rc));
+        hf_log_error("cannot update " HF_COROSYNC_CONF_PATH ": %s", uv_strerror(rc));
     else if (corosync->fewer)
         corosync->reload_by_ms = hf_host_now_ms(corosync->host) + ALL_WRITE_MS;
     else
@@ -189,8 +189,8 @@ static void write_nodes(struct hf_host *host)
     if (rc == 0)
         hf_host_persist(host, HF_COROSYNC_CONF_PATH, text.data, 0644, written, corosync);
     else
-        hf_log("cannot update " HF_COROSYNC_CONF_PATH ": %s",
-               error.text[0] ? error.text : uv_strerror(rc));
+        hf_log_error("cannot update " HF_COROSYNC_CONF_PATH ": %s",
+                     error.text[0] ? error.text : uv_strerror(rc));
 }
 
 static void on_stepped(struct hf_host *host)
@@ -209,7 +209,7 @@ static void on_reloaded(struct hf_host *host, int rc)
 {
     struct corosync *corosync = HF_STATE(host, corosync);
     if (rc < 0)
-        hf_log("corosync failed to reload its configuration: %s", uv_strerror(rc));
+        hf_log_error("corosync failed to reload its configuration: %s", uv_strerror(rc));
     if (corosync->reload_again)
         (void)hf_host_reload(host);
     corosync->reload_again = false;

@@ -57,7 +57,7 @@ static void corosync_started(void *user, int status, const char *output)
     (void)user;
     (void)output;
     if (status != 0)
-        hf_log("`systemctl start corosync` failed; run it manually");
+        hf_log_error("`systemctl start corosync` failed; run it manually");
 }
 
 static void corrected(void *user, int rc)
@@ -66,7 +66,7 @@ static void corrected(void *user, int rc)
     struct corosync *corosync = HF_STATE(host, corosync);
     corosync->writing = false;
     if (rc < 0)
-        hf_log(HF_COROSYNC_CONF_PATH " could not be corrected: %s", uv_strerror(rc));
+        hf_log_error(HF_COROSYNC_CONF_PATH " could not be corrected: %s", uv_strerror(rc));
     else if (hf_core_condition(host->core) == HF_CORE_NO_GROUP)
         hf_host_run(host, &corosync->timings.child,
                     &(struct hf_task_options){
@@ -127,8 +127,9 @@ static void validated(void *user, int result, const char *output)
                            : HF_COROSYNC_NOT_ASKED;
     if (timings->verdict == HF_COROSYNC_NOT_ASKED) {
         if (!timings->retry_ms)
-            hf_log("cannot verify the timings with `corosync -t`; corosync.conf keeps its current "
-                   "values until the check works");
+            hf_log_warning(
+                "cannot verify the timings with `corosync -t`; corosync.conf keeps its current "
+                "values until the check works");
         timings->retry_ms = hf_host_now_ms(host) + RETRY_MS;
         return;
     }
@@ -137,7 +138,7 @@ static void validated(void *user, int result, const char *output)
         return;
     hf_corosync_refusal(timings->verdict, timings->token_ms, timings->consensus_ms,
                         &timings->refusal);
-    hf_log("%s: using the default in corosync.conf", timings->refusal.text);
+    hf_log_warning("%s: using the default in corosync.conf", timings->refusal.text);
     repair_file(host);
 }
 

@@ -182,9 +182,10 @@ static int on_open(struct hf_host *host)
     struct hf_error error = {""};
     if (hf_journal_load_demands(host->state_dir, hf_wall_ms() / 1000, hf_demand_known, host,
                                 &error) < 0)
-        hf_log("%s; resource usage will be available once an instance has run on this node for a "
-               "minute",
-               error.text);
+        hf_log_warning(
+            "%s; resource usage will be available once an instance has run on this node for a "
+            "minute",
+            error.text);
     return hf_meter_new(hf_host_loop(host), host->node.public_address, SAMPLE_MS, take_sample, host,
                         &usage->meter);
 }

@@ -130,8 +130,8 @@ static bool set_text(struct entry *entry, const char *text)
     if (strcmp(entry->text, text) == 0)
         return false;
     (void)snprintf(entry->text, sizeof(entry->text), "%s", text);
-    hf_log("%s: the disk is %s outside this instance on this node%s%s", entry->name,
-           text[0] ? "in use" : "no longer in use", text[0] ? ": " : "", text);
+    hf_log_at(hf_warning_if(text[0]), "%s: the disk is %s outside this instance on this node%s%s",
+              entry->name, text[0] ? "in use" : "no longer in use", text[0] ? ": " : "", text);
     return true;
 }
 

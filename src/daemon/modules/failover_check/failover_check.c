@@ -318,8 +318,9 @@ static void log_changes(const struct checks *checks, const struct entry *was)
         json_t *one = NULL;
         if (!labels[about] || json_equal(list, json_object_get(was->found, keys[about])))
             continue;
-        json_array_foreach(list, at, one) hf_log("%s: %s: %s", was->name, labels[about],
-                                                 hf_finding_get(checks->now, keys[about], at).text);
+        json_array_foreach(list, at, one)
+            hf_log_warning("%s: %s: %s", was->name, labels[about],
+                           hf_finding_get(checks->now, keys[about], at).text);
     }
 }
 

@@ -47,8 +47,9 @@ static void saved(void *user, int rc)
 {
     (void)user;
     if (rc < 0)
-        hf_log("cannot save the history of host pauses; after holdfastd restarts, the automatic "
-               "failover delay will not account for this pause");
+        hf_log_warning(
+            "cannot save the history of host pauses; after holdfastd restarts, the automatic "
+            "failover delay will not account for this pause");
 }
 
 static void record_pause(struct delays *delays, uint32_t ms, const char *source)
@@ -56,7 +57,7 @@ static void record_pause(struct delays *delays, uint32_t ms, const char *source)
     char text[HF_PAUSES_TEXT];
     if (!hf_pauses_add(&delays->pauses, hf_wall_ms(), ms))
         return;
-    hf_log("this host was paused for up to %u ms (detected from %s)", ms, source);
+    hf_log_warning("this host was paused for up to %u ms (detected from %s)", ms, source);
     hf_pauses_write(&delays->pauses, text);
     hf_host_persist(delays->host, delays->path, text, 0600, saved, NULL);
 }

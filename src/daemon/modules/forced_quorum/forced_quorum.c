@@ -82,7 +82,7 @@ static void log_note(const struct hf_forced *forced)
     const char *text = json_string_value(json_object_get(warning, "text"));
     const char *hint = json_string_value(json_object_get(warning, "hint"));
     if (text && hint)
-        hf_log("%s. %s", text, hint);
+        hf_log_error("%s. %s", text, hint);
     json_decref(list);
 }
 
@@ -121,10 +121,10 @@ static void written(void *user, int status, const char *output)
     forced->writing = false;
     forced->dirty |= rc < 0;
     if (rc < 0 && !forced->write_failed)
-        hf_log("%s/" HF_FORCED_FILE
-               " cannot be written: %s; after a restart, this node will not remember that "
-               "force-quorum excluded it; check that file system",
-               forced->host->state_dir, uv_strerror(rc));
+        hf_log_error("%s/" HF_FORCED_FILE
+                     " cannot be written: %s; after a restart, this node will not remember that "
+                     "force-quorum excluded it; check that file system",
+                     forced->host->state_dir, uv_strerror(rc));
     forced->write_failed = rc < 0;
 }
 
@@ -217,9 +217,10 @@ static struct listener *open_listener(struct hf_forced *forced, int family)
     if (fd >= 0)
         (void)close(fd);
     else if (!forced->open_failed)
-        hf_log("cannot use UDP port %u: %s; this node cannot ask other nodes whether force-quorum "
-               "excluded it; check that the port is free",
-               HF_NOTICE_PORT, uv_strerror(fd));
+        hf_log_warning(
+            "cannot use UDP port %u: %s; this node cannot ask other nodes whether force-quorum "
+            "excluded it; check that the port is free",
+            HF_NOTICE_PORT, uv_strerror(fd));
     forced->open_failed = true;
     free(listener);
     return NULL;
@@ -269,10 +270,11 @@ static int on_open(struct hf_host *host)
     struct hf_forced *forced = HF_STATE(host, forced_quorum);
     int rc = hf_forced_read(host->state_dir, &forced->note);
     if (rc < 0)
-        hf_log("%s/" HF_FORCED_FILE
-               " cannot be read (%s) and is ignored; it records whether force-quorum excluded this "
-               "node from the cluster; if so, join the node again with `holdfast join --force`",
-               host->state_dir, rc == -EBADMSG ? "the file is damaged" : uv_strerror(rc));
+        hf_log_error(
+            "%s/" HF_FORCED_FILE
+            " cannot be read (%s) and is ignored; it records whether force-quorum excluded this "
+            "node from the cluster; if so, join the node again with `holdfast join --force`",
+            host->state_dir, rc == -EBADMSG ? "the file is damaged" : uv_strerror(rc));
     if (hf_force_bars(forced->note.stage))
         log_note(forced);
     return 0;

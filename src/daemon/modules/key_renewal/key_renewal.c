@@ -334,7 +334,8 @@ static void files_written(void *user, int status, const char *output)
     else if (rc < 0 && change == STORE)
         refuse(renewal, renewal->write.id, CANNOT_STORE, rc);
     else if (rc < 0)
-        hf_log("cannot write the cluster key to " HF_COROSYNC_KEY_PATH ": %s", uv_strerror(rc));
+        hf_log_error("cannot write the cluster key to " HF_COROSYNC_KEY_PATH ": %s",
+                     uv_strerror(rc));
     else if (change == INSTALL && renewal->write.asker)
         renewal->ask_in_s = ANNOUNCE_S;
     else if (change == TRY_OTHER && hf_core_condition(renewal->host->core) == HF_CORE_NO_QUORUM)
@@ -477,8 +478,9 @@ static void on_reloaded(struct hf_host *host, int rc)
 
 static void try_other(struct renewal *renewal)
 {
-    hf_log("no quorum during the cluster key renewal; alternating between the old and new keys to "
-           "reach the other nodes");
+    hf_log_warning(
+        "no quorum during the cluster key renewal; alternating between the old and new keys to "
+        "reach the other nodes");
     renewal->reloaded = 0;
     change_files(renewal, TRY_OTHER, (struct hf_key_choice){.key = hf_key_other(&renewal->own)});
 }

@@ -25,9 +25,10 @@ static void log_node(struct hf_host *host, uint8_t n)
     for (unsigned network = 0; network < HF_STATUS_NETWORKS; network++)
         networks->links_down[network] =
             (networks->links_down[network] & ~bit) | (~now->up[network] & bit);
-    hf_log("network links to %s (node %u): private %s, public %s", name[0] ? name : "a node",
-           n + 1u, now->up[HF_STATUS_PRIVATE] & bit ? "up" : "down",
-           now->up[HF_STATUS_PUBLIC] & bit ? "up" : "down");
+    hf_log_at(hf_warning_if(bit & ~(now->up[HF_STATUS_PRIVATE] & now->up[HF_STATUS_PUBLIC])),
+              "network links to %s (node %u): private %s, public %s", name[0] ? name : "a node",
+              n + 1u, now->up[HF_STATUS_PRIVATE] & bit ? "up" : "down",
+              now->up[HF_STATUS_PUBLIC] & bit ? "up" : "down");
 }
 
 /* A joining node can hear of its links before it has the state that says which is which. */
@@ -51,7 +52,8 @@ static void on_links(struct hf_host *host, const struct hf_group_links *links, c
     for (uint8_t n = 0; n < HF_NODES_MAX; n++)
         log_node(host, n);
     if (why)
-        hf_log("cannot read the state of the network links to other nodes: %s; retrying", why);
+        hf_log_warning("cannot read the state of the network links to other nodes: %s; retrying",
+                       why);
     else if (known && networks->links_lost)
         hf_log("the state of the network links to other nodes is available again");
     networks->links_lost = why || (networks->links_lost && !known);

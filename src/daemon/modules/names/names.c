@@ -128,7 +128,7 @@ static void record_result(struct hf_names *names, struct entry *entry, const cha
     if (!changed)
         return;
     if (why[0])
-        hf_log("cannot update a network name: %s", why);
+        hf_log_warning("cannot update a network name: %s", why);
     else
         hf_log("network name updates are working again");
     send_errors(names);

@@ -104,6 +104,6 @@ void hf_command_patch(struct hf_host *host, uint64_t connection,
         return;
     (void)snprintf(out.text, sizeof(out.text), "%.63s", hf_control_user(host->control, connection));
     if (out.patch.terms.despite == HF_DESPITE_RULE)
-        hf_log("patch: %s overrides policy.survive", out.text);
+        hf_log_warning("patch: %s overrides policy.survive", out.text);
     hf_poolers_submit(host, command, request, &out);
 }

@@ -270,8 +270,9 @@ void hf_hold_tick(struct hf_pooler_target *target)
         return;
     }
     if (hold->stop)
-        hf_log("%s: stopping without waiting any longer for the connection poolers to pause",
-               target->name);
+        hf_log_warning(
+            "%s: stopping without waiting any longer for the connection poolers to pause",
+            target->name);
     hf_hold_end(target);
 }
 

@@ -225,8 +225,8 @@ static void log_record(const struct hf_pooler_target *target)
     if (summary)
         hf_log("%s: %s", target->name, json_string_value(json_object_get(summary, "text")));
     for (size_t f = 0; f < json_array_size(findings); f++)
-        hf_log("%s: %s", target->name,
-               json_string_value(json_object_get(json_array_get(findings, f), "text")));
+        hf_log_warning("%s: %s", target->name,
+                       json_string_value(json_object_get(json_array_get(findings, f), "text")));
     json_decref(summary);
 }
 

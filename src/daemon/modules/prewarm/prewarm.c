@@ -110,8 +110,8 @@ static void done(struct prewarm *prewarm, uint16_t i, const struct hf_driver_rep
         return;
     }
     if (failed && !entry->failed)
-        hf_log("%s: cannot record the cache contents for prewarming: %s: %s", name,
-               hf_driver_status_text((enum hf_driver_status)reply->status), reply->text);
+        hf_log_warning("%s: cannot record the cache contents for prewarming: %s: %s", name,
+                       hf_driver_status_text((enum hf_driver_status)reply->status), reply->text);
     entry->failed = failed;
     uint64_t least_ms = (uint64_t)reply->took_ms * SHARE;
     entry->due_ms = hf_boottime_ms() + (least_ms > entry->pause_ms ? least_ms : entry->pause_ms);

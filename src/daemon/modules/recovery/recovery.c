@@ -52,7 +52,7 @@ static int on_open(struct hf_host *host)
     struct hf_recoveries *all = HF_STATE(host, recovery);
     struct hf_error error = {""};
     if (hf_journal_load_recoveries(host->state_dir, loaded, all, &error) < 0)
-        hf_log("%s; using default recovery time estimates", error.text);
+        hf_log_warning("%s; using default recovery time estimates", error.text);
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
         all->now[i].log_bytes = HF_RECOVERY_UNKNOWN;
     return 0;

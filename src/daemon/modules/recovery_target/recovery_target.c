@@ -234,13 +234,14 @@ static void record_result(struct hf_targets *targets, uint16_t i,
     bool other = failed != server->failed || means != server->means;
     uint32_t cost = server->target.cost_permille, reported = server->reported_permille;
     if (other)
-        hf_log("%s: recovery time target: %s%s", spec_of(targets, i)->name,
-               failed                      ? "cannot limit the transaction log size: "
-               : means == HF_PACE_OWN      ? "the server's own settings apply again"
-               : means == HF_PACE_SETTINGS ? "enforced by "
-               : means == HF_PACE_COMMANDS ? "enforced by CHECKPOINT commands because "
-                                           : "not enforced because ",
-               how);
+        hf_log_at(hf_warning_if(failed), "%s: recovery time target: %s%s",
+                  spec_of(targets, i)->name,
+                  failed                      ? "cannot limit the transaction log size: "
+                  : means == HF_PACE_OWN      ? "the server's own settings apply again"
+                  : means == HF_PACE_SETTINGS ? "enforced by "
+                  : means == HF_PACE_COMMANDS ? "enforced by CHECKPOINT commands because "
+                                              : "not enforced because ",
+                  how);
     bool stuck = !server->limit && server->maybe_limited;
     if (other || cost != reported || stuck != server->stuck || strcmp(how, server->how) != 0)
         hf_report_changed(targets->host);

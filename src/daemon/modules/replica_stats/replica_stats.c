@@ -217,8 +217,9 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
     struct stats *stats = HF_STATE(host, replica_stats);
     const struct hf_state *state = hf_core_state(host->core);
     if (reply->op == HF_OP_ENGINE_COPIES && record(stats, state, instance, reply, hf_wall_ms()))
-        hf_log("%s: replication: %s", state->spec.instances[instance].name,
-               reply->text[0] ? reply->text : "no problems");
+        hf_log_at(hf_warning_if(reply->text[0]), "%s: replication: %s",
+                  state->spec.instances[instance].name,
+                  reply->text[0] ? reply->text : "no problems");
 }
 
 static void on_describe(struct hf_host *host, struct hf_status_input *input)

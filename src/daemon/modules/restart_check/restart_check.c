@@ -199,8 +199,8 @@ static void record_stops(struct checks *checks, bool last)
         if ((checks->checking[i] && !last) || !would_not_start(entry) ||
             !hf_audit_note_stop(checks->host, i, checks->after))
             continue;
-        hf_log("%s is stopping for the node shutdown and would not start again: %s", entry->name,
-               entry->text);
+        hf_log_warning("%s is stopping for the node shutdown and would not start again: %s",
+                       entry->name, entry->text);
         memset(entry, 0, sizeof(*entry));
     }
 }
@@ -284,12 +284,12 @@ static void record_result(struct checks *checks, uint16_t i, const struct hf_dri
     if (!changed)
         return;
     hf_report_changed(checks->host);
-    hf_log("%s: %s%s", name,
-           !entry->text[0]  ? "the configuration check passes again"
-           : entry->loses   ? "acknowledged commits could be lost: "
-           : entry->in_part ? "the server is only partially available: "
-                            : "the server would not start again: ",
-           entry->text);
+    hf_log_at(hf_warning_if(entry->text[0]), "%s: %s%s", name,
+              !entry->text[0]  ? "the configuration check passes again"
+              : entry->loses   ? "acknowledged commits could be lost: "
+              : entry->in_part ? "the server is only partially available: "
+                               : "the server would not start again: ",
+              entry->text);
 }
 
 static void on_reply(struct hf_host *host, uint16_t instance, const struct hf_driver_reply *reply)

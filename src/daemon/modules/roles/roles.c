@@ -72,7 +72,7 @@ static void log_roles(const struct hf_roles *roles)
                        roles->given[g].group);
     hf_log("the roles on this node are now: administer: root%s", text.data);
     if (roles->fault.text[0])
-        hf_log("%s", roles->fault.text);
+        hf_log_warning("%s", roles->fault.text);
 }
 
 static void read_file(struct hf_roles_watch *watch)
@@ -118,8 +118,8 @@ static json_t *check_role(struct hf_host *host, uint64_t connection,
     char hint[256];
     if (has >= needed)
         return NULL;
-    hf_log("permission denied for %s: %s requires the role %s", user,
-           hf_control_verb_word(request->verb), hf_role_word(needed));
+    hf_log_warning("permission denied for %s: %s requires the role %s", user,
+                   hf_control_verb_word(request->verb), hf_role_word(needed));
     (void)snprintf(
         hint, sizeof(hint),
         "Use sudo, or ask root to assign the role to one of your groups in " HF_ROLES_PATH

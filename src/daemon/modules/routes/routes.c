@@ -26,9 +26,10 @@ static void replace_route(char current[static HF_ADDRESS_MAX], const char *now)
     memmove(current, now, HF_ADDRESS_MAX);
     int rc = hf_address_parse(now, &address) == 0 ? hf_dead_end_make(&address) : 0;
     if (rc < 0)
-        hf_log("cannot add a fallback route for %s: %s; if its interface goes down, other nodes "
-               "might lose contact with this node for a few seconds",
-               now, uv_strerror(rc));
+        hf_log_warning(
+            "cannot add a fallback route for %s: %s; if its interface goes down, other nodes "
+            "might lose contact with this node for a few seconds",
+            now, uv_strerror(rc));
 }
 
 static void on_tick(struct hf_host *host)

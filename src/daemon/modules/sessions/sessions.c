@@ -69,9 +69,10 @@ static bool read_key(struct key *ret)
 static void written(void *path, int rc)
 {
     if (rc < 0)
-        hf_log("cannot write %s: %s; after a restart, this node might accept logged-out web "
-               "sessions until another node reports the logouts",
-               (char *)path, strerror(-rc));
+        hf_log_warning(
+            "cannot write %s: %s; after a restart, this node might accept logged-out web "
+            "sessions until another node reports the logouts",
+            (char *)path, strerror(-rc));
 }
 
 static void save(struct hf_sessions *sessions)

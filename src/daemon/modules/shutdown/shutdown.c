@@ -75,8 +75,8 @@ static void saved(void *user, int rc)
 {
     struct shutdown *shutdown = user;
     if (rc < 0)
-        hf_log("cannot write %s: %s; if this node stays drained, run: holdfast resume %s",
-               shutdown->path, uv_strerror(rc), shutdown->host->node.name);
+        hf_log_warning("cannot write %s: %s; if this node stays drained, run: holdfast resume %s",
+                       shutdown->path, uv_strerror(rc), shutdown->host->node.name);
     shutdown->writes--;
     schedule(shutdown->host);
 }
@@ -241,7 +241,7 @@ static bool stop_if_stranded(struct shutdown *shutdown, uint16_t i)
         submit(shutdown, HF_VERB_OFFLINE, i);
         return true;
     }
-    hf_log("%s: stopping the instance because no other node can take over", name);
+    hf_log_warning("%s: stopping the instance because no other node can take over", name);
     hf_shutdown_undo_add(&shutdown->undo, name);
     shutdown->stop_saved = i;
     save_undo(shutdown);
@@ -505,8 +505,9 @@ static void jobs_listed(void *user, int status, const char *output)
     struct shutdown *shutdown = user;
     const char *what = "";
     if (status != 0 && status != 127) /* 127: the host has no systemd */
-        hf_log("cannot determine from systemd whether this is a stop or a restart; instances will "
-               "not be moved");
+        hf_log_warning(
+            "cannot determine from systemd whether this is a stop or a restart; instances will "
+            "not be moved");
     if (status == 0 && hf_shutdown_kind(output, &what) == HF_SHUTDOWN_STOP)
         begin(shutdown, what);
     else
@@ -535,8 +536,8 @@ static int open_module(struct hf_host *host)
     (void)snprintf(shutdown->path, sizeof(shutdown->path), "%s/stopped", host->state_dir);
     int rc = hf_shutdown_undo_read(shutdown->path, &shutdown->undo);
     if (rc == -EINVAL)
-        hf_log("cannot read %s; if this node is drained, run: holdfast resume %s", shutdown->path,
-               host->node.name);
+        hf_log_warning("cannot read %s; if this node is drained, run: holdfast resume %s",
+                       shutdown->path, host->node.name);
     explain(shutdown, "after");
     hf_unit_order_ends(false);
     return 0;

@@ -68,8 +68,9 @@ static bool look(struct hf_disk_paths *all, const char *of, const char *device)
     bool full = !was && json_object_size(all->lacking) >= TOLD_MAX;
     bool news = !full && (was || now) && !json_equal(was, now);
     if (news && now) {
-        hf_log("%s: %lld of %lld storage paths are working", device,
-               (long long)hf_json_int(now, "working"), (long long)hf_json_int(now, "count"));
+        hf_log_warning("%s: %lld of %lld storage paths are working", device,
+                       (long long)hf_json_int(now, "working"),
+                       (long long)hf_json_int(now, "count"));
         (void)json_object_set(all->lacking, device, now);
     } else if (news) {
         hf_log("%s: all storage paths are working again", device);

@@ -58,7 +58,7 @@ static void find_cause(struct hf_last_boot *last)
         (void)snprintf(last->how, sizeof(last->how), "reset by its watchdog");
     else
         (void)snprintf(last->how, sizeof(last->how), "after a power cut, a crash or a reset");
-    hf_log("this host restarted without a clean shutdown (%s)", last->how);
+    hf_log_warning("this host restarted without a clean shutdown (%s)", last->how);
 }
 
 void hf_last_boot_open(struct hf_last_boot *last, const char *state_dir)

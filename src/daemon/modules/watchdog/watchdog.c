@@ -113,9 +113,10 @@ const struct hf_watchdog *hf_watchdog_begin(struct hf_host *host, const char *pa
     if (rc == 0 && left_s && left_s < HF_WATCHDOG_FIRST_S)
         (void)hf_watchdog_set(&device, (unsigned)left_s);
     if (rc < 0)
-        hf_log("no watchdog is available (%s: %s); this node cannot reset itself if it fails to "
-               "stop an instance in time",
-               *path ? path : "none configured", uv_strerror(rc));
+        hf_log_warning(
+            "no watchdog is available (%s: %s); this node cannot reset itself if it fails to "
+            "stop an instance in time",
+            *path ? path : "none configured", uv_strerror(rc));
     return &device;
 }
 
@@ -141,11 +142,11 @@ static void update_timeout(struct hf_host *host, const struct hf_cluster_spec *c
         return;
     int rc = wanted ? hf_watchdog_set(&device, wanted) : disarm();
     if (rc < 0)
-        hf_log("cannot set the watchdog timeout to %u s: %s; it remains %u s", wanted,
-               uv_strerror(rc), device.timeout_s);
+        hf_log_warning("cannot set the watchdog timeout to %u s: %s; it remains %u s", wanted,
+                       uv_strerror(rc), device.timeout_s);
     else if (wanted && wanted != device.timeout_s)
-        hf_log("the watchdog does not support a timeout of %u s; using %u s", wanted,
-               device.timeout_s);
+        hf_log_warning("the watchdog does not support a timeout of %u s; using %u s", wanted,
+                       device.timeout_s);
     configured_s = wanted;
     hf_report_changed(host);
 }
@@ -174,10 +175,12 @@ static void on_tick(struct hf_host *host)
         renew_promise(host, cluster, now_ms);
         hf_last_boot_fed(last);
     } else if (hf_core_may_feed_watchdog(host->core, now_ms, 0)) {
-        hf_log("holdfastd was down for too long; the watchdog will not be fed until this node "
-               "rejoins the cluster or has stopped its instances");
+        hf_log_error(
+            "holdfastd was down for too long; the watchdog will not be fed until this node "
+            "rejoins the cluster or has stopped its instances");
     } else {
-        hf_log("an instance that must stop is still running; the watchdog will reset this node");
+        hf_log_error(
+            "an instance that must stop is still running; the watchdog will reset this node");
         hf_last_boot_unfed(last, "an instance could not be stopped");
     }
 }
@@ -201,9 +204,10 @@ void hf_watchdog_exit(struct hf_host *host, const char *event)
     else
         hf_host_persist(host, last->path, NULL, 0, NULL, NULL);
     if (rc < 0)
-        hf_log("cannot disarm the watchdog (%s): it will reset this node in %u s unless holdfastd "
-               "restarts or the host shuts down first",
-               uv_strerror(rc), device.timeout_s);
+        hf_log_error(
+            "cannot disarm the watchdog (%s): it will reset this node in %u s unless holdfastd "
+            "restarts or the host shuts down first",
+            uv_strerror(rc), device.timeout_s);
 }
 
 static void on_report(struct hf_host *host, json_t *report)

@@ -108,7 +108,7 @@ static void update_health(struct hf_host *host)
     if (network == HF_NETWORK_SILENT)
         healthy = !has_gateway(state->spec.nodes[hf_core_self(host->core)].public_address);
     if (!mark(HF_COROSYNC_WELL_PATH, healthy))
-        hf_log("%s: %s", HF_COROSYNC_WELL_PATH, strerror(errno));
+        hf_log_error("%s: %s", HF_COROSYNC_WELL_PATH, strerror(errno));
     (void)mark(WELL_BEFORE,
                healthy && hf_spec_find_instance(&state->spec, HF_COROSYNC_WELL_BEFORE) ==
                               HF_INSTANCE_NONE);

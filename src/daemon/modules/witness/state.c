@@ -85,7 +85,7 @@ void hf_witness_state_written(struct hf_host *host, const struct hf_witness_repo
     struct witness *w = HF_STATE(host, witness);
     char *unwritten = w->status.unwritten;
     if (report->text[0] && strcmp(unwritten, report->text) != 0)
-        hf_log("witness disk: cannot write the cluster state: %s", report->text);
+        hf_log_error("witness disk: cannot write the cluster state: %s", report->text);
     (void)snprintf(unwritten, sizeof(w->status.unwritten), "%s", report->text);
     submit(host,
            &(struct hf_event_witness){.news = report->text[0] ? HF_NEWS_FAILED : HF_NEWS_HOLDS,

@@ -41,7 +41,8 @@ void hf_witness_log(struct hf_host *host, const char *text)
     if (strcmp(w->status.text, text) == 0)
         return;
     (void)snprintf(w->status.text, sizeof(w->status.text), "%s", text);
-    hf_log("witness %s: %s", w->server.name[0] ? w->server.name : "disk", text);
+    hf_log_at(hf_warning_if(!w->status.answers), "witness %s: %s",
+              w->server.name[0] ? w->server.name : "disk", text);
 }
 
 static void outcome(struct hf_host *host, const struct hf_witness_report *report)
@@ -158,7 +159,7 @@ static void start(struct hf_host *host, const char *device)
     (void)snprintf(options.device, sizeof(options.device), "%s", device);
     int rc = hf_witness_new(hf_host_loop(host), &options, &w->disk);
     if (rc < 0)
-        hf_log("witness disk: cannot start the witness process: %s", uv_strerror(rc));
+        hf_log_error("witness disk: cannot start the witness process: %s", uv_strerror(rc));
 }
 
 /* A local fault found during the other partition's head start extends the delay. */

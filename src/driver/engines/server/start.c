@@ -57,12 +57,14 @@ static enum hf_driver_status clear_cgroup(struct hf_server_start *start)
 
 static enum hf_driver_status launch(struct hf_server_start *start)
 {
+    const struct hf_engine *engine = hf_engine(hf_engine_find(start->request->engine.type));
     const struct hf_process_spec spec = {.instance = start->request->instance,
                                          .user = &start->user,
                                          .log = start->log,
                                          .argv = start->command.argv,
                                          .more = start->more,
                                          .view = &start->view,
+                                         .rlimits = engine->rlimits,
                                          .oom_score_adj = HF_SERVER_OOM_SCORE};
     struct stat log;
     char list[HF_DRIVER_LISTEN_MAX], *rest = list;
