@@ -10,8 +10,14 @@
 
 #define DEPTH_MAX 8u
 #define ITEMS_MAX 2048u
-#define SCALAR_MAX 4096u
+#define SCALAR_MAX 32768u
 #define CHUNK_BYTES 65536u
+
+/* The cost of a document approximates its size in bytes with all aliases written out. Name lookups
+ * count too, so the limit also bounds the time. It leaves room to export the result. */
+#define COST_MAX (3u << 20)
+#define NODE_COST 4u
+#define COMPARISONS_PER_COST 16u
 
 /* Nodes and texts live in chunks, freed together. */
 struct chunk {
@@ -28,17 +34,23 @@ struct hf_yaml_document {
 /* A map or list that is open while its events come. */
 struct level {
     struct hf_yaml *yaml;
-    struct hf_yaml *key; /* map: a key that waits for its value */
+    struct hf_yaml *key;   /* map: a key that waits for its value */
+    struct hf_yaml *merge; /* map: the value of its `<<` key */
+    struct anchor *anchor;
+    size_t cost_before;
+    bool flow; /* map: written in braces */
 };
 
 struct anchor {
     const struct anchor *next;
-    const char *text;
+    const struct hf_yaml *yaml;
+    size_t cost; /* of the value; 0 until the value is complete */
     char name[];
 };
 
 struct builder {
-    bool lenient; /* see hf_yaml_load_lenient */
+    bool lenient, keeps_nulls; /* see hf_yaml_load_settings */
+    size_t cost;
     const struct anchor *anchors;
     const char *file_name;
     const char *text;
@@ -131,6 +143,15 @@ static int attach(struct builder *b, struct hf_yaml *yaml, const yaml_mark_t *ma
         level->key = yaml;
         return 0;
     }
+    if (level->key && level->key->plain && strcmp(level->key->text, "<<") == 0) {
+        if (level->merge)
+            return fault(b, mark,
+                         "the merge key << appears twice in this map.\n"
+                         "  Use one list, such as `<<: [*first, *second]`.");
+        level->merge = yaml;
+        level->key = NULL;
+        return 0;
+    }
     if (level->yaml->count == ITEMS_MAX)
         return fault(b, mark,
                      "a map or list has more than %u entries.\n"
@@ -153,20 +174,76 @@ static int add(struct builder *b, const yaml_event_t *event, enum hf_yaml_type t
                              .column = (unsigned)event->start_mark.column + 1,
                              .text = text};
     *ret_yaml = yaml;
+    b->cost += NODE_COST;
     return attach(b, yaml, &event->start_mark);
 }
 
-static int add_anchor(struct builder *b, const char *name, const char *text)
+static yaml_mark_t mark_of(const struct hf_yaml *yaml)
 {
-    size_t size = strlen(name) + 1;
-    struct anchor *anchor =
-        size > SCALAR_MAX ? NULL : allocate(b->document, sizeof(*anchor) + size);
+    return (yaml_mark_t){.line = yaml->line - 1, .column = yaml->column - 1};
+}
+
+/* Does nothing if name is NULL. */
+static int add_anchor(struct builder *b, const yaml_char_t *name, const struct hf_yaml *yaml,
+                      struct anchor **ret_anchor)
+{
+    if (!name)
+        return 0;
+    size_t size = strlen((const char *)name) + 1;
+    yaml_mark_t mark = mark_of(yaml);
+    if (size > HF_PATH_MAX)
+        return fault(b, &mark,
+                     "this anchor name is longer than %u bytes.\n"
+                     "  Use a shorter name.",
+                     HF_PATH_MAX - 1);
+    struct anchor *anchor = allocate(b->document, sizeof(*anchor) + size);
     if (!anchor)
         return -ENOMEM;
-    *anchor = (struct anchor){.next = b->anchors, .text = text};
+    *anchor = (struct anchor){.next = b->anchors, .yaml = yaml};
     memcpy(anchor->name, name, size);
-    b->anchors = anchor;
+    b->anchors = *ret_anchor = anchor;
     return 0;
+}
+
+static int charge(struct builder *b, const yaml_mark_t *mark, size_t cost)
+{
+    b->cost += cost;
+    if (b->cost <= COST_MAX)
+        return 0;
+    return fault(b, mark,
+                 "aliases and merge keys expand the file to more than %u MiB.\n"
+                 "  Use fewer or smaller aliases.",
+                 COST_MAX >> 20);
+}
+
+static int add_alias(struct builder *b, const yaml_event_t *event)
+{
+    const char *name = (const char *)event->data.alias.anchor;
+    const struct anchor *anchor = b->anchors;
+    size_t comparisons = 0;
+    for (; anchor && strcmp(anchor->name, name) != 0; anchor = anchor->next)
+        comparisons++;
+    if (!anchor)
+        return fault(b, &event->start_mark,
+                     "YAML alias *%.40s has no anchor.\n"
+                     "  Define &%.40s earlier in the file, or put the value in quotes.",
+                     name, name);
+    if (!anchor->cost)
+        return fault(b, &event->start_mark,
+                     "YAML alias *%.40s is inside the value that it refers to.\n"
+                     "  Remove the alias, or move the anchor on line %u.",
+                     name, anchor->yaml->line);
+    const struct hf_yaml *value = anchor->yaml;
+    struct hf_yaml *alias;
+    int result = add(b, event, value->type, value->text, &alias);
+    if (result != 0)
+        return result;
+    alias->plain = value->plain;
+    alias->count = value->count;
+    alias->first = value->first;
+    alias->last = value->last;
+    alias->nulls = value->nulls;
+    return charge(b, &event->start_mark, anchor->cost + comparisons / COMPARISONS_PER_COST);
 }
 
 static int add_scalar(struct builder *b, const yaml_event_t *event)
@@ -191,8 +268,12 @@ static int add_scalar(struct builder *b, const yaml_event_t *event)
     int result = add(b, event, HF_YAML_SCALAR, text, &yaml);
     if (result == 0)
         yaml->plain = event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
-    if (result == 0 && event->data.scalar.anchor)
-        result = add_anchor(b, (const char *)event->data.scalar.anchor, text);
+    struct anchor *anchor = NULL;
+    if (result == 0)
+        result = add_anchor(b, event->data.scalar.anchor, yaml, &anchor);
+    if (anchor)
+        anchor->cost = NODE_COST + length;
+    b->cost += length;
     return result;
 }
 
@@ -203,33 +284,97 @@ static int open_level(struct builder *b, const yaml_event_t *event, enum hf_yaml
                      "the file has more than %u levels of nesting.\n"
                      "  Check the indentation and brackets.",
                      DEPTH_MAX);
-    struct hf_yaml *yaml;
-    int result = add(b, event, type, "", &yaml);
-    if (result == 0)
-        b->levels[b->depth++] = (struct level){.yaml = yaml};
+    bool map = type == HF_YAML_MAP;
+    struct level *level = &b->levels[b->depth];
+    *level =
+        (struct level){.cost_before = b->cost,
+                       .flow = map && event->data.mapping_start.style == YAML_FLOW_MAPPING_STYLE};
+    int result = add(b, event, type, "", &level->yaml);
+    if (result != 0)
+        return result;
+    b->depth++;
+    return add_anchor(b, map ? event->data.mapping_start.anchor : event->data.sequence_start.anchor,
+                      level->yaml, &level->anchor);
+}
+
+/* Puts copies of the entries whose keys the map lacks in front of its own entries. */
+static int inherit(struct builder *b, struct hf_yaml *map, const struct hf_yaml *entry,
+                   const yaml_mark_t *mark)
+{
+    struct hf_yaml copies = {0};
+    for (; entry; entry = entry->next) {
+        int result = charge(b, mark, map->count / COMPARISONS_PER_COST);
+        if (result != 0)
+            return result;
+        if (hf_yaml_get(map, entry->key->text))
+            continue;
+        struct hf_yaml *copy = allocate(b->document, sizeof(*copy));
+        if (!copy)
+            return -ENOMEM;
+        *copy = *entry;
+        copy->next = map->first;
+        append(&copies, copy);
+    }
+    map->first = copies.first ? copies.first : map->first;
+    map->last = map->last ? map->last : copies.last;
+    map->count += copies.count;
+    return 0;
+}
+
+/* The map's own keys win over merged ones, and earlier sources win over later ones. */
+static int merge(struct builder *b, struct hf_yaml *map, const struct hf_yaml *sources)
+{
+    int result = 0;
+    for (const struct hf_yaml *source = hf_yaml_nth(sources, 0); source && result == 0;
+         source = source->next) {
+        yaml_mark_t mark = mark_of(source);
+        if (source->type != HF_YAML_MAP)
+            return fault(b, &mark,
+                         "the merge key << needs a map or a list of maps.\n"
+                         "  Use an alias of a map, such as `<<: *defaults`.");
+        result = inherit(b, map, source->first, &mark);
+        if (result == 0)
+            result = inherit(b, map, source->nulls, &mark);
+    }
     return result;
 }
 
-/* The anchor or tag of an event, which this file does not have. */
-static int refuse_extras(struct builder *b, const yaml_event_t *event)
+/* In braces, a key without a value is usually a typo such as {cpu: 1,5}. It remains a child, so
+ * that the reader reports it. */
+static void separate_nulls(struct hf_yaml *map, bool flow)
 {
-    const yaml_char_t *anchor = NULL;
-    const yaml_char_t *tag = NULL;
-    if (event->type == YAML_SCALAR_EVENT) {
-        anchor = event->data.scalar.anchor;
-        tag = event->data.scalar.tag;
-    } else if (event->type == YAML_MAPPING_START_EVENT) {
-        anchor = event->data.mapping_start.anchor;
-        tag = event->data.mapping_start.tag;
-    } else if (event->type == YAML_SEQUENCE_START_EVENT) {
-        anchor = event->data.sequence_start.anchor;
-        tag = event->data.sequence_start.tag;
+    struct hf_yaml nulls = {0}, *entry = map->first;
+    map->first = map->last = NULL;
+    map->count = 0;
+    for (struct hf_yaml *next; entry; entry = next) {
+        bool typo = flow && !entry->text[0] && entry->line >= map->line;
+        next = entry->next;
+        entry->next = NULL;
+        append(hf_yaml_is_null(entry) && !typo ? &nulls : map, entry);
     }
-    if (anchor)
-        return fault(b, &event->start_mark,
-                     "YAML anchors (&%.40s) are not supported.\n"
-                     "  Repeat the value wherever it is needed.",
-                     (const char *)anchor);
+    map->nulls = nulls.first;
+}
+
+static int close_level(struct builder *b)
+{
+    const struct level *level = &b->levels[--b->depth];
+    int result = merge(b, level->yaml, level->merge);
+    if (level->yaml->type == HF_YAML_MAP && !b->keeps_nulls)
+        separate_nulls(level->yaml, level->flow);
+    if (level->anchor)
+        level->anchor->cost = b->cost - level->cost_before;
+    return result;
+}
+
+static int refuse_tag(struct builder *b, const yaml_event_t *event)
+{
+    const yaml_char_t *tag = NULL;
+    if (event->type == YAML_SCALAR_EVENT)
+        tag = event->data.scalar.tag;
+    else if (event->type == YAML_MAPPING_START_EVENT)
+        tag = event->data.mapping_start.tag;
+    else if (event->type == YAML_SEQUENCE_START_EVENT)
+        tag = event->data.sequence_start.tag;
     if (tag)
         return fault(b, &event->start_mark,
                      "YAML tags (%.40s) are not supported.\n"
@@ -240,19 +385,12 @@ static int refuse_extras(struct builder *b, const yaml_event_t *event)
 
 static int take(struct builder *b, const yaml_event_t *event)
 {
-    struct hf_yaml *alias;
-    int result = b->lenient ? 0 : refuse_extras(b, event);
+    int result = b->lenient ? 0 : refuse_tag(b, event);
     if (result != 0)
         return result;
     switch (event->type) {
     case YAML_ALIAS_EVENT:
-        for (const struct anchor *anchor = b->anchors; anchor; anchor = anchor->next)
-            if (strcmp(anchor->name, (const char *)event->data.alias.anchor) == 0)
-                return add(b, event, HF_YAML_SCALAR, anchor->text, &alias);
-        return fault(b, &event->start_mark,
-                     "YAML aliases (*%.40s) are not supported.\n"
-                     "  Repeat the value wherever it is needed.",
-                     (const char *)event->data.alias.anchor);
+        return add_alias(b, event);
     case YAML_DOCUMENT_START_EVENT:
         if (b->documents++ > 0)
             return fault(b, &event->start_mark,
@@ -267,8 +405,7 @@ static int take(struct builder *b, const yaml_event_t *event)
         return open_level(b, event, HF_YAML_LIST);
     case YAML_MAPPING_END_EVENT:
     case YAML_SEQUENCE_END_EVENT:
-        b->depth--;
-        return 0;
+        return close_level(b);
     case YAML_NO_EVENT:
     case YAML_STREAM_START_EVENT:
     case YAML_STREAM_END_EVENT:
@@ -323,8 +460,9 @@ static int build_text(struct builder *b)
     return 0;
 }
 
-static int load(bool lenient, const char *file_name, const char *text, size_t length,
-                struct hf_config_errors *errors, struct hf_yaml_document **ret_document)
+static int load(bool lenient, bool keeps_nulls, const char *file_name, const char *text,
+                size_t length, struct hf_config_errors *errors,
+                struct hf_yaml_document **ret_document)
 {
     if (length > HF_CONFIG_BYTES_MAX) {
         hf_errors_add(errors, file_name, 1, 1,
@@ -342,6 +480,7 @@ static int load(bool lenient, const char *file_name, const char *text, size_t le
     if (!document)
         return -ENOMEM;
     struct builder builder = {.lenient = lenient,
+                              .keeps_nulls = keeps_nulls,
                               .file_name = file_name,
                               .text = text,
                               .length = length,
@@ -358,13 +497,13 @@ static int load(bool lenient, const char *file_name, const char *text, size_t le
 int hf_yaml_load(const char *file_name, const char *text, size_t length,
                  struct hf_config_errors *errors, struct hf_yaml_document **ret_document)
 {
-    return load(false, file_name, text, length, errors, ret_document);
+    return load(false, false, file_name, text, length, errors, ret_document);
 }
 
-int hf_yaml_load_lenient(const char *file_name, const char *text, size_t length,
-                         struct hf_config_errors *errors, struct hf_yaml_document **ret_document)
+int hf_yaml_load_settings(bool lenient, const char *file_name, const char *text, size_t length,
+                          struct hf_config_errors *errors, struct hf_yaml_document **ret_document)
 {
-    return load(true, file_name, text, length, errors, ret_document);
+    return load(lenient, true, file_name, text, length, errors, ret_document);
 }
 
 void hf_yaml_free(struct hf_yaml_document *document)

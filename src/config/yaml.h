@@ -1,8 +1,9 @@
 /*
  * yaml.h - a YAML text as a tree that knows where each value stands.
  *
- * One document, without anchors, aliases and tags, bounded in depth and size; scalars are printable
- * text of one line. The document owns its nodes; hf_yaml_free takes NULL.
+ * One document without tags, bounded in depth and size; scalars are printable text of one line.
+ * Aliases and merge keys are resolved. An alias has its own position and shares the children of its
+ * anchor. The document owns its nodes; hf_yaml_free takes NULL.
  */
 #ifndef HF_CONFIG_YAML_H
 #define HF_CONFIG_YAML_H
@@ -25,6 +26,7 @@ struct hf_yaml {
     struct hf_yaml *first;     /* map, list: children */
     struct hf_yaml *last;
     struct hf_yaml *next;
+    struct hf_yaml *nulls; /* map: entries whose value is null; they are not among the children */
 };
 
 struct hf_yaml_document;
@@ -32,9 +34,10 @@ struct hf_yaml_document;
 /* 0, HF_CONFIG_INVALID (errors say why; no document) or -ENOMEM. */
 int hf_yaml_load(const char *file_name, const char *text, size_t length,
                  struct hf_config_errors *errors, struct hf_yaml_document **ret_document);
-/* Also accepts an empty file, tags and aliases of scalars, and ignores further documents. */
-int hf_yaml_load_lenient(const char *file_name, const char *text, size_t length,
-                         struct hf_config_errors *errors, struct hf_yaml_document **ret_document);
+/* For files other than cluster.yaml: null entries remain children. If lenient, also accepts an
+ * empty file and tags, and ignores further documents. */
+int hf_yaml_load_settings(bool lenient, const char *file_name, const char *text, size_t length,
+                          struct hf_config_errors *errors, struct hf_yaml_document **ret_document);
 void hf_yaml_free(struct hf_yaml_document *document);
 const struct hf_yaml *hf_yaml_root(const struct hf_yaml_document *document);
 

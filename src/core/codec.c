@@ -243,7 +243,7 @@ static bool keep_unknown(struct hf_reader_buf *in, const struct hf_table *table,
 /* Fields usually come in the table's order, and one pass over its rows takes them all. */
 bool hf_decode(struct hf_reader_buf *in, const struct hf_table *table, void *structure)
 {
-    uint8_t seen[HF_ROWS_MAX] = {0};
+    uint16_t seen[HF_ROWS_MAX] = {0};
     hf_table_clear(table, structure);
     while (in->at < in->length) {
         size_t before = in->at;
@@ -291,7 +291,7 @@ static void empty_field(const struct hf_field *field, uint8_t *base)
 {
     memset(base + field->offset, 0, (size_t)field->count * field->size);
     if (field->count_offset != HF_NO_COUNT)
-        base[field->count_offset] = 0;
+        hf_number_store(base + field->count_offset, field->count_size, 0);
     hf_field_set_empty(field, base);
 }
 

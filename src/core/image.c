@@ -17,6 +17,35 @@ size_t hf_core_image_size(void)
     return offsetof(struct hf_core, order_version);
 }
 
+size_t hf_spec_image_size(const struct hf_spec *spec)
+{
+    size_t end = HF_INSTANCES_MAX;
+    while (end && !spec->instances[end - 1].name[0])
+        end--;
+    return offsetof(struct hf_spec, instances) + end * sizeof(spec->instances[0]);
+}
+
+void hf_core_image_spans(const struct hf_core *core, struct hf_image_span spans[HF_IMAGE_SPANS])
+{
+    /* In address order. An inactive specification is overwritten before its next use. */
+    const struct {
+        const struct hf_spec *spec;
+        bool active;
+    } specs[HF_IMAGE_SPANS - 1] = {{&core->state.spec, true},
+                                   {&core->stage.spec, core->stage.active},
+                                   {&core->outgoing.spec, core->outgoing.active},
+                                   {&core->incoming.spec, core->receiving}};
+    spans[0].from = 0;
+    for (unsigned s = 0; s < HF_IMAGE_SPANS - 1; s++) {
+        size_t at = (size_t)((const uint8_t *)specs[s].spec - (const uint8_t *)core);
+        HF_ASSERT(at >= spans[s].from);
+        spans[s].to = at + (specs[s].active ? hf_spec_image_size(specs[s].spec)
+                                            : offsetof(struct hf_spec, instances));
+        spans[s + 1].from = at + sizeof(struct hf_spec);
+    }
+    spans[HF_IMAGE_SPANS - 1].to = hf_core_image_size();
+}
+
 static bool text_ends(const uint8_t *text, size_t size)
 {
     for (size_t i = 0; i < size; i++) {
@@ -31,7 +60,9 @@ static bool sane(const struct hf_table *table, const void *structure);
 static bool field_sane(const struct hf_field *field, const uint8_t *at)
 {
     const uint8_t *value = at + field->offset;
-    unsigned used = field->count_offset == HF_NO_COUNT ? field->count : at[field->count_offset];
+    uint64_t used = field->count_offset == HF_NO_COUNT
+                        ? field->count
+                        : hf_number_load(at + field->count_offset, field->count_size);
     if (used > field->count)
         return false;
     for (unsigned i = 0; i < used; i++, value += field->size) {

@@ -14,20 +14,32 @@
 #ifndef HF_INSTANCES_MAX
 #define HF_INSTANCES_MAX 1024u /* instances of a cluster */
 #endif
+#ifndef HF_SMALL_INSTANCES
+#define HF_DISKS_MAX 16u       /* volumes of an instance */
+#define HF_DATABASES_MAX 256u  /* databases listed for an instance */
+#define HF_CHECKS_MAX 8u       /* query checks of an instance */
+#define HF_RELATIONS_MAX 32u   /* entries of after, apart_from, together_with */
+#define HF_SETTINGS_MAX 18432u /* bytes of engine.settings as "key = value" lines, with the NUL */
+#define HF_DEGRADED_MAX 2048u  /* bytes of degraded.settings in the same form */
+#else
+#define HF_DISKS_MAX 4u
+#define HF_DATABASES_MAX 4u
+#define HF_CHECKS_MAX 2u
+#define HF_RELATIONS_MAX 8u
+#define HF_SETTINGS_MAX 512u
+#define HF_DEGRADED_MAX 512u
+#endif
+#define HF_OPTIONS_MAX 256u /* bytes of mount options, with the NUL */
+#define HF_QUERY_MAX 512u   /* bytes of one query, with the NUL */
+
 #define HF_NAME_MAX 64u         /* bytes of a name, its NUL included */
 #define HF_PATH_MAX 128u        /* bytes of a path, its NUL included */
-#define HF_DISKS_MAX 4u         /* shared disks of an instance */
-#define HF_CHECKS_MAX 4u        /* query checks of an instance */
-#define HF_QUERY_MAX 200u       /* bytes of one query, its NUL included */
 #define HF_COMPANIONS_MAX 4u    /* services that run beside an instance */
 #define HF_COPIES_MAX 7u        /* members of a replicated instance */
 #define HF_FOLLOWERS_MAX 3u     /* replicas of an instance on shared disks */
 #define HF_RESTARTS_KEPT 8u     /* latest restarts of an instance, losses of a node */
 #define HF_FAILOVERS_KEPT 16u   /* latest failovers that an instance caused */
-#define HF_DATABASES_MAX 16u    /* databases listed for an instance */
-#define HF_RELATIONS_MAX 8u     /* entries of after, apart_from, together_with */
 #define HF_ADDRESS_MAX 48u      /* bytes of a printed IPv4 or IPv6 address, its NUL included */
-#define HF_SETTINGS_MAX 512u    /* bytes of engine settings kept as "key = value" lines */
 #define HF_DESCRIPTION_MAX 256u /* bytes of what people say of an instance, its NUL included */
 #define HF_EXT_MAX 128u         /* bytes of fields a newer version added, kept as they came */
 #define HF_FENCING_MAX 4u       /* fencing levels */
@@ -36,6 +48,9 @@
 #define HF_HISTORY_MAX 512u     /* records of history every member holds */
 #define HF_REQUESTS_MAX 32u     /* administrators' commands under way at one node */
 #define HF_MESSAGE_MAX 65536u   /* bytes of one multicast message */
+
+/* Bytes of one encoded cluster, node or instance. Each must fit into a single message. */
+#define HF_ENTITY_MAX (HF_MESSAGE_MAX - 512u)
 
 /* "No node", "no instance": the largest value of the field. */
 #define HF_NODE_NONE 0xffu

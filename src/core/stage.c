@@ -54,7 +54,7 @@ static void write_instance(struct hf_writer_buf *out, const struct hf_core *core
 {
     const struct hf_instance_spec *to = &core->outgoing.spec.instances[i];
     const struct hf_instance_spec *from = &core->state.spec.instances[i];
-    if (!memcmp(from, to, sizeof(*to)))
+    if ((!from->name[0] && !to->name[0]) || !memcmp(from, to, sizeof(*to)))
         return;
     hf_message_record(out, HF_RECORD_INSTANCE_SPEC, i, &hf_table_instance_spec,
                       to->name[0] ? to : NULL);
