@@ -74,16 +74,17 @@ static void resume_in_turn(struct sim_world *world, uint64_t seed, uint8_t nodes
     power_cycle(world, nodes);
     for (unsigned k = 0; k < 100 && sim_member(world) == HF_NODE_NONE; k++)
         run_for(world, 100 * SIM_MS);
-    for (uint8_t k = 0; k < nodes; k++) {
-        uint8_t n = (uint8_t)((seed + k) % nodes);
-        run_for(world, 700 * SIM_MS);
-        /* Like the daemon, repeat the request until the node is a member. */
-        for (unsigned tries = 0; tries < 10 && sim_state_of(world)->nodes[n].drained; tries++) {
-            (void)sim_ask(world, n, HF_VERB_RESUME, HF_INSTANCE_NONE, n, NULL);
-            run_for(world, 200 * SIM_MS);
+    /* The nodes begin a second apart. Like the daemon, each asks once it is a member. */
+    for (unsigned tenths = 0; tenths < 100; tenths++) {
+        for (unsigned k = 0; k < nodes && k <= tenths / 10; k++) {
+            uint8_t n = (uint8_t)((seed + k) % nodes);
+            const struct sim_node *node = &world->node[n];
+            if (node->daemon && hf_core_condition(node->core) == HF_CORE_MEMBER &&
+                hf_core_state(node->core)->nodes[n].drained)
+                (void)sim_ask(world, n, HF_VERB_RESUME, HF_INSTANCE_NONE, n, NULL);
         }
+        run_for(world, 100 * SIM_MS);
     }
-    run_for(world, 10 * SIM_S);
     check(world, nodes);
 }
 

@@ -149,7 +149,7 @@ static void do_set(struct story *story)
         (void)snprintf(instance->description, sizeof(instance->description), "%*s",
                        (int)(HF_EXT_MAX + 40), word(story, 3));
     } else if (is(story, 2, "degraded")) {
-        (void)snprintf(instance->degraded_settings, HF_SETTINGS_MAX, "work_mem = %dMB\n", value);
+        (void)snprintf(instance->degraded_settings, HF_DEGRADED_MAX, "work_mem = %dMB\n", value);
     } else if (is(story, 2, "level")) {
         instance->health.level = (uint8_t)value;
     } else if (is(story, 2, "restarts")) {

@@ -62,6 +62,7 @@ void sim_inspect_disks(struct sim_world *world, const struct sim_pending *pendin
     step->generation = sim_disk_generation(&world->disk[pending->instance], pending->node);
     step->key_held = step->generation;
     sim_force_seen(world, pending->node, pending->instance);
-    if (!sim_disk_seen(world, pending->node, pending->instance) && reserves(world, pending))
+    if (!sim_disk_seen(world, pending->node, pending->instance) && reserves(world, pending) &&
+        !world->disks_late)
         step->status = HF_STEP_DISK_IO;
 }

@@ -10,7 +10,7 @@ world_sources = files('assertion.c', 'beats.c', 'check_conf.c', 'check_decisions
   '../src/driver/heartbeat/rules.c', '../src/driver/heartbeat/pace.c',
   '../src/driver/disk/reservation_rules.c', '../src/driver/witness/rules.c')
 small = ['-DHF_NODES_MAX=12u', '-DHF_INSTANCES_MAX=40u', '-DHF_PLACE_INSTANCES_MAX=40',
-  '-DHF_REPLACED_MAX=16384u']
+  '-DHF_REPLACED_MAX=16384u', '-DHF_SMALL_INSTANCES']
 # Hardening costs seeds, and a simulator is never installed.
 small += ['-U_FORTIFY_SOURCE', '-fno-stack-protector', '-fno-stack-clash-protection', '-fcf-protection=none']
 if host_machine.cpu_family() == 'x86_64'
@@ -42,5 +42,5 @@ planted_lib = static_library('holdfast-planted', world_sources, core_sources, pl
   core_identity,
   include_directories: sim_includes, c_args: small + '-DHF_PLANTS', dependencies: base,
   override_options: fast)
-planted = executable('planted', 'planted.c', 'fences.c', 'forced.c', 'pauses.c', 'rests.c', 'stale.c', 'stops.c', 'storms.c', 'trades.c', 'unseen.c', 'votes.c', include_directories: sim_includes,
+planted = executable('planted', 'planted.c', 'boots.c', 'fences.c', 'forced.c', 'pauses.c', 'rests.c', 'stale.c', 'stops.c', 'storms.c', 'trades.c', 'unseen.c', 'votes.c', include_directories: sim_includes,
   c_args: small + '-DHF_PLANTS', link_with: planted_lib, dependencies: simulated_daemon)

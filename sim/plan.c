@@ -79,7 +79,7 @@ static void draw_instance(struct sim_world *world, struct hf_spec *spec, uint16_
         instance->disk_count = 0;
     /* In some seeds, and without a draw: the others run as they would without it. */
     if (world->seed % 4 == 3 && i % 2 == 0)
-        (void)snprintf(instance->degraded_settings, HF_SETTINGS_MAX, "work_mem = %uMB\n", i + 1u);
+        (void)snprintf(instance->degraded_settings, HF_DEGRADED_MAX, "work_mem = %uMB\n", i + 1u);
     if (world->seed % 4 == 1 && i % 3 != 2)
         sim_spec_companions(instance, 1 + i % 2u);
 }

@@ -37,6 +37,10 @@ static const struct directed {
     unsigned (*world)(struct sim_world *world); /* returns how many of its runs went wrong */
 } directed[] = {
     {HF_PLANT_LAST_NODE_QUARANTINED, sim_last_node},
+    {HF_PLANT_RESUME_NOT_AWAITED, sim_boots},
+    {HF_PLANT_BOOT_DISK_FAILS, sim_boots},
+    {HF_PLANT_BOOT_DISK_NOT_AWAITED, sim_boots},
+    {HF_PLANT_STOP_BLAMED_ON_ONLINE, sim_boots},
     {HF_PLANT_RETRY_LATE, sim_retries},
     {HF_PLANT_MENDED_IGNORED, sim_retries},
     {HF_PLANT_REPAIR_IGNORED, sim_retries},

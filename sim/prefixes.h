@@ -35,6 +35,9 @@ unsigned sim_removals(struct sim_world *world);
 unsigned sim_pair_removal(struct sim_world *world);
 unsigned sim_retries(struct sim_world *world);
 
+/* boots.c: all nodes start together. */
+unsigned sim_boots(struct sim_world *world);
+
 /* slips.c: what runs would not start again, and has a better owner. */
 unsigned sim_slips(struct sim_world *world);
 

@@ -354,7 +354,8 @@ struct sim_world {
     bool record_all;                 /* every seed is recorded, not some */
     FILE *trace;
     bool trace_steps;
-    bool fingerprinted;           /* fingerprint and events are kept */
+    bool disks_late;    /* an unreachable disk has no device file yet, so it gives no I/O error */
+    bool fingerprinted; /* fingerprint and events are kept */
     uint64_t fingerprint, events; /* of all that happened so far */
     char violation[SIM_TEXT];     /* the first one, "" = none */
     uint64_t violation_at;

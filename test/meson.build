@@ -24,6 +24,8 @@ unit_tests = {
   'config/test_config_meaning': [config],
   'config/test_config_roundtrip': [config],
   'config/test_config_settings': [config],
+  'config/test_config_aliases': [config],
+  'config/test_config_limits': [config],
   'config/test_config_times': [config],
   'config/test_config_units': [config],
   'core/place/test_place': [core],

@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #define HF_CLOSE_RANGE_CLOEXEC 4U
-#define HF_MADV_POPULATE_WRITE 23
 #define HF_MADV_DONTNEED_LOCKED 24 /* Linux 5.18: the caller needs a fallback */
 #define HF_OPEN_TREE_CLONE 1U
 #define HF_MOVE_MOUNT_F_EMPTY_PATH 4U

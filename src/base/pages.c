@@ -56,9 +56,10 @@ static void trim_piece(uint8_t *from, size_t count, size_t page)
 
 void hf_pages_trim(void *pages, size_t size)
 {
-    size_t page = (size_t)sysconf(_SC_PAGESIZE), count = (size + page - 1) / page;
+    size_t page = (size_t)sysconf(_SC_PAGESIZE), skip = -(uintptr_t)pages % page;
+    size_t count = size > skip ? (size - skip) / page : 0;
     for (size_t p = 0; p < count; p += PIECE)
-        trim_piece((uint8_t *)pages + p * page, count - p < PIECE ? count - p : PIECE, page);
+        trim_piece((uint8_t *)pages + skip + p * page, count - p < PIECE ? count - p : PIECE, page);
 }
 
 void hf_pages_free(void *pages, size_t size)
@@ -69,10 +70,10 @@ void hf_pages_free(void *pages, size_t size)
 
 void *hf_pages_calloc(size_t size)
 {
-    uint8_t *bytes = malloc(size);
+    uint8_t *bytes = calloc(1, size);
     if (!bytes)
         return NULL;
     size_t before = (uintptr_t)bytes % (size_t)sysconf(_SC_PAGESIZE);
-    (void)madvise((void *)((uintptr_t)bytes - before), before + size, HF_MADV_POPULATE_WRITE);
-    return memset(bytes, 0, size);
+    (void)madvise((void *)((uintptr_t)bytes - before), before + size, MADV_NOHUGEPAGE);
+    return bytes;
 }

@@ -15,14 +15,15 @@
  * is no memory. The caller owns them: hf_pages_free with the same size. */
 void *hf_pages_new(size_t size);
 
-/* Those of them that hold only zeros take no memory any more. Nothing else changes. */
+/* Releases the whole pages in this range that hold only zeros. The range must be private anonymous
+ * memory, such as the heap, that no other thread is writing. */
 void hf_pages_trim(void *pages, size_t size);
 
 /* NULL is fine. */
 void hf_pages_free(void *pages, size_t size);
 
-/* Like calloc, for megabytes that are about to be read or written all over: their pages are asked
- * for at once, which costs less than half of a fault for each. To be given to free. */
+/* Like calloc, for a large structure that stays mostly unused: it gets no huge pages. Release it
+ * with free. */
 void *hf_pages_calloc(size_t size);
 
 #endif

@@ -124,6 +124,10 @@
     X(CONTROLLER_IS_LOSS, 0, "an array that changes its controller counts as lost")                \
     X(FIRST_BACK_TAKES, 0, "who finds the array again first takes what the others run")            \
     X(DISK_RETRY_LATE, 0, "a disk that was away for a moment is tried again after a minute")       \
+    X(RESUME_NOT_AWAITED, 0, "the first node to resume after a full shutdown gets everything")     \
+    X(BOOT_DISK_FAILS, 0, "a start fails on a disk that is still appearing after a cold start")    \
+    X(BOOT_DISK_NOT_AWAITED, 0, "the first node to see its disks gets everything")                 \
+    X(STOP_BLAMED_ON_ONLINE, 0, "the history explains a shutdown's stop by a start request")       \
     X(RETRY_LATE, 0, "what could run nowhere is tried again only after the whole time")            \
     X(LACKS_IGNORED, 500, "a node that said it has no disk for it is given an instance")           \
     X(SLIP_IGNORED, 0, "what would not start again is stopped to go back to a better owner")       \

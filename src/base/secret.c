@@ -1,10 +1,9 @@
 #include "base/secret.h"
 
 #include <ctype.h>
-#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-#define LINE_MAX_BYTES 1024
 #define BLANKS " \t"
 
 /* Dashes and dots are as underscores. */
@@ -105,12 +104,14 @@ bool hf_is_secret(const char *name, const char *value)
 /* Returns the length of the line, with its end; *ret_value: where a secret value begins, or 0. */
 static size_t look_at_line(const char *line, size_t *ret_value)
 {
-    char text[LINE_MAX_BYTES];
     size_t length = strcspn(line, "\n");
-    (void)snprintf(text, sizeof(text), "%.*s", (int)length, line);
-    size_t name = strcspn(text, " ="), value = name + strspn(text + name, " =");
-    text[name] = '\0';
-    *ret_value = value > name && hf_is_secret(text, text + value) ? value : 0;
+    size_t name = strcspn(line, " =\n"), value = name + strspn(line + name, " =");
+    char *text = strndup(line, length);
+    if (text)
+        text[name] = '\0';
+    /* A value that cannot be checked is treated as a secret. */
+    *ret_value = value > name && (!text || hf_is_secret(text, text + value)) ? value : 0;
+    free(text);
     return length + (line[length] == '\n');
 }
 

@@ -9,7 +9,7 @@
 
 #include "base/encoding.h"
 
-#define FILE_MIB 1u /* a cluster.yaml */
+#define FILE_MIB 3u /* a cluster.yaml */
 #define FIRST_ROOM 65536u
 
 /* All of it, or the first most bytes; NULL and errno. There is room for a NUL behind it. */

@@ -74,6 +74,39 @@ static bool hidden_way(const struct hf_spec *spec, const struct hf_key *key, str
     return strstr(out->data, HF_SECRET_HIDDEN) != NULL;
 }
 
+#define LONG_VALUE 2048u
+
+/* Replaces the entries within the first `head` and the last `tail` bytes by an ellipsis each. */
+static void elide(char *text, size_t head, size_t tail)
+{
+    char *end = text + strlen(text);
+    const char *separator = text[0] == '[' ? ", {" : ", ";
+    char *after = strstr(end - tail, separator), *before = NULL;
+    for (char *at = text; (at = strstr(at + 1, separator)) != NULL && at + 2 <= text + head;)
+        before = at;
+    if (after && end - after >= 6)
+        memcpy(after, text[0] == '[' ? ", ...]" : ", ...}", 7);
+    if (before && before - text >= 4) {
+        memset(text + 1, '.', 3);
+        memmove(text + 4, before, strlen(before) + 1);
+    }
+}
+
+/* One change among hundreds of settings or databases would otherwise be hard to find. */
+static void elide_unchanged(char *from, char *to)
+{
+    size_t from_length = strlen(from), to_length = strlen(to), head = 0, tail = 0;
+    size_t shorter = from_length < to_length ? from_length : to_length;
+    if (shorter < LONG_VALUE)
+        return;
+    while (head < shorter && from[head] == to[head])
+        head++;
+    while (head + tail < shorter && from[from_length - 1 - tail] == to[to_length - 1 - tail])
+        tail++;
+    elide(from, head, tail);
+    elide(to, head, tail);
+}
+
 /* A subnet can always be omitted. A cluster that began with one network can add or remove the
  * other. */
 static enum hf_config_effect effect_of(const struct pair *pair, const struct hf_key *key)
@@ -112,6 +145,8 @@ static void diff_value(struct pair *pair, const struct hf_key *key, const char *
         pair->failed |= !hf_strbuf_ok(&from) || !hf_strbuf_ok(&to);
         change.secret = had && has && strcmp(from.data, to.data) == 0;
     }
+    if (!change.secret)
+        elide_unchanged(from.data, to.data);
     change.key = path;
     change.from = from.data;
     change.to = to.data;

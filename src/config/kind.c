@@ -19,12 +19,24 @@ static void plain_item(struct hf_reader *r, const struct hf_key *keys, const str
              r->path, item->text, key->name ? key->name : keys->name, item->text);
 }
 
+unsigned hf_kind_count(const struct hf_key *key, const void *entity)
+{
+    const void *count = (const char *)entity + key->count_offset;
+    return key->max > UINT8_MAX ? *(const uint16_t *)count : *(const uint8_t *)count;
+}
+
+/* Adds an item to a list of maps and returns its index. */
+static unsigned add_item(const struct hf_key *key, void *entity)
+{
+    void *count = (char *)entity + key->count_offset;
+    return key->max > UINT8_MAX ? (*(uint16_t *)count)++ : (*(uint8_t *)count)++;
+}
+
 static void read_list(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
                       void *entity)
 {
     struct hf_yaml_one one;
     char *items = hf_kind_field(key, entity);
-    uint8_t *count = (uint8_t *)entity + key->count_offset;
     if (key->beyond && yaml->type == HF_YAML_LIST && yaml->count > key->max) {
         hf_fault(r, yaml,
                  "%s has %u entries; the maximum is %lld.\n"
@@ -39,7 +51,7 @@ static void read_list(struct hf_reader *r, const struct hf_key *key, const struc
         if (item->type == HF_YAML_SCALAR && !hf_yaml_is_null(item))
             plain_item(r, key->keys, item);
         else
-            hf_read_map(r, key->keys, item, items + key->stride * (*count)++);
+            hf_read_map(r, key->keys, item, items + key->stride * add_item(key, entity));
 }
 
 static void format_list(const struct hf_spec *spec, const struct hf_key *key, const void *entity,
@@ -49,7 +61,7 @@ static void format_list(const struct hf_spec *spec, const struct hf_key *key, co
                                                           sizeof(struct hf_database_spec) +
                                                           sizeof(struct hf_check_spec)];
     const char *items = hf_kind_const_field(key, entity);
-    unsigned count = *((const uint8_t *)entity + key->count_offset);
+    unsigned count = hf_kind_count(key, entity);
     HF_ASSERT(key->stride <= sizeof(zero));
     for (unsigned i = 0; i < count; i++) {
         hf_strbuf_add(out, i == 0 ? "[" : ", ");

@@ -60,4 +60,7 @@ bool hf_kind_copy(struct hf_reader *r, const struct hf_yaml *yaml, const char *t
 void hf_format_text(const struct hf_spec *spec, const struct hf_key *key, const void *entity,
                     struct hf_strbuf *out);
 
+/* Number of items in a list of maps. */
+unsigned hf_kind_count(const struct hf_key *key, const void *entity);
+
 #endif

@@ -7,6 +7,8 @@
 #include "config/text.h"
 #include "config/unit.h"
 
+#define SETTINGS_COUNT_MAX 1024u /* the drivers reserve command line arguments for this many */
+
 /* A name of a setting: letters, digits, _ . -; so that " = " ends it. */
 static bool is_setting_name(const char *text)
 {
@@ -81,6 +83,17 @@ static void read_settings(struct hf_reader *r, const struct hf_key *key, const s
                  r->engine->advice.example ? r->engine->advice.example : key->example);
         return;
     }
+    if (yaml->count > SETTINGS_COUNT_MAX) {
+        hf_fault(r, yaml,
+                 "%s has %u entries; the maximum is %u.\n"
+                 "  Move some settings to the server's own configuration file.",
+                 r->path, yaml->count, SETTINGS_COUNT_MAX);
+        return;
+    }
+    /* In my.cnf a name alone enables an option, so only an explicit null omits a setting. */
+    for (const struct hf_yaml *entry = yaml->nulls; entry; entry = entry->next)
+        if (!entry->text[0])
+            (void)hf_read_scalar(r, entry);
     for (const struct hf_yaml *entry = yaml->first; entry; entry = entry->next)
         if (!read_setting(r, yaml, entry, &lines))
             return;

@@ -123,7 +123,12 @@ static void read_names(struct hf_reader *r, const struct slots *slots)
                  slots->plural);
         return;
     }
-    if (map->count == 0 && slots->max == HF_NODES_MAX) {
+    for (const struct hf_yaml *entry = map->nulls; entry; entry = entry->next)
+        hf_fault(r, entry->key,
+                 "%s %.60s has no definition.\n"
+                 "  Add its keys, or remove the name.",
+                 slots->what, entry->key->text);
+    if (map->count == 0 && !map->nulls && slots->max == HF_NODES_MAX) {
         hf_fault(r, map,
                  "nodes is empty.\n"
                  "  Add at least one node, such as `db1: {public: ADDRESS}`.");

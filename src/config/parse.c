@@ -47,7 +47,7 @@ static int parse(struct hf_reader *r, const char *text, size_t length, struct hf
     else if (errors->count > 0)
         result = HF_CONFIG_INVALID;
     else
-        memcpy(ret_spec, spec, sizeof(*spec));
+        hf_spec_assign(ret_spec, spec);
     free(spec);
     hf_yaml_free(document);
     return result;

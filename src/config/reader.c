@@ -206,6 +206,15 @@ static void read_entry(struct hf_reader *r, const struct hf_key *keys, const str
     const struct hf_key *key = hf_key_find(keys, entry->key->text);
     const struct hf_yaml *earlier = hf_yaml_get(map, entry->key->text);
     char engines[160];
+    if (map == r->root && strncmp(entry->key->text, "x-", 2) == 0)
+        return; /* a place for anchors */
+    if (key && !earlier)
+        return;                                         /* null: the default applies */
+    if (key && earlier->key->line > entry->key->line) { /* the first one is null */
+        const struct hf_yaml *later = earlier;
+        earlier = entry;
+        entry = later;
+    }
     if (!key)
         unknown_key(r, keys, entry->key);
     else if (earlier != entry)
@@ -262,6 +271,8 @@ void hf_read_map(struct hf_reader *r, const struct hf_key *keys, const struct hf
         return;
     }
     for (const struct hf_yaml *entry = yaml->first; entry; entry = entry->next)
+        read_entry(r, keys, yaml, entry, entity);
+    for (const struct hf_yaml *entry = yaml->nulls; entry; entry = entry->next)
         read_entry(r, keys, yaml, entry, entity);
     for (const struct hf_key *key = keys; key->name; key++)
         if (is_wanted(r, key) && !hf_yaml_get(yaml, key->name))

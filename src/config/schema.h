@@ -77,7 +77,7 @@ struct hf_key {
     const char *const *choices; /* ends with NULL */
     const struct hf_key *keys;  /* map, list: the nested table */
     const char *alone;          /* map: a duration in its place is the value of this key */
-    size_t count_offset;        /* list, relation: a uint8_t */
+    size_t count_offset;        /* list, relation: a uint8_t, or a uint16_t if max needs that */
     size_t stride;              /* list: bytes of an item */
     unsigned engines;           /* the key is for those with one of these traits; 0 = all */
     enum hf_config_effect effect;

@@ -12,8 +12,7 @@ bool hf_settings_parse(const char *name, const char *text, size_t length,
 {
     struct hf_reader reader = {.file_name = name, .errors = errors, .settings = settings};
     struct hf_yaml_document *document = NULL;
-    int r = (schema->lenient ? hf_yaml_load_lenient : hf_yaml_load)(name, text, length, errors,
-                                                                    &document);
+    int r = hf_yaml_load_settings(schema->lenient, name, text, length, errors, &document);
     if (r == 0)
         hf_read_map(&reader, schema->keys, hf_yaml_root(document), settings);
     else if (r < 0)

@@ -6,7 +6,7 @@
 
 struct hf_settings_schema {
     const struct hf_key *keys;
-    bool lenient; /* see hf_yaml_load_lenient */
+    bool lenient; /* see hf_yaml_load_settings */
 };
 
 /* Reads text into settings, which holds the defaults. errors must be empty at first. Returns

@@ -19,11 +19,11 @@ struct writer {
 static void write_list(struct writer *w, const struct hf_key *key, const void *entity)
 {
     struct hf_key one = *key;
-    const uint8_t *count = (const uint8_t *)entity + key->count_offset;
-    if (*count == 0)
+    unsigned count = hf_kind_count(key, entity);
+    if (count == 0)
         return;
     hf_strbuf_addf(w->out, "    %s:\n", key->name);
-    for (unsigned i = 0; i < *count; i++) {
+    for (unsigned i = 0; i < count; i++) {
         static const _Alignas(max_align_t) unsigned char zero[1024];
         const char *item = (const char *)hf_kind_const_field(&one, entity) + i * key->stride;
         hf_strbuf_add(w->out, "      - ");

@@ -6,6 +6,7 @@
  * where it ran before.
  */
 #include "core/arrange_impl.h"
+#include "core/boot.h"
 #include "core/case.h"
 #include "core/inside.h"
 #include "core/node_set.h"
@@ -32,6 +33,8 @@ static uint8_t first_of(const struct hf_core *core, uint16_t i, uint8_t from)
     enum hf_need need = (enum hf_need)core->arrange.need[i];
     if (need == HF_NEED_PLACED || need == HF_NEED_MOVING)
         return core->arrange.at[i];
+    if (hf_boot_was_shut_down(core, i))
+        return from;
     if (state->target != HF_NODE_NONE)
         return state->target;
     if (hf_goes_back_to(state) != HF_NODE_NONE)
@@ -45,6 +48,9 @@ unsigned hf_arrange_order(const struct hf_core *core, uint16_t i, uint64_t may,
 {
     const struct hf_instance_state *state = &core->state.instances[i];
     uint8_t from = state->owner != HF_NODE_NONE ? state->owner : state->last_owner;
+    /* After a full shutdown, the last owner is merely the node that stopped last. */
+    if (hf_boot_was_shut_down(core, i) && core->state.spec.instances[i].preferred_count)
+        from = HF_NODE_NONE;
     uint8_t order[HF_NODES_MAX];
     unsigned count = hf_owners_order(&core->state, i, from, order);
     struct list list = {nodes, 0, may};

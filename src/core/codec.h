@@ -37,7 +37,8 @@ struct hf_field {
     uint16_t offset;       /* in the structure */
     uint16_t size;         /* of one element, in memory */
     uint16_t count;        /* elements in memory; 1 for a plain field */
-    uint16_t count_offset; /* where the number of used elements stands (uint8_t), or NO_COUNT */
+    uint16_t count_offset; /* where the number of used elements stands, or NO_COUNT */
+    uint8_t count_size;    /* bytes of that number */
     uint64_t empty;        /* numbers: the value that is left out */
     const struct hf_table *table;
     uint16_t since; /* the format it came with; 0 = the first one */
@@ -70,7 +71,7 @@ struct hf_table {
     /* Its rows, compiled (rows.h). read takes the fields that come next in their order. */
     void (*set_empty)(uint8_t *base);
     void (*write)(struct hf_writer_buf *out, const uint8_t *base);
-    bool (*read)(struct hf_reader_buf *in, uint8_t *base, uint8_t *seen);
+    bool (*read)(struct hf_reader_buf *in, uint8_t *base, uint16_t *seen);
 };
 
 void hf_write_u8(struct hf_writer_buf *out, uint8_t value);

@@ -11,6 +11,7 @@
 #include "base/planted.h"
 #include "core/actions.h"
 #include "core/arrange.h"
+#include "core/boot.h"
 #include "core/decide.h"
 #include "core/decide_copy.h"
 #include "core/decide_format.h"
@@ -124,6 +125,7 @@ static void propose_regime(struct hf_core *core, struct hf_proposal *proposal)
     struct hf_change change = hf_change_make(HF_CHANGE_REGIME, HF_REASON_NEW_REGIME);
     change.key = enough ? epoch_after(core) : core->state.epoch;
     change.number = up;
+    change.phase = core->cold ? HF_REGIME_COLD : 0;
     change.node = self;
     change.reason.node = self;
     change.reason.number = hf_count_bits(up);

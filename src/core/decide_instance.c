@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/assert.h"
+#include "base/planted.h"
 #include "core/actions.h"
 #include "core/case.h"
 #include "core/decide.h"
@@ -139,6 +140,10 @@ static void stopping(const struct hf_case *v, const struct hf_report *report)
         struct hf_reason same = v->state->reason;
         if (same.code == HF_REASON_STOP_HANGS)
             same = hf_reason_node(HF_REASON_STOPPED_ON_OWNER, v->state->owner);
+        /* A node that shuts down requests the next start while the instance is still stopping. */
+        if (same.code == HF_REASON_REQUESTED_ONLINE &&
+            v->core->state.nodes[v->state->owner].drained && !HF_PLANTED(STOP_BLAMED_ON_ONLINE))
+            same = hf_reason_node(HF_REASON_DRAINED, v->state->owner);
         cleared(v, report, &same);
         return;
     }
@@ -177,7 +182,7 @@ static void owner_up(const struct hf_case *v)
             reason.code = HF_REASON_KEY_LOST;
         else if (report->flags & HF_REPORT_QUORUM)
             reason.code = HF_REASON_QUORUM_LOST;
-        else if (v->core->cold_ms && v->state->since_ms < v->core->cold_ms)
+        else if (v->core->boot_ms && v->state->since_ms < v->core->boot_ms)
             reason = hf_reason_make(HF_REASON_COLD_START);
         cleared(v, report, &reason);
         return;

@@ -9,6 +9,7 @@
 #include "base/mark.h"
 #include "base/planted.h"
 #include "core/actions.h"
+#include "core/boot.h"
 #include "core/case.h"
 #include "core/decide_copy.h"
 #include "core/decision.h"
@@ -366,7 +367,7 @@ void hf_case_start(const struct hf_case *v)
 {
     HF_ASSERT(v->state->wanted && v->state->owner == HF_NODE_NONE);
     if (hf_case_repair(v) || wait_for_retry(v) || waits_for_others(v) ||
-        waits_for_fences(v, UINT64_MAX))
+        waits_for_fences(v, UINT64_MAX) || hf_boot_delays_start(v->core, v->i))
         return;
     uint8_t node = v->core->arrange.node[v->i];
     if (node == HF_NODE_NONE) {
@@ -382,6 +383,8 @@ void hf_case_start(const struct hf_case *v)
     if (change.reason.code == HF_REASON_CONFIGURED &&
         v->state->generation == hf_mark_generation(v->core->state.forced))
         change.reason = hf_reason_make(HF_REASON_FIRST_START);
+    if (hf_boot_was_shut_down(v->core, v->i))
+        change.reason = hf_reason_make(HF_REASON_COLD_START);
     uint8_t last = v->state->last_owner;
     bool failed = by_failure(v->state->reason.code);
     if (failed && node != last && node != hf_goes_back_to(v->state)) {

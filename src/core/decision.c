@@ -12,6 +12,7 @@
 #include "base/assert.h"
 #include "base/planted.h"
 #include "core/actions.h"
+#include "core/boot.h"
 #include "core/decide.h"
 #include "core/decide_format.h"
 #include "core/decision.h"
@@ -123,6 +124,7 @@ static void applied(struct hf_core *core, const struct hf_change *change)
         if (core->cold)
             core->cold_ms = core->state.wall_ms;
         core->cold = false;
+        hf_boot_note_regime(core);
         core->outsider &= !core->membership.settled || !hf_epoch_of_ring(core);
         core->synced = change->number & core->membership.members;
         hf_not_away(core, core->synced);

@@ -9,6 +9,20 @@ static uint16_t later(uint16_t a, uint16_t b)
     return a > b ? a : b;
 }
 
+/* Daemons that speak only format 1 or 2 cannot decode an instance beyond these limits. */
+static bool exceeds_second_format(const struct hf_instance_spec *spec)
+{
+    bool exceeds = spec->disk_count > 4 || spec->database_count > 16 ||
+                   spec->health.check_count > 4 || spec->after_count > 8 || spec->apart_count > 8 ||
+                   spec->together_count > 8 || strlen(spec->engine.settings) > 511 ||
+                   strlen(spec->degraded_settings) > 511;
+    for (unsigned d = 0; d < spec->disk_count; d++)
+        exceeds |= strlen(spec->disks[d].options) > 63;
+    for (unsigned c = 0; c < spec->health.check_count; c++)
+        exceeds |= strlen(spec->health.checks[c].query) > 199;
+    return exceeds;
+}
+
 uint16_t hf_spec_format(const struct hf_spec *spec)
 {
     uint16_t needs = hf_table_needs(&hf_table_cluster_spec, &spec->cluster);
@@ -17,6 +31,8 @@ uint16_t hf_spec_format(const struct hf_spec *spec)
             needs = later(needs, hf_table_needs(&hf_table_node_spec, &spec->nodes[n]));
     }
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        if (spec->instances[i].name[0] && exceeds_second_format(&spec->instances[i]))
+            needs = later(needs, HF_FORMAT_THIRD);
         if (spec->instances[i].name[0])
             needs = later(needs, hf_table_needs(&hf_table_instance_spec, &spec->instances[i]));
     }

@@ -3,8 +3,6 @@
 #include "base/assert.h"
 #include "core/tables.h"
 
-#define ENTITY_MAX 16384u
-
 enum {
     SEED_CLUSTER = 1,
     SEED_FORMAT = 2,
@@ -17,7 +15,7 @@ enum {
 static uint64_t hash_entity(const struct hf_state *state, uint64_t seed,
                             const struct hf_table *table, const void *structure)
 {
-    uint8_t bytes[ENTITY_MAX];
+    uint8_t bytes[HF_ENTITY_MAX];
     struct hf_writer_buf out = {bytes, sizeof(bytes), 0, false, state->format};
     hf_encode(&out, table, structure);
     HF_ASSERT(!out.overflow);

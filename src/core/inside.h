@@ -59,6 +59,7 @@ struct hf_core {
     bool running;     /* this daemon was in a regime before */
     bool cold;        /* nobody who was heard was: the cluster starts */
     uint64_t cold_ms; /* wall clock of the regime that was opened then; 0 = none */
+    uint64_t boot_ms; /* the same, also if this node joined later (boot.c) */
     bool synced_self; /* this node is in the regime of these members */
     bool behind;      /* the others have gone on from its state: only a snapshot helps */
     bool outsider;    /* one left that the regime does not have: it may have opened its own */

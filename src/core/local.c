@@ -226,8 +226,10 @@ static void mounting(struct hf_core *core, uint16_t i)
     if (!hf_copy_has_address(&core->state, i))
         local->done |= HF_DONE_ADDRESS;
     HF_ASSERT(local->phase == HF_MOUNTING);
-    HF_ASSERT(local->acquired); /* I8: the old owner is cut off */
-    if (!(local->done & HF_DONE_MOUNT) && !local->main.id) {
+    HF_ASSERT(local->acquired);           /* I8: the old owner is cut off */
+    if (core->now_ms < local->retry_ms) { /* a volume has not appeared yet */
+        hf_wake_at(core, local->retry_ms);
+    } else if (!(local->done & HF_DONE_MOUNT) && !local->main.id) {
         local->mounted = true;
         hf_local_submit(core, i, &local->main, HF_STEP_MOUNT, spec->start_timeout_ms);
     }

@@ -1,6 +1,7 @@
 /* local_steps.c - what the steps of this node answered. */
 #include "base/assert.h"
 #include "base/planted.h"
+#include "core/boot.h"
 #include "core/heartbeat.h"
 #include "core/inside.h"
 #include "core/local.h"
@@ -10,7 +11,6 @@
 #include "core/network.h"
 #include "core/power.h"
 
-#define DISK_WAIT_MS 10000u /* after its start a daemon waits so long for missing disks */
 #define DISK_RETRY_MS 500u
 
 static void fenced(struct hf_core *core, uint16_t i, const char *text)
@@ -45,7 +45,7 @@ static void acquired(struct hf_core *core, uint16_t i, const struct hf_event_ste
         hf_local_watch(core, i);
         return;
     }
-    if (step->status == HF_STEP_DISK_MISSING && core->now_ms < core->started_ms + DISK_WAIT_MS) {
+    if (step->status == HF_STEP_DISK_MISSING && hf_boot_expects_disk(core, i)) {
         local->acquired = false;
         local->retry_ms = core->now_ms + DISK_RETRY_MS;
         return;
@@ -73,6 +73,10 @@ static void mounted(struct hf_core *core, uint16_t i, const struct hf_event_step
         return;
     }
     local->mounted = in_doubt(step->status);
+    if (step->status == HF_STEP_DISK_MISSING && hf_boot_expects_disk(core, i)) {
+        local->retry_ms = core->now_ms + DISK_RETRY_MS;
+        return;
+    }
     hf_local_fail(core, i, step->status, step->text);
 }
 

@@ -6,6 +6,7 @@ core_sources = files(
   'arrange_problem.c',
   'arrange_simple.c',
   'await.c',
+  'boot.c',
   'change.c',
   'choose.c',
   'codec.c',

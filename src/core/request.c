@@ -135,7 +135,7 @@ void hf_request_event(struct hf_core *core, const struct hf_event_request *reque
     core->outgoing.id = request->id;
     core->outgoing.cursor = 0;
     core->outgoing.request = head;
-    core->outgoing.spec = *request->spec;
+    hf_spec_assign(&core->outgoing.spec, request->spec);
     hf_stage_send_more(core);
 }
 

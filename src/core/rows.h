@@ -85,7 +85,7 @@ HF_PER_TABLE unsigned hf_field_used(const struct hf_field *field, const uint8_t 
 {
     if (field->count_offset == HF_NO_COUNT)
         return field->count;
-    unsigned count = base[field->count_offset];
+    unsigned count = (unsigned)hf_number_load(base + field->count_offset, field->count_size);
     HF_ASSERT(count <= field->count);
     return count;
 }
@@ -135,7 +135,7 @@ HF_PER_TABLE bool hf_element_read(struct hf_reader_buf *in, const struct hf_fiel
 
 /* As many of its elements as come next; seen: so many came before. */
 HF_PER_TABLE bool hf_field_read(struct hf_reader_buf *in, const struct hf_field *field,
-                                uint8_t *base, uint8_t *seen)
+                                uint8_t *base, uint16_t *seen)
 {
     while (in->at < in->length && in->bytes[in->at] == field->tag &&
            !hf_field_is_newer(field, in->format)) {
@@ -143,7 +143,7 @@ HF_PER_TABLE bool hf_field_read(struct hf_reader_buf *in, const struct hf_field 
             return false;
         uint8_t *at = base + field->offset + (size_t)(*seen)++ * field->size;
         if (field->count_offset != HF_NO_COUNT)
-            base[field->count_offset] = *seen;
+            hf_number_store(base + field->count_offset, field->count_size, *seen);
         if (!hf_element_read(in, field, at))
             return false;
     }
@@ -166,7 +166,7 @@ HF_PER_TABLE bool hf_field_read(struct hf_reader_buf *in, const struct hf_field 
         for (unsigned f = 0; f < HF_ROWS_COUNT(rows); f++)                                         \
             hf_field_write(out, &(rows)[f], base);                                                 \
     }                                                                                              \
-    static bool rows##_read(struct hf_reader_buf *in, uint8_t *base, uint8_t *seen)                \
+    static bool rows##_read(struct hf_reader_buf *in, uint8_t *base, uint16_t *seen)               \
     {                                                                                              \
         HF_EACH_ROW                                                                                \
         for (unsigned f = 0; f < HF_ROWS_COUNT(rows); f++) {                                       \

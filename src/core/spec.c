@@ -65,6 +65,17 @@ void hf_spec_copy(struct hf_spec *to, const struct hf_spec *from, size_t nodes, 
     memcpy(to->instances, from->instances, instances * sizeof(to->instances[0]));
 }
 
+void hf_spec_assign(struct hf_spec *to, const struct hf_spec *from)
+{
+    hf_spec_copy(to, from, HF_NODES_MAX, 0);
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        if (from->instances[i].name[0])
+            to->instances[i] = from->instances[i];
+        else if (to->instances[i].name[0])
+            memset(&to->instances[i], 0, sizeof(to->instances[i]));
+    }
+}
+
 uint8_t hf_spec_find_node(const struct hf_spec *spec, const char *name)
 {
     if (!name[0])

@@ -46,10 +46,10 @@ struct hf_node_spec {
 };
 
 struct hf_disk_spec {
-    char device[HF_PATH_MAX];  /* stable path, /dev/disk/by-id/... */
-    char mount[HF_PATH_MAX];   /* where it is mounted; "" = used raw */
-    char options[HF_NAME_MAX]; /* mount options, "" = defaults */
-    uint8_t type;              /* enum hf_fs */
+    char device[HF_PATH_MAX];     /* stable path, /dev/disk/by-id/... */
+    char mount[HF_PATH_MAX];      /* where it is mounted; "" = used raw */
+    char options[HF_OPTIONS_MAX]; /* mount options, "" = defaults */
+    uint8_t type;                 /* enum hf_fs */
 };
 
 struct hf_database_spec {
@@ -149,7 +149,7 @@ struct hf_instance_spec {
     uint8_t prefix;               /* of the public subnet; 0 = taken from the interface */
     struct hf_addresses_spec addresses;
     char network_name[HF_PATH_MAX];
-    uint8_t database_count;
+    uint16_t database_count;
     struct hf_database_spec databases[HF_DATABASES_MAX];
     uint64_t possible; /* set of node slots; 0 = every node */
     uint8_t preferred_count;
@@ -160,7 +160,7 @@ struct hf_instance_spec {
     bool start_first;
     uint64_t demand[HF_RESOURCES];   /* 0 = measured */
     uint64_t degraded[HF_RESOURCES]; /* demand while it shares a node; 0 = the same */
-    char degraded_settings[HF_SETTINGS_MAX];
+    char degraded_settings[HF_DEGRADED_MAX];
     uint8_t failback;           /* enum hf_failback */
     uint16_t failback_from_min; /* window: minutes after midnight, local time */
     uint16_t failback_to_min;
@@ -284,7 +284,8 @@ struct hf_cluster_spec {
     uint16_t ext_len;
 };
 
-/* Everything an administrator configured. About 4 MiB; most of it never touched. */
+/* Everything an administrator configured. About 50 MiB of address space, of which only the used
+ * slots take memory. Copy it with hf_spec_assign: `=` and memset would touch every page. */
 struct hf_spec {
     struct hf_cluster_spec cluster;
     struct hf_node_spec nodes[HF_NODES_MAX];
@@ -302,6 +303,10 @@ bool hf_spec_other_witness(const struct hf_cluster_spec *from, const struct hf_c
 
 /* Copies the cluster and the first slots of nodes and instances; above them both are alike. */
 void hf_spec_copy(struct hf_spec *to, const struct hf_spec *from, size_t nodes, size_t instances);
+
+/* Copies a whole specification without writing to slots that are free in both. `to` must be zeroed
+ * or hold a specification. */
+void hf_spec_assign(struct hf_spec *to, const struct hf_spec *from);
 
 /* The slot of a name, or HF_NODE_NONE / HF_INSTANCE_NONE. */
 uint8_t hf_spec_find_node(const struct hf_spec *spec, const char *name);

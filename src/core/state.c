@@ -37,9 +37,8 @@ static void instance_state_init(struct hf_instance_state *instance)
     }
 }
 
-void hf_state_init(struct hf_state *state)
+static void init_zeroed(struct hf_state *state)
 {
-    memset(state, 0, sizeof(*state));
     state->coordinator = HF_NODE_NONE;
     state->format = HF_FORMAT_FIRST;
     hf_cluster_spec_init(&state->spec.cluster);
@@ -48,6 +47,12 @@ void hf_state_init(struct hf_state *state)
         hf_node_state_init(&state->nodes[n]);
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
         instance_state_init(&state->instances[i]);
+}
+
+void hf_state_init(struct hf_state *state)
+{
+    memset(state, 0, sizeof(*state));
+    init_zeroed(state);
 }
 
 /* What lies beyond is empty, and never looked at. */
@@ -60,7 +65,7 @@ static void check_ends(const struct hf_state *state)
 void hf_state_empty(struct hf_state *state, bool *made)
 {
     if (!*made) {
-        hf_state_init(state);
+        init_zeroed(state);
         *made = true;
         return;
     }

@@ -224,7 +224,7 @@ void hf_node_state_init(struct hf_node_state *node);
 /* Prepares a slot for another instance. The caller updates the hash. */
 void hf_instance_state_clear(struct hf_state *state, uint16_t instance);
 
-/* The same; when it was made before, at the cost of what is in use of it. Sets made. */
+/* The same without touching unused slots. Unless *made, the state must be zeroed. Sets *made. */
 void hf_state_empty(struct hf_state *state, bool *made);
 
 /* Applies one operation; wall_ms is the decision's time. Returns false when the operation has no

@@ -47,23 +47,26 @@ extern const struct hf_table hf_table_patch_asked;
 #define HF_U32_SINCE(format, T, tag, m) HF_ROW_SINCE(format, T, tag, HF_FIELD_U32, m, 4, 0)
 #define HF_TEXT_SINCE(format, T, tag, m)                                                           \
     HF_ROW_SINCE(format, T, tag, HF_FIELD_TEXT, m, sizeof(((T *)0)->m), 0)
-#define HF_ARRAY_(format_, T, tag_, kind_, m, count_offset_, table_)                               \
+#define HF_ARRAY_(format_, T, tag_, kind_, m, count_offset_, count_size_, table_)                  \
     {                                                                                              \
         .tag = (tag_), .kind = (kind_), .offset = (uint16_t)offsetof(T, m),                        \
         .size = (uint16_t)sizeof(((T *)0)->m[0]),                                                  \
         .count = (uint16_t)(sizeof(((T *)0)->m) / sizeof(((T *)0)->m[0])),                         \
-        .count_offset = (count_offset_), .table = (table_), .since = (format_)                     \
+        .count_offset = (count_offset_), .count_size = (count_size_), .table = (table_),           \
+        .since = (format_)                                                                         \
     }
-/* Fixed arrays, and arrays whose used length stands in a uint8_t member n. */
-#define HF_FIXED(T, tag, kind, m) HF_ARRAY_(HF_FORMAT_FIRST, T, tag, kind, m, HF_NO_COUNT, NULL)
+/* Fixed arrays, and arrays whose used length stands in the member n. */
+#define HF_FIXED(T, tag, kind, m) HF_ARRAY_(HF_FORMAT_FIRST, T, tag, kind, m, HF_NO_COUNT, 0, NULL)
 #define HF_LIST(T, tag, kind, m, n)                                                                \
-    HF_ARRAY_(HF_FORMAT_FIRST, T, tag, kind, m, (uint16_t)offsetof(T, n), NULL)
+    HF_ARRAY_(HF_FORMAT_FIRST, T, tag, kind, m, (uint16_t)offsetof(T, n), sizeof(((T *)0)->n), NULL)
 #define HF_STRUCTS(T, tag, m, n, table)                                                            \
-    HF_ARRAY_(HF_FORMAT_FIRST, T, tag, HF_FIELD_STRUCT, m, (uint16_t)offsetof(T, n), table)
+    HF_ARRAY_(HF_FORMAT_FIRST, T, tag, HF_FIELD_STRUCT, m, (uint16_t)offsetof(T, n),               \
+              sizeof(((T *)0)->n), table)
 #define HF_LIST_SINCE(format, T, tag, kind, m, n)                                                  \
-    HF_ARRAY_(format, T, tag, kind, m, (uint16_t)offsetof(T, n), NULL)
+    HF_ARRAY_(format, T, tag, kind, m, (uint16_t)offsetof(T, n), sizeof(((T *)0)->n), NULL)
 #define HF_STRUCTS_SINCE(format, T, tag, m, n, table)                                              \
-    HF_ARRAY_(format, T, tag, HF_FIELD_STRUCT, m, (uint16_t)offsetof(T, n), table)
+    HF_ARRAY_(format, T, tag, HF_FIELD_STRUCT, m, (uint16_t)offsetof(T, n), sizeof(((T *)0)->n),   \
+              table)
 /* Always written: what a later format brings has a row for each member, or is a list. */
 #define HF_STRUCT(T, tag_, m, table_)                                                              \
     {                                                                                              \
@@ -72,6 +75,7 @@ extern const struct hf_table hf_table_patch_asked;
         .table = (table_)                                                                          \
     }
 #define HF_TABLE_(linkage, name, T, rows, ext_offset_, ext_len_offset_)                            \
+    _Static_assert(sizeof(T) < HF_NO_COUNT, "offsets have 16 bits");                               \
     HF_ROWS_COMPILED(rows);                                                                        \
     linkage struct hf_table name = {.fields = (rows),                                              \
                                     .field_count = HF_ROWS_COUNT(rows),                            \

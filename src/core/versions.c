@@ -7,8 +7,6 @@
 #include "core/state.h"
 #include "core/tables.h"
 
-#define ENTITY_MAX 16384u
-
 static const struct hf_table *table_of(uint8_t kind)
 {
     return kind == HF_RECORD_CLUSTER_SPEC ? &hf_table_cluster_spec
@@ -67,9 +65,9 @@ static void give_up(struct hf_versions *versions)
 
 /* A record: of a free slot its kind and place alone. */
 static size_t encode(uint16_t format, struct hf_spec *spec, uint8_t kind, uint16_t slot,
-                     uint8_t bytes[ENTITY_MAX])
+                     uint8_t bytes[HF_ENTITY_MAX])
 {
-    struct hf_writer_buf out = {bytes, ENTITY_MAX, 0, false, format};
+    struct hf_writer_buf out = {bytes, HF_ENTITY_MAX, 0, false, format};
     const char *name = entity_of(spec, kind, slot); /* each begins with it */
     HF_ASSERT(name);
     hf_write_u8(&out, kind);
@@ -98,14 +96,14 @@ static void keep(struct hf_versions *versions, const uint8_t *bytes, size_t leng
 
 void hf_versions_keep(struct hf_state *state, uint8_t kind, uint16_t slot)
 {
-    uint8_t bytes[ENTITY_MAX];
+    uint8_t bytes[HF_ENTITY_MAX];
     size_t length = encode(state->format, &state->spec, kind, slot, bytes);
     keep(&state->versions, bytes, length);
 }
 
 static void keep_other(struct hf_state *state, struct hf_spec *next, uint8_t kind, uint16_t slot)
 {
-    uint8_t before[ENTITY_MAX], after[ENTITY_MAX];
+    uint8_t before[HF_ENTITY_MAX], after[HF_ENTITY_MAX];
     size_t length = encode(state->format, &state->spec, kind, slot, before);
     if (encode(state->format, next, kind, slot, after) != length || memcmp(before, after, length))
         keep(&state->versions, before, length);
@@ -205,7 +203,7 @@ bool hf_versions_spec(const struct hf_state *state, uint64_t version, struct hf_
     const struct hf_versions *versions = &state->versions;
     uint32_t offset = versions->used;
     uint64_t here = state->config_version;
-    *spec = state->spec;
+    hf_spec_assign(spec, &state->spec);
     for (uint32_t v = versions->count; v > 0 && here > version; v--) {
         if (versions->list[v - 1].version != here ||
             !hf_versions_undo(versions, v - 1, &offset, spec))

@@ -87,7 +87,7 @@ int main(int argc, char **argv)
     }
     /* The daemon must not be swapped out when memory is low. */
     (void)mlockall(MCL_CURRENT | MCL_FUTURE | MCL_ONFAULT);
-    /* Otherwise malloc would retain a freed copy of the configuration (7 MiB). */
+    /* Otherwise malloc would retain large freed blocks. */
     (void)mallopt(M_MMAP_THRESHOLD, LARGE);
     int rc = hf_daemon_run(state, socket, node, watchdog);
     return rc < 0 ? 1 : rc;

@@ -43,7 +43,7 @@ struct hf_driver_copy {
     bool detach;    /* an election: follow nobody, and report HF_SAID_DETACHED and `position` */
     char group[64]; /* name of the configured instance */
     char nodes[HF_MEMBERS_MAX][48]; /* address of each member's node */
-    char mounts[4 * 4][128];        /* mount points of all members; "" = unused */
+    char mounts[4 * 16][128];       /* mount points of all members; "" = unused */
 };
 
 /* A copy that streams tries its login so often: it needs it at its source's next takeover. */

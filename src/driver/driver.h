@@ -21,7 +21,10 @@
 #define HF_DRIVER_NAME_MAX 64u
 #define HF_DRIVER_PATH_MAX 128u
 #define HF_DRIVER_ADDRESS_MAX 48u
-#define HF_DRIVER_SETTINGS_MAX 512u
+#define HF_DRIVER_SETTINGS_MAX 18432u
+#define HF_DRIVER_SETTINGS_COUNT_MAX 1024u
+#define HF_DRIVER_DEGRADED_MAX 2048u
+#define HF_DRIVER_OPTIONS_MAX 256u
 #define HF_DRIVER_PEERS_MAX 8u
 #define HF_DRIVER_OTHERS_MAX 8u
 #define HF_DRIVER_COMPANIONS_MAX 4u
@@ -72,9 +75,9 @@ enum hf_driver_op {
 /* The instance an operation is for: everything a driver needs, resolved by the daemon. */
 struct hf_driver_disk {
     char device[HF_DRIVER_PATH_MAX];
-    char mount[HF_DRIVER_PATH_MAX];   /* "" = used raw */
-    char type[16];                    /* "ext4" or "xfs" */
-    char options[HF_DRIVER_NAME_MAX]; /* mount options, "" = defaults */
+    char mount[HF_DRIVER_PATH_MAX];      /* "" = used raw */
+    char type[16];                       /* "ext4" or "xfs" */
+    char options[HF_DRIVER_OPTIONS_MAX]; /* mount options, "" = defaults */
 };
 
 struct hf_driver_engine {
@@ -85,7 +88,7 @@ struct hf_driver_engine {
     char user[HF_DRIVER_NAME_MAX];
     char unit[HF_DRIVER_PATH_MAX];         /* as engine.unit, .agent or .credentials state it */
     char settings[HF_DRIVER_SETTINGS_MAX]; /* "key = value" lines */
-    char degraded[HF_DRIVER_SETTINGS_MAX]; /* the same: while it shares a node; "" = none */
+    char degraded[HF_DRIVER_DEGRADED_MAX]; /* the same: while it shares a node; "" = none */
     char ship[HF_DRIVER_SHIP_MAX]; /* the shell's command that ships a log file; "" = none is */
     bool paced;                    /* it is started so that HF_OP_ENGINE_PACE can reach it */
     bool copied;                   /* it has copies, or is one */
@@ -100,8 +103,8 @@ struct hf_driver_pace {
 };
 
 /* A question to the engine; its first value must be the expected one, if one is stated. */
-#define HF_DRIVER_CHECKS_MAX 4u
-#define HF_DRIVER_QUERY_MAX 200u
+#define HF_DRIVER_CHECKS_MAX 8u
+#define HF_DRIVER_QUERY_MAX 512u
 
 struct hf_driver_check {
     char name[HF_DRIVER_NAME_MAX];

@@ -76,7 +76,7 @@ static void look_at_disk(const struct hf_driver_request *request, const struct h
                          struct hf_strbuf *out)
 {
     const char *device = disk->device;
-    char options[HF_DRIVER_NAME_MAX];
+    char options[HF_DRIVER_OPTIONS_MAX + 1];
     unsigned long flags;
     int fd, read_only = 0;
     hf_mount_options(disk->options, &flags, options, sizeof(options));

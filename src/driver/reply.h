@@ -15,7 +15,7 @@
 #include "driver/copy.h"
 
 #define HF_DRIVER_TEXT_MAX 256u
-#define HF_DRIVER_DISKS_MAX 4u
+#define HF_DRIVER_DISKS_MAX 16u
 
 /* How an operation ended. */
 enum hf_driver_status {

@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 
 #include "base/assert.h"
+#include "base/pages.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/paths.h"
 
@@ -40,6 +41,7 @@ void hf_shared_add(struct hf_shared **list, const struct hf_driver_request *requ
     *list = malloc(sizeof(**list));
     HF_ASSERT(*list);
     **list = (struct hf_shared){.moved_ms = moved_ms, .request = *request};
+    hf_pages_trim(&(*list)->request, sizeof(*request));
 }
 
 struct hf_shared *hf_shared_find(struct hf_shared *list, uint64_t id)

@@ -16,6 +16,7 @@
 
 #include "base/child.h"
 #include "base/compat.h"
+#include "base/pages.h"
 #include "driver/heartbeat/heartbeat.h"
 #include "driver/process/turns.h"
 #include "driver/shared.h"
@@ -70,6 +71,7 @@ static void begin(const struct hf_driver_request *request)
     int r = -ENOMEM;
     if (stream) {
         stream->request = *request;
+        hf_pages_trim(&stream->request, sizeof(*request));
         pthread_mutex_lock(&lock);
         stream->next = streams;
         streams = stream;

@@ -4,13 +4,26 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/assert.h"
 #include "base/child.h"
+#include "base/pages.h"
 #include "driver/shared.h"
+
+/* Less than the 1 MiB that the kernel keeps unmapped below the main thread's stack. */
+#define DEAD_STACK_BYTES (768u << 10)
+
+/* Releases stack pages that the daemon or an earlier operation left below this frame. */
+__attribute__((noinline)) static void release_stack(void)
+{
+    uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
+    uintptr_t end = ((uintptr_t)__builtin_frame_address(0) & ~(page - 1)) - 2 * page;
+    (void)madvise((void *)(end - DEAD_STACK_BYTES), DEAD_STACK_BYTES, MADV_DONTNEED);
+}
 
 static void set_name(const char *what)
 {
@@ -50,6 +63,7 @@ _Noreturn void hf_worker_main(hf_pool_runner_fn runner, hf_pool_warm_fn warm)
         set_name("spare");
     }
     for (;;) {
+        release_stack();
         ssize_t n = recv(HF_CHILD_FD, &request, sizeof(request), 0);
         if (n < 0 && errno == EINTR)
             continue;
@@ -58,7 +72,11 @@ _Noreturn void hf_worker_main(hf_pool_runner_fn runner, hf_pool_warm_fn warm)
         if (n != (ssize_t)sizeof(request))
             _exit(0);
         set_name(hf_driver_op_name((enum hf_driver_op)request.op));
+        /* A request is mostly zeros. Release them before a stream, or after an urgent step. */
+        if (!request.deadline_ms)
+            hf_pages_trim(&request, sizeof(request));
         runner(&request, send_reply, NULL);
+        hf_pages_trim(&request, sizeof(request));
         set_name("spare");
     }
 }

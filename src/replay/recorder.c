@@ -110,9 +110,9 @@ void hf_recorder_restored(struct hf_recorder *recorder, bool snapshot, bool take
 }
 
 static void memory(struct hf_recorder *recorder, enum hf_log_kind kind, const void *bytes,
-                   size_t size)
+                   size_t from, size_t to)
 {
-    struct hf_sparse sparse = {.memory = bytes, .size = size};
+    struct hf_sparse sparse = {.memory = bytes, .size = to, .at = from};
     for (;;) {
         struct hf_writer_buf out = {recorder->payload, HF_LOG_CHUNK, 0, false, HF_FORMAT_ALL};
         hf_write_u8(&out, (uint8_t)kind);
@@ -136,10 +136,12 @@ static void flush_idle(struct hf_recorder *recorder)
 void hf_recorder_checkpoint(struct hf_recorder *recorder, const struct hf_core *core,
                             uint64_t now_ms, uint64_t wall_ms)
 {
-    size_t size = HF_PLANTED(CHECKPOINT_CUT) ? hf_core_image_size() / 4 : hf_core_image_size();
+    struct hf_image_span spans[HF_IMAGE_SPANS];
+    hf_core_image_spans(core, spans);
     flush_idle(recorder);
     begin(recorder, HF_LOG_FROM_CHECKPOINT, now_ms, wall_ms);
-    memory(recorder, HF_LOG_IMAGE, core, size);
+    for (unsigned s = 0; s < (HF_PLANTED(CHECKPOINT_CUT) ? 1 : HF_IMAGE_SPANS); s++)
+        memory(recorder, HF_LOG_IMAGE, core, spans[s].from, spans[s].to);
     hf_recorder_ready(recorder, core);
 }
 
@@ -156,7 +158,8 @@ void hf_recorder_event(struct hf_recorder *recorder, const struct hf_core *core,
     if (is_due(recorder, event->now_ms))
         hf_recorder_checkpoint(recorder, core, event->now_ms, event->wall_ms);
     if (event->type == HF_EVENT_REQUEST && event->request.spec)
-        memory(recorder, HF_LOG_SPEC, event->request.spec, sizeof(*event->request.spec));
+        memory(recorder, HF_LOG_SPEC, event->request.spec, 0,
+               hf_spec_image_size(event->request.spec));
     struct hf_writer_buf out = payload_of(recorder);
     hf_put_event(&out, event, &recorder->clock, &recorder->idle);
     give(recorder, &out);

@@ -259,7 +259,7 @@ class Set(unittest.TestCase):
 
     def test_refused(self):
         twice = [cluster_yaml(msgbox=("box", "log"), main=("mgmt", "log"))]
-        full = [cluster_yaml(msgbox=[f"d{n}" for n in range(16)])]
+        full = [cluster_yaml(msgbox=[f"d{n}" for n in range(256)])]
         self.refused("database 'no' is not configured", "no", "--instance", "main")
         self.refused("unknown instance 'mian'; the instances are msgbox, main", "box", "--instance",
                      "mian")
@@ -271,7 +271,7 @@ class Set(unittest.TestCase):
                      "main", texts=twice)
         self.refused("instance main already has a database named log", "log", "--instance", "main",
                      "--from", "msgbox", texts=twice)
-        self.refused("the maximum of 16 databases", "mgmt", "--instance", "msgbox", texts=full)
+        self.refused("the maximum of 256 databases", "mgmt", "--instance", "msgbox", texts=full)
 
     def test_there_already(self):
         with Daemon() as daemon:

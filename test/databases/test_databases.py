@@ -77,7 +77,7 @@ def rows(text):
 
 
 def chunks(names, size=16):
-    """An instance lists 16 databases at most."""
+    """Lists 16 databases for each instance."""
     return [names[i:i + size] for i in range(0, len(names), size)]
 
 

@@ -3,20 +3,43 @@
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #include "base/assert.h"
+#include "core/image.h"
 #include "core/tables.h"
 #include "core/valid.h"
 #include "daemon/status/status.h"
 #include "daemon/words/history.h"
 
-#define ENTITY_MAX 16384u
 #define WALL_MS 1767225600000ull
+
+/* Much faster than memset, because most pages of a core are never touched. */
+static void clear_core(struct hf_core *core)
+{
+    uint8_t *bytes = (uint8_t *)core;
+    size_t page = (size_t)sysconf(_SC_PAGESIZE), head = -(uintptr_t)bytes % page;
+    size_t tail = (sizeof(*core) - head) % page, middle = sizeof(*core) - head - tail;
+    memset(bytes, 0, head);
+    HF_ASSERT(madvise(bytes + head, middle, MADV_DONTNEED) == 0);
+    memset(bytes + head + middle, 0, tail);
+}
+
+void fuzz_core_copy(struct hf_core *to, const struct hf_core *from)
+{
+    struct hf_image_span spans[HF_IMAGE_SPANS];
+    clear_core(to);
+    hf_core_image_spans(from, spans);
+    for (unsigned s = 0; s < HF_IMAGE_SPANS; s++)
+        memcpy((uint8_t *)to + spans[s].from, (const uint8_t *)from + spans[s].from,
+               spans[s].to - spans[s].from);
+}
 
 void fuzz_core_init(struct hf_core *core, uint8_t node)
 {
     struct hf_core_config config = {.node = node, .incarnation = node + 1u};
-    memset(core, 0, hf_core_size());
+    clear_core(core);
     hf_core_init(core, &config, 1000, WALL_MS);
 }
 
@@ -43,7 +66,7 @@ static void check_valid(const struct hf_state *state)
 static void check_entity(uint16_t format, const struct hf_table *table, const void *a,
                          const void *b)
 {
-    static uint8_t of_a[ENTITY_MAX], of_b[ENTITY_MAX];
+    static uint8_t of_a[HF_ENTITY_MAX], of_b[HF_ENTITY_MAX];
     struct hf_writer_buf out_a = {of_a, sizeof(of_a), 0, false, format};
     struct hf_writer_buf out_b = {of_b, sizeof(of_b), 0, false, format};
     hf_encode(&out_a, table, a);

@@ -8,6 +8,7 @@
 
 /* A core as at the start of the daemon on node; the memory is the caller's, of hf_core_size(). */
 void fuzz_core_init(struct hf_core *core, uint8_t node);
+void fuzz_core_copy(struct hf_core *to, const struct hf_core *from);
 
 /* The hash that is kept along is the one from scratch. */
 void check_hash(const struct hf_core *core);

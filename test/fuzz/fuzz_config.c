@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "config/config.h"
+#include "core/image.h"
 #include "target.h"
 
 static struct hf_spec first;
@@ -93,11 +94,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     hf_strbuf_init(&text);
     HF_ASSERT(hf_config_write(&first, &text) == 0);
     HF_ASSERT(hf_config_parse("again.yaml", text.data, text.length, NULL, &second, &errors) == 0);
-    HF_ASSERT(memcmp(&first, &second, sizeof(first)) == 0);
+    HF_ASSERT(hf_spec_image_size(&first) == hf_spec_image_size(&second) &&
+              memcmp(&first, &second, hf_spec_image_size(&first)) == 0);
     HF_ASSERT(hf_config_diff(&first, &second, no_change, NULL) == 0);
     /* Its own nodes are its members, and names keep their slots. */
     HF_ASSERT(hf_config_check_members("again.yaml", text.data, text.length, &first, &errors) == 0);
     HF_ASSERT(hf_config_parse("again.yaml", text.data, text.length, &first, &second, &errors) == 0);
-    HF_ASSERT(memcmp(&first, &second, sizeof(first)) == 0);
+    HF_ASSERT(hf_spec_image_size(&first) == hf_spec_image_size(&second) &&
+              memcmp(&first, &second, hf_spec_image_size(&first)) == 0);
     return 0;
 }

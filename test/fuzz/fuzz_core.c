@@ -145,7 +145,7 @@ static void exited(struct world *world, const struct frame *frame)
 static const struct hf_spec *changed_spec(const struct world *world, const struct frame *frame)
 {
     static struct hf_spec spec;
-    spec = world->core->state.spec;
+    hf_spec_assign(&spec, &world->core->state.spec);
     struct hf_instance_spec *instance = &spec.instances[number_at(frame, 0, 2) % HF_INSTANCES_MAX];
     bool free_slot = !instance->name[0];
     if (free_slot || frame->length < 4)

@@ -11,7 +11,7 @@
 #include "target.h"
 
 /* None of these is about a value: the text would not be what was meant. */
-static const char *const never[] = {"unknown key",  "anchors (",       "aliases (",      "tags (",
+static const char *const never[] = {"unknown key",  "YAML alias",      "tags (",
                                     "stands twice", "second document", "not well-formed"};
 
 static void check_text(const struct hf_strbuf *text)

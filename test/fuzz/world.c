@@ -160,7 +160,7 @@ static struct world *world_new(void)
 
 static void copy_world(struct world *to, const struct world *from)
 {
-    memcpy(to->core, from->core, hf_core_size());
+    fuzz_core_copy(to->core, from->core);
     to->now_ms = from->now_ms;
     to->wall_ms = from->wall_ms;
     to->ring = from->ring;
@@ -302,9 +302,9 @@ static void make_state(struct hf_state *state)
         change.type = HF_CHANGE_NODE_UP;
         apply_or_die(state, &change, NULL);
     }
-    struct hf_spec *spec = malloc(sizeof(*spec));
+    struct hf_spec *spec = calloc(1, sizeof(*spec));
     HF_ASSERT(spec);
-    *spec = state->spec;
+    hf_spec_assign(spec, &state->spec);
     for (unsigned i = 0; i < INSTANCES; i++)
         instance_spec(&spec->instances[i], i);
     change = hf_change_make(HF_CHANGE_CONFIG, HF_REASON_CONFIGURED);
@@ -316,9 +316,9 @@ static void make_state(struct hf_state *state)
 static void command(struct world *node, enum hf_verb verb)
 {
     struct hf_event event = {.type = HF_EVENT_REQUEST};
-    struct hf_spec *spec = malloc(sizeof(*spec));
+    struct hf_spec *spec = calloc(1, sizeof(*spec));
     HF_ASSERT(spec);
-    *spec = node->core->state.spec;
+    hf_spec_assign(spec, &node->core->state.spec);
     instance_spec(&spec->instances[INSTANCES], INSTANCES);
     event.request = (struct hf_event_request){.id = ++node->last_request,
                                               .verb = (uint8_t)verb,

@@ -29,12 +29,8 @@ static const char *const told_only[] = {"engine.alike",       "engine.port",
 /* A new cluster has a configuration that is no whole file yet: it names nothing. */
 static struct hf_spec *parse_or_empty(const char *text, size_t length)
 {
-    struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
-    struct hf_config_errors *errors = calloc(1, sizeof(*errors));
-    if (spec && errors && hf_config_parse_in_force("", text, length, spec, errors) != 0)
-        memset(spec, 0, sizeof(*spec));
-    free(errors);
-    return spec;
+    struct hf_spec *spec = hf_config_try_parse(text, length);
+    return spec ? spec : hf_pages_calloc(sizeof(*spec));
 }
 
 /* The configuration that runs; NULL: none does, or it cannot be had. */

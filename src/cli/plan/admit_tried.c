@@ -162,7 +162,7 @@ static struct hf_spec *without_instances(const struct hf_spec *spec)
 {
     struct hf_spec *copy = hf_pages_calloc(sizeof(*copy));
     if (copy)
-        *copy = *spec;
+        hf_spec_assign(copy, spec);
     for (unsigned i = 0; copy && i < HF_INSTANCES_MAX; i++)
         copy->instances[i].name[0] = '\0';
     return copy;

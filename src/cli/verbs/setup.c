@@ -48,10 +48,10 @@ static int choose(struct hf_ask *ask, const struct hf_options *options, struct h
     struct hf_progress progress = hf_progress_begin();
     int code = hf_validate_gather(VERB, &of_cluster, &progress, &source);
     hf_progress_end(&progress);
-    struct hf_spec *spec = malloc(sizeof(*spec));
+    struct hf_spec *spec = calloc(1, sizeof(*spec));
     bool right = false;
     while (code == HF_EXIT_OK && spec && !right) {
-        *spec = *source.input.spec;
+        hf_spec_assign(spec, source.input.spec);
         text->length = 0;
         code = hf_wizard_choose(ask, &source.input, spec);
         if (code == HF_EXIT_OK && hf_wizard_text(spec, text) < 0)

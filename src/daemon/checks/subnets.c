@@ -130,7 +130,7 @@ int hf_subnets_check_join(const struct hf_spec *spec, uint8_t self, const char *
     struct hf_spec *filled =
         stated || self >= HF_NODES_MAX ? NULL : hf_pages_calloc(sizeof(*filled));
     if (filled) {
-        *filled = *spec;
+        hf_spec_assign(filled, spec);
         hf_subnets_fill(filled, self);
     }
     int rc = hf_subnets_check(filled ? &filled->cluster : &spec->cluster, stated, public_address,

@@ -86,6 +86,8 @@ void hf_family_request(const struct hf_state *state, uint8_t self, const struct 
     struct hf_driver_copy *copy = &request->copy;
     if (own->role == HF_COPY_NONE)
         return;
+    _Static_assert(sizeof(copy->mounts) / sizeof(copy->mounts[0]) >= 4 * HF_DRIVER_DISKS_MAX,
+                   "a primary and its three replicas can have disks");
     copy->count = (uint8_t)hf_copy_members(state, i, members);
     const struct hf_instance_spec *root = &state->spec.instances[members[0]];
     for (uint8_t k = 0; k < copy->count; k++) {

@@ -63,6 +63,7 @@ static void fill_disks(const struct hf_instance_spec *spec, struct hf_driver_req
 
 static void fill_engine(const struct hf_engine_spec *spec, struct hf_driver_engine *ret)
 {
+    _Static_assert(HF_SETTINGS_MAX <= HF_DRIVER_SETTINGS_MAX, "the settings fit");
     copy(ret->type, sizeof(ret->type), hf_engine(spec->type)->word);
     ret->version = spec->version;
     ret->port = hf_config_engine_port(spec);

@@ -98,7 +98,7 @@ static bool mount_new(const struct hf_driver_request *request, const struct hf_d
                       struct hf_driver_reply *reply)
 {
     unsigned long flags;
-    char data[HF_DRIVER_NAME_MAX];
+    char data[HF_DRIVER_OPTIONS_MAX + 1];
     int r = hf_mount_make_place(disk->mount);
     if (r < 0) {
         hf_reply_fail(reply, HF_DRV_FAILED, r, "cannot create mount point %s: %s", disk->mount,

@@ -97,7 +97,7 @@ static bool takes(int context, char *option, char *why, size_t size)
 
 int hf_mount_options_try(const char *type, const char *text, char *why, size_t size)
 {
-    char data[HF_DRIVER_NAME_MAX];
+    char data[HF_DRIVER_OPTIONS_MAX + 1];
     char *rest = data, *option;
     unsigned long flags;
     bool good = true;

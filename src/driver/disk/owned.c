@@ -212,6 +212,11 @@ static bool is_left(const struct hf_driver_request *request, const struct hf_dri
 const struct hf_driver_request *hf_owned_leave(const struct hf_driver_request *request,
                                                struct hf_driver_request *room)
 {
+    bool any = false;
+    for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)
+        any |= is_left(request, &request->disks[d]);
+    if (!any)
+        return request; /* a copy would keep its pages resident */
     *room = *request;
     room->disk_count = 0;
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)

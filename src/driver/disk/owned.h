@@ -56,7 +56,7 @@ bool hf_owned_here(const struct hf_driver_request *request, const char *device,
                    struct hf_owned *ret);
 
 /* The request without the disks that another instance has on this node, and that are not mounted
- * for this one: nothing there is its own, to be found, or to be ended. It is made in *room. */
+ * for this one: nothing there is its own, to be found, or to be ended. A copy is made in *room. */
 const struct hf_driver_request *hf_owned_leave(const struct hf_driver_request *request,
                                                struct hf_driver_request *room);
 

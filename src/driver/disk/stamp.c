@@ -43,7 +43,7 @@ struct location {
 static bool is_stamped(const struct hf_driver_disk *disk)
 {
     unsigned long flags = 0;
-    char rest[HF_DRIVER_NAME_MAX];
+    char rest[HF_DRIVER_OPTIONS_MAX + 1];
     hf_mount_options(disk->options, &flags, rest, sizeof(rest));
     return disk->mount[0] && !(flags & MS_RDONLY);
 }

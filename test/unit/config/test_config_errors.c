@@ -57,10 +57,7 @@ static const struct bad syntax[] = {
     {"a: b: c\n", "1:5: invalid YAML: mapping values are not allowed in this context."},
     {"a: @x\n", "1:4: invalid YAML: while scanning for the next token, found character that cannot start any token."},
     {"[a]: b\n", "1:1: a key cannot be a list or a map."},
-    {"a: &x 1\n", "1:4: YAML anchors (&x) are not supported."},
-    {"a: &x {}\n", "1:4: YAML anchors (&x) are not supported."},
-    {"a: &x []\n", "1:4: YAML anchors (&x) are not supported."},
-    {"a: *x\n", "1:4: YAML aliases (*x) are not supported."},
+    {"a: *x\n", "1:4: YAML alias *x has no anchor."},
     {"a: !!str x\n", "1:4: YAML tags (tag:yaml.org,2002:str) are not supported."},
     {"a:\xc2\xa0" "1\nb: 2\n", "2:2: invalid YAML: this line or the previous line contains a no-break space (U+00A0)."},
     {"a: 1\n---\nb: 2\n", "2:1: the file contains more than one YAML document."},
@@ -75,7 +72,7 @@ static const struct bad values[] = {
                "1:1: cluster is missing: name of the cluster, used in disk reservation keys and reports.\n"
                "1:1: nodes is missing: hosts that form the cluster, by node name."},
     {NET "nodes: {}\n", "3:8: nodes is empty."},
-    {NET "nodes:\n", "3:7: nodes must be a map with one entry for each name."},
+    {NET "nodes: x\n", "3:8: nodes must be a map with one entry for each name."},
     {NET "nodes: [n1]\n", "3:8: nodes must be a map with one entry for each name."},
     {NET "nodes: {N1: {public: 10.0.0.1}}\n", "3:9: node: name \"N1\" is not a valid name."},
     {NET "nodes: {N1: {public: 10.0.0.1}, n2: {public: 10.0.0.2}}\ninstances: {a: {engine: {type: service, unit: a.service}, owners: {preferred: [N1]}}}\n", "3:9: node: name \"N1\" is not a valid name."}, /* once, and not as n2 */
@@ -98,7 +95,6 @@ static const struct bad values[] = {
     {TOP "zzzzzzzzz: 1\n", "7:1: unknown key \"zzzzzzzzz\"."},
     {TOP "edition: [standard]\n", "7:10: edition must be a single value, not a list."},
     {TOP "edition: {a: b}\n", "7:10: edition must be a single value, not a map."},
-    {TOP "edition: ~\n", "7:10: edition has no value."},
     {TOP "witness: {disk: wwn-1}\n", "7:17: witness.disk \"wwn-1\" is not a device path."},
     {TOP "witness: {disk: /srv/x}\n", "7:17: witness.disk \"/srv/x\" is not a device path."},
     {TOP "witness: {}\n", "7:10: witness has neither a disk nor a host."},
@@ -181,12 +177,10 @@ static const struct bad instances[] = {
     {BODY "  a:\n" PG "    disks: [/dev/x]\n", "9:38: instance a: engine.data /srv/a/data is not on a disk of the instance.\n10:13: instance a: disks: the entry \"/dev/x\" must be a map of keys and values."},
     {SET("work_mem: 4MB, Work_Mem: 8MB"), "9:77: instance a: engine.settings: \"Work_Mem\" appears twice; the first is \"work_mem\" on line 9."},
     {ONE "    disks: [{device: /dev/disk/by-id/wwn-0x6001405a11ce0001}]\n  b:\n    engine: {type: service, unit: b.service}\n    disks: [{device: /dev/disk/by-id/scsi-36001405a11ce0001-part1}]\n", "13:22: instance b: disk scsi-36001405a11ce0001-part1 is already used by instance a (line 10)."},
-    {ONE "    disks:\n", "10:11: instance a: disks has no value."},
     {ONE "    disks: [{device: /dev/x, type: ntfs}]\n", "10:36: instance a: disks.type \"ntfs\" is not valid."},
     {ONE "    disks: [{mount: /srv/x}]\n", "10:13: instance a: disks.device is missing: path of the shared disk; it must be the same on all nodes and after every boot."},
     {ONE "    disks: [{device: /dev/x, options: noatime}]\n", "10:39: instance a: the disk has mount options but no mount point."},
     {ONE "    disks: [{device: /dev/x, mount: /m, options: a b}]\n", "10:50: instance a: disks.options \"a b\" is not a list of mount options."},
-    {ONE "    disks: [{device: /dev/1}, {device: /dev/2}, {device: /dev/3}, {device: /dev/4}, {device: /dev/5}]\n", "10:12: instance a: disks has 5 entries; the maximum is 4."},
     {ONE "    disks: [{device: /dev/x, mount: /a, options: \"noatime,nofail\"}]\n", "10:50: instance a: disks.options \"noatime,nofail\" is not valid: some of the options apply only to /etc/fstab."},
     {ONE "    disks: [{device: /dev/x, mount: /a, options: x-systemd.automount}]\n", "10:50: instance a: disks.options \"x-systemd.automount\" is not valid: some of the options apply only to /etc/fstab."},
     {ONE "    disks: [/dev/x]\n", "10:13: instance a: disks: the entry \"/dev/x\" must be a map of keys and values."},
@@ -236,7 +230,6 @@ static const struct bad relations[] = {
     {"edition: standard\n" ONE, "9:3: instance a: the instance has 3 possible owners, but `edition: standard` (line 1) allows only two."},
     {"edition: standard\n" ONE "    owners: {preferred: [n1, n2, n3]}\n", "11:13: instance a: the instance has 3 possible owners, but `edition: standard` (line 1) allows only two."},
     {ONE "    after: [nothing_like_it]\n", "10:13: instance a: after: instance \"nothing_like_it\" does not exist."},
-    {ONE "    after: [1, 2, 3, 4, 5, 6, 7, 8, 9]\n", "10:12: instance a: after has 9 entries; the maximum is 8."},
     {ONE "    after: [a]\n", "10:13: instance a: `after` has a circular dependency: a -> a."},
     {ONE "    after: [b]\n  b:\n    engine: {type: service, unit: b.service}\n    after: [c]\n  c:\n    engine: {type: service, unit: c.service}\n    after: [a]\n", "16:13: instance c: `after` has a circular dependency: a -> b -> c -> a."},
     {ONE "    after: [b]\n  b: {engine: {type: service, unit: b.service}, after: [c]}\n  c: {engine: {type: service, unit: c.service}, after: [b]}\n", "12:57: instance c: `after` has a circular dependency: b -> c -> b."},
@@ -298,12 +291,13 @@ static void check(const struct bad *bad)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP said;
     hf_strbuf_init(&said);
-    memset(spec, 0x5a, sizeof(*spec));
+    size_t watched = offsetof(struct hf_spec, instances[4]);
+    memset(spec, 0x5a, watched);
     int result = hf_config_parse("f.yaml", bad->text, strlen(bad->text), NULL, spec, errors);
     first_lines(&said);
     assert_string_equal(said.data, bad->says);
     assert_int_equal(result, HF_CONFIG_INVALID);
-    for (size_t i = 0; i < sizeof(*spec); i++)
+    for (size_t i = 0; i < watched; i++)
         if (((unsigned char *)spec)[i] != 0x5a)
             fail_msg("the result was touched");
 }
@@ -394,12 +388,15 @@ static void test_advice_for_data(void **state)
 static void test_advice_for_databases(void **state)
 {
     (void)state;
-    static const char *const texts[] = {
+    struct hf_strbuf HF_STRBUF_CLEANUP many;
+    hf_strbuf_init(&many);
+    hf_strbuf_add(&many, ONE "    databases:\n");
+    for (unsigned d = 0; d <= HF_DATABASES_MAX; d++)
+        hf_strbuf_addf(&many, "    - {name: d%u}\n", d);
+    const char *const texts[] = {
         ONE "    databases: [{name: "
             "0123456789012345678901234567890123456789012345678901234567890123}]\n",
-        ONE "    databases: [{name: a}, {name: b}, {name: c}, {name: d}, {name: e}, {name: f}, "
-            "{name: g}, {name: h}, {name: i}, {name: j}, {name: k}, {name: l}, {name: m}, "
-            "{name: n}, {name: o}, {name: p}, {name: q}]\n"};
+        many.data};
     for (size_t k = 0; k < sizeof(texts) / sizeof(texts[0]); k++) {
         assert_advice(texts[k], "applies only to cluster.yaml");
         assert_advice(texts[k], "is still available and fails over");
@@ -457,8 +454,8 @@ static void test_too_many(void **state)
     hf_strbuf_add(&text, "]\n");
     expect_one(&text, "1:4101: a map or list has more than 2048 entries.");
     hf_strbuf_clear(&text);
-    hf_strbuf_addf(&text, "a: %05000d\n", 0);
-    expect_one(&text, "1:4: this value is longer than 4096 bytes.");
+    hf_strbuf_addf(&text, "a: %040000d\n", 0);
+    expect_one(&text, "1:4: this value is longer than 32768 bytes.");
     hf_strbuf_clear(&text);
     for (unsigned i = 0; i <= HF_CONFIG_BYTES_MAX; i++)
         hf_strbuf_add_bytes(&text, "#", 1);

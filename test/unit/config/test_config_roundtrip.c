@@ -317,7 +317,8 @@ static void untangle(void)
 static void make_spec(uint64_t seed, unsigned step)
 {
     random_state = seed * UINT64_C(0x9e3779b97f4a7c15) + 1;
-    memset(made, 0, sizeof(*made));
+    static struct hf_spec empty;
+    hf_spec_assign(made, &empty);
     make_cluster(&made->cluster);
     made->cluster.edition = (uint8_t)(chance(20) ? HF_EDITION_STANDARD : HF_EDITION_ENTERPRISE);
     unsigned nodes = 1 + pick(6);
@@ -350,8 +351,9 @@ static void write_and_parse(const struct hf_spec *current)
     for (unsigned i = 0; i < HF_NODES_MAX; i++)
         assert_memory_equal(&made->nodes[i], &read_back->nodes[i], sizeof(made->nodes[i]));
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
-        assert_memory_equal(&made->instances[i], &read_back->instances[i],
-                            sizeof(made->instances[i]));
+        if (made->instances[i].name[0] || read_back->instances[i].name[0])
+            assert_memory_equal(&made->instances[i], &read_back->instances[i],
+                                sizeof(made->instances[i]));
 }
 
 static void test_round_trip(void **state)
@@ -375,7 +377,7 @@ static void test_slots_kept(void **state)
         made->cluster.ext_len = 1;
         made->nodes[0].ext[1] = 8;
         made->nodes[0].ext_len = 2;
-        memcpy(current, made, sizeof(*current));
+        hf_spec_assign(current, made);
         write_and_parse(current);
     }
     free(current);

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "core/codec.h"
+#include "core/rows.h"
 
 static uint64_t random_state = 88172645463325252ull;
 
@@ -47,9 +47,8 @@ static inline void random_structure(const struct hf_table *table, void *structur
         const struct hf_field *field = &table->fields[f];
         unsigned count = field->count;
         if (field->count_offset != HF_NO_COUNT) {
-            unsigned most = count < 255 ? count : 255;
-            count = (unsigned)(random_next() % (most + 1));
-            base[field->count_offset] = (uint8_t)count;
+            count = (unsigned)(random_next() % (count + 1));
+            hf_number_store(base + field->count_offset, field->count_size, count);
         }
         for (unsigned k = 0; k < count; k++) {
             uint8_t *at = base + field->offset + (size_t)k * field->size;

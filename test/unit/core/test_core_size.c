@@ -32,7 +32,7 @@ static int make(void **unused)
         state->instances[i].owner = state->instances[i].target = NONE;
         hf_state_used(state, i);
     }
-    (void)snprintf(state->spec.instances[A].degraded_settings, HF_SETTINGS_MAX, "work_mem = 1MB\n");
+    (void)snprintf(state->spec.instances[A].degraded_settings, HF_DEGRADED_MAX, "work_mem = 1MB\n");
     return 0;
 }
 
@@ -105,7 +105,7 @@ static void test_numbers(void **unused)
     uint32_t full = hf_size_number(state, A, hf_is_degraded(state, A));
     put(B, 1, NONE);
     uint32_t less = hf_size_number(state, A, hf_is_degraded(state, A));
-    (void)snprintf(state->spec.instances[A].degraded_settings, HF_SETTINGS_MAX, "work_mem = 2MB\n");
+    (void)snprintf(state->spec.instances[A].degraded_settings, HF_DEGRADED_MAX, "work_mem = 2MB\n");
     uint32_t other = hf_size_number(state, A, hf_is_degraded(state, A));
     put(B, 2, NONE);
     assert_true(full != 0 && less != 0 && other != 0);

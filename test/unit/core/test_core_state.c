@@ -118,6 +118,7 @@ static void in_use_test(void **unused)
     assert_memory_equal(copy->instances, small->instances, sizeof(copy->instances));
     struct hf_state *fresh = new_state();
     bool made = false;
+    memset(large, 0, sizeof(*large));
     hf_state_empty(large, &made);
     assert_true(made);
     assert_memory_equal(large, fresh, sizeof(*fresh));

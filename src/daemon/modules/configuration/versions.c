@@ -53,10 +53,10 @@ static bool list_versions(const struct hf_state *state, uint32_t count, struct h
 {
     const struct hf_versions *versions = &state->versions;
     uint32_t offset = versions->used;
-    *before = state->spec;
+    hf_spec_assign(before, &state->spec);
     for (uint32_t v = versions->count; v > 0 && json_array_size(list) < count; v--) {
         struct changes changes = {.list = json_array()};
-        *after = *before;
+        hf_spec_assign(after, before);
         bool kept = hf_versions_undo(versions, v - 1, &offset, before);
         changes.failed |= kept && hf_config_diff(before, after, note, &changes) < 0;
         if (!kept) {
@@ -208,7 +208,7 @@ json_t *hf_export_answer(const struct hf_state *state, const struct hf_control_r
     if (spec && request->version) {
         answer = write_version(state, request, spec, hide);
     } else if (spec) {
-        *spec = state->spec;
+        hf_spec_assign(spec, &state->spec);
         if (request->node[0])
             with_node(state, request->node, spec);
         if (self < HF_NODES_MAX && !hf_spec_is_configured(&spec->cluster))

@@ -143,6 +143,11 @@ static void on_observe(struct hf_host *host, uint16_t i, const struct hf_driver_
     if (!of_start || reply->status == HF_DRV_RECOVERS || reply->status == HF_DRV_OK ||
         reply->status == HF_DRV_NEWER)
         return;
+    if (reply->status == HF_DRV_NO_DEVICE) {
+        /* The periodic check reports a missing disk, and only until the disk appears. */
+        known->lacks_any = true;
+        return;
+    }
     failed->spec = hf_hash_instance_spec(hf_core_state(host->core), i);
     failed->left_s = FAILED_S;
 }

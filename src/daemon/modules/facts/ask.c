@@ -203,10 +203,10 @@ void hf_gather_ask(struct hf_gather *gather, uint64_t connection, uint64_t membe
 {
     struct hf_gather_message message = {
         .type = HF_GATHER_ASK, .bytes = (const uint8_t *)text, .length = text ? strlen(text) : 0};
-    if (message.length > HF_GATHER_ASK_BYTES)
+    if (message.length > HF_GATHER_TEXT_MAX)
         refuse(gather, connection, "bad-request",
                "the configuration is too large to send to the nodes for validation",
-               "The limit is 64 KiB.");
+               "The limit is 4 MiB.");
     else
         ask_all(gather, connection, members, &message, gather->options.wait_ms);
 }

@@ -59,10 +59,10 @@ static char *first_configuration(const struct hf_spec *spec, uint8_t self)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
-    struct hf_spec *filled = malloc(sizeof(*filled));
+    struct hf_spec *filled = calloc(1, sizeof(*filled));
     if (!filled)
         return NULL;
-    *filled = *spec;
+    hf_spec_assign(filled, spec);
     hf_subnets_fill(filled, self);
     bool whole = hf_config_write(filled, &text) == 0 && is_valid(&text, filled);
     free(filled);

@@ -72,7 +72,7 @@ void hf_gather_free(struct hf_gather *gather);
 
 /*
  * Asks these members (bit = corosync's id - 1) for a connection; text: the configuration that is
- * meant, at most HF_GATHER_ASK_BYTES long, NULL = the one in force. Events follow: for each node
+ * meant, at most HF_GATHER_TEXT_MAX long, NULL = the one in force. Events follow: for each node
  * that answered or will not, and each second,
  *     {"event":"facts","heard":1,"of":3,"waiting":["db3"]}
  * with "node" and "facts", or "node" and "why", when it is about a node; then the end,

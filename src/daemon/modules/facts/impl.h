@@ -57,6 +57,11 @@ struct hf_gather {
     struct hf_gather_options options;
     struct hf_gather_ask asks[HF_GATHER_ASKS];
     struct hf_gather_answer facts, trial;
+    struct hf_gather_question { /* an ASK that is arriving in parts */
+        struct hf_strbuf text;
+        uint64_t id;
+        uint16_t next;
+    } questions[HF_NODES_MAX]; /* by sender */
     unsigned closing;
 };
 

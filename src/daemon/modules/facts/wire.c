@@ -21,6 +21,9 @@ static bool is_sound(const struct hf_gather_message *message)
     switch ((enum hf_gather_type)message->type) {
     case HF_GATHER_ASK:
         return message->id != 0 && message->length <= HF_GATHER_ASK_BYTES;
+    case HF_GATHER_ASK_PART:
+        return message->id != 0 && message->length <= HF_GATHER_ASK_BYTES &&
+               message->part < message->parts && message->parts <= HF_GATHER_PARTS_MAX;
     case HF_GATHER_HEARD:
         return message->id != 0 && message->reading != 0;
     case HF_GATHER_PART:
@@ -48,7 +51,7 @@ bool hf_gather_read(const void *data, size_t length, struct hf_gather_message *r
     } else if (ret->type == HF_GATHER_HEARD && length >= HEARD_BYTES) {
         ret->clock_ms = hf_little_get(body, 8);
         ret->reading = hf_little_get(body + 8, 8);
-    } else if (ret->type == HF_GATHER_PART) {
+    } else if (ret->type == HF_GATHER_PART || ret->type == HF_GATHER_ASK_PART) {
         ret->part = (uint16_t)hf_little_get(bytes + 6, 2);
         ret->parts = (uint16_t)hf_little_get(bytes + 8, 2);
         ret->bytes = body;

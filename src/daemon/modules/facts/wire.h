@@ -14,6 +14,7 @@
  * PART   id: number of the reading; bytes: its result, in parts numbered from 0. parts 0: there is
  *        none, the bytes say why.
  * TRY    id: drawn by who asks; bytes: the members who are to take part (8), the instance's name.
+ * ASK_PART  an ASK whose configuration needs several messages, numbered from 0.
  *
  * Numbers are little endian. What is longer than needed is of a later version, and left unread.
  */
@@ -28,19 +29,21 @@
 #define HF_GATHER_PART_BYTES 32768u
 #define HF_GATHER_PARTS_MAX 64u /* 2 MiB: of 1,024 instances with four disks each */
 #define HF_GATHER_ASK_BYTES 65536u
+#define HF_GATHER_TEXT_MAX (HF_GATHER_PARTS_MAX * HF_GATHER_ASK_BYTES)
 #define HF_GATHER_MESSAGE_MAX (HF_GATHER_HEADER + HF_GATHER_ASK_BYTES)
 
 enum hf_gather_type {
     HF_GATHER_ASK = 1,
     HF_GATHER_HEARD = 2,
     HF_GATHER_PART = 3,
-    HF_GATHER_TRY = 4
+    HF_GATHER_TRY = 4,
+    HF_GATHER_ASK_PART = 5
 };
 
 struct hf_gather_message {
     uint8_t type; /* enum hf_gather_type */
     uint64_t id;
-    uint16_t part, parts; /* PART */
+    uint16_t part, parts; /* PART, ASK_PART */
     uint64_t clock_ms;    /* HEARD */
     uint64_t reading;     /* HEARD */
     uint64_t members;     /* TRY */

@@ -127,6 +127,8 @@ static void submit(struct shutdown *shutdown, enum hf_verb verb, uint16_t instan
     uint8_t node = instance == HF_INSTANCE_NONE ? self_of(shutdown) : HF_NODE_NONE;
     struct hf_event_request request = {
         .verb = (uint8_t)verb, .force = true, .instance = instance, .node = node};
+    if (verb == HF_VERB_ONLINE) /* only an administrator may accept older data */
+        memcpy(request.text, HF_STAMP_REFUSE_OLDER, sizeof(HF_STAMP_REFUSE_OLDER));
     command->answered = answered;
     command->follow.instance = instance;
     shutdown->busy = true;

@@ -49,7 +49,7 @@ static void write_value(const char *value, char *ret, size_t size)
 static bool set_one(struct hf_mariadb *connection, const char *key, const char *value,
                     uint64_t until_ms, struct hf_driver_reply *reply)
 {
-    char statement[2 * HF_DRIVER_SETTINGS_MAX], quoted[HF_DRIVER_SETTINGS_MAX];
+    char statement[2 * HF_DRIVER_DEGRADED_MAX], quoted[HF_DRIVER_DEGRADED_MAX];
     size_t used = strlen(reply->text);
     write_value(value, quoted, sizeof(quoted));
     (void)snprintf(statement, sizeof(statement), "SET GLOBAL %s = %s", key, quoted);
@@ -73,7 +73,7 @@ static void set_all(const struct hf_driver_request *request, struct hf_mariadb *
                     uint64_t until_ms, struct hf_driver_reply *reply)
 {
     const struct hf_driver_engine *engine = &request->engine;
-    char text[HF_DRIVER_SETTINGS_MAX], full[HF_DRIVER_SETTINGS_MAX];
+    char text[HF_DRIVER_DEGRADED_MAX], full[HF_DRIVER_DEGRADED_MAX];
     char *rest = text;
     struct hf_server_setting setting;
     struct hf_error error = {""};

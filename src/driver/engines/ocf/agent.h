@@ -43,15 +43,15 @@ enum hf_ocf_code {
 /* Among the settings, and no parameter: how thorough the recurring monitor is. */
 #define HF_OCF_CHECK_LEVEL "OCF_CHECK_LEVEL"
 
-#define HF_OCF_SETTINGS_MAX 40u
-#define HF_OCF_ENVIRONMENT_MAX (HF_OCF_SETTINGS_MAX + 16u)
+#define HF_OCF_ENVIRONMENT_MAX (HF_DRIVER_SETTINGS_COUNT_MAX + 16u)
+#define HF_OCF_TEXT_MAX (HF_DRIVER_SETTINGS_MAX + HF_OCF_ENVIRONMENT_MAX * sizeof("OCF_RESKEY_"))
 
 struct hf_ocf_agent {
     const char *instance;
     char path[PATH_MAX];
     char log[PATH_MAX];
-    off_t log_offset; /* where the lines of the newest call begin */
-    char text[4096];  /* what environment points into */
+    off_t log_offset;           /* where the lines of the newest call begin */
+    char text[HF_OCF_TEXT_MAX]; /* what environment points into */
     size_t used;
     const char *environment[HF_OCF_ENVIRONMENT_MAX + 1];
     unsigned count;

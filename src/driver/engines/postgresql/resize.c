@@ -31,7 +31,7 @@ struct resize {
     struct hf_process_user user;
     struct hf_connection connection;
     uint64_t until_ms;
-    char names[2 * HF_DRIVER_SETTINGS_MAX]; /* of the profile, as SQL: 'work_mem', 'jit' */
+    char names[2 * HF_DRIVER_DEGRADED_MAX]; /* of the profile, as SQL: 'work_mem', 'jit' */
 };
 
 __attribute__((format(printf, 3, 4))) static bool
@@ -64,7 +64,7 @@ static bool write_file(struct resize *resize)
 /* Keys are letters, digits, _ and . only (settings.c), so they need no quoting. */
 static bool list_names(struct resize *resize)
 {
-    char text[HF_DRIVER_SETTINGS_MAX];
+    char text[HF_DRIVER_DEGRADED_MAX];
     char *rest = text;
     struct hf_server_setting setting;
     struct hf_error error = {""};
@@ -156,7 +156,7 @@ static bool reload(struct resize *resize, pid_t pid)
 static bool tell(struct resize *resize, const char *words, const char *condition)
 {
     struct hf_driver_reply *reply = resize->reply;
-    char statement[3 * HF_DRIVER_SETTINGS_MAX];
+    char statement[3 * HF_DRIVER_DEGRADED_MAX];
     size_t used = strlen(reply->text);
     (void)snprintf(statement, sizeof(statement),
                    "SELECT pg_catalog.string_agg(name, ', ' ORDER BY name) FROM "

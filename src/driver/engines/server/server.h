@@ -152,11 +152,11 @@ double hf_pressure_full(const char *text);
 bool hf_server_lacks_memory(const char *instance, char *text, size_t size);
 
 /* A command line: argv points into text. */
-#define HF_SERVER_ARGS_MAX 96u
+#define HF_SERVER_ARGS_MAX (2 * HF_DRIVER_SETTINGS_COUNT_MAX + 96u)
 struct hf_server_command {
     char *argv[HF_SERVER_ARGS_MAX + 1];
     size_t count;
-    char text[4096];
+    char text[HF_DRIVER_SETTINGS_MAX + HF_DRIVER_DEGRADED_MAX + 6144];
     size_t used;
 };
 

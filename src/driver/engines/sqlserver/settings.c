@@ -20,7 +20,7 @@
 #define TOOL "/opt/mssql/bin/mssql-conf"
 #define MEMORY_LEAST_MB 2048
 #define TOOL_MS 2000u
-#define SETTINGS_MAX (HF_DRIVER_SETTINGS_MAX / 4) /* the shortest line has five bytes */
+#define SETTINGS_MAX HF_DRIVER_SETTINGS_COUNT_MAX
 #define COUNT(list) (sizeof(list) / sizeof((list)[0]))
 
 struct settings {

@@ -352,6 +352,15 @@ static void a_failed_start_counts_for_minutes(void **unused)
     assert_int_equal(lacks_with(15), 0);
 }
 
+static void a_late_disk_is_no_failed_start(void **unused)
+{
+    const struct hf_driver_reply missing = {.op = HF_OP_ACQUIRE, .status = HF_DRV_NO_DEVICE};
+    (void)unused;
+    hf_eligibility_module.observe(daemons[OTHER], 0, &missing);
+    cluster->instances[0].phase = HF_ONLINE;
+    assert_int_equal(lacks_with(15), 0);
+}
+
 static void a_failed_start_is_forgotten(void **unused)
 {
     (void)unused;
@@ -384,6 +393,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_a_look_found, begin, end),
         cmocka_unit_test_setup_teardown(a_repair_is_told_at_once, begin, end),
         cmocka_unit_test_setup_teardown(a_failed_start_counts_for_minutes, begin, end),
+        cmocka_unit_test_setup_teardown(a_late_disk_is_no_failed_start, begin, end),
         cmocka_unit_test_setup_teardown(a_failed_start_is_forgotten, begin, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

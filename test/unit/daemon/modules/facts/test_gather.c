@@ -174,13 +174,14 @@ static void two_questions_at_a_time(void **state)
 /* Each question has facts for its own text. */
 static void facts_for_another_configuration(void **state)
 {
-    static char longest[HF_GATHER_ASK_BYTES + 2];
+    static char longest[HF_GATHER_TEXT_MAX + 2];
     unsigned seen[3] = {0};
     size_t i = 0;
     json_t *event = NULL;
     (void)state;
     hf_gather_ask(nodes[0].gather, CONNECTION, ALL, "{\"proposed\": 1}");
-    hf_gather_ask(nodes[1].gather, CONNECTION + 1, ALL, "{\"proposed\": 2}");
+    (void)snprintf(longest, sizeof(longest), "{\"proposed\": %150000d}", 2); /* three messages */
+    hf_gather_ask(nodes[1].gather, CONNECTION + 1, ALL, longest);
     run_until(both_ended);
     json_array_foreach(events, i, event) if (json_object_get(event, "facts"))
         seen[number(json_object_get(event, "facts"), "proposed")]++;
