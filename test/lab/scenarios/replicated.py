@@ -164,7 +164,7 @@ def test_replicated_new_database_without_address(world):
     first = orders.wait_healthy()
     world.in_node(first, [*PSQL, "-h", f"/run/holdfast/orders@{first}", "-c", "CREATE USER app PASSWORD 'secret'"])
     orders.run("key", "renew", "--yes")
-    orders.run("drain", first)
+    orders.run("drain", first, "--yes")
     second = orders.wait_healthy(1, but=first)
     hosts = ",".join(world.lab[node].address("public") for node in NODES)
     found = world.lab.client_run(

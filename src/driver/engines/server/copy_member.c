@@ -15,7 +15,6 @@
 #include "base/clock.h"
 #include "base/theirs.h"
 #include "driver/process/cgroup.h"
-#include "driver/ship/ship.h"
 
 #define SURVEY_MS 250U
 #define PASSWORD_BYTES 16U /* 32 characters, the most that every engine accepts */
@@ -36,12 +35,14 @@ int hf_copy_login(const struct hf_driver_request *request, struct hf_credentials
                   struct hf_error *error)
 {
     unsigned char key[HF_COPY_KEY_BYTES];
+    char label[96];
+    (void)snprintf(label, sizeof(label), "holdfast login %s", request->copy.group);
     if (request->copy.credentials[0]) {
         struct hf_driver_engine file = request->engine;
         (void)snprintf(file.unit, sizeof(file.unit), "%s", request->copy.credentials);
         return hf_credentials_read(&file, ret, error);
     }
-    if (!hf_copy_derive_key(hf_ship_path("holdfast login %s", request->copy.group).text, key)) {
+    if (!hf_copy_derive_key(label, key)) {
         hf_error_set(error, "cannot derive the replication password: cannot read %s",
                      hf_cluster_key_path);
         return -ENOKEY;
@@ -57,10 +58,12 @@ bool hf_member_has_foreign_server(const struct hf_driver_request *request, pid_t
                                   struct hf_error *error)
 {
     struct stat data, directory;
+    char link[32];
     bool ours = false;
+    (void)snprintf(link, sizeof(link), "/proc/%d/cwd", pid);
     if (hf_theirs_stat(request->engine.user, request->engine.data, &data) < 0 ||
-        stat(hf_ship_path("/proc/%d/cwd", pid).text, &directory) < 0 ||
-        data.st_dev != directory.st_dev || data.st_ino != directory.st_ino ||
+        stat(link, &directory) < 0 || data.st_dev != directory.st_dev ||
+        data.st_ino != directory.st_ino ||
         (hf_cgroup_contains(request->instance, pid, &ours) == 0 && ours))
         return false;
     hf_error_set(error, "another server (pid %d) is running in %s; stop it and disable its service",
