@@ -154,10 +154,17 @@ static void watch_engine(struct hf_host *host, uint16_t instance,
         hf_server_watch_start(host, instance, reply->inspect.engine_pid);
 }
 
+/* The core needs the progress of a start only while it carries the result of a survey. */
+static bool is_survey(const struct hf_host *host, uint16_t instance)
+{
+    return instance < HF_INSTANCES_MAX &&
+           hf_core_state(host->core)->instances[instance].copy.data == HF_DATA_SURVEY;
+}
+
 void hf_daemon_replied(void *user, const struct hf_driver_reply *reply)
 {
     bool progress = reply->op == HF_OP_ENGINE_START && reply->status == HF_DRV_RECOVERS;
-    if (hf_modules_reply(user, reply) || progress)
+    if (hf_modules_reply(user, reply) || (progress && !is_survey(user, (uint16_t)reply->id)))
         return;
     hf_step_replied(user, reply);
     watch_engine(user, (uint16_t)reply->id, reply);

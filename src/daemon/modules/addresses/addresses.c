@@ -133,12 +133,14 @@ static void on_decided(struct hf_host *host)
         bool reader = here && hf_family_reader(state_of(addresses), i) == i;
         if (here == address->here && reader == address->reader)
             continue;
+        /* An election does not wait until the old primary has stopped answering ARP. */
+        bool elected = here && hf_copy_is_replicated(state_of(addresses), i);
         hf_guard_allow(i, here);
         if (address->why[0])
             hf_report_changed(host);
         *address = (struct address){.here = here,
                                     .reader = reader,
-                                    .announced_s = reader ? addresses->seconds : 0,
+                                    .announced_s = reader || elected ? addresses->seconds : 0,
                                     .due = here,
                                     .checking = address->checking,
                                     .probe_s = addresses->seconds + FIRST_PROBE_S};
