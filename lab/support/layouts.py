@@ -91,7 +91,8 @@ class BondedWorld(LayoutWorld):
     host_script = f"for N in 1 2 3; do ip link set {places.tap('db$N', 'private')} master public; done"
     node_script = """
         modprobe bonding max_bonds=0
-        modprobe -a 8021q ipv6
+        modprobe 8021q
+        [ -d /proc/sys/net/ipv6 ] || modprobe ipv6
         ip link add bond0 type bond mode active-backup miimon 100
         for port in public0 private0; do
             ip addr flush dev $port
