@@ -26,7 +26,8 @@ static const char *holder_of(const struct hf_run *run, const struct hf_instance_
 {
     const json_t *one = hf_fact_find(run->in->status, "instances", "name", instance->name);
     const char *leader = hf_fact_text(one, "copy.leader");
-    return leader[0] && !instance->copies.follows ? leader : instance->name;
+    return leader[0] && !instance->copies.follows && !hf_spec_is_group(instance) ? leader
+                                                                                 : instance->name;
 }
 
 static const char *owner_of(const struct hf_run *run, const struct hf_instance_spec *instance)

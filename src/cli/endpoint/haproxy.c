@@ -14,7 +14,7 @@ static const char defaults[] = "# The health checks need holdfast-web on every n
                                "    option tcpka\n"
                                "    option redispatch\n"
                                "    timeout connect 2s\n"
-                               "    timeout check 2s\n"
+                               "    timeout check 10s\n"
                                "    timeout client 24h\n"
                                "    timeout server 24h\n"
                                "    default-server inter 1s downinter 250ms fall 3 rise 1"

@@ -16,8 +16,7 @@ struct answer {
     struct hf_instance_spec *instance;
 };
 
-/* Instances without a virtual IP address cannot share a port. */
-static void choose_port(const struct hf_spec *spec, struct hf_instance_spec *instance)
+void hf_wizard_choose_port(const struct hf_spec *spec, struct hf_instance_spec *instance)
 {
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *other = &spec->instances[i];
@@ -52,7 +51,7 @@ static bool check(void *user, const char *value, char *why, size_t room)
     instance->engine.port = 0;
     instance->addresses = (struct hf_addresses_spec){.on_node = strcasecmp(value, "none") == 0};
     if (instance->addresses.on_node) {
-        choose_port(answer->input.spec, instance);
+        hf_wizard_choose_port(answer->input.spec, instance);
     } else if (!store_list(value, instance)) {
         (void)snprintf(why, room, "enter 1 to %u IP addresses, or none", HF_ADDRESSES_MAX);
         return false;
@@ -74,8 +73,7 @@ int hf_wizard_ask_address(struct hf_ask *ask, const struct hf_validate_input *in
         (void)snprintf(fallback, sizeof(fallback), "%s",
                        spec->cluster.public_subnet[0] ? "" : "none");
     (void)snprintf(name, sizeof(name), "%s.address", instance->name);
-    (void)snprintf(text, sizeof(text), "%s: virtual IP address for clients (one, several or none)",
-                   instance->name);
+    (void)snprintf(text, sizeof(text), "%s: virtual IP address for clients", instance->name);
     const struct hf_ask_question question = {
         .name = name, .text = text, .fallback = fallback, .check = check, .user = &answer};
     return hf_ask(ask, &question, value);

@@ -129,7 +129,7 @@ static int make_cluster(struct hf_ask *ask)
         {{"public", "IP address of this host in the public (client) network", found.public_address,
           false, is_own_address, &public},
          public_address},
-        {{"private", "IP address of this host in the private (cluster) network, or none",
+        {{"private", "IP address (or none) of this host in the private (cluster) network",
           found.private_address[0] ? found.private_address : "none", false, is_own_address,
           &private},
          private_address},

@@ -179,10 +179,12 @@ static uint64_t wanted_in_dns(struct hf_names *names, uint16_t i)
     struct hf_local_view here;
     if (!cluster->dns_server[0] || !has_name(instance))
         return 0;
-    hf_core_local_view(names->host->core, i, &here);
-    if (!here.address_up || state->instances[i].owner != hf_core_self(names->host->core))
+    /* The addresses of a configured primary follow the primary role. */
+    uint16_t holder = hf_copy_meant(state, i);
+    hf_core_local_view(names->host->core, holder, &here);
+    if (!here.address_up || state->instances[holder].owner != hf_core_self(names->host->core))
         return 0;
-    uint64_t sum = sum_of(state->instances[i].generation, instance->network_name);
+    uint64_t sum = sum_of(state->instances[holder].generation, instance->network_name);
     sum = sum_of(sum_of_addresses(sum, instance), cluster->dns_server);
     return sum_of(sum_of(sum, cluster->dns_zone), cluster->dns_key_file) | 1;
 }
