@@ -461,6 +461,11 @@ class Live(unittest.TestCase):
                                   capture_output=True, text=True, timeout=60, check=False)
             self.assertEqual((done.stdout, done.stderr), (row["database"] + "\n", ""), row["libpq"])
 
+    def test_libpq_tries_every_possible_owner(self):
+        row, = rows(HEAD.replace("127.0.0.12", "127.0.0.1") + instance("i", ["postgres"], address="none", port=self.port))
+        self.assertEqual((row["host"], row["hosts"]), (None, ["127.0.0.11", "127.0.0.1"]))
+        self.as_postgres("psql", "-XAtc", "select 1", row["libpq"])
+
     def test_libpq_wants_a_server_that_takes_writes(self):
         row = next(self.every())
         done = subprocess.run([PROGRAMS / "psql", "-U", "postgres", "-XAtc", "select 1",

@@ -91,6 +91,11 @@ class Dns(unittest.TestCase):
         self.assertEqual(keep(self.task("old", "fd00:77::1")), (0, {}, ""))
         self.assertEqual((self.look("old"), self.look("old", "AAAA")), ("", "fd00:77::1"))
 
+    def test_a_name_gets_every_address(self):
+        addresses = ["10.77.0.101", "10.88.0.101", "fd00:77::101"]
+        self.assertEqual(keep({**self.task("several", addresses[0]), "addresses": addresses}), (0, {}, ""))
+        self.assertCountEqual([*self.look("several").split(), self.look("several", "AAAA")], addresses)
+
     def test_what_goes_wrong_is_said(self):
         for more, said in (({"key": "other.key"}, "BADSIG"), ({"key": None}, "REFUSED"),
                            ({"key": "none.key"}, "none.key: No such file"), ({"zone": "other.test"}, "NOT"),

@@ -224,13 +224,29 @@ static int judge(const struct hf_admit_text *file, const struct hf_validate_sour
     return HF_EXIT_REFUSED;
 }
 
+static bool all_answered(const char *verb, const struct hf_validate_source *source)
+{
+    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+        if (source->spec->nodes[n].name[0] && !source->input.facts[n]) {
+            (void)fprintf(stderr,
+                          "holdfast %s: cannot add the private network, because the address of %s "
+                          "cannot be checked\n"
+                          "  Try again when all nodes are up.\n",
+                          verb, source->spec->nodes[n].name);
+            return false;
+        }
+    }
+    return true;
+}
+
 static int check_networks(const struct hf_admit_text *file, const struct hf_validate_source *source,
                           bool link, bool force)
 {
     static const char *const ids[] = {"network.prefix", "network.virtual-network", NULL};
     static const char *const link_ids[] = {"network.address", "network.address-twice", NULL};
     /* Corosync does not start if it cannot bind a link, so --force does not skip these. */
-    if (link && run_checks(file, source, link_ids, &(bool){false})) {
+    if (link &&
+        (!all_answered(file->verb, source) || run_checks(file, source, link_ids, &(bool){false}))) {
         (void)fputs("nothing was changed.\n", stderr);
         return HF_EXIT_REFUSED;
     }

@@ -221,6 +221,7 @@ static int ask_instance(struct making *making, struct hf_instance_spec *instance
     (void)snprintf(name, sizeof(name), "%s", instance->name);
     (void)snprintf(disk, sizeof(disk), "%s", next_disk(making));
     instance->disk_count = 1;
+    hf_wizard_choose_port(making->spec, instance); /* until its address is known */
     (void)snprintf(instance->disks[0].mount, HF_PATH_MAX, UNASKED "/%s", name);
     (void)snprintf(instance->engine.data, HF_PATH_MAX, UNASKED "/%s/data", name);
     int code = ask_of(making, instance, "disk", "shared disk", disk, instance->disks[0].device,

@@ -198,7 +198,9 @@ static void show_instance(const json_t *instance, int64_t now_ms, struct hf_tabl
                    target[0] ? " -> " : "", target);
     hf_table_cell(table, HF_PLAIN, text);
     hf_table_cell(table, HF_PLAIN, since(instance, now_ms, &time));
-    hf_table_cell(table, HF_PLAIN, hf_json_text(instance, "address"));
+    size_t addresses = json_array_size(json_object_get(instance, "addresses"));
+    (void)snprintf(text, sizeof(text), "%s +%zu", hf_json_text(instance, "address"), addresses - 1);
+    hf_table_cell(table, HF_PLAIN, addresses > 1 ? text : hf_json_text(instance, "address"));
     priority_text(instance, text, sizeof(text));
     hf_table_cell(table, HF_PLAIN, text);
     hf_table_cell(table, HF_PLAIN, hf_json_text(instance, "next"));

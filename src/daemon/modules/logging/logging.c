@@ -85,6 +85,8 @@ static bool should_log(struct hf_host *host, uint16_t instance, const struct hf_
     bool probe = reply->op == HF_OP_ENGINE_PROBE, beat = reply->op == HF_OP_HEARTBEAT;
     if (reply->op == HF_OP_DISK_ANSWERS) /* ten a second; the promotion logs the outcome */
         return false;
+    if (reply->op == HF_OP_ADDRESS_DOWN && reply->text[0]) /* an agent failed to stop */
+        return true;
     if (!probe && !beat && reply->op != HF_OP_DISK_CHECK)
         return reply->status != HF_DRV_OK;
     uint8_t *last_status = &logged->last_status[probe ? 0 : beat ? 2 : 1][instance];
