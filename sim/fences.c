@@ -126,6 +126,21 @@ static void by_fabric(struct sim_world *world, struct hf_spec *spec)
     }
 }
 
+/* An instance on NFS, in every other pair of runs also on a LUN, next to one that the array fences.
+ */
+static void with_nfs(struct sim_world *world, struct hf_spec *spec)
+{
+    struct hf_instance_spec *files = &spec->instances[1];
+    world->fabric = world->seed % 2;
+    add_level(&spec->cluster, world->fabric ? HF_FENCING_AGENT : HF_FENCING_RESERVATION);
+    if (world->seed % 3)
+        add_level(&spec->cluster, HF_FENCING_AGENT);
+    add_instance(spec, 1, "files");
+    if (world->seed % 4 >= 2)
+        files->disks[files->disk_count++] = files->disks[0];
+    files->disks[0].type = HF_FS_NFS;
+}
+
 static bool any_is_shut(const struct sim_world *world)
 {
     for (uint8_t n = 0; n < NODES; n++) {
@@ -180,6 +195,7 @@ static void opened_by_another(struct sim_world *world)
 unsigned sim_assumption_02_fabric(struct sim_world *world)
 {
     return runs(world, "assumption_02_fabric", RUNS, by_fabric, 0, all_are_opened) +
+           runs(world, "assumption_02_nfs", 48, with_nfs, 0, comes_and_goes) +
            runs(world, "assumption_02_fabric_confirmed", 6, by_fabric, 0, opened_on_a_word) +
            runs(world, "assumption_02_fabric_out_of_reach", 6, by_fabric, 0, opened_by_another);
 }

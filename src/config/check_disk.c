@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/match.h"
+#include "base/volume.h"
 #include "config/check.h"
 
 /* A device or mount point, and where it stands. */
@@ -67,8 +68,21 @@ static bool are_parts(const struct hf_reader *r, const struct claim *one, const 
     return !reserved || strcmp(one->name, two->name) == 0;
 }
 
+static bool overlap(const char *one, const char *two)
+{
+    return hf_path_within(one, two) || hf_path_within(two, one);
+}
+
 static void claim_device(struct hf_reader *r, const struct claim *other, const struct claim *new)
 {
+    if (hf_volume_export_path(new->path)) {
+        if (overlap(other->path, new->path))
+            hf_fault(r, new->yaml,
+                     "NFS export %s overlaps %s of instance %s (line %u).\n"
+                     "  Use a separate directory on the server for each disk.",
+                     new->path, other->path, other->name, other->yaml->line);
+        return;
+    }
     if (!is_same_disk(other, new) || are_parts(r, other, new))
         return;
     if (other->name)
@@ -94,7 +108,7 @@ static void claim_mount(struct hf_reader *r, const struct claim *other, const st
                  "  Give each disk a unique mount point, even if the instances never share a node, "
                  "and update engine.data to match.",
                  new->path, other->name, other->yaml->line);
-    else if (hf_path_within(other->path, new->path) || hf_path_within(new->path, other->path))
+    else if (other->name != new->name && overlap(other->path, new->path))
         hf_fault(r, new->yaml,
                  "mount point %s and mount point %s of instance %s (line %u) are nested.\n"
                  "  Use separate directories so that the disks can be mounted and unmounted "
@@ -207,5 +221,6 @@ void hf_check_disks(struct hf_reader *r)
         if (r->instances[i]) {
             check_mounts_of(r, i);
             check_data(r, i);
+            hf_check_layers(r, i);
         }
 }

@@ -25,6 +25,7 @@
 #include "driver/disk/filesystem_mounts.h"
 #include "driver/disk/filesystem_options.h"
 #include "driver/disk/reservation_device.h"
+#include "driver/disk/storage.h"
 #include "driver/engines/server/server.h"
 #include "driver/process/process.h"
 
@@ -73,9 +74,8 @@ static void look_at_keys(const struct hf_driver_request *request, const char *de
 }
 
 static void look_at_disk(const struct hf_driver_request *request, const struct hf_driver_disk *disk,
-                         struct hf_strbuf *out)
+                         const char *device, struct hf_strbuf *out)
 {
-    const char *device = disk->device;
     char options[HF_DRIVER_NAME_MAX];
     unsigned long flags;
     int fd, read_only = 0;
@@ -98,7 +98,8 @@ static void look_at_place(const struct hf_driver_disk *disk, bool first, struct 
     dev_t number;
     int r;
     if (hf_mount_find(disk->mount, &mount) == 0) {
-        if (hf_disk_number(disk->device, &number) == 0 && mount.number != number)
+        /* An inactive volume has no number, and cannot be what is mounted. */
+        if (hf_storage_number(disk, &number) < 0 || mount.number != number)
             hf_strbuf_addf(out, "mount point %s: %s is mounted there (umount %s)\n", disk->mount,
                            mount.source, disk->mount);
         return;
@@ -212,10 +213,14 @@ void hf_fit_look(const struct hf_driver_request *request, struct hf_strbuf *out)
 {
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
         const struct hf_driver_disk *disk = &request->disks[d];
-        if (!hf_disk_is_seen(disk->device))
+        struct hf_members members;
+        if (!hf_storage_is_seen(disk))
             continue;
-        look_at_disk(request, disk, out);
-        if (disk->mount[0])
+        hf_storage_examine(disk, false, out);
+        (void)hf_storage_members(disk, 1, HF_LOOKUP_CACHED, &members, NULL);
+        for (uint32_t m = 0; m < members.count; m++)
+            look_at_disk(request, disk, members.list[m].lun, out);
+        if (hf_mount_depth(request, disk->mount) == 1) /* a nested one is on another disk */
             look_at_place(disk, d == 0, out);
     }
     look_at_user(request, out);

@@ -19,20 +19,25 @@
 #include "driver/disk/kin.h"
 #include "driver/disk/reservation_device.h"
 #include "driver/disk/reservation_rules.h"
+#include "driver/disk/storage.h"
 #include "driver/driver.h"
 #include "driver/engines/kind.h"
 #include "driver/network/address.h"
 
 /* A name may mean a disk of this node alone, which is nobody's to unmount: on the shared one stands
  * a key of the cluster. Without reservations nothing tells but who may run the instance. */
-static bool is_shared(const struct hf_driver_request *request, const char *device, bool asks)
+static bool is_shared(const struct hf_driver_request *request, const struct hf_driver_disk *disk,
+                      bool asks)
 {
     if (request->reserve && !asks)
         return true; /* it may be */
     struct hf_reservation_state state = {0};
     bool found = !request->reserve && !request->barred;
     int fd = -1;
-    if (request->reserve && hf_disk_open(device, &fd) == 0 && hf_pr_read_keys(fd, &state) == 0)
+    struct hf_members members;
+    (void)hf_storage_members(disk, request->reserve ? 1 : 0, HF_LOOKUP_CURRENT, &members, NULL);
+    if (members.count && hf_disk_open(members.list[0].lun, &fd) == 0 &&
+        hf_pr_read_keys(fd, &state) == 0)
         for (uint32_t i = 0; i < state.key_count; i++)
             found |= hf_key_cluster(state.keys[i]) == request->cluster_tag;
     if (fd >= 0)
@@ -48,6 +53,8 @@ static bool is_mounted(const struct hf_driver_request *request, const struct hf_
     char place[PATH_MAX];
     dev_t number;
     bool there = false, elsewhere = false;
+    if (hf_storage_is_remote(disk))
+        return !request->barred && hf_storage_number(disk, &number) == 0;
     hf_mount_place(disk->mount, place, sizeof(place));
     if (hf_disk_number(disk->device, &number) < 0)
         return !request->barred && hf_mounts_at(mounts, place) != NULL;
@@ -59,7 +66,7 @@ static bool is_mounted(const struct hf_driver_request *request, const struct hf_
     if (there && !request->barred)
         return true;
     if (there || (elsewhere && request->wanted))
-        return is_shared(request, disk->device, asks);
+        return is_shared(request, disk, asks);
     return false;
 }
 
@@ -96,7 +103,7 @@ static bool any_held(const struct hf_driver_request *request)
         if (hf_disk_in_use(request->disks[i].device, &held) == 0 && held)
             return true;
     }
-    return false;
+    return request->wanted && hf_storage_is_active(request); /* a pvmove writes without a mount */
 }
 
 static bool address_is_up(const char *text)
@@ -164,17 +171,26 @@ static void inspect_keys(const struct hf_driver_request *request, struct hf_driv
 {
     struct hf_driver_found *found = &reply->inspect;
     uint64_t first = 0;
-    found->key_on_all_disks = request->disk_count > 0;
-    for (uint32_t i = 0; i < request->disk_count; i++) {
+    struct hf_members members;
+    found->incomplete =
+        !hf_storage_members(request->disks, request->disk_count, HF_LOOKUP_CURRENT, &members, NULL);
+    if (found->incomplete)
+        (void)hf_storage_members(request->disks, request->disk_count, HF_LOOKUP_CACHED, &members,
+                                 NULL);
+    found->key_on_all_disks = true;
+    for (uint32_t i = 0; i < members.count; i++) {
         bool held;
-        uint64_t key = inspect_disk(request, request->disks[i].device, &held, reply);
-        if (i == 0)
+        uint64_t key = inspect_disk(request, members.list[i].lun, &held, reply);
+        if (!key && members.list[i].pooled)
+            continue; /* added while no daemon ran; the key watch reserves it */
+        if (!first)
             first = key;
         if (!held || key != first)
             found->key_on_all_disks = false;
         if (hf_key_generation(key) > found->key_generation)
             found->key_generation = hf_key_generation(key);
     }
+    found->key_on_all_disks &= first != 0;
 }
 
 void hf_inspect(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)

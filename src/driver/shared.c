@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/paths.h"
+#include "driver/disk/storage.h"
 
 _Static_assert(offsetof(struct hf_driver_request, id) == 0, "an id is the beginning of a request");
 
@@ -17,7 +18,9 @@ static bool may_have_paths(const struct hf_driver_request *request)
 {
     dev_t number;
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)
-        if (hf_disk_number(request->disks[d].device, &number) < 0 || hf_paths_is_mapped(number))
+        if (!hf_storage_is_remote(&request->disks[d]) &&
+            (hf_disk_number(hf_storage_source(&request->disks[d]), &number) < 0 ||
+             hf_paths_is_mapped(number)))
             return true;
     return false;
 }

@@ -11,6 +11,9 @@
 /* Kernel names have entries, too, whose path is the name itself: no path is without a slash. */
 static int add(struct hf_device_names *names, struct hf_device_name name)
 {
+    const json_t *volume = json_object_get(names->volumes, name.path);
+    if (hf_fact(volume, "name") && name.disk != volume)
+        return 0; /* an active volume is described in the same way as an inactive one */
     if (names->count == names->room) {
         size_t room = names->room ? 2 * names->room : 64;
         struct hf_device_name *list = realloc(names->list, room * sizeof(*list));
@@ -95,6 +98,21 @@ static int add_devices(struct hf_device_names *names, const json_t *facts)
     return r;
 }
 
+static int add_volumes(struct hf_device_names *names, const json_t *facts)
+{
+    const char *path = NULL;
+    json_t *volume = NULL;
+    int r = 0;
+    json_object_foreach(json_object_get(facts, "volumes"), path, volume)
+    {
+        struct hf_device_name name = {
+            .path = path, .kernel = hf_fact_text(volume, "name"), .disk = volume};
+        if (r == 0 && name.kernel[0] && !json_is_true(hf_fact(volume, "missing")))
+            r = add(names, name);
+    }
+    return r;
+}
+
 static int compare(const void *left, const void *right)
 {
     const struct hf_device_name *a = left;
@@ -105,8 +123,10 @@ static int compare(const void *left, const void *right)
 
 int hf_device_names_read(const json_t *facts, struct hf_device_names *ret)
 {
-    *ret = (struct hf_device_names){0};
+    *ret = (struct hf_device_names){.volumes = hf_fact(facts, "volumes")};
     int r = add_disks(ret, facts);
+    if (r == 0)
+        r = add_volumes(ret, facts);
     if (r == 0)
         r = add_devices(ret, facts);
     if (r == 0 && ret->count)

@@ -13,12 +13,13 @@
 struct hf_device_name {
     const char *path;   /* "/dev/disk/by-id/..." */
     const char *kernel; /* "sdb1" */
-    const json_t *disk; /* entry of `disks`; NULL for a partition */
+    const json_t *disk; /* entry of `disks` or `volumes`; NULL for a partition */
     const char *on;     /* a partition: the disk that it is on; else NULL */
 };
 
 struct hf_device_names {
     size_t count, room;
+    const json_t *volumes;       /* validate/volumes.h */
     struct hf_device_name *list; /* sorted by path, then by kernel name */
 };
 

@@ -5,8 +5,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/clock.h"
 #include "base/json.h"
 #include "validate/facts_impl.h"
+
+#define EXAMINE_MS 4000u
 
 struct disks {
     const struct hf_facts_source *source;
@@ -168,14 +171,48 @@ static void stated(struct disks *disks, const char *device)
     ask_disk(disks, device);
 }
 
-json_t *hf_facts_disks(const struct hf_facts_source *source, const struct hf_spec *spec)
+static void stated_volume(struct disks *disks, const char *device, const json_t *volume)
+{
+    const json_t *luns = json_object_get(volume, "luns");
+    if (!json_object_get(volume, "name"))
+        stated(disks, device);
+    for (size_t k = 0; k < json_array_size(luns); k++) {
+        char path[HF_PATH_MAX];
+        (void)snprintf(path, sizeof(path), "/dev/%s", json_string_value(json_array_get(luns, k)));
+        ask_disk(disks, path);
+    }
+}
+
+json_t *hf_facts_volumes(const struct hf_facts_source *source, const struct hf_spec *spec)
+{
+    json_t *all = source->volume ? json_object() : NULL;
+    for (uint16_t i = 0; all && spec && i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *instance = &spec->instances[i];
+        for (unsigned d = 0; instance->name[0] && d < instance->disk_count; d++) {
+            const struct hf_disk_spec *disk = &instance->disks[d];
+            /* One more slow test must fit into the time that is left. */
+            bool examine =
+                !source->storage_only && hf_monotonic_ms() + EXAMINE_MS < source->until_ms;
+            json_t *volume = source->volume(source->user, spec, i, d, examine);
+            if (volume && disk->key_file[0])
+                (void)json_object_set_new(volume, "key",
+                                          hf_facts_fingerprint(source, disk->key_file));
+            (void)json_object_set_new(all, disk->device, volume);
+        }
+    }
+    return all;
+}
+
+json_t *hf_facts_disks(const struct hf_facts_source *source, const struct hf_spec *spec,
+                       const json_t *volumes)
 {
     struct disks disks = {.source = source, .spec = spec, .list = json_array()};
     hf_facts_folder(source, "/sys/block", one_disk, &disks);
     hf_facts_folder(source, "/dev/disk/by-id", one_link, &disks);
     for (unsigned i = 0; spec && i < HF_INSTANCES_MAX; i++)
         for (unsigned d = 0; spec->instances[i].name[0] && d < spec->instances[i].disk_count; d++)
-            stated(&disks, spec->instances[i].disks[d].device);
+            stated_volume(&disks, spec->instances[i].disks[d].device,
+                          json_object_get(volumes, spec->instances[i].disks[d].device));
     if (spec && spec->cluster.witness_disk[0])
         stated(&disks, spec->cluster.witness_disk);
     return disks.list;

@@ -2,22 +2,25 @@
 #include <string.h>
 
 #include "validate/rules.h"
+#include "validate/volumes.h"
 
 /* Only who does not use it reads it. */
 void hf_rule_filesystem(struct hf_run *run, const struct hf_instance_spec *instance,
                         const struct hf_disk_spec *disk, uint64_t nodes)
 {
-    const char *type = disk->type == HF_FS_XFS ? "xfs" : "ext4";
+    const char *type = disk->key_file[0] ? "crypto_LUKS" : hf_fs_name(disk->type);
     bool known = false;
-    if (!instance || !disk->mount[0])
+    if (!instance || !disk->mount[0] || disk->type == HF_FS_NFS)
         return;
     for (unsigned n = 0; n < HF_NODES_MAX; n++) {
-        const json_t *fact = hf_fact(hf_fact_disk(run->in->facts[n], disk->device), "content");
+        const json_t *volume = hf_fact_volume(run->in->facts[n], disk->device);
+        const json_t *fact =
+            hf_fact(volume ? volume : hf_fact_disk(run->in->facts[n], disk->device), "content");
         const char *has = json_string_value(fact);
         if (!(nodes >> n & 1) || !has)
             continue;
         known = true;
-        if (strcmp(has, disk->type == HF_FS_XFS ? "ext4" : "xfs") == 0) {
+        if (!disk->key_file[0] && strcmp(has, disk->type == HF_FS_XFS ? "ext4" : "xfs") == 0) {
             hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
                    "%s of %s contains %s instead of %s%s; if this is the right disk, set `type: "
                    "%s` for it",

@@ -5,6 +5,7 @@
 #include "validate/rules.h"
 #include "validate/same_disk.h"
 #include "validate/unshared.h"
+#include "validate/volumes.h"
 
 #define STATE_MIB 256
 
@@ -159,14 +160,15 @@ static void disk_whole(struct hf_run *run, const struct hf_instance_spec *instan
     for (unsigned n = 0; n < HF_NODES_MAX; n++) {
         json_array_foreach(nodes >> n & 1 ? hf_fact(run->in->facts[n], "disks") : NULL, i, one)
         {
-            if (!hf_fact_has(one, "partitions", disk->device))
+            if (!hf_fact_has(one, "partitions", disk->device) ||
+                (instance && hf_fact(run->in->facts[n], "volumes")))
                 continue;
             hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n), "%s of %s is a partition of %s",
                    disk->device, hf_disk_user(instance), hf_fact_text(one, "name"));
             return;
         }
     }
-    hf_saw(run, HF_RESULT_PASS, "", "no node reports %s of %s as a partition", disk->device,
+    hf_saw(run, HF_RESULT_PASS, "", "%s of %s is not an unsupported partition", disk->device,
            hf_disk_user(instance));
 }
 
@@ -400,21 +402,22 @@ const struct hf_check hf_checks_storage[] = {
     {"storage.identity", "Each device name refers to the same disk on all nodes",
      "If the name refers to different disks, the instance uses different data after a failover.",
      "Identify the disk by its WWN in cluster.yaml: /dev/disk/by-id/wwn-...", .disk = disk_alike,
-     .facts = {{"wwid", "WWID"}}},
+     .by_lun = true, .facts = {{"wwid", "WWID"}}},
     {"storage.size", "Each disk has the same size on all nodes",
      "A node that has not detected a resized LUN cannot read data beyond the old size.",
      "Rescan the disk on that node: `echo 1 > /sys/block/DISK/device/rescan`.", .disk = disk_alike,
-     .facts = {{"bytes", "size in bytes"}}},
+     .by_lun = true, .facts = {{"bytes", "size in bytes"}}},
     {"storage.sector", "Each disk has the same sector size on all nodes",
      "A file system cannot be mounted on a node that sees larger sectors than it was created with.",
      "Configure the array to present the same sector size to all nodes.", .disk = disk_alike,
+     .by_lun = true,
      .facts = {{"logical", "logical sector size"}, {"physical", "physical sector size"}}},
     {"storage.cache", "All nodes agree whether the disk has a volatile write cache",
      "A node that does not detect the disk's write cache never flushes it. A power failure of the "
      "array can then lose committed transactions.",
      "Compare /sys/block/DISK/queue/write_cache on all nodes, and reconnect the disk on the node "
      "that differs.",
-     .disk = disk_alike, .facts = {{"write_cache", "write cache mode"}}},
+     .disk = disk_alike, .by_lun = true, .facts = {{"write_cache", "write cache mode"}}},
     {"storage.writable", "No disk is read-only on any node",
      "An instance on a read-only disk fails at its first write.",
      "Check the LUN's access rights on the array and the output of `blockdev --getro DEVICE`.",
@@ -429,15 +432,19 @@ const struct hf_check hf_checks_storage[] = {
     {"storage.name", "Disks are configured with persistent device names",
      "A name such as /dev/sdb may refer to a different disk on another node or after a reboot.",
      "Use /dev/disk/by-id/... in cluster.yaml.", .disk = disk_name},
-    {"storage.whole", "Disks are whole disks, not partitions",
-     "A reservation applies to the whole disk, so it would also affect the other partitions.",
-     "Copy the data to a dedicated LUN without partitions. Do not run mkfs on the current disk: "
-     "that would destroy its partitions.",
-     .disk = disk_whole},
-    {"storage.shared", "Every disk has a hardware ID (WWID) and is not an LVM logical volume",
+    {"storage.whole", "Partitions are used only where they are supported",
+     "The witness needs a whole LUN, and so do nodes that run an older version of Holdfast.",
+     "Give the witness its own LUN, and upgrade all nodes.", .disk = disk_whole},
+    {"storage.layers", "Every possible owner can activate the LVM, LUKS and NFS volumes",
+     "An instance cannot start on a node that lacks a tool, a key or a part of the volume group.",
+     "Correct the problem on the listed node. Volume groups must contain only shared LUNs.",
+     .disk = hf_rule_layers},
+    {"storage.shared",
+     "Every disk has a hardware ID (WWID), and Holdfast activates every logical volume",
      "With an outdated LVM mapping or a local disk, another node sees different data after a "
      "failover.",
-     "Copy the data to a whole shared LUN that has a WWID; `holdfast disks` lists them.",
+     "Use shared LUNs that have a WWID; `holdfast disks` lists them. Name a logical volume "
+     "/dev/VG/LV, and give each instance its own volume group.",
      .disk = hf_rule_disk_shared},
     {"storage.unique", "No disk is configured more than once",
      "If one disk is configured under two names, two instances can write to it and corrupt it.",
@@ -455,7 +462,7 @@ const struct hf_check hf_checks_storage[] = {
      .run = hf_rule_copy_watches},
     {"storage.multipath", "Each disk uses multipath either on all nodes or on none",
      "A node with a single path loses access to the disk when one cable fails.",
-     "Use the same multipathd configuration on all nodes.", .disk = disk_multipath},
+     "Use the same multipathd configuration on all nodes.", .disk = disk_multipath, .by_lun = true},
     {"storage.paths", "Each multipath disk has at least two working paths",
      "With only one working path, the next cable or switch failure stops the instance.",
      "Compare the output of `multipath -ll` with another node and repair the failed path. Set "

@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "validate/rules.h"
+#include "validate/volumes.h"
 
 /* ---- The cache ---- */
 
@@ -144,9 +145,11 @@ static void try_disk(struct hf_run *run, const struct hf_instance_spec *instance
 
 static void try_step(struct hf_run *run, const char *word)
 {
+    struct hf_disk_spec lun;
     HF_EACH_INSTANCE(run, i, instance)
     for (unsigned d = 0; d < instance->disk_count; d++)
-        try_disk(run, instance, &instance->disks[d], word);
+        for (size_t k = 0; hf_volume_nth_lun(run->in, &instance->disks[d], k, &lun); k++)
+            try_disk(run, instance, &lun, word);
 }
 
 #define HF_STEP(name, word)                                                                        \
@@ -169,7 +172,7 @@ const struct hf_check hf_checks_trial[] = {
      "transactions.",
      "Run `echo 'write back' > /sys/block/DISK/queue/write_cache` and find out what changed the "
      "value, or disable the write cache on the array.",
-     .disk = disk_flush},
+     .disk = disk_flush, .by_lun = true},
     {"storage.try-free", "The disks of offline instances are not in use",
      "Another writer on the disk can corrupt the database or prevent it from starting.",
      "Unmount the disk on that node. If the disk has another cluster's reservation key, confirm "

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/volume.h"
 #include "validate/device_names.h"
 #include "validate/rules.h"
 
@@ -117,11 +118,18 @@ struct pairs {
     struct hf_same_disk *list; /* FOUND_MAX */
 };
 
+/* Multipath partitions, such as /dev/mapper/mpatha-part1, only look like logical volumes. */
+static bool share_group(const struct hf_disk_claim *a, const struct hf_disk_claim *b)
+{
+    return hf_volume_same_group(a->device, b->device) && !strstr(a->device, "-part");
+}
+
 static bool is_conflict(const struct pairs *pairs, size_t one, size_t two, enum hf_same_how how)
 {
     const struct hf_disk_claim *a = &pairs->claims[one], *b = &pairs->claims[two];
     bool witness = a->instance == HF_INSTANCE_NONE || b->instance == HF_INSTANCE_NONE;
-    return how != HF_SAME_BELOW || witness || (pairs->reserved && a->instance != b->instance);
+    bool whole = pairs->reserved || share_group(a, b);
+    return how != HF_SAME_BELOW || witness || (whole && a->instance != b->instance);
 }
 
 /* Of two that see the same the one counts that tells more, and then on one node. */
@@ -265,6 +273,7 @@ void hf_same_disk_text(const struct hf_spec *spec, const struct hf_disk_claim *c
     const struct hf_disk_claim *one = &claims[same->one], *two = &claims[same->two];
     const char *what = same->how == HF_SAME_DISK    ? "two names for the same disk"
                        : same->how == HF_SAME_ABOVE ? "a disk and a partition or volume on it"
+                       : share_group(one, two)      ? "two instances in one volume group"
                                                     : "two parts of the same disk";
     bool here = same->on == same->at;
     (void)snprintf(ret, size, "%s: %s of %s, and %s of %s%s%s", what, one->device, one->user,
@@ -292,6 +301,8 @@ static bool is_told(const json_t *facts, const char *device)
 {
     if (strncmp(device, "/dev/disk/by-id/", 16) == 0)
         return true;
+    if (hf_volume_export_path(device))
+        return false;
     if (hf_fact(facts, "devices"))
         return strncmp(device, "/dev/block/", 11) != 0;
     bool kernel = strncmp(device, "/dev/", 5) == 0 && !strchr(device + 5, '/');
@@ -338,7 +349,10 @@ enum hf_there hf_device_works(const json_t *facts, const char *device)
 
 bool hf_device_lasts(const char *device)
 {
-    return strncmp(device, "/dev/disk/by-id/", 16) == 0 || strncmp(device, "/dev/mapper/", 12) == 0;
+    struct hf_volume_name name;
+    return strncmp(device, "/dev/disk/by-id/", 16) == 0 ||
+           strncmp(device, "/dev/mapper/", 12) == 0 || hf_volume_parse(device, &name) ||
+           hf_volume_export_path(device);
 }
 
 const char *hf_device_lasting_name(const json_t *facts, const char *device)

@@ -131,6 +131,42 @@ class Disks(unittest.TestCase):
             self.check_refused(cluster(BY_ID + "1", name), name, "LVM")
             self.check_taken(cluster(name, BY_ID + "3"), before=cluster(name))
 
+    def add_group(self, *members):
+        for facts in self.facts.values():
+            facts["volumes"] = {f"/dev/group/{name}": {"layers": "lvm", "name": f"group/{name}", "missing": False,
+                                                       "paths": members, "luns": members, "problems": []}
+                                for name in ("data", "wal")}
+
+    def test_volume_group_belongs_to_one_instance(self):
+        self.add_group("sdc", "sdd")
+        self.check_taken(cluster(BY_ID + "1", ["/dev/group/data", "/dev/group/wal"]))
+        self.check_refused(cluster(BY_ID + "1", "/dev/group/data", BY_ID + "3"), BY_ID + "3")
+        for fencing in ("reservation", "watchdog"):
+            self.check_refused(cluster(BY_ID + "1", "/dev/group/data", "/dev/group/wal", fencing=fencing), "volume group")
+
+    def test_every_lun_of_a_volume_group_is_checked(self):
+        self.add_group("sdc", "sdd")
+        for fault, said in (({"wwid": ""}, "WWID"), ({"wwid": "naa.1"}, "LUN 2"), ({"reservations": "no"}, "LUN 2")):
+            self.facts["db2"]["disks"][2] = lun(3, "sdd", **fault)
+            self.check_refused(cluster(BY_ID + "1", "/dev/group/wal"), said)
+
+    def test_volume_group_needs_upgraded_nodes(self):
+        self.add_group("sdc")
+        del self.facts["db2"]["volumes"]
+        self.check_refused(cluster(BY_ID + "1", "/dev/group/wal"), "upgrade")
+
+    def test_witness_needs_reservations(self):
+        self.facts["db2"]["disks"][2]["reservations"] = "no"
+        self.check_refused(cluster(BY_ID + "1", witness=BY_ID + "3"), "reservations", "db2")
+
+    def test_nfs_needs_a_watchdog_device(self):
+        for facts in self.facts.values():
+            facts["volumes"] = {"filer:/b": {"layers": "nfs", "name": "filer:/b", "problems": []}}
+            facts["watchdogs"] = [{"name": "watchdog0"}]
+        self.check_taken(cluster(BY_ID + "1", "filer:/b"))
+        self.facts["db2"]["watchdogs"] = []
+        self.check_refused(cluster(BY_ID + "1", "filer:/b"), "watchdog", "db2")
+
     def test_disk_without_identity(self):
         for facts in self.facts.values():
             del facts["disks"][2]["wwid"]

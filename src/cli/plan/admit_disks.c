@@ -4,11 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/strbuf.h"
 #include "cli/exits.h"
 #include "cli/plan/admit_installed.h"
+#include "validate/facts.h"
 #include "validate/same_disk.h"
 #include "validate/unshared.h"
+#include "validate/volumes.h"
 
 /* What is refused, and what is only told. */
 struct objections {
@@ -108,6 +111,10 @@ static void object_to_missing(struct objections *all, const struct hf_disk_claim
     if (!none && claim->instance != HF_INSTANCE_NONE)
         hf_strbuf_addf(out, ", so %s cannot move there", claim->user);
     hf_strbuf_add(out, "\n");
+    const json_t *volume = hf_fact_volume(all->input->facts[__builtin_ctzll(lack)], claim->device);
+    const char *why = json_string_value(json_array_get(json_object_get(volume, "problems"), 0));
+    if (why)
+        hf_strbuf_addf(out, "    %s\n", why);
 }
 
 /* ---- Called so today ---- */
@@ -142,13 +149,46 @@ static void object_to_name(struct objections *all, const struct hf_disk_claim *c
 static void object_to_unshared(struct objections *all, const struct hf_disk_claim *claim)
 {
     struct hf_unshared found = hf_unshared_find(all->input, claim->device, claim->nodes);
+    if (claim->instance != HF_INSTANCE_NONE && hf_spec_is_local(all->input->spec, claim->instance))
+        found.lvm = 0;
     if (!found.lvm && !found.anonymous)
         return;
     hf_strbuf_addf(&all->refused, "  %s of %s %s on ", claim->device, claim->user,
-                   found.lvm ? "is an LVM logical volume"
+                   found.lvm ? "is on an LVM logical volume that Holdfast cannot activate"
                              : "has no WWID and might be a local disk");
     add_nodes(all->input->spec, found.lvm ? found.lvm : found.anonymous, &all->refused);
-    hf_strbuf_add(&all->refused, ": use a whole shared LUN\n");
+    hf_strbuf_add(&all->refused,
+                  found.lvm
+                      ? ": name it /dev/VG/LV, in a volume group that only this instance uses\n"
+                      : ": use a shared LUN\n");
+}
+
+static void object_to_unreservable(struct objections *all, const struct hf_disk_claim *claim)
+{
+    struct hf_disk_spec disk = {0}, lun;
+    bool witness = claim->instance == HF_INSTANCE_NONE;
+    if (!witness && !hf_spec_keyed(all->input->spec, claim->instance))
+        return;
+    (void)snprintf(disk.device, sizeof(disk.device), "%s", claim->device);
+    for (size_t k = 0; hf_volume_nth_lun(all->input, &disk, k, &lun); k++) {
+        uint64_t nodes = 0;
+        for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+            const json_t *facts = claim->nodes >> n & 1 ? all->input->facts[n] : NULL;
+            const json_t *found = hf_fact_disk(facts, lun.device);
+            /* Partitions and loop devices exist, but are not listed as disks. */
+            if (found ? hf_json_is(found, "reservations", "no")
+                      : witness && hf_device_there(facts, lun.device) == HF_THERE_YES)
+                nodes |= 1ull << n;
+        }
+        if (!nodes)
+            continue;
+        hf_strbuf_addf(&all->refused, "  %s of %s does not support persistent reservations on ",
+                       lun.device, claim->user);
+        add_nodes(all->input->spec, nodes, &all->refused);
+        hf_strbuf_add(&all->refused, witness ? ": use a whole LUN that does, or a third node\n"
+                                             : ": enable them on the array, or use only a fence "
+                                               "agent or the watchdog in `fencing`\n");
+    }
 }
 
 /* ---- Together ---- */
@@ -193,6 +233,7 @@ int hf_admit_disks(const char *verb, const struct hf_spec *before,
             object_to_missing(&all, &claims[c]);
             object_to_name(&all, &claims[c]);
             object_to_unshared(&all, &claims[c]);
+            object_to_unreservable(&all, &claims[c]);
         }
     int code = answer(&all, force);
     hf_strbuf_release(&all.refused);

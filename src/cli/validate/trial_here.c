@@ -19,7 +19,9 @@
 #include "cli/read_file.h"
 #include "cli/validate/source.h"
 #include "core/limits.h"
+#include "driver/disk/storage.h"
 #include "driver/disk/trial.h"
+#include "validate/volumes.h"
 
 struct one {
     const char *device;
@@ -94,10 +96,10 @@ static void finish(struct one *one, uint64_t until_ms)
     hf_child_kill(&one->child);
 }
 
-static json_t *result_of(const char *instance, const struct one *one)
+static json_t *result_of(const char *instance, const char *device, const struct one *one)
 {
     if (!one->heard)
-        return json_pack("{s:s, s:s, s:s}", "instance", instance, "device", one->device, "refused",
+        return json_pack("{s:s, s:s, s:s}", "instance", instance, "device", device, "refused",
                          "the reservation test timed out: the disk is not responding on this node");
     json_t *steps = json_object();
     for (enum hf_trial_step step = 0; step < HF_TRIAL_STEPS; step++)
@@ -105,29 +107,54 @@ static json_t *result_of(const char *instance, const struct one *one)
                                   json_pack("{s:s, s:s}", "result",
                                             hf_trial_result_word(one->said[step].result), "text",
                                             one->said[step].text));
-    return json_pack("{s:s, s:s, s:o}", "instance", instance, "device", one->device, "steps",
-                     steps);
+    return json_pack("{s:s, s:s, s:o}", "instance", instance, "device", device, "steps", steps);
+}
+
+/* Volumes can share a LUN, which is tested once and reported for each. */
+static void add_results(const char *instance, const struct hf_driver_disk *disk,
+                        const struct one *tested, json_t *results)
+{
+    struct hf_members members;
+    char lun[HF_PATH_MAX];
+    if (!hf_storage_members(disk, 1, HF_LOOKUP_CACHED, &members, NULL))
+        return;
+    for (uint32_t m = 0; m < members.count; m++) {
+        if (strcmp(members.list[m].lun, tested->device) != 0)
+            continue;
+        hf_volume_lun_name(disk->device, m, lun);
+        bool whole = strcmp(disk->device, tested->device) == 0;
+        (void)json_array_append_new(results,
+                                    result_of(instance, whole ? disk->device : lun, tested));
+    }
 }
 
 static json_t *try_all(const struct hf_trial *trial, const json_t *task)
 {
-    struct one disks[HF_DISKS_MAX] = {0};
+    struct hf_driver_disk disks[HF_DISKS_MAX];
+    struct hf_members members;
+    struct one luns[HF_LUNS_MAX] = {0};
     const json_t *devices = json_object_get(task, "disks");
-    size_t count = json_array_size(devices);
+    uint32_t count = 0;
     uint64_t until_ms = hf_boottime_ms() + HF_TRIAL_LONGEST_MS;
     json_t *results = json_array();
-    if (count > HF_DISKS_MAX)
-        count = HF_DISKS_MAX;
-    for (size_t d = 0; d < count; d++) {
-        const char *device = json_string_value(json_array_get(devices, d));
-        disks[d].device = device ? device : "";
-        disks[d].trial = trial;
-        const struct hf_child_spec spec = {.run = run, .user = &disks[d], .fd = HF_CHILD_PIPE};
-        (void)hf_child_spawn(&spec, &disks[d].child);
+    for (; count < json_array_size(devices) && count < HF_DISKS_MAX; count++) {
+        const char *device = json_string_value(json_array_get(devices, count));
+        hf_storage_init(&disks[count], device ? device : "", "");
     }
-    for (size_t d = 0; d < count; d++) {
-        finish(&disks[d], until_ms);
-        (void)json_array_append_new(results, result_of(hf_json_text(task, "instance"), &disks[d]));
+    (void)hf_storage_members(disks, count, HF_LOOKUP_CURRENT, &members, NULL);
+    for (uint32_t m = 0; m < members.count; m++) {
+        luns[m].device = members.list[m].lun;
+        luns[m].trial = trial;
+        const struct hf_child_spec spec = {.run = run, .user = &luns[m], .fd = HF_CHILD_PIPE};
+        if (!members.list[m].repeated)
+            (void)hf_child_spawn(&spec, &luns[m].child);
+    }
+    for (uint32_t m = 0; m < members.count; m++) {
+        if (members.list[m].repeated)
+            continue;
+        finish(&luns[m], until_ms);
+        for (uint32_t d = 0; d < count; d++)
+            add_results(hf_json_text(task, "instance"), &disks[d], &luns[m], results);
     }
     return json_pack("{s:o}", "trial", results);
 }

@@ -38,13 +38,16 @@ static void warn_volume(const struct hf_status_input *input, json_t *list, uint1
 {
     const struct hf_instance_spec *instance = &input->state->spec.instances[i];
     for (unsigned d = 0; d < instance->disk_count; d++) {
-        if (!is_volume(input, i, instance->disks[d].device))
+        if (hf_spec_is_local(&input->state->spec, i) ||
+            !is_volume(input, i, instance->disks[d].device))
             continue;
-        json_t *warning = hf_warning(list, HF_WARNING_DISK_LVM,
-                                     "%s is on an LVM logical volume (%s), which is not supported",
-                                     instance->name, instance->disks[d].device);
-        hf_warning_hint(warning, "Copy the data to a whole LUN. Until then, do not run pvmove or "
-                                 "lvextend: the other nodes would keep using the old extents.");
+        json_t *warning = hf_warning(
+            list, HF_WARNING_DISK_LVM,
+            "%s is on an LVM logical volume (%s) that Holdfast cannot activate during a failover",
+            instance->name, instance->disks[d].device);
+        hf_warning_hint(warning, "Name the volume /dev/VG/LV, give the instance its own volume "
+                                 "group, and list each encrypted physical volume with its "
+                                 "key_file. Until then, do not run pvmove or lvextend.");
         (void)json_object_set_new(warning, "instance", hf_json_instance(&input->state->spec, i));
         return;
     }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "driver/disk/storage.h"
 #include "driver/driver.h"
 #include "driver/process/process.h"
 
@@ -29,16 +30,32 @@ static int read_first(const char *device)
     return error;
 }
 
+/* Returns whether the members that were read can be out of date. */
+static bool read_all(const struct hf_driver_request *request, enum hf_lookup lookup,
+                     struct hf_driver_reply *reply)
+{
+    struct hf_members members;
+    *reply = (struct hf_driver_reply){.more = true};
+    if (!hf_storage_members(request->disks, request->disk_count, lookup, &members, reply)) {
+        reply->status = HF_DRV_IO;
+        return true;
+    }
+    for (uint32_t m = 0; m < members.count; m++) {
+        int error = read_first(members.list[m].lun);
+        if (error && error != EBADE) { /* a reservation that refuses it is an answer */
+            hf_reply_fail(reply, HF_DRV_IO, error, "%s: %s", members.list[m].lun, strerror(error));
+            return members.list[m].pooled;
+        }
+    }
+    return members.count == 0;
+}
+
 void hf_disk_answers(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
     for (;;) {
-        struct hf_driver_reply reply = {.more = true};
-        for (uint32_t d = 0; d < request->disk_count && reply.status == HF_DRV_OK; d++) {
-            int error = read_first(request->disks[d].device);
-            if (error && error != EBADE) /* a reservation that refuses it is an answer */
-                hf_reply_fail(&reply, HF_DRV_IO, error, "%s: %s", request->disks[d].device,
-                              strerror(error));
-        }
+        struct hf_driver_reply reply;
+        if (read_all(request, HF_LOOKUP_CACHED, &reply))
+            (void)read_all(request, HF_LOOKUP_CURRENT, &reply);
         if (send(user, &reply) < 0)
             return;
         hf_process_sleep(hf_monotonic_ms() + request->interval_ms);

@@ -29,18 +29,22 @@
 #include "base/match.h"
 #include "driver/disk/ballast.h"
 #include "driver/disk/disk.h"
+#include "driver/disk/filesystem_mounts.h"
+#include "driver/disk/storage.h"
 #include "driver/driver.h"
 #include "driver/process/process.h"
 #include "driver/process/turns.h"
 
 #define INTERVAL_DEFAULT_MS 10000u
 #define BLOCK 4096
+#define CHECK_FILE "/.holdfast-check"
 #define ROOM (1 << 20) /* less than this is a full disk */
 
 struct place {
     char path[HF_DRIVER_PATH_MAX];
     dev_t number;
     uint32_t disk; /* of the request */
+    bool remote;
 };
 
 struct check {
@@ -60,13 +64,16 @@ static void find_places(const struct hf_driver_request *request, struct check *c
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
         const char *mount = request->disks[d].mount;
         struct place *place = &check->places[check->count];
-        const char *path =
-            hf_path_within(request->engine.data, mount) ? request->engine.data : mount;
+        bool has_data =
+            hf_path_within(request->engine.data, mount) &&
+            hf_mount_depth(request, request->engine.data) == hf_mount_depth(request, mount);
+        const char *path = has_data ? request->engine.data : mount;
         if (!mount[0])
             continue;
         (void)snprintf(place->path, sizeof(place->path), "%s", path);
         (void)hf_disk_number(request->disks[d].device, &place->number);
         place->disk = d;
+        place->remote = hf_storage_is_remote(&request->disks[d]);
         check->count++;
     }
 }
@@ -80,10 +87,14 @@ static uint64_t all_done(const struct check *check)
 }
 
 /* 0 or an errno. */
-static int write_block(const char *folder)
+static int write_block(const struct place *place)
 {
     static _Alignas(BLOCK) char block[BLOCK];
-    int fd = open(folder, O_TMPFILE | O_RDWR | O_DIRECT | O_CLOEXEC, 0600);
+    char named[sizeof(place->path) + sizeof(CHECK_FILE)]; /* NFS does not support O_TMPFILE */
+    const int flags = O_RDWR | O_DIRECT | O_CLOEXEC;
+    (void)snprintf(named, sizeof(named), "%s" CHECK_FILE, place->path);
+    int fd = place->remote ? open(named, flags | O_CREAT | O_NOFOLLOW, 0600)
+                           : open(place->path, flags | O_TMPFILE, 0600);
     if (fd < 0)
         return errno;
     int r = fallocate(fd, 0, 0, ROOM) < 0 && errno != EOPNOTSUPP ? errno : 0;
@@ -94,6 +105,8 @@ static int write_block(const char *folder)
     if (r == 0 && fdatasync(fd) < 0)
         r = errno;
     (void)close(fd);
+    if (place->remote)
+        (void)unlink(named);
     return r;
 }
 
@@ -109,6 +122,7 @@ static enum hf_driver_status status_of(int error)
         return HF_DRV_READ_ONLY;
     case EIO:
     case EBADE:
+    case ESTALE:
     case ENODEV:
     case ENXIO:
     case ENOLINK:
@@ -149,8 +163,11 @@ static void look_at_room(const struct check *check, struct hf_driver_reply *repl
 static void write_all(struct check *check, bool theirs)
 {
     int r = theirs ? 0 : EPERM;
-    for (unsigned p = 0; p < check->count && r == 0; p++)
-        r = write_block(check->places[p].path);
+    /* A mount point that the user may not write to must not hide the disks after it. */
+    for (unsigned p = 0; theirs && p < check->count && status_of(r) == HF_DRV_OK; p++) {
+        int error = write_block(&check->places[p]);
+        r = error ? error : r;
+    }
     fill(r, &check->found);
     if (theirs && (check->found.status == HF_DRV_OK || check->found.status == HF_DRV_DISK_FULL))
         look_at_room(check, &check->found);

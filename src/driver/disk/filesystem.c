@@ -1,5 +1,5 @@
 /*
- * filesystem.c - mount the disks of an instance.
+ * filesystem.c - activate the storage layers of an instance and mount its disks.
  *
  * Happy path, per disk that has a mount point, in order: nothing is mounted there; the directory is
  * made; cached blocks of an earlier ownership are dropped; the superblock is what the configuration
@@ -22,6 +22,7 @@
 #include "driver/disk/filesystem_check.h"
 #include "driver/disk/filesystem_mounts.h"
 #include "driver/disk/filesystem_options.h"
+#include "driver/disk/layers/layer.h"
 #include "driver/disk/mark.h"
 #include "driver/disk/stamp.h"
 #include "driver/disk/uses.h"
@@ -57,9 +58,9 @@ static void mount_failed(const struct hf_driver_disk *disk, int error,
 static int look_at_place(const struct hf_driver_disk *disk, struct hf_driver_reply *reply)
 {
     struct hf_mount mount;
-    dev_t number;
-    int r = hf_disk_number(disk->device, &number);
-    if (r < 0) {
+    dev_t number = 0;
+    int r = hf_storage_number(disk, &number);
+    if (r < 0 && !hf_storage_is_remote(disk)) {
         hf_reply_fail(reply, hf_disk_status(r), r, "%s: %s", disk->device, strerror(-r));
         return -1;
     }
@@ -94,6 +95,17 @@ static bool is_free(const struct hf_driver_disk *disk, struct hf_driver_reply *r
     return false;
 }
 
+static bool mount_remote(const struct hf_layer *layer, const struct hf_driver_disk *disk,
+                         struct hf_driver_reply *reply)
+{
+    dev_t number = 0;
+    if (layer->number(disk, &number) < 0)
+        return layer->mount(disk, reply);
+    hf_reply_fail(reply, HF_DRV_FAILED, EBUSY, "an earlier mount of %s still exists on this node",
+                  disk->device);
+    return false;
+}
+
 static bool mount_new(const struct hf_driver_request *request, const struct hf_driver_disk *disk,
                       struct hf_driver_reply *reply)
 {
@@ -112,6 +124,8 @@ static bool mount_new(const struct hf_driver_request *request, const struct hf_d
             disk->mount, disk->mount);
         return false;
     }
+    if (hf_storage_is_remote(disk))
+        return mount_remote(hf_layer_remote(disk), disk, reply);
     if (!is_free(disk, reply) || !hf_filesystem_check(disk, reply))
         return false;
     hf_mount_options(disk->options, &flags, data, sizeof(data));
@@ -141,15 +155,24 @@ static bool mount_disk(const struct hf_driver_request *request, const struct hf_
 void hf_filesystem_mount(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
     bool mounted[HF_DRIVER_DISKS_MAX] = {false};
-    bool good = request->disk_count <= HF_DRIVER_DISKS_MAX;
+    uint32_t order[HF_DRIVER_DISKS_MAX];
     uint32_t i = 0;
-    reply->status = good ? HF_DRV_OK : HF_DRV_FAILED;
+    reply->status = request->disk_count <= HF_DRIVER_DISKS_MAX ? HF_DRV_OK : HF_DRV_FAILED;
+    if (reply->status != HF_DRV_OK)
+        return;
+    int lock = hf_storage_lock(request, true);
+    bool good = hf_storage_up(request, reply);
+    hf_mount_order(request, order);
     for (; good && i < request->disk_count; i++)
-        good = mount_disk(request, &request->disks[i], &mounted[i], reply);
+        good = mount_disk(request, &request->disks[order[i]], &mounted[i], reply);
     if (good && request->stamp)
         good = hf_disk_stamp_read(request, reply);
     while (!good && i-- > 0) {
         if (mounted[i])
-            (void)umount2(request->disks[i].mount, 0);
+            (void)umount2(request->disks[order[i]].mount, 0);
     }
+    if (!good)
+        hf_storage_drop_idle(request);
+    if (lock >= 0)
+        (void)close(lock);
 }

@@ -17,16 +17,18 @@
 #include "base/clock.h"
 #include "driver/process/process.h"
 
+/* AT_STATX_DONT_SYNC: a process can have files on an NFS server that does not answer. */
 static bool link_is_on(int directory, const char *name, dev_t number)
 {
     struct stat st;
-    return fstatat(directory, name, &st, 0) == 0 && st.st_dev == number;
+    return fstatat(directory, name, &st, AT_STATX_DONT_SYNC) == 0 && st.st_dev == number;
 }
 
 static bool link_is_device(int directory, const char *name, dev_t number)
 {
     struct stat st;
-    return fstatat(directory, name, &st, 0) == 0 && S_ISBLK(st.st_mode) && st.st_rdev == number;
+    return fstatat(directory, name, &st, AT_STATX_DONT_SYNC) == 0 && S_ISBLK(st.st_mode) &&
+           st.st_rdev == number;
 }
 
 typedef bool (*matches_fn)(int directory, const char *name, dev_t number);

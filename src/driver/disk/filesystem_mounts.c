@@ -9,6 +9,8 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "base/match.h"
+
 static bool is_octal(const char *text)
 {
     return text[0] >= '0' && text[0] <= '3' && text[1] >= '0' && text[1] <= '7' && text[2] >= '0' &&
@@ -184,6 +186,22 @@ int hf_mount_find(const char *path, struct hf_mount *ret)
     }
     hf_mounts_free(&mounts);
     return r < 0 ? r : found ? 0 : -ENOENT;
+}
+
+unsigned hf_mount_depth(const struct hf_driver_request *request, const char *path)
+{
+    unsigned depth = 0;
+    for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)
+        depth += hf_path_within(path, request->disks[d].mount);
+    return depth;
+}
+
+void hf_mount_order(const struct hf_driver_request *request, uint32_t ret[HF_DRIVER_DISKS_MAX])
+{
+    for (unsigned depth = 0; depth <= HF_DRIVER_DISKS_MAX; depth++)
+        for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)
+            if (hf_mount_depth(request, request->disks[d].mount) == depth)
+                *ret++ = d;
 }
 
 int hf_mount_make_place(const char *path)

@@ -48,6 +48,12 @@ void hf_mounts_decode(char *text);
 /* Where the mount table would have a path: links in it are followed. */
 void hf_mount_place(const char *path, char *ret, size_t size);
 
+/* The number of the request's mount points that contain path, including path itself. */
+unsigned hf_mount_depth(const struct hf_driver_request *request, const char *path);
+
+/* Lists the indexes of the disks with outer mount points first, and otherwise as configured. */
+void hf_mount_order(const struct hf_driver_request *request, uint32_t ret[HF_DRIVER_DISKS_MAX]);
+
 /* mkdir -p; what is missing is made for root alone to change. Returns 0 or a negative errno. */
 int hf_mount_make_place(const char *path);
 

@@ -30,11 +30,13 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "base/match.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/filesystem_holders.h"
 #include "driver/disk/filesystem_mounts.h"
 #include "driver/disk/kin.h"
 #include "driver/disk/spaces.h"
+#include "driver/disk/storage.h"
 #include "driver/disk/uses.h"
 #include "driver/driver.h"
 
@@ -54,6 +56,7 @@ struct job {
     const struct hf_driver_disk *disk;
     char place[PATH_MAX]; /* its mount point as the mount table has it */
     dev_t number;         /* 0 = nobody knows: the disk is gone, and it is not at its place */
+    bool remote;          /* the file system has no block device */
     bool kill;            /* nothing more is to be written */
     bool reserve;         /* who has the disk next takes it from us, whatever is left here */
     bool open;            /* the disk may be asked: it need not be dead */
@@ -87,7 +90,7 @@ static int open_mount(dev_t number, pid_t pid, const char *path)
 static void shut_down(dev_t number, pid_t pid, const char *path)
 {
     __u32 how = GOINGDOWN_NO_LOG_FLUSH;
-    int fd = open_mount(number, pid, path);
+    int fd = major(number) ? open_mount(number, pid, path) : -1; /* NFS has no such request */
     if (fd < 0)
         return;
     (void)ioctl(fd, FS_IOC_GOINGDOWN, &how);
@@ -120,6 +123,8 @@ static dev_t number_of(const struct job *job)
 {
     struct hf_mounts mounts;
     dev_t number = 0;
+    if (job->remote)
+        return hf_storage_number(job->disk, &number) == 0 ? number : 0;
     bool known = hf_disk_number(job->disk->device, &number) == 0;
     (void)hf_mounts_read(0, &mounts);
     const struct hf_mount *there = hf_mounts_at(&mounts, job->place);
@@ -140,7 +145,8 @@ static bool unmount(const struct job *job, const struct hf_mount *mount)
     bool elsewhere = !mount->needs && major(mount->number) == 0; /* a dead NFS may hang */
     if (job->kill && mount->number == job->number)
         shut_down(job->number, 0, mount->path);
-    if (hf_space_unmount(0, mount->id, mount->path, elsewhere ? MNT_DETACH : 0) < 0)
+    int force = job->kill && job->remote ? MNT_FORCE : 0; /* aborts pending requests */
+    if (hf_space_unmount(0, mount->id, mount->path, elsewhere ? MNT_DETACH : force) < 0)
         return false;
     if (strcmp(mount->path, job->place) != 0)
         hf_uses_add(job->ended, HF_DRIVER_TEXT_MAX, "mounted on %s", mount->path);
@@ -167,6 +173,8 @@ static bool unmount_here(const struct job *job)
 static bool is_free(const struct job *job)
 {
     bool held = false;
+    if (job->remote)
+        return number_of(job) != job->number;
     if (hf_uses_is_alive(job->number))
         return false;
     return !job->open || hf_disk_in_use(job->disk->device, &held) < 0 || !held;
@@ -284,17 +292,54 @@ static bool free_number(struct job *job, struct hf_driver_reply *reply)
     return true;
 }
 
+/* A manual NFS mount can share its device number with unrelated mounts from the same server. */
+static bool shares_number(const struct job *job)
+{
+    struct hf_mounts mounts;
+    bool shared = false;
+    (void)hf_mounts_read(0, &mounts);
+    for (size_t i = 0; i < mounts.count; i++)
+        shared |= mounts.list[i].number == job->number &&
+                  !hf_path_within(mounts.list[i].source, job->disk->device);
+    hf_mounts_free(&mounts);
+    return shared;
+}
+
 static void free_disk(struct job *job, struct hf_driver_reply *reply)
 {
     dev_t last;
     hf_mount_place(job->disk->mount, job->place, sizeof(job->place));
+    job->remote = hf_storage_is_remote(job->disk);
     job->number = number_of(job);
+    if (job->remote && shares_number(job)) {
+        if (umount2(job->place, 0) < 0)
+            hf_reply_fail(reply, HF_DRV_BUSY, errno, "cannot unmount %s: %s", job->disk->mount,
+                          strerror(errno));
+        return;
+    }
     do {
         last = job->number;
         if (!last || !free_number(job, reply))
             return;
         job->number = number_of(job);
     } while (job->number != last);
+}
+
+/* Frees another volume of the instance's volume group, such as a snapshot that a backup reads. */
+static void release_mapping(void *user, const char *device)
+{
+    struct job job = *(struct job *)user;
+    struct hf_driver_disk disk;
+    struct hf_driver_reply ignored = {0};
+    struct hf_holders holders = {0};
+    hf_storage_init(&disk, device, "");
+    job.disk = &disk;
+    job.remote = job.open = false;
+    job.place[0] = '\0';
+    if (hf_disk_number(device, &job.number) < 0 || !free_number(&job, &ignored))
+        return;
+    (void)hf_holders_of_device(job.number, &holders);
+    (void)kill_holders(&job, &holders);
 }
 
 /* Without reservations nothing else keeps a disk that is used raw, and that the kernel has still in
@@ -322,12 +367,16 @@ void hf_filesystem_unmount(const struct hf_driver_request *request, struct hf_dr
     reply->status = HF_DRV_OK;
     if (count > HF_DRIVER_DISKS_MAX)
         count = HF_DRIVER_DISKS_MAX;
+    uint32_t order[HF_DRIVER_DISKS_MAX];
+    hf_mount_order(request, order);
     /* All are tried, also after one has failed: the less is left the better. */
     for (uint32_t i = count; i-- > 0;) {
-        job.disk = &request->disks[i];
+        job.disk = &request->disks[order[i]];
         if (job.disk->mount[0])
             free_disk(&job, reply);
     }
+    if (reply->status == HF_DRV_OK)
+        (void)hf_storage_down(request, release_mapping, &job, reply);
     for (uint32_t i = 0; i < count && !request->reserve && reply->status == HF_DRV_OK; i++)
         see_free(&request->disks[i], reply);
     if (reply->status == HF_DRV_OK && ended[0])

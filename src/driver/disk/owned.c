@@ -11,6 +11,7 @@
 #include "driver/disk/disk.h"
 #include "driver/disk/kin.h"
 #include "driver/disk/reservation_device.h"
+#include "driver/disk/storage.h"
 
 #define TRIES_MAX 1000000u /* the daemon writes some hundred bytes */
 
@@ -81,12 +82,40 @@ static bool next_other(const struct hf_driver_request *request, unsigned *slot,
     return false;
 }
 
+bool hf_owned_elsewhere(const struct hf_driver_request *request)
+{
+    struct hf_owned owned;
+    if (!table || request->slot >= atomic_load(&table->count))
+        return false;
+    read_entry(&table->entries[request->slot], &owned);
+    return owned.node && owned.node != request->node &&
+           strcmp(owned.instance, request->instance) == 0;
+}
+
 bool hf_owned_is_known(const char *instance)
 {
     struct hf_owned owned;
     for (unsigned slot = 0; table && slot < atomic_load(&table->count); slot++) {
         read_entry(&table->entries[slot], &owned);
         if (strcmp(owned.instance, instance) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* An inactive logical volume has no device to compare, but its volume group does. */
+static bool has_member(const char *volume, const struct hf_kin_line *line, enum hf_kin least)
+{
+    struct hf_driver_disk disk = {0};
+    struct hf_members members;
+    struct hf_kin_line theirs;
+    memcpy(disk.device, volume, sizeof(disk.device));
+    bool known = hf_storage_members(&disk, 1, HF_LOOKUP_CACHED, &members, NULL);
+    for (uint32_t m = 0; known && m < members.count; m++) {
+        hf_kin_read(members.list[m].device, &theirs);
+        /* The cache can name a closed LUKS mapping, whose number has been reused since. */
+        if (theirs.count && strncmp(theirs.devices[0].identity, "CRYPT-", 6) != 0 &&
+            !hf_kin_uses_lvm(&theirs) && hf_kin_compare(line, &theirs) >= least)
             return true;
     }
     return false;
@@ -101,7 +130,8 @@ static bool has_disk(const struct hf_owned *owned, const char *device, struct hf
         hf_kin_read(device, line);
     for (unsigned d = 0; d < HF_DRIVER_DISKS_MAX && owned->devices[d][0]; d++) {
         hf_kin_read(owned->devices[d], &theirs);
-        if (hf_kin_compare(line, &theirs) >= least)
+        if (theirs.count ? hf_kin_compare(line, &theirs) >= least
+                         : has_member(owned->devices[d], line, least))
             return true;
     }
     return false;

@@ -48,6 +48,9 @@ bool hf_owned_alike(const struct hf_driver_request *request, const char *device,
 bool hf_owned_first(const struct hf_driver_request *request, const char *device,
                     struct hf_owned *ret);
 
+/* Whether another node owns the request's own instance. */
+bool hf_owned_elsewhere(const struct hf_driver_request *request);
+
 /* The configuration has an instance of that name. */
 bool hf_owned_is_known(const char *instance);
 

@@ -27,6 +27,7 @@
 #include "driver/disk/owned.h"
 #include "driver/disk/reservation_device.h"
 #include "driver/disk/reservation_rules.h"
+#include "driver/disk/storage.h"
 #include "driver/disk/uses.h"
 #include "driver/driver.h"
 
@@ -36,8 +37,9 @@
 /* One disk on its way to be ours. */
 struct taking {
     const struct hf_driver_request *request;
-    const char *device;
-    int fd;
+    const struct hf_member *member;
+    const char *device; /* of the member */
+    int fd;             /* of its LUN */
     uint64_t ours;
     uint64_t preempted; /* holder that was displaced, 0 = none */
     uint64_t nobodys;   /* a key that was found to be no other instance's; 0 = none yet */
@@ -243,6 +245,18 @@ static bool never_fenced(const struct taking *disk)
     return false;
 }
 
+/* A LUN that was added to a running instance is in use before the key watch reserves it. */
+static bool is_newcomer(const struct taking *disks, uint32_t count, const struct taking *disk)
+{
+    struct hf_reservation_state state = {0};
+    if (!disk->member->pooled || hf_pr_read_keys(disk->fd, &state) < 0 || state.key_count)
+        return false;
+    for (uint32_t i = 0; i < count; i++)
+        if (never_fenced(&disks[i]))
+            return true;
+    return false;
+}
+
 static void refuse_used(const struct taking *disk, struct hf_driver_reply *reply)
 {
     char who[HF_DRIVER_TEXT_MAX];
@@ -261,6 +275,7 @@ static bool drop_past(const struct taking *disk, struct hf_driver_reply *reply)
     HF_ASSERT(!disk->registered); /* the array still refuses what the cache holds */
     if (never_fenced(disk))
         return true;
+    hf_storage_drop_idle(disk->request);
     int r = hf_disk_in_use(disk->device, &in_use);
     if (r == 0 && !in_use) {
         (void)hf_disk_flush(disk->fd);
@@ -282,6 +297,7 @@ static bool take_without(struct taking *disk, struct hf_driver_reply *reply)
     HF_ASSERT(!disk->request->reserve); /* another fence stands already */
     if (hf_owned_first(disk->request, disk->device, &other))
         return refuse_taken(disk, &other, reply);
+    hf_storage_drop_idle(disk->request);
     int r = hf_disk_in_use(disk->device, &in_use);
     if (r < 0)
         hf_reply_fail(reply, hf_disk_status(r), r, "%s: %s", disk->device, hf_disk_error_text(r));
@@ -299,16 +315,16 @@ static bool take_without(struct taking *disk, struct hf_driver_reply *reply)
     return true;
 }
 
-static bool open_disk(struct taking *disk, bool reserve, struct hf_driver_reply *reply)
+static bool open_disk(struct taking *disk, struct hf_driver_reply *reply)
 {
     dev_t number;
     HF_ASSERT(disk->fd < 0 && disk->ours);
-    int r = hf_disk_open(disk->device, &disk->fd);
+    int r = hf_disk_open(disk->member->lun, &disk->fd);
     if (r < 0) {
         hf_reply_fail(reply, hf_disk_status(r), r, "%s: %s", disk->device, hf_disk_error_text(r));
         return false;
     }
-    bool known = hf_disk_number(disk->device, &number) == 0;
+    bool known = hf_disk_number(disk->member->lun, &number) == 0;
     if (known && hf_paths_is_claimed(number)) {
         hf_reply_fail(
             reply, HF_DRV_NO_DEVICE, 0,
@@ -316,57 +332,79 @@ static bool open_disk(struct taking *disk, bool reserve, struct hf_driver_reply 
             disk->device);
         return false;
     }
-    if (reserve && known && hf_disk_is_partition(number)) {
-        hf_reply_fail(reply, HF_DRV_UNSUPPORTED, 0,
-                      "%s is a partition, but reservations apply to whole disks. Copy the data to "
-                      "an unpartitioned LUN; mkfs on this disk would destroy its partitions",
-                      disk->device);
-        return false;
-    }
     return true;
 }
 
-static bool open_disks(const struct hf_driver_request *request, struct taking *disks,
-                       struct hf_driver_reply *reply)
+static struct taking taking_of(const struct hf_driver_request *request,
+                               const struct hf_member *member)
 {
-    for (uint32_t i = 0; i < request->disk_count; i++)
-        disks[i] = (struct taking){.request = request,
-                                   .device = request->disks[i].device,
-                                   .fd = -1,
-                                   .ours = key_of(request)};
-    for (uint32_t i = 0; i < request->disk_count; i++) {
-        if (!open_disk(&disks[i], request->reserve, reply))
-            return false;
-    }
-    return true;
+    return (struct taking){.request = request,
+                           .member = member,
+                           .device = member->device,
+                           .fd = -1,
+                           .ours = key_of(request)};
 }
 
-static void close_disks(const struct hf_driver_request *request, const struct taking *disks)
+static void close_disks(const struct taking *disks, uint32_t count)
 {
-    for (uint32_t i = 0; i < request->disk_count; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         if (disks[i].fd >= 0)
             (void)close(disks[i].fd);
     }
 }
 
-static bool take_all(const struct hf_driver_request *request, struct taking *disks,
-                     struct hf_driver_reply *reply)
+bool hf_reservation_add(const struct hf_driver_request *request, const struct hf_member *member,
+                        struct hf_driver_reply *reply)
 {
-    for (uint32_t i = 0; i < request->disk_count && !request->reserve; i++) {
+    struct taking disk = taking_of(request, member);
+    bool taken = open_disk(&disk, reply) && take(&disk, reply);
+    if (taken)
+        hf_paths_keep(&disk.paths, disk.fd, disk.ours);
+    else
+        undo(&disk, reply);
+    close_disks(&disk, 1);
+    return taken;
+}
+
+bool hf_reservation_extend(const struct hf_driver_request *request, const struct hf_members *held,
+                           struct hf_driver_reply *reply)
+{
+    struct hf_members now;
+    bool good =
+        hf_storage_members(request->disks, request->disk_count, HF_LOOKUP_CURRENT, &now, reply);
+    for (uint32_t m = 0; good && m < now.count; m++)
+        if (now.list[m].pooled && !(held && hf_members_have_lun(held, now.list[m].lun)))
+            good = hf_reservation_add(request, &now.list[m], reply);
+    return good;
+}
+
+static bool take_all(const struct hf_driver_request *request, const struct hf_members *members,
+                     struct taking *disks, struct hf_driver_reply *reply)
+{
+    uint32_t count = members->count;
+    bool pooled = false;
+    for (uint32_t i = 0; i < count; i++) {
+        if (!open_disk(&disks[i], reply))
+            return false;
+    }
+    for (uint32_t i = 0; i < count && !request->reserve; i++) {
         if (!take_without(&disks[i], reply))
             return false;
     }
-    for (uint32_t i = 0; i < request->disk_count && request->reserve; i++) {
-        if (!drop_past(&disks[i], reply))
+    for (uint32_t i = 0; i < count && request->reserve; i++) {
+        if (!is_newcomer(disks, count, &disks[i]) && !drop_past(&disks[i], reply))
             return false;
     }
-    for (uint32_t i = 0; i < request->disk_count && request->reserve; i++) {
-        if (!take(&disks[i], reply))
+    for (uint32_t i = 0; i < count && request->reserve; i++) {
+        if (!disks[i].member->repeated && !take(&disks[i], reply))
             return false;
+        pooled |= disks[i].member->pooled;
     }
-    for (uint32_t i = 0; i < request->disk_count && request->reserve; i++)
-        hf_paths_keep(&disks[i].paths, disks[i].fd, disks[i].ours);
-    return true;
+    for (uint32_t i = 0; i < count; i++)
+        if (disks[i].registered)
+            hf_paths_keep(&disks[i].paths, disks[i].fd, disks[i].ours);
+    /* The previous owner could add a LUN until it was fenced just now. */
+    return !pooled || hf_reservation_extend(request, members, reply);
 }
 
 static bool request_ok(const struct hf_driver_request *request, struct hf_driver_reply *reply)
@@ -381,12 +419,16 @@ static bool request_ok(const struct hf_driver_request *request, struct hf_driver
 
 void hf_reservation_acquire(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
-    struct taking disks[HF_DRIVER_DISKS_MAX];
+    struct hf_members members;
+    struct taking disks[HF_LUNS_MAX];
     reply->status = HF_DRV_OK;
-    if (!request_ok(request, reply))
+    if (!request_ok(request, reply) || !hf_storage_members(request->disks, request->disk_count,
+                                                           HF_LOOKUP_CURRENT, &members, reply))
         return;
-    if (open_disks(request, disks, reply) && take_all(request, disks, reply)) {
-        uint64_t key = request->disk_count ? disks[0].preempted : 0;
+    for (uint32_t i = 0; i < members.count; i++)
+        disks[i] = taking_of(request, &members.list[i]);
+    if (take_all(request, &members, disks, reply)) {
+        uint64_t key = members.count ? disks[0].preempted : 0;
         reply->acquire.key = key;
         reply->acquire.generation = hf_key_generation(key);
         if (key)
@@ -395,10 +437,10 @@ void hf_reservation_acquire(const struct hf_driver_request *request, struct hf_d
                            hf_key_generation(key));
     } else {
         HF_ASSERT(reply->status != HF_DRV_OK);
-        for (uint32_t i = request->disk_count; i-- > 0;)
+        for (uint32_t i = members.count; i-- > 0;)
             undo(&disks[i], reply);
     }
-    close_disks(request, disks);
+    close_disks(disks, members.count);
 }
 
 /* A key of this node that this request may take back: not one of a later acquire. */
@@ -432,13 +474,20 @@ static int release_disk(const struct hf_driver_request *request, const char *dev
     return r;
 }
 
+void hf_reservation_remove(const struct hf_driver_request *request, const struct hf_member *member)
+{
+    (void)release_disk(request, member->lun);
+}
+
 void hf_reservation_release(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
     reply->status = HF_DRV_OK;
     if (!request_ok(request, reply))
         return;
-    for (uint32_t i = request->disk_count; i-- > 0;) {
-        const char *device = request->disks[i].device;
+    struct hf_members members;
+    (void)hf_storage_members(request->disks, request->disk_count, HF_LOOKUP_CACHED, &members, NULL);
+    for (uint32_t i = members.count; i-- > 0;) {
+        const char *device = members.list[i].lun;
         int r = release_disk(request, device);
         if (r < 0)
             hf_reply_fail(reply, hf_disk_status(r), r, "cannot release the reservation on %s: %s",

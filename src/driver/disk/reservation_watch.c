@@ -10,6 +10,7 @@
  * life stop, and the daemon judges their absence. Where disks are not taken by reservation, a block
  * is read past the cache in place of the keys, unless a heartbeat has just arrived there. Of
  * several paths one is enough; those that come back are registered from here (paths_keep.h).
+ * A LUN that joins a volume group is reserved from here, and one that leaves is released.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -23,6 +24,7 @@
 #include "driver/disk/disk.h"
 #include "driver/disk/reservation_device.h"
 #include "driver/disk/reservation_rules.h"
+#include "driver/disk/storage_follow.h"
 #include "driver/driver.h"
 #include "driver/process/turns.h"
 
@@ -31,10 +33,12 @@
 #define SIGN_OF_LIFE_MS 500u
 #define SELDOM_SIGN_MS 2000u
 #define INTERVAL_MS_DEFAULT 250u
+#define RECHECK_MS 200u /* to learn whether a failing LUN has left its volume group */
 
 struct watched {
-    const char *device;
-    int fd; /* -1 = to be opened */
+    struct hf_member member;
+    bool joining; /* pooled, and not yet seen with our reservation */
+    int fd;       /* -1 = to be opened */
     bool confirmed;
     uint32_t changes; /* of the last time the reservation was confirmed */
     struct hf_paths_keeper paths;
@@ -47,7 +51,10 @@ struct watch {
     bool errors_count; /* as a failure of the instance */
     uint64_t ours;
     uint32_t slot, count;
-    struct watched disks[HF_DRIVER_DISKS_MAX];
+    struct watched *disks; /* HF_LUNS_MAX; an empty member.lun marks a free entry */
+    const struct hf_driver_request *request;
+    struct hf_follower *follower;
+    bool may_join; /* limits attempts to one for each list from the follower */
     enum hf_driver_status sent;
     uint64_t sent_ms;
     bool ever_sent;
@@ -65,7 +72,7 @@ static int look(struct watched *disk, uint64_t ours)
 {
     struct hf_reservation_state state = {0};
     HF_ASSERT(ours);
-    int r = disk->fd < 0 ? hf_disk_open(disk->device, &disk->fd) : 0;
+    int r = disk->fd < 0 ? hf_disk_open(disk->member.lun, &disk->fd) : 0;
     if (r == 0)
         r = hf_pr_read_keys(disk->fd, &state);
     if (r < 0)
@@ -93,7 +100,7 @@ static int read_block(struct watched *disk, void *block)
         return n < 0 ? (int)n : 0;
     }
     if (disk->fd < 0)
-        disk->fd = open(disk->device, O_RDONLY | O_DIRECT | O_CLOEXEC);
+        disk->fd = open(disk->member.lun, O_RDONLY | O_DIRECT | O_CLOEXEC);
     if (disk->fd < 0 || pread(disk->fd, block, BLOCK, 0) < 0)
         return -errno;
     return 0;
@@ -111,23 +118,35 @@ static void give_up(struct watched *disk)
 /* A lost key outweighs an error of another disk. */
 static void look_at_all(struct watch *watch, struct hf_driver_reply *reply)
 {
-    reply->status = HF_DRV_OK;
+    bool holds = false, waits = false;
+    *reply = (struct hf_driver_reply){.more = true};
     for (uint32_t i = 0; i < watch->count; i++) {
         struct watched *disk = &watch->disks[i];
+        if (!disk->member.lun[0])
+            continue;
         int r = watch->reserve ? look(disk, watch->ours) : read_block(disk, watch->block);
+        holds |= r == 0;
+        disk->joining &= r != 0;
+        if (disk->joining && (r == HF_PR_CONFLICT || hf_disk_status(r) == HF_DRV_UNSUPPORTED)) {
+            waits = true;
+            continue;
+        }
         if (r == HF_PR_CONFLICT) {
             hf_reply_fail(reply, HF_DRV_KEY_LOST, 0, "%s: this node's reservation key was removed",
-                          disk->device);
+                          disk->member.lun);
             return;
         }
         if (r < 0) {
-            hf_reply_fail(reply, HF_DRV_IO, r, "%s: %s", disk->device, hf_disk_error_text(r));
+            hf_reply_fail(reply, HF_DRV_IO, r, "%s: %s", disk->member.lun, hf_disk_error_text(r));
             give_up(disk);
         }
         dev_t number;
-        if (r < 0 && watch->errors_count && hf_disk_number(disk->device, &number) == 0)
+        if (r < 0 && watch->errors_count && hf_disk_number(disk->member.lun, &number) == 0)
             hf_paths_give_up(number);
     }
+    if (waits && !holds && reply->status == HF_DRV_OK)
+        hf_reply_fail(reply, HF_DRV_KEY_LOST, 0, "%s: this node's reservation key was removed",
+                      hf_storage_source(&watch->request->disks[0]));
 }
 
 static int tell(struct watch *watch, const struct hf_driver_reply *reply)
@@ -155,13 +174,68 @@ static void path_answered(void *user)
         (void)tell(watch, &(struct hf_driver_reply){.more = true});
 }
 
+static void add_member(struct watch *watch, const struct hf_member *member)
+{
+    uint32_t at = watch->count;
+    for (uint32_t i = 0; i < watch->count; i++) {
+        if (strcmp(watch->disks[i].member.lun, member->lun) == 0)
+            return;
+        at = watch->disks[i].member.lun[0] ? at : i;
+    }
+    watch->count += at == watch->count;
+    watch->disks[at] = (struct watched){.member = *member,
+                                        .joining = member->pooled && watch->reserve,
+                                        .fd = -1,
+                                        .paths = {.answered = path_answered, .user = watch}};
+}
+
+static void set_members(struct watch *watch, const struct hf_members *members)
+{
+    for (uint32_t i = 0; i < watch->count; i++) {
+        struct watched *disk = &watch->disks[i];
+        if (!disk->member.lun[0] || hf_members_have_lun(members, disk->member.lun))
+            continue;
+        if (watch->reserve)
+            hf_reservation_remove(watch->request, &disk->member);
+        give_up(disk);
+        hf_direct_close(&disk->read);
+        *disk = (struct watched){.fd = -1};
+    }
+    for (uint32_t m = 0; m < members->count; m++)
+        add_member(watch, &members->list[m]);
+    watch->may_join = true;
+}
+
+/* Returns whether there was a new list. */
+static bool follow_members(struct watch *watch, uint32_t wait_ms)
+{
+    struct hf_members members;
+    bool fresh = hf_follower_take(watch->follower, wait_ms, &members);
+    if (fresh)
+        set_members(watch, &members);
+    return fresh;
+}
+
+/* Only directly after the key was seen on the other LUNs. A failure does not stop the database:
+ * the other nodes report the LUN in their failover check. */
+static void reserve_joining(struct watch *watch)
+{
+    for (uint32_t i = 0; i < watch->count && watch->may_join; i++) {
+        struct hf_driver_reply ignored = {0};
+        if (watch->disks[i].joining)
+            (void)hf_reservation_add(watch->request, &watch->disks[i].member, &ignored);
+    }
+    watch->may_join = false;
+}
+
 /* Whether any is under way. */
 static bool begin_reads(struct watch *watch)
 {
     bool any = false;
     for (uint32_t i = 0; i < watch->count && !watch->reserve; i++) {
         struct watched *disk = &watch->disks[i];
-        uint64_t written_ms = hf_board_arrived_ms(watch->slot, i);
+        uint64_t written_ms =
+            disk->member.pooled ? 0 : hf_board_arrived_ms(watch->slot, disk->member.disk);
         disk->written = written_ms && watch->looked_ms <= written_ms + HF_BOARD_FRESH_MS;
         any |= !disk->written && disk->fd >= 0 &&
                hf_direct_read(&disk->read, disk->fd, watch->block, BLOCK, 0);
@@ -183,7 +257,10 @@ static uint64_t end_look(struct watch *watch, const struct hf_driver_reply *repl
     if (told && tell(watch, reply) != 0)
         return HF_TURNS_OVER;
     for (uint32_t i = 0; i < watch->count && watch->reserve && reply->status == HF_DRV_OK; i++)
-        hf_paths_keep(&watch->disks[i].paths, watch->disks[i].fd, watch->ours);
+        if (watch->disks[i].confirmed)
+            hf_paths_keep(&watch->disks[i].paths, watch->disks[i].fd, watch->ours);
+    if (reply->status == HF_DRV_OK)
+        reserve_joining(watch);
     return hf_turns_next(watch->looked_ms,
                          all_written(watch) ? SIGN_OF_LIFE_MS : watch->interval_ms);
 }
@@ -199,10 +276,13 @@ static uint64_t turn(void *argument)
     if (watch->next == BEGINS) {
         watch->looked_ms = hf_monotonic_ms();
         watch->next = LOOKS;
+        (void)follow_members(watch, 0);
         if (begin_reads(watch))
             return hf_turns_next(watch->looked_ms, READ_MS);
     }
     look_at_all(watch, &reply);
+    if (reply.status == HF_DRV_IO && follow_members(watch, RECHECK_MS))
+        look_at_all(watch, &reply);
     bool same = watch->ever_sent && watch->sent == reply.status;
     bool due = sign_is_due(watch);
     if (!same || !due || reply.status != HF_DRV_OK)
@@ -211,20 +291,21 @@ static uint64_t turn(void *argument)
     return 0;
 }
 
-static void watch_init(struct watch *watch, const struct hf_driver_request *request)
+static void watch_init(struct watch *watch, const struct hf_driver_request *request,
+                       struct watched *disks)
 {
+    struct hf_members members;
     *watch = (struct watch){
+        .request = request,
+        .disks = disks,
+        .follower = hf_follower_start(request),
         .slot = request->slot,
         .reserve = request->reserve,
         .sign_ms = request->no_abort ? SELDOM_SIGN_MS : SIGN_OF_LIFE_MS,
         .errors_count = request->health_level >= 3,
         .ours = hf_key_make(request->cluster_tag, request->node, request->generation)};
-    watch->count =
-        request->disk_count < HF_DRIVER_DISKS_MAX ? request->disk_count : HF_DRIVER_DISKS_MAX;
-    for (uint32_t i = 0; i < watch->count; i++)
-        watch->disks[i] = (struct watched){.device = request->disks[i].device,
-                                           .fd = -1,
-                                           .paths = {.answered = path_answered, .user = watch}};
+    (void)hf_storage_members(request->disks, request->disk_count, HF_LOOKUP_CACHED, &members, NULL);
+    set_members(watch, &members);
 }
 
 void hf_reservation_watch(const struct hf_driver_request *request, hf_driver_reply_fn send,
@@ -232,13 +313,15 @@ void hf_reservation_watch(const struct hf_driver_request *request, hf_driver_rep
 {
     _Alignas(BLOCK) char block[BLOCK];
     struct watch watch;
+    struct watched disks[HF_LUNS_MAX]; /* uninitialized, so unused entries take no memory */
     uint32_t interval_ms = request->interval_ms ? request->interval_ms : INTERVAL_MS_DEFAULT;
-    watch_init(&watch, request);
+    watch_init(&watch, request, disks);
     watch.interval_ms = interval_ms < SIGN_OF_LIFE_MS ? interval_ms : SIGN_OF_LIFE_MS;
     watch.block = block;
     watch.send = send;
     watch.user = user;
     hf_turns_take(turn, &watch, 0);
+    hf_follower_stop(watch.follower);
     for (uint32_t i = 0; i < watch.count; i++)
         give_up(&watch.disks[i]);
     for (uint32_t i = 0; i < watch.count; i++)

@@ -23,6 +23,7 @@
 #include "base/theirs.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/filesystem_options.h"
+#include "driver/disk/storage.h"
 
 #define ATTRIBUTE "trusted.holdfast.stamp"
 #define RECORD_FORMAT "%020" PRIu64 " %020" PRIu64 " %s\n" /* stamp, Unix time, instance */
@@ -117,11 +118,14 @@ static unsigned open_all(const struct hf_driver_request *request, bool create,
                          struct location all[LOCATIONS_MAX])
 {
     unsigned count = 0;
+    bool writable = false;
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
-        if (is_stamped(&request->disks[d]))
+        writable |= is_stamped(&request->disks[d]);
+        /* NFS has no trusted attributes. */
+        if (is_stamped(&request->disks[d]) && !hf_storage_is_remote(&request->disks[d]))
             all[count++] = (struct location){.path = request->disks[d].mount};
     }
-    if (count && hf_engine(hf_engine_find(request->engine.type))->is & HF_IS_DATABASE)
+    if (writable && hf_engine(hf_engine_find(request->engine.type))->is & HF_IS_DATABASE)
         all[count++] = (struct location){.path = request->engine.data, .data_directory = true};
     for (unsigned k = 0; k < count; k++) {
         all[k].request = request;

@@ -16,6 +16,7 @@
 #include "driver/disk/filesystem_holders.h"
 #include "driver/disk/owned.h"
 #include "driver/disk/spaces.h"
+#include "driver/disk/storage.h"
 #include "driver/disk/uses.h"
 
 static int loop_command(const char *device, unsigned long command, void *argument)
@@ -221,11 +222,13 @@ static void tell_slow(dev_t number, char *ret, size_t size)
 void hf_disk_uses(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
     reply->status = HF_DRV_OK;
+    reply->uses.incomplete = !hf_storage_refresh(request);
     for (uint32_t i = 0; i < request->disk_count && i < HF_DRIVER_DISKS_MAX; i++) {
         struct hf_uses uses;
+        const char *device =
+            request->here ? request->disks[i].device : hf_storage_source(&request->disks[i]);
         dev_t number;
-        if (request->barred || reply->text[0] ||
-            hf_disk_number(request->disks[i].device, &number) < 0)
+        if (request->barred || reply->text[0] || hf_disk_number(device, &number) < 0)
             continue;
         if (request->here) {
             tell_slow(number, reply->text, sizeof(reply->text));
@@ -233,7 +236,6 @@ void hf_disk_uses(const struct hf_driver_request *request, struct hf_driver_repl
         }
         hf_uses_find(number, &uses);
         if (uses.count > 0 || hf_uses_has_filesystem(number))
-            reply->finding = hf_uses_explain(request, request->disks[i].device, reply->text,
-                                             sizeof(reply->text));
+            reply->finding = hf_uses_explain(request, device, reply->text, sizeof(reply->text));
     }
 }

@@ -14,6 +14,7 @@
 #include "driver/disk/disk.h"
 #include "driver/disk/filesystem_holders.h"
 #include "driver/disk/owned.h"
+#include "driver/disk/storage.h"
 #include "driver/disk/uses.h"
 
 static bool is_writable(const struct hf_use *use)
@@ -61,7 +62,7 @@ bool hf_disk_is_written(const struct hf_driver_request *request)
     char programs[HF_DRIVER_TEXT_MAX] = "";
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
         dev_t number;
-        if (!is_its_own(request, request->disks[d].device, &number))
+        if (!is_its_own(request, hf_storage_source(&request->disks[d]), &number))
             continue;
         if (is_mounted_for_work(number))
             return true;
@@ -76,7 +77,7 @@ void hf_disk_writers(const struct hf_driver_request *request, struct hf_driver_r
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
         const struct hf_driver_disk *disk = &request->disks[d];
         dev_t number;
-        if (reply->text[0] || !is_its_own(request, disk->device, &number))
+        if (reply->text[0] || !is_its_own(request, hf_storage_source(disk), &number))
             continue;
         if (is_mounted_for_work(number))
             hf_uses_tell(number, reply->text, sizeof(reply->text));

@@ -8,7 +8,7 @@
  * them. The remainder of the 4 KiB is never looked at: a file system with smaller blocks may have
  * it elsewhere. A place is an offset on the disk, a multiple of 512, plus the number of the disk
  * among those of the instance. Reading a place that is not one any more is harmless: the block
- * tells.
+ * tells. On LVM, the offset is on a physical volume, whose position from 1 is in bits 4 to 8.
  */
 #ifndef HF_DRIVER_HEARTBEAT_BLOCK_H
 #define HF_DRIVER_HEARTBEAT_BLOCK_H
@@ -18,6 +18,8 @@
 
 #define HF_HEARTBEAT_BLOCK 4096u
 #define HF_HEARTBEAT_ALIGN 512u
+#define HF_HEARTBEAT_DISKS 16u
+#define HF_HEARTBEAT_MEMBERS (HF_HEARTBEAT_ALIGN / HF_HEARTBEAT_DISKS - 1)
 
 struct hf_heartbeat {
     uint16_t cluster_tag, node;
@@ -45,7 +47,12 @@ static inline uint64_t hf_heartbeat_offset(uint64_t place)
 
 static inline unsigned hf_heartbeat_disk(uint64_t place)
 {
-    return (unsigned)(place & (HF_HEARTBEAT_ALIGN - 1));
+    return (unsigned)(place % HF_HEARTBEAT_DISKS);
+}
+
+static inline unsigned hf_heartbeat_member(uint64_t place)
+{
+    return (unsigned)(place % HF_HEARTBEAT_ALIGN / HF_HEARTBEAT_DISKS);
 }
 
 #endif

@@ -35,12 +35,14 @@
 #include "driver/disk/direct.h"
 #include "driver/driver.h"
 #include "driver/heartbeat/block.h"
+#include "driver/heartbeat/locate.h"
 #include "driver/heartbeat/pace.h"
 #include "driver/process/turns.h"
 
 #define INTERVAL_DEFAULT_MS 100u
 #define ASK_WRITES 4u /* the place is asked for after so many; after each while it is restless */
 #define RESTLESS_MAX 10u
+#define HIDDEN_MS 5000u /* between checks whether a volume has become readable by other nodes */
 
 /* Where such an extent lies is not known, or not where the bytes can be read from the disk. */
 #define NOT_PLAIN                                                                                  \
@@ -71,6 +73,7 @@ void hf_heartbeat_unhurry(void)
 
 struct beat {
     struct beat *other;
+    const struct hf_driver_request *request;
     char path[HF_DRIVER_PATH_MAX + sizeof(HF_HEARTBEAT_FILE) + 1];
     unsigned slot, disk;
     int fd;
@@ -95,10 +98,20 @@ static struct {
     uint64_t looked_ms; /* whether one is behind */
 } all = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
+static bool has_file_system(const struct hf_driver_request *request)
+{
+    for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)
+        if (request->disks[d].mount[0])
+            return true;
+    return false;
+}
+
+/* Selects the first file system whose blocks other nodes can read. */
 static bool find_path(const struct hf_driver_request *request, struct beat *beat)
 {
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
-        if (!request->disks[d].mount[0])
+        uint64_t place;
+        if (!request->disks[d].mount[0] || !hf_heartbeat_locate(request, d, 0, &place))
             continue;
         (void)snprintf(beat->path, sizeof(beat->path), "%s/" HF_HEARTBEAT_FILE,
                        request->disks[d].mount);
@@ -152,7 +165,8 @@ static int find_place(const struct beat *beat, uint64_t *ret)
         ask.extent.fe_logical != 0 || ask.extent.fe_length < HF_HEARTBEAT_ALIGN ||
         ask.extent.fe_physical % HF_HEARTBEAT_ALIGN != 0)
         return -EOPNOTSUPP;
-    *ret = hf_heartbeat_place(ask.extent.fe_physical, beat->disk);
+    if (!hf_heartbeat_locate(beat->request, beat->disk, ask.extent.fe_physical, ret))
+        return -EOPNOTSUPP;
     HF_ASSERT(hf_heartbeat_disk(*ret) == beat->disk);
     return 0;
 }
@@ -295,6 +309,7 @@ void hf_heartbeat_write(const struct hf_driver_request *request, hf_driver_reply
     _Alignas(HF_HEARTBEAT_BLOCK) uint8_t block[HF_HEARTBEAT_BLOCK] = {0};
     uint64_t place = 0;
     struct beat beat = {.fd = -1,
+                        .request = request,
                         .slot = request->slot,
                         .block = block,
                         .pace.interval_ms =
@@ -306,12 +321,15 @@ void hf_heartbeat_write(const struct hf_driver_request *request, hf_driver_reply
                                  .node = request->node,
                                  .pause_ms = request->pause_ms,
                                  .generation = request->generation}};
-    if (!find_path(request, &beat)) {
+    if (!has_file_system(request)) {
         hf_reply_fail(&reply, HF_DRV_FAILED, 0,
                       "cannot write the disk heartbeat: the instance has no file system");
         (void)send(user, &reply);
         return;
     }
+    while (!find_path(request, &beat))
+        if (tell(&beat, 0) != 0 || !hf_turns_sleep(hf_turns_again(hf_monotonic_ms(), HIDDEN_MS)))
+            return;
     hf_heartbeat_hurry();
     int r = prepare(&beat, &place);
     if (r == 0 && tell(&beat, place) == 0)

@@ -24,6 +24,7 @@
 #include "driver/driver.h"
 #include "driver/heartbeat/block.h"
 #include "driver/heartbeat/heartbeat.h"
+#include "driver/heartbeat/locate.h"
 #include "driver/heartbeat/ping.h"
 #include "driver/heartbeat/rules.h"
 #include "driver/process/turns.h"
@@ -36,6 +37,9 @@
 
 struct watch {
     const struct hf_driver_request *request;
+    char lun[HF_DRIVER_PATH_MAX]; /* with the owner's block; "" = not found on this node */
+    uint64_t offset;
+    uint64_t resolved_ms;
     struct hf_heartbeat_judge judge;
     struct hf_ping ping;                /* the owner's addresses, then those of the others */
     unsigned owners;                    /* so many are the owner's */
@@ -106,14 +110,25 @@ static bool begin_read(struct watch *watch)
     if (!watch->reads || watch->fd < 0)
         return false;
     hf_disk_read_begin(watch->fd);
-    return hf_direct_read(&watch->read, watch->fd, watch->block, HF_HEARTBEAT_BLOCK,
-                          hf_heartbeat_offset(watch->request->place));
+    return hf_direct_read(&watch->read, watch->fd, watch->block, HF_HEARTBEAT_BLOCK, watch->offset);
 }
 
-static bool end_read(struct watch *watch, const char *device, struct hf_heartbeat *ret)
+/* Device names can change while a LUN is away, so this is repeated while it cannot be read. */
+static void resolve(struct watch *watch)
 {
+    const struct hf_driver_request *request = watch->request;
+    watch->resolved_ms = hf_monotonic_ms();
+    if (!hf_heartbeat_resolve(&request->disks[hf_heartbeat_disk(request->place)], request->place,
+                              HF_LOOKUP_CURRENT, watch->lun, &watch->offset))
+        watch->lun[0] = '\0';
+}
+
+static bool end_read(struct watch *watch, struct hf_heartbeat *ret)
+{
+    if (watch->fd < 0 && (!watch->resolved_ms || watch->began_ms >= watch->resolved_ms + FAILS_MS))
+        resolve(watch);
     if (!watch->read.under_way)
-        return read_place(device, watch->request->place, &watch->fd, ret);
+        return read_place(watch->lun, watch->offset, &watch->fd, ret);
     return take_read(&watch->fd, hf_direct_end(&watch->read, true), watch->block, ret);
 }
 
@@ -124,9 +139,8 @@ static bool read_block(struct watch *watch, struct hf_heartbeat *ret)
     struct hf_heartbeat heartbeat;
     unsigned disk = hf_heartbeat_disk(request->place);
     if (disk >= request->disk_count || disk >= HF_DRIVER_DISKS_MAX ||
-        !end_read(watch, request->disks[disk].device, &heartbeat) ||
-        heartbeat.cluster_tag != request->cluster_tag || heartbeat.node != request->owner ||
-        heartbeat.generation != request->generation)
+        !end_read(watch, &heartbeat) || heartbeat.cluster_tag != request->cluster_tag ||
+        heartbeat.node != request->owner || heartbeat.generation != request->generation)
         return false;
     hf_heartbeat_told(&watch->judge, heartbeat.pause_ms);
     *ret = heartbeat;

@@ -59,13 +59,13 @@ def test_older_data_needs_consent(world):
 
 
 def test_logical_volume_is_reported(world):
-    """The volume is a real device-mapper device, with the kind of UUID that LVM assigns."""
-    lun, volume = world.lab.device(INSTANCES[NAME]["lun"]), "/dev/mapper/group-data"
+    """The volume is a real device-mapper device, with the kind of UUID that LVM assigns but another name."""
+    lun, volume = world.lab.device(INSTANCES[NAME]["lun"]), "/dev/mapper/volume"
     text = world.yaml.replace(lun, volume)
     _offline(world)
     try:
         for node in world.lab.nodes:
-            node.run(f'modprobe dm-mod; dmsetup create group-data --uuid LVM-test --table '
+            node.run(f'modprobe dm-mod; dmsetup create volume --uuid LVM-test --table '
                      f'"0 $(blockdev --getsz {lun}) linear {lun} 0" && dmsetup mknodes', check=True)
         done = world.cluster.attempt("db1", "apply", "-", "--yes", stdin=text)
         expect(done.rc == 1 and "LVM" in done.err, f"apply refuses the volume: {done}")
@@ -76,4 +76,4 @@ def test_logical_volume_is_reported(world):
         wait_no_warning(world, "db2", "disk-lvm")
     finally:
         for node in world.lab.nodes:
-            node.run("dmsetup remove --retry group-data; dmsetup mknodes", check=False)
+            node.run("dmsetup remove --retry volume; dmsetup mknodes", check=False)

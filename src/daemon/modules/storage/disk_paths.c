@@ -5,9 +5,9 @@
 #include "base/json.h"
 #include "base/strbuf.h"
 #include "daemon/module/host.h"
+#include "daemon/steps/disks.h"
 #include "daemon/words/history.h"
 #include "driver/disk/disk.h"
-#include "driver/disk/kin.h"
 #include "driver/disk/paths.h"
 
 #define REST_S 60u
@@ -48,23 +48,36 @@ static json_t *lacking_json(struct hf_disk_paths *all, const char *of, const cha
                      "down", down.length ? down.data : "");
 }
 
-/* Returns whether the answer has changed. */
-static bool check_volume(struct hf_disk_paths *all, const char *device)
+/* Reports the LUN with the fewest working paths. */
+static json_t *worst_json(struct hf_disk_paths *all, const char *of,
+                          const struct hf_driver_disk *disk)
 {
-    struct hf_kin_line line;
-    dev_t number;
-    line.count = 0;
-    if (hf_disk_number(device, &number) == 0 && hf_paths_is_mapped(number))
-        hf_kin_read(device, &line);
-    if (!hf_kin_uses_lvm(&line))
+    struct hf_members members;
+    json_t *worst = NULL;
+    (void)hf_storage_members(disk, 1, HF_LOOKUP_CACHED, &members, NULL);
+    for (uint32_t m = 0; m < members.count; m++) {
+        json_t *one = lacking_json(all, of, members.list[m].lun);
+        bool worse = one && (!worst || hf_json_int(one, "working") < hf_json_int(worst, "working"));
+        json_decref(worse ? worst : one);
+        worst = worse ? one : worst;
+    }
+    return worst;
+}
+
+/* Returns whether the answer has changed. */
+static bool check_volume(struct hf_disk_paths *all, const struct hf_driver_disk *disk)
+{
+    const char *device = hf_storage_source(disk);
+    if (!hf_storage_is_unmanaged(disk))
         return json_object_del(all->volumes, device) == 0;
     return !json_object_get(all->volumes, device) && json_object_size(all->volumes) < TOLD_MAX &&
            json_object_set_new(all->volumes, device, json_true()) == 0;
 }
 
-static bool look(struct hf_disk_paths *all, const char *of, const char *device)
+static bool look(struct hf_disk_paths *all, const char *of, const struct hf_driver_disk *disk)
 {
-    json_t *was = json_object_get(all->lacking, device), *now = lacking_json(all, of, device);
+    const char *device = hf_storage_source(disk);
+    json_t *was = json_object_get(all->lacking, device), *now = worst_json(all, of, disk);
     bool full = !was && json_object_size(all->lacking) >= TOLD_MAX;
     bool news = !full && (was || now) && !json_equal(was, now);
     if (news && now) {
@@ -76,7 +89,7 @@ static bool look(struct hf_disk_paths *all, const char *of, const char *device)
         (void)json_object_del(all->lacking, device);
     }
     json_decref(now);
-    return check_volume(all, device) || news;
+    return check_volume(all, disk) || news;
 }
 
 static bool is_stated(const struct hf_spec *spec, const char *device)
@@ -114,14 +127,19 @@ bool hf_disk_paths_follow(struct hf_disk_paths *paths, const struct hf_spec *spe
     if (!paths->most)
         paths->most = json_object();
     bool news = forget_others(paths, spec);
+    struct hf_driver_disk disk;
+    hf_storage_init(&disk, spec->cluster.witness_disk, "");
     if (spec->cluster.witness_disk[0])
-        news |= look(paths, "", spec->cluster.witness_disk);
+        news |= look(paths, "", &disk);
     for (unsigned k = 0, done = 0; k < HF_INSTANCES_MAX && done < AT_ONCE; k++) {
-        const struct hf_instance_spec *instance = &spec->instances[paths->next];
+        uint16_t i = (uint16_t)paths->next;
+        const struct hf_instance_spec *instance = &spec->instances[i];
         paths->next = (paths->next + 1) % HF_INSTANCES_MAX;
         done += instance->name[0] && instance->disk_count;
-        for (unsigned d = 0; instance->name[0] && d < instance->disk_count; d++)
-            news |= look(paths, instance->name, instance->disks[d].device);
+        for (unsigned d = 0; instance->name[0] && d < instance->disk_count; d++) {
+            hf_step_disk(spec, i, &instance->disks[d], &disk);
+            news |= look(paths, instance->name, &disk);
+        }
     }
     return news;
 }

@@ -9,7 +9,8 @@
 
 /* All 0 at first; hf_disk_paths_end frees it. */
 struct hf_disk_paths {
-    json_t *volumes; /* by device: true if it is on an LVM logical volume */
+    json_t
+        *volumes; /* by device: true if it is on a logical volume that Holdfast cannot activate */
     unsigned next;
     /* By device, of those that lack some, or have only one: {"of": instance, "" = the witness;
      * "count": paths that it has had; "working"; "down": "sdb, sdf"}. */

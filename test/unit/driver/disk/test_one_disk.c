@@ -21,6 +21,7 @@
 #include "driver/disk/disk.h"
 #include "driver/disk/owned.h"
 #include "driver/disk/reservation_device.h"
+#include "driver/disk/storage.h"
 #include "driver/disk/uses.h"
 
 #define NODES 3u
@@ -162,10 +163,22 @@ int hf_disk_number(const char *device, dev_t *ret)
     return 0;
 }
 
-bool hf_disk_is_partition(dev_t number)
+bool hf_storage_members(const struct hf_driver_disk *disks, uint32_t count, enum hf_lookup lookup,
+                        struct hf_members *ret, struct hf_driver_reply *reply)
 {
-    (void)number;
-    return false;
+    (void)lookup, (void)reply;
+    ret->count = count;
+    for (uint32_t d = 0; d < count; d++) {
+        ret->list[d] = (struct hf_member){.disk = d};
+        strcpy(ret->list[d].device, disks[d].device);
+        strcpy(ret->list[d].lun, disks[d].device);
+    }
+    return true;
+}
+
+void hf_storage_drop_idle(const struct hf_driver_request *request)
+{
+    (void)request;
 }
 
 int hf_disk_in_use(const char *device, bool *ret)

@@ -1,0 +1,96 @@
+/* storage_follow.c - the thread that rereads the members of a running instance. */
+#include "driver/disk/storage_follow.h"
+
+#include <stdlib.h>
+
+#include "base/clock.h"
+#include "driver/process/turns.h"
+
+#define INTERVAL_MS 1000U
+
+struct hf_follower {
+    const struct hf_driver_request *request;
+    pthread_t thread;
+    pthread_mutex_t lock;
+    pthread_cond_t changed;
+    bool stopping, urgent, fresh;
+    struct hf_members members;
+};
+
+/* Returns false at the deadline. */
+static bool wait_until(struct hf_follower *follower, uint64_t until_ms)
+{
+    struct timespec until = {(time_t)(until_ms / 1000), (long)(until_ms % 1000) * 1000000};
+    return pthread_cond_clockwait(&follower->changed, &follower->lock, CLOCK_MONOTONIC, &until) ==
+           0;
+}
+
+static void *follow(void *argument)
+{
+    struct hf_follower *follower = argument;
+    const struct hf_driver_request *request = follower->request;
+    struct hf_members members;
+    pthread_mutex_lock(&follower->lock);
+    while (!follower->stopping) {
+        if (!follower->urgent &&
+            wait_until(follower, hf_turns_next(hf_monotonic_ms(), INTERVAL_MS)))
+            continue;
+        follower->urgent = false;
+        pthread_mutex_unlock(&follower->lock);
+        bool complete = hf_storage_members(request->disks, request->disk_count, HF_LOOKUP_CURRENT,
+                                           &members, NULL);
+        pthread_mutex_lock(&follower->lock);
+        follower->members = members;
+        follower->fresh = complete;
+        pthread_cond_broadcast(&follower->changed);
+    }
+    pthread_mutex_unlock(&follower->lock);
+    return NULL;
+}
+
+struct hf_follower *hf_follower_start(const struct hf_driver_request *request)
+{
+    bool pooled = false;
+    for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)
+        pooled |= hf_storage_is_pooled(&request->disks[d]);
+    struct hf_follower *follower = pooled ? calloc(1, sizeof(*follower)) : NULL;
+    if (!follower)
+        return NULL;
+    follower->request = request;
+    pthread_mutex_init(&follower->lock, NULL);
+    pthread_cond_init(&follower->changed, NULL);
+    if (hf_turns_thread(follow, follower, &follower->thread) == 0)
+        return follower;
+    free(follower);
+    return NULL;
+}
+
+void hf_follower_stop(struct hf_follower *follower)
+{
+    if (!follower)
+        return;
+    pthread_mutex_lock(&follower->lock);
+    follower->stopping = true;
+    pthread_cond_broadcast(&follower->changed);
+    pthread_mutex_unlock(&follower->lock);
+    (void)pthread_join(follower->thread, NULL);
+    free(follower);
+}
+
+bool hf_follower_take(struct hf_follower *follower, uint32_t wait_ms, struct hf_members *ret)
+{
+    if (!follower)
+        return false;
+    pthread_mutex_lock(&follower->lock);
+    if (wait_ms) {
+        follower->urgent = true;
+        pthread_cond_broadcast(&follower->changed);
+        (void)wait_until(follower, hf_monotonic_ms() + wait_ms);
+    }
+    bool fresh = follower->fresh;
+    if (fresh)
+        *ret = follower->members;
+    follower->fresh = false;
+    pthread_mutex_unlock(&follower->lock);
+    return fresh;
+}
