@@ -191,9 +191,9 @@ json_t *hf_facts_volumes(const struct hf_facts_source *source, const struct hf_s
         for (unsigned d = 0; instance->name[0] && d < instance->disk_count; d++) {
             const struct hf_disk_spec *disk = &instance->disks[d];
             /* One more slow test must fit into the time that is left. */
-            bool examine =
+            bool thorough =
                 !source->storage_only && hf_monotonic_ms() + EXAMINE_MS < source->until_ms;
-            json_t *volume = source->volume(source->user, spec, i, d, examine);
+            json_t *volume = source->volume(source->user, spec, i, d, thorough);
             if (volume && disk->key_file[0])
                 (void)json_object_set_new(volume, "key",
                                           hf_facts_fingerprint(source, disk->key_file));

@@ -16,12 +16,13 @@ static bool add_kernel_name(json_t *list, const char *device)
            json_array_append_new(list, json_string(path + strlen("/dev/"))) == 0;
 }
 
-static json_t *problems_of(const struct hf_driver_disk *disk)
+/* NULL if only the quick tests ran, and found nothing. */
+static json_t *problems_of(const struct hf_driver_disk *disk, bool thorough)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP lines;
-    json_t *list = json_array();
     hf_strbuf_init(&lines);
-    hf_storage_examine(disk, true, &lines);
+    hf_storage_examine(disk, thorough, &lines);
+    json_t *list = thorough || lines.length ? json_array() : NULL;
     for (char *rest = lines.data; rest && *rest;)
         (void)json_array_append_new(list, hf_control_text(strsep(&rest, "\n")));
     return list;
@@ -37,7 +38,7 @@ static json_t *name_of(const struct hf_driver_disk *disk)
 }
 
 json_t *hf_volume_here(void *user, const struct hf_spec *spec, uint16_t instance, unsigned d,
-                       bool examine)
+                       bool thorough)
 {
     struct hf_driver_disk disk;
     struct hf_members members;
@@ -59,5 +60,5 @@ json_t *hf_volume_here(void *user, const struct hf_spec *spec, uint16_t instance
         present && hf_filesystem_find(hf_storage_source(&disk), content, sizeof(content)) == 0;
     return json_pack("{s:s, s:b, s:o, s:o, s:o*, s:o*, s:s*}", "layers", layers.data, "missing",
                      !present, "paths", paths, "luns", luns, "name", name_of(&disk), "problems",
-                     examine ? problems_of(&disk) : NULL, "content", read ? content : NULL);
+                     problems_of(&disk, thorough), "content", read ? content : NULL);
 }

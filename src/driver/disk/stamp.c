@@ -114,19 +114,33 @@ static int load(struct location *at)
     return 0;
 }
 
+/* NFS has no trusted attributes, so only a data directory is stamped there. */
+static unsigned omit_exports(const struct hf_driver_request *request, struct location *all,
+                             unsigned count)
+{
+    unsigned kept = 0;
+    for (unsigned k = 0; k < count; k++) {
+        bool remote = false;
+        for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)
+            remote |=
+                all[k].path == request->disks[d].mount && hf_storage_is_remote(&request->disks[d]);
+        if (!remote)
+            all[kept++] = all[k];
+    }
+    return kept;
+}
+
 static unsigned open_all(const struct hf_driver_request *request, bool create,
                          struct location all[LOCATIONS_MAX])
 {
     unsigned count = 0;
-    bool writable = false;
     for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++) {
-        writable |= is_stamped(&request->disks[d]);
-        /* NFS has no trusted attributes. */
-        if (is_stamped(&request->disks[d]) && !hf_storage_is_remote(&request->disks[d]))
+        if (is_stamped(&request->disks[d]))
             all[count++] = (struct location){.path = request->disks[d].mount};
     }
-    if (writable && hf_engine(hf_engine_find(request->engine.type))->is & HF_IS_DATABASE)
+    if (count && hf_engine(hf_engine_find(request->engine.type))->is & HF_IS_DATABASE)
         all[count++] = (struct location){.path = request->engine.data, .data_directory = true};
+    count = omit_exports(request, all, count);
     for (unsigned k = 0; k < count; k++) {
         all[k].request = request;
         all[k].create = create;
