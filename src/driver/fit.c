@@ -74,8 +74,9 @@ static void look_at_keys(const struct hf_driver_request *request, const char *de
 }
 
 static void look_at_disk(const struct hf_driver_request *request, const struct hf_driver_disk *disk,
-                         const char *device, struct hf_strbuf *out)
+                         struct hf_strbuf *out)
 {
+    const char *device = disk->device;
     char options[HF_DRIVER_NAME_MAX];
     unsigned long flags;
     int fd, read_only = 0;
@@ -218,8 +219,11 @@ void hf_fit_look(const struct hf_driver_request *request, struct hf_strbuf *out)
             continue;
         hf_storage_examine(disk, false, out);
         (void)hf_storage_members(disk, 1, HF_LOOKUP_CACHED, &members, NULL);
-        for (uint32_t m = 0; m < members.count; m++)
-            look_at_disk(request, disk, members.list[m].lun, out);
+        for (uint32_t m = 0; m < members.count; m++) {
+            struct hf_driver_disk lun = *disk;
+            memcpy(lun.device, members.list[m].lun, sizeof(lun.device));
+            look_at_disk(request, &lun, out);
+        }
         if (hf_mount_depth(request, disk->mount) == 1) /* a nested one is on another disk */
             look_at_place(disk, d == 0, out);
     }
