@@ -4,10 +4,13 @@
 # make build          compile Holdfast into BUILD (default: build)
 # make install        install it; PREFIX=/usr/local DESTDIR=
 # make deb            build the Debian packages into build/deb
+# make rpm            build the RPM packages into build/rpm
+# make check-builds   build on Debian 11, with gcc 14, with clang and for arm64; ENTRY=... selects some
 # make demo           show a failover; KEEP=1 leaves the cluster running
 # make docs           build the manual as a web site
 # make check          run the tests that every change must pass; CHECK=... selects some
 # make check-full     run all tests; RESUME=1 continues an interrupted run
+# make check-systemd  test the Debian 13 package on nodes with systemd: the tutorial, power cuts, reboots, patch, purge
 # make lab            prepare for lab/up and test/lab/run
 # make guide          set up three lab nodes with the commands of the manual, and leave them running
 # make drill          inject every failure of the checklist and write a report; JSON=FILE HTML=FILE
@@ -50,6 +53,13 @@ install: build
 deb:
 	@tools/deb $(DIR)/deb
 
+.PHONY: rpm check-builds
+rpm:
+	@tools/rpm $(DIR)/rpm
+
+check-builds:
+	@HOLDFAST_BUILD=$(DIR)/check tools/build-matrix $(ENTRY)
+
 # The stock kernel is slower, but it comes from a stable Debian release.
 demo: export HOLDFAST_LAB_KERNEL ?= stock,fast
 demo:
@@ -77,6 +87,11 @@ stage:
 
 lab: stage
 	@lab/prepare
+
+.PHONY: check-systemd
+check-systemd: lab
+	@lab/prepare-systemd $(DIR)
+	@$(IN_LAB) test/lab/run $(or $(ARGS),--only systemd_)
 
 guide: lab
 	@LAB=$(or $(LAB),holdfast) $(IN_LAB) test/guide/run --keep $(ARGS)
@@ -112,7 +127,7 @@ swarm:
 swarm-copies:
 	@tools/install-packages build test-programs
 	@$(COMPILE) -Dtests=true --only sim/copies
-	@tools/swarm-copies $(DIR)/sim/copies $(or $(SEEDS),1000000) $(or $(FIRST),0)
+	@tools/swarm-copies $(DIR)/sim/copies $(or $(SEEDS),1000000) $(or $(FIRST),0) $(if $(filter replicated,$(STORAGE)),--replicated)
 
 fuzz:
 	@HOLDFAST_BUILD=$(DIR) tools/fuzz --seconds $(or $(T),60) $(ARGS)

@@ -37,6 +37,10 @@ static const struct directed {
     unsigned (*world)(struct sim_world *world); /* returns how many of its runs went wrong */
 } directed[] = {
     {HF_PLANT_LAST_NODE_QUARANTINED, sim_last_node},
+    {HF_PLANT_RESUME_NOT_AWAITED, sim_boots},
+    {HF_PLANT_BOOT_DISK_FAILS, sim_boots},
+    {HF_PLANT_BOOT_DISK_NOT_AWAITED, sim_boots},
+    {HF_PLANT_STOP_BLAMED_ON_ONLINE, sim_boots},
     {HF_PLANT_RETRY_LATE, sim_retries},
     {HF_PLANT_MENDED_IGNORED, sim_retries},
     {HF_PLANT_REPAIR_IGNORED, sim_retries},
@@ -135,6 +139,7 @@ static const struct directed {
     {HF_PLANT_CRASHED_PRIMARY_TRUSTED, sim_replicated_stories},
     {HF_PLANT_ELECTED_BEFORE_DURABLE, sim_replicated_stories},
     {HF_PLANT_NEW_PRIMARY_ALONE, sim_replicated_stories},
+    {HF_PLANT_DEPOSED_ADOPTED, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_RECORDS, sim_replicated_stories},
     {HF_PLANT_LONE_NODE_OUTRANKS, sim_replicated_stories},
     {HF_PLANT_STAMP_IGNORED, sim_stale},

@@ -41,12 +41,15 @@ enum hf_engine_trait {
  * for each alone; for the name of the database %d as it is, %e as a URL has it, and, quoted where
  * it must be, %b in ODBC's braces and %q in the quotes of .NET; %j as a text of JSON. What is in []
  * is left out where no database is listed, what is in <> for a copy, which takes no writes.
+ * With several hosts, %a and %h are lists, and text in () is included. %l is %h for one host and %a
+ * for several.
  */
 struct hf_engine_string {
     const char *text;  /* NULL = none */
     const char *ipv6;  /* in its place where the host is such an address; NULL = the same */
     const char *never; /* characters of a name that cannot stand in it; NULL = any can */
     const char *why;   /* there is none, for such a name or at all; NULL = it is not known */
+    bool several;      /* the driver accepts a list of hosts */
 };
 
 /* A setting of the engine that Holdfast states itself: it follows from the instance. */
@@ -135,6 +138,12 @@ struct hf_engine_memory {
 /* What a driver states (HF_STATED_IS) where its node's own files may have that setting. */
 #define HF_STATED_MEMORY "its memory"
 
+/* Minimum resource limits of a server, as in its vendor's systemd unit. 0 = inherit the limit. */
+#define HF_RLIMIT_MAX UINT64_MAX
+struct hf_engine_rlimits {
+    uint64_t files, processes, locked_bytes;
+};
+
 #define HF_ENGINE_ALIKE_MAX 4u
 #define HF_ENGINE_YEARS_MAX 4u
 #define HF_ENGINE_LIMITS_MAX 4u
@@ -177,8 +186,10 @@ struct hf_engine {
     const char *crash_unsafe; /* the tables that can lose rows in a crash; NULL = none */
     uint16_t backup_port;     /* a new replica fetches its data from this port; 0 = none */
 
+    bool one_address;  /* it listens on one IP address or on all, but not on a list */
     uint16_t own_port; /* it listens there for itself, so engine.port is another; 0 = none */
     struct hf_engine_memory memory;
+    struct hf_engine_rlimits rlimits;
     struct hf_engine_advice advice;
 
     struct hf_engine_string libpq, jdbc, odbc, dotnet, javascript, libmariadb;

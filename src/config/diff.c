@@ -38,6 +38,11 @@ static bool hide_secrets(struct hf_instance_spec *instance)
         hf_secrets_in(instance->engine.settings) || hf_secrets_in(instance->degraded_settings);
     hf_secrets_hide(instance->engine.settings, sizeof(instance->engine.settings));
     hf_secrets_hide(instance->degraded_settings, sizeof(instance->degraded_settings));
+    for (unsigned k = 0; k < instance->addresses.agent_count; k++) {
+        struct hf_address_agent_spec *agent = &instance->addresses.agents[k];
+        any |= hf_secrets_in(agent->settings);
+        hf_secrets_hide(agent->settings, sizeof(agent->settings));
+    }
     return any;
 }
 
@@ -69,6 +74,51 @@ static bool hidden_way(const struct hf_spec *spec, const struct hf_key *key, str
     return strstr(out->data, HF_SECRET_HIDDEN) != NULL;
 }
 
+#define LONG_VALUE 2048u
+
+/* Replaces the entries within the first `head` and the last `tail` bytes by an ellipsis each. */
+static void elide(char *text, size_t head, size_t tail)
+{
+    char *end = text + strlen(text);
+    const char *separator = text[0] == '[' ? ", {" : ", ";
+    char *after = strstr(end - tail, separator), *before = NULL;
+    for (char *at = text; (at = strstr(at + 1, separator)) != NULL && at + 2 <= text + head;)
+        before = at;
+    if (after && end - after >= 6)
+        memcpy(after, text[0] == '[' ? ", ...]" : ", ...}", 7);
+    if (before && before - text >= 4) {
+        memset(text + 1, '.', 3);
+        memmove(text + 4, before, strlen(before) + 1);
+    }
+}
+
+/* One change among hundreds of settings or databases would otherwise be hard to find. */
+static void elide_unchanged(char *from, char *to)
+{
+    size_t from_length = strlen(from), to_length = strlen(to), head = 0, tail = 0;
+    size_t shorter = from_length < to_length ? from_length : to_length;
+    if (shorter < LONG_VALUE)
+        return;
+    while (head < shorter && from[head] == to[head])
+        head++;
+    while (head + tail < shorter && from[from_length - 1 - tail] == to[to_length - 1 - tail])
+        tail++;
+    elide(from, head, tail);
+    elide(to, head, tail);
+}
+
+/* A subnet can always be omitted. A cluster that began with one network can add or remove the
+ * other. */
+static enum hf_config_effect effect_of(const struct pair *pair, const struct hf_key *key)
+{
+    if (key->kind == HF_KIND_SUBNET && !*(const char *)hf_kind_const_field(key, pair->to))
+        return HF_EFFECT_NONE;
+    if (key == hf_key_find(hf_node_keys, "private") && hf_spec_public_first(pair->from_spec) &&
+        hf_spec_has_private(pair->from_spec) != hf_spec_has_private(pair->to_spec))
+        return HF_EFFECT_NONE;
+    return key->effect;
+}
+
 static void diff_value(struct pair *pair, const struct hf_key *key, const char *path)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP from;
@@ -82,7 +132,7 @@ static void diff_value(struct pair *pair, const struct hf_key *key, const char *
     if (strcmp(from.data, to.data) == 0)
         return;
     struct hf_config_change change = pair->change;
-    if (key->kind == HF_KIND_SETTINGS) {
+    if (key->kind == HF_KIND_SETTINGS || key->kind == HF_KIND_ADDRESSES) {
         hidden_text(pair->from_spec, key, pair->from, pair->from_engine, &from);
         hidden_text(pair->to_spec, key, pair->to, pair->to_engine, &to);
         pair->failed |= !hf_strbuf_ok(&from) || !hf_strbuf_ok(&to);
@@ -95,10 +145,12 @@ static void diff_value(struct pair *pair, const struct hf_key *key, const char *
         pair->failed |= !hf_strbuf_ok(&from) || !hf_strbuf_ok(&to);
         change.secret = had && has && strcmp(from.data, to.data) == 0;
     }
+    if (!change.secret)
+        elide_unchanged(from.data, to.data);
     change.key = path;
     change.from = from.data;
     change.to = to.data;
-    change.effect = key->effect;
+    change.effect = effect_of(pair, key);
     pair->fn(&change, pair->userdata);
 }
 

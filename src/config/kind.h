@@ -39,6 +39,7 @@ extern const struct hf_kind_row hf_kind_texts[];
 extern const struct hf_kind_row hf_kind_numbers[];
 extern const struct hf_kind_row hf_kind_names[];
 extern const struct hf_kind_row hf_kind_specials[];
+extern const struct hf_kind_row hf_kind_addresses[];
 extern const struct hf_kind_row hf_kind_alerts[]; /* schema_alerts.c */
 
 static inline void *hf_kind_field(const struct hf_key *key, void *entity)
@@ -58,5 +59,8 @@ bool hf_kind_copy(struct hf_reader *r, const struct hf_yaml *yaml, const char *t
 /* Formats a text field, with quotes where YAML needs them. */
 void hf_format_text(const struct hf_spec *spec, const struct hf_key *key, const void *entity,
                     struct hf_strbuf *out);
+
+/* Number of items in a list of maps. */
+unsigned hf_kind_count(const struct hf_key *key, const void *entity);
 
 #endif

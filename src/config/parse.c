@@ -15,6 +15,7 @@ static void read_and_check(struct hf_reader *r)
     hf_check_owners(r);
     hf_check_names(r);
     hf_check_copies(r);
+    hf_check_ports(r);
     hf_check_relations(r);
     hf_check_units(r);
     hf_check_shipping(r);
@@ -46,7 +47,7 @@ static int parse(struct hf_reader *r, const char *text, size_t length, struct hf
     else if (errors->count > 0)
         result = HF_CONFIG_INVALID;
     else
-        memcpy(ret_spec, spec, sizeof(*spec));
+        hf_spec_assign(ret_spec, spec);
     free(spec);
     hf_yaml_free(document);
     return result;

@@ -46,6 +46,7 @@ enum hf_kind {
     HF_KIND_SETTINGS,  /* a map of texts, stored as "key = value" lines */
     HF_KIND_FENCING,   /* the list of fencing levels */
     HF_KIND_FAILBACK,  /* a word, or a map with a window */
+    HF_KIND_ADDRESSES, /* the virtual IP addresses of an instance, or `none` */
     HF_KIND_POSSIBLE,  /* node names, stored as a set */
     HF_KIND_PREFERRED, /* node names in order */
     HF_KIND_RELATION,  /* instance names; the count field is at count_offset */
@@ -76,7 +77,7 @@ struct hf_key {
     const char *const *choices; /* ends with NULL */
     const struct hf_key *keys;  /* map, list: the nested table */
     const char *alone;          /* map: a duration in its place is the value of this key */
-    size_t count_offset;        /* list, relation: a uint8_t */
+    size_t count_offset;        /* list, relation: a uint8_t, or a uint16_t if max needs that */
     size_t stride;              /* list: bytes of an item */
     unsigned engines;           /* the key is for those with one of these traits; 0 = all */
     enum hf_config_effect effect;

@@ -15,12 +15,16 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "driver/addresses.h"
 #include "driver/reply.h"
 
 #define HF_DRIVER_NAME_MAX 64u
 #define HF_DRIVER_PATH_MAX 128u
 #define HF_DRIVER_ADDRESS_MAX 48u
-#define HF_DRIVER_SETTINGS_MAX 512u
+#define HF_DRIVER_SETTINGS_MAX 18432u
+#define HF_DRIVER_SETTINGS_COUNT_MAX 1024u
+#define HF_DRIVER_DEGRADED_MAX 2048u
+#define HF_DRIVER_OPTIONS_MAX 256u
 #define HF_DRIVER_PEERS_MAX 8u
 #define HF_DRIVER_OTHERS_MAX 8u
 #define HF_DRIVER_COMPANIONS_MAX 4u
@@ -71,9 +75,9 @@ enum hf_driver_op {
 /* The instance an operation is for: everything a driver needs, resolved by the daemon. */
 struct hf_driver_disk {
     char device[HF_DRIVER_PATH_MAX];
-    char mount[HF_DRIVER_PATH_MAX];   /* "" = used raw */
-    char type[16];                    /* "ext4" or "xfs" */
-    char options[HF_DRIVER_NAME_MAX]; /* mount options, "" = defaults */
+    char mount[HF_DRIVER_PATH_MAX];      /* "" = used raw */
+    char type[16];                       /* "ext4" or "xfs" */
+    char options[HF_DRIVER_OPTIONS_MAX]; /* mount options, "" = defaults */
 };
 
 struct hf_driver_engine {
@@ -84,7 +88,7 @@ struct hf_driver_engine {
     char user[HF_DRIVER_NAME_MAX];
     char unit[HF_DRIVER_PATH_MAX];         /* as engine.unit, .agent or .credentials state it */
     char settings[HF_DRIVER_SETTINGS_MAX]; /* "key = value" lines */
-    char degraded[HF_DRIVER_SETTINGS_MAX]; /* the same: while it shares a node; "" = none */
+    char degraded[HF_DRIVER_DEGRADED_MAX]; /* the same: while it shares a node; "" = none */
     char ship[HF_DRIVER_SHIP_MAX]; /* the shell's command that ships a log file; "" = none is */
     bool paced;                    /* it is started so that HF_OP_ENGINE_PACE can reach it */
     bool copied;                   /* it has copies, or is one */
@@ -99,8 +103,8 @@ struct hf_driver_pace {
 };
 
 /* A question to the engine; its first value must be the expected one, if one is stated. */
-#define HF_DRIVER_CHECKS_MAX 4u
-#define HF_DRIVER_QUERY_MAX 200u
+#define HF_DRIVER_CHECKS_MAX 8u
+#define HF_DRIVER_QUERY_MAX 512u
 
 struct hf_driver_check {
     char name[HF_DRIVER_NAME_MAX];
@@ -137,6 +141,7 @@ struct hf_driver_request {
     struct hf_driver_disk disks[HF_DRIVER_DISKS_MAX];
     char address[HF_DRIVER_ADDRESS_MAX]; /* "" = none */
     uint8_t prefix;
+    struct hf_driver_addresses addresses;
     struct hf_driver_engine engine;
     char needs[HF_DRIVER_NEEDS_MAX]; /* engine start and look, where it did not run: what the last
                                         server read of its node, "setting path" lines */
@@ -217,7 +222,7 @@ void hf_address_up(const struct hf_driver_request *request, struct hf_driver_rep
 void hf_address_down(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_address_announce(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_address_keep(const struct hf_driver_request *request, struct hf_driver_reply *reply);
-/* addresses.c: does that for its address, and for the second one that a copy may have. */
+/* addresses.c: runs one of these operations for every virtual IP address of the request. */
 void hf_each_address(const struct hf_driver_request *request,
                      void (*does)(const struct hf_driver_request *, struct hf_driver_reply *),
                      struct hf_driver_reply *reply);

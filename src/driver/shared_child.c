@@ -15,6 +15,8 @@
 #include <unistd.h>
 
 #include "base/child.h"
+#include "base/compat.h"
+#include "base/pages.h"
 #include "driver/heartbeat/heartbeat.h"
 #include "driver/process/turns.h"
 #include "driver/shared.h"
@@ -69,6 +71,7 @@ static void begin(const struct hf_driver_request *request)
     int r = -ENOMEM;
     if (stream) {
         stream->request = *request;
+        hf_pages_trim(&stream->request, sizeof(*request));
         pthread_mutex_lock(&lock);
         stream->next = streams;
         streams = stream;
@@ -97,7 +100,7 @@ static void end(uint64_t id)
 static _Noreturn void leave(int status)
 {
     (void)setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, 0});
-    (void)close_range(HF_CHILD_FD, ~0U, 0);
+    (void)hf_close_range(HF_CHILD_FD, ~0U, 0);
     _exit(status);
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "validate/facts_impl.h"
+#include "validate/platform.h"
 
 /* For all programs together: who asked a daemon for the facts waits 20 s
  * (daemon/modules/facts/program.h), and facts with gaps are better than none. */
@@ -84,6 +85,7 @@ static void put_storage(json_t *facts, const struct hf_facts_source *source,
 static void put_neighbours(json_t *facts, const struct hf_facts_source *source,
                            const struct hf_spec *spec)
 {
+    put(facts, "platform", hf_facts_platform(source));
     put(facts, "updates", hf_facts_updates(source, spec));
     if (!spec)
         return;
@@ -148,6 +150,8 @@ static json_t *collect(const struct hf_facts_source *source, const struct hf_spe
         put(facts, "copies", hf_facts_copies(source, spec));
     if (spec)
         put(facts, "shipping", hf_facts_shipping(source, spec));
+    if (spec)
+        put(facts, "local_data", hf_facts_local_data(source, spec));
     put(facts, "fence_agents", hf_facts_fence_agents(source));
     if (spec)
         put(facts, "mount_options", hf_facts_mount_options(source, spec));

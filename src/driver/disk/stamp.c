@@ -44,7 +44,7 @@ struct location {
 static bool is_stamped(const struct hf_driver_disk *disk)
 {
     unsigned long flags = 0;
-    char rest[HF_DRIVER_NAME_MAX];
+    char rest[HF_DRIVER_OPTIONS_MAX + 1];
     hf_mount_options(disk->options, &flags, rest, sizeof(rest));
     return disk->mount[0] && !(flags & MS_RDONLY);
 }
@@ -138,7 +138,8 @@ static unsigned open_all(const struct hf_driver_request *request, bool create,
         if (is_stamped(&request->disks[d]))
             all[count++] = (struct location){.path = request->disks[d].mount};
     }
-    if (count && hf_engine(hf_engine_find(request->engine.type))->is & HF_IS_DATABASE)
+    if ((count || request->copy.replicated) &&
+        hf_engine(hf_engine_find(request->engine.type))->is & HF_IS_DATABASE)
         all[count++] = (struct location){.path = request->engine.data, .data_directory = true};
     count = omit_exports(request, all, count);
     for (unsigned k = 0; k < count; k++) {
@@ -187,7 +188,7 @@ bool hf_disk_stamp_read(const struct hf_driver_request *request, struct hf_drive
                 at->path, strerror(at->error));
             return false;
         }
-        if (at->directory < 0)
+        if (at->directory < 0 && !(request->copy.replicated && at->error == ENOENT))
             continue;
         if (at->stamp < request->stamp)
             describe(at, reply);

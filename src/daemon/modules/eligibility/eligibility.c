@@ -79,7 +79,8 @@ static uint8_t lacking(struct hf_host *host, uint16_t i)
     const struct hf_instance_spec *instance = &spec->instances[i];
     uint8_t self = hf_core_self(host->core);
     bool seen = !is_pathless(host, i);
-    if (!instance->name[0] || !(hf_spec_possible(spec, instance) & hf_bit(self)))
+    if (!instance->name[0] || hf_spec_is_group(instance) ||
+        !(hf_spec_possible(spec, instance) & hf_bit(self)))
         return 0;
     for (unsigned d = 0; d < instance->disk_count; d++)
         seen &= hf_disk_is_seen(instance->disks[d].device);
@@ -142,6 +143,11 @@ static void on_observe(struct hf_host *host, uint16_t i, const struct hf_driver_
     if (!of_start || reply->status == HF_DRV_RECOVERS || reply->status == HF_DRV_OK ||
         reply->status == HF_DRV_NEWER)
         return;
+    if (reply->status == HF_DRV_NO_DEVICE) {
+        /* The periodic check reports a missing disk, and only until the disk appears. */
+        known->lacks_any = true;
+        return;
+    }
     failed->spec = hf_hash_instance_spec(hf_core_state(host->core), i);
     failed->left_s = FAILED_S;
 }

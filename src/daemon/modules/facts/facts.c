@@ -59,10 +59,10 @@ static char *first_configuration(const struct hf_spec *spec, uint8_t self)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
-    struct hf_spec *filled = malloc(sizeof(*filled));
+    struct hf_spec *filled = calloc(1, sizeof(*filled));
     if (!filled)
         return NULL;
-    *filled = *spec;
+    hf_spec_assign(filled, spec);
     hf_subnets_fill(filled, self);
     bool whole = hf_config_write(filled, &text) == 0 && is_valid(&text, filled);
     free(filled);
@@ -76,8 +76,7 @@ static char *whole_configuration(struct hf_host *host, const char *proposed)
     bool known = spec->nodes[host->node.id - 1].name[0]; /* false until the state arrives */
     hf_strbuf_init(&text);
     hf_strbuf_add(&text, proposed);
-    if (!proposed[0] && known && !spec->cluster.public_subnet[0] &&
-        !spec->cluster.private_subnet[0])
+    if (!proposed[0] && known && !hf_spec_is_configured(&spec->cluster))
         return first_configuration(spec, (uint8_t)(host->node.id - 1));
     if (!known || (!proposed[0] && hf_config_write(spec, &text) < 0))
         return NULL;

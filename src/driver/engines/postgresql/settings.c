@@ -100,6 +100,8 @@ int hf_postgresql_command(const struct hf_driver_request *request, unsigned vers
     /* Older servers have only the slow way of syncing before a recovery. */
     if (fits && version >= 14)
         fits = add_setting(ret, "recovery_init_sync_method", "syncfs");
+    if (fits && request->copy.role != HF_COPY_NONE) /* for pg_rewind */
+        fits = add_setting(ret, "wal_log_hints", "on");
     fits = fits && add_shipping(ret, request->engine.ship);
     int r = add_settings(ret, request, error);
     if (r < 0)
@@ -107,9 +109,8 @@ int hf_postgresql_command(const struct hf_driver_request *request, unsigned vers
     if (fits && hf_postgresql_has_profile(&request->engine))
         fits = add_setting(ret, "config_file", profile);
     /* No reload changes them: a copy listens where it will be reached once it is promoted. */
-    char list[HF_COPY_LISTEN_MAX];
-    const char *addresses =
-        request->copy.role ? hf_copy_listen_list(&request->copy, list) : request->address;
+    char list[HF_DRIVER_LISTEN_MAX];
+    const char *addresses = hf_driver_listen_list(request, list);
     if (fits && addresses[0])
         fits = add_setting(ret, "listen_addresses", addresses);
     if (fits && request->engine.port != 0)
