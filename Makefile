@@ -37,7 +37,7 @@ LAB_PACKAGES = build test-programs demo lab
 LAB_PROGRAMS = $(addprefix test/,hf_client hf_mariadb_client hf_driver_tool holdfastd_next floor_node)
 
 .PHONY: all build install deb demo docs check check-full stage lab guide drill soak sim swarm swarm-copies fuzz format clean
-.PHONY: bench bench-busy bench-poolers bench-marks bench-multipath bench-copies bench-web bench-compare bench-rest
+.PHONY: bench bench-busy bench-poolers bench-marks bench-lvm bench-multipath bench-copies bench-web bench-compare bench-rest
 .NOTPARALLEL:
 
 all: build
@@ -108,7 +108,7 @@ bench: lab
 bench-busy bench-poolers bench-marks: stage
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
-bench-multipath bench-copies bench-web: lab
+bench-lvm bench-multipath bench-copies bench-web: lab
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
 bench-compare bench-rest: stage

@@ -83,7 +83,9 @@ void sim_check_i7(struct sim_world *world)
 void sim_check_start(struct sim_world *world, uint8_t n, uint16_t i)
 {
     const struct hf_state *state = hf_core_state(world->node[n].core);
-    bool disks = state->spec.instances[i].disk_count;
+    /* Nothing that the array does keeps a node from writing to NFS. */
+    bool disks =
+        state->spec.instances[i].disk_count && !hf_spec_uses_nfs(&state->spec.instances[i]);
     if (disks && !sim_disk_may_write(&world->disk[i], n))
         return; /* it was fenced itself and will not get far */
     for (uint8_t m = 0; m < world->nodes; m++) {

@@ -63,6 +63,11 @@ def _empty_database(subnet: str, settings: str, for_systemd: bool = False) -> by
                               stdout=subprocess.PIPE, check=True).stdout
 
 
+def archive(settings: str) -> bytes:
+    """An empty database as a compressed tar archive of the directory `data`."""
+    return _empty_database("10.77.0.0/24", settings)
+
+
 def prepare(node, device, mount, subnet="10.77.0.0/24", settings=SETTINGS):
     """Make the file system and an empty database on the disk."""
     node.run(["sh", "-c", SCRIPT.format(device=device, mount=mount)], timeout=180,

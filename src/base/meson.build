@@ -20,6 +20,7 @@ base_sources = files(
   'strbuf.c',
   'systemd.c',
   'theirs.c',
+  'volume.c',
   'warning_code.c',
 )
 # Only programs that use child_uv.h have to link libuv.

@@ -58,6 +58,7 @@
     X(FENCE_FAILURE_BELIEVED, 3000, "a fence agent that failed is believed all the same")          \
     X(PATH_OPENED_AT_ONCE, 0, "a path that was shut is opened as if its node had been reset")      \
     X(PATH_OPENED_UNCLEAN, 0, "a node opens its path before it has cleaned up")                    \
+    X(ARRAY_FENCES_NFS, 0, "a reservation or a disabled storage port counts as a fence for NFS")   \
     X(PATH_FENCES_ALL, 0, "a shut path counts as a fence of an instance without disks")            \
     X(PREEMPT_IS_FENCE, 0, "PREEMPT without ABORT counts as a fence")                              \
     X(WATCHDOG_AS_STATED, 0, "a watchdog that takes longer is waited for as long as stated")       \

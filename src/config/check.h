@@ -15,6 +15,7 @@ void hf_check_addresses(struct hf_reader *r);
 
 /* A disk and a mount point belong to one instance; data is on a disk. */
 void hf_check_disks(struct hf_reader *r);
+void hf_check_layers(struct hf_reader *r, unsigned slot);
 
 /* Preferred owners are possible ones; the edition's limit; names and databases are used once. */
 void hf_check_owners(struct hf_reader *r);

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/name.h"
+#include "base/volume.h"
 #include "config/address.h"
 #include "config/kind.h"
 #include "config/text.h"
@@ -43,6 +44,12 @@ static bool is_path(const char *text)
 static bool is_device(const char *text)
 {
     return is_path(text) && strncmp(text, "/dev/", 5) == 0;
+}
+
+static bool is_volume(const char *text)
+{
+    const char *path = hf_volume_export_path(text);
+    return path ? !path[1] || is_path(path) : is_device(text);
 }
 
 static bool is_options(const char *text)
@@ -125,6 +132,10 @@ static const struct alphabet {
     {HF_KIND_DEVICE, is_device,
      "not a device path.\n"
      "  Use a path in /dev/disk/by-id; `holdfast disks` lists the shared disks."},
+    {HF_KIND_VOLUME, is_volume,
+     "not a device path.\n"
+     "  Use a path in /dev/disk/by-id; `holdfast disks` lists the shared disks. For LVM, use "
+     "/dev/VG/LV; for NFS, HOST:/PATH."},
     {HF_KIND_OPTIONS, is_options,
      "not a list of mount options.\n"
      "  Use a comma-separated list such as noatime,nodiratime."},
@@ -213,9 +224,15 @@ static void read_text(struct hf_reader *r, const struct hf_key *key, const struc
         tidy_options(text, path);
         text = path;
     }
-    if ((key->kind == HF_KIND_PATH || key->kind == HF_KIND_DEVICE) && text[0] == '/' &&
-        strlen(text) < sizeof(path)) {
+    if ((key->kind == HF_KIND_PATH || key->kind == HF_KIND_DEVICE || key->kind == HF_KIND_VOLUME) &&
+        text[0] == '/' && strlen(text) < sizeof(path)) {
         tidy_path(text, path);
+        text = path;
+    }
+    const char *export = key->kind == HF_KIND_VOLUME ? hf_volume_export_path(text) : NULL;
+    if (export && export[1] && strlen(text) < sizeof(path)) {
+        memcpy(path, text, (size_t)(export - text));
+        tidy_path(export, path + (export - text));
         text = path;
     }
     for (size_t i = 0; i < sizeof(alphabets) / sizeof(alphabets[0]); i++)
@@ -279,6 +296,7 @@ const struct hf_kind_row hf_kind_texts[] = {
     {HF_KIND_TEXT, read_text, hf_format_text, "text"},
     {HF_KIND_PATH, read_text, hf_format_text, "absolute path"},
     {HF_KIND_DEVICE, read_text, hf_format_text, "device path"},
+    {HF_KIND_VOLUME, read_text, hf_format_text, "device path or NFS export"},
     {HF_KIND_OPTIONS, read_text, hf_format_text, "mount options"},
     {HF_KIND_HOST, read_text, hf_format_text, "host name"},
     {HF_KIND_SERVER, read_text, hf_format_text, "host"},

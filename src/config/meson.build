@@ -4,6 +4,7 @@ config_sources = files(
   'check_copies.c',
   'check_degraded.c',
   'check_disk.c',
+  'check_layers.c',
   'check_owner.c',
   'check_port.c',
   'check_relation.c',

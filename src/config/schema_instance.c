@@ -10,7 +10,7 @@
 
 enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE };
 
-static const char *const fs_names[] = {"ext4", "xfs", NULL};
+static const char *const fs_names[] = {"ext4", "xfs", "nfs", NULL};
 static const char *const storage_names[] = {"shared", "replicated", NULL};
 static const char *const ship_names[] = {"nowhere", "folder", "commands", NULL};
 static const char *const writer_names[] = {"runtime", "tools", NULL};
@@ -110,12 +110,13 @@ static const struct hf_key engine_keys[] = {
 
 static const struct hf_key disk_keys[] = {
     {.name = "device",
-     .kind = HF_KIND_DEVICE,
+     .kind = HF_KIND_VOLUME,
      .required = true,
      DISK(device),
      .unset = "none",
      .example = "/dev/disk/by-id/wwn-0x6001405a11ce0001",
-     .doc = "path of the shared disk; it must be the same on all nodes and after every boot"},
+     .doc = "LUN, partition, logical volume (/dev/VG/LV) or NFS export (HOST:/PATH); the name must "
+            "be the same on all nodes and after every boot"},
     {.name = "mount",
      .kind = HF_KIND_PATH,
      DISK(mount),
@@ -134,6 +135,12 @@ static const struct hf_key disk_keys[] = {
      .choices = fs_names,
      .example = "ext4",
      .doc = "file system type"},
+    {.name = "key_file",
+     .kind = HF_KIND_PATH,
+     DISK(key_file),
+     .unset = "not encrypted",
+     .example = "/etc/holdfast/msgbox.key",
+     .doc = "file on every possible owner that unlocks the device, which is encrypted with LUKS"},
     {0},
 };
 

@@ -66,8 +66,8 @@ static uint8_t wanted(const struct hf_core *core, uint16_t i)
     bool runs = state->wanted && state->goal == HF_GOAL_RUN && state->phase == HF_ONLINE &&
                 hf_owner_stands(core, owner);
     if (!runs || !cluster->heartbeat_ms || hf_spec_reserves(&core->state.spec, i) ||
-        !core->state.spec.instances[i].disk_count || heir == HF_NODE_NONE || heir == owner ||
-        !(hf_up_nodes(core) & hf_bit(heir)))
+        !hf_spec_on_array(&core->state.spec.instances[i]) || heir == HF_NODE_NONE ||
+        heir == owner || !(hf_up_nodes(core) & hf_bit(heir)))
         return HF_NODE_NONE;
     return hf_power_at_once(core, owner, heir) ? heir : (uint8_t)HF_NODE_NONE;
 }

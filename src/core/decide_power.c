@@ -104,7 +104,7 @@ static bool is_waited_for(struct hf_core *core, uint8_t n, bool with_disks)
             return true;
         if (!spec->instances[i].name[0] || hf_spec_reserves(spec, i) ||
             hf_copy_is_replicated(&core->state, i) || hf_path_fences(&core->state, i, n) ||
-            (with_disks && !spec->instances[i].disk_count))
+            (with_disks && !hf_spec_on_array(&spec->instances[i])))
             continue;
         bool free = state->owner == HF_NODE_NONE ||
                     (core->doubted & hf_bit(n) && hf_node_lost(core, state->owner));

@@ -23,8 +23,6 @@
 #include "core/power.h"
 #include "core/times.h"
 
-#define FENCE_MARGIN_MS 2000u /* beyond the watchdog's timeout */
-
 static bool same_rejections(const struct hf_takeover *takeover, const struct hf_change *change)
 {
     if (takeover->rejection_count != change->rejection_count)
@@ -273,7 +271,7 @@ enum hf_fence_need hf_watchdog_missing(struct hf_core *core, uint8_t lost)
     uint64_t since = core->away[lost].since_ms;
     if (since < core->quorum_since_ms)
         since = core->quorum_since_ms;
-    uint64_t until = since + cluster->quorum_loss_stop_ms + watchdog_ms + FENCE_MARGIN_MS;
+    uint64_t until = since + cluster->quorum_loss_stop_ms + watchdog_ms + HF_FENCE_MARGIN_MS;
     if (core->now_ms >= until)
         return HF_FENCE_DONE;
     /* Often enough to notice when the own clock runs ahead of what happens. */

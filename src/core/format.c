@@ -1,12 +1,27 @@
 /* format.c - what a specification, a state or a record of a journal needs of a format. */
 #include "core/format.h"
 
+#include <string.h>
+
 #include "core/message.h"
 #include "core/tables.h"
 
 static uint16_t later(uint16_t a, uint16_t b)
 {
     return a > b ? a : b;
+}
+
+/* Released versions know neither NFS nor the order in which to mount nested file systems. */
+static bool has_new_layout(const struct hf_instance_spec *spec)
+{
+    for (unsigned d = 0; d < spec->disk_count; d++) {
+        size_t length = strlen(spec->disks[d].mount);
+        for (unsigned k = 0; length && k < spec->disk_count; k++)
+            if (!memcmp(spec->disks[k].mount, spec->disks[d].mount, length) &&
+                spec->disks[k].mount[length] == '/')
+                return true;
+    }
+    return hf_spec_uses_nfs(spec);
 }
 
 /* Daemons that speak only format 1 or 2 cannot decode an instance beyond these limits. */
@@ -20,7 +35,7 @@ static bool exceeds_second_format(const struct hf_instance_spec *spec)
         exceeds |= strlen(spec->disks[d].options) > 63;
     for (unsigned c = 0; c < spec->health.check_count; c++)
         exceeds |= strlen(spec->health.checks[c].query) > 199;
-    return exceeds;
+    return exceeds || has_new_layout(spec);
 }
 
 uint16_t hf_spec_format(const struct hf_spec *spec)

@@ -56,7 +56,7 @@ static inline bool hf_path_meant(const struct hf_state *state, uint8_t n)
 static inline bool hf_path_fences(const struct hf_state *state, uint16_t i, uint8_t n)
 {
     return state->nodes[n].power_level & HF_PATH_SURE &&
-           (state->spec.instances[i].disk_count || HF_PLANTED(PATH_FENCES_ALL));
+           (hf_spec_on_array(&state->spec.instances[i]) || HF_PLANTED(PATH_FENCES_ALL));
 }
 
 /* decide_path.c. True: its path is being opened, or it is back; nothing else is done to it. */

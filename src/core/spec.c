@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "base/planted.h"
+
 void hf_cluster_spec_init(struct hf_cluster_spec *cluster)
 {
     memset(cluster, 0, sizeof(*cluster));
@@ -149,14 +151,45 @@ static bool has_level(const struct hf_cluster_spec *cluster, enum hf_fencing lev
     return false;
 }
 
+static unsigned count_luns(const struct hf_instance_spec *instance)
+{
+    unsigned count = 0;
+    for (unsigned d = 0; d < instance->disk_count; d++)
+        count += instance->disks[d].type != HF_FS_NFS;
+    return count;
+}
+
+bool hf_spec_uses_nfs(const struct hf_instance_spec *instance)
+{
+    return count_luns(instance) < instance->disk_count;
+}
+
+bool hf_spec_on_array(const struct hf_instance_spec *instance)
+{
+    return instance->disk_count && (!hf_spec_uses_nfs(instance) || HF_PLANTED(ARRAY_FENCES_NFS));
+}
+
+bool hf_spec_is_local(const struct hf_spec *spec, uint16_t i)
+{
+    uint64_t owners = spec->instances[i].possible;
+    return owners && !(owners & (owners - 1)) && !hf_spec_keyed(spec, i);
+}
+
+const char *hf_fs_name(uint8_t type)
+{
+    return type == HF_FS_NFS ? "nfs" : type == HF_FS_XFS ? "xfs" : "ext4";
+}
+
 bool hf_spec_reserves(const struct hf_spec *spec, uint16_t i)
 {
-    return spec->instances[i].disk_count && has_level(&spec->cluster, HF_FENCING_RESERVATION);
+    return hf_spec_on_array(&spec->instances[i]) &&
+           has_level(&spec->cluster, HF_FENCING_RESERVATION);
 }
 
 bool hf_spec_keyed(const struct hf_spec *spec, uint16_t i)
 {
-    return hf_spec_reserves(spec, i) || (spec->instances[i].disk_count && spec->cluster.preempt);
+    return count_luns(&spec->instances[i]) &&
+           (has_level(&spec->cluster, HF_FENCING_RESERVATION) || spec->cluster.preempt);
 }
 
 const struct hf_agent_spec *hf_spec_agent(const struct hf_cluster_spec *cluster, unsigned level)

@@ -23,7 +23,7 @@ enum hf_resource { HF_CPU, HF_MEMORY, HF_NETWORK, HF_IOPS, HF_RESOURCES };
 
 enum hf_edition { HF_EDITION_ENTERPRISE, HF_EDITION_STANDARD };
 enum hf_role { HF_ROLE_ACTIVE, HF_ROLE_PASSIVE };
-enum hf_fs { HF_FS_EXT4, HF_FS_XFS };
+enum hf_fs { HF_FS_EXT4, HF_FS_XFS, HF_FS_NFS };
 enum hf_storage { HF_STORAGE_SHARED, HF_STORAGE_REPLICATED };
 enum hf_writer { HF_WRITER_RUNTIME, HF_WRITER_TOOLS };
 enum hf_failback { HF_FAILBACK_NEVER, HF_FAILBACK_IMMEDIATE, HF_FAILBACK_WINDOW };
@@ -50,6 +50,7 @@ struct hf_disk_spec {
     char mount[HF_PATH_MAX];      /* where it is mounted; "" = used raw */
     char options[HF_OPTIONS_MAX]; /* mount options, "" = defaults */
     uint8_t type;                 /* enum hf_fs */
+    char key_file[HF_PATH_MAX];   /* LUKS; "" = not encrypted. Since format 3 */
 };
 
 struct hf_database_spec {
@@ -238,6 +239,8 @@ struct hf_pooler_spec {
     char sslrootcert[HF_PATH_MAX], sslcert[HF_PATH_MAX], sslkey[HF_PATH_MAX]; /* "" = libpq's */
 };
 
+#define HF_FENCE_MARGIN_MS 2000u /* a takeover waits this long beyond the watchdog's timeout */
+
 /* Where corosync-qnetd listens. */
 #define HF_WITNESS_PORT 5403u
 
@@ -366,6 +369,14 @@ static inline uint8_t hf_member_node(const struct hf_instance_spec *member)
 {
     return (uint8_t)__builtin_ctzll(member->possible);
 }
+
+/* Whether it has disks and none is on NFS, so that cutting a node off from the array fences it. */
+bool hf_spec_on_array(const struct hf_instance_spec *instance);
+bool hf_spec_uses_nfs(const struct hf_instance_spec *instance);
+/* Whether its disks can be local ones: it has one possible owner and no reservations. */
+bool hf_spec_is_local(const struct hf_spec *spec, uint16_t instance);
+/* The name of an enum hf_fs in cluster.yaml. */
+const char *hf_fs_name(uint8_t type);
 
 /* The agent of a fencing level; NULL = that level is none. */
 const struct hf_agent_spec *hf_spec_agent(const struct hf_cluster_spec *cluster, unsigned level);

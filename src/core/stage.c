@@ -193,6 +193,7 @@ static bool same_disks(const struct hf_instance_spec *from, const struct hf_inst
     for (unsigned d = 0; d < from->disk_count; d++) {
         if (strcmp(from->disks[d].device, to->disks[d].device) ||
             strcmp(from->disks[d].mount, to->disks[d].mount) ||
+            !from->disks[d].key_file[0] != !to->disks[d].key_file[0] ||
             from->disks[d].type != to->disks[d].type)
             return false;
     }

@@ -94,6 +94,7 @@ static const struct hf_field disk_rows[] = {
     HF_TEXT(D, 2, mount),
     HF_TEXT(D, 3, options),
     HF_U8(D, 4, type),
+    HF_TEXT_SINCE(3, D, 120, key_file),
 };
 HF_TABLE_STATIC(disk_table, D, disk_rows);
 #undef D

@@ -48,7 +48,7 @@ bool hf_instance_spec_valid(const struct hf_instance_spec *spec)
             return false;
     }
     for (unsigned d = 0; d < spec->disk_count; d++) {
-        if (spec->disks[d].type > HF_FS_XFS)
+        if (spec->disks[d].type > HF_FS_NFS)
             return false;
     }
     if (spec->storage > HF_STORAGE_REPLICATED || (hf_spec_is_member(spec) && !spec->possible))

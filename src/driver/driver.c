@@ -18,6 +18,7 @@
 #include "driver/disk/paths_keep.h"
 #include "driver/disk/paths_send.h"
 #include "driver/disk/stamp.h"
+#include "driver/disk/storage.h"
 #include "driver/engines/kind.h"
 #include "driver/process/process.h"
 
@@ -192,8 +193,10 @@ static void look_at_uses(const struct hf_driver_request *request, struct hf_driv
 static void with_each_disk(const struct hf_driver_request *request, void (*does)(dev_t number))
 {
     dev_t number;
-    for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)
-        if (hf_disk_number(request->disks[d].device, &number) == 0)
+    struct hf_members members;
+    (void)hf_storage_members(request->disks, request->disk_count, HF_LOOKUP_CACHED, &members, NULL);
+    for (uint32_t m = 0; m < members.count; m++)
+        if (hf_disk_number(members.list[m].lun, &number) == 0)
             does(number);
 }
 

@@ -78,6 +78,11 @@ struct hf_driver_disk {
     char mount[HF_DRIVER_PATH_MAX];      /* "" = used raw */
     char type[16];                       /* "ext4" or "xfs" */
     char options[HF_DRIVER_OPTIONS_MAX]; /* mount options, "" = defaults */
+
+    /* LUKS: the configured device, which is opened as `device`; "" = not encrypted. */
+    char encrypted[HF_DRIVER_PATH_MAX], key_file[HF_DRIVER_PATH_MAX];
+    bool enclosed;  /* LVM: physical volumes can be inside other, encrypted disks of the instance */
+    bool unmanaged; /* LVM: the volume group has other users, and is never deactivated */
 };
 
 struct hf_driver_engine {
@@ -137,6 +142,7 @@ struct hf_driver_request {
     bool here;    /* uses, engine look: it runs on this node. Recheck: its places, too */
     bool again;   /* address-keep: the neighbours are told also if they know */
     bool settled; /* engine stop: HF_OP_ENGINE_SETTLE has made the checkpoint a moment ago */
+    bool all_activate; /* every node runs a version that activates logical volumes itself */
     uint32_t disk_count;
     struct hf_driver_disk disks[HF_DRIVER_DISKS_MAX];
     char address[HF_DRIVER_ADDRESS_MAX]; /* "" = none */

@@ -95,6 +95,7 @@ struct hf_driver_reply {
         struct hf_driver_found {
             bool mounted; /* any disk of the instance is mounted */
             bool address_up;
+            bool incomplete;         /* a volume group lacks a LUN on this node */
             bool engine_running;     /* its cgroup has processes */
             bool companions_may_run; /* some were started on this node, and not stopped since */
             bool key_on_all_disks;   /* registered, and reservation held by us, on every disk */
@@ -124,6 +125,7 @@ struct hf_driver_reply {
         struct {
             uint16_t data_version; /* major, of the engine's data; 0 = it is not known */
             bool written;          /* where it does not run: who uses its disks may write to them */
+            bool incomplete;       /* a volume group lacks a LUN on this node */
         } uses;
         struct {
             uint64_t place; /* where it stands on the disk (heartbeat/block.h) */

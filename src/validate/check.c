@@ -74,6 +74,8 @@ static void look(struct hf_run *run, const struct hf_check *check)
         hf_each_with(run, hf_all_nodes(run), check->section, check->node);
     else if (check->owner)
         hf_each_owner(run, check->section, check->owner);
+    else if (check->disk && check->by_lun)
+        hf_each_lun(run, check->disk);
     else if (check->disk)
         hf_each_disk(run, check->disk);
     else if (check->disk_there)

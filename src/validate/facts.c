@@ -74,7 +74,8 @@ static void put_network(json_t *facts, const struct hf_facts_source *source,
 static void put_storage(json_t *facts, const struct hf_facts_source *source,
                         const struct hf_spec *spec)
 {
-    put(facts, "disks", hf_facts_disks(source, spec));
+    put(facts, "volumes", hf_facts_volumes(source, spec));
+    put(facts, "disks", hf_facts_disks(source, spec, json_object_get(facts, "volumes")));
     put(facts, "devices", hf_facts_devices(source));
     put(facts, "mounts", hf_facts_mounts(source));
     put(facts, "fstab", hf_facts_fstab(source));
@@ -147,7 +148,7 @@ static json_t *collect(const struct hf_facts_source *source, const struct hf_spe
     if (spec)
         put(facts, "tops", hf_facts_tops(source, spec));
     if (spec)
-        put(facts, "copies", hf_facts_copies(source, spec));
+        put(facts, "copies", hf_facts_copies(source, spec, json_object_get(facts, "volumes")));
     if (spec)
         put(facts, "shipping", hf_facts_shipping(source, spec));
     if (spec)

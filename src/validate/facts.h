@@ -47,6 +47,11 @@ struct hf_facts_source {
      * known. False: it cannot be told. NULL: no disk is read. */
     bool (*content)(void *user, const char *device, char *ret, size_t size);
 
+    /* Describes a disk with storage layers (validate/volumes.h); NULL for a whole LUN. thorough
+     * adds the slow tests. NULL: layers are not resolved. */
+    json_t *(*volume)(void *user, const struct hf_spec *spec, uint16_t instance, unsigned disk,
+                      bool thorough);
+
     /* What a fence agent says of a node's power: "on", "off" or "unknown", and its words in said.
      * until_ms: of hf_monotonic_ms. Changes nothing. NULL: no agent is asked. */
     const char *(*power)(void *user, const struct hf_agent_spec *agent, const char *node,

@@ -55,16 +55,27 @@ static void of_path(void *user, const char *name)
     hf_facts_folder(walk.source, folder, of_port, &walk);
 }
 
-static json_t *array_of(const struct hf_facts_source *source, const char *device)
+static void of_lun(struct walk *walk, const char *name)
+{
+    char folder[320];
+    of_path(walk, name);
+    (void)snprintf(folder, sizeof(folder), "/sys/block/%s/slaves", name);
+    hf_facts_folder(walk->source, folder, of_path, walk);
+}
+
+static json_t *array_of(const struct hf_facts_source *source, const char *device,
+                        const json_t *volumes)
 {
     struct walk walk = {source, NULL, json_array()};
+    const json_t *luns = json_object_get(json_object_get(volumes, device), "luns");
     const char *slash = strrchr(device, '/');
-    char name[256], folder[320];
+    char name[256];
     if (!hf_facts_link(source, device, name, sizeof(name)))
         (void)snprintf(name, sizeof(name), "%s", slash ? slash + 1 : device);
-    of_path(&walk, name);
-    (void)snprintf(folder, sizeof(folder), "/sys/block/%s/slaves", name);
-    hf_facts_folder(source, folder, of_path, &walk);
+    if (!luns)
+        of_lun(&walk, name);
+    for (size_t k = 0; k < json_array_size(luns); k++)
+        of_lun(&walk, json_string_value(json_array_get(luns, k)));
     return walk.marks;
 }
 
@@ -111,6 +122,16 @@ static json_t *print_of(const struct hf_facts_source *source, const char *text, 
     return made ? json_sprintf("%02x%02x%02x%02x", sum[0], sum[1], sum[2], sum[3]) : NULL;
 }
 
+json_t *hf_facts_fingerprint(const struct hf_facts_source *source, const char *path)
+{
+    char text[FILE_MAX];
+    struct stat found;
+    int n = read_plain(source, path, text, &found);
+    json_t *print = n < 0 ? NULL : print_of(source, text, (size_t)n);
+    explicit_bzero(text, sizeof(text));
+    return print;
+}
+
 static json_t *login_of(const struct hf_facts_source *source, const char *path)
 {
     char text[FILE_MAX];
@@ -131,7 +152,8 @@ static json_t *login_of(const struct hf_facts_source *source, const char *path)
     return login;
 }
 
-json_t *hf_facts_copies(const struct hf_facts_source *source, const struct hf_spec *spec)
+json_t *hf_facts_copies(const struct hf_facts_source *source, const struct hf_spec *spec,
+                        const json_t *volumes)
 {
     json_t *arrays = json_object(), *logins = json_object();
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
@@ -145,7 +167,7 @@ json_t *hf_facts_copies(const struct hf_facts_source *source, const struct hf_sp
         for (unsigned k = 0; one->copies.follows && k < 2; k++)
             for (unsigned d = 0; d < both[k]->disk_count; d++)
                 (void)json_object_set_new(arrays, both[k]->disks[d].device,
-                                          array_of(source, both[k]->disks[d].device));
+                                          array_of(source, both[k]->disks[d].device, volumes));
     }
     if (json_object_size(arrays) || json_object_size(logins))
         return json_pack("{s:o, s:o}", "arrays", arrays, "logins", logins);

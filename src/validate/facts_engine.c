@@ -157,7 +157,7 @@ json_t *hf_facts_mount_options(const struct hf_facts_source *source, const struc
         for (unsigned d = 0; instance->name[0] && d < instance->disk_count; d++) {
             const struct hf_disk_spec *disk = &instance->disks[d];
             char why[128] = "";
-            int r = disk->options[0] && may_own(source, spec, instance)
+            int r = disk->options[0] && disk->type != HF_FS_NFS && may_own(source, spec, instance)
                         ? source->mounts(source->user, disk->type == HF_FS_XFS ? "xfs" : "ext4",
                                          disk->options, why, sizeof(why))
                         : -ENOENT;

@@ -77,7 +77,11 @@ json_t *hf_facts_fencing(const struct hf_facts_source *source, const struct hf_s
 void hf_facts_outlets(const struct hf_facts_source *source, const struct hf_spec *spec,
                       json_t *fencing);
 json_t *hf_facts_fence_agents(const struct hf_facts_source *source);
-json_t *hf_facts_disks(const struct hf_facts_source *source, const struct hf_spec *spec);
+json_t *hf_facts_volumes(const struct hf_facts_source *source, const struct hf_spec *spec);
+json_t *hf_facts_disks(const struct hf_facts_source *source, const struct hf_spec *spec,
+                       const json_t *volumes);
+/* Identifies the contents of a secret file without revealing them; NULL if it cannot be read. */
+json_t *hf_facts_fingerprint(const struct hf_facts_source *source, const char *path);
 /* NULL also when there are too many names to be sent. */
 json_t *hf_facts_devices(const struct hf_facts_source *source);
 json_t *hf_facts_mounts(const struct hf_facts_source *source);
@@ -96,7 +100,8 @@ json_t *hf_facts_services(const struct hf_facts_source *source, json_t **ret_ali
 json_t *hf_facts_agents(const struct hf_facts_source *source);
 json_t *hf_facts_tops(const struct hf_facts_source *source, const struct hf_spec *spec);
 json_t *hf_facts_data(const struct hf_facts_source *source, const struct hf_spec *spec);
-json_t *hf_facts_copies(const struct hf_facts_source *source, const struct hf_spec *spec);
+json_t *hf_facts_copies(const struct hf_facts_source *source, const struct hf_spec *spec,
+                        const json_t *volumes);
 /* Of the databases that this node may own. */
 /* Of the instances that this node may own, every one in so many, from the first-th on. */
 json_t *hf_facts_examined(const struct hf_facts_source *source, const struct hf_spec *spec,

@@ -54,6 +54,7 @@ validate_sources = files(
   'same_disk.c',
   'unshared.c',
   'virtual_network.c',
+  'volumes.c',
 )
 validate_lib = static_library('holdfast-validate', validate_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: [config, plan, jansson, gnutls])

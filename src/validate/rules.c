@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "config/config.h"
+#include "validate/volumes.h"
 
 /* ---- Facts ---- */
 
@@ -60,6 +61,8 @@ const json_t *hf_fact_disk(const json_t *facts, const char *device)
 {
     size_t i = 0;
     json_t *disk = NULL;
+    if (strchr(device, ' '))
+        return hf_volume_lun(facts, device);
     json_array_foreach(hf_fact(facts, "disks"), i, disk)
     {
         if (hf_fact_has(disk, "links", device))
@@ -266,6 +269,7 @@ const char *hf_disk_user(const struct hf_instance_spec *instance)
 struct disk_look {
     hf_disk_fn *whole;
     hf_disk_there_fn *there;
+    bool by_lun;
 };
 
 static void look_at(struct hf_run *run, const struct hf_instance_spec *instance,
@@ -294,8 +298,13 @@ static void look_at_disks(struct hf_run *run, struct disk_look look)
     HF_EACH_INSTANCE(run, i, instance)
     {
         for (unsigned d = 0; d < instance->disk_count; d++) {
-            any = true;
-            look_at(run, instance, &instance->disks[d], hf_owners(run, instance), &look);
+            struct hf_disk_spec disk = instance->disks[d];
+            for (size_t k = 0;
+                 look.by_lun ? hf_volume_nth_lun(run->in, &instance->disks[d], k, &disk) : k == 0;
+                 k++) {
+                any = true;
+                look_at(run, instance, &disk, hf_owners(run, instance), &look);
+            }
         }
     }
     if (run->spec->cluster.witness_disk[0]) {
@@ -313,9 +322,14 @@ void hf_each_disk(struct hf_run *run, hf_disk_fn *fn)
     look_at_disks(run, (struct disk_look){.whole = fn});
 }
 
+void hf_each_lun(struct hf_run *run, hf_disk_fn *fn)
+{
+    look_at_disks(run, (struct disk_look){.whole = fn, .by_lun = true});
+}
+
 void hf_each_disk_there(struct hf_run *run, hf_disk_there_fn *fn)
 {
-    look_at_disks(run, (struct disk_look){.there = fn});
+    look_at_disks(run, (struct disk_look){.there = fn, .by_lun = true});
 }
 
 const char *hf_owner_now(const struct hf_run *run, const struct hf_instance_spec *instance)

@@ -86,6 +86,10 @@ void hf_each_owner(struct hf_run *run, const char *path, hf_owner_fn *fn);
 typedef void hf_disk_fn(struct hf_run *run, const struct hf_instance_spec *instance,
                         const struct hf_disk_spec *disk, uint64_t nodes);
 void hf_each_disk(struct hf_run *run, hf_disk_fn *fn);
+void hf_each_lun(struct hf_run *run, hf_disk_fn *fn); /* the same for the LUNs below them */
+
+/* Fails unless a fencing method can stop each possible owner from writing to NFS. */
+void hf_rule_nfs_fenced(struct hf_run *run, const struct hf_instance_spec *instance);
 
 /* Each disk on each of those nodes; one that does not know the disk did not run. */
 typedef void hf_disk_there_fn(struct hf_run *run, const char *who, const char *device, unsigned n,

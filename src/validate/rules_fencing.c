@@ -55,13 +55,34 @@ void hf_rule_fabric_alone(struct hf_run *run, const struct hf_instance_spec *ins
                instance->name);
 }
 
+void hf_rule_nfs_fenced(struct hf_run *run, const struct hf_instance_spec *instance)
+{
+    const struct hf_cluster_spec *cluster = &run->spec->cluster;
+    bool watchdog = false;
+    for (unsigned f = 0; f < cluster->fencing_count; f++) {
+        const struct hf_agent_spec *agent = hf_spec_agent(cluster, f);
+        if (agent && !shuts_paths(run, agent))
+            return;
+        watchdog |= cluster->fencing[f] == HF_FENCING_WATCHDOG && cluster->watchdog_ms;
+    }
+    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+        const json_t *devices = hf_fact(run->in->facts[n], "watchdogs");
+        if (hf_owners(run, instance) >> n & 1 &&
+            (!watchdog || (devices && !json_array_size(devices))))
+            hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
+                   "instance %s uses NFS, but this node has neither a power fence agent nor a "
+                   "watchdog",
+                   instance->name);
+    }
+}
+
 static bool has_watchdog_alone(const struct hf_run *run, uint16_t i)
 {
     const struct hf_cluster_spec *cluster = &run->spec->cluster;
     bool watchdog = false;
     for (unsigned f = 0; f < cluster->fencing_count; f++) {
         const struct hf_agent_spec *agent = hf_spec_agent(cluster, f);
-        if (agent && (run->spec->instances[i].disk_count || !shuts_paths(run, agent)))
+        if (agent && (hf_spec_on_array(&run->spec->instances[i]) || !shuts_paths(run, agent)))
             return false;
         watchdog |= cluster->fencing[f] == HF_FENCING_WATCHDOG;
     }

@@ -6,7 +6,7 @@
 
 /* Sets of nodes. */
 struct hf_unshared {
-    uint64_t lvm;       /* the device is an LVM logical volume, or is stacked on one */
+    uint64_t lvm;       /* the device is on a logical volume that Holdfast does not activate */
     uint64_t anonymous; /* the device has no hardware identity; empty if only one node has it */
 };
 

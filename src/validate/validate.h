@@ -66,6 +66,7 @@ struct hf_check {
     struct {
         const char *key, *what; /* the facts that such a function looks at, and what they are */
     } facts[2];
+    bool by_lun; /* disk is called for each LUN below a volume */
     /* each disk as each of those nodes has it; who: the name of its instance */
     void (*disk_there)(struct hf_run *run, const char *who, const char *device, unsigned n,
                        const json_t *fact);

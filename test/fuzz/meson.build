@@ -18,6 +18,7 @@ fuzz_targets = {
   'join': {'uses': [join_common, group_conf], 'mutator': files('mutate_join.c')},
   'journal': {'uses': [control], 'with': files('check_state.c', 'wire.c'),
     'mutator': files('mutate_series.c', 'mutate_wire.c')},
+  'lvm': {'uses': [driver]},
   'message': {'uses': [core], 'mutator': files('mutate_message.c', 'mutate_wire.c', 'wire.c')},
   'nvme': {'uses': [pr]},
   'place': {'uses': [cli]},

@@ -22,6 +22,7 @@
 #include "cli/force/force.h"
 #include "cli/force/rival.h"
 #include "core/node_set.h"
+#include "daemon/steps/disks.h"
 #include "driver/disk/disk.h"
 #include "driver/driver.h"
 #include "driver/heartbeat/block.h"
@@ -158,14 +159,16 @@ static enum hf_force_disk look_at_witness(const struct job *job, int fd)
     return HF_FORCE_DISK_QUIET;
 }
 
-static enum hf_force_disk look(const struct job *job)
+/* readable: the file system can be read on this node, without activating a layer. */
+static enum hf_force_disk look_at_lun(const struct job *job, const struct hf_member *member,
+                                      bool readable)
 {
     const struct hf_spec *spec = &hf_force_state(job->force)->spec;
     uint8_t first[BLOCK];
-    const char *device = job->disk ? job->disk->device : spec->cluster.witness_disk;
+    const char *device = member->lun;
     errno = ENODATA; /* of a read that is only short */
     int fd = open(device, O_RDONLY | O_DIRECT | O_CLOEXEC);
-    if (fd < 0 || !read_block(fd, 0, first)) {
+    if (fd < 0 || !read_block(fd, member->start_bytes, first)) {
         (void)fprintf(stderr, "cannot read %s: %s\n", device, strerror(errno));
         return HF_FORCE_DISK_GONE;
     }
@@ -175,13 +178,35 @@ static enum hf_force_disk look(const struct job *job)
         return HF_FORCE_DISK_RIVAL;
     if (!job->disk->mount[0] || !spec->cluster.heartbeat_ms)
         return HF_FORCE_DISK_QUIET;
+    if (!readable)
+        return HF_FORCE_DISK_UNREAD;
     (void)hf_disk_flush(fd); /* the programs read through the cache */
     uint64_t at = find_heartbeat(job->disk, first);
     if (at == NO_TOOL)
         return HF_FORCE_DISK_UNREAD;
-    return at && is_written(job, fd, at, WATCH_MS + 2 * spec->cluster.heartbeat_ms)
+    return at && is_written(job, fd, member->start_bytes + at,
+                            WATCH_MS + 2 * spec->cluster.heartbeat_ms)
                ? HF_FORCE_DISK_WRITTEN
                : HF_FORCE_DISK_QUIET;
+}
+
+static enum hf_force_disk look(const struct job *job)
+{
+    const struct hf_spec *spec = &hf_force_state(job->force)->spec;
+    struct hf_driver_disk disk;
+    struct hf_members members = {.count = 1};
+    enum hf_force_disk found = HF_FORCE_DISK_UNREAD;
+    if (!job->disk) {
+        memcpy(members.list[0].lun, spec->cluster.witness_disk, HF_PATH_MAX);
+        return look_at_lun(job, &members.list[0], true);
+    }
+    hf_step_disk(spec, job->instance, job->disk, &disk);
+    if (!hf_storage_members(&disk, 1, HF_LOOKUP_CURRENT, &members, NULL))
+        return HF_FORCE_DISK_GONE;
+    for (uint32_t m = 0;
+         m < members.count && (found == HF_FORCE_DISK_UNREAD || found == HF_FORCE_DISK_QUIET); m++)
+        found = look_at_lun(job, &members.list[m], !members.list[m].pooled && !disk.encrypted[0]);
+    return found;
 }
 
 /* With the lowest generation of the new time, which displaces no survivor. */
@@ -201,8 +226,7 @@ static enum hf_force_disk take(const struct job *job)
     request.disk_count = 1;
     (void)snprintf(request.instance, sizeof(request.instance), "%s",
                    spec->instances[job->instance].name);
-    (void)snprintf(request.disks[0].device, sizeof(request.disks[0].device), "%s",
-                   job->disk->device);
+    hf_step_disk(spec, job->instance, job->disk, &request.disks[0]);
     hf_reservation_acquire(&request, &reply);
     if (reply.status == HF_DRV_OK || reply.status == HF_DRV_NEWER)
         return HF_FORCE_DISK_QUIET;

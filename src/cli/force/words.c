@@ -98,10 +98,10 @@ static void show_instance(const json_t *one, struct hf_strbuf *out)
         hf_strbuf_add(out, "; it stays OFFLINE because all of its possible owners are lost");
     if (!hf_json_bool(one, "reserved"))
         hf_strbuf_add(out, "; NO DISK RESERVATION protects its data");
-    (void)add_list(
-        out,
-        "; debugfs or xfs_db is missing, so writes by the lost nodes could not be ruled out on ",
-        json_object_get(one, "heartbeat_unread"), NULL);
+    (void)add_list(out,
+                   "; debugfs or xfs_db is missing or the volume is not active, so writes by the "
+                   "lost nodes could not be ruled out on ",
+                   json_object_get(one, "heartbeat_unread"), NULL);
     hf_strbuf_add(out, "\n");
 }
 

@@ -58,6 +58,14 @@ static bool other_devices(const struct hf_instance_spec *was, const struct hf_in
     return other;
 }
 
+static bool other_layers(const struct hf_instance_spec *was, const struct hf_instance_spec *is)
+{
+    bool other = other_devices(was, is) || other_disks(was, is);
+    for (unsigned d = 0; !other && d < is->disk_count; d++)
+        other = strcmp(was->disks[d].key_file, is->disks[d].key_file) != 0;
+    return other;
+}
+
 static bool other_address(const struct hf_instance_spec *was, const struct hf_instance_spec *is)
 {
     return !hf_spec_same_addresses(was, is);
@@ -74,6 +82,7 @@ static const struct tried {
     {"engine.needs", "engine.settings", other_settings},
     {"engine.checks", "health.checks", other_checks},
     {"storage.identity", "disks", other_devices},
+    {"storage.layers", "disks", other_layers},
     {"storage.mount-options", "disks", other_disks},
     {"network.virtual-address", "address", other_address},
 };

@@ -211,6 +211,7 @@ json_t *hf_facts_here(const struct hf_spec *spec, const char *text)
                                      .impatient = impatient,
                                      .answers = is_ready,
                                      .content = content,
+                                     .volume = hf_volume_here,
                                      .power = power,
                                      .agent = agent_is,
                                      .outlet = outlet,

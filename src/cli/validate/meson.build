@@ -16,4 +16,5 @@ cli_sources += files(
   'source.c',
   'trial.c',
   'trial_here.c',
+  'volume_here.c',
 )

@@ -52,6 +52,10 @@ int hf_validate_power(const struct hf_options *options);
 void hf_disks_here(struct hf_validate_source *source);
 void hf_disk_here(const struct hf_validate_source *source, const char *device);
 
+/* hf_facts_source.volume for this node. */
+json_t *hf_volume_here(void *user, const struct hf_spec *spec, uint16_t instance, unsigned d,
+                       bool thorough);
+
 /* Facts of this node, with what its disks say about reservations; NULL when memory ran out. text:
  * the configuration as a daemon gives it (daemon/modules/facts), with what running servers read of
  * their nodes in its comments; NULL = that is not known. */

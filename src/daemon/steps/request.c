@@ -8,9 +8,11 @@
 #include "daemon/module/module.h"
 #include "daemon/status/status.h"
 #include "daemon/steps/addresses.h"
+#include "daemon/steps/disks.h"
 #include "daemon/steps/family.h"
 #include "daemon/steps/owned.h"
 #include "driver/heartbeat/block.h"
+#include "driver/heartbeat/locate.h"
 
 static const enum hf_driver_op ops[HF_STEPS] = {
     [HF_STEP_INSPECT] = HF_OP_INSPECT,
@@ -47,18 +49,15 @@ static void copy(char *to, size_t size, const char *from)
     HF_ASSERT(length >= 0 && (size_t)length < size);
 }
 
-static void fill_disks(const struct hf_instance_spec *spec, struct hf_driver_request *ret)
+static void fill_disks(const struct hf_state *state, uint16_t i, struct hf_driver_request *ret)
 {
+    const struct hf_instance_spec *spec = &state->spec.instances[i];
     _Static_assert(HF_DISKS_MAX <= HF_DRIVER_DISKS_MAX, "all of them go along");
     HF_ASSERT(spec->disk_count <= HF_DISKS_MAX);
     ret->disk_count = spec->disk_count;
-    for (unsigned d = 0; d < spec->disk_count; d++) {
-        struct hf_driver_disk *disk = &ret->disks[d];
-        copy(disk->device, sizeof(disk->device), spec->disks[d].device);
-        copy(disk->mount, sizeof(disk->mount), spec->disks[d].mount);
-        copy(disk->options, sizeof(disk->options), spec->disks[d].options);
-        copy(disk->type, sizeof(disk->type), spec->disks[d].type == HF_FS_XFS ? "xfs" : "ext4");
-    }
+    ret->all_activate = state->format >= HF_FORMAT_THIRD;
+    for (unsigned d = 0; d < spec->disk_count; d++)
+        hf_step_disk(&state->spec, i, &spec->disks[d], &ret->disks[d]);
 }
 
 static void fill_engine(const struct hf_engine_spec *spec, struct hf_driver_engine *ret)
@@ -159,9 +158,12 @@ static void fill_watch(const struct hf_core *core, const struct hf_action *actio
         !hf_core_beside(core, &beside, &ret->beside_place))
         return;
     unsigned disk = hf_heartbeat_disk(ret->beside_place);
-    if (disk < state->spec.instances[beside].disk_count)
-        copy(ret->beside_device, sizeof(ret->beside_device),
-             state->spec.instances[beside].disks[disk].device);
+    struct hf_driver_disk own;
+    if (disk >= state->spec.instances[beside].disk_count)
+        return;
+    hf_step_disk(&state->spec, beside, &state->spec.instances[beside].disks[disk], &own);
+    (void)hf_heartbeat_resolve(&own, ret->beside_place, HF_LOOKUP_CACHED, ret->beside_device,
+                               &ret->beside_place);
 }
 
 /* reason.node is the node to fence, and generation is the fencing level. */
@@ -218,7 +220,7 @@ void hf_host_request(struct hf_host *host, const struct hf_action *action,
     uint16_t leader = hf_copy_leader(state, action->instance);
     uint16_t watched = leader == action->instance ? hf_copy_rejoiner(state, leader) : leader;
     bool watches = action->step == HF_STEP_SOURCE_DISK && watched != HF_INSTANCE_NONE;
-    fill_disks(watches ? &state->spec.instances[watched] : spec, ret);
+    fill_disks(state, watches ? watched : action->instance, ret);
     hf_request_set_addresses(ret, spec, NULL);
     hf_request_add_listeners(ret, spec, &state->spec.nodes[hf_core_self(host->core)]);
 

@@ -187,7 +187,6 @@ static const struct bad instances[] = {
     {TWO "    disks: [{device: /dev/x/wwn-1}]\n  c:\n    engine: {type: service, unit: c.service}\n    disks: [{device: /dev/x/wwn-1}]\n", "15:22: instance c: disk wwn-1 is already used by instance b (line 12)."},
     {TOP "witness: {disk: /dev/w}\ninstances: {a: {engine: {type: service, unit: a.service}, disks: [{device: /dev/w}]}}\n", "8:76: instance a: disk w is the witness disk (line 7)."},
     {ONE "    disks: [{device: /dev/x, mount: /m}, {device: /dev/y, mount: /m}]\n", "10:66: instance a: mount point /m is already used by instance a (line 10)."},
-    {ONE "    disks: [{device: /dev/x, mount: /m}, {device: /dev/y, mount: /m/n}]\n", "10:66: instance a: mount point /m/n and mount point /m of instance a (line 10) are nested."},
     {ONE "    address: 10.0.0.256\n", "10:14: instance a: address \"10.0.0.256\" is not an IP address."},
     {ONE "    address: 10.0.0.9/24\n", "10:14: instance a: address \"10.0.0.9/24\" is not an IP address."},
     {ONE "    address: 127.0.1.9\n", "10:14: instance a: address 127.0.1.9 cannot be a virtual IP address."},

@@ -95,6 +95,10 @@ static const struct fault faults[] = {
     {"storage.state", FAIL, 3, "disks>2>answers", "false", NULL},
     {"storage.reservations", FAIL, 3, "disks>3>reservations", "\"no\"", NULL},
     {"storage.shared", FAIL, 3, "disks>2>wwid", "\"LVM-abc\"", "storage.identity"},
+    {"storage.layers", FAIL, 3, "volumes",
+     "{\"/dev/disk/by-id/wwn-0x6001405a11ce0001\": {\"missing\": true, \"problems\": [\"no "
+     "key\"]}}",
+     NULL},
     {"storage.whole", FAIL, 1, "disks>0>partitions", "+\"/dev/disk/by-id/wwn-0x6001405a11ce0001\"",
      NULL},
     {"storage.unique", FAIL, 2, "disks>1>wwid", "\"mpath-36001405a11ce0002\"", "storage.identity"},

@@ -24,6 +24,7 @@
 struct entry {
     char name[HF_NAME_MAX]; /* detects reuse of the slot */
     bool here, written;
+    bool incomplete; /* a volume group lacks a LUN; only the next check can find it */
     enum hf_finding_code finding;
     char text[HF_DRIVER_TEXT_MAX];
     uint16_t version; /* data version from the node that mounts it; 0 = unknown */
@@ -84,7 +85,8 @@ static void start_check(struct disk_use *use, uint16_t i)
 
 static bool is_urgent(const struct disk_use *use, uint16_t i)
 {
-    return is_current(use, i) || hf_core_state(use->host->core)->instances[i].retry_ms;
+    return is_current(use, i) || use->of[i].incomplete ||
+           hf_core_state(use->host->core)->instances[i].retry_ms;
 }
 
 /* Picks the next instance that has a disk, round robin. */
@@ -170,6 +172,7 @@ static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_re
     bool changed = set_text(entry, reply->text);
     entry->finding = reply->finding;
     entry->written = reply->uses.written;
+    entry->incomplete = reply->uses.incomplete;
     /* If the disk is not mounted, the directory can belong to another server. */
     changed |= view.mounted && set_version(entry, reply->uses.data_version);
     if (changed)
@@ -199,6 +202,13 @@ static json_t *versions_json(const struct disk_use *use)
             (void)json_object_set_new(all, use->of[i].name,
                                       json_integer((json_int_t)use->of[i].version));
     return all;
+}
+
+static void on_observe(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
+{
+    struct disk_use *use = HF_STATE(host, disk_use);
+    if (reply->op == HF_OP_INSPECT && reply->inspect.incomplete)
+        use->of[i].incomplete = true;
 }
 
 static void on_reported(struct hf_host *host, uint8_t node, const json_t *report)
@@ -233,6 +243,7 @@ static void on_report(struct hf_host *host, json_t *report)
 const struct hf_module hf_disk_use_module = {
     .size = sizeof(struct disk_use),
     .tick = on_tick,
+    .observe = on_observe,
     .reply = on_reply,
     .report = on_report,
     .reported = on_reported,

@@ -17,8 +17,8 @@
 #include "daemon/modules/disk_use/disk_use.h"
 #include "daemon/modules/failover_check/failover_check.h"
 #include "daemon/modules/storage/storage.h"
-#include "driver/disk/disk.h"
 #include "driver/disk/mark.h"
+#include "driver/disk/storage.h"
 #include "driver/engines/kind.h"
 
 #define EVERY_TICKS 5u /* every tick while something is missing */
@@ -82,12 +82,12 @@ static uint8_t lacking(struct hf_host *host, uint16_t i)
     if (!instance->name[0] || hf_spec_is_group(instance) ||
         !(hf_spec_possible(spec, instance) & hf_bit(self)))
         return 0;
-    for (unsigned d = 0; d < instance->disk_count; d++)
-        seen &= hf_disk_is_seen(instance->disks[d].device);
-    bool there = seen;
     struct hf_driver_request request;
     const struct hf_action action = {.step = HF_STEP_INSPECT, .instance = i};
     hf_host_request(host, &action, &request);
+    for (unsigned d = 0; d < request.disk_count; d++)
+        seen &= hf_storage_is_seen(&request.disks[d]);
+    bool there = seen;
     seen = seen && !is_other_disk(host, i, &request);
     if (there)
         known->had_disks[i] = seen;

@@ -31,7 +31,8 @@ struct hf_recoveries {
     size_t count;
     struct hf_recovery_sample samples[HF_RECOVERY_KEPT]; /* the newest last */
     struct hf_recovery_now now[HF_INSTANCES_MAX];
-    uint16_t patience_ms; /* longest failover delay on this node */
+    bool hidden[HF_INSTANCES_MAX]; /* a storage layer hides the disk heartbeat */
+    uint16_t patience_ms;          /* longest failover delay on this node */
     uint64_t config_version;
 };
 
@@ -69,6 +70,8 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
     struct hf_recovery_now *now = &all->now[instance];
     if (reply->status != HF_DRV_OK)
         return;
+    if (reply->op == HF_OP_HEARTBEAT)
+        all->hidden[instance] = !reply->heartbeat.place;
     if (reply->op == HF_OP_ENGINE_PROBE && hf_recovery_has_moved(now->log_bytes, known(reply)))
         hf_report_changed(host);
     if (reply->op == HF_OP_ENGINE_PROBE)
@@ -124,9 +127,36 @@ static void on_history(struct hf_host *host, const struct hf_history_record *rec
         record_sample(host, record);
 }
 
-/* Time to detect the owner's failure. A failover target that watches the disk can be faster. */
-static uint64_t detect_ms(const struct hf_state *state, uint16_t instance, uint16_t pause_ms)
+/* Whether the failover target can read the heartbeats that it needs. Before it powers the owner
+ * off, it needs those of all the owner's instances. */
+static bool has_heartbeat(struct hf_host *host, uint16_t instance)
 {
+    const struct hf_recoveries *all = HF_STATE(host, recovery);
+    const struct hf_state *state = hf_core_state(host->core);
+    bool alone = hf_spec_reserves(&state->spec, instance);
+    for (uint16_t i = 0; !alone && i < state->instance_end; i++)
+        if (all->hidden[i] && state->instances[i].owner == state->instances[instance].owner)
+            return false;
+    return !all->hidden[instance];
+}
+
+/* On NFS without a fence agent, a takeover waits for the owner's watchdog. */
+static void add_watchdog_wait(const struct hf_spec *spec, uint16_t instance,
+                              struct hf_recovery_estimate *estimate)
+{
+    uint64_t wait_ms = (uint64_t)spec->cluster.quorum_loss_stop_ms + spec->cluster.watchdog_ms +
+                       HF_FENCE_MARGIN_MS;
+    if (!hf_spec_uses_nfs(&spec->instances[instance]) || spec->cluster.agent_count ||
+        estimate->takeover_samples)
+        return;
+    estimate->takeover_ms += wait_ms;
+    estimate->total_ms += wait_ms;
+}
+
+/* Time to detect the owner's failure. A failover target that watches the disk can be faster. */
+static uint64_t detect_ms(struct hf_host *host, uint16_t instance, uint16_t pause_ms)
+{
+    const struct hf_state *state = hf_core_state(host->core);
     const struct hf_spec *spec = &state->spec;
     bool early =
         hf_spec_reserves(spec, instance) || state->instances[instance].heir != HF_NODE_NONE;
@@ -134,7 +164,8 @@ static uint64_t detect_ms(const struct hf_state *state, uint16_t instance, uint1
     uint32_t interval_ms = spec->cluster.heartbeat_ms;
     uint64_t disk_ms = hf_heartbeat_patience_ms(interval_ms, pause_ms, 0);
     ring_ms += pause_ms ? (uint32_t)disk_ms : 0; /* core/await.c */
-    return interval_ms && disk_ms < ring_ms && early ? disk_ms : ring_ms;
+    return interval_ms && disk_ms < ring_ms && early && has_heartbeat(host, instance) ? disk_ms
+                                                                                      : ring_ms;
 }
 
 bool hf_recovery_waits_for_all(const struct hf_spec *spec, uint16_t instance)
@@ -214,7 +245,8 @@ bool hf_recovery_now(struct hf_host *host, uint16_t instance, struct hf_recovery
     bool longer =
         all->patience_ms > here.patience_ms && hf_recovery_waits_for_all(&state->spec, instance);
     uint16_t patience_ms = longer ? all->patience_ms : here.patience_ms;
-    hf_recovery_expect(&past, spec->name, log_bytes, detect_ms(state, instance, patience_ms), ret);
+    hf_recovery_expect(&past, spec->name, log_bytes, detect_ms(host, instance, patience_ms), ret);
+    add_watchdog_wait(&state->spec, instance, ret);
     ret->patience_ms = patience_ms;
     ret->others_ms = (uint16_t)(patience_ms - here.patience_ms);
     hf_replays_choose(hf_report_all(host), next_of(state, instance), spec->name,
