@@ -216,7 +216,7 @@ static struct hf_recovery_estimate expect_promotion(const struct hf_state *state
     const struct hf_takeover *last = &state->instances[primary].takeover;
     bool measured = last->choice.code == HF_REASON_PROMOTED_IN_PLACE && last->online_ms;
     struct hf_recovery_estimate expected = {.rate = HF_RECOVERY_RATE,
-                                            .detect_ms = detect_ms(state, primary, patience_ms),
+                                            .detect_ms = detect_ms(host, primary, patience_ms),
                                             .takeover_ms = measured ? last->timings[HF_TIMING_TOTAL]
                                                                     : PROMOTION_MS,
                                             .patience_ms = patience_ms};
