@@ -210,10 +210,10 @@ static uint8_t next_of(const struct hf_state *state, uint16_t instance)
 }
 
 /* A replicated instance fails over by a promotion, which needs no crash recovery. */
-static struct hf_recovery_estimate expect_promotion(const struct hf_state *state, uint16_t primary,
+static struct hf_recovery_estimate expect_promotion(struct hf_host *host, uint16_t primary,
                                                     uint16_t patience_ms)
 {
-    const struct hf_takeover *last = &state->instances[primary].takeover;
+    const struct hf_takeover *last = &hf_core_state(host->core)->instances[primary].takeover;
     bool measured = last->choice.code == HF_REASON_PROMOTED_IN_PLACE && last->online_ms;
     struct hf_recovery_estimate expected = {.rate = HF_RECOVERY_RATE,
                                             .detect_ms = detect_ms(host, primary, patience_ms),
@@ -235,7 +235,7 @@ bool hf_recovery_now(struct hf_host *host, uint16_t instance, struct hf_recovery
     struct hf_local_view here;
     hf_core_local_view(host->core, instance, &here);
     if (hf_is_member(state, instance)) {
-        *ret = expect_promotion(state, instance, all->patience_ms);
+        *ret = expect_promotion(host, instance, all->patience_ms);
         return here.phase == HF_ONLINE && !hf_is_replica_member(state, instance);
     }
     if (here.phase != HF_ONLINE || log_bytes == HF_RECOVERY_UNKNOWN)
