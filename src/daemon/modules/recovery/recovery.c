@@ -213,7 +213,8 @@ static uint8_t next_of(const struct hf_state *state, uint16_t instance)
 static struct hf_recovery_estimate expect_promotion(struct hf_host *host, uint16_t primary,
                                                     uint16_t patience_ms)
 {
-    const struct hf_takeover *last = &hf_core_state(host->core)->instances[primary].takeover;
+    const struct hf_state *state = hf_core_state(host->core);
+    const struct hf_takeover *last = &state->instances[primary].takeover;
     bool measured = last->choice.code == HF_REASON_PROMOTED_IN_PLACE && last->online_ms;
     struct hf_recovery_estimate expected = {.rate = HF_RECOVERY_RATE,
                                             .detect_ms = detect_ms(host, primary, patience_ms),
