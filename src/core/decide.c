@@ -126,6 +126,7 @@ static void propose_regime(struct hf_core *core, struct hf_proposal *proposal)
     change.key = enough ? epoch_after(core) : core->state.epoch;
     change.number = up;
     change.phase = core->cold ? HF_REGIME_COLD : 0;
+    hf_boot_note_regime(core); /* a new coordinator can place instances in this same decision */
     change.node = self;
     change.reason.node = self;
     change.reason.number = hf_count_bits(up);
