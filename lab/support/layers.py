@@ -20,6 +20,8 @@ ADDRESSES = {"lvm": "10.77.0.131", "parts": "10.77.0.132", "crypt": "10.77.0.133
 SETTINGS = "shared_buffers = 8MB\nmax_connections = 20\nmin_wal_size = 32MB\nmax_wal_size = 32MB\n"
 RESERVED = ("lvm", "parts", "crypt")
 
+# A node has one processor, which lvm and dmeventd would monopolize at their default priority.
+LVM_CONF = "activation { process_priority = 0 monitoring = 0 reserved_memory = 1024 }\n"
 SHELL = f"""set -e
 [ -e /run/udev/control ] || export DM_DISABLE_UDEV=1
 encrypt() {{
@@ -118,6 +120,7 @@ class LayersWorld(World):
                               printf ',128M\n,128M\n' | sfdisk -q --no-reread --no-tell-kernel $LUN4""")
         reread = "partx -u" if self.paths == 1 else "kpartx -s -u -p -part"
         for node in self.lab.nodes:
+            node.put(LVM_CONF, "/etc/lvm/lvm.conf")
             node.put("not a secret", KEY, 0o600)
             node.put("".join(f"[{one.name}]\nplug={one.name}\n" for one in self.lab.nodes), SWITCH, 0o600)
             if self.paths == 1:

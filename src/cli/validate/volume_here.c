@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "cli/validate/source.h"
-#include "daemon/steps/disks.h"
+#include "daemon/words/disks.h"
 #include "daemon/words/reply.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/filesystem_check.h"

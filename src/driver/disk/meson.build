@@ -30,14 +30,6 @@ driver_sources += files(
   'filesystem_options.c',
   'filesystem_unmount.c',
   'kin.c',
-  'layers/luks/luks.c',
-  'layers/lvm/group.c',
-  'layers/lvm/lvm.c',
-  'layers/lvm/metadata.c',
-  'layers/mapper.c',
-  'layers/nfs/nfs.c',
-  'layers/partition/partition.c',
-  'layers/tool.c',
   'mark.c',
   'owned.c',
   'reservation.c',
@@ -51,3 +43,4 @@ driver_sources += files(
   'uses_end.c',
   'writers.c',
 )
+subdir('layers')

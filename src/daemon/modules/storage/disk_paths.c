@@ -5,7 +5,7 @@
 #include "base/json.h"
 #include "base/strbuf.h"
 #include "daemon/module/host.h"
-#include "daemon/steps/disks.h"
+#include "daemon/words/disks.h"
 #include "daemon/words/history.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/paths.h"

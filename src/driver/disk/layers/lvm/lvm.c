@@ -113,9 +113,10 @@ static void configure(const struct command *command, struct hf_strbuf *out)
         hf_strbuf_addf(out, "\"a|^%s$|\",", command->group.devices[k]);
     hf_strbuf_addf(out, "\"r|.|\"]} activation{volume_list=[\"%s\"] retry_deactivation=0}",
                    command->name.group);
+    hf_strbuf_add(out, " global{use_aio=0"); /* closing an AIO context takes tens of milliseconds */
     if (system_id[0])
-        hf_strbuf_addf(out, " global{system_id_source=\"lvmlocal\"} local{system_id=\"%s\"}",
-                       system_id);
+        hf_strbuf_addf(out, " system_id_source=\"lvmlocal\"} local{system_id=\"%s\"", system_id);
+    hf_strbuf_add(out, "}");
 }
 
 /* lvchange applies to the command's volumes, and vgchange to its group. */

@@ -1,6 +1,6 @@
 /* disks.h - converts a configured disk for the drivers. The command line uses this too. */
-#ifndef HF_DAEMON_STEPS_DISKS_H
-#define HF_DAEMON_STEPS_DISKS_H
+#ifndef HF_DAEMON_WORDS_DISKS_H
+#define HF_DAEMON_WORDS_DISKS_H
 
 #include <stdio.h>
 #include <string.h>

@@ -1,0 +1,5 @@
+driver_sources += files(
+  'group.c',
+  'lvm.c',
+  'metadata.c',
+)
