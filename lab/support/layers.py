@@ -9,6 +9,7 @@ from contextlib import ExitStack, contextmanager
 from . import database
 from .client import RowClient, wait_rows
 from .evidence import keep
+from .systemd_world import SystemdWorld
 from .world import World, expect, wait_until
 
 SOON_S = 180
@@ -123,13 +124,13 @@ class LayersWorld(World):
             node.put(LVM_CONF, "/etc/lvm/lvm.conf")
             node.put("not a secret", KEY, 0o600)
             node.put("".join(f"[{one.name}]\nplug={one.name}\n" for one in self.lab.nodes), SWITCH, 0o600)
-            if self.paths == 1:
+            if self.paths == 1 and not self.lab.has_systemd:
                 node.put(self.expand(LINKS), "/etc/lab/partitions.sh")
                 node.put("exec /bin/sh /etc/lab/partitions.sh\n", "/etc/lab/services/partitions")
                 node.run("systemctl enable --now partitions", check=True)
             self.shell(node.name, f"""for lun in $LUN2 $LUN4; do blockdev --flushbufs $lun; {reread} $(realpath $lun); done
                                       until [ -e $LUN2-part1 -a -e $LUN4-part2 ]; do sleep 0.1; done""")
-        archive = database.archive(SETTINGS)
+        archive = database.archive(SETTINGS, self.lab.has_systemd)
         for name in self.names:
             self.shell("array" if name == "files" else "db1", CREATE[name], archive)
 
@@ -181,3 +182,17 @@ class LayersWorld(World):
             yield
             self.wait_commits()
         expect(all(one["lost"] == one["doubled"] == 0 for one in results), f"no row is lost or duplicated: {results}")
+
+
+class SystemdLayersWorld(LayersWorld, SystemdWorld):
+    """With the udev rules and units of lvm2, which activate volume groups at boot."""
+
+    names = ("lvm", "crypt")
+
+    def _lab_up(self) -> None:
+        self.lab.up(self.size, luns=6, lun_size="320M", with_systemd=True)
+
+    def _create_storage(self) -> None:
+        for node in self.cluster.members():
+            self.install_package(node)
+        super()._create_storage()

@@ -132,6 +132,14 @@ void hf_storage_layers(const struct hf_driver_disk *disk, struct hf_strbuf *out)
         hf_strbuf_addf(out, "%s%s", out->length ? " " : "", layer->name);
 }
 
+uint64_t hf_storage_revision(void)
+{
+    uint64_t sum = 0;
+    for (const struct hf_layer *const *layer = layers; *layer; layer++)
+        sum += (*layer)->revision ? (*layer)->revision() : 0;
+    return sum;
+}
+
 bool hf_storage_is_seen(const struct hf_driver_disk *disk)
 {
     struct hf_members members;

@@ -66,6 +66,9 @@ void hf_storage_layers(const struct hf_driver_disk *disk, struct hf_strbuf *out)
 bool hf_storage_is_pooled(const struct hf_driver_disk *disk);
 bool hf_storage_is_remote(const struct hf_driver_disk *disk);
 
+/* Changes when a command on this node may have changed pooled members. Only a hint. */
+uint64_t hf_storage_revision(void);
+
 /* hf_disk_is_seen for all members. */
 bool hf_storage_is_seen(const struct hf_driver_disk *disk);
 

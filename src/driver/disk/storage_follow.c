@@ -6,7 +6,8 @@
 #include "base/clock.h"
 #include "driver/process/turns.h"
 
-#define INTERVAL_MS 1000U
+#define INTERVAL_MS 500U
+#define UNCHANGED_MS 10000U /* between lookups while the revision stays the same */
 
 struct hf_follower {
     const struct hf_driver_request *request;
@@ -30,11 +31,17 @@ static void *follow(void *argument)
     struct hf_follower *follower = argument;
     const struct hf_driver_request *request = follower->request;
     struct hf_members members;
+    uint64_t known = 0;
+    uint64_t due_ms = 0;
     pthread_mutex_lock(&follower->lock);
     while (!follower->stopping) {
         if (!follower->urgent &&
             wait_until(follower, hf_turns_next(hf_monotonic_ms(), INTERVAL_MS)))
             continue;
+        uint64_t revision = hf_storage_revision();
+        if (!follower->urgent && revision == known && hf_monotonic_ms() < due_ms)
+            continue;
+        known = revision;
         follower->urgent = false;
         pthread_mutex_unlock(&follower->lock);
         bool complete = hf_storage_members(request->disks, request->disk_count, HF_LOOKUP_CURRENT,
@@ -42,6 +49,7 @@ static void *follow(void *argument)
         pthread_mutex_lock(&follower->lock);
         follower->members = members;
         follower->fresh = complete;
+        due_ms = hf_monotonic_ms() + (complete ? UNCHANGED_MS : 2 * INTERVAL_MS);
         pthread_cond_broadcast(&follower->changed);
     }
     pthread_mutex_unlock(&follower->lock);

@@ -26,6 +26,11 @@ def _wait_watched(world, name):
                SOON_S, f"the heartbeat of {name} is watched")
 
 
+def _throttle_pvmove(world, percent):
+    for node in world.cluster.members():
+        world.shell(node, f"modprobe dm-mirror; echo {percent} >/sys/module/dm_mirror/parameters/raid1_resync_throttle")
+
+
 def _detect_ms(world, name):
     owner = world.cluster.owner(name)
     return wait_until(lambda: world.cluster.instance(name, owner)["recovery"], SOON_S, "an estimate")["detect_ms"]
@@ -108,6 +113,7 @@ def test_volume_group_changes_online(world):
     owner = world.cluster.owner("lvm")
     generation = world.cluster.instance("lvm")["generation"]
     standby = "db2" if owner != "db2" else "db1"
+    _throttle_pvmove(world, 50)
     with world.load("lvm"):
         # An open device keeps the standby's mapping, which the pvmove makes stale.
         holder = world.shell(standby, "lvchange -qq -ay -K vg-lvm/wal; sleep 900 </dev/vg-lvm/wal >/dev/null 2>&1 & echo $!")
@@ -127,13 +133,18 @@ def test_volume_group_changes_online(world):
 
         _wait_watched(world, "lvm")
 
-        # Throttling keeps the copy running until the power cut.
-        world.shell(standby, """modprobe dm-mirror; echo 1 >/sys/module/dm_mirror/parameters/raid1_resync_throttle
-                                pvmove -b -i 600 -n wal $LUN3 $LUN1 >/dev/null 2>&1""")
+        _throttle_pvmove(world, 1)
+        world.shell(standby, "pvmove -b -i 600 -n wal $LUN3 $LUN1 >/dev/null 2>&1")
         world.wait_commits()
         world.shell(standby, "dmsetup table vg--lvm-pvmove0 | grep mirror")
-        owner = _power_cut(world)
-        wait_until(lambda: "pvmove" not in world.shell(owner, "lvs -a vg-lvm"), SOON_S, "the new owner finishes the pvmove")
+        world.lab.power_off(standby)
+        world.wait_left(standby, "lvm")
+        owner = world.cluster.owner("lvm")
+        world.shell(owner, "dmsetup table vg--lvm-pvmove0")     # The start did not wait for the copy.
+        _throttle_pvmove(world, 50)
+        world.restore()
+        wait_until(lambda: "pvmove" not in world.shell(owner, "cat /sys/block/*/dm/name"), SOON_S,
+                   "the new owner finishes the pvmove")
         world.shell(owner, "e2fsck -fn /dev/vg-lvm/backup; lvremove -y vg-lvm/backup; vgreduce vg-lvm $LUN3")
         wait_until(lambda: not world.is_reserved(owner, SPARE_LUN), SOON_S, "the removed LUN is released")
 

@@ -19,6 +19,9 @@ struct hf_layer {
     bool (*members)(const struct hf_driver_disk *disk, enum hf_lookup lookup,
                     struct hf_members *ret, struct hf_driver_reply *reply);
 
+    /* Returns a value that changes when a command on this node may have changed a pool. */
+    uint64_t (*revision)(void);
+
     /* Sets lun and start_bytes if the member is a part of a LUN. Called for every member. */
     void (*locate)(struct hf_member *member);
 

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/child.h"
+#include "base/clock.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/layers/layer.h"
 #include "driver/disk/layers/lvm/group.h"
@@ -100,6 +101,15 @@ static bool members(const struct hf_driver_disk *disk, enum hf_lookup lookup,
         if (!disk->enclosed || !is_provided(command.group.devices[k]))
             complete &= hf_layer_add_member(ret, command.group.devices[k], true);
     return complete;
+}
+
+/* Every lvm command creates and removes a lock file. */
+static uint64_t revision(void)
+{
+    struct stat found;
+    if (stat("/run/lock/lvm", &found) < 0)
+        return hf_monotonic_ms();
+    return (uint64_t)found.st_mtim.tv_sec * 1000000000U + (uint64_t)found.st_mtim.tv_nsec;
 }
 
 /* Overrides the parts of lvm.conf that could hide the group. Without the filter, lvm would read
@@ -236,6 +246,7 @@ static void examine(const struct hf_driver_disk *disk, bool thorough, struct hf_
 const struct hf_layer hf_lvm_layer = {.name = "lvm",
                                       .applies = applies,
                                       .members = members,
+                                      .revision = revision,
                                       .up = up,
                                       .down = down,
                                       .owns = owns,
