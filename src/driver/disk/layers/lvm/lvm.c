@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #include "base/child.h"
+#include "base/clock.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/layers/layer.h"
 #include "driver/disk/layers/lvm/group.h"
@@ -102,6 +103,15 @@ static bool members(const struct hf_driver_disk *disk, enum hf_lookup lookup,
     return complete;
 }
 
+/* Every lvm command creates and removes a lock file. */
+static uint64_t revision(void)
+{
+    struct stat found;
+    if (stat("/run/lock/lvm", &found) < 0)
+        return hf_monotonic_ms();
+    return (uint64_t)found.st_mtim.tv_sec * 1000000000U + (uint64_t)found.st_mtim.tv_nsec;
+}
+
 /* Overrides the parts of lvm.conf that could hide the group. Without the filter, lvm would read
  * every disk, and an unrelated dead LUN could block a failover. */
 static void configure(const struct command *command, struct hf_strbuf *out)
@@ -113,9 +123,10 @@ static void configure(const struct command *command, struct hf_strbuf *out)
         hf_strbuf_addf(out, "\"a|^%s$|\",", command->group.devices[k]);
     hf_strbuf_addf(out, "\"r|.|\"]} activation{volume_list=[\"%s\"] retry_deactivation=0}",
                    command->name.group);
+    hf_strbuf_add(out, " global{use_aio=0"); /* closing an AIO context takes tens of milliseconds */
     if (system_id[0])
-        hf_strbuf_addf(out, " global{system_id_source=\"lvmlocal\"} local{system_id=\"%s\"}",
-                       system_id);
+        hf_strbuf_addf(out, " system_id_source=\"lvmlocal\"} local{system_id=\"%s\"", system_id);
+    hf_strbuf_add(out, "}");
 }
 
 /* lvchange applies to the command's volumes, and vgchange to its group. */
@@ -235,6 +246,7 @@ static void examine(const struct hf_driver_disk *disk, bool thorough, struct hf_
 const struct hf_layer hf_lvm_layer = {.name = "lvm",
                                       .applies = applies,
                                       .members = members,
+                                      .revision = revision,
                                       .up = up,
                                       .down = down,
                                       .owns = owns,
