@@ -63,9 +63,9 @@ def _empty_database(subnet: str, settings: str, for_systemd: bool = False) -> by
                               stdout=subprocess.PIPE, check=True).stdout
 
 
-def archive(settings: str) -> bytes:
+def archive(settings: str, for_systemd: bool) -> bytes:
     """An empty database as a compressed tar archive of the directory `data`."""
-    return _empty_database("10.77.0.0/24", settings)
+    return _empty_database("10.77.0.0/24", settings, for_systemd)
 
 
 def prepare(node, device, mount, subnet="10.77.0.0/24", settings=SETTINGS):

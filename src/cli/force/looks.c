@@ -22,7 +22,7 @@
 #include "cli/force/force.h"
 #include "cli/force/rival.h"
 #include "core/node_set.h"
-#include "daemon/steps/disks.h"
+#include "daemon/words/disks.h"
 #include "driver/disk/disk.h"
 #include "driver/driver.h"
 #include "driver/heartbeat/block.h"

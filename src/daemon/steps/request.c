@@ -8,9 +8,9 @@
 #include "daemon/module/module.h"
 #include "daemon/status/status.h"
 #include "daemon/steps/addresses.h"
-#include "daemon/steps/disks.h"
 #include "daemon/steps/family.h"
 #include "daemon/steps/owned.h"
+#include "daemon/words/disks.h"
 #include "driver/heartbeat/block.h"
 #include "driver/heartbeat/locate.h"
 
