@@ -4,10 +4,13 @@
 # make build          compile Holdfast into BUILD (default: build)
 # make install        install it; PREFIX=/usr/local DESTDIR=
 # make deb            build the Debian packages into build/deb
+# make rpm            build the RPM packages into build/rpm
+# make check-builds   build on Debian 11, with gcc 14, with clang and for arm64; ENTRY=... selects some
 # make demo           show a failover; KEEP=1 leaves the cluster running
 # make docs           build the manual as a web site
 # make check          run the tests that every change must pass; CHECK=... selects some
 # make check-full     run all tests; RESUME=1 continues an interrupted run
+# make check-systemd  test the Debian 13 package on nodes with systemd: the tutorial, power cuts, reboots, patch, purge
 # make lab            prepare for lab/up and test/lab/run
 # make guide          set up three lab nodes with the commands of the manual, and leave them running
 # make drill          inject every failure of the checklist and write a report; JSON=FILE HTML=FILE
@@ -34,7 +37,7 @@ LAB_PACKAGES = build test-programs demo lab
 LAB_PROGRAMS = $(addprefix test/,hf_client hf_mariadb_client hf_driver_tool holdfastd_next floor_node)
 
 .PHONY: all build install deb demo docs check check-full stage lab guide drill soak sim swarm swarm-copies fuzz format clean
-.PHONY: bench bench-busy bench-poolers bench-marks bench-multipath bench-copies bench-web bench-compare bench-rest
+.PHONY: bench bench-busy bench-poolers bench-marks bench-lvm bench-multipath bench-copies bench-web bench-compare bench-rest
 .NOTPARALLEL:
 
 all: build
@@ -49,6 +52,13 @@ install: build
 
 deb:
 	@tools/deb $(DIR)/deb
+
+.PHONY: rpm check-builds
+rpm:
+	@tools/rpm $(DIR)/rpm
+
+check-builds:
+	@HOLDFAST_BUILD=$(DIR)/check tools/build-matrix $(ENTRY)
 
 # The stock kernel is slower, but it comes from a stable Debian release.
 demo: export HOLDFAST_LAB_KERNEL ?= stock,fast
@@ -78,6 +88,11 @@ stage:
 lab: stage
 	@lab/prepare
 
+.PHONY: check-systemd
+check-systemd: lab
+	@lab/prepare-systemd $(DIR)
+	@$(IN_LAB) test/lab/run $(or $(ARGS),--only systemd_)
+
 guide: lab
 	@LAB=$(or $(LAB),holdfast) $(IN_LAB) test/guide/run --keep $(ARGS)
 
@@ -93,7 +108,7 @@ bench: lab
 bench-busy bench-poolers bench-marks: stage
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
-bench-multipath bench-copies bench-web: lab
+bench-lvm bench-multipath bench-copies bench-web: lab
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
 bench-compare bench-rest: stage

@@ -24,6 +24,9 @@ unit_tests = {
   'config/test_config_meaning': [config],
   'config/test_config_roundtrip': [config],
   'config/test_config_settings': [config],
+  'config/test_config_aliases': [config],
+  'config/test_config_limits': [config],
+  'config/test_config_layers': [config],
   'config/test_config_times': [config],
   'config/test_config_units': [config],
   'core/place/test_place': [core],
@@ -86,6 +89,7 @@ unit_tests = {
   'daemon/status/test_control_status': [control],
   'daemon/status/test_control_votes': [control],
   'daemon/status/test_copies': [fake_host],
+  'daemon/status/test_members': [control, config],
   'daemon/status/test_recovery_words': [control, cli],
   'daemon/status/test_verdict': [status],
   'daemon/words/test_control_history': [control],
@@ -100,6 +104,7 @@ unit_tests = {
   'driver/disk/test_driver_stamp': [driver],
   'driver/disk/test_driver_trial': [pr],
   'driver/disk/test_force_keys': [driver],
+  'driver/disk/test_layers': [driver],
   'driver/disk/test_one_disk': [control],
   'driver/disk/test_pr_nvme': [pr],
   'driver/engines/mariadb/test_driver_mariadb': [driver],
@@ -113,6 +118,7 @@ unit_tests = {
   'driver/engines/postgresql/test_driver_postgresql_files': [driver],
   'driver/engines/postgresql/test_driver_postgresql_health': [driver],
   'driver/engines/postgresql/test_driver_postgresql_log': [driver],
+  'driver/engines/postgresql/test_driver_postgresql_members': [driver],
   'driver/engines/postgresql/test_driver_postgresql_profile': [driver],
   'driver/engines/postgresql/test_driver_postgresql_promotion': [driver],
   'driver/engines/postgresql/test_driver_postgresql_recovery': [driver],
@@ -157,6 +163,7 @@ unit_tests = {
   'validate/test_validate_copies': [validate],
   'validate/test_validate_engine': [validate],
   'validate/test_validate_facts': [validate],
+  'validate/test_validate_replicated': [validate],
 }
 helpers = {
   'test_targets': files('unit/daemon/status/test_control_world.c'),
@@ -165,6 +172,7 @@ helpers = {
   'test_alerts': files('unit/daemon/status/test_control_world.c'),
   'test_causes': files('unit/daemon/status/test_control_world.c'),
   'test_copies': files('unit/daemon/status/test_control_world.c'),
+  'test_members': files('unit/daemon/status/test_control_world.c'),
   'test_promote_caveats': files('unit/daemon/status/test_control_world.c'),
   'test_control_status': files('unit/daemon/status/test_control_world.c'),
   'test_control_address': files('unit/daemon/status/test_control_world.c'),
@@ -194,6 +202,7 @@ helpers = {
   'test_driver_postgresql_files': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_health': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_log': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
+  'test_driver_postgresql_members': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_profile': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_promotion': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_postgresql_recovery': files('unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
@@ -222,6 +231,7 @@ mariadb_plugin = shared_module('mariadb_plugin', 'unit/driver/engines/mariadb/ma
 slow = ['test_driver_mariadb_files', 'test_driver_mariadb_replica', 'test_driver_shared',
   'test_place_tight', 'test_plan', 'test_plan_heal', 'test_driver_availability']
 slow += 'test_driver_postgresql_promotion'
+slow += 'test_driver_postgresql_members'
 foreach path, libraries : unit_tests
   name = path.split('/')[-1]
   program = executable(name, 'unit' / path + '.c', helpers.get(name, []),
@@ -281,6 +291,7 @@ executable('hf_mariadb_client', 'tool/hf_mariadb_client.c', 'tool/hf_client_ledg
   dependencies: [pq.partial_dependency(compile_args: true, includes: true), mariadb])
 driver_tool = executable('hf_driver_tool', 'tool/hf_driver_tool.c', include_directories: includes,
   dependencies: driver)
+executable('pending_updates', 'platform/pending_updates.c', dependencies: cli)
 executable('hf_nvme_tool', 'nvme/hf_nvme_tool.c', include_directories: includes, dependencies: pr)
 # The next version of the daemon, for the test of an upgrade: it speaks the format that is planned.
 executable('holdfastd_next', speaking_sources, include_directories: includes,

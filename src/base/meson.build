@@ -18,7 +18,9 @@ base_sources = files(
   'secret.c',
   'size.c',
   'strbuf.c',
+  'systemd.c',
   'theirs.c',
+  'volume.c',
   'warning_code.c',
 )
 # Only programs that use child_uv.h have to link libuv.

@@ -7,6 +7,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "base/compat.h"
+
 #define PIECE 1024u
 
 void *hf_pages_new(size_t size)
@@ -27,7 +29,8 @@ static bool is_empty(const uint8_t *page, size_t size)
 /* Locked memory needs the first, of Linux 5.18; before, it has to be unlocked for a moment. */
 static void drop(uint8_t *from, size_t size)
 {
-    if (madvise(from, size, MADV_DONTNEED_LOCKED) == 0 || madvise(from, size, MADV_DONTNEED) == 0)
+    if (madvise(from, size, HF_MADV_DONTNEED_LOCKED) == 0 ||
+        madvise(from, size, MADV_DONTNEED) == 0)
         return;
     (void)munlock(from, size);
     (void)madvise(from, size, MADV_DONTNEED);
@@ -53,9 +56,10 @@ static void trim_piece(uint8_t *from, size_t count, size_t page)
 
 void hf_pages_trim(void *pages, size_t size)
 {
-    size_t page = (size_t)sysconf(_SC_PAGESIZE), count = (size + page - 1) / page;
+    size_t page = (size_t)sysconf(_SC_PAGESIZE), skip = -(uintptr_t)pages % page;
+    size_t count = size > skip ? (size - skip) / page : 0;
     for (size_t p = 0; p < count; p += PIECE)
-        trim_piece((uint8_t *)pages + p * page, count - p < PIECE ? count - p : PIECE, page);
+        trim_piece((uint8_t *)pages + skip + p * page, count - p < PIECE ? count - p : PIECE, page);
 }
 
 void hf_pages_free(void *pages, size_t size)
@@ -66,10 +70,10 @@ void hf_pages_free(void *pages, size_t size)
 
 void *hf_pages_calloc(size_t size)
 {
-    uint8_t *bytes = malloc(size);
+    uint8_t *bytes = calloc(1, size);
     if (!bytes)
         return NULL;
     size_t before = (uintptr_t)bytes % (size_t)sysconf(_SC_PAGESIZE);
-    (void)madvise((void *)((uintptr_t)bytes - before), before + size, MADV_POPULATE_WRITE);
-    return memset(bytes, 0, size);
+    (void)madvise((void *)((uintptr_t)bytes - before), before + size, MADV_NOHUGEPAGE);
+    return bytes;
 }

@@ -9,6 +9,7 @@
 #include "base/mark.h"
 #include "base/planted.h"
 #include "core/actions.h"
+#include "core/boot.h"
 #include "core/case.h"
 #include "core/decide_copy.h"
 #include "core/decision.h"
@@ -21,8 +22,6 @@
 #include "core/path.h"
 #include "core/power.h"
 #include "core/times.h"
-
-#define FENCE_MARGIN_MS 2000u /* beyond the watchdog's timeout */
 
 static bool same_rejections(const struct hf_takeover *takeover, const struct hf_change *change)
 {
@@ -272,7 +271,7 @@ enum hf_fence_need hf_watchdog_missing(struct hf_core *core, uint8_t lost)
     uint64_t since = core->away[lost].since_ms;
     if (since < core->quorum_since_ms)
         since = core->quorum_since_ms;
-    uint64_t until = since + cluster->quorum_loss_stop_ms + watchdog_ms + FENCE_MARGIN_MS;
+    uint64_t until = since + cluster->quorum_loss_stop_ms + watchdog_ms + HF_FENCE_MARGIN_MS;
     if (core->now_ms >= until)
         return HF_FENCE_DONE;
     /* Often enough to notice when the own clock runs ahead of what happens. */
@@ -366,7 +365,7 @@ void hf_case_start(const struct hf_case *v)
 {
     HF_ASSERT(v->state->wanted && v->state->owner == HF_NODE_NONE);
     if (hf_case_repair(v) || wait_for_retry(v) || waits_for_others(v) ||
-        waits_for_fences(v, UINT64_MAX))
+        waits_for_fences(v, UINT64_MAX) || hf_boot_delays_start(v->core, v->i))
         return;
     uint8_t node = v->core->arrange.node[v->i];
     if (node == HF_NODE_NONE) {
@@ -382,6 +381,8 @@ void hf_case_start(const struct hf_case *v)
     if (change.reason.code == HF_REASON_CONFIGURED &&
         v->state->generation == hf_mark_generation(v->core->state.forced))
         change.reason = hf_reason_make(HF_REASON_FIRST_START);
+    if (hf_boot_was_shut_down(v->core, v->i))
+        change.reason = hf_reason_make(HF_REASON_COLD_START);
     uint8_t last = v->state->last_owner;
     bool failed = by_failure(v->state->reason.code);
     if (failed && node != last && node != hf_goes_back_to(v->state)) {

@@ -125,7 +125,15 @@ static void show_nodes(const json_t *data, const struct hf_terminal *terminal,
         node_state(node, text, sizeof(text));
         hf_table_cell(table, node_colour(node), text);
         hf_table_cell(table, HF_PLAIN, since(node, now_ms, &time));
-        join_names(json_object_get(node, "instances"), text, terminal->width ? 40 : sizeof(text));
+        json_auto_t *names = json_copy(json_object_get(node, "instances"));
+        const json_t *replicas = json_object_get(node, "replicas");
+        for (size_t k = 0; k < json_array_size(replicas); k++) {
+            const char *member = json_string_value(json_array_get(replicas, k));
+            if (member)
+                (void)json_array_append_new(
+                    names, json_sprintf("%.*s (replica)", (int)strcspn(member, "@"), member));
+        }
+        join_names(names, text, terminal->width ? 40 : sizeof(text));
         hf_table_cell(table, HF_PLAIN, text);
     }
     hf_table_render(table, terminal, out);
@@ -190,7 +198,9 @@ static void show_instance(const json_t *instance, int64_t now_ms, struct hf_tabl
                    target[0] ? " -> " : "", target);
     hf_table_cell(table, HF_PLAIN, text);
     hf_table_cell(table, HF_PLAIN, since(instance, now_ms, &time));
-    hf_table_cell(table, HF_PLAIN, hf_json_text(instance, "address"));
+    size_t addresses = json_array_size(json_object_get(instance, "addresses"));
+    (void)snprintf(text, sizeof(text), "%s +%zu", hf_json_text(instance, "address"), addresses - 1);
+    hf_table_cell(table, HF_PLAIN, addresses > 1 ? text : hf_json_text(instance, "address"));
     priority_text(instance, text, sizeof(text));
     hf_table_cell(table, HF_PLAIN, text);
     hf_table_cell(table, HF_PLAIN, hf_json_text(instance, "next"));

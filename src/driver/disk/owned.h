@@ -48,6 +48,9 @@ bool hf_owned_alike(const struct hf_driver_request *request, const char *device,
 bool hf_owned_first(const struct hf_driver_request *request, const char *device,
                     struct hf_owned *ret);
 
+/* Whether another node owns the request's own instance. */
+bool hf_owned_elsewhere(const struct hf_driver_request *request);
+
 /* The configuration has an instance of that name. */
 bool hf_owned_is_known(const char *instance);
 
@@ -56,7 +59,7 @@ bool hf_owned_here(const struct hf_driver_request *request, const char *device,
                    struct hf_owned *ret);
 
 /* The request without the disks that another instance has on this node, and that are not mounted
- * for this one: nothing there is its own, to be found, or to be ended. It is made in *room. */
+ * for this one: nothing there is its own, to be found, or to be ended. A copy is made in *room. */
 const struct hf_driver_request *hf_owned_leave(const struct hf_driver_request *request,
                                                struct hf_driver_request *room);
 

@@ -6,6 +6,7 @@
 #include "daemon/modules/commands/internal.h"
 #include "daemon/modules/node_report/node_report.h"
 #include "daemon/modules/poolers/poolers.h"
+#include "daemon/words/group.h"
 #include "daemon/words/reply.h"
 
 #define ON_NODES (HF_COMMAND(DRAIN) | HF_COMMAND(RESUME) | HF_COMMAND(CONFIRM_FENCED))
@@ -104,8 +105,8 @@ static void command_on_replica(struct hf_host *host, uint64_t connection,
     if (!command)
         return;
     if (out.verb == HF_VERB_PROMOTE && out.text[0])
-        hf_log("promote %s: %s accepted the data loss: %s", request->instance,
-               hf_control_user(host->control, connection), out.text);
+        hf_log_warning("promote %s: %s accepted the data loss: %s", request->instance,
+                       hf_control_user(host->control, connection), out.text);
     command->follows = request->follow;
     hf_control_follow_begin(&command->follow, request->verb, i, HF_NODE_NONE, input.state);
     hf_poolers_submit(host, command, request, &out);
@@ -121,6 +122,9 @@ static void answer_history(struct hf_host *host, uint64_t connection,
     json_t *history = hf_history_json(hf_core_state(host->core), i, request->count);
     hf_audit_sign(host, history);
     hf_audit_add_undecided(host, history, request);
+    const json_t *records = json_object_get(history, "records");
+    for (size_t r = 0; r < json_array_size(records); r++)
+        hf_group_rename(hf_core_state(host->core), json_array_get(records, r));
     hf_host_answer(host, connection, hf_control_ok(history));
 }
 
@@ -133,7 +137,7 @@ static void answer_why(struct hf_host *host, uint64_t connection,
         return;
     hf_modules_describe(host, &input);
     json_t *why = hf_why_json(&input, i);
-    hf_poolers_why(host, i, why);
+    hf_poolers_why(host, hf_group_server(input.state, i), why);
     hf_host_answer(host, connection, hf_control_ok(why));
 }
 
@@ -143,8 +147,8 @@ static void log_override(const char *user, const struct hf_control_request *requ
     const char *subject = request->instance[0] ? request->instance
                           : request->node[0]   ? request->node
                                                : request->file_name;
-    hf_log("%s %s: %s overrides policy.survive", hf_control_verb_word(request->verb), subject,
-           user[0] ? user : "an administrator");
+    hf_log_warning("%s %s: %s overrides policy.survive", hf_control_verb_word(request->verb),
+                   subject, user[0] ? user : "an administrator");
 }
 
 static bool on_intercept(struct hf_host *host, uint64_t connection, const json_t *json,
