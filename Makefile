@@ -12,6 +12,7 @@
 # make check-full     run all tests; RESUME=1 continues an interrupted run
 # make check-systemd  test the Debian 13 package on nodes with systemd: the tutorial, power cuts, reboots, patch, purge
 # make lab            prepare for lab/up and test/lab/run
+# make check-versions test failover, promotion and restore on each database version; ENTRY=postgresql-18
 # make guide          set up three lab nodes with the commands of the manual, and leave them running
 # make drill          inject every failure of the checklist and write a report; JSON=FILE HTML=FILE
 # make soak           inject random faults; FAULTS=200 SEED=N JSON=FILE
@@ -75,6 +76,12 @@ check:
 	@tools/install-packages $(LAB_PACKAGES) check
 	@tools/install-javascript
 	@HOLDFAST_BUILD=$(DIR)/check tools/check $(if $(filter-out 0 no false,$(RESUME)),--resume) $(CHECK)
+
+.PHONY: check-versions
+check-versions:
+	@tools/install-packages $(LAB_PACKAGES) check
+	@HOLDFAST_BUILD=$(DIR)/check tools/check --full $(if $(filter-out 0 no false,$(RESUME)),--resume) \
+		$(or $(addprefix engine-versions/,$(ENTRY)),engine-versions)
 
 check-full:
 	@tools/install-packages $(LAB_PACKAGES) check deb docs check-full

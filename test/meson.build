@@ -430,6 +430,8 @@ test('sqlserver_clients', python, args: files('sqlserver/test_clients.py'), time
 
 test('sqlserver_validate', python, depends: [holdfast, driver_tool],
   args: [files('sqlserver/test_validate.py'), holdfast.full_path(), driver_tool.full_path()], timeout: 600)
+test('validate_bindir', python, args: [files('validate/test_bindir.py'), holdfast.full_path()],
+  depends: holdfast, timeout: 300)
 
 test('sqlserver_slips', python, depends: holdfast, timeout: 600,
   args: ['-B', files('sqlserver/test_slips.py'), holdfast.full_path()])

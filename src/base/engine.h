@@ -31,6 +31,7 @@ enum hf_engine_trait {
     HF_IS_PACED = 64,       /* tells how much log it would replay, and takes the keys of recovery */
     HF_UPGRADES_DATA = 128, /* a newer major version converts the data at its start, unasked */
     HF_CAN_COPY = 256,      /* it can follow another instance, and wait for those that follow it */
+    HF_HAS_BINDIR = 8192,   /* engine.bindir can select its installation */
     HF_IS_SHIPPED = 4096,   /* its log can be shipped, marked and restored (driver/ship/ship.h) */
     HF_COPIES_FAR = 65536,  /* a copy of it may be delayed, or in another cluster */
     HF_ENGINE_ANY = INT32_MAX, /* the kind is not known */
@@ -148,6 +149,7 @@ struct hf_engine_rlimits {
 #define HF_ENGINE_YEARS_MAX 4u
 #define HF_ENGINE_LIMITS_MAX 4u
 #define HF_ENGINE_OWNED_MAX 20u
+#define HF_ENGINE_LAYOUTS_MAX 6u
 #define HF_ENGINE_FILES_MAX 2u
 #define HF_ENGINE_DURABLE_MAX 4u
 #define HF_ENGINE_SHIPPING_MAX 3u
@@ -162,10 +164,17 @@ struct hf_engine {
     const char *user;     /* whom it runs as, where none is stated: as Debian's packages name it */
     const char *credentials; /* HF_LOGS_IN: the file, where none is stated */
 
+    /* Directories in which packages install the server, in search order (base/program.h). A "*"
+     * stands for the major version. */
+    const char *layouts[HF_ENGINE_LAYOUTS_MAX];
+    bool versions;      /* several major versions can be installed side by side */
+    bool series;        /* the first two version numbers identify the data format, as in 11.8 */
+    unsigned newest[2]; /* the newest known major version and series; 0 = no limit */
+    bool ipv4_only;
+
     /* For validate, of a database: how its version is found out. */
-    const char *versions; /* a folder with one installation a major version; NULL = none */
-    const char *program;  /* in such a folder, else by its name; it knows --version */
-    const char *package;  /* ... or is not run: this one of dpkg or rpm has its version */
+    const char *program; /* the server's file name, or its only path; it accepts --version */
+    const char *package; /* ... or is not run: this one of dpkg or rpm has its version */
     const char *data_version[HF_ENGINE_FILES_MAX]; /* files of the data directory: the version that
                                                       used it last */
     struct hf_engine_year years[HF_ENGINE_YEARS_MAX]; /* year 0 = the end */

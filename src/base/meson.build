@@ -14,6 +14,7 @@ base_sources = files(
   'hosts_file.c',
   'name.c',
   'pages.c',
+  'program.c',
   'roots.c',
   'secret.c',
   'size.c',

@@ -1,3 +1,5 @@
+#include <string.h>
+
 #include "config/check.h"
 
 static void refuse(struct hf_reader *r, const struct hf_yaml *entry,
@@ -19,6 +21,19 @@ static void check_port(struct hf_reader *r, const struct hf_engine_spec *spec,
                  "engine.port: %s reserves port %u for internal use.\n"
                  "  Choose a different port; the default is %u.",
                  engine->name, engine->own_port, engine->port);
+}
+
+/* With several addresses, the server listens on all addresses of its node, including IPv6. */
+static void check_family(struct hf_reader *r, const struct hf_instance_spec *spec,
+                         const struct hf_yaml *address)
+{
+    const struct hf_engine *engine = hf_engine(spec->engine.type);
+    if (address && !r->in_force && engine->ipv4_only && strchr(spec->address, ':') &&
+        !spec->addresses.more_count)
+        hf_fault(r, address,
+                 "address: %s cannot bind to a single IPv6 address.\n"
+                 "  Use an IPv4 address, or a list with both.",
+                 engine->name);
 }
 
 static void check_year(struct hf_reader *r, const struct hf_instance_spec *spec,
@@ -55,6 +70,7 @@ void hf_check_settings(struct hf_reader *r)
             continue;
         hf_reader_enter(r, "instance", spec->name);
         check_port(r, &spec->engine, hf_yaml_get(engine, "port"));
+        check_family(r, spec, hf_yaml_get(r->instances[i], "address"));
         if (!map || map->type != HF_YAML_MAP)
             continue;
         for (const struct hf_yaml *entry = map->first; entry; entry = entry->next) {

@@ -66,6 +66,7 @@ struct hf_engine_spec {
     char user[HF_NAME_MAX];         /* system user; "" = the engine's own default */
     char unit[HF_PATH_MAX];         /* service: systemd unit; ocf: agent as provider/type */
     char settings[HF_SETTINGS_MAX]; /* "key = value" lines given to the engine at start */
+    char bindir[HF_PATH_MAX];       /* the server's programs; "" = search the package layouts */
 };
 
 /* A question of the administrator's own: its first value must be the expected one. */

@@ -109,8 +109,10 @@ HF_TABLE_STATIC(database_table, B, database_rows);
 
 #define E struct hf_engine_spec
 static const struct hf_field engine_rows[] = {
-    HF_U8(E, 1, type),   HF_U16(E, 2, version), HF_U16(E, 3, port),      HF_TEXT(E, 4, data),
-    HF_TEXT(E, 5, user), HF_TEXT(E, 6, unit),   HF_TEXT(E, 7, settings),
+    HF_U8(E, 1, type),       HF_U16(E, 2, version),
+    HF_U16(E, 3, port),      HF_TEXT(E, 4, data),
+    HF_TEXT(E, 5, user),     HF_TEXT(E, 6, unit),
+    HF_TEXT(E, 7, settings), HF_TEXT_SINCE(3, E, 150, bindir),
 };
 HF_TABLE_STATIC(engine_table, E, engine_rows);
 #undef E

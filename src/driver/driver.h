@@ -97,6 +97,9 @@ struct hf_driver_engine {
     char ship[HF_DRIVER_SHIP_MAX]; /* the shell's command that ships a log file; "" = none is */
     bool paced;                    /* it is started so that HF_OP_ENGINE_PACE can reach it */
     bool copied;                   /* it has copies, or is one */
+    bool port_shared;              /* another instance may use the same port on this node */
+
+    char bindir[HF_DRIVER_PATH_MAX]; /* "" = search the package layouts */
 };
 
 /* Bytes of the engine's log. */

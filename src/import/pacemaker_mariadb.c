@@ -2,11 +2,12 @@
  * pacemaker_mariadb.c - the agents mysql and mariadb as an engine of its own, when what they were
  * told can be said of one: a server on its data directory, with options for its command line.
  *
- * What replicates, or runs another program than the packages bring, stays with its agent.
+ * What replicates, or runs an unpackaged program that may be MySQL, stays with its agent.
  */
 #include <stdio.h>
 #include <string.h>
 
+#include "base/program.h"
 #include "import/pacemaker_impl.h"
 
 #define WORDS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-"
@@ -53,19 +54,22 @@ static bool follows_from_instance(const char *name)
     return false;
 }
 
-static bool fits(const json_t *params)
+/* Also sets bindir, to "" for a packaged layout. */
+static bool fits(const json_t *params, char *bindir, size_t size)
 {
-    static const char *const folders[] = {"/usr/bin/", "/usr/sbin/", "/usr/libexec/"};
-    const char *binary = hf_json_text(params, "binary");
+    const char *binary = hf_json_text(params, "binary"), *name = strrchr(binary, '/');
     const char *rest = hf_json_text(params, "additional_parameters");
-    bool packaged = !binary[0];
     struct option option;
+    unsigned major;
     int more;
-    for (size_t f = 0; f < sizeof(folders) / sizeof(folders[0]); f++)
-        packaged |= strncmp(binary, folders[f], strlen(folders[f])) == 0;
+    (void)snprintf(bindir, size, "%.*s", name ? (int)(name - binary) : 0, binary);
+    bool packaged = !binary[0] || hf_program_is_packaged(HF_ENGINE_MARIADB, bindir, &major);
+    if (packaged)
+        bindir[0] = '\0';
     while ((more = next_option(&rest, &option)) > 0)
         continue;
-    return packaged && more == 0 && !hf_json_text(params, "replication_user")[0];
+    return (packaged || (name && strncmp(name, "/mariadbd", 9) == 0)) && more == 0 &&
+           !hf_json_text(params, "replication_user")[0];
 }
 
 static void write_options(const char *rest, struct hf_strbuf *out)
@@ -100,11 +104,16 @@ bool hf_import_mariadb(struct hf_importing *importing, const json_t *resource,
     const char *data = hf_json_text(params, "datadir");
     const char *user = hf_json_text(params, "user");
     const char *config = hf_json_text(params, "config");
-    if (!fits(params))
+    char bindir[512];
+    if (!fits(params, bindir, sizeof(bindir)))
         return false;
     data = data[0] ? data : "/var/lib/mysql";
     hf_strbuf_add(out, "{type: mariadb, data: ");
     hf_import_value(out, data);
+    if (bindir[0]) {
+        hf_strbuf_add(out, ", bindir: ");
+        hf_import_value(out, bindir);
+    }
     if (user[0] && strcmp(user, "mysql") != 0) {
         hf_strbuf_add(out, ", user: ");
         hf_import_value(out, user);

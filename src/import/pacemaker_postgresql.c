@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/program.h"
 #include "import/pacemaker_impl.h"
 
 #define WORDS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_."
@@ -164,12 +165,27 @@ const char *hf_import_data_of(const json_t *resource)
                               "/var/lib/pgsql/data");
 }
 
+/* Returns the major version in the path of the programs. bindir is "" for a packaged layout. */
+static unsigned find_bindir(const json_t *params, char *bindir, size_t size)
+{
+    const char *path = hf_import_first_of(params, "pgctl", "bindir", "");
+    unsigned major = 0;
+    (void)snprintf(bindir, size, "%s", path[0] == '/' ? path : "");
+    char *name = strrchr(bindir, '/');
+    if (name && hf_json_text(params, "pgctl")[0])
+        *name = '\0';
+    if (strcmp(bindir, "/bin") == 0 || hf_program_is_packaged(HF_ENGINE_POSTGRESQL, bindir, &major))
+        bindir[0] = '\0';
+    return major >= 10 ? major : version_in(path);
+}
+
 /* All but its settings, which come into options, and the closing brace. */
 static void begin_engine(const json_t *resource, const char *data, struct options *options,
                          struct hf_strbuf *out)
 {
     const json_t *params = json_object_get(resource, "params");
-    unsigned version = version_in(hf_import_first_of(params, "pgctl", "bindir", ""));
+    char bindir[512];
+    unsigned version = find_bindir(params, bindir, sizeof(bindir));
     hf_strbuf_init(&options->settings);
     hf_strbuf_init(&options->lost);
     take_options(options, hf_import_first_of(params, "start_opt", "start_opts", ""));
@@ -177,6 +193,7 @@ static void begin_engine(const json_t *resource, const char *data, struct option
     hf_strbuf_add(out, "{type: postgresql");
     if (version)
         hf_strbuf_addf(out, ", version: %u", version);
+    add_pair(out, "bindir", bindir);
     add_pair(out, "data", data);
     add_pair(out, "port", options->port[0] ? options->port : hf_json_text(params, "pgport"));
     add_pair(out, "user", hf_import_first_of(params, "pgdba", "system_user", ""));

@@ -78,6 +78,8 @@ int hf_job_part(struct hf_ship *ship, json_t *ret)
     json_auto_t *cut =
         json_pack("{s:s, s:s, s:s, s:i}", "type", hf_json_text(ship->order, "type"), "user",
                   ship->user, "way", hf_json_text(ship->order, "way"), "frozen_ms", r);
+    if (hf_json_text(ship->order, "bindir")[0])
+        hf_ship_set_text(cut, "bindir", hf_json_text(ship->order, "bindir"));
     if ((r = shipper->seal(ship, cut)) < 0)
         return r;
     while (json_array_remove(json_object_get(cut, "prepared"), PREPARED_MAX) == 0)

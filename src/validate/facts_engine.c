@@ -1,11 +1,14 @@
 /* Engines that are installed, and the libraries and tools that must be alike beside them. */
 #include <errno.h>
 #include <fcntl.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
+#include "base/program.h"
 #include "base/theirs.h"
 #include "config/config.h"
 #include "validate/facts_impl.h"
@@ -36,26 +39,72 @@ static json_t *package_version(const struct walk *walk, const char *program)
     return version[0] ? json_string(version) : json_null();
 }
 
-/* major: as its folder has it; NULL: as it says itself. */
-static void one_program(const struct walk *walk, const char *program, const char *major)
+/* Takes ownership of version. A major of 0 is read from the version. */
+static void add_server(json_t *list, json_t *version, unsigned major)
 {
-    json_t *version = walk->engine->package
-                          ? package_version(walk, program)
-                          : hf_facts_program_version(walk->source, program, "--version");
-    const char *number = major ? major : json_string_value(version);
+    if (!major && json_is_string(version))
+        major = (unsigned)strtoul(json_string_value(version), NULL, 10);
     if (version)
         (void)json_array_append_new(
-            walk->list, json_pack("{s:i, s:o}", "major", number ? (int)strtol(number, NULL, 10) : 0,
-                                  "version", version));
+            list, json_pack("{s:i, s:o}", "major", (int)major, "version", version));
 }
 
-static void one_version(void *user, const char *name)
+static void one_program(const struct walk *walk, const char *program, unsigned major)
+{
+    add_server(walk->list,
+               walk->engine->package ? package_version(walk, program)
+                                     : hf_facts_program_version(walk->source, program, "--version"),
+               major);
+}
+
+static bool one_packaged(void *user, const struct hf_program *server)
 {
     const struct walk *walk = user;
-    char program[256];
-    (void)snprintf(program, sizeof(program), "%s/%s/%s", walk->engine->versions, name,
-                   walk->engine->program);
-    one_program(walk, program, name);
+    one_program(walk, server->path, server->major);
+    return walk->engine->versions;
+}
+
+/* engine.user may own these programs, so root must not run them. A server that this user cannot
+ * run counts as not installed. */
+static json_t *in_bindir(const struct hf_facts_source *source, const struct hf_engine_spec *engine)
+{
+    struct hf_program server = hf_program_find(engine->type, engine->bindir, 0, NULL);
+    const struct passwd *user = getpwnam(hf_config_engine_user(engine));
+    char uid[32], gid[32], version[32];
+    json_t *list = json_array();
+    if (!server.installed)
+        return list;
+    if (!user) {
+        add_server(list, json_null(), 0);
+        return list;
+    }
+    (void)snprintf(uid, sizeof(uid), "--reuid=%u", user->pw_uid);
+    (void)snprintf(gid, sizeof(gid), "--regid=%u", user->pw_gid);
+    const char *const argv[] = {"setpriv",   uid,         gid, "--init-groups",
+                                server.path, "--version", NULL};
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    hf_strbuf_init(&out);
+    int status = hf_facts_run(source, geteuid() == 0 ? argv : argv + 4, &out);
+    hf_facts_version(status == 0 ? out.data + strcspn(out.data, " ") : "", version,
+                     sizeof(version));
+    if (status <= 0)
+        add_server(list, version[0] ? json_string(version) : json_null(), 0);
+    return list;
+}
+
+/* The servers in each engine.bindir of this kind, under the key "WORD BINDIR". */
+static void add_bindirs(const struct hf_facts_source *source, const struct hf_spec *spec,
+                        unsigned kind, json_t *engines)
+{
+    for (unsigned i = 0; spec && i < HF_INSTANCES_MAX; i++) {
+        const struct hf_engine_spec *engine = &spec->instances[i].engine;
+        char key[HF_NAME_MAX + HF_PATH_MAX];
+        if (!spec->instances[i].name[0] || engine->type != kind || !engine->bindir[0])
+            continue;
+        (void)snprintf(key, sizeof(key), "%s %s", hf_engine(kind)->word, engine->bindir);
+        if (!json_object_get(engines, key))
+            (void)json_object_set_new(engines, key, in_bindir(source, engine));
+    }
 }
 
 static bool is_of_interest(const struct hf_spec *spec, unsigned kind)
@@ -77,10 +126,11 @@ json_t *hf_facts_engines(const struct hf_facts_source *source, const struct hf_s
         if (!(engine->is & HF_IS_DATABASE) || !is_of_interest(spec, kind))
             continue;
         struct walk walk = {source, json_array(), engine, ""};
-        if (engine->versions)
-            hf_facts_folder(source, engine->versions, one_version, &walk);
+        if (engine->layouts[0])
+            hf_program_each(kind, source->root, one_packaged, &walk);
         else
-            one_program(&walk, engine->program, NULL);
+            one_program(&walk, engine->program, 0);
+        add_bindirs(source, spec, kind, engines);
         (void)json_object_set_new(engines, engine->word, walk.list);
     }
     return engines;
@@ -178,6 +228,9 @@ static json_t *examine(const struct hf_facts_source *source, const struct hf_spe
 {
     struct hf_instance_spec own = *instance;
     char line[64];
+    if (!own.engine.bindir[0])
+        memcpy(own.engine.bindir, hf_source_of(spec, instance)->engine.bindir,
+               sizeof(own.engine.bindir));
     if (!own.engine.settings[0])
         memcpy(own.engine.settings, hf_source_of(spec, instance)->engine.settings,
                sizeof(own.engine.settings));

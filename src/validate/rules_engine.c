@@ -27,21 +27,45 @@ static json_int_t major_of(const struct hf_run *run, const struct hf_instance_sp
     return 0;
 }
 
+static const char *bindir_of(const struct hf_run *run, const struct hf_instance_spec *instance)
+{
+    return (instance->engine.bindir[0] ? instance : hf_source_of(run->spec, instance))
+        ->engine.bindir;
+}
+
+/* The servers on a node that the instance can choose from. */
+static const json_t *servers(const struct hf_run *run, const json_t *facts,
+                             const struct hf_instance_spec *instance)
+{
+    const char *bindir = bindir_of(run, instance);
+    char key[HF_NAME_MAX + HF_PATH_MAX];
+    (void)snprintf(key, sizeof(key), "%s%s%s", hf_engine(instance->engine.type)->word,
+                   bindir[0] ? " " : "", bindir);
+    return json_object_get(hf_fact(facts, "engines"), key);
+}
+
+/* A comparable number for the part of a version that determines the data format. */
+static unsigned long release_of(const struct hf_engine *engine, const char *version)
+{
+    char *end;
+    unsigned long major = strtoul(version, &end, 10);
+    return major * 1000 + (engine->series && *end == '.' ? strtoul(end + 1, NULL, 10) : 0);
+}
+
 /* The installed one that the instance would run. */
 static const json_t *installed(const struct hf_run *run, const json_t *facts,
                                const struct hf_instance_spec *instance)
 {
-    const char *word = family(instance);
     const json_t *best = NULL;
     json_int_t wanted = major_of(run, instance);
     size_t i = 0;
     json_t *one = NULL;
-    json_array_foreach(word ? json_object_get(hf_fact(facts, "engines"), word) : NULL, i, one)
+    json_array_foreach(servers(run, facts, instance), i, one)
     {
         json_int_t major = hf_fact_number(one, "major", 0);
         if (!major && !best)
             best = one; /* it did not answer: perhaps it is that */
-        else if (wanted ? major == wanted : major > hf_fact_number(best, "major", 0))
+        else if ((!wanted || major == wanted) && major > hf_fact_number(best, "major", 0))
             best = one;
     }
     return best;
@@ -52,8 +76,7 @@ static const json_t *installed(const struct hf_run *run, const json_t *facts,
 static const char *other_major(const struct hf_run *run, const json_t *facts,
                                const struct hf_instance_spec *instance)
 {
-    const json_t *has =
-        json_array_get(json_object_get(hf_fact(facts, "engines"), family(instance)), 0);
+    const json_t *has = json_array_get(servers(run, facts, instance), 0);
     if (!has || hf_engine(instance->engine.type)->versions)
         return NULL;
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
@@ -72,7 +95,12 @@ static void one_installed(struct hf_run *run, const struct hf_instance_spec *ins
     const struct hf_engine *engine = hf_engine(instance->engine.type);
     if (!family(instance))
         return;
-    if (!has)
+    if (!has && bindir_of(run, instance)[0])
+        hf_advise(run,
+                  "Make sure that engine.user can run the required version of %s in %s, or correct "
+                  "engine.bindir.",
+                  engine->program, bindir_of(run, instance));
+    else if (!has)
         hf_advise(run, "Install the package %s, or remove the node from `owners.possible`.",
                   engine->package          ? engine->package
                   : engine->advice.package ? engine->advice.package
@@ -105,6 +133,9 @@ static void one_installed(struct hf_run *run, const struct hf_instance_spec *ins
                "required" OTHERS_RUN_IT,
                instance->name, engine->name, other_major(run, facts, instance),
                (long long)major_of(run, instance));
+    else if (bindir_of(run, instance)[0] && !json_array_size(servers(run, facts, instance)))
+        hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n), "instance %s: cannot run %s in %s",
+               instance->name, engine->program, bindir_of(run, instance));
     else if (engine->package && !instance->engine.version)
         hf_saw(run, HF_RESULT_FAIL, hf_node_name(run, n),
                "instance %s: the package %s is not installed", instance->name, engine->package);
@@ -158,6 +189,22 @@ static bool would_upgrade(const struct hf_run *run, const struct hf_instance_spe
     return false;
 }
 
+static void warn_if_unknown(struct hf_run *run, const struct hf_instance_spec *instance)
+{
+    const struct hf_engine *engine = hf_engine(instance->engine.type);
+    for (unsigned n = 0; engine->newest[0] && n < HF_NODES_MAX; n++) {
+        const char *has = hf_fact_text(installed(run, run->in->facts[n], instance), "version");
+        if (!(hf_owners(run, instance) >> n & 1) ||
+            release_of(engine, has) <= engine->newest[0] * 1000ul + engine->newest[1])
+            continue;
+        hf_saw(run, HF_RESULT_WARNING, hf_node_name(run, n),
+               "instance %s: %s %s is newer than the versions that this Holdfast release knows",
+               instance->name, engine->name, has);
+        hf_advise(run, "Upgrade Holdfast, or test failover and restore with this version of %s.",
+                  engine->name);
+    }
+}
+
 static void version(struct hf_run *run)
 {
     if (!any_family(run))
@@ -169,6 +216,7 @@ static void version(struct hf_run *run)
             continue;
         (void)snprintf(what, sizeof(what), "instance %s: server version", instance->name);
         hf_alike(run, hf_owners(run, instance), what, HF_RESULT_WARNING, version_of, instance);
+        warn_if_unknown(run, instance);
         if (would_upgrade(run, instance))
             hf_saw(run, HF_RESULT_FAIL, "",
                    "instance %s: the nodes have different major versions. The newer server would "
@@ -253,6 +301,19 @@ static void one_data(struct hf_run *run, const struct hf_instance_spec *instance
     if (has && tool && strtoll(has, NULL, 10) != major)
         hf_advise(run, "Set engine.version to the version of the data, or upgrade the data (%s).",
                   tool);
+    const struct hf_engine *engine = hf_engine(instance->engine.type);
+    const char *server = hf_fact_text(installed(run, facts, instance), "version");
+    if (has && engine->series && server[0] && strtoll(has, NULL, 10) == major &&
+        release_of(engine, has) != release_of(engine, server)) {
+        hf_saw(run,
+               release_of(engine, has) > release_of(engine, server) ? HF_RESULT_FAIL
+                                                                    : HF_RESULT_WARNING,
+               hf_node_name(run, n),
+               "the data of instance %s has version %s, and the server has version %s",
+               instance->name, has, server);
+        hf_advise(run, "Install the release series of the data, or upgrade older data (%s).", tool);
+        return;
+    }
     bool converts = hf_engine(instance->engine.type)->is & HF_UPGRADES_DATA;
     if (has && converts && instance->engine.version > strtoll(has, NULL, 10))
         hf_saw(run, HF_RESULT_WARNING, hf_node_name(run, n),

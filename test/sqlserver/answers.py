@@ -3,11 +3,12 @@
 Each function yields (question, what was assumed, the answer); ANY is assumed where the answer is only of interest.
 """
 
+import contextlib
 import re
 import time
 
 from scenarios import sqlserver_client as client
-from scenarios.sqlserver_nodes import HOME, KEY, TEMPLATE, ByHand, mounted
+from scenarios.sqlserver_nodes import BY_HAND_LOG, HOME, KEY, TEMPLATE, ByHand, mounted
 from support.world import DeadlineMissed, wait_until
 
 ANY = "anything"
@@ -147,6 +148,113 @@ def other_machine_key(server):
         server.node.run(["mv", f"{KEY}.kept", KEY])
 
 
+@contextlib.contextmanager
+def _configured(server, environment="", conf=""):
+    """Stops the server, and changes the configuration of the starts inside the block."""
+    server.end("KILL")
+    server.node.run(f"cd {HOME}; cp -p mssql.conf mssql.kept; printf '\\n{conf}\\n' >> mssql.conf")
+    server.environment = environment
+    try:
+        yield
+    finally:
+        server.environment = ""
+        server.end("KILL")
+        server.node.run(f"cd {HOME}; mv mssql.kept mssql.conf")
+
+
+def _launch(server):
+    server.node.run(["rm", "-f", BY_HAND_LOG])
+    server.first = server.launch()
+
+
+def _launch_without_login(server):
+    _launch(server)
+    wait_until(lambda: "Recovery is complete" in server.log() or not server.runs(server.first), client.SERVED_S,
+               "the server has started or exited")
+
+
+def _attempt(server, statement):
+    try:
+        return _refusal(server, statement, timeout=client.SILENT_S)
+    except client.FAILURES:
+        return "no connection"
+
+
+def resource_limits(server):
+    yield "limits in the vendor's unit", ANY, server.node.run(
+        "grep -hE '^(Limit|Tasks)' /lib/systemd/system/mssql-server.service", check=False).out.split()
+    with _configured(server, "prlimit --nofile=1024:4096"):
+        server.start()
+        yield "its open file limits after a start with 1024 (soft) and 4096 (hard)", ANY, server.node.run(
+            f"prlimit --nofile --noheadings -o SOFT,HARD --pid {max(server.processes())}").out.split()
+
+
+def agent(server):
+    def connected():
+        rows = server.ask("SELECT program_name FROM sys.dm_exec_sessions")
+        return any((program or "").startswith("SQLAgent") for program, in rows)
+    for address, assumed in (("0.0.0.0", True), (server.endpoint[0], ANY)):
+        with _configured(server, f"MSSQL_AGENT_ENABLED=true MSSQL_IP_ADDRESS={address}"):
+            server.start()
+            yield f"SQL Server Agent connects to a server that listens on {address}", assumed, _comes_true(connected)
+
+
+def early_logins(server):
+    seen, recovered = {}, []
+
+    def usable():
+        if "Recovery is complete." in server.log():
+            recovered.append(time.monotonic())
+        result = _attempt(server, "USE hf")
+        seen.setdefault(result, round(time.monotonic() - began, 1))
+        return result == ALLOWED and recovered
+    with _configured(server):
+        began = time.monotonic()
+        _launch(server)
+        wait_until(usable, client.SERVED_S, "the database is usable")
+        yield "results of USE during startup, with the second of their first occurrence", ANY, seen
+        yield "a database is usable within 5 s of 'Recovery is complete.'", True, recovered[-1] - recovered[0] < 5
+
+
+def strict_encryption(server):
+    with _configured(server, conf="[network]\\nforcestrict = 1"):
+        _launch_without_login(server)
+        yield "a TDS 7.4 login with network.forcestrict (Holdfast refuses the setting)", ANY, _attempt(
+            server, "SELECT 1")
+
+
+def crash(server):
+    states = set()
+    with _configured(server):
+        server.start()
+        child, began = max(set(server.processes()) - {server.first}), time.monotonic()
+
+        def exited():
+            states.update(server.node.run(f"ps -o state= -p {child}", check=False).out.split())
+            return not server.runs(server.first)
+        server.node.run(["kill", "-ABRT", str(child)])
+        wait_until(exited, 5 * client.SERVED_S, "the dump is complete")
+        yield "a crash prints the fatal error line", True, bool(
+            re.search(r"(?m)^\r?This program has encountered a fatal error", server.log()))
+        yield "process states during the dump (Holdfast looks for T or t)", ANY, sorted(states)
+        yield "seconds until the first process exits after a crash", ANY, round(time.monotonic() - began)
+        yield "dump files", ANY, server.node.run(f"ls {HOME}/log | grep ^core", check=False).out.split()
+
+
+def ipv6(server):
+    for label, environment in (("MSSQL_IP_ADDRESS=::1", "MSSQL_IP_ADDRESS=::1"),
+                               ("no MSSQL_IP_ADDRESS", "env -u MSSQL_IP_ADDRESS")):
+        with _configured(server, environment):
+            _launch_without_login(server)
+            yield f"listening sockets with {label}", ANY, server.node.run(
+                "ss -Hltn 'sport = 1433' | awk '{print $4}'").out.split()
+
+
+def sections(server):
+    listed = server.node.run("/opt/mssql/bin/mssql-conf list 2>/dev/null", check=False).out
+    yield "sections in mssql-conf list", ANY, sorted(set(re.findall(r"(?m)^(\w+)\.\w", listed)))
+
+
 def ask_all(world):
     """@@VERSION, and the answers. A part that fails is one answer that was not assumed, and the others go on."""
     server, found = ByHand(world.lab, world.edition), []
@@ -154,7 +262,8 @@ def ask_all(world):
         server.node.run(["tar", "-xf", TEMPLATE, "-C", f"{HOME}/data"])
         with server.running():
             version = _one(server, "SELECT @@VERSION")
-            for part in (what_it_is, rights, diagnostics, name, second_server, ends, other_machine_key):
+            for part in (what_it_is, rights, diagnostics, name, second_server, ends, other_machine_key,
+                         resource_limits, agent, early_logins, strict_encryption, crash, ipv6, sections):
                 try:
                     found.extend(part(server))
                 except Exception as error:

@@ -5,6 +5,7 @@ import hashlib
 import os
 import signal
 import socket
+import subprocess
 import unittest
 from pathlib import Path
 
@@ -182,6 +183,70 @@ class Start(Case):
         other, one = self.serving(), self.instance(named=False)
         self.refused(one, "ENGINE_EXIT", "is already in use on this node", port=other.port)
         self.assertNotEqual(other.sql("SELECT name FROM sys.servers"), one.name)
+
+
+class Readiness(Case):
+    def test_the_start_waits_for_databases_that_only_appear_online(self):
+        one = self.instance()
+        one.play(databases_s=1000)
+        start = one.begin("engine-start")
+        probe = one.probe(level=5, check="rows,hf,0,SELECT COUNT(*) FROM t")
+        probe.says("AILING", "904")
+        start.says("RECOVERS")
+        self.assertIsNone(start.process.poll())
+        one.play()
+        start.says("OK")
+        self.assertEqual(one.sql("USE hf; SELECT COUNT(*) FROM t"), "0")
+        self.assertEqual({reply.status for reply in probe.seen if "904" in reply.text}, {"AILING"})
+
+    def test_an_early_login_failure_does_not_skip_the_rename(self):
+        one = self.instance(named=False)
+        one.play(databases_s=1000, logins_s=1)
+        start = one.begin("engine-start")
+        until("a login is refused", lambda: "18456" in one.said())
+        one.play(logins_s=1)
+        start.says("OK", one.name)
+        self.assertEqual(one.sql("SELECT @@SERVERNAME"), one.name)
+
+    def test_a_crash_is_reported_during_its_dump(self):
+        one = self.instance()
+        one.play(dump_s=1000)
+        first = self.started(one).pid
+        probe = one.probe(interval=1000 * driven.DEADLINE_S * 2)
+        os.kill(next(pid for pid in one.pids() if pid != first), signal.SIGABRT)
+        probe.says("ENGINE_EXIT")
+        self.assertIn(first, one.pids())
+        self.started(one)
+        for pid in one.pids():
+            os.kill(pid, signal.SIGSTOP)
+        probe = one.probe()
+        probe.says("NO_ANSWER")
+        self.assertNotIn("ENGINE_EXIT", [reply.status for reply in probe.seen])
+
+
+class Network(Case):
+    def configure_node(self, text):
+        conf = HOME / "mssql.conf"
+        self.addCleanup(conf.write_text, conf.read_text())
+        conf.write_text(conf.read_text() + text)
+
+    def test_agent_can_connect_unless_the_port_is_shared(self):
+        one = self.instance()
+        self.configure_node("[sqlagent]\nenabled = True\n")
+        for options in ({}, {"port-shared": True}):
+            self.started(one, **options)
+            self.assertEqual("SQLAgent" in one.sql("SELECT program_name FROM sys.dm_exec_sessions"), not options)
+            done = subprocess.run(one.argv("engine-recheck", options), capture_output=True, text=True, check=False)
+            self.assertEqual("engine.port" in done.stdout, bool(options), done.stdout)
+
+    def test_unreachable_configurations_are_refused(self):
+        one = self.instance()
+        self.refused(one, "FAILED", "IPv6", address="::1")
+        self.refused(one, "FAILED", "network.forcestrict", settings="Network.ForceStrict = TRUE")
+        self.configure_node("[network]\nforcestrict = 1\n")
+        self.refused(one, "FAILED", "network.forcestrict")
+        one.play(version="17.0.1000.7")
+        self.started(one, settings=self.name + "network.forcestrict = 0\nsqlconnector.any = 1\nfuture.key = 1\n")
 
 
 class Homes(Case):

@@ -73,6 +73,7 @@ class Slips(unittest.TestCase):
         for slip, words in (({"settings": f"{LIMIT}: 24"}, "at least 2048"),
                             ({"settings": f"{LIMIT}: 2047"}, "at least 2048"),
                             ({"settings": f"{LIMIT}: 24GB"}, "without a unit"),
+                            ({"settings": "network.forcestrict: 1"}, "network.forceencryption"),
                             ({"engine": "port: 1434, "}, "reserves port 1434"),
                             ({"settings": "filelocation.defaultdatadir: /data"},
                              "/data is outside the instance.*under /srv/a"),
@@ -87,6 +88,14 @@ class Slips(unittest.TestCase):
                 self.assertRegex(said, words)
                 self.assertNotRegex(said, FOREIGN)
                 self.assertNotEqual(code, 0)
+
+    def test_a_single_ipv6_address_is_refused(self):
+        for address, code in (("'fd00::5'", 7), ("[10.77.0.97, 'fd00::5']", 0)):
+            self.assertEqual(apply(instance().replace("10.77.0.97", address))[0], code)
+
+    def test_newer_sections_are_accepted(self):
+        self.assertEqual(apply(instance(settings="bulkadmin.allowedpathslist: /srv/a")), (0, ""))
+        self.assertEqual(apply(instance(settings="sqlconnector.any: 1, future.key: 1"))[0], 0)
 
     def test_what_is_sound(self):
         Path("/run/link").symlink_to("/srv/a/logs")

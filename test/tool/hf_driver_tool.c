@@ -60,31 +60,19 @@ static const char *const status_names[] = {
 };
 
 static const struct option long_options[] = {
-    {"device", required_argument, NULL, 'd'},
-    {"mount", required_argument, NULL, 'm'},
-    {"type", required_argument, NULL, 't'},
-    {"options", required_argument, NULL, 'o'},
-    {"node", required_argument, NULL, 'n'},
-    {"generation", required_argument, NULL, 'g'},
-    {"tag", required_argument, NULL, 'c'},
-    {"instance", required_argument, NULL, 'i'},
-    {"address", required_argument, NULL, 'a'},
-    {"prefix", required_argument, NULL, 'p'},
-    {"engine", required_argument, NULL, 'e'},
-    {"data", required_argument, NULL, 'D'},
-    {"unit", required_argument, NULL, 'U'},
-    {"user", required_argument, NULL, 'u'},
-    {"port", required_argument, NULL, 'P'},
-    {"settings", required_argument, NULL, 's'},
-    {"interval", required_argument, NULL, 'I'},
-    {"deadline", required_argument, NULL, 'T'},
-    {"kill", no_argument, NULL, 'k'},
-    {"other", required_argument, NULL, 'O'},
-    {"no-reserve", no_argument, NULL, 'R'},
-    {"level", required_argument, NULL, 'l'},
-    {"check", required_argument, NULL, 'C'},
-    {"version", required_argument, NULL, 'V'},
-    {NULL, 0, NULL, 0},
+    {"device", required_argument, NULL, 'd'},   {"mount", required_argument, NULL, 'm'},
+    {"type", required_argument, NULL, 't'},     {"options", required_argument, NULL, 'o'},
+    {"node", required_argument, NULL, 'n'},     {"generation", required_argument, NULL, 'g'},
+    {"tag", required_argument, NULL, 'c'},      {"instance", required_argument, NULL, 'i'},
+    {"address", required_argument, NULL, 'a'},  {"prefix", required_argument, NULL, 'p'},
+    {"engine", required_argument, NULL, 'e'},   {"data", required_argument, NULL, 'D'},
+    {"unit", required_argument, NULL, 'U'},     {"user", required_argument, NULL, 'u'},
+    {"port", required_argument, NULL, 'P'},     {"settings", required_argument, NULL, 's'},
+    {"interval", required_argument, NULL, 'I'}, {"deadline", required_argument, NULL, 'T'},
+    {"kill", no_argument, NULL, 'k'},           {"port-shared", no_argument, NULL, '%'},
+    {"other", required_argument, NULL, 'O'},    {"no-reserve", no_argument, NULL, 'R'},
+    {"level", required_argument, NULL, 'l'},    {"check", required_argument, NULL, 'C'},
+    {"version", required_argument, NULL, 'V'},  {NULL, 0, NULL, 0},
 };
 
 static void set(char *field, size_t size, const char *value)
@@ -167,6 +155,9 @@ static bool set_number_option(struct hf_driver_request *request, int option)
         return true;
     case 'l':
         request->health_level = (uint32_t)number(optarg, 5);
+        return true;
+    case '%':
+        request->engine.port_shared = true;
         return true;
     case 'V':
         request->engine.version = (uint16_t)number(optarg, UINT16_MAX);

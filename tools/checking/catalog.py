@@ -102,6 +102,8 @@ def scenarios(full: bool) -> Iterator[Job]:
     """Each job starts a new cluster: for one scenario, or in a full run for those of one file, in a fixed order."""
     groups = defaultdict(list)
     for scenario in json.loads(subprocess.check_output([SOURCE / "test/lab/run", "--json"])):
+        if scenario["file"] == "engine_versions":
+            continue
         area, nodes = area_of(scenario["file"]), "native" if scenario["native"] else "kernels"
         if full:
             name = f"{scenario['file']}/{nodes}{'-alone' if scenario['alone'] else ''}"
@@ -115,6 +117,15 @@ def scenarios(full: bool) -> Iterator[Job]:
             job = replace(job, env={"SEED": str(secrets.randbelow(2 ** 31)), "ROUNDS": "10"})
         tool = "lab/prepare-systemd" if "/systemd/" in name else "tools/released" if "/released" in name else ""
         yield replace(job, tests=tests, prepare=(tool, str(BUILD)) if tool else ())
+
+
+def engine_versions() -> Iterator[Job]:
+    for scenario in json.loads(subprocess.check_output([SOURCE / "test/lab/run", "--json"])):
+        if scenario["file"] == "engine_versions":
+            _, engine, *version = scenario["name"].split("_")
+            server = f"{engine}-{'.'.join(version)}"
+            job = in_lab(f"engine-versions/{server}", "native", "test/lab/run", "--tolerant", scenario["name"])
+            yield replace(job, tests=[scenario["name"]], prepare=("tools/install-engine", server))
 
 
 def end_to_end(full: bool) -> Iterator[Job]:
@@ -140,6 +151,8 @@ def end_to_end(full: bool) -> Iterator[Job]:
 
 def jobs(full: bool, selectors: list[str]) -> list[Job]:
     found = [job for part in (static, simulator, unit, end_to_end, scenarios) for job in part(full)]
+    if any(word.startswith("engine-versions") for word in selectors):       # Only on request: it downloads servers.
+        found += engine_versions()
     if selectors:                   # Only on request: they download Debian 11 and 13.
         found += [Job(f"builds/{entry}", ["tools/build-matrix", entry], {"HOLDFAST_BUILD": str(BUILD)},
                       timeout_s=3600, slots=SLOTS) for entry in ("debian11", "gcc14", "clang", "arm64")]

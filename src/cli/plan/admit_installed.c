@@ -125,6 +125,7 @@ static bool names_news(const struct hf_spec *before, const struct hf_spec *after
         if (!was || was->engine.type != is->engine.type ||
             was->engine.version != is->engine.version ||
             strcmp(was->engine.unit, is->engine.unit) != 0 ||
+            strcmp(was->engine.bindir, is->engine.bindir) != 0 ||
             strcmp(was->copies.credentials, is->copies.credentials) != 0 ||
             strcmp(was->engine.user, is->engine.user) != 0 || !same_disks(was, is) ||
             memcmp(was->companions, is->companions, sizeof(is->companions)) != 0 ||

@@ -19,6 +19,7 @@ static bool other_engine(const struct hf_instance_spec *was, const struct hf_ins
     return was->engine.type != is->engine.type || was->engine.version != is->engine.version ||
            strcmp(was->engine.data, is->engine.data) != 0 ||
            strcmp(was->engine.unit, is->engine.unit) != 0 ||
+           strcmp(was->engine.bindir, is->engine.bindir) != 0 ||
            strcmp(was->engine.user, is->engine.user) != 0;
 }
 

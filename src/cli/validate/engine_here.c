@@ -27,6 +27,7 @@ static void fill(const struct hf_instance_spec *spec, struct hf_driver_request *
     ret->engine.version = engine->version;
     ret->engine.port = hf_config_engine_port(engine);
     COPY(ret->engine.unit, engine->unit);
+    COPY(ret->engine.bindir, engine->bindir);
     COPY(ret->engine.data, engine->data);
     COPY(ret->engine.user, hf_config_engine_user(engine));
     COPY(ret->engine.settings, engine->settings);

@@ -43,6 +43,7 @@ static bool is_as_before(const struct hf_instance_spec *new, const struct hf_ins
     return old && old->engine.type == new->engine.type &&
            old->engine.version ==
                new->engine.version &&strcmp(old->engine.settings, new->engine.settings) == 0 &&
+           strcmp(old->engine.bindir, new->engine.bindir) == 0 &&
            strcmp(old->degraded_settings, new->degraded_settings) == 0;
 }
 

@@ -121,6 +121,8 @@ void hf_family_request(const struct hf_state *state, uint8_t self, const struct 
     if (reader == i || reader == HF_INSTANCE_NONE || state->instances[reader].owner != self)
         SET(copy->reader, root->copies.reader);
     request->engine.copied = true;
+    if (!request->engine.bindir[0])
+        SET(request->engine.bindir, root->engine.bindir);
     if (!request->engine.settings[0])
         SET(request->engine.settings, root->engine.settings);
     if (hf_spec_is_group(root))

@@ -69,7 +69,20 @@ static void fill_engine(const struct hf_engine_spec *spec, struct hf_driver_engi
     copy(ret->data, sizeof(ret->data), spec->data);
     copy(ret->user, sizeof(ret->user), hf_config_engine_user(spec));
     copy(ret->unit, sizeof(ret->unit), spec->unit);
+    copy(ret->bindir, sizeof(ret->bindir), spec->bindir);
     copy(ret->settings, sizeof(ret->settings), spec->settings);
+}
+
+static bool shares_port(const struct hf_spec *spec, uint16_t instance, uint8_t node)
+{
+    uint16_t port = hf_config_engine_port(&spec->instances[instance].engine);
+    for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *other = &spec->instances[i];
+        if (i != instance && other->name[0] && hf_config_engine_port(&other->engine) == port &&
+            hf_spec_possible(spec, other) >> node & 1)
+            return true;
+    }
+    return false;
 }
 
 /* Only engines that support a degraded profile receive it. */
@@ -225,6 +238,8 @@ void hf_host_request(struct hf_host *host, const struct hf_action *action,
     hf_request_add_listeners(ret, spec, &state->spec.nodes[hf_core_self(host->core)]);
 
     fill_engine(&spec->engine, &ret->engine);
+    ret->engine.port_shared = hf_engine(spec->engine.type)->one_address &&
+                              shares_port(&state->spec, action->instance, hf_core_self(host->core));
     ret->engine.paced = spec->recovery.within_ms != HF_WITHIN_UNLIMITED;
     HF_NOTIFY(host, prepare, host, action, ret);
     fill_degraded(spec, action->degraded, ret);

@@ -57,6 +57,17 @@ static json_t *settings_of(const struct hf_spec *spec)
     return all;
 }
 
+static json_t *bindirs_of(const struct hf_spec *spec)
+{
+    json_t *all = json_object();
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *one = &spec->instances[i];
+        if (one->name[0] && one->engine.bindir[0])
+            (void)json_object_set_new(all, one->name, json_string(one->engine.bindir));
+    }
+    return all;
+}
+
 json_t *hf_order_cluster(const struct hf_spec *spec)
 {
     json_t *order = shared(&spec->cluster), *mounts = json_array();
@@ -69,6 +80,7 @@ json_t *hf_order_cluster(const struct hf_spec *spec)
             (void)json_array_append_new(mounts, json_string(spec->instances[i].engine.data));
     (void)json_object_set_new(order, "mounts", mounts);
     (void)json_object_set_new(order, "settings", settings_of(spec));
+    (void)json_object_set_new(order, "bindirs", bindirs_of(spec));
     return order;
 }
 
@@ -99,6 +111,9 @@ json_t *hf_order_marked(const json_t *cluster, const char *name, const json_t *p
                          hf_json_text(part, "type"), "user", hf_json_text(part, "user"), "way",
                          hf_json_text(part, "way"), "cluster_home", hf_json_text(cluster, "home"),
                          "home", json_sprintf("%s/%s", hf_json_text(cluster, "home"), name)));
+    (void)json_object_update_new(
+        order, json_pack("{s:s, s:s}", "bindir", hf_json_text(part, "bindir"), "current_bindir",
+                         hf_json_text(json_object_get(cluster, "bindirs"), name)));
     return order;
 }
 
@@ -121,6 +136,9 @@ json_t *hf_order_instance(const struct hf_state *state, uint16_t instance, uint1
     json_auto_t *part = json_pack("{s:s, s:s, s:s}", "type", engine->word, "user",
                                   serving->engine.user[0] ? serving->engine.user : engine->user,
                                   "way", spec->ship == HF_SHIP_COMMANDS ? "commands" : "folder");
+    const char *bindir = serving->engine.bindir[0] ? serving->engine.bindir : spec->engine.bindir;
+    (void)json_object_set_new(part, "bindir", json_string(bindir));
+    (void)json_object_set_new(cluster, "bindirs", json_pack("{s:s}", spec->name, bindir));
     json_t *order = hf_order_marked(cluster, spec->name, part);
     struct hf_strbuf HF_STRBUF_CLEANUP put;
     hf_strbuf_init(&put);

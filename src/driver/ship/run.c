@@ -17,6 +17,18 @@
 #define LAST_BYTES 600
 #define LAST_LINES 4
 
+struct hf_program hf_ship_tool(const struct hf_ship *ship, enum hf_engine_kind kind, unsigned major,
+                               const char *name)
+{
+    struct hf_program recorded =
+        hf_program_find(kind, hf_json_text(ship->order, "bindir"), major, name);
+    if (recorded.installed)
+        return recorded;
+    struct hf_program current =
+        hf_program_find(kind, hf_json_text(ship->order, "current_bindir"), major, name);
+    return current.installed ? current : recorded;
+}
+
 pid_t hf_ship_start(struct hf_ship *ship, const struct hf_ship_program *program)
 {
     size_t count = json_array_size(program->argv);

@@ -22,6 +22,7 @@
 
 #include "base/error.h"
 #include "base/json.h"
+#include "base/program.h"
 #include "base/strbuf.h"
 
 #define HF_SHIP_SWITCH_S 60 /* a log file with something in it is finished after so long */
@@ -179,6 +180,11 @@ struct hf_ship_program {
     int errors;
     bool stays; /* when its starter has ended */
 };
+
+/* Like hf_program_find. A restore prefers the installation that made the restore point, and falls
+ * back to the one that is configured now. */
+struct hf_program hf_ship_tool(const struct hf_ship *ship, enum hf_engine_kind kind, unsigned major,
+                               const char *name);
 
 /* Its pid, or a negative errno. */
 pid_t hf_ship_start(struct hf_ship *ship, const struct hf_ship_program *program);

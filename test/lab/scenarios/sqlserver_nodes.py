@@ -78,10 +78,12 @@ class ByHand:
     def __init__(self, lab, edition="Developer"):
         self.lab, self.node, self.edition = lab, lab[MAKER], edition
         self.endpoint, self.first = (self.node.address(), 1433), None
+        self.environment = ""       # further NAME=VALUE words for the next start
 
     def launch(self, log=BY_HAND_LOG):
         return int(self.node.run(
             f"cd {HOME}; MSSQL_SA_PASSWORD={PASSWORD} MSSQL_PID={self.edition} MSSQL_IP_ADDRESS={self.endpoint[0]} "
+            f"{self.environment} "
             f"setsid setpriv --reuid=mssql --regid=mssql --init-groups {PROGRAM} </dev/null >{log} 2>&1 & echo $!").out)
 
     def start(self):

@@ -106,11 +106,13 @@ def _servers(session):
 
 
 def _databases(session):
+    """A database that has not been started yet shows its stored state."""
     return ([("name", "sysname"), ("database_id", "int"), ("state", "tinyint"), ("state_desc", "nvarchar"),
              ("is_read_only", "bit"), ("is_in_standby", "bit"), ("user_access", "tinyint"),
              ("source_database_id", "int"), ("delayed_durability_desc", "nvarchar")],
-            [[d.name, d.number, STATES[d.state], d.state, 0, 0, 0, None, d.facts.get("durability", "DISABLED")]
-             for d in list(session.server.databases.values())])
+            [[d.name, d.number, STATES[state], state, 0, 0, 0, None, d.facts.get("durability", "DISABLED")]
+             for d in list(session.server.databases.values())
+             for state in [d.state if session.server.databases_started else "ONLINE"]])
 
 
 def _master_files(session):
@@ -126,8 +128,14 @@ def _connections(session):
             [[session.spid, "TRUE" if session.wire.tls else "FALSE"]])
 
 
+def _sessions(session):
+    """Only that of SQL Server Agent."""
+    needs_server_state(session)
+    return [("program_name", "nvarchar")], [["SQLAgent - Generic Refresher"]] * session.server.agent_connected
+
+
 VIEWS = {"servers": _servers, "databases": _databases, "master_files": _master_files,
-         "dm_exec_connections": _connections}
+         "dm_exec_connections": _connections, "dm_exec_sessions": _sessions}
 
 
 def users_table(session, parts, permission):

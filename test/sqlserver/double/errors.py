@@ -17,6 +17,7 @@ MESSAGES = {        # number: (severity, text)
     300: (14, "{} permission was denied on object 'server', database 'master'."),
     911: (16, "Database '{}' does not exist. Make sure that the name is entered correctly."),
     916: (14, 'The server principal "{}" is not able to access the database "{}" under the current security context.'),
+    904: (16, "Database {} cannot be autostarted during server shutdown or startup."),
     922: (14, "Database '{}' is being recovered. Waiting until recovery is finished."),
     945: (14, "Database '{}' cannot be opened due to inaccessible files or insufficient memory or disk space.  See the "
               "SQL Server errorlog for details."),

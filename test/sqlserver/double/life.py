@@ -19,6 +19,7 @@ from .settings import Refused, Settings
 from .storage import Database, write_whole
 
 ENDING = {signal.SIGTERM, signal.SIGINT}
+CRASHING = {signal.SIGABRT}
 KEY_HEADER = bytes.fromhex("010200000e66000020000000")
 SYSTEM_DATABASES = ("tempdb", "model", "msdb")
 
@@ -143,6 +144,9 @@ def listen(server):
                                  daemon=True).start()
 
     threading.Thread(target=accept, daemon=True).start()
+    if settings.agent:
+        with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", listener.getsockname()[1])):
+            server.agent_connected = True
 
 
 def start(server):
@@ -163,14 +167,19 @@ def start(server):
                               "State=8, LastOsError=0.")
     server.say("spid10s", f"Server name is '{host_name()}'. {INFORMATIONAL}")
     server.upgrading = server.play["upgrade_s"] > 0
+    server.databases_started, server.logins_ready = not server.play["databases_s"], not server.play["logins_s"]
     if not settings.flags & {"--setup", "--double-setup"}:
         listen(server)
         server.say("spid20s", "SQL Server is now ready for client connections. This is an informational message; no "
                               "user action is required.")
+    server.take("databases_s")
+    server.databases_started = True
     recover_others(server, key_fits)
     if server.upgrading:
         upgrade(server)
     server.say("spid10s", f"Recovery is complete. {INFORMATIONAL}")
+    server.take("logins_s")
+    server.logins_ready = True
 
 
 def upgrade(server):
@@ -211,17 +220,29 @@ def serve(settings):
     server = Server(settings)
     threading.Thread(target=start_or_end, args=(server,), daemon=True).start()
     server.ask_to_stop = lambda checkpoint: threading.Thread(target=stop, args=(server, checkpoint)).start()
-    signal.sigwait(ENDING)
+    while signal.sigwait(ENDING | CRASHING) in CRASHING:
+        os.kill(os.getppid(), signal.SIGABRT)
     server.stopping.set()
     server.say("spid10s", "SQL Server is terminating in response to a 'stop' request from Service Control Manager. "
                           + INFORMATIONAL)
     stop(server)
 
 
-def watch(child):
+def dump(child, settings):
+    """The first process outlives a crash while it writes the dump. Connections stay open but get no response."""
+    print(f"This program has encountered a fatal error and cannot continue running at {time.ctime()}", flush=True)
+    os.kill(child, signal.SIGSTOP)
+    time.sleep(settings.play["dump_s"])
+    os.kill(child, signal.SIGKILL)
+
+
+def watch(child, settings):
     """The first process: it passes on the request to stop, and ends when the second has."""
     while True:
-        if signal.sigwait(ENDING | {signal.SIGCHLD}) in ENDING:
+        received = signal.sigwait(ENDING | CRASHING | {signal.SIGCHLD})
+        if received in CRASHING:
+            dump(child, settings)
+        elif received in ENDING:
             os.kill(child, signal.SIGTERM)
         ended, status = os.waitpid(child, os.WNOHANG)
         if ended:
@@ -242,6 +263,6 @@ def main(argv):
         print(f"sqlservr: {error}", file=sys.stderr)
         return 1
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
-    signal.pthread_sigmask(signal.SIG_BLOCK, ENDING | {signal.SIGCHLD})
+    signal.pthread_sigmask(signal.SIG_BLOCK, ENDING | CRASHING | {signal.SIGCHLD})
     child = os.fork()
-    return watch(child) if child else serve(settings)
+    return watch(child, settings) if child else serve(settings)

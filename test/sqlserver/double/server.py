@@ -40,6 +40,7 @@ class Server:
         self.databases = {"master": self.master}
         self.name = None        # @@SERVERNAME: what sys.servers said at the start
         self.upgrading, self.stopping = False, threading.Event()
+        self.databases_started, self.logins_ready, self.agent_connected = True, True, False
         self.ask_to_stop = None
         self.errorlog = None
 

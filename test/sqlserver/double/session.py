@@ -59,6 +59,8 @@ class Session:
 
     def enter(self, name):
         database = self.server.database(name)
+        if not self.server.databases_started and database is not self.server.master:
+            raise SqlError(904, database.number)
         database.must_be_online()
         if not self.may_in(database, "connect"):
             raise SqlError(916, self.login, name)
@@ -117,6 +119,8 @@ class Session:
             return SqlError(6005, then=failed), 1, ""
         if self.server.upgrading:
             return SqlError(18401, login.user), 1, ""
+        if not self.server.logins_ready:
+            return failed, 7, " Reason: An error occurred while evaluating the password."
         if not known:
             return failed, 5, " Reason: Could not find a login matching the name provided."
         if known["password"] != hashed(login.password):
@@ -131,6 +135,8 @@ class Session:
         return None
 
     def _log_in(self, context):
+        if self.server.settings.force_strict and self.server.version >= "17":      # the double has no TDS 8
+            raise tds.Closed
         login = self.wire.greet(context, self.server.settings.force_encryption, self.server.version)
         refusal = self._refusal(login)
         if refusal:
@@ -153,7 +159,7 @@ class Session:
         try:
             statement(self)
         except SqlError as error:
-            if error.number in (207, 208, 245, 911, 916, 922, 945, 6005) or error.severity >= 17 or not self.wire:
+            if error.number in (207, 208, 245, 904, 911, 916, 922, 945, 6005) or error.severity >= 17 or not self.wire:
                 raise
             self.tell(error)
             self.done(tokens.FAILED)

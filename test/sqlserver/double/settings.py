@@ -11,6 +11,9 @@ PLAY = {
     "second": 1.0,
     "start_s": 0,
     "upgrade_s": 0,
+    "databases_s": 0,
+    "logins_s": 0,
+    "dump_s": 0,
     "recovery_s": 0,
     "recovery_stuck_at": None,
     "recovery_of_master": False,
@@ -88,6 +91,8 @@ class Settings:
         self.certificate, self.certificate_key = (self.conf.get("network", key, fallback=None)
                                                   for key in ("tlscert", "tlskey"))
         self.force_encryption = self.conf.get("network", "forceencryption", fallback="0") == "1"
+        self.force_strict = self.conf.get("network", "forcestrict", fallback="0") == "1"
+        self.agent = told("MSSQL_AGENT_ENABLED", "sqlagent", "enabled", "").lower() in ("1", "true")
         self.licence_accepted = "--accept-eula" in self.flags or bool(told("ACCEPT_EULA", "EULA", "accepteula", ""))
         self.sa_password = os.environ.get("MSSQL_SA_PASSWORD") or os.environ.get("SA_PASSWORD")
         self.play_now = os.path.join(os.path.dirname(self.master), PLAY_NOW_FILE)

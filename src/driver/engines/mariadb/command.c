@@ -23,23 +23,14 @@
  * server's own default leaves it to the kernel. */
 #define DURABLE "--sync-binlog=1"
 
-/* Debian, Red Hat, SUSE; an own build; the name before 10.5. */
-static const char *const programs[] = {"/usr/sbin/mariadbd", "/usr/libexec/mariadbd",
-                                       "/usr/local/sbin/mariadbd", "/usr/sbin/mysqld"};
-
-const char *hf_mariadb_program(void)
+struct hf_program hf_mariadb_tool(const struct hf_driver_engine *engine, const char *name)
 {
-    for (size_t p = 0; p < sizeof(programs) / sizeof(programs[0]); p++) {
-        if (access(programs[p], X_OK) == 0)
-            return programs[p];
-    }
-    return NULL;
+    return hf_program_find(HF_ENGINE_MARIADB, engine->bindir, 0, name);
 }
 
 bool hf_mariadb_is_installed(const struct hf_driver_request *request)
 {
-    (void)request;
-    return hf_mariadb_program() != NULL;
+    return hf_mariadb_tool(&request->engine, NULL).installed;
 }
 
 void hf_mariadb_name(char *key)
@@ -178,6 +169,23 @@ int hf_mariadb_begin_command(const struct hf_driver_request *request, const char
     return r;
 }
 
+/* In some versions, the buffer pool cannot grow beyond its size at startup by default. The limit
+ * reserves only address space. */
+static bool add_pool_limit(const struct hf_driver_request *request,
+                           struct hf_server_command *command)
+{
+    const struct hf_driver_engine *engine = &request->engine;
+    char size[32];
+    return !request->degraded ||
+           !hf_mariadb_find_setting(engine->degraded, "innodb_buffer_pool_size", size,
+                                    sizeof(size)) ||
+           hf_mariadb_find_setting(engine->settings, "innodb_buffer_pool_size_max", size,
+                                   sizeof(size)) ||
+           !hf_mariadb_find_setting(engine->settings, "innodb_buffer_pool_size", size,
+                                    sizeof(size)) ||
+           hf_server_add(command, "--loose-innodb-buffer-pool-size-max=%s", size);
+}
+
 int hf_mariadb_command(const struct hf_driver_request *request, const char *program,
                        struct hf_server_command *ret, struct hf_error *error)
 {
@@ -186,7 +194,8 @@ int hf_mariadb_command(const struct hf_driver_request *request, const char *prog
     if (r < 0)
         return r;
     if (hf_server_directory(request->instance, folder, sizeof(folder)) == 0 &&
-        add_places(request, folder, ret) && hf_mariadb_copy_arguments(request, ret))
+        add_pool_limit(request, ret) && add_places(request, folder, ret) &&
+        hf_mariadb_copy_arguments(request, ret))
         return 0;
     hf_error_set(error, "the server command line for %s is too long; move some settings to my.cnf",
                  request->instance);

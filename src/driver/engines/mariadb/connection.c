@@ -75,6 +75,13 @@ static int wait_for(const struct hf_mariadb *connection, uint64_t until_ms)
     return came ? came : connection->wants & (MYSQL_WAIT_READ | MYSQL_WAIT_WRITE);
 }
 
+void hf_mariadb_without_tls(MYSQL *client)
+{
+    const my_bool no = 0;
+    (void)mysql_options(client, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &no);
+    (void)mysql_options(client, MYSQL_OPT_SSL_ENFORCE, &no);
+}
+
 static enum hf_answer begin(struct hf_mariadb *connection, const char *instance)
 {
     char folder[HF_DRIVER_PATH_MAX];
@@ -86,6 +93,7 @@ static enum hf_answer begin(struct hf_mariadb *connection, const char *instance)
     (void)snprintf(path, sizeof(path), "%s/" HF_MARIADB_SOCKET, folder);
     connection->client = mysql_init(NULL);
     HF_ASSERT(connection->client);
+    hf_mariadb_without_tls(connection->client);
     (void)mysql_options(connection->client, MYSQL_OPT_NONBLOCK, 0);
     (void)mysql_options(connection->client, MYSQL_OPT_RECONNECT, &no);
     /* A server may ask its client for files: this one is root's. */

@@ -44,12 +44,15 @@ static const char file_options[] =
 static bool is_possible(const struct hf_driver_request *request, MYSQL *source,
                         struct hf_error *error)
 {
-    const char *const argv[] = {"/usr/bin/env", "mariadb-backup", "--no-defaults", "--version",
-                                NULL};
-    char text[256], unused[8];
-    (void)hf_command_read(&(struct hf_command){.argv = argv},
-                          hf_monotonic_ms() + request->deadline_ms, text, sizeof(text));
-    const char *version = text + strcspn(text, "123456789"), *settings = request->engine.settings;
+    struct hf_server_command command = {0};
+    char text[1024] = "", unused[8];
+    (void)hf_server_add(&command, "%s", hf_mariadb_tool(&request->engine, "mariadb-backup").path);
+    (void)hf_server_add(&command, "--no-defaults");
+    (void)hf_server_add(&command, "--version");
+    (void)hf_server_ask_program(&command, request->engine.user,
+                                hf_monotonic_ms() + request->deadline_ms, text, sizeof(text));
+    const char *words = strchrnul(text, ' '); /* the program's path can contain digits */
+    const char *version = words + strcspn(words, "123456789"), *settings = request->engine.settings;
     bool plugins = hf_mariadb_find_setting(settings, "plugin_load", unused, sizeof(unused)) ||
                    hf_mariadb_find_setting(settings, "plugin_load_add", unused, sizeof(unused));
     return hf_mariadb_source_check(
@@ -141,10 +144,10 @@ bool hf_mariadb_backup_unpack(const struct hf_driver_request *request,
 {
     struct hf_ship_path directory = hf_ship_path("%s/" HF_COPY_MAKING, request->engine.data);
     struct hf_server_command extract = {0}, prepare = {0};
-    (void)hf_server_add(&extract, "mbstream");
+    (void)hf_server_add(&extract, "%s", hf_mariadb_tool(&request->engine, "mbstream").path);
     (void)hf_server_add(&extract, "--extract");
     (void)hf_server_add(&extract, "--directory=%s", directory.text);
-    (void)hf_server_add(&prepare, "mariadb-backup");
+    (void)hf_server_add(&prepare, "%s", hf_mariadb_tool(&request->engine, "mariadb-backup").path);
     (void)hf_server_add(&prepare, "--no-defaults");
     (void)hf_server_add(&prepare, "--prepare");
     (void)hf_server_add(&prepare, "--target-dir=%s", directory.text);

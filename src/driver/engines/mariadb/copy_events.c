@@ -71,7 +71,8 @@ void hf_mariadb_events_sync(struct hf_mariadb *own, const struct hf_driver_reque
 bool hf_mariadb_events_configured(const struct hf_driver_engine *engine)
 {
     static const char *const on[] = {"on", "1", "true"};
-    json_auto_t *options = hf_mariadb_options(engine->user, engine->data, engine->settings);
+    json_auto_t *options = hf_mariadb_options(hf_mariadb_tool(engine, "my_print_defaults").path,
+                                              engine->user, engine->data, engine->settings);
     const char *value = json_string_value(json_object_get(options, "event_scheduler"));
     return value && hf_server_key_in(value, on, sizeof(on) / sizeof(on[0]));
 }

@@ -8,6 +8,7 @@
  */
 #include <string.h>
 
+#include <errmsg.h>
 #include <mysqld_error.h>
 
 #include "driver/engines/mariadb/copy.h"
@@ -36,7 +37,14 @@ enum hf_source_said hf_mariadb_source_open(const struct hf_driver_request *reque
     (void)mysql_options(*ret, MYSQL_OPT_READ_TIMEOUT, &answer_s);
     (void)mysql_options(*ret, MYSQL_OPT_LOCAL_INFILE, &no_files);
     bool in = mysql_real_connect(*ret, request->copy.source, login.login, login.password, NULL,
-                                 hf_mariadb_source_port(request), NULL, 0);
+                                 hf_mariadb_source_port(request), NULL, CLIENT_REMEMBER_OPTIONS);
+    /* Connector/C 3.4 uses TLS if the primary offers it, but also rejects one that does not. */
+    if (!in && mysql_errno(*ret) == CR_SSL_CONNECTION_ERROR &&
+        !((*ret)->server_capabilities & CLIENT_SSL)) {
+        hf_mariadb_without_tls(*ret);
+        in = mysql_real_connect(*ret, request->copy.source, login.login, login.password, NULL,
+                                hf_mariadb_source_port(request), NULL, 0);
+    }
     explicit_bzero(&login, sizeof(login));
     if (in)
         return HF_SOURCE_ADMITS;

@@ -154,7 +154,7 @@ static bool install(struct start *start)
     const struct hf_driver_engine *engine = &start->request->engine;
     struct hf_server_command command = {0};
     char value[32];
-    (void)hf_server_add(&command, "mariadb-install-db");
+    (void)hf_server_add(&command, "%s", hf_mariadb_tool(engine, "mariadb-install-db").path);
     (void)hf_server_add(&command, "--no-defaults");
     (void)hf_server_add(&command, "--datadir=%s/" HF_COPY_MAKING, engine->data);
     (void)hf_server_add(&command, "--auth-root-socket-user=%s", engine->user);
@@ -226,13 +226,13 @@ static bool play_dump(struct start *start, const char *const *arguments)
     struct hf_server_command dump = {0}, play = {0};
     char folder[HF_DRIVER_PATH_MAX];
     (void)hf_server_directory(request->instance, folder, sizeof(folder));
-    (void)hf_server_add(&dump, "mariadb-dump");
+    (void)hf_server_add(&dump, "%s", hf_mariadb_tool(&request->engine, "mariadb-dump").path);
     (void)hf_server_add(&dump, "--defaults-file=%s/" LOGIN_FILE, folder);
     (void)hf_server_add(&dump, "--host=%s", request->copy.source);
     (void)hf_server_add(&dump, "--port=%u", hf_mariadb_source_port(request));
     for (; *arguments; arguments++)
         (void)hf_server_add(&dump, "%s", *arguments);
-    (void)hf_server_add(&play, "mariadb");
+    (void)hf_server_add(&play, "%s", hf_mariadb_tool(&request->engine, "mariadb").path);
     (void)hf_server_add(&play, "--no-defaults");
     (void)hf_server_add(&play, "--binary-mode");
     (void)hf_server_add(&play, "--comments");

@@ -160,7 +160,8 @@ static void serve(const struct hf_driver_request *request)
     if (!session || ftruncate(log, 0) < 0)
         return;
     struct hf_ship_path socket = hf_ship_path("%s/" HF_MARIADB_SOCKET, directory);
-    const char *const argv[] = {"/usr/bin/env",  "--chdir",  directory,           "mariadb-backup",
+    struct hf_program program = hf_mariadb_tool(&request->engine, "mariadb-backup");
+    const char *const argv[] = {"/usr/bin/env",  "--chdir",  directory,           program.path,
                                 "--no-defaults", "--backup", "--stream=xbstream", "--socket",
                                 socket.text,     "--user",   ship.user,           NULL};
     struct hf_child backup;

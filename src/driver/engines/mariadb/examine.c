@@ -18,7 +18,6 @@
 #include "driver/engines/server/needs.h"
 #include "driver/engines/server/slips.h"
 #include "driver/engines/server/version.h"
-#include "driver/process/command.h"
 
 #define HELP_MAX (1u << 20)
 
@@ -69,12 +68,12 @@ static int settings(const struct hf_driver_request *request, uint64_t until_ms,
     struct hf_driver_request asked = *request;
     struct hf_server_command command;
     struct hf_error error;
-    const char *program = hf_mariadb_program();
-    if (!program)
+    struct hf_program server = hf_mariadb_tool(&request->engine, NULL);
+    if (!server.installed)
         return -ENOENT;
     asked.degraded = true; /* its settings come behind the others, and all are read */
     /* It would look for plugins in the data of another server. */
-    if (hf_mariadb_begin_command(&asked, program, &command, &error) < 0 ||
+    if (hf_mariadb_begin_command(&asked, server.path, &command, &error) < 0 ||
         !hf_server_add(&command, "--skip-grant-tables") || !hf_server_add(&command, "--help") ||
         !hf_server_add(&command, "--verbose")) {
         hf_strbuf_addf(out, "%s\n", error.text);
@@ -88,8 +87,8 @@ static int places(const struct hf_driver_request *request, struct hf_strbuf *out
 {
     struct hf_server_places places;
     struct hf_server_command command;
-    const char *program = hf_mariadb_program();
-    if (!program || hf_mariadb_command(request, program, &command, NULL) < 0 ||
+    struct hf_program server = hf_mariadb_tool(&request->engine, NULL);
+    if (!server.installed || hf_mariadb_command(request, server.path, &command, NULL) < 0 ||
         hf_server_places_begin(&places, request, out, NULL) < 0 || places.count == 0)
         return -ENOENT;
     hf_mariadb_places(&command, &places);
@@ -131,7 +130,7 @@ static const char read_buffers[] =
     "SELECT CONCAT('innodb_buffer_pool_size ', @@innodb_buffer_pool_size)";
 
 static const char read_version[] =
-    "SELECT CONCAT('" HF_SERVER_VERSION_NEED "', SUBSTRING_INDEX(@@version, '.', 1))";
+    "SELECT CONCAT('" HF_SERVER_VERSION_NEED "', SUBSTRING_INDEX(@@version, '.', 2))";
 
 /* A line for each row. */
 static int ask_server(const struct hf_driver_request *request, const char *question,
@@ -168,23 +167,28 @@ static int needs(const struct hf_driver_request *request, uint64_t until_ms, str
 }
 
 /* "... Ver 10.11.6-MariaDB for ...". A worker asks one program once. */
-static unsigned installed_version(uint64_t until_ms)
+struct hf_server_version hf_mariadb_version(const struct hf_driver_engine *engine,
+                                            uint64_t until_ms)
 {
     static struct stat asked;
-    static unsigned major;
-    const char *const argv[] = {hf_mariadb_program(), "--no-defaults", "--version", NULL};
-    const struct hf_command command = {.argv = argv, .output = -1};
-    char text[256] = "";
+    static struct hf_server_version version;
+    struct hf_program server = hf_mariadb_tool(engine, NULL);
+    struct hf_server_command command = {0};
+    char text[1024] = "";
     struct stat now;
-    if (!argv[0] || hf_theirs_stat("root", argv[0], &now) < 0)
-        return 0;
-    if (major && now.st_ino == asked.st_ino && now.st_ctime == asked.st_ctime)
-        return major;
-    const char *found =
-        hf_command_read(&command, until_ms, text, sizeof(text)) == 0 ? strstr(text, "Ver ") : NULL;
+    if (!server.installed || hf_theirs_stat("root", server.path, &now) < 0)
+        return (struct hf_server_version){""};
+    if (version.text[0] && now.st_dev == asked.st_dev && now.st_ino == asked.st_ino &&
+        now.st_ctime == asked.st_ctime)
+        return version;
+    bool answered =
+        hf_server_add(&command, "%s", server.path) && hf_server_add(&command, "--no-defaults") &&
+        hf_server_add(&command, "--version") &&
+        hf_server_ask_program(&command, engine->user, until_ms, text, sizeof(text)) == 0;
+    const char *found = answered ? strstr(text, "Ver ") : NULL;
     asked = now;
-    major = found ? (unsigned)strtoul(found + strlen("Ver "), NULL, 10) : 0;
-    return major;
+    version = hf_server_version_parse(found ? found + strlen("Ver ") : "");
+    return version;
 }
 
 static int lacks(const struct hf_driver_request *request, uint64_t until_ms, struct hf_strbuf *out)
@@ -202,7 +206,7 @@ static int lacks(const struct hf_driver_request *request, uint64_t until_ms, str
                                         "file_key_management_filename",
                                         NULL};
     hf_server_needs(request, names, out);
-    hf_server_version_lacks(request, installed_version, until_ms, out);
+    hf_server_version_lacks(request, hf_mariadb_version, until_ms, out);
     char pool[32];
     hf_server_least(request, "innodb_buffer_pool_size", pool, sizeof(pool));
     hf_server_need_memory("innodb_buffer_pool_size", hf_size_parse(pool, 1), out);

@@ -17,11 +17,13 @@
 #include <jansson.h>
 #include <mysql.h>
 
+#include "base/program.h"
 #include "driver/driver.h"
 #include "driver/engines/examine.h"
 #include "driver/engines/server/answer.h"
 #include "driver/engines/server/places.h"
 #include "driver/engines/server/server.h"
+#include "driver/engines/server/version.h"
 
 /* Its files in the instance's folder (engines/server/server.h). */
 #define HF_MARIADB_SOCKET "mariadb.sock"
@@ -40,8 +42,16 @@ void hf_mariadb_remember(const struct hf_driver_request *request, struct hf_driv
 int hf_mariadb_examine(const struct hf_driver_request *request, enum hf_examination what,
                        uint64_t until_ms, struct hf_strbuf *out);
 
-/* The server's program; NULL: none is installed. */
-const char *hf_mariadb_program(void);
+/* Like hf_program_find: a tool, or the server if name is NULL. */
+struct hf_program hf_mariadb_tool(const struct hf_driver_engine *engine, const char *name);
+
+/* The release series of the server, such as 11.8. */
+struct hf_server_version hf_mariadb_version(const struct hf_driver_engine *engine,
+                                            uint64_t until_ms);
+
+/* Connector/C 3.4 requires TLS by default, even on a Unix socket. Call this before connecting. */
+void hf_mariadb_without_tls(MYSQL *client);
+
 bool hf_mariadb_is_installed(const struct hf_driver_request *request);
 
 /* Its command line up to the settings: program, file, settings of the file and of the profile. The
@@ -86,7 +96,8 @@ bool hf_mariadb_find_setting(const char *settings, const char *key, char *ret, s
 
 /* The options in data/my.cnf, overridden by "key = value" settings, as a new object of strings.
  * Returns NULL if the file exists and cannot be read. */
-json_t *hf_mariadb_options(const char *user, const char *data, const char *settings);
+json_t *hf_mariadb_options(const char *print_defaults, const char *user, const char *data,
+                           const char *settings);
 
 /* Appends a line of an option file. A server that does not know the option ignores it. */
 void hf_mariadb_option_line(const char *name, const char *value, struct hf_strbuf *out);

@@ -30,11 +30,11 @@ static void put(json_t *options, char *name, const char *value)
     (void)json_object_set_new(options, name, json_string(value));
 }
 
-static bool read_file(const char *user, const char *path, json_t *options)
+static bool read_file(const char *program, const char *user, const char *path, json_t *options)
 {
     struct hf_server_command command = {0};
     char text[32768] = "", *rest = text, *line;
-    if (!hf_server_add(&command, "/usr/bin/env") || !hf_server_add(&command, "my_print_defaults") ||
+    if (!hf_server_add(&command, "/usr/bin/env") || !hf_server_add(&command, "%s", program) ||
         !hf_server_add(&command, "--defaults-file=%s", path) ||
         !hf_server_add(&command, "--mysqld") ||
         hf_server_ask_program(&command, user, hf_monotonic_ms() + READ_MS, text, sizeof(text)) != 0)
@@ -47,14 +47,15 @@ static bool read_file(const char *user, const char *path, json_t *options)
     return true;
 }
 
-json_t *hf_mariadb_options(const char *user, const char *data, const char *settings)
+json_t *hf_mariadb_options(const char *print_defaults, const char *user, const char *data,
+                           const char *settings)
 {
     char path[PATH_MAX], text[HF_DRIVER_SETTINGS_MAX], *rest = text;
     struct hf_server_setting setting;
     struct hf_error error;
     json_auto_t *options = json_object();
     (void)snprintf(path, sizeof(path), "%s/my.cnf", data);
-    if (hf_theirs_access(user, path, F_OK) == 0 && !read_file(user, path, options))
+    if (hf_theirs_access(user, path, F_OK) == 0 && !read_file(print_defaults, user, path, options))
         return NULL;
     (void)snprintf(text, sizeof(text), "%s", settings);
     while (hf_server_next_setting(&rest, &setting, &error) > 0)

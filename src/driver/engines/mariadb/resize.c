@@ -45,6 +45,15 @@ static void write_value(const char *value, char *ret, size_t size)
     (void)snprintf(ret + used, size - used, "'");
 }
 
+/* SET GLOBAL only warns when it limits the pool. Older servers have no limit and fail the query. */
+static bool exceeds_pool_limit(struct hf_mariadb *connection, const char *bytes, uint64_t until_ms)
+{
+    return mysql_warning_count(connection->client) &&
+           hf_mariadb_ask(connection, "SELECT @@innodb_buffer_pool_size_max", until_ms) ==
+               HF_ANSWER_YES &&
+           strtoull(connection->value, NULL, 10) < strtoull(bytes, NULL, 10);
+}
+
 /* Adds the name to the text; false: the server says no, and why. */
 static bool set_one(struct hf_mariadb *connection, const char *key, const char *value,
                     uint64_t until_ms, struct hf_driver_reply *reply)
@@ -54,7 +63,15 @@ static bool set_one(struct hf_mariadb *connection, const char *key, const char *
     write_value(value, quoted, sizeof(quoted));
     (void)snprintf(statement, sizeof(statement), "SET GLOBAL %s = %s", key, quoted);
     enum hf_answer answer = hf_mariadb_ask(connection, statement, until_ms);
-    if (answer == HF_ANSWER_YES)
+    if (answer == HF_ANSWER_YES && strcmp(key, "innodb_buffer_pool_size") == 0 &&
+        exceeds_pool_limit(connection, quoted, until_ms)) {
+        hf_reply_fail(reply, HF_DRV_FAILED, 0,
+                      "innodb_buffer_pool_size_max limits the buffer pool to %s bytes; raise it "
+                      "and restart the instance",
+                      connection->value);
+        return false;
+    }
+    if (answer == HF_ANSWER_YES && connection->state == HF_MARIADB_IDLE)
         return true;
     if (answer == HF_ANSWER_ERROR && (connection->error == ER_INCORRECT_GLOBAL_LOCAL_VAR ||
                                       connection->error == ER_UNKNOWN_SYSTEM_VARIABLE)) {

@@ -73,8 +73,7 @@ json_t *hf_mariadb_restored(const struct hf_ship *ship, const json_t *cut, unsig
                                          "bind-address=127.0.0.1",
                                          "innodb-buffer-pool-load-at-startup=0",
                                          "innodb-flush-log-at-trx-commit=2"};
-    const char *program = hf_mariadb_program();
-    json_t *argv = json_pack("[s]", program ? program : "mariadbd");
+    json_t *argv = json_pack("[s]", hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, NULL).path);
     hf_ship_add(argv, "--defaults-file=%s/my.cnf", ship->into);
     hf_ship_add(argv, "--datadir=%s/data", ship->into);
     hf_ship_add(argv, "--tmpdir=%s", ship->into);
@@ -179,10 +178,13 @@ static int replay(struct hf_ship *ship, const struct span *span)
     if (said < 0 || pipe2(ends, O_CLOEXEC) < 0)
         return hf_ship_fail(ship, "cannot start mariadb-binlog: %s", strerror(errno));
     struct hf_ship_path folder = hf_ship_path("%s/binlog", ship->into);
-    json_t *reader = json_pack("[s, s, s]", "mariadb-binlog", "--no-defaults", "--local-load=.");
+    json_t *reader =
+        json_pack("[s, s, s]", hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mariadb-binlog").path,
+                  "--no-defaults", "--local-load=.");
     hf_ship_add(reader, "--verify-binlog-checksum");
-    json_t *player = json_pack("[s, s, s, s]", "mariadb", "--no-defaults", "--binary-mode",
-                               "--max-allowed-packet=1G");
+    json_t *player =
+        json_pack("[s, s, s, s]", hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mariadb").path,
+                  "--no-defaults", "--binary-mode", "--max-allowed-packet=1G");
     hf_ship_add(reader, "--start-position=%llu", span->from);
     hf_ship_add(reader, "--stop-position=%llu", span->to);
     for (unsigned n = span->first; n <= span->last; n++)
@@ -220,7 +222,9 @@ int hf_mariadb_recover(struct hf_ship *ship, const json_t *cut)
         r = hf_mariadb_restore_settings(ship, cut);
     if (r == 0)
         r = hf_ship_run(ship, ship->into,
-                        json_pack("[s, s, s, o]", "mariadb-backup", "--no-defaults", "--prepare",
+                        json_pack("[s, s, s, o]",
+                                  hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mariadb-backup").path,
+                                  "--no-defaults", "--prepare",
                                   json_sprintf("--target-dir=%s/data", ship->into)));
     if (r == 0)
         r = hf_ship_start_server(ship, hf_mariadb_restored(ship, cut, 0), false);

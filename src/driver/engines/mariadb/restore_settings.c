@@ -34,7 +34,9 @@ int hf_mariadb_restore_settings(struct hf_ship *ship, const json_t *cut)
     struct hf_strbuf HF_STRBUF_CLEANUP file;
     hf_strbuf_init(&file);
     if (!settings)
-        settings = hf_mariadb_options(ship->user, data.text, current);
+        settings =
+            hf_mariadb_options(hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "my_print_defaults").path,
+                               ship->user, data.text, current);
     if (!settings)
         return hf_ship_fail(ship, "my_print_defaults cannot read %s/my.cnf", data.text);
     hf_strbuf_addf(&file, "!include %s/backup-my.cnf\n[mysqld]\n", data.text);

@@ -55,6 +55,7 @@ int hf_mariadb_ship_open(struct hf_ship *ship, const char *socket, const char *a
     MYSQL *client = ship->connection = session.client = mysql_init(NULL);
     if (!client)
         return hf_ship_fail(ship, "out of memory");
+    hf_mariadb_without_tls(client);
     (void)mysql_options(client, MYSQL_OPT_LOCAL_INFILE, &no_files);
     (void)mysql_options(client, MYSQL_SET_CHARSET_NAME, "utf8mb4");
     return mysql_real_connect(client, "localhost", account, "", database, 0, socket, 0)
@@ -354,7 +355,9 @@ static int point(struct hf_ship *ship, json_t *ret)
 static int base(struct hf_ship *ship, const char *folder)
 {
     struct hf_ship_path settings = hf_ship_path("%s/my.cnf", ship->data);
-    json_t *argv = json_pack("[s, s, s]", "mariadb-backup", "--no-defaults", "--backup");
+    json_t *argv =
+        json_pack("[s, s, s]", hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "mariadb-backup").path,
+                  "--no-defaults", "--backup");
     hf_ship_add(argv, "--target-dir=%s", folder);
     hf_ship_add(argv, "--socket=%s", socket_of(ship).text);
     hf_ship_add(argv, "--user=%s", ship->user);

@@ -36,24 +36,22 @@ struct own {
     uint64_t ask_ms; /* when one that says nothing is asked */
 };
 
-/* Only when a version is stated: asking takes a process. "... Ver 10.11.6-MariaDB for ..." */
+/* Only when a version is stated: asking takes a process. */
 static enum hf_driver_status check_version(struct hf_server_start *start, const char *program)
 {
-    const char *const argv[] = {program, "--no-defaults", "--version", NULL};
-    const struct hf_command command = {.argv = argv, .output = -1};
-    char text[256] = "";
     unsigned wanted = start->request->engine.version;
     if (!wanted)
         return HF_DRV_OK;
-    int r = hf_command_read(&command, hf_monotonic_ms() + start->deadline_ms, text, sizeof(text));
-    const char *found = strstr(text, "Ver ");
-    if (r == -ETIMEDOUT)
-        return hf_server_refuse(start, HF_DRV_TIMEOUT, -r, "%s --version timed out after %u s",
-                                program, start->deadline_ms / 1000);
-    if (r != 0 || !found)
-        return hf_server_refuse(start, HF_DRV_FAILED, r < 0 ? -r : 0,
-                                "cannot determine the version of %s", program);
-    unsigned long version = strtoul(found + strlen("Ver "), NULL, 10);
+    uint64_t until_ms = hf_monotonic_ms() + start->deadline_ms;
+    struct hf_server_version found = hf_mariadb_version(&start->request->engine, until_ms);
+    if (!found.text[0] && hf_monotonic_ms() >= until_ms)
+        return hf_server_refuse(start, HF_DRV_TIMEOUT, ETIMEDOUT,
+                                "%s --version timed out after %u s", program,
+                                start->deadline_ms / 1000);
+    if (!found.text[0])
+        return hf_server_refuse(start, HF_DRV_FAILED, 0, "cannot determine the version of %s",
+                                program);
+    unsigned long version = strtoul(found.text, NULL, 10);
     if (version == wanted)
         return HF_DRV_OK;
     return hf_server_refuse(start, HF_DRV_NO_ENGINE, 0,
@@ -64,12 +62,14 @@ static enum hf_driver_status check_version(struct hf_server_start *start, const 
 static enum hf_driver_status find(struct hf_server_start *start)
 {
     const struct hf_driver_engine *engine = &start->request->engine;
-    const char *program = hf_mariadb_program();
+    struct hf_program server = hf_mariadb_tool(engine, NULL);
+    const char *program = server.path;
     char tables[HF_DRIVER_PATH_MAX + 8];
     struct stat found;
-    if (!program)
+    if (!server.installed)
         return hf_server_refuse(start, HF_DRV_NO_ENGINE, ENOENT,
-                                "MariaDB is not installed on this node");
+                                "MariaDB is not installed on this node%s",
+                                engine->bindir[0] ? "; check engine.bindir" : "");
     (void)snprintf(tables, sizeof(tables), "%s/mysql", engine->data);
     if (hf_theirs_stat(engine->user, tables, &found) < 0)
         return hf_server_refuse(

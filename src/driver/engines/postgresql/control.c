@@ -7,12 +7,13 @@
  * PostgreSQL's src/include/catalog/pg_control.h. Its head is the same in versions 11 to 18: system
  * identifier (8 bytes), version of the file (4), version of the catalogue (4), state (4, then 4 of
  * padding), time (8), newest checkpoint (8), that checkpoint's redo position (8) and timeline (4);
- * each in the machine's own order. Other versions are not read. The server writes the file as one
- * sector.
+ * each in the machine's own order. pg_controldata reads other versions. The server writes the file
+ * as one sector.
  */
 #include "base/clock.h"
 #include "base/theirs.h"
 #include "driver/engines/postgresql/postgresql.h"
+#include "driver/engines/postgresql/wal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -77,7 +78,8 @@ bool hf_postgresql_controldata(const struct hf_driver_engine *engine, char *ret,
     struct hf_server_command command = {0};
     unsigned version;
     return hf_postgresql_read_version(engine, &version) == 0 &&
-           hf_server_add(&command, "/usr/lib/postgresql/%u/bin/pg_controldata", version) &&
+           hf_server_add(&command, "%s",
+                         hf_postgresql_program(engine, version, "pg_controldata").path) &&
            hf_server_add(&command, "%s", engine->data) &&
            hf_server_ask_program(&command, engine->user, hf_monotonic_ms() + ASK_MS, ret, size) ==
                0;
@@ -105,6 +107,33 @@ int hf_postgresql_ask_control(const struct hf_driver_engine *engine,
         .redo = (uint64_t)high << 32 | low,
         .timeline = (uint32_t)strtoul(value_of(text, "checkpoint's TimeLineID:"), NULL, 10),
         .system = strtoull(value_of(text, "Database system identifier:"), NULL, 10),
+        .catalogue = (uint32_t)strtoul(value_of(text, "Catalog version number:"), NULL, 10),
     };
-    return ret->system ? 0 : r;
+    ret->crashed = ret->running || strncmp(state, "shutting down\n", 14) == 0 ||
+                   strncmp(state, "in crash recovery\n", 18) == 0;
+    return ret->system && ret->timeline && ret->catalogue && state[0] ? 0 : r;
+}
+
+/* Restore points and the check for damaged WAL on a replica depend on wal.c. A backup may lack the
+ * WAL of its checkpoint, so it cannot be tested until its recovery is complete. */
+const char *hf_postgresql_unknown_format(const struct hf_driver_engine *engine)
+{
+    struct hf_postgresql_control control;
+    char text[8192];
+    if (hf_postgresql_ask_control(engine, &control) < 0 ||
+        !hf_postgresql_controldata(engine, text, sizeof(text)))
+        return "pg_controldata failed or its output was not understood";
+    if ((!engine->copied && !engine->ship[0]) || hf_postgresql_has_file(engine, "backup_label"))
+        return NULL;
+    struct hf_wal wal = {
+        .user = engine->user,
+        .data = engine->data,
+        .timeline = control.timeline,
+        .next = control.redo,
+        .file_bytes = (uint32_t)strtoul(value_of(text, "Bytes per WAL segment:"), NULL, 10),
+        .page_bytes = (uint32_t)strtoul(value_of(text, "WAL block size:"), NULL, 10),
+    };
+    return hf_wal_advance(&wal) == 0 && wal.next > control.redo
+               ? NULL
+               : "its WAL cannot be decoded, which replicas and restore points require";
 }

@@ -18,18 +18,6 @@
 #define DEBIAN_CONFIG "/etc/postgresql"
 #define PATRONI_FILE "patroni.dynamic.json"
 
-struct hf_ship_path hf_postgresql_copy_program(const struct hf_driver_engine *engine,
-                                               unsigned version, const char *name)
-{
-    unsigned wanted = version ? version : engine->version;
-    for (version = wanted ? wanted : 40;; version--) {
-        struct hf_ship_path path = hf_ship_path("/usr/lib/postgresql/%u/bin/%s", version, name);
-        if (wanted || version == 14 ||
-            hf_theirs_stat(engine->user, path.text, &(struct stat){0}) == 0)
-            return path;
-    }
-}
-
 bool hf_postgresql_has_foreign_server(const struct hf_driver_request *request,
                                       struct hf_error *error)
 {
@@ -84,8 +72,7 @@ int hf_postgresql_create(const struct hf_driver_request *request, hf_driver_repl
                                           "--locale=C.UTF-8",  "--no-sync",
                                           "--auth-local=peer", "--auth-host=scram-sha-256"};
     struct hf_server_command command = {0};
-    (void)hf_server_add(&command, "%s",
-                        hf_postgresql_copy_program(&request->engine, 0, "initdb").text);
+    (void)hf_server_add(&command, "%s", hf_postgresql_program(&request->engine, 0, "initdb").path);
     (void)hf_server_add(&command, "--pgdata=%s/" HF_COPY_MAKING, request->engine.data);
     for (size_t n = 0; n < sizeof(options) / sizeof(options[0]); n++)
         (void)hf_server_add(&command, "%s", options[n]);
@@ -106,10 +93,10 @@ static struct hf_ship_path setting_in(const struct hf_driver_request *request,
 {
     struct hf_server_command command = {0};
     char text[8192];
-    (void)hf_server_add(&command, "%s",
-                        hf_postgresql_copy_program(&request->engine,
-                                                   hf_postgresql_data_version(request), "postgres")
-                            .text);
+    (void)hf_server_add(
+        &command, "%s",
+        hf_postgresql_program(&request->engine, hf_postgresql_data_version(request), "postgres")
+            .path);
     (void)hf_server_add(&command, "-C%s", name);
     (void)hf_server_add(&command, "-D%s", directory);
     if (hf_server_ask_program(&command, request->engine.user, hf_monotonic_ms() + ASK_MS, text,

@@ -48,7 +48,7 @@ static bool claim_tablespace(void *argument, const char *oid)
     char location[PATH_MAX];
     if (hf_theirs_realpath(engine->user, hf_ship_path("%s/pg_tblspc/%s", engine->data, oid).text,
                            location) &&
-        hf_postgresql_read_control(engine, &control) == 0)
+        hf_postgresql_ask_control(engine, &control) == 0)
         (void)json_object_set_new(claims->paths,
                                   hf_ship_path("%s/PG_%u_%u", location,
                                                hf_postgresql_data_version(claims->request),

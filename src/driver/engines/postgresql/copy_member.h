@@ -14,9 +14,6 @@
 
 /* ---- copy_adopt.c ---- */
 
-/* version 0: engine.version, or else the newest one that is installed. */
-struct hf_ship_path hf_postgresql_copy_program(const struct hf_driver_engine *engine,
-                                               unsigned version, const char *name);
 bool hf_postgresql_has_foreign_server(const struct hf_driver_request *request,
                                       struct hf_error *error);
 uint64_t hf_postgresql_classify(const struct hf_driver_request *request, struct hf_error *error);

@@ -91,10 +91,10 @@ static int run_pg_rewind(const struct rewind *r)
     char conninfo[HF_CONNINFO_MAX];
     if (hf_postgresql_conninfo(request, request->copy.source, conninfo, r->error) < 0)
         return -EINVAL;
-    (void)hf_server_add(&command, "%s",
-                        hf_postgresql_copy_program(&request->engine,
-                                                   hf_postgresql_data_version(request), "pg_rewind")
-                            .text);
+    (void)hf_server_add(
+        &command, "%s",
+        hf_postgresql_program(&request->engine, hf_postgresql_data_version(request), "pg_rewind")
+            .path);
     (void)hf_server_add(&command, "--source-server=%s dbname=postgres " HF_TRANSFER_OPTIONS,
                         conninfo);
     (void)hf_server_add(&command, "--target-pgdata=%s", request->engine.data);

@@ -80,7 +80,9 @@ static int back_up(struct start *start, int version, json_t *tablespaces, const 
     int r = hf_postgresql_conninfo(request, request->copy.source, conninfo, &start->error);
     if (r < 0)
         return r;
-    (void)hf_server_add(&command, "/usr/lib/postgresql/%d/bin/pg_basebackup", version);
+    (void)hf_server_add(
+        &command, "%s",
+        hf_postgresql_program(&request->engine, (unsigned)version, "pg_basebackup").path);
     (void)hf_server_add(&command, "--dbname=%s " HF_TRANSFER_OPTIONS, conninfo);
     (void)hf_server_add(&command, "--pgdata=%s/" HF_COPY_MAKING, request->engine.data);
     (void)hf_server_add(&command, "--wal-method=fetch");
@@ -359,6 +361,6 @@ bool hf_postgresql_copy_prepare(const struct hf_driver_request *request, hf_driv
     if (!prepared)
         return false;
     if (request->engine.ship[0])
-        hf_postgresql_save_unarchived(request->engine.user, request->engine.data);
+        hf_postgresql_save_unarchived(&request->engine);
     return true;
 }

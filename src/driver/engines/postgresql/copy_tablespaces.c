@@ -178,7 +178,7 @@ static bool list_original(void *argument, const char *oid)
     struct hf_postgresql_control control;
     for (uint32_t d = 0; d < request->disk_count; d++)
         if (is_below(location.text, request->disks[d].mount) &&
-            hf_postgresql_read_control(&request->engine, &control) == 0)
+            hf_postgresql_ask_control(&request->engine, &control) == 0)
             hf_ship_add(walk->obsolete, "%s/PG_%u_%u", location.text,
                         hf_postgresql_data_version(request), control.catalogue);
     return true;

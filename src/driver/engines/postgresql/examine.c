@@ -5,7 +5,6 @@
  * mounted it reads the files there as well, elsewhere only those of the command line: it looks for
  * its folder once they are taken. Of pg_hba.conf the running server says whether it would take it.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,36 +19,43 @@
 #include "driver/engines/server/needs.h"
 #include "driver/engines/server/slips.h"
 
-#define VERSIONS "/usr/lib/postgresql"
 #define BLOCK_BYTES 8192
 #define NOWHERE "/nonexistent"
 #define TAKEN_MS 2000u /* about one round of examinations */
 #define TAKEN_MAX 4u
 
-/* 0 = none has that file; "" = any. */
-static unsigned newest_installed(const char *with)
+struct library_search {
+    const struct hf_driver_engine *engine;
+    const char *file;
+    unsigned version; /* the newest that has the file; 0 = none */
+};
+
+static bool newest_with(void *user, const struct hf_program *server)
 {
-    DIR *versions = opendir(VERSIONS);
-    const struct dirent *entry;
-    unsigned newest = 0;
-    while (versions && (entry = readdir(versions)) != NULL) {
-        char path[HF_DRIVER_SETTINGS_MAX + 64];
-        unsigned version = (unsigned)strtoul(entry->d_name, NULL, 10);
-        (void)snprintf(path, sizeof(path), VERSIONS "/%u/%s", version, with);
-        if (version > newest && version < 1000 && access(path, F_OK) == 0)
-            newest = version;
-    }
-    if (versions)
-        (void)closedir(versions);
-    return newest;
+    struct library_search *search = user;
+    char path[PATH_MAX];
+    hf_postgresql_library(search->engine, server->major, search->file, path, sizeof(path));
+    if (server->major > search->version && access(path, F_OK) == 0)
+        search->version = server->major;
+    return true;
 }
 
-/* Where none is stated and none was told by who has the data, any may do. */
+static bool keep_looking(void *user, const struct hf_program *server)
+{
+    struct hf_program *wanted = user;
+    wanted->installed = !wanted->major || !server->major || server->major == wanted->major;
+    return !wanted->installed;
+}
+
+/* The daemon's event loop calls this, so it runs no program. A server in a directory without a
+ * version counts, and lacks_server checks it. */
 bool hf_postgresql_is_installed(const struct hf_driver_request *request)
 {
-    char program[64];
-    (void)snprintf(program, sizeof(program), VERSIONS "/%u/bin/postgres", request->engine.version);
-    return request->engine.version ? access(program, X_OK) == 0 : newest_installed("") > 0;
+    struct hf_program wanted = {.major = request->engine.version};
+    if (request->engine.bindir[0])
+        return hf_postgresql_program(&request->engine, 0, NULL).installed;
+    hf_program_each(HF_ENGINE_POSTGRESQL, "", keep_looking, &wanted);
+    return wanted.installed;
 }
 
 uint16_t hf_postgresql_data_version(const struct hf_driver_request *request)
@@ -89,7 +95,7 @@ static int try_once(const struct hf_driver_request *request, unsigned version, c
                     uint64_t until_ms, struct hf_strbuf *out)
 {
     static struct taken {
-        char what[HF_DRIVER_SETTINGS_MAX + sizeof(request->engine.user) + 16];
+        char what[HF_DRIVER_SETTINGS_MAX + sizeof(request->engine.user) + HF_DRIVER_PATH_MAX + 16];
         uint64_t until_ms;
     } taken[TAKEN_MAX];
     static unsigned next;
@@ -97,8 +103,8 @@ static int try_once(const struct hf_driver_request *request, unsigned version, c
     size_t before = out->length;
     if (strcmp(request->engine.data, NOWHERE) != 0)
         return try_settings(request, version, settings, until_ms, out);
-    (void)snprintf(now.what, sizeof(now.what), "%u %s\n%s", version, request->engine.user,
-                   settings);
+    (void)snprintf(now.what, sizeof(now.what), "%u %s %s\n%s", version, request->engine.user,
+                   request->engine.bindir, settings);
     for (unsigned t = 0; t < TAKEN_MAX; t++)
         if (hf_monotonic_ms() < taken[t].until_ms && strcmp(taken[t].what, now.what) == 0)
             return 0;
@@ -134,7 +140,8 @@ static int settings(const struct hf_driver_request *request, uint64_t until_ms,
     size_t before = out->length;
     unsigned version = 0;
     if (hf_postgresql_read_version(&request->engine, &version) < 0) {
-        version = request->engine.version ? request->engine.version : newest_installed("");
+        version = request->engine.version ? request->engine.version
+                                          : hf_postgresql_program(&request->engine, 0, NULL).major;
         (void)snprintf(asked.engine.data, sizeof(asked.engine.data), NOWHERE);
     }
     int r = try_once(&asked, version, request->engine.settings, until_ms, out);
@@ -298,10 +305,11 @@ static void lacks_libraries(const struct hf_driver_request *request, const char 
         const char *end = strrchr(one, '.');
         const char *so = end && strcmp(end, ".so") == 0 ? "" : ".so";
         bool own = strncmp(one, "$libdir/", 8) == 0;
-        (void)snprintf(file, sizeof(file), "lib/%s%s", own ? one + 8 : one, so);
-        unsigned version = stated ? stated : newest_installed(file);
-        (void)snprintf(path, sizeof(path), VERSIONS "/%u/%s",
-                       version ? version : newest_installed(""), file);
+        (void)snprintf(file, sizeof(file), "%s%s", own ? one + 8 : one, so);
+        struct library_search search = {&request->engine, file, stated};
+        if (!stated)
+            hf_program_each(HF_ENGINE_POSTGRESQL, "", newest_with, &search);
+        hf_postgresql_library(&request->engine, search.version, file, path, sizeof(path));
         if (one[0] == '/')
             (void)snprintf(path, sizeof(path), "%s%s", one, so);
         if (one[0])
@@ -318,6 +326,15 @@ static void lacks_memory(const struct hf_driver_request *request, struct hf_strb
     hf_postgresql_need_memory(&asked, out);
 }
 
+static void lacks_server(const struct hf_driver_request *request, struct hf_strbuf *out)
+{
+    if (request->engine.version && !hf_examined_for_people(request) &&
+        hf_postgresql_is_installed(request) &&
+        !hf_postgresql_program(&request->engine, 0, NULL).installed)
+        hf_strbuf_addf(out, "PostgreSQL %u is not installed on this node\n",
+                       request->engine.version);
+}
+
 static int lacks(const struct hf_driver_request *request, struct hf_strbuf *out)
 {
     static const char *const names[] = {
@@ -325,6 +342,7 @@ static int lacks(const struct hf_driver_request *request, struct hf_strbuf *out)
         "ssl_ca_file", "ssl_crl_file", "ssl_crl_dir", "ssl_dh_params_file", NULL};
     hf_server_needs(request, names, out);
     hf_postgresql_compare_rules(request, out);
+    lacks_server(request, out);
     lacks_memory(request, out);
     lacks_libraries(request, "shared_preload_libraries", out);
     lacks_libraries(request, "session_preload_libraries", out);
@@ -342,7 +360,7 @@ static int serves(const struct hf_driver_request *request, uint64_t until_ms, st
 {
     struct hf_postgresql_control control;
     hf_slips_databases(request, "base", "PG_VERSION", out);
-    bool writes = hf_postgresql_read_control(&request->engine, &control) == 0 && control.crashed;
+    bool writes = hf_postgresql_ask_control(&request->engine, &control) == 0 && control.crashed;
     return writes ? 0 : ask_server(request, only_reads, until_ms, out);
 }
 

@@ -35,6 +35,7 @@ driver_sources += files(
   'postgresql.c',
   'probe.c',
   'profile.c',
+  'program.c',
   'resize.c',
   'restore.c',
   'rules.c',

@@ -16,6 +16,7 @@
 #include <sys/types.h>
 
 #include "base/error.h"
+#include "base/program.h"
 #include "base/strbuf.h"
 #include "driver/driver.h"
 #include "driver/engines/examine.h"
@@ -60,6 +61,14 @@ int hf_postgresql_read_pidfile(const struct hf_driver_engine *engine,
 /* For a file of the data directory. */
 bool hf_postgresql_has_file(const struct hf_driver_engine *engine, const char *name);
 int hf_postgresql_remove_file(const struct hf_driver_engine *engine, const char *name);
+
+/* Like hf_program_find. A version of 0 means engine.version, or else the newest. */
+struct hf_program hf_postgresql_program(const struct hf_driver_engine *engine, unsigned version,
+                                        const char *name);
+
+/* The path of a file in that version's $libdir. */
+void hf_postgresql_library(const struct hf_driver_engine *engine, unsigned version,
+                           const char *name, char *ret, size_t size);
 
 /* Major version that made the data directory. */
 int hf_postgresql_read_version(const struct hf_driver_engine *engine, unsigned *ret);
@@ -125,10 +134,12 @@ struct hf_postgresql_control {
 int hf_postgresql_read_control(const struct hf_driver_engine *engine,
                                struct hf_postgresql_control *ret);
 
-/* The same, but for an unknown layout pg_controldata gives stopped, running, redo, timeline and
- * system. */
+/* The same, but pg_controldata reads an unknown layout. Use this one. */
 int hf_postgresql_ask_control(const struct hf_driver_engine *engine,
                               struct hf_postgresql_control *ret);
+
+/* Returns why the safety checks cannot work on data of an unknown newer version, or NULL. */
+const char *hf_postgresql_unknown_format(const struct hf_driver_engine *engine);
 
 /* The output of pg_controldata; false if it failed. */
 bool hf_postgresql_controldata(const struct hf_driver_engine *engine, char *ret, size_t size);

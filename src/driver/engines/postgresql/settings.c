@@ -93,10 +93,11 @@ int hf_postgresql_command(const struct hf_driver_request *request, unsigned vers
         hf_postgresql_profile_path(request->instance, profile, sizeof(profile)) < 0)
         return -EINVAL;
     /* -D says where the configuration is, and that may name other data. */
-    bool fits = hf_server_add(ret, "/usr/lib/postgresql/%u/bin/postgres", version) &&
-                hf_server_add(ret, "-D") && hf_server_add(ret, "%s", request->engine.data) &&
-                add_setting(ret, "data_directory", request->engine.data) &&
-                add_setting(ret, "cluster_name", request->instance);
+    bool fits =
+        hf_server_add(ret, "%s", hf_postgresql_program(&request->engine, version, NULL).path) &&
+        hf_server_add(ret, "-D") && hf_server_add(ret, "%s", request->engine.data) &&
+        add_setting(ret, "data_directory", request->engine.data) &&
+        add_setting(ret, "cluster_name", request->instance);
     /* Older servers have only the slow way of syncing before a recovery. */
     if (fits && version >= 14)
         fits = add_setting(ret, "recovery_init_sync_method", "syncfs");

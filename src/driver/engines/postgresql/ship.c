@@ -212,12 +212,13 @@ static int point(struct hf_ship *ship, json_t *ret)
 
 static int base(struct hf_ship *ship, const char *folder)
 {
+    struct hf_program program =
+        hf_ship_tool(ship, HF_ENGINE_POSTGRESQL,
+                     (unsigned)PQserverVersion(ship->connection) / 10000, "pg_basebackup");
     json_t *argv =
-        json_pack("[o, s, s, s, s, s, s, s, s, s, s, s]",
-                  json_sprintf("/usr/lib/postgresql/%d/bin/pg_basebackup",
-                               PQserverVersion(ship->connection) / 10000),
-                  "-D", folder, "-h", sockets_of(ship).text, "-U", ship->user, "--no-password",
-                  "--format=tar", "--wal-method=none", "--checkpoint=fast", "--label=holdfast");
+        json_pack("[o, s, s, s, s, s, s, s, s, s, s, s]", json_string(program.path), "-D", folder,
+                  "-h", sockets_of(ship).text, "-U", ship->user, "--no-password", "--format=tar",
+                  "--wal-method=none", "--checkpoint=fast", "--label=holdfast");
     hf_ship_add(argv, "--port=%u", (unsigned)hf_json_int(ship->order, "port"));
     return hf_ship_run(ship, NULL, argv);
 }

@@ -19,7 +19,8 @@ static int read_control(const struct hf_ship *ship, struct hf_postgresql_control
     struct hf_driver_engine engine = {0};
     hf_cut(engine.data, sizeof(engine.data), "%s", ship->data);
     hf_cut(engine.user, sizeof(engine.user), "%s", ship->user);
-    return hf_postgresql_read_control(&engine, ret);
+    hf_cut(engine.bindir, sizeof(engine.bindir), "%s", hf_json_text(ship->order, "bindir"));
+    return hf_postgresql_ask_control(&engine, ret);
 }
 
 static bool has_timeline(const struct hf_ship *ship, const char *log, const char *history,
@@ -157,22 +158,20 @@ static int spool_file(struct hf_ship *ship, const char *name, uint64_t redo)
 
 /* A standby marks the WAL that it receives as done, so a .ready file dates from its time as the
  * primary. It does not archive such a segment, and recycles it at its next restartpoint. */
-int hf_postgresql_fill_spool(struct hf_ship *ship)
+static int spool_ready(struct hf_ship *ship, uint64_t redo)
 {
-    struct hf_postgresql_control control;
     struct hf_ship_path status = hf_ship_path("%s/pg_wal/archive_status", ship->data);
     json_auto_t *names = hf_ship_names(NULL, status.text), *flags = json_array();
     if (hf_theirs_access(ship->user, hf_ship_path("%s/standby.signal", ship->data).text, F_OK) < 0)
         return 0;
-    if (!names || read_control(ship, &control) < 0)
+    if (!names || !redo)
         return hf_ship_fail(ship, "cannot read pg_control or %s", status.text);
     for (size_t n = 0; n < json_array_size(names); n++) {
         const char *name = json_string_value(json_array_get(names, n));
         const char *suffix = strstr(name, ".ready");
         if (!suffix)
             continue;
-        int r =
-            spool_file(ship, hf_ship_path("%.*s", (int)(suffix - name), name).text, control.redo);
+        int r = spool_file(ship, hf_ship_path("%.*s", (int)(suffix - name), name).text, redo);
         if (r < 0)
             return r;
         hf_ship_add(flags, "%s/%s", status.text, name);
@@ -188,14 +187,29 @@ int hf_postgresql_fill_spool(struct hf_ship *ship)
     return 0;
 }
 
-static int fill_spool(void *ship)
+int hf_postgresql_fill_spool(struct hf_ship *ship)
 {
-    return hf_postgresql_fill_spool(ship);
+    struct hf_postgresql_control control;
+    return spool_ready(ship, read_control(ship, &control) == 0 ? control.redo : 0);
 }
 
-void hf_postgresql_save_unarchived(const char *user, const char *data)
+struct spooling {
+    struct hf_ship ship;
+    struct hf_postgresql_control control;
+};
+
+static int fill_spool(void *argument)
 {
-    (void)hf_theirs_do(user, fill_spool, &(struct hf_ship){.user = user, .data = data});
+    struct spooling *spooling = argument;
+    return spool_ready(&spooling->ship, spooling->control.redo);
+}
+
+/* pg_control is read first, because hf_theirs_do cannot run pg_controldata. */
+void hf_postgresql_save_unarchived(const struct hf_driver_engine *engine)
+{
+    struct spooling spooling = {.ship = {.user = engine->user, .data = engine->data}};
+    if (hf_postgresql_ask_control(engine, &spooling.control) == 0)
+        (void)hf_theirs_do(engine->user, fill_spool, &spooling);
 }
 
 void hf_postgresql_queue_history(const char *user, const char *data)

@@ -14,7 +14,9 @@ struct hf_ship_path hf_postgresql_tool(const struct hf_ship *ship, const char *d
     char version[16] = "";
     (void)hf_theirs_text(ship->user, hf_ship_path("%s/PG_VERSION", data).text, version,
                          sizeof(version));
-    return hf_ship_path("/usr/lib/postgresql/%lu/bin/%s", strtoul(version, NULL, 10), name);
+    return hf_ship_path(
+        "%s",
+        hf_ship_tool(ship, HF_ENGINE_POSTGRESQL, (unsigned)strtoul(version, NULL, 10), name).path);
 }
 
 bool hf_postgresql_is_segment(const char *name)

@@ -2,6 +2,7 @@
 #ifndef HF_DRIVER_POSTGRESQL_SHIPPER_H
 #define HF_DRIVER_POSTGRESQL_SHIPPER_H
 
+#include "driver/driver.h"
 #include "driver/ship/ship.h"
 
 extern const struct hf_shipper hf_postgresql_shipper;
@@ -28,7 +29,7 @@ bool hf_postgresql_is_orphan(const struct hf_ship *ship, const json_t *bases, co
 #define HF_POSTGRESQL_SPOOL "pg_wal/holdfast-backlog"
 int hf_postgresql_fill_spool(struct hf_ship *ship);
 /* The same as root, before a standby starts. The backlog job retries and reports a failure. */
-void hf_postgresql_save_unarchived(const char *user, const char *data);
+void hf_postgresql_save_unarchived(const struct hf_driver_engine *engine);
 
 /* A recovery with archive_mode = off does not archive the history of its new timeline, so the next
  * recovery would choose the same timeline. This queues the newest history file for the archiver. */

@@ -90,8 +90,8 @@ static void library(const struct next *next, const char *name)
     hf_slips_path(&next->slips, name, path);
     const char *user = next->slips.user.name;
     if (hf_theirs_access(user, path, F_OK) < 0 && (own || !strchr(name, '/')))
-        (void)snprintf(path, PATH_MAX, "/usr/lib/postgresql/%u/lib/%s", next->version,
-                       own ? name + 8 : name);
+        hf_postgresql_library(next->slips.engine, next->version, own ? name + 8 : name, path,
+                              PATH_MAX);
     struct stat found;
     if (hf_theirs_stat(user, path, &found) < 0 || S_ISDIR(found.st_mode))
         memcpy(path + strlen(path), ".so", 4);

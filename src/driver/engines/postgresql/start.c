@@ -47,7 +47,6 @@ struct control {
 static enum hf_driver_status choose_version(struct hf_server_start *start, unsigned *ret)
 {
     const struct hf_driver_engine *engine = &start->request->engine;
-    char program[64];
     int r = hf_postgresql_read_version(engine, ret);
     if (r < 0)
         return hf_server_refuse(start, HF_DRV_NO_ENGINE, -r,
@@ -58,12 +57,20 @@ static enum hf_driver_status choose_version(struct hf_server_start *start, unsig
                                 "%s was created by PostgreSQL %u, but engine.version is %u; run "
                                 "pg_upgrade or correct engine.version",
                                 engine->data, *ret, engine->version);
-    (void)snprintf(program, sizeof(program), "/usr/lib/postgresql/%u/bin/postgres", *ret);
-    if (access(program, X_OK) < 0)
-        return hf_server_refuse(start, HF_DRV_NO_ENGINE, errno,
-                                "PostgreSQL %u is not installed on this node: "
-                                "%s: %s",
-                                *ret, program, strerror(errno));
+    struct hf_program server = hf_postgresql_program(engine, *ret, NULL);
+    if (!server.installed)
+        return hf_server_refuse(
+            start, HF_DRV_NO_ENGINE, ENOENT,
+            "PostgreSQL %u is not installed on this node: %s: not found%s", *ret, server.path,
+            engine->bindir[0] ? "; check engine.bindir"
+                              : ", nor in another package layout; install it or set engine.bindir");
+    const char *obstacle = *ret > hf_engine(HF_ENGINE_POSTGRESQL)->newest[0]
+                               ? hf_postgresql_unknown_format(engine)
+                               : NULL;
+    if (obstacle)
+        return hf_server_refuse(start, HF_DRV_NO_ENGINE, EPROTONOSUPPORT,
+                                "cannot manage PostgreSQL %u safely: %s; upgrade Holdfast", *ret,
+                                obstacle);
     return HF_DRV_OK;
 }
 
@@ -176,7 +183,7 @@ static enum hf_driver_status prepare(struct hf_server_start *start)
     hf_postgresql_find_collected(&start->request->engine, &control->collected);
     /* For what recoveries take (daemon/modules/recovery): without it that is not measured, no more.
      */
-    control->known = hf_postgresql_read_control(&start->request->engine, &control->before) == 0;
+    control->known = hf_postgresql_ask_control(&start->request->engine, &control->before) == 0;
     control->signal_ms = hf_monotonic_ms() + ADMIT_MS;
     start->more = more;
     return watch_data(start);
@@ -272,7 +279,7 @@ static void note_replayed(struct hf_server_start *start)
     const struct hf_postgresql_control *before = &control->before;
     struct hf_postgresql_control now;
     bool known = control->known && (before->stopped || before->crashed) &&
-                 hf_postgresql_read_control(&start->request->engine, &now) == 0 &&
+                 hf_postgresql_ask_control(&start->request->engine, &now) == 0 &&
                  now.redo >= before->redo;
     hf_postgresql_relink_tablespaces(start->request);
     start->reply.log_known = known;

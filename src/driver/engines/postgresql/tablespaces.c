@@ -188,7 +188,7 @@ void hf_postgresql_make_temporary(const struct hf_driver_request *request,
     char folder[PATH_MAX];
     unsigned version = 0;
     if (hf_postgresql_read_version(&request->engine, &version) < 0 ||
-        hf_postgresql_read_control(&request->engine, &control) < 0)
+        hf_postgresql_ask_control(&request->engine, &control) < 0)
         return;
     (void)snprintf(making.version, sizeof(making.version), "PG_%u_%u", version, control.catalogue);
     (void)snprintf(folder, sizeof(folder), "%s/pg_tblspc", data);

@@ -36,7 +36,7 @@ socklen_t hf_server_socket_address(const char *text, uint16_t port, struct socka
 }
 
 /* As the server does: the address may not be up yet, and old connections may linger. */
-static bool is_taken(const char *text, uint16_t port)
+bool hf_server_is_bound(const char *text, uint16_t port)
 {
     struct sockaddr_storage address;
     socklen_t length = hf_server_socket_address(text, port, &address);
@@ -111,7 +111,7 @@ bool hf_server_port_taken(const struct hf_driver_request *request, char *ret, si
     char who[64] = "another program";
     uint16_t port = (uint16_t)request->engine.port;
     const char *address = request->addresses.node;
-    for (unsigned k = 0; port && address && !is_taken(address, port); k++)
+    for (unsigned k = 0; port && address && !hf_server_is_bound(address, port); k++)
         address = hf_driver_address(request, k);
     if (!port || !address)
         return false;

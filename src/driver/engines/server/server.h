@@ -48,6 +48,9 @@ int hf_server_clear(const char *instance, struct hf_error *error);
  * and what to do. */
 bool hf_server_port_taken(const struct hf_driver_request *request, char *ret, size_t size);
 
+/* Whether a socket on this node listens on that address and port. */
+bool hf_server_is_bound(const char *text, uint16_t port);
+
 /* Returns the length of *ret, or 0 if the text is not an IP address. */
 socklen_t hf_server_socket_address(const char *text, uint16_t port, struct sockaddr_storage *ret);
 

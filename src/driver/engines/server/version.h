@@ -10,15 +10,24 @@
 #include "base/strbuf.h"
 #include "driver/driver.h"
 
-#define HF_SERVER_VERSION_NEED "major-version " /* and the number */
+#define HF_SERVER_VERSION_NEED "major-version " /* released nodes read only the first number */
 
-/* The installed major version; 0 = it cannot be told. */
-typedef unsigned hf_server_version_fn(uint64_t until_ms);
+/* "16", or "11.8" for an engine with release series; "" = unknown. */
+struct hf_server_version {
+    char text[24];
+};
 
-/* Adds a line where has is not for this instance. ran: the one that ran its data last, 0 = that is
- * not known. */
-void hf_server_version_judge(const struct hf_driver_request *request, unsigned has, unsigned ran,
-                             struct hf_strbuf *out);
+/* Takes up to two numbers from the start of text. */
+struct hf_server_version hf_server_version_parse(const char *text);
+struct hf_server_version hf_server_version_major(unsigned major);
+
+/* Returns the installed version. */
+typedef struct hf_server_version hf_server_version_fn(const struct hf_driver_engine *engine,
+                                                      uint64_t until_ms);
+
+/* Adds a line where has is not for this instance. ran: the one that ran its data last. */
+void hf_server_version_judge(const struct hf_driver_request *request, struct hf_server_version has,
+                             struct hf_server_version ran, struct hf_strbuf *out);
 
 /* The same for HF_EXAMINE_LACKS; it asks only when there is something to compare with. */
 void hf_server_version_lacks(const struct hf_driver_request *request,

@@ -34,6 +34,7 @@ int hf_sqlserver_examine(const struct hf_driver_request *request, enum hf_examin
         return 0;
     case HF_EXAMINE_SERVES:
         hf_sqlserver_key_serves(request, out);
+        hf_sqlserver_agent_check(request, out);
         return hf_sqlserver_serves(request, until_ms, out);
     case HF_EXAMINE_CHECKS:
         return hf_sqlserver_health_try(request, until_ms, out);

@@ -16,6 +16,15 @@ void hf_sqlserver_state_login(const struct hf_driver_request *request, struct hf
 void hf_sqlserver_state_edition(const struct hf_driver_request *request, struct hf_strbuf *out);
 void hf_sqlserver_state_memory(const struct hf_driver_request *request, struct hf_strbuf *out);
 
+/* Whether a boolean setting is on, in engine.settings or else in the node's mssql.conf. */
+bool hf_sqlserver_is_enabled(const struct hf_driver_request *request, const char *name);
+
+/* Whether the server is to listen only on its virtual IP address. */
+bool hf_sqlserver_binds_address(const struct hf_driver_request *request);
+
+/* Adds a line if SQL Server Agent is enabled but cannot reach the running server. */
+void hf_sqlserver_agent_check(const struct hf_driver_request *request, struct hf_strbuf *out);
+
 /* Whether new databases would come to lie on the instance's disks, mounted or not. */
 void hf_sqlserver_folders_check(const struct hf_driver_request *request, struct hf_strbuf *out);
 

@@ -149,6 +149,31 @@ static void stated_or_nodes(const struct hf_driver_request *request, const char 
         (void)setting(request, name, ret, &error);
 }
 
+bool hf_sqlserver_is_enabled(const struct hf_driver_request *request, const char *name)
+{
+    char value[PATH_MAX];
+    stated_or_nodes(request, name, value);
+    return hf_sqlserver_is_true(value);
+}
+
+/* The server listens on one address or on all. SQL Server Agent connects to the local host, so it
+ * needs all, but that must not take the port from another instance. */
+bool hf_sqlserver_binds_address(const struct hf_driver_request *request)
+{
+    return request->address[0] && !request->addresses.more_count &&
+           (request->engine.port_shared || !hf_sqlserver_is_enabled(request, "sqlagent.enabled"));
+}
+
+void hf_sqlserver_agent_check(const struct hf_driver_request *request, struct hf_strbuf *out)
+{
+    if (hf_sqlserver_is_enabled(request, "sqlagent.enabled") &&
+        hf_server_main_process(request->instance, 0) > 0 &&
+        hf_server_is_bound(request->address, request->engine.port) &&
+        !hf_server_is_bound("127.0.0.1", request->engine.port))
+        hf_strbuf_add(out, "SQL Server Agent jobs may not run, because the server does not listen "
+                           "on localhost; give the instance its own engine.port and restart it\n");
+}
+
 void hf_sqlserver_folders_check(const struct hf_driver_request *request, struct hf_strbuf *out)
 {
     static const char *const keys[] = {"filelocation.defaultdatadir", "filelocation.defaultlogdir"};
@@ -258,6 +283,13 @@ static void lacks_licence(const struct hf_driver_request *request, struct hf_str
                       ": the licence has not been accepted on this node; run mssql-conf setup\n");
 }
 
+static struct hf_server_version installed_version(const struct hf_driver_engine *engine,
+                                                  uint64_t until_ms)
+{
+    (void)engine;
+    return hf_server_version_major(hf_sqlserver_version(until_ms));
+}
+
 void hf_sqlserver_lacks(const struct hf_driver_request *request, uint64_t until_ms,
                         struct hf_strbuf *out)
 {
@@ -268,8 +300,12 @@ void hf_sqlserver_lacks(const struct hf_driver_request *request, uint64_t until_
         lacks_memory(request, out);
     if (!hf_sqlserver_can_talk())
         hf_strbuf_add(out, HF_SQLSERVER_NO_LIBRARY "\n");
+    if (!hf_sqlserver_setting(request, HF_SQLSERVER_STRICT, path, sizeof(path)) &&
+        hf_sqlserver_is_enabled(request, HF_SQLSERVER_STRICT))
+        hf_strbuf_add(out,
+                      CONF_FILE " sets " HF_SQLSERVER_STRICT ": " HF_SQLSERVER_STRICT_TEXT "\n");
     hf_sqlserver_key_lacks(request, out);
-    hf_server_version_lacks(request, hf_sqlserver_version, until_ms, out);
+    hf_server_version_lacks(request, installed_version, until_ms, out);
     if (!hf_server_comes_along(request, CONF_FILE))
         lacks_licence(request, out);
     for (size_t k = 0; k < sizeof(files) / sizeof(files[0]); k++) {

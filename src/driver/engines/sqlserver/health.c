@@ -11,7 +11,6 @@
 #include "driver/engines/server/checks.h"
 #include "driver/engines/sqlserver/sqlserver.h"
 
-#define BEING_RECOVERED 922u
 #define NEVER 6u
 
 enum { COLUMN_TYPE = 1, COLUMN_NAME, COLUMN_STATE };
@@ -73,7 +72,7 @@ static void run_check(struct hf_sqlserver_health *health, const struct hf_driver
     if (answer == HF_ANSWER_YES &&
         (!check->expect[0] || strcmp(connection.value, check->expect) == 0))
         return;
-    bool early = connection.fault == HF_SQLSERVER_SAID && connection.error == BEING_RECOVERED;
+    bool early = hf_sqlserver_sign(&connection) == HF_SQLSERVER_STARTS;
     health->check_failed = answer != HF_ANSWER_ERROR ||
                            (!early && hf_sqlserver_sign(&connection) != HF_SQLSERVER_DENIES);
     if (answer == HF_ANSWER_NOT_YET)
@@ -130,7 +129,8 @@ bool hf_sqlserver_health_recovers(struct hf_sqlserver_health *health,
         answer = hf_sqlserver_ask(&connection, HF_SQLSERVER_RECOVERING, until_ms, NULL);
     unsigned rows = answer == HF_ANSWER_YES ? connection.rows : 0;
     hf_sqlserver_close(&connection);
-    if (answer == HF_ANSWER_NOT_YET)
+    if (answer == HF_ANSWER_NOT_YET ||
+        (answer == HF_ANSWER_ERROR && hf_sqlserver_sign(&connection) == HF_SQLSERVER_STARTS))
         return true;
     health->recovering[0] = '\0';
     if (!rows)

@@ -8,6 +8,7 @@
 #include "driver/engines/sqlserver/sqlserver.h"
 
 static const char *const keys[] = {
+    "bulkadmin.allowedpathslist",
     "control.alternatewritethrough",
     "control.hestacksize",
     "control.stoponguestprocessfault",

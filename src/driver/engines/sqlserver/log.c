@@ -77,6 +77,26 @@ void hf_sqlserver_log_reason(const char *path, off_t offset, char *ret, size_t s
     hf_server_log_reason(path, offset, &(struct hf_log_words){weigh_end, begin}, ret, size);
 }
 
+bool hf_sqlserver_log_recovered(const char *path, off_t offset)
+{
+    char text[HF_SERVER_LOG_MAX + 1];
+    text[hf_server_read_log(path, offset, text)] = '\0';
+    return strstr(text, " Recovery is complete.") != NULL;
+}
+
+bool hf_sqlserver_log_crashed(const struct hf_driver_request *request)
+{
+    static const char fatal[] = "This program has encountered a fatal error";
+    char path[PATH_MAX], text[HF_SERVER_LOG_MAX + 1];
+    bool crashed = false;
+    (void)hf_server_log(request->instance, request->engine.type, path, sizeof(path));
+    text[hf_server_read_log(path, 0, text)] = '\0';
+    for (char *rest = text, *line; (line = strsep(&rest, "\r\n")) != NULL;)
+        crashed = strncmp(line, fatal, strlen(fatal)) == 0 ||
+                  (crashed && !strstr(line, "Server process ID is"));
+    return crashed;
+}
+
 /* Without a line that is news ret stays; the first one may be read in part. Returns the log's size.
  */
 static off_t read_title(const struct hf_driver_request *request, off_t offset, char *ret,

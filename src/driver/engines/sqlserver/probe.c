@@ -28,6 +28,7 @@
 #define LATE_MS 2000u  /* a result may be, beyond its turn */
 #define ROWS_MS 200u   /* for the other rows of a result */
 #define AGAIN_MS 1000u /* between connections to a server that is away */
+#define CRASH_MS 1000u /* between checks for a crash */
 
 struct probe {
     const struct hf_driver_request *request;
@@ -178,6 +179,22 @@ static bool is_at_work(struct probe *probe)
         works = !hf_server_is_stopped(now.of[p].pid);
     probe->work = now;
     return works;
+}
+
+/* After a crash, the first process stops the server and stays alive to dump it. A dump that is not
+ * fatal also stops the server, so the log decides. */
+static void look_for_crash(struct probe *probe)
+{
+    struct hf_driver_reply reply = {0};
+    pid_t pids[HF_SERVER_WORK_MAX];
+    int count = hf_server_processes(probe->request->instance, pids, HF_SERVER_WORK_MAX);
+    bool stopped = false;
+    for (int p = 0; p < count; p++)
+        stopped |= hf_server_is_stopped(pids[p]);
+    if (!stopped || !hf_sqlserver_log_crashed(probe->request))
+        return;
+    hf_reply_fail(&reply, HF_DRV_ENGINE_EXIT, 0, "the server crashed and is writing a dump");
+    tell(probe, &reply);
 }
 
 /* The first look only notes what it has done. */
@@ -345,7 +362,7 @@ static void await(const struct probe *probe)
 {
     struct pollfd wait[] = {{.fd = awaited(&probe->stream), .events = POLLIN},
                             {.fd = awaited(&probe->between), .events = POLLIN}};
-    uint64_t until_ms = probe->look_ms;
+    uint64_t until_ms = least(probe->look_ms, hf_monotonic_ms() + CRASH_MS);
     if (probe->stream.state == HF_SQLSERVER_CLOSED)
         until_ms = least(until_ms, probe->open_ms);
     if (may_bridge(probe) && wait[1].fd < 0)
@@ -367,6 +384,7 @@ void hf_sqlserver_probe(const struct hf_driver_request *request, hf_driver_reply
     probe.open_ms = hf_monotonic_ms() + hf_process_first_ms(probe.interval_ms);
     while (!probe.unheard) {
         await(&probe);
+        look_for_crash(&probe);
         follow(&probe);
         bridge(&probe);
         if (hf_monotonic_ms() >= probe.look_ms)

@@ -70,15 +70,36 @@ static bool is_in_section(const char *key, const char *section)
     return strncasecmp(key, section, length) == 0 && key[length] == '.' && key[length + 1];
 }
 
+bool hf_sqlserver_is_true(const char *value)
+{
+    static const char *const words[] = {"1", "true", "on", "yes", "y"};
+    for (size_t w = 0; w < COUNT(words); w++)
+        if (strcasecmp(value, words[w]) == 0)
+            return true;
+    return false;
+}
+
+static const char not_a_key[] =
+    "expected a section.key name from mssql.conf, such as memory.memorylimitmb (see "
+    "mssql-conf list); set sp_configure options in SQL Server itself";
+
+static bool has_documented_section(const char *key)
+{
+    static const char *const sections[] = {
+        "bulkadmin",  "control",      "coredump",      "distributedtransaction",
+        "errorlog",   "eula",         "extensibility", "filelocation",
+        "hadr",       "language",     "memory",        "network",
+        "sqlagent",   "sqlconnector", "telemetry",     "traceflag",
+        "uncmapping", "wmi"};
+    for (size_t n = 0; n < COUNT(sections); n++)
+        if (is_in_section(key, sections[n]))
+            return true;
+    return false;
+}
+
 /* NULL: nothing that can be told without the server's tools. */
 static const char *fault_of(const struct hf_server_setting *setting)
 {
-    static const char *const sections[] = {"control",      "coredump",  "distributedtransaction",
-                                           "errorlog",     "eula",      "extensibility",
-                                           "filelocation", "hadr",      "language",
-                                           "memory",       "network",   "sqlagent",
-                                           "telemetry",    "traceflag", "uncmapping",
-                                           "wmi"};
     const char *key = setting->key, *value = setting->value;
     if (strcasecmp(key, "servername") == 0)
         return value[0] && strlen(value) <= 128 ? NULL
@@ -88,11 +109,10 @@ static const char *fault_of(const struct hf_server_setting *setting)
         return "expected a number of megabytes without a unit (24576 for 24 GB)";
     if (is_memory && strtod(value, NULL) < MEMORY_LEAST_MB)
         return "the value is in megabytes and must be at least 2048 (24576 for 24 GB)";
-    for (size_t s = 0; s < COUNT(sections); s++)
-        if (is_in_section(key, sections[s]))
-            return NULL;
-    return "expected a section.key name from mssql.conf, such as memory.memorylimitmb (see "
-           "mssql-conf list); set sp_configure options in SQL Server itself";
+    if (strcasecmp(key, HF_SQLSERVER_STRICT) == 0 && hf_sqlserver_is_true(value))
+        return HF_SQLSERVER_STRICT_TEXT;
+    const char *dot = strchr(key, '.');
+    return dot && dot > key && dot[1] ? NULL : not_a_key;
 }
 
 /* Holdfast's own, and those that have commands of their own. */
@@ -138,6 +158,8 @@ static void check_one(const struct hf_driver_request *request,
         hf_strbuf_addf(
             out, "setting %s: not recognized by this SQL Server version (see mssql-conf list)",
             key);
+    else if (!known && !has_documented_section(key) && nearest)
+        hf_strbuf_addf(out, "setting %s: %s", key, not_a_key);
     else if (!known && !documented && hf_examined_for_people(request))
         hf_strbuf_addf(
             hf_strbuf_tag(out, HF_FINDING_DOUBTFUL),

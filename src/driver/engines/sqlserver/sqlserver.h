@@ -78,6 +78,14 @@ int hf_sqlserver_conf(const struct hf_driver_request *request, struct hf_strbuf 
 /* Adds a line for each of engine.settings that the server would not take, or pass over. */
 void hf_sqlserver_settings_check(const struct hf_driver_request *request, struct hf_strbuf *out);
 
+/* Whether a value in mssql.conf means true. */
+bool hf_sqlserver_is_true(const char *value);
+
+#define HF_SQLSERVER_STRICT "network.forcestrict"
+#define HF_SQLSERVER_STRICT_TEXT                                                                   \
+    "it requires TDS 8, which Holdfast's health checks do not support; use "                       \
+    "network.forceencryption instead"
+
 /* ---- known_settings.c ---- */
 
 /* The documented key that is this one, or most like it; NULL: none is near. */
@@ -112,6 +120,12 @@ bool hf_sqlserver_advances(const struct hf_driver_request *request, off_t offset
 /* Its last line from offset on that is not about a login; without one ret stays. */
 void hf_sqlserver_log_last(const struct hf_driver_request *request, off_t offset, char *ret,
                            size_t size);
+
+/* Whether the log from offset on reports that all databases have been started. */
+bool hf_sqlserver_log_recovered(const char *path, off_t offset);
+
+/* Whether the log reports a fatal error since the last start. */
+bool hf_sqlserver_log_crashed(const struct hf_driver_request *request);
 
 /* Why it ended, by its log from offset on; "" = it does not say. */
 void hf_sqlserver_log_reason(const char *path, off_t offset, char *ret, size_t size);

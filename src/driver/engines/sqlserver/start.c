@@ -17,11 +17,14 @@
 #include "base/theirs.h"
 #include "driver/engines/server/start.h"
 #include "driver/engines/server/version.h"
+#include "driver/engines/sqlserver/examine.h"
 #include "driver/engines/sqlserver/key.h"
 
 #define LOOK_MS 50u
 #define PAUSE_SHARE 20u /* of the time so far: between two questions */
 #define PAUSE_MAX_MS 1000u
+#define DATABASES_MS 30000u /* for the log to report that all databases have been started */
+#define LOGIN_MS 5000u      /* for a refused login to be accepted after that */
 #define MACHINE_KEY HF_SQLSERVER_KEY_FILE
 
 struct own {
@@ -31,7 +34,9 @@ struct own {
     struct hf_sqlserver_progress progress;
     char last[HF_DRIVER_TEXT_MAX]; /* line of its log */
     uint64_t launched_ms, ask_ms;
-    unsigned version; /* that is installed */
+    uint64_t answers_ms;   /* since when the server has seemed ready; 0 = it does not */
+    uint64_t recovered_ms; /* when the log reported the end of recovery; 0 = not yet */
+    unsigned version;      /* that is installed */
 };
 
 /* 0, or why it is no file with something in it that its user can read. */
@@ -77,7 +82,8 @@ static enum hf_driver_status check_version(struct hf_server_start *start)
                                 "version %u is required, but the installed version is unknown "
                                 "because no mssql-server package was found",
                                 stated ? stated : ran);
-    hf_server_version_judge(start->request, has, ran, &why);
+    hf_server_version_judge(start->request, hf_server_version_major(has),
+                            hf_server_version_major(ran), &why);
     if (!why.length)
         return HF_DRV_OK;
     start->reply.finding = HF_FINDING_OTHER_VERSION;
@@ -95,6 +101,13 @@ static enum hf_driver_status find(struct hf_server_start *start)
                                 "SQL Server is not installed on this node: " HF_SQLSERVER_PROGRAM);
     if (!hf_sqlserver_can_talk())
         return hf_server_refuse(start, HF_DRV_NO_ENGINE, ENOENT, HF_SQLSERVER_NO_LIBRARY);
+    if (hf_sqlserver_is_enabled(start->request, HF_SQLSERVER_STRICT))
+        return hf_server_refuse(start, HF_DRV_FAILED, EINVAL,
+                                "setting " HF_SQLSERVER_STRICT ": " HF_SQLSERVER_STRICT_TEXT);
+    if (strchr(start->request->address, ':') && hf_sqlserver_binds_address(start->request))
+        return hf_server_refuse(start, HF_DRV_FAILED, EAFNOSUPPORT,
+                                "SQL Server cannot bind to a single IPv6 address; use an IPv4 "
+                                "address, or a list with both");
     (void)hf_server_add(&start->command, HF_SQLSERVER_PROGRAM);
     enum hf_driver_status status = find_files(start);
     return status == HF_DRV_OK ? check_version(start) : status;
@@ -123,12 +136,15 @@ static enum hf_driver_status prepare(struct hf_server_start *start)
     char taken[HF_DRIVER_TEXT_MAX];
     if (hf_server_port_taken(request, taken, sizeof(taken)))
         return hf_server_refuse(start, HF_DRV_ENGINE_EXIT, EADDRINUSE, "%s", taken);
+    /* If another program has the port on some address, serving matters more than Agent jobs. */
+    bool binds = hf_sqlserver_binds_address(request) ||
+                 (request->address[0] && !request->addresses.more_count &&
+                  hf_server_is_bound("0.0.0.0", request->engine.port));
     *own = (struct own){.launched_ms = hf_monotonic_ms(), .version = own->version};
     (void)snprintf(own->port, sizeof(own->port), "MSSQL_TCP_PORT=%u", request->engine.port);
     (void)snprintf(own->address, sizeof(own->address), "MSSQL_IP_ADDRESS=%s", request->address);
     own->more[0] = own->port;
-    /* The server takes no list. Without the variable, it listens on all addresses. */
-    own->more[1] = request->address[0] && !request->addresses.more_count ? own->address : NULL;
+    own->more[1] = binds ? own->address : NULL;
     start->more = own->more;
     hf_sqlserver_ran_launch(request, &start->user, own->version);
     int r = hf_sqlserver_furnish(start);
@@ -159,19 +175,14 @@ static void note(struct hf_server_start *start, const char *text)
     hf_sqlserver_log_note(start->request, text);
 }
 
-/* Whether the answer, which is no good one, is of a server that serves others. */
-static bool refuses(struct hf_server_start *start)
+/* The server listens before it starts its databases, and can briefly refuse a valid login. Both
+ * waits are limited: the log line can be missed, and a wrong password must not cause an outage. */
+static bool has_settled(const struct hf_server_start *start, bool refused, uint64_t now_ms)
 {
-    const struct hf_sqlserver *connection = &((struct own *)start->own)->connection;
-    enum hf_sqlserver_sign sign = hf_sqlserver_sign(connection);
-    char text[HF_DRIVER_TEXT_MAX];
-    if (connection->fault != HF_SQLSERVER_SAID || sign == HF_SQLSERVER_AWAY ||
-        sign == HF_SQLSERVER_STARTS)
-        return false;
-    (void)snprintf(text, sizeof(text), "the server is running, but Holdfast cannot query it: %s",
-                   connection->text);
-    note(start, text);
-    return true;
+    const struct own *own = start->own;
+    uint64_t waited_ms = now_ms - own->answers_ms;
+    return waited_ms >= DATABASES_MS || waited_ms >= start->deadline_ms / 2 ||
+           (own->recovered_ms && (!refused || now_ms >= own->recovered_ms + LOGIN_MS));
 }
 
 static bool serves(struct hf_server_start *start)
@@ -179,6 +190,8 @@ static bool serves(struct hf_server_start *start)
     struct own *own = start->own;
     if (!own->progress.at_ms)
         (void)advances(start);
+    if (!own->recovered_ms && hf_sqlserver_log_recovered(start->log, start->log_offset))
+        own->recovered_ms = hf_monotonic_ms();
     if (hf_monotonic_ms() < own->ask_ms)
         return false;
     enum hf_answer answer = ask(start, hf_monotonic_ms() + PAUSE_MAX_MS);
@@ -186,10 +199,26 @@ static bool serves(struct hf_server_start *start)
         return false;
     uint64_t now_ms = hf_monotonic_ms(), pause_ms = (now_ms - own->launched_ms) / PAUSE_SHARE;
     own->ask_ms = now_ms + (pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS);
-    if (answer == HF_ANSWER_YES)
-        return own->connection.rows == 0;
-    own->progress.asked += own->connection.fault == HF_SQLSERVER_SAID;
-    return refuses(start);
+    bool said = answer == HF_ANSWER_ERROR && own->connection.fault == HF_SQLSERVER_SAID;
+    bool refused = said && hf_sqlserver_sign(&own->connection) >= HF_SQLSERVER_DENIES;
+    own->progress.asked += said;
+    if (!refused && (answer != HF_ANSWER_YES || own->connection.rows)) {
+        own->answers_ms = 0;
+        return false;
+    }
+    own->answers_ms = own->answers_ms ? own->answers_ms : now_ms;
+    if (refused)
+        own->ask_ms = now_ms + PAUSE_MAX_MS / 2;
+    if (!has_settled(start, refused, now_ms))
+        return false;
+    if (refused) {
+        char text[HF_DRIVER_TEXT_MAX];
+        (void)snprintf(text, sizeof(text),
+                       "the server is running, but Holdfast cannot query it: %s",
+                       own->connection.text);
+        note(start, text);
+    }
+    return true;
 }
 
 static const char *progress(const struct hf_server_start *start)

@@ -208,7 +208,7 @@ static int tests(void)
 
 int main(void)
 {
-    if (geteuid() != 0 || !hf_mariadb_program()) {
+    if (geteuid() != 0 || !hf_program_find(HF_ENGINE_MARIADB, "", 0, NULL).installed) {
         (void)fputs("skipped: needs root and MariaDB\n", stderr);
         return 77;
     }

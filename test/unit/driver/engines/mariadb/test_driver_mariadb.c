@@ -268,6 +268,30 @@ static void test_degraded(void **state)
     mariadb_must_stop(&request);
 }
 
+static void test_pool_grows_after_a_degraded_start(void **state)
+{
+    struct hf_driver_request request = mariadb_request();
+    struct hf_driver_reply reply;
+    char found[64];
+    (void)state;
+    mariadb_settings(&request, "innodb_buffer_pool_size = 64M");
+    (void)strcpy(request.engine.degraded, "innodb_buffer_pool_size = 16M\n");
+    request.degraded = true;
+    (void)mariadb_must_start(&request);
+    request.degraded = false;
+    hf_mariadb_resize(&request, &reply);
+    assert_int_equal(reply.status, HF_DRV_OK);
+    mariadb_query(
+        &request,
+        "SELECT CONCAT(@@innodb_buffer_pool_size >> 20, ' ', @@innodb_buffer_pool_size_max >> 20)",
+        found, sizeof(found), NULL);
+    assert_string_equal(found, "64 64");
+    mariadb_settings(&request, "innodb_buffer_pool_size = 128M");
+    hf_mariadb_resize(&request, &reply);
+    assert_int_equal(reply.status, HF_DRV_FAILED);
+    mariadb_must_stop(&request);
+}
+
 /* ---- The probe ---- */
 
 static int send_through(void *user, const struct hf_driver_reply *reply)
@@ -430,6 +454,7 @@ static int all(void)
         cmocka_unit_test_teardown(test_stopped_while_starting, mariadb_end),
         cmocka_unit_test_teardown(test_hanging_server_is_killed, mariadb_end),
         cmocka_unit_test_teardown(test_degraded, mariadb_end),
+        cmocka_unit_test_teardown(test_pool_grows_after_a_degraded_start, mariadb_end),
         cmocka_unit_test_teardown(test_probe, mariadb_end),
         cmocka_unit_test_teardown(assumption_16_mariadb_adopted_in_its_recovery, mariadb_end),
         cmocka_unit_test_teardown(test_probe_tells_the_log, mariadb_end),
@@ -441,7 +466,7 @@ static int all(void)
 
 int main(void)
 {
-    if (geteuid() != 0 || !hf_mariadb_program())
+    if (geteuid() != 0 || !hf_program_find(HF_ENGINE_MARIADB, "", 0, NULL).installed)
         return 77;
     return servers_supervise(all);
 }

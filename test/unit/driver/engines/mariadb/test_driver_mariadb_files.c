@@ -346,8 +346,17 @@ static void test_files_that_are_read_elsewhere(void **state)
     assert_null(strstr(out.data, "tmpdir")); /* each node makes one */
     const char *version = strstr(out.data, "major-version 1");
     assert_non_null(version);
-    (void)snprintf(request.needs, sizeof(request.needs), "%.17s", version);
+    (void)snprintf(request.needs, sizeof(request.needs), "%.*s", (int)strcspn(version, "\n") + 1,
+                   version);
     expect_found(&request, HF_EXAMINE_LACKS, "");
+    (void)snprintf(request.needs, sizeof(request.needs), "%.16s\n", version); /* a released node */
+    expect_found(&request, HF_EXAMINE_LACKS, "");
+    request.engine.version = (uint16_t)strtoul(strchr(version, ' '), NULL, 10);
+    (void)snprintf(request.needs, sizeof(request.needs), "%.16s.2\n", version);
+    expect_found(&request, HF_EXAMINE_LACKS, "would irreversibly upgrade");
+    (void)snprintf(request.needs, sizeof(request.needs), "%.16s.99\n", version);
+    expect_found(&request, HF_EXAMINE_LACKS, "last used by version");
+    request.engine.version = 0;
     (void)snprintf(request.needs, sizeof(request.needs), "major-version 9\n");
     expect_found(&request, HF_EXAMINE_LACKS, "would irreversibly upgrade the data from version 9");
     (void)snprintf(request.needs, sizeof(request.needs), "major-version 99\n");
@@ -381,7 +390,7 @@ static int all(void)
 
 int main(void)
 {
-    if (geteuid() != 0 || !hf_mariadb_program())
+    if (geteuid() != 0 || !hf_program_find(HF_ENGINE_MARIADB, "", 0, NULL).installed)
         return 77;
     return servers_supervise(all);
 }

@@ -34,7 +34,9 @@ static void find_strays(const struct hf_driver_request *request, struct hf_strbu
     struct hf_server_places places;
     struct hf_error error;
     hf_strbuf_clear(out);
-    assert_int_equal(hf_mariadb_command(request, hf_mariadb_program(), &command, &error), 0);
+    assert_int_equal(
+        hf_mariadb_command(request, hf_mariadb_tool(&request->engine, NULL).path, &command, &error),
+        0);
     assert_int_equal(hf_server_places_begin(&places, request, out, &error), 0);
     hf_mariadb_places(&command, &places);
 }
@@ -59,7 +61,9 @@ static void test_mariadb(void **state)
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     (void)state;
     hf_strbuf_init(&out);
-    for (size_t c = 0; hf_mariadb_program() && c < sizeof(cases) / sizeof(cases[0]); c++) {
+    for (size_t c = 0; hf_program_find(HF_ENGINE_MARIADB, "", 0, NULL).installed &&
+                       c < sizeof(cases) / sizeof(cases[0]);
+         c++) {
         struct hf_driver_request request = mariadb(cases[c].file, cases[c].settings);
         find_strays(&request, &out);
         assert_contains(out.data, cases[c].says ? cases[c].says : "");
@@ -74,7 +78,7 @@ static void test_tables_of_mariadb(void **state)
     struct hf_driver_request request = mariadb(NULL, "");
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     (void)state;
-    if (!hf_mariadb_program())
+    if (!hf_program_find(HF_ENGINE_MARIADB, "", 0, NULL).installed)
         skip_because("MariaDB is not installed");
     hf_strbuf_init(&out);
     shell("mkdir %s/data/shop && printf %s/data/x.ibd > %s/data/shop/near.isl", disk, disk, disk);
@@ -98,7 +102,7 @@ static void test_mariadb_is_not_started(void **state)
     struct hf_driver_request request = mariadb(NULL, "");
     struct hf_driver_reply reply = {0};
     (void)state;
-    if (!hf_mariadb_program())
+    if (!hf_program_find(HF_ENGINE_MARIADB, "", 0, NULL).installed)
         skip_because("MariaDB is not installed");
     shell("mkdir %s/shop && ln -s %s/shop %s/data/shop && ln -s /etc/my.cnf %s/data/x.cnf", own,
           own, disk, disk);

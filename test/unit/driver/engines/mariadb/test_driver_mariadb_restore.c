@@ -293,7 +293,7 @@ static int all(void)
 
 int main(void)
 {
-    if (geteuid() != 0 || !hf_mariadb_program())
+    if (geteuid() != 0 || !hf_program_find(HF_ENGINE_MARIADB, "", 0, NULL).installed)
         return 77;
     return servers_supervise(all);
 }

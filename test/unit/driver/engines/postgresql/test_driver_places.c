@@ -418,7 +418,8 @@ static void test_libraries_of_any_version(void **state)
     /* Read-only, for what a test leaves is removed. */
     shell("mkdir %s/pg && mount --bind /usr/lib/postgresql %s/pg && "
           "mount -o remount,bind,ro %s/pg && mount -t tmpfs none /usr/lib/postgresql && "
-          "cd /usr/lib/postgresql && ln -s %s/pg/15 15 && mkdir -p 99/lib",
+          "cd /usr/lib/postgresql && ln -s %s/pg/15 15 && mkdir -p 99/lib && "
+          "ln -s ../15/bin 99",
           disk, disk, disk, disk);
     (void)strcpy(request.engine.settings, "shared_preload_libraries = 'auto_explain, gone'");
     assert_string_equal(look(&request, false, "").text[HF_LOOK_LACKS],

@@ -189,6 +189,12 @@ static void a_stuck_archiver_does_not_block_a_stop(void **unused)
     expect_clean_stop_naming("archive_command");
 }
 
+static int keep_reply(void *user, const struct hf_driver_reply *reply)
+{
+    *(struct hf_driver_reply *)user = *reply;
+    return 0;
+}
+
 static void an_unknown_control_file_does_not_skip_the_site_check(void **unused)
 {
     (void)unused;
@@ -199,7 +205,20 @@ static void an_unknown_control_file_does_not_skip_the_site_check(void **unused)
     overwrite(&primary, "global/pg_control", 8, 9900);
     assert_int_equal(hf_postgresql_ask_control(&primary.engine, &asked), 0);
     assert_true(asked.stopped && asked.system == known.system && asked.redo == known.redo &&
-                asked.timeline == known.timeline);
+                asked.timeline == known.timeline && asked.catalogue == known.catalogue);
+    primary.engine.copied = true;
+    assert_null(hf_postgresql_unknown_format(&primary.engine));
+    struct hf_driver_request newer = primary;
+    newer.engine.version = 0;
+    newer.copy.role = HF_COPY_NONE;
+    (void)snprintf(newer.engine.bindir, sizeof(newer.engine.bindir), "%.100s",
+                   hf_postgresql_program(&primary.engine, 15, ".").path);
+    server_write(&primary, "PG_VERSION", "99\n");
+    overwrite(&primary, "global/pg_control", 40, 1); /* no record can be decoded at this position */
+    assert_non_null(hf_postgresql_unknown_format(&newer.engine));
+    hf_postgresql_start(&newer, keep_reply, &last);
+    assert_int_equal(last.status, HF_DRV_NO_ENGINE);
+    assert_int_equal(last.error, EPROTONOSUPPORT);
     server_remove(&primary, "global/pg_control");
     primary.copy.unsure = true;
     assert_false(hf_postgresql_copy_prepare(&primary, forward, &(int){-1}, &promote, &last));
