@@ -58,6 +58,14 @@ static uint32_t standby_ms(const struct hf_core *core, uint8_t node)
     return silence_ms(core, cluster->patience_ms);
 }
 
+/* No heartbeat times a member's silence, so the time that Corosync has waited counts instead. */
+static uint32_t after_ring_loss_ms(const struct hf_cluster_spec *cluster, uint32_t ms)
+{
+    uint32_t waited_ms = cluster->token_ms + (cluster->consensus_ms ? cluster->consensus_ms
+                                                                    : cluster->token_ms * 6 / 5);
+    return ms > waited_ms ? ms - waited_ms : 0;
+}
+
 uint32_t hf_await_ms(const struct hf_core *core, uint8_t node)
 {
     const struct hf_cut *cut = &core->cut[node];
@@ -70,6 +78,8 @@ uint32_t hf_await_ms(const struct hf_core *core, uint8_t node)
         if (core->state.instances[i].owner != node || !core->state.spec.instances[i].name[0])
             continue;
         uint32_t ms = borne_ms(core, i);
+        if (hf_copy_is_replicated(&core->state, i))
+            ms = after_ring_loss_ms(&core->state.spec.cluster, ms);
         longest_ms = ms > longest_ms ? ms : longest_ms;
         owns = true;
     }

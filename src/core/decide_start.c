@@ -383,6 +383,8 @@ void hf_case_start(const struct hf_case *v)
         change.reason = hf_reason_make(HF_REASON_FIRST_START);
     if (hf_boot_was_shut_down(v->core, v->i))
         change.reason = hf_reason_make(HF_REASON_COLD_START);
+    if (hf_spec_is_member(v->spec) && change.reason.code == HF_REASON_NO_OWNER_LEFT)
+        change.reason = hf_reason_node(HF_REASON_NODE_BACK, node);
     uint8_t last = v->state->last_owner;
     bool failed = by_failure(v->state->reason.code);
     if (failed && node != last && node != hf_goes_back_to(v->state)) {
