@@ -163,6 +163,8 @@ static uint64_t detect_ms(struct hf_host *host, uint16_t instance, uint16_t paus
     uint32_t ring_ms = hf_corosync_detect_ms(spec->cluster.token_ms, spec->cluster.consensus_ms);
     uint32_t interval_ms = spec->cluster.heartbeat_ms;
     uint64_t disk_ms = hf_heartbeat_patience_ms(interval_ms, pause_ms, 0);
+    if (hf_copy_is_replicated(state, instance))
+        return pause_ms && disk_ms > ring_ms ? disk_ms : ring_ms;
     ring_ms += pause_ms ? (uint32_t)disk_ms : 0; /* core/await.c */
     return interval_ms && disk_ms < ring_ms && early && has_heartbeat(host, instance) ? disk_ms
                                                                                       : ring_ms;
