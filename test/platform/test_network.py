@@ -129,6 +129,7 @@ class Firewall(Node):
 
     def test_legacy_iptables(self):
         self.addCleanup(sh, "iptables-legacy -F")
+        sh("iptables-legacy -A INPUT -m conntrack --ctstate ESTABLISHED,RELATED -j ACCEPT")
         self.after("iptables-legacy -A INPUT ! -i lo -m comment --comment 'a \" -j ACCEPT' -j REJECT", "fail", "fail")
         self.after("iptables-legacy -I INPUT -i eth+ -p tcp --syn --dport 5432 -m state --state NEW -j ACCEPT",
                    "fail", "pass")
