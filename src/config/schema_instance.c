@@ -11,6 +11,7 @@
 enum { SECOND = 1000, MINUTE = 60 * SECOND, HOUR = 60 * MINUTE };
 
 static const char *const fs_names[] = {"ext4", "xfs", NULL};
+static const char *const storage_names[] = {"shared", "replicated", NULL};
 static const char *const ship_names[] = {"nowhere", "folder", "commands", NULL};
 static const char *const writer_names[] = {"runtime", "tools", NULL};
 
@@ -41,7 +42,7 @@ static const struct hf_key engine_keys[] = {
      .effect = HF_EFFECT_OFFLINE,
      .unset = "none",
      .example = "/srv/msgbox/data",
-     .doc = "data directory, on one of the instance's disks"},
+     .doc = "data directory, on one of the instance's disks unless storage is replicated"},
     {.name = "port",
      .kind = HF_KIND_NUMBER,
      INSTANCE(engine.port),
@@ -51,7 +52,7 @@ static const struct hf_key engine_keys[] = {
      .effect = HF_EFFECT_OFFLINE,
      .unset = "engine default",
      .example = "5432",
-     .doc = "TCP port on the instance's virtual IP address"},
+     .doc = "TCP port on the instance's addresses"},
     {.name = "user",
      .kind = HF_KIND_WORD,
      INSTANCE(engine.user),
@@ -412,6 +413,16 @@ const struct hf_key hf_instance_keys[] = {
      .required = true,
      .keys = engine_keys,
      .doc = "the database server or service that the instance runs"},
+    {.name = "storage",
+     .kind = HF_KIND_CHOICE,
+     INSTANCE(storage),
+     .choices = storage_names,
+     .unset = "shared",
+     .engines = HF_CAN_COPY,
+     .effect = HF_EFFECT_OFFLINE,
+     .example = "shared",
+     .doc = "where the data is kept: on shared disks, or replicated between local directories on "
+            "all possible owners"},
     {.name = "disks",
      .kind = HF_KIND_LIST,
      .shown = true,
@@ -424,13 +435,14 @@ const struct hf_key hf_instance_keys[] = {
      .unset = "none",
      .doc = "shared disks of the instance. A disk belongs to only one instance"},
     {.name = "address",
-     .kind = HF_KIND_ADDRESS,
+     .kind = HF_KIND_ADDRESSES,
      .shown = true,
      INSTANCE(address),
      .effect = HF_EFFECT_OFFLINE,
-     .unset = "none",
+     .unset = "not set",
      .example = "10.77.0.101",
-     .doc = "virtual IP address that moves with the instance, in the public network"},
+     .doc = "virtual IP addresses that move with the instance, on networks that its possible "
+            "owners share. With `none`, the server listens on its owner's public address"},
     {.name = "network_name",
      .kind = HF_KIND_HOST,
      INSTANCE(network_name),

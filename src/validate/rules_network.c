@@ -2,9 +2,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/json.h"
 #include "config/address.h"
-#include "validate/family.h"
+#include "validate/platform.h"
 #include "validate/rules.h"
+#include "validate/virtual_network.h"
 
 struct way {
     const char *name;
@@ -88,7 +90,7 @@ static void way_prefix(struct hf_run *run, unsigned n, const json_t *facts, cons
     json_int_t prefix = hf_fact_number(entry, "prefix", -1);
     (void)facts;
     if (!hf_subnet_parse(way->subnet, &subnet)) {
-        hf_no_need(run, "the %s network is not configured", way->name);
+        hf_no_need(run, "no %s subnet is configured", way->name);
         return;
     }
     bool same = prefix == (json_int_t)subnet.prefix;
@@ -157,12 +159,12 @@ static void each_network(struct hf_run *run, const char *key, const char *what,
     char text[HF_VALUE_MAX];
     for (unsigned way = 0; way < 2; way++) {
         struct of_way of = {way, key};
-        if (!(way ? run->spec->cluster.private_subnet : run->spec->cluster.public_subnet)[0])
+        if (!(way ? hf_spec_has_private(run->spec) : hf_spec_is_configured(&run->spec->cluster)))
             continue;
         (void)snprintf(text, sizeof(text), "%s of the %s network", what, names[way]);
         hf_alike(run, hf_all_nodes(run), text, differs, way_value, &of);
     }
-    if (!run->spec->cluster.public_subnet[0] && !run->spec->cluster.private_subnet[0])
+    if (!hf_spec_is_configured(&run->spec->cluster))
         hf_no_need(run, "no networks are configured");
 }
 
@@ -198,7 +200,7 @@ static void speed(struct hf_run *run)
 
 static void two_networks(struct hf_run *run)
 {
-    bool both = run->spec->cluster.public_subnet[0] && run->spec->cluster.private_subnet[0];
+    bool both = hf_spec_has_private(run->spec);
     if (!run->in->configured)
         hf_no_need(run, "no configuration was given");
     else
@@ -345,122 +347,29 @@ static void one_names(struct hf_run *run, unsigned n, const json_t *facts)
         hf_no_need(run, "the cluster has no other nodes");
 }
 
+/* The name can resolve to any address of the instance. Returns the first if it resolves to none. */
+static const char *named_address(const json_t *facts, const struct hf_instance_spec *instance)
+{
+    const json_t *list = json_object_get(hf_fact(facts, "names"), instance->network_name);
+    for (unsigned k = 0; hf_spec_address(instance, k); k++)
+        if (hf_json_contains(list, hf_spec_address(instance, k)))
+            return hf_spec_address(instance, k);
+    return instance->address;
+}
+
 static void one_network_names(struct hf_run *run, unsigned n, const json_t *facts)
 {
     bool any = false;
-    (void)facts;
     HF_EACH_INSTANCE(run, i, instance)
     {
         if (!instance->network_name[0] || !instance->address[0])
             continue;
         any = true;
-        name_resolves(run, n, instance->network_name, instance->address, instance->address);
+        name_resolves(run, n, instance->network_name, named_address(facts, instance),
+                      instance->address);
     }
     if (!any)
         hf_no_need(run, "no instance has a network name");
-}
-
-/* ---- Firewall ---- */
-
-static bool port_opened(const json_t *firewall, const char *protocol, long port)
-{
-    size_t i = 0;
-    json_t *one = NULL;
-    size_t length = strlen(protocol);
-    json_array_foreach(hf_fact(firewall, "opens"), i, one)
-    {
-        const char *text = json_string_value(one);
-        char *end = NULL;
-        bool either = strncmp(text, "th/", 3) == 0; /* whatever the protocol */
-        if (!either && (strncmp(text, protocol, length) != 0 || text[length] != '/'))
-            continue;
-        long low = strtol(strchr(text, '/') + 1, &end, 10);
-        long high = *end == '-' ? strtol(end + 1, NULL, 10) : low;
-        if (port >= low && port <= high)
-            return true;
-    }
-    return false;
-}
-
-/* All of a network is let in: by its interface or by a prefix that has the address. */
-static bool source_opened(const json_t *facts, const char *own, const char *from)
-{
-    const json_t *interface = hf_fact_interface(facts, own, NULL);
-    size_t i = 0;
-    json_t *one = NULL;
-    struct hf_subnet subnet, address;
-    json_array_foreach(hf_fact(facts, "firewall.sources"), i, one)
-    {
-        const char *text = json_string_value(one);
-        if (interface && strcmp(text, hf_fact_text(interface, "name")) == 0)
-            return true;
-        if (strcmp(text, from) == 0 ||
-            (hf_subnet_parse(text, &subnet) && hf_config_address_parse(from, &address) &&
-             hf_subnet_contains(&subnet, &address)))
-            return true;
-    }
-    return false;
-}
-
-static bool drops(const json_t *facts)
-{
-    return strcmp(hf_fact_text(facts, "firewall.policy"), "drop") == 0;
-}
-
-/* The address of some other node in the same network. */
-static const char *other_address(const struct hf_run *run, unsigned n, bool private)
-{
-    for (unsigned k = 0; k < HF_NODES_MAX; k++)
-        if (k != n && hf_all_nodes(run) >> k & 1)
-            return private ? run->spec->nodes[k].private_address
-                           : run->spec->nodes[k].public_address;
-    return "";
-}
-
-static void one_firewall(struct hf_run *run, unsigned n, const json_t *facts)
-{
-    const struct hf_node_spec *node = &run->spec->nodes[n];
-    const json_t *firewall = hf_fact(facts, "firewall");
-    for (unsigned link = 0; link < 2; link++) {
-        const char *own = link ? node->public_address : node->private_address;
-        const json_t *stated = json_array_get(hf_fact(facts, "corosync.conf.ports"), link);
-        long port = stated ? (long)json_integer_value(stated) : 5405 + (long)link;
-        bool open = !drops(facts) || port_opened(firewall, "udp", port) ||
-                    source_opened(facts, own, other_address(run, n, !link));
-        if (own[0])
-            hf_saw(run, open ? HF_RESULT_PASS : HF_RESULT_FAIL, node->name,
-                   "UDP port %ld for Corosync link %u is %s", port, link,
-                   open ? "open" : "blocked by the firewall's default drop policy");
-    }
-    if (!node->private_address[0] && !node->public_address[0])
-        hf_no_need(run, "no addresses are configured");
-}
-
-static bool admits_tcp(const struct hf_run *run, unsigned n, const json_t *facts, unsigned port)
-{
-    return !drops(facts) || port_opened(hf_fact(facts, "firewall"), "tcp", (long)port) ||
-           source_opened(facts, run->spec->nodes[n].public_address, other_address(run, n, false));
-}
-
-static void one_engine_port(struct hf_run *run, const struct hf_instance_spec *instance, unsigned n,
-                            const json_t *facts)
-{
-    unsigned port = hf_engine_port(instance);
-    bool open = admits_tcp(run, n, facts, port);
-    if (port)
-        hf_saw(run, open ? HF_RESULT_PASS : HF_RESULT_FAIL, hf_node_name(run, n),
-               "TCP port %u of instance %s is %s", port, instance->name,
-               open ? "open" : "blocked by the firewall's default drop policy");
-    else
-        hf_saw(run, HF_RESULT_PASS, hf_node_name(run, n), "instance %s has no known port",
-               instance->name);
-    unsigned backup = hf_engine(instance->engine.type)->backup_port;
-    if (backup && hf_source_of(run->spec, instance)->copies.credentials[0] &&
-        !admits_tcp(run, n, facts, backup))
-        hf_saw(run, HF_RESULT_WARNING, hf_node_name(run, n),
-               "TCP port %u is blocked by the firewall, so instance %s cannot send a physical "
-               "backup to a new replica",
-               backup, instance->name);
 }
 
 const struct hf_check hf_checks_network[] = {
@@ -475,7 +384,8 @@ const struct hf_check hf_checks_network[] = {
      .section = "interfaces"},
     {"network.prefix", "Interface prefix lengths match the configured subnets",
      "A node with the wrong prefix length may send traffic for other nodes through the router.",
-     "Use the same prefix length on the interface and under `networks:` in cluster.yaml.",
+     "Use the same prefix length on the interface and under `networks:` in cluster.yaml. If the "
+     "nodes are in different subnets, remove `networks`.",
      .node = one_prefix, .section = "interfaces"},
     {"network.link", "The cluster's network interfaces are up",
      "While one network is down, cluster communication has no redundancy.",
@@ -494,7 +404,8 @@ const struct hf_check hf_checks_network[] = {
      "Check the cable, the switch and the output of `ethtool INTERFACE`.", .run = speed},
     {"network.redundant", "The cluster has two networks",
      "With only one network, its switch is a single point of failure.",
-     "Add `networks: {private: ...}` to cluster.yaml, and give each node a private address.",
+     "Give each node a `private` address in cluster.yaml, add networks.private if the file has "
+     "`networks`, and apply the file. Instances keep running.",
      .run = two_networks},
     {"network.separate", "The two networks are on different interfaces",
      "Two networks that share an interface fail together.",
@@ -527,13 +438,18 @@ const struct hf_check hf_checks_network[] = {
      "Find the other host with `arping ADDRESS` and remove the address from it, or choose a "
      "different address.",
      .owner = hf_rule_virtual_address, .section = "virtual"},
+    {"network.virtual-network", "Each virtual IP address can move to all possible owners",
+     "After a failover to a node on another network, clients cannot reach the address.",
+     "Choose an address in a subnet that all possible owners share. Across routers, use `address: "
+     "none`, or install an OCF agent that moves the address.",
+     .run = hf_rule_virtual_network},
     {"network.firewall-corosync", "The firewall allows Corosync traffic",
      "A node cannot join the cluster while its Corosync traffic is blocked.",
-     "Allow UDP ports 5405 and 5406 from the other nodes' addresses.", .node = one_firewall,
-     .section = "firewall"},
+     "Allow UDP ports 5405 and 5406 from the other nodes' addresses.",
+     .node = hf_rule_firewall_corosync, .section = "firewall"},
     {"network.firewall-engine", "The firewall allows client connections to the database servers",
      "Clients cannot connect after a failover to a node that blocks the server's port.",
      "Open the server's TCP port in the firewall of every possible owner.",
-     .owner = one_engine_port, .section = "firewall"},
+     .owner = hf_rule_firewall_engine, .section = "firewall"},
 };
 HF_TABLE_OF(network);

@@ -78,6 +78,10 @@ static const struct fault faults[] = {
     {"network.virtual-address", FAIL, 0, "virtual>0>others", "+\"02:00:00:00:00:99\"", NULL},
     {"network.virtual-address", FAIL, 0, "virtual>0>here", "false", NULL},
     {"network.virtual-address", NOT_RUN, 0, "virtual>0>others", NULL, NULL},
+    {"system.selinux", WARN, 2, "platform>selinux>mode", "\"enforcing\"", NULL},
+    {"system.selinux", WARN, 2, "platform>selinux>configured", "\"enforcing\"", NULL},
+    {"system.dnf-automatic", WARN, 2, "platform>dnf_automatic", "[\"corosync\"]", NULL},
+    {"system.network-manager", WARN, 2, "platform>network_manager", "[{\"name\": \"eth0\"}]", NULL},
     {"network.firewall-corosync", FAIL, 2, "firewall>opens>0", "\"udp/5405\"", NULL},
     {"network.firewall-engine", FAIL, 2, "firewall>opens>2", "\"tcp/5433\"", NULL},
     {"storage.present", FAIL, 3, "disks>2", NULL, DISK_IS_MISSING " storage.tools"},
@@ -213,6 +217,8 @@ struct mistake {
 #define TRIED_ALONE "storage.try-conflict storage.try-preempt"
 
 static const struct mistake mistakes[] = {
+    {"network.virtual-network", FAIL, "address: 10.77.0.102", "address: [10.77.0.102, 10.88.0.9]",
+     "network.virtual-address"},
     {"storage.name", WARN, DEVICE "1", "/dev/dm-0", NOT_TRIED},
     {"storage.barrier", FAIL, "mount: /srv/main,", "mount: /srv/main, options: nobarrier,", NULL},
     {"quorum.patience", WARN, "instances:", "timings: {patience: 8s}\ninstances:", NULL},
