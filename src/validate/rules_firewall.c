@@ -196,17 +196,20 @@ static void report(struct hf_run *run, unsigned n, const struct probe *probe,
 void hf_rule_firewall_corosync(struct hf_run *run, unsigned n, const json_t *facts)
 {
     const struct hf_node_spec *node = &run->spec->nodes[n];
-    const char *const addresses[] = {node->private_address, node->public_address};
+    bool public_first =
+        hf_fact_find(facts, "corosync.conf.nodes", "ring0_addr", node->public_address);
     char what[HF_VALUE_MAX];
     unsigned link = 0;
     for (unsigned a = 0; a < 2; a++) {
-        if (!addresses[a][0])
+        bool private = a == (unsigned)public_first;
+        const char *address = private ? node->private_address : node->public_address;
+        if (!address[0])
             continue;
         const json_t *configured = json_array_get(hf_fact(facts, "corosync.conf.ports"), link);
         unsigned port = configured ? (unsigned)json_integer_value(configured) : 5405 + link;
-        struct probe probe = probe_of(facts, "udp", addresses[a], port);
+        struct probe probe = probe_of(facts, "udp", address, port);
         (void)snprintf(what, sizeof(what), "UDP port %u for Corosync link %u", port, link++);
-        report(run, n, &probe, from_nodes(run, n, a == 0, &probe), HF_RESULT_FAIL, what);
+        report(run, n, &probe, from_nodes(run, n, private, &probe), HF_RESULT_FAIL, what);
         json_decref(probe.rules);
     }
     if (!link)
@@ -230,8 +233,9 @@ static void check_clients(struct hf_run *run, const struct hf_instance_spec *ins
 void hf_rule_firewall_engine(struct hf_run *run, const struct hf_instance_spec *instance,
                              unsigned n, const json_t *facts)
 {
-    const char *address =
-        instance->address[0] ? instance->address : run->spec->nodes[n].public_address;
+    const char *address = instance->address[0] && !hf_spec_listens_on_node(instance)
+                              ? instance->address
+                              : run->spec->nodes[n].public_address;
     const unsigned ports[] = {hf_engine_port(instance),
                               hf_engine(instance->engine.type)->backup_port};
     if (!ports[0]) {
@@ -239,8 +243,14 @@ void hf_rule_firewall_engine(struct hf_run *run, const struct hf_instance_spec *
                instance->name);
         return;
     }
-    check_clients(run, instance, n, facts, address);
-    bool replicates = hf_source_of(run->spec, instance)->copies.credentials[0];
+    if (!instance->address[0] || hf_spec_listens_on_node(instance))
+        check_clients(run, instance, n, facts, run->spec->nodes[n].public_address);
+    for (unsigned a = 0; hf_spec_address(instance, a); a++)
+        check_clients(run, instance, n, facts, hf_spec_address(instance, a));
+    if (instance->copies.reader[0])
+        check_clients(run, instance, n, facts, instance->copies.reader);
+    bool replicates = instance->storage == HF_STORAGE_REPLICATED ||
+                      hf_source_of(run->spec, instance)->copies.credentials[0];
     for (unsigned p = 0; replicates && p < 2 && ports[p]; p++) {
         char what[HF_VALUE_MAX];
         struct probe probe = probe_of(facts, "tcp", address, ports[p]);

@@ -84,7 +84,8 @@ void hf_rule_network_manager(struct hf_run *run, unsigned n, const json_t *facts
     check_node_address(run, n, facts, run->spec->nodes[n].private_address);
     HF_EACH_INSTANCE(run, i, instance)
     {
-        check_virtual_address(run, n, devices, instance->name, instance->address);
+        for (unsigned a = 0; hf_spec_address(instance, a); a++)
+            check_virtual_address(run, n, devices, instance->name, hf_spec_address(instance, a));
         check_virtual_address(run, n, devices, instance->name, instance->copies.reader);
     }
     if (run->out->n_seen == before)
