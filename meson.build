@@ -17,6 +17,11 @@ add_project_arguments(
   cc.get_supported_arguments('-Wshadow', '-Wconversion', '-Wstrict-prototypes', '-Wvla',
     '-fno-strict-aliasing', '-fno-common'),
   language: 'c')
+if cc.get_id() == 'clang'
+  # Tables omit trailing fields and join string literals, and ioctl buffers embed kernel structures with flexible arrays.
+  add_project_arguments('-Wno-missing-field-initializers', '-Wno-string-concatenation',
+    '-Wno-gnu-variable-sized-type-not-at-end', language: 'c')
+endif
 # Hardening, in every build (test/hardening). Fortifying needs an optimiser, and hides calls from sanitizers.
 hardening = cc.get_supported_arguments('-fstack-protector-strong', '-fstack-clash-protection', '-fcf-protection')
 hardening += ['-Wformat', '-Wformat-security']
