@@ -40,7 +40,7 @@ modules = executable('modules', 'daemon/main.c', include_directories: sim_includ
 
 planted_lib = static_library('holdfast-planted', world_sources, core_sources, place_sources, replay_sources,
   core_identity,
-  include_directories: sim_includes, c_args: small + '-DHF_PLANTS', dependencies: base,
+  include_directories: sim_includes, c_args: small + ['-DHF_PLANTS'], dependencies: base,
   override_options: fast)
 planted = executable('planted', 'planted.c', 'boots.c', 'fences.c', 'forced.c', 'pauses.c', 'rests.c', 'stale.c', 'stops.c', 'storms.c', 'trades.c', 'unseen.c', 'votes.c', include_directories: sim_includes,
-  c_args: small + '-DHF_PLANTS', link_with: planted_lib, dependencies: simulated_daemon)
+  c_args: small + ['-DHF_PLANTS'], link_with: planted_lib, dependencies: simulated_daemon)

@@ -261,19 +261,19 @@ test('test_cli_verbs', cli_only, workdir: meson.project_source_root())
 
 # Logs of a failover in the simulated world, replayed, cut off, damaged.
 replay_test = executable('test_replay', 'unit/replay/test_replay.c', core_identity,
-  include_directories: sim_includes, c_args: small + '-Wno-conversion', link_with: sim_lib,
+  include_directories: sim_includes, c_args: small + ['-Wno-conversion'], link_with: sim_lib,
   dependencies: [base, cmocka], override_options: fast)
 test('test_replay', replay_test, timeout: 300, suite: 'full')
 
 # Who is next in line, in the simulated world.
 next_test = executable('test_next', 'unit/core/test_next.c',
-  include_directories: sim_includes, c_args: small + '-Wno-conversion', link_with: sim_lib,
+  include_directories: sim_includes, c_args: small + ['-Wno-conversion'], link_with: sim_lib,
   dependencies: [base, cmocka], override_options: fast)
 test('test_next', next_test, timeout: 300)
 
 # Which variant of a seed a swarm runs.
 guide_test = executable('test_sim_guide', 'unit/sim/test_sim_guide.c', '../sim/guide.c',
-  include_directories: sim_includes, c_args: small + '-Wno-conversion', link_with: sim_lib,
+  include_directories: sim_includes, c_args: small + ['-Wno-conversion'], link_with: sim_lib,
   dependencies: [base, cmocka])
 test('test_sim_guide', guide_test, timeout: 300)
 

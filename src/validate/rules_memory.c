@@ -137,7 +137,8 @@ static void one_node(struct hf_run *run, unsigned n, const json_t *facts)
             each[i] = takes(run, instance, n, has, &unlimited);
     }
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
-        if (each[i] > 0 && is_too_much(run->spec, each, i, stated ? stated : has, has, &company)) {
+        if (each[i] > 0 &&
+            is_too_much(run->spec, each, i, stated > 0 ? stated : has, has, &company)) {
             tell(run, n, &company, has);
             return;
         }

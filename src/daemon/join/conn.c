@@ -154,7 +154,9 @@ static void note_peer(struct hf_join_conn *conn, int client)
     struct sockaddr_storage peer;
     socklen_t length = sizeof(peer);
     if (getpeername(client, (struct sockaddr *)&peer, &length) < 0 ||
-        uv_ip_name((struct sockaddr *)&peer, conn->peer, sizeof(conn->peer)) < 0)
+        (peer.ss_family == AF_INET6
+             ? uv_ip6_name((struct sockaddr_in6 *)&peer, conn->peer, sizeof(conn->peer))
+             : uv_ip4_name((struct sockaddr_in *)&peer, conn->peer, sizeof(conn->peer))) < 0)
         (void)snprintf(conn->peer, sizeof(conn->peer), "an unknown address");
 }
 

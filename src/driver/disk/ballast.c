@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/compat.h"
 #include "base/file.h"
 #include "driver/driver.h"
 
@@ -53,11 +54,11 @@ static void share_reserve(const char *mount, uid_t user)
 {
     char number[16];
     (void)snprintf(number, sizeof(number), "%u", user);
-    int fd = fspick(AT_FDCWD, mount, FSPICK_CLOEXEC);
+    int fd = hf_fspick(AT_FDCWD, mount, HF_FSPICK_CLOEXEC);
     if (fd < 0)
         return;
-    if (fsconfig(fd, FSCONFIG_SET_STRING, "resuid", number, 0) == 0)
-        (void)fsconfig(fd, FSCONFIG_CMD_RECONFIGURE, NULL, NULL, 0);
+    if (hf_fsconfig(fd, HF_FSCONFIG_SET_STRING, "resuid", number, 0) == 0)
+        (void)hf_fsconfig(fd, HF_FSCONFIG_CMD_RECONFIGURE, NULL, NULL, 0);
     (void)close(fd);
 }
 

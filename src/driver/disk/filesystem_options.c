@@ -11,6 +11,7 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
+#include "base/compat.h"
 #include "driver/driver.h"
 
 /* What mount(2) takes as flags; everything else is for the file system. */
@@ -87,8 +88,8 @@ static bool takes(int context, char *option, char *why, size_t size)
     char *value = strchr(option, '=');
     if (value)
         *value++ = '\0';
-    int r = value ? fsconfig(context, FSCONFIG_SET_STRING, option, value, 0)
-                  : fsconfig(context, FSCONFIG_SET_FLAG, option, NULL, 0);
+    int r = value ? hf_fsconfig(context, HF_FSCONFIG_SET_STRING, option, value, 0)
+                  : hf_fsconfig(context, HF_FSCONFIG_SET_FLAG, option, NULL, 0);
     if (r == 0 || errno != EINVAL)
         return true;
     read_why(context, option, why, size);
@@ -102,7 +103,7 @@ int hf_mount_options_try(const char *type, const char *text, char *why, size_t s
     unsigned long flags;
     bool good = true;
     hf_mount_options(text, &flags, data, sizeof(data));
-    int context = fsopen(type, FSOPEN_CLOEXEC);
+    int context = hf_fsopen(type, HF_FSOPEN_CLOEXEC);
     if (context < 0)
         return -errno;
     while (good && (option = strsep(&rest, ",")) != NULL)

@@ -207,8 +207,9 @@ static json_t *long_transactions(const char *text)
         size_t length = strspn(text, "0123456789");
         if (!length || text[length] != ':')
             break;
-        (void)json_object_setn_new(all, text, length,
-                                   json_integer(strtol(text + length + 1, &end, 10)));
+        char key[24];
+        (void)snprintf(key, sizeof(key), "%.*s", (int)length, text);
+        (void)json_object_set_new(all, key, json_integer(strtol(text + length + 1, &end, 10)));
     }
     return all;
 }
