@@ -17,7 +17,7 @@ static const char defaults[] = "# The health checks need holdfast-web on every n
                                "    timeout check 10s\n"
                                "    timeout client 24h\n"
                                "    timeout server 24h\n"
-                               "    default-server inter 1s downinter 250ms fall 3 rise 1"
+                               "    default-server inter 1s fall 3 rise 1"
                                " on-marked-down shutdown-sessions\n";
 
 /* The virtual IP address to forward to; "" = none. */

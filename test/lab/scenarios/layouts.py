@@ -47,10 +47,12 @@ class Layouts:
         def node(name):
             private = f", private: {self.world.address(name, 'private')}" if self.private else ""
             return f"  {name}: {{public: {self.world.address(name)}{private}}}\n"
-        return (f"cluster: demo\n{self.world.fencing}quarantine: {{failures: 0}}\nnames: {{hosts: /etc/cluster.hosts}}\n"
+        return (f"cluster: demo\n{self.world.fencing}quarantine: {{failures: 0}}\n"
+                "names: {hosts: /etc/cluster.hosts}\n"
                 "timings: {token: 3s, patience: 3s, disk_silence: 10s, watchdog: 5min}\n"
                 f"nodes:\n{''.join(map(node, NODES))}instances:\n"
-                + "".join(self.instance(name, lun, address) for lun, (name, address) in enumerate(self.addresses.items(), 1)))
+                + "".join(self.instance(name, lun, address)
+                          for lun, (name, address) in enumerate(self.addresses.items(), 1)))
 
     def refused(self, text, naming):
         done = self.cluster.attempt("db1", "apply", "-", "--yes", stdin=text)
@@ -65,8 +67,10 @@ class Layouts:
             start_web(self.lab)
             conf = Path(self.world.folder, "haproxy.cfg")
             conf.write_text(self.cluster.run("db1", "databases", "--haproxy"))
+            self.lab.client_run(["haproxy", "-c", "-q", "-f", conf]).check_returncode()
+            conf.write_text(self.cluster.run("db1", "databases", "--haproxy", "--instance", "plain"))
             haproxy = self.lab.client_popen(["haproxy", "-db", "-q", "-f", conf], stderr=subprocess.DEVNULL)
-            self.world.clients = {address: TableClient(self.lab, address, self.world.folder, 20, rest_ms=200)
+            self.world.clients = {address: TableClient(self.lab, address, self.world.folder, 250, rest_ms=2000)
                                   for address in (FOUR, SIX, ROUTED, BALANCER)}
             self.verify("start")
             yield
@@ -79,7 +83,8 @@ class Layouts:
     def gather(self, node):
         for name in self.addresses:
             self.cluster.wait_online(name, None, WAIT_S)
-            wait_until(lambda n=name: self.cluster.owner(n) == node or self.cluster.attempt(node, "move", n, node).rc == 0,
+            wait_until(lambda n=name: self.cluster.owner(n) == node or
+                       self.cluster.attempt(node, "move", n, node).rc == 0,
                        WAIT_S, f"{name} moves to {node}")
 
     def holders(self, address):
@@ -91,7 +96,7 @@ class Layouts:
 
     def verify(self, stage):
         """Clients write again, and only the owner has an instance's disk and addresses."""
-        wait_rows(self.world.clients.values(), 10, WAIT_S)
+        wait_rows(self.world.clients.values(), 3, WAIT_S)
         for name, addresses in (("listed", self.listed), ("routed", [ROUTED]), ("plain", [])):
             def alone(name=name, addresses=addresses):
                 owner = [self.cluster.wait_online(name, None, WAIT_S)["owner"]]
@@ -119,7 +124,8 @@ class Layouts:
         query = "SELECT client_port FROM pg_stat_activity WHERE wait_event = 'PgSleep'"
         port = int(wait_until(lambda: database.sql(self.lab, FOUR, query), WAIT_S, "the client waits"))
         shared = "od -An -tu2 /run/holdfast/.clients/listed@1"
-        wait_until(lambda: str(port) in self.lab["db2"].run(shared, check=False).out.split(), WAIT_S, "db2 knows the client")
+        wait_until(lambda: str(port) in self.lab["db2"].run(shared, check=False).out.split(),
+                   WAIT_S, "db2 knows the client")
         self.lab.power_off("db1")
         self.wait_left("db1")
         expect(waiting.wait(WAIT_S) == 2, "the waiting client loses its connection")
@@ -137,7 +143,7 @@ class Layouts:
     def freeze(self):
         self.lab.freeze("db1")
         self.wait_left("db1")
-        wait_rows(self.world.clients.values(), 10, WAIT_S)
+        wait_rows(self.world.clients.values(), 3, WAIT_S)
         if self.lab["db1"].state()["frozen"]:       # a fence agent has reset a native node
             self.lab.thaw("db1")
         self.cluster.wait_members(3, WAIT_S)

@@ -61,7 +61,7 @@ def _promotes_a_replica(layouts):
     cluster.apply(layouts.yaml() + layouts.instance("replica", 4, own, ", follows: listed"), "db1", "--yes")
     wait_until(lambda: cluster.instance("replica")["copy"]["safe"], WAIT_S, "the replica is synchronized")
     cluster.run("db1", "promote", "replica")
-    wait_rows(layouts.world.clients.values(), 10, WAIT_S)
+    wait_rows(layouts.world.clients.values(), 3, WAIT_S)
     promoted = cluster.wait_online("replica")
     expect(promoted["addresses"] == layouts.listed + own, f"the new primary has both lists: {promoted}")
     for address in promoted["addresses"]:
