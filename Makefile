@@ -10,7 +10,9 @@
 # make docs           build the manual as a web site
 # make check          run the tests that every change must pass; CHECK=... selects some
 # make check-full     run all tests; RESUME=1 continues an interrupted run
+# make check-systemd  test the Debian 13 package on nodes with systemd: the tutorial, power cuts, reboots, patch, purge
 # make lab            prepare for lab/up and test/lab/run
+# make check-versions test failover, promotion and restore on each database version; ENTRY=postgresql-18
 # make guide          set up three lab nodes with the commands of the manual, and leave them running
 # make drill          inject every failure of the checklist and write a report; JSON=FILE HTML=FILE
 # make soak           inject random faults; FAULTS=200 SEED=N JSON=FILE
@@ -36,7 +38,7 @@ LAB_PACKAGES = build test-programs demo lab
 LAB_PROGRAMS = $(addprefix test/,hf_client hf_mariadb_client hf_driver_tool holdfastd_next floor_node)
 
 .PHONY: all build install deb demo docs check check-full stage lab guide drill soak sim swarm swarm-copies fuzz format clean
-.PHONY: bench bench-busy bench-poolers bench-marks bench-multipath bench-copies bench-web bench-compare bench-rest
+.PHONY: bench bench-busy bench-poolers bench-marks bench-lvm bench-multipath bench-copies bench-web bench-compare bench-rest
 .NOTPARALLEL:
 
 all: build
@@ -75,6 +77,12 @@ check:
 	@tools/install-javascript
 	@HOLDFAST_BUILD=$(DIR)/check tools/check $(if $(filter-out 0 no false,$(RESUME)),--resume) $(CHECK)
 
+.PHONY: check-versions
+check-versions:
+	@tools/install-packages $(LAB_PACKAGES) check
+	@HOLDFAST_BUILD=$(DIR)/check tools/check --full $(if $(filter-out 0 no false,$(RESUME)),--resume) \
+		$(or $(addprefix engine-versions/,$(ENTRY)),engine-versions)
+
 check-full:
 	@tools/install-packages $(LAB_PACKAGES) check deb docs check-full
 	@tools/install-javascript
@@ -86,6 +94,11 @@ stage:
 
 lab: stage
 	@lab/prepare
+
+.PHONY: check-systemd
+check-systemd: lab
+	@lab/prepare-systemd $(DIR)
+	@$(IN_LAB) test/lab/run $(or $(ARGS),--only systemd_)
 
 guide: lab
 	@LAB=$(or $(LAB),holdfast) $(IN_LAB) test/guide/run --keep $(ARGS)
@@ -102,7 +115,7 @@ bench: lab
 bench-busy bench-poolers bench-marks: stage
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
-bench-multipath bench-copies bench-web: lab
+bench-lvm bench-multipath bench-copies bench-web: lab
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
 bench-compare bench-rest: stage

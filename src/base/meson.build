@@ -14,11 +14,14 @@ base_sources = files(
   'hosts_file.c',
   'name.c',
   'pages.c',
+  'program.c',
   'roots.c',
   'secret.c',
   'size.c',
   'strbuf.c',
+  'systemd.c',
   'theirs.c',
+  'volume.c',
   'warning_code.c',
 )
 # Only programs that use child_uv.h have to link libuv.

@@ -24,6 +24,7 @@ enum hf_kind {
     HF_KIND_TEXT,    /* printable UTF-8 */
     HF_KIND_PATH,    /* absolute, without . and .. */
     HF_KIND_DEVICE,  /* a path below /dev */
+    HF_KIND_VOLUME,  /* the same, or an NFS export */
     HF_KIND_OPTIONS, /* mount options */
     HF_KIND_HOST,    /* a host name */
     HF_KIND_SERVER,  /* a host name, or an address of either family */
@@ -77,7 +78,7 @@ struct hf_key {
     const char *const *choices; /* ends with NULL */
     const struct hf_key *keys;  /* map, list: the nested table */
     const char *alone;          /* map: a duration in its place is the value of this key */
-    size_t count_offset;        /* list, relation: a uint8_t */
+    size_t count_offset;        /* list, relation: a uint8_t, or a uint16_t if max needs that */
     size_t stride;              /* list: bytes of an item */
     unsigned engines;           /* the key is for those with one of these traits; 0 = all */
     enum hf_config_effect effect;

@@ -54,7 +54,7 @@ static void write_instance(struct hf_writer_buf *out, const struct hf_core *core
 {
     const struct hf_instance_spec *to = &core->outgoing.spec.instances[i];
     const struct hf_instance_spec *from = &core->state.spec.instances[i];
-    if (!memcmp(from, to, sizeof(*to)))
+    if ((!from->name[0] && !to->name[0]) || !memcmp(from, to, sizeof(*to)))
         return;
     hf_message_record(out, HF_RECORD_INSTANCE_SPEC, i, &hf_table_instance_spec,
                       to->name[0] ? to : NULL);
@@ -193,6 +193,7 @@ static bool same_disks(const struct hf_instance_spec *from, const struct hf_inst
     for (unsigned d = 0; d < from->disk_count; d++) {
         if (strcmp(from->disks[d].device, to->disks[d].device) ||
             strcmp(from->disks[d].mount, to->disks[d].mount) ||
+            !from->disks[d].key_file[0] != !to->disks[d].key_file[0] ||
             from->disks[d].type != to->disks[d].type)
             return false;
     }

@@ -42,6 +42,7 @@ validate_sources = files(
   'rules_network.c',
   'rules_platform.c',
   'rules_quorum.c',
+  'rules_replicated.c',
   'rules_same_disk.c',
   'rules_services.c',
   'rules_shipping.c',
@@ -53,6 +54,7 @@ validate_sources = files(
   'same_disk.c',
   'unshared.c',
   'virtual_network.c',
+  'volumes.c',
 )
 validate_lib = static_library('holdfast-validate', validate_sources, include_directories: includes,
   implicit_include_directories: false, dependencies: [config, plan, jansson, gnutls])

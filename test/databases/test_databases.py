@@ -77,7 +77,7 @@ def rows(text):
 
 
 def chunks(names, size=16):
-    """An instance lists 16 databases at most."""
+    """Lists 16 databases for each instance."""
     return [names[i:i + size] for i in range(0, len(names), size)]
 
 
@@ -460,6 +460,11 @@ class Live(unittest.TestCase):
                                    "select current_database()", row["libpq"]],
                                   capture_output=True, text=True, timeout=60, check=False)
             self.assertEqual((done.stdout, done.stderr), (row["database"] + "\n", ""), row["libpq"])
+
+    def test_libpq_tries_every_possible_owner(self):
+        row, = rows(HEAD.replace("127.0.0.12", "127.0.0.1") + instance("i", ["postgres"], address="none", port=self.port))
+        self.assertEqual((row["host"], row["hosts"]), (None, ["127.0.0.11", "127.0.0.1"]))
+        self.as_postgres("psql", "-XAtc", "select 1", row["libpq"])
 
     def test_libpq_wants_a_server_that_takes_writes(self):
         row = next(self.every())

@@ -47,7 +47,7 @@ json_t *hf_force_json(const struct hf_force *force)
     json_t *instances = json_array();
     uint64_t idle = 0;
     for (uint16_t i = 0; i < state->instance_end; i++) {
-        if (state->spec.instances[i].name[0])
+        if (state->spec.instances[i].name[0] && !hf_spec_is_group(&state->spec.instances[i]))
             (void)json_array_append_new(instances, instance_json(force, i));
     }
     for (uint8_t n = 0; n < state->node_end; n++)
@@ -98,10 +98,10 @@ static void show_instance(const json_t *one, struct hf_strbuf *out)
         hf_strbuf_add(out, "; it stays OFFLINE because all of its possible owners are lost");
     if (!hf_json_bool(one, "reserved"))
         hf_strbuf_add(out, "; NO DISK RESERVATION protects its data");
-    (void)add_list(
-        out,
-        "; debugfs or xfs_db is missing, so writes by the lost nodes could not be ruled out on ",
-        json_object_get(one, "heartbeat_unread"), NULL);
+    (void)add_list(out,
+                   "; debugfs or xfs_db is missing or the volume is not active, so writes by the "
+                   "lost nodes could not be ruled out on ",
+                   json_object_get(one, "heartbeat_unread"), NULL);
     hf_strbuf_add(out, "\n");
 }
 

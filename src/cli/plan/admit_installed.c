@@ -15,9 +15,13 @@
 #include "config/config.h"
 
 /* What refuses a file, and what is only told: it may never come to that. */
-static const char *const refusing[] = {"engine.installed",    "engine.services",
-                                       "storage.checker",     "identity.engine-user",
-                                       "quorum.fence-agents", NULL};
+static const char *const refusing[] = {"engine.installed",
+                                       "engine.services",
+                                       "storage.checker",
+                                       "identity.engine-user",
+                                       "quorum.fence-agents",
+                                       "storage.local-data",
+                                       NULL};
 static const char *const told_only[] = {"engine.alike",       "engine.port",
                                         "storage.filesystem", "storage.copy-apart",
                                         "engine.copy-login",  NULL};
@@ -25,12 +29,8 @@ static const char *const told_only[] = {"engine.alike",       "engine.port",
 /* A new cluster has a configuration that is no whole file yet: it names nothing. */
 static struct hf_spec *parse_or_empty(const char *text, size_t length)
 {
-    struct hf_spec *spec = hf_pages_calloc(sizeof(*spec));
-    struct hf_config_errors *errors = calloc(1, sizeof(*errors));
-    if (spec && errors && hf_config_parse_in_force("", text, length, spec, errors) != 0)
-        memset(spec, 0, sizeof(*spec));
-    free(errors);
-    return spec;
+    struct hf_spec *spec = hf_config_try_parse(text, length);
+    return spec ? spec : hf_pages_calloc(sizeof(*spec));
 }
 
 /* The configuration that runs; NULL: none does, or it cannot be had. */
@@ -125,6 +125,7 @@ static bool names_news(const struct hf_spec *before, const struct hf_spec *after
         if (!was || was->engine.type != is->engine.type ||
             was->engine.version != is->engine.version ||
             strcmp(was->engine.unit, is->engine.unit) != 0 ||
+            strcmp(was->engine.bindir, is->engine.bindir) != 0 ||
             strcmp(was->copies.credentials, is->copies.credentials) != 0 ||
             strcmp(was->engine.user, is->engine.user) != 0 || !same_disks(was, is) ||
             memcmp(was->companions, is->companions, sizeof(is->companions)) != 0 ||
@@ -224,13 +225,29 @@ static int judge(const struct hf_admit_text *file, const struct hf_validate_sour
     return HF_EXIT_REFUSED;
 }
 
+static bool all_answered(const char *verb, const struct hf_validate_source *source)
+{
+    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
+        if (source->spec->nodes[n].name[0] && !source->input.facts[n]) {
+            (void)fprintf(stderr,
+                          "holdfast %s: cannot add the private network, because the address of %s "
+                          "cannot be checked\n"
+                          "  Try again when all nodes are up.\n",
+                          verb, source->spec->nodes[n].name);
+            return false;
+        }
+    }
+    return true;
+}
+
 static int check_networks(const struct hf_admit_text *file, const struct hf_validate_source *source,
                           bool link, bool force)
 {
     static const char *const ids[] = {"network.prefix", "network.virtual-network", NULL};
     static const char *const link_ids[] = {"network.address", "network.address-twice", NULL};
     /* Corosync does not start if it cannot bind a link, so --force does not skip these. */
-    if (link && run_checks(file, source, link_ids, &(bool){false})) {
+    if (link &&
+        (!all_answered(file->verb, source) || run_checks(file, source, link_ids, &(bool){false}))) {
         (void)fputs("nothing was changed.\n", stderr);
         return HF_EXIT_REFUSED;
     }

@@ -19,6 +19,7 @@ static bool other_engine(const struct hf_instance_spec *was, const struct hf_ins
     return was->engine.type != is->engine.type || was->engine.version != is->engine.version ||
            strcmp(was->engine.data, is->engine.data) != 0 ||
            strcmp(was->engine.unit, is->engine.unit) != 0 ||
+           strcmp(was->engine.bindir, is->engine.bindir) != 0 ||
            strcmp(was->engine.user, is->engine.user) != 0;
 }
 
@@ -58,6 +59,14 @@ static bool other_devices(const struct hf_instance_spec *was, const struct hf_in
     return other;
 }
 
+static bool other_layers(const struct hf_instance_spec *was, const struct hf_instance_spec *is)
+{
+    bool other = other_devices(was, is) || other_disks(was, is);
+    for (unsigned d = 0; !other && d < is->disk_count; d++)
+        other = strcmp(was->disks[d].key_file, is->disks[d].key_file) != 0;
+    return other;
+}
+
 static bool other_address(const struct hf_instance_spec *was, const struct hf_instance_spec *is)
 {
     return !hf_spec_same_addresses(was, is);
@@ -74,6 +83,7 @@ static const struct tried {
     {"engine.needs", "engine.settings", other_settings},
     {"engine.checks", "health.checks", other_checks},
     {"storage.identity", "disks", other_devices},
+    {"storage.layers", "disks", other_layers},
     {"storage.mount-options", "disks", other_disks},
     {"network.virtual-address", "address", other_address},
 };
@@ -162,7 +172,7 @@ static struct hf_spec *without_instances(const struct hf_spec *spec)
 {
     struct hf_spec *copy = hf_pages_calloc(sizeof(*copy));
     if (copy)
-        *copy = *spec;
+        hf_spec_assign(copy, spec);
     for (unsigned i = 0; copy && i < HF_INSTANCES_MAX; i++)
         copy->instances[i].name[0] = '\0';
     return copy;

@@ -43,6 +43,7 @@ static bool is_as_before(const struct hf_instance_spec *new, const struct hf_ins
     return old && old->engine.type == new->engine.type &&
            old->engine.version ==
                new->engine.version &&strcmp(old->engine.settings, new->engine.settings) == 0 &&
+           strcmp(old->engine.bindir, new->engine.bindir) == 0 &&
            strcmp(old->degraded_settings, new->degraded_settings) == 0;
 }
 
@@ -98,7 +99,7 @@ int hf_inspect_settings(const char *file)
             before && new->name[0] ? hf_spec_find_instance(before, new->name) : HF_INSTANCE_NONE;
         const struct hf_instance_spec *old = k == HF_INSTANCE_NONE ? NULL : &before->instances[k];
         if (new->name[0] && (hf_engine(new->engine.type)->is & HF_IS_DATABASE) &&
-            !is_as_before(new, old) && !try_one(new, old))
+            !hf_spec_is_member(new) && !is_as_before(new, old) && !try_one(new, old))
             code = HF_EXIT_CHECK_FAILED;
     }
     if (code == HF_EXIT_OK && !hf_agents_fence(spec))

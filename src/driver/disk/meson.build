@@ -36,7 +36,11 @@ driver_sources += files(
   'reservation_watch.c',
   'spaces.c',
   'stamp.c',
+  'storage.c',
+  'storage_activate.c',
+  'storage_follow.c',
   'uses.c',
   'uses_end.c',
   'writers.c',
 )
+subdir('layers')

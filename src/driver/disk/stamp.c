@@ -23,6 +23,7 @@
 #include "base/theirs.h"
 #include "driver/disk/disk.h"
 #include "driver/disk/filesystem_options.h"
+#include "driver/disk/storage.h"
 
 #define ATTRIBUTE "trusted.holdfast.stamp"
 #define RECORD_FORMAT "%020" PRIu64 " %020" PRIu64 " %s\n" /* stamp, Unix time, instance */
@@ -43,7 +44,7 @@ struct location {
 static bool is_stamped(const struct hf_driver_disk *disk)
 {
     unsigned long flags = 0;
-    char rest[HF_DRIVER_NAME_MAX];
+    char rest[HF_DRIVER_OPTIONS_MAX + 1];
     hf_mount_options(disk->options, &flags, rest, sizeof(rest));
     return disk->mount[0] && !(flags & MS_RDONLY);
 }
@@ -113,6 +114,22 @@ static int load(struct location *at)
     return 0;
 }
 
+/* NFS has no trusted attributes, so only a data directory is stamped there. */
+static unsigned omit_exports(const struct hf_driver_request *request, struct location *all,
+                             unsigned count)
+{
+    unsigned kept = 0;
+    for (unsigned k = 0; k < count; k++) {
+        bool remote = false;
+        for (uint32_t d = 0; d < request->disk_count && d < HF_DRIVER_DISKS_MAX; d++)
+            remote |=
+                all[k].path == request->disks[d].mount && hf_storage_is_remote(&request->disks[d]);
+        if (!remote)
+            all[kept++] = all[k];
+    }
+    return kept;
+}
+
 static unsigned open_all(const struct hf_driver_request *request, bool create,
                          struct location all[LOCATIONS_MAX])
 {
@@ -124,6 +141,7 @@ static unsigned open_all(const struct hf_driver_request *request, bool create,
     if ((count || request->copy.replicated) &&
         hf_engine(hf_engine_find(request->engine.type))->is & HF_IS_DATABASE)
         all[count++] = (struct location){.path = request->engine.data, .data_directory = true};
+    count = omit_exports(request, all, count);
     for (unsigned k = 0; k < count; k++) {
         all[k].request = request;
         all[k].create = create;

@@ -133,12 +133,14 @@ static void on_decided(struct hf_host *host)
         bool reader = here && hf_family_reader(state_of(addresses), i) == i;
         if (here == address->here && reader == address->reader)
             continue;
+        /* An election does not wait until the old primary has stopped answering ARP. */
+        bool elected = here && hf_copy_is_replicated(state_of(addresses), i);
         hf_guard_allow(i, here);
         if (address->why[0])
             hf_report_changed(host);
         *address = (struct address){.here = here,
                                     .reader = reader,
-                                    .announced_s = reader ? addresses->seconds : 0,
+                                    .announced_s = reader || elected ? addresses->seconds : 0,
                                     .due = here,
                                     .checking = address->checking,
                                     .probe_s = addresses->seconds + FIRST_PROBE_S};
@@ -218,10 +220,10 @@ static void record_success(struct addresses *addresses, uint16_t i,
     if (!reply->text[0])
         return;
     address->announced_s = addresses->seconds;
-    hf_log("%s: virtual IP address %s %s: %s", spec->name, address->ip,
-           reply->address_keep.put_back ? "disappeared from this node and was restored"
-                                        : "is reachable on this node again",
-           reply->text);
+    hf_log_warning("%s: virtual IP address %s %s: %s", spec->name, address->ip,
+                   reply->address_keep.put_back ? "disappeared from this node and was restored"
+                                                : "is reachable on this node again",
+                   reply->text);
 }
 
 static const char *problem_of(const struct address *address, const struct hf_driver_reply *reply)
@@ -247,8 +249,8 @@ static void update_problem(struct addresses *addresses, uint16_t i,
         return;
     (void)snprintf(address->why, sizeof(address->why), "%s", why);
     if (why[0])
-        hf_log("%s: virtual IP address %s might be unreachable on this node: %s; retrying",
-               spec->name, address->ip, why);
+        hf_log_warning("%s: virtual IP address %s might be unreachable on this node: %s; retrying",
+                       spec->name, address->ip, why);
     hf_report_changed(addresses->host);
 }
 

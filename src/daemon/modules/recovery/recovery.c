@@ -16,10 +16,13 @@
 #include "daemon/measure/takeover_time.h"
 #include "daemon/module/system.h"
 #include "daemon/modules/node_report/node_report.h"
+#include "daemon/words/group.h"
 #include "driver/heartbeat/rules.h"
 #include "group/corosync_conf.h"
 
 #define REPORT_S 10u
+#define PROMOTION_MS 300u /* assumed until a promotion has been measured */
+#define TIEBREAK_MS 2000u /* beyond quorum_loss_stop; see core/tiebreak.h */
 
 struct hf_recoveries {
     struct hf_host *host;
@@ -28,7 +31,8 @@ struct hf_recoveries {
     size_t count;
     struct hf_recovery_sample samples[HF_RECOVERY_KEPT]; /* the newest last */
     struct hf_recovery_now now[HF_INSTANCES_MAX];
-    uint16_t patience_ms; /* longest failover delay on this node */
+    bool hidden[HF_INSTANCES_MAX]; /* a storage layer hides the disk heartbeat */
+    uint16_t patience_ms;          /* longest failover delay on this node */
     uint64_t config_version;
 };
 
@@ -49,7 +53,7 @@ static int on_open(struct hf_host *host)
     struct hf_recoveries *all = HF_STATE(host, recovery);
     struct hf_error error = {""};
     if (hf_journal_load_recoveries(host->state_dir, loaded, all, &error) < 0)
-        hf_log("%s; using default recovery time estimates", error.text);
+        hf_log_warning("%s; using default recovery time estimates", error.text);
     for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
         all->now[i].log_bytes = HF_RECOVERY_UNKNOWN;
     return 0;
@@ -66,6 +70,8 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
     struct hf_recovery_now *now = &all->now[instance];
     if (reply->status != HF_DRV_OK)
         return;
+    if (reply->op == HF_OP_HEARTBEAT)
+        all->hidden[instance] = !reply->heartbeat.place;
     if (reply->op == HF_OP_ENGINE_PROBE && hf_recovery_has_moved(now->log_bytes, known(reply)))
         hf_report_changed(host);
     if (reply->op == HF_OP_ENGINE_PROBE)
@@ -116,21 +122,52 @@ static void record_sample(struct hf_host *host, const struct hf_history_record *
 static void on_history(struct hf_host *host, const struct hf_history_record *record)
 {
     if (record->type == HF_CHANGE_PHASE && record->phase == HF_ONLINE &&
-        record->instance < HF_INSTANCES_MAX)
+        record->instance < HF_INSTANCES_MAX &&
+        !hf_is_member(hf_core_state(host->core), record->instance))
         record_sample(host, record);
 }
 
-/* Time to detect the owner's failure. A failover target that watches the disk can be faster. */
-static uint64_t detect_ms(const struct hf_state *state, uint16_t instance, uint16_t pause_ms)
+/* Whether the failover target can read the heartbeats that it needs. Before it powers the owner
+ * off, it needs those of all the owner's instances. */
+static bool has_heartbeat(struct hf_host *host, uint16_t instance)
 {
+    const struct hf_recoveries *all = HF_STATE(host, recovery);
+    const struct hf_state *state = hf_core_state(host->core);
+    bool alone = hf_spec_reserves(&state->spec, instance);
+    for (uint16_t i = 0; !alone && i < state->instance_end; i++)
+        if (all->hidden[i] && state->instances[i].owner == state->instances[instance].owner)
+            return false;
+    return !all->hidden[instance];
+}
+
+/* On NFS without a fence agent, a takeover waits for the owner's watchdog. */
+static void add_watchdog_wait(const struct hf_spec *spec, uint16_t instance,
+                              struct hf_recovery_estimate *estimate)
+{
+    uint64_t wait_ms = (uint64_t)spec->cluster.quorum_loss_stop_ms + spec->cluster.watchdog_ms +
+                       HF_FENCE_MARGIN_MS;
+    if (!hf_spec_uses_nfs(&spec->instances[instance]) || spec->cluster.agent_count ||
+        estimate->takeover_samples)
+        return;
+    estimate->takeover_ms += wait_ms;
+    estimate->total_ms += wait_ms;
+}
+
+/* Time to detect the owner's failure. A failover target that watches the disk can be faster. */
+static uint64_t detect_ms(struct hf_host *host, uint16_t instance, uint16_t pause_ms)
+{
+    const struct hf_state *state = hf_core_state(host->core);
     const struct hf_spec *spec = &state->spec;
     bool early =
         hf_spec_reserves(spec, instance) || state->instances[instance].heir != HF_NODE_NONE;
     uint32_t ring_ms = hf_corosync_detect_ms(spec->cluster.token_ms, spec->cluster.consensus_ms);
     uint32_t interval_ms = spec->cluster.heartbeat_ms;
     uint64_t disk_ms = hf_heartbeat_patience_ms(interval_ms, pause_ms, 0);
+    if (hf_copy_is_replicated(state, instance))
+        return pause_ms && disk_ms > ring_ms ? disk_ms : ring_ms;
     ring_ms += pause_ms ? (uint32_t)disk_ms : 0; /* core/await.c */
-    return interval_ms && disk_ms < ring_ms && early ? disk_ms : ring_ms;
+    return interval_ms && disk_ms < ring_ms && early && has_heartbeat(host, instance) ? disk_ms
+                                                                                      : ring_ms;
 }
 
 bool hf_recovery_waits_for_all(const struct hf_spec *spec, uint16_t instance)
@@ -174,6 +211,24 @@ static uint8_t next_of(const struct hf_state *state, uint16_t instance)
     return heir != HF_NODE_NONE ? heir : hf_owners_next(state, instance);
 }
 
+/* A replicated instance fails over by a promotion, which needs no crash recovery. */
+static struct hf_recovery_estimate expect_promotion(struct hf_host *host, uint16_t primary,
+                                                    uint16_t patience_ms)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    const struct hf_takeover *last = &state->instances[primary].takeover;
+    bool measured = last->choice.code == HF_REASON_PROMOTED_IN_PLACE && last->online_ms;
+    struct hf_recovery_estimate expected = {.rate = HF_RECOVERY_RATE,
+                                            .detect_ms = detect_ms(host, primary, patience_ms),
+                                            .takeover_ms = measured ? last->timings[HF_TIMING_TOTAL]
+                                                                    : PROMOTION_MS,
+                                            .patience_ms = patience_ms};
+    if (__builtin_popcountll(hf_state_voters(state)) == 2 && !hf_state_on_witness(state))
+        expected.detect_ms += state->spec.cluster.quorum_loss_stop_ms + TIEBREAK_MS;
+    expected.total_ms = expected.detect_ms + expected.takeover_ms;
+    return expected;
+}
+
 bool hf_recovery_now(struct hf_host *host, uint16_t instance, struct hf_recovery_estimate *ret)
 {
     struct hf_recoveries *all = HF_STATE(host, recovery);
@@ -182,6 +237,10 @@ bool hf_recovery_now(struct hf_host *host, uint16_t instance, struct hf_recovery
     uint64_t log_bytes = all->now[instance].log_bytes;
     struct hf_local_view here;
     hf_core_local_view(host->core, instance, &here);
+    if (hf_is_member(state, instance)) {
+        *ret = expect_promotion(host, instance, all->patience_ms);
+        return here.phase == HF_ONLINE && !hf_is_replica_member(state, instance);
+    }
     if (here.phase != HF_ONLINE || log_bytes == HF_RECOVERY_UNKNOWN)
         return false;
     const struct hf_instance_spec *spec = &state->spec.instances[instance];
@@ -189,7 +248,8 @@ bool hf_recovery_now(struct hf_host *host, uint16_t instance, struct hf_recovery
     bool longer =
         all->patience_ms > here.patience_ms && hf_recovery_waits_for_all(&state->spec, instance);
     uint16_t patience_ms = longer ? all->patience_ms : here.patience_ms;
-    hf_recovery_expect(&past, spec->name, log_bytes, detect_ms(state, instance, patience_ms), ret);
+    hf_recovery_expect(&past, spec->name, log_bytes, detect_ms(host, instance, patience_ms), ret);
+    add_watchdog_wait(&state->spec, instance, ret);
     ret->patience_ms = patience_ms;
     ret->others_ms = (uint16_t)(patience_ms - here.patience_ms);
     hf_replays_choose(hf_report_all(host), next_of(state, instance), spec->name,
