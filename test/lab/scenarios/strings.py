@@ -202,3 +202,19 @@ def test_strings_survive_in_each_driver(world):
             if client.instance == "msgbox" and client.driver != "javascript":
                 said = client.ask(f"connect {client.string}")
                 expect("read-only" in said or "targetServerType" in said, f"{client.name} wants to write: {said}")
+
+
+def test_strings_with_several_hosts(world):
+    """With `address: none`, each driver skips db1, which is the first host and never the owner."""
+    text = _prepare(world)
+    for name in ENGINES:
+        world.cluster.run("db1", "offline", name, "--yes")
+    world.cluster.apply(text.replace(ADDRESS, "none").replace(mariadb.ADDRESS, "none"))
+    for name in ENGINES:
+        world.cluster.run("db1", "online", name)
+    for instance, driver in sorted(DRIVERS.keys() - {("msgbox", "javascript"), ("orders", "odbc")}):
+        client = Client(world, instance, driver)
+        try:
+            client.is_served()
+        finally:
+            client.end()
