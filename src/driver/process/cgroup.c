@@ -17,7 +17,6 @@
 
 #define SLICE "holdfast.slice"
 #define UNIT SLICE "/holdfast-instances.service"
-#define UNIT_PROCESS ".unit" /* not a valid instance name */
 #define NAME_MAX_LENGTH 64u
 #define DEPTH_MAX 16
 #define KILL_AGAIN_MS 20
@@ -112,34 +111,12 @@ static void enable_counters(const char *group)
     (void)close(fd);
 }
 
-/* A group that contains a process cannot enable controllers, so the unit's own process moves to a
- * subgroup. DelegateSubgroup= would do this, but requires systemd 254. */
-static void move_unit_process(void)
-{
-    char path[512], pid[32];
-    (void)snprintf(path, sizeof(path), "%s/" UNIT "/cgroup.procs", root);
-    if (hf_file_text(path, pid, sizeof(pid)) <= 0)
-        return;
-    (void)snprintf(path, sizeof(path), "%s/" UNIT "/" UNIT_PROCESS, root);
-    (void)mkdir(path, 0755);
-    (void)snprintf(path, sizeof(path), "%s/" UNIT "/" UNIT_PROCESS "/cgroup.procs", root);
-    int fd = open(path, O_WRONLY | O_CLOEXEC);
-    if (fd < 0)
-        return;
-    ssize_t ignored = write(fd, pid, strcspn(pid, "\n"));
-    (void)ignored;
-    (void)close(fd);
-}
-
 void hf_cgroup_enable_counters(const char *instance)
 {
-    if (find_root() < 0)
+    if (find_root() < 0 || is_delegated(instance))
         return;
-    if (is_delegated(instance))
-        move_unit_process();
-    else
-        enable_counters("");
-    enable_counters(parent_of(instance));
+    enable_counters("");
+    enable_counters(SLICE);
 }
 
 int hf_cgroup_make(const char *instance)

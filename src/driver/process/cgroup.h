@@ -28,7 +28,8 @@
  * from then on where the kernel can (their files are otherwise missing: see measure/usage.h). */
 int hf_cgroup_make(const char *instance);
 
-/* Enables these counters again. A restart of the delegated unit disables them. */
+/* Enables these counters again outside the delegated subtree, where systemd may disable them.
+ * Inside it, holdfast-instances.service enables them. */
 void hf_cgroup_enable_counters(const char *instance);
 
 /* Reads a file of the group as text; returns its length, at most size - 1 bytes are taken.
