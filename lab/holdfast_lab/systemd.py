@@ -25,6 +25,7 @@ COPIED = {"lab-agent.service": UNITS, "lab-storage.service": UNITS, "lab-storage
 DISABLED = ("postgresql.service", "mariadb.service", "nfs-*", "fsidd.service", "nfsdcld.service", "rpcbind.service",
             "getty@*", "e2scrub*", "*.timer")
 MASKED = ("getty-static.service", "ldconfig.service", "systemd-hwdb-update.service", "systemd-firstboot.service")
+GENERATORS = ("systemd-fstab-generator", "rpc-pipefs-generator")
 MULTIPATH = """defaults {
  find_multipaths greedy
  polling_interval 1
@@ -65,6 +66,10 @@ def write_layer(layer: Path, config: dict[str, Any], node: str) -> None:
         path(f"{UNITS}/{name}").symlink_to("/dev/null")
 
     root = Path(config["root"])
+    # Starting a process is slow in User-Mode Linux, and every daemon-reload runs all generators.
+    for generator in root.glob("usr/lib/systemd/system-generators/*"):
+        if generator.name not in GENERATORS:
+            path(f"etc/systemd/system-generators/{generator.name}").symlink_to("/dev/null")
     units = DISABLED if multipath else (*DISABLED, "multipathd*")
     links = [str(link.relative_to(root)) for link in root.glob(f"{UNITS}/*.wants/*") if any(map(link.match, units))]
     for name in ("usr/sbin/policy-rc.d", "var/lib/dbus/machine-id", *links):

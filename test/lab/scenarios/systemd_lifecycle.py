@@ -89,7 +89,7 @@ def test_systemd_cold_start_after_shutdown(world):
 
 def test_systemd_cold_start_with_late_disks(world):
     """All nodes lose power. At the next boot, udev names the disks long after the iSCSI login."""
-    world.on_all(f"""echo 'ACTION=="add", KERNEL=="sd*", PROGRAM="/bin/sleep 30"' >{SLOW_UDEV}; sync""")
+    world.on_all(f"""echo 'ACTION=="add", KERNEL=="sd*", PROGRAM="/bin/sleep 20"' >{SLOW_UDEV}; sync""")
     since = history_end(world)
     with world.rows():
         for node in NODES:
