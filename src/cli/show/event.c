@@ -26,6 +26,9 @@ void hf_show_event(const json_t *event, int64_t start_ms, const struct hf_termin
     char phase[200];
     char text[1600];
     const char *word = hf_json_text(event, "phase");
+    /* A member never moves, so it is not a fault that no other node can run it. */
+    if (strcmp(word, "stranded") == 0 && strchr(hf_json_text(event, "name"), '@'))
+        return;
     bool bad = strcmp(word, "failed") == 0 || strcmp(word, "stranded") == 0;
     const char *reason = hf_json_text(json_object_get(event, "reason"), "text");
     int64_t elapsed_ms = hf_json_int(event, "time_ms") - start_ms;

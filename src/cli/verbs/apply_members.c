@@ -54,6 +54,10 @@ static const char *step_of(const json_t *member)
         return "running as the primary";
     if (hf_json_is(member, "state", "starting") && hf_json_is(member, "role", "primary"))
         return "starting as the primary";
+    if (hf_json_is(member, "state", "stopping") || hf_json_is(member, "state", "waiting"))
+        return "waiting";
+    if (hf_json_is(member, "state", "disconnected"))
+        return "connecting to the primary";
     return hf_json_bool(member, "synchronized") ? "synchronized" : hf_json_text(member, "state");
 }
 
@@ -67,7 +71,7 @@ static void print_progress(struct follower *follower, const json_t *member)
                     now_ms >= hf_json_uint(last, "at_ms") + PROGRESS_MS;
     if (follower->quiet || (hf_json_is(last, "step", step) && !advanced))
         return;
-    (void)printf("  %s: %s%s%s\n", name, step, progress[0] ? ": " : "", progress);
+    (void)printf("  %s: %s\n", name, progress[0] ? progress : step);
     (void)fflush(stdout);
     (void)json_object_set_new(follower->shown, name,
                               json_pack("{s:s, s:s, s:I}", "step", step, "progress", progress,

@@ -278,7 +278,7 @@ static void warn_few(const struct of *of)
 static void warn_slots(const struct of *of)
 {
     const json_t *all = json_object_get(hf_copies_now(of->input, of->i), "of");
-    for (unsigned k = 0; k <= HF_MEMBERS_MAX; k++) {
+    for (unsigned k = 0; k < HF_MEMBERS_MAX; k++) {
         uint64_t kept = hf_json_uint(json_array_get(all, k), "kept");
         if (kept < SLOT_LITTLE || (kept < SLOT_MUCH && kept < least_free(of) / 4))
             continue;

@@ -155,9 +155,13 @@ void hf_record_text(const struct hf_state *state, const struct hf_history_record
         (void)snprintf(text, room, "stopped on %s", hf_name_node(spec, record->node2));
         return;
     case HF_CHANGE_PHASE:
-        (void)snprintf(text, room, "%s",
-                       record->phase < HF_PHASE_COUNT ? hf_phase_word((enum hf_phase)record->phase)
-                                                      : "unknown");
+        if (record->phase == HF_STRANDED && hf_is_member(state, record->instance))
+            (void)snprintf(text, room, "waiting to start");
+        else
+            (void)snprintf(text, room, "%s",
+                           record->phase < HF_PHASE_COUNT
+                               ? hf_phase_word((enum hf_phase)record->phase)
+                               : "unknown");
         return;
     case HF_CHANGE_RESTART:
         (void)snprintf(text, room, "server restarted on %s", hf_name_node(spec, record->node2));

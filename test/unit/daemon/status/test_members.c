@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "base/json.h"
 #include "daemon/control/follow.h"
 #include "daemon/words/history.h"
 #include "daemon/words/json.h"
@@ -47,11 +48,14 @@ static void enter(uint8_t node, enum hf_phase phase)
     now->since_ms = input.wall_ms;
     now->copy.turn = HF_TURN_NONE;
     now->copy.made |= phase == HF_ONLINE;
-    world_remember(state, &(struct hf_history_record){.type = HF_CHANGE_PHASE,
-                                                      .instance = slot(node),
-                                                      .node = node,
-                                                      .phase = phase,
-                                                      .wall_ms = input.wall_ms});
+    world_remember(state, &(struct hf_history_record){
+                              .type = HF_CHANGE_PHASE,
+                              .instance = slot(node),
+                              .node = node,
+                              .phase = phase,
+                              .number = phase == HF_ONLINE, /* ms of the start itself */
+
+                              .wall_ms = input.wall_ms});
 }
 
 static int begin(void **unused)
