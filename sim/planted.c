@@ -37,6 +37,10 @@ static const struct directed {
     unsigned (*world)(struct sim_world *world); /* returns how many of its runs went wrong */
 } directed[] = {
     {HF_PLANT_LAST_NODE_QUARANTINED, sim_last_node},
+    {HF_PLANT_RESUME_NOT_AWAITED, sim_boots},
+    {HF_PLANT_BOOT_DISK_FAILS, sim_boots},
+    {HF_PLANT_BOOT_DISK_NOT_AWAITED, sim_boots},
+    {HF_PLANT_STOP_BLAMED_ON_ONLINE, sim_boots},
     {HF_PLANT_RETRY_LATE, sim_retries},
     {HF_PLANT_MENDED_IGNORED, sim_retries},
     {HF_PLANT_REPAIR_IGNORED, sim_retries},
@@ -54,6 +58,7 @@ static const struct directed {
     {HF_PLANT_PATH_OPENED_AT_ONCE, sim_assumption_02_fabric},
     {HF_PLANT_PATH_OPENED_UNCLEAN, sim_assumption_02_fabric},
     {HF_PLANT_PATH_FENCES_ALL, sim_assumption_02_fabric},
+    {HF_PLANT_ARRAY_FENCES_NFS, sim_assumption_02_fabric},
     {HF_PLANT_PREEMPT_IS_FENCE, sim_assumption_12_preempt},
     {HF_PLANT_WATCHDOG_AS_STATED, sim_assumption_15_watchdog},
     {HF_PLANT_PAUSE_IS_DEATH, sim_pauses},

@@ -24,6 +24,9 @@ unit_tests = {
   'config/test_config_meaning': [config],
   'config/test_config_roundtrip': [config],
   'config/test_config_settings': [config],
+  'config/test_config_aliases': [config],
+  'config/test_config_limits': [config],
+  'config/test_config_layers': [config],
   'config/test_config_times': [config],
   'config/test_config_units': [config],
   'core/place/test_place': [core],
@@ -86,6 +89,7 @@ unit_tests = {
   'daemon/status/test_control_status': [control],
   'daemon/status/test_control_votes': [control],
   'daemon/status/test_copies': [fake_host],
+  'daemon/status/test_members': [control, config],
   'daemon/status/test_recovery_words': [control, cli],
   'daemon/status/test_verdict': [status],
   'daemon/words/test_control_history': [control],
@@ -100,6 +104,7 @@ unit_tests = {
   'driver/disk/test_driver_stamp': [driver],
   'driver/disk/test_driver_trial': [pr],
   'driver/disk/test_force_keys': [driver],
+  'driver/disk/test_layers': [driver],
   'driver/disk/test_one_disk': [control],
   'driver/disk/test_pr_nvme': [pr],
   'driver/engines/mariadb/test_driver_mariadb': [driver],
@@ -158,6 +163,7 @@ unit_tests = {
   'validate/test_validate_copies': [validate],
   'validate/test_validate_engine': [validate],
   'validate/test_validate_facts': [validate],
+  'validate/test_validate_replicated': [validate],
 }
 helpers = {
   'test_targets': files('unit/daemon/status/test_control_world.c'),
@@ -166,6 +172,7 @@ helpers = {
   'test_alerts': files('unit/daemon/status/test_control_world.c'),
   'test_causes': files('unit/daemon/status/test_control_world.c'),
   'test_copies': files('unit/daemon/status/test_control_world.c'),
+  'test_members': files('unit/daemon/status/test_control_world.c'),
   'test_promote_caveats': files('unit/daemon/status/test_control_world.c'),
   'test_control_status': files('unit/daemon/status/test_control_world.c'),
   'test_control_address': files('unit/daemon/status/test_control_world.c'),
@@ -423,6 +430,8 @@ test('sqlserver_clients', python, args: files('sqlserver/test_clients.py'), time
 
 test('sqlserver_validate', python, depends: [holdfast, driver_tool],
   args: [files('sqlserver/test_validate.py'), holdfast.full_path(), driver_tool.full_path()], timeout: 600)
+test('validate_bindir', python, args: [files('validate/test_bindir.py'), holdfast.full_path()],
+  depends: holdfast, timeout: 300)
 
 test('sqlserver_slips', python, depends: holdfast, timeout: 600,
   args: ['-B', files('sqlserver/test_slips.py'), holdfast.full_path()])

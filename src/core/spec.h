@@ -23,7 +23,7 @@ enum hf_resource { HF_CPU, HF_MEMORY, HF_NETWORK, HF_IOPS, HF_RESOURCES };
 
 enum hf_edition { HF_EDITION_ENTERPRISE, HF_EDITION_STANDARD };
 enum hf_role { HF_ROLE_ACTIVE, HF_ROLE_PASSIVE };
-enum hf_fs { HF_FS_EXT4, HF_FS_XFS };
+enum hf_fs { HF_FS_EXT4, HF_FS_XFS, HF_FS_NFS };
 enum hf_storage { HF_STORAGE_SHARED, HF_STORAGE_REPLICATED };
 enum hf_writer { HF_WRITER_RUNTIME, HF_WRITER_TOOLS };
 enum hf_failback { HF_FAILBACK_NEVER, HF_FAILBACK_IMMEDIATE, HF_FAILBACK_WINDOW };
@@ -46,10 +46,11 @@ struct hf_node_spec {
 };
 
 struct hf_disk_spec {
-    char device[HF_PATH_MAX];  /* stable path, /dev/disk/by-id/... */
-    char mount[HF_PATH_MAX];   /* where it is mounted; "" = used raw */
-    char options[HF_NAME_MAX]; /* mount options, "" = defaults */
-    uint8_t type;              /* enum hf_fs */
+    char device[HF_PATH_MAX];     /* stable path, /dev/disk/by-id/... */
+    char mount[HF_PATH_MAX];      /* where it is mounted; "" = used raw */
+    char options[HF_OPTIONS_MAX]; /* mount options, "" = defaults */
+    uint8_t type;                 /* enum hf_fs */
+    char key_file[HF_PATH_MAX];   /* LUKS; "" = not encrypted. Since format 3 */
 };
 
 struct hf_database_spec {
@@ -65,6 +66,7 @@ struct hf_engine_spec {
     char user[HF_NAME_MAX];         /* system user; "" = the engine's own default */
     char unit[HF_PATH_MAX];         /* service: systemd unit; ocf: agent as provider/type */
     char settings[HF_SETTINGS_MAX]; /* "key = value" lines given to the engine at start */
+    char bindir[HF_PATH_MAX];       /* the server's programs; "" = search the package layouts */
 };
 
 /* A question of the administrator's own: its first value must be the expected one. */
@@ -149,7 +151,7 @@ struct hf_instance_spec {
     uint8_t prefix;               /* of the public subnet; 0 = taken from the interface */
     struct hf_addresses_spec addresses;
     char network_name[HF_PATH_MAX];
-    uint8_t database_count;
+    uint16_t database_count;
     struct hf_database_spec databases[HF_DATABASES_MAX];
     uint64_t possible; /* set of node slots; 0 = every node */
     uint8_t preferred_count;
@@ -160,7 +162,7 @@ struct hf_instance_spec {
     bool start_first;
     uint64_t demand[HF_RESOURCES];   /* 0 = measured */
     uint64_t degraded[HF_RESOURCES]; /* demand while it shares a node; 0 = the same */
-    char degraded_settings[HF_SETTINGS_MAX];
+    char degraded_settings[HF_DEGRADED_MAX];
     uint8_t failback;           /* enum hf_failback */
     uint16_t failback_from_min; /* window: minutes after midnight, local time */
     uint16_t failback_to_min;
@@ -238,6 +240,8 @@ struct hf_pooler_spec {
     char sslrootcert[HF_PATH_MAX], sslcert[HF_PATH_MAX], sslkey[HF_PATH_MAX]; /* "" = libpq's */
 };
 
+#define HF_FENCE_MARGIN_MS 2000u /* a takeover waits this long beyond the watchdog's timeout */
+
 /* Where corosync-qnetd listens. */
 #define HF_WITNESS_PORT 5403u
 
@@ -284,7 +288,8 @@ struct hf_cluster_spec {
     uint16_t ext_len;
 };
 
-/* Everything an administrator configured. About 4 MiB; most of it never touched. */
+/* Everything an administrator configured. About 50 MiB of address space, of which only the used
+ * slots take memory. Copy it with hf_spec_assign: `=` and memset would touch every page. */
 struct hf_spec {
     struct hf_cluster_spec cluster;
     struct hf_node_spec nodes[HF_NODES_MAX];
@@ -302,6 +307,10 @@ bool hf_spec_other_witness(const struct hf_cluster_spec *from, const struct hf_c
 
 /* Copies the cluster and the first slots of nodes and instances; above them both are alike. */
 void hf_spec_copy(struct hf_spec *to, const struct hf_spec *from, size_t nodes, size_t instances);
+
+/* Copies a whole specification without writing to slots that are free in both. `to` must be zeroed
+ * or hold a specification. */
+void hf_spec_assign(struct hf_spec *to, const struct hf_spec *from);
 
 /* The slot of a name, or HF_NODE_NONE / HF_INSTANCE_NONE. */
 uint8_t hf_spec_find_node(const struct hf_spec *spec, const char *name);
@@ -361,6 +370,14 @@ static inline uint8_t hf_member_node(const struct hf_instance_spec *member)
 {
     return (uint8_t)__builtin_ctzll(member->possible);
 }
+
+/* Whether it has disks and none is on NFS, so that cutting a node off from the array fences it. */
+bool hf_spec_on_array(const struct hf_instance_spec *instance);
+bool hf_spec_uses_nfs(const struct hf_instance_spec *instance);
+/* Whether its disks can be local ones: it has one possible owner and no reservations. */
+bool hf_spec_is_local(const struct hf_spec *spec, uint16_t instance);
+/* The name of an enum hf_fs in cluster.yaml. */
+const char *hf_fs_name(uint8_t type);
 
 /* The agent of a fencing level; NULL = that level is none. */
 const struct hf_agent_spec *hf_spec_agent(const struct hf_cluster_spec *cluster, unsigned level);

@@ -29,7 +29,8 @@ static void halt(struct hf_daemon *daemon, const struct hf_action *action)
     uint16_t code = action->reason.code;
     char text[512];
     (void)hf_reason_text(&action->reason, &hf_core_state(daemon->core)->spec, text, sizeof(text));
-    hf_log("stopping: %s", text);
+    hf_log_at(code == HF_REASON_NODE_REMOVED ? HF_LEVEL_INFO : HF_LEVEL_ERROR, "stopping: %s",
+              text);
     daemon->host.leaving = code == HF_REASON_NODE_REMOVED;
     daemon->too_old = code == HF_REASON_FORMAT_TOO_NEW || code == HF_REASON_CONFIG_UNREADABLE;
     if (!daemon->host.leaving && !daemon->too_old)
@@ -49,7 +50,7 @@ static void multicast(struct hf_daemon *daemon, const struct hf_action *action)
 {
     int rc = hf_group_send(daemon->group, bytes_of(daemon, action), action->length);
     if (rc < 0 && rc != -ENOTCONN)
-        hf_log("cannot send a cluster message: %s", uv_strerror(rc));
+        hf_log_warning("cannot send a cluster message: %s", uv_strerror(rc));
 }
 
 static void execute(struct hf_daemon *daemon, const struct hf_action *action)
@@ -153,10 +154,17 @@ static void watch_engine(struct hf_host *host, uint16_t instance,
         hf_server_watch_start(host, instance, reply->inspect.engine_pid);
 }
 
+/* The core needs the progress of a start only while it carries the result of a survey. */
+static bool is_survey(const struct hf_host *host, uint16_t instance)
+{
+    return instance < HF_INSTANCES_MAX &&
+           hf_core_state(host->core)->instances[instance].copy.data == HF_DATA_SURVEY;
+}
+
 void hf_daemon_replied(void *user, const struct hf_driver_reply *reply)
 {
     bool progress = reply->op == HF_OP_ENGINE_START && reply->status == HF_DRV_RECOVERS;
-    if (hf_modules_reply(user, reply) || progress)
+    if (hf_modules_reply(user, reply) || (progress && !is_survey(user, (uint16_t)reply->id)))
         return;
     hf_step_replied(user, reply);
     watch_engine(user, (uint16_t)reply->id, reply);

@@ -48,6 +48,9 @@ int hf_server_clear(const char *instance, struct hf_error *error);
  * and what to do. */
 bool hf_server_port_taken(const struct hf_driver_request *request, char *ret, size_t size);
 
+/* Whether a socket on this node listens on that address and port. */
+bool hf_server_is_bound(const char *text, uint16_t port);
+
 /* Returns the length of *ret, or 0 if the text is not an IP address. */
 socklen_t hf_server_socket_address(const char *text, uint16_t port, struct sockaddr_storage *ret);
 
@@ -152,11 +155,11 @@ double hf_pressure_full(const char *text);
 bool hf_server_lacks_memory(const char *instance, char *text, size_t size);
 
 /* A command line: argv points into text. */
-#define HF_SERVER_ARGS_MAX 96u
+#define HF_SERVER_ARGS_MAX (2 * HF_DRIVER_SETTINGS_COUNT_MAX + 96u)
 struct hf_server_command {
     char *argv[HF_SERVER_ARGS_MAX + 1];
     size_t count;
-    char text[4096];
+    char text[HF_DRIVER_SETTINGS_MAX + HF_DRIVER_DEGRADED_MAX + 6144];
     size_t used;
 };
 
