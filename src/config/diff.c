@@ -229,7 +229,7 @@ static void diff_instance(struct pair *pair, const struct hf_instance_spec *from
 static void report_added(const struct pair *pair, const struct hf_instance_spec *to)
 {
     struct pair own = *pair;
-    if (to->copies.follows)
+    if (to->copies.follows && !hf_spec_is_member(to))
         own.change.to = pair->to_spec->instances[to->copies.follows - 1].name;
     else if (to->copies.site_copy)
         own.change.to = to->copies.site;

@@ -98,7 +98,9 @@ static void tell_where_mounted(struct hf_run *run, const char *what, enum hf_res
         any |= !seen;
         for (unsigned n = 0; n < HF_NODES_MAX; n++)
             seen |= tell(run, instance, n, what, result, fine);
-        if (!seen)
+        if (!seen && hf_spec_is_group(instance))
+            hf_no_need(run, "instance %s has no shared disks", instance->name);
+        else if (!seen)
             hf_no_need(run, "instance %s is not running on any of the checked nodes",
                        instance->name);
     }

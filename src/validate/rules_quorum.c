@@ -255,7 +255,9 @@ static void one_links(struct hf_run *run, unsigned n, const json_t *facts)
 
 static void two_links(struct hf_run *run)
 {
-    if (needs_conf(run))
+    if (run->in->configured && !hf_spec_has_private(run->spec))
+        hf_no_need(run, "only one network is configured; see network.redundant");
+    else if (needs_conf(run))
         hf_each_node(run, with_conf(run), one_links);
 }
 
