@@ -163,7 +163,7 @@ def test_replicated_new_database_without_address(world):
     world.cluster.apply(orders.yaml())
     first = orders.wait_healthy()
     world.in_node(first, [*PSQL, "-h", f"/run/holdfast/orders@{first}", "-c", "CREATE USER app PASSWORD 'secret'"])
-    orders.run("key", "renew", "--yes")
+    orders.run("key", "renew")
     orders.run("drain", first, "--yes")
     second = orders.wait_healthy(1, but=first)
     hosts = ",".join(world.lab[node].address("public") for node in NODES)

@@ -180,6 +180,7 @@ void hf_postgresql_member_started(const struct hf_driver_request *request)
     struct hf_connection own;
     struct hf_error error;
     hf_connection_init(&own);
+    hf_copy_remove_lost_found(request);
     if (!hf_postgresql_own_session(request, &own, hf_monotonic_ms() + ASK_MS) &&
         (strncmp(own.sqlstate, "28", 2) == 0 || strstr(own.text, "no password supplied")))
         admit_self(request, &own);

@@ -144,6 +144,8 @@ static bool advance(struct retarget *r)
     r->written = r->written || write_settings(r, false);
     r->quiet_polls = r->written && measure(r) ? r->quiet_polls + 1 : 0;
     bool final = r->quiet_polls >= 2; /* a receiver may have been starting at the first poll */
+    if (r->quiet_polls == 2)
+        hf_postgresql_drop_partial_switch(r->request);
     if (final)
         r->reply->copies.position = r->most;
     if (!r->request->copy.detach)

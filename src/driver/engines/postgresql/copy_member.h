@@ -48,12 +48,14 @@ enum hf_lineage {
     HF_LINEAGE_UNKNOWN,   /* the source did not answer */
     HF_LINEAGE_ANCESTOR,  /* the source has the local timeline up to *ret_fork */
     HF_LINEAGE_BRANCH,    /* the local timeline, which begins at *ret_fork, is not in its history */
-    HF_LINEAGE_AMBIGUOUS, /* two promotions have used the same timeline number */
+    HF_LINEAGE_AMBIGUOUS, /* a timeline number was reused, or its history is misleading */
 };
 /* The source's connection must be open. */
 enum hf_lineage hf_postgresql_lineage(struct hf_source *source, uint64_t *ret_fork);
 /* Removes the history of timelines that a stopped standby has heard of but never entered. */
 void hf_postgresql_forget_timelines(const struct hf_driver_engine *engine);
+/* Undoes an interrupted switch to a new timeline. The standby must have no WAL receiver. */
+void hf_postgresql_drop_partial_switch(const struct hf_driver_request *request);
 /* Call before and after a promotion, to make the new history file unique. */
 void hf_postgresql_tag_timeline(const struct hf_driver_request *request);
 void hf_postgresql_untag_timeline(const struct hf_driver_request *request);

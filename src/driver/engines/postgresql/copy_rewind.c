@@ -139,6 +139,7 @@ int hf_postgresql_rewind(struct hf_source *source, hf_driver_reply_fn send, void
     const struct hf_driver_engine *engine = &request->engine;
     const struct rewind r = {request, send, user, error};
     json_auto_t *tablespaces = json_object();
+    hf_postgresql_drop_partial_switch(request);
     uint64_t segment_bytes = 0, fork = 0, end = hf_postgresql_wal_end(request, &segment_bytes);
     if (!end || hf_postgresql_has_file(engine, HF_WAL_DAMAGED_FILE) ||
         hf_postgresql_has_file(engine, "backup_label"))
@@ -154,7 +155,7 @@ int hf_postgresql_rewind(struct hf_source *source, hf_driver_reply_fn send, void
         return 0;
     hf_postgresql_save_files(request, fork < end ? fork : end - 1, end, segment_bytes);
     if (lineage == HF_LINEAGE_AMBIGUOUS || same_timeline)
-        return refuse(error, "both servers have written WAL with the same timeline number");
+        return refuse(error, "the timeline history does not show where the servers diverged");
     if (!logs_hint_bits(engine))
         return refuse(error, "the server ran without data checksums and wal_log_hints");
     if (hf_copy_tell(send, user, "rewinding: waiting for a checkpoint on the primary") < 0 ||

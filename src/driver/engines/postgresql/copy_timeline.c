@@ -6,15 +6,19 @@
  * pg_rewind can tell such timelines apart. PostgreSQL copies the parent's history file into the new
  * one, so a comment that is appended to the parent before a promotion identifies the new timeline.
  */
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "base/clock.h"
+#include "base/theirs.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/wal.h"
 
 #define PAGE_HEADER 24U
+#define PAGE_ADDRESS 8U /* offset in the header */
 #define SEGMENT_HEADER 40U
 
 static struct hf_ship_path history_name(uint32_t timeline)
@@ -75,6 +79,23 @@ static bool conflict(const char *first, const char *second)
     return a && b && (a != b || memcmp(first, second, a) != 0);
 }
 
+/* A standby that is promoted before it reaches its target timeline records that timeline as ending
+ * before it began. The switch points up to there overstate what the server has. */
+static bool runs_backwards(const char *history, uint32_t since, uint32_t last)
+{
+    uint64_t before = 0, position = 0;
+    for (uint32_t parent = since; --parent > 0 && !find_entry(history, parent, &before);)
+        continue;
+    for (uint32_t parent = since; parent < last; parent++) {
+        if (!find_entry(history, parent, &position))
+            continue;
+        if (position < before)
+            return true;
+        before = position;
+    }
+    return false;
+}
+
 enum hf_lineage hf_postgresql_lineage(struct hf_source *source, uint64_t *ret_fork)
 {
     const struct hf_driver_request *request = source->request;
@@ -99,7 +120,69 @@ enum hf_lineage hf_postgresql_lineage(struct hf_source *source, uint64_t *ret_fo
     }
     if (!hf_source_history(source, source->timeline, &remote))
         return HF_LINEAGE_UNKNOWN;
+    if (runs_backwards(remote.data, own.written, source->timeline))
+        return HF_LINEAGE_AMBIGUOUS;
     return find_entry(remote.data, own.written, ret_fork) ? HF_LINEAGE_ANCESTOR : HF_LINEAGE_BRANCH;
+}
+
+struct timeline_switch {
+    const struct hf_driver_engine *engine;
+    uint32_t parent, child;
+    uint64_t position;
+};
+
+/* Returns 1 if the segment has the page at that address, 0 if not, and -1 if it cannot be read. */
+static int has_page(const char *user, const char *path, uint64_t page, uint64_t segment_bytes)
+{
+    uint64_t address = 0;
+    int fd = hf_theirs_open(user, path, O_RDONLY, 0);
+    if (fd < 0)
+        return -1;
+    ssize_t n = pread(fd, &address, sizeof(address), (off_t)(page % segment_bytes + PAGE_ADDRESS));
+    (void)close(fd);
+    return n < 0 ? -1 : address == page;
+}
+
+/* Any segment gives the sizes, which determine the names of the two files. */
+static bool check_switch(void *argument, const char *any)
+{
+    const struct timeline_switch *at = argument;
+    const char *user = at->engine->user, *data = at->engine->data;
+    struct hf_segment_header header;
+    char name[HF_WAL_NAME_MAX];
+    if (!hf_postgresql_is_segment(any) ||
+        !hf_postgresql_read_segment(user, hf_ship_path("%s/pg_wal/%s", data, any).text, &header) ||
+        !header.page_bytes)
+        return true;
+    uint64_t page = (at->position - 1) / header.page_bytes * header.page_bytes;
+    hf_wal_name(at->parent, page, header.segment_bytes, name);
+    struct hf_ship_path parent = hf_ship_path("%s/pg_wal/%s", data, name);
+    struct hf_ship_path child = hf_ship_path("%s/pg_wal/%08X%s", data, at->child, name + 8);
+    if (has_page(user, child.text, page, header.segment_bytes) == 0 &&
+        has_page(user, parent.text, page, header.segment_bytes) == 1)
+        (void)hf_theirs_unlink(user, child.text);
+    return false;
+}
+
+/* A standby receives the first segment of a new timeline from its beginning. If that stops before
+ * the switch point, recovery prefers the new file and misses acknowledged commits in the old one.
+ */
+void hf_postgresql_drop_partial_switch(const struct hf_driver_request *request)
+{
+    const struct hf_driver_engine *engine = &request->engine;
+    struct timeline_switch at = {.engine = engine,
+                                 .child = hf_postgresql_timelines(engine).written};
+    struct hf_strbuf HF_STRBUF_CLEANUP history;
+    hf_strbuf_init(&history);
+    if (at.child < 2 || !hf_postgresql_has_file(engine, HF_STANDBY_SIGNAL) ||
+        hf_copy_data_read(request, history_name(at.child).text, &history) < 0)
+        return;
+    at.parent = at.child - 1;
+    while (at.parent && !find_entry(history.data, at.parent, &at.position))
+        at.parent--;
+    if (at.position)
+        (void)hf_postgresql_each_entry(engine->user, hf_ship_path("%s/pg_wal", engine->data).text,
+                                       check_switch, &at);
 }
 
 /* The comment needs no sync: the server syncs the copy that it makes. */

@@ -171,6 +171,16 @@ int hf_copy_data_promoted(const struct hf_driver_request *request)
     return as_user(request, take_away, HF_COPY_NOTE, NULL, NULL);
 }
 
+static int remove_directory(int folder, const struct work *work)
+{
+    return unlinkat(folder, work->name, AT_REMOVEDIR);
+}
+
+void hf_copy_remove_lost_found(const struct hf_driver_request *request)
+{
+    (void)as_user(request, remove_directory, "lost+found", NULL, NULL);
+}
+
 int hf_copy_data_touch(const struct hf_driver_request *request, const char *name)
 {
     return as_user(request, put, name, "", NULL);

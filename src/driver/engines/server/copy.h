@@ -48,6 +48,10 @@ int hf_copy_data_append(const struct hf_driver_request *request, const char *nam
 int hf_copy_data_read(const struct hf_driver_request *request, const char *name,
                       struct hf_strbuf *out);
 
+/* Removes an empty lost+found from a data directory that is a mount point. Only root can read it,
+ * so it would make every backup of the directory fail. fsck creates it again when needed. */
+void hf_copy_remove_lost_found(const struct hf_driver_request *request);
+
 /* mkdir -p as that user. Sets errno if it fails. */
 bool hf_copy_make_directory(const char *user, const char *path);
 

@@ -357,6 +357,54 @@ static void a_reused_timeline_number_is_detected(void **unused)
     assert_false(was_copied(A));
 }
 
+static void an_interrupted_timeline_switch_loses_nothing(void **unused)
+{
+    (void)unused;
+    SHELL("mkdir -m 700 %s/lost+found", data(A));
+    start_members(3);
+    sql(A, "INSERT INTO t SELECT 1 FROM generate_series(1, 1000)");
+    expect_sum(C, 1001);
+    detach(C);
+    crash(A);
+    detach(B);
+    promote(B, C);
+    crash(B);
+    for (int restarted = 0; restarted < 2; restarted++) {
+        if (restarted)
+            crash(C);
+        SHELL("cd %s/pg_wal; f=$(ls 000000020* | head -1); cp -p $f 00000002.history %s/pg_wal; "
+              "cd %s/pg_wal; truncate -s 8K $f; truncate -s 16M $f",
+              data(B), data(C), data(C));
+        assign(0, 0);
+        if (restarted)
+            start(C, HF_DATA_SPARE);
+        detach(C);
+        assert_int_equal(hf_postgresql_timelines(&members[C].engine).written, 1);
+    }
+    promote(C, 0);
+    assert_int_equal(sql(C, "SELECT sum(n) FROM t"), 1001);
+}
+
+static void a_timeline_that_was_never_reached_is_not_trusted(void **unused)
+{
+    (void)unused;
+    start_members(3);
+    crash(C);
+    sql(A, "INSERT INTO t VALUES (100)");
+    crash(A);
+    detach(B);
+    promote(B, 0);
+    crash(B);
+    SHELL("cp -p %s/pg_wal/00000002.history %s/pg_wal", data(B), data(C));
+    assign(0, 0);
+    start(C, HF_DATA_SPARE);
+    detach(C);
+    promote(C, 0);
+    sql(C, "INSERT INTO t VALUES (2)");
+    start(A, HF_DATA_REWIND);
+    expect_sum(A, 3);
+}
+
 static void an_interrupted_rewind_becomes_a_full_copy(void **unused)
 {
     (void)unused;
@@ -477,6 +525,8 @@ static int tests(void)
         TEST(switchover_and_cold_start),
         TEST(a_standby_without_sessions_can_be_elected),
         TEST(a_reused_timeline_number_is_detected),
+        TEST(an_interrupted_timeline_switch_loses_nothing),
+        TEST(a_timeline_that_was_never_reached_is_not_trusted),
         TEST(an_interrupted_rewind_becomes_a_full_copy),
         TEST(a_failed_rewind_becomes_a_full_copy),
         TEST(other_data_is_never_overwritten),
