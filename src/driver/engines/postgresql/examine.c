@@ -144,6 +144,9 @@ static int settings(const struct hf_driver_request *request, uint64_t until_ms,
                                           : hf_postgresql_program(&request->engine, 0, NULL).major;
         (void)snprintf(asked.engine.data, sizeof(asked.engine.data), NOWHERE);
     }
+    /* The first start of a member imports a configuration that is kept elsewhere. */
+    if (request->copy.replicated && !hf_postgresql_has_file(&request->engine, "postgresql.conf"))
+        (void)snprintf(asked.engine.data, sizeof(asked.engine.data), NOWHERE);
     int r = try_once(&asked, version, request->engine.settings, until_ms, out);
     if (r == 0 && request->engine.degraded[0])
         r = try_once(&asked, version, request->engine.degraded, until_ms, out);

@@ -81,6 +81,7 @@ static int prepare_standby(struct hf_server_start *start)
     struct control *control = start->own;
     uint64_t received = hf_postgresql_received(request);
     hf_postgresql_config_undo(request);
+    hf_postgresql_drop_partial_switch(request);
     int r = hf_postgresql_read_ahead(request, &control->wal, &start->error);
     if (r < 0) {
         start->reply.copies.said = HF_SAID_NO_REPLAY;
