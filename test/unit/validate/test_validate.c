@@ -293,7 +293,7 @@ static void the_changed_one_fails_its_check(void **state)
         void (*change)(struct hf_spec *spec);
         const char *also;
     } changes[] = {
-        {"network.redundant", WARN, one_network, "network.separate"},
+        {"network.redundant", WARN, one_network, "network.separate quorum.two-links"},
         {"quorum.witness-apart", FAIL, witness_of_an_instance, "storage.mounted"},
         {"quorum.witness-certificate", WARN, a_host_without_tls, NULL},
         {"quorum.fencing", WARN, nothing_fences,
