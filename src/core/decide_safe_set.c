@@ -105,6 +105,8 @@ static bool stand(const struct set *set, unsigned k, enum hf_copy_stand to,
     struct hf_change change =
         hf_family_change(set->f->members[k], HF_COPY_STAND, code, set->f->leader);
     change.number = to;
+    if (code == HF_REASON_DRAINED)
+        change.reason.node = member(set, k)->owner;
     return hf_family_propose(set->f, &change, false);
 }
 
@@ -125,7 +127,7 @@ static enum hf_reason_code why_it_leaves(const struct set *set, unsigned k)
     if (is_useless(set, k) && set->staying > set->f->spec->required && !may_be_needed(set, k))
         return HF_REASON_COPY_SILENT;
     if (is_drained(set, k) && others_safe(set, k) >= set->f->spec->required)
-        return HF_REASON_COPY_OFFLINE;
+        return HF_REASON_DRAINED;
     bool spare = (set->f->replicated ? set->alive : set->staying) >
                  hf_copy_wanted(&set->f->core->state, set->f->leader);
     return spare && all_proved(set) && set->awaited >> k == 1 ? HF_REASON_COPY_SPARE
