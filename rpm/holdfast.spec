@@ -4,6 +4,7 @@
 # Holdfast is not tested with link-time optimization.
 %global _lto_cflags %{nil}
 %{!?_unitdir:%global _unitdir %{_prefix}/lib/systemd/system}
+%{!?_sysusersdir:%global _sysusersdir %{_prefix}/lib/sysusers.d}
 
 Name:           holdfast
 Version:        @VERSION@
@@ -87,8 +88,9 @@ ninja -C build %{?_smp_mflags}
 %install
 DESTDIR=%{buildroot} meson install -C build --no-rebuild
 rm -r %{buildroot}/etc/apt %{buildroot}/etc/needrestart
-echo 'g holdfast -' >>%{buildroot}%{_prefix}/lib/sysusers.d/holdfast.conf
-install -d %{buildroot}/etc/holdfast %{buildroot}/etc/holdfast-guard %{buildroot}/var/lib/holdfast
+echo 'g holdfast -' >>%{buildroot}%{_sysusersdir}/holdfast.conf
+install -d %{buildroot}/etc/holdfast %{buildroot}/etc/holdfast-guard %{buildroot}/var/lib/holdfast %{buildroot}/var/log/holdfast
+cp -alf %{buildroot}%{_datadir}/holdfast/console/. %{buildroot}%{_datadir}/cockpit/holdfast
 install -D -m 644 debian/holdfast.logrotate %{buildroot}/etc/logrotate.d/holdfast
 sed -i 's/su root adm/su root root/' %{buildroot}/etc/logrotate.d/holdfast
 
@@ -104,7 +106,7 @@ echo 'systemctl --no-reload --quiet disable holdfastd.service holdfast-web.servi
 
 # `holdfast init` and `holdfast join` enable and start the daemon. Reloading firewalld would discard its runtime rules.
 %post
-systemd-sysusers %{_prefix}/lib/sysusers.d/holdfast.conf
+systemd-sysusers %{_sysusersdir}/holdfast.conf
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload || :
 fi
@@ -136,6 +138,7 @@ fi
 %license LICENSE
 %doc README.md docs examples
 %dir /etc/holdfast
+%dir /var/log/holdfast
 %config(noreplace) /etc/logrotate.d/holdfast
 %dir %attr(0700,root,root) /var/lib/holdfast
 
