@@ -176,7 +176,7 @@ static bool needs_commit(const struct lead *lead, bool silent)
            (silent && level && level != lead->sender);
 }
 
-static uint32_t judge_copy(struct lead *lead, uint64_t now_ms)
+static uint64_t judge_copy(struct lead *lead, uint64_t now_ms)
 {
     const uint64_t *facts = lead->facts;
     unsigned k = lead->other;
