@@ -1,7 +1,9 @@
 import_sources = files(
   'cib.c',
   'pacemaker.c',
+  'pacemaker_addresses.c',
   'pacemaker_copies.c',
+  'pacemaker_disks.c',
   'pacemaker_instance.c',
   'pacemaker_mariadb.c',
   'pacemaker_nodes.c',

@@ -77,6 +77,8 @@ static void tell_parts(struct hf_importing *importing)
         const struct hf_part *part = &importing->parts[p];
         const json_t *resource = part->resource;
         const char *id = hf_json_text(resource, "id"), *type = hf_json_text(resource, "type");
+        if (hf_import_report_shared_group(importing, part))
+            continue;
         if (part->role == HF_PART_CLONED && hf_json_is(resource, "clone", "bundle"))
             hf_import_lost(
                 importing, id, line_of(resource),

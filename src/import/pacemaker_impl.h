@@ -93,6 +93,9 @@ void hf_import_value(struct hf_strbuf *out, const char *text);
 __attribute__((format(printf, 2, 3))) void hf_import_comment(struct hf_strbuf *out,
                                                              const char *format, ...);
 
+/* Appends ", key: value" unless value is empty. */
+void hf_import_pair(struct hf_strbuf *out, const char *key, const char *value);
+
 /* pacemaker_nodes.c: cluster, networks, nodes, fencing. */
 void hf_import_write_cluster(struct hf_importing *importing, const char *corosync);
 
@@ -126,11 +129,6 @@ void hf_import_tell_operations(struct hf_importing *importing);
 void hf_import_postgresql(struct hf_importing *importing, const json_t *resource,
                           struct hf_strbuf *out);
 
-/* The same of a copy of it, with nothing to tell; and the folder of the data. */
-void hf_import_postgresql_copy(const json_t *resource, const char *source, const char *data,
-                               struct hf_strbuf *out);
-const char *hf_import_data_of(const json_t *resource);
-
 /* pacemaker_mariadb.c: writes the engine. False, and nothing written: only its agent can run it. */
 bool hf_import_mariadb(struct hf_importing *importing, const json_t *resource,
                        struct hf_strbuf *out);
@@ -161,10 +159,40 @@ struct hf_writing {
     struct hf_strbuf *out;
 };
 
-/* pacemaker_copies.c: whether it is a promotable clone that becomes a source and a copy; the end of
- * that source, and the copy. */
+#define HF_EACH_PART(part, writing, wanted)                                                        \
+    for (const struct hf_part *part = (writing)->importing->parts,                                 \
+                              *end_ = part + (writing)->importing->part_count;                     \
+         part < end_; part++)                                                                      \
+        if (part->set == (writing)->found->set && part->role == (wanted))
+
+static inline const char *hf_part_param(const struct hf_part *part, const char *name)
+{
+    return hf_json_text(json_object_get(part->resource, "params"), name);
+}
+
+/* The where and line arguments of hf_import_left and hf_import_lost. */
+#define HF_PART_AT(part) hf_json_text((part)->resource, "id"), hf_json_int((part)->resource, "line")
+
+/* Appends `agent` and `settings` to an open flow mapping, and closes it. */
+void hf_import_write_agent(struct hf_writing *writing, const json_t *resource);
+
+/* pacemaker_disks.c */
+void hf_import_write_disks(struct hf_writing *writing);
+/* Reports a volume group that needs a lock manager. Returns false for any other resource. */
+bool hf_import_report_shared_group(struct hf_importing *importing, const struct hf_part *part);
+
+/* pacemaker_addresses.c */
+void hf_import_write_addresses(struct hf_writing *writing);
+bool hf_import_is_address_agent(const json_t *resource);
+/* The resource's IP address in canonical form, without a prefix length. */
+void hf_import_address_of(const struct hf_part *part, char ret[HF_ADDRESS_MAX]);
+/* The first agent in the same set that moves the part's address, or NULL. */
+const struct hf_part *hf_import_agent_for(const struct hf_importing *importing,
+                                          const struct hf_part *part);
+
+/* pacemaker_copies.c: promotable clones that become `storage: replicated`. */
 bool hf_import_is_replicated(const struct hf_part *part);
-void hf_import_write_copy(struct hf_writing *writing);
+void hf_import_write_replicated(struct hf_writing *writing);
 
 /* pacemaker_where.c: owners, and after, apart_from, together_with; what was not taken over. */
 void hf_import_write_owners(struct hf_writing *writing);

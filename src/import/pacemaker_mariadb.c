@@ -14,7 +14,7 @@
 
 struct option {
     char name[64];
-    char value[128];
+    char value[HF_SETTINGS_MAX];
 };
 
 /* Cuts the next one of "--port=3307 --skip-name-resolve" out. 1, 0 at the end, -1: a shell would be

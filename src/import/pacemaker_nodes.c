@@ -4,6 +4,7 @@
  * the addresses that move.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/match.h"
@@ -21,7 +22,6 @@ struct member {
 struct networks {
     unsigned count; /* of members */
     struct member members[HF_NODES_MAX];
-    bool moving; /* there is an address that moves */
     struct hf_subnet subnet[2];
     bool known[2];     /* public, private */
     unsigned ring[2];  /* of each */
@@ -93,31 +93,43 @@ static bool is_theirs(const struct hf_importing *importing, const struct network
 
 /* ---- Networks ---- */
 
-static void find_public(const struct hf_importing *importing, struct networks *networks)
+/* Returns false unless the part is a virtual IP address that moves within a subnet. */
+static bool subnet_of(const struct hf_importing *importing, const struct hf_part *part,
+                      struct hf_subnet *ret)
 {
-    for (unsigned p = 0; p < importing->part_count && !networks->moving; p++) {
-        const json_t *params = json_object_get(importing->parts[p].resource, "params");
-        char text[HF_ADDRESS_MAX + 8];
-        const char *prefix = hf_json_text(params, "cidr_netmask");
-        if (importing->parts[p].role != HF_PART_ADDRESS)
-            continue;
-        bool stated = prefix[0] && prefix[strspn(prefix, "0123456789")] == '\0';
-        (void)snprintf(text, sizeof(text), "%.*s/%.3s", (int)HF_ADDRESS_MAX - 1,
-                       hf_json_text(params, "ip"), stated ? prefix : "24");
-        networks->moving = hf_subnet_parse(text, &networks->subnet[0]);
+    char address[HF_ADDRESS_MAX];
+    struct hf_subnet mask;
+    if (part->role != HF_PART_ADDRESS || hf_import_agent_for(importing, part))
+        return false;
+    hf_import_address_of(part, address);
+    if (!hf_config_address_parse(address, ret))
+        return false;
+    const char *text = hf_part_param(part, "cidr_netmask");
+    unsigned long prefix = strtoul(text, NULL, 10);
+    if (hf_config_address_parse(text, &mask)) {
+        prefix = 0;
+        for (unsigned k = 0; k < mask.prefix / 8; k++)
+            prefix += (unsigned)__builtin_popcount(mask.bytes[k]);
     }
-    networks->known[0] = networks->moving;
-    if (networks->moving)
-        (void)hf_subnet_mask(&networks->subnet[0]);
+    if (!prefix || prefix >= ret->prefix)
+        prefix = ret->prefix == 32 ? PREFIX : 64;
+    ret->prefix = (unsigned)prefix;
+    (void)hf_subnet_mask(ret);
+    return true;
 }
 
+/* Whether the subnet contains every known address of the ring. */
 static bool ring_is_in(const struct networks *networks, unsigned ring,
                        const struct hf_subnet *subnet)
 {
     struct hf_subnet address;
-    return networks->count > 0 &&
-           hf_config_address_parse(networks->members[0].ring[ring], &address) &&
-           hf_subnet_contains(subnet, &address);
+    for (unsigned m = 0; m < networks->count; m++) {
+        const char *text = networks->members[m].ring[ring];
+        if (!text[0] ||
+            (hf_config_address_parse(text, &address) && !hf_subnet_contains(subnet, &address)))
+            return false;
+    }
+    return true;
 }
 
 /* The network that a ring is in, by the usual prefix. */
@@ -131,39 +143,44 @@ static bool guess(const struct networks *networks, unsigned ring, struct hf_subn
     return true;
 }
 
-static void find_networks(const struct hf_importing *importing, struct networks *networks)
+/* The public ring is the one that shares a subnet with a virtual IP address, or else ring 0. */
+static void find_networks(struct hf_importing *importing, struct networks *networks)
 {
-    find_public(importing, networks);
-    networks->ring[0] = RINGS;
-    for (unsigned ring = 0; ring < RINGS && networks->ring[0] == RINGS; ring++)
-        if (!networks->moving || ring_is_in(networks, ring, &networks->subnet[0]))
-            networks->ring[0] = ring;
-    if (!networks->moving)
-        networks->known[0] = guess(networks, 0, &networks->subnet[0]);
+    const struct hf_part *address = NULL;
+    for (unsigned p = 0; p < importing->part_count && !networks->known[0]; p++) {
+        if (!subnet_of(importing, &importing->parts[p], &networks->subnet[0]))
+            continue;
+        address = &importing->parts[p];
+        for (unsigned ring = 0; ring < RINGS && !networks->known[0]; ring++) {
+            networks->known[0] = ring_is_in(networks, ring, &networks->subnet[0]);
+            networks->ring[0] = networks->known[0] ? ring : 0;
+        }
+    }
+    if (address && !networks->known[0])
+        hf_import_left(importing, HF_PART_AT(address),
+                       "If clients use a separate network, set each node's `public` to its address "
+                       "there. Only the loss of the public network causes a failover.",
+                       "no Corosync ring is in the subnet of a virtual IP address, so ring 0 "
+                       "became the public network");
     networks->ring[1] = networks->ring[0] == 0 ? 1 : 0;
     networks->known[1] = guess(networks, networks->ring[1], &networks->subnet[1]);
 }
 
+/* The key is optional, and must be omitted if the nodes are in different subnets. */
 static void write_networks(struct hf_importing *importing, const struct networks *networks)
 {
     static const char *const words[2] = {"public", "private"};
     struct hf_strbuf *out = &importing->out->text;
+    if (!networks->known[0] ||
+        (networks->known[1] && !ring_is_in(networks, networks->ring[1], &networks->subnet[1])))
+        return;
     hf_strbuf_add(out, "networks:\n");
-    for (unsigned k = 0; k < 2; k++) {
-        char text[HF_ADDRESS_MAX + 8] = "FILL-IN";
-        if (k == 1 && !networks->known[1])
-            continue;
-        if (networks->known[k])
-            hf_subnet_print(&networks->subnet[k], text);
-        else
-            hf_import_left(
-                importing, "", 0,
-                "Replace FILL-IN with the subnet. To find it, run `ip -br addr` on a node.",
-                "the subnet of the public (client) network is not in the CIB");
+    for (unsigned k = 0; k < 2 && networks->known[k]; k++) {
+        char text[HF_ADDRESS_MAX + 8];
+        hf_subnet_print(&networks->subnet[k], text);
         hf_strbuf_addf(out, "  %s: {subnet: %s}  ", words[k], text);
-        hf_import_comment(out, k == 0 && networks->moving
-                                   ? "derived from the virtual IP addresses"
-                                   : "derived from the Corosync links; check the prefix length");
+        hf_import_comment(out, k == 0 ? "derived from the virtual IP addresses"
+                                      : "derived from the Corosync links; check the prefix length");
     }
 }
 
@@ -220,8 +237,7 @@ static void write_node(struct hf_importing *importing, const struct networks *ne
     name_node(importing, uname);
     const char *name = importing->nodes[importing->node_count - 1];
     hf_strbuf_addf(out, "  %s: {", name);
-    write_address(importing, node, "public",
-                  member && networks->ring[0] < RINGS ? member->ring[networks->ring[0]] : "");
+    write_address(importing, node, "public", member ? member->ring[networks->ring[0]] : "");
     if (networks->known[1]) {
         hf_strbuf_add(out, ", ");
         write_address(importing, node, "private", member ? member->ring[networks->ring[1]] : "");

@@ -133,9 +133,10 @@ static void tell_meta_attributes(struct hf_importing *importing)
 {
     static const char *const read[] = {"resource-stickiness", "target-role", "priority",
                                        "migration-threshold", NULL};
-    static const char *const own[] = {"failure-timeout", "allow-migrate", "multiple-active",
-                                      "requires",        "container-*",   "allow-unhealthy-*",
-                                      "clone-*",         "critical",      NULL};
+    static const char *const own[] = {
+        "failure-timeout",   "allow-migrate", "multiple-active", "requires",   "container-*",
+        "allow-unhealthy-*", "clone-*",       "critical",        "promotable", "promoted-*",
+        "master-*",          "notify",        "interleave",      NULL};
     struct hf_strbuf HF_STRBUF_CLEANUP lost, HF_STRBUF_CLEANUP settled;
     json_t *all = json_object();
     hf_strbuf_init(&lost);

@@ -102,7 +102,7 @@ static void take_setting(struct options *options, const char *text)
 
 static void take_options(struct options *options, const char *text)
 {
-    char word[256], value[256];
+    char word[HF_SETTINGS_MAX], value[HF_SETTINGS_MAX];
     while (text[strspn(text, " \t")]) {
         const char *from = text;
         if (!next_word(&text, word, sizeof(word))) {
@@ -127,31 +127,41 @@ static void take_options(struct options *options, const char *text)
 
 /* ---- The engine ---- */
 
-static void add_pair(struct hf_strbuf *out, const char *key, const char *value)
-{
-    if (!value[0])
-        return;
-    hf_strbuf_addf(out, ", %s: ", key);
-    hf_import_value(out, value);
-}
-
 static void tell_rest(struct hf_importing *importing, const json_t *resource, const char *data,
                       const struct hf_strbuf *lost)
 {
-    static const char *const read[] = {"pgdata",     "datadir", "pgctl",       "bindir",
-                                       "pgport",     "pgdba",   "system_user", "start_opt",
-                                       "start_opts", "config",  "rep_mode",    NULL};
-    static const char *const own[] = {"psql",      "pgdb",        "pghost",  "logfile",
-                                      "socketdir", "monitor_*",   "ctl_opt", "stop_escalate*",
-                                      "trace_*",   "check_wal_*", "maxlag",  NULL};
-    const char *config = hf_json_text(json_object_get(resource, "params"), "config");
+    static const char *const read[] = {
+        "pgdata",    "datadir",    "pgctl",  "bindir",   "pgport",    "pgdba", "system_user",
+        "start_opt", "start_opts", "config", "rep_mode", "node_list", NULL};
+    static const char *const own[] = {"psql",
+                                      "pgdb",
+                                      "pghost",
+                                      "logfile",
+                                      "socketdir",
+                                      "monitor_*",
+                                      "ctl_opt",
+                                      "stop_escalate*",
+                                      "trace_*",
+                                      "check_wal_*",
+                                      "maxlag",
+                                      "master_ip",
+                                      "repuser",
+                                      "primary_conninfo_opt",
+                                      "restart_on_promote",
+                                      "replication_slot_name",
+                                      "tmpdir",
+                                      "xlog_check_count",
+                                      "crm_attr_timeout",
+                                      "recovery_template",
+                                      NULL};
+    const char *config =
+        hf_import_first_of(json_object_get(resource, "params"), "config", "pgdata", "");
     const char *id = hf_json_text(resource, "id");
     json_int_t line = json_integer_value(json_object_get(resource, "line"));
     if (config[0] && strncmp(config, data, strlen(data)) != 0)
         hf_import_lost(importing, id, line,
-                       "Copy the required settings and pg_hba.conf rules to the data directory, "
-                       "which is on the shared disk.",
-                       "the configuration file %s is local to each node and will not be read",
+                       "Copy the required settings and pg_hba.conf rules to the data directory.",
+                       "the configuration in %s is local to each node and will not be read",
                        config);
     if (lost->length)
         hf_import_lost(importing, id, line, "Add the equivalent settings under engine.settings.",
@@ -159,9 +169,10 @@ static void tell_rest(struct hf_importing *importing, const json_t *resource, co
     hf_import_tell_params(importing, resource, read, own);
 }
 
-const char *hf_import_data_of(const json_t *resource)
+/* If pgsqlms has both parameters, pgdata is only the configuration directory. */
+static const char *data_of(const json_t *resource)
 {
-    return hf_import_first_of(json_object_get(resource, "params"), "pgdata", "datadir",
+    return hf_import_first_of(json_object_get(resource, "params"), "datadir", "pgdata",
                               "/var/lib/pgsql/data");
 }
 
@@ -189,37 +200,26 @@ static void begin_engine(const json_t *resource, const char *data, struct option
     hf_strbuf_init(&options->settings);
     hf_strbuf_init(&options->lost);
     take_options(options, hf_import_first_of(params, "start_opt", "start_opts", ""));
-    version = version ? version : version_in(hf_import_data_of(resource));
+    version = version ? version : version_in(data_of(resource));
     hf_strbuf_add(out, "{type: postgresql");
     if (version)
         hf_strbuf_addf(out, ", version: %u", version);
-    add_pair(out, "bindir", bindir);
-    add_pair(out, "data", data);
-    add_pair(out, "port", options->port[0] ? options->port : hf_json_text(params, "pgport"));
-    add_pair(out, "user", hf_import_first_of(params, "pgdba", "system_user", ""));
+    hf_import_pair(out, "bindir", bindir);
+    hf_import_pair(out, "data", data);
+    hf_import_pair(out, "port", options->port[0] ? options->port : hf_json_text(params, "pgport"));
+    hf_import_pair(out, "user", hf_import_first_of(params, "pgdba", "system_user", ""));
 }
 
 void hf_import_postgresql(struct hf_importing *importing, const json_t *resource,
                           struct hf_strbuf *out)
 {
-    const char *data = hf_import_data_of(resource);
+    const char *data = data_of(resource);
     struct options options = {.port = ""};
     begin_engine(resource, data, &options, out);
     if (options.settings.length)
         hf_strbuf_addf(out, ", settings: {%s}", options.settings.data);
     hf_strbuf_add(out, "}");
     tell_rest(importing, resource, data, &options.lost);
-    hf_strbuf_release(&options.settings);
-    hf_strbuf_release(&options.lost);
-}
-
-void hf_import_postgresql_copy(const json_t *resource, const char *source, const char *data,
-                               struct hf_strbuf *out)
-{
-    struct options options = {.port = ""};
-    begin_engine(resource, data, &options, out);
-    add_pair(out, "follows", source);
-    hf_strbuf_add(out, "}");
     hf_strbuf_release(&options.settings);
     hf_strbuf_release(&options.lost);
 }

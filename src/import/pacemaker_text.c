@@ -39,6 +39,14 @@ void hf_import_value(struct hf_strbuf *out, const char *text)
     hf_strbuf_add(out, "\"");
 }
 
+void hf_import_pair(struct hf_strbuf *out, const char *key, const char *value)
+{
+    if (!value[0])
+        return;
+    hf_strbuf_addf(out, ", %s: ", key);
+    hf_import_value(out, value);
+}
+
 void hf_import_comment(struct hf_strbuf *out, const char *format, ...)
 {
     char text[400];

@@ -22,6 +22,13 @@ static const struct {
               {"IPv6addr", HF_PART_ADDRESS},
               {"LVM", HF_PART_VOLUME},
               {"LVM-activate", HF_PART_VOLUME},
+              {"crypt", HF_PART_VOLUME},
+              {"Raid1", HF_PART_VOLUME},
+              {"mdraid", HF_PART_VOLUME},
+              {"vdo-vol", HF_PART_VOLUME},
+              {"ZFS", HF_PART_VOLUME},
+              {"gcp-pd-move", HF_PART_VOLUME},
+              {"openstack-cinder-volume", HF_PART_VOLUME},
               {"SendArp", HF_PART_NOT_NEEDED},
               {"portblock", HF_PART_NOT_NEEDED},
               {"ping", HF_PART_NOT_NEEDED},
@@ -43,6 +50,8 @@ static enum hf_part_role role_of(const json_t *resource)
         return HF_PART_OTHER;
     if (hf_import_replacing(resource) && !hf_json_text(resource, "clone")[0])
         return HF_PART_REPLACED;
+    if (hf_import_is_address_agent(resource) && !hf_json_text(resource, "clone")[0])
+        return HF_PART_ADDRESS;
     for (size_t k = 0; k < sizeof(agents) / sizeof(agents[0]); k++)
         if (strcmp(agents[k].type, type) == 0 &&
             (agents[k].role == HF_PART_NOT_NEEDED || !hf_json_text(resource, "clone")[0] ||

@@ -108,6 +108,28 @@ static long stickiness(const struct hf_writing *writing)
     return sum;
 }
 
+/* The pgsql agent replicates only between the nodes in node_list. */
+static void take_node_list(const struct hf_writing *writing, struct owners *owners)
+{
+    const struct hf_part *engine = &writing->importing->parts[writing->found->engine];
+    const json_t *nodes = json_object_get(writing->importing->cib, "nodes");
+    const char *list = hf_part_param(engine, "node_list");
+    if (!list[0] || !hf_import_is_replicated(engine))
+        return;
+    for (unsigned n = 0; n < writing->importing->node_count; n++) {
+        const char *name = hf_json_text(json_array_get(nodes, n), "name");
+        bool listed = false;
+        for (const char *at = list; *at; at += strspn(at, " \t")) {
+            size_t length = strcspn(at, " \t");
+            listed |= length == strlen(name) && strncasecmp(at, name, length) == 0;
+            at += length;
+        }
+        if (!listed)
+            owners->score[n] = -HF_SCORE_INFINITY;
+    }
+    owners->stated = true;
+}
+
 void hf_import_write_owners(struct hf_writing *writing)
 {
     struct owners owners = {0};
@@ -119,6 +141,7 @@ void hf_import_write_owners(struct hf_writing *writing)
         if (hf_json_is(constraint, "kind", "location"))
             take_location(writing, constraint, &owners);
     }
+    take_node_list(writing, &owners);
     for (unsigned n = 0; n < writing->importing->node_count; n++) {
         best = owners.score[n] > best ? owners.score[n] : best;
         worst = owners.score[n] < worst ? owners.score[n] : worst;
@@ -252,10 +275,25 @@ static void tell_location(struct hf_importing *importing, const json_t *constrai
                        "this constraint refers to the unknown node %s", node);
 }
 
+/* Holdfast itself orders a promotion and the addresses that follow the primary. */
+static bool is_within_replicated(const struct hf_importing *importing, const json_t *constraint)
+{
+    const json_t *members = json_object_get(constraint, "members");
+    const struct hf_found *first = NULL;
+    for (size_t m = 0; m < json_array_size(members); m++) {
+        unsigned set = hf_import_set_of(importing, json_string_value(json_array_get(members, m)));
+        if (m == 0)
+            first = hf_import_leader(importing, set);
+        if (!first || first->set != set)
+            return false;
+    }
+    return first && hf_import_is_replicated(&importing->parts[first->engine]);
+}
+
 static void tell_order(struct hf_importing *importing, const json_t *constraint)
 {
     const char *id = hf_json_text(constraint, "id"), *action = hf_json_text(constraint, "action");
-    if (is_start_order(constraint))
+    if (is_start_order(constraint) || is_within_replicated(importing, constraint))
         return;
     if (action[0])
         hf_import_lost(
@@ -294,8 +332,8 @@ void hf_import_tell_constraints(struct hf_importing *importing)
             tell_order(importing, constraint);
         else if (hf_json_bool(constraint, "with_standby"))
             hf_import_lost(importing, id, line_of(constraint),
-                           "If the resource is a virtual IP address for read-only clients, set it "
-                           "as the replica's `address`.",
+                           "Connect read-only clients through a load balancer; see "
+                           "docs/how-to/load-balancer.md.",
                            "this constraint colocates a resource with a standby");
         else if (strcmp(kind, "colocation") == 0 && labs(score) != HF_SCORE_INFINITY)
             hf_import_left(importing, id, line_of(constraint),

@@ -11,7 +11,9 @@ instances:
     engine: {type: mariadb, data: /var/lib/shop/mysql, port: 3307, settings: {skip-name-resolve: on}}  # p_db_shop
     disks:
       - {device: /dev/vg_shop/data, mount: /var/lib/shop, type: ext4}  # p_fs_shop
-    address: 172.16.5.50  # p_ip_shop
+    address:
+      - 172.16.5.50  # p_ip_shop
+      - 172.16.5.51  # p_ip_shop_old
     owners: {preferred: [alpha]}
     failback: immediate  # Pacemaker moved it back too: the location score exceeds resource-stickiness
     apart_from: [g_wiki]
@@ -41,16 +43,10 @@ instances:
 #     After the node has joined, run: holdfast drain NODE
 # - p_db_shop: the configuration file /etc/mysql/my.cnf is local to each node and will not be read
 #     Copy the required settings to my.cnf in the data directory, which is on the shared disk. For MySQL, keep the resource agent: {type: ocf, agent: heartbeat/mysql}.
-# - p_fs_shop: /dev/vg_shop/data may refer to a different disk after a reboot, or may not be a whole disk
-#     Use the device name that `holdfast disks` shows. If the device is a partition or logical volume, copy its data to a whole disk.
-# - p_vg_shop: volume group vg_shop was not imported, because Holdfast does not activate LVM volumes
-#     Copy the data to a disk without LVM or partitions. Fencing with reservations requires whole disks.
-# - p_ip_shop_old: 172.16.5.51 is a second address, but an instance has only one virtual IP address
-#     Point the clients of this address to the instance's virtual IP address, or assign this address to a separate instance.
+# - p_fs_wiki: /dev/disk/by-uuid/0b0c7c2e-6c7f-4d52-9c5b-2c1d7c7b2f10 may be missing or refer to a different disk on another node or after a reboot
+#     Use the device name that `holdfast disks` shows.
 # - p_fs_wiki: file system type btrfs is not supported
 #     Move the data to ext4 or xfs.
-# - p_fs_wiki: UUID=0b0c7c2e-6c7f-4d52-9c5b-2c1d7c7b2f10 may refer to a different disk after a reboot, or may not be a whole disk
-#     Use the device name that `holdfast disks` shows. If the device is a partition or logical volume, copy its data to a whole disk.
 # - p_cache_wiki: parameter password looks like a secret and was not imported
 #     Configure the resource agent to read the secret from a file.
 # - p_ping: ping was not imported

@@ -19,8 +19,6 @@ instances:
 # Remaining tasks and notes:
 # - NewLinFCI: the resource name is also the server name, and is preserved in engine.settings.servername
 #     No action needed. If clients connect through a DNS name, set it as network_name.
-# - iSCSIDisk1: /dev/FCIDataVG1/FCIDataLV1 is a logical volume, but fencing with reservations requires whole disks
-#     Copy the data to a disk without LVM or partitions, and use the device name that `holdfast disks` shows.
 # - NewLinFCIIP: omitted parameters: nic
 #     No action needed: Holdfast handles this automatically.
 # - NewLinFCI: stop_timeout is 20s, as in Pacemaker; Holdfast's default is 60s

@@ -22,6 +22,7 @@ instances:
     engine: {type: mariadb, data: /var/lib/mysql}  # bills-db
     disks:
       - {device: /dev/disk/by-id/wwn-0x6001405aa00000010000000000000002, mount: /var/lib/mysql, type: ext4}  # bills-fs
+    address: none  # listens on the public address of its owner
 
 # Remaining tasks and notes:
 # - east: the node's address on the public network is not in the CIB
@@ -30,8 +31,8 @@ instances:
 #     Replace FILL-IN with the address from `ip -br addr` on the node, or import again with corosync.conf as the second file.
 # - hill: the node's address on the public network is not in the CIB
 #     Replace FILL-IN with the address from `ip -br addr` on the node, or import again with corosync.conf as the second file.
-# - orders-db: the configuration file /etc/postgresql/15/main/postgresql.conf is local to each node and will not be read
-#     Copy the required settings and pg_hba.conf rules to the data directory, which is on the shared disk.
+# - orders-db: the configuration in /etc/postgresql/15/main/postgresql.conf is local to each node and will not be read
+#     Copy the required settings and pg_hba.conf rules to the data directory.
 # - orders-db: cannot import these options of the parameter start_opt: ssl_passphrase_command -B 9000
 #     Add the equivalent settings under engine.settings.
 # - orders-db: cannot import parameters: pglibs

@@ -10,22 +10,16 @@ instances:
   db:  # db, line 13 of the CIB
     engine: {type: postgresql, version: 15, data: /var/lib/postgresql/15/main}  # db
     address: 10.9.8.7  # db-ip
-    disks:
-      - {device: FILL-IN, mount: /var/lib/postgresql/15}
-    copies: {preferred: 1, credentials: /etc/holdfast/db.copies}
-  db-copy:  # replaces the standbys of db
-    engine: {type: postgresql, version: 15, data: /srv/db-copy/data, follows: db}
-    disks:
-      - {device: FILL-IN, mount: /srv/db-copy}
+    storage: replicated
 
 # Remaining tasks and notes:
 # - r1: the node's address on the public network is not in the CIB
 #     Replace FILL-IN with the address from `ip -br addr` on the node, or import again with corosync.conf as the second file.
 # - r2: the node's address on the public network is not in the CIB
 #     Replace FILL-IN with the address from `ip -br addr` on the node, or import again with corosync.conf as the second file.
-# - db: this promotable resource, with data on each node, was converted to the primary db and the replica db-copy
-#     Replace each FILL-IN placeholder with a shared disk, preferably on separate arrays, and move the existing data to the primary's disk. Holdfast creates the replica. Put the replication login in the file named by copies.credentials.
-# - db: replication is synchronous while the replica keeps up, so that it can be promoted without data loss
-#     Remove synchronous_standby_names and primary_conninfo from the server's configuration. Set `required: 1` to block commits while no replica is available, or `preferred: 0` for asynchronous replication.
+# - db: this promotable resource uses the existing data directory on each node
+#     Note which node is the primary before you stop Pacemaker. If the instance waits after apply, run `holdfast promote INSTANCE NODE` with that node.
+# - db: Holdfast configures synchronous replication, also if Pacemaker's was asynchronous
+#     Remove synchronous_standby_names, primary_conninfo and the agent's include lines from the server's configuration, and its replication reject rules from pg_hba.conf.
 # - db: the resource had no monitor operation; Holdfast will monitor it, and restart or move it on failure
 #     No action needed. To ignore failures as Pacemaker did, set `health: {level: 0}`, which applies to the whole instance.

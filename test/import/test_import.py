@@ -95,14 +95,12 @@ class SqlServer(unittest.TestCase):
                          ["cannot import mssql_args: (hidden)"])
         self.assertIn("engine.data", self.imported(fci(disk={"directory": "/srv/sql"}))[3][0])
 
-    def test_shares_cannot_be_imported(self):
-        for disk in ({"device": "10.0.0.5:/mnt/nfs", "fstype": "nfs4", "options": "nfsvers=4.2,timeo=14,intr"},
-                     {"device": "//files/sql", "fstype": "cifs", "options": f"vers=3.0,username=a,password={SECRET}"},
-                     {"device": "files:/sql", "fstype": ""}):
-            text, lost, _, errors = self.imported(fci(disk=disk))
-            self.assertIn("- {device: FILL-IN, mount: /var/opt/mssql/data}", text)
-            self.assertRegex("\n".join(lost), f"^{disk['device']} is a network share [^\n]*not imported")
-            self.assertEqual(["FILL-IN" in one for one in errors], [True])
+    def test_smb_cannot_be_imported(self):
+        disk = {"device": "//files/sql", "fstype": "cifs", "options": f"vers=3.0,username=a,password={SECRET}"}
+        text, lost, _, errors = self.imported(fci(disk=disk))
+        self.assertIn("- {device: FILL-IN, mount: /var/opt/mssql/data}", text)
+        self.assertEqual([disk["device"] in one for one in lost], [True])
+        self.assertEqual(["FILL-IN" in one for one in errors], [True])
 
     def test_an_availability_group_is_something_else(self):
         text, lost, _, _ = self.imported(fci(agent="ag", ag_name="ag1"))
@@ -111,6 +109,113 @@ class SqlServer(unittest.TestCase):
 
     def test_another_providers_agent_stays_an_agent(self):
         self.assertIn("{type: ocf, agent: own/fci}", self.imported(fci().replace('"mssql"', '"own"'))[0])
+
+
+def agent(kind, name=None, **values):
+    return f'<primitive id="{name or kind}" class="ocf" provider="heartbeat" type="{kind}">{nvpairs(**values)}</primitive>'
+
+
+def filesystem(device, directory="/srv/db", fstype="xfs", **more):
+    return agent("Filesystem", Path(directory).name, device=device, directory=directory, fstype=fstype, **more)
+
+
+class Layouts(unittest.TestCase):
+    LUN = "/dev/disk/by-id/wwn-0x6001405a11ce0001"
+    ROUTED = ("10.0.1.11", "10.0.2.11", "10.0.3.11")
+
+    def convert(self, resources, constraints="", ring=("10.0.1.11", "10.0.1.12", "10.0.1.13")):
+        """Returns the file without comments, and the resources and errors that make it incomplete."""
+        nodes = "".join(f'<node id="{n}" uname="n{n}"/>' for n in range(3))
+        with tempfile.NamedTemporaryFile("w") as conf:
+            conf.write("".join(f"node {{\nname: n{n}\nring0_addr: {ip}\n}}\n" for n, ip in enumerate(ring)))
+            conf.flush()
+            code, out, _ = run("import", "pacemaker", "-", conf.name, "--json", text=cib(resources, constraints, nodes))
+        self.assertNotIn(SECRET, out)
+        answer = json.loads(out)
+        problems = [one["where"] for one in answer["left"] if one["lost"]] + answer["errors"]
+        self.assertEqual(code, BAD_FILE if problems else 0)
+        return re.sub(r" *#.*", "", answer["text"]), problems
+
+    def group(self, *members, start_opt="", **options):
+        engine = pgsql("pg", pgdata="/srv/db/data", start_opt=start_opt)
+        return self.convert(f'<group id="g">{"".join(members)}{engine}</group>', **options)
+
+    def complete(self, *members, **options):
+        text, problems = self.group(*members, **options)
+        self.assertEqual(problems, [], text)
+        return text
+
+    def test_lvm_with_nested_mounts(self):
+        for layer in (agent("LVM-activate", vgname="v-g", vg_access_mode="system_id"),
+                      agent("LVM", volgrpname="v-g", exclusive="true"), ""):
+            text = self.complete(layer, filesystem("/dev/v-g/data"), filesystem("/dev/mapper/v--g-wal", "/srv/db/wal"))
+            self.assertEqual(re.findall(r"device: (\S+),", text), ["/dev/v-g/data", "/dev/mapper/v--g-wal"])
+
+    def test_luks(self):
+        lvm = agent("LVM-activate", vgname="vg")
+        for below, mounted, more in ((f"{self.LUN}-part1", "/dev/mapper/clear", ""),
+                                     ("/dev/vg/data", "/dev/mapper/clear", lvm), (self.LUN, "/dev/vg/data", lvm)):
+            crypt = agent("crypt", encrypted_dev=below, crypt_dev="clear", key_file="/etc/k", crypt_type="luks2")
+            rest = "}" if below == self.LUN else ", mount: /srv/db,"
+            self.assertIn(f"{{device: {below}, key_file: /etc/k{rest}", self.complete(crypt, more, filesystem(mounted)))
+
+    def test_nfs(self):
+        for fstype in ("nfs", "nfs4", ""):
+            text = self.complete(filesystem("filer:/db", fstype=fstype, options="_netdev,nfsvers=4.2"))
+            self.assertIn('{device: "filer:/db", mount: /srv/db, type: nfs, options: "nfsvers=4.2"}', text)
+        for option in ("soft", "nolock", "vers=3"):
+            problems = self.group(filesystem("filer:/db", fstype="nfs", options=option))[1]
+            self.assertEqual([option in one for one in problems], [True])
+
+    def test_unsupported_storage(self):
+        shared = agent("LVM-activate", "x", vgname="vg", vg_access_mode="lvmlockd")
+        for layer, device, where in ((shared, "/dev/vg/data", "x"), (agent("LVM", "x", volgrpname="vg"), "LABEL=db", "x"),
+                                     (agent("Raid1", "x"), "/dev/vg/data", "x"), ("", "/dev/drbd0", "db")):
+            self.assertEqual(self.group(layer, filesystem(device))[1], [where])
+
+    def test_address_list(self):
+        text = self.complete(filesystem(self.LUN), agent("IPv6addr", ipv6addr="2001:DB8::0100"),
+                             agent("IPaddr2", "a", ip="192.168.5.9"),
+                             agent("IPaddr2", "b", ip="10.0.1.100", cidr_netmask="255.255.254.0"))
+        self.assertIn('address:\n      - "2001:db8::100"\n      - 192.168.5.9\n      - 10.0.1.100\n', text)
+        self.assertIn("subnet: 10.0.0.0/23", text)
+
+    def test_routed_nodes_without_an_address(self):
+        text = self.complete(filesystem(self.LUN), ring=self.ROUTED)
+        self.assertIn("address: none", text)
+        self.assertNotIn("networks:", text)
+        self.assertEqual(tuple(re.findall(r"{public: (.*)}", text)), self.ROUTED)
+
+    def test_address_agents(self):
+        """The import only converts text; it runs no agent."""
+        for kind, values in (("aws-vpc-move-ip", {"ip": "10.9.0.1"}), ("awsvip", {"secondary_private_ip": "10.9.0.1"}),
+                             ("gcp-vpc-move-vip", {"alias_ip": "10.9.0.1/32"})):
+            text = self.complete(filesystem(self.LUN), agent("IPaddr2", ip="10.9.0.1"), agent(kind, **values),
+                                 ring=self.ROUTED)
+            self.assertIn(f"address: {{ip: 10.9.0.1, agent: heartbeat/{kind}, settings: {{{next(iter(values))}: ", text)
+        secret = agent("openstack-virtual-ip", "x", ip="10.9.0.1", password=SECRET)
+        self.assertEqual(self.group(filesystem(self.LUN), secret)[1], ["x"])
+
+    def test_limits(self):
+        volumes = [filesystem(f"/dev/vg/v{n}", f"/srv/db/v{n}") for n in range(15)]
+        text = self.complete(filesystem("/dev/vg/data"), *volumes,
+                             start_opt=" ".join(f"-c app.s{n}={'x' * 1000}" for n in range(15)))
+        self.assertEqual((text.count("device:"), text.count("x" * 1000)), (16, 15))
+
+    def test_promotable(self):
+        meta = nvpairs(**{"master-max": 1, "notify": "true"}).replace("instance_", "meta_")
+        engine = pgsql("pg", pgdata="/srv/db", rep_mode="sync", node_list="n0 N2", master_ip="10.0.1.100")
+        text, problems = self.convert(
+            f'<master id="m">{meta}{engine}</master>' + agent("IPaddr2", "ip", ip="10.0.1.100"),
+            '<rsc_colocation id="c" rsc="ip" with-rsc="m" with-rsc-role="Master" score="INFINITY"/>'
+            '<rsc_order id="o" first="m" first-action="promote" then="ip" then-action="start"/>')
+        self.assertEqual(problems, [])
+        for line in ("storage: replicated", "address: 10.0.1.100", "possible: [n0, n2]"):
+            self.assertIn(line, text)
+
+    def test_pgsqlms_with_a_separate_configuration_directory(self):
+        text, problems = self.convert(f'<master id="m">{agent("pgsqlms", pgdata="/etc/pg", datadir="/srv/db")}</master>')
+        self.assertEqual(("data: /srv/db" in text, problems), (True, ["pgsqlms"]))
 
 
 def within(resources, inner, where="</primitive></group>"):
@@ -268,10 +373,10 @@ class Import(unittest.TestCase):
         answer = json.loads(out)
         self.assertEqual((code, answer["instances"]), (BAD_FILE, 4))
         self.assertTrue(answer["text"].startswith("# Generated by"))
-        group = next(one for one in answer["left"] if one["where"] == "p_vg_shop")
-        self.assertIn("vg_shop", group["what"])
+        group = next(one for one in answer["left"] if one["where"] == "p_ip_lonely")
+        self.assertIn("IPaddr2", group["what"])
         self.assertEqual((HERE / "crmsh.xml").read_text().splitlines()[group["line"] - 1].strip()[:24],
-                         '<primitive id="p_vg_shop')
+                         '<primitive id="p_ip_lone')
 
     def test_files_that_are_none(self):
         bomb = ('<!DOCTYPE cib [<!ENTITY a "aaaaaaaaaa">'
