@@ -185,6 +185,18 @@ class Disks(unittest.TestCase):
         disk_of(self.facts[0], "00ff")["partitions"] = [FREE + "-part1"]
         self.assertIn("has partitions; may be in use", self.disks()[1])
 
+    def test_layers_are_never_free(self):
+        self.add_free()
+        self.assertTrue(self.of(self.answer(), FREE)["free"])
+        for change in ({"content": "LVM2_member"}, {"content": "crypto_LUKS"}, {"partitions": [FREE + "-part1"]}, None):
+            facts = copy.deepcopy(self.facts)
+            if change:
+                disk_of(facts[1], "00ff").update(change)
+            else:
+                facts[1]["disks"].append({"name": "dm-80", "links": [], "paths": ["dm-91"], "wwid": "LVM-x"})
+            self.assertFalse(self.of(self.answer(facts=facts), FREE)["free"], change)
+            self.assertNotIn(FREE, self.disks("--instance", "msgbox", facts=facts)[1])
+
     def test_a_node_that_was_not_looked_at(self):
         self.add_free()
         missing = self.facts[3]["node"]["name"]

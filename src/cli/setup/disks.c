@@ -5,6 +5,9 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "base/match.h"
+#include "base/volume.h"
+#include "cli/setup/contents.h"
 #include "validate/device_names.h"
 #include "validate/same_disk.h"
 
@@ -15,14 +18,14 @@ static bool starts(const char *text, const char *with)
     return strncmp(text, with, strlen(with)) == 0;
 }
 
-/* A path of a multipath device is not a disk of its own. */
-static bool is_path(const json_t *disks, const char *name)
+/* Whether a device whose WWID starts with kind is built on the named one. */
+static bool is_below(const json_t *disks, const char *name, const char *kind)
 {
     size_t i = 0;
     json_t *disk = NULL;
     json_array_foreach((json_t *)(uintptr_t)disks, i, disk)
     {
-        if (starts(hf_json_text(disk, "wwid"), "mpath-") &&
+        if (starts(hf_json_text(disk, "wwid"), kind) &&
             hf_json_contains(json_object_get(disk, "paths"), name))
             return true;
     }
@@ -159,13 +162,14 @@ static void take_node(const struct hf_validate_input *input, unsigned node,
     json_array_foreach((json_t *)(uintptr_t)disks, i, disk)
     {
         char identity[HF_DISK_IDENTITY_MAX];
-        if (is_path(disks, hf_json_text(disk, "name")) || !identity_of(disk, identity))
+        if (is_below(disks, hf_json_text(disk, "name"), "mpath-") || !identity_of(disk, identity))
             continue;
         struct hf_found_disk *entry = entry_of(list, count, identity);
         if (!entry->on[node])
             entry->on[node] = disk;
         if (hf_disk_works(input->facts[node], disk))
             entry->seen |= UINT64_C(1) << node;
+        entry->mapped |= is_below(disks, hf_json_text(disk, "name"), "");
         entry->unlike |=
             hf_json_int(disk, "bytes") != hf_json_int(hf_found_disk_facts(entry), "bytes");
     }
@@ -216,5 +220,57 @@ bool hf_found_disk_partitioned(const struct hf_found_disk *disk)
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         if (json_array_size(json_object_get(disk->on[n], "partitions")) > 0)
             return true;
-    return false;
+    return hf_json_bool(disk->contents, "partitions");
+}
+
+const char *hf_found_disk_content(const struct hf_found_disk *disk)
+{
+    const char *content = hf_json_bool(disk->contents, "partitions")
+                              ? "partitions"
+                              : json_string_value(json_object_get(disk->contents, "content"));
+    for (unsigned n = 0; n < HF_NODES_MAX && !(content && content[0]); n++)
+        if (json_object_get(disk->on[n], "content"))
+            content = hf_json_text(disk->on[n], "content");
+    return content;
+}
+
+bool hf_found_disk_layered(const struct hf_found_disk *disk)
+{
+    static const char *const layers[] = {HF_CONTENT_LVM, HF_CONTENT_LUKS, "partitions", NULL};
+    const char *content = hf_found_disk_content(disk);
+    return disk->mapped || hf_found_disk_partitioned(disk) ||
+           (content && hf_word_in(strcmp, content, layers));
+}
+
+bool hf_disks_same_name(const char *one, const char *other)
+{
+    struct hf_volume_name first;
+    struct hf_volume_name second;
+    if (hf_volume_parse(one, &first) && hf_volume_parse(other, &second))
+        return strcmp(first.group, second.group) == 0 && strcmp(first.volume, second.volume) == 0;
+    return strcmp(one, other) == 0;
+}
+
+json_t *hf_disks_volume(const struct hf_found_disk *list, size_t count, const char *device)
+{
+    json_t *found = NULL;
+    for (size_t k = 0; k < count; k++) {
+        const json_t *volumes = json_object_get(list[k].contents, "volumes");
+        for (size_t v = 0; v < json_array_size(volumes); v++) {
+            json_t *volume = json_array_get(volumes, v);
+            if (!hf_disks_same_name(hf_json_text(volume, "device"), device))
+                continue;
+            if (json_is_string(json_object_get(volume, "content")))
+                return volume;
+            found = volume;
+        }
+    }
+    return found;
+}
+
+void hf_disks_free(struct hf_found_disk *list, size_t count)
+{
+    for (size_t k = 0; list && k < count; k++)
+        json_decref(list[k].contents);
+    free(list);
 }

@@ -24,10 +24,12 @@ struct hf_found_disk {
     bool unlike;                    /* not the same size everywhere */
     uint16_t instance;              /* whose it is; HF_INSTANCE_NONE */
     bool witness;
+    bool mapped;      /* some node has a device on top of it */
+    json_t *contents; /* from hf_contents_read, if the caller has read them */
 };
 
 /* Sorted by whose they are, then by name. NULL with *ret_count = 0: there is none; NULL otherwise:
- * no memory. Owned by the caller (free); it points into the facts. */
+ * no memory. Owned by the caller (hf_disks_free); it points into the facts. */
 struct hf_found_disk *hf_disks_find(const struct hf_validate_input *input, size_t *ret_count);
 
 /* What the first node that knows the disk tells of it. */
@@ -38,5 +40,19 @@ uint64_t hf_disks_looked_at(const struct hf_validate_input *input);
 
 /* Returns whether any node sees partitions on the disk. */
 bool hf_found_disk_partitioned(const struct hf_found_disk *disk);
+
+/* Its signature: "" for none, or NULL if no node has read it. */
+const char *hf_found_disk_content(const struct hf_found_disk *disk);
+
+/* Whether it holds partitions, LVM or LUKS. Such a disk is never free. */
+bool hf_found_disk_layered(const struct hf_found_disk *disk);
+
+/* Returns the entry for a partition or logical volume, preferably with its content, or NULL. */
+json_t *hf_disks_volume(const struct hf_found_disk *list, size_t count, const char *device);
+
+/* Whether both names are equal, or are forms of the same logical volume's name. */
+bool hf_disks_same_name(const char *one, const char *other);
+
+void hf_disks_free(struct hf_found_disk *list, size_t count);
 
 #endif

@@ -1,6 +1,7 @@
 cli_sources += files(
   'ask.c',
   'check.c',
+  'contents.c',
   'disks.c',
   'files.c',
   'journal.c',
@@ -12,5 +13,6 @@ cli_sources += files(
   'wizard_check.c',
   'wizard_choose.c',
   'wizard_start.c',
+  'wizard_storage.c',
   'wizard_text.c',
 )

@@ -1,6 +1,5 @@
 #include "cli/setup/wizard_check.h"
 
-#include <blkid/blkid.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -52,31 +51,6 @@ bool hf_wizard_fits(const struct hf_spec *spec, const char *name, char *why, siz
     free(errors);
     free(read);
     return fits;
-}
-
-bool hf_wizard_filesystem(const char *device, char *type, size_t size)
-{
-    const char *found = NULL;
-    blkid_probe probe = blkid_new_probe_from_filename(device);
-    *type = '\0';
-    if (!probe)
-        return false;
-    (void)blkid_probe_enable_superblocks(probe, 1);
-    (void)blkid_probe_enable_partitions(probe, 1);
-    int r = blkid_do_safeprobe(probe);
-    bool good = r != -1;
-    if (r == -2)
-        (void)snprintf(type, size, "multiple signatures");
-    else if (good && (blkid_probe_lookup_value(probe, "TYPE", &found, NULL) == 0 ||
-                      blkid_probe_lookup_value(probe, "PTTYPE", &found, NULL) == 0))
-        (void)snprintf(type, size, "%s", found);
-    blkid_free_probe(probe);
-    return good;
-}
-
-bool hf_wizard_mounts(const char *type)
-{
-    return strcmp(type, "ext4") == 0 || strcmp(type, "xfs") == 0;
 }
 
 bool hf_wizard_are_names(void *user, const char *value, char *why, size_t room)

@@ -13,13 +13,6 @@
  * why, in at most room bytes. What is wrong elsewhere in it counts for nothing. */
 bool hf_wizard_fits(const struct hf_spec *spec, const char *name, char *why, size_t room);
 
-/* What is on a disk, as this computer sees it: "ext4"; "" = nothing that is known. False: it cannot
- * be looked at from here. */
-bool hf_wizard_filesystem(const char *device, char *type, size_t size);
-
-/* Holdfast mounts these. */
-bool hf_wizard_mounts(const char *type);
-
 /* A check of hf_ask: names of nodes or instances, with blanks or commas between. */
 bool hf_wizard_are_names(void *user, const char *value, char *why, size_t room);
 

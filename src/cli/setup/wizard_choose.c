@@ -5,77 +5,23 @@
 #include "base/json.h"
 #include "base/name.h"
 #include "cli/answer.h"
-#include "cli/setup/disks.h"
 #include "cli/setup/wizard.h"
 #include "cli/setup/wizard_address.h"
 #include "cli/setup/wizard_check.h"
+#include "cli/setup/wizard_storage.h"
 #include "config/config.h"
-
-/* Nobody keeps a database on less; what is as small is there to be the witness. */
-#define DATABASE_BYTES (INT64_C(256) << 20)
-#define UNASKED "/unasked" /* until the question for the mount point */
-/* Nobody is led to make a file system over data. */
-#define PREPARE                                                                                    \
-    "if the disk is empty, first create a file system and a database on it "                       \
-    "(docs/how-to/postgresql.md)"
 
 /* What a new instance is made from; questions are named INSTANCE.KEY. */
 struct making {
     struct hf_ask *ask;
     const struct hf_validate_input *input;
     struct hf_spec *spec;
-    const char *disks[HF_INSTANCES_MAX]; /* free ones that every node sees, with a file system */
-    size_t disk_count;
-    const char *bare; /* such a one without, and how many there are */
-    size_t bare_count;
-    const char *small; /* a free one that every node sees; NULL = none */
+    struct hf_wizard_storage storage;
     char names[HF_ASK_VALUE_MAX];
     uint64_t passive;
 };
 
 /* ---- What is there ---- */
-
-static bool is_small(const struct hf_found_disk *disk)
-{
-    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
-        if (disk->on[n])
-            return hf_json_int(disk->on[n], "bytes") < DATABASE_BYTES;
-    }
-    return false;
-}
-
-static void take_disk(struct making *making, const char *device)
-{
-    char type[32];
-    if (hf_wizard_filesystem(device, type, sizeof(type)) && !hf_wizard_mounts(type)) {
-        making->bare = making->bare_count++ ? making->bare : device;
-        return;
-    }
-    making->disks[making->disk_count++] = device; /* stands in the facts */
-}
-
-static int find_disks(struct making *making)
-{
-    size_t count = 0;
-    struct hf_found_disk *list = hf_disks_find(making->input, &count);
-    uint64_t all = hf_spec_nodes(making->spec);
-    if (count && !list)
-        return HF_EXIT_REFUSED;
-    for (size_t d = 0; d < count && making->disk_count < HF_INSTANCES_MAX; d++) {
-        const struct hf_found_disk *disk = &list[d];
-        bool used =
-            disk->witness || disk->instance != HF_INSTANCE_NONE || hf_found_disk_partitioned(disk);
-        if (used || !disk->device || disk->unlike || (all & ~disk->seen) ||
-            __builtin_popcountll(all) < 2)
-            continue;
-        if (is_small(disk))
-            making->small = making->small ? making->small : disk->device;
-        else
-            take_disk(making, disk->device);
-    }
-    free(list);
-    return HF_EXIT_OK;
-}
 
 /* The newest major version of PostgreSQL that every node has; 0 = none. */
 static int common_version(const struct hf_validate_input *input)
@@ -103,60 +49,7 @@ static int common_version(const struct hf_validate_input *input)
 struct answer {
     const struct making *making;
     struct hf_instance_spec *instance;
-    char *field;
-    size_t room;
 };
-
-/* What was not asked yet is put so that nothing can be wrong with it. */
-static void follow(const struct answer *answer)
-{
-    struct hf_instance_spec *instance = answer->instance;
-    if (answer->field == instance->disks[0].mount)
-        (void)snprintf(instance->engine.data, HF_PATH_MAX, "%.*s/data", (int)HF_PATH_MAX - 6,
-                       instance->disks[0].mount);
-}
-
-static bool is_prepared(struct hf_disk_spec *disk, char *why, size_t room)
-{
-    char type[32];
-    if (!hf_wizard_filesystem(disk->device, type, sizeof(type)))
-        return true; /* it cannot be told from here */
-    disk->type = strcmp(type, "xfs") == 0 ? HF_FS_XFS : HF_FS_EXT4;
-    if (type[0])
-        (void)snprintf(why, room, "the disk contains %s, not ext4 or xfs: choose another disk",
-                       type);
-    else
-        (void)snprintf(why, room, "the disk has no file system: " PREPARE);
-    return hf_wizard_mounts(type);
-}
-
-static bool fits(void *user, const char *value, char *why, size_t room)
-{
-    const struct answer *answer = user;
-    if (strlen(value) >= answer->room) {
-        (void)snprintf(why, room, "the value is longer than %zu bytes", answer->room - 1);
-        return false;
-    }
-    (void)snprintf(answer->field, answer->room, "%s", value);
-    follow(answer);
-    return hf_wizard_fits(answer->making->spec, answer->instance->name, why, room) &&
-           (answer->field != answer->instance->disks[0].device ||
-            is_prepared(&answer->instance->disks[0], why, room));
-}
-
-static int ask_of(struct making *making, struct hf_instance_spec *instance, const char *key,
-                  const char *text, const char *fallback, char *ret, size_t room)
-{
-    char name[96], question[200], value[HF_ASK_VALUE_MAX];
-    struct answer answer = {making, instance, ret, room};
-    (void)snprintf(name, sizeof(name), "%.63s.%s", instance->name, key);
-    (void)snprintf(question, sizeof(question), "%.63s: %s", instance->name, text);
-    return hf_ask(
-        making->ask,
-        &(struct hf_ask_question){
-            .name = name, .text = question, .fallback = fallback, .check = fits, .user = &answer},
-        value);
-}
 
 static bool is_version(void *user, const char *value, char *why, size_t room)
 {
@@ -188,46 +81,14 @@ static int ask_version(struct making *making, struct hf_instance_spec *instance)
                   value);
 }
 
-static int ask_engine(struct making *making, struct hf_instance_spec *instance)
-{
-    char mount[HF_PATH_MAX], data[HF_PATH_MAX];
-    int code = ask_version(making, instance);
-    (void)snprintf(mount, sizeof(mount), "/srv/%.63s", instance->name);
-    if (code == HF_EXIT_OK)
-        code = ask_of(making, instance, "mount", "mount point", mount, instance->disks[0].mount,
-                      HF_PATH_MAX);
-    (void)snprintf(data, sizeof(data), "%s", instance->engine.data);
-    return code != HF_EXIT_OK ? code
-                              : ask_of(making, instance, "data", "data directory", data,
-                                       instance->engine.data, HF_PATH_MAX);
-}
-
-/* The first that no instance has: another one may have been typed than was proposed. */
-static const char *next_disk(const struct making *making)
-{
-    for (size_t d = 0; d < making->disk_count; d++) {
-        bool taken = strcmp(making->disks[d], making->spec->cluster.witness_disk) == 0;
-        for (uint16_t i = 0; i < HF_INSTANCES_MAX; i++)
-            taken |= strcmp(making->disks[d], making->spec->instances[i].disks[0].device) == 0;
-        if (!taken)
-            return making->disks[d];
-    }
-    return "";
-}
-
 static int ask_instance(struct making *making, struct hf_instance_spec *instance)
 {
-    char disk[HF_PATH_MAX], name[HF_NAME_MAX];
-    (void)snprintf(name, sizeof(name), "%s", instance->name);
-    (void)snprintf(disk, sizeof(disk), "%s", next_disk(making));
-    instance->disk_count = 1;
     hf_wizard_choose_port(making->spec, instance); /* until its address is known */
-    (void)snprintf(instance->disks[0].mount, HF_PATH_MAX, UNASKED "/%s", name);
-    (void)snprintf(instance->engine.data, HF_PATH_MAX, UNASKED "/%s/data", name);
-    int code = ask_of(making, instance, "disk", "shared disk", disk, instance->disks[0].device,
-                      HF_PATH_MAX);
+    int code = hf_wizard_ask_devices(&making->storage, instance);
     if (code == HF_EXIT_OK)
-        code = ask_engine(making, instance);
+        code = ask_version(making, instance);
+    if (code == HF_EXIT_OK)
+        code = hf_wizard_ask_paths(&making->storage, instance);
     return code == HF_EXIT_OK
                ? hf_wizard_ask_address(making->ask, making->input, making->spec, instance)
                : code;
@@ -258,17 +119,10 @@ static int ask_names(struct making *making)
 {
     char fallback[HF_ASK_VALUE_MAX] = "";
     size_t length = 0;
-    for (size_t d = 0; d < making->disk_count && length < sizeof(fallback) - 16; d++)
+    size_t proposed = hf_wizard_show_storage(&making->storage);
+    for (size_t d = 0; d < proposed && length < sizeof(fallback) - 16; d++)
         length += (size_t)snprintf(fallback + length, sizeof(fallback) - length, "%spg%zu",
                                    d ? " " : "", d + 1);
-    (void)printf("%zu free disk%s visible on all nodes%s\n", making->disk_count,
-                 making->disk_count == 1 ? " is" : "s are",
-                 making->disk_count ? ". Each database instance needs its own disk." : ".");
-    if (making->bare_count)
-        (void)printf("Other disks that have no ext4 or XFS file system and cannot be used yet: %zu "
-                     "(including %s).\n"
-                     "  " PREPARE ".\n",
-                     making->bare_count, making->bare);
     return hf_ask(
         making->ask,
         &(struct hf_ask_question){
@@ -289,7 +143,8 @@ static bool is_witness(void *user, const char *value, char *why, size_t room)
         return false;
     }
     (void)snprintf(disk, sizeof(making->spec->cluster.witness_disk), "%s", value);
-    return hf_wizard_fits(making->spec, "witness", why, room);
+    return hf_wizard_fits(making->spec, "witness", why, room) &&
+           hf_wizard_is_blank(value, why, room);
 }
 
 /* Half of an even number is no majority: a witness adds the vote that decides. */
@@ -300,14 +155,14 @@ static int ask_witness(struct making *making)
     int nodes = __builtin_popcountll(hf_spec_nodes(making->spec));
     if (nodes % 2 || cluster->witness_disk[0] || cluster->witness_host[0])
         return HF_EXIT_OK;
-    if (!making->small && nodes == 2)
+    if (!making->storage.witness && nodes == 2)
         (void)printf("No small free disk was found for a witness. Without a witness, a two-node "
                      "cluster cannot tolerate a node failure.\n");
     int code = hf_ask(making->ask,
                       &(struct hf_ask_question){
                           .name = "witness",
                           .text = "Witness disk for the tie-breaking quorum vote (- for none)",
-                          .fallback = making->small ? making->small : "",
+                          .fallback = making->storage.witness ? making->storage.witness : "",
                           .optional = true,
                           .check = is_witness,
                           .user = making},
@@ -401,7 +256,7 @@ int hf_wizard_choose(struct hf_ask *ask, const struct hf_validate_input *input,
     int code = making ? HF_EXIT_OK : HF_EXIT_REFUSED;
     if (making) {
         *making = (struct making){.ask = ask, .input = input, .spec = spec};
-        code = find_disks(making);
+        code = hf_wizard_find_storage(ask, input, spec, &making->storage);
     }
     if (code == HF_EXIT_OK)
         code = ask_witness(making);
@@ -415,6 +270,8 @@ int hf_wizard_choose(struct hf_ask *ask, const struct hf_validate_input *input,
         code = ask_passive(making);
     if (code == HF_EXIT_OK)
         prefer_all(making, input->spec);
+    if (making)
+        hf_disks_free(making->storage.disks, making->storage.count);
     free(making);
     return code;
 }

@@ -8,6 +8,7 @@
 #include "cli/answer.h"
 #include "cli/options.h"
 #include "cli/output/table.h"
+#include "cli/setup/contents.h"
 #include "cli/setup/disks.h"
 #include "cli/verbs.h"
 
@@ -25,7 +26,7 @@ static bool is_listed(const struct wanted *wanted, const struct hf_found_disk *d
     bool used = disk->witness || disk->instance != HF_INSTANCE_NONE;
     if (wanted->must_see) {
         bool own = disk->instance == wanted->instance;
-        return own || (!used && !(wanted->must_see & ~disk->seen));
+        return own || (!used && !hf_found_disk_layered(disk) && !(wanted->must_see & ~disk->seen));
     }
     return wanted->all || used || __builtin_popcountll(disk->seen) > 1;
 }
@@ -65,15 +66,17 @@ static uint64_t blind_owners(const struct hf_validate_input *input,
     return possible & hf_disks_looked_at(input) & ~disk->seen;
 }
 
-/* What is on it, as the first node says that could read it; "" = nothing, or not known. */
 static const char *content_of(const struct hf_found_disk *disk)
 {
-    for (unsigned n = 0; n < HF_NODES_MAX; n++) {
-        const char *content = hf_json_text(disk->on[n], "content");
-        if (content[0])
-            return content;
-    }
-    return "";
+    const char *content = hf_found_disk_content(disk);
+    return content ? content : "";
+}
+
+static bool is_free(const struct hf_found_disk *disk)
+{
+    const char *content = hf_found_disk_content(disk);
+    return disk->instance == HF_INSTANCE_NONE && !disk->witness && content && !content[0] &&
+           !hf_found_disk_layered(disk);
 }
 
 static const char *user_of(const struct hf_validate_input *input, const struct hf_found_disk *disk)
@@ -88,6 +91,9 @@ static void add_note(const struct hf_validate_input *input, const struct hf_foun
                      struct hf_strbuf *out)
 {
     uint64_t blind = blind_owners(input, disk);
+    bool unassigned = disk->instance == HF_INSTANCE_NONE && !disk->witness;
+    char text[HF_TABLE_CELL_MAX];
+    (void)hf_contents_describe(disk->contents, text, sizeof(text));
     if (blind) {
         hf_strbuf_add(out, "not visible on ");
         add_names(input->spec, blind, out);
@@ -98,8 +104,28 @@ static void add_note(const struct hf_validate_input *input, const struct hf_foun
         hf_strbuf_add(out, "no persistent device name common to all nodes");
     } else if (disk->instance == HF_INSTANCE_NONE && hf_found_disk_partitioned(disk)) {
         hf_strbuf_add(out, "has partitions; may be in use");
-    } else if (disk->instance == HF_INSTANCE_NONE && !disk->witness && content_of(disk)[0]) {
-        hf_strbuf_addf(out, "contains %s; may hold data", content_of(disk));
+    } else if (unassigned && content_of(disk)[0]) {
+        hf_strbuf_addf(out, "contains %s; may hold data", text[0] ? text : content_of(disk));
+    } else if (unassigned && !is_free(disk)) {
+        hf_strbuf_add(out, disk->mapped ? "has active volumes; may be in use"
+                                        : "contents not read; may hold data");
+    } else if (hf_found_disk_layered(disk)) {
+        hf_strbuf_add(out, text);
+    }
+}
+
+static void add_volume_rows(const struct hf_found_disk *disk, struct hf_table *table)
+{
+    const json_t *volumes = json_object_get(disk->contents, "volumes");
+    for (size_t v = 0; v < json_array_size(volumes); v++) {
+        const json_t *volume = json_array_get(volumes, v);
+        char text[HF_TABLE_CELL_MAX];
+        (void)snprintf(text, sizeof(text), "  %s", hf_json_text(volume, "device"));
+        hf_table_cell(table, HF_PLAIN, text);
+        hf_table_cell(table, HF_PLAIN, " ");
+        hf_table_cell(table, HF_PLAIN, hf_json_text(volume, "instance"));
+        hf_table_cell(table, HF_PLAIN, " ");
+        hf_table_cell(table, HF_PLAIN, hf_contents_describe(volume, text, sizeof(text)));
     }
 }
 
@@ -125,6 +151,7 @@ static void add_row(const struct hf_validate_input *input, const struct hf_found
     hf_table_cell(table, HF_PLAIN, user_of(input, disk));
     hf_table_cell(table, HF_PLAIN, seen.data);
     hf_table_cell(table, HF_PLAIN, note.data);
+    add_volume_rows(disk, table);
 }
 
 static int show(const struct hf_validate_input *input, const struct wanted *wanted,
@@ -172,15 +199,18 @@ static json_t *disk_json(const struct hf_validate_input *input, const struct hf_
         if (disk->on[n])
             (void)json_object_set(kernel, spec->nodes[n].name,
                                   json_object_get(disk->on[n], "name"));
+    json_t *volumes = json_object_get(disk->contents, "volumes");
     bool owned = disk->instance != HF_INSTANCE_NONE;
     return json_pack(
-        "{s:s?, s:s, s:I, s:s?, s:b, s:o, s:o, s:o, s:b, s:b, s:s, s:o}", "device", disk->device,
-        "identity", disk->identity, "bytes", (json_int_t)hf_json_int(first, "bytes"), "instance",
-        owned ? spec->instances[disk->instance].name : NULL, "witness", disk->witness, "seen_by",
-        names_json(spec, disk->seen), "not_seen_by",
+        "{s:s?, s:s, s:I, s:s?, s:b, s:o, s:o, s:o, s:b, s:b, s:s, s:o, s:b, s:O?, s:o}", "device",
+        disk->device, "identity", disk->identity, "bytes", (json_int_t)hf_json_int(first, "bytes"),
+        "instance", owned ? spec->instances[disk->instance].name : NULL, "witness", disk->witness,
+        "seen_by", names_json(spec, disk->seen), "not_seen_by",
         names_json(spec, hf_disks_looked_at(input) & ~disk->seen), "blind_owners",
         names_json(spec, blind_owners(input, disk)), "same_size", !disk->unlike, "partitions",
-        hf_found_disk_partitioned(disk), "content", content_of(disk), "kernel_names", kernel);
+        hf_found_disk_partitioned(disk), "content", content_of(disk), "kernel_names", kernel,
+        "free", is_free(disk), "volume_group", json_object_get(disk->contents, "volume_group"),
+        "volumes", volumes ? json_incref(volumes) : json_array());
 }
 
 static json_t *nodes_json(const struct hf_validate_input *input)
@@ -238,13 +268,40 @@ static int want(const struct hf_options *options, const struct hf_spec *spec, st
     return HF_EXIT_OK;
 }
 
-/* A disk without an owner may have had one, or be about to: mkfs would end its data. */
-static void read_free(const struct hf_validate_source *source, const struct hf_found_disk *list,
-                      size_t count)
+/* The instance that names the volume, or else the one that owns its LUN. */
+static json_t *volume_user(const struct hf_spec *spec, const struct hf_found_disk *disk,
+                           const char *device)
 {
-    for (size_t k = 0; k < count; k++)
-        if (list[k].device && list[k].instance == HF_INSTANCE_NONE && !list[k].witness)
-            hf_disk_here(source, list[k].device);
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++)
+        for (unsigned d = 0; spec->instances[i].name[0] && d < spec->instances[i].disk_count; d++)
+            if (hf_disks_same_name(spec->instances[i].disks[d].device, device))
+                return json_string(spec->instances[i].name);
+    return disk->instance == HF_INSTANCE_NONE ? json_null()
+                                              : json_string(spec->instances[disk->instance].name);
+}
+
+/* Reads only disks that work on this node, because a read could otherwise block. */
+static void read_contents(const struct hf_validate_source *source, struct hf_found_disk *list,
+                          size_t count)
+{
+    unsigned here = hf_validate_node_here(source);
+    for (size_t k = 0; k < count && here < HF_NODES_MAX; k++)
+        if (list[k].device && list[k].seen >> here & 1 && !list[k].witness &&
+            !hf_content_is_mountable(content_of(&list[k])))
+            list[k].contents = hf_contents_read(list[k].device);
+    for (size_t k = 0; k < count; k++) {
+        const json_t *volumes = json_object_get(list[k].contents, "volumes");
+        for (size_t v = 0; v < json_array_size(volumes); v++) {
+            json_t *volume = json_array_get(volumes, v);
+            const char *device = hf_json_text(volume, "device");
+            if (json_is_null(json_object_get(volume, "content")))
+                (void)json_object_set(
+                    volume, "content",
+                    json_object_get(hf_disks_volume(list, count, device), "content"));
+            (void)json_object_set_new(volume, "instance",
+                                      volume_user(source->input.spec, &list[k], device));
+        }
+    }
 }
 
 static int answer(const struct hf_options *options, const struct hf_validate_source *source)
@@ -260,11 +317,11 @@ static int answer(const struct hf_options *options, const struct hf_validate_sou
         (void)fprintf(stderr, "holdfast " VERB ": out of memory\n");
         return HF_EXIT_REFUSED;
     }
-    read_free(source, list, count);
+    read_contents(source, list, count);
     tell_missing(input);
     code =
         options->json ? print_json(input, &wanted, list, count) : show(input, &wanted, list, count);
-    free(list);
+    hf_disks_free(list, count);
     return code;
 }
 
