@@ -83,6 +83,15 @@ class Pair(Cluster):
         return [*lines, {"ok": True, "data": {"heard": 2, "missing": []}}]
 
 
+class Diskless(Cluster):
+    @staticmethod
+    def facts():
+        lines = Cluster.facts()
+        for line in lines[:-1]:
+            line["facts"]["disks"] = []
+        return lines
+
+
 class Setup(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
@@ -159,6 +168,35 @@ class Setup(unittest.TestCase):
                 code, out, err = self.setup_verb(daemon, answers=f"instances: a b\n{answers}apply: no\n")
                 self.assertEqual((code, err), (OK, ""), out)
             self.assertRegex(self.file.read_text(), written)
+
+    def written(self, answers, cluster=Cluster):
+        with cluster() as daemon:
+            code, out, err = self.setup_verb(daemon, "--force", answers=f"{answers}apply: no\n")
+        self.assertEqual((code, err), (OK, ""), out)
+        return self.file.read_text()
+
+    def test_replicated_without_shared_disks(self):
+        text = self.written("instances: a b\n", Diskless)
+        self.assertEqual((text.count("storage: replicated"), text.count("port: 5433")), (2, 1))
+        self.assertNotRegex(text, "disks:|copies:|failure:")
+
+    def test_volumes_and_nfs(self):
+        text = self.written("instances: a b\na.disk: /dev/vg/data, /dev/vg/wal\na.mount2: /srv/a/wal\na.type2: XFS\n"
+                            "a.key_file: /etc/a.key\nb.disk: filer:/b\n")
+        for pattern in ("/dev/vg/data[^}]*key_file: /etc/a.key", "/dev/vg/wal[^}]*/srv/a/wal[^}]*xfs",
+                        "filer:/b[^}]*type: nfs", "data: /srv/a/data"):
+            self.assertRegex(text, pattern)
+
+    @unittest.skipUnless(os.access("/dev/shm", os.W_OK), "needs an image file below /dev")
+    def test_luks(self):
+        with tempfile.NamedTemporaryFile(dir="/dev/shm") as disk:
+            disk.write(b"LUKS\xba\xbe\0\1".ljust(4 << 20, b"\0"))
+            disk.flush()
+            text = self.written(f"instances: a\na.disk: {disk.name} /dev/vg/data\na.key_file: /etc/a.key\na.mount: none\n")
+            self.assertEqual((text.count("key_file: /etc/a.key"), re.findall(r"mount: ([\w/]+)", text)), (1, ["/srv/a"]))
+            with Pair() as daemon:
+                self.assertEqual(self.setup_verb(daemon, answers=f"instances: a\na.disk: {disk.name}\n")[0], USAGE)
+                self.assertEqual(self.setup_verb(daemon, answers=f"witness: {disk.name}\n")[0], FILE)
 
     def test_wrong_answers_change_nothing(self):
         for answers, said in (("typing: a\n", "answers:1: 'typing' does not match any question"),

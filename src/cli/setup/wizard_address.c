@@ -50,9 +50,9 @@ static bool check(void *user, const char *value, char *why, size_t room)
     instance->address[0] = '\0';
     instance->engine.port = 0;
     instance->addresses = (struct hf_addresses_spec){.on_node = strcasecmp(value, "none") == 0};
-    if (instance->addresses.on_node) {
+    if (hf_spec_listens_on_node(instance))
         hf_wizard_choose_port(answer->input.spec, instance);
-    } else if (!store_list(value, instance)) {
+    if (!instance->addresses.on_node && !store_list(value, instance)) {
         (void)snprintf(why, room, "enter 1 to %u IP addresses, or none", HF_ADDRESSES_MAX);
         return false;
     }

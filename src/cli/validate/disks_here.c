@@ -10,14 +10,14 @@
 #include "driver/disk/filesystem_check.h"
 #include "validate/facts.h"
 
-static json_t *facts_here(const struct hf_validate_source *source)
+unsigned hf_validate_node_here(const struct hf_validate_source *source)
 {
     char host[256] = "";
     (void)gethostname(host, sizeof(host) - 1);
     for (unsigned n = 0; n < HF_NODES_MAX; n++)
         if (hf_json_is(json_object_get(source->facts[n], "node"), "hostname", host))
-            return source->facts[n];
-    return NULL;
+            return n;
+    return HF_NODES_MAX;
 }
 
 static void read_one(const json_t *facts, const char *device)
@@ -29,14 +29,10 @@ static void read_one(const json_t *facts, const char *device)
         (void)json_object_set_new(disk, "content", json_string(content));
 }
 
-void hf_disk_here(const struct hf_validate_source *source, const char *device)
-{
-    read_one(facts_here(source), device);
-}
-
 void hf_disks_here(struct hf_validate_source *source)
 {
-    const json_t *facts = facts_here(source);
+    unsigned here = hf_validate_node_here(source);
+    const json_t *facts = here < HF_NODES_MAX ? source->facts[here] : NULL;
     for (unsigned i = 0; facts && i < HF_INSTANCES_MAX; i++) {
         const struct hf_instance_spec *instance = &source->spec->instances[i];
         for (unsigned d = 0; instance->name[0] && d < instance->disk_count; d++)

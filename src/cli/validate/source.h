@@ -50,7 +50,9 @@ int hf_validate_power(const struct hf_options *options);
 
 /* Adds to this node's facts what is on disks that nobody read yet (disks_here.c). */
 void hf_disks_here(struct hf_validate_source *source);
-void hf_disk_here(const struct hf_validate_source *source, const char *device);
+
+/* The slot of this host's facts, or HF_NODES_MAX. */
+unsigned hf_validate_node_here(const struct hf_validate_source *source);
 
 /* hf_facts_source.volume for this node. */
 json_t *hf_volume_here(void *user, const struct hf_spec *spec, uint16_t instance, unsigned d,

@@ -25,7 +25,7 @@
 /* ---- Text: lines of `name {`, `}` and `key = value` ---- */
 
 struct parser {
-    const char *volume;
+    const struct hf_lvm_source *source;
     unsigned depth;
     char sections[DEPTH_MAX][HF_VOLUME_NAME_MAX];
     struct hf_lvm_metadata *group;
@@ -64,7 +64,7 @@ static void set_entry(const struct parser *parser, const char *key, const char *
             copy_without(value, "\"-", group->pvs[group->pv_count], HF_LVM_ID_SIZE);
         group->pv_count++;
     } else if (strcmp(parser->sections[1], "logical_volumes") == 0 &&
-               strcmp(parser->sections[2], parser->volume) == 0) {
+               strcmp(parser->sections[2], parser->source->volume) == 0) {
         group->has_volume = true;
         group->volume_skipped |= strcmp(key, "flags") == 0 && strstr(value, "ACTIVATION_SKIP");
     }
@@ -73,6 +73,10 @@ static void set_entry(const struct parser *parser, const char *key, const char *
 static void parse_line(struct parser *parser, char *line)
 {
     const char *key = strsep(&line, " ");
+    bool entry = parser->depth >= DEPTH_MAX;
+    if (line && parser->source->visit)
+        parser->source->visit(parser->source->user, entry ? parser->sections[1] : "",
+                              entry ? parser->sections[2] : "", key, line);
     if (key[0] == '}' && parser->depth) {
         parser->depth--;
     } else if (line && line[0] == '{') {
@@ -87,9 +91,9 @@ static void parse_line(struct parser *parser, char *line)
     }
 }
 
-bool hf_lvm_parse(const char *text, const char *volume, struct hf_lvm_metadata *ret)
+static bool parse(const char *text, const struct hf_lvm_source *source, struct hf_lvm_metadata *ret)
 {
-    struct parser parser = {.volume = volume, .group = ret};
+    struct parser parser = {.source = source, .group = ret};
     memset(ret, 0, sizeof(*ret));
     while (*text) {
         char line[512];
@@ -103,6 +107,11 @@ bool hf_lvm_parse(const char *text, const char *volume, struct hf_lvm_metadata *
     }
     memcpy(ret->name, parser.sections[0], sizeof(ret->name));
     return parser.depth == 0 && ret->id[0] && ret->sequence && ret->pv_count;
+}
+
+bool hf_lvm_parse(const char *text, const char *volume, struct hf_lvm_metadata *ret)
+{
+    return parse(text, &(struct hf_lvm_source){.volume = volume}, ret);
 }
 
 /* ---- Binary headers ---- */
@@ -131,9 +140,12 @@ static bool read_at(int fd, uint64_t offset, size_t length, uint8_t *ret)
     return done;
 }
 
-static bool read_area(int fd, uint64_t start, const char *volume, struct hf_lvm_metadata *ret)
+static bool read_area(const struct hf_lvm_source *source, uint64_t start,
+                      struct hf_lvm_metadata *ret)
 {
     uint8_t header[SECTOR];
+    int fd = source->fd;
+    start += source->start_bytes;
     if (!read_at(fd, start, SECTOR, header) ||
         hf_little_get(header, 4) != checksum(header + 4, SECTOR - 4))
         return false;
@@ -148,7 +160,7 @@ static bool read_area(int fd, uint64_t start, const char *volume, struct hf_lvm_
     bool valid = text && read_at(fd, start + offset, first, text) &&
                  (first == length || read_at(fd, start + SECTOR, length - first, text + first)) &&
                  checksum(text, length) == hf_little_get(header + 56, 4) &&
-                 hf_lvm_parse((const char *)text, volume, ret);
+                 parse((const char *)text, source, ret);
     free(text);
     return valid;
 }
@@ -168,8 +180,16 @@ static const uint8_t *find_label(const uint8_t *sectors)
 bool hf_lvm_read(int fd, const char *volume, char ret_id[HF_LVM_ID_SIZE],
                  struct hf_lvm_metadata *ret)
 {
+    return hf_lvm_read_from(&(struct hf_lvm_source){.fd = fd, .volume = volume}, ret_id, ret);
+}
+
+bool hf_lvm_read_from(const struct hf_lvm_source *source, char ret_id[HF_LVM_ID_SIZE],
+                      struct hf_lvm_metadata *ret)
+{
     uint8_t sectors[4 * SECTOR];
-    const uint8_t *label = read_at(fd, 0, sizeof(sectors), sectors) ? find_label(sectors) : NULL;
+    const uint8_t *label = read_at(source->fd, source->start_bytes, sizeof(sectors), sectors)
+                               ? find_label(sectors)
+                               : NULL;
     memset(ret, 0, sizeof(*ret));
     if (!label)
         return false;
@@ -182,7 +202,7 @@ bool hf_lvm_read(int fd, const char *volume, char ret_id[HF_LVM_ID_SIZE],
         uint64_t start = hf_little_get(label + at, 8);
         if (!start)
             list++;
-        else if (list == 1 && read_area(fd, start, volume, &copy) && copy.sequence > ret->sequence)
+        else if (list == 1 && read_area(source, start, &copy) && copy.sequence > ret->sequence)
             *ret = copy;
     }
     return true;

@@ -28,4 +28,19 @@ bool hf_lvm_parse(const char *text, const char *volume, struct hf_lvm_metadata *
 bool hf_lvm_read(int fd, const char *volume, char ret_id[HF_LVM_ID_SIZE],
                  struct hf_lvm_metadata *ret);
 
+struct hf_lvm_source {
+    int fd;
+    uint64_t start_bytes; /* of the physical volume in fd */
+    const char *volume;
+    /* Optional. Gets each line of metadata, split at its first space. section and entry are, for
+     * example, "logical_volumes" and "data", or both "" for the group's own keys. */
+    void (*visit)(void *user, const char *section, const char *entry, const char *key,
+                  const char *rest);
+    void *user;
+};
+
+/* The general form of hf_lvm_read. */
+bool hf_lvm_read_from(const struct hf_lvm_source *source, char ret_id[HF_LVM_ID_SIZE],
+                      struct hf_lvm_metadata *ret);
+
 #endif
