@@ -46,8 +46,9 @@ def lose_disk(run):
         pair.lab.destroy(pair.disks[old])
         pair.changed_ms = wall_ms()
         wait_until(lambda: pair.primary["name"] != old, SERVED_S, "the replica is promoted")
-    expect(not pair.wait_replica(), "the former primary stays stopped")
+    expect(not pair.wait_replica(), "the former primary stays stopped while its disk is lost")
     pair.lab.renew(pair.disks[old])
+    wait_until(lambda: pair.replica["safe"], SERVED_S, "the former primary rejoins automatically")
     return True
 
 

@@ -1,6 +1,6 @@
 """An instance and its copy on two arrays, on kernels of their own: an array goes, a path, an array with its node."""
 
-from support.arrays import ROOT, SOON_S
+from support.arrays import ROOT, SOON_S, allow_rewind, was_rewound
 from support.world import ROWS, expect, wait_until, wall_ms
 
 CLUSTER = "arrays"
@@ -27,22 +27,23 @@ def _promoted(world, copy, client, since):
 
 
 def test_array_loses_its_power(world):
-    source, copy = world.pair()
+    copy, source = world.pair()
+    world.cluster.run("db3", "promote", source.name)    # The first primary was started without wal_log_hints.
+    world.wait_leads(source)
+    world.wait_safe(copy)
+    allow_rewind(world, world.ask, source.name, copy.name)
     with world.load() as client:
         since = wall_ms()
         world.lab.power_off(source.array)
         _promoted(world, copy, client, since)
         world.wait(source, "is kept", role="kept")
-        world.lab.power_on(source.array)
-        read = ["dd", f"if={world.lab.device(source.lun)}", "of=/dev/null", "count=1", "bs=4096", "iflag=direct"]
-        wait_until(lambda: world.in_node(source.home, read, check=False).rc == 0, SOON_S, "its disk answers again")
-        world.wait(source, "is let go", role="kept", owner=None)
         refused = world.cluster.attempt("db3", "online", source.name)
         expect(refused.rc != 0 and "recopy" in refused.err, f"what was superseded does not serve: {refused}")
-        left = world.in_node(source.home, f"grep ' /srv/{source.name} ' /proc/mounts; "
-                                          f"ip -br addr | grep {ROOT.address}/; pgrep -x postgres", check=False).out
-        expect(not left, f"nothing of it is left on {source.home}: {left}")
-        world.recopy(source)
+        world.lab.power_on(source.array)
+        world.wait_safe(source)
+        expect(was_rewound(world, source.name), "the former primary rejoins automatically with pg_rewind")
+        addresses = world.in_node(source.home, ["ip", "-br", "addr"]).out
+        expect(f"{ROOT.address}/" not in addresses, f"{source.home} has released the primary's address: {addresses}")
         world.cluster.run("db3", "promote", source.name)
         world.wait_leads(source)
         world.wait_safe(copy)
@@ -84,5 +85,5 @@ def test_array_is_destroyed_after_the_copy_was_cut_off(world):
         world.in_node(copy.home, ["kill", "-CONT", receiver], check=False)
         _promoted(world, copy, client, since)
         world.renew(source)
-        world.recopy(source)
+        world.wait_safe(source)
         client.wait_rows(ROWS, SOON_S)

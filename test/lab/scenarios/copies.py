@@ -1,5 +1,6 @@
 """An instance with a copy on another disk: it is made, waited for, lost, promoted, and made anew."""
 
+from support.arrays import allow_rewind, was_rewound
 from support.world import expect, wait_until, wall_ms
 
 from .copies_family import LOGIN, NOT_CONFIRMED, REFUSED, SOON_S, Family
@@ -22,6 +23,7 @@ def _since(family, name):
 def test_copy_takes_the_place_of_a_lost_disk(world):
     family = Family(world).begin()
     expect(family.sql("SELECT pg_is_in_recovery()", "orders-copy") == "t", "it answers readers at its own address")
+    allow_rewind(world, family.sql, "orders", "orders-copy")
     with family.rows() as client:
         happened = _since(family, "orders-copy")
         world.lab.power_off("db1")
@@ -35,7 +37,6 @@ def test_copy_takes_the_place_of_a_lost_disk(world):
         family.wait_leads("orders-copy")
         client.wait_rows(30, SOON_S)
         family.wait("orders", "is kept", role="kept", owner=None)
-        world.lab.renew(family.lun("orders"))
         refused = family.attempt("online", "orders")
         expect(refused.rc == REFUSED and family.refusal("online", instance="orders") == "is-kept" and
                "recopy" in refused.err, f"the former primary does not start: {refused}")
@@ -45,8 +46,9 @@ def test_copy_takes_the_place_of_a_lost_disk(world):
         expect(refused.rc != 0, f"nor is it left without who serves for it: {refused}")
         world.in_node("db2", ["systemctl", "restart", "holdfastd"], timeout=60)
         wait_until(lambda: (now := world.cluster.status("db2")) and now["cluster"]["current"], SOON_S, "db2 is back")
-        family.run("recopy", "orders", "--yes")
+        world.lab.renew(family.lun("orders"))
         family.wait_safe("orders")
+        expect(was_rewound(world, "orders"), "the former primary rejoins automatically with pg_rewind")
         happened = _since(family, "orders-copy")
         family.run("promote", "orders")
         family.wait_leads("orders")

@@ -180,8 +180,8 @@ def test_copy_of_mariadb(world):
 
         _wait(world, SOURCE, role="kept", owner=None)
         lab.renew(1)
-        cluster.run(cluster.any_member(), "recopy", SOURCE, "--yes")
         _wait(world, SOURCE, safe=True, phase="online")
+        expect("copy-rewind" in dict(_reasons(world, SOURCE)), "the former primary rejoins automatically")
         _hold_back(world, client, COPY, SOURCE)     # a reader does not keep it from being promoted
         _swap(world, client, SOURCE, COPY)  # the rows are counted in what was made under load
         _do_without(world, client)

@@ -112,6 +112,7 @@ struct hf_gtids {
 
 /* Takes in "0-1-5,1-1-9": the later one of each domain stays. False: no such text, or no room. */
 bool hf_gtids_add(struct hf_gtids *set, const char *text);
+bool hf_gtids_put(struct hf_gtids *set, struct hf_gtid one);
 bool hf_gtids_cover(const struct hf_gtids *set, const struct hf_gtids *other);
 uint64_t hf_gtids_sum(const struct hf_gtids *set);
 /* The value for hf_driver_copies.applied, which is never 0. */
@@ -156,6 +157,15 @@ void hf_mariadb_end_readers(struct hf_mariadb *own, const struct hf_driver_reque
 bool hf_mariadb_reset_log(struct hf_mariadb *own, const struct hf_driver_request *request,
                           const char *position);
 bool hf_mariadb_drop_errant(struct hf_mariadb *own, const struct hf_driver_request *request);
+
+/* copy_history.c */
+enum hf_mariadb_history { HF_BINLOG_UNRELATED, HF_BINLOG_DIVERGED, HF_BINLOG_CONTAINED };
+
+/* Records in the data directory which instance of which cluster uses it. */
+void hf_mariadb_record_owner(const struct hf_driver_request *request);
+/* state is a comma and the primary's gtid_binlog_state. Saves the transactions that it lacks. */
+enum hf_mariadb_history hf_mariadb_compare_history(const struct hf_driver_request *request,
+                                                   const char *state);
 
 /* copy_transfer.c */
 #define HF_MARIADB_BACKUP_PORT (hf_engine(HF_ENGINE_MARIADB)->backup_port)

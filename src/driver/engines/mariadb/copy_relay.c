@@ -42,7 +42,7 @@ static uint64_t number_in(const struct hf_gtids *set, uint32_t domain)
     return 0;
 }
 
-static bool put(struct hf_gtids *set, struct hf_gtid one)
+bool hf_gtids_put(struct hf_gtids *set, struct hf_gtid one)
 {
     unsigned k = 0;
     while (k < set->count && set->of[k].domain != one.domain)
@@ -61,7 +61,7 @@ bool hf_gtids_add(struct hf_gtids *set, const char *text)
         struct hf_gtid one;
         if (sscanf(text, "%" SCNu32 "-%" SCNu32 "-%" SCNu64 "%n", &one.domain, &one.server,
                    &one.number, &used) != 3 ||
-            !put(set, one))
+            !hf_gtids_put(set, one))
             return false;
     }
     return true;
@@ -70,7 +70,7 @@ bool hf_gtids_add(struct hf_gtids *set, const char *text)
 static bool merge(struct hf_gtids *set, const struct hf_gtids *other)
 {
     for (unsigned k = 0; k < other->count; k++) {
-        if (!put(set, other->of[k]))
+        if (!hf_gtids_put(set, other->of[k]))
             return false;
     }
     return true;
@@ -158,9 +158,9 @@ static int end_transaction(struct reader *r)
             found->offset = r->offset;
         }
         found->conflict |= number_in(r->logged, r->gtid.domain) >= r->gtid.number;
-        (void)put(&found->pending, r->gtid); /* has no more domains than last */
+        (void)hf_gtids_put(&found->pending, r->gtid); /* has no more domains than last */
     }
-    return put(&found->last, r->gtid) ? 0 : -E2BIG;
+    return hf_gtids_put(&found->last, r->gtid) ? 0 : -E2BIG;
 }
 
 /* whole: all of the event is here; one that is longer is no COMMIT. */

@@ -22,6 +22,8 @@
 #define LOGIN_FILE "copies.cnf"
 #define AGAIN_MS 1000u
 #define ASK_MS 30000u
+#define CONNECT_S 3u
+#define ANSWER_S 20u
 
 /* clang-format off */
 /* Obstacles to any replica. A dump silently omits what its login cannot see. */
@@ -46,6 +48,7 @@ struct start {
     struct hf_mariadb_backup backup;
     struct hf_error backup_error;
     bool physical, backup_failed;
+    enum hf_mariadb_history history;
     uint64_t said;
     bool loads, promotes; /* once its server answers */
     bool serves;
@@ -101,11 +104,10 @@ static bool choose_method(struct start *start, MYSQL *source)
 static bool source_answers(struct start *start)
 {
     const struct hf_driver_request *request = start->request;
-    const unsigned connect_s = 3, answer_s = 20;
     struct hf_credentials login;
     MYSQL *source;
     bool in =
-        hf_mariadb_source_open(request, connect_s, answer_s, &source, &start->error) ==
+        hf_mariadb_source_open(request, CONNECT_S, ANSWER_S, &source, &start->error) ==
             HF_SOURCE_ADMITS &&
         hf_mariadb_source_check(source, obstacles, &start->error) && fetch_config(start, source) &&
         hf_mariadb_copy_login(request, &login, &start->error) >= 0 && write_login(start, &login);
@@ -116,7 +118,7 @@ static bool source_answers(struct start *start)
 }
 
 /* Another node would fare no better, and a file that is put right counts at once. */
-static bool wait_for_source(struct start *start)
+static bool wait_for_source(struct start *start, bool (*attempt)(struct start *start))
 {
     struct hf_driver_reply *waiting = &start->backup.waiting;
     *waiting = (struct hf_driver_reply){.status = HF_DRV_RECOVERS,
@@ -124,7 +126,7 @@ static bool wait_for_source(struct start *start)
                                         .finding = HF_FINDING_CONNECTING,
                                         .text = "connecting to the primary"};
     while (start->send(start->user, waiting) >= 0) {
-        if (source_answers(start))
+        if (attempt(start))
             return true;
         waiting->finding = HF_FINDING_START_BLOCKED;
         hf_cut(waiting->text, sizeof(waiting->text), "waiting for the primary: %s",
@@ -175,7 +177,7 @@ static bool fill(struct start *start)
 {
     const struct hf_driver_request *request = start->request;
     bool filled =
-        wait_for_source(start) && hf_mariadb_config_save(request, &start->error) &&
+        wait_for_source(start, source_answers) && hf_mariadb_config_save(request, &start->error) &&
         hf_copy_data_begin(request, &start->owner, &start->error) == 0 &&
         (start->physical ? hf_mariadb_backup_unpack(request, &start->backup, &start->error)
                          : install(start));
@@ -200,6 +202,35 @@ static bool make(struct start *start)
     }
     return filled && hf_copy_data_end(request, &start->error) == 0 &&
            hf_mariadb_config_write(request, start->config, &start->error);
+}
+
+static bool compare_history(struct start *start)
+{
+    MYSQL *source;
+    json_auto_t *answer = NULL;
+    if (hf_mariadb_source_open(start->request, CONNECT_S, ANSWER_S, &source, &start->error) ==
+        HF_SOURCE_ADMITS) {
+        answer =
+            hf_mariadb_source_pairs(source, "SELECT 'state', CONCAT(',', @@gtid_binlog_state)");
+        hf_error_set(&start->error, "%s", mysql_error(source));
+    }
+    mysql_close(source);
+    const char *state = json_string_value(json_object_get(answer, "state"));
+    if (state)
+        start->history = hf_mariadb_compare_history(start->request, state);
+    return state != NULL;
+}
+
+/* MariaDB cannot undo committed transactions, so a rewind is a full copy. */
+static bool rejoin(struct start *start)
+{
+    if (!wait_for_source(start, compare_history))
+        return false;
+    if (start->history == HF_BINLOG_UNRELATED)
+        return fail(
+            start, HF_SAID_FOREIGN,
+            "the data directory contains a different database, or its binary log is unreadable");
+    return make(start);
 }
 
 static const char *const everything[] = {"--all-databases",
@@ -321,6 +352,9 @@ static bool prepare(struct start *start)
         return true;
     if (request->copy.data == HF_DATA_ADOPT && (found == HF_FOUND_OWN || found == HF_FOUND_OTHER))
         return hf_copy_data_note(request, &start->error) == 0;
+    if (request->copy.data == HF_DATA_REWIND && !request->copy.made &&
+        (found == HF_FOUND_OWN || found == HF_FOUND_OTHER))
+        return rejoin(start);
     if (found == HF_FOUND_OWN && request->copy.data != HF_DATA_DISCARD)
         return fail(start, HF_SAID_FOREIGN,
                     "the data directory is not empty and does not contain a replica");
@@ -358,6 +392,8 @@ void hf_mariadb_start_member(const struct hf_driver_request *request, hf_driver_
         .request = request, .send = send, .user = user, .backup = {.send = send, .user = user}};
     struct hf_driver_reply refused = {0};
     if (request->copy.role == HF_COPY_NONE || prepare(&start)) {
+        if (request->copy.role != HF_COPY_NONE)
+            hf_mariadb_record_owner(request);
         hf_mariadb_start(request, pass_on, &start);
         if (start.serves)
             finish(&start);

@@ -8,6 +8,7 @@ driver_sources += files(
   'copy_errant.c',
   'copy_events.c',
   'copy_follow.c',
+  'copy_history.c',
   'copy_primary.c',
   'copy_purge.c',
   'copy_relay.c',

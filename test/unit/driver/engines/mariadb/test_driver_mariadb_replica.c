@@ -100,9 +100,9 @@ static int ignore_reply(void *user, const struct hf_driver_reply *reply)
 }
 
 /* Builds the replica while the primary's stream runs, so that a physical backup is available. */
-static void rebuild(void)
+static void rebuild(enum hf_copy_data data)
 {
-    replica.copy.data = HF_DATA_DISCARD;
+    replica.copy.data = (uint8_t)data;
     replica.copy.edition++;
     primary.copy.awaited = 0;
     sql(&primary, "SET GLOBAL rpl_semi_sync_master_enabled = 0");
@@ -297,11 +297,31 @@ static void a_local_statement_hides_no_commit(void **state)
     assert_string_equal(sql(&primary, "SELECT GROUP_CONCAT(n ORDER BY n) FROM d.t"), "1,2,3");
 }
 
-static void a_rebuild_saves_the_option_file(void **state)
+static void a_rewind_spares_other_databases(void **state)
 {
+    struct hf_driver_request other = replica;
     (void)state;
-    rebuild();
+    assert_int_equal(hf_mariadb_compare_history(&replica, ",0-4242-99"), HF_BINLOG_UNRELATED);
+    other.copy.data = HF_DATA_REWIND;
+    other.cluster_tag++;
+    assert_int_equal(start(&other).copies.said, HF_SAID_FOREIGN);
+}
+
+static void a_rewind_saves_options_and_discarded_transactions(void **state)
+{
+    static const char only_discarded[] =
+        "test \"$(mariadb-binlog --no-defaults $0/holdfast.copy.discarded | "
+        "grep -oE 'lost_.|INSERT' | xargs)\" = 'lost_1 lost_2'";
+    (void)state;
+    expect_ok(start(&replica));
+    sql(&replica, "CREATE DATABASE lost_1");
+    sql(&replica, "FLUSH BINARY LOGS");
+    sql(&replica, "CREATE DATABASE lost_2");
+    expect_ok(mariadb_stop(&replica, HF_STOP_KILL));
+    rebuild(HF_DATA_REWIND);
     synchronize();
+    assert_string_equal(sql(&replica, "SHOW DATABASES LIKE 'lost%'"), "");
+    run((const char *[]){"sh", "-c", only_discarded, replica.engine.data, NULL});
     run((const char *[]){"sh", "-c", "grep -q original.log $0/holdfast.copy.my.cnf.*",
                          replica.engine.data, NULL});
     assert_string_equal(sql(&replica, "SELECT @@max_allowed_packet"), "67108864");
@@ -421,7 +441,7 @@ static void a_physical_backup_copies_any_table(void **state)
         hf_ship_path("CREATE TABLE d.remote DATA DIRECTORY '%s' SELECT 4 AS r", remote.text).text);
     sql(&primary, "CREATE TABLE d.cache ENGINE = Aria SELECT 5 AS n");
     sql(&primary, "SET STATEMENT server_id = 99 FOR INSERT INTO d.words VALUES (1.2345678)");
-    rebuild();
+    rebuild(HF_DATA_DISCARD);
     sql(&primary, "UPDATE d.cache SET n = n + 1");
     synchronize();
     assert_string_equal(sql(&replica, "SELECT GROUP_CONCAT(ROUND(weight, 7), ' ', n, ' ', r) FROM "
@@ -438,7 +458,8 @@ static int all(void)
         cmocka_unit_test(events_run_after_a_promotion),
         cmocka_unit_test(maintenance_statements_need_no_rebuild),
         cmocka_unit_test(a_local_statement_hides_no_commit),
-        cmocka_unit_test(a_rebuild_saves_the_option_file),
+        cmocka_unit_test(a_rewind_spares_other_databases),
+        cmocka_unit_test(a_rewind_saves_options_and_discarded_transactions),
         cmocka_unit_test(a_float_column_rules_out_a_dump),
         cmocka_unit_test(a_crash_with_myisam_tables_stops_the_replica),
         cmocka_unit_test(a_killed_wait_is_reported),

@@ -1,0 +1,232 @@
+/*
+ * copy_history.c - compares the binary log of a stopped server with the primary's GTID state.
+ *
+ * MariaDB has no database identifier. Two directories count as the same database if both have
+ * transactions from one server_id, and no other Holdfast instance has used this directory since.
+ * Every binary log starts with the GTID state, so the newest file is enough for the comparison.
+ */
+#include <endian.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/sendfile.h>
+#include <unistd.h>
+
+#include "base/theirs.h"
+#include "driver/engines/mariadb/copy.h"
+#include "driver/engines/server/copy.h"
+#include "driver/ship/ship.h"
+
+/* A rebuild keeps files with this prefix. */
+#define OWNER_FILE HF_COPY_NOTE ".owner"
+#define DISCARDED_FILE HF_COPY_NOTE ".discarded"
+#define DISCARDED_MAX ((off_t)256 << 20)
+
+enum { MAGIC_BYTES = 4, HEADER_BYTES = 19, LIST_ENTRY_BYTES = 16, LIST_COUNT_MASK = 0x0fffffff };
+enum { GTID_EVENT = 162, GTID_LIST_EVENT = 163 };
+
+struct scan {
+    const char *state; /* the primary's gtid_binlog_state, after a comma */
+    struct hf_gtids last;
+    uint32_t shared_server; /* the highest server_id that both know; 0 = none */
+    bool valid;
+    bool forked_earlier; /* in a previous file */
+    off_t format_end, end;
+    off_t fork; /* of the first event that the primary lacks; 0 = none */
+};
+
+static struct hf_ship_path owner_text(const struct hf_driver_request *request)
+{
+    return hf_ship_path("%" PRIx64 " %s\n", (uint64_t)request->cluster_tag, request->instance);
+}
+
+/* Returns 1 for this instance, 0 for another one, or a negative errno. */
+static int is_owner(const struct hf_driver_request *request)
+{
+    const struct hf_driver_engine *engine = &request->engine;
+    char text[128];
+    int r = hf_server_read_file(engine->user, engine->data, OWNER_FILE, text, sizeof(text));
+    return r < 0 ? r : strcmp(text, owner_text(request).text) == 0;
+}
+
+void hf_mariadb_record_owner(const struct hf_driver_request *request)
+{
+    if (is_owner(request) != 1)
+        (void)hf_copy_data_write(request, OWNER_FILE, owner_text(request).text);
+}
+
+static json_t *list_logs(const struct hf_driver_request *request)
+{
+    const struct hf_driver_engine *engine = &request->engine;
+    json_auto_t *options = hf_mariadb_options(hf_mariadb_tool(engine, "my_print_defaults").path,
+                                              engine->user, engine->data, engine->settings);
+    const char *const names[] = {json_string_value(json_object_get(options, "log_bin_index")),
+                                 json_string_value(json_object_get(options, "log_bin")),
+                                 HF_MARIADB_BINLOG};
+    struct hf_strbuf HF_STRBUF_CLEANUP index;
+    hf_strbuf_init(&index);
+    for (size_t n = 0; !index.length && n < sizeof(names) / sizeof(names[0]); n++) {
+        if (!names[n])
+            continue;
+        const char *dot = strrchr(names[n], '.');
+        int stem = dot && !strchr(dot, '/') ? (int)(dot - names[n]) : (int)strlen(names[n]);
+        (void)hf_copy_data_read(request, hf_ship_path("%.*s.index", stem, names[n]).text, &index);
+    }
+    json_t *logs = json_array();
+    for (char *rest = index.length ? index.data : NULL; rest;) {
+        const char *name = strsep(&rest, "\n");
+        if (name[0])
+            hf_ship_add(logs, "%s/%s", name[0] == '/' ? "" : engine->data, name);
+    }
+    return logs;
+}
+
+/* The last sequence number that the primary has from the same domain and server, or 0. */
+static uint64_t primary_number(const struct scan *scan, struct hf_gtid gtid)
+{
+    char prefix[32];
+    (void)snprintf(prefix, sizeof(prefix), ",%" PRIu32 "-%" PRIu32 "-", gtid.domain, gtid.server);
+    const char *found = strstr(scan->state, prefix);
+    return found ? strtoull(found + strlen(prefix), NULL, 10) : 0;
+}
+
+static bool primary_has_all(const struct scan *scan)
+{
+    for (unsigned k = 0; k < scan->last.count; k++) {
+        if (primary_number(scan, scan->last.of[k]) < scan->last.of[k].number)
+            return false;
+    }
+    return true;
+}
+
+static uint64_t read_number(FILE *file, size_t bytes)
+{
+    uint64_t value = 0;
+    return fread(&value, bytes, 1, file) == 1 ? le64toh(value) : 0;
+}
+
+static void add_gtid(struct scan *scan, struct hf_gtid gtid)
+{
+    scan->valid &= hf_gtids_put(&scan->last, gtid);
+    if (gtid.server > scan->shared_server && primary_number(scan, gtid))
+        scan->shared_server = gtid.server;
+}
+
+static void read_list(struct scan *scan, FILE *file, off_t length)
+{
+    uint64_t count = read_number(file, 4) & LIST_COUNT_MASK;
+    scan->valid = count <= (uint64_t)length / LIST_ENTRY_BYTES;
+    for (; scan->valid && count; count--) {
+        struct hf_gtid gtid = {.domain = (uint32_t)read_number(file, 4)};
+        gtid.server = (uint32_t)read_number(file, 4);
+        gtid.number = read_number(file, 8);
+        add_gtid(scan, gtid);
+    }
+    scan->forked_earlier = !primary_has_all(scan);
+}
+
+/* Returns false at the end of the file, or at an event that a crash has torn. */
+static bool read_event(struct scan *scan, FILE *file, off_t size)
+{
+    if (fseeko(file, scan->end + 4, SEEK_SET) < 0) /* skips the timestamp */
+        return false;
+    uint64_t type = read_number(file, 1);
+    struct hf_gtid gtid = {.server = (uint32_t)read_number(file, 4)};
+    off_t length = (off_t)read_number(file, 4);
+    (void)read_number(file, 6); /* next offset and flags */
+    if (length < HEADER_BYTES || length > size - scan->end)
+        return false;
+    if (type == GTID_LIST_EVENT)
+        read_list(scan, file, length);
+    if (type == GTID_EVENT) {
+        gtid.number = read_number(file, 8);
+        gtid.domain = (uint32_t)read_number(file, 4);
+        add_gtid(scan, gtid);
+    }
+    if (primary_has_all(scan)) {
+        scan->fork = 0;
+        scan->forked_earlier = false;
+    } else if (!scan->fork) {
+        scan->fork = scan->end;
+    }
+    scan->end += length;
+    scan->format_end = scan->format_end ? scan->format_end : scan->end;
+    return true;
+}
+
+static int open_log(const char *user, const json_t *logs, size_t n)
+{
+    const char *path = json_string_value(json_array_get(logs, n));
+    return path ? hf_theirs_open(user, path, O_RDONLY, 0) : -1;
+}
+
+static struct scan scan_log(const char *user, const json_t *logs, size_t n, const char *state)
+{
+    struct scan scan = {.state = state, .end = MAGIC_BYTES};
+    struct stat status;
+    int fd = open_log(user, logs, n);
+    if (fd < 0)
+        return scan;
+    FILE *file = fstat(fd, &status) == 0 ? fdopen(fd, "r") : NULL;
+    if (!file) {
+        (void)close(fd);
+        return scan;
+    }
+    while (read_event(&scan, file, status.st_size))
+        continue;
+    scan.valid &= !ferror(file);
+    (void)fclose(file);
+    return scan;
+}
+
+static void append(int out, int in, off_t from, off_t to, off_t *budget)
+{
+    to = to - from > *budget ? from + *budget : to;
+    *budget -= to - from;
+    while (from < to && sendfile(out, in, &from, (size_t)(to - from)) > 0)
+        continue;
+}
+
+/* Writes one file that mariadb-binlog can read. A failure does not prevent the rebuild. */
+static void save_discarded(const struct hf_driver_engine *engine, const json_t *logs,
+                           const char *state)
+{
+    off_t budget = DISCARDED_MAX;
+    size_t n = json_array_size(logs) - 1;
+    while (n && scan_log(engine->user, logs, n, state).forked_earlier)
+        n--;
+    int out = hf_theirs_open(engine->user, hf_ship_path("%s/" DISCARDED_FILE, engine->data).text,
+                             O_WRONLY | O_CREAT | O_TRUNC, 0600);
+    if (out < 0)
+        return;
+    for (; budget && n < json_array_size(logs); n++) {
+        struct scan scan = scan_log(engine->user, logs, n, state);
+        int in = scan.fork ? open_log(engine->user, logs, n) : -1;
+        if (in < 0)
+            continue;
+        append(out, in, budget == DISCARDED_MAX ? 0 : MAGIC_BYTES, scan.format_end, &budget);
+        append(out, in, scan.fork, scan.end, &budget);
+        (void)close(in);
+    }
+    (void)fsync(out);
+    (void)close(out);
+}
+
+enum hf_mariadb_history hf_mariadb_compare_history(const struct hf_driver_request *request,
+                                                   const char *state)
+{
+    json_auto_t *logs = list_logs(request);
+    struct scan scan = scan_log(request->engine.user, logs, json_array_size(logs) - 1, state);
+    int owner = is_owner(request);
+    /* Older releases record no owner. Holdfast never assigns the lowest ids, such as the default.
+     */
+    bool related = owner == 1 ? scan.shared_server || !scan.last.count
+                              : owner < 0 && scan.shared_server >= HF_SHARED_MEMBERS_MAX;
+    if (!scan.valid || !related)
+        return HF_BINLOG_UNRELATED;
+    if (!scan.fork)
+        return HF_BINLOG_CONTAINED;
+    save_discarded(&request->engine, logs, state);
+    return HF_BINLOG_DIVERGED;
+}
