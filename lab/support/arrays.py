@@ -4,7 +4,7 @@ Good: all has power, one of the two is the primary and the other a safe copy, ea
 leads is left as it is: a scenario asks pair().
 """
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
@@ -20,6 +20,8 @@ SWITCH = "/etc/holdfast/switch.conf"
 FENCING = f"fencing: [{{agent: fence_lab, options_file: {SWITCH}}}]\n"       # of native nodes: no reservations
 RULE = "host replication copier 10.77.0.0/24 scram-sha-256"
 GRANT = "GRANT EXECUTE ON FUNCTION pg_ls_dir(text), pg_stat_file(text, boolean), pg_read_binary_file(text) TO copier"
+REWIND_GRANT = ("GRANT EXECUTE ON FUNCTION pg_ls_dir(text, boolean, boolean), "
+                "pg_read_binary_file(text, bigint, bigint, boolean) TO copier")
 INSTANCE = """  {one.name}:
     engine: {{type: postgresql, data: /srv/{one.name}/data{follows}}}
     disks: [{{device: {device}, mount: /srv/{one.name}}}]
@@ -39,6 +41,24 @@ class Member(NamedTuple):
 
 ROOT = Member("orders", 1, "array", "db1", "10.77.0.121")
 MEMBERS = (ROOT, Member("orders-copy", 2, "array2", "db2", "10.77.0.122"))
+
+
+def _on_disk(world: World, name: str, command: str) -> str:
+    owner = world.cluster.wait_online(name)["owner"]
+    return str(world.in_node(owner, f"cd /srv/{name} && {command}").out.strip())
+
+
+def allow_rewind(world: World, sql: Callable[[str], str], *names: str) -> None:
+    """Give the replication login the access that pg_rewind needs, and add the link that was_rewound checks."""
+    for name in names:
+        _on_disk(world, name, f"echo '{RULE.replace('replication', 'postgres')}' >> data/pg_hba.conf && "
+                              "kill -HUP $(head -1 data/postmaster.pid) && ln -f data/global/1262 link && sync -f .")
+    sql(f"{GRANT}; {REWIND_GRANT}")
+
+
+def was_rewound(world: World, name: str) -> bool:
+    """A full copy would have replaced the linked file."""
+    return _on_disk(world, name, "stat -c %h link") == "2"
 
 
 class ArraysWorld(World):
@@ -90,8 +110,6 @@ class ArraysWorld(World):
             self._power_and_networks()
             self.cluster.wait_members(self.size, SOON_S)
         source, copy = self.pair()
-        if self.of(copy)["role"] == "kept":
-            self.recopy(copy)
         for one in (source, copy):
             if self.wait(one, "is online", phase="online")["owner"] != one.home:
                 self._until_taken("move", one.name, one.home, "--force")
@@ -102,10 +120,6 @@ class ArraysWorld(World):
         """Refused until the nodes have found their disks again."""
         wait_until(lambda: self.cluster.attempt("db3", *argv).rc == 0, SOON_S, f"holdfast {' '.join(argv)} is taken")
 
-    def recopy(self, one: Member) -> None:
-        self._until_taken("recopy", one.name, "--yes")
-        self.wait_safe(one)
-
     # -- the arrays
 
     def destroy(self, one: Member) -> None:
@@ -115,13 +129,17 @@ class ArraysWorld(World):
             self.lab.destroy_array(one.array)
 
     def renew(self, one: Member) -> None:
-        """An empty array where one was destroyed, and a file system on its disk."""
+        """Bring a destroyed disk back. A native disk still has its data; a new array needs a file system."""
         self.wait(one, "is let go", role="kept", owner=None)
         if self.native:
             self.lab.renew(one.lun)
-        else:
-            self.lab.power_on(one.array)
+            return
+        self.lab.power_on(one.array)
+        self.wait(one, "tries to rejoin on the blank disk", role="copy")
+        self._until_taken("offline", one.name, "--yes")
+        self.wait(one, "is stopped", owner=None)
         self._format(one)
+        self._until_taken("online", one.name)
 
     def _format(self, one: Member) -> None:
         argv = ["mkfs.ext4", "-q", "-F", self.lab.device(one.lun)]

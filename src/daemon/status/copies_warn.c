@@ -69,6 +69,13 @@ static void warn_kept(const struct of *of)
                                  "%s is stopped: %s", of->name, text);
     hf_warning_advise(about(of, warning, NULL), superseded || own ? reason : &kept,
                       &of->state->spec, of->i);
+    if (hf_copy_rejoiner(of->state, of->i) == of->i) {
+        (void)snprintf(text, sizeof(text),
+                       "Repair the disk. The instance rejoins as a replica when the primary's node "
+                       "can read that disk. If it does not, run: holdfast recopy %s",
+                       of->name);
+        hf_warning_hint(warning, text);
+    }
     since(warning, of->now->copy.since_ms);
     said(warning, own ? of->now->detail : "");
 }

@@ -144,9 +144,9 @@ static const struct hint hints[] = {
                             "holdfast recopy {instance}"},
     {HF_REASON_COPY_FOREIGN, "Check that this is the right disk. If its data is not needed, run: "
                              "holdfast recopy {instance}"},
-    {HF_REASON_SUPERSEDED, "When the disk is available again and its data is not needed, run "
-                           "`holdfast recopy {instance}` to rebuild it as a replica. To switch "
-                           "back once it is synchronized, run: holdfast promote {instance}"},
+    {HF_REASON_SUPERSEDED, "If it does not rejoin when its disk is back, and its data is not "
+                           "needed, run `holdfast recopy {instance}`. To switch back once it is "
+                           "synchronized, run: holdfast promote {instance}"},
     {HF_REASON_OTHER_SITE_SERVES,
      "Recover from the disk any writes that did not reach the other site. Then, to rebuild the "
      "instance as a replica of that site, run: holdfast recopy {instance}"},
