@@ -40,6 +40,8 @@ def test_copy_takes_the_place_of_a_lost_disk(world):
         refused = family.attempt("online", "orders")
         expect(refused.rc == REFUSED and family.refusal("online", instance="orders") == "is-kept" and
                "recopy" in refused.err, f"the former primary does not start: {refused}")
+        world.lab.renew(family.lun("orders"))
+        family.wait_safe("orders")      # it rejoins by itself
         world.cluster.apply(family.yaml())
         expect(family.of("orders-copy")["role"] == "primary", "the original file does not undo the promotion")
         refused = family.attempt("apply", "-", "--yes", stdin=family.yaml(["orders"]))
