@@ -38,8 +38,11 @@ def _rows(results):
 
 
 def show_table(results):
-    """Prints it, so that it can stand in a document as it is."""
-    rows = list(_rows(results))
+    show_rows(list(_rows(results)))
+
+
+def show_rows(rows):
+    """Prints a Markdown table. The first row has the titles."""
     widths = [max(len(row[i]) for row in rows) for i in range(len(rows[0]))]
     rows.insert(1, ["-" * widths[0], *("-" * (w - 1) + ":" for w in widths[1:])])
     print()
