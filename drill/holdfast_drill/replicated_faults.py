@@ -94,9 +94,9 @@ def drop_outbound(cluster: SoakCluster, node: str, others: list[str]) -> None:
 
 
 def drop_one_link(cluster: SoakCluster, node: str, others: list[str]) -> None:
-    """Both ends still reach the third node."""
+    """Both ends still reach the third node. Service must last while the excluded node tries to rejoin."""
     with cluster.dropping([(node, others[0])]):
-        cluster.writers.wait_commits(100)
+        cluster.writers.wait_commits(500)
 
 
 def cancel_commits(cluster: SoakCluster, node: str, others: list[str]) -> None:
