@@ -11,6 +11,7 @@ from functools import partial
 
 from .replicated_cluster import DISK, SoakCluster
 from support.replicated import DEADLINE_S, HOME
+from support.world import expect
 from holdfast_lab import wait_until
 
 Fault = Callable[[SoakCluster, str, list[str]], None]
@@ -31,6 +32,7 @@ while True:
 """
 CANCEL = ("SELECT pg_cancel_backend(pid) FROM pg_stat_activity "
           "WHERE application_name = 'writer' AND wait_event = 'SyncRep'")
+STARTED = "SELECT pg_postmaster_start_time()"
 NEXT_SEGMENT = "SET synchronous_commit = local; SELECT pg_logical_emit_message(true, '', ''), pg_switch_wal()"
 
 
@@ -50,12 +52,12 @@ def reset(cluster: SoakCluster, node: str, _: list[str]) -> None:
 
 
 def kill_server(cluster: SoakCluster, node: str, _: list[str]) -> None:
-    started = cluster.orders.sql("SELECT pg_postmaster_start_time()", node)
+    started = cluster.orders.sql(STARTED, node)
     cluster.orders.kill(node)
 
     def restarted() -> bool:
         with suppress(RuntimeError):
-            return cluster.orders.sql("SELECT pg_postmaster_start_time()", node) != started
+            return cluster.orders.sql(STARTED, node) != started
         return False
     wait_until(restarted, DEADLINE_S, f"a new server on {node}")
 
@@ -95,8 +97,10 @@ def drop_outbound(cluster: SoakCluster, node: str, others: list[str]) -> None:
 
 def drop_one_link(cluster: SoakCluster, node: str, others: list[str]) -> None:
     """Both ends still reach the third node. Service must last while the excluded node tries to rejoin."""
+    started = cluster.orders.sql(STARTED, others[1])
     with cluster.dropping([(node, others[0])]):
         cluster.writers.wait_commits(500)
+    expect(cluster.orders.sql(STARTED, others[1]) == started, "the node that reaches both others keeps its server")
 
 
 def cancel_commits(cluster: SoakCluster, node: str, others: list[str]) -> None:
