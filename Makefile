@@ -27,9 +27,14 @@
 # make bench-poolers  switchovers and failovers behind PgBouncer; ARGS="--moves 1000"
 # make bench-compare  compare with Pacemaker; ARGS="--runs 5"
 # make bench-rest     compare idle resource use with Pacemaker
+#
+# With STORAGE=replicated, demo, guide, soak, swarm-copies and bench-compare (with Patroni) use no shared disk.
 
 BUILD ?= build
 PREFIX ?= /usr/local
+STORAGE ?= shared
+REPLICATED = $(filter replicated,$(STORAGE))
+$(if $(filter shared replicated,$(STORAGE)),,$(error STORAGE must be shared or replicated))
 
 DIR = $(abspath $(BUILD))
 COMPILE = tools/build $(DIR) $(MESON_OPTIONS)
@@ -65,8 +70,8 @@ check-builds:
 demo: export HOLDFAST_LAB_KERNEL ?= stock,fast
 demo:
 	@tools/install-packages build
-	@demo/prepare $(DIR)/demo
-	@HOLDFAST_BUILD=$(DIR)/demo HOLDFAST_INSTALL=$(DIR)/demo/stage/usr/local demo/run
+	@demo/prepare $(DIR)/demo $(STORAGE)
+	@HOLDFAST_BUILD=$(DIR)/demo HOLDFAST_INSTALL=$(DIR)/demo/stage/usr/local demo/run --storage $(STORAGE)
 
 docs:
 	@tools/install-packages docs
@@ -84,7 +89,7 @@ check-versions:
 		$(or $(addprefix engine-versions/,$(ENTRY)),engine-versions)
 
 check-full:
-	@tools/install-packages $(LAB_PACKAGES) check deb docs check-full
+	@tools/install-packages $(LAB_PACKAGES) check deb docs check-full patroni
 	@tools/install-javascript
 	@HOLDFAST_BUILD=$(DIR)/check tools/check --full $(if $(filter-out 0 no false,$(RESUME)),--resume) $(CHECK)
 
@@ -101,13 +106,14 @@ check-systemd: lab
 	@$(IN_LAB) test/lab/run $(or $(ARGS),--only systemd_)
 
 guide: lab
-	@LAB=$(or $(LAB),holdfast) $(IN_LAB) test/guide/run --keep $(ARGS)
+	@LAB=$(or $(LAB),holdfast) $(IN_LAB) test/guide/run --keep --storage $(STORAGE) $(ARGS)
 
 drill: lab
 	@$(IN_LAB) drill/run $(if $(JSON),--json $(JSON)) $(if $(HTML),--html $(HTML)) $(ARGS)
 
-soak: lab
-	@$(IN_LAB) drill/soak --faults $(or $(FAULTS),200) $(if $(SEED),--seed $(SEED)) $(if $(JSON),--json $(JSON)) $(ARGS)
+soak: $(if $(REPLICATED),stage,lab)
+	@$(IN_LAB) drill/soak$(REPLICATED:%=-%) --faults $(or $(FAULTS),$(if $(REPLICATED),300,200)) \
+		$(if $(SEED),--seed $(SEED)) $(if $(JSON),--json $(JSON)) $(ARGS)
 
 bench: lab
 	@$(IN_LAB) bench/failover $(ARGS)
@@ -118,7 +124,11 @@ bench-busy bench-poolers bench-marks: stage
 bench-lvm bench-multipath bench-copies bench-web: lab
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
-bench-compare bench-rest: stage
+bench-compare: stage
+	@tools/install-packages $(if $(REPLICATED),patroni,pacemaker)
+	@$(IN_LAB) bench/compare --storage $(STORAGE) $(ARGS)
+
+bench-rest: stage
 	@tools/install-packages pacemaker
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 

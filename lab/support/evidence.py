@@ -19,7 +19,7 @@ EVIDENCE = {
     "holdfastd.log": "cat /var/log/holdfastd.log",
     "corosync.log": "cat /var/log/corosync.log; corosync-quorumtool -s; cat /etc/corosync/corosync.conf",
     "corosync-qdevice.log": "cat /var/log/corosync-qdevice.log; corosync-qdevice-tool -sv",
-    "postgresql.log": "tail -n 200 /var/log/holdfast/*",
+    "postgresql.log": "tail -n 200 /var/log/holdfast/* /var/log/patroni.log",
     "processes": "ps axo pid,ppid,stat,wchan:20,cgroup:40,comm,args",
     "system": "date +%s.%N; dmesg | tail -n 200; cat /proc/mounts; ip -br addr; "
               "ls -la /dev/disk/by-id; free -m",

@@ -31,13 +31,13 @@ class ReplicatedWorld(World):
         self.lab.up(self.size, luns=1, lun_size="16M", install=self.install, on_host=True)
         try:
             if not bare:
-                self._form_cluster()
+                self.form_cluster()
         except BaseException:
             keep(self.lab, "bring-up")
             self.lab.down()
             raise
 
-    def _form_cluster(self) -> None:
+    def form_cluster(self) -> None:
         for count, node in enumerate(self.lab.nodes, 1):
             identity = ["--node", node.name, "--public", node.address("public")]
             if count == 1:

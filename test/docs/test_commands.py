@@ -28,6 +28,8 @@ BARE = re.compile(r"(?:holdfast|make|git|cd|sudo|systemctl|apt\S*|corosync-\S+|s
 # The tests that read a page, or a section by its title, and run its commands.
 READ = {
     "first-cluster.md": "test/guide/run",
+    "replicated-cluster.md": "test/guide/run",
+    "migrate-from-patroni.md": LAB + "replicated_patroni.py",
     "Cause a failover yourself": "test/guide/run",
     "A disk has a foreign reservation": LAB + "words.py",
     "A file system needs repair": LAB + "words.py",

@@ -142,6 +142,11 @@ def end_to_end(full: bool) -> Iterator[Job]:
                   env={"HOLDFAST_LAB_KERNEL": "stock,fast"})
     yield replace(in_lab("demo/fallbacks", "native", "test/demo/test_fallbacks.py", alone=True), counted=False,
                   targets={BUILD: [*PRODUCT, "sim/golden"]})
+    replicated = ("--storage", "replicated")
+    yield replace(in_lab("guide/replicated", "native", "test/guide/run", *replicated), counted=False)
+    yield replace(in_lab("demo/replicated", "native", "demo/run", "--check", *replicated, alone=True), counted=False)
+    yield replace(in_lab("soak/replicated", "native", "drill/soak-replicated", "--only", "primary", "--faults", "20",
+                         "--seed", str(secrets.randbelow(10 ** 6)), alone=True), counted=False)
     packages = str(BUILD.with_name(BUILD.name + "-deb"))
     yield replace(in_lab("package/deb", "kernels", "sh", "-c", 'exec test/deb/run "$0"/holdfast_*.deb', packages),
                   prepare=("tools/deb", packages))

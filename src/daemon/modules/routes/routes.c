@@ -5,18 +5,101 @@
  * The routes are added at start-up and after each network change, which can flush them. They
  * survive a restart of the daemon. An error is logged and retried at the next change. It is
  * harmless while both interfaces are up.
+ *
+ * The same routes contain a partial partition. Corosync never settles while an excluded node
+ * reaches only some of the members, and they eventually lose quorum too. That node sees the same
+ * ring without quorum again and again. It then discards its Corosync packets for a while, which
+ * the other nodes handle as an ordinary partition.
  */
 #include "daemon/modules/routes/routes.h"
 
 #include <string.h>
 
+#include "core/node_set.h"
+#include "daemon/modules/corosync/corosync.h"
 #include "driver/network/dead_end.h"
+#include "driver/network/mute.h"
+
+#define FAILED_JOINS 2U
+#define MUTE_FIRST_MS 5000U
+#define MUTE_MAX_MS 40000U
+#define JOIN_SLACK_MS 5000U
 
 struct routes {
     struct hf_host *host;
     char private_address[HF_ADDRESS_MAX], public_address[HF_ADDRESS_MAX];
     bool made; /* since the last network change */
+    bool muted;
+    bool misses_peer;            /* when the links were last known */
+    struct hf_event_quorum last; /* of the current ring */
+    uint64_t ring_ms;            /* when that ring formed */
+    unsigned failed_joins;
+    unsigned mute_ms; /* of the last pause; 0 after a ring with all nodes */
 };
+
+static void set_muted(struct routes *routes, bool muted)
+{
+    const char *own[] = {routes->private_address, routes->public_address};
+    for (unsigned a = 0; a < 2; a++) {
+        struct hf_address address;
+        int rc = hf_address_parse(own[a], &address) == 0 ? hf_dead_end_mute(&address, muted) : 0;
+        if (rc < 0 && muted != routes->muted)
+            hf_log_error("cannot %s corosync's traffic from %s: %s; check `ip rule`",
+                         muted ? "suspend" : "resume", own[a], uv_strerror(rc));
+    }
+    routes->muted = muted;
+}
+
+static void unmute(void *routes)
+{
+    set_muted(routes, false);
+}
+
+static void mute(struct routes *routes)
+{
+    if (routes->mute_ms < MUTE_MAX_MS)
+        routes->mute_ms = routes->mute_ms ? 2 * routes->mute_ms : MUTE_FIRST_MS;
+    hf_log_warning("this node cannot reach all members, and its attempts to join disturb them; it "
+                   "will try again in %u s; check the network between each pair of nodes",
+                   routes->mute_ms / 1000);
+    routes->failed_joins = 0;
+    set_muted(routes, true);
+    hf_host_timer(routes->host, unmute, routes, routes->mute_ms);
+}
+
+static void on_quorum(struct hf_host *host, struct hf_event_quorum *quorum)
+{
+    struct routes *routes = HF_STATE(host, routes);
+    uint64_t now_ms = hf_host_now_ms(host);
+    uint64_t absent = hf_state_voters(hf_core_state(host->core)) & ~quorum->nodes;
+    uint32_t token_ms = 0, consensus_ms = 0;
+    hf_timings_usable(host, &token_ms, &consensus_ms);
+    if (!absent)
+        routes->mute_ms = 0;
+    if (quorum->quorate || routes->muted || quorum->nodes != routes->last.nodes ||
+        now_ms > routes->ring_ms + 4 * ((uint64_t)token_ms + consensus_ms) + JOIN_SLACK_MS)
+        routes->failed_joins = 0;
+    else if (quorum->ring.seq != routes->last.ring.seq)
+        routes->failed_joins++;
+    routes->last = *quorum;
+    routes->ring_ms = now_ms;
+    if (routes->failed_joins >= FAILED_JOINS && routes->misses_peer && hf_count_bits(absent) >= 2)
+        mute(routes);
+}
+
+static void on_links(struct hf_host *host, const struct hf_group_links *links, const char *why)
+{
+    struct routes *routes = HF_STATE(host, routes);
+    uint64_t known = links->known[0] | links->known[1];
+    (void)why;
+    if (known)
+        routes->misses_peer = (known & ~(links->up[0] | links->up[1])) != 0;
+}
+
+static void on_close(struct hf_host *host)
+{
+    unmute(HF_STATE(host, routes));
+}
 
 static void replace_route(char current[static HF_ADDRESS_MAX], const char *now)
 {
@@ -42,6 +125,7 @@ static void on_tick(struct hf_host *host)
     routes->made = true;
     replace_route(routes->private_address, self->private_address);
     replace_route(routes->public_address, self->public_address);
+    set_muted(routes, routes->muted); /* a daemon that crashed can have left its rule */
 }
 
 void hf_routes_remove(struct hf_host *host)
@@ -60,5 +144,8 @@ void hf_routes_refresh(struct hf_host *host)
 
 const struct hf_module hf_routes_module = {
     .size = sizeof(struct routes),
+    .close = on_close,
     .tick = on_tick,
+    .quorum = on_quorum,
+    .links = on_links,
 };
