@@ -67,8 +67,8 @@ static void reasons_test(void **state)
         assert_int_equal(length, strlen(text));
         assert_true(r == HF_REASON_NONE || length > 0);
         assert_null(strstr(text, "%n"));
-        assert_true(r == HF_REASON_NO_ROOM || r == HF_REASON_POWER_LEFT_OFF ||
-                    !strstr(text, "no node"));
+        assert_true(r == HF_REASON_NO_ROOM || r == HF_REASON_CREATED ||
+                    r == HF_REASON_POWER_LEFT_OFF || !strstr(text, "no node"));
         for (uint16_t o = 0; o < r; o++)
             assert_string_not_equal(hf_reason_word(r), hf_reason_word(o));
         char small[8];

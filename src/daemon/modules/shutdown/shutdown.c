@@ -268,7 +268,7 @@ static bool is_moving(const struct shutdown *shutdown, bool arrives)
         bool owned = shutdown->owned[i / 64] >> (i % 64) & 1;
         /* A switchover needs this daemon to report the old primary's final position. */
         const struct hf_instance_state *next =
-            &state->instances[hf_group_server(state, hf_group_of(state, i))];
+            &state->instances[hf_copy_is_replicated(state, i) ? hf_copy_leader(state, i) : i];
         bool starts = (next->owner != HF_NODE_NONE && next->phase != HF_ONLINE) ||
                       (hf_is_member(state, i) && next->copy.turn != HF_TURN_NONE);
         if (now->owner == self_of(shutdown) || (arrives && owned && starts))
