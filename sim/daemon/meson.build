@@ -11,7 +11,7 @@ foreach directory, names : {
   'daemon/modules/shutdown': ['shutdown.c', 'systemd_jobs.c', 'undo.c'],
   'daemon/poolers': ['task.c'],
   'daemon/status': ['warning.c'],
-  'daemon/words': ['json.c', 'orders.c', 'reply.c'],
+  'daemon/words': ['group.c', 'json.c', 'orders.c', 'reply.c'],
 }
   foreach name : names
     simulated_sources += files('../../src' / directory / name)

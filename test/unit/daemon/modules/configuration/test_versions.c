@@ -270,8 +270,8 @@ static void who_joins_first_gets_nothing_back(void **unused)
     struct hf_control_request request = {.node = ""};
     struct hf_spec *spec = &core->state.spec;
     memset(spec->cluster.public_subnet, 0, sizeof(spec->cluster.public_subnet));
-    (void)snprintf(spec->nodes[0].public_address, sizeof(spec->nodes[0].public_address),
-                   "127.0.0.1");
+    for (unsigned n = 0; n < 3; n++)
+        (void)snprintf(spec->nodes[n].public_address, HF_ADDRESS_MAX, "127.0.0.%u", n + 1);
     json_t *plain = hf_export_answer(&core->state, &request, 0, false);
     (void)snprintf(request.node, sizeof(request.node), "db2");
     json_t *joined = hf_export_answer(&core->state, &request, 0, false);
