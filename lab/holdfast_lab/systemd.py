@@ -18,7 +18,8 @@ TOOL = places.repository() / "tools/debian-root"
 MEMORY = "1024M"
 BOOT_S = 300
 # Without the built-in watchdog of User-Mode Linux, softdog is /dev/watchdog.
-KERNEL_ARGUMENTS = ("initcall_blacklist=harddog_miscdev_init", "softdog.nowayout=0", "net.ifnames=0")
+KERNEL_ARGUMENTS = ("initcall_blacklist=harddog_miscdev_init", "softdog.nowayout=0", "net.ifnames=0",
+                    "pty.legacy_count=0")
 UNITS = "etc/systemd/system"
 COPIED = {"lab-agent.service": UNITS, "lab-storage.service": UNITS, "lab-storage": "usr/sbin",
           "lab-poweroff": "usr/lib/systemd/system-shutdown"}
@@ -26,6 +27,8 @@ DISABLED = ("postgresql.service", "mariadb.service", "nfs-*", "fsidd.service", "
             "getty@*", "e2scrub*", "*.timer")
 MASKED = ("getty-static.service", "ldconfig.service", "systemd-hwdb-update.service", "systemd-firstboot.service")
 GENERATORS = ("systemd-fstab-generator", "rpc-pipefs-generator")
+# On a busy host, the shared disks would otherwise queue behind all other devices for longer than Holdfast waits.
+SETTLE = "[Unit]\nAfter=systemd-udev-trigger.service\n[Service]\nExecStartPre=-/usr/bin/udevadm settle\n"
 MULTIPATH = """defaults {
  find_multipaths greedy
  polling_interval 1
@@ -55,6 +58,7 @@ def write_layer(layer: Path, config: dict[str, Any], node: str) -> None:
     files = {"etc/iscsi/initiatorname.iscsi": f"InitiatorName=iqn.2026-01.org.holdfast:{config['name']}.{node}\n",
              "etc/lab/portals": f"PORTALS={portals}\n", "etc/modules": "softdog\n",
              "etc/multipath.conf": MULTIPATH if multipath else 'blacklist {\n devnode ".*"\n}\n',
+             f"{UNITS}/open-iscsi.service.d/lab.conf": SETTLE,
              "etc/resolv.conf": "", "etc/apt/sources.list": "", "etc/fstab": ""}
     for name, text in files.items():
         path(name).write_text(text, encoding="utf-8")

@@ -23,6 +23,9 @@ sed -i '/^Version:/s/$/+patched/' /tmp/package/DEBIAN/control
 dpkg-deb -Znone --build /tmp/package holdfast.deb; rm -r /tmp/package; apt-ftparchive packages . >Packages
 echo 'deb [trusted=yes] file:/srv/repository ./' >/etc/apt/sources.list; touch /run/reboot-required"""
 SLOW_UDEV = "/etc/udev/rules.d/10-slow.rules"
+LATE_DISKS = """ACTION=="add", KERNEL=="sd*", \
+PROGRAM="/bin/sh -c 'until [ -S /run/holdfast/control.sock ]; do sleep 1; done; sleep 15'"
+"""
 LEFTOVERS = """ls -d /etc/holdfast /var/lib/holdfast /var/log/holdfast /run/holdfast /etc/corosync/authkey* \
 /etc/corosync/corosync.conf /run/systemd/system/*/holdfast.conf /usr/lib/systemd/system/corosync.service.d \
 /sys/fs/cgroup/holdfast.slice 2>/dev/null || true
@@ -88,8 +91,10 @@ def test_systemd_cold_start_after_shutdown(world):
 
 
 def test_systemd_cold_start_with_late_disks(world):
-    """All nodes lose power. At the next boot, udev names the disks long after the iSCSI login."""
-    world.on_all(f"""echo 'ACTION=="add", KERNEL=="sd*", PROGRAM="/bin/sleep 20"' >{SLOW_UDEV}; sync""")
+    """All nodes lose power. At the next boot, udev names the disks 15 s after holdfastd has started."""
+    for node in world.lab.nodes:
+        node.put(LATE_DISKS, SLOW_UDEV)
+    world.on_all("sync")
     since = history_end(world)
     with world.rows():
         for node in NODES:
