@@ -12,7 +12,7 @@ from .evidence import keep
 from .systemd_world import SystemdWorld
 from .world import World, expect, wait_until
 
-SOON_S = 180
+SOON_S = 300
 KEY = "/etc/holdfast/disks.key"
 SWITCH = "/etc/holdfast/switch.conf"
 FILER = "10.77.2.2"
@@ -74,6 +74,7 @@ INSTANCE = """  {name}:
     engine: {{type: postgresql, data: /srv/{name}/data}}
     disks: [{disks}]
     address: {address}
+    start_timeout: 3min
     owners: {{preferred: [db1, db3]}}
     failure: {{failovers: unlimited, restarts: unlimited}}
 """
@@ -143,7 +144,8 @@ class LayersWorld(World):
     def move(self, node: str, *names: str) -> None:
         """A node that has just booted refuses an instance until it has found the disks."""
         def moved(name: str) -> bool:
-            return bool(self.cluster.owner(name) == node or self.cluster.attempt(node, "move", name, node, "--yes").rc == 0)
+            return bool(self.cluster.owner(name) == node
+                        or self.cluster.attempt(node, "move", name, node, "--yes", timeout=SOON_S).rc == 0)
         for name in names:
             wait_until(lambda n=name: moved(n), SOON_S, f"{name} moves to {node}")
             self.cluster.wait_online(name, node, SOON_S)

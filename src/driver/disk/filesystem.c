@@ -172,7 +172,7 @@ void hf_filesystem_mount(const struct hf_driver_request *request, struct hf_driv
             (void)umount2(request->disks[order[i]].mount, 0);
     }
     if (!good)
-        hf_storage_drop_idle(request);
+        (void)hf_storage_drop_idle(request);
     if (lock >= 0)
         (void)close(lock);
 }

@@ -264,6 +264,20 @@ static void refuse_used(const struct taking *disk, struct hf_driver_reply *reply
     hf_reply_fail(reply, HF_DRV_BUSY, EBUSY, "%.60s is in use on this node: %s", disk->device, who);
 }
 
+/* Checking the members is not enough: a stale mapping can point to a LUN that has left the group.
+ */
+static bool drop_mappings(const struct taking *disk, struct hf_driver_reply *reply)
+{
+    if (hf_storage_drop_idle(disk->request))
+        return true;
+    hf_reply_fail(
+        reply, HF_DRV_BUSY, EBUSY,
+        "a volume of %s is mounted or open on this node, and its mapping may be outdated; "
+        "find it with `dmsetup info -c` and close it",
+        disk->request->instance);
+    return false;
+}
+
 /*
  * A file system of an earlier ownership that still lives on this node would write again as soon as
  * the key is back: it must be gone. Blocks it left in the cache are dropped while the array still
@@ -275,7 +289,8 @@ static bool drop_past(const struct taking *disk, struct hf_driver_reply *reply)
     HF_ASSERT(!disk->registered); /* the array still refuses what the cache holds */
     if (never_fenced(disk))
         return true;
-    hf_storage_drop_idle(disk->request);
+    if (!drop_mappings(disk, reply))
+        return false;
     int r = hf_disk_in_use(disk->device, &in_use);
     if (r == 0 && !in_use) {
         (void)hf_disk_flush(disk->fd);
@@ -297,7 +312,8 @@ static bool take_without(struct taking *disk, struct hf_driver_reply *reply)
     HF_ASSERT(!disk->request->reserve); /* another fence stands already */
     if (hf_owned_first(disk->request, disk->device, &other))
         return refuse_taken(disk, &other, reply);
-    hf_storage_drop_idle(disk->request);
+    if (!drop_mappings(disk, reply))
+        return false;
     int r = hf_disk_in_use(disk->device, &in_use);
     if (r < 0)
         hf_reply_fail(reply, hf_disk_status(r), r, "%s: %s", disk->device, hf_disk_error_text(r));

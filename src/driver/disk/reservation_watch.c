@@ -182,6 +182,8 @@ static void add_member(struct watch *watch, const struct hf_member *member)
             return;
         at = watch->disks[i].member.lun[0] ? at : i;
     }
+    if (at == HF_LUNS_MAX)
+        return;
     watch->count += at == watch->count;
     watch->disks[at] = (struct watched){.member = *member,
                                         .joining = member->pooled && watch->reserve,
@@ -193,16 +195,21 @@ static void set_members(struct watch *watch, const struct hf_members *members)
 {
     for (uint32_t i = 0; i < watch->count; i++) {
         struct watched *disk = &watch->disks[i];
-        if (!disk->member.lun[0] || hf_members_have_lun(members, disk->member.lun))
+        bool used = false;
+        if (!disk->member.pooled || hf_members_have_lun(members, disk->member.lun))
             continue;
-        if (watch->reserve)
+        /* Whatever the list says, a LUN stays reserved while a mapping uses it. */
+        if (!disk->joining && hf_disk_in_use(disk->member.device, &used) == 0 && used)
+            continue;
+        if (watch->reserve && !disk->joining)
             hf_reservation_remove(watch->request, &disk->member);
         give_up(disk);
         hf_direct_close(&disk->read);
         *disk = (struct watched){.fd = -1};
     }
     for (uint32_t m = 0; m < members->count; m++)
-        add_member(watch, &members->list[m]);
+        if (members->list[m].pooled)
+            add_member(watch, &members->list[m]);
     watch->may_join = true;
 }
 
@@ -305,7 +312,8 @@ static void watch_init(struct watch *watch, const struct hf_driver_request *requ
         .errors_count = request->health_level >= 3,
         .ours = hf_key_make(request->cluster_tag, request->node, request->generation)};
     (void)hf_storage_members(request->disks, request->disk_count, HF_LOOKUP_CACHED, &members, NULL);
-    set_members(watch, &members);
+    for (uint32_t m = 0; m < members.count; m++)
+        add_member(watch, &members.list[m]);
 }
 
 void hf_reservation_watch(const struct hf_driver_request *request, hf_driver_reply_fn send,

@@ -113,6 +113,7 @@ bool hf_storage_members(const struct hf_driver_disk *disks, uint32_t count, enum
     bool complete = true;
     reply = reply ? reply : &unused;
     ret->count = 0;
+    ret->uncertain = false;
     for (uint32_t d = 0; d < count && d < HF_DRIVER_DISKS_MAX; d++) {
         uint32_t first = ret->count;
         complete &= add_members(disks, d, lookup, ret, reply);

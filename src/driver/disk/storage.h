@@ -27,6 +27,7 @@ struct hf_member {
 
 struct hf_members {
     uint32_t count;
+    bool uncertain; /* physical volumes were not found, but can be inside closed LUKS devices */
     struct hf_member list[HF_LUNS_MAX];
 };
 
@@ -95,8 +96,9 @@ bool hf_storage_down(const struct hf_driver_request *request,
                      void (*release)(void *user, const char *device), void *user,
                      struct hf_driver_reply *reply);
 
-/* Removes the mappings without accessing a disk, unless one is mounted. */
-void hf_storage_drop_idle(const struct hf_driver_request *request);
+/* Removes the mappings without accessing a disk, unless one is mounted. Returns whether none is
+ * left. */
+bool hf_storage_drop_idle(const struct hf_driver_request *request);
 
 /* Periodic: updates the cached members, and drops idle mappings if another node is the owner.
  * Returns false if a member is missing. */

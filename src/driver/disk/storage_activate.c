@@ -104,11 +104,11 @@ static bool remove_all(struct sweep *sweep, uint32_t wait_ms)
     }
 }
 
-void hf_storage_drop_idle(const struct hf_driver_request *request)
+bool hf_storage_drop_idle(const struct hf_driver_request *request)
 {
     struct sweep sweep = {.request = request};
-    if (hf_storage_is_active(request) && !hf_block_find(0, find_mounted, &sweep))
-        (void)remove_all(&sweep, BUSY_MS);
+    return !hf_storage_is_active(request) ||
+           (!hf_block_find(0, find_mounted, &sweep) && remove_all(&sweep, BUSY_MS));
 }
 
 static void deactivate_orderly(const struct hf_driver_request *request)
@@ -176,7 +176,7 @@ static bool reserve_revealed(const struct hf_driver_request *request, struct hf_
 
 bool hf_storage_up(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
-    hf_storage_drop_idle(request);
+    (void)hf_storage_drop_idle(request);
     return activate(request, true, reply) && reserve_revealed(request, reply) &&
            activate(request, false, reply);
 }
@@ -205,7 +205,7 @@ static void drop_on_standby(const struct hf_driver_request *request)
     if (lock < 0)
         return;
     if (hf_owned_elsewhere(request))
-        hf_storage_drop_idle(request);
+        (void)hf_storage_drop_idle(request);
     (void)close(lock);
 }
 

@@ -46,6 +46,7 @@ static void *follow(void *argument)
         pthread_mutex_unlock(&follower->lock);
         bool complete = hf_storage_members(request->disks, request->disk_count, HF_LOOKUP_CURRENT,
                                            &members, NULL);
+        complete &= !members.uncertain;
         pthread_mutex_lock(&follower->lock);
         follower->members = members;
         follower->fresh = complete;

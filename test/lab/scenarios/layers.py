@@ -20,7 +20,8 @@ def _power_cut(world):
 
 def _wait_watched(world, name):
     """Until another node has found the disk heartbeat through the layers."""
-    line = phrases.WATCHING_GENERATION.format(world.cluster.instance(name)["generation"])
+    instance = world.cluster.instance(name)
+    line = phrases.WATCHING_GENERATION.format(instance["generation"]).replace("db1", instance["owner"]).replace("msgbox", name)
     script = f"grep -w {name} /var/log/holdfastd.log"
     wait_until(lambda: any(line in world.in_node(node, script, check=False).out for node in world.cluster.members()),
                SOON_S, f"the heartbeat of {name} is watched")
@@ -127,7 +128,11 @@ def test_volume_group_changes_online(world):
         world.restore()
         world.wait_commits()
         expect(world.cluster.instance("lvm")["generation"] == generation, "the instance was not interrupted")
+        done = world.cluster.attempt(owner, "move", "lvm", standby, "--yes", timeout=SOON_S)
+        expect(done.rc != 0, f"a node that cannot remove its stale mapping does not start the instance: {done}")
+        owner = world.cluster.wait_online("lvm", None, SOON_S)["owner"]
         world.shell(standby, f"kill {holder}")
+        world.cluster.run(owner, "online", "lvm")
         world.move(standby, "lvm")
         world.shell(owner, "! grep -s vg--lvm /sys/block/*/dm/name /proc/mounts | grep .")
 

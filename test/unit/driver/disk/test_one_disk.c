@@ -176,9 +176,10 @@ bool hf_storage_members(const struct hf_driver_disk *disks, uint32_t count, enum
     return true;
 }
 
-void hf_storage_drop_idle(const struct hf_driver_request *request)
+bool hf_storage_drop_idle(const struct hf_driver_request *request)
 {
     (void)request;
+    return true;
 }
 
 int hf_disk_in_use(const char *device, bool *ret)

@@ -217,7 +217,7 @@ int hf_lvm_find(const struct hf_volume_name *name, enum hf_lookup lookup, struct
     }
     bool found = lookup == HF_LOOKUP_CURRENT && search(name, false, ret, &ignored) == 0;
     int r = found ? 0 : search(name, true, ret, reply);
-    if (r == 0 || lookup == HF_LOOKUP_CURRENT)
+    if (lookup == HF_LOOKUP_CURRENT)
         store(name->group, cache, r == 0 ? ret : NULL);
     return r;
 }

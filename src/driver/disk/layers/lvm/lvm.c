@@ -95,6 +95,7 @@ static bool members(const struct hf_driver_disk *disk, enum hf_lookup lookup,
     struct hf_driver_reply failure = {0};
     int r = find(disk, lookup, &command, &failure);
     bool complete = r == 0 || (r == -ENOENT && disk->enclosed);
+    ret->uncertain |= complete && r < 0;
     if (!complete)
         hf_reply_fail(reply, failure.status, r, "%s", failure.text);
     for (unsigned k = 0; k < command.group.count; k++)
