@@ -13,6 +13,8 @@
 
 typedef void fencing_fn(struct sim_world *world, struct hf_spec *spec);
 
+static fencing_fn with_nfs;
+
 static void add_level(struct hf_cluster_spec *cluster, enum hf_fencing level)
 {
     cluster->fencing[cluster->fencing_count++] = (uint8_t)level;
@@ -34,6 +36,8 @@ static bool make(struct sim_world *world, uint64_t seed, fencing_fn *fencing, ui
     for (uint8_t n = 0; n < NODES; n++) {
         world->node[n].watchdog = watchdog_s;
         world->node[n].watchdog_s = watchdog_s;
+        if (fencing == with_nfs)
+            world->node[n].config.speaks = HF_FORMAT_THIRD;
     }
     if (!sim_bootstrap(world, NODES))
         return false;
