@@ -123,13 +123,15 @@ class LayersWorld(World):
         reread = "partx -u" if self.paths == 1 else "kpartx -s -u -p -part"
         for node in self.lab.nodes:
             node.put(LVM_CONF, "/etc/lvm/lvm.conf")
+            node.run(["mkdir", "-p", "/etc/holdfast"], check=True)
             node.put("not a secret", KEY, 0o600)
             node.put("".join(f"[{one.name}]\nplug={one.name}\n" for one in self.lab.nodes), SWITCH, 0o600)
             if self.paths == 1 and not self.lab.has_systemd:
                 node.put(self.expand(LINKS), "/etc/lab/partitions.sh")
                 node.put("exec /bin/sh /etc/lab/partitions.sh\n", "/etc/lab/services/partitions")
                 node.run("systemctl enable --now partitions", check=True)
-            self.shell(node.name, f"""for lun in $LUN2 $LUN4; do blockdev --flushbufs $lun; {reread} $(realpath $lun); done
+            self.shell(node.name, f"""for lun in $LUN2 $LUN4; do blockdev --flushbufs $lun
+                                          {reread} $(realpath $lun); done
                                       until [ -e $LUN2-part1 -a -e $LUN4-part2 ]; do sleep 0.1; done""")
         archive = database.archive(SETTINGS, self.lab.has_systemd)
         for name in self.names:

@@ -21,7 +21,8 @@ def _power_cut(world):
 def _wait_watched(world, name):
     """Until another node has found the disk heartbeat through the layers."""
     instance = world.cluster.instance(name)
-    line = phrases.WATCHING_GENERATION.format(instance["generation"]).replace("db1", instance["owner"]).replace("msgbox", name)
+    line = phrases.WATCHING_GENERATION.format(instance["generation"])
+    line = line.replace("db1", instance["owner"]).replace("msgbox", name)
     script = f"grep -w {name} /var/log/holdfastd.log"
     wait_until(lambda: any(line in world.in_node(node, script, check=False).out for node in world.cluster.members()),
                SOON_S, f"the heartbeat of {name} is watched")
@@ -52,7 +53,8 @@ def test_layouts_are_validated(world):
 
     owner = world.cluster.owner("lvm")
     world.shell(owner, """lvcreate -n other -L 4m vg-lvm
-                          modprobe loop; truncate -s 16M /tmp/local; vgcreate mixed $LUN3 $(losetup -f --show /tmp/local)
+                          modprobe loop; truncate -s 16M /tmp/local
+                          vgcreate mixed $LUN3 $(losetup -f --show /tmp/local)
                           lvcreate -an -Zn -n data -L 4m mixed""")
     refused(with_disk("/dev/vg-lvm/other"), "/dev/vg-lvm/other")
     refused(with_disk("$LUN1"), "/dev/vg-lvm/data")
@@ -117,7 +119,8 @@ def test_volume_group_changes_online(world):
     _throttle_pvmove(world, 50)
     with world.load("lvm"):
         # An open device keeps the standby's mapping, which the pvmove makes stale.
-        holder = world.shell(standby, "lvchange -qq -ay -K vg-lvm/wal; sleep 900 </dev/vg-lvm/wal >/dev/null 2>&1 & echo $!")
+        holder = world.shell(standby, "lvchange -qq -ay -K vg-lvm/wal; "
+                                      "sleep 900 </dev/vg-lvm/wal >/dev/null 2>&1 & echo $!")
         world.shell(owner, "vgextend vg-lvm $LUN3")
         wait_until(lambda: world.is_reserved(owner, SPARE_LUN), SOON_S, "the new LUN is reserved")
         world.shell(owner, """lvextend -L +8m vg-lvm/wal $LUN3; resize2fs /dev/vg-lvm/wal
