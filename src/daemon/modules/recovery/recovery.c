@@ -163,6 +163,8 @@ static uint64_t detect_ms(struct hf_host *host, uint16_t instance, uint16_t paus
     uint32_t ring_ms = hf_corosync_detect_ms(spec->cluster.token_ms, spec->cluster.consensus_ms);
     uint32_t interval_ms = spec->cluster.heartbeat_ms;
     uint64_t disk_ms = hf_heartbeat_patience_ms(interval_ms, pause_ms, 0);
+    if (hf_copy_is_replicated(state, instance))
+        return pause_ms && disk_ms > ring_ms ? disk_ms : ring_ms;
     ring_ms += pause_ms ? (uint32_t)disk_ms : 0; /* core/await.c */
     return interval_ms && disk_ms < ring_ms && early && has_heartbeat(host, instance) ? disk_ms
                                                                                       : ring_ms;
@@ -213,7 +215,8 @@ static uint8_t next_of(const struct hf_state *state, uint16_t instance)
 static struct hf_recovery_estimate expect_promotion(struct hf_host *host, uint16_t primary,
                                                     uint16_t patience_ms)
 {
-    const struct hf_takeover *last = &hf_core_state(host->core)->instances[primary].takeover;
+    const struct hf_state *state = hf_core_state(host->core);
+    const struct hf_takeover *last = &state->instances[primary].takeover;
     bool measured = last->choice.code == HF_REASON_PROMOTED_IN_PLACE && last->online_ms;
     struct hf_recovery_estimate expected = {.rate = HF_RECOVERY_RATE,
                                             .detect_ms = detect_ms(host, primary, patience_ms),
