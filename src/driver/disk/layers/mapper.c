@@ -100,6 +100,13 @@ static int control(unsigned long command, struct dm_ioctl *request, uint32_t siz
     return r;
 }
 
+void hf_mapping_request_target(const char *name)
+{
+    struct dm_ioctl request[2] = {0}; /* the second has room for the answer */
+    (void)snprintf(request->name, sizeof(request->name), "%s", name);
+    (void)control(DM_GET_TARGET_VERSION, request, sizeof(request));
+}
+
 int hf_mapping_remove(const struct hf_mapping *mapping)
 {
     struct dm_ioctl request = {0};

@@ -35,6 +35,9 @@ bool hf_block_find(dev_t below, bool (*visit)(void *user, dev_t number), void *u
 /* Returns false if the device is not a mapping whose UUID starts with kind, such as "LVM-". */
 bool hf_mapping_read(dev_t number, const char *kind, struct hf_mapping *ret);
 
+/* Makes the kernel load a target's module on demand, as it would for a table that uses it. */
+void hf_mapping_request_target(const char *name);
+
 /* Returns 0, -EBUSY if the mapping is open, or another negative errno. */
 int hf_mapping_remove(const struct hf_mapping *mapping);
 

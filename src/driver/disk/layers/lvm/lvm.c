@@ -194,6 +194,10 @@ static bool up(const struct hf_driver_request *request, const struct hf_driver_d
             (void)snprintf(command.volumes[command.volume_count++], sizeof(command.volumes[0]),
                            "%s/%s", name.group, name.volume);
     }
+    /* lvm would run modprobe, which holdfastd.service does not permit. */
+    for (unsigned k = 0; hf_lvm_targets[k]; k++)
+        if (command.group.metadata.targets >> k & 1)
+            hf_mapping_request_target(hf_lvm_targets[k]);
     /* Released versions depend on activation at boot. */
     bool restricts =
         request->all_activate && !disk->unmanaged && !command.group.metadata.volume_skipped;

@@ -22,6 +22,9 @@
 #define AREA_IGNORED 1U
 #define DEPTH_MAX 3U
 
+const char *const hf_lvm_targets[] = {"snapshot",   "mirror",    "raid", "thin-pool", "cache",
+                                      "writecache", "integrity", "vdo",  "zero",      NULL};
+
 /* ---- Text: lines of `name {`, `}` and `key = value` ---- */
 
 struct parser {
@@ -70,6 +73,15 @@ static void set_entry(const struct parser *parser, const char *key, const char *
     }
 }
 
+/* A segment type starts with the name of its target, as raid1 does. */
+static void add_target(struct hf_lvm_metadata *group, const char *type)
+{
+    type += type[0] == '"';
+    for (unsigned k = 0; hf_lvm_targets[k]; k++)
+        if (strncmp(type, hf_lvm_targets[k], strlen(hf_lvm_targets[k])) == 0)
+            group->targets |= 1U << k;
+}
+
 static void parse_line(struct parser *parser, char *line)
 {
     const char *key = strsep(&line, " ");
@@ -84,6 +96,8 @@ static void parse_line(struct parser *parser, char *line)
             set_group(parser->group, key, line + 2);
         else if (parser->depth == DEPTH_MAX)
             set_entry(parser, key, line + 2);
+        else if (strcmp(key, "type") == 0)
+            add_target(parser->group, line + 2);
     }
 }
 

@@ -12,6 +12,7 @@ struct hf_lvm_metadata {
     char name[HF_VOLUME_NAME_MAX], system_id[HF_VOLUME_NAME_MAX + 1];
     char id[HF_LVM_ID_SIZE];
     uint64_t sequence;
+    unsigned targets;  /* bit k: a segment needs hf_lvm_targets[k] */
     bool shared;       /* uses lvmlockd or clvmd */
     bool exported;     /* by vgexport */
     unsigned pv_count; /* can exceed the size of pvs */
@@ -19,6 +20,9 @@ struct hf_lvm_metadata {
     bool has_volume;     /* the logical volume that the caller asked about exists, */
     bool volume_skipped; /* and has the activation skip flag */
 };
+
+/* Device-mapper targets that are separate kernel modules. Ends with NULL. */
+extern const char *const hf_lvm_targets[];
 
 /* Returns false if text does not describe a volume group. */
 bool hf_lvm_parse(const char *text, const char *volume, struct hf_lvm_metadata *ret);
