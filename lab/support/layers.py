@@ -12,7 +12,7 @@ from .evidence import keep
 from .systemd_world import SystemdWorld
 from .world import World, expect, wait_until
 
-SOON_S = 180
+SOON_S = 300
 KEY = "/etc/holdfast/disks.key"
 SWITCH = "/etc/holdfast/switch.conf"
 FILER = "10.77.2.2"
@@ -74,6 +74,7 @@ INSTANCE = """  {name}:
     engine: {{type: postgresql, data: /srv/{name}/data}}
     disks: [{disks}]
     address: {address}
+    start_timeout: 3min
     owners: {{preferred: [db1, db3]}}
     failure: {{failovers: unlimited, restarts: unlimited}}
 """
@@ -122,13 +123,15 @@ class LayersWorld(World):
         reread = "partx -u" if self.paths == 1 else "kpartx -s -u -p -part"
         for node in self.lab.nodes:
             node.put(LVM_CONF, "/etc/lvm/lvm.conf")
+            node.run(["mkdir", "-p", "/etc/holdfast"], check=True)
             node.put("not a secret", KEY, 0o600)
             node.put("".join(f"[{one.name}]\nplug={one.name}\n" for one in self.lab.nodes), SWITCH, 0o600)
             if self.paths == 1 and not self.lab.has_systemd:
                 node.put(self.expand(LINKS), "/etc/lab/partitions.sh")
                 node.put("exec /bin/sh /etc/lab/partitions.sh\n", "/etc/lab/services/partitions")
                 node.run("systemctl enable --now partitions", check=True)
-            self.shell(node.name, f"""for lun in $LUN2 $LUN4; do blockdev --flushbufs $lun; {reread} $(realpath $lun); done
+            self.shell(node.name, f"""for lun in $LUN2 $LUN4; do blockdev --flushbufs $lun
+                                          {reread} $(realpath $lun); done
                                       until [ -e $LUN2-part1 -a -e $LUN4-part2 ]; do sleep 0.1; done""")
         archive = database.archive(SETTINGS, self.lab.has_systemd)
         for name in self.names:
@@ -143,7 +146,8 @@ class LayersWorld(World):
     def move(self, node: str, *names: str) -> None:
         """A node that has just booted refuses an instance until it has found the disks."""
         def moved(name: str) -> bool:
-            return bool(self.cluster.owner(name) == node or self.cluster.attempt(node, "move", name, node, "--yes").rc == 0)
+            return bool(self.cluster.owner(name) == node
+                        or self.cluster.attempt(node, "move", name, node, "--yes", timeout=SOON_S).rc == 0)
         for name in names:
             wait_until(lambda n=name: moved(n), SOON_S, f"{name} moves to {node}")
             self.cluster.wait_online(name, node, SOON_S)

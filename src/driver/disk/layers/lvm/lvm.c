@@ -95,6 +95,7 @@ static bool members(const struct hf_driver_disk *disk, enum hf_lookup lookup,
     struct hf_driver_reply failure = {0};
     int r = find(disk, lookup, &command, &failure);
     bool complete = r == 0 || (r == -ENOENT && disk->enclosed);
+    ret->uncertain |= complete && r < 0;
     if (!complete)
         hf_reply_fail(reply, failure.status, r, "%s", failure.text);
     for (unsigned k = 0; k < command.group.count; k++)
@@ -193,6 +194,10 @@ static bool up(const struct hf_driver_request *request, const struct hf_driver_d
             (void)snprintf(command.volumes[command.volume_count++], sizeof(command.volumes[0]),
                            "%s/%s", name.group, name.volume);
     }
+    /* lvm would run modprobe, which holdfastd.service does not permit. */
+    for (unsigned k = 0; hf_lvm_targets[k]; k++)
+        if (command.group.metadata.targets >> k & 1)
+            hf_mapping_request_target(hf_lvm_targets[k]);
     /* Released versions depend on activation at boot. */
     bool restricts =
         request->all_activate && !disk->unmanaged && !command.group.metadata.volume_skipped;
