@@ -178,7 +178,7 @@ static const struct bad instances[] = {
     {SET("work_mem: 4MB, Work_Mem: 8MB"), "9:77: instance a: engine.settings: \"Work_Mem\" appears twice; the first is \"work_mem\" on line 9."},
     {ONE "    disks: [{device: /dev/disk/by-id/wwn-0x6001405a11ce0001}]\n  b:\n    engine: {type: service, unit: b.service}\n    disks: [{device: /dev/disk/by-id/scsi-36001405a11ce0001-part1}]\n", "13:22: instance b: disk scsi-36001405a11ce0001-part1 is already used by instance a (line 10)."},
     {ONE "    disks: [{device: /dev/x, type: ntfs}]\n", "10:36: instance a: disks.type \"ntfs\" is not valid."},
-    {ONE "    disks: [{mount: /srv/x}]\n", "10:13: instance a: disks.device is missing: path of the shared disk; it must be the same on all nodes and after every boot."},
+    {ONE "    disks: [{mount: /srv/x}]\n", "10:13: instance a: disks.device is missing: LUN, partition, logical volume (/dev/VG/LV) or NFS export (HOST:/PATH); the name must be the same on all nodes and after every boot."},
     {ONE "    disks: [{device: /dev/x, options: noatime}]\n", "10:39: instance a: the disk has mount options but no mount point."},
     {ONE "    disks: [{device: /dev/x, mount: /m, options: a b}]\n", "10:50: instance a: disks.options \"a b\" is not a list of mount options."},
     {ONE "    disks: [{device: /dev/x, mount: /a, options: \"noatime,nofail\"}]\n", "10:50: instance a: disks.options \"noatime,nofail\" is not valid: some of the options apply only to /etc/fstab."},
