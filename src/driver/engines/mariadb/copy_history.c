@@ -33,7 +33,7 @@ struct scan {
     bool valid;
     bool forked_earlier; /* in a previous file */
     off_t format_end, end;
-    off_t fork; /* of the first event that the primary lacks; 0 = none */
+    off_t fork; /* of the first transaction that the primary lacks; 0 = none */
 };
 
 static struct hf_ship_path owner_text(const struct hf_driver_request *request)
@@ -147,7 +147,7 @@ static bool read_event(struct scan *scan, FILE *file, off_t size)
     if (primary_has_all(scan)) {
         scan->fork = 0;
         scan->forked_earlier = false;
-    } else if (!scan->fork) {
+    } else if (!scan->fork && type == GTID_EVENT) {
         scan->fork = scan->end;
     }
     scan->end += length;
@@ -225,7 +225,7 @@ enum hf_mariadb_history hf_mariadb_compare_history(const struct hf_driver_reques
                               : owner < 0 && scan.shared_server >= HF_SHARED_MEMBERS_MAX;
     if (!scan.valid || !related)
         return HF_BINLOG_UNRELATED;
-    if (!scan.fork)
+    if (primary_has_all(&scan))
         return HF_BINLOG_CONTAINED;
     save_discarded(&request->engine, logs, state);
     return HF_BINLOG_DIVERGED;
