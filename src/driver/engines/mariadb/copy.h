@@ -17,6 +17,8 @@
 
 #define HF_MARIADB_BINLOG "binlog"
 #define HF_MARIADB_RELAY "holdfast-relay"
+#define HF_MARIADB_SYSTEM_TABLE "mysql/db.frm" /* every database has this file */
+#define HF_MARIADB_PRIVILEGES "SELECT, SHOW VIEW, TRIGGER, EVENT, BINLOG MONITOR, REPLICATION SLAVE"
 #define HF_MARIADB_FOR_EVER "100000000000000" /* milliseconds */
 /* Around a condition on PROCESSLIST: those sessions are ended. 1094: one has gone by itself. */
 #define HF_MARIADB_END_WHERE                                                                       \
@@ -96,6 +98,7 @@ struct hf_mariadb_schema {
 
 /* Starts or continues the periodic check. Blocks for a few milliseconds at most. */
 void hf_mariadb_schema_poll(struct hf_mariadb_schema *schema, const char *instance);
+bool hf_mariadb_is_crash_safe(const struct hf_driver_engine *engine);
 /* Before a replica starts: whether it crashed while it had a table that is not crash-safe. */
 bool hf_mariadb_may_have_lost_rows(const struct hf_driver_engine *engine, struct hf_error *error);
 
@@ -138,7 +141,7 @@ struct hf_replica {
     bool receives, connects, applies, level;
     bool locked; /* the SQL thread waits for a lock */
     unsigned receive_error;
-    char receive_text[400], apply_text[200];
+    char receive_text[400], apply_text[200], source[48];
     struct hf_gtids received, applied; /* Gtid_IO_Pos, gtid_slave_pos */
     struct hf_gtids logged;            /* gtid_binlog_pos, which includes local transactions */
 };
@@ -149,6 +152,10 @@ bool hf_mariadb_replica_look(struct hf_mariadb *own, const struct hf_driver_requ
  * prevents that. */
 bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_request *request,
                               bool *ret_forked);
+/* Stops replication. *ret_position counts all complete transactions in the binary and relay logs,
+ * so it is comparable between a former primary and its replica. */
+bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_request *request,
+                               uint64_t *ret_position);
 /* Ends all client sessions, whose locks could block the SQL thread. */
 void hf_mariadb_end_readers(struct hf_mariadb *own, const struct hf_driver_request *request);
 
@@ -166,6 +173,14 @@ void hf_mariadb_record_owner(const struct hf_driver_request *request);
 /* state is a comma and the primary's gtid_binlog_state. Saves the transactions that it lacks. */
 enum hf_mariadb_history hf_mariadb_compare_history(const struct hf_driver_request *request,
                                                    const char *state);
+
+/* copy_member.c */
+bool hf_mariadb_has_file(const struct hf_driver_engine *engine, const char *name);
+bool hf_mariadb_has_foreign_server(const struct hf_driver_request *request, struct hf_error *error);
+uint64_t hf_mariadb_classify(const struct hf_driver_request *request, struct hf_error *error);
+/* Creates or updates the replication login for a host, unless it equals *granted. */
+bool hf_mariadb_admit(const struct hf_driver_request *request, const char *host,
+                      struct hf_credentials *granted, struct hf_error *error);
 
 /* copy_transfer.c */
 #define HF_MARIADB_BACKUP_PORT (hf_engine(HF_ENGINE_MARIADB)->backup_port)

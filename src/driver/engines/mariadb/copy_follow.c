@@ -117,6 +117,16 @@ static void hurry(struct follow *f, uint64_t now_ms)
     f->readers_ms = now_ms + READERS_MS;
 }
 
+static uint64_t detach(struct follow *f, const struct hf_replica *replica)
+{
+    struct hf_driver_copies *copies = &f->reply.copies;
+    bool detached = copies->said & HF_SAID_DETACHED && !replica->receives && !replica->connects;
+    copies->streams = copies->source_serves = false;
+    if (detached || hf_mariadb_replica_detach(&f->own, f->request, &copies->position))
+        return say(f, HF_SAID_DETACHED, "");
+    return say(f, 0, f->own.text);
+}
+
 static uint64_t one_round(struct follow *f, uint64_t now_ms)
 {
     struct hf_driver_copies *copies = &f->reply.copies;
@@ -127,10 +137,13 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
         !hf_mariadb_do(&f->own, f->request, in_order, now_ms + AGAIN_MS))
         return say(f, 0, f->own.text);
     bool runs = f->own.value[0] == '1' && replica.applies &&
+                !strcmp(replica.source, f->request->copy.source) &&
                 (replica.receives || replica.connects) &&
                 replica.receive_error != ER_ACCESS_DENIED_ERROR;
     copies->streams = copies->source_serves = replica.receives && replica.applies;
     note_progress(f, &replica, now_ms);
+    if (f->request->copy.detach)
+        return detach(f, &replica);
     if (copies->streams && replica.level)
         copies->heard_ms = hf_wall_ms() - AGAIN_MS; /* so long a silent source goes unnoticed */
     if (f->request->copy.switchover) {
@@ -163,15 +176,21 @@ void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_
     struct follow f = {.request = request, .reply.more = true};
     uint64_t told_ms = 0;
     bool switchover = request->copy.switchover;
+    enum hf_copy_found found = hf_copy_data_look(request);
     hf_mariadb_init(&f.own);
     /* The start that made it was cut short, and its server went on. */
-    if (hf_copy_data_look(request) == HF_FOUND_HALF)
+    if (found == HF_FOUND_HALF)
         f.reply.copies.said = say(&f, HF_SAID_LOG_GONE, "the replica's initial copy is incomplete");
+    /* Ending the sessions of a deposed primary would release its waiting commits. */
+    if (request->copy.replicated && found == HF_FOUND_OWN)
+        f.reply.copies.said = say(&f, HF_SAID_FORKED, "the server is running as a primary");
     for (bool heard = true; heard;) {
         uint64_t now_ms = hf_monotonic_ms(), applied = f.reply.copies.applied;
-        if (!(f.reply.copies.said & ~HF_SAID_NO_REPLAY))
+        uint64_t said = f.reply.copies.said;
+        if (!(said & ~(HF_SAID_NO_REPLAY | HF_SAID_DETACHED)))
             f.reply.copies.said = one_round(&f, now_ms);
-        if (now_ms >= told_ms + TELL_MS || (switchover && applied != f.reply.copies.applied)) {
+        if (now_ms >= told_ms + TELL_MS || said != f.reply.copies.said ||
+            (switchover && applied != f.reply.copies.applied)) {
             heard = send(user, &f.reply) >= 0;
             told_ms = now_ms;
         }

@@ -65,6 +65,7 @@ struct lead {
     struct hf_mariadb main, probe;
     struct hf_mariadb_schema schema;
     struct hf_driver_reply reply;
+    struct hf_credentials granted;
     uint64_t facts[FACTS];
     unsigned other;                /* which member its copy is */
     bool told, streams, filters;   /* the server was; its copy does; the binary log does */
@@ -231,7 +232,7 @@ static uint64_t one_round(struct lead *lead, bool all)
         return 0;
     }
     uint64_t now_ms = hf_monotonic_ms();
-    if (lead->request->copy.count == 1)
+    if (lead->other >= lead->request->copy.count)
         return HF_SAID_IN_FORCE;
     if (lead->facts[BACKUP] && !lead->facts[ENABLED])
         hf_mariadb_backup_offer(lead->request);
@@ -253,11 +254,26 @@ static uint64_t one_round(struct lead *lead, bool all)
            (lead->schema.no_dump ? HF_SAID_NO_DUMP : 0);
 }
 
+/* Member 0 of a replicated instance is the group, which has no server. */
+static unsigned other_member(const struct hf_driver_copy *copy)
+{
+    unsigned first = copy->replicated ? 1 : 0;
+    return copy->self == first ? first + 1 : first;
+}
+
+static void admit_replica(struct lead *lead)
+{
+    const char *host = lead->request->copy.nodes[lead->other]; /* empty on shared disks */
+    struct hf_error error;
+    if (host[0] && !hf_mariadb_admit(lead->request, host, &lead->granted, &error))
+        hf_cut(lead->reply.text, sizeof(lead->reply.text), "%s", error.text);
+}
+
 void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
 {
     struct lead lead = {.request = request,
                         .reply.more = true,
-                        .other = !request->copy.self,
+                        .other = other_member(&request->copy),
                         .unacked_before = UINT64_MAX};
     uint64_t told_ms = 0;
     hf_mariadb_init(&lead.main);
@@ -274,9 +290,12 @@ void hf_mariadb_lead(const struct hf_driver_request *request, hf_driver_reply_fn
             lead.reply.text[0] = '\0';
             told_ms = due ? now_ms : told_ms;
         }
+        if (due)
+            admit_replica(&lead);
         unsigned intervals = lead.facts[WAITING] ? 1 : 2;
         hf_process_sleep(now_ms + (request->copy.awaited ? intervals : 4) * request->interval_ms);
     }
+    explicit_bzero(&lead.granted, sizeof(lead.granted));
     hf_mariadb_close(&lead.main);
     hf_mariadb_close(&lead.probe);
     hf_mariadb_close(&lead.schema.connection);

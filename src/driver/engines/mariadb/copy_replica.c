@@ -62,6 +62,8 @@ static void take_status(void *user, const char *column, const char *value)
         replica->level = !strcmp(value, "0");
     } else if (!strcmp(column, "Slave_SQL_Running_State")) {
         replica->locked = strstr(value, "Waiting for") && strstr(value, " lock");
+    } else if (!strcmp(column, "Master_Host")) {
+        hf_cut(replica->source, sizeof(replica->source), "%s", value);
     } else if (!strcmp(column, "Gtid_IO_Pos")) {
         (void)hf_gtids_add(&replica->received, value);
     } else if (!strcmp(column, "Last_IO_Errno")) {
@@ -97,6 +99,8 @@ bool hf_mariadb_replica_look(struct hf_mariadb *own, const struct hf_driver_requ
 static bool apply(struct hf_mariadb *own, const struct hf_driver_request *request,
                   const struct hf_relay *relay)
 {
+    /* The statement needs a host, although nothing connects to it. */
+    const char *host = request->copy.source[0] ? request->copy.source : "localhost";
     char statement[320];
     struct hf_replica now;
     if (!relay->file[0])
@@ -104,7 +108,7 @@ static bool apply(struct hf_mariadb *own, const struct hf_driver_request *reques
     (void)snprintf(statement, sizeof(statement),
                    "CHANGE MASTER TO MASTER_HOST = '%s', MASTER_USE_GTID = no, "
                    "RELAY_LOG_FILE = '%s', RELAY_LOG_POS = %" PRIu64,
-                   request->copy.source, relay->file, relay->offset);
+                   host, relay->file, relay->offset);
     if (strpbrk(relay->file, "'\\"))
         return fail(own, "the relay log index is corrupt");
     if (!ask(own, request, statement) || !ask(own, request, "START SLAVE SQL_THREAD"))
@@ -133,6 +137,17 @@ static bool stop_replica(struct hf_mariadb *own, const struct hf_driver_request 
         return false;
     if (hf_mariadb_relay_read(&request->engine, &now.applied, &now.logged, ret, &error) < 0)
         return fail(own, error.text);
+    return true;
+}
+
+bool hf_mariadb_replica_detach(struct hf_mariadb *own, const struct hf_driver_request *request,
+                               uint64_t *ret_position)
+{
+    struct hf_relay relay;
+    hf_mariadb_end_readers(own, request);
+    if (!stop_replica(own, request, &relay))
+        return false;
+    *ret_position = hf_gtids_position(&relay.last);
     return true;
 }
 

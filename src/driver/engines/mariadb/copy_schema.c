@@ -104,6 +104,12 @@ static int search_data(void *argument)
     return 0;
 }
 
+bool hf_mariadb_is_crash_safe(const struct hf_driver_engine *engine)
+{
+    struct search search = {.engine = engine};
+    return hf_theirs_do(engine->user, search_data, &search) == 0 && !search.table[0];
+}
+
 bool hf_mariadb_may_have_lost_rows(const struct hf_driver_engine *engine, struct hf_error *error)
 {
     struct search search = {.engine = engine};

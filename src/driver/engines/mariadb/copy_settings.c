@@ -5,7 +5,7 @@
 
 #include "base/cut.h"
 #include "driver/engines/mariadb/copy.h"
-#include "driver/engines/server/copy.h"
+#include "driver/engines/server/copy_member.h"
 
 static const char *const of_all[] = {"sync-binlog=1",
                                      "innodb-flush-log-at-trx-commit=1",
@@ -56,11 +56,11 @@ bool hf_mariadb_copy_arguments(const struct hf_driver_request *request,
 int hf_mariadb_copy_login(const struct hf_driver_request *request, struct hf_credentials *ret,
                           struct hf_error *error)
 {
-    struct hf_driver_engine file = request->engine;
     memset(ret, 0, sizeof(*ret));
     (void)snprintf(ret->login, sizeof(ret->login), "%s", request->engine.user);
-    (void)snprintf(file.unit, sizeof(file.unit), "%s", request->copy.credentials);
-    return file.unit[0] ? hf_credentials_read(&file, ret, error) : 0;
+    return request->copy.credentials[0] || request->copy.replicated
+               ? hf_copy_login(request, ret, error)
+               : 0;
 }
 
 void hf_mariadb_quote(const char *value, struct hf_strbuf *out)

@@ -17,7 +17,7 @@
 #include "base/cut.h"
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy.h"
-#include "driver/engines/server/copy.h"
+#include "driver/engines/server/copy_member.h"
 
 #define LOGIN_FILE "copies.cnf"
 #define AGAIN_MS 1000u
@@ -32,7 +32,7 @@ static const char obstacles[] =
     "IF(@@log_bin, NULL, 'the binary log is off (restart the primary with holdfast move)'), "
     "IF(@@encrypt_binlog, 'turn off encrypt_binlog', NULL), "
     "IF(COUNT(DISTINCT privilege_type) = 6, NULL, 'the login in copies.credentials needs "
-    "GRANT SELECT, SHOW VIEW, TRIGGER, EVENT, BINLOG MONITOR, REPLICATION SLAVE ON *.*')) FROM "
+    "GRANT " HF_MARIADB_PRIVILEGES " ON *.*')) FROM "
     "information_schema.user_privileges WHERE REPLACE(grantee, CHAR(39), '') = CURRENT_USER() AND "
     "privilege_type IN ('SELECT', 'SHOW VIEW', 'TRIGGER', 'EVENT', 'BINLOG MONITOR', "
     "'REPLICATION SLAVE')";
@@ -185,14 +185,26 @@ static bool fill(struct start *start)
     return filled;
 }
 
+static bool find_owner(struct start *start)
+{
+    return hf_process_find_user(start->request->engine.user, &start->owner) >= 0 ||
+           fail(start, 0, "the operating system user (engine.user) does not exist on this node");
+}
+
+static bool create(struct start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    return find_owner(start) && hf_copy_data_begin(request, &start->owner, &start->error) == 0 &&
+           install(start) && hf_copy_data_end(request, &start->error) == 0 &&
+           (hf_copy_data_promoted(request) == 0 ||
+            fail(start, 0, "the data directory is not writable"));
+}
+
 static bool make(struct start *start)
 {
     const struct hf_driver_request *request = start->request;
-    if (hf_process_find_user(request->engine.user, &start->owner) < 0)
-        return fail(start, 0,
-                    "the operating system user (engine.user) does not exist on this node");
     start->loads = true;
-    if (!is_on_its_disk(start))
+    if (!find_owner(start) || !is_on_its_disk(start))
         return false;
     bool filled = fill(start);
     if (!filled && start->physical) {
@@ -221,7 +233,17 @@ static bool compare_history(struct start *start)
     return state != NULL;
 }
 
-/* MariaDB cannot undo committed transactions, so a rewind is a full copy. */
+/* A relay log could hold transactions that the comparison of the binary logs has missed. */
+static bool can_keep_data(const struct start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    return request->copy.replicated && request->copy.data == HF_DATA_REWIND &&
+           start->history == HF_BINLOG_CONTAINED &&
+           !hf_mariadb_has_file(&request->engine, HF_MARIADB_RELAY ".index") &&
+           hf_mariadb_is_crash_safe(&request->engine);
+}
+
+/* MariaDB cannot undo committed transactions, so diverged data needs a full copy. */
 static bool rejoin(struct start *start)
 {
     if (!wait_for_source(start, compare_history))
@@ -230,7 +252,11 @@ static bool rejoin(struct start *start)
         return fail(
             start, HF_SAID_FOREIGN,
             "the data directory contains a different database, or its binary log is unreadable");
-    return make(start);
+    if (start->history == HF_BINLOG_DIVERGED && start->request->copy.data != HF_DATA_REWIND)
+        return fail(start, HF_SAID_FOREIGN,
+                    "the replica has transactions that the primary does not have");
+    return can_keep_data(start) ? hf_copy_data_note(start->request, &start->error) == 0
+                                : make(start);
 }
 
 static const char *const everything[] = {"--all-databases",
@@ -332,14 +358,41 @@ static void forget_positions(const struct hf_driver_engine *engine)
     }
 }
 
+/* A member whose database files were deleted is rebuilt like an incomplete replica. */
+static enum hf_copy_found look(const struct hf_driver_request *request)
+{
+    enum hf_copy_found found = hf_copy_data_look(request);
+    bool emptied =
+        request->copy.replicated && (found == HF_FOUND_COPY || found == HF_FOUND_OTHER) &&
+        !hf_mariadb_has_file(&request->engine, HF_MARIADB_SYSTEM_TABLE) && errno == ENOENT;
+    return emptied ? HF_FOUND_HALF : found;
+}
+
+static bool claim_directory(struct start *start)
+{
+    const struct hf_driver_request *request = start->request;
+    if (request->copy.data == HF_DATA_SURVEY) {
+        hf_member_survey(request, hf_mariadb_classify, start->send, start->user);
+        return fail(start, 0, "the start was cancelled");
+    }
+    return !hf_mariadb_has_foreign_server(request, &start->error) &&
+           hf_server_clear(request->instance, &start->error) == 0;
+}
+
 static bool prepare(struct start *start)
 {
     const struct hf_driver_request *request = start->request;
-    enum hf_copy_found found = hf_copy_data_look(request);
+    bool member = request->copy.replicated;
+    if (member && !claim_directory(start))
+        return false;
+    enum hf_copy_found found = look(request);
+    bool has_data = found != HF_FOUND_NOTHING && found != HF_FOUND_HALF;
     bool is_copy = found == HF_FOUND_COPY || found == HF_FOUND_OTHER;
     if (is_copy)
         forget_positions(&request->engine);
     if (request->copy.role == HF_COPY_PRIMARY) {
+        if (request->copy.data == HF_DATA_CREATE && !has_data)
+            return create(start);
         start->promotes = is_copy;
         return found != HF_FOUND_HALF ||
                fail(start, 0, "cannot start as primary: the replica was not completely built");
@@ -350,10 +403,12 @@ static bool prepare(struct start *start)
     }
     if (found == HF_FOUND_COPY)
         return true;
-    if (request->copy.data == HF_DATA_ADOPT && (found == HF_FOUND_OWN || found == HF_FOUND_OTHER))
+    if (request->copy.data == HF_DATA_ADOPT && has_data)
         return hf_copy_data_note(request, &start->error) == 0;
-    if (request->copy.data == HF_DATA_REWIND && !request->copy.made &&
-        (found == HF_FOUND_OWN || found == HF_FOUND_OTHER))
+    if (member && has_data && request->copy.made)
+        return fail(start, HF_SAID_FORKED, "the data directory was replaced");
+    if ((request->copy.data == HF_DATA_REWIND && has_data && !request->copy.made) ||
+        (request->copy.data == HF_DATA_SPARE && member && is_copy))
         return rejoin(start);
     if (found == HF_FOUND_OWN && request->copy.data != HF_DATA_DISCARD)
         return fail(start, HF_SAID_FOREIGN,

@@ -175,6 +175,8 @@ static void serve(const struct hf_driver_request *request)
 
 static const char *sender_address(const struct hf_driver_request *request)
 {
+    if (request->copy.replicated)
+        return request->copy.nodes[request->copy.self];
     return request->copy.listens[1][0] ? request->copy.listens[1] : request->address;
 }
 

@@ -9,6 +9,7 @@ driver_sources += files(
   'copy_events.c',
   'copy_follow.c',
   'copy_history.c',
+  'copy_member.c',
   'copy_primary.c',
   'copy_purge.c',
   'copy_relay.c',

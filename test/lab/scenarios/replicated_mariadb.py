@@ -1,0 +1,89 @@
+"""A MariaDB instance with `storage: replicated` and two members."""
+
+from concurrent.futures import ThreadPoolExecutor
+
+from support.client import MariadbClient
+from support.marks import ID
+from support.replicated import ADDRESS, DATA, DEADLINE_S, Replicated
+from support.world import expect, wait_until
+
+CLUSTER = "replicated"
+MEMBERS = ("db1", "db2")
+ENGINE = "mariadb, settings: {innodb_buffer_pool_size: 16M, innodb_log_file_size: 8M, skip_name_resolve: on}"
+MORE = "    owners: {possible: [db1, db2]}\n    failure: {failovers: unlimited, restarts: unlimited}\n"
+ACCOUNT = "CREATE DATABASE hf; CREATE USER app; GRANT ALL ON hf.* TO app"
+
+
+def _sql(world, node, statement, check=True):
+    return world.in_node(node, ["mariadb", "--no-defaults", "-N", f"--socket=/run/holdfast/orders@{node}/mariadb.sock",
+                                "-e", statement], check=check, timeout=DEADLINE_S)
+
+
+def _prepare(world):
+    for node in world.lab.nodes:
+        node.run(f"getent passwd mysql || {{ groupadd -g {ID} mysql && useradd -u {ID} -g mysql -M mysql; }}")
+        node.run(f"install -d -o mysql -g mysql {DATA}")
+    orders = Replicated(world, more=MORE)
+    return orders, orders.yaml().replace("type: postgresql", f"type: {ENGINE}")
+
+
+def _power_cycle(orders, node):
+    orders.lab.power_off(node)
+    orders.wait_healthy(0, but=node)
+    orders.lab.power_on(node)
+    orders.cluster.wait_members(3)
+    return orders.wait_healthy()
+
+
+def test_replicated_mariadb(world):
+    """A new database survives a failover while idle, and a switchover and a failover under load."""
+    orders, yaml = _prepare(world)
+    world.cluster.apply(yaml, "db1", "--no-wait")
+    first = orders.wait_healthy()
+    _sql(world, first, ACCOUNT)
+    world.in_node(first, f"ln -f {DATA}/ibdata1 {DATA}.link && sync -f {DATA}")
+    expect(_power_cycle(orders, first) != first, "the replica is promoted")
+    client = MariadbClient(world.lab, ADDRESS, world.folder)
+    try:
+        client.wait_rows(30, DEADLINE_S)
+        orders.run("move", "orders", first)
+        expect(orders.wait_healthy() == first, "the switchover reaches its target")
+        expect(world.in_node(first, f"stat -c %h {DATA}.link").out.strip() == "2", "the rejoin needed no full copy")
+        client.wait_rows(30, DEADLINE_S)
+        _power_cycle(orders, first)
+        client.wait_rows(30, DEADLINE_S)
+    except BaseException:
+        client.process.kill()
+        raise
+    found = client.finish()
+    expect(found["lost"] == 0 and found["doubled"] == 0, f"no row is lost or doubled: {found}")
+
+
+def test_replicated_mariadb_isolated(world):
+    """An adopted primary is isolated, and acknowledges nothing. Then both members lose power."""
+    orders, yaml = _prepare(world)
+    world.in_node("db2", "mariadb-install-db --no-defaults --user=mysql "
+                         f"--datadir={DATA} --innodb-log-file-size=8M --skip-test-db", timeout=DEADLINE_S)
+    world.cluster.apply(yaml, "db1", "--no-wait")
+    expect(orders.wait_healthy() == "db2", "the existing database is adopted")
+    _sql(world, "db2", "CREATE DATABASE d; CREATE TABLE d.t (n INT PRIMARY KEY); INSERT INTO d.t VALUES (1)")
+    world.lab.cut("db2", "all")
+    expect(_sql(world, "db2", "INSERT INTO d.t VALUES (2)", check=False).rc != 0, "the commit is not acknowledged")
+    orders.wait_healthy(0, but="db2")
+    world.lab.heal("db2", "all")
+    world.cluster.wait_members(3)
+    expect(orders.wait_healthy() == "db1", "the former primary rejoins as a replica")
+    saved = world.in_node("db2", f"mariadb-binlog --no-defaults -v {DATA}/holdfast.copy.discarded").out
+    expect("@1=2" in saved and "@1=1" not in saved, f"the discarded transaction is saved: {saved}")
+
+    world.cluster.apply(yaml + "    copies: {required: 1}\n", "db1", "--yes")
+    _sql(world, "db1", "INSERT INTO d.t VALUES (3)")
+    with ThreadPoolExecutor(len(MEMBERS)) as pool:
+        list(pool.map(world.lab.power_off, MEMBERS))
+    for node in MEMBERS:
+        world.lab.power_on(node)
+    world.cluster.wait_members(3)
+    primary = orders.wait_healthy()
+    _sql(world, primary, "INSERT INTO d.t VALUES (4)")
+    wait_until(lambda: all(_sql(world, node, "SELECT n FROM d.t").out.split() == ["1", "3", "4"] for node in MEMBERS),
+               DEADLINE_S, "both members have exactly the acknowledged rows")
