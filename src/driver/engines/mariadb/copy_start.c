@@ -375,6 +375,7 @@ static bool claim_directory(struct start *start)
         hf_member_survey(request, hf_mariadb_classify, start->send, start->user);
         return fail(start, 0, "the start was cancelled");
     }
+    hf_copy_remove_lost_found(request);
     return !hf_mariadb_has_foreign_server(request, &start->error) &&
            hf_server_clear(request->instance, &start->error) == 0;
 }
