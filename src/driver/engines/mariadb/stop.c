@@ -28,6 +28,12 @@ static const char unwritten[] = "SELECT VARIABLE_VALUE FROM information_schema.G
                                 "WHERE VARIABLE_NAME='INNODB_BUFFER_POOL_PAGES_DIRTY'";
 static const char quick[] = "SET GLOBAL innodb_fast_shutdown=2";
 
+/* A shutdown ends sessions one by one. If the session that blocks commits goes first, an older one
+ * can still commit after the final position. */
+static const char end_clients[] =
+    HF_MARIADB_END_WHERE "ID <> CONNECTION_ID() AND COMMAND NOT IN ('Binlog Dump', 'Daemon') AND "
+                         "USER <> 'system user'" HF_MARIADB_END_THEM;
+
 /* The position after the last commit. The rungs have no access to the reply. */
 static uint64_t final_position;
 
@@ -92,7 +98,8 @@ static bool hands_over(const struct hf_server_stop *stop)
         hf_mariadb_do(&own, stop->request, "SELECT @@rpl_semi_sync_master_enabled", until_ms);
     if (may && own.value[0] == '1') {
         may = hf_mariadb_do(&own, stop->request, "BACKUP STAGE START", until_ms) &&
-              hf_mariadb_do(&own, stop->request, "BACKUP STAGE BLOCK_COMMIT", until_ms);
+              hf_mariadb_do(&own, stop->request, "BACKUP STAGE BLOCK_COMMIT", until_ms) &&
+              hf_mariadb_do(&own, stop->request, end_clients, until_ms);
         struct hf_gtids last = {0};
         if (may && hf_mariadb_do(&own, stop->request, "SELECT @@gtid_binlog_pos", until_ms) &&
             hf_gtids_add(&last, own.value))
