@@ -23,7 +23,7 @@ def _wait_watched(world, name):
     instance = world.cluster.instance(name)
     line = phrases.WATCHING_GENERATION.format(instance["generation"])
     line = line.replace("db1", instance["owner"]).replace("msgbox", name)
-    script = f"grep -w {name} /var/log/holdfastd.log"
+    script = "journalctl -u holdfastd -o cat" if world.lab.has_systemd else "cat /var/log/holdfastd.log"
     wait_until(lambda: any(line in world.in_node(node, script, check=False).out for node in world.cluster.members()),
                SOON_S, f"the heartbeat of {name} is watched")
 
