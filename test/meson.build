@@ -69,7 +69,7 @@ unit_tests = {
   'daemon/modules/causes/test_causes': [fake_host],
   'daemon/modules/configuration/test_apply': [fake_host, declare_dependency(link_args: '-Wl,--wrap=hf_gather_new,--wrap=hf_subnets_fill')],
   'daemon/modules/configuration/test_versions': [daemon_modules],
-  'daemon/modules/eligibility/test_lacks': [fake_host],
+  'daemon/modules/eligibility/test_lacks': [fake_host, declare_dependency(link_args: '-Wl,--wrap=hf_storage_is_seen')],
   'daemon/modules/engine_kinds/test_kinds': [fake_host],
   'daemon/modules/facts/test_gather': [daemon_modules],
   'daemon/modules/facts/test_gather_trial': [daemon_modules],

@@ -58,7 +58,7 @@ static void disk(const char *name, const char *target)
 /* Whoever runs this owns the files. */
 static void read_facts(unsigned n)
 {
-    json_t *copies = hf_facts_copies(&(struct hf_facts_source){.root = root}, &spec);
+    json_t *copies = hf_facts_copies(&(struct hf_facts_source){.root = root}, &spec, NULL);
     json_t *login = json_object_get(json_object_get(copies, "logins"), "/etc/a.copies");
     if (json_object_get(login, "uid"))
         json_object_set_new(login, "uid", json_integer(0));

@@ -361,7 +361,7 @@ static void disks_are_read(void **state)
     plant_link("/dev/disk/by-id/wwn-0x6001", "../../sda");
     plant_link("/dev/disk/by-id/wwn-0x6001-part1", "../../sda1");
     plant_link("/dev/mapper/main", "../dm-0");
-    expect(hf_facts_disks(&source, spec),
+    expect(hf_facts_disks(&source, spec, NULL),
            "[{\"bytes\":2097152,\"links\":[\"/dev/mapper/main\"],\"name\":\"dm-0\",\"paths\":["
            "\"sdb\",\"sdc\"],\"reservations\":\"yes\",\"wwid\":\"mpath-36001\"},"
            "{\"bytes\":1048576,\"links\":[\"/dev/disk/by-id/wwn-0x6001\"],\"logical\":512,\"name\":"

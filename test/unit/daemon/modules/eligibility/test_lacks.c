@@ -109,9 +109,9 @@ bool hf_storage_pathless(struct hf_host *host, const char *device)
     return false;
 }
 
-bool hf_disk_is_seen(const char *device)
+bool __wrap_hf_storage_is_seen(const struct hf_driver_disk *disk)
 {
-    (void)device;
+    (void)disk;
     return !gone;
 }
 
