@@ -54,8 +54,5 @@ static inline const struct hf_yaml *hf_check_at(const struct hf_yaml *map, const
 
 /* replicated.c. Runs last: it adds members, which have no place in the file. */
 void hf_expand_replicated(struct hf_reader *r);
-/* Sets the defaults that differ for a replicated instance. */
-void hf_replicated_defaults(const struct hf_spec *spec, const struct hf_instance_spec *instance,
-                            struct hf_instance_spec *defaults);
 
 #endif

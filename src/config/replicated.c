@@ -9,6 +9,7 @@
 
 #include "base/match.h"
 #include "config/check.h"
+#include "config/replicated.h"
 
 #define RETRY_MS 60000U
 

@@ -2,8 +2,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "config/check.h"
 #include "config/kind.h"
+#include "config/replicated.h"
 #include "config/text.h"
 
 /* A specification that nothing was done to: what a value is compared with. */

@@ -47,7 +47,7 @@ static void check_directory(struct hf_run *run, const struct hf_instance_spec *i
                "instance %s: %s is on %s; two members that share a directory would corrupt it",
                instance->name, data, type);
     else
-        hf_saw(run, HF_RESULT_PASS, node, "instance %s: %s is on a local file system (%s)",
+        hf_saw(run, HF_RESULT_PASS, node, "instance %s: %s is on a local %s file system",
                instance->name, data, type);
 }
 

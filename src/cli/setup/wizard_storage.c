@@ -10,7 +10,7 @@
 #include "cli/exits.h"
 #include "cli/setup/contents.h"
 #include "cli/setup/wizard_check.h"
-#include "config/check.h"
+#include "config/replicated.h"
 
 #define DATABASE_BYTES (INT64_C(256) << 20) /* a smaller LUN is proposed only as the witness */
 #define UNASKED "/unasked"                  /* prefix of valid placeholder paths */

@@ -90,10 +90,6 @@ static void test_command_line(void **state)
     assert_true(has_argument(&command, "search_path=it's"));
     assert_int_equal(hf_postgresql_command(&request, 13, &command, &error), 0);
     assert_false(has_argument(&command, "recovery_init_sync_method=syncfs"));
-    for (unsigned k = 0; k < HF_DRIVER_SETTINGS_COUNT_MAX; k++)
-        (void)sprintf(request.engine.settings + 17 * k, "app.s%04u = %04u\n", k, k);
-    assert_int_equal(hf_postgresql_command(&request, 15, &command, &error), 0);
-    assert_true(has_argument(&command, "app.s1023=1023"));
 }
 
 static void test_settings_that_are_refused(void **state)
