@@ -4,6 +4,7 @@
 #include "base/planted.h"
 #include "core/case.h"
 #include "core/hash.h"
+#include "core/node_set.h"
 #include "core/state.h"
 #include "core/times.h"
 
@@ -230,7 +231,7 @@ static void follow_elected(const struct family *f, unsigned k, uint16_t former)
 
 static void require_replicas(const struct family *f)
 {
-    unsigned awaited = (unsigned)__builtin_popcount(hf_copy_awaited(f->state, f->members[0]));
+    unsigned awaited = hf_count_bits(hf_copy_awaited(f->state, f->members[0]));
     for (; awaited < f->state->spec.instances[f->members[0]].copies.required; awaited++) {
         uint16_t i = hf_copy_substitute(f->state, f->members[0]);
         if (i != HF_INSTANCE_NONE && !HF_PLANTED(NEW_PRIMARY_ALONE))
