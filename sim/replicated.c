@@ -78,9 +78,9 @@ static void undo_commands(struct sim_world *world)
         return;
     const struct hf_state *state = sim_state_of(world);
     bool offline = false;
-    for (uint16_t i = 1; i < world->family->count; i++)
+    for (uint16_t i = 1; i < (uint16_t)world->family->count; i++)
         offline |= !state->instances[i].wanted && world->family->taken_offline;
-    for (uint8_t m = 0; m < world->nodes; m++) {
+    for (uint8_t m = 0; m < (uint8_t)world->nodes; m++) {
         if (state->nodes[m].drained)
             (void)sim_ask(world, n, HF_VERB_RESUME, HF_INSTANCE_NONE, m, NULL);
     }
@@ -113,7 +113,7 @@ void sim_replicated_build(struct sim_world *world)
 void sim_replicated_finish(struct sim_world *world)
 {
     sim_heal(world);
-    for (uint16_t i = 0; i < world->family->count; i++) {
+    for (uint16_t i = 0; i < (uint16_t)world->family->count; i++) {
         struct sim_member *member = &world->family->member[i];
         member->cut = member->slow = member->gone = false;
     }

@@ -42,12 +42,12 @@ static void ask(struct sim_world *world, enum hf_verb verb, uint16_t i, uint8_t 
 /* Journals lose what they have not synced. */
 static void power_cycle(struct sim_world *world, uint64_t back)
 {
-    for (uint8_t n = 0; n < world->nodes; n++) {
+    for (uint8_t n = 0; n < (uint8_t)world->nodes; n++) {
         world->node[n].journal.count = world->node[n].journal.synced;
         sim_power_off(world, n);
     }
     pass(world, 1000);
-    for (uint8_t n = 0; n < world->nodes; n++) {
+    for (uint8_t n = 0; n < (uint8_t)world->nodes; n++) {
         if (back & sim_bit(n))
             sim_power_on(world, n);
     }
@@ -91,7 +91,7 @@ static void recent_snapshot(struct sim_world *world, unsigned variant)
 
 static void election_forgotten(struct sim_world *world, unsigned variant)
 {
-    for (uint8_t n = 0; n < world->nodes; n++)
+    for (uint8_t n = 0; n < (uint8_t)world->nodes; n++)
         world->node[n].journal.busy_until = world->now + 600 * SIM_S;
     sim_power_off(world, 0);
     pass(world, 5000 + 100 * variant);

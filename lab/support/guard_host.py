@@ -1,7 +1,8 @@
 """A server of applications: a real systemd in namespaces of its own, with holdfast-guard in its real unit.
 
 systemd runs as a user's, whose folders are made to be the system's; it sees no service of this machine. The
-folder `files` is /mnt there. /tmp and /var/tmp are private, because a killed systemd leaves its PrivateTmp directories behind.
+folder `files` is /mnt there. /tmp and /var/tmp are private, because a killed systemd leaves its
+PrivateTmp directories behind.
 """
 
 import json

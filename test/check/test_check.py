@@ -21,7 +21,7 @@ SOURCE = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(SOURCE / "tools"), str(SOURCE / "lab")]
 
 from checking.areas import AREAS  # noqa: E402
-from checking.catalog import scenarios  # noqa: E402
+from checking.catalog import engine_versions, scenarios  # noqa: E402
 from checking.job import SLOTS, Job  # noqa: E402
 from checking.output import results_of  # noqa: E402
 from checking.schedule import execute, fits  # noqa: E402
@@ -168,12 +168,13 @@ class Scenarios(unittest.TestCase):
 
     def test_full_run_has_each_once(self):
         every = subprocess.check_output(SCENARIOS, text=True).split()
-        self.assertEqual(sorted(test for job in self.full for test in job.tests), sorted(set(every)))
+        jobs = [*self.full, *engine_versions()]
+        self.assertEqual(sorted(test for job in jobs for test in job.tests), sorted(set(every)))
 
     def test_gate_covers_each_area(self):
         self.assertEqual(len({job.name for job in self.gate}), len(self.gate))
         for area, (_, names) in AREAS.items():
-            self.assertTrue(names)
+            self.assertTrue(names or area == "systemd")      # its nodes need a download of Debian 13
             self.assertCountEqual([test for job in self.gate if job.matches(f"cluster/{area}") for test in job.tests],
                                   names.split())
 

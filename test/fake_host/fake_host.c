@@ -141,6 +141,7 @@ void hf_host_request(struct hf_host *host, const struct hf_action *action,
 {
     *ret = (struct hf_driver_request){.id = action->id, .slot = action->instance};
     ret->engine.version = fake.state->spec.instances[action->instance].engine.version;
+    ret->disk_count = fake.state->spec.instances[action->instance].disk_count;
     HF_NOTIFY(host, prepare, host, action, ret);
 }
 

@@ -10,7 +10,7 @@
 #include "core/tables.h"
 #include "target.h"
 
-#define ENTITY_MAX 16384u
+#define ENTITY_MAX HF_MESSAGE_MAX
 #define ITEMS_MAX 4096u
 
 static _Alignas(max_align_t) uint8_t entity[ENTITY_MAX];

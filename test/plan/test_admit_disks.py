@@ -142,7 +142,8 @@ class Disks(unittest.TestCase):
         self.check_taken(cluster(BY_ID + "1", ["/dev/group/data", "/dev/group/wal"]))
         self.check_refused(cluster(BY_ID + "1", "/dev/group/data", BY_ID + "3"), BY_ID + "3")
         for fencing in ("reservation", "watchdog"):
-            self.check_refused(cluster(BY_ID + "1", "/dev/group/data", "/dev/group/wal", fencing=fencing), "volume group")
+            self.check_refused(cluster(BY_ID + "1", "/dev/group/data", "/dev/group/wal", fencing=fencing),
+                               "volume group")
 
     def test_every_lun_of_a_volume_group_is_checked(self):
         self.add_group("sdc", "sdd")

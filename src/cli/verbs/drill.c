@@ -224,8 +224,6 @@ static int live(const struct drill *drill)
     if (code != HF_EXIT_OK)
         return code;
     bool counts = conninfo[0] != '\0';
-    if (counts && !drill->connect)
-        add_endpoint(drill->instance, conninfo, sizeof(conninfo));
     if (!counts && drill->connect) {
         (void)fprintf(
             stderr,
@@ -246,6 +244,8 @@ static int live(const struct drill *drill)
                               "  In a script, use --confirm INSTANCE.\n");
         return HF_EXIT_NOT_CONFIRMED;
     }
+    if (counts && !drill->connect)
+        add_endpoint(drill->instance, conninfo, sizeof(conninfo));
     code = hf_drill_live(meant,
                          drill->connect ? drill->connect
                          : counts       ? conninfo

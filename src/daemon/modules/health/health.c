@@ -128,7 +128,7 @@ static void add_validity(struct hf_host *host, json_t *serving)
     (void)json_object_update_new(
         serving,
         json_pack("{s:I, s:I}", "started_ms", (json_int_t)health->started_ms, "valid_until_ms",
-                  (json_int_t)(now_ms + hf_core_state(host->core)->spec.cluster.daemon_grace_ms)));
+                  (json_int_t)now_ms + hf_core_state(host->core)->spec.cluster.daemon_grace_ms));
 }
 
 /* After a shutdown, as opposed to a restart, the servers are no longer running. */

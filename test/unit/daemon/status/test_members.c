@@ -93,7 +93,7 @@ static void become_healthy(void)
 {
     decide(DB1, HF_COPY_ADOPT, HF_REASON_NONE, 0);
     enter(DB1, HF_ONLINE);
-    for (uint8_t n = DB2; n <= DB3; n++) {
+    for (uint8_t n = DB2; n <= (uint8_t)DB3; n++) {
         enter(n, HF_ONLINE);
         decide(n, HF_COPY_STAND, HF_REASON_NONE, HF_STAND_NAMED);
         decide(n, HF_COPY_STAND, HF_REASON_NONE, HF_STAND_SAFE);
@@ -153,7 +153,7 @@ static void a_drained_replica_is_not_stranded(void **unused)
 static void adoption_reports_a_missing_node(void **unused)
 {
     (void)unused;
-    for (uint8_t n = DB1; n <= DB3; n++)
+    for (uint8_t n = DB1; n <= (uint8_t)DB3; n++)
         enter(n, HF_RECOVERING);
     assert_string_equal(str(member("db1"), "state"), "surveying");
     assert_false(warns("no-primary"));
@@ -183,7 +183,7 @@ static void offline_waits_for_every_member(void **unused)
     (void)unused;
     become_healthy();
     hf_control_follow_begin(&follow, HF_CONTROL_OFFLINE, ORDERS, HF_NODE_NONE, state);
-    for (uint8_t n = DB1; n <= DB3; n++) {
+    for (uint8_t n = DB1; n <= (uint8_t)DB3; n++) {
         assert_null(hf_control_follow_end(&follow, &input));
         state->instances[slot(n)].wanted = false;
         enter(n, HF_OFFLINE);
