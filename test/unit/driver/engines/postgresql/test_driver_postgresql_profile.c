@@ -287,6 +287,18 @@ static void test_nothing_runs(void **state)
 
 #define SERVER(test) cmocka_unit_test_teardown(test, end_servers)
 
+static void test_most_settings_fit_the_command_line(void **state)
+{
+    struct hf_driver_request request = plain_request("", "");
+    struct hf_server_command command;
+    struct hf_error error;
+    (void)state;
+    for (unsigned k = 0; k < HF_DRIVER_SETTINGS_COUNT_MAX; k++)
+        (void)sprintf(request.engine.settings + 17 * k, "app.s%04u = %04u\n", k, k);
+    assert_int_equal(hf_postgresql_command(&request, 15, &command, &error), 0);
+    assert_true(has_argument(&command, "app.s1023=1023"));
+}
+
 static int tests(void)
 {
     const struct CMUnitTest all[] = {
@@ -303,18 +315,6 @@ static int tests(void)
         SERVER(test_nothing_runs),
     };
     return cmocka_run_group_tests_name("driver_postgresql_profile", all, NULL, NULL);
-}
-
-static void test_most_settings_fit_the_command_line(void **state)
-{
-    struct hf_driver_request request = plain_request("", "");
-    struct hf_server_command command;
-    struct hf_error error;
-    (void)state;
-    for (unsigned k = 0; k < HF_DRIVER_SETTINGS_COUNT_MAX; k++)
-        (void)sprintf(request.engine.settings + 17 * k, "app.s%04u = %04u\n", k, k);
-    assert_int_equal(hf_postgresql_command(&request, 15, &command, &error), 0);
-    assert_true(has_argument(&command, "app.s1023=1023"));
 }
 
 int main(void)
