@@ -83,10 +83,14 @@ def test_switchover_is_verified(world):
     expect(family.sql("SELECT count(*) FROM t") == "500", "no row is lost")
     family.wait_safe("orders")
 
-    def released():
+    def created():
+        slot = ["stat", "-c", "%w", "/srv/orders/data/pg_replslot/consumer"]
+        return world.in_node(family.of("orders")["owner"], slot, check=False).out
+    original = created()
+
+    def released():     # The replica soon copies the primary's slot again, at a newer position.
         family.sql(FILL)
-        slot = ["test", "-e", "/srv/orders/data/pg_replslot/consumer"]
-        return world.in_node(family.of("orders")["owner"], slot, check=False).rc != 0
+        return not original or created() != original
     wait_until(released, SOON_S, "that slot is dropped before it fills the former primary's disk")
 
 
