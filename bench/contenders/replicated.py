@@ -75,7 +75,8 @@ class Plain(Servers):
             "listen_addresses = '*'\nunix_socket_directories = ''\nwal_log_hints = on\n"
             "synchronous_standby_names = 'FIRST 2 (db2, db3)'\n"))
         first.run(f"echo 'host replication postgres 10.77.0.0/24 trust' >> {DATA}/pg_hba.conf")
-        postgres = f"setpriv --reuid=postgres --regid=postgres --init-groups {database.BIN}"
+        # Commands inherit the lab node's raised priority, but Holdfast starts PostgreSQL at nice 0.
+        postgres = f"nice -n $((0 - $(nice))) setpriv --reuid=postgres --regid=postgres --init-groups {database.BIN}"
         for node in self.lab.nodes:
             if node.name != first.name:
                 node.run(f"{postgres}/pg_basebackup -D {DATA} -R -c fast -C -S {node.name} "
