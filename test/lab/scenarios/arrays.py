@@ -77,8 +77,8 @@ def test_array_is_destroyed_after_the_copy_was_cut_off(world):
         receiver = world.receiver(copy)
         world.in_node(copy.home, ["kill", "-STOP", receiver])
         wait_until(lambda: world.ask("SELECT count(*) FROM pg_stat_replication") == "0", SOON_S, "it is found silent")
-        expect(world.ask("SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "t",
-               "commits wait for it")
+        wait_until(lambda: world.ask("SELECT count(*) > 0 FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "t",
+                   SOON_S, "commits wait for it")
         since = wall_ms()
         world.destroy(source)
         world.wait(source, "is superseded", role="kept")
