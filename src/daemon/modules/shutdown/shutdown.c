@@ -204,7 +204,7 @@ static void drop_superseded(struct shutdown *shutdown)
     }
 }
 
-/* The core stops a replica on a drained node by itself, unless commits need it. */
+/* The core automatically stops a replica on a drained node, unless commits need it. */
 static bool may_still_leave(const struct shutdown *shutdown, uint16_t i)
 {
     const struct hf_state *state = state_of(shutdown);
