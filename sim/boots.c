@@ -26,8 +26,9 @@ static bool set_up(struct sim_world *world, uint64_t seed)
 }
 
 /* Sends the requests of the daemon's shutdown module. With a gap, instances move in between. */
-static void shut_down(struct sim_world *world, uint64_t gap_us)
+static void shut_down(struct sim_world *world, uint64_t seed)
 {
+    uint64_t gap_us = seed % 2 ? SIM_S : seed % 4 * 25 * SIM_MS;
     for (uint8_t n = 0; n < NODES; n++) {
         (void)sim_ask(world, n, HF_VERB_DRAIN, HF_INSTANCE_NONE, n, NULL);
         run_for(world, gap_us);
@@ -72,8 +73,6 @@ static void check(struct sim_world *world, uint8_t at_home)
 
 static void resume_in_turn(struct sim_world *world, uint64_t seed, uint8_t nodes)
 {
-    shut_down(world, seed % 2 ? SIM_S : seed % 4 * 25 * SIM_MS);
-    power_cycle(world, nodes);
     for (unsigned k = 0; k < 100 && sim_member(world) == HF_NODE_NONE; k++)
         run_for(world, 100 * SIM_MS);
     /* The nodes begin a second apart. Like the daemon, each asks once it is a member. */
@@ -92,12 +91,40 @@ static void resume_in_turn(struct sim_world *world, uint64_t seed, uint8_t nodes
 
 static void all_resume(struct sim_world *world, uint64_t seed)
 {
+    shut_down(world, seed);
+    power_cycle(world, NODES);
     resume_in_turn(world, seed, NODES);
 }
 
 static void one_stays_off(struct sim_world *world, uint64_t seed)
 {
+    shut_down(world, seed);
+    power_cycle(world, NODES - 1);
     resume_in_turn(world, seed, NODES - 1);
+}
+
+/* Node 0 stops last, so its state is the newest. It returns while the others synchronize. */
+static void newest_state_comes_late(struct sim_world *world, uint64_t seed)
+{
+    shut_down(world, seed);
+    for (uint8_t n = NODES - 1; n > 0; n--) {
+        sim_daemon_kill(world, n);
+        run_for(world, SIM_S);
+    }
+    power_cycle(world, NODES);
+    for (unsigned k = 0; k < 100000 && sim_member(world) == HF_NODE_NONE; k++) {
+        sim_daemon_kill(world, 0);
+        run_for(world, 100);
+    }
+    sim_daemon_kill(world, 2);
+    sim_daemon_start(world, 0);
+    run_for(world, SIM_S);
+    sim_daemon_start(world, 2);
+    resume_in_turn(world, seed, NODES);
+    for (uint8_t n = 0; n < NODES; n++) {
+        if (!world->node[n].core->boot_ms)
+            sim_violation(world, "node %u does not know about the cold start", n);
+    }
 }
 
 static void disks_appear_late(struct sim_world *world, uint64_t seed)
@@ -135,7 +162,8 @@ static void disks_never_appear(struct sim_world *world, uint64_t seed)
 unsigned sim_boots(struct sim_world *world)
 {
     static void (*const cases[])(struct sim_world *, uint64_t) = {
-        all_resume, one_stays_off, disks_appear_late, quorum_comes_late, disks_never_appear};
+        all_resume,        one_stays_off,     newest_state_comes_late,
+        disks_appear_late, quorum_comes_late, disks_never_appear};
     unsigned bad = 0;
     unsigned runs = 0;
     for (unsigned c = 0; c < sizeof(cases) / sizeof(cases[0]); c++) {

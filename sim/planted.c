@@ -39,6 +39,7 @@ static const struct directed {
     {HF_PLANT_LAST_NODE_QUARANTINED, sim_last_node},
     {HF_PLANT_RESUME_NOT_AWAITED, sim_boots},
     {HF_PLANT_SHUTDOWN_MOVE_CONTINUED, sim_boots},
+    {HF_PLANT_COLD_START_OVERWRITTEN, sim_boots},
     {HF_PLANT_BOOT_DISK_FAILS, sim_boots},
     {HF_PLANT_BOOT_DISK_NOT_AWAITED, sim_boots},
     {HF_PLANT_STOP_BLAMED_ON_ONLINE, sim_boots},

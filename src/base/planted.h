@@ -131,6 +131,7 @@
     X(FIRST_BACK_TAKES, 0, "who finds the array again first takes what the others run")            \
     X(DISK_RETRY_LATE, 0, "a disk that was away for a moment is tried again after a minute")       \
     X(RESUME_NOT_AWAITED, 0, "the first node to resume after a full shutdown gets everything")     \
+    X(COLD_START_OVERWRITTEN, 0, "a late node with a newer state hides the cold start")            \
     X(BOOT_DISK_FAILS, 0, "a start fails on a disk that is still appearing after a cold start")    \
     X(BOOT_DISK_NOT_AWAITED, 0, "the first node to see its disks gets everything")                 \
     X(STOP_BLAMED_ON_ONLINE, 0, "the history explains a shutdown's stop by a start request")       \

@@ -57,7 +57,7 @@ struct hf_core {
     struct hf_witness_part witness;
     uint64_t synced;  /* members that hold the newest state of all members */
     bool running;     /* this daemon was in a regime before */
-    bool cold;        /* nobody who was heard was: the cluster starts */
+    bool cold;        /* no holder of the newest state was: the cluster starts */
     uint64_t cold_ms; /* wall clock of the regime that was opened then; 0 = none */
     uint64_t boot_ms; /* the same, also if this node joined later (boot.c) */
     bool synced_self; /* this node is in the regime of these members */

@@ -207,9 +207,13 @@ static void hello_end(struct hf_core *core)
     core->synced = 0;
     core->cold = best->configured;
     for (uint8_t n = 0; n < HF_NODES_MAX; n++) {
-        core->cold &= !core->hellos[n].heard || !core->hellos[n].running;
-        if (core->hellos[n].heard && same_state(&core->hellos[n], best))
+        const struct hf_hello *hello = &core->hellos[n];
+        bool newest = hello->heard && same_state(hello, best);
+        if (newest)
             core->synced |= hf_bit(n);
+        /* An older state is about to be replaced, together with its record of the cold start. */
+        if (newest || (hello->heard && HF_PLANTED(COLD_START_OVERWRITTEN)))
+            core->cold &= !hello->running;
     }
     HF_ASSERT(core->synced); /* whoever has the newest state */
     core->sync = HF_SYNC_REGIME;
