@@ -17,6 +17,7 @@
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/compat.h"
+#include "base/pages.h"
 
 #if __GLIBC_PREREQ(2, 34)
 #define FORK_WITHOUT_HANDLERS() _Fork()
@@ -149,6 +150,8 @@ _Noreturn static void child_main(struct launch *launch)
     char text[512];
     (void)send_report(launch, 0, "");
     const char *failure = set_up(launch);
+    if (spec->run && spec->name)
+        hf_pages_trim_process(); /* inherited pages count twice once the parent writes to them */
     if (spec->run)
         _exit(failure ? HF_CHILD_NOT_RUN : spec->run(spec->user, launch->streams[HF_CHILD_FD]));
     const char *program = spec->program ? spec->program : spec->argv[0];

@@ -1,15 +1,26 @@
 #include "base/pages.h"
 
+#include <malloc.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/compat.h"
 
 #define PIECE 1024u
+#define MAIN_STACK_BYTES (1u << 20) /* a frame that is further down may be on another stack */
+
+static char *heap_start;
+
+__attribute__((constructor)) static void find_heap(void)
+{
+    heap_start = sbrk(0);
+}
 
 void *hf_pages_new(size_t size)
 {
@@ -60,6 +71,22 @@ void hf_pages_trim(void *pages, size_t size)
     size_t count = size > skip ? (size - skip) / page : 0;
     for (size_t p = 0; p < count; p += PIECE)
         trim_piece((uint8_t *)pages + skip + p * page, count - p < PIECE ? count - p : PIECE, page);
+}
+
+void hf_pages_trim_process(void)
+{
+    struct stat threads;
+    if (stat("/proc/self/task", &threads) < 0 || threads.st_nlink != 3)
+        return;
+    (void)malloc_trim(0);
+    char *heap_end = sbrk(0);
+    if (heap_end <= heap_start)
+        return; /* also under AddressSanitizer, which forbids reading between variables */
+    hf_pages_trim(heap_start, (size_t)(heap_end - heap_start));
+    char *frame = __builtin_frame_address(0);
+    size_t used = getauxval(AT_RANDOM) - (uintptr_t)frame; /* these bytes are above all frames */
+    if (used < MAIN_STACK_BYTES)
+        hf_pages_trim(frame, used);
 }
 
 void hf_pages_free(void *pages, size_t size)

@@ -19,6 +19,10 @@ void *hf_pages_new(size_t size);
  * memory, such as the heap, that no other thread is writing. */
 void hf_pages_trim(void *pages, size_t size);
 
+/* The same for the heap and the stack, and for free heap blocks. It does nothing in a process with
+ * several threads. No asynchronous read may be pending. */
+void hf_pages_trim_process(void);
+
 /* NULL is fine. */
 void hf_pages_free(void *pages, size_t size);
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/pages.h"
 #include "driver/address_agent.h"
 #include "driver/driver.h"
 #include "driver/network/clients.h"
@@ -32,6 +33,7 @@ static const struct hf_driver_request *select_address(const struct hf_driver_req
     static struct hf_driver_request one;
     struct hf_address first, own;
     one = *request;
+    hf_pages_trim(&one, sizeof(one));
     (void)snprintf(one.address, sizeof(one.address), "%s", ip);
     one.addresses.index = (uint8_t)index;
     one.addresses.routed = agent_of(request, ip) != NULL;

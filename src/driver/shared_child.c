@@ -114,6 +114,7 @@ static void hear(void)
         end(request.id);
     else if (n >= 0 || (errno != EINTR && errno != EAGAIN))
         leave(0);
+    hf_pages_trim(&request, sizeof(request));
 }
 
 _Noreturn void hf_shared_main(enum hf_driver_op kind, hf_pool_runner_fn runner)

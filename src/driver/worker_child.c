@@ -62,6 +62,7 @@ _Noreturn void hf_worker_main(hf_pool_runner_fn runner, hf_pool_warm_fn warm)
             _exit(0);
         set_name("spare");
     }
+    hf_pages_trim_process();
     for (;;) {
         release_stack();
         ssize_t n = recv(HF_CHILD_FD, &request, sizeof(request), 0);

@@ -1,6 +1,5 @@
 /* memory.c - returns the daemon's unused memory to the kernel. */
 #include <fcntl.h>
-#include <malloc.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -33,6 +32,6 @@ void hf_memory_trim(struct hf_core *core)
     if (seconds++ % CHECK_S != 0 || own_bytes() < trimmed_bytes + GROWN_BYTES)
         return;
     hf_pages_trim(core, hf_core_size());
-    (void)malloc_trim(0);
+    hf_pages_trim_process();
     trimmed_bytes = own_bytes();
 }

@@ -19,6 +19,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/pages.h"
 #include "driver/disk/board.h"
 #include "driver/disk/direct.h"
 #include "driver/disk/disk.h"
@@ -321,9 +322,10 @@ void hf_reservation_watch(const struct hf_driver_request *request, hf_driver_rep
 {
     _Alignas(BLOCK) char block[BLOCK];
     struct watch watch;
-    struct watched disks[HF_LUNS_MAX]; /* uninitialized, so unused entries take no memory */
+    struct watched disks[HF_LUNS_MAX];
     uint32_t interval_ms = request->interval_ms ? request->interval_ms : INTERVAL_MS_DEFAULT;
     watch_init(&watch, request, disks);
+    hf_pages_trim(disks, sizeof(disks)); /* stack probes have touched the unused entries */
     watch.interval_ms = interval_ms < SIGN_OF_LIFE_MS ? interval_ms : SIGN_OF_LIFE_MS;
     watch.block = block;
     watch.send = send;

@@ -58,6 +58,22 @@ static void take_memory_only_for_what_they_hold(void **unused)
     }
 }
 
+static void trimming_the_process_keeps_its_data(void **unused)
+{
+    (void)unused;
+    static const unsigned char expected[100000] = {[0] = 1, [50000] = 2, [99999] = 3};
+    unsigned char stack[sizeof(expected)];
+    unsigned char *heap = malloc(sizeof(expected));
+    assert_non_null(heap);
+    memcpy(stack, expected, sizeof(expected));
+    memcpy(heap, expected, sizeof(expected));
+    assert_memory_equal(stack, heap, sizeof(expected));
+    hf_pages_trim_process();
+    assert_memory_equal(stack, expected, sizeof(expected));
+    assert_memory_equal(heap, expected, sizeof(expected));
+    free(heap);
+}
+
 static void are_not_there_in_a_child(void **unused)
 {
     (void)unused;
@@ -101,6 +117,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(are_zero_and_ones_own),
         cmocka_unit_test(take_memory_only_for_what_they_hold),
+        cmocka_unit_test(trimming_the_process_keeps_its_data),
         cmocka_unit_test(are_not_there_in_a_child),
         cmocka_unit_test(of_the_heap_are_zero_each_time),
         cmocka_unit_test(too_many_are_refused),

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/cut.h"
+#include "base/pages.h"
 #include "driver/engines/server/checks.h"
 #include "driver/process/process.h"
 #include "driver/process/turns.h"
@@ -353,6 +354,7 @@ void hf_server_probe(const struct hf_driver_request *request, const struct hf_pr
     struct hf_driver_reply reply;
     int r;
     probe.interval_ms = request->interval_ms ? request->interval_ms : INTERVAL_DEFAULT_MS;
+    hf_pages_trim(&probe, sizeof(probe));
     /* An engine that has just said that it is ready has its clients to serve first. */
     hf_process_sleep(hf_monotonic_ms() + hf_process_first_ms(probe.interval_ms));
     do {
