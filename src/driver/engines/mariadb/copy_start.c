@@ -169,7 +169,9 @@ static bool install(struct start *start)
         else if (inherited)
             (void)hf_server_add(&command, "--%s=%s", lasting[s], inherited);
     }
-    return hf_copy_data_run(start->request, &command, NULL, start->send, start->user,
+    const struct hf_copy_task task = {"creating the data directory", "create the data directory",
+                                      NULL};
+    return hf_copy_run_task(start->request, &command, &task, start->send, start->user,
                             &start->error) == 0;
 }
 

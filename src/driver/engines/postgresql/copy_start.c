@@ -101,8 +101,9 @@ static int back_up(struct start *start, int version, json_t *tablespaces, const 
                                          &command, &start->error);
     if (r < 0)
         return r;
-    return hf_copy_data_run(request, &command, hf_postgresql_progress, start->send, start->user,
-                            &start->error);
+    const struct hf_copy_task task = {"building the replica", "build the replica",
+                                      hf_postgresql_progress};
+    return hf_copy_run_task(request, &command, &task, start->send, start->user, &start->error);
 }
 
 static bool become_copy(struct start *start)

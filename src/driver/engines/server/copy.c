@@ -341,15 +341,6 @@ static int begin(const struct hf_driver_request *request, const struct hf_server
     return hf_command_begin(&how, ret);
 }
 
-int hf_copy_data_run(const struct hf_driver_request *request,
-                     const struct hf_server_command *command,
-                     bool (*progress)(const char *line, char *ret, size_t size),
-                     hf_driver_reply_fn send, void *user, struct hf_error *error)
-{
-    const struct hf_copy_task task = {"building the replica", "build the replica", progress};
-    return hf_copy_run_task(request, command, &task, send, user, error);
-}
-
 int hf_copy_run_task(const struct hf_driver_request *request,
                      const struct hf_server_command *command, const struct hf_copy_task *task,
                      hf_driver_reply_fn send, void *user, struct hf_error *error)

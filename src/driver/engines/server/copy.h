@@ -4,7 +4,7 @@
  * A note in the data directory says that it is a copy, of which edition, and whether that is whole.
  * A promotion takes it away. Without one nothing is ever removed, unless a person has said so.
  * Happy path: hf_copy_data_begin; the kind has its program write into HF_COPY_MAKING, by
- * hf_copy_data_run; hf_copy_data_end moves that up, and notes that it is whole.
+ * hf_copy_run_task; hf_copy_data_end moves that up, and notes that it is whole.
  * Failure modes: a negative errno with an error; the note says "making", and the next start begins
  * again.
  */
@@ -62,12 +62,6 @@ int hf_copy_data_begin(const struct hf_driver_request *request, const struct hf_
 /* Runs a program as the engine's user until it ends, or has neither said nor written anything
  * within the request's deadline. progress finds how far it is in a line of its output: false = it
  * is no such line, and may be the reason of a failure. */
-int hf_copy_data_run(const struct hf_driver_request *request,
-                     const struct hf_server_command *command,
-                     bool (*progress)(const char *line, char *ret, size_t size),
-                     hf_driver_reply_fn send, void *user, struct hf_error *error);
-
-/* The same for work other than building a replica. */
 struct hf_copy_task {
     const char *doing, *verb; /* for messages: "rewinding", and "rewind" after "cannot" */
     bool (*progress)(const char *line, char *ret, size_t size);
