@@ -13,10 +13,12 @@ from typing import Any
 from . import REPOSITORY, database
 from .client import RowClient
 from .evidence import keep
+from .witness_host import WitnessHost
 from .world import RESTORE_S, World, expect
 from holdfast_lab import DeadlineMissed, wait_until
 
 YAML = REPOSITORY / "test/lab/replicated.yaml"
+PAIR = REPOSITORY / "test/lab/replicated-pair.yaml"
 HOME = "/var/lib/postgresql"
 DATA = f"{HOME}/orders"
 ADDRESS = "10.77.0.100"
@@ -58,6 +60,14 @@ class ReplicatedWorld(World):
         self.cluster.apply(self.yaml, "db1", "--yes")
         for node in self.lab.nodes:
             node.run(f"rm -rf {DATA} {DATA}.* /etc/postgresql/*/orders")
+
+
+class ReplicatedPairWorld(ReplicatedWorld):
+    def form_cluster(self) -> None:
+        self.host = WitnessHost(self.lab, self.folder)
+        self.host.start()
+        self.host.certify(self.cluster.name)
+        super().form_cluster()
 
 
 class Replicated:

@@ -174,3 +174,24 @@ def test_replicated_new_database_without_address(world):
     expect(found.stdout.strip() == world.lab[second].address("public"), f"a client finds the new primary: {found}")
     orders.run("resume", first)
     orders.wait_healthy()
+
+
+def test_replicated_members_change(world):
+    """A third member is added and becomes the primary. The first is removed, and later added with its old data."""
+    orders = Replicated(world, more="    owners: {possible: [db1, db2]}\n").begin()
+
+    def set_members(*nodes):
+        orders.more = f"    owners: {{possible: [{', '.join(nodes)}]}}\n"
+        world.cluster.apply(orders.yaml(), "db2", "--yes")
+        orders.wait_healthy()
+        expect(set(orders.members()) == set(nodes), f"the members are on {nodes}")
+    with orders.rows() as client:
+        set_members(*NODES)
+        orders.run("move", "orders", "db3")
+        orders.run("offline", "orders@db1", "--yes")
+        set_members("db2", "db3")
+        world.in_node("db1", f"test -s {DATA}/PG_VERSION")
+        _fail_over(orders, client, orders.kill)
+        orders.sql("CREATE TABLE later AS SELECT 1 AS n")
+        set_members(*NODES)
+        _wait_value(orders, "SELECT n FROM later", "1")
