@@ -191,6 +191,26 @@ static void object_to_unreservable(struct objections *all, const struct hf_disk_
     }
 }
 
+/* Holdfast finds and handles a mount at the configured path. Any other would be a second writer. */
+static void object_to_mounted(struct objections *all, const struct hf_disk_claim *claim)
+{
+    const struct hf_spec *spec = all->input->spec;
+    uint16_t old = hf_spec_find_instance(all->before, claim->user);
+    if (claim->instance == HF_INSTANCE_NONE ||
+        (old != HF_INSTANCE_NONE && has_device(&all->before->instances[old], claim->device)))
+        return;
+    const struct hf_disk_spec *disk = spec->instances[claim->instance].disks;
+    while (strcmp(disk->device, claim->device) != 0)
+        disk++;
+    for (unsigned n = 0; n < HF_NODES_MAX && disk->mount[0] && disk->type != HF_FS_NFS; n++) {
+        const json_t *entry = hf_volume_mount(all->input->facts[n], "mounts", disk);
+        if (entry && claim->nodes >> n & 1 && !hf_json_is(entry, "mount", disk->mount))
+            hf_strbuf_addf(&all->refused, "  %s of %s is mounted at %s on %s: unmount it first\n",
+                           claim->device, claim->user, hf_json_text(entry, "mount"),
+                           spec->nodes[n].name);
+    }
+}
+
 /* ---- Together ---- */
 
 static int answer(const struct objections *all, bool force)
@@ -234,6 +254,7 @@ int hf_admit_disks(const char *verb, const struct hf_spec *before,
             object_to_name(&all, &claims[c]);
             object_to_unshared(&all, &claims[c]);
             object_to_unreservable(&all, &claims[c]);
+            object_to_mounted(&all, &claims[c]);
         }
     int code = answer(&all, force);
     hf_strbuf_release(&all.refused);

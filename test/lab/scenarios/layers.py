@@ -64,6 +64,9 @@ def test_layouts_are_validated(world):
     refused(with_disk("/dev/mixed/data"), "1 of 2")
     refused(with_disk("10.77.2.2:/absent"), "/absent")
     world.shell(owner, "lvremove -y vg-lvm/other; vgremove -y mixed; pvremove $LUN3; losetup -D")
+    world.shell("db3", "mkfs.ext4 -qF $LUN3; mkdir -p /srv/forgotten; mount $LUN3 /srv/forgotten")
+    refused(with_disk("$LUN3"), "/srv/forgotten on db3")
+    world.shell("db3", "umount /srv/forgotten; wipefs -qa $LUN3")
 
     world.lab["db2"].put("wrong", KEY, 0o600)
     expect(findings(world, "db1", "storage.layers", "fail"), "a wrong key is found before a failover")
