@@ -241,9 +241,10 @@ static inline void run_until(bool (*done)(void))
     uv_timer_start(&timer, out_of_time, DEADLINE_MS, 0);
     while (!done() && !expired)
         uv_run(&loop, UV_RUN_ONCE);
+    bool reached = done(); /* closing the timer runs the loop, which can queue more messages */
     uv_close((uv_handle_t *)&timer, NULL);
     uv_run(&loop, UV_RUN_NOWAIT);
-    assert_true(done());
+    assert_true(reached);
 }
 
 static inline void ask(unsigned n)
