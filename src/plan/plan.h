@@ -29,6 +29,7 @@ struct hf_plan_node {
     bool up;                        /* it votes */
     bool frail;                     /* but not after another one is lost */
     bool in_service;                /* up, and not drained or quarantined: it may carry */
+    bool members_only;              /* quarantined: it runs only members of replicated instances */
     int64_t capacity[HF_RESOURCES]; /* 0 = not known: not limited */
     uint8_t measured; /* bit = enum hf_resource: not stated, and placement ignores it */
 };

@@ -51,9 +51,23 @@ static bool blocks_commits(const struct hf_plan_instance *group, struct members 
     return running <= group->required && running < members.wanted;
 }
 
+/* A member has no other node to go to, so it stays on a quarantined one. */
+static void place_quarantined(const struct hf_plan_input *input, uint64_t lost, int8_t *place)
+{
+    for (unsigned i = 0; i < input->n_instances; i++) {
+        const struct hf_plan_instance *one = &input->instances[i];
+        if (!hf_plan_is_member(input, i) || !one->wanted || !(one->owners & ~lost))
+            continue;
+        int n = __builtin_ctzll(one->owners);
+        if (input->nodes[n].members_only && !input->nodes[n].in_service)
+            place[i] = (int8_t)n;
+    }
+}
+
 void hf_plan_place_groups(const struct hf_plan_input *input, uint64_t lost, const int8_t *from,
                           int8_t *place)
 {
+    place_quarantined(input, lost, place);
     for (unsigned i = 0; i < input->n_instances; i++) {
         const struct hf_plan_instance *group = &input->instances[i];
         if (!hf_plan_is_group(input, i) || !group->wanted)

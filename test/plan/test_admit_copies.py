@@ -38,7 +38,7 @@ class Required(test_admit.Case):
 
 
 class Maintenance(unittest.TestCase):
-    def exit_codes(self, more="", lagging=(), drained=(), nodes=test_admit.NODES):
+    def exit_codes(self, more="", lagging=(), drained=(), nodes=test_admit.NODES, quarantined=()):
         """Returns the exit codes of draining the primary, of draining a replica, and of starting a patch run."""
         text = test_admit.cluster_yaml(left_out=test_admit.HOME) + (
             "  orders:\n    storage: replicated\n    engine: {type: postgresql, data: /srv/orders}\n"
@@ -50,6 +50,8 @@ class Maintenance(unittest.TestCase):
                     "copy": {"safe": node in safe, "safe_copies": len(safe), "wanted": len(nodes) - 1}}
                    for node in nodes]
         status = test_admit.status_of(drained=drained)
+        for node in status["nodes"]:
+            node["quarantined"] = node["name"] in quarantined
         status["cluster"].update(quorate=True, votes=3)
         status["instances"] = [{"name": "orders", "owner": "db1", "members": members, **online}]
         with tempfile.TemporaryDirectory() as folder, test_admit.Daemon(folder, text, status) as daemon:
@@ -58,6 +60,9 @@ class Maintenance(unittest.TestCase):
 
     def test_three_synchronized_members_need_no_confirmation(self):
         self.assertEqual(self.exit_codes(), 3 * [test_admit.OK])
+
+    def test_a_member_on_a_quarantined_node_still_counts(self):
+        self.assertEqual(self.exit_codes(quarantined=["db3"])[1], test_admit.OK)
 
     def test_greater_risks_need_confirmation(self):
         for case in ({"lagging": ["db3"]}, {"nodes": ["db1", "db2"]}):

@@ -78,8 +78,9 @@ static void take_node(const json_t *json, struct hf_plan_input *input)
                                  input->nodes[n].capacity);
     input->nodes[n].measured = input->measured_counts ? 0 : taken;
     input->nodes[n].up = hf_json_is(json, "state", "up");
-    input->nodes[n].in_service =
-        input->nodes[n].up && !hf_json_bool(json, "drained") && !hf_json_bool(json, "quarantined");
+    bool usable = input->nodes[n].up && !hf_json_bool(json, "drained");
+    input->nodes[n].members_only = usable && hf_json_bool(json, "quarantined");
+    input->nodes[n].in_service = usable && !input->nodes[n].members_only;
 }
 
 static void take_copy(const json_t *copy, struct hf_plan_input *input, unsigned i)
