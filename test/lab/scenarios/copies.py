@@ -291,3 +291,10 @@ def test_copy_set_up_with_slips(world):
                "status gives a reason")
     expect("copy-defied" in happened(), f"the reason is a setting of the primary: {happened()}")
     family.wait_warning("copy-amiss", "orders", "synchronous_commit")
+    family.sql("ALTER DATABASE postgres SET synchronous_commit = local")
+    family.sql("SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE query LIKE 'EXECUTE look%'")
+    wait_until(lambda: family.sql("SELECT 'back' FROM pg_stat_activity WHERE query LIKE 'EXECUTE look%'"), SOON_S,
+               "the monitoring session starts with the database's setting")
+    family.sql("ALTER SYSTEM RESET synchronous_commit")
+    family.sql("ALTER DATABASE postgres RESET synchronous_commit; SELECT pg_reload_conf()")
+    family.wait_safe("orders-copy")

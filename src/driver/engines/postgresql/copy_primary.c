@@ -110,7 +110,8 @@ static bool connect_to(struct lead *lead)
     bool reloads = !changed || hf_postgresql_signal(lead->request, SIGHUP);
     if (!hf_postgresql_own_session(lead->request, &lead->main, hf_monotonic_ms() + ASK_MS))
         return false;
-    lead->reloaded_ms = 0;
+    if (changed || lead->facts[WAITS])
+        lead->reloaded_ms = 0;
     hf_postgresql_limits_tell(&lead->main, lead->raised, sizeof(lead->raised));
     return lead->main.pg && (reloads || ask(lead, "SELECT pg_reload_conf()")) &&
            ask(lead, "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE "
@@ -290,6 +291,9 @@ static uint64_t one_round(struct lead *lead, bool all)
 {
     const struct hf_driver_copy *copy = &lead->request->copy;
     uint8_t spared = 0;
+    /* A session keeps the synchronous_commit of its role or database even after a RESET. */
+    if (!lead->facts[WAITS] && (all || !(lead->reply.copies.said & HF_SAID_DEFIED)))
+        hf_connection_close(&lead->main);
     all |= !lead->main.pg;
     lead->reply.copies.held = 0;
     if ((!lead->main.pg && !connect_to(lead)) || !look(lead, all))
