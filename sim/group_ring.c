@@ -149,7 +149,7 @@ static uint64_t unseen(struct sim_world *world, uint64_t set, uint64_t processes
     for (uint8_t m = 0; m < SIM_NODES; m++) {
         const struct sim_node *node = &world->node[m];
         uint64_t others = set & ~sim_bit(m);
-        if (!(set & sim_bit(m)) || processes & sim_bit(m) || !others || !node->daemon || node->ring)
+        if (!(set & sim_bit(m)) || processes & sim_bit(m) || !others || node->ring)
             continue;
         uint32_t r = world->node[__builtin_ctzll(others)].ring;
         bool one = r && world->ring[r].members & sim_bit(m);
@@ -161,7 +161,7 @@ static uint64_t unseen(struct sim_world *world, uint64_t set, uint64_t processes
             one &= world->node[n].ring == r && view & sim_bit(m);
         }
         struct sim_rng own = {world->now ^ (uint64_t)m << 56};
-        if (one && sim_chance(&own, 300))
+        if (one && (node->leaves_unseen || (node->daemon && sim_chance(&own, 300))))
             return sim_bit(m);
     }
     return 0;

@@ -140,6 +140,8 @@ static const struct directed {
     {HF_PLANT_CREATED_UNSURVEYED, sim_replicated_stories},
     {HF_PLANT_FULL_PRIMARY_KEPT, sim_replicated_stories},
     {HF_PLANT_RECOPY_WITHOUT_PRIMARY, sim_replicated_stories},
+    {HF_PLANT_PROMOTED_FOLLOWS, sim_replicated_stories},
+    {HF_PLANT_MISSED_RING_IGNORED, sim_replicated_stories},
     {HF_PLANT_ANY_MEMBER_ELECTED, sim_replicated_stories},
     {HF_PLANT_FURTHEST_IGNORED, sim_replicated_stories},
     {HF_PLANT_RESTARTED_TRUSTED, sim_replicated_stories},

@@ -130,6 +130,26 @@ static void daemon_returns(struct sim_world *world, unsigned variant)
     pass(world, 5000);
 }
 
+/* The old primary resumes as Corosync restarts on the new one, whose daemon starts later. */
+static void resumes_unaware(struct sim_world *world, unsigned variant)
+{
+    sim_freeze(world, 0);
+    world->node[0].paused = true; /* its clock stops too */
+    uint16_t primary = serves_after(world, 2500);
+    uint8_t node = (uint8_t)(primary - 1);
+    sim_power_off(world, (uint8_t)(3 - node));
+    sim_group_stop(world, node);
+    sim_daemon_kill(world, node);
+    world->node[node].leaves_unseen = true;
+    pass(world, 1500);
+    sim_group_start(world, node);
+    sim_thaw(world, 0);
+    pass(world, 500 + 300 * variant);
+    sim_daemon_start(world, node);
+    pass(world, 30000);
+    expect(world, hf_copy_leader(sim_state_of(world), 0) == primary, "the promotion stands");
+}
+
 static void only_outdated_left(struct sim_world *world, unsigned variant)
 {
     world->family->member[2].cut = true;
@@ -233,6 +253,7 @@ static const struct {
     {"a recent snapshot", recent_snapshot, {TRIO, .preferred = 2}},
     {"an election is forgotten", election_forgotten, {DUO, .nodes = 3}},
     {"a daemon returns", daemon_returns, {DUO, .nodes = 3}},
+    {"a paused primary resumes", resumes_unaware, {TRIO, .preferred = 2}},
     {"only an outdated member is left", only_outdated_left, {DUO, .nodes = 3}},
     {"two nodes take turns", pair_takes_turns, {DUO, .nodes = 2, .witness_host = true}},
     {"one of two nodes is forced", pair_is_forced, {DUO, .nodes = 2, .witness_host = true}},
@@ -259,10 +280,11 @@ unsigned sim_replicated_stories(struct sim_world *world)
             return 1;
         }
     }
-    static const uint64_t regressions[] = {1228354916, 1228585277};
+    static const uint64_t regressions[] = {1228354916, 1228585277, 1232527858};
     const uint64_t known = sizeof(regressions) / sizeof(regressions[0]);
     for (uint64_t k = 0; k < 1024 + known && !world->violation[0]; k++) {
-        uint64_t seed = k < 1024 ? k / 16 * SIM_FAMILY_ALIKE + k % 16 : regressions[k - 1024];
+        uint64_t drawn = k - known;
+        uint64_t seed = k < known ? regressions[k] : drawn / 16 * SIM_FAMILY_ALIKE + drawn % 16;
         sim_replicated_run(world, seed);
         if (world->violation[0])
             printf("     copies --replicated --seed %llu: %s\n", (unsigned long long)seed,

@@ -197,6 +197,7 @@ struct sim_node {
     bool paused;                /* frozen, and its clock with it */
     uint64_t stood_us, woke_us; /* its clock has lost so much lately, until then */
     uint64_t life;              /* raised with each loss of power */
+    bool leaves_unseen;         /* scripted: Corosync never reports that its daemon left */
     uint64_t corosync_life;
     uint64_t incarnation; /* of the daemon */
     uint64_t wake_guard;

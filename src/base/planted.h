@@ -170,6 +170,8 @@
     X(COPY_MOVES_PRIMARY, 0, "a primary is moved to make room for its copy")                       \
     X(FEW_TRUST_STATE, 0,                                                                          \
       "too few to know the newest state wait only for the copies safe in theirs")                  \
+    X(PROMOTED_FOLLOWS, 0, "a server that may already be promoted gets a replica's settings")      \
+    X(MISSED_RING_IGNORED, 0, "a node that missed a ring trusts its old list of members")          \
     X(ANY_COPY_PROMOTED, 0, "a copy that is not safe is promoted by itself")                       \
     X(SOURCE_NOT_STOPPED, 0, "a copy is promoted while its source is still reached")               \
     X(LOST_SOURCE_NOT_AWAITED, 0,                                                                  \

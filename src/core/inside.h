@@ -36,6 +36,7 @@ struct hf_core {
     uint64_t connections; /* how often the connection to it was lost: whoever lost it begins anew */
     struct hf_event_membership membership;
     struct hf_event_quorum quorum;
+    uint64_t settled_seq;                 /* number of the last ring that settled */
     uint64_t ring_since_ms[HF_NODES_MAX]; /* a computer is in the ring since then */
     uint64_t quorum_since_ms; /* this node has quorum without a break since then; 0 = it has not */
     uint64_t quorum_lost_ms;  /* 0 = in a regime, with quorum */

@@ -112,6 +112,13 @@ static void watch_copies(struct hf_core *core, uint16_t i, uint8_t role)
     struct hf_local *local = &core->local[i];
     if (role == HF_COPY_PRIMARY && may_be_outdated(core, i))
         return; /* its server is let off nobody */
+    /* The decision that ends this wait is not synced, so the server may already be the primary.
+     * With a replica's settings it would acknowledge commits alone. */
+    if (role == HF_COPY_FOLLOWS && core->state.instances[i].copy.turn == HF_TURN_PROMOTED &&
+        !HF_PLANTED(PROMOTED_FOLLOWS)) {
+        hf_emit_cancel(core, &local->copy.id);
+        return;
+    }
     if (local->copy.subject != subject(core, i, role) || role == HF_COPY_NONE ||
         local->copy.switchover != hf_copy_switchover(&core->state, i))
         hf_emit_cancel(core, &local->copy.id);

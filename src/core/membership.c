@@ -30,6 +30,7 @@
 
 #define HELLO_WAIT_MS 2000u /* members that do not answer in this time are left out at first */
 #define AGAIN_MS 500u       /* a member that is left out says so again after this time */
+#define RING_STEP 4U        /* Corosync's increment from one ring number to the next */
 
 static bool same_ring(const struct hf_ring *a, const struct hf_ring *b)
 {
@@ -357,6 +358,20 @@ static void note_changes(struct hf_core *core, const struct hf_event_membership 
     }
 }
 
+/*
+ * After a gap in the ring numbers, a majority may have made decisions without this node, and
+ * Corosync may not have reported that one of them left. A new epoch would outrank those decisions,
+ * so the remaining members compare their states first.
+ */
+static bool missed_ring(const struct hf_core *core)
+{
+    uint64_t up = hf_up_nodes(core);
+    return core->sync == HF_SYNC_REGIME &&
+           core->membership.ring.seq > core->settled_seq + RING_STEP && core->state.members & ~up &&
+           hf_count_bits(up) > 1 && hf_enough_nodes(up, hf_state_voters(&core->state)) &&
+           !HF_PLANTED(MISSED_RING_IGNORED);
+}
+
 void hf_membership_event(struct hf_core *core, const struct hf_event_membership *membership)
 {
     uint64_t before = core->membership.members;
@@ -377,6 +392,12 @@ void hf_membership_event(struct hf_core *core, const struct hf_event_membership 
     }
     if (came || (gone && core->sync == HF_SYNC_REGIME && !hf_up_nodes(core)))
         hello_start(core);
+    if (membership->settled && missed_ring(core)) {
+        core->connections++; /* members that saw no gap answer too */
+        hf_hello_again(core);
+    }
+    if (membership->settled)
+        core->settled_seq = membership->ring.seq;
     HF_ASSERT(hf_sync_holds(core));
     if (core->sync != HF_SYNC_HELLO || !membership->settled)
         return;
