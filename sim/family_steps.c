@@ -64,6 +64,10 @@ static void stream_begins(struct sim_world *world, uint8_t n, const struct hf_ac
     server->said = UINT32_MAX;
     for (unsigned k = 0; k < HF_MEMBERS_MAX; k++)
         server->kept_up_us[k] = world->now;
+    if (action->copy.role == HF_COPY_FOLLOWS && server->role == HF_COPY_PRIMARY &&
+        sim_server_runs(world, n, action->instance))
+        sim_violation(world, "I2: the primary server on %s gets a replica's settings",
+                      sim_node_name(world, n));
     if (action->copy.role != HF_COPY_PRIMARY)
         return;
     if (sim_chance(&world->rng, 600)) {

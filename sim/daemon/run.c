@@ -13,7 +13,7 @@
 #define OPERATIONS_MAX 6U
 #define CALM_S 100U        /* exceeds the modules' timeouts */
 #define RENEWAL_MAX_S 900U /* isolated nodes find a common key by chance */
-#define PLANTED_SEEDS 600U
+#define PLANTED_SEEDS 1500U
 
 enum operation { MOVE, SHUTDOWN, RESTORE_POINT, RENEW_KEY, OPERATIONS };
 
