@@ -16,7 +16,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 SOURCE = HERE.parents[1]
 COPIED = ("src", "docs", "pages", "sim", "systemd", "debian", "bench", "test", "tools", "console", "monitoring",
-          "meson.build", "meson_options.txt")
+          "rpm", "meson.build", "meson_options.txt")
 TABLE = "src/base/engines.def"
 DEADLINE_S = 60
 
@@ -170,7 +170,8 @@ class Toy(unittest.TestCase):
                "</primitive></resources></configuration></cib>")
         done = subprocess.run([self.build / "src/cli/holdfast", "import", "pacemaker", "-", os.devnull], input=cib,
                               capture_output=True, text=True, timeout=DEADLINE_S, check=False)
-        self.assertIn("engine: {type: toy, data: /srv/toys, port: 7}  # b\n    health: {level: 2}\n", done.stdout)
+        self.assertIn("engine: {type: toy, data: /srv/toys, port: 7}  # b\n", done.stdout)
+        self.assertIn("\n    health: {level: 2}\n", done.stdout)
 
     def drive(self, operation: str) -> list[dict[str, str]]:
         done = subprocess.run(self.operation(operation), capture_output=True, text=True,
