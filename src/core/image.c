@@ -168,9 +168,21 @@ static bool rooms_valid(const struct hf_core *core)
            (!core->outgoing.active || hf_spec_image_valid(&core->outgoing.spec));
 }
 
+/* These flags select what else is checked, so every reader must agree on their values. */
+static bool flags_valid(const struct hf_core *core)
+{
+    const bool *flags[] = {&core->receiving,       &core->stage.active, &core->stage.broken,
+                           &core->outgoing.active, &core->synced_self,  &core->behind};
+    for (size_t k = 0; k < sizeof(flags) / sizeof(flags[0]); k++) {
+        if (*(const uint8_t *)flags[k] > 1)
+            return false;
+    }
+    return true;
+}
+
 bool hf_core_image_valid(const struct hf_core *core)
 {
-    return !core->out && config_valid(&core->config) && state_valid(&core->state) &&
-           local_valid(core) && queue_valid(core) && rooms_valid(core) && hf_marks_hold(core) &&
-           hf_sync_holds(core);
+    return !core->out && flags_valid(core) && config_valid(&core->config) &&
+           state_valid(&core->state) && local_valid(core) && queue_valid(core) &&
+           rooms_valid(core) && hf_marks_hold(core) && hf_sync_holds(core);
 }
