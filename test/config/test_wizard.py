@@ -23,6 +23,7 @@ HERE = Path(__file__).resolve().parent
 FACTS = json.loads((HERE.parent / "validate/facts.json").read_text())["facts"][:3]
 for one in FACTS:
     one["virtual"] = []         # there is no instance yet
+    one["mounts"] = [mount for mount in one["mounts"] if not mount["mount"].startswith("/srv/")]
 for disk in (disk for node in FACTS for disk in node["disks"]):
     disk.pop("content", None)       # setup reads it here, where none of them is
 NOT_NOW = 14
