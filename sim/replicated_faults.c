@@ -154,6 +154,8 @@ static struct sim_fault draw_fault(struct sim_rng *rng)
     fault.a = sim_chance(rng, 400) ? 0 : sim_between(rng, 1, 4);
     fault.b = sim_random(rng) >> 16;
     fault.lasts = sim_between(rng, 50, sim_chance(rng, 500) ? 3000 : 16000) * SIM_MS;
+    if (fault.kind == RESTORED) /* restoring and booting a host outlasts failure detection */
+        fault.lasts += 2 * SIM_S;
     return fault;
 }
 
