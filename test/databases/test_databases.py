@@ -350,7 +350,7 @@ class SqlServer(unittest.TestCase):
 
     def test_ipv6_is_a_property_of_jdbc(self):
         text = HEAD.replace("127.0.0.0/24", "fd00:77::/64").replace("127.0.0.1", "fd00:77::1")
-        row = rows(text + instance("six", ["d"], engine="sqlserver", address="fd00:77::64"))[0]
+        row = rows(text + instance("six", ["d"], engine="sqlserver", address='["fd00:77::64", "fd00:77::65"]'))[0]
         self.assertRegex(row["jdbc"], "^jdbc:sqlserver://;serverName=fd00:77::64;portNumber=1433;databaseName=d;")
         self.assertEqual(dotnet(row["dotnet"])["Server"], "tcp:fd00:77::64,1433")
 

@@ -186,7 +186,7 @@ def resource_limits(server):
     with _configured(server, "prlimit --nofile=1024:4096"):
         server.start()
         yield "its open file limits after a start with 1024 (soft) and 4096 (hard)", ANY, server.node.run(
-            f"prlimit --nofile --noheadings -o SOFT,HARD --pid {max(server.processes())}").out.split()
+            f"grep '^Max open files' /proc/{max(server.processes())}/limits").out.split()[3:5]
 
 
 def agent(server):
