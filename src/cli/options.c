@@ -11,6 +11,9 @@
 #define TIMEOUT_S 120
 #define DAY_S 86400
 
+#define OWN_MAX 16
+#define OWN_FIRST 0x101 /* distinct values let getopt find ambiguous abbreviations */
+
 static const struct option all_options[] = {
     {"json", no_argument, NULL, HF_OPTION_JSON},
     {"watch", no_argument, NULL, HF_OPTION_WATCH},
@@ -165,23 +168,44 @@ static unsigned short_option(int letter)
 int hf_options_parse(int argc, char **argv, unsigned accepted, int arguments_min, int arguments_max,
                      const char *wanted, struct hf_options *ret)
 {
+    return hf_options_parse_own(argc, argv, accepted, NULL, arguments_min, arguments_max, wanted,
+                                ret);
+}
+
+int hf_options_parse_own(int argc, char **argv, unsigned accepted, const struct hf_own_option *own,
+                         int arguments_min, int arguments_max, const char *wanted,
+                         struct hf_options *ret)
+{
+    struct option table[OWN_MAX + sizeof(all_options) / sizeof(all_options[0])];
+    int count = 0;
+    for (; own && count < OWN_MAX && own[count].name; count++)
+        table[count] =
+            (struct option){own[count].name, own[count].value ? required_argument : no_argument,
+                            NULL, OWN_FIRST + count};
+    memcpy(table + count, all_options, sizeof(all_options));
     *ret = (struct hf_options){.timeout_s = TIMEOUT_S};
     opterr = 0;
     optind = 0; /* glibc: start anew */
     for (;;) {
         int index = -1;
-        int option = getopt_long(argc, argv, ":fn:yw", all_options, &index);
+        int option = getopt_long(argc, argv, ":fn:yw", table, &index);
         if (option == -1)
             break;
         if (option == ':')
             return hf_answer_usage(argv[0], "%s requires a value", argv[optind - 1]);
         if (option == '?')
             return hf_answer_usage(argv[0], "unknown option '%s'", argv[optind - 1]);
+        if (index >= 0 && index < count) {
+            if (own[index].value)
+                *own[index].value = optarg;
+            else
+                *own[index].flag = true;
+            continue;
+        }
         unsigned bit = index >= 0 ? (unsigned)option : short_option(option);
         if (!(bit & accepted))
             return hf_answer_usage(argv[0], "unknown option '%s%s'", index >= 0 ? "--" : "-",
-                                   index >= 0 ? all_options[index].name
-                                              : (char[]){(char)option, 0});
+                                   index >= 0 ? table[index].name : (char[]){(char)option, 0});
         int r = take_option(argv[0], bit, ret);
         if (r != 0)
             return r;

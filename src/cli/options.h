@@ -85,4 +85,16 @@ struct hf_options {
 int hf_options_parse(int argc, char **argv, unsigned accepted, int arguments_min, int arguments_max,
                      const char *wanted, struct hf_options *ret);
 
+/* A long option of one command. It sets either flag, or value if it takes one. */
+struct hf_own_option {
+    const char *name; /* without the dashes; NULL ends the list */
+    bool *flag;
+    const char **value;
+};
+
+/* The same with up to 16 options of the command's own, which replace common ones of that name. */
+int hf_options_parse_own(int argc, char **argv, unsigned accepted, const struct hf_own_option *own,
+                         int arguments_min, int arguments_max, const char *wanted,
+                         struct hf_options *ret);
+
 #endif
