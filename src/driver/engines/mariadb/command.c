@@ -57,6 +57,15 @@ bool hf_mariadb_find_setting(const char *settings, const char *key, char *ret, s
     return found;
 }
 
+/* YAML libraries write on and off as true and false, which enumerations such as event_scheduler
+ * reject. Boolean options accept both spellings. */
+static const char *option_value(const char *value)
+{
+    if (strcasecmp(value, "true") == 0)
+        return "ON";
+    return strcasecmp(value, "false") == 0 ? "OFF" : value;
+}
+
 static int add_settings(const char *settings, struct hf_server_command *command,
                         struct hf_error *error)
 {
@@ -73,7 +82,7 @@ static int add_settings(const char *settings, struct hf_server_command *command,
             return -EINVAL;
         }
         if (!hf_is_secret(setting.key, setting.value) &&
-            !hf_server_add(command, "--%s=%s", setting.key, setting.value)) {
+            !hf_server_add(command, "--%s=%s", setting.key, option_value(setting.value))) {
             hf_error_set(error,
                          "too many settings for the server's command line; move some to my.cnf");
             return -EINVAL;
