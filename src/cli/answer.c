@@ -8,6 +8,7 @@
 
 #include "base/json.h"
 #include "cli/control_client.h"
+#include "cli/result.h"
 #include "cli/verbs.h"
 
 #define AGAIN_MS 200
@@ -22,7 +23,7 @@ int hf_answer_exit(const char *code)
         {"not-permitted", HF_EXIT_NOT_PERMITTED}, {"no-quorum", HF_EXIT_NO_QUORUM},
         {"not-enough-nodes", HF_EXIT_NO_QUORUM},  {"no-corosync", HF_EXIT_NO_QUORUM},
         {"timed-out", HF_EXIT_TIMED_OUT},         {"bad-file", HF_EXIT_FILE},
-        {"not-accepted", HF_EXIT_NOT_CONFIRMED},
+        {"not-accepted", HF_EXIT_NOT_CONFIRMED},  {"no-daemon", HF_EXIT_UNREACHABLE},
     };
     for (size_t i = 0; i < sizeof(exits) / sizeof(exits[0]); i++)
         if (strcmp(code, exits[i].code) == 0)
@@ -79,7 +80,9 @@ int hf_answer_refused(const json_t *reply)
     struct hf_terminal plain = {0};
     hf_answer_render(error, &plain, &out);
     (void)fputs(out.data, stderr);
-    return hf_answer_exit(hf_json_text(error, "code"));
+    int code = hf_answer_exit(hf_json_text(error, "code"));
+    hf_result_error(error, code);
+    return code;
 }
 
 bool hf_answer_again(json_t **reply, unsigned *tries)
@@ -173,6 +176,12 @@ int hf_answer_print_json(const json_t *reply)
 int hf_answer_print(const struct hf_strbuf *out)
 {
     return written(fputs(out->data, stdout) >= 0 && fflush(stdout) == 0 && hf_strbuf_ok(out));
+}
+
+int hf_answer_dry_run(bool json, bool would_change)
+{
+    hf_result_would_change(would_change);
+    return written(json || (puts("Dry run: nothing was changed.") >= 0 && fflush(stdout) == 0));
 }
 
 int hf_answer_list(json_t *request, bool json, hf_answer_show_fn show)

@@ -54,6 +54,11 @@ int hf_answer_exit(const char *code);
 /* Prints the reply's data as JSON; complains when it could not be written. */
 int hf_answer_print_json(const json_t *reply);
 
+#define HF_ANSWER_UNCHANGED "unchanged: the cluster is already in the requested state."
+
+/* Ends the output of a dry run and records its prediction. Returns the exit code. */
+int hf_answer_dry_run(bool json, bool would_change);
+
 /* Prints what was rendered; complains when it could not be written. */
 int hf_answer_print(const struct hf_strbuf *out);
 

@@ -14,6 +14,8 @@
 #include "base/clock.h"
 #include "base/encoding.h"
 #include "base/json.h"
+#include "cli/result.h"
+#include "daemon/control/verbs.h"
 
 #define DEFAULT_SOCKET "/run/holdfast/control.sock"
 #define REPLY_MAX (64u << 20)
@@ -25,6 +27,7 @@ struct client {
     char *buffer;
     size_t length, room, searched;
     struct hf_error *error;
+    bool sent, accepted;
 };
 
 static const char *socket_path(void)
@@ -225,6 +228,7 @@ static int converse(struct client *client, const json_t *request, hf_client_line
     }
     if (r == 0)
         r = send_request(client, request);
+    client->sent = r == 0;
     while (r == 0) {
         json_t *line = NULL;
         r = next_line(client, &line);
@@ -234,11 +238,28 @@ static int converse(struct client *client, const json_t *request, hf_client_line
             *ret_reply = line;
             return 0;
         }
+        client->accepted |= hf_json_is(line, "event", "accepted");
         if (on_line && !on_line(user, line))
             r = HF_CLIENT_STOPPED;
         json_decref(line);
     }
     return r;
+}
+
+/* A request without a reply counts as a change, because it may still take effect. */
+static bool made_change(const struct client *client, const json_t *request, const json_t *reply)
+{
+    const struct hf_control_verb_row *row = hf_control_verb_find(hf_json_text(request, "verb"));
+    if (!row || !client->sent || hf_json_bool(request, "dry_run"))
+        return false;
+    ptrdiff_t verb = row - hf_control_verbs;
+    if (row->effect == HF_VERB_READS || verb == HF_CONTROL_SUBSCRIBE || verb == HF_CONTROL_FACTS ||
+        verb == HF_CONTROL_TRIAL || verb == HF_CONTROL_TEST_ALERTS)
+        return false;
+    if (hf_json_bool(reply, "ok"))
+        return !json_is_false(json_object_get(json_object_get(reply, "data"), "changed"));
+    return !reply || client->accepted ||
+           hf_json_is(json_object_get(reply, "error"), "code", "timed-out");
 }
 
 int hf_control_stream(const json_t *request, int wait_ms, hf_client_line on_line, void *user,
@@ -247,6 +268,8 @@ int hf_control_stream(const json_t *request, int wait_ms, hf_client_line on_line
     struct client client = {.fd = -1, .error = error};
     client.until_ms = wait_ms < 0 ? FOR_EVER : hf_monotonic_ms() + (uint64_t)wait_ms;
     int r = converse(&client, request, on_line, user, ret_reply);
+    if (made_change(&client, request, r == 0 ? *ret_reply : NULL))
+        hf_result_changed();
     if (r < 0)
         hf_error_set(error, "cannot communicate with holdfastd: %s", strerror(-r));
     if (client.fd >= 0)

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "cli/exits.h"
+#include "cli/result.h"
 #include "cli/verbs.h"
 
 #define NAME "holdfast-all"
@@ -31,6 +32,7 @@ static int elsewhere(int argc, char **argv)
     *strrchr(own, '/') = '\0';
     words[0] = (char[]){"holdfast"};
     memcpy(words + 1, argv, (size_t)argc * sizeof(*words));
+    hf_result_pass_through();
     for (size_t p = 0; p < sizeof(places) / sizeof(places[0]); p++) {
         (void)snprintf(path, sizeof(path), "%s/%s", own, places[p]);
         (void)execv(path, words);

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "cli/exits.h"
+#include "cli/result.h"
 #include "cli/verbs.h"
 
 /* Wherever it stands; what follows -- is for somebody else. */
@@ -53,7 +54,7 @@ static int no_such_verb(const char *name)
     return HF_EXIT_USAGE;
 }
 
-int main(int argc, char **argv)
+static int run(int argc, char **argv)
 {
     const char *name = argc > 1 ? argv[1] : "help";
     if (strcmp(name, "--help") == 0 || strcmp(name, "-h") == 0)
@@ -69,4 +70,46 @@ int main(int argc, char **argv)
     if (argc < 2)
         return verb_help(1, help);
     return verb->run(argc - 1, argv + 1);
+}
+
+/* Accepts abbreviations, as getopt_long does. verb may be NULL. */
+static const struct hf_verb_option *find_option(const struct hf_verb *verb, const char *word)
+{
+    const struct hf_verb_option *found = NULL;
+    if (!verb || word[0] != '-')
+        return NULL;
+    for (const struct hf_verb_option *option = verb->options; option && option->name; option++) {
+        if (strcmp(word, option->name) == 0 ||
+            (option->letter && strcmp(word, option->letter) == 0))
+            return option;
+        if (strlen(word) > 2 && strncmp(word, option->name, strlen(word)) == 0)
+            found = option;
+    }
+    return found;
+}
+
+/* Runs before the command's own parser, so that usage errors are reported as JSON too. */
+static bool has_option(int argc, char **argv, const char *name)
+{
+    for (int i = 2; i < argc && strcmp(argv[i], "--") != 0; i++) {
+        const struct hf_verb_option *option = find_option(hf_verbs_find(argv[1]), argv[i]);
+        if (strcmp(option ? option->name : argv[i], name) == 0)
+            return true;
+        i += option && option->value;
+    }
+    return false;
+}
+
+int main(int argc, char **argv)
+{
+    if (!has_option(argc, argv, "--json"))
+        return run(argc, argv);
+    int rc = hf_result_begin();
+    if (rc < 0) {
+        (void)fprintf(stderr, "holdfast: cannot write the output: %s\n", strerror(-rc));
+        return HF_EXIT_REFUSED;
+    }
+    if (has_option(argc, argv, "--watch") || has_option(argc, argv, "--follow"))
+        hf_result_pass_through();
+    return hf_result_end(run(argc, argv));
 }

@@ -203,7 +203,7 @@ int hf_options_parse_own(int argc, char **argv, unsigned accepted, const struct 
             continue;
         }
         unsigned bit = index >= 0 ? (unsigned)option : short_option(option);
-        if (!(bit & accepted))
+        if (!(bit & (accepted | HF_OPTION_JSON)))
             return hf_answer_usage(argv[0], "unknown option '%s%s'", index >= 0 ? "--" : "-",
                                    index >= 0 ? table[index].name : (char[]){(char)option, 0});
         int r = take_option(argv[0], bit, ret);

@@ -8,7 +8,7 @@
 
 /* What a verb takes; a set. */
 enum hf_option {
-    HF_OPTION_JSON = 1,
+    HF_OPTION_JSON = 1, /* accepted by every command; see result.h */
     HF_OPTION_WATCH = 2,
     HF_OPTION_FORCE = 4,
     HF_OPTION_NO_WAIT = 8,

@@ -10,6 +10,14 @@
     {                                                                                              \
         "--json", NULL, NULL, "print the result as JSON"                                           \
     }
+#define PREVIEW                                                                                    \
+    {                                                                                              \
+        "--dry-run", NULL, NULL, "show the effect without changing anything"                       \
+    }
+#define IF_NEEDED(condition)                                                                       \
+    {                                                                                              \
+        "--if-needed", NULL, NULL, "succeed instead of failing if " condition                      \
+    }
 #define ALSO_PUBLIC                                                                                \
     {                                                                                              \
         "--public", NULL, NULL, "also allow the new node to join over the public network"          \
@@ -60,13 +68,18 @@
         {"--public", NULL, "ADDRESS", "this node's IP address in the public network"},             \
         {"--private", NULL, "ADDRESS", "this node's IP address in the private network, if any"},   \
         {"--timeout", NULL, "S", "wait at most S seconds for the node to be up (default 60)"},     \
+        IF_NEEDED("this host already has these names and addresses; start its cluster services "   \
+                  "if they are stopped"),                                                          \
+        PREVIEW, JSON_DATA,                                                                        \
     {                                                                                              \
         "--force", NULL, NULL,                                                                     \
             "proceed even if this host has a Holdfast or Corosync configuration; it is replaced"   \
     }
 
-#define MOVE_OPTIONS                                                                               \
-    OPTIONS(WAITING, FORCE(START_FAILS CWD_ON_DISK POOLER_FAILS "or if "), ADMITTED, ANYWAY)
+#define MOVING                                                                                     \
+    WAITING, FORCE(START_FAILS CWD_ON_DISK POOLER_FAILS "or if "), ADMITTED, ANYWAY, PREVIEW,      \
+        JSON_DATA
+#define MOVE_OPTIONS OPTIONS(IF_NEEDED("the instance is already online on NODE"), MOVING)
 #define RECOPY_OPTIONS                                                                             \
     OPTIONS({"--yes", "-y", NULL,                                                                  \
              "proceed without a prompt even if the data may contain commits that exist nowhere "   \

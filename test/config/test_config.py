@@ -279,7 +279,7 @@ class Set(unittest.TestCase):
             self.assertEqual((code, daemon.applied()), (OK, None))
             self.assertIn("nothing to change: box is already assigned to msgbox", out)
             _, out, _ = daemon.run("databases", "set", "box", "--instance", "msgbox", "--json")
-            self.assertEqual(json.loads(out), {"changes": []})
+            self.assertEqual(json.loads(out), {"changes": [], "changed": False})
 
     def test_dry_run_and_json(self):
         with Daemon() as daemon:

@@ -109,6 +109,12 @@ class Setup(unittest.TestCase):
                               env={"HOLDFAST_SOCKET": daemon.path, "PATH": "/usr/bin"})
         return done.returncode, done.stdout, done.stderr
 
+    def test_dry_run_and_json(self):
+        for options, changed in ((["--dry-run"], False), ([], True)):
+            with Cluster() as daemon:
+                code, out, err = self.setup_verb(daemon, "--yes", "--json", *options)
+            self.assertEqual((code, json.loads(out)["changed"], self.file.exists()), (OK, changed, changed), err)
+
     def test_what_it_proposes(self):
         with Cluster() as daemon:
             code, out, err = self.setup_verb(daemon, "--yes")

@@ -150,7 +150,7 @@ class Words(unittest.TestCase):
 
     def test_no_instance(self):
         self.assertEqual(of_file(HEAD.replace("instances:\n", ""), "--json")[1],
-                         '{\n  "databases": []\n}\n')
+                         '{\n  "databases": [],\n  "changed": false\n}\n')
         self.assertEqual(of_file(HEAD.replace("instances:\n", ""))[1], "no instances are configured\n")
 
     def test_refused(self):

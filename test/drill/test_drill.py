@@ -113,7 +113,7 @@ class Reports(unittest.TestCase):
     def test_json_is_the_report(self):
         path = self.report(scenario("power"))
         code, out, _ = drill("--report", path, "--json")
-        self.assertEqual((code, json.loads(out)), (OK, json.loads(path.read_text())))
+        self.assertEqual((code, json.loads(out)), (OK, {**json.loads(path.read_text()), "changed": False}))
 
     def test_what_is_no_report(self):
         path = self.folder / "other.json"

@@ -509,7 +509,7 @@ class Apply(Case):
         with self.daemon() as daemon:
             code, out, err = holdfast(daemon.path, "apply", "--json", path)
             answer = json.loads(out)
-            self.assertEqual((code, list(answer), daemon.acted()), (RULE, ["admission"], []))
+            self.assertEqual((code, list(answer), daemon.acted()), (RULE, ["admission", "changed", "error"], []))
             admission = answer["admission"]
             self.assertEqual((admission["checked"], admission["survive"], admission["effect"]),
                              (True, 1, "breaks-rule"))

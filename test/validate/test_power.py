@@ -82,6 +82,7 @@ class Power(unittest.TestCase):
         self.tried("db3 --yes", 1, "failed to turn the outlet off", "off 3\non 3\n")
 
     def test_nothing_is_risked(self):
+        self.tried("db3 --yes --dry-run --json", 0, '"would_change": true')
         self.tried("db3", 2, "--yes")
         self.tried("db9 --yes", 1, "db9 does not exist")
         self.tried("db1 --yes", 1, "on another node")

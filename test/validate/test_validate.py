@@ -356,7 +356,7 @@ class Validate(unittest.TestCase):
         """This node alone is looked at; here that is a node which is not in the configuration."""
         refusal = [{"ok": False, "error": {"code": "no-corosync", "text": "no corosync here"}}]
         code, out, err = self.in_cluster("--json", facts=refusal)
-        self.assertEqual((code, out), (7, ""))
+        self.assertEqual((code, list(json.loads(out))), (7, ["changed", "error"]))
         self.assertIn("cannot query the other nodes: no corosync here\n", err)
 
     def test_a_daemon_that_refuses(self):

@@ -9,6 +9,7 @@
 #include "cli/answer.h"
 #include "cli/force/command.h"
 #include "cli/force/force.h"
+#include "cli/result.h"
 #include "daemon/words/reply.h"
 
 struct wish {
@@ -150,6 +151,8 @@ int hf_force_command(int argc, char **argv)
                                "another force-quorum command is already running on this node");
     else
         code = run(&force, &wish, &plan, &begun);
+    if (begun)
+        hf_result_changed();
     (void)fflush(stdout);
     if (out >= 0)
         (void)dup2(out, STDOUT_FILENO);

@@ -182,6 +182,7 @@ static int check_unused(struct hf_error *error)
     if (hf_node_file_read(HF_NODE_FILE_PATH, &node, NULL) == 0) {
         hf_error_set(error,
                      "this node is already node %s of the cluster %s (%s)\n"
+                     "  To repeat the setup with the same names and addresses, use --if-needed.\n"
                      "  To replace its cluster configuration, use --force.",
                      node.name, node.cluster, HF_NODE_FILE_PATH);
         return -EEXIST;

@@ -16,13 +16,16 @@ static const struct option options[] = {
     {"token-file", required_argument, NULL, 't'},
     {"timeout", required_argument, NULL, 'w'},
     {"force", no_argument, NULL, 'f'},
+    {"if-needed", no_argument, NULL, 'r'},
+    {"dry-run", no_argument, NULL, 'd'},
+    {"json", no_argument, NULL, 'j'},
     {NULL, 0, NULL, 0},
 };
 
 /* init takes no token, join no cluster and no subnets: the cluster tells it. */
 static bool belongs(int option, bool init)
 {
-    return strchr(init ? "cnpiPIwf" : "npitwf", option) != NULL;
+    return strchr(init ? "cnpiPIwfrdj" : "npitwfrdj", option) != NULL;
 }
 
 static int take(int option, const char *value, struct hf_setup_options *to, struct hf_error *error)
@@ -53,6 +56,15 @@ static int take(int option, const char *value, struct hf_setup_options *to, stru
         return 0;
     case 'f':
         to->force = true;
+        return 0;
+    case 'r':
+        to->if_needed = true;
+        return 0;
+    case 'd':
+        to->dry_run = true;
+        return 0;
+    case 'j':
+        to->json = true;
         return 0;
     default:
         number = strtoul(value, &end, 10);

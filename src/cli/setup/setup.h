@@ -26,7 +26,7 @@ struct hf_setup_options {
     const char *private_subnet;
     const char *token_file; /* "": standard input or the terminal */
     unsigned timeout_s;
-    bool force;
+    bool force, if_needed, dry_run, json;
 };
 
 /* options.c: reads the options of the verb argv[0] ("init" or "join"). 0, or -EINVAL. */
@@ -50,6 +50,11 @@ int hf_setup_check(const struct hf_setup_options *options, struct hf_setup_subne
 int hf_setup_check_here(bool force, struct hf_error *error);
 int hf_setup_check_address(const char *which, const char *address, char *subnet, size_t room,
                            struct hf_error *error);
+
+/* repeat.c: whether --if-needed was given and this host already has these names and addresses. */
+bool hf_setup_is_repeat(const struct hf_setup_options *options);
+/* Starts the services if they are stopped, and waits for the node. Returns an exit code. */
+int hf_setup_repeat(const char *verb, const struct hf_setup_options *options);
 
 /* files.c */
 #define HF_SETUP_FILES 3u

@@ -199,7 +199,7 @@ static int let_in(char *name)
     return HF_EXIT_TIMED_OUT;
 }
 
-static int let_others_in(struct hf_ask *ask)
+static int let_others_in(struct hf_ask *ask, const struct hf_options *options)
 {
     char names[HF_ASK_VALUE_MAX];
     struct hf_ask_question question = {
@@ -213,7 +213,12 @@ static int let_others_in(struct hf_ask *ask)
     for (char *at = strtok_r(names, " ,", &rest); at && code == HF_EXIT_OK;
          at = strtok_r(NULL, " ,", &rest)) {
         if (!is_up(at))
-            code = let_in(at);
+            code =
+                options->dry_run || options->json
+                    ? hf_answer_usage(
+                          "setup",
+                          "cannot add %s with --dry-run or --json; run holdfast node add first", at)
+                    : let_in(at);
     }
     return code;
 }
@@ -224,7 +229,6 @@ int hf_wizard_start(struct hf_ask *ask, const struct hf_options *options)
     struct hf_error error = {""};
     json_t *request = json_pack("{s:s}", "verb", "status");
     int r = hf_control_call(request, &reply, &error);
-    (void)options;
     json_decref(request);
     const json_t *cluster = json_object_get(json_object_get(reply, "data"), "cluster");
     bool member = r == 0 && hf_json_bool(reply, "ok");
@@ -236,8 +240,12 @@ int hf_wizard_start(struct hf_ask *ask, const struct hf_options *options)
                      hf_json_text(cluster, "name"), (long long)hf_json_int(cluster, "nodes"));
     else if (access(HF_NODE_FILE_PATH, F_OK) == 0)
         code = hf_answer_failed(r, &error); /* a node, and its daemon does not answer */
+    else if (options->dry_run)
+        code = hf_answer_usage(
+            "setup",
+            "--dry-run requires a cluster; to preview creating one, run holdfast init --dry-run");
     else
         code = make_cluster(ask);
     json_decref(reply);
-    return code == HF_EXIT_OK ? let_others_in(ask) : code;
+    return code == HF_EXIT_OK ? let_others_in(ask, options) : code;
 }

@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "cli/answer.h"
+#include "cli/result.h"
 #include "cli/spec_text.h"
 #include "cli/validate/source.h"
 #include "driver/power/fence_agent.h"
@@ -180,6 +181,7 @@ static bool tell(struct hf_agent *agent, const struct hf_agent_spec *spec, const
 static int see_who_goes(struct trial *trial, const char *agent)
 {
     const struct hf_cluster_spec *cluster = &trial->spec->cluster;
+    hf_result_changed();
     wait_until(trial, true, GONE_MS + 3 * (uint64_t)cluster->token_ms + cluster->consensus_ms);
     const char *gone = who_is_gone(trial);
     if (!trial->status)
@@ -260,8 +262,9 @@ int hf_validate_power(const struct hf_options *options)
     struct trial trial = {.node = options->power};
     json_t *exported = NULL;
     if (options->argument_count || options->facts_count || options->storage || options->only ||
-        options->list || options->json || options->html || options->instance)
-        return hf_answer_usage("validate", "--power can only be combined with --yes");
+        options->list || options->html || options->instance)
+        return hf_answer_usage("validate",
+                               "--power can only be combined with --yes, --dry-run and --json");
     if (geteuid() != 0) {
         (void)fputs("holdfast validate: --power requires root because it runs the fence agents on "
                     "this node. Nothing was done\n"
@@ -278,10 +281,12 @@ int hf_validate_power(const struct hf_options *options)
                                                : refuse("no fence agent is configured");
     if (code == HF_EXIT_OK)
         code = check(&trial);
-    if (code == HF_EXIT_OK)
+    if (code == HF_EXIT_OK && options->dry_run)
+        (void)printf("The test would power-cycle %s.\n", trial.node);
+    else if (code == HF_EXIT_OK)
         code = confirm(trial.node, options->yes);
     if (code == HF_EXIT_OK)
-        code = try_all(&trial);
+        code = options->dry_run ? hf_answer_dry_run(options->json, true) : try_all(&trial);
     json_decref(exported);
     json_decref(trial.status);
     free(trial.spec);

@@ -11,8 +11,13 @@ static int ask(const char *text, size_t length)
                                        .argv = HF_ARGV("holdfast", "inspect", "settings", "-"),
                                        .input = length ? text : "",
                                        .input_length = length,
+                                       .err = HF_CHILD_MEMORY,
                                        .flags = HF_CHILD_INHERIT | HF_CHILD_CONFIRM};
-    return hf_child_run(&spec, HF_CHILD_FOREVER, NULL);
+    struct hf_strbuf HF_STRBUF_CLEANUP messages;
+    hf_strbuf_init(&messages);
+    int status = hf_child_run(&spec, HF_CHILD_FOREVER, &messages);
+    (void)fputs(messages.data, stderr); /* through our stream, so that a JSON error has them */
+    return status;
 }
 
 void hf_settings_tell(const char *verb, const char *text, size_t length)

@@ -6,6 +6,7 @@
 #include "cli/answer.h"
 #include "cli/api/api.h"
 #include "cli/options.h"
+#include "cli/result.h"
 #include "cli/verbs.h"
 #include "daemon/words/reply.h"
 
@@ -48,6 +49,7 @@ int verb_api(int argc, char **argv)
     int code = hf_options_parse(argc, argv, 0, 0, 0, "", &options);
     if (code != HF_EXIT_OK)
         return code;
+    hf_result_pass_through();
     json_t *reply = answer();
     bool written = hf_api_write(reply);
     json_decref(reply);

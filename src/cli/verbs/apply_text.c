@@ -7,6 +7,7 @@
 #include "cli/answer.h"
 #include "cli/plan/admit.h"
 #include "cli/progress.h"
+#include "cli/result.h"
 #include "cli/validate/settings.h"
 #include "cli/verbs/apply_members.h"
 #include "cli/verbs/apply_replicas.h"
@@ -140,6 +141,9 @@ static int dry_run(const struct hf_apply_text *what)
     int code = ask(what, true, &reply);
     if (code == HF_EXIT_UNREACHABLE)
         return dry_run_alone(what);
+    if (code == HF_EXIT_OK)
+        hf_result_would_change(
+            json_array_size(json_object_get(json_object_get(reply, "data"), "changes")) > 0);
     if (code == HF_EXIT_OK && !what->options->json)
         code = answer(what->options, reply, NULL);
     if (code == HF_EXIT_OK)

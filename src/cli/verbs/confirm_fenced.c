@@ -5,6 +5,7 @@
 #include "cli/answer.h"
 #include "cli/options.h"
 #include "cli/verbs.h"
+#include "cli/verbs/preview.h"
 
 /* The name has to be typed: a reflex "y" must not be enough. */
 static bool ask(const char *node)
@@ -29,11 +30,14 @@ static bool ask(const char *node)
 int verb_confirm_fenced(int argc, char **argv)
 {
     struct hf_options options;
-    int code = hf_options_parse(argc, argv, HF_OPTION_YES | HF_OPTION_FORCE, 1, 1, "a node name",
-                                &options);
+    int code = hf_options_parse(argc, argv, HF_OPTION_YES | HF_OPTION_FORCE | HF_OPTION_DRY_RUN, 1,
+                                1, "a node name", &options);
     if (code != 0)
         return code;
     const char *node = options.arguments[0];
+    if (options.dry_run)
+        return hf_preview(json_pack("{s:s, s:s}", "verb", "confirm-fenced", "node", node),
+                          &options);
     code = options.yes ? HF_EXIT_OK : hf_answer_ask_may(HF_ROLE_ADMINISTER);
     if (code != HF_EXIT_OK)
         return code;

@@ -6,6 +6,7 @@
 
 #include "base/json.h"
 #include "cli/answer.h"
+#include "cli/result.h"
 #include "cli/spec_text.h"
 #include "cli/verbs/apply_text.h"
 #include "config/config.h"
@@ -191,6 +192,8 @@ static int nothing_to_do(const struct hf_options *options)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP out;
     hf_strbuf_init(&out);
+    if (options->dry_run)
+        hf_result_would_change(false);
     if (options->json)
         hf_strbuf_add(&out, "{\n  \"changes\": []\n}\n");
     else

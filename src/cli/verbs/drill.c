@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/child.h"
 #include "base/engine.h"
 #include "base/json.h"
 #include "cli/answer.h"
@@ -25,7 +26,7 @@
 #define CONNINFO_MAX 4096
 
 struct drill {
-    bool live, json;
+    bool live, json, dry_run;
     const char *instance, *confirm, *connect, *report, *html, *lab;
     char **more; /* for the lab's own program */
     int more_count;
@@ -33,7 +34,7 @@ struct drill {
 
 static int parse(int argc, char **argv, struct drill *ret)
 {
-    enum { LIVE = 1, CONFIRM, CONNECT, REPORT, HTML, JSON, LAB };
+    enum { LIVE = 1, CONFIRM, CONNECT, REPORT, HTML, JSON, LAB, DRY_RUN };
     static const struct option options[] = {
         {"live", no_argument, NULL, LIVE},
         {"confirm", required_argument, NULL, CONFIRM},
@@ -41,6 +42,7 @@ static int parse(int argc, char **argv, struct drill *ret)
         {"report", required_argument, NULL, REPORT},
         {"html", required_argument, NULL, HTML},
         {"json", no_argument, NULL, JSON},
+        {"dry-run", no_argument, NULL, DRY_RUN},
         {"lab", required_argument, NULL, LAB},
         {NULL, 0, NULL, 0},
     };
@@ -52,6 +54,7 @@ static int parse(int argc, char **argv, struct drill *ret)
         if (option == '?')
             return hf_answer_usage(argv[0], "unknown option '%s'", argv[optind - 1]);
         ret->live |= option == LIVE;
+        ret->dry_run |= option == DRY_RUN;
         ret->json |= option == JSON;
         ret->confirm = option == CONFIRM ? optarg : ret->confirm;
         ret->connect = option == CONNECT ? optarg : ret->connect;
@@ -62,6 +65,8 @@ static int parse(int argc, char **argv, struct drill *ret)
     if (ret->live + (ret->report != NULL) + (ret->lab != NULL) != 1)
         return hf_answer_usage(
             argv[0], "specify exactly one of --live INSTANCE, --lab DIRECTORY and --report FILE");
+    if (ret->dry_run && !ret->live)
+        return hf_answer_usage(argv[0], "--dry-run is only valid with --live");
     ret->more = argv + optind;
     ret->more_count = argc - optind;
     if (ret->live)
@@ -115,6 +120,7 @@ static int show_report(const struct drill *drill)
         json_decref(report);
         return HF_EXIT_FILE;
     }
+    (void)json_object_del(report, "changed"); /* that was true of the drill, not of this command */
     int code = tell(drill, report);
     json_decref(report);
     return code;
@@ -239,6 +245,11 @@ static int live(const struct drill *drill)
             "PostgreSQL.\n"
             "A step passes when %s is online again. Run your own client to check the data.\n",
             drill->instance);
+    if (drill->dry_run) {
+        printf("The drill would move %s and move it back, kill its server and drain its node.\n",
+               meant);
+        return hf_answer_dry_run(drill->json, true);
+    }
     if (!confirmed(drill, counts)) {
         (void)fprintf(stderr, "not confirmed; the drill was not started.\n"
                               "  In a script, use --confirm INSTANCE.\n");
@@ -273,6 +284,13 @@ static int lab(const struct drill *drill)
     }
     for (int i = 0; i < drill->more_count && count < 63; i++)
         argv[count++] = drill->more[i];
+    if (drill->json) { /* this process must remain to print the result */
+        const struct hf_child_spec spec = {.argv = argv,
+                                           .flags = HF_CHILD_INHERIT | HF_CHILD_CONFIRM};
+        int status = hf_child_run(&spec, HF_CHILD_FOREVER, NULL);
+        if (status >= 0)
+            return status;
+    }
     (void)execv(program, (char *const *)(uintptr_t)argv);
     (void)fprintf(stderr,
                   "holdfast drill: cannot run %s: %s\n"

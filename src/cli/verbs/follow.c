@@ -84,7 +84,9 @@ static int finish(json_t *reply, bool waited, bool json)
         struct hf_strbuf HF_STRBUF_CLEANUP out;
         hf_strbuf_init(&out);
         const json_t *data = json_object_get(reply, "data");
-        if (!waited && !hf_json_text(data, "text")[0])
+        if (json_is_false(json_object_get(data, "changed")) && !hf_json_text(data, "text")[0])
+            hf_strbuf_add(&out, HF_ANSWER_UNCHANGED "\n");
+        else if (!waited && !hf_json_text(data, "text")[0])
             hf_strbuf_add(&out,
                           "command accepted; to follow the progress: holdfast status --watch\n");
         else

@@ -1,4 +1,5 @@
 #include <stdio.h>
+#include <string.h>
 
 #include "cli/answer.h"
 #include "cli/options.h"
@@ -109,6 +110,10 @@ void hf_verb_help(const struct hf_verb *verb, struct hf_strbuf *out)
 
 int verb_help(int argc, char **argv)
 {
+    if (argc > 1 && strcmp(argv[1], "--json") == 0) {
+        argc--;
+        argv++;
+    }
     if (argc < 2)
         return help_all();
     const struct hf_verb *verb = hf_verbs_find(argv[1]);
@@ -130,5 +135,9 @@ int verb_version(int argc, char **argv)
     int code = hf_options_parse(argc, argv, 0, 0, 0, "", &options);
     if (code != 0)
         return code;
+    if (options.json) {
+        json_auto_t *reply = json_pack("{s:{s:s}}", "data", "version", HF_VERSION);
+        return hf_answer_print_json(reply);
+    }
     return printf("holdfast %s\n", HF_VERSION) > 0 ? HF_EXIT_OK : HF_EXIT_REFUSED;
 }

@@ -2,8 +2,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/answer.h"
 #include "cli/control_client.h"
 #include "cli/exits.h"
+#include "cli/result.h"
 #include "cli/setup/setup.h"
 #include "cli/verbs.h"
 #include "group/corosync_conf.h"
@@ -86,12 +88,20 @@ int hf_setup_init(int argc, char **argv, bool guided)
         fprintf(stderr, "%s\n", error.text);
         return HF_EXIT_USAGE;
     }
+    if (hf_setup_is_repeat(&options))
+        return hf_setup_repeat(argv[0], &options);
     int rc = hf_setup_check(&options, &subnets, &error);
+    if (rc == 0 && options.dry_run) {
+        printf("This host would become %s, the first node of the new cluster %s.\n", options.node,
+               options.cluster);
+        return hf_answer_dry_run(options.json, true);
+    }
     if (rc == 0)
         rc = set_up(&options, &error);
     if (rc == 0) {
+        hf_result_changed();
         printf("%s is up: the cluster %s has one node.\n", options.node, options.cluster);
-        if (!guided)
+        if (!guided && !options.json)
             print_next(&options, &subnets);
         return HF_EXIT_OK;
     }

@@ -5,8 +5,10 @@
 
 #include "base/clock.h"
 #include "base/json.h"
+#include "cli/answer.h"
 #include "cli/control_client.h"
 #include "cli/exits.h"
+#include "cli/result.h"
 #include "cli/setup/setup.h"
 #include "cli/verbs.h"
 #include "daemon/join/client.h"
@@ -195,9 +197,18 @@ int verb_join(int argc, char **argv)
         fprintf(stderr, "%s\n", error.text);
         return HF_EXIT_USAGE;
     }
+    if (hf_setup_is_repeat(&options))
+        return hf_setup_repeat(argv[0], &options);
     int rc = hf_setup_check(&options, &subnets, &error);
+    if (rc == 0 && options.dry_run) {
+        printf("This host would join as %s. The join token was not read or checked.\n",
+               options.node);
+        return hf_answer_dry_run(options.json, true);
+    }
     if (rc == 0)
         rc = join(&options, &bundle, &error);
+    if (bundle.node_id || rc == -EINPROGRESS)
+        hf_result_changed();
     int code = HF_EXIT_REFUSED;
     if (rc == 0)
         code = wait_member(&options, bundle.cluster);

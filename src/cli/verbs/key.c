@@ -9,6 +9,7 @@
 #include "cli/control_client.h"
 #include "cli/options.h"
 #include "cli/verbs.h"
+#include "cli/verbs/preview.h"
 
 #define WAIT_MS 60000 /* the daemon answers after 40 s at the latest */
 
@@ -68,12 +69,15 @@ int verb_key(int argc, char **argv)
     struct hf_options options;
     struct hf_error error = {""};
     json_t *reply = NULL;
-    int code = hf_options_parse(argc, argv, HF_OPTION_JSON, 1, 1, "a subcommand: renew", &options);
+    int code =
+        hf_options_parse(argc, argv, HF_OPTION_DRY_RUN, 1, 1, "a subcommand: renew", &options);
     if (code != HF_EXIT_OK)
         return code;
     if (strcmp(options.arguments[0], "renew") != 0)
         return hf_answer_usage(argv[0], "unknown subcommand '%s'; expected renew",
                                options.arguments[0]);
+    if (options.dry_run)
+        return hf_preview(json_pack("{s:s}", "verb", "renew-key"), &options);
     int r = ask(&reply, &error);
     if (r != 0)
         return hf_answer_failed(r, &error);

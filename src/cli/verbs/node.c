@@ -12,6 +12,7 @@
 #include "cli/options.h"
 #include "cli/plan/admit.h"
 #include "cli/verbs.h"
+#include "cli/verbs/preview.h"
 #include "cli/verbs/token.h"
 #include "core/limits.h"
 
@@ -39,11 +40,12 @@ static int check_name(const char *name)
     const char *state = hf_json_text(node, "state");
     bool unseen = strcmp(state, "not seen") == 0; /* there is no quorum */
     if (node && !unseen && strcmp(state, "down") != 0) {
-        (void)fprintf(stderr,
-                      "holdfast " VERB
-                      ": %s is already a node of this cluster (%s); no join token was created.\n"
-                      "  Choose a different name for the new node.\n",
-                      name, state);
+        (void)fprintf(
+            stderr,
+            "holdfast " VERB
+            ": %s is already a node of this cluster (%s); no join token was created.\n"
+            "  Choose a different name for the new node, or use --if-needed in a script.\n",
+            name, state);
         code = HF_EXIT_REFUSED;
     } else if (node) {
         (void)fprintf(
@@ -144,11 +146,13 @@ static int remove_node(const struct hf_options *options)
 int verb_node(int argc, char **argv)
 {
     struct hf_options options;
-    int code = hf_options_parse(
+    bool if_needed = false;
+    const struct hf_own_option own[] = {{"if-needed", &if_needed, NULL}, {0}};
+    int code = hf_options_parse_own(
         argc, argv,
-        HF_OPTION_JSON | HF_OPTION_TTL | HF_OPTION_PUBLIC | HF_OPTION_FORCE | HF_OPTION_ADMITTED |
-            HF_OPTION_TIMEOUT,
-        2, 2, "add or remove and a node name, for example: holdfast node add db4", &options);
+        HF_OPTION_DRY_RUN | HF_OPTION_TTL | HF_OPTION_PUBLIC | HF_OPTION_FORCE |
+            HF_OPTION_ADMITTED | HF_OPTION_TIMEOUT,
+        own, 2, 2, "add or remove and a node name, for example: holdfast node add db4", &options);
     if (code != HF_EXIT_OK)
         return code;
     bool removes = strcmp(options.arguments[0], "remove") == 0;
@@ -160,5 +164,11 @@ int verb_node(int argc, char **argv)
     if (!removes && (options.force || options.yes || options.override))
         return hf_answer_usage(VERB,
                                "--force, --yes and --override-survive are only valid with remove");
+    json_auto_t *request =
+        json_pack("{s:s, s:s}", "verb", removes ? "remove" : "token", "node", options.arguments[1]);
+    if (if_needed && hf_preview_satisfied(request))
+        return hf_preview_unchanged(&options);
+    if (removes && options.dry_run)
+        return hf_preview(json_incref(request), &options);
     return removes ? remove_node(&options) : add(&options);
 }

@@ -6,6 +6,7 @@
 #include "cli/answer.h"
 #include "cli/patch/patch.h"
 #include "cli/verbs.h"
+#include "cli/verbs/preview.h"
 #include "config/duration.h"
 #include "config/unit.h"
 #include "daemon/control/verbs.h"
@@ -107,10 +108,17 @@ static bool is(const struct wish *wish, const char *action)
     return strcmp(wish->action, action) == 0;
 }
 
+static bool controls_run(const struct wish *wish)
+{
+    return is(wish, "pause") || is(wish, "resume") || is(wish, "abort");
+}
+
 static int refuse_option(const struct wish *wish, unsigned id)
 {
     const char *name = known[id].name;
-    if (!is(wish, "resume") || id == DRY_RUN)
+    if (id == DRY_RUN)
+        return hf_answer_usage(VERB, "--dry-run is only valid with start, pause, resume and abort");
+    if (!is(wish, "resume"))
         return hf_answer_usage(VERB, "--%s is only valid with holdfast patch start", name);
     return hf_answer_usage(VERB,
                            "cannot change --%s after patching has started. To use another value:\n"
@@ -139,7 +147,7 @@ static int read_wish(int argc, char **argv, struct wish *wish)
     wish->action = optind < argc ? argv[optind] : wish->given[DRY_RUN] ? "start" : "status";
     unsigned first = is(wish, "start") ? COMMAND : is(wish, "resume") ? YES : JSON;
     for (unsigned other = 0; other < first; other++)
-        if (wish->given[other])
+        if (wish->given[other] && !(other == DRY_RUN && controls_run(wish)))
             return refuse_option(wish, other);
     return read_terms(wish);
 }
@@ -267,6 +275,9 @@ static int show(const struct wish *wish, hf_answer_show_fn how, bool judged)
 static int ask(const struct wish *wish)
 {
     json_t *reply = NULL;
+    if (wish->given[DRY_RUN])
+        return hf_preview(request_of(wish),
+                          &(struct hf_options){.json = wish->given[JSON] != NULL, .dry_run = true});
     int code = hf_answer_get(request_of(wish), &reply);
     json_decref(reply);
     return code == HF_EXIT_OK ? show(wish, hf_patch_show_status, false) : code;
@@ -310,7 +321,7 @@ int verb_patch(int argc, char **argv)
         return start(&wish);
     if (is(&wish, "status") || is(&wish, "report"))
         return show(&wish, is(&wish, "status") ? hf_patch_show_status : hf_patch_show_report, true);
-    if (is(&wish, "pause") || is(&wish, "resume") || is(&wish, "abort"))
+    if (controls_run(&wish))
         return ask(&wish);
     if (is(&wish, "work"))
         return hf_patch_work(HF_PATCH_STATE_DIR);

@@ -10,6 +10,7 @@
 #include "base/json.h"
 #include "cli/answer.h"
 #include "cli/plan/admit_words.h"
+#include "cli/result.h"
 #include "cli/setup/wizard.h"
 #include "cli/spec_text.h"
 #include "cli/verbs.h"
@@ -106,6 +107,8 @@ static int write_file(struct hf_ask *ask, const struct hf_options *options, cons
         }
     }
     int rc = code == HF_EXIT_OK ? hf_durable_file_write(name, text, strlen(text), 0644) : 0;
+    if (rc == 0 && code == HF_EXIT_OK)
+        hf_result_changed();
     if (rc == 0)
         return code;
     (void)fprintf(stderr,
@@ -117,8 +120,9 @@ static int write_file(struct hf_ask *ask, const struct hf_options *options, cons
 
 static int apply(struct hf_ask *ask, struct hf_options *options, const char *text, const char *name)
 {
-    bool go = false;
-    int code = hf_ask_yes(ask, "apply", "Apply the configuration now?", true, &go);
+    bool go = options->dry_run;
+    int code =
+        go ? HF_EXIT_OK : hf_ask_yes(ask, "apply", "Apply the configuration now?", true, &go);
     if (code != HF_EXIT_OK)
         return code;
     if (!go) {
@@ -129,23 +133,24 @@ static int apply(struct hf_ask *ask, struct hf_options *options, const char *tex
     struct hf_apply_text what = {
         .verb = "apply", .options = options, .name = name, .text = text, .length = strlen(text)};
     code = hf_apply_text(&what, NULL);
-    if (code == HF_EXIT_OK)
+    if (code == HF_EXIT_OK && !options->dry_run)
         (void)printf("next: holdfast status, then holdfast validate\n");
     return code;
 }
 
 static int run(struct hf_ask *ask, struct hf_options *options)
 {
-    char name[HF_ASK_VALUE_MAX];
+    char name[HF_ASK_VALUE_MAX] = "cluster.yaml";
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     hf_strbuf_init(&text);
     int code = hf_wizard_start(ask, options);
+    options->json = false; /* the whole transcript becomes the field `text` */
     if (code == HF_EXIT_OK)
         code = choose(ask, options, &text);
     if (code == HF_EXIT_OK)
         code =
             hf_ask_end(ask, " cluster node public private init witness right file replace apply ");
-    if (code == HF_EXIT_OK)
+    if (code == HF_EXIT_OK && !options->dry_run)
         code = write_file(ask, options, text.data, name);
     return code == HF_EXIT_OK ? apply(ask, options, text.data, name) : code;
 }
@@ -153,8 +158,9 @@ static int run(struct hf_ask *ask, struct hf_options *options)
 int verb_setup(int argc, char **argv)
 {
     struct hf_options options;
-    int code = hf_options_parse(argc, argv, HF_OPTION_ANSWERS | HF_OPTION_YES | HF_OPTION_FORCE, 0,
-                                0, "", &options);
+    int code = hf_options_parse(
+        argc, argv, HF_OPTION_ANSWERS | HF_OPTION_YES | HF_OPTION_FORCE | HF_OPTION_DRY_RUN, 0, 0,
+        "", &options);
     struct hf_ask *ask = code == HF_EXIT_OK ? calloc(1, sizeof(*ask)) : NULL;
     if (code != HF_EXIT_OK || !ask)
         return code != HF_EXIT_OK ? code : HF_EXIT_REFUSED;

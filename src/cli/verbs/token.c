@@ -7,6 +7,7 @@
 #include "cli/options.h"
 #include "cli/output/time_text.h"
 #include "cli/verbs.h"
+#include "cli/verbs/preview.h"
 #include "cli/verbs/token.h"
 
 /* Takes over request. A daemon that was not started again since an upgrade knows no "node". */
@@ -40,6 +41,8 @@ int hf_token_print(const struct hf_options *options, const char *node)
         (void)json_object_set_new(request, "ttl_s", json_integer(options->ttl_s));
     if (options->also_public)
         (void)json_object_set_new(request, "public", json_true());
+    if (options->dry_run)
+        return hf_preview(request, options);
     int code = ask(request, node, &reply);
     if (code != HF_EXIT_OK) {
         json_decref(reply);
@@ -68,7 +71,7 @@ int hf_token_print(const struct hf_options *options, const char *node)
 int verb_token(int argc, char **argv)
 {
     struct hf_options options;
-    int code = hf_options_parse(argc, argv, HF_OPTION_TTL | HF_OPTION_PUBLIC | HF_OPTION_JSON, 0, 0,
-                                "", &options);
+    int code = hf_options_parse(argc, argv, HF_OPTION_TTL | HF_OPTION_PUBLIC | HF_OPTION_DRY_RUN, 0,
+                                0, "", &options);
     return code == HF_EXIT_OK ? hf_token_print(&options, NULL) : code;
 }

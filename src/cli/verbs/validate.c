@@ -150,10 +150,12 @@ int verb_validate(int argc, char **argv)
     int code = hf_options_parse(argc, argv,
                                 HF_OPTION_JSON | HF_OPTION_HTML | HF_OPTION_FACTS | HF_OPTION_ONLY |
                                     HF_OPTION_LIST | HF_OPTION_STORAGE | HF_OPTION_INSTANCE |
-                                    HF_OPTION_POWER | HF_OPTION_YES,
+                                    HF_OPTION_POWER | HF_OPTION_YES | HF_OPTION_DRY_RUN,
                                 0, 1, "", &options);
     if (code == HF_EXIT_OK && options.power)
         return hf_validate_power(&options);
+    if (code == HF_EXIT_OK && options.dry_run)
+        return hf_answer_usage(argv[0], "--dry-run is only valid with --power");
     if (code == HF_EXIT_OK)
         code = check_only(options.only);
     if (code != HF_EXIT_OK || options.list)

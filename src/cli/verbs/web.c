@@ -13,6 +13,7 @@
 #include "cli/answer.h"
 #include "cli/output/time_text.h"
 #include "cli/verbs.h"
+#include "cli/verbs/preview.h"
 #include "daemon/control/verbs.h"
 #include "web/address.h"
 
@@ -21,7 +22,7 @@
 
 struct wish {
     json_t *request;
-    bool json;
+    bool json, dry_run;
 };
 
 /* 0: it is none, or has no unit. */
@@ -49,6 +50,8 @@ static int take_option(int option, char **argv, struct wish *wish)
 {
     if (option == 'j')
         wish->json = true;
+    else if (option == 'd')
+        wish->dry_run = true;
     else if (option == 'a')
         (void)json_object_set_new(wish->request, "all", json_true());
     else if (option == 'r' && hf_role_find(optarg) == HF_ROLE_NONE)
@@ -227,16 +230,18 @@ static int carry_out(int argc, char **argv, struct wish *wish)
                               json_string(out  ? "logout"
                                           : in ? "web-link"
                                                : "web-token"));
+    if (wish->dry_run)
+        return hf_preview(json_incref(wish->request),
+                          &(struct hf_options){.json = wish->json, .dry_run = true});
     return out ? logout(wish) : in ? login(wish) : token(wish);
 }
 
 int verb_web(int argc, char **argv)
 {
-    static const struct option options[] = {{"lasts", required_argument, NULL, 'f'},
-                                            {"role", required_argument, NULL, 'r'},
-                                            {"all", no_argument, NULL, 'a'},
-                                            {"json", no_argument, NULL, 'j'},
-                                            {NULL, 0, NULL, 0}};
+    static const struct option options[] = {
+        {"lasts", required_argument, NULL, 'f'}, {"role", required_argument, NULL, 'r'},
+        {"all", no_argument, NULL, 'a'},         {"dry-run", no_argument, NULL, 'd'},
+        {"json", no_argument, NULL, 'j'},        {NULL, 0, NULL, 0}};
     struct wish wish = {.request = json_object()};
     int option, code = HF_EXIT_OK;
     optind = 0;

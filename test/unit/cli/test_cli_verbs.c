@@ -296,7 +296,7 @@ static void usage_is_told(void **unused)
         {"move", "holdfast move: expected an instance name\nusage: holdfast move INSTANCE"},
         {"move a b c", "unexpected argument 'c'"},
         {"move a --tiemout 3", "unknown option '--tiemout'"},
-        {"move a --json", "unknown option '--json'"},
+        {"move a --watch", "unknown option '--watch'"},
         {"status --timeout 3", "unknown option '--timeout'"},
         {"status -f", "unknown option '-f'"},
         {"status -x", "unknown option '-x'"},
