@@ -1,0 +1,17 @@
+---
+# holdfast_config is required: the contents of cluster.yaml, as a mapping or as text.
+
+# The inventory names of all nodes. If no cluster exists, the first one creates it.
+holdfast_hosts: "{{ groups['holdfast'] }}"
+
+# This host's key under `nodes` in holdfast_config.
+holdfast_node_name: "{{ inventory_hostname_short }}"
+
+# A .deb or .rpm file on the control node. If empty, the package comes from the host's repositories.
+holdfast_package_file: ""
+
+# Options for `holdfast apply`, for example ["--yes"].
+holdfast_apply_options: []
+
+# The time limit in seconds for each of init, join and apply.
+holdfast_timeout: 120

@@ -1,0 +1,21 @@
+---
+# The configuration and the list of changes can contain secrets, such as webhook URLs.
+- name: Apply the configuration
+  ansible.builtin.command:
+    argv: "{{ ['holdfast', 'apply', '-'] + _holdfast_options + holdfast_apply_options }}"
+    stdin: "{{ holdfast_config | to_json | from_json | to_nice_yaml(sort_keys=false) if holdfast_config is mapping else holdfast_config }}"
+  delegate_to: "{{ _holdfast_seed }}"
+  run_once: true
+  register: _holdfast_apply
+  check_mode: false
+  changed_when: >-
+    _holdfast_apply.rc == 0 and
+    (_holdfast_apply.stdout | from_json).get('would_change' if ansible_check_mode else 'changed', true)
+  failed_when: false
+  no_log: true
+
+- name: Report why the configuration was not applied
+  ansible.builtin.fail:
+    msg: "{{ _holdfast_apply.stderr | default(_holdfast_apply.msg, true) }}"
+  run_once: true
+  when: _holdfast_apply.rc != 0

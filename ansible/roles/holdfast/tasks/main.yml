@@ -1,0 +1,56 @@
+---
+- name: Check the role variables
+  ansible.builtin.assert:
+    that:
+      - holdfast_config is defined
+      - inventory_hostname in holdfast_hosts
+      - holdfast_node_name in _holdfast_config.nodes
+    fail_msg: This host must be listed in holdfast_hosts, and as {{ holdfast_node_name }} under `nodes` in holdfast_config.
+    quiet: true
+
+# Hosts outside --limit count too. Otherwise a reinstalled first node would create a second cluster.
+- name: Find the existing members
+  ansible.builtin.stat:
+    path: /etc/holdfast/node
+    get_checksum: false
+    get_mime: false
+    get_attributes: false
+  delegate_to: "{{ item }}"
+  loop: "{{ holdfast_hosts }}"
+  run_once: true
+  any_errors_fatal: true
+  register: _holdfast_node_files
+
+- name: Check whether Holdfast is installed
+  ansible.builtin.command: holdfast version
+  register: _holdfast_version
+  check_mode: false
+  changed_when: false
+  failed_when: false
+
+# An existing installation is never upgraded here, because nodes must be upgraded one at a time.
+- name: Install Holdfast
+  ansible.builtin.include_tasks: install.yml
+  when: _holdfast_version.rc != 0
+
+- name: Create the cluster, or check an existing member
+  ansible.builtin.command:
+    argv: "{{ ['holdfast', 'init', '--cluster', _holdfast_config.cluster] + _holdfast_identity + _holdfast_options }}"
+  register: _holdfast_init
+  check_mode: false
+  changed_when: _holdfast_init.rc == 0 and (_holdfast_init.stdout | from_json)['would_change' if ansible_check_mode else 'changed']
+  any_errors_fatal: true
+  when:
+    - inventory_hostname in _holdfast_members + [_holdfast_seed]
+    - _holdfast_version.rc == 0 or not ansible_check_mode
+
+- name: Join the other nodes, one at a time
+  ansible.builtin.include_tasks: join.yml
+  loop: "{{ holdfast_hosts | reject('in', _holdfast_members + [_holdfast_seed]) | list }}"
+  loop_control:
+    loop_var: _holdfast_joiner
+  when: inventory_hostname == _holdfast_joiner
+
+- name: Configure the cluster
+  ansible.builtin.import_tasks: apply.yml
+  when: not ansible_check_mode or _holdfast_members == holdfast_hosts

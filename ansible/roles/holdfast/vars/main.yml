@@ -1,0 +1,11 @@
+---
+_holdfast_config: "{{ holdfast_config if holdfast_config is mapping else holdfast_config | string | from_yaml }}"
+_holdfast_node: "{{ _holdfast_config.nodes[holdfast_node_name] }}"
+_holdfast_options: "{{ ['--json', '--timeout', holdfast_timeout | string] + (['--dry-run'] if ansible_check_mode else []) }}"
+_holdfast_identity: >-
+  {{ ['--if-needed', '--node', holdfast_node_name, '--public', _holdfast_node.public]
+     + (['--private', _holdfast_node.private] if _holdfast_node.get('private') else []) }}
+_holdfast_members: "{{ _holdfast_node_files.results | selectattr('stat.exists') | map(attribute='item') | list }}"
+# The host that issues join tokens and applies the configuration.
+_holdfast_seed: "{{ (_holdfast_members + holdfast_hosts) | first }}"
+_holdfast_package: "/var/cache/{{ holdfast_package_file | basename }}"
