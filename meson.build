@@ -94,6 +94,7 @@ else
   subdir('src')
   subdir('pages')
   subdir('monitoring')
+  subdir('ansible')
   subdir('console')
   if get_option('tests')
     subdir('sim')

@@ -398,6 +398,9 @@ test('alert', python, args: [files('alerts/test_alert.py'), holdfast_alert.full_
 test('names', python, args: [files('names/test_names.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)
 
+test('automation', python, args: [files('automation/test_automation.py'), holdfast.full_path()],
+  depends: holdfast, timeout: 120)
+
 test('import', python, args: [files('import/test_import.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)
 

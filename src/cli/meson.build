@@ -4,6 +4,7 @@ cli_sources = files(
   'options.c',
   'progress.c',
   'read_file.c',
+  'result.c',
   'spec_text.c',
   'verb_table.c',
 )

@@ -135,6 +135,7 @@ class Plan(Case):
         data = self.data({"verb": "plan"})
         with self.daemon() as daemon:
             printed = json.loads(test_admit.holdfast(daemon.path, "plan", "--json")[1])
+        self.assertIs(printed.pop("changed"), False)
         self.assertEqual(data, {**printed, "survives_one_failure": True})
 
     def test_singles_claim_nothing_of_pairs(self):

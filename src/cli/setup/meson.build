@@ -6,6 +6,7 @@ cli_sources += files(
   'files.c',
   'journal.c',
   'options.c',
+  'repeat.c',
   'services.c',
   'token_option.c',
   'wait.c',

@@ -13,6 +13,7 @@
 #include "cli/show/marks.h"
 #include "cli/spec_text.h"
 #include "cli/verbs.h"
+#include "cli/verbs/preview.h"
 #include "daemon/words/orders.h"
 #include "daemon/words/reply.h"
 #include "ship/jobs.h"
@@ -37,7 +38,7 @@ int verb_mark(int argc, char **argv)
 {
     struct hf_options options;
     struct hf_error error;
-    int code = hf_options_parse(argc, argv, HF_OPTION_JSON | HF_OPTION_ONLY, 1, 1,
+    int code = hf_options_parse(argc, argv, HF_OPTION_DRY_RUN | HF_OPTION_ONLY, 1, 1,
                                 "a name for the restore point", &options);
     if (code != 0 || (code = check_name(argv[0], options.arguments[0])) != 0)
         return code;
@@ -45,6 +46,8 @@ int verb_mark(int argc, char **argv)
                 *request =
                     json_pack("{s:s, s:s, s:o*}", "verb", "mark", "mark", options.arguments[0],
                               "only", options.only ? hf_ship_string(options.only) : NULL);
+    if (options.dry_run)
+        return hf_preview(json_incref(request), &options);
     int r = hf_control_stream(request, MARK_WAIT_MS, NULL, NULL, &reply, &error);
     if (r != 0)
         return hf_answer_failed(r, &error);

@@ -32,6 +32,7 @@ cli_sources += files(
   'patch.c',
   'place.c',
   'plan.c',
+  'preview.c',
   'promote.c',
   'replay.c',
   'roles.c',

@@ -181,6 +181,8 @@ static void on_action(struct hf_host *host, const struct hf_action *action)
     uint64_t connection = command->connection;
     json_t *message = action->ok ? hf_control_ok(json_incref(command->result))
                                  : refusal(host, command, &action->reason);
+    if (action->reason.code == HF_REASON_UNCHANGED)
+        (void)json_object_set_new(json_object_get(message, "data"), "changed", json_false());
     message = hf_control_follow_of_root(&command->follow, hf_core_state(host->core), message);
     end_command(command);
     hf_host_answer(host, connection, message);
