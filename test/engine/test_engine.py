@@ -16,7 +16,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 SOURCE = HERE.parents[1]
 COPIED = ("src", "docs", "pages", "sim", "systemd", "debian", "bench", "test", "tools", "console", "monitoring",
-          "rpm", "meson.build", "meson_options.txt")
+          "ansible", "rpm", "meson.build", "meson_options.txt")
 TABLE = "src/base/engines.def"
 DEADLINE_S = 60
 
