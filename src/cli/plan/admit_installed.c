@@ -9,6 +9,7 @@
 #include "cli/control_client.h"
 #include "cli/exits.h"
 #include "cli/plan/admit_disks.h"
+#include "cli/plan/admit_layout.h"
 #include "cli/plan/admit_tried.h"
 #include "cli/spec_text.h"
 #include "cli/validate/source.h"
@@ -325,6 +326,8 @@ static int ask_nodes(const struct hf_admit_text *file, const struct hf_spec *bef
             code = hf_admit_disks(verb, before, &source.input, force);
         if (code == HF_EXIT_OK)
             code = hf_admit_tried(file, before, &source.input, force);
+        if (code == HF_EXIT_OK && !force)
+            code = hf_admit_layout(file, before, spec);
     } else {
         (void)fprintf(stderr,
                       "holdfast %s: cannot check whether the required software is installed: %s\n",

@@ -15,7 +15,7 @@
 
 #define COPY(to, from) (void)snprintf(to, sizeof(to), "%s", from)
 
-static void fill(const struct hf_instance_spec *spec, struct hf_driver_request *ret)
+void hf_engine_request(const struct hf_instance_spec *spec, struct hf_driver_request *ret)
 {
     const struct hf_engine_spec *engine = &spec->engine;
     *ret = (struct hf_driver_request){.disk_count = spec->disk_count};
@@ -87,7 +87,7 @@ json_t *hf_engine_here(void *user, const struct hf_instance_spec *spec, uint64_t
         [HF_EXAMINE_CHECKS] = "checks"};
     struct hf_driver_request request;
     json_t *said = json_object();
-    fill(spec, &request);
+    hf_engine_request(spec, &request);
     read_needs(user, spec->name, request.needs, sizeof(request.needs));
     hf_engine_examine_together(&request, true);
     for (unsigned what = 0; what < sizeof(words) / sizeof(words[0]); what++) {
@@ -103,7 +103,7 @@ json_t *hf_engine_here(void *user, const struct hf_instance_spec *spec, uint64_t
 json_t *hf_engine_takes(const struct hf_instance_spec *spec)
 {
     struct hf_driver_request request;
-    fill(spec, &request);
+    hf_engine_request(spec, &request);
     json_t *facts = json_object();
     examine(&request, HF_EXAMINE_SETTINGS, 0, facts, "settings");
     return facts;

@@ -67,6 +67,10 @@ json_t *hf_facts_here(const struct hf_spec *spec, const char *text);
  * text. */
 json_t *hf_engine_here(void *user, const struct hf_instance_spec *spec, uint64_t until_ms);
 
+/* Describes an instance's engine and mount points for a driver. */
+struct hf_driver_request;
+void hf_engine_request(const struct hf_instance_spec *spec, struct hf_driver_request *ret);
+
 /* What it says against the settings of an instance, as findings under "settings". */
 json_t *hf_engine_takes(const struct hf_instance_spec *spec);
 

@@ -19,6 +19,7 @@
 #include "driver/driver.h"
 #include "driver/engines/examine.h"
 
+struct hf_provisioner;
 struct hf_shipper;
 
 struct hf_engine_driver {
@@ -42,6 +43,7 @@ struct hf_engine_driver {
     bool (*is_installed)(const struct hf_driver_request *request);
     uint16_t (*data_version)(const struct hf_driver_request *request);
     const struct hf_shipper *shipper; /* of a kind that is HF_IS_SHIPPED: driver/ship/ship.h */
+    const struct hf_provisioner *provisioner; /* driver/provision/provision.h, or NULL */
 };
 
 /* The driver of the request's engine; NULL: this version has none of that name. */

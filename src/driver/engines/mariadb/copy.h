@@ -178,6 +178,14 @@ enum hf_mariadb_history hf_mariadb_compare_history(const struct hf_driver_reques
 bool hf_mariadb_has_file(const struct hf_driver_engine *engine, const char *name);
 bool hf_mariadb_has_foreign_server(const struct hf_driver_request *request, struct hf_error *error);
 uint64_t hf_mariadb_classify(const struct hf_driver_request *request, struct hf_error *error);
+/* The process that has locked a file in the data directory: 0 = none, -1 = not a local one. */
+pid_t hf_mariadb_lock_holder(const struct hf_driver_engine *engine, const char *name);
+/* Runs mariadb-install-db in an empty or missing data directory. */
+bool hf_mariadb_create(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user,
+                       struct hf_error *error);
+/* Whether an option sets the location of data or transaction logs. */
+bool hf_mariadb_is_location(const char *name);
+extern const struct hf_provisioner hf_mariadb_provisioner;
 /* Creates or updates the replication login for a host, unless it equals *granted. */
 bool hf_mariadb_admit(const struct hf_driver_request *request, const char *host,
                       struct hf_credentials *granted, struct hf_error *error);

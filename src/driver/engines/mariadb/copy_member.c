@@ -18,18 +18,25 @@ bool hf_mariadb_has_file(const struct hf_driver_engine *engine, const char *name
            0;
 }
 
+pid_t hf_mariadb_lock_holder(const struct hf_driver_engine *engine, const char *name)
+{
+    struct flock lock = {.l_type = F_WRLCK};
+    int fd =
+        hf_theirs_open(engine->user, hf_ship_path("%s/%s", engine->data, name).text, O_RDONLY, 0);
+    if (fd < 0)
+        return 0;
+    bool locked = fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+    (void)close(fd);
+    if (!locked)
+        return 0;
+    return lock.l_pid > 0 ? lock.l_pid : -1;
+}
+
 /* A server can keep its pid file anywhere, but it always locks aria_log_control. */
 bool hf_mariadb_has_foreign_server(const struct hf_driver_request *request, struct hf_error *error)
 {
-    const struct hf_driver_engine *engine = &request->engine;
-    struct flock lock = {.l_type = F_WRLCK};
-    int fd = hf_theirs_open(engine->user, hf_ship_path("%s/aria_log_control", engine->data).text,
-                            O_RDONLY, 0);
-    if (fd < 0)
-        return false;
-    bool locked = fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
-    (void)close(fd);
-    return locked && hf_member_has_foreign_server(request, lock.l_pid, error);
+    pid_t pid = hf_mariadb_lock_holder(&request->engine, "aria_log_control");
+    return pid > 0 && hf_member_has_foreign_server(request, pid, error);
 }
 
 uint64_t hf_mariadb_classify(const struct hf_driver_request *request, struct hf_error *error)

@@ -202,6 +202,15 @@ static bool create(struct start *start)
             fail(start, 0, "the data directory is not writable"));
 }
 
+bool hf_mariadb_create(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user,
+                       struct hf_error *error)
+{
+    struct start start = {.request = request, .send = send, .user = user};
+    bool created = create(&start);
+    *error = start.error;
+    return created;
+}
+
 static bool make(struct start *start)
 {
     const struct hf_driver_request *request = start->request;

@@ -26,4 +26,5 @@ const struct hf_engine_driver hf_mariadb_driver = {
     .examine = hf_mariadb_examine,
     .is_installed = hf_mariadb_is_installed,
     .shipper = &hf_mariadb_shipper,
+    .provisioner = &hf_mariadb_provisioner,
 };

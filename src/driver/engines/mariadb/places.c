@@ -13,7 +13,7 @@
 
 #include "base/clock.h"
 #include "base/theirs.h"
-#include "driver/engines/mariadb/mariadb.h"
+#include "driver/engines/mariadb/copy.h"
 #include "driver/engines/server/needs.h"
 
 #define ASK_MS 5000u
@@ -33,6 +33,11 @@ static const char *const moving[] = {
     "rocksdb_datadir",
     "rocksdb_wal_dir",
 };
+
+bool hf_mariadb_is_location(const char *name)
+{
+    return hf_server_key_in(name, moving, sizeof(moving) / sizeof(moving[0]));
+}
 
 void hf_mariadb_doubt_places(const struct hf_driver_request *request, struct hf_strbuf *out)
 {

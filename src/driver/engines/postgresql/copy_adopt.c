@@ -63,8 +63,8 @@ static int admit_clients(const struct hf_driver_request *request, struct hf_erro
     return r;
 }
 
-int hf_postgresql_create(const struct hf_driver_request *request, hf_driver_reply_fn send,
-                         void *user, struct hf_error *error)
+int hf_postgresql_create(const struct hf_driver_request *request, const char *wal,
+                         hf_driver_reply_fn send, void *user, struct hf_error *error)
 {
     static const struct hf_copy_task task = {.doing = "creating the database",
                                              .verb = "create the database"};
@@ -76,20 +76,22 @@ int hf_postgresql_create(const struct hf_driver_request *request, hf_driver_repl
     (void)hf_server_add(&command, "--pgdata=%s/" HF_COPY_MAKING, request->engine.data);
     for (size_t n = 0; n < sizeof(options) / sizeof(options[0]); n++)
         (void)hf_server_add(&command, "%s", options[n]);
-    if (hf_postgresql_clear_member(request, NULL, "", error) < 0 ||
+    if (wal[0])
+        (void)hf_server_add(&command, "--waldir=%s", wal);
+    if (hf_postgresql_clear_member(request, NULL, wal, error) < 0 ||
         hf_copy_run_task(request, &command, &task, send, user, error) < 0 ||
         admit_clients(request, error) < 0 || hf_copy_data_end(request, error) < 0)
         return -EIO;
     hf_postgresql_unmark_rewind(request);
+    (void)hf_postgresql_remove_file(&request->engine, HF_CLAIMED_FILE);
     int r = hf_copy_data_promoted(request);
     if (r < 0)
         hf_error_set(error, "cannot remove " HF_COPY_NOTE ": %s", strerror(-r));
     return r;
 }
 
-/* The value of a setting in the configuration that a directory contains, or "". */
-static struct hf_ship_path setting_in(const struct hf_driver_request *request,
-                                      const char *directory, const char *name)
+struct hf_ship_path hf_postgresql_setting_in(const struct hf_driver_request *request,
+                                             const char *directory, const char *name)
 {
     struct hf_server_command command = {0};
     char text[8192];
@@ -109,7 +111,7 @@ static struct hf_ship_path setting_in(const struct hf_driver_request *request,
 }
 
 /* A data directory that was moved is found by the command line of its last server. */
-static struct hf_ship_path find_config(const struct hf_driver_request *request)
+struct hf_ship_path hf_postgresql_find_config(const struct hf_driver_request *request)
 {
     const struct hf_driver_engine *engine = &request->engine;
     struct hf_ship_path top =
@@ -119,8 +121,9 @@ static struct hf_ship_path find_config(const struct hf_driver_request *request)
     for (size_t n = 0; n < json_array_size(clusters); n++) {
         struct hf_ship_path directory =
             hf_ship_path("%s/%s", top.text, json_string_value(json_array_get(clusters, n)));
-        if (hf_postgresql_same_file(engine->user, engine->data,
-                                    setting_in(request, directory.text, "data_directory").text))
+        if (hf_postgresql_same_file(
+                engine->user, engine->data,
+                hf_postgresql_setting_in(request, directory.text, "data_directory").text))
             return directory;
     }
     (void)hf_server_read_file(engine->user, engine->data, "postmaster.opts", options,
@@ -185,15 +188,17 @@ static bool import_entry(void *argument, const char *entry)
 }
 
 /* Debian's service would otherwise start a second server in this directory at the next boot. */
-static void disable_autostart(const struct hf_driver_request *request, const char *directory)
+static void disable_autostart(const struct hf_driver_request *request, const char *directory,
+                              const char *data)
 {
     const struct hf_driver_engine *engine = &request->engine;
     struct hf_ship_path path = hf_ship_path("%s/start.conf", directory);
-    struct hf_ship_path text = hf_ship_path(
-        "# Holdfast runs this cluster, with the configuration in %s.\nmanual\n", engine->data);
+    struct hf_ship_path text =
+        hf_ship_path("# Holdfast runs this cluster, with the configuration in %s.\nmanual\n", data);
     if (hf_theirs_stat(engine->user, path.text, &(struct stat){0}) == 0 &&
-        hf_postgresql_same_file(engine->user, engine->data,
-                                setting_in(request, directory, "data_directory").text))
+        hf_postgresql_same_file(
+            engine->user, engine->data,
+            hf_postgresql_setting_in(request, directory, "data_directory").text))
         (void)hf_copy_file_write(request, path.text, text.text);
 }
 
@@ -203,18 +208,27 @@ int hf_postgresql_import_config(const struct hf_driver_request *request, struct 
     if (hf_postgresql_has_file(engine, MAIN_FILE) || !hf_postgresql_data_version(request) ||
         hf_postgresql_find_setting(engine->settings, "config_file", NULL, 0) > 0)
         return 0;
-    struct hf_ship_path from = find_config(request);
-    struct import import = {request, from.text, "", 0};
+    struct hf_ship_path from = hf_postgresql_find_config(request);
     if (!from.text[0]) {
         hf_error_set(error, "%s has no " MAIN_FILE "; copy the server's configuration files there",
                      engine->data);
         return -ENOENT;
     }
-    disable_autostart(request, from.text);
-    if (hf_postgresql_each_entry(engine->user, from.text, import_entry, &import))
+    return hf_postgresql_import_from(request, request, from.text, error);
+}
+
+int hf_postgresql_import_from(const struct hf_driver_request *request,
+                              const struct hf_driver_request *original, const char *directory,
+                              struct hf_error *error)
+{
+    const struct hf_driver_engine *engine = &request->engine;
+    struct import import = {request, directory, "", 0};
+    disable_autostart(original, directory, engine->data);
+    if (hf_postgresql_same_file(engine->user, directory, original->engine.data) ||
+        hf_postgresql_each_entry(engine->user, directory, import_entry, &import))
         import.result = import_file(&import, MAIN_FILE);
     if (import.result < 0)
-        hf_error_set(error, "cannot copy the configuration from %s to %s: %s", from.text,
+        hf_error_set(error, "cannot copy the configuration from %s to %s: %s", directory,
                      engine->data, strerror(-import.result));
     return import.result;
 }
@@ -222,7 +236,8 @@ int hf_postgresql_import_config(const struct hf_driver_request *request, struct 
 void hf_postgresql_drop_former_slot(const struct hf_driver_request *request,
                                     struct hf_source *source)
 {
-    struct hf_ship_path slot = setting_in(request, request->engine.data, "primary_slot_name");
+    struct hf_ship_path slot =
+        hf_postgresql_setting_in(request, request->engine.data, "primary_slot_name");
     if (slot.text[0] && hf_postgresql_is_slot_name(slot.text))
         (void)hf_postgresql_own_ask(&source->connection,
                                     hf_ship_path("DROP_REPLICATION_SLOT \"%s\"", slot.text).text,

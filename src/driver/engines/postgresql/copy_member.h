@@ -12,16 +12,27 @@
 
 #define HF_STANDBY_SIGNAL "standby.signal"
 
+extern const struct hf_provisioner hf_postgresql_provisioner;
+
 /* ---- copy_adopt.c ---- */
 
 bool hf_postgresql_has_foreign_server(const struct hf_driver_request *request,
                                       struct hf_error *error);
 uint64_t hf_postgresql_classify(const struct hf_driver_request *request, struct hf_error *error);
-/* Runs initdb in an empty or missing data directory. */
-int hf_postgresql_create(const struct hf_driver_request *request, hf_driver_reply_fn send,
-                         void *user, struct hf_error *error);
+/* Runs initdb in an empty or missing data directory. wal is a separate WAL directory, or "". */
+int hf_postgresql_create(const struct hf_driver_request *request, const char *wal,
+                         hf_driver_reply_fn send, void *user, struct hf_error *error);
 /* Copies the configuration into a data directory that has none, as after pg_createcluster. */
 int hf_postgresql_import_config(const struct hf_driver_request *request, struct hf_error *error);
+/* The same from a given directory, which configures the data directory of `original`. */
+int hf_postgresql_import_from(const struct hf_driver_request *request,
+                              const struct hf_driver_request *original, const char *directory,
+                              struct hf_error *error);
+/* The directory of an external configuration, or "". */
+struct hf_ship_path hf_postgresql_find_config(const struct hf_driver_request *request);
+/* The value of a setting in the configuration that a directory contains, or "". */
+struct hf_ship_path hf_postgresql_setting_in(const struct hf_driver_request *request,
+                                             const char *directory, const char *name);
 /* Drops the slot on the primary that an adopted standby has used so far. */
 void hf_postgresql_drop_former_slot(const struct hf_driver_request *request,
                                     struct hf_source *source);

@@ -15,6 +15,7 @@
 #include "base/secret.h"
 #include "driver/disk/mark.h"
 #include "driver/engines/postgresql/connection.h"
+#include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/server/needs.h"
 #include "driver/engines/server/slips.h"
@@ -144,8 +145,11 @@ static int settings(const struct hf_driver_request *request, uint64_t until_ms,
                                           : hf_postgresql_program(&request->engine, 0, NULL).major;
         (void)snprintf(asked.engine.data, sizeof(asked.engine.data), NOWHERE);
     }
-    /* The first start of a member imports a configuration that is kept elsewhere. */
-    if (request->copy.replicated && !hf_postgresql_has_file(&request->engine, "postgresql.conf"))
+    /* `adopt` and the first start of a member import a configuration that is kept elsewhere. */
+    if (!hf_postgresql_has_file(&request->engine, "postgresql.conf") &&
+        (request->copy.replicated ||
+         (hf_postgresql_data_version(request) && !hf_server_main_process(request->instance, 0) &&
+          hf_postgresql_find_config(request).text[0])))
         (void)snprintf(asked.engine.data, sizeof(asked.engine.data), NOWHERE);
     int r = try_once(&asked, version, request->engine.settings, until_ms, out);
     if (r == 0 && request->engine.degraded[0])

@@ -2,7 +2,7 @@
 #include "driver/engines/postgresql/postgresql.h"
 
 #include "driver/engines/kind.h"
-#include "driver/engines/postgresql/copy.h"
+#include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/shipper.h"
 
 static void copies(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user)
@@ -30,4 +30,5 @@ const struct hf_engine_driver hf_postgresql_driver = {
     .is_installed = hf_postgresql_is_installed,
     .data_version = hf_postgresql_data_version,
     .shipper = &hf_postgresql_shipper,
+    .provisioner = &hf_postgresql_provisioner,
 };

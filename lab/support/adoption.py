@@ -1,0 +1,90 @@
+"""A running database server in Debian's layout, for `holdfast adopt`.
+
+    original = Original(world, "postgresql").start()
+    original.adopt(yaml)        # the file describes the instance `orders`
+
+The database has the table `kept` (MariaDB: `hf.kept`) with the value 1, and admits the lab's clients.
+"""
+
+import json
+from typing import Any
+
+from . import database
+from .cluster import YAML
+from .marks import ID
+from .replicated import DEADLINE_S, TRUST
+from .world import World, wait_until
+
+HOME = "/var/lib/original"
+OPTIONS = "/etc/mysql/conf.d/original.cnf"
+CLUSTER = f"{database.VERSION} original"
+CONFIG = f"/etc/postgresql/{database.VERSION}/original"
+
+
+def add_mariadb_user(world: World) -> None:
+    for node in world.lab.nodes:
+        node.run(f"getent passwd mysql || {{ groupadd -g {ID} mysql && useradd -u {ID} -g mysql -M mysql; }}")
+
+
+class Original:
+    def __init__(self, world: World, engine: str, node: str = "db1", home: str = HOME) -> None:
+        self.world, self.engine, self.node, self.home = world, engine, node, home
+        self.data = f"{home}/data"
+
+    def _run(self, command: str | list[str], check: bool = True) -> Any:
+        return self.world.in_node(self.node, command, check=check, timeout=DEADLINE_S)
+
+    def start(self, tablespace: bool = False) -> "Original":
+        """PostgreSQL gets a separate WAL directory, and MariaDB a separate binary log directory."""
+        if self.engine == "postgresql":
+            self._run(f"""set -e
+                install -d -o postgres {self.home} {self.home}/space
+                pg_createcluster {CLUSTER} -p 5444 -d {self.data} -- --no-sync --waldir={self.home}/wal
+                echo '{TRUST}' >> {CONFIG}/pg_hba.conf
+                printf 'work_mem = 77kB\\nshared_buffers = 16MB\\n' > {CONFIG}/conf.d/local.conf""")
+        else:
+            add_mariadb_user(self.world)
+            self.world.lab[self.node].put(
+                f"[mysqld]\nuser = mysql\ndatadir = {self.data}\nsocket = {self.home}/socket\nskip-networking\n"
+                f"pid-file = {self.home}/pid\nlog-bin = {self.home}/bin\nskip-name-resolve\nmax-connections = 77\n"
+                "innodb_buffer_pool_size = 16M\ninnodb_log_file_size = 8M\n", OPTIONS, 0o644)
+            self._run(f"install -d -o mysql {self.home} && mariadb-install-db --skip-test-db")
+        assert self.try_start(), "the original server starts"
+        if self.engine == "mariadb":
+            self.sql("CREATE DATABASE hf; CREATE USER app; GRANT ALL ON hf.* TO app; "
+                     "CREATE TABLE hf.kept AS SELECT 1 AS n")
+        else:
+            if tablespace:
+                self.sql(f"CREATE TABLESPACE space LOCATION '{self.home}/space'")
+            self.sql(f"CREATE TABLE kept {'TABLESPACE space' if tablespace else ''} AS SELECT 1 AS n")
+        return self
+
+    def try_start(self) -> bool:
+        if self.engine == "postgresql":
+            self._run(f"pg_ctlcluster --skip-systemctl-redirect {CLUSTER} start", check=False)
+        else:
+            ended = f"{self.home}/ended"
+            self._run(f"rm -f {ended}; setsid -f sh -c 'mariadbd; touch {ended}' </dev/null >{self.home}/log 2>&1")
+            wait_until(lambda: self.serves() or self._run(f"ls {ended}", check=False).out, DEADLINE_S,
+                       "the original server starts or exits")
+        return self.serves()
+
+    def sql(self, statement: str, check: bool = True) -> str:
+        client = (["runuser", "-u", "postgres", "--", "psql", "-XAt", "-p", "5444", "-c"] if self.engine == "postgresql"
+                  else ["mariadb", "--no-defaults", "-N", f"--socket={self.home}/socket", "-e"])
+        return str(self._run([*client, statement], check).out).strip()
+
+    def serves(self) -> bool:
+        return self.sql("SELECT 1", check=False) == "1"
+
+    def adopt(self, yaml: str, *options: str, name: str = "orders") -> Any:
+        """Returns the command's JSON output."""
+        self.world.lab[self.node].put(yaml, YAML)
+        return json.loads(self.world.cluster.run(self.node, "adopt", name, YAML, "--from", self.data, "--json",
+                                                 *options, timeout=3 * DEADLINE_S))
+
+    def remove(self) -> None:
+        if self.serves():
+            self._run(f"pg_ctlcluster --skip-systemctl-redirect {CLUSTER} stop" if self.engine == "postgresql"
+                      else f"mariadb-admin --no-defaults --socket={self.home}/socket shutdown")
+        self._run(f"rm -rf {HOME} {CONFIG} {OPTIONS}")

@@ -1,0 +1,6 @@
+driver_sources += files(
+  'disks.c',
+  'original.c',
+  'provision.c',
+  'tree.c',
+)

@@ -1,0 +1,50 @@
+"""`holdfast create` and `holdfast adopt` with replicated storage."""
+
+from support import database
+from support.adoption import Original
+from support.cluster import YAML
+from support.replicated import DATA, DEADLINE_S, Replicated
+from support.world import expect
+
+CLUSTER = "replicated"
+
+
+def test_adopt_replicated_postgresql(world):
+    orders, original = Replicated(world), Original(world, "postgresql", "db2")
+    try:
+        expect(original.start(tablespace=True).adopt(orders.yaml())["changed"], "the database is adopted")
+        expect(not original.try_start(), "the original server cannot start")
+    finally:
+        original.remove()
+    expect(not original.adopt(orders.yaml())["changed"], "the command can be repeated without the original")
+    orders.wait_healthy()
+    orders.run("move", "orders", "db3")
+    found = orders.sql("SELECT n, current_setting('work_mem') FROM kept")
+    expect(found == "1|77kB", f"a replica has the tablespace and the settings: {found}")
+
+
+def test_adopt_replicated_mariadb(world):
+    orders, original = Replicated(world, more="    owners: {possible: [db1, db2]}\n"), Original(world, "mariadb")
+    try:
+        original.start()
+        for node in world.lab.nodes:
+            node.run(f"install -d -o mysql {DATA}")
+        original.adopt(orders.yaml().replace("type: postgresql", "type: mariadb"))
+    finally:
+        original.remove()
+    orders.wait_healthy()
+    found = world.in_node("db2", ["mariadb", "--no-defaults", "-N", "-S", "/run/holdfast/orders@db2/mariadb.sock",
+                                  "-e", "SELECT n, @@max_connections FROM hf.kept"]).out.split()
+    expect(found == ["1", "77"], f"the replica has the rows and the settings: {found}")
+
+
+def test_create_replicated(world):
+    orders = Replicated(world)
+    world.lab["db2"].put(orders.yaml(), YAML)
+    database.unpack(world.lab["db3"], DATA)
+    done = world.cluster.attempt("db2", "create", "orders", YAML)
+    expect(done.rc == 1 and "db3" in done.err, f"another node's database is found: {done}")
+    world.in_node("db3", f"rm -r {DATA}")
+    world.cluster.run("db2", "create", "orders", YAML, timeout=2 * DEADLINE_S)
+    expect(orders.wait_healthy() == "db2", "the primary is where the command ran")
+    expect(not world.cluster.ask("db2", "create", "orders", YAML)["changed"], "a second run changes nothing")
