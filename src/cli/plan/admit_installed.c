@@ -220,7 +220,9 @@ static int judge(const struct hf_admit_text *file, const struct hf_validate_sour
                  bool *ret_partly)
 {
     tell_doubts(file, source);
-    (void)run_checks(file, source, told_only, &(bool){false});
+    /* These commands expect blank disks, and check the contents themselves. */
+    if (strcmp(file->verb, "create") != 0 && strcmp(file->verb, "adopt") != 0)
+        (void)run_checks(file, source, told_only, &(bool){false});
     if (!run_checks(file, source, refusing, ret_partly))
         return HF_EXIT_OK;
     (void)fputs("nothing was changed.\n", stderr);

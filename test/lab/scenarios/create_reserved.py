@@ -19,6 +19,7 @@ def test_create_refuses_reserved_disk(world):
     def refusal():
         done = world.cluster.attempt("db1", "create", "orders", "-", "--yes", stdin=yaml)
         expect(done.rc == 1, f"the command is refused: {done}")
+        expect("mkfs" not in done.err, f"nothing suggests formatting the disk by hand: {done.err}")
         return done.err
 
     register(KEY)
