@@ -24,9 +24,8 @@ static const char *const refusing[] = {"engine.installed",
                                        "quorum.fence-agents",
                                        "storage.local-data",
                                        NULL};
-static const char *const told_only[] = {"engine.alike",       "engine.port",
-                                        "storage.filesystem", "storage.copy-apart",
-                                        "engine.copy-login",  NULL};
+static const char *const told_only[] = {"storage.filesystem", "engine.alike",      "engine.port",
+                                        "storage.copy-apart", "engine.copy-login", NULL};
 
 /* A new cluster has a configuration that is no whole file yet: it names nothing. */
 static struct hf_spec *parse_or_empty(const char *text, size_t length)
@@ -220,9 +219,9 @@ static int judge(const struct hf_admit_text *file, const struct hf_validate_sour
                  bool *ret_partly)
 {
     tell_doubts(file, source);
-    /* These commands expect blank disks, and check the contents themselves. */
-    if (strcmp(file->verb, "create") != 0 && strcmp(file->verb, "adopt") != 0)
-        (void)run_checks(file, source, told_only, &(bool){false});
+    /* These commands expect blank disks, so they skip the first check, storage.filesystem. */
+    bool formats = strcmp(file->verb, "create") == 0 || strcmp(file->verb, "adopt") == 0;
+    (void)run_checks(file, source, formats ? told_only + 1 : told_only, &(bool){false});
     if (!run_checks(file, source, refusing, ret_partly))
         return HF_EXIT_OK;
     (void)fputs("nothing was changed.\n", stderr);

@@ -127,6 +127,29 @@ def test_adopt_postgresql(world):
         _refused(world, "adopt", "orders", YAML, "--from", original.data)
 
 
+def test_adopt_stopped_server_and_create_replica(world):
+    """The configuration is inside the data directory, and names files there by their absolute paths."""
+    yaml, original = _describe(world), Original(world, "postgresql")
+    try:
+        world.in_node("db1", f"install -d -o postgres {HOME}")
+        database.unpack(world.lab["db1"], original.data)
+        world.in_node("db1", f"""cd {original.data} && echo "hba_file = '$PWD/pg_hba.conf'" >> postgresql.conf &&
+                                 echo 'host replication all samenet trust' >> pg_hba.conf && touch standby.signal""")
+        _refused(world, "adopt", "orders", YAML, "--from", original.data)
+        world.in_node("db1", f"rm {original.data}/standby.signal")
+        original.adopt(yaml, "--waldir", f"{MOUNT}/wal")
+    finally:
+        original.remove()
+    world.in_node("db1", f"test $(readlink {DATA}/pg_wal) = {MOUNT}/wal")
+    expect(database.sql(world.lab, ADDRESS, "SHOW hba_file") == f"{DATA}/pg_hba.conf", "the copy has its own rules")
+    _refused(world, "adopt", "orders", YAML, "--from", "x" * 5000)
+    world.lab["db1"].put(
+        f"{yaml}  other:\n    engine: {{type: postgresql, data: /srv/other/data, follows: orders}}\n"
+        f"    disks: [{{device: {world.lab.device(2)}, mount: /srv/other}}]\n    address: 10.77.0.102\n", YAML)
+    expect(_steps(_create(world, name="other")) == ["scan", "format"], "a replica needs only a file system")
+    expect(database.sql(world.lab, "10.77.0.102", "SELECT pg_is_in_recovery()") == "t", "the replica runs")
+
+
 def _interrupt_copy(world, original, signal):
     """The paused server, and then the frozen file system, hold the command until it has got the signal."""
     def wait_for(command):
