@@ -9,7 +9,7 @@ AREAS = {
     "watchdog": ("watchdog event_loop", "daemon_that_hangs"),
     "quorum": ("quorum corosync forced*", "node_with_an_old_file_comes_back"),
     "witness": ("witness*", "pair_power_cut_of_db1"),
-    "storage": ("storage free_disk places stale layers*", "file_that_names_other_data"),
+    "storage": ("storage create* free_disk places stale layers*", "file_that_names_other_data"),
     "multipath": ("multipath*", "assumption_03_one_cable_of_the_owner"),
     "network": ("addresses names layouts*", "address_taken_away"),
     "health": ("health recovery_time", "hung_postmaster"),

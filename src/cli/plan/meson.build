@@ -4,6 +4,7 @@ cli_sources += files(
   'admit_installed.c',
   'admit_json.c',
   'admit_lacks.c',
+  'admit_layout.c',
   'admit_plan.c',
   'admit_timings.c',
   'admit_tried.c',

@@ -8,6 +8,8 @@ cli_sources += files(
   'config.c',
   'config_versions.c',
   'confirm_fenced.c',
+  'create.c',
+  'create_check.c',
   'database_set.c',
   'databases.c',
   'demand.c',

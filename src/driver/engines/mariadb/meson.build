@@ -27,6 +27,7 @@ driver_sources += files(
   'pace.c',
   'places.c',
   'probe.c',
+  'provision.c',
   'resize.c',
   'restore.c',
   'restore_settings.c',

@@ -36,6 +36,7 @@ driver_sources += files(
   'probe.c',
   'profile.c',
   'program.c',
+  'provision.c',
   'resize.c',
   'restore.c',
   'rules.c',
