@@ -9,6 +9,7 @@
 #include "cli/control_client.h"
 #include "cli/exits.h"
 #include "cli/plan/admit_disks.h"
+#include "cli/plan/admit_layout.h"
 #include "cli/plan/admit_tried.h"
 #include "cli/spec_text.h"
 #include "cli/validate/source.h"
@@ -23,9 +24,8 @@ static const char *const refusing[] = {"engine.installed",
                                        "quorum.fence-agents",
                                        "storage.local-data",
                                        NULL};
-static const char *const told_only[] = {"engine.alike",       "engine.port",
-                                        "storage.filesystem", "storage.copy-apart",
-                                        "engine.copy-login",  NULL};
+static const char *const told_only[] = {"storage.filesystem", "engine.alike",      "engine.port",
+                                        "storage.copy-apart", "engine.copy-login", NULL};
 
 /* A new cluster has a configuration that is no whole file yet: it names nothing. */
 static struct hf_spec *parse_or_empty(const char *text, size_t length)
@@ -219,7 +219,9 @@ static int judge(const struct hf_admit_text *file, const struct hf_validate_sour
                  bool *ret_partly)
 {
     tell_doubts(file, source);
-    (void)run_checks(file, source, told_only, &(bool){false});
+    /* These commands expect blank disks, so they skip the first check, storage.filesystem. */
+    bool formats = strcmp(file->verb, "create") == 0 || strcmp(file->verb, "adopt") == 0;
+    (void)run_checks(file, source, formats ? told_only + 1 : told_only, &(bool){false});
     if (!run_checks(file, source, refusing, ret_partly))
         return HF_EXIT_OK;
     (void)fputs("nothing was changed.\n", stderr);
@@ -325,6 +327,8 @@ static int ask_nodes(const struct hf_admit_text *file, const struct hf_spec *bef
             code = hf_admit_disks(verb, before, &source.input, force);
         if (code == HF_EXIT_OK)
             code = hf_admit_tried(file, before, &source.input, force);
+        if (code == HF_EXIT_OK && !force)
+            code = hf_admit_layout(file, before, spec);
     } else {
         (void)fprintf(stderr,
                       "holdfast %s: cannot check whether the required software is installed: %s\n",
