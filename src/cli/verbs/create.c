@@ -14,6 +14,7 @@
 #include "cli/answer.h"
 #include "cli/plan/admit.h"
 #include "cli/read_file.h"
+#include "cli/result.h"
 #include "cli/spec_text.h"
 #include "cli/validate/settings.h"
 #include "cli/validate/source.h"
@@ -274,6 +275,8 @@ static int finish(struct command *command, bool existed)
     if (code != HF_EXIT_OK)
         return code;
     hf_progress_end(&command->progress);
+    if (dry_run)
+        hf_result_would_change(!existed);
     if (command->options.json) {
         json_auto_t *reply =
             json_pack("{s:{s:b, s:b, s:s, s:O, s:o}}", "data", "changed", !existed && !dry_run,
