@@ -27,10 +27,10 @@ static void add(struct hf_web_operation *operation, const struct hf_control_fiel
     operation->fields[operation->count++] = field;
 }
 
-static void add_set(struct hf_web_operation *operation, unsigned set)
+static void add_set(struct hf_web_operation *operation, uint64_t set)
 {
     for (unsigned f = 0; f < HF_CONTROL_FIELDS; f++)
-        if (set & 1u << f)
+        if (set >> f & 1)
             add(operation, &hf_control_fields[f]);
 }
 

@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/strbuf.h"
 
-#define BIT(field) (1u << (field))
+#define BIT(field) (UINT64_C(1) << (field))
 
 const char *hf_control_verb_word(enum hf_control_verb verb)
 {
@@ -176,6 +176,10 @@ static int take_field(enum hf_control_field field, const json_t *value,
         return take_number(value, word, max, &ret->ttl_s, error);
     case HF_GIVEN_COUNT:
         return take_number(value, word, max, &ret->count, error);
+    case HF_GIVEN_SINCE_S:
+        return take_number(value, word, max, &ret->since_s, error);
+    case HF_GIVEN_BEFORE:
+        return take_number(value, word, max, &ret->before, error);
     case HF_GIVEN_VERSION:
         return take_number(value, word, max, &ret->version, error);
     case HF_GIVEN_FOR_NOW:
@@ -239,7 +243,7 @@ static int refuse_field(const struct hf_control_verb_row *row, const char *key,
     return -EINVAL;
 }
 
-static int refuse_missing(const struct hf_control_verb_row *row, unsigned missing,
+static int refuse_missing(const struct hf_control_verb_row *row, uint64_t missing,
                           struct hf_error *error)
 {
     unsigned i = 0;
@@ -260,7 +264,7 @@ int hf_control_parse(const json_t *json, struct hf_control_request *ret, struct 
     if (r < 0)
         return r;
     const struct hf_control_verb_row *row = &hf_control_verbs[request.verb];
-    unsigned seen = 0;
+    uint64_t seen = 0;
     const char *key = NULL;
     json_t *value = NULL;
     json_object_foreach((json_t *)(uintptr_t)json, key, value)

@@ -41,6 +41,7 @@ struct hf_control_request {
     bool also_public; /* token */
     uint32_t ttl_s;
     uint32_t count;
+    uint32_t since_s, before; /* 0 = not given */
     enum hf_measure_level per;
     uint32_t version; /* of the configuration; 0 = the present one */
     bool for_now;     /* with the nodes of now */

@@ -27,6 +27,8 @@ enum hf_control_field {
     HF_GIVEN_DRY_RUN,
     HF_GIVEN_TTL_S,
     HF_GIVEN_COUNT,
+    HF_GIVEN_SINCE_S,
+    HF_GIVEN_BEFORE,
     HF_GIVEN_FILE_NAME,
     HF_GIVEN_TEXT,
     HF_GIVEN_PER,
@@ -53,7 +55,7 @@ enum hf_control_field {
     HF_CONTROL_FIELDS
 };
 
-#define HF_GIVEN(name) (1u << HF_GIVEN_##name)
+#define HF_GIVEN(name) (UINT64_C(1) << HF_GIVEN_##name)
 #define HF_CONTROL_PATCH_MAX_S 86400u
 #define HF_CONTROL_SESSION_MAX_S (366u * 86400u)
 
@@ -76,7 +78,7 @@ struct hf_control_verb_row {
     const char *word;
     enum hf_user_role role; /* the least that may */
     enum hf_control_effect effect;
-    unsigned must, may; /* sets of fields; the verb itself is understood */
+    uint64_t must, may; /* sets of fields; the verb itself is understood */
     const char *text;
     uint8_t core_verb;    /* the enum hf_verb that it submits to the core, or HF_VERB_NONE */
     bool planned;         /* the API computes its effect on fault tolerance first (cli/api) */
