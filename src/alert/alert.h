@@ -27,6 +27,14 @@ bool hf_alert_verdict(const json_t *order, struct hf_error *said);
 /* text.c: adds "subject", one line, and "text", all of it for people. False: no memory. */
 bool hf_alert_add_words(json_t *letter);
 
+/* format_*.c: each returns a new list of request bodies to send in order, or NULL without memory.
+ */
+json_t *hf_alert_slack(const json_t *order, const json_t *message);
+json_t *hf_alert_teams(const json_t *order, const json_t *message);
+json_t *hf_alert_discord(const json_t *order, const json_t *message);
+json_t *hf_alert_pagerduty(const json_t *order, const json_t *message);
+json_t *hf_alert_alertmanager(const json_t *order, const json_t *message);
+
 /* run.c */
 int hf_alert_wait_ms(const json_t *order);
 /* For good; "" = nobody. Who is not root stays who it is. */

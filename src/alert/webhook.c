@@ -41,7 +41,8 @@ static bool add_headers(const json_t *order, const json_t *letter, struct curl_s
            add_header(headers, hf_json_text(order, "header"));
 }
 
-static CURLcode post(CURL *curl, const json_t *order, const char *body, struct curl_slist *headers)
+static CURLcode post(CURL *curl, const json_t *order, const char *body, struct curl_slist *headers,
+                     long wait_ms)
 {
     const char *ca_file = hf_json_text(order, "ca_file");
 #if CURL_AT_LEAST_VERSION(7, 85, 0)
@@ -59,7 +60,7 @@ static CURLcode post(CURL *curl, const json_t *order, const char *body, struct c
     (void)curl_easy_setopt(curl, CURLOPT_USERAGENT, "holdfast/" HF_VERSION);
     (void)curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, ignore);
     (void)curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
-    (void)curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)hf_alert_wait_ms(order));
+    (void)curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, wait_ms);
 #if CURL_AT_LEAST_VERSION(7, 87, 0)
     (void)curl_easy_setopt(curl, CURLOPT_QUICK_EXIT, 1L); /* a name server may still be silent */
 #endif
@@ -107,6 +108,38 @@ bool hf_alert_look_webhook(const json_t *order, struct hf_error *said)
     return found;
 }
 
+static const struct format {
+    const char *name;
+    json_t *(*bodies)(const json_t *order, const json_t *message);
+    const char *path; /* identifies the URL of a service that cannot read Holdfast's own format */
+} formats[] = {
+    {"slack", hf_alert_slack, NULL},
+    {"teams", hf_alert_teams, "/triggers/manual/paths/invoke"},
+    {"discord", hf_alert_discord, "/api/webhooks/"},
+    {"pagerduty", hf_alert_pagerduty, "/v2/enqueue"},
+    {"alertmanager", hf_alert_alertmanager, "/api/v2/alerts"},
+    {0},
+};
+
+static json_t *bodies_of(const json_t *order, const json_t *letter)
+{
+    for (const struct format *format = formats; format->name; format++)
+        if (hf_json_is(order, "format", format->name))
+            return format->bodies(order, letter);
+    return json_pack("[O]", letter);
+}
+
+/* Also after a success, because Teams accepts a request that it cannot display. */
+static void suggest_format(const json_t *order, struct hf_error *said)
+{
+    const struct hf_error result = *said;
+    for (const struct format *format = formats; format->name; format++)
+        if (format->path && strstr(hf_json_text(order, "url"), format->path) &&
+            !hf_json_is(order, "format", format->name))
+            hf_error_set(said, "%s; this URL probably requires alerts.format: %s", result.text,
+                         format->name);
+}
+
 bool hf_alert_webhook(const json_t *order, const json_t *letter, struct hf_error *said)
 {
     char why[CURL_ERROR_SIZE] = "";
@@ -115,15 +148,22 @@ bool hf_alert_webhook(const json_t *order, const json_t *letter, struct hf_error
     if (!hf_alert_become("", said))
         return false;
     (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
-    char *body = json_dumps(letter, JSON_COMPACT);
+    json_auto_t *bodies = bodies_of(order, letter);
+    size_t count = json_array_size(bodies);
     CURL *curl = curl_easy_init();
     hf_error_set(said, "out of memory");
-    if (body && curl && add_headers(order, letter, &headers)) {
+    if (count && curl && add_headers(order, letter, &headers)) {
         (void)curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, why);
-        taken = judge(curl, post(curl, order, body, headers), why, said);
+        long wait_ms = hf_alert_wait_ms(order) / (long)count;
+        taken = true;
+        for (size_t k = 0; taken && k < count; k++) {
+            char *body = json_dumps(json_array_get(bodies, k), JSON_COMPACT);
+            taken = body && judge(curl, post(curl, order, body, headers, wait_ms), why, said);
+            free(body);
+        }
+        suggest_format(order, said);
     }
     curl_easy_cleanup(curl);
     curl_slist_free_all(headers);
-    free(body);
     return taken;
 }

@@ -139,7 +139,8 @@ static void diff_value(struct pair *pair, const struct hf_key *key, const char *
         change.secret = strcmp(from.data, to.data) == 0 ||
                         hf_secrets_changed(hf_kind_const_field(key, pair->from),
                                            hf_kind_const_field(key, pair->to));
-    } else if (key->kind == HF_KIND_URL || key->kind == HF_KIND_HEADER) {
+    } else if (key->kind == HF_KIND_URL || key->kind == HF_KIND_HEADER ||
+               key->kind == HF_KIND_API_KEY) {
         bool had = hidden_way(pair->from_spec, key, &from);
         bool has = hidden_way(pair->to_spec, key, &to);
         pair->failed |= !hf_strbuf_ok(&from) || !hf_strbuf_ok(&to);

@@ -33,6 +33,7 @@ enum hf_kind {
     HF_KIND_ADDRESS, /* IPv4 or IPv6 */
     HF_KIND_SUBNET,  /* address/prefix */
     HF_KIND_URL,     /* http or https; may hold a secret */
+    HF_KIND_API_KEY, /* of PagerDuty; a secret */
     HF_KIND_HEADER,  /* of HTTP; its value is a secret */
     HF_KIND_MAIL,    /* up to max addresses, stored with ", " between them */
     HF_KIND_NUMBER,

@@ -13,13 +13,28 @@
 
 #define ALERTS(field) HF_FIELD(hf_cluster_spec, alerts.field)
 
+const char *const hf_alert_formats[] = {"holdfast",  "slack",        "teams", "discord",
+                                        "pagerduty", "alertmanager", NULL};
+
 const struct hf_key hf_alerts_keys[] = {
     {.name = "webhook",
      .kind = HF_KIND_URL,
      ALERTS(webhook),
      .unset = "none",
-     .example = "https://chat.example.org/hooks/db",
+     .example = "https://alerts.example.org/v2/enqueue",
      .doc = "URL that receives each alert as JSON in a POST request"},
+    {.name = "format",
+     .kind = HF_KIND_CHOICE,
+     ALERTS(format),
+     .choices = hf_alert_formats,
+     .example = "pagerduty",
+     .doc = "JSON format of webhook requests"},
+    {.name = "routing_key",
+     .kind = HF_KIND_API_KEY,
+     ALERTS(routing_key),
+     .unset = "none",
+     .example = "0123456789abcdef0123456789abcdef",
+     .doc = "integration key for the format `pagerduty`"},
     {.name = "header",
      .kind = HF_KIND_HEADER,
      ALERTS(header),
@@ -142,6 +157,19 @@ static void read_header(struct hf_reader *r, const struct hf_key *key, const str
         (void)hf_kind_copy(r, yaml, yaml->text, hf_kind_field(key, entity), key->size);
 }
 
+static void read_api_key(struct hf_reader *r, const struct hf_key *key, const struct hf_yaml *yaml,
+                         void *entity)
+{
+    const char *text = hf_read_scalar(r, yaml);
+    if (text && strlen(text) != key->size - 1 && strcmp(text, HF_SECRET_HIDDEN) != 0)
+        hf_fault(r, yaml,
+                 "%s must have 32 characters.\n"
+                 "  Use the integration key of an Events API v2 integration, not a REST API key.",
+                 r->path);
+    else if (text)
+        (void)hf_kind_copy(r, yaml, text, hf_kind_field(key, entity), key->size);
+}
+
 /* ---- Addresses of mail ---- */
 
 /* A mailbox, here or elsewhere: nothing that sendmail could take for an option, a file or a pipe.
@@ -199,6 +227,7 @@ static void read_mail(struct hf_reader *r, const struct hf_key *key, const struc
 const struct hf_kind_row hf_kind_alerts[] = {
     {HF_KIND_URL, read_url, hf_format_text, "URL"},
     {HF_KIND_HEADER, read_header, hf_format_text, "Name: value"},
+    {HF_KIND_API_KEY, read_api_key, hf_format_text, "32 characters"},
     {HF_KIND_MAIL, read_mail, hf_format_text, "email address"},
     {0},
 };
@@ -225,6 +254,14 @@ void hf_check_alerts(struct hf_reader *r)
     check_is_for(r, alerts, "ca_file", "webhook", NULL);
     check_is_for(r, alerts, "from", "mail", NULL);
     check_is_for(r, alerts, "user", "mail", "command");
+    if (spec->format != HF_ALERT_HOLDFAST)
+        check_is_for(r, alerts, "format", "webhook", NULL);
+    if (spec->format == HF_ALERT_PAGERDUTY)
+        check_is_for(r, alerts, "format", "routing_key", NULL);
+    else if (spec->routing_key[0])
+        hf_fault(r, hf_check_at(alerts, "routing_key"),
+                 "alerts.routing_key applies only to PagerDuty.\n"
+                 "  Set alerts.format to pagerduty, or remove routing_key.");
     if (spec->ca_file[0] && strncasecmp(spec->webhook, "http://", 7) == 0)
         hf_fault(r, hf_check_at(alerts, "ca_file"),
                  "alerts.ca_file applies only to an HTTPS webhook.\n"
@@ -252,6 +289,10 @@ bool hf_config_hide_alerts(struct hf_alerts_spec *alerts)
 {
     bool any = hide_url(alerts->webhook, sizeof(alerts->webhook));
     size_t name = strcspn(alerts->header, ":");
+    if (alerts->routing_key[0]) {
+        (void)strncpy(alerts->routing_key, HF_SECRET_HIDDEN, sizeof(alerts->routing_key));
+        any = true;
+    }
     if (!alerts->header[0])
         return any;
     name = name < HF_NAME_MAX ? name : HF_NAME_MAX;

@@ -11,6 +11,7 @@
 
 #include <cmocka.h>
 
+#include "config/alerts.h"
 #include "config/config.h"
 
 #define SEEDS 400
@@ -94,6 +95,8 @@ static void make_cluster(struct hf_cluster_spec *cluster)
     if (chance(30)) {
         SET(cluster->alerts.webhook, "https://a:b@[fd00::1]:8443/x,y?z={%u}#'", pick(9));
         SET(cluster->alerts.header, "Key: \"%u\" # \xd0\xb6, {}", pick(9));
+        cluster->alerts.format = HF_ALERT_PAGERDUTY;
+        SET(cluster->alerts.routing_key, "%032u", 7u);
         SET(cluster->alerts.mail, "o'neil@example.org, root");
         SET(cluster->alerts.command, "/usr/local/sbin/page");
     }

@@ -185,6 +185,7 @@ static void tick(struct hf_alerting *alerting, unsigned ways)
     hf_sight_end(&alerting->sight);
     json_decref(own);
     hf_alert_checks_tick(alerting, ways, input.now_ms);
+    hf_alert_resend_tick(alerting, standing.fit, input.now_ms);
 
     if (alerting->save_by_ms && input.now_ms >= alerting->save_by_ms)
         finish_save(alerting, alerting->save_error ? alerting->save_error : -ETIMEDOUT);
@@ -221,8 +222,10 @@ static void on_stepped(struct hf_host *host)
 static void on_message(struct hf_host *host, unsigned node, json_t *json)
 {
     struct alerts *alerts = HF_STATE(host, alerts);
-    if (alerts->active)
-        hf_voice_heard(alerts->active->voice, node, json, hf_boottime_ms());
+    if (!alerts->active)
+        return;
+    hf_voice_heard(alerts->active->voice, node, json, hf_boottime_ms());
+    hf_alert_resend_remember(alerts->active);
 }
 
 /* ---- Start and stop ---- */
@@ -249,6 +252,7 @@ static void destroy(struct hf_alerting *alerting)
     hf_voice_free(alerting->voice);
 
     json_decref(alerting->looped);
+    json_decref(alerting->latest);
     json_decref(alerting->unreported);
     json_decref(alerting->test.results);
     free(alerting);

@@ -4,6 +4,7 @@
  * returns no result or times out.
  */
 
+#include "config/alerts.h"
 #include "daemon/modules/alerts/internal.h"
 
 #define NAME "holdfast-alert"
@@ -28,6 +29,10 @@ void hf_alert_job_start(struct hf_alerting *alerting, unsigned way, const json_t
         : way == HF_WAY_MAIL
             ? json_pack("{s:s, s:s, s:s}", "to", spec->mail, "from", spec->from, "user", spec->user)
             : json_pack("{s:s, s:s}", "program", spec->command, "user", spec->user);
+    if (way == HF_WAY_WEBHOOK && spec->format && spec->format < HF_ALERT_FORMATS)
+        (void)json_object_update_new(order, json_pack("{s:s, s:s}", "format",
+                                                      hf_alert_formats[spec->format], "routing_key",
+                                                      spec->routing_key));
     (void)json_object_set(order, letter ? "letter" : "look",
                           letter ? (json_t *)letter : json_true());
     struct hf_alert_job *job = alerting->jobs[way];

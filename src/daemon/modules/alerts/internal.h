@@ -6,7 +6,7 @@
 #include "daemon/modules/alerts/letter.h"
 #include "daemon/modules/alerts/voice.h"
 
-#define HF_ALERT_JOBS 3U /* for each destination: a delivery, a check and a test */
+#define HF_ALERT_JOBS 4U /* for each destination: a delivery, a check, a test and a resend */
 
 struct hf_alerting;
 typedef void (*hf_alert_job_fn)(struct hf_alerting *alerting, unsigned way, bool ok,
@@ -49,6 +49,8 @@ struct hf_alerting {
     struct hf_alert_test test;
     struct hf_alert_check checks[HF_WAYS];
     json_t *unreported; /* hf_letter_untold at the last check */
+    json_t *latest;     /* for resending: the latest message of each open incident, by its ID */
+    uint64_t resend_ms;
 };
 
 struct alerts {
@@ -67,6 +69,8 @@ void hf_alerting_test(struct hf_host *host, uint64_t connection);
 void hf_alert_job_start(struct hf_alerting *alerting, unsigned way, const json_t *letter,
                         hf_alert_job_fn done);
 void hf_alert_jobs_cancel(struct hf_alerting *alerting);
+void hf_alert_resend_remember(struct hf_alerting *alerting);
+void hf_alert_resend_tick(struct hf_alerting *alerting, bool quorate, uint64_t now_ms);
 void hf_alert_checks_tick(struct hf_alerting *alerting, unsigned ways, uint64_t now_ms);
 void hf_alert_checks_local(const struct hf_alerting *alerting, json_t *warnings);
 void hf_alert_checks_warn(const struct hf_alerting *alerting, json_t *warnings);

@@ -68,7 +68,8 @@ json_t *hf_alerts_refuse(const struct hf_spec *from, const struct hf_spec *to, u
                          json_t *const *reports)
 {
     const struct hf_alerts_spec *alerts = &to->cluster.alerts;
-    if (strstr(alerts->webhook, HF_SECRET_HIDDEN) || strstr(alerts->header, HF_SECRET_HIDDEN))
+    if (strstr(alerts->webhook, HF_SECRET_HIDDEN) || strstr(alerts->header, HF_SECRET_HIDDEN) ||
+        strstr(alerts->routing_key, HF_SECRET_HIDDEN))
         return hf_control_errorf(
             "bad-file", NULL,
             "alerts: the webhook settings contain the placeholder " HF_SECRET_HIDDEN ".\n"

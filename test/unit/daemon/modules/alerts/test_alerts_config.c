@@ -13,6 +13,7 @@
 #include "daemon/modules/alerts/alerts.h"
 
 #define SECRET "s3same"
+#define KEY SECRET "abcdefghijklmnopqrstuvwxyz"
 #define HOOK "{webhook: 'https://chat.example.org/" SECRET "', header: 'Key: " SECRET "'}"
 
 static struct hf_spec one, other;
@@ -43,6 +44,10 @@ static void slips_are_told_and_quote_no_secret(void **unused)
         {"{webhook: 'http://a', header: \"Key: " SECRET "\\r\\nHost: b\"}", "f:4:"},
         {"{header: 'Key: " SECRET "'}", "requires alerts.webhook"},
         {"{webhook: 'http://a', ca_file: /a}", "HTTPS webhook"},
+        {"{format: slack}", "requires alerts.webhook"},
+        {"{webhook: 'http://a', format: pagerduty}", "requires alerts.routing_key"},
+        {"{webhook: 'http://a', routing_key: " SECRET "}", "32 characters"},
+        {"{webhook: 'http://a', routing_key: " KEY "}", "only to PagerDuty"},
         {"{mail: 'Anna <a@b>'}", "not a valid email address"},
         {"{mail: -oQ}", "not a valid email address"},
         {"{mail: '|x'}", "not a valid email address"},
@@ -104,6 +109,9 @@ static void differences_show_no_secret(void **unused)
     assert_int_equal(parse("{webhook: 'https://chat.example.org/2" SECRET "'}", &one), 0);
     assert_int_equal(hf_config_diff(&other, &one, note, &text), 0);
     assert_non_null(strstr(text.data, "alerts.webhook: a secret was changed"));
+    assert_int_equal(parse("{webhook: 'http://a', format: PagerDuty, routing_key: " KEY "}", &one),
+                     0);
+    assert_int_equal(hf_config_diff(&other, &one, note, &text), 0);
     assert_null(strstr(text.data, SECRET));
 }
 
