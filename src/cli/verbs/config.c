@@ -155,6 +155,7 @@ static const struct part {
     const char *wanted;
 } parts[] = {
     {"diff", diff, 2, 3, "one or two files, for example: holdfast config diff cluster.yaml"},
+    {"edit", hf_config_edit, 1, 2, "at most one argument, a saved draft"},
     {"history", hf_config_history, 1, 1, "no arguments"},
     {"show", hf_config_show, 2, 2, "a version number, for example: holdfast config show 7"},
     {"rollback", hf_config_rollback, 2, 2,
@@ -165,9 +166,9 @@ static const struct part {
 static int check_options(const struct part *part, const struct hf_options *options)
 {
     bool of_rollback = options->dry_run || options->force || options->yes || options->override;
-    if (of_rollback && part->run != hf_config_rollback)
-        return hf_answer_usage(
-            VERB, "--dry-run, --force, --yes and --override-survive are only valid with rollback");
+    if (of_rollback && part->run != hf_config_rollback && part->run != hf_config_edit)
+        return hf_answer_usage(VERB, "--dry-run, --force, --yes and --override-survive are only "
+                                     "valid with rollback or edit");
     if ((options->count || options->all) && part->run != hf_config_history)
         return hf_answer_usage(VERB, "-n and --all are only valid with history");
     return HF_EXIT_OK;
@@ -177,7 +178,7 @@ int verb_config(int argc, char **argv)
 {
     struct hf_options options;
     int code = hf_options_parse(argc, argv, HF_OPTION_JSON | ROLLBACK_OPTIONS | HISTORY_OPTIONS, 1,
-                                3, "a subcommand: diff, history, show or rollback", &options);
+                                3, "a subcommand: diff, edit, history, show or rollback", &options);
     if (code != HF_EXIT_OK)
         return code;
     for (size_t p = 0; p < sizeof(parts) / sizeof(parts[0]); p++) {
@@ -190,7 +191,7 @@ int verb_config(int argc, char **argv)
         code = check_options(part, &options);
         return code == HF_EXIT_OK ? part->run(&options) : code;
     }
-    return hf_answer_usage(VERB,
-                           "unknown subcommand '%s'; expected diff, history, show or rollback",
-                           options.arguments[0]);
+    return hf_answer_usage(
+        VERB, "unknown subcommand '%s'; expected diff, edit, history, show or rollback",
+        options.arguments[0]);
 }

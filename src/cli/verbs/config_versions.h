@@ -9,4 +9,7 @@ int hf_config_history(const struct hf_options *options);
 int hf_config_show(const struct hf_options *options);
 int hf_config_rollback(const struct hf_options *options);
 
+/* config_edit.c */
+int hf_config_edit(const struct hf_options *options);
+
 #endif

@@ -1,0 +1,251 @@
+/* holdfast wait: blocks until the cluster, an instance or a node is in a given state. */
+#include <stdio.h>
+#include <strings.h>
+
+#include "base/clock.h"
+#include "base/file.h"
+#include "base/json.h"
+#include "cli/answer.h"
+#include "cli/control_client.h"
+#include "cli/options.h"
+#include "cli/progress.h"
+#include "cli/verbs.h"
+
+#define VERB "wait"
+#define RECHECK_MS 1000 /* warnings and replication cause no event, and the daemon can be down */
+#define NOT_YET (-1)
+
+enum subject { CLUSTER, INSTANCE, NODE };
+
+/* Each condition gets its subject's part of the status. If it is false, `now` describes the state.
+ */
+static bool field_is(const json_t *one, const char *field, const char *value, struct hf_error *now)
+{
+    hf_error_set(now, "%s is %s", hf_json_text(one, "name"), hf_json_text(one, field));
+    return hf_json_is(one, field, value);
+}
+
+static bool is_online(const json_t *instance, struct hf_error *now)
+{
+    if (!field_is(instance, "phase", "online", now))
+        return false;
+    hf_error_set(now, "%s is about to stop", hf_json_text(instance, "name"));
+    return hf_json_bool(instance, "wanted") && hf_json_is(instance, "target", "");
+}
+
+static bool is_offline(const json_t *instance, struct hf_error *now)
+{
+    const json_t *members = json_object_get(instance, "members");
+    for (size_t k = 0; k < json_array_size(members); k++)
+        if (!hf_json_is(json_array_get(members, k), "owner", "") &&
+            !field_is(json_array_get(members, k), "phase", "offline", now))
+            return false;
+    if (!field_is(instance, "phase", "offline", now))
+        return false;
+    hf_error_set(now, "%s is about to start", hf_json_text(instance, "name"));
+    return !hf_json_bool(instance, "wanted");
+}
+
+static bool is_synchronized(const json_t *instance, struct hf_error *now)
+{
+    const json_t *copy = json_object_get(instance, "copy");
+    int64_t count = hf_json_int(copy, "safe_copies");
+    bool replica = hf_json_is(copy, "role", "copy");
+    if (!is_online(instance, now))
+        return false;
+    hf_error_set(now, "%s %s", hf_json_text(instance, "name"),
+                 replica ? "is not synchronized" : "has too few synchronized replicas");
+    return replica ? hf_json_bool(copy, "safe") : count > 0 && count >= hf_json_int(copy, "wanted");
+}
+
+static bool is_up(const json_t *node, struct hf_error *now)
+{
+    return field_is(node, "state", "up", now);
+}
+
+static bool is_down(const json_t *node, struct hf_error *now)
+{
+    return field_is(node, "state", "down", now);
+}
+
+static bool is_drained(const json_t *node, struct hf_error *now)
+{
+    bool drained = hf_json_bool(node, "drained");
+    hf_error_set(now, "%s %s", hf_json_text(node, "name"),
+                 drained ? "still runs instances" : "is not drained");
+    return drained && !json_array_size(json_object_get(node, "instances")) &&
+           !json_array_size(json_object_get(node, "replicas"));
+}
+
+static bool has_quorum(const json_t *status, struct hf_error *now)
+{
+    const json_t *cluster = json_object_get(status, "cluster");
+    hf_error_set(now, "this node has no quorum or is still joining");
+    return hf_json_bool(cluster, "quorate") && hf_json_bool(cluster, "current");
+}
+
+static bool all_online(const json_t *status, struct hf_error *now)
+{
+    const json_t *instance = NULL;
+    for (size_t k = 0; (instance = json_array_get(json_object_get(status, "instances"), k)); k++)
+        if (hf_json_bool(instance, "wanted") && !is_online(instance, now))
+            return false;
+    return true;
+}
+
+static bool is_healthy(const json_t *status, struct hf_error *now)
+{
+    const json_t *warning = json_array_get(json_object_get(status, "warnings"), 0);
+    const json_t *health = json_object_get(status, "health");
+    if (!all_online(status, now))
+        return false;
+    hf_error_set(now, "%s", warning ? hf_json_text(warning, "text") : "the cluster is not healthy");
+    return health ? hf_json_is(health, "severity", "ok") : !warning;
+}
+
+/* The first state of each subject is its default. */
+static const struct state {
+    const char *name;
+    enum subject subject;
+    bool (*holds)(const json_t *subject, struct hf_error *now);
+} states[] = {
+    {"online", CLUSTER, all_online},
+    {"quorate", CLUSTER, has_quorum},
+    {"healthy", CLUSTER, is_healthy},
+    {"online", INSTANCE, is_online},
+    {"offline", INSTANCE, is_offline},
+    {"synchronized", INSTANCE, is_synchronized},
+    {"up", NODE, is_up},
+    {"down", NODE, is_down},
+    {"drained", NODE, is_drained},
+    {0},
+};
+
+struct goal {
+    const char *name, *state, *on; /* NULL = not given */
+    struct hf_error now;
+};
+
+static bool applies(const struct state *state, const struct goal *goal)
+{
+    return (state->subject == CLUSTER) == !goal->name &&
+           (!goal->state || strcasecmp(goal->state, state->name) == 0) &&
+           (!goal->on || (state->subject == INSTANCE && state->holds != is_offline));
+}
+
+static const json_t *find(const json_t *status, enum subject subject, const char *name)
+{
+    if (subject == CLUSTER)
+        return status;
+    const json_t *list = json_object_get(status, subject == NODE ? "nodes" : "instances");
+    const json_t *found = hf_json_named(list, name);
+    for (size_t k = 0; !found && k < json_array_size(list); k++)
+        found = hf_json_named(json_object_get(json_array_get(list, k), "members"), name);
+    return found;
+}
+
+static int invalid_goal(void)
+{
+    return hf_answer_usage(
+        VERB,
+        "the state must be online, offline or synchronized for an instance; up, down or drained "
+        "for a node; "
+        "or online, quorate or healthy without a name. --on applies only to a running instance");
+}
+
+static int unknown(const char *code, const char *name)
+{
+    json_auto_t *refusal = json_pack("{s:{s:s, s:o?, s:s}}", "error", "code", code, "text",
+                                     json_sprintf("%s does not exist", name), "hint",
+                                     "Run `holdfast status` to list the instances and nodes.");
+    return hf_answer_refused(refusal);
+}
+
+/* Returns an exit code or NOT_YET. Without quorum, the status can be outdated. */
+static int evaluate(struct goal *goal, const json_t *status)
+{
+    if (!has_quorum(status, &goal->now))
+        return NOT_YET;
+    if (goal->name && !find(status, INSTANCE, goal->name) && !find(status, NODE, goal->name))
+        return unknown("unknown-instance", goal->name);
+    if (goal->on && !find(status, NODE, goal->on))
+        return unknown("unknown-node", goal->on);
+    for (const struct state *state = states; state->name; state++) {
+        const json_t *one = applies(state, goal) ? find(status, state->subject, goal->name) : NULL;
+        if (!one)
+            continue;
+        goal->state = state->name;
+        if (!state->holds(one, &goal->now))
+            return NOT_YET;
+        hf_error_set(&goal->now, "the instance runs on %s", hf_json_text(one, "owner"));
+        return !goal->on || hf_json_is(one, "owner", goal->on) ? HF_EXIT_OK : NOT_YET;
+    }
+    return invalid_goal();
+}
+
+static int check(struct goal *goal, uint64_t until_ms)
+{
+    json_auto_t *request = json_pack("{s:s}", "verb", "status"), *reply = NULL;
+    uint64_t now_ms = hf_monotonic_ms();
+    int wait_ms = until_ms > now_ms + RECHECK_MS ? (int)(until_ms - now_ms) : RECHECK_MS;
+    if (hf_control_stream(request, wait_ms, NULL, NULL, &reply, &goal->now) != 0)
+        return NOT_YET;
+    return hf_json_bool(reply, "ok") ? evaluate(goal, json_object_get(reply, "data"))
+                                     : hf_answer_refused(reply);
+}
+
+static bool is_greeting(void *user, const json_t *event)
+{
+    (void)user;
+    return hf_json_is(event, "event", "subscribed");
+}
+
+static void await_change(void)
+{
+    struct hf_error error;
+    json_auto_t *request = json_pack("{s:s}", "verb", "subscribe"), *reply = NULL;
+    uint64_t until_ms = hf_monotonic_ms() + RECHECK_MS;
+    if (hf_control_stream(request, RECHECK_MS, is_greeting, NULL, &reply, &error) !=
+        HF_CLIENT_STOPPED)
+        (void)hf_file_wait(-1, 0, until_ms);
+}
+
+static int print_result(const struct goal *goal, uint64_t waited_ms, bool json)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    hf_strbuf_init(&out);
+    hf_strbuf_addf(&out, "%s is %s\n", goal->name ? goal->name : "the cluster", goal->state);
+    json_auto_t *reply =
+        json_pack("{s:{s:b, s:s?, s:s, s:I}}", "data", "changed", false, "name", goal->name,
+                  "state", goal->state, "waited_ms", (json_int_t)waited_ms);
+    return json ? hf_answer_print_json(reply) : hf_answer_print(&out);
+}
+
+int verb_wait(int argc, char **argv)
+{
+    struct hf_options options;
+    struct goal goal = {0};
+    const struct hf_own_option own[] = {{"for", NULL, &goal.state}, {"on", NULL, &goal.on}, {0}};
+    int code = hf_options_parse_own(argc, argv, HF_OPTION_JSON | HF_OPTION_TIMEOUT, own, 0, 1, "",
+                                    &options);
+    if (code != HF_EXIT_OK)
+        return code;
+    goal.name = options.arguments[0];
+    for (const struct state *state = states; !applies(state, &goal);)
+        if (!(++state)->name)
+            return invalid_goal();
+    struct hf_progress progress = hf_progress_begin();
+    uint64_t until_ms = progress.begin_ms + (uint64_t)options.timeout_s * 1000;
+    while ((code = check(&goal, until_ms)) == NOT_YET && hf_monotonic_ms() < until_ms) {
+        goal.now.text[strcspn(goal.now.text, "\n")] = '\0';
+        hf_progress_wait(&progress, goal.now.text);
+        await_change();
+        hf_progress_end(&progress);
+    }
+    if (code != NOT_YET)
+        return code ? code
+                    : print_result(&goal, hf_monotonic_ms() - progress.begin_ms, options.json);
+    (void)fprintf(stderr, "holdfast " VERB ": timed out after %d s: %s\n", options.timeout_s,
+                  goal.now.text);
+    return HF_EXIT_TIMED_OUT;
+}
