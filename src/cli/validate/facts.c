@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/diagnose/diagnose.h"
 #include "cli/exits.h"
 #include "cli/read_file.h"
 #include "cli/spec_text.h"
@@ -244,7 +245,8 @@ int hf_inspect_facts(const char *file)
         free(text);
         return code;
     }
-    json_t *facts = hf_facts_here(spec, text);
+    bool logs = text && strncmp(text, HF_EXAMINE_LOGS, strlen(HF_EXAMINE_LOGS)) == 0;
+    json_t *facts = logs ? hf_logs_requested(spec, text) : hf_facts_here(spec, text);
     bool good = facts && json_dumpf(facts, stdout, JSON_INDENT(1)) == 0 && printf("\n") > 0 &&
                 fflush(stdout) == 0;
     json_decref(facts);

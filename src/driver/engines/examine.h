@@ -31,6 +31,8 @@ enum hf_examination {
 /* The whole text of a question to the nodes, and then the first line of the configuration: only the
  * facts of storage are wanted. An older version reads all. */
 #define HF_EXAMINE_STORAGE "# holdfast: the facts of storage only\n"
+/* A first line that requests logs instead of facts. A JSON query follows (cli/diagnose). */
+#define HF_EXAMINE_LOGS "#holdfast-logs:"
 
 /* Not by the daemon's own looks, to which every line is a fault. */
 static inline bool hf_examined_for_people(const struct hf_driver_request *request)

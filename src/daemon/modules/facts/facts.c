@@ -86,10 +86,11 @@ static char *whole_configuration(struct hf_host *host, const char *proposed)
 
 static char *configuration(void *user, const char *requested)
 {
-    if (strcmp(requested, HF_EXAMINE_STORAGE) != 0)
+    bool logs = strncmp(requested, HF_EXAMINE_LOGS, strlen(HF_EXAMINE_LOGS)) == 0;
+    if (!logs && strcmp(requested, HF_EXAMINE_STORAGE) != 0)
         return whole_configuration(user, requested);
     char *whole = whole_configuration(user, ""), *marked = NULL;
-    if (!whole || !whole[0] || asprintf(&marked, HF_EXAMINE_STORAGE "%s", whole) < 0)
+    if (!whole || !whole[0] || asprintf(&marked, "%s%s", requested, whole) < 0)
         return whole;
     free(whole);
     return marked;

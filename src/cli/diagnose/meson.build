@@ -1,0 +1,9 @@
+cli_sources += files(
+  'archive.c',
+  'collector.c',
+  'history_pages.c',
+  'local_logs.c',
+  'query.c',
+  'redact.c',
+  'secrets.c',
+)
