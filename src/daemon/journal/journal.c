@@ -241,6 +241,12 @@ void hf_journal_asked(struct hf_journal *journal, const struct hf_journal_asked 
     send_frame(journal, HF_FRAME_ASKED, 0, asked, sizeof(*asked));
 }
 
+void hf_journal_event(struct hf_journal *journal, const struct hf_journal_event *event)
+{
+    send_frame(journal, HF_FRAME_EVENT, 0, event,
+               offsetof(struct hf_journal_event, json) + strlen(event->json) + 1);
+}
+
 void hf_journal_minute(struct hf_journal *journal, const struct hf_measure_minute *minute)
 {
     send_frame(journal, HF_FRAME_MINUTE, 0, minute, sizeof(*minute));

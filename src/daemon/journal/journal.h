@@ -77,6 +77,15 @@ int hf_journal_load_asked(const char *dir, hf_journal_asked_fn asked, void *user
                           struct hf_error *error);
 void hf_journal_asked(struct hf_journal *journal, const struct hf_journal_asked *asked);
 
+/* An archived history record. The table keeps the newest HF_EVENTS_KEPT. */
+#define HF_EVENTS_KEPT 50000U
+struct hf_journal_event {
+    uint64_t number, wall_ms;  /* the cluster's first record has number 0 */
+    char subject[HF_NAME_MAX]; /* instance or member; "" = none */
+    char json[8192];
+};
+void hf_journal_event(struct hf_journal *journal, const struct hf_journal_event *event);
+
 /* What follows from everything measured so far, at the wall clock now_s: each instance in turn.
  * Blocking, like hf_journal_load. Nothing measured yet is no error. */
 typedef void (*hf_journal_demand_fn)(void *user, const struct hf_measure_demand *demand);

@@ -20,7 +20,9 @@ static const char *const schema =
     " takeover_ms INTEGER);"
     "CREATE TABLE IF NOT EXISTS asked (id INTEGER PRIMARY KEY AUTOINCREMENT,"
     " state_index INTEGER NOT NULL, wall_ms INTEGER NOT NULL, reason TEXT NOT NULL,"
-    " who TEXT NOT NULL);";
+    " who TEXT NOT NULL);"
+    "CREATE TABLE IF NOT EXISTS history (number INTEGER PRIMARY KEY, wall_ms INTEGER NOT NULL,"
+    " subject TEXT NOT NULL, json TEXT NOT NULL);";
 
 static int run(struct hf_store *store, const char *sql)
 {

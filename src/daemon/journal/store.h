@@ -37,4 +37,9 @@ int hf_store_read_recoveries(struct hf_store *store, hf_journal_recovery_fn reco
 int hf_store_asked(struct hf_store *store, const struct hf_journal_asked *asked);
 int hf_store_read_asked(struct hf_store *store, hf_journal_asked_fn asked, void *user);
 
+/* history.c: the history archive. Reading is newest first, on a read-only connection of its own. */
+typedef void (*hf_store_event_fn)(void *user, const struct hf_journal_event *event);
+int hf_store_event(struct hf_store *store, const struct hf_journal_event *event);
+int hf_store_read_events(const char *dir, hf_store_event_fn each, void *user);
+
 #endif

@@ -79,7 +79,8 @@ static int take_asked(struct writer *writer, size_t length)
 
 static bool is_lazy(uint32_t kind)
 {
-    return kind == HF_FRAME_DECISION_LAZY || kind == HF_FRAME_RECOVERY || kind == HF_FRAME_ASKED;
+    return kind == HF_FRAME_DECISION_LAZY || kind == HF_FRAME_RECOVERY || kind == HF_FRAME_ASKED ||
+           kind == HF_FRAME_EVENT;
 }
 
 static int take(struct writer *writer, const struct hf_frame *frame)
@@ -107,6 +108,8 @@ static int take(struct writer *writer, const struct hf_frame *frame)
         return take_recovery(writer, frame->length);
     case HF_FRAME_ASKED:
         return take_asked(writer, frame->length);
+    case HF_FRAME_EVENT:
+        return hf_store_event(store, (const void *)writer->bytes);
     case HF_FRAME_MINUTE:
         break; /* measure() */
     }

@@ -17,6 +17,7 @@ enum hf_frame_kind {
     HF_FRAME_RECOVERY, /* struct hf_recovery_sample; nobody waits for it */
     HF_FRAME_MINUTE,   /* struct hf_measure_minute; answered with the demand that follows */
     HF_FRAME_ASKED,    /* struct hf_journal_asked; nobody waits for it */
+    HF_FRAME_EVENT,    /* struct hf_journal_event; nobody waits for it */
 };
 
 /* Daemon to writer, followed by length bytes. */

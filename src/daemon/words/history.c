@@ -323,6 +323,14 @@ static bool concerns(const struct hf_state *state, const struct hf_history_recor
     }
 }
 
+const char *hf_history_subject(const struct hf_state *state, uint64_t n)
+{
+    const struct hf_history_record *record = &state->history[n % HF_HISTORY_MAX];
+    return record->instance < HF_INSTANCES_MAX && concerns(state, record, record->instance)
+               ? state->spec.instances[record->instance].name
+               : "";
+}
+
 json_t *hf_history_json(const struct hf_state *state, uint16_t instance, uint32_t count)
 {
     json_t *records = json_array();

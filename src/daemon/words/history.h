@@ -12,6 +12,9 @@
 void hf_record_text(const struct hf_state *state, const struct hf_history_record *record,
                     char *text, size_t room);
 
+/* The name of the instance or member that the n-th record concerns, or "". */
+const char *hf_history_subject(const struct hf_state *state, uint64_t n);
+
 /* The newest count records, oldest first; instance: HF_INSTANCE_NONE = all. */
 json_t *hf_history_json(const struct hf_state *state, uint16_t instance, uint32_t count);
 

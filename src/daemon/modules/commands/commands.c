@@ -1,4 +1,4 @@
-/* commands.c - the commands that act on instances and nodes, and `why` and `history`. */
+/* commands.c - the commands that act on instances and nodes, and `why`. */
 #include <string.h>
 
 #include "daemon/control/copy_verbs.h"
@@ -112,22 +112,6 @@ static void command_on_replica(struct hf_host *host, uint64_t connection,
     hf_poolers_submit(host, command, request, &out);
 }
 
-static void answer_history(struct hf_host *host, uint64_t connection,
-                           const struct hf_control_request *request)
-{
-    uint16_t i = HF_INSTANCE_NONE;
-    if (request->instance[0] &&
-        (i = hf_command_instance(host, connection, request->instance)) == HF_INSTANCE_NONE)
-        return;
-    json_t *history = hf_history_json(hf_core_state(host->core), i, request->count);
-    hf_audit_sign(host, history);
-    hf_audit_add_undecided(host, history, request);
-    const json_t *records = json_object_get(history, "records");
-    for (size_t r = 0; r < json_array_size(records); r++)
-        hf_group_rename(hf_core_state(host->core), json_array_get(records, r));
-    hf_host_answer(host, connection, hf_control_ok(history));
-}
-
 static void answer_why(struct hf_host *host, uint64_t connection,
                        const struct hf_control_request *request)
 {
@@ -165,8 +149,6 @@ static void on_command(struct hf_host *host, uint64_t connection,
 {
     if (request->verb == HF_CONTROL_WHY)
         answer_why(host, connection, request);
-    else if (request->verb == HF_CONTROL_HISTORY)
-        answer_history(host, connection, request);
     else if (hf_is_copy_verb(request->verb))
         command_on_replica(host, connection, request,
                            hf_command_instance(host, connection, request->instance));
@@ -177,9 +159,8 @@ static void on_command(struct hf_host *host, uint64_t connection,
 }
 
 const struct hf_module hf_commands_module = {
-    .commands = ON_NODES | HF_COMMAND(WHY) | HF_COMMAND(HISTORY) | HF_COMMAND(MOVE) |
-                HF_COMMAND(ONLINE) | HF_COMMAND(OFFLINE) | HF_COMMAND(PROMOTE) |
-                HF_COMMAND(DEMOTE) | HF_COMMAND(RECOPY),
+    .commands = ON_NODES | HF_COMMAND(WHY) | HF_COMMAND(MOVE) | HF_COMMAND(ONLINE) |
+                HF_COMMAND(OFFLINE) | HF_COMMAND(PROMOTE) | HF_COMMAND(DEMOTE) | HF_COMMAND(RECOPY),
     .intercept = on_intercept,
     .command = on_command,
 };

@@ -1,0 +1,4 @@
+module_sources += files(
+  'history.c',
+  'page.c',
+)
