@@ -43,7 +43,9 @@ BuildRequires:  pkgconfig(sqlite3)
 BuildRequires:  pkgconfig(yaml-0.1)
 
 Requires:       corosync >= 3.1
+Requires:       diffutils
 Requires:       e2fsprogs
+Requires:       gzip
 Requires:       (iproute or iproute2)
 Requires:       iputils
 Requires:       logrotate

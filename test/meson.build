@@ -13,6 +13,8 @@ unit_tests = {
   'base/test_name': [base],
   'base/test_pages': [base],
   'base/test_values': [base, jansson],
+  'cli/diagnose/test_redact': [cli],
+  'cli/test_time_parse': [cli],
   'cli/setup/test_setup_journal': [cli],
   'cli/show/test_cli_show': [cli],
   'config/test_config_copies': [cli],
@@ -393,6 +395,9 @@ test('power', python, args: [files('validate/test_power.py'), holdfast.full_path
   depends: holdfast, timeout: 120)
 
 test('alert', python, args: [files('alerts/test_alert.py'), holdfast_alert.full_path()],
+  depends: holdfast_alert, timeout: 300)
+
+test('alert_formats', python, args: [files('alerts/test_formats.py'), holdfast_alert.full_path()],
   depends: holdfast_alert, timeout: 300)
 
 test('names', python, args: [files('names/test_names.py'), holdfast.full_path()],

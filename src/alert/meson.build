@@ -1,4 +1,6 @@
 alert_sources = files(
+  'format_chat.c',
+  'format_incident.c',
   'mail.c',
   'main.c',
   'run.c',

@@ -30,7 +30,7 @@ static const char *equivalent(const char *name)
         {"failover",
          "run holdfast move for a switchover, or holdfast promote if the primary is lost"},
         {"show-config", "to print the configuration, run holdfast export"},
-        {"edit-config", "edit the output of holdfast export, then run holdfast apply"},
+        {"edit-config", "to change the configuration, run holdfast config edit"},
         {"dsn", "to print connection strings, run holdfast databases"},
     };
     for (size_t k = 0; k < sizeof(commands) / sizeof(commands[0]); k++)

@@ -5,6 +5,7 @@ cli_sources = files(
   'progress.c',
   'read_file.c',
   'spec_text.c',
+  'time_parse.c',
   'verb_table.c',
 )
 python_build = find_program('/usr/bin/python3', 'python3')
@@ -18,6 +19,7 @@ subdir('validate')
 subdir('setup')
 subdir('force')
 subdir('endpoint')
+subdir('diagnose')
 subdir('drill')
 subdir('api')
 subdir('patch')

@@ -205,6 +205,8 @@ struct hf_alerts_spec {
     char from[HF_PATH_MAX];
     char command[HF_PATH_MAX];
     char user[HF_NAME_MAX]; /* who runs sendmail and the command; "" = nobody */
+    uint8_t format;         /* enum hf_alert_format (config/alerts.h); since format 3 */
+    char routing_key[33];   /* of PagerDuty, a secret; since format 3 */
 };
 
 #define HF_SHIP_COMMAND_MAX 256u

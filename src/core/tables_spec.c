@@ -59,6 +59,8 @@ static const struct hf_field cluster_rows[] = {
     HF_TEXT(C, 83, alerts.from),
     HF_TEXT(C, 84, alerts.command),
     HF_TEXT(C, 85, alerts.user),
+    HF_U8_SINCE(3, C, 86, alerts.format),
+    HF_TEXT_SINCE(3, C, 87, alerts.routing_key),
     HF_TEXT_SINCE(2, C, 90, shipping.folder),
     HF_TEXT_SINCE(2, C, 91, shipping.archive),
     HF_TEXT_SINCE(2, C, 92, shipping.fetch),

@@ -62,6 +62,7 @@ ALIKE = {
     "holdfast status": ("lab/support/cluster.py", '"status"'),
     "holdfast why msgbox": (LAB + "engines.py", '"why"'),
     "holdfast history": (LAB + "roles.py", '"history"'),
+    "holdfast report /root/report.tar.gz": (LAB + "diagnostics.py", "report /root/report.tar.gz"),
     "holdfast demote orders": (LAB + "sites.py", '"demote", "orders"'),
     "holdfast promote orders": (LAB + "sites.py", '"promote", "orders"'),
     "holdfast marks": (LAB + "marks.py", '"marks"'),

@@ -14,7 +14,7 @@ AREAS = {
     "network": ("addresses names layouts*", "address_taken_away"),
     "health": ("health recovery_time", "hung_postmaster"),
     "daemon": ("processes unseen leaks rest orderly*", "drain_of_an_administrator_stays"),
-    "administration": ("administration versions export said words", "config_history_and_rollback"),
+    "administration": ("administration diagnostics versions export said words", "config_history_and_rollback"),
     "nodes": ("setup* removal replacing*", "node_remove_and_back"),
     "planning": ("demand drill validate", "drill_from_another_node"),
     "engines": ("engines companions", "ocf_agent"),

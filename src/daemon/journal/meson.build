@@ -1,6 +1,7 @@
 journal_sources = files(
   'asked.c',
   'ballast.c',
+  'history.c',
   'journal.c',
   'store.c',
   'writer.c',

@@ -6,6 +6,7 @@ module_sources += files(
   'destinations.c',
   'letter.c',
   'refuse.c',
+  'resend.c',
   'rule.c',
   'signs.c',
   'voice.c',
