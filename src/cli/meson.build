@@ -6,6 +6,7 @@ cli_sources = files(
   'read_file.c',
   'result.c',
   'spec_text.c',
+  'time_parse.c',
   'verb_table.c',
 )
 python_build = find_program('/usr/bin/python3', 'python3')
@@ -19,6 +20,7 @@ subdir('validate')
 subdir('setup')
 subdir('force')
 subdir('endpoint')
+subdir('diagnose')
 subdir('drill')
 subdir('api')
 subdir('patch')
