@@ -66,6 +66,9 @@ static const char *why_not(const char *what)
 {
     if (strstr(what, " patch"))
         return "no swarm has a patch run: patches.c, story patch_run";
+    if (strstr(what, "maintenance") || !strcmp(what, "reason upgrade-unfinished") ||
+        !strcmp(what, "reason requested-restart") || !strcmp(what, "move online-recovering"))
+        return "no swarm has maintenance mode or a requested restart: maintenance.c";
     for (unsigned e = 0; e < sizeof(explained) / sizeof(explained[0]); e++) {
         if (!strcmp(explained[e].what, what))
             return explained[e].why;

@@ -63,6 +63,9 @@ unsigned sim_stops(struct sim_world *world);
 /* stale.c, in planted only: some or all nodes see an older copy of the data. */
 unsigned sim_stale(struct sim_world *world);
 
+/* maintenance.c */
+unsigned sim_maintenance(struct sim_world *world);
+
 /* storms.c, in planted only: a fault that goes along in every move. */
 unsigned sim_storms(struct sim_world *world);
 

@@ -61,6 +61,9 @@
     X(ARRAY_FENCES_NFS, 0, "a reservation or a disabled storage port counts as a fence for NFS")   \
     X(HUNG_NFS_RESTARTED, 0, "a server is restarted in place although its NFS mount hangs")        \
     X(HUNG_NFS_KEPT, 0, "a node that cannot unmount NFS blocks the failover indefinitely")         \
+    X(MAINTENANCE_SUPERVISED, 0, "a server that is stopped in maintenance mode has failed")        \
+    X(MAINTENANCE_UNFENCED, 0, "a server in maintenance mode keeps running without quorum")        \
+    X(MANUAL_PRIMARY_TRUSTED, 0, "replicas of a manually started primary stay synchronized")       \
     X(FULL_PRIMARY_KEPT, 0, "a primary with a full disk stays if its predecessor's was full too")  \
     X(RECOPY_WITHOUT_PRIMARY, 0, "recopy discards a replica after the primary's node was lost")    \
     X(SHUTDOWN_MOVE_CONTINUED, 0, "a cold start continues a move that the shutdown interrupted")   \

@@ -12,6 +12,7 @@
 #include "core/early.h"
 #include "core/inside.h"
 #include "core/lacks.h"
+#include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/network.h"
 #include "core/node_set.h"
@@ -111,6 +112,10 @@ static enum hf_need need_of(struct hf_core *core, uint16_t i)
     const struct hf_instance_state *state = &core->state.instances[i];
     if (!state->wanted)
         return HF_NEED_ABSENT;
+    if (hf_in_maintenance(&core->state, i))
+        return hf_up_nodes(core) & hf_bit(state->owner) && state->goal == HF_GOAL_RUN
+                   ? HF_NEED_PLACED
+                   : HF_NEED_ABSENT;
     if (ahead_at(core, i) != HF_NODE_NONE)
         return HF_NEED_MOVING;
     if (state->owner == HF_NODE_NONE)

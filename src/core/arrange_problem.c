@@ -15,6 +15,7 @@
 #include "core/demand.h"
 #include "core/early.h"
 #include "core/inside.h"
+#include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/times.h"
@@ -28,6 +29,8 @@ static int32_t class_of(const struct hf_core *core, uint16_t i)
         priority = -priority;
     uint8_t need = core->arrange.need[i];
     bool runs = need != HF_NEED_HOMELESS && need != HF_NEED_LATER;
+    if (hf_in_maintenance(&core->state, i))
+        priority = most;
     priority = priority > most ? most : priority < -most ? -most : priority;
     return HF_PLANTED(EQUAL_IS_STOPPED) ? 2 * priority : 2 * priority + runs;
 }
@@ -103,7 +106,8 @@ bool hf_came_by_failure(struct hf_core *core, uint16_t i)
 static bool is_bound(struct hf_core *core, uint16_t i)
 {
     return core->arrange.need[i] == HF_NEED_PLACED &&
-           (hf_came_by_failure(core, i) || hf_fences_missing(core, i) != HF_FENCE_DONE);
+           (hf_in_maintenance(&core->state, i) || hf_came_by_failure(core, i) ||
+            hf_fences_missing(core, i) != HF_FENCE_DONE);
 }
 
 /* No client is turned away for the sake of a copy: where the one that it follows is, it is not. */

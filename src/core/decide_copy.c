@@ -16,6 +16,7 @@
 #include "core/actions.h"
 #include "core/decision.h"
 #include "core/inside.h"
+#include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/request.h"
@@ -223,12 +224,25 @@ static bool decide_replicated(const struct hf_family *f)
     return serves && (hf_decide_safe_set(f) || hf_decide_switchover(f));
 }
 
+/* Roles and data stay as they are, but commits must not wait for a replica that was stopped. */
+static bool decide_in_maintenance(const struct hf_family *f)
+{
+    for (unsigned k = 1; f->replicated && k < f->count; k++) {
+        if (stop_member(f, f->members[k]))
+            return true;
+    }
+    return decide_on_site(f) || (f->lead->copy.role == HF_COPY_PRIMARY &&
+                                 hf_member_runs(f->core, f->leader) && hf_decide_safe_set(f));
+}
+
 static bool decide(const struct hf_family *f)
 {
     if (decide_to_doubt(f))
         return true;
     if (f->lead->copy.turn != HF_TURN_NONE)
         return hf_decide_turn(f);
+    if (hf_in_maintenance(&f->core->state, f->leader))
+        return decide_in_maintenance(f);
     if (f->replicated)
         return decide_replicated(f);
     if (decide_on_site(f) || is_alone(f) || decide_on_former(f))

@@ -20,6 +20,7 @@
 #include "core/heir.h"
 #include "core/inside.h"
 #include "core/local.h"
+#include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/node_set.h"
 
@@ -197,7 +198,8 @@ static void owner_up(const struct hf_case *v)
     if (hf_case_make_room(v) || !current)
         return;
     progress(v, report);
-    bool rests = report->phase == HF_ONLINE && v->state->phase == HF_ONLINE;
+    bool rests = report->phase == HF_ONLINE && v->state->phase == HF_ONLINE &&
+                 !hf_in_maintenance(&v->core->state, v->i);
     if (rests && !v->core->state.nodes[v->state->owner].drained && !hf_case_companions(v, report) &&
         !hf_patch_moves_alone(&v->core->state))
         hf_case_fail_back(v);
@@ -219,7 +221,7 @@ void hf_decide_instance(struct hf_core *core, uint16_t i, struct hf_proposal *pr
 {
     struct hf_case v = hf_case_of(core, i, proposal);
     uint8_t owner = v.state->owner;
-    if (hf_case_ahead(&v))
+    if (hf_case_maintenance(&v) || hf_case_ahead(&v))
         return;
     if (owner == HF_NODE_NONE) {
         if (v.state->wanted)

@@ -9,6 +9,7 @@
 #include "core/case.h"
 #include "core/decision.h"
 #include "core/inside.h"
+#include "core/maintenance.h"
 
 /* For the rest of this decision: it has its new place, and nothing more is to be said of it. */
 static void under_way(struct hf_arrange *arrange, uint16_t i, uint8_t node)
@@ -27,7 +28,8 @@ void hf_case_move(const struct hf_case *v, const struct hf_change *first)
     for (unsigned k = 0; k < v->core->order_count; k++) {
         uint16_t j = v->core->order[k];
         bool runs = arrange->need[j] == HF_NEED_PLACED || arrange->need[j] == HF_NEED_LEAVING;
-        if (j == v->i || !runs || arrange->node[j] == first->node || !hf_case_goes_along(v, j))
+        if (j == v->i || !runs || arrange->node[j] == first->node || !hf_case_goes_along(v, j) ||
+            hf_in_maintenance(&v->core->state, j))
             continue;
         struct hf_change change = hf_change_make(HF_CHANGE_GOAL_STOP, HF_REASON_MOVES_ALONG);
         change.instance = j;
@@ -110,7 +112,7 @@ bool hf_case_make_room(const struct hf_case *v)
     const struct hf_arrange *arrange = &v->core->arrange;
     uint8_t node = arrange->node[v->i];
     bool runs = arrange->need[v->i] == HF_NEED_PLACED || arrange->need[v->i] == HF_NEED_LEAVING;
-    if (!runs || node == v->state->owner)
+    if (!runs || node == v->state->owner || hf_in_maintenance(&v->core->state, v->i))
         return false;
     struct hf_reason reason = why_it_goes(v, node);
     hf_case_stop(v, &reason, node, 0);

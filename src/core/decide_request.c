@@ -8,6 +8,7 @@
 #include "core/decide_patch.h"
 #include "core/decision.h"
 #include "core/inside.h"
+#include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/path.h"
@@ -78,6 +79,17 @@ static void decide_on_instance(struct hf_core *core, const struct hf_head *head,
     struct hf_case v = hf_case_of(core, i, proposal);
     change->instance = i;
     change->generation = v.state->generation;
+    if (head->verb == HF_VERB_RESTART) {
+        hf_decide_restart(&v, change);
+        return;
+    }
+    /* A node that shuts down still needs offline and online. */
+    if (hf_in_maintenance(&core->state, i) && head->verb != HF_VERB_OFFLINE &&
+        head->verb != HF_VERB_ONLINE) {
+        change->reason = hf_reason_make(HF_REASON_IN_MAINTENANCE);
+        change->reason.instance = i;
+        return;
+    }
     if (hf_decide_copy_request(&v, head, change))
         return;
     if (head->verb == HF_VERB_MOVE)
@@ -215,6 +227,17 @@ void hf_decide_request(struct hf_core *core, const struct hf_queued *queued,
     case HF_VERB_DEMOTE:
     case HF_VERB_RECOPY:
         decide_on_instance(core, head, proposal, &change);
+        break;
+    case HF_VERB_MAINTENANCE_ON:
+    case HF_VERB_MAINTENANCE_OFF:
+    case HF_VERB_RESTART: /* these need a decision of their own */
+        proposal->full = true;
+        if (proposal->count)
+            return;
+        if (head->verb == HF_VERB_RESTART)
+            decide_on_instance(core, head, proposal, &change);
+        else
+            hf_decide_maintenance(core, head, &change);
         break;
     case HF_VERB_DRAIN:
     case HF_VERB_RESUME:

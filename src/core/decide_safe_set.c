@@ -13,6 +13,7 @@
 #include "core/decide_copy.h"
 #include "core/decision.h"
 #include "core/inside.h"
+#include "core/maintenance.h"
 #include "core/node_set.h"
 #include "core/request.h"
 
@@ -205,6 +206,8 @@ static bool decide_on(const struct set *set, unsigned k)
     case HF_STAND_NAMED:
         if (leaves != HF_REASON_NONE || set->said & HF_SAID_DEFIED)
             return stand(set, k, HF_STAND_LEAVING, HF_REASON_NONE);
+        if (hf_in_maintenance(&set->f->core->state, set->f->leader))
+            return false;
         if (copy->proof == HF_PROOF_LAPSED)
             return prove_again(set, k);
         return set->said & HF_SAID_PROVED(k) && copy->made && copy->role == HF_COPY_FOLLOWS &&

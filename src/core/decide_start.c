@@ -17,6 +17,7 @@
 #include "core/heir.h"
 #include "core/inside.h"
 #include "core/lacks.h"
+#include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/node_set.h"
 #include "core/path.h"
@@ -201,7 +202,8 @@ static bool may_be_taken(struct hf_core *core, uint16_t i)
     bool any = false;
     for (uint8_t n = 0; n < core->state.node_end; n++)
         any |= possible & hf_bit(n) && hf_node_obstacle(core, i, n) == HF_REASON_NONE;
-    return any && hf_fence_missing(core, i, core->state.instances[i].owner) != HF_FENCE_NEVER;
+    return any && !hf_in_maintenance(&core->state, i) &&
+           hf_fence_missing(core, i, core->state.instances[i].owner) != HF_FENCE_NEVER;
 }
 
 /* It is about to be served again: not what is down until somebody mends or fences a node. */

@@ -155,6 +155,9 @@ static void applied(struct hf_core *core, const struct hf_change *change)
         core->sync_now = core->ack_now = true;
         hf_local_copy_decided(core, change);
         break;
+    case HF_CHANGE_MAINTENANCE:
+        core->sync_now = core->ack_now = true;
+        break;
     case HF_CHANGE_NODE_REMOVE:
         core->synced &= ~hf_bit(change->node);
         break;

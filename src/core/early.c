@@ -28,7 +28,8 @@ static bool is_open(const struct hf_instance_state *state, uint8_t from, uint32_
     bool runs = state->owner == from && state->goal == HF_GOAL_RUN;
     bool ran =
         state->owner == HF_NODE_NONE && state->last_owner == from && state->phase != HF_STRANDED;
-    return generation == state->generation + 1 && state->wanted && (runs || ran);
+    return generation == state->generation + 1 && state->wanted && (runs || ran) &&
+           state->maintenance == HF_MAINTENANCE_OFF;
 }
 
 bool hf_early(const struct hf_core *core, uint16_t i)

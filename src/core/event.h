@@ -113,6 +113,7 @@ struct hf_event_step {
     union {
         uint64_t position;  /* copies: log applied by a replica; engine stop: the final position */
         uint64_t unstamped; /* mount: number of locations without a data stamp */
+        uint64_t needs_restart; /* inspect: the server was started manually with other options */
     };
     bool mounted, address_up, engine_running, key_held; /* inspect */
     const char *text;                                   /* what the driver said, or NULL */
@@ -134,6 +135,9 @@ enum hf_verb {
     HF_VERB_PROMOTE, /* instance; text = the loss that a person has accepted, "" = none */
     HF_VERB_DEMOTE,
     HF_VERB_RECOPY,
+    HF_VERB_MAINTENANCE_ON, /* instance, or HF_INSTANCE_NONE for all */
+    HF_VERB_MAINTENANCE_OFF,
+    HF_VERB_RESTART,
     HF_VERBS
 };
 

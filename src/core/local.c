@@ -19,6 +19,7 @@
 #include "core/local_companion.h"
 #include "core/local_copy.h"
 #include "core/local_health.h"
+#include "core/maintenance.h"
 #include "core/membership.h"
 #include "core/path.h"
 #include "core/size.h"
@@ -105,6 +106,9 @@ void hf_local_fail(struct hf_core *core, uint16_t i, uint8_t status, const char 
     enum hf_phase to;
     if (!hf_lifecycle_next((enum hf_phase)local->phase, HF_FAIL, &to))
         return;
+    if (local->phase == HF_ONLINE && status != HF_STEP_KEY_LOST && hf_local_unsupervised(core, i) &&
+        status != HF_STEP_ADDRESS)
+        return;
     local->was_online = local->phase == HF_ONLINE;
     local->status = status;
     local->event_wall_ms = core->wall_ms;
@@ -144,7 +148,7 @@ static enum want want_of(struct hf_core *core, uint16_t i)
     const struct hf_instance_state *state = &core->state.instances[i];
     if (local->fenced)
         return WANT_CLEAR;
-    if (duty_to_stop(core, local))
+    if (!(HF_PLANTED(MAINTENANCE_UNFENCED) && state->maintenance) && duty_to_stop(core, local))
         return WANT_DUTY;
     if (!core->synced_self)
         return WANT_HOLD;
@@ -322,6 +326,8 @@ static void run(struct hf_core *core, uint16_t i)
             mounting(core, i);
         return;
     case HF_ONLINE:
+        if (hf_local_restart_requested(core, i))
+            return;
         if (hf_local_copy_run(core, i) && local->attempt != core->state.instances[i].attempt &&
             !hf_early(core, i)) {
             local->attempt = core->state.instances[i].attempt; /* adopted: it runs already */
@@ -345,6 +351,9 @@ static void run(struct hf_core *core, uint16_t i)
         acquire_again(core, i);
         return;
     case HF_RECOVERING:
+        if (!local->main.id && hf_may_act(core)) /* a requested restart has stopped the server */
+            engine_start(core, i);
+        return;
     case HF_STRANDED:
     case HF_PHASE_COUNT:
         return;
@@ -425,6 +434,7 @@ void hf_local_run(struct hf_core *core)
         if (!hf_local_inspected(core, i))
             continue;
         run_to(core, i, want_of(core, i));
+        hf_local_maintenance(core, i);
         hf_heir_watch(core, i);
     }
 }

@@ -223,6 +223,9 @@ void hf_local_copy_adopted(struct hf_core *core, uint16_t i)
     struct hf_local_copy *copy = &core->local[i].copy;
     bool member = core->state.instances[i].copy.role != HF_COPY_NONE;
     copy->role = copy->addressed = member ? HF_COPY_FOLLOWS : HF_COPY_NONE;
+    /* No promotion is in progress in maintenance mode, and the server may be stopped. */
+    if (core->state.instances[i].maintenance != HF_MAINTENANCE_OFF)
+        copy->role = copy->addressed = (uint8_t)hf_copy_acts_as(&core->state, i);
 }
 
 void hf_local_promoted(struct hf_core *core, uint16_t i, const struct hf_event_step *step)

@@ -21,6 +21,7 @@
 #include "core/local_companion.h"
 #include "core/local_copy.h"
 #include "core/local_health.h"
+#include "core/maintenance.h"
 #include "core/times.h"
 
 /* A key watch that is silent so long has lost its disk: an array may take 10 s to change its
@@ -183,6 +184,8 @@ void hf_local_health(struct hf_core *core, uint16_t i)
             hf_wake_at(core, core->now_ms);
     }
     hf_heartbeat_run(core, i);
+    if (hf_local_unsupervised(core, i))
+        return;
     watch_path(core, i);
     if (!waits_for_nfs(core, i) && silent(core, i, HF_STEP_NO_ANSWER,
                                           local->probe_ok_ms + timeout_ms, local->engine_sick.text))

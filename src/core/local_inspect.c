@@ -15,6 +15,7 @@
 #include "core/local.h"
 #include "core/local_copy.h"
 #include "core/local_health.h"
+#include "core/maintenance.h"
 
 #define INSPECT_MS 10000u
 #define USUAL_MS 1000u /* it takes less where it can come to its end */
@@ -25,6 +26,19 @@ static void note_found(struct hf_local *local, const struct hf_event_step *step)
     local->address_up = step->address_up;
     local->engine_up = step->engine_running;
     local->companions_up = step->companions_up;
+}
+
+/* In maintenance mode the server may be stopped. A mount or an address shows that the node has not
+ * rebooted since the instance was started. */
+static bool is_held_for_maintenance(const struct hf_core *core, uint16_t i,
+                                    const struct hf_event_step *step)
+{
+    const struct hf_instance_state *state = &core->state.instances[i];
+    bool needs_address =
+        hf_copy_has_address(&core->state, i) && state->copy.role != HF_COPY_FOLLOWS;
+    return state->maintenance != HF_MAINTENANCE_OFF && state->phase == HF_ONLINE &&
+           (core->state.spec.instances[i].disk_count ? step->mounted : step->address_up) &&
+           (step->address_up || !needs_address);
 }
 
 static void adopt_or_not(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
@@ -51,6 +65,7 @@ static void adopt_or_not(struct hf_core *core, uint16_t i, const struct hf_event
     bool whole = step->engine_running && (step->mounted || !spec->disk_count) &&
                  (step->key_held || !reserves) &&
                  (step->address_up || !hf_copy_has_address(&core->state, i));
+    whole |= is_held_for_maintenance(core, i, step) && (step->key_held || !reserves);
     /* A member's server from before its latest assignment may be a deposed primary. */
     if (hf_spec_is_member(spec) && !HF_PLANTED(DEPOSED_ADOPTED))
         whole &= local->ordered != state->generation &&
@@ -68,6 +83,7 @@ static void adopt_or_not(struct hf_core *core, uint16_t i, const struct hf_event
     local->generation = local->ordered = state->generation;
     local->attempt = state->attempt;
     local->done = HF_DONE_ALL;
+    local->engine_up = true;
     local->mounted |= hf_spec_is_member(spec); /* its stop writes the final data stamp */
     hf_local_copy_adopted(core, i);
     hf_local_move(core, i, HF_ADOPT);
@@ -87,7 +103,11 @@ static void one_has_answered(struct hf_core *core)
 void hf_local_found(struct hf_core *core, uint16_t i, const struct hf_event_step *step)
 {
     struct hf_local *local = &core->local[i];
-    HF_ASSERT(!local->inspected && local->phase == HF_OFFLINE);
+    if (local->inspected) {
+        hf_local_reinspected(core, i, step);
+        return;
+    }
+    HF_ASSERT(local->phase == HF_OFFLINE);
     if (step->status == HF_STEP_OK && !local->glimpsed)
         one_has_answered(core);
     if (step->status != HF_STEP_OK) {

@@ -116,6 +116,12 @@ static void removed(struct hf_core *core, uint16_t i, enum hf_step kind,
 {
     struct hf_local *local = &core->local[i];
     bool ok = step->status == HF_STEP_OK;
+    if (kind == HF_STEP_ENGINE_STOP && local->phase != HF_STOPPING) { /* a requested restart */
+        local->timings[HF_TIMING_STOP] = step->took_ms;
+        if (!ok)
+            hf_local_fail(core, i, step->status, step->text);
+        return;
+    }
     HF_ASSERT(local->phase == HF_STOPPING); /* nothing is taken from under what is to run */
     local->report = true;
     if (kind == HF_STEP_ENGINE_STOP && !ok) {

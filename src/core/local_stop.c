@@ -47,7 +47,8 @@ static void stop_begin(struct hf_core *core, uint16_t i)
 /* A start, or a stop that became too slow, is given up for what is more urgent. */
 static void give_up_slow_step(struct hf_core *core, struct hf_local *local)
 {
-    bool start = local->main.step == HF_STEP_ENGINE_START || local->main.step == HF_STEP_PROMOTE;
+    bool start = local->main.step == HF_STEP_INSPECT || local->main.step == HF_STEP_ENGINE_START ||
+                 local->main.step == HF_STEP_PROMOTE;
     bool slow = local->kill &&
                 (local->main.step == HF_STEP_ENGINE_STOP || local->main.step == HF_STEP_STAMP ||
                  (local->main.step == HF_STEP_COMPANIONS_STOP && local->engine_up));

@@ -100,6 +100,10 @@ struct hf_head {
 #define HF_REPORT_UNFIT 32768u      /* a start here would most likely fail (lacks.c) */
 #define HF_REPORT_REPAIR 65536u     /* somebody here writes to its disks by hand (lacks.c) */
 
+/* At the end of maintenance mode: the server is supervised again, or must be restarted first. */
+#define HF_REPORT_SUPERVISED 131072u
+#define HF_REPORT_NEEDS_RESTART 262144u
+
 struct hf_report {
     uint16_t instance;
     uint32_t generation;

@@ -134,6 +134,9 @@ struct hf_local {
     uint8_t done;   /* set of HF_DONE_*: what is surely there, in this generation */
     struct hf_lane main, side;
     uint64_t watch_id, probe_id, disk_id;
+
+    uint32_t reinspection; /* HF_REPORT_SUPERVISED, HF_REPORT_NEEDS_RESTART or 0 */
+
     bool companions_up;                          /* some of its companions may run here */
     bool companions_known;                       /* their stream has said how they are */
     bool companions_asked;                       /* to stop, in this stop */

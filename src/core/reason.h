@@ -357,7 +357,13 @@
     X(NO_REPLICA_READY, "no-replica-ready",                                                        \
       "no eligible replica of %i is streaming and up to date")                                     \
     X(IS_GROUP, "is-replicated",                                                                   \
-      "%i is a replicated instance; name one of its members, as in %i@NODE")
+      "%i is a replicated instance; name one of its members, as in %i@NODE")                       \
+    X(MAINTENANCE_ON, "maintenance-on", "an administrator turned maintenance mode on")             \
+    X(MAINTENANCE_OFF, "maintenance-off", "an administrator turned maintenance mode off")          \
+    X(IN_MAINTENANCE, "in-maintenance", "%i is in maintenance mode")                               \
+    X(REQUESTED_RESTART, "requested-restart", "an administrator requested a restart")              \
+    X(UPGRADE_UNFINISHED, "upgrade-unfinished",                                                    \
+      "this command requires all nodes to have been upgraded to this Holdfast version")
 
 enum hf_reason_code {
 #define HF_REASON_ENUM(code, word, text) HF_REASON_##code,

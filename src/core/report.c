@@ -104,7 +104,7 @@ void hf_report_message(struct hf_core *core, uint8_t node, struct hf_message *me
 /* Released: whatever still runs here cannot write any more. */
 static uint32_t report_flags(const struct hf_local *local)
 {
-    uint32_t flags = 0;
+    uint32_t flags = local->reinspection;
     if (local->inspected && !hf_local_holds_disk(local))
         flags |= HF_REPORT_CLEAN;
     if (local->address_up)

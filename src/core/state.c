@@ -12,6 +12,7 @@
 #include "base/planted.h"
 #include "core/force.h"
 #include "core/hash.h"
+#include "core/maintenance.h"
 #include "core/message.h"
 #include "core/times.h"
 #include "core/valid.h"
@@ -416,6 +417,8 @@ static bool apply(struct hf_state *state, const struct hf_change *change, uint64
         return hf_patch_apply(state, change, wall_ms);
     case HF_CHANGE_COPY:
         return hf_copy_apply(state, change, wall_ms);
+    case HF_CHANGE_MAINTENANCE:
+        return hf_maintenance_apply(state, change, wall_ms);
     case HF_CHANGE_ASSIGN:
     case HF_CHANGE_GOAL_STOP:
     case HF_CHANGE_CLEARED:

@@ -80,6 +80,15 @@ struct hf_instance_state {
     uint32_t patch_outage_ms, patch_longest_ms;
     struct hf_copy_state copy; /* since format 2 */
     struct hf_stamp_state stamp;
+    uint8_t maintenance; /* enum hf_maintenance; since format 3 */
+};
+
+enum hf_maintenance {
+    HF_MAINTENANCE_OFF,
+    HF_MAINTENANCE_ON,
+    HF_MAINTENANCE_CLUSTER, /* on, by a command for the whole cluster */
+    HF_MAINTENANCE_ENDING,  /* the owner is checking the server */
+    HF_MAINTENANCE_MODES
 };
 
 struct hf_node_state {
@@ -141,6 +150,8 @@ enum hf_change_type {
     HF_CHANGE_PATCH, /* key = enum hf_patch_op, which says what else */
     HF_CHANGE_COPY,  /* instance; phase = enum hf_copy_change */
     HF_CHANGE_STAMP, /* instance, generation; number = its data stamp; since format 3 */
+    /* phase = ON or ENDING for a group or the cluster, OFF for one instance; since format 3 */
+    HF_CHANGE_MAINTENANCE,
     HF_CHANGE_TYPES
 };
 

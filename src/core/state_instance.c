@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "base/planted.h"
+#include "core/maintenance.h"
 #include "core/times.h"
 
 static bool apply_assign(struct hf_state *state, const struct hf_change *change, uint64_t wall_ms)
@@ -125,7 +126,8 @@ static bool apply_restart(struct hf_state *state, const struct hf_change *change
         return false;
     hf_takeover_start(&instance->takeover, change, instance->owner, wall_ms);
     instance->takeover.to = instance->owner;
-    hf_push_time(instance->restarts, &instance->restart_count, HF_RESTARTS_KEPT, wall_ms);
+    if (!hf_restart_is_planned(change->reason.code))
+        hf_push_time(instance->restarts, &instance->restart_count, HF_RESTARTS_KEPT, wall_ms);
     instance->attempt++;
     instance->phase = HF_RECOVERING;
     instance->since_ms = wall_ms;
@@ -211,6 +213,7 @@ bool hf_instance_apply(struct hf_state *state, const struct hf_change *change, u
     case HF_CHANGE_FORCE:
     case HF_CHANGE_PATCH:
     case HF_CHANGE_COPY:
+    case HF_CHANGE_MAINTENANCE:
     case HF_CHANGE_TYPES:
         break;
     }

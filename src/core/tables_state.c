@@ -92,6 +92,7 @@ static const struct hf_field instance_rows[] = {
     HF_BOOL_SINCE(3, I, 93, stamp.accept_older),
     HF_BOOL_SINCE(3, I, 94, stamp.refused),
     HF_BOOL_SINCE(3, I, 95, stamp.relocated),
+    HF_U8_SINCE(3, I, 96, maintenance),
 };
 HF_TABLE(hf_table_instance_state, I, instance_rows);
 #undef I

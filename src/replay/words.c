@@ -78,6 +78,9 @@ static const char *const verbs[HF_VERBS] = {
     [HF_VERB_PROMOTE] = "promote",
     [HF_VERB_DEMOTE] = "demote",
     [HF_VERB_RECOPY] = "recopy",
+    [HF_VERB_MAINTENANCE_ON] = "maintenance-on",
+    [HF_VERB_MAINTENANCE_OFF] = "maintenance-off",
+    [HF_VERB_RESTART] = "restart",
 };
 
 static const char *word(const char *const *list, unsigned count, unsigned number)

@@ -19,7 +19,7 @@ static const char *const wanted[HF_PHASE_COUNT] = {
     ".2..6.5...", /* acquiring */
     "..3.6.5...", /* mounting */
     "...46.5...", /* recovering */
-    "....6.5...", /* online */
+    "....635...", /* online */
     ".......0..", /* stopping */
     ".....35..7", /* failed */
     "1......0..", /* stranded */
