@@ -70,6 +70,9 @@ enum hf_driver_op {
     HF_OP_DISK_ANSWERS,    /* stream: can disks be read that another node has? */
     HF_OP_ENGINE_SETTLE,   /* before a planned stop: its checkpoint; who has a long transaction? */
     HF_OP_STAMP,           /* advance the data stamp (disk/stamp.h) */
+    HF_OP_ENGINE_RELOAD,   /* apply changed settings; the text lists those that need a restart */
+    HF_OP_ENGINE_MANUAL,   /* maintenance mode: inspect a server that may have been started manually
+                            */
 };
 
 /* The instance an operation is for: everything a driver needs, resolved by the daemon. */
@@ -96,6 +99,7 @@ struct hf_driver_engine {
     char degraded[HF_DRIVER_DEGRADED_MAX]; /* the same: while it shares a node; "" = none */
     char ship[HF_DRIVER_SHIP_MAX]; /* the shell's command that ships a log file; "" = none is */
     bool paced;                    /* it is started so that HF_OP_ENGINE_PACE can reach it */
+    bool reloads;                  /* it is started so that HF_OP_ENGINE_RELOAD can reach it */
     bool copied;                   /* it has copies, or is one */
     bool port_shared;              /* another instance may use the same port on this node */
 
@@ -145,6 +149,7 @@ struct hf_driver_request {
     bool here;    /* uses, engine look: it runs on this node. Recheck: its places, too */
     bool again;   /* address-keep: the neighbours are told also if they know */
     bool settled; /* engine stop: HF_OP_ENGINE_SETTLE has made the checkpoint a moment ago */
+    bool capture; /* any server in the data directory belongs to the instance (server/manual.h) */
     bool all_activate; /* every node runs a version that activates logical volumes itself */
     uint32_t disk_count;
     struct hf_driver_disk disks[HF_DRIVER_DISKS_MAX];
@@ -242,6 +247,7 @@ void hf_disk_writers(const struct hf_driver_request *request, struct hf_driver_r
 /* Whether one of them is mounted for writing on this node, or a program has it open so. */
 bool hf_disk_is_written(const struct hf_driver_request *request);
 void hf_disk_check(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
+void hf_inspect_engine(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_engine_recheck(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_disk_answers(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
 /* HF_DRV_OK, HF_DRV_NO_INTERFACE (no link), HF_DRV_NO_ANSWER (a link, and nobody there). */

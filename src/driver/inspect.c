@@ -105,7 +105,7 @@ static bool any_held(const struct hf_driver_request *request)
     return request->wanted && hf_storage_is_active(request); /* a pvmove writes without a mount */
 }
 
-static void inspect_engine(const struct hf_driver_request *request, struct hf_driver_reply *reply)
+void hf_inspect_engine(const struct hf_driver_request *request, struct hf_driver_reply *reply)
 {
     const struct hf_engine_driver *engine = hf_engine_driver_find(request->engine.type);
     if (engine)
@@ -114,6 +114,8 @@ static void inspect_engine(const struct hf_driver_request *request, struct hf_dr
         (void)snprintf(reply->text, sizeof(reply->text),
                        "this version of Holdfast does not support the engine type %s",
                        request->engine.type);
+    if (engine && engine->check_manual && request->capture)
+        engine->check_manual(request, reply);
 }
 
 /* Our key on a disk: this node's of the latest generation; 0 = none. */
@@ -199,7 +201,7 @@ void hf_inspect(const struct hf_driver_request *request, hf_driver_reply_fn send
         any_mounted(request, false) ||
         ((!request->reserve || request->no_abort) && !request->barred && any_held(request));
     reply.inspect.address_up = hf_any_address_is_up(request);
-    inspect_engine(request, &reply);
+    hf_inspect_engine(request, &reply);
     reply.inspect.mounted |= request->copy.replicated && reply.inspect.engine_running;
     reply.inspect.companions_may_run = hf_companions_may_run(request->instance);
     reply.more = request->reserve;

@@ -99,6 +99,8 @@ struct hf_driver_reply {
             bool engine_running;     /* its cgroup has processes */
             bool companions_may_run; /* some were started on this node, and not stopped since */
             bool key_on_all_disks;   /* registered, and reservation held by us, on every disk */
+            bool needs_restart;      /* a manually started server cannot be supervised as it is */
+            bool rejected;           /* it is being shut down */
             int32_t engine_pid;      /* main process, 0 = none or unknown */
             uint32_t key_generation; /* generation in our registered key; 0 = not registered */
             uint64_t
@@ -155,6 +157,9 @@ struct hf_driver_reply {
             uint64_t own_limit;  /* bytes of log that its own settings allow */
             uint64_t least;      /* bytes of log that it may have under any limit */
         } pace;
+        struct {
+            bool raises, lowers; /* a restart changes a limit that replicas must match */
+        } reload;
         struct hf_driver_copies copies;
         struct {
             uint64_t bytes; /* noted, or read */

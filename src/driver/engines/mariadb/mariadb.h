@@ -37,6 +37,9 @@ int hf_mariadb_try_checks(const struct hf_driver_request *request, uint64_t unti
                           struct hf_strbuf *out); /* HF_EXAMINE_CHECKS */
 void hf_mariadb_probe(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
 void hf_mariadb_resize(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+void hf_mariadb_reload(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+void hf_mariadb_check_manual(const struct hf_driver_request *request,
+                             struct hf_driver_reply *reply);
 void hf_mariadb_pace(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_mariadb_remember(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 int hf_mariadb_examine(const struct hf_driver_request *request, enum hf_examination what,
@@ -95,9 +98,12 @@ void hf_mariadb_name(char *key);
 bool hf_mariadb_find_setting(const char *settings, const char *key, char *ret, size_t size);
 
 /* The options in data/my.cnf, overridden by "key = value" settings, as a new object of strings.
- * Returns NULL if the file exists and cannot be read. */
+ * Returns NULL if the file exists and cannot be read. If data is NULL, no file is read. */
 json_t *hf_mariadb_options(const char *print_defaults, const char *user, const char *data,
                            const char *settings);
+
+/* Converts the value of an option to an SQL literal. */
+void hf_mariadb_sql_value(const char *value, char *ret, size_t size);
 
 /* Appends a line of an option file. A server that does not know the option ignores it. */
 void hf_mariadb_option_line(const char *name, const char *value, struct hf_strbuf *out);

@@ -54,8 +54,9 @@ json_t *hf_mariadb_options(const char *print_defaults, const char *user, const c
     struct hf_server_setting setting;
     struct hf_error error;
     json_auto_t *options = json_object();
-    (void)snprintf(path, sizeof(path), "%s/my.cnf", data);
-    if (hf_theirs_access(user, path, F_OK) == 0 && !read_file(print_defaults, user, path, options))
+    (void)snprintf(path, sizeof(path), "%s/my.cnf", data ? data : "");
+    if (data && hf_theirs_access(user, path, F_OK) == 0 &&
+        !read_file(print_defaults, user, path, options))
         return NULL;
     (void)snprintf(text, sizeof(text), "%s", settings);
     while (hf_server_next_setting(&rest, &setting, &error) > 0)

@@ -21,7 +21,7 @@
 #define DEADLINE_DEFAULT_MS 10000u
 
 /* The server's command line takes 64M, SET GLOBAL wants the number; words are quoted. */
-static void write_value(const char *value, char *ret, size_t size)
+void hf_mariadb_sql_value(const char *value, char *ret, size_t size)
 {
     static const char units[] = "kmgt";
     char *end;
@@ -60,7 +60,7 @@ static bool set_one(struct hf_mariadb *connection, const char *key, const char *
 {
     char statement[2 * HF_DRIVER_DEGRADED_MAX], quoted[HF_DRIVER_DEGRADED_MAX];
     size_t used = strlen(reply->text);
-    write_value(value, quoted, sizeof(quoted));
+    hf_mariadb_sql_value(value, quoted, sizeof(quoted));
     (void)snprintf(statement, sizeof(statement), "SET GLOBAL %s = %s", key, quoted);
     enum hf_answer answer = hf_mariadb_ask(connection, statement, until_ms);
     if (answer == HF_ANSWER_YES && strcmp(key, "innodb_buffer_pool_size") == 0 &&

@@ -66,7 +66,8 @@ enum {
 static const char facts_question[] =
     "SELECT concat_ws(' ', pg_current_wal_insert_lsn() - '0/0', pg_current_wal_insert_lsn() - "
     "redo_lsn, pg_size_bytes(current_setting('wal_segment_size')), setting::bigint << 20, "
-    OWN("max_wal_size") ", " OWN("wal_keep_size") ", (source = 'command line')::int, "
+    OWN("max_wal_size") ", " OWN("wal_keep_size") ", (source = 'command line' OR "
+    "coalesce(sourcefile LIKE '%/" HF_SETTINGS_FILE "', false))::int, "
     "coalesce(sourcefile LIKE '%/postgresql.auto.conf', false)::int, "
     "(SELECT count(*) FROM pg_stat_replication r WHERE state <> 'backup' AND "
     "application_name NOT IN ('holdfast', 'pg_basebackup') AND NOT EXISTS "

@@ -34,6 +34,9 @@ int hf_postgresql_try_checks(const struct hf_driver_request *request, uint64_t u
 void hf_postgresql_probe(const struct hf_driver_request *request, hf_driver_reply_fn send,
                          void *user);
 void hf_postgresql_resize(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+void hf_postgresql_reload(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+void hf_postgresql_check_manual(const struct hf_driver_request *request,
+                                struct hf_driver_reply *reply);
 void hf_postgresql_pace(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_postgresql_remember(const struct hf_driver_request *request, struct hf_driver_reply *reply);
 void hf_postgresql_warm(const struct hf_driver_request *request, struct hf_driver_reply *reply);
@@ -153,6 +156,18 @@ int hf_postgresql_next_setting(char **rest, struct hf_server_setting *ret, struc
 
 /* The value of key among such lines; ret may be NULL. 1 found, 0 not, -EINVAL. */
 int hf_postgresql_find_setting(const char *settings, const char *key, char *ret, size_t size);
+
+/* reload.c: the file with engine.settings, next to the sockets. */
+#define HF_SETTINGS_FILE "holdfast-settings.conf"
+int hf_postgresql_settings_write(const struct hf_driver_request *request,
+                                 const struct hf_process_user *user);
+
+/* Whether that file replaces the command line option, given the text of postgresql.auto.conf. */
+bool hf_postgresql_is_reloadable(const struct hf_driver_engine *engine, const char *auto_conf,
+                                 const struct hf_server_setting *setting);
+
+/* Appends a quoted value and a newline. Returns -EINVAL for a control character. */
+int hf_postgresql_add_quoted(struct hf_strbuf *out, const char *value, struct hf_error *error);
 
 /* The configuration file of an instance with a degraded profile; beside its sockets. */
 int hf_postgresql_profile_path(const char *instance, char *ret, size_t size);

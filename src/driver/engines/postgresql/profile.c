@@ -38,7 +38,7 @@ int hf_postgresql_profile_path(const char *instance, char *ret, size_t size)
 
 bool hf_postgresql_has_profile(const struct hf_driver_engine *engine)
 {
-    return engine->paced || engine->copied || engine->degraded[0] ||
+    return engine->reloads || engine->paced || engine->copied || engine->degraded[0] ||
            hf_secrets_in(engine->settings);
 }
 
@@ -49,7 +49,7 @@ bool hf_postgresql_is_in_profile(const struct hf_driver_engine *engine,
            hf_postgresql_find_setting(engine->degraded, setting->key, NULL, 0) > 0;
 }
 
-static int add_quoted(struct hf_strbuf *out, const char *value, struct hf_error *error)
+int hf_postgresql_add_quoted(struct hf_strbuf *out, const char *value, struct hf_error *error)
 {
     hf_strbuf_add(out, "'");
     for (const char *c = value; *c; c++) {
@@ -72,7 +72,7 @@ static int add_include(const struct hf_driver_engine *engine, struct hf_strbuf *
     if (hf_postgresql_find_setting(engine->settings, "config_file", base, sizeof(base)) <= 0)
         (void)snprintf(base, sizeof(base), "%s/" NAME, engine->data);
     hf_strbuf_add(out, "include ");
-    return add_quoted(out, base, error);
+    return hf_postgresql_add_quoted(out, base, error);
 }
 
 /* The lines of settings that are secrets; or the others whose key is in the profile. */
@@ -94,7 +94,7 @@ static int add_lines(const struct hf_driver_engine *engine, const char *settings
             return -EINVAL;
         }
         hf_strbuf_addf(out, "%s = ", setting.key);
-        r = add_quoted(out, setting.value, error);
+        r = hf_postgresql_add_quoted(out, setting.value, error);
         if (r < 0)
             break;
     }
@@ -134,6 +134,8 @@ int hf_postgresql_profile_render(const struct hf_driver_request *request, struct
         hf_strbuf_add(out, "include_if_exists '" HF_PACE_FILE "'\n");
     if (r == 0 && (engine->paced || engine->copied))
         hf_strbuf_add(out, "include_if_exists '" HF_COPIES_FILE "'\n");
+    if (r == 0 && engine->reloads)
+        hf_strbuf_add(out, "include_if_exists '" HF_SETTINGS_FILE "'\n");
     if (r == 0 && !hf_strbuf_ok(out)) {
         hf_error_set(error, "out of memory");
         r = -ENOMEM;
@@ -152,6 +154,8 @@ int hf_postgresql_profile_write(const struct hf_driver_request *request,
     if (r < 0)
         return r;
     r = hf_server_write_own(request->instance, user, NAME, &text);
+    if (r == 0 && request->engine.reloads && request->op != HF_OP_ENGINE_RESIZE)
+        r = hf_postgresql_settings_write(request, user);
     if (r < 0)
         hf_error_set(error, "%s/%s/" NAME " cannot be written: %s", HF_SERVER_RUN,
                      request->instance, strerror(-r));

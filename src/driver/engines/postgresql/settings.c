@@ -5,7 +5,7 @@
  * Options on the command line win over postgresql.conf and over ALTER SYSTEM, but no reload can
  * change them, and everybody reads them: secrets, and settings that a degraded profile states as
  * well, stand in a file (profile.c). A setting that would move the server away from its address,
- * socket or data is refused.
+ * socket or data is refused. With engine.reloads, most other settings are in a file too (reload.c).
  */
 #include "driver/engines/postgresql/postgresql.h"
 
@@ -60,11 +60,17 @@ static int add_settings(struct hf_server_command *command, const struct hf_drive
     struct hf_server_setting setting;
     int r;
     (void)snprintf(text, sizeof(text), "%s", engine->settings);
+    char auto_conf[65536];
+    if (!engine->reloads || !text[0] ||
+        hf_server_read_file(engine->user, engine->data, "postgresql.auto.conf", auto_conf,
+                            sizeof(auto_conf)) < 0)
+        auto_conf[0] = '\0';
     while ((r = hf_postgresql_next_setting(&rest, &setting, error)) > 0) {
         bool in_file =
             hf_postgresql_has_profile(engine) && (strcasecmp(setting.key, "config_file") == 0 ||
                                                   hf_postgresql_is_in_profile(engine, &setting));
-        if (!in_file && !add_setting(command, setting.key, setting.value)) {
+        if (!in_file && !hf_postgresql_is_reloadable(engine, auto_conf, &setting) &&
+            !add_setting(command, setting.key, setting.value)) {
             hf_error_set(error, "too many settings in engine.settings");
             return -EINVAL;
         }

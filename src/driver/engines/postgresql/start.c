@@ -21,10 +21,12 @@
 
 #include "base/clock.h"
 #include "base/theirs.h"
+#include "driver/engines/kind.h"
 #include "driver/engines/postgresql/copy_member.h"
 #include "driver/engines/postgresql/shipper.h"
 #include "driver/engines/postgresql/wal.h"
 #include "driver/engines/server/copy.h"
+#include "driver/engines/server/manual.h"
 #include "driver/engines/server/pace.h"
 #include "driver/engines/server/start.h"
 
@@ -111,6 +113,7 @@ static enum hf_driver_status find(struct hf_server_start *start)
     else if (r == 0 && start->request->copy.replicated)
         r = hf_postgresql_disinherit(start->request, &start->command, &start->error);
     (void)snprintf(start->note, sizeof(start->note), "%s", control->prepared);
+    (void)hf_manual_capture(start->request, hf_postgresql_driver.programs);
     return r < 0 ? hf_server_fail(start, r) : HF_DRV_OK;
 }
 
@@ -292,6 +295,9 @@ static void note_replayed(struct hf_server_start *start)
 static bool mend(struct hf_server_start *start)
 {
     struct control *control = start->own;
+    /* With pg_ctl restart, another server can take the port or the data directory first. */
+    if (hf_manual_capture(start->request, hf_postgresql_driver.programs))
+        return true;
     /* Until its first checkpoint, a promoted replica can replay CREATE TABLESPACE again. */
     if (start->request->copy.role != HF_COPY_NONE &&
         hf_postgresql_read_ahead(start->request, &control->wal, &start->error) > 0)

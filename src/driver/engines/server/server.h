@@ -184,6 +184,9 @@ struct hf_server_setting {
 /* Cuts the next one out of *rest, whose text it changes. 1; 0 at the end; -EINVAL with an error. */
 int hf_server_next_setting(char **rest, struct hf_server_setting *ret, struct hf_error *error);
 
+/* Adds a name to the text of a reply to HF_OP_ENGINE_RELOAD, if it is new and fits. */
+void hf_server_add_pending(const char *name, struct hf_driver_reply *reply);
+
 bool hf_server_key_in(const char *key, const char *const *keys, size_t count);
 
 /* Reports whether the server runs here, and its main process. Reads only the cgroup, because the

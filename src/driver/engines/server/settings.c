@@ -99,3 +99,14 @@ int hf_server_next_setting(char **rest, struct hf_server_setting *ret, struct hf
     }
     return 0;
 }
+
+void hf_server_add_pending(const char *name, struct hf_driver_reply *reply)
+{
+    size_t used = strlen(reply->text), length = strlen(name);
+    for (const char *at = reply->text; *at; at += strcspn(at, " ") + 1) {
+        if (strncmp(at, name, length) == 0 && at[length] == ' ')
+            return;
+    }
+    if (used + length + 1 < sizeof(reply->text))
+        (void)snprintf(reply->text + used, sizeof(reply->text) - used, "%s ", name);
+}

@@ -12,6 +12,7 @@
 #include "base/cut.h"
 #include "base/theirs.h"
 #include "driver/disk/ballast.h"
+#include "driver/engines/server/manual.h"
 #include "driver/engines/server/pace.h"
 #include "driver/process/cgroup.h"
 
@@ -72,6 +73,7 @@ static enum hf_driver_status launch(struct hf_server_start *start)
     while (rest && *rest)
         hf_server_allow_early_bind(strsep(&rest, ","));
     start->log_offset = stat(start->log, &log) == 0 ? log.st_size : 0;
+    hf_manual_reset(start->request);
     int r = hf_process_start(&spec, &start->pid, &start->pidfd, &start->error);
     hf_view_release(&start->view);
     if (r < 0)
