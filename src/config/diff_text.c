@@ -21,6 +21,8 @@ void hf_config_effect_text(const struct hf_config_change *change, struct hf_strb
             out, "applies at the next start of %s%s",
             change->key && strcmp(change->key, "copies.credentials") == 0 ? "each replica of " : "",
             change->entity == HF_CONFIG_INSTANCE ? name : "each affected instance");
+        if (change->key && strcmp(change->key, "engine.settings") == 0)
+            hf_strbuf_add(out, ", or now if reloadable");
         break;
     case HF_EFFECT_OFFLINE:
         hf_strbuf_addf(out, "%s must be taken offline first", name);

@@ -33,6 +33,7 @@ static const struct field of_node[] = {
 
 static const struct field of_instance[] = {
     {"instance_wanted", "wanted", 1, "Whether the instance should be online."},
+    {"instance_maintenance", "maintenance", 1, "Whether the instance is in maintenance mode."},
     {"instance_degraded", "degraded", 1,
      "Whether the instance is running with reduced resources (its degraded profile) because it "
      "shares a node."},

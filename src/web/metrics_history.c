@@ -28,7 +28,8 @@ static bool is_failover(const json_t *record)
 
 static bool is_restart(const json_t *record)
 {
-    return hf_json_is(record, "kind", "restart") && !hf_json_bool(record, "replica");
+    return hf_json_is(record, "kind", "restart") && !hf_json_bool(record, "replica") &&
+           !hf_json_bool(record, "planned");
 }
 
 static bool ends_outage(const json_t *record)

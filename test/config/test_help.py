@@ -37,7 +37,7 @@ class Help(unittest.TestCase):
         self.assertEqual(err, "holdfast: unknown command 'zzzzzz'; run holdfast help to list the commands\n")
 
     def test_patronictl_commands_name_their_equivalent(self):
-        for typed, equivalent in (("restart", "offline"), ("list", "status"), ("failover", "promote")):
+        for typed, equivalent in (("pause", "maintenance"), ("list", "status"), ("failover", "promote")):
             code, _, err = run(typed, "orders")
             self.assertEqual(code, USAGE)
             self.assertIn(f"holdfast {equivalent}", err)

@@ -186,7 +186,8 @@ static void show_instance(const json_t *instance, int64_t now_ms, struct hf_tabl
     struct hf_time_text time;
     const char *target = hf_json_text(instance, "target");
     hf_table_cell(table, HF_PLAIN, hf_json_text(instance, "name"));
-    (void)snprintf(text, sizeof(text), "%s%s%s", hf_json_text(instance, "phase"),
+    (void)snprintf(text, sizeof(text), "%s%s%s%s", hf_json_text(instance, "phase"),
+                   hf_json_bool(instance, "maintenance") ? ", maintenance" : "",
                    hf_json_bool(instance, "degraded") ? ", degraded" : "",
                    json_is_object(json_object_get(instance, "awaited")) ? ", owner unresponsive"
                                                                         : "");
@@ -362,15 +363,40 @@ static void show_last(const json_t *data, const struct hf_terminal *terminal, st
     hf_terminal_wrap(terminal, out, 12, 2, text);
 }
 
+static void show_pending_restarts(const json_t *data, const struct hf_terminal *terminal,
+                                  struct hf_strbuf *out)
+{
+    const char *gap = "\n";
+    size_t i = 0;
+    json_t *instance = NULL;
+    json_array_foreach(json_object_get(data, "instances"), i, instance)
+    {
+        char names[300], text[600];
+        const char *name = hf_json_text(instance, "name");
+        join_names(json_object_get(instance, "pending_restart"), names, sizeof(names));
+        if (!names[0])
+            continue;
+        (void)snprintf(text, sizeof(text),
+                       "%s needs a restart to apply %s; run: holdfast restart %s", name, names,
+                       name);
+        hf_strbuf_add(out, gap);
+        hf_terminal_wrap(terminal, out, 0, 2, text);
+        gap = "";
+    }
+}
+
 void hf_show_status(const json_t *data, const struct hf_terminal *terminal, struct hf_strbuf *out)
 {
     show_head(data, terminal, out);
     show_health(json_object_get(data, "health"), terminal, out);
+    if (hf_json_bool(json_object_get(data, "cluster"), "maintenance"))
+        hf_terminal_add(terminal, out, HF_YELLOW, "maintenance mode is on for all instances\n");
     show_stale(data, terminal, out);
     hf_strbuf_add(out, "\n");
     show_nodes(data, terminal, out);
     show_instances(data, terminal, out);
     hf_show_copies(data, terminal, out);
+    show_pending_restarts(data, terminal, out);
     show_targets(data, terminal, out);
     hf_show_patiences(data, terminal, out);
     hf_show_use(data, terminal, out);

@@ -22,6 +22,8 @@ static void show_sentence(const json_t *data, const struct hf_terminal *terminal
                    since_ms ? " since " : "", since_ms ? clock.text : "",
                    because[0] ? " because " : "", because);
     hf_terminal_wrap(terminal, out, 0, 2, text);
+    if (hf_json_bool(data, "maintenance"))
+        hf_strbuf_add(out, "  maintenance mode is on: no automatic start, restart or failover\n");
     const char *awaited = hf_json_text(json_object_get(data, "awaited"), "text");
     const char *now = awaited[0] ? awaited : hf_json_text(data, "condition");
     if (now[0]) {

@@ -3,6 +3,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "core/maintenance.h"
 #include "daemon/host/daemon.h"
 #include "daemon/module/system.h"
 
@@ -39,7 +40,7 @@ static void submit_exit(struct hf_host *host, uint16_t instance, uint32_t genera
     hf_host_submit(host, &event);
 }
 
-/* Modules are not notified of an exit during a start or restart. */
+/* Modules are not notified of an exit during a start, a restart or maintenance. */
 static void exited(uv_poll_t *poll, int status, int events)
 {
     struct hf_server_watch *watch = (struct hf_server_watch *)poll;
@@ -47,7 +48,8 @@ static void exited(uv_poll_t *poll, int status, int events)
     (void)status;
     (void)events;
     hf_core_local_view(watch->host->core, watch->instance, &local);
-    if (local.phase == HF_ONLINE)
+    if (local.phase == HF_ONLINE &&
+        !hf_in_maintenance(hf_core_state(watch->host->core), watch->instance))
         HF_NOTIFY(watch->host, exited, watch->host, watch->instance);
     submit_exit(watch->host, watch->instance, watch->generation);
 }

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "core/maintenance.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
 #include "daemon/status/patch.h"
@@ -132,7 +133,8 @@ static json_t *here_json(const struct hf_status_input *input, uint16_t instance)
 
 static json_t *next_json(const struct hf_status_input *input, uint16_t instance)
 {
-    if (!hf_status_current(input) || input->state->instances[instance].owner == HF_NODE_NONE)
+    if (!hf_status_current(input) || input->state->instances[instance].owner == HF_NODE_NONE ||
+        hf_in_maintenance(input->state, instance))
         return json_null();
     return hf_json_node(&input->state->spec, hf_status_next(input, instance));
 }
@@ -182,6 +184,20 @@ static json_t *companions_json(const struct hf_status_input *input, uint16_t i)
     return list;
 }
 
+/* From the owner's report (modules/settings). */
+static void add_pending_restart(const struct hf_status_input *input, uint16_t i, json_t *json)
+{
+    const struct hf_instance_state *now = &input->state->instances[i];
+    const json_t *report = now->phase == HF_ONLINE ? hf_status_notes_of(input, now->owner) : NULL;
+    json_t *check = json_copy(
+        json_object_get(json_object_get(report, "settings"), input->state->spec.instances[i].name));
+    json_t *pending = json_object_get(check, "pending");
+    (void)json_object_set_new(json, "pending_restart",
+                              json_is_array(pending) ? json_copy(pending) : json_array());
+    (void)json_object_del(check, "pending");
+    (void)json_object_set_new(json, "settings_check", check ? check : json_null());
+}
+
 /* A replicated instance has its own configuration and the state of its primary. */
 static json_t *instance_json(const struct hf_status_input *input, uint16_t named)
 {
@@ -223,6 +239,8 @@ static json_t *instance_json(const struct hf_status_input *input, uint16_t named
     (void)json_object_set_new(json, "space", hf_status_instance_room_json(input, i));
     (void)json_object_set_new(
         json, "storage", json_string(hf_copy_is_replicated(state, i) ? "replicated" : "shared"));
+    (void)json_object_set_new(json, "maintenance", json_boolean(hf_in_maintenance(state, i)));
+    add_pending_restart(input, i, json);
     json_decref(size);
     json_decref(more);
     return json;
@@ -238,6 +256,13 @@ static json_t *group_json(const struct hf_status_input *input, uint16_t group)
     for (unsigned k = 1, count = hf_copy_members(state, group, members); k < count; k++) {
         json_t *member = instance_json(input, members[k]);
         (void)json_object_update_new(member, hf_member_json(input, members[k]));
+        json_t *all = json_object_get(json, "pending_restart");
+        const json_t *own = json_object_get(member, "pending_restart");
+        for (size_t n = 0; n < json_array_size(own); n++) {
+            json_t *name = json_array_get(own, n);
+            if (json_is_string(name) && !hf_json_contains(all, json_string_value(name)))
+                (void)json_array_append(all, name);
+        }
         (void)json_array_append_new(list, member);
     }
     (void)json_object_update_new(
@@ -322,6 +347,8 @@ json_t *hf_status_json(const struct hf_status_input *input)
         hf_status_self_json(input), "nodes", nodes, "instances", instances, "last",
         hf_status_last_json(state), "warnings", hf_status_warnings_json(input), "patch",
         hf_status_patch_json(input));
+    (void)json_object_set_new(json_object_get(status, "cluster"), "maintenance",
+                              json_boolean(hf_cluster_in_maintenance(state)));
     hf_status_add_shipping(input, status);
     return status;
 }

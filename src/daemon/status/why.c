@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/error.h"
+#include "core/maintenance.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/members.h"
 #include "daemon/status/said.h"
@@ -432,5 +433,11 @@ json_t *hf_why_json(const struct hf_status_input *input, uint16_t named)
         (void)json_object_set_new(json, "forced_stop", hf_control_text(forced));
     if (hf_is_group(state, named))
         hf_members_why(input, named, json);
+    (void)json_object_set_new(json, "maintenance", json_boolean(hf_in_maintenance(state, named)));
+    if (hf_in_maintenance(state, named))
+        (void)json_object_set_new(
+            json, "hint",
+            json_sprintf("To resume supervision, run: holdfast maintenance off %s",
+                         state->spec.instances[hf_copy_root(state, named)].name));
     return json;
 }

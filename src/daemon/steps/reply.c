@@ -98,6 +98,7 @@ static void fill_found(const struct hf_driver_reply *reply, bool address, struct
                           (address && reply->inspect.engine_running && reply->inspect.mounted);
         ret->engine_running = reply->inspect.engine_running;
         ret->key_held = reply->inspect.key_on_all_disks;
+        ret->needs_restart = reply->inspect.needs_restart;
     } else if (reply->op == HF_OP_MOUNT || reply->op == HF_OP_STAMP) {
         ret->stamp = reply->stamp.value;
         ret->unstamped = reply->stamp.missing;

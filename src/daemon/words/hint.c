@@ -106,6 +106,7 @@ static const struct hint hints[] = {
     {HF_REASON_JOIN_BUSY,
      "Wait until {node} is up. If it will not finish joining, run: holdfast node remove {node}"},
     {HF_REASON_WAITS_FOR, "To see the cause of the delay, run: holdfast why {other}"},
+    {HF_REASON_IN_MAINTENANCE, "To resume supervision, run: holdfast maintenance off {instance}"},
     {HF_REASON_REQUESTED_OFFLINE, "To start the instance, run: holdfast online {instance}"},
     {HF_REASON_IS_OFFLINE, "To start the instance, run: holdfast online {instance}"},
     {HF_REASON_NODE_DRAINED, "When maintenance is finished, run: holdfast resume {node}"},

@@ -28,6 +28,7 @@ ROWS = (
     ("`move`", ("move main db3 --yes", "move main db2 --yes")),
     ("`offline`, `online`", ("offline main --yes", "online main --yes")),
     ("`drain`, `resume`", ("drain db3 --yes", "resume db3")),
+    ("`restart`, `maintenance`", ("restart main --dry-run", "maintenance off")),
     ("`promote`, `demote`, `mark`", ("promote main", "demote main", "mark x")),
     ("`promote --lose`, `recopy`", ("promote main --lose all", "recopy main --yes")),
     ("`alerts test`", ("alerts test",)),

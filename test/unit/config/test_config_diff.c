@@ -53,7 +53,7 @@ static const struct row rows[] = {
      "instance a: engine.data: /srv/a/d -> /srv/b/d (a must be taken offline first)\n"
      "instance a: engine.port: engine default -> 7 (a must be taken offline first)\n"
      "instance a: engine.user: engine default -> u (a must be taken offline first)\n"
-     "instance a: engine.settings: none -> {x: y} (applies at the next start of a)\n"
+     "instance a: engine.settings: none -> {x: y} (applies at the next start of a, or now if reloadable)\n"
      "instance a: disks: [{device: /dev/a, mount: /srv/a}] -> [{device: /dev/a, mount: /srv/b}] (a must be taken offline first)\n"},
     {SVC(""), PG(""),
      "instance a: engine.type: service -> postgresql (a must be taken offline first)\n"

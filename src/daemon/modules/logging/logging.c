@@ -1,6 +1,7 @@
 /* logging.c - writes decisions, driver failures and this node's membership to the daemon's log. */
 #include <string.h>
 
+#include "core/maintenance.h"
 #include "core/reason.h"
 #include "daemon/module/module.h"
 #include "daemon/words/history.h"
@@ -29,8 +30,9 @@ static enum hf_log_level level_of(const struct hf_history_record *record)
         if (record->reason.code == warnings[w])
             return HF_LEVEL_WARNING;
     }
-    return hf_warning_if(record->type == HF_CHANGE_RESTART || record->type == HF_CHANGE_EXCLUDE ||
-                         record->type == HF_CHANGE_POWER);
+    return hf_warning_if(
+        (record->type == HF_CHANGE_RESTART && !hf_restart_is_planned(record->reason.code)) ||
+        record->type == HF_CHANGE_EXCLUDE || record->type == HF_CHANGE_POWER);
 }
 
 static void on_history(struct hf_host *host, const struct hf_history_record *record)

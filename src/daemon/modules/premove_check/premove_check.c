@@ -1,7 +1,7 @@
 /*
- * premove_check.c - delays move, drain and resume until the owners have checked that the affected
- * databases would start again. A configuration error does not affect a running server, but prevents
- * a start on any node.
+ * premove_check.c - delays move, restart, drain and resume until the owners have checked that the
+ * affected databases would start again. A configuration error does not affect a running server, but
+ * prevents a start on any node.
  *
  * Older versions are not asked. If an owner does not answer in time, its last report is used.
  * Without quorum the command continues, and the core refuses it.
@@ -65,7 +65,8 @@ static bool on_intercept(struct hf_host *host, uint64_t connection, const json_t
 {
     struct premove *premove = HF_STATE(host, premove_check);
     bool stops = request->verb == HF_CONTROL_MOVE || request->verb == HF_CONTROL_DRAIN ||
-                 request->verb == HF_CONTROL_RESUME;
+                 request->verb == HF_CONTROL_RESUME ||
+                 (request->verb == HF_CONTROL_RESTART && !request->dry_run);
     unsigned w = 0;
     while (w < WAITING_MAX && premove->waiting[w].command)
         w++;
@@ -124,17 +125,18 @@ static void resume_command(struct premove *premove, struct waiting *waiting)
     json_decref(command);
 }
 
-static json_t *refusal_for(const char *name, struct hf_finding found)
+static json_t *refusal_for(const struct waiting *waiting, const char *name, struct hf_finding found)
 {
+    const char *verb = hf_json_is(waiting->command, "verb", "restart") ? "restart" : "move";
     if (hf_finding_severity(found.code) == HF_FINDING_IS_DATA_LOSS)
         return hf_control_errorf("data-elsewhere",
                                  "Move the data to a shared disk first. With --force, the instance "
                                  "moves without that data and might not start on any node.",
-                                 "cannot move %s: %s", name, found.text);
+                                 "cannot %s %s: %s", verb, name, found.text);
     return hf_control_errorf("would-not-start",
                              "Fix the problem first. With --force, the instance stops and cannot "
                              "start on any node until the problem is fixed.",
-                             "cannot move %s because it would not start again: %s", name,
+                             "cannot %s %s because it would not start again: %s", verb, name,
                              found.text);
 }
 
@@ -149,7 +151,7 @@ static void end_unanswered(struct premove *premove, struct waiting *waiting)
         struct hf_finding found =
             hf_restart_check_reported(reports[json_integer_value(node)], name);
         if (found.text[0]) {
-            refuse(premove, waiting, refusal_for(name, found));
+            refuse(premove, waiting, refusal_for(waiting, name, found));
             return;
         }
     }
@@ -166,7 +168,7 @@ static void take_answer(struct premove *premove, unsigned node, const char *name
             continue;
         (void)json_object_del(waiting->left, name);
         if (found.text[0])
-            refuse(premove, waiting, refusal_for(name, found));
+            refuse(premove, waiting, refusal_for(waiting, name, found));
         else if (!json_object_size(waiting->left))
             resume_command(premove, waiting);
     }

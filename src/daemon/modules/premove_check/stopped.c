@@ -45,6 +45,10 @@ json_t *hf_stopped_by(const struct hf_state *state, const struct hf_control_requ
     bool goes[HF_INSTANCES_MAX] = {false}; /* indexed by colocation group leader */
     unsigned count = 0;
     json_t *stopped = json_object();
+    uint16_t restarted =
+        request->verb == HF_CONTROL_RESTART
+            ? hf_group_server(state, hf_spec_find_instance(&state->spec, request->instance))
+            : HF_INSTANCE_NONE;
     for (uint16_t i = 0; i < state->instance_end; i++)
         if (state->spec.instances[i].name[0])
             all[count++] = i;
@@ -53,7 +57,7 @@ json_t *hf_stopped_by(const struct hf_state *state, const struct hf_control_requ
         goes[relations.leader[all[k]]] |= is_moved(state, request, all[k]);
     for (unsigned k = 0; k < count; k++) {
         const struct hf_instance_spec *spec = &state->spec.instances[all[k]];
-        if (goes[relations.leader[all[k]]] && serves(state, all[k]) &&
+        if ((goes[relations.leader[all[k]]] || all[k] == restarted) && serves(state, all[k]) &&
             hf_engine(spec->engine.type)->is & HF_IS_DATABASE)
             (void)json_object_set_new(stopped, spec->name,
                                       json_integer(state->instances[all[k]].owner));

@@ -155,6 +155,12 @@ bool hf_restart_check_now(struct hf_host *host, uint16_t i, hf_restart_check_fn 
     return true;
 }
 
+uint64_t hf_restart_check_print(struct hf_host *host, uint16_t i)
+{
+    const struct checks *checks = HF_STATE(host, restart_check);
+    return checks->of[i].print;
+}
+
 static bool would_not_start(const struct entry *entry)
 {
     return entry->text[0] && !entry->loses && !entry->in_part;

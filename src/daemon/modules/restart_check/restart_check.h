@@ -15,6 +15,9 @@ bool hf_restart_check_now(struct hf_host *host, uint16_t i, hf_restart_check_fn 
 /* The obstacle in the owner's last node report, or "". Borrowed from that report. */
 struct hf_finding hf_restart_check_reported(const json_t *notes, const char *name);
 
+/* A fingerprint of the configuration files at the last check; 0 = not known. */
+uint64_t hf_restart_check_print(struct hf_host *host, uint16_t i);
+
 /* A shutdown begins. Instances stop whatever the check finds, and history records the finding. */
 void hf_restart_check_stop(struct hf_host *host);
 

@@ -1,0 +1,86 @@
+/* maintenance.c - `holdfast maintenance on|off [INSTANCE]`. */
+#include <stdio.h>
+#include <strings.h>
+
+#include "base/clock.h"
+#include "base/json.h"
+#include "cli/answer.h"
+#include "cli/options.h"
+#include "cli/progress.h"
+#include "cli/verbs.h"
+#include "cli/verbs/status_poll.h"
+
+static bool has_given_up(const json_t *server)
+{
+    return hf_json_is(server, "phase", "stranded") || hf_json_is(server, "phase", "failed");
+}
+
+/* Returns the first of the instances that is not back in service, or NULL. Replicas may stay down.
+ */
+static const json_t *unfinished(const json_t *servers, const json_t *names)
+{
+    for (size_t k = 0; k < json_array_size(names); k++) {
+        const json_t *server =
+            json_object_get(servers, json_string_value(json_array_get(names, k)));
+        bool replica = hf_json_is(json_object_get(server, "copy"), "role", "copy");
+        bool down = hf_json_bool(server, "wanted") && !hf_json_is(server, "phase", "online");
+        if (hf_json_bool(server, "maintenance") || (down && !replica))
+            return server;
+    }
+    return NULL;
+}
+
+static int wait_for_supervision(const json_t *names, int timeout_s)
+{
+    uint64_t until_ms = hf_monotonic_ms() + (uint64_t)timeout_s * 1000;
+    struct hf_progress progress = hf_progress_begin();
+    json_auto_t *servers = NULL;
+    int code = hf_status_poll(&servers, UINT64_MAX);
+    const json_t *server = unfinished(servers, names);
+    while (code == HF_EXIT_OK && server) {
+        hf_progress_say(&progress, "waiting for the servers");
+        code = has_given_up(server) && !hf_json_bool(server, "maintenance")
+                   ? HF_EXIT_REFUSED
+                   : hf_status_poll(&servers, until_ms);
+        server = unfinished(servers, names);
+    }
+    hf_progress_end(&progress);
+    if (server)
+        (void)fprintf(stderr,
+                      "holdfast: maintenance mode was turned off, but %s is not back in service.\n "
+                      " For details, run: holdfast why %s\n",
+                      hf_json_text(server, "name"), hf_json_text(server, "name"));
+    return code;
+}
+
+int verb_maintenance(int argc, char **argv)
+{
+    struct hf_options options;
+    int code = hf_options_parse(argc, argv, HF_OPTION_WAITING | HF_OPTION_DRY_RUN | HF_OPTION_JSON,
+                                1, 2, "on or off", &options);
+    if (code != HF_EXIT_OK)
+        return code;
+    bool on = strcasecmp(options.arguments[0], "on") == 0;
+    const char *instance = options.argument_count > 1 ? options.arguments[1] : NULL;
+    if (!on && strcasecmp(options.arguments[0], "off") != 0)
+        return hf_answer_usage(argv[0], "expected on or off, not \"%s\"", options.arguments[0]);
+    json_t *name = instance && instance[0] ? json_string(instance) : NULL;
+    if (instance && !name)
+        return hf_answer_usage(argv[0], "invalid instance name");
+    json_t *reply = NULL;
+    code = hf_answer_get(json_pack("{s:s, s:o*, s:b, s:b}", "verb",
+                                   on ? "maintenance-on" : "maintenance-off", "instance", name,
+                                   "dry_run", options.dry_run, "force", options.force),
+                         &reply);
+    if (code != HF_EXIT_OK)
+        return code;
+    const json_t *data = json_object_get(reply, "data");
+    if (!on && !options.dry_run && !options.no_wait)
+        code = wait_for_supervision(json_object_get(data, "instances"), options.timeout_s);
+    if (code == HF_EXIT_OK && options.json)
+        code = hf_answer_print_json(reply);
+    else if (code == HF_EXIT_OK)
+        (void)puts(hf_json_text(data, "text"));
+    json_decref(reply);
+    return code;
+}

@@ -1,0 +1,219 @@
+/*
+ * settings.c - reloads changed server settings, reports those that need a restart, and handles the
+ * `restart` command.
+ *
+ * A server is checked after a start, when the configuration or its files have changed, and for a
+ * dry run of `restart`. The node report gets "settings": {INSTANCE:
+ * {"pending","raises","lowers","checked_ms"}}.
+ */
+#include <string.h>
+
+#include "core/maintenance.h"
+#include "core/size.h"
+#include "daemon/modules/node_report/node_report.h"
+#include "daemon/modules/requests/requests.h"
+#include "daemon/modules/restart_check/restart_check.h"
+#include "daemon/words/group.h"
+#include "daemon/words/reply.h"
+
+#define DEADLINE_MS 15000U
+#define RETRY_S 15U
+#define STARTS_PER_TICK 2U
+
+struct server {
+    uint64_t config_version, print; /* at the last check; version 0 makes the next one due */
+    unsigned retry_s;               /* 0 = none is planned */
+    bool checking, maintenance;
+};
+
+struct settings {
+    struct hf_host *host;
+    json_t *results;
+    struct server servers[HF_INSTANCES_MAX];
+};
+
+static bool runs_here(const struct hf_host *host, uint16_t i)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    return state->instances[i].owner == hf_core_self(host->core) &&
+           state->instances[i].phase == HF_ONLINE &&
+           hf_engine(state->spec.instances[i].engine.type)->is & HF_IS_DATABASE;
+}
+
+static void on_prepare(struct hf_host *host, const struct hf_action *action,
+                       struct hf_driver_request *request)
+{
+    (void)host;
+    request->engine.reloads =
+        action->step == HF_STEP_ENGINE_START || action->step == HF_STEP_RESIZE;
+}
+
+static void forget(struct settings *settings, uint16_t i)
+{
+    struct hf_host *host = settings->host;
+    if (settings->servers[i].checking)
+        hf_host_driver_cancel(host, hf_module_id(host, &hf_settings_module) | i);
+    settings->servers[i] = (struct server){0};
+    if (json_object_del(settings->results, hf_core_state(host->core)->spec.instances[i].name) == 0)
+        hf_report_changed(host);
+}
+
+static void on_action(struct hf_host *host, const struct hf_action *action)
+{
+    if (hf_action_stops_server(action) ||
+        (action->type == HF_ACTION_STEP && action->step == HF_STEP_ENGINE_START))
+        forget(HF_STATE(host, settings), action->instance);
+}
+
+static bool check_if_due(struct settings *settings, uint16_t i)
+{
+    struct hf_host *host = settings->host;
+    const struct hf_state *state = hf_core_state(host->core);
+    struct server *server = &settings->servers[i];
+    struct server now = {.config_version = state->config_version,
+                         .print = hf_restart_check_print(host, i),
+                         .maintenance = hf_in_maintenance(state, i),
+                         .checking = true};
+    bool retry = server->retry_s && !--server->retry_s;
+    if (server->checking || (!retry && server->config_version == now.config_version &&
+                             server->print == now.print && server->maintenance == now.maintenance))
+        return false;
+    struct hf_driver_request request;
+    struct hf_action action = {.id = hf_module_id(host, &hf_settings_module) | i,
+                               .type = HF_ACTION_STEP,
+                               .step = HF_STEP_RESIZE,
+                               .instance = i,
+                               .degraded = hf_is_degraded(state, i),
+                               .deadline_ms = DEADLINE_MS};
+    *server = now;
+    hf_host_request(host, &action, &request);
+    request.op = HF_OP_ENGINE_RELOAD;
+    hf_host_driver_start(host, &request);
+    return true;
+}
+
+static void on_tick(struct hf_host *host)
+{
+    unsigned started = 0;
+    if (hf_core_condition(host->core) != HF_CORE_MEMBER)
+        return;
+    for (uint16_t i = 0; i < hf_core_state(host->core)->instance_end && started < STARTS_PER_TICK;
+         i++)
+        started += runs_here(host, i) && check_if_due(HF_STATE(host, settings), i);
+}
+
+static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
+{
+    struct settings *settings = HF_STATE(host, settings);
+    struct server *server = &settings->servers[i];
+    const char *name = hf_core_state(host->core)->spec.instances[i].name;
+    server->checking = false;
+    server->retry_s = reply->status != HF_DRV_OK || server->maintenance ? RETRY_S : 0;
+    if (reply->status == HF_DRV_FAILED)
+        hf_log_warning("%s: %s", name, reply->text);
+    if (reply->status != HF_DRV_OK || !server->config_version) /* a newer result was requested */
+        return;
+    json_t *pending = json_array();
+    for (const char *at = reply->text; strchr(at, ' '); at = strchr(at, ' ') + 1)
+        (void)json_array_append_new(pending, json_stringn(at, strcspn(at, " ")));
+    (void)json_object_set_new(settings->results, name,
+                              json_pack("{s:o, s:b, s:b, s:I}", "pending", pending, "raises",
+                                        reply->reload.raises, "lowers", reply->reload.lowers,
+                                        "checked_ms", (json_int_t)hf_host_wall_ms(host)));
+    hf_report_changed(host);
+}
+
+static void on_report(struct hf_host *host, json_t *report)
+{
+    const struct settings *settings = HF_STATE(host, settings);
+    if (json_object_size(settings->results))
+        (void)json_object_set_new(report, "settings", json_copy(settings->results));
+}
+
+static void on_message(struct hf_host *host, unsigned node, json_t *json)
+{
+    struct settings *settings = HF_STATE(host, settings);
+    const struct hf_state *state = hf_core_state(host->core);
+    uint16_t named = hf_spec_find_instance(&state->spec, hf_json_text(json, "check"));
+    uint16_t members[HF_MEMBERS_MAX];
+    (void)node;
+    if (named == HF_INSTANCE_NONE)
+        return;
+    for (unsigned k = 0, count = hf_copy_members(state, named, members); k < count; k++)
+        settings->servers[members[k]].config_version = 0;
+}
+
+/* The servers that `holdfast restart` covers. Only a group's first name stands for all of them. */
+static json_t *servers_json(const struct hf_state *state, uint16_t named)
+{
+    uint16_t members[HF_MEMBERS_MAX];
+    json_t *servers = json_array();
+    for (unsigned k = 0, count = hf_copy_members(state, named, members); k < count; k++) {
+        uint16_t i = members[k];
+        if (!hf_is_group(state, i) && (named == members[0] || named == i))
+            (void)json_array_append_new(
+                servers, json_pack("{s:s, s:b, s:b}", "name", state->spec.instances[i].name,
+                                   "primary", hf_copy_leader(state, i) == i, "database",
+                                   (hf_engine(state->spec.instances[i].engine.type)->is &
+                                    HF_IS_DATABASE) != 0));
+    }
+    return servers;
+}
+
+static void on_command(struct hf_host *host, uint64_t connection,
+                       const struct hf_control_request *request)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    uint16_t i = hf_command_instance(host, connection, request->instance);
+    if (i == HF_INSTANCE_NONE)
+        return;
+    if (request->dry_run) {
+        (void)hf_message_send(host, &hf_settings_module,
+                              json_pack("{s:s}", "check", request->instance));
+        hf_host_answer(host, connection,
+                       hf_control_ok(json_pack("{s:b, s:o}", "changed", false, "servers",
+                                               servers_json(state, i))));
+        return;
+    }
+    struct hf_command *command = hf_command_new(host, connection);
+    if (!command)
+        return;
+    i = hf_group_server(state, i);
+    command->result = json_pack("{s:b, s:o}", "changed", true, "text",
+                                json_sprintf("%s is restarting", state->spec.instances[i].name));
+    command->follow.instance = i;
+    command->follow.node = HF_NODE_NONE;
+    hf_command_submit(
+        host, command,
+        &(struct hf_event_request){
+            .verb = HF_VERB_RESTART, .force = request->force, .instance = i, .node = HF_NODE_NONE});
+}
+
+static int on_open(struct hf_host *host)
+{
+    struct settings *settings = HF_STATE(host, settings);
+    settings->results = json_object();
+    return 0;
+}
+
+static void on_close(struct hf_host *host)
+{
+    struct settings *settings = HF_STATE(host, settings);
+    json_decref(settings->results);
+    settings->results = NULL;
+}
+
+const struct hf_module hf_settings_module = {
+    .size = sizeof(struct settings),
+    .commands = HF_COMMAND(RESTART),
+    .tag = "HFSG",
+    .open = on_open,
+    .close = on_close,
+    .tick = on_tick,
+    .action = on_action,
+    .prepare = on_prepare,
+    .reply = on_reply,
+    .report = on_report,
+    .message = on_message,
+    .command = on_command,
+};

@@ -1,0 +1,114 @@
+"""Maintenance mode, restarts and reloaded settings of replicated instances."""
+
+from support.client import MariadbClient
+from support.replicated import ADDRESS, DATA, DEADLINE_S, Replicated
+from support.world import expect, wait_until
+
+from .copies_family import refusal
+from .maintenance_steps import command, pg_ctl, restart, start_mariadb, starts, wait_pending, wait_stopped
+from .replicated_mariadb import ACCOUNT, _prepare, _sql
+
+CLUSTER = "replicated"
+PRIMARY, REPLICAS = ["orders@db1"], ["orders@db2", "orders@db3"]
+
+
+def _shows(orders, name, value):
+    wait_until(lambda: all(orders.sql(f"SHOW {name}", node).strip() == value for node in ("db1", "db2", "db3")),
+               DEADLINE_S, f"{name} is {value} on all members")
+
+
+def test_replicated_restart(world):
+    orders = Replicated(world).begin()
+
+    def configure(settings):
+        world.cluster.apply(orders.yaml().replace("type: postgresql", f"type: postgresql, settings: {{{settings}}}"))
+
+    with orders.rows():
+        orders.sql("ALTER SYSTEM SET max_connections = 150")
+        restart(world, REPLICAS + PRIMARY)
+        _shows(orders, "max_connections", "150")
+        configure("work_mem: 7MB, max_connections: 120")
+        _shows(orders, "work_mem", "7MB")
+        wait_pending(world, "orders@db1", "max_connections")
+        restart(world, PRIMARY + REPLICAS)
+        _shows(orders, "max_connections", "120")
+        configure("max_connections: 110, max_prepared_transactions: 5")
+        restart(world, REPLICAS + PRIMARY + REPLICAS, "--pending")
+        _shows(orders, "max_connections", "110")
+        _shows(orders, "work_mem", "4MB")
+        restart(world, [], "--pending")
+
+
+def test_replicated_maintenance(world):
+    orders = Replicated(world).begin()
+    before = starts(world)
+    with orders.rows() as client:
+        expect(command(world, "maintenance", "on")["changed"], "the mode is turned on")
+        expect(not command(world, "maintenance", "ON", "orders")["changed"], "the command can be repeated")
+        expect(world.cluster.status("db2")["cluster"]["maintenance"], "status shows the mode")
+        expect(refusal(world, "db2", "offline", instance="orders") == "in-maintenance", "offline is refused")
+        for node in ("db2", "db1"):
+            pg_ctl(world, node, DATA, "stop")
+            wait_stopped(world, f"orders@{node}")
+            pg_ctl(world, node, DATA, "restart")
+            client.wait_rows(10, DEADLINE_S)
+        command(world, "maintenance", "off")
+        orders.wait_healthy()
+        expect(starts(world) == before, f"the servers are adopted: {starts(world)}")
+        pg_ctl(world, "db1", DATA, "-t 5 restart", check=False)
+        wait_until(lambda: starts(world) != before, DEADLINE_S, "the adopted server is supervised")
+        orders.wait_healthy()
+
+
+def test_replicated_maintenance_keeps_fencing(world):
+    orders = Replicated(world).begin()
+    with orders.rows():
+        command(world, "maintenance", "on", "orders")
+        pg_ctl(world, "db1", DATA, "restart")
+        pid = world.in_node("db1", f"head -1 {DATA}/postmaster.pid").out.strip()
+        for node in ("db2", "db3"):
+            world.lab.power_off(node)
+        wait_until(lambda: world.in_node("db1", f"test -e /proc/{pid}/cwd", check=False).rc, DEADLINE_S,
+                   "the manually started server stops without quorum")
+        for node in ("db2", "db3"):
+            world.lab.power_on(node)
+        world.cluster.wait_members(3)
+        command(world, "maintenance", "off", "orders")
+        expect(orders.wait_healthy() == "db1", "the primary is unchanged")
+
+
+def test_replicated_mariadb_maintenance(world):
+    orders, yaml = _prepare(world)
+    world.cluster.apply(yaml, "db1", "--no-wait")
+    node = orders.wait_healthy()
+    other = "db2" if node == "db1" else "db1"
+    _sql(world, node, ACCOUNT)
+    client = MariadbClient(world.lab, ADDRESS, world.folder)
+    try:
+        client.wait_rows(10, DEADLINE_S)
+        world.cluster.apply(yaml.replace("settings: {", "settings: {max_connections: 77, back_log: 55, "))
+        wait_pending(world, f"orders@{node}", "back_log")
+        expect(_sql(world, node, "SELECT @@max_connections").out.strip() == "77", "a dynamic setting applies at once")
+        restart(world, [f"orders@{other}", f"orders@{node}"])
+        expect(_sql(world, node, "SELECT @@back_log").out.strip() == "55", "the restart applies the other")
+        restart(world, [], "--pending")
+        command(world, "maintenance", "on", "orders")
+        before = starts(world)
+        for each in (other, node):
+            _sql(world, each, "SHUTDOWN")
+            wait_stopped(world, f"orders@{each}")
+            # Returns only when Holdfast has shut down this server, which would not replicate.
+            world.in_node(each, f"runuser -u mysql -- mariadbd --no-defaults --datadir={DATA} --skip-networking "
+                                f"--socket={DATA}/plain.sock --innodb-log-file-size=8M",
+                          check=False, timeout=DEADLINE_S)
+            start_mariadb(world, each, f"--defaults-file=/run/holdfast/orders@{each}/manual.cnf")
+            wait_stopped(world)
+            client.wait_rows(10, DEADLINE_S)
+        expect(starts(world) == before, "Holdfast starts nothing in maintenance mode")
+        command(world, "maintenance", "off", "orders")
+        expect(orders.wait_healthy() == node, "the primary is unchanged")
+        orders.run("move", "orders")
+        client.wait_rows(10, DEADLINE_S)
+    finally:
+        found = client.finish()
+    expect(found["lost"] == 0 and found["doubled"] == 0, f"no row is lost or doubled: {found}")
