@@ -42,5 +42,5 @@ planted_lib = static_library('holdfast-planted', world_sources, core_sources, pl
   core_identity,
   include_directories: sim_includes, c_args: small + ['-DHF_PLANTS'], dependencies: base,
   override_options: fast)
-planted = executable('planted', 'planted.c', 'boots.c', 'fences.c', 'forced.c', 'pauses.c', 'rests.c', 'stale.c', 'stops.c', 'storms.c', 'trades.c', 'unseen.c', 'votes.c', include_directories: sim_includes,
+planted = executable('planted', 'planted.c', 'boots.c', 'fences.c', 'forced.c', 'maintenance.c', 'pauses.c', 'rests.c', 'stale.c', 'stops.c', 'storms.c', 'trades.c', 'unseen.c', 'votes.c', include_directories: sim_includes,
   c_args: small + ['-DHF_PLANTS'], link_with: planted_lib, dependencies: simulated_daemon)

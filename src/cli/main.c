@@ -25,8 +25,7 @@ static const char *equivalent(const char *name)
     static const char *const commands[][2] = {
         {"list", "to list instances and their members, run holdfast status"},
         {"topology", "to list instances and their members, run holdfast status"},
-        {"restart",
-         "to restart an instance or a member, run holdfast offline and then holdfast online"},
+        {"pause", "to suspend automatic failover, run holdfast maintenance on"},
         {"failover",
          "run holdfast move for a switchover, or holdfast promote if the primary is lost"},
         {"show-config", "to print the configuration, run holdfast export"},

@@ -20,6 +20,8 @@
 #include "driver/disk/stamp.h"
 #include "driver/disk/storage.h"
 #include "driver/engines/kind.h"
+#include "driver/engines/server/manual.h"
+#include "driver/process/cgroup.h"
 #include "driver/process/process.h"
 
 #define DEADLINE_DEFAULT_MS 60000u
@@ -91,6 +93,10 @@ const char *hf_driver_op_name(enum hf_driver_op op)
         return "disk-answers";
     case HF_OP_ENGINE_SETTLE:
         return "engine-settle";
+    case HF_OP_ENGINE_RELOAD:
+        return "engine-reload";
+    case HF_OP_ENGINE_MANUAL:
+        return "engine-manual";
     case HF_OP_STAMP:
         return "stamp";
     case HF_OP_INSPECT:
@@ -159,6 +165,8 @@ static void run_engine(const struct hf_driver_request *request, struct hf_driver
         engine->promote(request, reply);
     else if (request->op == HF_OP_ENGINE_SETTLE && engine->settle)
         engine->settle(request, reply);
+    else if (request->op == HF_OP_ENGINE_RELOAD && engine->reload)
+        engine->reload(request, reply);
 }
 
 static void run_engine_stream(const struct hf_driver_request *request, struct stamp *stamp)
@@ -260,7 +268,11 @@ static bool run_single(const struct hf_driver_request *request, struct hf_driver
     case HF_OP_ENGINE_WARM:
     case HF_OP_ENGINE_PROMOTE:
     case HF_OP_ENGINE_SETTLE:
+    case HF_OP_ENGINE_RELOAD:
         run_engine(request, reply);
+        return true;
+    case HF_OP_ENGINE_MANUAL:
+        hf_inspect_engine(request, reply);
         return true;
     case HF_OP_POWER_OFF:
         hf_power_off(request, reply);
@@ -331,6 +343,9 @@ void hf_driver_run(const struct hf_driver_request *request, hf_driver_reply_fn s
                           .user = user,
                           .open = true};
     struct hf_driver_reply reply = {0};
+    const struct hf_engine_driver *engine = hf_engine_driver_find(request->engine.type);
+    if (engine && hf_manual_capture(request, engine->programs) && request->op == HF_OP_ENGINE_START)
+        (void)hf_cgroup_kill(request->instance, HF_SERVER_KILL_MS);
     if (run_single(request, &reply))
         (void)send_stamped(&stamp, &reply);
     else

@@ -201,6 +201,11 @@ void hf_record_text(const struct hf_state *state, const struct hf_history_record
     case HF_CHANGE_STAMP:
         (void)snprintf(text, room, "allowed to start on older or replaced data");
         return;
+    case HF_CHANGE_MAINTENANCE:
+        (void)snprintf(text, room, "supervision %s%s",
+                       record->phase == HF_MAINTENANCE_ON ? "suspended" : "resumed",
+                       record->instance == HF_INSTANCE_NONE ? " for all instances" : "");
+        return;
     case HF_CHANGE_MEASURED: /* stand in no history */
     case HF_CHANGE_HEIR:
     case HF_CHANGE_NONE:
@@ -318,6 +323,9 @@ static bool concerns(const struct hf_state *state, const struct hf_history_recor
     case HF_CHANGE_STAMP:
     case HF_CHANGE_NOTED:
         return record->instance == instance || hf_group_of(state, record->instance) == instance;
+    case HF_CHANGE_MAINTENANCE:
+        return record->instance >= HF_INSTANCES_MAX ||
+               hf_copy_root(state, record->instance) == hf_copy_root(state, instance);
     default:
         return false;
     }

@@ -29,6 +29,11 @@ struct hf_engine_driver {
     void (*pace)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
     void (*remember)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
     void (*warm)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+    void (*reload)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+    /* In maintenance mode, after inspect: sets inspect.needs_restart and explains it in the text.
+     */
+    void (*check_manual)(const struct hf_driver_request *request, struct hf_driver_reply *reply);
+    const char *const *programs; /* process names of the server, for server/manual.h */
     /* Of a kind that is HF_CAN_COPY; its start goes by request->copy, too (server/copy.h). */
     void (*copies)(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
     void (*promote)(const struct hf_driver_request *request, struct hf_driver_reply *reply);

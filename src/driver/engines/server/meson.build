@@ -6,6 +6,7 @@ driver_sources += files(
   'examine.c',
   'home.c',
   'login.c',
+  'manual.c',
   'memory.c',
   'needs.c',
   'pace.c',
