@@ -9,6 +9,9 @@ static const struct hf_control_field_row yes = {
 static const struct hf_control_field_row edits = {
     "edits", HF_VALUE_NUMBER, INT32_MAX,
     "apply only if this configuration version is still active"};
+static const struct hf_control_field_row keep_secrets = {
+    "keep_secrets", HF_VALUE_FLAG, 0,
+    "keep the active value of each secret that is masked in the text"};
 static const struct hf_control_field_row of_plan[] = {
     {"singles", HF_VALUE_FLAG, 0, "analyse only normal operation and single node failures"},
     {"brief", HF_VALUE_FLAG, 0,
@@ -48,8 +51,10 @@ static struct hf_web_operation of_verb(enum hf_control_verb verb)
     add_set(&operation, row->may | (row->planned ? HF_GIVEN(DRY_RUN) : 0));
     if (row->planned)
         add(&operation, &yes);
-    if (verb == HF_CONTROL_APPLY)
+    if (verb == HF_CONTROL_APPLY) {
         add(&operation, &edits);
+        add(&operation, &keep_secrets);
+    }
     return operation;
 }
 

@@ -11,6 +11,7 @@ import copy
 import json
 import os
 import shutil
+import re
 import subprocess
 import sys
 import unittest
@@ -334,6 +335,23 @@ class Doing(Case):
         self.refused("changed-meanwhile", {**request, "edits": 6, "dry_run": True})
         self.data({**request, "edits": 7})
         self.assertEqual(self.acted, [request])
+
+    def test_keep_secrets(self):
+        def text(path, header, settings, host="127.0.0.1"):
+            return (f"{ROOMY.rstrip()}\n  app:\n"
+                    f"    engine: {{type: ocf, agent: heartbeat/Dummy, settings: {{{settings}}}}}\n"
+                    f'alerts: {{webhook: "https://{host}/{path}", header: "Authorization: {header}"}}\n')
+
+        def applied(edited):
+            self.data({"verb": "apply", "text": edited, "keep_secrets": True, "yes": True, "force": True},
+                      text=text("secret1", "secret2", "password: secret3, token: secret4"))
+            return sorted(re.findall(r"secret\d|hidden", self.acted[0]["text"]))
+        mask = "(hidden)"
+        self.assertEqual(applied(text(mask, mask, f"token: {mask}, a: b, password: '{mask}'")),
+                         ["secret1", "secret2", "secret3", "secret4"])
+        self.assertEqual(applied(text("secret5", mask, "password: secret6")), ["secret2", "secret5", "secret6"])
+        # A secret does not move to another host or setting. The daemon refuses the remaining placeholders.
+        self.assertEqual(applied(text(mask, "x", f"pass: {mask}", host="127.0.0.2")), ["hidden", "hidden"])
 
     def test_changed_during_the_checks(self):
         class Changing(Daemon):

@@ -38,10 +38,15 @@ static json_t *take_fields(struct hf_api_command *command)
         refusal = take_flag(command->request, "yes", &command->options.yes);
     if (!refusal)
         refusal = take_edits(command);
+    bool keep_secrets = false;
+    if (!refusal && hf_json_is(command->request, "verb", "apply"))
+        refusal = take_flag(command->request, "keep_secrets", &keep_secrets);
+    if (!refusal && keep_secrets)
+        refusal = hf_api_keep_secrets(command->request);
     if (!refusal && hf_control_parse(command->request, &command->parsed, &error) < 0)
         refusal = hf_control_error("bad-request", error.text,
                                    "Every command also accepts the fields 'dry_run' and 'yes'; "
-                                   "apply also accepts 'edits'.");
+                                   "apply also accepts 'edits' and 'keep_secrets'.");
     return refusal;
 }
 

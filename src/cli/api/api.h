@@ -66,6 +66,9 @@ json_t *hf_api_action(const json_t *request);
 /* apply.c */
 json_t *hf_api_apply(struct hf_api_command *command);
 
+/* secrets.c: restores masked secrets in the text of an apply request. Returns NULL or an error. */
+json_t *hf_api_keep_secrets(json_t *request);
+
 /* judge.c: the answer to a dry run. Takes data over, and adds to it. */
 json_t *hf_api_foretell(struct hf_api_command *command, const struct hf_api_cluster *cluster,
                         json_t *data);

@@ -103,7 +103,13 @@ static json_t *write_text(const struct hf_state *state, struct hf_spec *spec, ui
     hf_strbuf_init(&text);
     if (hf_config_write(spec, &text) < 0 || !hf_strbuf_ok(&text))
         return NULL;
-    return hf_control_ok(json_pack("{s:o, s:b, s:I, s:I}", "text", hf_control_text(text.data),
+    struct hf_strbuf HF_STRBUF_CLEANUP masked;
+    hf_strbuf_init(&masked);
+    if (!hide && hf_config_hide_secrets(spec) &&
+        (hf_config_write(spec, &masked) < 0 || !hf_strbuf_ok(&masked)))
+        return NULL;
+    return hf_control_ok(json_pack("{s:o, s:o, s:b, s:I, s:I}", "text", hf_control_text(text.data),
+                                   "masked", hf_control_text(masked.length ? masked.data : NULL),
                                    "hidden", hidden, "version",
                                    (json_int_t)(version ? version : state->config_version),
                                    "present", (json_int_t)state->config_version));
