@@ -2,10 +2,11 @@
 
 #include <string.h>
 
-static const char *const words[HF_MEASURES] = {
+static const char *const words[HF_MEASURE_SERIES] = {
     [HF_MEASURE_CPU] = "cpu_milli",           [HF_MEASURE_MEMORY] = "memory_bytes",
     [HF_MEASURE_NETWORK] = "network_bytes_s", [HF_MEASURE_IO] = "io_per_s",
-    [HF_MEASURE_DISK_BYTES] = "disk_bytes_s",
+    [HF_MEASURE_DISK_BYTES] = "disk_bytes_s", [HF_MEASURE_LAG_MS] = "lag_ms",
+    [HF_MEASURE_LAG_BYTES] = "lag_bytes",
 };
 
 static const char *const levels[HF_MEASURE_LEVELS] = {

@@ -15,7 +15,11 @@ enum hf_measure {
     HF_MEASURE_NETWORK,    /* bytes a second, the busier direction */
     HF_MEASURE_IO,         /* requests a second */
     HF_MEASURE_DISK_BYTES, /* a second */
-    HF_MEASURES
+    HF_MEASURES,
+    /* A replica's lag is stored like the resources above, but is not part of its demand. */
+    HF_MEASURE_LAG_MS = HF_MEASURES,
+    HF_MEASURE_LAG_BYTES,
+    HF_MEASURE_SERIES
 };
 
 #define HF_MEASURE_NAME_MAX 64u
@@ -29,8 +33,8 @@ enum hf_measure {
 struct hf_measure_minute {
     char instance[HF_MEASURE_NAME_MAX];
     uint64_t start_s; /* wall clock, seconds since 1970, a multiple of 60 */
-    uint32_t count[HF_MEASURES];
-    uint64_t samples[HF_MEASURES][HF_MEASURE_SAMPLES];
+    uint32_t count[HF_MEASURE_SERIES];
+    uint64_t samples[HF_MEASURE_SERIES][HF_MEASURE_SAMPLES];
 };
 
 /* What an instance needs, as measures.h works it out. */

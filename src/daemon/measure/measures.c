@@ -143,7 +143,7 @@ static int add_level(struct statements *all, unsigned level, const struct hf_mea
     uint64_t start_s = minute->start_s / levels[level].seconds * levels[level].seconds;
     bool more = false; /* rows than before: only then others are to be closed or dropped */
     int rc = 0;
-    for (unsigned m = 0; m < HF_MEASURES && rc >= 0; m++) {
+    for (unsigned m = 0; m < HF_MEASURE_SERIES && rc >= 0; m++) {
         uint32_t count = minute->count[m];
         if (!count)
             continue;

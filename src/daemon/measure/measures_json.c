@@ -46,7 +46,7 @@ static json_t *rows_json(sqlite3 *db, const char *instance,
            (step = sqlite3_step(statement)) == SQLITE_ROW) {
         json_int_t resource = (json_int_t)sqlite3_column_int64(statement, 1);
         json_t *row = row_of(rows, (json_int_t)sqlite3_column_int64(statement, 0) * 1000);
-        if (resource >= 0 && resource < HF_MEASURES)
+        if (resource >= 0 && resource < HF_MEASURE_SERIES)
             (void)json_object_set_new(row, hf_measure_word((enum hf_measure)resource),
                                       cell(statement));
     }

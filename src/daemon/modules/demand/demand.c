@@ -16,6 +16,7 @@
 #include "core/demand.h"
 #include "daemon/journal/journal.h"
 #include "daemon/module/system.h"
+#include "daemon/status/copies.h"
 #include "daemon/words/json.h"
 #include "driver/measure/meter.h"
 
@@ -146,6 +147,24 @@ static void take_machine(struct hf_host *host, const struct hf_meter_sample *sam
     machine->has.network_bytes_s = sample->capacity.network_mbit * MBIT_BYTES;
 }
 
+static void add_larger(struct hf_measure_minute *minute, enum hf_measure measure, const json_t *lag,
+                       const char *received, const char *applied)
+{
+    uint64_t a = hf_json_uint(lag, received), b = hf_json_uint(lag, applied);
+    add_sample(minute, measure, b || json_is_integer(json_object_get(lag, received)),
+               a > b ? a : b);
+}
+
+static void sample_lag(struct hf_host *host, uint16_t i, struct hf_measure_minute *minute)
+{
+    struct hf_status_input input;
+    hf_modules_describe(host, &input);
+    json_auto_t *copy = hf_copies_json(&input, i);
+    const json_t *lag = json_object_get(copy, "lag");
+    add_larger(minute, HF_MEASURE_LAG_MS, lag, "ms", "apply_ms");
+    add_larger(minute, HF_MEASURE_LAG_BYTES, lag, "bytes", "apply_bytes");
+}
+
 static void take_sample(void *user, const struct hf_meter_sample *sample)
 {
     struct hf_host *host = user;
@@ -163,6 +182,8 @@ static void take_sample(void *user, const struct hf_meter_sample *sample)
     amounts_of(&sample->rates, used);
     for (unsigned m = 0; minute && m < HF_MEASURES; m++)
         add_sample(minute, (enum hf_measure)m, used->known >> m & 1, used->amount[m]);
+    if (minute && hf_core_state(host->core)->instances[i].copy.role == HF_COPY_FOLLOWS)
+        sample_lag(host, i, minute);
 }
 
 void hf_demand_known(void *user, const struct hf_measure_demand *demand)
