@@ -14,6 +14,8 @@ static const struct {
      "Space that the instance uses in the backup directory."},
     {"shipping_free_bytes", "free_bytes", 1, "Free space in the backup directory."},
     {"shipping_base_timestamp_seconds", "base_ms", 1000, "Time of the latest base backup."},
+    {"shipping_verified_timestamp_seconds", "verified_ms", 1000,
+     "Time of the last full verification of the backup files."},
 };
 
 void hf_metrics_shipping(struct hf_metrics *m)

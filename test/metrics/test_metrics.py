@@ -240,12 +240,12 @@ class Shipped(unittest.TestCase):
             for minute in (3, 5, 6)]}])
 
     def test_every_name_is_put_out(self):
-        every = {*scrape(EVERYTHING).names, *scrape("copies").names}
+        every = {*scrape(EVERYTHING).names, *scrape("copies lag backups").names}
         for file in (RULES, SOURCE / "monitoring/grafana.json"):
             self.assertEqual(set(re.findall(r"holdfast_\w+", file.read_text())) - every, set(), file)
 
     def test_every_query_of_the_dashboard_has_an_answer(self):
-        series = self.series(scrape(EVERYTHING), minutes=1)
+        series = self.series(scrape(f"copies backups {EVERYTHING} move move lag"), minutes=1)
         self.promtool([{"interval": "1m", "input_series": series, "promql_expr_test": [
             {"expr": f"count({query.replace('$cluster', 'bts-prod')}) > bool 0", "eval_time": "1m",
              "exp_samples": [{"labels": "{}", "value": 1}]} for query in QUERIES]}])

@@ -158,6 +158,26 @@ static void copies(void)
     world_family(state);
 }
 
+static void lag(void)
+{
+    const struct hf_instance_state *replica = &state->instances[COPY];
+    input.figures =
+        json_pack("{s:{s:i, s:I, s:i, s:I, s:b, s:i, s:i, s:i, s:i}}", "standby", "role",
+                  HF_COPY_FOLLOWS, "edition", (json_int_t)replica->copy.edition, "generation",
+                  (int)replica->generation, "at_ms", (json_int_t)now_ms, "streams", true,
+                  "position", 100, "source_position", 300, "unapplied", 50, "apply_lag_ms", 2000);
+}
+
+static void backups(void)
+{
+    state->spec.instances[MSGBOX].ship = HF_SHIP_FOLDER;
+    state->spec.cluster.shipping.drill_ms = 3600000;
+    input.shipping = json_pack(
+        "{s:{s:i, s:i, s:i}, s:{s:i, s:i, s:i}, s:{s:i}, s:{s:i}}", "look msgbox", "lag_ms", 1000,
+        "waiting_bytes", 16, "free_bytes", 900, "tidy msgbox", "used_bytes", 100, "base_ms", 1000,
+        "verified_ms", 2000, "mark ", "time_ms", 3000, "drill ", "time_ms", 4000);
+}
+
 static void commits_wait(void)
 {
     state->spec.instances[MSGBOX].copies.required = 1;
@@ -237,6 +257,8 @@ static const struct {
     {"odd-names", odd_names},
     {"largest", largest},
     {"copies", copies},
+    {"lag", lag},
+    {"backups", backups},
     {"commits-wait", commits_wait},
     {"promotion", promotion},
     {"switchover", switchover},
