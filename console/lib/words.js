@@ -28,6 +28,12 @@ export function duration(ms) {
     return seconds < 48 * 3600 ? `${Math.round(seconds / 3600)}\u00a0h` : `${Math.round(seconds / 86400)}\u00a0days`;
 }
 
+/** @param {number} bytes */
+export function size(bytes) {
+    const power = Math.min(4, Math.floor(Math.log2(Math.max(1, bytes)) / 10));
+    return `${Number((bytes / 1024 ** power).toFixed(1))}\u00a0${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
+}
+
 /** @param {number} ms @param {number} nowMs */
 export function ago(ms, nowMs) {
     return nowMs - ms < 10_000 ? "just now" : `${duration(nowMs - ms)} ago`;

@@ -34,7 +34,8 @@ function pause(ms) {
 function shapeOf({ cluster, nodes, instances }) {
     return JSON.stringify([cluster.current, cluster.votes, cluster.config_version,
         nodes.map(n => [n.name, n.state, n.drained, n.quarantined, n.since_ms]),
-        instances.map(i => [i.phase, i.owner, i.target, i.next, i.wanted, i.since_ms, i.could_not?.map(c => c.node)])]);
+        instances.map(i => [i.phase, i.owner, i.target, i.next, i.wanted, i.since_ms, i.maintenance,
+            i.copy?.safe, i.copy?.streams, i.could_not?.map(c => c.node)])]);
 }
 
 /** @param {Answer} answer */

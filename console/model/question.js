@@ -4,6 +4,8 @@
 import { failureOf, within } from "../link/link.js";
 import { isLive, redraw, state } from "./state.js";
 
+/** @import { Link } from "../link/link.js" */
+
 const AGAIN_MS = 3000;
 const ANSWER_MS = 130_000;
 /** Failures that may pass by themselves; a refusal stands as long as an answer would. */
@@ -18,7 +20,11 @@ export class Question {
     /** @type {import("../link/link.js").Failure?} */
     #failure = null;
 
-    /** @param {string} verb @param {number} keepMs so long an answer serves while nothing happens */
+    /**
+     * @param {string | ((link: Link, signal: AbortSignal, fields: any) => Promise<Data>)} verb
+     *     or a function, if the answer takes several requests
+     * @param {number} keepMs so long an answer serves while nothing happens
+     */
     constructor(verb, keepMs) {
         this.verb = verb;
         this.keepMs = keepMs;
@@ -42,7 +48,9 @@ export class Question {
     async #ask(fields, what) {
         this.#busy = true;
         try {
-            this.#data = await state.link?.ask(this.verb, fields, within(ANSWER_MS, state.signal));
+            const { verb } = this, { link } = state, signal = within(ANSWER_MS, state.signal);
+            this.#data = link
+                && await (typeof verb === "string" ? link.ask(verb, fields, signal) : verb(link, signal, fields));
             this.#failure = null;
         } catch (error) {
             this.#failure = failureOf(error);

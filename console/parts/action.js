@@ -19,6 +19,7 @@ import { button, choice, icon, note, quiet, refusal, scroller } from "./bits.js"
  * @property {Role} role that it takes
  * @property {string[][]} [nodes] to choose `fields.node` from: name, text
  * @property {() => import("../lib/dom.js").Content} [shows] below what it would do
+ * @property {string} [effect] describes a command that has no dry run
  * @property {() => void} [done]
  * @property {(failure: Failure) => Failure} [explain] a refusal in the words of the screen
  *
@@ -26,6 +27,7 @@ import { button, choice, icon, note, quiet, refusal, scroller } from "./bits.js"
  */
 
 const COMMAND_MS = 900_000;
+const UNFOLLOWED = /^(apply|patch|maintenance)/;
 const LISTED_MOST = 200;
 const dialog = /** @type {HTMLDialogElement} */ (document.getElementById("action"));
 
@@ -100,13 +102,13 @@ function refused(action, failure) {
 /** Sent once, and never again through another node. @param {Deed} now @param {Preview} seen */
 async function carryOut(now, { admission }) {
     const { verb, fields, done } = now.action;
-    const leave = { ...admission.effect !== "none" && admission.checked && { yes: true },
-        ...now.override && { override_survive: true }, ...verb !== "apply" && { follow: true } };
+    const leave = { ...admission?.checked && admission.effect !== "none" && { yes: true },
+        ...now.override && { override_survive: true }, ...!UNFOLLOWED.test(verb) && { follow: true } };
     change(now, { stage: "runs" });
     try {
         const data = await state.link?.ask(verb, { ...fields, ...leave }, within(COMMAND_MS, state.signal));
         done?.();
-        const outcome = [data.text ?? "The change is active.", data.notes].filter(Boolean).join("\n");
+        const outcome = [data?.text ?? "The change is active.", data?.notes].filter(Boolean).join("\n");
         change(now, { stage: "done", outcome: byLine(now.action, outcome) });
     } catch (error) {
         const failure = failureOf(error);
@@ -133,7 +135,12 @@ function verdictAt(when, verdict) {
 }
 
 /** @param {Preview} preview @param {Action} action */
-function foretold({ admission, clients, changes, notes, warnings = [] }, action) {
+function foretold({ admission, clients, changes, notes, warnings = [], text, lose, caveats = [] }, action) {
+    if (!admission) {
+        return [h("p.lines", null, text), caveats.map(one => note("warn", one.text)),
+            lose && note("bad", "This could lose committed data. To accept the loss, run ",
+                h("code", null, `holdfast ${action.verb} ${action.fields.instance}`), " on a node.")];
+    }
     const { checked, before, after, effect, worse = [] } = admission;
     return [
         changes && h("section", { key: "changes" }, h("h3", null, "What changes"),
@@ -161,10 +168,12 @@ function asking(now) {
     if (!may(action.role))
         return [h("div.body", null, note("none", `This requires the role ${action.role}. `, h("bdi", null, you?.name),
             ` has the role ${you?.role}. Root assigns roles in /etc/holdfast/roles.`)), h("footer", null, cancel)];
-    const { data, fresh, failure } = preview.get({ ...action.fields, dry_run: true }, `${now.round} ${state.shape}`);
-    const seen = isSure() && fresh ? data : null, effect = seen?.admission.effect;
+    const { data, fresh, failure } = action.effect
+        ? { data: /** @type {Preview} */ ({ text: action.effect }), fresh: true, failure: null }
+        : preview.get({ ...action.fields, dry_run: true }, `${now.round} ${state.shape}`);
+    const seen = isSure() && fresh ? data : null, effect = seen?.admission?.effect;
     const harms = effect === "worse" || effect === "breaks-rule";
-    const ready = seen && seen.changes?.length !== 0 && (effect !== "breaks-rule" || now.override);
+    const ready = seen && !seen.lose && seen.changes?.length !== 0 && (effect !== "breaks-rule" || now.override);
     const take = (/** @type {string} */ node) => change(action, { fields: { ...action.fields, node } });
     return [
         h("div.body", { tabindex: 0, role: "group", "aria-label": "Expected effect" },

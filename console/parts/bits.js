@@ -95,6 +95,20 @@ export function scroller(label, ...content) {
     return h("div.scroller", { tabindex: 0, role: "group", "aria-label": label }, ...content);
 }
 
+/** @param {Record<string, Content>} values by label; null leaves one out */
+export function facts(values) {
+    return h("dl.facts", null, Object.entries(values).map(([label, value]) =>
+        value !== null && h("div", { key: label }, h("dt", null, label), h("dd", null, value))));
+}
+
+/** @param {string} label @param {string[]} columns @param {Content[][]} rows */
+export function dataTable(label, columns, rows) {
+    return h("table.data", { "aria-label": label },
+        h("thead", null, h("tr", null, columns.map(text => h("th", { scope: "col" }, text)))),
+        h("tbody", null, rows.map(cells =>
+            h("tr", null, cells.map((cell, n) => h("td", { "data-label": columns[n] }, h("div", null, cell)))))));
+}
+
 /** @param {string} label @param {number} percent */
 export function meter(label, percent) {
     return h("div.meter", { class: percent > 100 && "over" }, h("span", null, label),

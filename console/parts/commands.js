@@ -3,7 +3,7 @@
 import { state } from "../model/state.js";
 import { actionButton, openAction } from "./action.js";
 
-/** @import { Instance, Node } from "../model/documents.js" */
+/** @import { Instance, Member, Node } from "../model/documents.js" */
 
 /** All that holds of it. @param {Node} node */
 export function wordsOfNode({ state, quarantined, drained }) {
@@ -37,11 +37,19 @@ export function onlineButton({ name, wanted }) {
         : operate("Bring online", `Bring ${name} online`, "online", { instance: name });
 }
 
+/** @param {Instance} instance a replica, or the instance of `member` @param {Member} [member] */
+export function switchoverButton({ name }, member) {
+    const word = "Switch over", title = `${word} to ${member?.name ?? name}`;
+    return actionButton(word, title, "operate", () => openAction({ title, word, role: "operate",
+        verb: member ? "move" : "promote", fields: { instance: name, node: member?.node } }));
+}
+
 /** @param {Instance} instance */
 export function instanceButtons(instance) {
-    const { name, wanted, owner, phase } = instance;
+    const { name, wanted, owner, phase, copy } = instance;
     const runs = wanted && owner && phase !== "failed" && phase !== "stranded";
-    return [runs ? actionButton("Move", `Move ${name}`, "operate", () => askMove(instance)) : onlineButton(instance),
+    return [runs && copy?.role === "copy" && copy.leader !== name && !instance.members && switchoverButton(instance),
+        runs ? actionButton("Move", `Move ${name}`, "operate", () => askMove(instance)) : onlineButton(instance),
         wanted && operate("Take offline", `Take ${name} offline`, "offline", { instance: name })];
 }
 

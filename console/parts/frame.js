@@ -7,8 +7,12 @@ import { endDraft, unsaved } from "../model/draft.js";
 import { explore, refresh } from "../model/follow.js";
 import { change, isLive, isSure, state } from "../model/state.js";
 import { headline } from "../model/verdict.js";
+import { availability } from "../screens/availability.js";
+import { backups } from "../screens/backups.js";
 import { configuration } from "../screens/configuration.js";
 import { history } from "../screens/history.js";
+import { load } from "../screens/load.js";
+import { maintenance, maintenanceNotices } from "../screens/maintenance.js";
 import { now } from "../screens/now.js";
 import { plan } from "../screens/plan.js";
 import { trouble, troubleCount } from "../screens/trouble.js";
@@ -23,6 +27,10 @@ const SCREENS = [
     { path: "why", name: "Why", show: why },
     { path: "plan", name: "Plan", show: plan },
     { path: "trouble", name: "Warnings", show: trouble },
+    { path: "load", name: "Load", show: load },
+    { path: "availability", name: "Availability", show: availability },
+    { path: "backups", name: "Backups", show: backups },
+    { path: "maintenance", name: "Maintenance", show: maintenance },
     { path: "history", name: "History", show: history },
     { path: "configuration", name: "Configuration", show: configuration },
 ];
@@ -116,6 +124,7 @@ export function frame(status) {
         h("main", { tabindex: -1, class: `on-${screen.path}${stale ? " stale" : ""}` },
             h("h1.unseen", null, screen.name),
             h("div.connection", { role: "alert" }, connection(status), detour(status), wayOut(status)),
-            h("div.screen", { key: screen.path }, screen.show(status))),
+            h("div.screen", { key: screen.path },
+                screen.show !== maintenance && maintenanceNotices(status), screen.show(status))),
     ];
 }

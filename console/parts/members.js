@@ -1,11 +1,12 @@
 // The members of a replicated instance.
 
 import { h } from "../lib/dom.js";
-import { duration } from "../lib/words.js";
+import { duration, size } from "../lib/words.js";
+import { totalLag } from "../model/replication.js";
 import { isSure } from "../model/state.js";
 import { badge, card, quiet } from "./bits.js";
 
-/** @import { Instance, Member } from "../model/documents.js" */
+/** @import { Instance, Lag, Member } from "../model/documents.js" */
 
 /** @type {Record<string, import("../model/verdict.js").Tone>} The other states are transitions. */
 const TONES = { running: "good", streaming: "good", disconnected: "warn", failed: "bad", down: "bad", stopped: "none",
@@ -17,13 +18,20 @@ export function memberBadge({ role, state }) {
     return badge(isSure() ? tone : "none", tone === "good" ? role : state);
 }
 
+/** @param {Lag?} [lag] @param {boolean?} [streaming] */
+export function sayLag(lag, streaming) {
+    const { ms, bytes } = totalLag(isSure() ? lag : null);
+    const amounts = [ms && duration(ms), bytes && size(bytes)].filter(Boolean).join(", ");
+    return amounts ? `lag\u00a0${amounts}` : !streaming || bytes === null ? "lag\u00a0unknown" : "no\u00a0lag";
+}
+
 /** @param {Member} member */
 export function memberDetail({ role, state, synchronized, lag, progress }) {
     if (progress || role === "primary")
         return progress ?? (state === "running" ? "" : "primary");
     if (role === "kept")
         return "data retained";
-    return synchronized ? "synchronized" : `not synchronized${lag?.ms ? `, ${duration(lag.ms)} behind` : ""}`;
+    return `${synchronized ? "" : "not "}synchronized · ${sayLag(lag, state === "streaming")}`;
 }
 
 /** @param {Instance} instance */

@@ -16,15 +16,33 @@ import { difference, file, lineNumbers } from "../parts/difference.js";
 /** @import { Export, Status, Version, Versions } from "../model/documents.js" */
 /** @import { Draft } from "../model/draft.js" */
 
-const view = { whole: false };
+const view = { whole: false, secrets: false };
 /** @type {Question<Export>[]} */
 const [inForce, asItWas, forNow] = [0, 1, 2].map(() => new Question("export", Infinity));
 
+addEventListener("hashchange", () => view.secrets = false);
+
+/** @param {Export} one @returns {Export} */
+function masked(one) {
+    return one.masked ? { ...one, text: one.masked, hidden: true } : one;
+}
+
+/** @param {Export} one */
+function displayed(one) {
+    return view.secrets ? one : masked(one);
+}
+
+function secretsButton() {
+    return button(view.secrets ? "Hide secrets" : "Show secrets", () => change(view, { secrets: !view.secrets }),
+        { key: "secrets" });
+}
+
 /** @param {string} title @param {string} word @param {Draft} draft @param {(failure: Failure) => Failure} explain
- * @param {() => void} [done] */
-function askApply(title, word, { text, base, source }, explain, done) {
+ * @param {() => void} [done] @param {string} [complete] the text with its own secrets */
+function askApply(title, word, { text, base, source }, explain, done, complete) {
     openAction({ title, word, verb: "apply", role: "administer", done, explain,
-        fields: { text, file_name: source, edits: base.version },
+        fields: { text: complete ?? text, file_name: source, edits: base.version,
+            ...base.masked && !complete && { keep_secrets: true } },
         shows: () => h("section", null, h("h3", null, `Changes from version ${base.version}`),
             difference(base.text, text)) });
 }
@@ -91,31 +109,36 @@ function editor(draft, present) {
         h("textarea.text", { "aria-label": "cluster.yaml", value: draft.text, rows: lines.length + 1, cols: longest + 2,
             wrap: "off", spellcheck: "false", autocapitalize: "off", autocomplete: "off",
             on: { input: event => change(draft, { text: valueOf(event) }) } }))),
-    quiet("You can review the effect before applying. The cluster does not store comments."));
+    quiet("You can review the effect before applying. The cluster does not store comments."),
+    draft.base.hidden && quiet("A secret shown as (hidden) keeps its value. To change it, enter the whole new value."));
 }
 
 /** @param {Export} shown */
-function saveButton({ text, version }) {
-    return button("Download", () => download(`cluster-${version}.yaml`, "application/yaml", text));
+function saveButton({ text, version, hidden }) {
+    return button("Download",
+        () => download(`cluster-${version}${hidden ? "-masked" : ""}.yaml`, "application/yaml", text));
 }
 
 /** @param {Export} present */
 function ofPresent(present) {
-    const draft = { text: present.text, base: present, source: "console" };
+    const base = masked(present), draft = { text: base.text, base, source: "console" };
     const edit = () => may("administer") ? beginDraft(draft) : review(draft);
     return card(`Version ${present.version}, active`,
-        [saveButton(present), actionButton("Edit", "Edit the configuration", "administer", edit, true)],
-        present.hidden && quiet("Secrets are hidden from your role."), file("cluster.yaml", present.text));
+        [present.masked && secretsButton(), saveButton(present),
+            actionButton("Edit", "Edit the configuration", "administer", edit, true)],
+        present.hidden && !present.masked && quiet("Secrets are hidden from your role."),
+        file("cluster.yaml", present.text));
 }
 
 /** @param {number} version @param {Export} present @param {string} shape */
 function ofEarlier(version, present, shape) {
-    const answer = asItWas.get({ version }, shape), { data } = answer;
-    const back = forNow.get({ version, for_now: true }, shape), kept = back.fresh && back.data?.text;
+    const answer = asItWas.get({ version }, shape), data = answer.data && displayed(answer.data);
+    const back = forNow.get({ version, for_now: true }, shape);
+    const kept = back.fresh && back.data && displayed(back.data).text;
     const bare = kept && !/^networks:/m.test(kept), text = !bare && kept;   // only apply brings networks
     const rollBack = () => askApply(`Roll back to version ${version}`, "Roll back",
-        { text: text || "", base: present, source: `version ${version}` }, ofRollback);
-    return card(`Version ${version}`, data && [
+        { text: text || "", base: present, source: `version ${version}` }, ofRollback, undefined, back.data?.text);
+    return card(`Version ${version}`, data && [(data.masked || present.masked) && secretsButton(),
         button(view.whole ? "Show the difference" : "Show the file", () => change(view, { whole: !view.whole }),
             { key: "whole" }), saveButton(data),
         text && actionButton("Roll back", `Roll back to version ${version}`, "administer", rollBack, true)],
@@ -142,14 +165,16 @@ function entry({ version, time_ms, what, node, who, source, changes }, all, show
 /** @param {Status} status */
 export function configuration({ cluster, you }) {
     const shape = `${cluster.config_version} ${you?.role}`;
-    const answer = inForce.get({}, shape), present = answer.data, all = keptVersions();
+    const answer = inForce.get({}, shape), present = answer.data && displayed(answer.data), all = keptVersions();
     seekDraft();
     if (!present)
         return awaited(answer, isLive());
+    if (present.masked === undefined && may("administer") && !view.secrets)
+        return note("none", "This node runs an older Holdfast version that cannot mask secrets. ", secretsButton());
     const shown = Number(state.route[1]) || present.version;
     return h("div.beside", null, h("div.stack", null, answer.failure && awaited(answer, true),
         shown !== present.version ? ofEarlier(shown, present, shape)
-            : editing.draft ? editor(editing.draft, present) : ofPresent(present)),
+            : editing.draft ? editor(editing.draft, masked(present)) : ofPresent(present)),
     card("Versions", null, all && scroller("List of versions",
         h("ol.versions", null, [...all.versions].reverse().map(one => entry(one, all, shown))))));
 }

@@ -2,12 +2,13 @@
 
 import { h } from "../lib/dom.js";
 import { count, duration, matches } from "../lib/words.js";
+import { replicationGroups } from "../model/replication.js";
 import { change, isLive, isSure } from "../model/state.js";
 import { headline, hindrance, sayRole, toneOf } from "../model/verdict.js";
-import { badge, button, card, icon, meter, more, quiet, searchField, whyLink } from "../parts/bits.js";
-import { instanceButtons, nodeButton, wordsOfNode } from "../parts/commands.js";
+import { badge, button, card, facts, icon, meter, more, quiet, searchField, whyLink } from "../parts/bits.js";
+import { instanceButtons, nodeButton, switchoverButton, wordsOfNode } from "../parts/commands.js";
 import { latest } from "../parts/latest.js";
-import { memberBadge, memberDetail } from "../parts/members.js";
+import { memberBadge, memberDetail, sayLag } from "../parts/members.js";
 
 /** @import { Instance, Member, Node, Status } from "../model/documents.js" */
 
@@ -23,19 +24,17 @@ const view = { search: "", node: "", most: 50 };
 function summary(status) {
     const { tone, title, lines } = headline(status), { cluster, nodes, instances, warnings } = status;
     const witness = cluster.witness_disk ?? cluster.witness_host;
-    /** @param {string} name @param {import("../lib/dom.js").Content} value */
-    const fact = (name, value) => h("div", { key: name }, h("dt", null, name), h("dd", null, value));
     return h(`section.headline.${tone}`, { "aria-label": "Cluster health" }, icon(tone),
         h("div.words", null, h("h2", null, title), lines.map(line => h("p", null, line)),
             isLive() && (tone === "warn" || tone === "bad" || warnings.length > 0) && h("p", null,
                 h("a", { href: "#/trouble" }, "What to do")),
             isSure() && latest(status)),
-        isSure() && h("dl.facts", null,
-            fact("Available", `${instances.filter(one => one.health?.available ?? one.phase === "online").length}`
-                + ` of ${instances.length}`),
-            fact("Nodes up", `${nodes.filter(node => node.state === "up").length} of ${nodes.length}`),
-            fact("Votes", `${cluster.votes} of ${cluster.expected}`),
-            witness && fact("Witness", witness.answers ? "reachable" : "unreachable")));
+        isSure() && facts({
+            "Available": `${instances.filter(one => one.health?.available ?? one.phase === "online").length}`
+                + ` of ${instances.length}`,
+            "Nodes up": `${nodes.filter(node => node.state === "up").length} of ${nodes.length}`,
+            "Votes": `${cluster.votes} of ${cluster.expected}`,
+            "Witness": witness ? (witness.answers ? "reachable" : "unreachable") : null }));
 }
 
 /** What its instances count for, of what it has. @param {Node} node @param {(Instance | Member)[]} own */
@@ -56,13 +55,13 @@ function tile(node, { instances, cluster, nodes }) {
     const counts = [count(own.length, "instance"), replicas.length > 0 && count(replicas.length, "replica")];
     const cut = Object.keys(node.links ?? {}).filter(network => word === "up" && node.links[network] === false);
     const tone = !isSure() ? "none" : word === "up" ? (cut.length ? "warn" : "good") : word === "down" ? "bad" : "warn";
-    const facts = [node.role === "passive" && "passive", node.site, cluster.coordinator === node.name && "coordinator"];
+    const roles = [node.role === "passive" && "passive", node.site, cluster.coordinator === node.name && "coordinator"];
     const brief = nodes.length > MANY_NODES, chosen = view.node === node.name;
     return h("li.tile", { key: node.name, "data-node": node.name, class: chosen && "chosen" },
         h("div.head", null, button(node.name, () => change(view, { node: chosen ? "" : node.name }),
             { class: "name", "aria-pressed": String(chosen), title: "Show only its instances" }),
         words.map((one, n) => badge(n && isSure() ? "warn" : tone, one))),
-        h("p.quiet", null, [...counts, ...brief ? [] : facts].filter(Boolean).join(" · ")),
+        h("p.quiet", null, [...counts, ...brief ? [] : roles].filter(Boolean).join(" · ")),
         cut.map(network => h("p.cut", null, `${network} network down`)),
         !brief && h("div.meters", null, node.state === "up" && meters(node, [...own, ...replicas])),
         (!brief || chosen) && h("div.tools", null, nodeButton(node)));
@@ -78,7 +77,8 @@ function wayOf(instance) {
         return { to: target, text: "moving here" };
     if (!isSure() || phase !== "online")
         return { to: null, text: "" };
-    const text = awaited ? "its node is not responding" : hindrance(instance);
+    const text = instance.maintenance ? "failover suspended"
+        : awaited ? "its node is not responding" : hindrance(instance);
     const expected = recovery_ms ? ` · ${duration(recovery_ms)}${recovery_assumed ? " (assumed)" : ""}` : "";
     return text ? { to: null, text } : { to: next, text: `next${expected}` };
 }
@@ -99,15 +99,15 @@ function acrossNodes(instance, way, nodes) {
     n === from && !instance.owner && quiet(`last ran here${instance.reason ? `; ${instance.reason.text}` : ""}`)));
 }
 
-/** One cell per node, with its member. @param {Instance} instance @param {ReturnType<wayOf>} way
- * @param {Node[]} nodes */
-function acrossMembers({ members = [] }, way, nodes) {
-    return nodes.map(({ name }) => {
-        const member = members.find(one => one.node === name);
-        return h("td.cell", { key: name, "data-on": name }, member && h("span.member", null, memberBadge(member),
-            h("span.quiet", null, memberDetail(member)), name === way.to && h("span.next", null, way.text),
-            member.role === "primary" && !way.to && way.text && h("span.stuck", null, way.text)));
-    });
+/** @param {Instance} instance @param {Member} member @param {Node[]?} columns null in the narrow layout */
+function memberRow(instance, member, columns) {
+    return h("tr.replica", { key: member.name, "data-member": member.name },
+        h("th", { scope: "row" }, member.name, h("span.quiet", null, memberDetail(member))),
+        columns ? columns.map(({ name }) => h("td.cell", { key: name },
+            name === member.node && h("span.member", null, memberBadge(member))))
+            : h("td", { colspan: 2 }, memberBadge(member), h("b.on", null, member.node)),
+        h("td.acts", { key: "acts" }, h("div.tools", null,
+            instance.primary && member.state === "streaming" && switchoverButton(instance, member))));
 }
 
 /** Where the nodes are too many for that, or the screen too small. @param {Instance} instance
@@ -124,16 +124,24 @@ function inWords(instance, way) {
 function table({ nodes, instances }) {
     const rem = parseFloat(getComputedStyle(document.documentElement).fontSize);
     const wide = Math.min(innerWidth / rem, 110) >= BESIDE + COLUMN * nodes.length;
-    const found = instances.filter(one => (!view.node || (one.members ?? [one]).some(at => at.owner === view.node))
-        && matches(view.search, [one.name, one.owner, one.phase, one.engine, one.address, one.network_name]));
+    const groups = replicationGroups(instances);
+    const rank = (/** @type {Instance[]} */ group) => Math.min(...group.map(one => RANK[toneOf(one)]));
     if (instances.length > view.most)   // what needs an eye must not be among those that are not shown
-        found.sort((a, b) => RANK[toneOf(a)] - RANK[toneOf(b)]);
-    const row = (/** @type {Instance} */ one) => h("tr", { key: one.name, "data-instance": one.name },
-        h("th", { scope: "row" }, whyLink(one.name), h("span.quiet", null,
-            [one.engine, one.network_name || one.address, one.degraded && "degraded", sayRole(one)]
-                .filter(Boolean).join(" · "))),
-        wide ? (one.members ? acrossMembers : acrossNodes)(one, wayOf(one), nodes) : inWords(one, wayOf(one)),
-        h("td.acts", { key: "acts" }, h("div.tools", null, instanceButtons(one))));
+        groups.sort((a, b) => rank(a) - rank(b));
+    const found = groups.flat().filter(one => (!view.node || (one.members ?? [one]).some(at => at.owner === view.node))
+        && matches(view.search, [one.name, one.owner, one.phase, one.engine, one.address, one.network_name]));
+    const row = (/** @type {Instance} */ one) => [h("tr", { key: one.name, "data-instance": one.name,
+        class: one.copy && found.some(other => other !== one && other.name === one.copy?.leader) && "replica" },
+    h("th", { scope: "row" }, whyLink(one.name),
+        [[one.engine, one.network_name || one.address, one.degraded && "degraded"].filter(Boolean).join(" · "),
+            sayRole(one), one.copy?.role === "copy" && !one.members && sayLag(one.copy.lag, one.copy.streams)]
+            .map(line => line && h("span.quiet", null, line)),
+        one.maintenance && badge("warn", "maintenance"),
+        Boolean(one.pending_restart?.length) && badge("busy", "restart pending")),
+    wide ? acrossNodes(one, wayOf(one), nodes) : inWords(one, wayOf(one)),
+    h("td.acts", { key: "acts" }, h("div.tools", null, instanceButtons(one)))),
+    ...(one.members ?? []).filter(member => member.name !== one.primary)
+        .map(member => memberRow(one, member, wide ? nodes : null))];
     if (!found.length)
         return quiet(instances.length ? "No instance matches." : "No instances are configured.");
     return [h("table.instances", { class: wide ? "matrix" : "worded" },

@@ -86,6 +86,9 @@ export default {
         await sees(page.locator("dialog"), `tenant999 moves from ${node(999)} to ${node(999 + 16)}`);
         await press(page.locator("dialog"), "Cancel");
 
+        await go(page, "Availability");
+        await page.getByRole("searchbox").fill("tenant999");
+        await page.getByRole("region", { name: "tenant999" }).waitFor();
         await go(page, "History");
         await sees(page, "the cluster keeps the newest 512 of 1000");
         await go(page, "Configuration");

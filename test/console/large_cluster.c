@@ -74,11 +74,11 @@ int main(int argc, char **argv)
         return 1;
     json_t *status = hf_status_reply(&input);
     hf_verdict_status(&input, json_object_get(status, "data"));
-    json_t *all = json_pack("{s:o, s:o, s:o, s:o, s:{s:s, s:i, s:i}}", "status", status, "serving",
-                            hf_status_serving_json(&input), "why",
+    json_t *all = json_pack("{s:o, s:o, s:o, s:o, s:{s:s, s:n, s:i, s:i}}", "status", status,
+                            "serving", hf_status_serving_json(&input), "why",
                             hf_why_json(&input, (uint16_t)(state.instance_end - 1)), "history",
                             hf_history_json(&state, HF_INSTANCE_NONE, HF_HISTORY_MAX), "export",
-                            "text", written.data, "version", 1, "present", 1);
+                            "text", written.data, "masked", "version", 1, "present", 1);
     int failed = !all || json_dumpf(all, stdout, JSON_COMPACT) != 0;
     json_decref(all);
     return failed;

@@ -3,8 +3,9 @@
 import { Browser } from "./browser.js";
 import { ask, close, restore } from "./lab.js";
 
-const FILES = ["pure", "screens", "actions", "people", "text", "cockpit", "large", "failures"];
-const WITHOUT_CLUSTER = ["pure", "large"];
+const FILES = ["pure", "availability", "screens", "actions", "people", "text", "cockpit", "large", "failures",
+    "operations"];
+const WITHOUT_CLUSTER = ["pure", "availability", "large"];
 const { only, pictures } = JSON.parse(process.argv[2]);
 let passed = 0, failed = 0;
 

@@ -37,7 +37,7 @@ export default {
     async picture_for_the_readme(browser) {
         if (browser.pictures)   // the waits that it shows are then those of the default timings
             await apply(YAML.replace(/^timings:.*/m, "timings: {patience: 0s}"));
-        const page = await browser.login("anna", "db1", { viewport: { width: 1240, height: 680 } });
+        const page = await browser.login("anna", "db1", { viewport: { width: 1240, height: 720 } });
         await says(page, "Protected");
         if (browser.pictures)
             await page.getByText(/^next · (\d+.ms|[01]\.\d.s)/).nth(1).waitFor();

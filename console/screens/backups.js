@@ -1,0 +1,91 @@
+// Backups: the time range that each instance can be restored to, its last verification, and the restore points.
+
+import { h } from "../lib/dom.js";
+import { ago, duration, listed, matches, moment, size } from "../lib/words.js";
+import { Question } from "../model/question.js";
+import { change, isSure } from "../model/state.js";
+import { awaited, badge, card, dataTable, facts, more, note, quiet, searchField } from "../parts/bits.js";
+
+/** @import { Backup, Shipping, Status } from "../model/documents.js" */
+
+const POINTS = 20;
+const view = { search: "", most: 20 };
+/** @type {Question<{marks: {name: string, time_ms: number, instances: {name: string, restorable?: boolean}[]}[]}>} */
+const points = new Question("marks", 60_000);
+
+/** @param {Backup} backup @param {number} keepMs @param {number} nowMs */
+function range({ oldest_ms: from, base_ms, shipped_ms, lag_ms, damaged, bases, way }, keepMs, nowMs) {
+    const list = h("code", null, "holdfast backup --list");
+    if (!from && way === "commands")
+        return note("none", "The recoverable time range depends on your backup tool.");
+    if (bases === 0)
+        return note("warn", "There is no base backup yet.");
+    if (!from || damaged?.length)
+        return note("none", "The recoverable time range is unknown. To check the backup directory, run ", list, ".");
+    // While archiving lags, the file that was archived last is older than the time of its transfer.
+    const to = Math.max(from, base_ms ?? 0, Math.min(shipped_ms ?? 0, nowMs - (lag_ms ?? 0)));
+    const start = Math.min(from, nowMs - keepMs), whole = Math.max(nowMs, to) - start;
+    return h("div.range", null,
+        h("p", null, "Recoverable from ", h("b", null, moment(from)), " to ", h("b", null, moment(to)),
+            ` ${Intl.DateTimeFormat().resolvedOptions().timeZone} (${ago(to, nowMs)})`),
+        h("div.lane", null, h("span.bar", { vars: { from: `${100 * (from - start) / whole}%`,
+            share: `${100 * (to - from) / whole}%` } })),
+        h("div.head.quiet", null, h("span", null, ago(start, nowMs)), h("span", null, "now")),
+        h("p.quiet", null, "A restore or a major upgrade can leave gaps. ", list, " shows the exact ranges."));
+}
+
+/** @param {Backup} backup @param {Shipping} shipping @param {number} nowMs */
+function backupCard(backup, { keep_ms }, nowMs) {
+    const { name, verified_ms, damaged, fault, base_fault, base_ms, bases } = backup;
+    const bytes = (/** @type {number?} */ value) => typeof value === "number" ? size(value) : "unknown";
+    return card(name, damaged?.length ? badge("bad", "Verification failed")
+        : verified_ms && bases ? badge("good", "Verified") : badge("none", "Not verified"),
+    range(backup, keep_ms ?? 0, nowMs),
+    fault && note("warn", `Archiving is failing: ${fault}`),
+    base_fault && note("warn", `The base backup or cleanup failed: ${base_fault}`),
+    damaged?.map(({ file, problem }) => note("bad", h("code", null, file), ` ${problem}`)),
+    facts({ "Last verification": verified_ms && bases ? ago(verified_ms, nowMs) : "unknown",
+        "Last base backup": base_ms ? ago(base_ms, nowMs) : "unknown", "Base backups": bases ?? "unknown",
+        "Not yet archived": bytes(backup.waiting_bytes), "Space used": bytes(backup.used_bytes),
+        "Space free": bytes(backup.free_bytes) }));
+}
+
+/** @param {Shipping} shipping */
+function restoreTest({ drill }) {
+    if (!drill?.time_ms)
+        return quiet(drill ? "The scheduled restore test has not run yet." : "No restore test is scheduled.");
+    return note(drill.fault ? "bad" : "good", `The restore test at ${moment(drill.time_ms)} `,
+        drill.fault ? `failed: ${drill.fault}` : `passed in ${duration(drill.took_ms ?? 0)}.`);
+}
+
+/** @param {Shipping} shipping */
+function restorePoints(shipping) {
+    const answer = points.get({ count: POINTS }, String(shipping.mark?.time_ms)), marks = answer.data?.marks;
+    return card("Latest restore points", null, restoreTest(shipping),
+        !marks || answer.failure ? awaited(answer, true) : !marks.length ? quiet("There are no restore points.")
+            : dataTable("Restore points", ["Time", "Name", "Instances"],
+                [...marks].sort((a, b) => b.time_ms - a.time_ms).map(({ time_ms, name, instances }) => {
+                    const lost = instances.filter(one => one.restorable === false).map(one => one.name);
+                    return [moment(time_ms), name, [listed(instances.map(one => one.name)),
+                        lost.length > 0 && h("p.stuck", null, `Not restorable: ${listed(lost)}`)]];
+                })));
+}
+
+/** @param {Status} status */
+export function backups({ shipping, instances, time_ms }) {
+    if (!isSure())
+        return awaited({ failure: null }, false);
+    const advice = ["To enable backups, set ", h("code", null, "ship"), " for an instance and ",
+        h("code", null, "shipping.folder"), " in the configuration."];
+    if (!shipping)
+        return note("none", "Holdfast does not back up any instance. ", advice);
+    const covered = new Set(shipping.instances.map(one => one.name));
+    const without = instances.filter(one => /^(postgresql|mariadb)$/.test(one.engine)
+        && !covered.has(one.copy?.source ?? one.name)).map(one => one.name);
+    const found = shipping.instances.filter(one => matches(view.search, [one.name]));
+    return [without.length > 0 && note("none", `Holdfast does not back up ${listed(without)}. `, advice),
+        (covered.size >= 10 || view.search)
+            && searchField("Search instances", view.search, search => change(view, { search })),
+        found.slice(0, view.most).map(one => backupCard(one, shipping, time_ms)), more(view, found.length),
+        restorePoints(shipping)];
+}
