@@ -6,5 +6,6 @@ cli_sources += files(
   'foresee.c',
   'judge.c',
   'plan.c',
+  'secrets.c',
   'told.c',
 )
