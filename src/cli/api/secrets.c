@@ -88,6 +88,7 @@ static json_t *restore_spec(struct hf_spec *edited, const struct hf_spec *masked
 {
     (void)restore_unchanged(FIELD(cluster.alerts.webhook));
     (void)restore_unchanged(FIELD(cluster.alerts.header));
+    (void)restore_unchanged(FIELD(cluster.alerts.routing_key));
     for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
         struct hf_instance_spec *one = &edited->instances[i];
         uint16_t k = one->name[0] ? hf_spec_find_instance(active, one->name) : HF_INSTANCE_NONE;
