@@ -299,6 +299,11 @@ static int add_instance(struct command *command, struct hf_strbuf *selected)
 {
     if (!hf_create_select(&command->job, command->current, command->spec, command->slot, selected))
         return refuse(command);
+    if (!command->options.yes &&
+        !hf_create_check_rest(&command->job, command->current, command->spec)) {
+        (void)refuse(command);
+        return HF_EXIT_NOT_CONFIRMED;
+    }
     if (selected->length) {
         command->file.name = "the configuration without its other new instances";
         command->file.text = selected->data;

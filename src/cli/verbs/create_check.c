@@ -55,6 +55,32 @@ bool hf_create_select(struct hf_provision *job, const struct hf_spec *current, s
     return !any || hf_config_write(spec, out) == 0 || hf_provision_fail(job, "out of memory");
 }
 
+static void list_unrelated(const struct hf_config_change *change, void *out)
+{
+    const char *key = change->key;
+    if (change->verb == HF_CONFIG_ADDED || strncmp(key, "copies.", strlen("copies.")) == 0 ||
+        strcmp(key, "after") == 0 || strcmp(key, "apart_from") == 0 ||
+        strcmp(key, "together_with") == 0)
+        return;
+    hf_strbuf_add(out, "\n    ");
+    hf_config_what_text(change, out);
+}
+
+bool hf_create_check_rest(struct hf_provision *job, const struct hf_spec *current,
+                          const struct hf_spec *spec)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP changes;
+    hf_strbuf_init(&changes);
+    if (hf_config_diff(current, spec, list_unrelated, &changes) < 0)
+        return hf_provision_fail(job, "out of memory");
+    return !changes.length ||
+           hf_provision_fail(
+               job,
+               "the file also changes the existing configuration\n"
+               "  Start from `holdfast export`, or add --yes to apply these changes:%s",
+               changes.data);
+}
+
 bool hf_create_check_existing(struct hf_provision *job, const struct hf_instance_spec *existing,
                               const struct hf_instance_spec *wanted)
 {

@@ -88,6 +88,17 @@ static bool check_signatures(struct hf_provision *job, const struct hf_driver_di
     return !content[0] || hf_provision_fail(job, "%s contains %s" NOT_BLANK, disk->device, content);
 }
 
+static bool check_has_data(struct hf_provision *job, const struct hf_driver_disk *disk)
+{
+    char content[32];
+    return job->mode != HF_PROVISION_IN_PLACE ||
+           hf_filesystem_find(disk->device, content, sizeof(content)) < 0 || content[0] ||
+           hf_provision_fail(job,
+                             "%s has no file system, so it holds no database to adopt\n"
+                             "  Name the existing data directory with --from.",
+                             disk->device);
+}
+
 static bool check_mount_point(struct hf_provision *job, const struct hf_driver_disk *disk)
 {
     if (hf_provision_is_mounted(disk))
@@ -118,7 +129,8 @@ bool hf_provision_check_disks(struct hf_provision *job)
             continue;
         job->mounted |= hf_provision_is_mounted(disk);
         job->blank[d] = job->format && !has_own_label(job, disk->device);
-        if ((job->blank[d] && !check_signatures(job, disk)) || !check_mount_point(job, disk))
+        if ((job->blank[d] && !check_signatures(job, disk)) || !check_has_data(job, disk) ||
+            !check_mount_point(job, disk))
             return false;
     }
     return true;

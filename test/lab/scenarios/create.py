@@ -81,6 +81,7 @@ def test_create_postgresql(world):
     _describe(world, wal=True)
     options = ("--waldir", f"{MOUNT}-wal/wal/")
     _refused(world, "create", "orders", YAML, "--waldir", "/var/tmp/wal")
+    expect("--from" in _refused(world, "adopt", "orders", YAML, "--dry-run"), "a blank disk has nothing to adopt")
     planned = _create(world, *options, "--dry-run")
     expect(not planned["changed"] and not _signature(world), "a dry run changes nothing")
     done = _create(world, *options)
@@ -97,13 +98,15 @@ def test_create_postgresql(world):
 def test_create_two_instances_from_one_file(world):
     """MariaDB's data directory is the mount point."""
     add_mariadb_user(world)
-    _describe(world, SMALL_MARIADB, MOUNT, more=(
+    yaml = _describe(world, SMALL_MARIADB, MOUNT, more=(
         "    apart_from: [other]\n  other:\n    engine: {type: postgresql, data: /srv/other/data}\n"
         f"    disks: [{{device: {world.lab.device(2)}, mount: /srv/other}}]\n    address: 10.77.0.102\n"))
     _create(world)
     expect([one["name"] for one in world.cluster.status()["instances"]] == ["orders"], "only one instance is added")
     expect(_mariadb(world, "db1", "SELECT @@datadir") == [f"{MOUNT}/"], "the server runs")
     world.in_node("db1", f"mkfs.ext4 -q {world.lab.device(2)}")
+    world.lab["db1"].put(yaml.replace("16M", "24M"), f"{YAML}.old")
+    _refused(world, "create", "other", f"{YAML}.old", "--no-format", code=10)
     expect(_steps(_create(world, "--no-format", name="other")) == ["create"], "the file system is used as it is")
     world.cluster.run("db1", "config", "diff", YAML)
 
