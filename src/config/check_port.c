@@ -47,8 +47,11 @@ void hf_check_ports(struct hf_reader *r)
             hf_fault(r, hf_check_at(hf_check_at(r->instances[i], "engine"), "port"),
                      "port %u is also used by instance %s, and both can listen on the same address "
                      "of a node.\n"
-                     "  Set a different engine.port, or give each instance one virtual IP address.",
-                     port, r->spec->instances[k].name);
+                     "  Set a different engine.port%s.",
+                     port, r->spec->instances[k].name,
+                     hf_spec_is_group(instance) || hf_spec_is_group(&r->spec->instances[k])
+                         ? ""
+                         : ", or give each instance one virtual IP address");
             break;
         }
     }
