@@ -161,6 +161,22 @@ static int unknown(const char *code, const char *name)
     return hf_answer_refused(refusal);
 }
 
+/* In maintenance mode, an instance keeps the phase "online" while its server is stopped. */
+static bool is_stopped_manually(const json_t *status, const json_t *instance, struct hf_error *now)
+{
+    const json_t *warnings = json_object_get(status, "warnings");
+    const char *name =
+        hf_json_text(instance, json_object_get(instance, "members") ? "primary" : "name");
+    for (size_t k = 0; k < json_array_size(warnings); k++) {
+        const json_t *stopped = json_object_get(json_array_get(warnings, k), "stopped");
+        if (instance == status ? json_array_size(stopped) > 0 : hf_json_contains(stopped, name)) {
+            hf_error_set(now, "a server in maintenance mode is stopped");
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns an exit code or NOT_YET. Without quorum, the status can be outdated. */
 static int evaluate(struct goal *goal, const json_t *status)
 {
@@ -175,7 +191,9 @@ static int evaluate(struct goal *goal, const json_t *status)
         if (!one)
             continue;
         goal->state = state->name;
-        if (!state->holds(one, &goal->now))
+        bool must_run = state->holds == is_online || state->holds == all_online;
+        if (!state->holds(one, &goal->now) ||
+            (must_run && is_stopped_manually(status, one, &goal->now)))
             return NOT_YET;
         hf_error_set(&goal->now, "the instance runs on %s", hf_json_text(one, "owner"));
         return !goal->on || hf_json_is(one, "owner", goal->on) ? HF_EXIT_OK : NOT_YET;

@@ -148,7 +148,7 @@ def test_replicated_adopts_debian_cluster(world):
     wait_until(lambda: orders.members()["db3"]["holds"] == "other", DEADLINE_S, "the running server is noticed")
     world.in_node("db3", f"pg_ctlcluster --skip-systemctl-redirect {version} orders stop", timeout=DEADLINE_S)
     expect(orders.wait_healthy() == "db3", "the database is adopted once it is stopped")
-    world.in_node("db3", f"grep -qx manual {config}/start.conf && install -d -o postgres {DATA}.late")
+    world.in_node("db3", f"grep -qx disabled {config}/start.conf && install -d -o postgres {DATA}.late")
     orders.sql(f"CREATE TABLESPACE late LOCATION '{DATA}.late'")
     orders.sql("CREATE TABLE u TABLESPACE late AS SELECT 2 AS n")
     _wait_value(orders, "SELECT t.n, u.n, current_setting('work_mem') FROM t, u", "1|2|77kB")

@@ -50,6 +50,8 @@ def test_replicated_maintenance(world):
         for node in ("db2", "db1"):
             pg_ctl(world, node, DATA, "stop")
             wait_stopped(world, f"orders@{node}")
+            waited = world.cluster.attempt("db1", "wait", f"orders@{node}", "--timeout", "1")
+            expect(waited.rc == 6, f"a stopped server does not count as online: {waited}")
             pg_ctl(world, node, DATA, "restart")
             client.wait_rows(10, DEADLINE_S)
         command(world, "maintenance", "off")
@@ -58,6 +60,16 @@ def test_replicated_maintenance(world):
         pg_ctl(world, "db1", DATA, "-t 5 restart", check=False)
         wait_until(lambda: starts(world) != before, DEADLINE_S, "the adopted server is supervised")
         orders.wait_healthy()
+
+
+def test_replicated_primary_started_while_offline(world):
+    orders = Replicated(world).begin()
+    orders.run("offline", "orders", "--yes")
+    pg_ctl(world, "db1", DATA, "-o '-k /tmp -p 5499' start")
+    world.in_node("db1", "runuser -u postgres -- psql -h /tmp -p 5499 -c 'CREATE TABLE manual AS SELECT 1'")
+    orders.run("online", "orders")
+    expect(orders.wait_healthy() == "db1", "no replica is promoted")
+    expect(orders.sql("TABLE manual").strip() == "1", "the manual commit is kept")
 
 
 def test_replicated_maintenance_keeps_fencing(world):

@@ -46,6 +46,10 @@ static void on_prepare(struct hf_host *host, const struct hf_action *action,
     struct maintenance *maintenance = HF_STATE(host, maintenance);
     uint16_t i = action->instance;
     maintenance->served[i] |= action->step == HF_STEP_PROBE || is_maintained_here(host, i);
+    /* If a manually started primary made the start fail, a replica would be promoted next to it. */
+    const struct hf_state *state = hf_core_state(host->core);
+    maintenance->served[i] |= action->step == HF_STEP_ENGINE_START && hf_is_member(state, i) &&
+                              action->copy.role == HF_COPY_PRIMARY && state->instances[i].copy.made;
     if (action->step == HF_STEP_INSPECT)
         request->capture = is_maintained_here(host, i);
     else if (action->step == HF_STEP_ENGINE_START || hf_action_stops_server(action))

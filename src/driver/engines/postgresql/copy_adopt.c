@@ -187,14 +187,15 @@ static bool import_entry(void *argument, const char *entry)
     return import->result == 0;
 }
 
-/* Debian's service would otherwise start a second server in this directory at the next boot. */
+/* Debian's service and pg_ctlcluster could otherwise start a second server in this directory. */
 static void disable_autostart(const struct hf_driver_request *request, const char *directory,
                               const char *data)
 {
     const struct hf_driver_engine *engine = &request->engine;
     struct hf_ship_path path = hf_ship_path("%s/start.conf", directory);
     struct hf_ship_path text =
-        hf_ship_path("# Holdfast runs this cluster, with the configuration in %s.\nmanual\n", data);
+        hf_ship_path("# Holdfast runs this cluster, with the configuration in %s.\n%s\n", data,
+                     strcmp(data, engine->data) == 0 ? "disabled" : "manual");
     if (hf_theirs_stat(engine->user, path.text, &(struct stat){0}) == 0 &&
         hf_postgresql_same_file(
             engine->user, engine->data,
