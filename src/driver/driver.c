@@ -21,6 +21,7 @@
 #include "driver/disk/storage.h"
 #include "driver/engines/kind.h"
 #include "driver/process/process.h"
+#include "driver/ship/hold.h"
 
 #define DEADLINE_DEFAULT_MS 60000u
 
@@ -166,7 +167,8 @@ static void run_engine_stream(const struct hf_driver_request *request, struct st
     const struct hf_engine_driver *engine = hf_engine_driver_find(request->engine.type);
     struct hf_driver_reply none = {0};
     if (engine && request->op == HF_OP_ENGINE_START) {
-        engine->start(request, send_stamped, stamp);
+        if (hf_hold_wait(request, send_stamped, stamp))
+            engine->start(request, send_stamped, stamp);
     } else if (engine && request->op == HF_OP_ENGINE_COPIES && engine->copies) {
         engine->copies(request, send_stamped, stamp);
     } else if (engine && request->op == HF_OP_ENGINE_PROBE) {

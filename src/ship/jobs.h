@@ -17,6 +17,17 @@ int hf_job_look(struct hf_ship *ship, json_t *ret);
 int hf_job_tidy(struct hf_ship *ship, json_t *ret);
 int hf_job_part(struct hf_ship *ship, json_t *ret);
 int hf_job_backlog(struct hf_ship *ship, json_t *ret); /* also of a replica */
+int hf_job_flush(struct hf_ship *ship, json_t *ret);   /* archives the current log file */
+
+/* The steps of an in-place restore or an upgrade (replace.c). The order also has "cluster" and
+ * "request", whose "action" is "restore", "upgrade" or "rollback". */
+int hf_job_installed(struct hf_ship *ship, json_t *ret);
+int hf_job_check(struct hf_ship *ship, json_t *ret);
+int hf_job_replace(struct hf_ship *ship, json_t *ret);
+int hf_job_analyze(struct hf_ship *ship, json_t *ret);
+
+/* Saves "text" as cluster.yaml in the backup directory. */
+int hf_job_configuration(struct hf_ship *ship, json_t *ret);
 
 /* Of the cluster. Record: "mark" is written. List: the one named "mark", or the newest "count". */
 int hf_job_record(struct hf_ship *ship, json_t *ret);
@@ -26,6 +37,19 @@ int hf_job_drill(struct hf_ship *ship, json_t *ret);
 /* "mark", "into", and as wished "only" (a list), "queries" (a list), "port", "progress". When some
  * instances fail it fails, and ret has all the same what came of each. */
 int hf_job_restore(struct hf_ship *ship, json_t *ret);
+
+/* Restores the only instance of the order into an existing directory, as the engine's user. */
+int hf_restore_into(struct hf_ship *cluster, const char *into, json_t *ret);
+
+/* ---- range.c ---- */
+
+#define HF_SHIP_LATEST INT64_MAX
+
+/* The recoverable time ranges and last verification of an instance, or NULL with an error. */
+json_t *hf_range_list(struct hf_ship *cluster, const char *name);
+
+/* The restore point that an order asks for: computed for "target_ms", or else the stored "mark". */
+json_t *hf_range_target(struct hf_ship *cluster);
 
 /* ---- store.c; what returns JSON is the caller's, or NULL with ship->error ---- */
 

@@ -21,9 +21,19 @@
 static const struct {
     const char *word;
     int (*run)(struct hf_ship *ship, json_t *ret);
-} jobs[] = {{"look", hf_job_look},      {"tidy", hf_job_tidy}, {"part", hf_job_part},
-            {"record", hf_job_record},  {"list", hf_job_list}, {"drill", hf_job_drill},
-            {"backlog", hf_job_backlog}};
+} jobs[] = {{"look", hf_job_look},
+            {"tidy", hf_job_tidy},
+            {"part", hf_job_part},
+            {"record", hf_job_record},
+            {"list", hf_job_list},
+            {"drill", hf_job_drill},
+            {"backlog", hf_job_backlog},
+            {"flush", hf_job_flush},
+            {"check", hf_job_check},
+            {"replace", hf_job_replace},
+            {"installed", hf_job_installed},
+            {"analyze", hf_job_analyze},
+            {"configuration", hf_job_configuration}};
 
 /* The tidy job creates a new archive's directories shortly after the server has started. */
 static void wait_for_archive(struct hf_ship *ship)
@@ -70,6 +80,8 @@ static int run(int (*job)(struct hf_ship *ship, json_t *ret))
         order ? job(&ship, last) : hf_ship_fail(&ship, "cannot read the request from holdfastd");
     if (r < 0)
         hf_ship_set_text(last, "fault", ship.error.text);
+    if (json_object_get(order, "request"))
+        (void)json_object_set(last, "done", json_true());
     hf_job_say(last);
     return r < 0 ? HF_EXIT_REFUSED : HF_EXIT_OK;
 }

@@ -38,6 +38,10 @@ static void progress(const struct hf_ship *ship, const char *text)
 {
     if (hf_json_bool(ship->order, "progress"))
         (void)fprintf(stderr, "%s: %s\n", ship->name, text);
+    if (json_object_get(ship->order, "action")) { /* holdfastd relays it */
+        json_auto_t *line = json_pack("{s:s}", "progress", text);
+        hf_job_say(line);
+    }
 }
 
 /* Suspends retention. The restore proceeds without the lock if necessary: the directory may be
@@ -238,6 +242,7 @@ static int finish_verification(struct hf_ship *ship, const json_t *cut, json_t *
     const char *limit = NULL;
     json_t *warnings = json_array();
     (void)json_object_set_new(ret, "warnings", warnings);
+    (void)json_array_extend(warnings, json_object_get(cut, "warnings"));
     if (!hf_store_has_bases(ship) && hf_store_shipper(ship)->verify_external(ship, &limit) < 0)
         return hf_ship_fail(ship, "the base backup from shipping.unpack failed verification: %s",
                             ship->error.text);
@@ -246,7 +251,7 @@ static int finish_verification(struct hf_ship *ship, const json_t *cut, json_t *
                     json_sprintf("cannot fully verify the base backup from shipping.unpack: %s. "
                                  "Verify it with your backup tool.",
                                  limit));
-    if (!hf_json_text(cut, "fingerprint")[0])
+    if (json_object_get(cut, "marked_ms") && !hf_json_text(cut, "fingerprint")[0])
         add_warning(
             warnings, "log-unverified",
             json_string(
@@ -329,9 +334,8 @@ static int restore_one(struct hf_ship *ship, const json_t *task, const json_t *m
     json_t *answers = json_array();
     (void)json_object_set_new(ret, "answers", answers);
     progress(ship, "unpacking the base backup");
-    int r = move_in(ship);
-    if (r < 0 || (r = unpack(ship, shipper, task)) < 0 ||
-        (r = finish_verification(ship, cut, ret)) < 0)
+    int r = unpack(ship, shipper, task);
+    if (r < 0 || (r = finish_verification(ship, cut, ret)) < 0)
         return r;
     progress(ship, "replaying the archived log");
     if ((r = shipper->recover(ship, cut)) == 0 &&
@@ -360,7 +364,7 @@ static int work(void *user, int report)
     uint64_t began_ms = hf_monotonic_ms();
     hf_ship_init(&ship, json_object_get(task, "order"));
     ship.into = hf_json_text(task, "into");
-    if (restore_one(&ship, task, mark, result) < 0)
+    if (move_in(&ship) < 0 || restore_one(&ship, task, mark, result) < 0)
         hf_ship_set_text(result, "fault", ship.error.text);
     hf_ship_set_number(result, "took_ms", hf_monotonic_ms() - began_ms);
     char *text = json_dumps(result, JSON_COMPACT);
@@ -379,8 +383,18 @@ static json_t *collect(const json_t *task)
     json_t *result = file ? json_loadf(file, 0, NULL) : NULL;
     if (file)
         (void)fclose(file);
-    result =
-        result ? result : json_pack("{s:s}", "fault", "the restore process failed or was killed");
+    return result ? result
+                  : json_pack("{s:s}", "fault", "the restore process failed or was killed");
+}
+
+static json_t *describe(const json_t *task, json_t *result)
+{
+    const json_t *cut = json_object_get(task, "cut");
+    (void)json_object_update_missing_new(
+        result,
+        json_pack("{s:O?, s:O?, s:O*, s:O*}", "last_commit_ms", json_object_get(cut, "commit_ms"),
+                  "bytes", json_object_get(task, "bytes"), "layout", json_object_get(cut, "layout"),
+                  "warnings", json_object_get(cut, "warnings")));
     (void)json_object_update_new(
         result, json_pack("{s:s, s:s, s:s, s:o, s:s}", "name",
                           hf_json_text(json_object_get(task, "order"), "name"), "user",
@@ -391,19 +405,41 @@ static json_t *collect(const json_t *task)
     return result;
 }
 
+int hf_restore_into(struct hf_ship *cluster, const char *into, json_t *ret)
+{
+    struct hf_ship ship;
+    json_auto_t *mark = hf_range_target(cluster);
+    __attribute__((cleanup(free_tasks))) json_t *tasks = json_array();
+    if (!mark || plan(cluster, mark, "", tasks) < 0)
+        return -EIO;
+    json_t *task = json_array_get(tasks, 0);
+    (void)json_object_set(task, "time_ms", json_object_get(mark, "time_ms"));
+    hf_ship_init(&ship, json_object_get(task, "order"));
+    ship.into = into;
+    if (restore_one(&ship, task, mark, ret) < 0)
+        return hf_ship_fail(cluster, "%s", ship.error.text);
+    (void)json_object_set(describe(task, ret), "bindir", json_object_get(ship.order, "bindir"));
+    (void)json_object_del(ret, "folder");
+    (void)unlink(hf_ship_path("%s/start", into).text);
+    return 0;
+}
+
 int hf_job_restore(struct hf_ship *ship, json_t *ret)
 {
-    char into[PATH_MAX];
-    json_auto_t *mark = hf_store_mark(ship, hf_json_text(ship->order, "mark"));
+    char into[PATH_MAX] = "";
+    json_auto_t *mark = hf_range_target(ship);
     __attribute__((cleanup(free_tasks))) json_t *tasks = json_array();
     json_auto_t *results = json_array();
-    int r = mark ? find_scratch(ship, hf_json_text(ship->order, "into"), into) : -ENOENT;
+    bool dry_run = hf_json_bool(ship->order, "dry_run");
+    int r = mark ? 0 : -ENOENT;
+    if (r == 0 && (!dry_run || json_object_get(ship->order, "into")))
+        r = find_scratch(ship, hf_json_text(ship->order, "into"), into);
     (void)umask(0022);
     if (r < 0 || (r = plan(ship, mark, into, tasks)) < 0 ||
-        (r = make_scratch(ship, into, tasks)) < 0)
+        (!dry_run && (r = make_scratch(ship, into, tasks)) < 0))
         return r;
     (void)fflush(NULL);
-    for (size_t t = 0; t < json_array_size(tasks); t++) {
+    for (size_t t = 0; !dry_run && t < json_array_size(tasks); t++) {
         json_t *task = json_array_get(tasks, t);
         (void)json_object_set(task, "time_ms", json_object_get(mark, "time_ms"));
         const struct hf_child_spec spec = {.run = work,
@@ -417,7 +453,8 @@ int hf_job_restore(struct hf_ship *ship, json_t *ret)
                                      json_pack("{s:i, s:i}", "pid", child.pid, "report", child.fd));
     }
     for (size_t t = 0; t < json_array_size(tasks); t++) {
-        json_t *result = collect(json_array_get(tasks, t));
+        json_t *task = json_array_get(tasks, t);
+        json_t *result = describe(task, dry_run ? json_object() : collect(task));
         if (r == 0 && json_object_get(result, "fault"))
             r = hf_ship_fail(ship, "%s: %s", hf_json_text(result, "name"),
                              hf_json_text(result, "fault"));

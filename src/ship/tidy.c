@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
@@ -17,6 +18,7 @@
 #include "base/durable_file.h"
 #include "base/file.h"
 #include "base/size.h"
+#include "driver/engines/server/server.h"
 #include "driver/process/process.h"
 #include "ship/jobs.h"
 
@@ -152,11 +154,12 @@ static int fill_base(struct hf_ship *ship, const struct hf_shipper *shipper, con
     if (r < 0 || (r = shipper->base(ship, draft)) < 0)
         return r;
     /* A connection that was idle for hours may be gone; then all of this is done again. */
-    if ((r = shipper->point(ship, base)) < 0)
+    if ((r = shipper->point(ship, base)) < 0 || (r = shipper->describe(ship, base)) < 0)
         return r;
     json_auto_t *was = hf_store_history(before), *is = hf_store_history(base);
     if (!json_equal(was, is))
         return hf_ship_fail(ship, "the timeline or the tablespaces changed during the base backup");
+    hf_ship_set_text(base, "bindir", hf_json_text(ship->order, "bindir"));
     hf_ship_set_text(base, "first", hf_json_text(before, "file"));
     hf_ship_set_number(base, "time_ms", hf_wall_ms());
     hf_ship_set_number(base, "bytes", hf_ship_size(draft));
@@ -184,8 +187,11 @@ static int take_base(struct hf_ship *ship, const struct hf_shipper *shipper, con
                             "last one took %s",
                             ship->folder, hf_size((double)room.free).text,
                             hf_size((double)bytes).text);
-    (void)strftime(name, sizeof(name), "%Y%m%d-%H%M%SZ", gmtime_r(&(time_t){time(NULL)}, &at));
     struct hf_ship_path folder = hf_ship_path("%s/base", ship->home);
+    time_t named = time(NULL);
+    do
+        (void)strftime(name, sizeof(name), "%Y%m%d-%H%M%SZ", gmtime_r(&(time_t){named++}, &at));
+    while (access(hf_ship_path("%s/%s", folder.text, name).text, F_OK) == 0);
     struct hf_ship_path draft = hf_ship_path("%s/.%s", folder.text, name);
     int r = fill_base(ship, shipper, now, draft.text);
     if (r == 0 && rename(draft.text, hf_ship_path("%s/%s", folder.text, name).text) < 0)
@@ -293,7 +299,7 @@ static int maintain(struct hf_ship *ship, const json_t *cuts, uint64_t since_ms,
     (void)json_object_set_new(ret, "history", hf_store_history(now));
     uint64_t bytes, due_ms = tell_bases(&verifier, cuts, now, ret, &bytes),
                     began_ms = hf_monotonic_ms();
-    if (due_ms == 0) {
+    if (due_ms == 0 || hf_json_bool(json_object_get(ship->order, "request"), "now")) {
         hf_job_say(ret);
         if ((r = take_base(ship, shipper, now, bytes)) < 0 || (r = shipper->point(ship, now)) < 0)
             *fault = ship->error;
@@ -344,7 +350,14 @@ int hf_job_tidy(struct hf_ship *ship, json_t *ret)
     const struct hf_shipper *shipper = hf_store_shipper(ship);
     uint64_t keep_ms = hf_json_uint(ship->order, "keep_ms");
     uint64_t usual_ms = keep_ms < NEXT_MS ? keep_ms : NEXT_MS, next_ms = usual_ms;
+    /* A requested backup and the scheduled job take turns. */
+    int lock = open(hf_ship_path(HF_SERVER_RUN "/%s.backup", ship->name).text,
+                    O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (lock >= 0)
+        (void)flock(lock, LOCK_EX);
     int r = !shipper ? -ENOTSUP : ship->folder[0] ? tidy(ship, shipper, ret, &next_ms) : 0;
+    if (lock >= 0)
+        (void)close(lock);
     hf_ship_set_number(ret, "next_ms", r < 0 && next_ms == usual_ms ? AGAIN_MS : next_ms);
     return r;
 }

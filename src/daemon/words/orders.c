@@ -68,6 +68,24 @@ static json_t *bindirs_of(const struct hf_spec *spec)
     return all;
 }
 
+/* The part of a cut that comes from the configuration, for each archived instance. */
+static json_t *archived_of(const struct hf_spec *spec)
+{
+    json_t *all = json_object();
+    for (unsigned i = 0; i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *one = &spec->instances[i];
+        if (!one->name[0] || one->ship == HF_SHIP_NO)
+            continue;
+        const struct hf_engine *engine = hf_engine(one->engine.type);
+        (void)json_object_set_new(all, one->name,
+                                  json_pack("{s:s, s:s, s:s}", "type", engine->word, "user",
+                                            one->engine.user[0] ? one->engine.user : engine->user,
+                                            "way",
+                                            one->ship == HF_SHIP_COMMANDS ? "commands" : "folder"));
+    }
+    return all;
+}
+
 json_t *hf_order_cluster(const struct hf_spec *spec)
 {
     json_t *order = shared(&spec->cluster), *mounts = json_array();
@@ -81,6 +99,7 @@ json_t *hf_order_cluster(const struct hf_spec *spec)
     (void)json_object_set_new(order, "mounts", mounts);
     (void)json_object_set_new(order, "settings", settings_of(spec));
     (void)json_object_set_new(order, "bindirs", bindirs_of(spec));
+    (void)json_object_set_new(order, "archived", archived_of(spec));
     return order;
 }
 

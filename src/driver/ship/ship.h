@@ -94,6 +94,28 @@ struct hf_shipper {
     /* Appends lines for a person who restores it from that base backup ("" = one of his own). */
     void (*by_hand)(const struct hf_ship *ship, const json_t *cut, const char *base, json_t *lines);
 
+    /* Point-in-time recovery. `describe` adds to a base backup's point what a cut has for a
+     * restore. `extend` moves "file" and "line" of a copy of that point to the end of its archived
+     * history. `locate` then makes it a cut before the first commit at or after time_ms and returns
+     * 1, or at the end of the log and returns 0. It sets "commit_ms" to the last included commit.
+     */
+    int (*describe)(struct hf_ship *ship, json_t *point);
+    void (*extend)(struct hf_ship *ship, const json_t *archived_names, json_t *point);
+    int (*locate)(struct hf_ship *ship, uint64_t time_ms, json_t *point);
+
+    /* Replacing ship->data by into/data, as the engine's user. `check_replace` refuses a database
+     * that has files elsewhere; cut may be NULL. `archive_rest` archives the log of the stopped
+     * server. `keep_settings` copies the current configuration files to the restored data. */
+    int (*check_replace)(struct hf_ship *ship, const json_t *cut);
+    void (*archive_rest)(struct hf_ship *ship);
+    int (*keep_settings)(struct hf_ship *ship);
+
+    /* Major upgrades; NULL if the engine has none. `upgrade` converts ship->data into into/data, or
+     * only checks the running server and adds to ret what the conversion needs in its request. */
+    unsigned (*version)(const struct hf_ship *ship, const char *data); /* 0 = no database */
+    int (*upgrade)(struct hf_ship *ship, const json_t *request, bool check, json_t *ret);
+    int (*analyze)(struct hf_ship *ship);
+
     /* A restore, as the engine's user: unpack fills into/data; recover leaves ship->server running
      * at the cut, on a socket alone, and connected. */
     int (*unpack)(struct hf_ship *ship, const char *base);

@@ -24,22 +24,6 @@ def _type(pair, *commands):
         expect(transcript.fits(command.output or ["..."], output.splitlines()), f"{command.text} prints: {output}")
 
 
-def _recover_to(pair, time):
-    base = min((pair.archive.home / pair.name).glob("base/*/base.tar")).parent.name
-    mark, create, _, cd, *prepare, check, stop = _section(pair, "Point-in-time recovery", {
-        "mark NAME": "mark now", "20261228-012649Z": base, "2026-12-28 01:31:38+00": time,
-        "-p 6000 -k": "--max_prepared_transactions=4 -p 6000 -k"})      # The page asks for raised limits.
-
-    def as_postgres(command, check=True):
-        return pair.world.in_node(NODE, ["runuser", "-u", "postgres", "--", "sh", "-c", f"{cd.text}; {command.text}"],
-                                  check=check, timeout=SERVED_S).out.splitlines()
-    _type(pair, mark, create)
-    for command in prepare:
-        as_postgres(command)
-    wait_until(lambda: transcript.fits(check.output, as_postgres(check, False)), SERVED_S, "recovery ends")
-    as_postgres(stop)
-
-
 def _replace_files(pair, *commands):
     offline, mount, umount, online = _section(pair, "Replace files on the disk")[:4]
     _type(pair, offline, mount)
@@ -63,25 +47,24 @@ def test_restore_guide(world):
     expect(pair.sql("SELECT failed_count FROM pg_stat_archiver") == [["0"]], "a new archive starts without failures")
     pair.sql("CREATE DATABASE shop;\n\\c shop\nCREATE TABLE orders AS SELECT generate_series(1, 1000) AS id")
     pair.must("mark", "before-cleanup")
-    (time,), = pair.sql("\\c shop\nINSERT INTO orders VALUES (1001); SELECT now(); DELETE FROM orders WHERE id > 7")
+    (time,), = pair.sql("\\c shop\nINSERT INTO orders VALUES (1001); DO 'BEGIN PERFORM pg_sleep(0.01); END';"
+                        "SELECT now(); DELETE FROM orders WHERE id > 7")
     _type(pair, *_section(pair, "Restore to a scratch directory"))
-    _recover_to(pair, time)
+    world.cluster.run(NODE, "restore", "--to", time, "--into", "/srv/spare/pitr", timeout=SERVED_S)
 
     rename, copy = _section(pair, "Restore production")[:2]
-    _replace_files(pair, rename, manual.Command(copy.text.replace(f"try/{pair.name}/data", "pitr"), []))
+    _replace_files(pair, rename, manual.Command(copy.text.replace("/try/", "/pitr/"), []))
     _expect_rows(pair, "1001", "restored")
     _replace_files(pair, manual.Command(f"cd /srv/{pair.name}; mv data data.restored; mv data.old data", []))
     _expect_rows(pair, "7", "undone")
 
-    offline, online = _section(pair, "Restore to a new LUN")
+    offline, restore = _section(pair, "Restore to a new LUN", {"latest --in-place": "before-cleanup --in-place --yes"})
     _type(pair, offline)
     pair.must("offline", pair.replica["name"], "--yes")
-    world.in_node(NODE, "rm -r /srv/spare/try")
-    _type(pair, *_section(pair, "Restore to a scratch directory"))
-    device, mount = world.lab.device(NEW_LUN), f"/srv/{pair.name}"
-    world.in_node(NODE, f"mkfs.ext4 -qF {device} && mount {device} {mount} && {copy.text} && umount {mount}")
+    device = world.lab.device(NEW_LUN)
+    world.in_node(NODE, f"mkfs.ext4 -qF {device}")
     world.cluster.apply(pair.yaml.replace(world.lab.device(LEFT.disk), device))
-    _type(pair, online)
+    _type(pair, restore)
     _expect_rows(pair, "1000", "new-lun")
     timelines = sorted(int(path.stem) for path in (pair.archive.home / pair.name).glob("log/*.history"))
     expect(timelines == [2, 3], f"each restore has archived a timeline of its own: {timelines}")
@@ -146,12 +129,6 @@ def test_mariadb_archive_survives_restores(world):
 def test_mariadb_point_in_time_guide(world):
     pair = Pair(world, ORDERS)
     pair.wait_base_backup()
-    pair.must("mark", "before-cleanup")
     (time,), = pair.sql("INSERT INTO steps VALUES (0, 1); DO SLEEP(1); SELECT NOW(); DROP TABLE steps")
-    pair.must("mark", "now")
-    first, position = pair.archive.listed("before-cleanup", pair.name)["at"].split(":")
-    files = sorted(path.name for path in (pair.archive.home / pair.name / "log").iterdir() if path.name >= first)
-    _, restore, replay, stop = _section(pair, "Point-in-time recovery for MariaDB", {
-        "=2035": f"={position}", "2026-12-28 01:31:38": time, "1.000007 1.000008": " ".join(files)})
-    count = "mariadb --no-defaults -N -S /srv/spare/pitr/orders/mariadb.sock -e 'SELECT count(*) FROM hf.steps'"
-    _type(pair, restore, replay, manual.Command(count, ["1"]), stop)
+    found = pair.archive.restore(time)["instances"][0]["answers"][0]["rows"]
+    expect(found == [["0", "1", "1"]], f"the table is restored without any restore point: {found}")

@@ -363,6 +363,11 @@ static void receive(struct hf_host *host, unsigned node, json_t *message)
     char key[2 * HF_NAME_MAX];
     (void)snprintf(key, sizeof(key), "%.30s %.63s", hf_json_text(message, "tell"),
                    hf_json_text(message, "of"));
+    uint16_t i =
+        hf_spec_find_instance(&hf_core_state(host->core)->spec, hf_json_text(message, "of"));
+    if (backups && hf_json_is(message, "tell", "backup") && i != HF_INSTANCE_NONE &&
+        backups->archiver[i])
+        backups->archiver[i]->tidy.due_ms = 0; /* to report the result of `holdfast backup` */
     if (backups && json_object_get(message, "tell"))
         (void)json_object_set(backups->results, key, json_object_get(message, "said"));
     else if (backups)

@@ -79,7 +79,8 @@ json_t *hf_mariadb_restored(const struct hf_ship *ship, const json_t *cut, unsig
     hf_ship_add(argv, "--tmpdir=%s", ship->into);
     hf_ship_add(argv, "--socket=%s/" HF_MARIADB_SOCKET, ship->into);
     hf_ship_add(argv, "--pid-file=%s/" HF_MARIADB_PIDFILE, ship->into);
-    hf_ship_add(argv, "--lower-case-table-names=%s", hf_json_text(cut, "lower_case"));
+    if (hf_json_text(cut, "lower_case")[0])
+        hf_ship_add(argv, "--lower-case-table-names=%s", hf_json_text(cut, "lower_case"));
     if (port)
         hf_ship_add(argv, "--port=%u", port);
     else

@@ -42,8 +42,8 @@ int hf_mariadb_restore_settings(struct hf_ship *ship, const json_t *cut)
     hf_strbuf_addf(&file, "!include %s/backup-my.cnf\n[mysqld]\n", data.text);
     json_object_foreach(settings, name, value)
     {
-        if (json_is_string(value) &&
-            strstr(HF_MARIADB_RESULT_OPTIONS, hf_ship_path(",%s,", name).text))
+        if (json_is_string(value) && strstr(HF_MARIADB_RESULT_OPTIONS "lower_case_table_names,",
+                                            hf_ship_path(",%s,", name).text))
             hf_mariadb_option_line(name, json_string_value(value), &file);
     }
     int r = hf_strbuf_ok(&file) ? hf_mariadb_write_file(ship->user, ship->into, "my.cnf", file.data)

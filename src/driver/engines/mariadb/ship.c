@@ -166,6 +166,7 @@ static json_t *read_record(const struct hf_ship *ship)
         record = json_pack("{s:s, s:I}", "to", to, "line", (json_int_t)log_now.line);
     }
     hf_ship_set_number(record, "server", log_now.server);
+    hf_ship_set_text(record, "stem", log_now.stem.text);
     unsigned next = log_now.number;
     while (!hf_json_int(record, "next") && next > 1 &&
            hf_theirs_stat(ship->user, path_of(next - 1).text, &found) == 0)
@@ -378,20 +379,25 @@ static int cut(struct hf_ship *ship)
     return 0;
 }
 
+static int describe(struct hf_ship *ship, json_t *ret)
+{
+    json_auto_t *rows = json_array();
+    int r = hf_mariadb_ship_ask(ship, "SELECT @@lower_case_table_names", rows);
+    hf_ship_set_text(ret, "lower_case", hf_ship_cell(rows, 0, 0));
+    return r < 0 ? r : hf_mariadb_record_settings(ship, ret);
+}
+
 static int seal(struct hf_ship *ship, json_t *ret)
 {
-    json_auto_t *rows = json_array(), *prepared = json_array();
+    json_auto_t *prepared = json_array();
     int r = hf_mariadb_ship_ask(ship, "XA RECOVER", prepared);
     if (r == 0)
         r = hf_mariadb_ship_ask(ship, "FLUSH LOCAL BINARY LOGS", NULL);
     if (r == 0)
-        r = hf_mariadb_ship_ask(ship, "SELECT @@lower_case_table_names", rows);
-    if (r == 0)
-        r = hf_mariadb_record_settings(ship, ret);
+        r = describe(ship, ret);
     if (r < 0)
         return r;
     tell_point(ship, ret);
-    hf_ship_set_text(ret, "lower_case", hf_ship_cell(rows, 0, 0));
     return json_object_update_new(ret, json_pack("{s:o, s:O}", "at",
                                                  json_sprintf("%s:%llu", hf_json_text(ret, "file"),
                                                               (unsigned long long)log_now.offset),
@@ -433,6 +439,12 @@ const struct hf_shipper hf_mariadb_shipper = {
     .sequence = sequence,
     .needs = hf_mariadb_needs,
     .by_hand = hf_mariadb_by_hand,
+    .describe = describe,
+    .extend = hf_mariadb_extend,
+    .locate = hf_mariadb_locate,
+    .check_replace = hf_mariadb_check_replace,
+    .archive_rest = hf_mariadb_archive_rest,
+    .keep_settings = hf_mariadb_keep_settings,
     .unpack = hf_mariadb_unpack,
     .recover = hf_mariadb_recover,
     .command = hf_mariadb_restored,

@@ -57,4 +57,15 @@ json_t *hf_mariadb_restored(const struct hf_ship *ship, const json_t *cut, unsig
 int hf_mariadb_reach(struct hf_ship *ship, unsigned port, const char *database);
 int hf_mariadb_query(struct hf_ship *ship, const char *statement, json_t *rows);
 
+/* ---- restore_time.c ---- */
+
+void hf_mariadb_extend(struct hf_ship *ship, const json_t *names, json_t *point);
+int hf_mariadb_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point);
+
+/* ---- replace.c ---- */
+
+int hf_mariadb_check_replace(struct hf_ship *ship, const json_t *cut);
+void hf_mariadb_archive_rest(struct hf_ship *ship);
+int hf_mariadb_keep_settings(struct hf_ship *ship);
+
 #endif

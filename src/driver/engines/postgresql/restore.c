@@ -24,7 +24,7 @@
 #define NOT_FETCHED "holdfast: not fetched: "
 
 /* The newest timeline that has begun by the end of the file at that position. */
-static uint32_t timeline_at(const json_t *cut, uint64_t end)
+uint32_t hf_postgresql_timeline_at(const json_t *cut, uint64_t end)
 {
     uint32_t found = (uint32_t)hf_json_int(cut, "line");
     const char *line;
@@ -50,7 +50,7 @@ void hf_postgresql_needs(const json_t *cut, const char *first, json_t *files)
     uint64_t bytes = hf_json_uint(cut, "file_bytes");
     uint64_t last = position_of(hf_json_text(cut, "file"), bytes);
     for (uint64_t at = position_of(first, bytes); bytes && at && at <= last; at += bytes) {
-        hf_wal_name(timeline_at(cut, at + bytes), at, bytes, name);
+        hf_wal_name(hf_postgresql_timeline_at(cut, at + bytes), at, bytes, name);
         hf_ship_add(files, "%s", name);
     }
 }
@@ -263,8 +263,12 @@ int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut)
                 (int)strspn(last, "0123456789ABCDEF"), last, fetch.data);
     for (size_t o = 0; o < sizeof(others) / sizeof(others[0]); o++)
         hf_ship_add(argv, "--recovery_target%s=", others[o]);
-    hf_ship_add(argv, "--recovery_target_lsn=%s", hf_json_text(cut, "at"));
-    hf_ship_add(argv, "--recovery_target_inclusive=off");
+    bool immediate = hf_json_bool(cut, "immediate");
+    hf_ship_add(argv, "--recovery_target_lsn=%s", immediate ? "" : hf_json_text(cut, "at"));
+    if (immediate)
+        hf_ship_add(argv, "--recovery_target=immediate");
+    hf_ship_add(argv, "--recovery_target_inclusive=%s",
+                hf_json_bool(cut, "inclusive") ? "on" : "off");
     hf_ship_add(argv, "--recovery_target_timeline=%u", (unsigned)hf_json_int(cut, "line"));
     hf_ship_add(argv, "--recovery_target_action=promote");
     r = hf_ship_start_server(ship, argv, false);

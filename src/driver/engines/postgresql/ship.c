@@ -292,6 +292,23 @@ static int note_settings(struct hf_ship *ship, json_t *ret)
     return r;
 }
 
+static int describe(struct hf_ship *ship, json_t *ret)
+{
+    (void)json_object_set_new(ret, "forks", forks(ship));
+    return note_settings(ship, ret);
+}
+
+static int analyze(struct hf_ship *ship)
+{
+    json_t *argv =
+        json_pack("[s, s, s, s, s, s]", hf_postgresql_tool(ship, ship->data, "vacuumdb").text,
+                  "--all", "--analyze-in-stages", "--no-password", "-h", sockets_of(ship).text);
+    hf_ship_add(argv, "--port=%u", (unsigned)hf_json_int(ship->order, "port"));
+    /* The replicas are still being built. */
+    (void)setenv("PGOPTIONS", "-c synchronous_commit=local -c statement_timeout=0", 1);
+    return hf_ship_run(ship, NULL, argv);
+}
+
 static int seal(struct hf_ship *ship, json_t *ret)
 {
     char file[HF_WAL_NAME_MAX];
@@ -360,6 +377,15 @@ const struct hf_shipper hf_postgresql_shipper = {
     .sequence = sequence,
     .needs = hf_postgresql_needs,
     .by_hand = hf_postgresql_by_hand,
+    .describe = describe,
+    .extend = hf_postgresql_extend,
+    .locate = hf_postgresql_locate,
+    .check_replace = hf_postgresql_check_replace,
+    .archive_rest = hf_postgresql_archive_rest,
+    .keep_settings = hf_postgresql_keep_settings,
+    .upgrade = hf_postgresql_upgrade,
+    .version = hf_postgresql_version_in,
+    .analyze = analyze,
     .unpack = hf_postgresql_unpack,
     .recover = hf_postgresql_recover,
     .command = hf_postgresql_restored,

@@ -8,15 +8,19 @@
 #include "base/theirs.h"
 #include "driver/engines/postgresql/shipper.h"
 
-struct hf_ship_path hf_postgresql_tool(const struct hf_ship *ship, const char *data,
-                                       const char *name)
+unsigned hf_postgresql_version_in(const struct hf_ship *ship, const char *data)
 {
     char version[16] = "";
     (void)hf_theirs_text(ship->user, hf_ship_path("%s/PG_VERSION", data).text, version,
                          sizeof(version));
-    return hf_ship_path(
-        "%s",
-        hf_ship_tool(ship, HF_ENGINE_POSTGRESQL, (unsigned)strtoul(version, NULL, 10), name).path);
+    return (unsigned)strtoul(version, NULL, 10);
+}
+
+struct hf_ship_path hf_postgresql_tool(const struct hf_ship *ship, const char *data,
+                                       const char *name)
+{
+    unsigned version = hf_postgresql_version_in(ship, data);
+    return hf_ship_path("%s", hf_ship_tool(ship, HF_ENGINE_POSTGRESQL, version, name).path);
 }
 
 bool hf_postgresql_is_segment(const char *name)

@@ -19,6 +19,23 @@ int hf_postgresql_recover(struct hf_ship *ship, const json_t *cut);
 json_t *hf_postgresql_restored(const struct hf_ship *ship, const json_t *cut, unsigned port);
 int hf_postgresql_reach(struct hf_ship *ship, unsigned port, const char *database);
 int hf_postgresql_query(struct hf_ship *ship, const char *statement, json_t *rows);
+uint32_t hf_postgresql_timeline_at(const json_t *cut, uint64_t end);
+
+/* ---- restore_time.c ---- */
+
+void hf_postgresql_extend(struct hf_ship *ship, const json_t *names, json_t *point);
+int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point);
+
+/* ---- replace.c ---- */
+
+int hf_postgresql_check_replace(struct hf_ship *ship, const json_t *cut);
+void hf_postgresql_archive_rest(struct hf_ship *ship);
+int hf_postgresql_keep_settings(struct hf_ship *ship);
+int hf_postgresql_copy_settings(struct hf_ship *ship);
+
+/* ---- upgrade.c ---- */
+
+int hf_postgresql_upgrade(struct hf_ship *ship, const json_t *request, bool check, json_t *ret);
 
 /* ---- ship_continuity.c ---- */
 
@@ -50,6 +67,8 @@ struct hf_segment_header {
 /* Returns false if the segment cannot be read or has the wrong size. */
 bool hf_postgresql_read_segment(const char *user, const char *path, struct hf_segment_header *ret);
 bool hf_postgresql_is_segment(const char *name);
+
+unsigned hf_postgresql_version_in(const struct hf_ship *ship, const char *data);
 
 /* The path of a program of the major version that this data directory has. */
 struct hf_ship_path hf_postgresql_tool(const struct hf_ship *ship, const char *data,

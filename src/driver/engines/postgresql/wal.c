@@ -13,9 +13,12 @@
 #define PAGE_MAX 65536u
 #define HEAD 24u
 #define SUMMED 20u
-#define SWITCH 0x40u  /* info of kind 0: the rest of its file is empty */
-#define TABLESPACE 5u /* RM_TBLSPC_ID; its info 0 is CREATE */
-#define OVERWRITES 8u /* XLP_FIRST_IS_OVERWRITE_CONTRECORD */
+#define SWITCH 0x40u   /* info of kind 0: the rest of its file is empty */
+#define TABLESPACE 5u  /* RM_TBLSPC_ID; its info 0 is CREATE */
+#define OVERWRITES 8u  /* XLP_FIRST_IS_OVERWRITE_CONTRECORD */
+#define TRANSACTION 1u /* RM_XACT_ID; its info 0 is COMMIT */
+#define COMMIT_PREPARED 0x30u
+#define YEAR_2000_US UINT64_C(946684800000000)
 #define RECORD_MAX (1u << 30)
 
 struct reader {
@@ -58,8 +61,11 @@ static bool read_from(struct reader *reader, uint32_t timeline, uint64_t page)
         hf_wal_name(timeline, file, wal->file_bytes, name);
         if (reader->fd >= 0)
             (void)close(reader->fd);
-        reader->fd = hf_theirs_open(wal->user, hf_ship_path("%s/pg_wal/%s", wal->data, name).text,
-                                    O_RDONLY, 0);
+        reader->fd =
+            wal->open_segment
+                ? wal->open_segment(wal->context, file)
+                : hf_theirs_open(wal->user, hf_ship_path("%s/pg_wal/%s", wal->data, name).text,
+                                 O_RDONLY, 0);
         reader->file = file;
         reader->timeline = timeline;
     }
@@ -115,17 +121,36 @@ static bool take(struct reader *reader, uint64_t *at, uint64_t count, uint8_t *r
 }
 
 /* The body has headers for an origin (253), a top-level transaction (252) and the length of the
- * data (255, or 254 if long). The data is an OID and the location. */
+ * data (255, or 254 if long). */
+static const uint8_t *main_data(const uint8_t *record)
+{
+    const uint8_t *data = record + HEAD;
+    data += *data == 253 ? 3 : 0;
+    data += *data == 252 ? 5 : 0;
+    return data + (*data == 254 ? 5u : 2u);
+}
+
+/* The data of a commit begins with its time. Returns 0 for other records. */
+static uint64_t commit_time_us(struct reader *reader, const uint8_t *head, uint32_t length)
+{
+    uint8_t record[2 * HEAD] = {0};
+    uint64_t at = reader->wal->next, time_us;
+    unsigned operation = head[16] & 0x70u;
+    if (head[17] != TRANSACTION || (operation && operation != COMMIT_PREPARED) ||
+        !take(reader, &at, length < sizeof(record) ? length : sizeof(record), record, NULL))
+        return 0;
+    memcpy(&time_us, main_data(record), sizeof(time_us));
+    return time_us + YEAR_2000_US;
+}
+
+/* The data is an OID and the location. */
 static void report_tablespace(struct reader *reader, uint32_t length)
 {
     uint8_t record[PATH_MAX] = {0};
     uint64_t at = reader->wal->next;
     if (length >= sizeof(record) || !take(reader, &at, length, record, NULL))
         return;
-    const uint8_t *data = record + HEAD;
-    data += *data == 253 ? 3 : 0;
-    data += *data == 252 ? 5 : 0;
-    data += (*data == 254 ? 5u : 2u) + sizeof(uint32_t);
+    const uint8_t *data = main_data(record) + sizeof(uint32_t);
     if (*data == '/')
         reader->wal->on_tablespace(reader->wal->context, (const char *)data);
 }
@@ -160,6 +185,8 @@ static bool pass_record(struct reader *reader, uint64_t *next)
         return false;
     if (wal->on_tablespace && head[17] == TABLESPACE && (head[16] & 0xf0) == 0)
         report_tablespace(reader, length);
+    if (wal->on_record && !wal->on_record(wal->context, at, commit_time_us(reader, head, length)))
+        return false;
     uint64_t unit = head[17] == 0 && (head[16] & 0xf0) == SWITCH ? wal->file_bytes : 8;
     *next = behind_head(wal, (at + unit - 1) / unit * unit);
     return true;

@@ -9,6 +9,7 @@
 #ifndef HF_DRIVER_POSTGRESQL_WAL_H
 #define HF_DRIVER_POSTGRESQL_WAL_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct hf_wal {
@@ -20,6 +21,11 @@ struct hf_wal {
     uint32_t earlier; /* so many timelines before `timeline` are read too */
     /* Called for each CREATE TABLESPACE; may be NULL. */
     void (*on_tablespace)(void *context, const char *location);
+    /* Opens a segment that is not in pg_wal, like open(2); may be NULL. */
+    int (*open_segment)(void *context, uint64_t position);
+    /* Called for the record from `next` to `end`; commit_us is the Unix time of a commit, or 0.
+     * Returning false stops before the record. May be NULL. */
+    bool (*on_record)(void *context, uint64_t end, uint64_t commit_us);
     void *context;
 };
 

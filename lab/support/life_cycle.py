@@ -1,0 +1,152 @@
+"""Steps in the life of an archived database. Each runs the manual's commands under a writing client.
+
+    life = LifeCycle(world, shipped, instance)      # any online instance with `ship: folder` and the table `steps`
+    life.drop_and_restore()
+    life.upgrade()
+    life.lose_and_rebuild(destroy)
+"""
+
+import json
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import Any
+
+from . import database, manual
+from .marks import FOLDER, SERVED_S, Instance, Shipped, Writers
+from .world import expect, wait_until
+
+NODE = "db3"
+COMMAND_S = 600
+REST_S = 0.2
+NEW_VERSION = Path("/var/cache/holdfast-engines/postgresql-17")
+EXAMPLE_TIME = "2026-12-28 14:03:07+01"
+
+
+def next_second() -> str:
+    """Waits for a new second, which is the resolution of a binary log, and returns it."""
+    second = int(time.time()) + 1
+    wait_until(lambda: time.time() > second + 0.05, SERVED_S, "the next second begins")
+    return datetime.fromtimestamp(second, timezone.utc).isoformat(" ")
+
+
+class LifeCycle:
+    def __init__(self, world: Any, shipped: Shipped, instance: Instance) -> None:
+        self.world, self.cluster, self.shipped, self.instance = world, world.cluster, shipped, instance
+        self.name = instance.name
+
+    def sql(self, statement: str) -> str:
+        if self.instance.kind == "postgresql":
+            return str(database.sql(self.world.lab, self.instance.address, statement, timeout=SERVED_S))
+        argv = ["mariadb", "--no-defaults", "-NB", "-h", self.instance.address, "-u", "app", "hf", "-e", statement]
+        done = self.world.lab.client_run(argv, capture_output=True, text=True, timeout=SERVED_S)
+        expect(done.returncode == 0, f"{statement} succeeds: {done.stderr}")
+        return str(done.stdout.strip())
+
+    def holdfast(self, *argv: str) -> Any:
+        return json.loads(self.cluster.run(NODE, *argv, "--json", timeout=COMMAND_S))
+
+    def follow(self, page: str, heading: str, target: str = "") -> None:
+        """Types the commands of a section, and confirms where they would ask."""
+        names = {"msgbox": self.name, "upgrade main": f"upgrade {self.name}", "/prod/": "/demo/", EXAMPLE_TIME: target}
+        for command in manual.commands(page, heading, names):
+            asks = command.text.split()[1] in ("restore", "upgrade", "apply")
+            done = self.world.in_node(NODE, command.text + " --yes" * asks, timeout=COMMAND_S)
+            print(f"  # {command.text}\n{done.err}{done.out}", flush=True)
+
+    def rows(self) -> int:
+        count, last = self.sql("SELECT concat(count(*), ' ', coalesce(max(s), 0)) FROM steps WHERE w = 0").split()
+        expect(count == last, f"no row is missing: {count} rows up to number {last}")
+        return int(count)
+
+    @contextmanager
+    def writing(self) -> Iterator[Writers]:
+        writers = Writers(self.world.lab, (self.instance,), 1, REST_S)
+        writers.acknowledged[0] = self.rows()
+        with writers:
+            writers.wait_more()
+            yield writers
+
+    def members(self) -> list[Any]:
+        instances = (self.cluster.status(NODE) or {}).get("instances", [])
+        return [member for one in instances for member in one.get("members") or [one]]
+
+    def replicas(self) -> list[Any]:
+        return [one for one in self.members() if (one.get("copy") or {}).get("role", "primary") != "primary"]
+
+    def wait_healthy(self) -> None:
+        wait_until(lambda: {one["phase"] for one in self.members()} == {"online"} and
+                   all(one["copy"]["safe"] and one["copy"]["streams"] for one in self.replicas()),
+                   SERVED_S, "all members are online and synchronized")
+        self.shipped.wait_based()
+
+    def switch_over(self) -> None:
+        with self.writing() as writers:
+            self.cluster.run(NODE, "promote", self.replicas()[0]["name"], timeout=COMMAND_S)
+            writers.wait_more()
+        writers.expect_none_lost()
+        self.wait_healthy()
+
+    def restore(self, target: str) -> Any:
+        report, = self.holdfast("restore", self.name, "--to", target, "--in-place", "--yes")["instances"]
+        expect(not report["warnings"], f"the restore is complete: {report}")
+        self.world.in_node(report["node"], ["test", "-d", report["previous"]])
+        self.wait_healthy()
+        return report
+
+    def drop_and_restore(self) -> None:
+        self.follow("backup.md", "Back up now")
+        self.sql("CREATE TABLE invoices AS SELECT 1 AS n")
+        with self.writing() as writers:
+            before = writers.acknowledged[0]
+            target = next_second()
+            after = writers.acknowledged[0] + 1
+            self.sql("DROP TABLE invoices")
+            writers.wait_more()
+            discarded = writers.acknowledged[0]
+            self.follow("restore.md", "Restore in place", target)
+            writers.wait_more()
+        kept = int(self.sql(f"SELECT max(s) FROM steps WHERE s <= {discarded}"))
+        expect(before <= kept <= after, f"the rows end at the target: {before} <= {kept} <= {after}")
+        expect(self.sql("SELECT n FROM invoices") == "1", "the dropped table is back")
+        self.sql(f"DELETE FROM steps WHERE s > {discarded}")    # The client's numbers continued after a gap.
+        expect(self.rows() == kept, "all earlier rows are restored")
+        self.wait_healthy()
+
+    def version(self) -> int:
+        return int(self.sql("SHOW server_version_num")) // 10000
+
+    def upgrade(self) -> None:
+        for node in self.world.lab.nodes:
+            node.run(["ln", "-sfn", str(NEW_VERSION), "/usr/pgsql-17"], check=True)
+        with self.writing() as writers:
+            self.follow("upgrade-database.md", "PostgreSQL")
+            writers.wait_more()
+        writers.expect_none_lost()
+        expect(self.version() == 17, "the new version serves")
+        self.wait_healthy()
+
+    def lose_and_rebuild(self, destroy: Callable[[], None]) -> None:
+        """`destroy` runs while there is no cluster, and leaves empty storage."""
+        with self.writing() as writers:
+            archived = writers.acknowledged[0]
+            self.holdfast("restore", "--to", "latest", "--into", "/srv/spare/x", "--dry-run")   # Archives the log.
+            for node in self.world.lab.nodes:
+                node.run("rm -rf /etc/holdfast/node* /etc/corosync/authkey /etc/corosync/*.conf /var/lib/holdfast/*", check=True)
+            for node in self.world.lab.nodes:
+                self.world.lab.power_off(node.name)
+        for node in self.world.lab.nodes:
+            self.world.lab.power_on(node.name)
+        self.shipped.mount()
+        destroy()
+        listed, = self.holdfast("backup", "--list", "--file", f"{FOLDER}/demo/cluster.yaml")["instances"]
+        expect(listed["from_ms"] < listed["to_ms"] and listed["verified_ok"], f"no cluster is needed: {listed}")
+        getattr(self.world, "form_cluster", self.cluster.init)()
+        self.follow("restore.md", "Rebuild a lost cluster")
+        self.wait_healthy()
+        expect(self.rows() >= archived, "every archived row is restored")
+        with self.writing() as writers:
+            self.holdfast("mark", "rebuilt")
+        writers.expect_none_lost()

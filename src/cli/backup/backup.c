@@ -1,0 +1,111 @@
+/* backup.c - holdfast backup: takes base backups, and lists the recoverable time ranges. */
+#include "cli/backup/backup.h"
+
+#include <unistd.h>
+
+#include "cli/backup/target_time.h"
+#include "cli/verbs.h"
+
+int hf_backup_take(struct hf_backup_cluster *cluster, const char *name, bool forced)
+{
+    json_auto_t *request = json_pack("{s:b}", "now", forced);
+    struct hf_backup_step step = {.word = "tidy", .instance = name, .request = request};
+    hf_backup_say(cluster, name, "taking a base backup");
+    int code = hf_backup_on_primary(cluster, step, NULL);
+    step.word = "flush";
+    return code == HF_EXIT_OK ? hf_backup_on_primary(cluster, step, NULL) : code;
+}
+
+static int back_up(struct hf_backup_cluster *cluster, const json_t *order, const char *name,
+                   struct hf_strbuf *out)
+{
+    const json_t *part = json_object_get(json_object_get(order, "archived"), name);
+    if (!part)
+        return hf_backup_fail(cluster->verb, "%s is not an instance with `ship` in cluster.yaml",
+                              name);
+    if (hf_json_is(part, "way", "commands") && hf_json_text(order, "unpack")[0])
+        return hf_backup_fail(
+            cluster->verb, "shipping.unpack is set, so use your backup tool to back up %s", name);
+    int code = hf_backup_open(cluster);
+    if (code != HF_EXIT_OK)
+        return code;
+    bool online = hf_json_is(hf_backup_primary(cluster, name), "phase", "online");
+    if (!online)
+        return hf_backup_fail(cluster->verb,
+                              "cannot back up %s, because it has no primary that is online", name);
+    bool dry_run = cluster->options->dry_run;
+    hf_strbuf_addf(out, "%s %s backed up to %s/%s\n", name, dry_run ? "would be" : "was",
+                   hf_json_text(order, "home"), name);
+    return dry_run ? HF_EXIT_OK : hf_backup_take(cluster, name, true);
+}
+
+static void show(const json_t *instance, struct hf_strbuf *out)
+{
+    const json_t *ranges = json_object_get(instance, "ranges");
+    hf_strbuf_addf(out, "%s\n  base backups: %d\n", hf_json_text(instance, "name"),
+                   (int)hf_json_int(instance, "bases"));
+    for (size_t n = 0; n < json_array_size(ranges); n++)
+        hf_strbuf_addf(out, "  recoverable:  %s to %s\n",
+                       hf_target_time_text(hf_json_int(json_array_get(ranges, n), "from_ms")).text,
+                       hf_target_time_text(hf_json_int(json_array_get(ranges, n), "to_ms")).text);
+    if (!json_array_size(ranges))
+        hf_strbuf_addf(out, "  recoverable:  %s\n",
+                       hf_json_is(instance, "way", "commands")
+                           ? "restore points only; see `holdfast marks`"
+                           : "nothing");
+    if (hf_json_int(instance, "verified_ms"))
+        hf_strbuf_addf(out, "  verified:     %s, %s\n",
+                       hf_target_time_text(hf_json_int(instance, "verified_ms")).text,
+                       hf_json_bool(instance, "verified_ok")
+                           ? "no damage found"
+                           : "files are damaged; see `holdfast status`");
+    else
+        hf_strbuf_add(out, "  verified:     never\n");
+}
+
+static int list(const char *verb, const json_t *order, const char *name, json_t *instances,
+                struct hf_strbuf *out)
+{
+    struct hf_ship ship;
+    hf_ship_init(&ship, order);
+    json_t *instance = hf_range_list(&ship, name);
+    if (!instance)
+        return hf_backup_fail(verb, "%s", ship.error.text);
+    show(instance, out);
+    (void)json_array_append_new(instances, instance);
+    return HF_EXIT_OK;
+}
+
+int verb_backup(int argc, char **argv)
+{
+    struct hf_options options;
+    json_auto_t *order = NULL;
+    int code = hf_options_parse(
+        argc, argv, HF_OPTION_JSON | HF_OPTION_DRY_RUN | HF_OPTION_LIST | HF_OPTION_FILE, 0, 1, "",
+        &options);
+    if (code == HF_EXIT_OK && options.file && !options.list)
+        code = hf_answer_usage(argv[0], "--file requires --list");
+    if (code == HF_EXIT_OK)
+        code = hf_backup_need_root(argv[0]);
+    if (code == HF_EXIT_OK)
+        code = hf_backup_cluster_order(argv[0], options.file, &order);
+    if (code != HF_EXIT_OK)
+        return code;
+    struct hf_backup_cluster HF_BACKUP_CLEANUP cluster = {.verb = argv[0], .options = &options};
+    struct hf_strbuf HF_STRBUF_CLEANUP out;
+    hf_strbuf_init(&out);
+    json_auto_t *names = options.argument_count
+                             ? json_pack("[o]", hf_ship_string(options.arguments[0]))
+                             : hf_backup_names(order);
+    json_auto_t *report = json_pack("{s:[]}", "instances");
+    if (!json_array_size(names))
+        return hf_backup_fail(argv[0], "no instance has backups; set `ship` in cluster.yaml");
+    for (size_t n = 0; n < json_array_size(names); n++) { /* one failure must not stop the others */
+        const char *name = json_string_value(json_array_get(names, n));
+        int own = options.list ? HF_EXIT_OK : back_up(&cluster, order, name, &out);
+        if (own == HF_EXIT_OK)
+            own = list(argv[0], order, name, json_object_get(report, "instances"), &out);
+        code = code == HF_EXIT_OK ? own : code;
+    }
+    return code == HF_EXIT_OK ? hf_backup_print(&options, !options.list, report, &out) : code;
+}

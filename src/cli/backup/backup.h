@@ -1,0 +1,77 @@
+/*
+ * backup.h - shared by `holdfast backup`, `restore`, `upgrade` and `marks`.
+ *
+ * Functions that return int return an exit code, and have reported any failure.
+ */
+#ifndef HF_CLI_BACKUP_BACKUP_H
+#define HF_CLI_BACKUP_BACKUP_H
+
+#include "cli/answer.h"
+#include "cli/options.h"
+#include "core/spec.h"
+#include "ship/jobs.h"
+
+/* ---- common.c ---- */
+
+/* The job description from a configuration file, or from the cluster if file is NULL. */
+int hf_backup_cluster_order(const char *verb, const char *file, json_t **ret);
+json_t *hf_backup_names(const json_t *order); /* of the archived instances */
+int hf_backup_need_root(const char *verb);
+__attribute__((format(printf, 2, 3))) int hf_backup_fail(const char *verb, const char *format, ...);
+int hf_backup_print(const struct hf_options *options, bool changes, json_t *data,
+                    const struct hf_strbuf *text);
+
+/* ---- cluster.c ---- */
+
+/* A command's view of the cluster. */
+struct hf_backup_cluster {
+    const char *verb;
+    const struct hf_options *options;
+    struct hf_spec *spec;
+    json_t *status;
+    json_int_t job; /* the ID of the running job, or 0 */
+};
+
+#define HF_BACKUP_CLEANUP __attribute__((cleanup(hf_backup_close)))
+int hf_backup_open(struct hf_backup_cluster *cluster); /* may be repeated */
+void hf_backup_close(struct hf_backup_cluster *cluster);
+void hf_backup_say(const struct hf_backup_cluster *cluster, const char *name, const char *step);
+
+/* Sleeps briefly, renews the running job's lease and reads the status again. */
+int hf_backup_refresh(struct hf_backup_cluster *cluster);
+
+/* The status of an instance or member, and of its current primary; NULL if there is none. Both are
+ * valid until the next refresh. */
+json_t *hf_backup_status(const struct hf_backup_cluster *cluster, const char *name);
+json_t *hf_backup_primary(const struct hf_backup_cluster *cluster, const char *name);
+
+/* A job of holdfast-ship (daemon/modules/backup_jobs). */
+struct hf_backup_step {
+    const char *word, *instance, *member;
+    json_t *nodes, *request;
+    bool quiet; /* a failure is not reported */
+};
+
+/* Starts a job and waits until the output of all nodes has the field `until`. ret may be NULL. */
+int hf_backup_start(struct hf_backup_cluster *cluster, const struct hf_backup_step *step,
+                    const char *until, json_t *ret);
+/* Returns each node's latest output, or NULL. */
+json_t *hf_backup_poll(const struct hf_backup_cluster *cluster);
+void hf_backup_cancel(struct hf_backup_cluster *cluster);
+
+/* Runs a job to its end on the instance's primary, which must be online. */
+int hf_backup_on_primary(struct hf_backup_cluster *cluster, struct hf_backup_step step,
+                         json_t *ret);
+
+/* ---- backup.c ---- */
+
+/* Takes a base backup and archives the current log. Unless forced, a recent backup is enough. */
+int hf_backup_take(struct hf_backup_cluster *cluster, const char *name, bool forced);
+
+/* ---- replace.c ---- */
+
+/* Replaces the data of instances and prints the report. Each element of report.instances has a
+ * "name", a "request" for ship/replace.c and a "summary" for the user. */
+int hf_backup_replace(struct hf_backup_cluster *cluster, json_t *report);
+
+#endif

@@ -1,0 +1,9 @@
+cli_sources += files(
+  'backup.c',
+  'cluster.c',
+  'common.c',
+  'replace.c',
+  'restore.c',
+  'target_time.c',
+  'upgrade.c',
+)

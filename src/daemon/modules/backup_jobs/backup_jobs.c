@@ -1,0 +1,205 @@
+/*
+ * backup_jobs.c - runs the steps of `holdfast backup`, `restore` and `upgrade` on other nodes.
+ *
+ * The text of the command backup-job is a JSON object with an "id", which is sent to all nodes.
+ * With "job", "member", "nodes" and "request", it starts holdfast-ship on those nodes. With
+ * "cancel" it ends the job. Otherwise it renews the job's lease. The answer has each node's output
+ * so far. A job whose command was interrupted is killed when its lease expires.
+ */
+#include "daemon/modules/backup_jobs/internal.h"
+#include "daemon/words/orders.h"
+#include "daemon/words/reply.h"
+
+#define JOBS 16U
+#define LEASE_MS 40000U
+#define ATTENDED_MS 3000U
+#define TEXT_MAX 8192U
+
+struct job {
+    struct hf_host *host;
+    struct hf_task *task;
+    json_t *start;   /* the message; NULL = a free slot */
+    json_t *outputs; /* by node */
+    uint64_t renewed_ms;
+    bool done;
+};
+
+struct backup_jobs {
+    struct hf_host *host;
+    struct job jobs[JOBS];
+    struct hf_saved_configuration configuration;
+};
+
+static struct job *find(struct hf_host *host, int64_t id)
+{
+    struct backup_jobs *all = HF_STATE(host, backup_jobs);
+    for (struct job *job = all->jobs; job < all->jobs + JOBS; job++)
+        if (hf_json_int(job->start, "id") == id)
+            return job;
+    return NULL;
+}
+
+static void release(struct job *job)
+{
+    hf_task_cancel(&job->task);
+    json_decref(job->start);
+    json_decref(job->outputs);
+    *job = (struct job){0};
+}
+
+static void on_line(void *user, json_t *line)
+{
+    struct job *job = user;
+    if (job->done)
+        return;
+    job->done = hf_json_bool(line, "done");
+    (void)hf_message_send(job->host, &hf_backup_jobs_module,
+                          json_pack("{s:O, s:s, s:O}", "id", json_object_get(job->start, "id"),
+                                    "node", job->host->node.name, "output", line));
+    if (job->done && json_object_get(line, "previous"))
+        hf_log("%s: data replaced; the previous data is in %s", hf_json_text(job->start, "member"),
+               hf_json_text(line, "previous"));
+    if (job->done && hf_json_is(job->start, "job", "tidy"))
+        (void)hf_message_send(
+            job->host, &hf_backups_module,
+            json_pack("{s:s, s:s}", "tell", "backup", "of", hf_json_text(job->start, "instance")));
+}
+
+static void fail(struct job *job, const char *text, bool busy)
+{
+    json_auto_t *line = json_pack("{s:s, s:b, s:b}", "fault", text, "busy", busy, "done", true);
+    on_line(job, line);
+}
+
+static void on_done(void *user, int status, const char *output)
+{
+    (void)status;
+    (void)output;
+    fail(user, "holdfast-ship was killed, or the instance was stopped during the job", false);
+}
+
+/* Whether another command is replacing this data. An abandoned job gives way to a new one. */
+static bool is_busy(const struct job *job)
+{
+    struct backup_jobs *all = HF_STATE(job->host, backup_jobs);
+    for (struct job *other = all->jobs; other < all->jobs + JOBS; other++) {
+        if (other == job || !hf_json_is(other->start, "job", "replace") ||
+            !hf_json_is(other->start, "member", hf_json_text(job->start, "member")))
+            continue;
+        if (job->renewed_ms < other->renewed_ms + ATTENDED_MS)
+            return true;
+        if (hf_json_is(job->start, "job", "replace"))
+            release(other);
+    }
+    return false;
+}
+
+static void run(struct job *job)
+{
+    const struct hf_state *state = hf_core_state(job->host->core);
+    const char *word = hf_json_text(job->start, "job");
+    uint16_t member = hf_spec_find_instance(&state->spec, hf_json_text(job->start, "member"));
+    json_auto_t *known = json_pack("[s, s, s, s, s, s]", "tidy", "flush", "installed", "check",
+                                   "replace", "analyze");
+    if (member == HF_INSTANCE_NONE || !hf_json_contains(known, word)) {
+        fail(job, "the instance or the job is unknown", false);
+        return;
+    }
+    if (is_busy(job)) {
+        fail(job, "a restore or upgrade of this instance is running; wait until it has ended",
+             true);
+        return;
+    }
+    json_t *input = hf_order_instance(state, hf_copy_root(state, member), member,
+                                      hf_host_program(HF_BACKUP_PROGRAM));
+    (void)json_object_update_new(input,
+                                 json_pack("{s:o, s:O?}", "cluster", hf_order_cluster(&state->spec),
+                                           "request", json_object_get(job->start, "request")));
+    const struct hf_task_options options = {.argv = HF_ARGV(HF_BACKUP_PROGRAM, word),
+                                            .input = input,
+                                            .line = on_line,
+                                            .done = on_done,
+                                            .user = job};
+    json_auto_t *started = json_object();
+    on_line(job, started);
+    hf_host_run(job->host, &job->task, &options);
+}
+
+static void on_message(struct hf_host *host, unsigned node, json_t *message)
+{
+    (void)node;
+    struct job *job = find(host, hf_json_int(message, "id"));
+    json_t *output = json_object_get(message, "output");
+    if (!job) {
+        job = json_object_get(message, "job") ? find(host, 0) : NULL;
+        if (!job)
+            return;
+        *job = (struct job){.host = host,
+                            .start = json_incref(message),
+                            .outputs = json_object(),
+                            .renewed_ms = hf_host_now_ms(host)};
+        if (hf_json_contains(json_object_get(message, "nodes"), host->node.name))
+            run(job);
+    } else if (output) {
+        (void)json_object_set(job->outputs, hf_json_text(message, "node"), output);
+    } else if (hf_json_bool(message, "cancel")) {
+        release(job);
+    } else {
+        job->renewed_ms = hf_host_now_ms(host);
+    }
+}
+
+/* A daemon that restarts has lost its jobs. */
+static void on_members(struct hf_host *host)
+{
+    struct backup_jobs *all = HF_STATE(host, backup_jobs);
+    for (struct job *job = all->jobs; job < all->jobs + JOBS; job++)
+        for (unsigned n = 0; job->start && n < HF_NODES_MAX; n++)
+            if (!(host->members >> n & 1))
+                (void)json_object_del(job->outputs, hf_core_state(host->core)->spec.nodes[n].name);
+}
+
+static void on_command(struct hf_host *host, uint64_t connection,
+                       const struct hf_control_request *request)
+{
+    json_auto_t *message =
+        request->text_length < TEXT_MAX ? json_loads(request->text, 0, NULL) : NULL;
+    const struct job *job = find(host, hf_json_int(message, "id"));
+    json_t *answer = NULL;
+    if (!hf_json_int(message, "id"))
+        answer = hf_control_error("bad-request", "text must be a JSON object with an id", NULL);
+    else if (json_object_get(message, "job") && !find(host, 0))
+        answer = hf_control_error("busy", "too many backup jobs are running", "Try again later.");
+    else if (!hf_message_send(host, &hf_backup_jobs_module, json_incref(message)))
+        answer = hf_control_error("no-quorum", "this node is not connected to the cluster", NULL);
+    else
+        answer = hf_control_ok(job ? json_copy(job->outputs) : json_object());
+    hf_host_answer(host, connection, answer);
+}
+
+static void on_tick(struct hf_host *host)
+{
+    struct backup_jobs *all = HF_STATE(host, backup_jobs);
+    for (struct job *job = all->jobs; job < all->jobs + JOBS; job++)
+        if (job->start && hf_host_now_ms(host) > job->renewed_ms + LEASE_MS)
+            release(job);
+    hf_saved_configuration_tick(host, &all->configuration);
+}
+
+static void on_close(struct hf_host *host)
+{
+    struct backup_jobs *all = HF_STATE(host, backup_jobs);
+    for (struct job *job = all->jobs; job < all->jobs + JOBS; job++)
+        release(job);
+}
+
+const struct hf_module hf_backup_jobs_module = {
+    .size = sizeof(struct backup_jobs),
+    .close = on_close,
+    .tick = on_tick,
+    .members = on_members,
+    .tag = "HFBJ",
+    .message = on_message,
+    .commands = HF_COMMAND(BACKUP_JOB),
+    .command = on_command,
+};

@@ -1,0 +1,1 @@
+module_sources += files('backup_jobs.c', 'configuration.c')

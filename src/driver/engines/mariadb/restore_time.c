@@ -1,0 +1,68 @@
+/* restore_time.c - finds the binary log position of a point in time in the archive. */
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/theirs.h"
+#include "driver/engines/mariadb/shipper.h"
+
+#define FIRST_EVENT 4
+#define GTID_EVENT 162 /* begins a transaction, and has the time of its last statement */
+
+struct __attribute__((packed)) event {
+    uint32_t time_s;
+    uint8_t type;
+    uint32_t server, length;
+};
+
+void hf_mariadb_extend(struct hf_ship *ship, const json_t *names, json_t *point)
+{
+    (void)ship;
+    for (size_t n = 0; n < json_array_size(names); n++) {
+        const char *name = json_string_value(json_array_get(names, n));
+        if (strtoull(name, NULL, 10) == hf_json_uint(point, "line") &&
+            hf_mariadb_file_number(name) > hf_mariadb_file_number(hf_json_text(point, "file")))
+            hf_ship_set_text(point, "file", name);
+    }
+}
+
+/* The log has whole seconds, so all transactions in the target's second are left out. */
+static bool scan_file(int fd, uint64_t time_ms, off_t *offset, json_t *point)
+{
+    struct event event;
+    off_t size = lseek(fd, 0, SEEK_END);
+    while (pread(fd, &event, sizeof(event), *offset) == (ssize_t)sizeof(event) &&
+           event.length >= sizeof(event) && *offset + event.length <= size) {
+        if (event.type == GTID_EVENT && event.time_s >= time_ms / 1000)
+            return true;
+        if (event.type == GTID_EVENT)
+            hf_ship_set_number(point, "commit_ms", event.time_s * UINT64_C(1000));
+        *offset += event.length;
+    }
+    return false;
+}
+
+int hf_mariadb_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point)
+{
+    uint64_t start = hf_json_uint(point, "position");
+    unsigned last = hf_mariadb_file_number(hf_json_text(point, "file"));
+    off_t offset = (off_t)(start & ((UINT64_C(1) << HF_MARIADB_OFFSET_BITS) - 1));
+    bool found = false;
+    for (unsigned n = (unsigned)(start >> HF_MARIADB_OFFSET_BITS); !found && n <= last; n++) {
+        struct hf_ship_path name =
+            hf_ship_path(HF_MARIADB_SHIPPED, (unsigned)hf_json_int(point, "line"), n);
+        struct hf_ship_path path = hf_ship_path("%s/log/%s", ship->home, name.text);
+        int fd = hf_theirs_open(ship->user, path.text, O_RDONLY, 0);
+        if (fd < 0)
+            return hf_ship_fail(ship, "cannot open binary log %s: %s", path.text, strerror(errno));
+        found = scan_file(fd, time_ms, &offset, point);
+        (void)close(fd);
+        hf_ship_set_text(point, "file", name.text);
+        hf_ship_set_text(point, "at", hf_ship_path("%s:%lld", name.text, (long long)offset).text);
+        hf_ship_set_number(point, "position",
+                           (uint64_t)n << HF_MARIADB_OFFSET_BITS | (uint64_t)offset);
+        offset = FIRST_EVENT;
+    }
+    return found;
+}

@@ -1,0 +1,126 @@
+"""In-place restores, major upgrades and the loss of the cluster, on shared disks."""
+
+from differential.pair import Pair
+from support.life_cycle import COMMAND_S, NEW_VERSION, NODE, LifeCycle, next_second
+from support.marks import FOLDER, LEFT, ORDERS, SERVED_S, Shipped, refused
+from support.world import expect, wait_until
+
+CLUSTER = "native"
+USAGE, NOT_CONFIRMED = 2, 10
+
+
+def _live(world, instance):
+    pair = Pair(world, instance)
+    life = LifeCycle(world, pair.archive, instance)
+
+    def destroy():
+        for lun in pair.disks.values():
+            world.in_node(NODE, ["mkfs.ext4", "-qF", world.lab.device(lun)])
+    life.switch_over()
+    life.drop_and_restore()
+    if instance.kind == "postgresql":
+        life.upgrade()
+    life.switch_over()
+    life.holdfast("backup")
+    life.lose_and_rebuild(destroy)
+
+
+def test_life_cycle_postgresql(world):
+    _live(world, LEFT)
+
+
+def test_life_cycle_mariadb(world):
+    _live(world, ORDERS)
+
+
+def _single(world, instance, engine=""):
+    shipped = Shipped(world, instance)
+    shipped.mount()
+    world.cluster.apply(shipped.yaml(f"shipping: {{folder: {FOLDER}}}").replace("engine: {", "engine: {" + engine))
+    life = LifeCycle(world, shipped, instance)
+    life.wait_healthy()
+    return life
+
+
+def _commit(life, row):
+    life.sql(f"INSERT INTO steps VALUES (0, {row})")
+    return next_second()
+
+
+def _interrupt(life, command, path):
+    """Kills the command as soon as the path exists on the owner, which is no longer serving."""
+    pid = life.world.in_node(NODE, f"setsid holdfast {command} --yes >/dev/null 2>&1 & echo $!").out.strip()
+    wait_until(lambda: life.members()[0]["phase"] != "online" and
+               life.world.in_node(life.instance.owners[:3], f"ls -d {path}", check=False).rc == 0,
+               COMMAND_S, f"{path} exists")
+    life.world.in_node(NODE, f"kill -KILL {pid}")
+
+
+def _restore_repeatedly(world, instance):
+    life = _single(world, instance)
+    first, second, third = (_commit(life, row) for row in (1, 2, 3))
+    command = ("restore", "--in-place", "--to")
+    refused(world, "14:03", *command, "14:03", code=USAGE)
+    refused(world, "2999", *command, "2999-01-01 00:00Z", code=USAGE)
+    refused(world, life.name, *command, "2001-01-01 00:00Z", "--yes")
+    refused(world, "--yes", *command, second, code=NOT_CONFIRMED)
+    expect(not life.holdfast(*command, second, "--dry-run")["changed"] and life.rows() == 3, "nothing has changed")
+
+    _interrupt(life, f"restore --in-place --to '{second}'", f"/srv/{life.name}/data.*/data")
+    for target, rows in ((second, 2), (first, 1), (third, 3), ("latest", 3)):
+        report = life.restore(target)
+        expect(life.rows() == rows, f"{target} has {rows} rows: {report}")
+        world.in_node(report["node"], f"rm -r /srv/{life.name}/data.before-*")
+    listed, = life.holdfast("backup", "--list")["instances"]
+    expect(len(listed["ranges"]) >= 5, f"each restore begins a range: {listed}")
+
+
+def test_restore_repeatedly_postgresql(world):
+    _restore_repeatedly(world, LEFT)
+
+
+def test_restore_repeatedly_mariadb(world):
+    _restore_repeatedly(world, ORDERS)
+
+
+def test_restore_follows_a_promotion(world):
+    """PostgreSQL needs no base backup of the new timeline."""
+    life = LifeCycle(world, Pair(world, LEFT).archive, LEFT)
+    life.wait_healthy()
+    (life.shipped.home / "left/base").chmod(0o500)
+    before = _commit(life, 1)
+    world.cluster.run(NODE, "promote", "left-copy", timeout=SERVED_S)
+    after = _commit(life, 2)
+    _commit(life, 3)
+    for target, rows in ((before, "1"), (after, "2"), ("latest", "3")):
+        report, = life.shipped.restore(target)["instances"]
+        expect(report["answers"][0]["rows"] == [["0", rows, rows]], f"{target} has {rows} rows: {report}")
+
+
+def test_major_upgrade_and_back(world):
+    life = _single(world, LEFT, "version: 15, ")
+    command = ("upgrade", "left", "--to", "17", "--bindir", f"{NEW_VERSION}/bin", "--yes")
+    refused(world, "99", "upgrade", "left", "--to", "99")
+    refused(world, "before-upgrade", "upgrade", "left", "--rollback")
+    life.sql("CREATE TABLE obstacle (p regproc)")
+    generation = life.members()[0]["generation"]
+    refused(world, "tables_using_reg.txt", *command)
+    expect(life.members()[0]["generation"] == generation, "a failed check causes no restart")
+    life.sql("DROP TABLE obstacle")
+    life.sql("ALTER SYSTEM SET work_mem = '7MB'")
+    _commit(life, 1)
+
+    _interrupt(life, " ".join(command), "/srv/left/data.holdfast-new/data/pg_upgrade_output.d")
+    expect(life.holdfast(*command)["changed"] and life.version() == 17, "the repeated upgrade succeeds")
+    expect(life.sql("SHOW work_mem") == "7MB", "the settings are kept")
+    expect(not life.holdfast(*command)["changed"], "a third run changes nothing")
+    upgraded = _commit(life, 2)
+
+    life.follow("upgrade-database.md", "Roll back a PostgreSQL upgrade")
+    expect((life.version(), life.rows()) == (15, 1), "the old version serves the old data")
+    expect(not life.holdfast("upgrade", "left", "--rollback")["changed"], "a second rollback changes nothing")
+    life.wait_healthy()
+    rolled_back = next_second()
+    for target, expected in ((upgraded, (17, 2)), (rolled_back, (15, 1))):
+        life.restore(target)
+        expect((life.version(), life.rows()) == expected, f"a restore selects the version of its data: {expected}")

@@ -1,0 +1,59 @@
+/* The times that `holdfast restore --to` accepts, in a zone with daylight saving. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <stdlib.h>
+
+#include "base/child.h"
+#include "cli/backup/target_time.h"
+
+#define NOON_MS INT64_C(1767268800000) /* 2026-01-01 12:00 UTC */
+
+static int64_t parsed(const char *text)
+{
+    int64_t time_ms = 0;
+    const char *problem = hf_target_time_parse(text, &time_ms);
+    if (problem)
+        fail_msg("%s: %s", text, problem);
+    return time_ms;
+}
+
+static void spellings_agree(void **state)
+{
+    (void)state;
+    for (const char *const *text =
+             HF_ARGV("2026-01-01 13:00", "2026-01-01T12:00:00Z", " 2026-01-01t12:00z\r\n",
+                     "2026-01-01  12:00:00 utc", "2026-01-01 17:30:00+05:30",
+                     "2026-01-01 07:00:00.000 -0500", "2026-01-01 13:00:00+01");
+         *text; text++)
+        assert_int_equal(parsed(*text), NOON_MS);
+    assert_int_equal(parsed("2026-01-01 12:00:00.123456+00"), NOON_MS + 123);
+    assert_int_equal(parsed(hf_target_time_text(NOON_MS + 7).text), NOON_MS + 7);
+    assert_int_equal(parsed("2026-10-25 01:59"), parsed("2026-10-25 01:59+02"));
+    assert_int_equal(parsed("2026-10-25 03:00"), parsed("2026-10-25 03:00+01"));
+}
+
+static void doubtful_times_are_refused(void **state)
+{
+    int64_t time_ms = 0;
+    (void)state;
+    for (const char *const *text =
+             HF_ARGV("2026-10-25 02:30", "2026-03-29 02:30", "14:03", "2026-01-01",
+                     "01/02/2026 12:00", "26-01-02 12:00", "2026-01-01 12:00 CST",
+                     "2026-01-01 12:00 UTC+1", "2026-01-01 02:00 pm", "2026-02-30 12:00",
+                     "2026-01-01 25:00", "2026-01-01 12:75", "2026-01-01 12:00+99", "");
+         *text; text++)
+        if (!hf_target_time_parse(*text, &time_ms))
+            fail_msg("'%s' was accepted", *text);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(spellings_agree),
+                                       cmocka_unit_test(doubtful_times_are_refused)};
+    (void)setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
