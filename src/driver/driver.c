@@ -20,8 +20,8 @@
 #include "driver/disk/stamp.h"
 #include "driver/disk/storage.h"
 #include "driver/engines/kind.h"
+#include "driver/engines/server/hold.h"
 #include "driver/process/process.h"
-#include "driver/ship/hold.h"
 
 #define DEADLINE_DEFAULT_MS 60000u
 

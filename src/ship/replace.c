@@ -1,9 +1,9 @@
 /*
  * replace.c - replaces a primary's data directory with a restored, upgraded or earlier one.
  *
- * The job pauses the instance's next start (driver/ship/hold.h). The engine's user builds the new
- * data in DATA.holdfast-new/data. Root renames that directory to DATA.before-ACTION-TIME, and then
- * exchanges its data with DATA. Only DATA.holdfast-new is ever deleted, and it never holds
+ * The job pauses the instance's next start (driver/engines/server/hold.h). The engine's user builds
+ * the new data in DATA.holdfast-new/data. Root renames that directory to DATA.before-ACTION-TIME,
+ * and then exchanges its data with DATA. Only DATA.holdfast-new is ever deleted, and it never holds
  * production data, so the job can be killed at any moment.
  */
 #include <fcntl.h>
@@ -25,7 +25,7 @@
 #include "driver/disk/folder.h"
 #include "driver/disk/stamp.h"
 #include "driver/engines/server/copy.h"
-#include "driver/ship/hold.h"
+#include "driver/engines/server/hold.h"
 #include "ship/jobs.h"
 
 #define SPARE_BYTES (UINT64_C(128) << 20)

@@ -2,16 +2,19 @@
 
 from differential.pair import Pair
 from support.life_cycle import COMMAND_S, NEW_VERSION, NODE, LifeCycle, next_second
-from support.marks import FOLDER, LEFT, ORDERS, SERVED_S, Shipped, refused
+from support.marks import FOLDER, LEFT, ORDERS, SERVED_S, TABLE, Shipped, refused
 from support.world import expect, wait_until
 
 CLUSTER = "native"
 USAGE, NOT_CONFIRMED = 2, 10
+# The fixture is made in single-user mode, so its OIDs are in a range that pg_upgrade cannot preserve.
+RECREATE = f"DROP TABLE steps; {TABLE}"
 
 
 def _live(world, instance):
     pair = Pair(world, instance)
     life = LifeCycle(world, pair.archive, instance)
+    life.sql(RECREATE)
 
     def destroy():
         for lun in pair.disks.values():
@@ -99,6 +102,7 @@ def test_restore_follows_a_promotion(world):
 
 def test_major_upgrade_and_back(world):
     life = _single(world, LEFT, "version: 15, ")
+    life.sql(RECREATE)
     command = ("upgrade", "left", "--to", "17", "--bindir", f"{NEW_VERSION}/bin", "--yes")
     refused(world, "99", "upgrade", "left", "--to", "99")
     refused(world, "before-upgrade", "upgrade", "left", "--rollback")

@@ -7,6 +7,7 @@
  * so far. A job whose command was interrupted is killed when its lease expires.
  */
 #include "daemon/modules/backup_jobs/internal.h"
+#include "daemon/modules/backups/backups.h"
 #include "daemon/words/orders.h"
 #include "daemon/words/reply.h"
 
@@ -60,9 +61,7 @@ static void on_line(void *user, json_t *line)
         hf_log("%s: data replaced; the previous data is in %s", hf_json_text(job->start, "member"),
                hf_json_text(line, "previous"));
     if (job->done && hf_json_is(job->start, "job", "tidy"))
-        (void)hf_message_send(
-            job->host, &hf_backups_module,
-            json_pack("{s:s, s:s}", "tell", "backup", "of", hf_json_text(job->start, "instance")));
+        hf_backups_refresh(job->host, hf_json_text(job->start, "instance"));
 }
 
 static void fail(struct job *job, const char *text, bool busy)

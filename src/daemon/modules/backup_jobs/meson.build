@@ -1,1 +1,4 @@
-module_sources += files('backup_jobs.c', 'configuration.c')
+module_sources += files(
+  'backup_jobs.c',
+  'configuration.c',
+)

@@ -6,6 +6,8 @@
  * their state in the archive or on the instance's disk, so they can restart on any node. Hung
  * storage blocks only its job and is reported as a failure.
  */
+#include "daemon/modules/backups/backups.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -279,6 +281,14 @@ static void update_archiver(struct hf_host *host, uint16_t i)
         run_archiver(host, i, *archiver);
 }
 
+void hf_backups_refresh(struct hf_host *host, const char *name)
+{
+    struct backups *backups = HF_STATE(host, backups);
+    uint16_t i = hf_spec_find_instance(&hf_core_state(host->core)->spec, name);
+    if (i != HF_INSTANCE_NONE && backups->archiver[i])
+        backups->archiver[i]->tidy.due_ms = 0;
+}
+
 static void update_backlog(struct hf_host *host, uint16_t i)
 {
     struct backups *backups = HF_STATE(host, backups);
@@ -363,11 +373,6 @@ static void receive(struct hf_host *host, unsigned node, json_t *message)
     char key[2 * HF_NAME_MAX];
     (void)snprintf(key, sizeof(key), "%.30s %.63s", hf_json_text(message, "tell"),
                    hf_json_text(message, "of"));
-    uint16_t i =
-        hf_spec_find_instance(&hf_core_state(host->core)->spec, hf_json_text(message, "of"));
-    if (backups && hf_json_is(message, "tell", "backup") && i != HF_INSTANCE_NONE &&
-        backups->archiver[i])
-        backups->archiver[i]->tidy.due_ms = 0; /* to report the result of `holdfast backup` */
     if (backups && json_object_get(message, "tell"))
         (void)json_object_set(backups->results, key, json_object_get(message, "said"));
     else if (backups)

@@ -1,5 +1,5 @@
 /* hold.c - both ends of the socket that pauses a start. */
-#include "driver/ship/hold.h"
+#include "driver/engines/server/hold.h"
 
 #include <errno.h>
 #include <sys/socket.h>

@@ -4,8 +4,8 @@
  * The job listens on a socket. A start connects to it after the disks are reserved and mounted, and
  * waits until the job has exited. The job therefore has the same fencing as a database server.
  */
-#ifndef HF_DRIVER_SHIP_HOLD_H
-#define HF_DRIVER_SHIP_HOLD_H
+#ifndef HF_DRIVER_SERVER_HOLD_H
+#define HF_DRIVER_SERVER_HOLD_H
 
 #include "driver/driver.h"
 
