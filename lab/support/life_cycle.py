@@ -22,6 +22,7 @@ NODE = "db3"
 COMMAND_S = 600
 REST_S = 0.2
 NEW_VERSION = Path("/var/cache/holdfast-engines/postgresql-17")
+NODE_STATE = "/etc/holdfast/node* /etc/corosync/authkey /etc/corosync/*.conf /var/lib/holdfast/*"
 EXAMPLE_TIME = "2026-12-28 14:03:07+01"
 
 
@@ -134,7 +135,7 @@ class LifeCycle:
             archived = writers.acknowledged[0]
             self.holdfast("restore", "--to", "latest", "--into", "/srv/spare/x", "--dry-run")   # Archives the log.
             for node in self.world.lab.nodes:
-                node.run("rm -rf /etc/holdfast/node* /etc/corosync/authkey /etc/corosync/*.conf /var/lib/holdfast/*", check=True)
+                node.run(f"rm -rf {NODE_STATE}", check=True)
             for node in self.world.lab.nodes:
                 self.world.lab.power_off(node.name)
         for node in self.world.lab.nodes:

@@ -101,8 +101,11 @@ static int build_restored(struct replacement *job)
         return r;
     if (!job->ship->by_commands)
         job->shipper->archive_rest(job->ship);
-    if (hf_restore_into(&cluster, job->work.text, job->result) < 0)
+    if (hf_restore_into(&cluster, job->work.text, job->result) < 0) {
+        /* The disk may be full, and the previous data is about to start again. */
+        (void)hf_ship_remove(hf_ship_path("%s/data", job->work.text).text);
         return hf_ship_fail(job->ship, "%s", cluster.error.text);
+    }
     (void)unlink(hf_ship_path("%s/data/" HF_STAMP_FILE, job->work.text).text);
     (void)unlink(hf_ship_path("%s/data/" HF_COPY_NOTE, job->work.text).text);
     if (configured_version(job) == version_in(job, hf_ship_path("%s/data", job->work.text).text))

@@ -150,9 +150,10 @@ static int configure(struct hf_backup_cluster *cluster, const char *name, const 
     hf_strbuf_init(&text);
     int code = hf_backup_open(cluster);
     const struct hf_instance_spec *root = spec_of(cluster, name);
-    bool moves =
-        root && json_object_get(wanted, "bindir") && strcmp(root->engine.bindir, bindir) != 0;
-    for (unsigned i = 0; code == HF_EXIT_OK && version && i < HF_INSTANCES_MAX; i++) {
+    if (code != HF_EXIT_OK || !root)
+        return code;
+    bool moves = json_object_get(wanted, "bindir") && strcmp(root->engine.bindir, bindir) != 0;
+    for (unsigned i = 0; version && i < HF_INSTANCES_MAX; i++) {
         struct hf_engine_spec *engine = &cluster->spec->instances[i].engine;
         if (!belongs_to(cluster, &cluster->spec->instances[i], name))
             continue;

@@ -232,6 +232,9 @@ void hf_show_restore(const json_t *report, struct hf_strbuf *out)
     EACH(one, json_object_get(report, "instances"))
     {
         show_restored(one, out);
+        if (hf_json_int(one, "last_commit_ms"))
+            hf_strbuf_addf(out, "  last commit: %s\n",
+                           hf_time_stamp(hf_json_int(one, "last_commit_ms")).text);
     }
     show_left_out(report, out);
 }

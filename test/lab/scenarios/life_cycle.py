@@ -102,7 +102,6 @@ def test_restore_follows_a_promotion(world):
 
 def test_major_upgrade_and_back(world):
     life = _single(world, LEFT, "version: 15, ")
-    life.sql(RECREATE)
     command = ("upgrade", "left", "--to", "17", "--bindir", f"{NEW_VERSION}/bin", "--yes")
     refused(world, "99", "upgrade", "left", "--to", "99")
     refused(world, "before-upgrade", "upgrade", "left", "--rollback")
@@ -111,6 +110,9 @@ def test_major_upgrade_and_back(world):
     refused(world, "tables_using_reg.txt", *command)
     expect(life.members()[0]["generation"] == generation, "a failed check causes no restart")
     life.sql("DROP TABLE obstacle")
+    refused(world, "pg_type_oid_index", *command)       # pg_upgrade --check does not notice the fixture's OIDs.
+    expect(life.version() == 15, "the old version serves again after a failed conversion")
+    life.sql(RECREATE)
     life.sql("ALTER SYSTEM SET work_mem = '7MB'")
     _commit(life, 1)
 

@@ -10,9 +10,17 @@ from .replicated_mariadb import ACCOUNT, MORE
 CLUSTER = "replicated"
 
 
+def _empty_directories(world, kind):
+    for node in world.lab.nodes:
+        node.run(f"rm -rf {DATA} {DATA}.*", check=True)
+        if kind == "mariadb":       # The parent directory belongs to postgres.
+            node.run(f"install -d -o mysql -g mysql {DATA}", check=True)
+
+
 def _begin(world, kind):
     instance, shipped = Instance("orders", kind, 1, "db1, db2"), Shipped(world)
     shipped.mount()
+    _empty_directories(world, kind)
     owners = MORE if kind == "mariadb" else ""
     orders = Replicated(world, instance.address, f"{owners}    ship: folder\nshipping: {{folder: {FOLDER}}}\n")
     if kind == "postgresql":
@@ -28,16 +36,13 @@ def _begin(world, kind):
 
 
 def _live(life):
-    def destroy():
-        for node in life.world.lab.nodes:
-            node.run(f"rm -rf {DATA} {DATA}.*", check=True)
     life.switch_over()
     life.drop_and_restore()
     if life.instance.kind == "postgresql":
         life.upgrade()
     life.switch_over()
     life.holdfast("backup")
-    life.lose_and_rebuild(destroy)
+    life.lose_and_rebuild(lambda: _empty_directories(life.world, life.instance.kind))
 
 
 def test_life_cycle_replicated_postgresql(world):

@@ -150,5 +150,8 @@ int hf_postgresql_upgrade(struct hf_ship *ship, const json_t *request, bool chec
         hf_ship_add(argv, "--check");
         hf_ship_add(argv, "--old-port=%u", (unsigned)hf_json_int(ship->order, "port"));
     }
-    return hf_ship_run(ship, ship->into, argv) < 0 ? add_cause(ship) : 0;
+    if (hf_ship_run(ship, ship->into, argv) == 0)
+        return 0;
+    (void)hf_ship_remove(hf_ship_path("%s/base", data.text).text); /* the disk may be full */
+    return add_cause(ship);
 }
