@@ -150,8 +150,10 @@ static int configure(struct hf_backup_cluster *cluster, const char *name, const 
     hf_strbuf_init(&text);
     int code = hf_backup_open(cluster);
     const struct hf_instance_spec *root = spec_of(cluster, name);
-    if (code != HF_EXIT_OK || !root)
+    if (code != HF_EXIT_OK)
         return code;
+    if (!root)
+        return hf_backup_fail(cluster->verb, "%s was removed from the configuration", name);
     bool moves = json_object_get(wanted, "bindir") && strcmp(root->engine.bindir, bindir) != 0;
     for (unsigned i = 0; version && i < HF_INSTANCES_MAX; i++) {
         struct hf_engine_spec *engine = &cluster->spec->instances[i].engine;
@@ -290,6 +292,7 @@ static int await_job(struct hf_backup_cluster *cluster, json_t *plan)
                                   hf_json_text(output, "fault"));
         if (hf_json_bool(output, "done")) {
             hf_ship_set_text(plan, "node", node);
+            (void)json_object_del(output, "name"); /* callers have borrowed the plan's name */
             (void)json_object_update(plan, output);
             return HF_EXIT_OK;
         }
