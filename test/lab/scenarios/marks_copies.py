@@ -8,6 +8,7 @@ from support.world import expect, wait_until
 
 CLUSTER = "native"
 REST_S = 0.05
+SAVED_CONFIGURATION = ("cluster.yaml", "holdfast.config")
 COPIES = {LEFT: (2, "db2"), ORDERS: (4, "db1")}     # disk and node
 GRANTS = "SELECT, SHOW VIEW, TRIGGER, EVENT, BINLOG MONITOR, REPLICATION SLAVE"
 
@@ -101,7 +102,7 @@ def test_marks_across_promotions(world):
             writers.wait_more()
             made.append(mark(shipped, writers, name))
             expect(not made[-1].answer["left_out"], f"no copy is missed: {made[-1].answer}")
-    folders = sorted(path.name for path in shipped.home.iterdir())
+    folders = sorted(path.name for path in shipped.home.iterdir() if path.name not in SAVED_CONFIGURATION)
     expect(folders == ["holdfast.marks", "left", "orders"], f"all is under the sources' names: {folders}")
     (shipped.home / "left/log/00000003.history").unlink()       # as if `ship` had come after that promotion
     for one in made:
