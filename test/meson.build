@@ -253,6 +253,9 @@ alerts_world_test = executable('test_alerts_world', 'unit/daemon/modules/alerts/
   dependencies: [base, jansson, cmocka])
 test('test_alerts_world', alerts_world_test, timeout: 300)
 
+test('test_cli_target_time', executable('test_cli_target_time', 'unit/cli/test_cli_target_time.c',
+  include_directories: includes, dependencies: [cli, cmocka]))
+
 # The commands against a scripted daemon, without the admission checks.
 cli_only = executable('test_cli_verbs', 'unit/cli/test_cli_verbs.c',
   link_args: ['-Wl,--wrap=hf_admit,--wrap=hf_admit_file,--wrap=hf_admit_file_alone',

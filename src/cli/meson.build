@@ -21,6 +21,7 @@ subdir('endpoint')
 subdir('drill')
 subdir('api')
 subdir('patch')
+subdir('backup')
 subdir('verbs')
 
 cli_dependencies = [core, config, plan, group_conf, join_common, replay, words, validate, importer, driver, roles, pq,

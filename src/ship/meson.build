@@ -1,10 +1,13 @@
 ship_lib_sources = files(
   'backlog.c',
   'clock.c',
+  'configuration.c',
   'drill.c',
   'external.c',
   'look.c',
   'part.c',
+  'range.c',
+  'replace.c',
   'restore.c',
   'retention.c',
   'store.c',

@@ -39,6 +39,8 @@ READ = {
     "Collect the event logs": LAB + "words.py",
     "Replace a node": "lab/support/replacing.py",
     "restore.md": LAB + "marks_manual.py",
+    "Back up now": "lab/support/life_cycle.py",
+    "Roll back a PostgreSQL upgrade": LAB + "life_cycle.py",
     "upgrade-holdfast.md": "lab/support/rolling.py",
     "force-quorum.md": LAB + "forced.py",
     "Validation": HERE,

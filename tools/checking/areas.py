@@ -22,7 +22,7 @@ AREAS = {
     "sqlserver": ("sqlserver*", "sqlserver_move_and_drain"),
     "replicas": ("copies* arrays sites", "copy_takes_the_place_of_a_lost_disk"),
     "replicated": ("replicated*", "replicated_power_cut"),
-    "backups": ("marks*", "marks_folder"),
+    "backups": ("marks* life_cycle*", "marks_folder"),
     "differential": ("differential", "differential_postgresql differential_mariadb"),
     "applications": ("poolers guard strings", "poolers_hold_every_planned_move"),
     "alerts": ("alerts", "alerts_tell_a_cable_and_a_broken_way_but_no_drain"),

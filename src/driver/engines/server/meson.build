@@ -4,6 +4,7 @@ driver_sources += files(
   'copy_member.c',
   'credentials.c',
   'examine.c',
+  'hold.c',
   'home.c',
   'login.c',
   'memory.c',
