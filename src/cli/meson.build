@@ -24,6 +24,7 @@ subdir('diagnose')
 subdir('drill')
 subdir('api')
 subdir('patch')
+subdir('backup')
 subdir('verbs')
 
 cli_dependencies = [core, config, plan, group_conf, join_common, replay, words, validate, importer, driver, roles, pq,

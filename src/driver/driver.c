@@ -20,6 +20,7 @@
 #include "driver/disk/stamp.h"
 #include "driver/disk/storage.h"
 #include "driver/engines/kind.h"
+#include "driver/engines/server/hold.h"
 #include "driver/engines/server/manual.h"
 #include "driver/process/cgroup.h"
 #include "driver/process/process.h"
@@ -174,7 +175,8 @@ static void run_engine_stream(const struct hf_driver_request *request, struct st
     const struct hf_engine_driver *engine = hf_engine_driver_find(request->engine.type);
     struct hf_driver_reply none = {0};
     if (engine && request->op == HF_OP_ENGINE_START) {
-        engine->start(request, send_stamped, stamp);
+        if (hf_hold_wait(request, send_stamped, stamp))
+            engine->start(request, send_stamped, stamp);
     } else if (engine && request->op == HF_OP_ENGINE_COPIES && engine->copies) {
         engine->copies(request, send_stamped, stamp);
     } else if (engine && request->op == HF_OP_ENGINE_PROBE) {

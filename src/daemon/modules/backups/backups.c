@@ -6,6 +6,8 @@
  * their state in the archive or on the instance's disk, so they can restart on any node. Hung
  * storage blocks only its job and is reported as a failure.
  */
+#include "daemon/modules/backups/backups.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -277,6 +279,14 @@ static void update_archiver(struct hf_host *host, uint16_t i)
         (*archiver)->tidy.due_ms = (*archiver)->look.due_ms = 0;
     if (*archiver)
         run_archiver(host, i, *archiver);
+}
+
+void hf_backups_refresh(struct hf_host *host, const char *name)
+{
+    struct backups *backups = HF_STATE(host, backups);
+    uint16_t i = hf_spec_find_instance(&hf_core_state(host->core)->spec, name);
+    if (i != HF_INSTANCE_NONE && backups->archiver[i])
+        backups->archiver[i]->tidy.due_ms = 0;
 }
 
 static void update_backlog(struct hf_host *host, uint16_t i)
