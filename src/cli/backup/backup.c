@@ -3,7 +3,7 @@
 
 #include <unistd.h>
 
-#include "cli/backup/target_time.h"
+#include "cli/output/time_text.h"
 #include "cli/verbs.h"
 
 int hf_backup_take(struct hf_backup_cluster *cluster, const char *name, bool forced)
@@ -46,8 +46,8 @@ static void show(const json_t *instance, struct hf_strbuf *out)
                    (int)hf_json_int(instance, "bases"));
     for (size_t n = 0; n < json_array_size(ranges); n++)
         hf_strbuf_addf(out, "  recoverable:  %s to %s\n",
-                       hf_target_time_text(hf_json_int(json_array_get(ranges, n), "from_ms")).text,
-                       hf_target_time_text(hf_json_int(json_array_get(ranges, n), "to_ms")).text);
+                       hf_time_zoned(hf_json_int(json_array_get(ranges, n), "from_ms")).text,
+                       hf_time_zoned(hf_json_int(json_array_get(ranges, n), "to_ms")).text);
     if (!json_array_size(ranges))
         hf_strbuf_addf(out, "  recoverable:  %s\n",
                        hf_json_is(instance, "way", "commands")
@@ -55,7 +55,7 @@ static void show(const json_t *instance, struct hf_strbuf *out)
                            : "nothing");
     if (hf_json_int(instance, "verified_ms"))
         hf_strbuf_addf(out, "  verified:     %s, %s\n",
-                       hf_target_time_text(hf_json_int(instance, "verified_ms")).text,
+                       hf_time_zoned(hf_json_int(instance, "verified_ms")).text,
                        hf_json_bool(instance, "verified_ok")
                            ? "no damage found"
                            : "files are damaged; see `holdfast status`");

@@ -4,6 +4,5 @@ cli_sources += files(
   'common.c',
   'replace.c',
   'restore.c',
-  'target_time.c',
   'upgrade.c',
 )

@@ -13,7 +13,7 @@
 #include "base/clock.h"
 #include "base/cut.h"
 #include "cli/backup/backup.h"
-#include "cli/backup/target_time.h"
+#include "cli/output/time_text.h"
 #include "config/config.h"
 
 #define STALLED_MS 60000U
@@ -425,7 +425,7 @@ static void show(const json_t *plans, bool done, struct hf_strbuf *out)
                        done ? ": done" : "");
         if (hf_json_int(plan, "last_commit_ms"))
             hf_strbuf_addf(out, "  last commit: %s\n",
-                           hf_target_time_text(hf_json_int(plan, "last_commit_ms")).text);
+                           hf_time_zoned(hf_json_int(plan, "last_commit_ms")).text);
         if (json_object_get(plan, "previous"))
             hf_strbuf_addf(out, "  previous data: %s on %s\n", hf_json_text(plan, "previous"),
                            hf_json_text(plan, "node"));

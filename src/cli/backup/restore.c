@@ -6,8 +6,9 @@
 
 #include "base/clock.h"
 #include "cli/backup/backup.h"
-#include "cli/backup/target_time.h"
+#include "cli/output/time_text.h"
 #include "cli/show/marks.h"
+#include "cli/time_parse.h"
 #include "cli/verbs.h"
 #include "daemon/words/orders.h"
 
@@ -100,18 +101,14 @@ static int take_time(json_t *order)
 {
     int64_t time_ms = 0;
     const char *text = hf_json_text(order, "mark");
-    if (!strchr(text, ':') && !isdigit((unsigned char)text[0]))
+    int64_t now_ms = (int64_t)hf_wall_ms();
+    struct hf_error error;
+    if (hf_time_parse(text, now_ms, 0, &time_ms, &error) < 0)
+        return hf_answer_usage(VERB, "--to needs a restore point name, `latest` or a time: %s",
+                               error.text);
+    if (time_ms > now_ms)
         return hf_answer_usage(
-            VERB, "'%.80s' is not a restore point name, `latest`, or a time such as " EXAMPLE,
-            text);
-    const char *problem = hf_target_time_parse(text, &time_ms);
-    if (!problem && time_ms > (int64_t)hf_wall_ms())
-        problem = "this time is in the future; check the time zone, or use `latest`";
-    if (problem)
-        return hf_answer_usage(
-            VERB,
-            "cannot restore to '%.80s': %s.\n  Give the date, time and UTC offset, as in " EXAMPLE,
-            text, problem);
+            VERB, "'%.80s' is in the future; check the time zone, or use `latest`", text);
     hf_ship_set_number(order, "target_ms", (uint64_t)time_ms);
     return HF_EXIT_OK;
 }
@@ -126,7 +123,8 @@ static int take_name(json_t *order)
     json_auto_t *mark = hf_store_mark(&ship, name);
     if (!mark && strcasecmp(name, "latest") == 0)
         hf_ship_set_number(order, "target_ms", HF_SHIP_LATEST);
-    else if (!mark && !hf_target_time_parse(hf_ship_path("%s 12:00Z", name).text, &ignored))
+    else if (!mark &&
+             hf_time_parse(hf_ship_path("%s 12:00Z", name).text, 0, 0, &ignored, &ship.error) == 0)
         return hf_backup_fail(VERB,
                               "no restore point is named %s, and a date without a time of day is "
                               "ambiguous; give a time such as " EXAMPLE,
@@ -183,7 +181,7 @@ static int restore(struct hf_backup_cluster *cluster, json_t *order)
     if (!json_object_size(report))
         return hf_backup_fail(VERB, "%s", ship.error.text);
     const json_t *instances = json_object_get(report, "instances");
-    struct hf_time_text when = hf_target_time_text(hf_json_int(report, "time_ms"));
+    struct hf_time_text when = hf_time_zoned(hf_json_int(report, "time_ms"));
     for (size_t i = 0; i < json_array_size(instances); i++) {
         json_t *one = json_array_get(instances, i);
         if (options->dry_run)

@@ -101,3 +101,13 @@ struct hf_time_text hf_time_clock(int64_t wall_ms, int64_t now_ms)
         memmove(out.text, out.text + 11, strlen(out.text + 11) + 1);
     return out;
 }
+
+struct hf_time_text hf_time_zoned(int64_t time_ms)
+{
+    struct hf_time_text stamp = hf_time_stamp(time_ms);
+    struct tm local;
+    size_t used = strlen(stamp.text);
+    if (localtime_r(&(time_t){(time_t)(time_ms / 1000)}, &local))
+        (void)strftime(stamp.text + used, sizeof(stamp.text) - used, "%z", &local);
+    return stamp;
+}

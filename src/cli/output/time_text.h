@@ -30,4 +30,7 @@ struct hf_time_text hf_time_clock(int64_t wall_ms, int64_t now_ms);
 /* "2026-11-23 14:03:07.912" */
 struct hf_time_text hf_time_stamp(int64_t wall_ms);
 
+/* The same with the UTC offset, which hf_time_parse reads back: "2026-11-23 14:03:07.912+0100" */
+struct hf_time_text hf_time_zoned(int64_t time_ms);
+
 #endif

@@ -8,16 +8,17 @@
 #include <stdlib.h>
 
 #include "base/child.h"
-#include "cli/backup/target_time.h"
+#include "cli/output/time_text.h"
+#include "cli/time_parse.h"
 
 #define NOON_MS INT64_C(1767268800000) /* 2026-01-01 12:00 UTC */
 
 static int64_t parsed(const char *text)
 {
     int64_t time_ms = 0;
-    const char *problem = hf_target_time_parse(text, &time_ms);
-    if (problem)
-        fail_msg("%s: %s", text, problem);
+    struct hf_error error;
+    if (hf_time_parse(text, NOON_MS, 0, &time_ms, &error) < 0)
+        fail_msg("%s", error.text);
     return time_ms;
 }
 
@@ -31,7 +32,7 @@ static void spellings_agree(void **state)
          *text; text++)
         assert_int_equal(parsed(*text), NOON_MS);
     assert_int_equal(parsed("2026-01-01 12:00:00.123456+00"), NOON_MS + 123);
-    assert_int_equal(parsed(hf_target_time_text(NOON_MS + 7).text), NOON_MS + 7);
+    assert_int_equal(parsed(hf_time_zoned(NOON_MS + 7).text), NOON_MS + 7);
     assert_int_equal(parsed("2026-10-25 01:59"), parsed("2026-10-25 01:59+02"));
     assert_int_equal(parsed("2026-10-25 03:00"), parsed("2026-10-25 03:00+01"));
 }
@@ -46,7 +47,7 @@ static void doubtful_times_are_refused(void **state)
                      "2026-01-01 12:00 UTC+1", "2026-01-01 02:00 pm", "2026-02-30 12:00",
                      "2026-01-01 25:00", "2026-01-01 12:75", "2026-01-01 12:00+99", "");
          *text; text++)
-        if (!hf_target_time_parse(*text, &time_ms))
+        if (hf_time_parse(*text, NOON_MS, 0, &time_ms, &(struct hf_error){""}) == 0)
             fail_msg("'%s' was accepted", *text);
 }
 
