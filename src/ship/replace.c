@@ -8,7 +8,6 @@
  */
 #include <fcntl.h>
 #include <libgen.h>
-#include <sched.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -26,6 +25,7 @@
 #include "driver/disk/stamp.h"
 #include "driver/engines/server/copy.h"
 #include "driver/engines/server/hold.h"
+#include "driver/process/cgroup.h"
 #include "ship/jobs.h"
 
 #define SPARE_BYTES (UINT64_C(128) << 20)
@@ -320,13 +320,26 @@ int hf_job_check(struct hf_ship *ship, json_t *ret)
     return perform(&job);
 }
 
-/* The first process of a PID namespace. When it exits, even detached servers are killed. */
+/* Every stop and start of the instance empties its cgroup, which also ends detached servers. */
+static int join_cgroup(struct hf_ship *ship)
+{
+    const char *member = hf_json_text(ship->order, "serves");
+    int procs = -1;
+    int r = hf_cgroup_make(member);
+    if (r == 0 && (r = hf_cgroup_open_procs(member, &procs)) == 0) {
+        r = write(procs, "0", 1) == 1 ? 0 : -errno;
+        (void)close(procs);
+    }
+    return r < 0 ? hf_ship_fail(ship, "cannot enter the cgroup of %s: %s", member, strerror(-r))
+                 : 0;
+}
+
 static int run_contained(void *argument, int fd)
 {
     struct replacement *job = argument;
     (void)fd;
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (perform(job) < 0)
+    if (join_cgroup(job->ship) < 0 || perform(job) < 0)
         hf_ship_set_text(job->result, "fault", job->ship->error.text);
     (void)json_object_set(job->result, "done", json_true());
     hf_job_say(job->result);
@@ -338,9 +351,8 @@ int hf_job_replace(struct hf_ship *ship, json_t *ret)
     struct replacement job = begin(ship, ret, false);
     json_auto_t *state = json_pack("{s:b}", "ready", true);
     int listener = hf_hold_listen(hf_json_text(ship->order, "serves"));
-    if (listener < 0 || unshare(CLONE_NEWPID) < 0)
-        return hf_ship_fail(ship, "cannot prepare to replace the data: %s",
-                            strerror(listener < 0 ? -listener : errno));
+    if (listener < 0)
+        return hf_ship_fail(ship, "cannot prepare to replace the data: %s", strerror(-listener));
     hf_job_say(state);
     /* SIGIO ends this process if the start is cancelled, for example after a loss of quorum. */
     int start = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
