@@ -161,7 +161,8 @@ class Verbs(unittest.TestCase):
                 if name not in own and name.startswith("--") and any(one.startswith(name) for one in own):
                     continue    # short for one of its own
                 value = own.get(name, every[name])
-                done = run(verb["name"], name, *(["1"] if value else []))
+                invalid = ["--for", "nothing"] if verb["name"] == "wait" else []      # or it would wait for a daemon
+                done = run(verb["name"], name, *(["1"] if value else []), *invalid)
                 refused = re.search("(unknown|no) option '|not a valid option|unknown command '-", done.stderr)
                 self.assertEqual(bool(refused), name not in own,
                                  f"{verb['name']} {name}: {done.stderr}")
