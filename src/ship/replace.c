@@ -372,6 +372,12 @@ int hf_job_installed(struct hf_ship *ship, json_t *ret)
     unsigned version = (unsigned)hf_json_int(request, "version");
     struct hf_program server = hf_program_find(hf_engine_find(hf_json_text(ship->order, "type")),
                                                hf_json_text(request, "bindir"), version, NULL);
+    const struct hf_shipper *shipper = hf_store_shipper(ship);
+    /* An offline instance has no other check of its backup's tablespaces before the first change.
+     */
+    if (shipper && strchr(hf_json_text(request, "layout"), ' ') &&
+        shipper->check_replace(ship, request) < 0)
+        return hf_ship_fail(ship, MANUALLY, ship->error.text);
     hf_ship_set_text(ret, "program", server.path);
     return server.installed || !version ? 0
                                         : hf_ship_fail(ship,

@@ -88,10 +88,10 @@ json_t *hf_store_mark(struct hf_ship *ship, const char *name)
         (void)hf_ship_fail(ship, "%s/" HF_SHIP_MARKS "/%s.json cannot be read: %s", ship->home,
                            name, errno == EBADMSG ? "the file is damaged" : strerror(errno));
     else if (!mark && hf_ship_mounted(ship->folder, &ship->error) == 0)
-        (void)hf_ship_fail(
-            ship,
-            "restore point %s does not exist in %s; list restore points with `holdfast marks`",
-            name, ship->home);
+        (void)hf_ship_fail(ship,
+                           "restore point %s does not exist in %s; list restore points with "
+                           "`holdfast marks`, or restore to a time or to `latest`",
+                           name, ship->home);
     return mark;
 }
 

@@ -5,6 +5,7 @@
  * replaces the data (ship/replace.c). Stop it, and configure the version of the new data. Start it,
  * rebuild the replicas and take a base backup. No state is kept, so the command can be repeated.
  */
+#include <signal.h>
 #include <stdio.h>
 #include <strings.h>
 #include <unistd.h>
@@ -396,9 +397,26 @@ static int resume(struct hf_backup_cluster *cluster, json_t *plan)
     return code;
 }
 
+static volatile sig_atomic_t restored; /* the instances accept new commits */
+
+static void on_interrupt(int number)
+{
+    static const char early[] =
+        "\nInterrupted. The instance may stay offline until you repeat the command.\n";
+    static const char late[] =
+        "\nInterrupted. The data is restored, and the cluster rebuilds the replicas.\n"
+        "Do not repeat the command, because that would discard new commits.\n";
+    (void)!write(STDERR_FILENO, restored ? late : early,
+                 (restored ? sizeof(late) : sizeof(early)) - 1);
+    (void)signal(number, SIG_DFL);
+    (void)raise(number);
+}
+
 /* All instances stop before any is replaced, so that a restore point stays consistent. */
 static int execute(struct hf_backup_cluster *cluster, const json_t *plans)
 {
+    if (signal(SIGINT, on_interrupt) == SIG_IGN)
+        (void)signal(SIGINT, SIG_IGN);
     int code = each(cluster, plans, stop);
     if (code == HF_EXIT_OK)
         code = each(cluster, plans, replace);
@@ -408,6 +426,7 @@ static int execute(struct hf_backup_cluster *cluster, const json_t *plans)
     }
     if (code == HF_EXIT_OK)
         code = each(cluster, plans, start);
+    restored = code == HF_EXIT_OK && is_action(json_array_get(plans, 0), "restore");
     if (code == HF_EXIT_OK)
         return each(cluster, plans, finish);
     (void)hf_backup_fail(cluster->verb, "the data was replaced, but the command did not finish; "

@@ -86,6 +86,15 @@ def test_restore_repeatedly_mariadb(world):
     _restore_repeatedly(world, ORDERS)
 
 
+def test_restore_refuses_tablespaces_early(world):
+    life = _single(world, LEFT)
+    world.in_node(life.members()[0]["owner"], "install -d -o postgres /srv/left/space")
+    life.sql("CREATE TABLESPACE space LOCATION '/srv/left/space'")
+    life.holdfast("backup")
+    life.holdfast("offline", "left")
+    refused(world, "tablespaces", "restore", "--in-place", "--to", "latest", "--dry-run")
+
+
 def test_restore_follows_a_promotion(world):
     """PostgreSQL needs no base backup of the new timeline."""
     life = LifeCycle(world, Pair(world, LEFT).archive, LEFT)
