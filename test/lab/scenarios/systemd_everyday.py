@@ -14,6 +14,7 @@ def test_systemd_restart_backup_and_restore(world):
         return world.cluster.run("db1", *argv, timeout=COMMAND_S)
 
     world.mixed = True      # the disk of `main` becomes the backup directory of db1
+    run("move", "main", "db1", "--yes")     # the last owner keeps the reservation
     run("offline", "main")
     world.on_all(f"mkdir -p {FOLDER}; mount -t tmpfs backup {FOLDER}")
     world.shell("db1", f"mount {world.lab.device(2)} {FOLDER}")
