@@ -1,7 +1,7 @@
 """Everyday commands inside the sandbox of holdfastd.service."""
 
 from support import database
-from support.life_cycle import COMMAND_S, next_second
+from support.life_cycle import COMMAND_S
 from support.marks import FOLDER
 from support.world import expect
 
@@ -23,7 +23,7 @@ def test_systemd_restart_backup_and_restore(world):
     run("restart", "msgbox")
     run("backup", "msgbox")
     database.sql(world.lab, ADDRESS, "CREATE TABLE invoices AS SELECT 1")
-    target = next_second()
+    target = database.sql(world.lab, ADDRESS, "SELECT now()")       # a node's clock differs from the host's
     database.sql(world.lab, ADDRESS, "DROP TABLE invoices")
     run("restore", "msgbox", "--to", target, "--in-place", "--yes")
     expect(database.sql(world.lab, ADDRESS, "TABLE invoices") == "1", "the dropped table is back")
