@@ -21,7 +21,7 @@
 # make swarm-copies   the same for replicas, plus every order of three faults; SEEDS=1000000 FIRST=0
 # make fuzz           run each fuzzer for T=60 seconds
 # make bench          measure failover times; all benchmarks take ARGS=... and need an idle machine
-# make bench-busy     power loss under heavy database load; ARGS=--quick
+# make bench-busy     power loss under heavy database load, in about four hours; ARGS=--quick
 # make bench-copies   loss of an array, compared with a normal failover
 # make bench-lvm      failover on LVM, compared with a whole LUN
 # make bench-marks    create 1,000 restore points under load and restore 100
@@ -119,7 +119,7 @@ soak: $(if $(REPLICATED),stage,lab)
 bench: lab
 	@$(IN_LAB) bench/failover $(ARGS)
 
-bench-busy bench-poolers bench-marks: stage
+bench-poolers bench-marks: stage
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 
 bench-lvm bench-multipath bench-copies bench-web: lab
@@ -129,7 +129,7 @@ bench-compare: stage
 	@tools/install-packages $(if $(REPLICATED),patroni,pacemaker)
 	@$(IN_LAB) bench/compare --storage $(STORAGE) $(ARGS)
 
-bench-rest: stage
+bench-busy bench-rest: stage
 	@tools/install-packages pacemaker
 	@$(IN_LAB) bench/$(@:bench-%=%) $(ARGS)
 

@@ -2,15 +2,14 @@
 
 Whoever waits is frozen with its checkpointer, so that no work of its own is done in another's time; its clients
 simply get no answer. Checkpoints are paced by the log and go on where they stood. What goes by the clock sees the
-load thinned: so checkpoint_timeout is stretched alike, and Holdfast reckons its cost lower and gives way later than it
-would, which can only count against it.
+load thinned: so Holdfast reckons its cost lower and gives way later than it would, which
+can only count against it.
 """
 
 import math
 import re
 import statistics
 import time
-from bisect import bisect_right
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -31,14 +30,6 @@ class Turns:
         """Of processor time, so far."""
         text = (self.group / "cpu.stat").read_text(encoding="ascii") if self.group else "usage_usec 0"
         return int(re.findall(r"usage_usec (\d+)", text)[0]) / 1e6
-
-    def counts(self, progress: str) -> list[float]:
-        """Transactions in each turn, by pgbench's -P 1 --progress-timestamp."""
-        counts, begins = [0.0] * len(self.spans), [begin for begin, _ in self.spans]
-        lines = [(float(at), float(tps)) for at, tps in re.findall(r"progress: ([\d.]+) s, ([\d.]+) tps", progress)]
-        for before, (at, tps) in zip([None, *lines], lines):
-            counts[max(0, bisect_right(begins, at) - 1)] += tps * (at - before[0] if before else 1)
-        return counts
 
 
 def take(everybody: list[Turns], seconds: float) -> None:

@@ -1,6 +1,6 @@
 """Who is compared: Holdfast, Pacemaker in two settings, and the floor, where nobody manages anything.
 
-Each runs the same PostgreSQL instance on the same shared disk, under the same address, in a lab of its
+Each runs the same instance on the same shared disk, under the same address, in a lab of its
 own that is made new for it. A contender has
 
     set_up()            from bare nodes to an instance that serves
@@ -16,7 +16,8 @@ from dataclasses import dataclass
 
 from measure import measure
 from support import database
-from holdfast_lab import wait_until
+from support.marks import ID
+from holdfast_lab import Lab, wait_until
 
 SERVES_S = 240
 WATCH_S = 15                   # how long a fault that need not be noticed is given
@@ -25,6 +26,12 @@ SETTINGS = """
 shared_buffers = 64MB
 max_connections = 40
 recovery_init_sync_method = syncfs
+"""
+MARIADB = """set -e
+install -d -o mysql -g mysql -m 700 {data}
+mariadb-install-db --no-defaults --user=mysql --datadir={data} --skip-test-db
+printf '%s;\\n' 'CREATE DATABASE hf' 'FLUSH PRIVILEGES' 'CREATE USER app' 'GRANT ALL ON *.* TO app' |
+    runuser -u mysql -- mariadbd --no-defaults --datadir={data} --bootstrap
 """
 
 
@@ -36,6 +43,17 @@ class Instance:
     mount: str = "/srv/msgbox"
     data: str = "/srv/msgbox/data"
     address: str = "10.77.0.101"
+    engine: str = "postgresql"
+    settings: str = SETTINGS       # for MariaDB: NAME=VALUE, separated by blanks
+
+    def sql(self, lab: Lab, statement: str, timeout_s: int) -> str:
+        if self.engine == "postgresql":
+            return str(database.sql(lab, self.address, statement, timeout=timeout_s))
+        done = lab.client_run(["mariadb", "--no-defaults", "-NB", "-h", self.address, "-u", "app", "hf"],
+                              input=statement, capture_output=True, text=True, timeout=timeout_s)
+        if done.returncode != 0:
+            raise RuntimeError(f"{self.address}: {done.stderr.strip()}")
+        return str(done.stdout).strip()
 
 
 class Contender:
@@ -45,12 +63,21 @@ class Contender:
         self.lab, self.instance = lab, instance
 
     def prepare_disk(self):
-        i = self.instance
-        database.prepare(self.lab["db1"], self.lab.device(i.lun), i.mount, settings=SETTINGS)
+        i, node = self.instance, self.lab["db1"]
+        database.prepare(node, self.lab.device(i.lun), i.mount, settings=i.settings)
+        if i.engine == "mariadb":
+            node.run(f"mount {self.lab.device(i.lun)} {i.mount} && rm -r {i.data}")
+            self.install_mariadb()
+            node.run(["umount", i.mount])
+
+    def install_mariadb(self) -> None:
+        for node in self.lab.nodes:
+            node.run(f"getent passwd mysql || {{ groupadd -g {ID} mysql && useradd -u {ID} -g mysql -M mysql; }}")
+        self.lab["db1"].run(MARIADB.format(data=self.instance.data), timeout=SERVES_S)
 
     def serves(self):
         try:
-            return database.sql(self.lab, self.instance.address, "SELECT 1", timeout=5) == "1"
+            return self.instance.sql(self.lab, "SELECT 1", 5) == "1"
         except Exception:                     # whatever it is: it does not serve
             return False
 

@@ -19,7 +19,7 @@ timings: {{patience: 0s, {timings}}}    # the nodes stand for physical ones
 quarantine: {{failures: 0}}
 instances:
   {name}:
-    engine: {{type: postgresql, version: 15, data: {data}}}
+    engine: {{type: {engine}, data: {data}}}
     disks: [{{device: {device}, mount: {mount}, type: ext4}}]
     address: {address}
     failure: {{failovers: unlimited, restarts: unlimited}}
@@ -53,8 +53,11 @@ class Holdfast(Contender):
         nodes = "\n".join(f"  {n.name}: {{public: {n.address('public')}, private: "
                           f"{n.address('private')}}}" for n in self.lab.nodes)
         fencing = POWER if self.lab.config()["native"] else "[reservation]"
+        engine = "postgresql, version: 15"
+        if i.engine == "mariadb":
+            engine = f"mariadb, settings: {{{i.settings.replace(' ', ', ').replace('=', ': ')}}}"
         return YAML.format(nodes=nodes, fencing=fencing, timings=self.timings, name=i.name, data=i.data, mount=i.mount,
-                           device=self.lab.device(i.lun), address=i.address, recovery=self.recovery)
+                           device=self.lab.device(i.lun), address=i.address, recovery=self.recovery, engine=engine)
 
     def wait_whole(self):
         self.cluster.wait_members(len(self.lab.nodes), WHOLE_S)

@@ -1,4 +1,4 @@
-"""Pacemaker with the agents of the Debian packages: Filesystem, IPaddr2, pgsql, and power fencing.
+"""Pacemaker with the agents of the Debian packages: Filesystem, IPaddr2, pgsql or mysql, and power fencing.
 
     default   corosync's token 3 s, monitors as the agents advertise them
     tuned     token 500 ms, monitors every second
@@ -22,6 +22,7 @@ for d in cib pengine blackbox cores; do
     install -d -o hacluster -g haclient -m 750 /var/lib/pacemaker/$d
 done
 install -d -o hacluster -g haclient -m 770 /var/log/pacemaker /run/crm /run/resource-agents
+touch /etc/mariadb-empty.cnf
 """
 
 
@@ -66,6 +67,11 @@ def resources(instance, device, nodes, timing):
         "pgctl": f"{BIN}/pg_ctl", "psql": "/usr/bin/psql", "pgdata": instance.data,
         "start_opt": "-c listen_addresses=*", "logfile": "/var/log/postgresql/engine.log"},
         timing.engine_s, 120)
+    if instance.engine == "mariadb":
+        engine = _primitive("engine", ("ocf", "heartbeat", "mysql"), {
+            "binary": "/usr/sbin/mariadbd", "config": "/etc/mariadb-empty.cnf", "datadir": instance.data,
+            "socket": "/run/mysql/socket", "additional_parameters": "--" + instance.settings.replace(" ", " --")},
+            timing.engine_s, 120)
     fence = _primitive("power", ("stonith", None, "fence_lab"), {
         "pcmk_host_list": " ".join(nodes), "pcmk_host_check": "static-list"}, 60, 60)
     return (f'<resources><group id="{instance.name}">{file_system}{address}{engine}</group>{fence}'
