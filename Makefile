@@ -21,7 +21,7 @@
 # make swarm-copies   the same for replicas, plus every order of three faults; SEEDS=1000000 FIRST=0
 # make fuzz           run each fuzzer for T=60 seconds
 # make bench          measure failover times; all benchmarks take ARGS=... and need an idle machine
-# make bench-busy     power loss under heavy database load, in about four hours; ARGS=--quick
+# make bench-busy     power loss under heavy database load, in about three hours; ARGS=--quick
 # make bench-copies   loss of an array, compared with a normal failover
 # make bench-lvm      failover on LVM, compared with a whole LUN
 # make bench-marks    create 1,000 restore points under load and restore 100

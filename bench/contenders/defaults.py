@@ -29,6 +29,8 @@ class Defaults(Holdfast):
             self.wait_whole()
             node.run(["/usr/bin/python3", "-c", FORGET, "/var/lib/holdfast/journal.db"])
             pretend(node, virtual=True)
+        self.wait_whole()
+        self.cluster.run(self.owner(), "restart", self.instance.name)     # A new cluster has seen one start.
 
     def server_group(self) -> Path:
         node = f"holdfast-lab-{self.lab.config()['name']}.{self.owner()}"

@@ -164,7 +164,9 @@ static bool is_survey(const struct hf_host *host, uint16_t instance)
 void hf_daemon_replied(void *user, const struct hf_driver_reply *reply)
 {
     bool progress = reply->op == HF_OP_ENGINE_START && reply->status == HF_DRV_RECOVERS;
-    if (hf_modules_reply(user, reply) || (progress && !is_survey(user, (uint16_t)reply->id)))
+    bool sample = reply->op == HF_OP_ENGINE_PROBE && reply->probe.is_sample; /* no health check */
+    if (hf_modules_reply(user, reply) || sample ||
+        (progress && !is_survey(user, (uint16_t)reply->id)))
         return;
     hf_step_replied(user, reply);
     watch_engine(user, (uint16_t)reply->id, reply);

@@ -22,6 +22,7 @@
 #include "driver/engines/kind.h"
 #include "driver/engines/server/hold.h"
 #include "driver/engines/server/manual.h"
+#include "driver/engines/server/speed.h"
 #include "driver/process/cgroup.h"
 #include "driver/process/process.h"
 
@@ -86,6 +87,8 @@ const char *hf_driver_op_name(enum hf_driver_op op)
         return "engine-remember";
     case HF_OP_ENGINE_WARM:
         return "engine-warm";
+    case HF_OP_STORAGE_SPEED:
+        return "storage-speed";
     case HF_OP_ENGINE_COPIES:
         return "engine-copies";
     case HF_OP_ENGINE_PROMOTE:
@@ -272,6 +275,9 @@ static bool run_single(const struct hf_driver_request *request, struct hf_driver
     case HF_OP_ENGINE_SETTLE:
     case HF_OP_ENGINE_RELOAD:
         run_engine(request, reply);
+        return true;
+    case HF_OP_STORAGE_SPEED:
+        hf_server_measure_storage(request, reply);
         return true;
     case HF_OP_ENGINE_MANUAL:
         hf_inspect_engine(request, reply);

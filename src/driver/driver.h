@@ -71,6 +71,7 @@ enum hf_driver_op {
     HF_OP_ENGINE_SETTLE,   /* before a planned stop: its checkpoint; who has a long transaction? */
     HF_OP_STAMP,           /* advance the data stamp (disk/stamp.h) */
     HF_OP_ENGINE_RELOAD,   /* apply changed settings; the text lists those that need a restart */
+    HF_OP_STORAGE_SPEED,   /* measure the storage of the data directory */
     HF_OP_ENGINE_MANUAL,   /* maintenance mode: inspect a server that may have been started manually
                             */
 };

@@ -12,6 +12,7 @@
 #include <stdint.h>
 
 #include "base/finding.h"
+#include "base/recovery_work.h"
 #include "driver/copy.h"
 
 #define HF_DRIVER_TEXT_MAX 256u
@@ -167,7 +168,10 @@ struct hf_driver_reply {
         struct {
             uint32_t doubts; /* a print of settings that are worth a recheck; 0 = none is */
             bool recovers;   /* the text is about a recovery, whether it advances or not */
+            bool is_sample;  /* repeats the last reply, with new log_bytes and totals */
+            struct hf_recovery_work totals;
         } probe;
+        struct hf_storage_speed speed;
         struct {
             uint32_t silent_ms; /* HF_DRV_NO_ANSWER: dead for so long. HF_DRV_SLOW: none is written
                                    for so long, and the disk answers; 0 = none was ever seen */

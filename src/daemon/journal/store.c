@@ -17,7 +17,7 @@ static const char *const schema =
     " state_index INTEGER NOT NULL, bytes BLOB NOT NULL);"
     "CREATE TABLE IF NOT EXISTS recovery (id INTEGER PRIMARY KEY AUTOINCREMENT,"
     " instance TEXT NOT NULL, wall_ms INTEGER NOT NULL, log_bytes INTEGER, engine_ms INTEGER,"
-    " takeover_ms INTEGER);"
+    " takeover_ms INTEGER, calculated_ms INTEGER);"
     "CREATE TABLE IF NOT EXISTS asked (id INTEGER PRIMARY KEY AUTOINCREMENT,"
     " state_index INTEGER NOT NULL, wall_ms INTEGER NOT NULL, reason TEXT NOT NULL,"
     " who TEXT NOT NULL);"
@@ -45,6 +45,8 @@ static int version_of(sqlite3 *db)
 static bool is_made(struct hf_store *store)
 {
     return run(store, schema) == 0 &&
+           (run(store, "SELECT calculated_ms FROM recovery LIMIT 0") == 0 ||
+            run(store, "ALTER TABLE recovery ADD COLUMN calculated_ms INTEGER") == 0) &&
            (version_of(store->db) == VERSION || run(store, "PRAGMA user_version = 1") == 0);
 }
 
@@ -128,7 +130,7 @@ int hf_store_open(struct hf_store *store, const char *dir, struct hf_error *erro
                            &store->part, NULL) == SQLITE_OK &&
         sqlite3_prepare_v2(store->db,
                            "INSERT INTO recovery (instance, wall_ms, log_bytes, engine_ms,"
-                           " takeover_ms) VALUES (?, ?, ?, ?, ?)",
+                           " takeover_ms, calculated_ms) VALUES (?, ?, ?, ?, ?, ?)",
                            -1, &store->recovery, NULL) == SQLITE_OK;
     if (ok)
         return 0;
@@ -237,7 +239,8 @@ int hf_store_recovery(struct hf_store *store, const struct hf_recovery_sample *s
                           SQLITE_STATIC) == SQLITE_OK &&
         bind_known(statement, 2, sample->wall_ms) && bind_known(statement, 3, sample->log_bytes) &&
         bind_known(statement, 4, sample->engine_ms) &&
-        bind_known(statement, 5, sample->takeover_ms) && sqlite3_step(statement) == SQLITE_DONE;
+        bind_known(statement, 5, sample->takeover_ms) &&
+        bind_known(statement, 6, sample->calculated_ms) && sqlite3_step(statement) == SQLITE_DONE;
     (void)sqlite3_reset(statement);
     (void)sqlite3_clear_bindings(statement);
     return ok ? drop_old_recoveries(store) : -EIO;
@@ -258,6 +261,7 @@ static struct hf_recovery_sample recovery_of(sqlite3_stmt *statement)
         .log_bytes = known_of(statement, 2),
         .engine_ms = known_of(statement, 3),
         .takeover_ms = known_of(statement, 4),
+        .calculated_ms = (uint64_t)sqlite3_column_int64(statement, 5),
     };
     const char *name = (const char *)sqlite3_column_text(statement, 0);
     (void)snprintf(sample.instance, sizeof(sample.instance), "%s", name ? name : "");
@@ -266,8 +270,8 @@ static struct hf_recovery_sample recovery_of(sqlite3_stmt *statement)
 
 int hf_store_read_recoveries(struct hf_store *store, hf_journal_recovery_fn recovery, void *user)
 {
-    static const char sql[] = "SELECT instance, wall_ms, log_bytes, engine_ms, takeover_ms"
-                              " FROM recovery ORDER BY id";
+    static const char sql[] = "SELECT instance, wall_ms, log_bytes, engine_ms, takeover_ms,"
+                              " max(calculated_ms, 0) FROM recovery ORDER BY id";
     sqlite3_stmt *statement = NULL;
     int rc;
     if (sqlite3_prepare_v2(store->db, sql, -1, &statement, NULL) != SQLITE_OK)

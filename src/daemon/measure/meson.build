@@ -1,5 +1,6 @@
 measure_sources = files(
   'histogram.c',
+  'log_history.c',
   'measure.c',
   'measures.c',
   'measures_json.c',

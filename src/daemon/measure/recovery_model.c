@@ -6,10 +6,13 @@
 #define PERIOD_MS 1000u
 #define MOVED_BYTES (UINT64_C(4) << 20)
 
-/* About what the recoveries of bench/busy take. */
-#define COPIED_A_SECOND (320.0 * 1048576)
-#define SECONDS_A_RECORD 2e-6
-#define LIKELY_MOST (4 * HF_RECOVERY_RATE)
+/* Processor time of a recovery, fitted to bench/busy. */
+#define RECORD_S 1.5e-6
+#define READ_BYTE_S (16e-6 / 16384)
+#define WRITE_BYTE_S (20e-6 / 8192)
+
+#define LEAST_PERCENT 50u
+#define MOST_PERCENT 1000u
 
 struct asked {
     const struct hf_recovery_past *past;
@@ -43,19 +46,35 @@ static uint64_t start_of(const struct asked *asked, const struct hf_recovery_sam
 
 bool hf_recovery_tells_rate(const struct hf_recovery_sample *sample)
 {
-    return sample->log_bytes != HF_RECOVERY_UNKNOWN && sample->log_bytes >= HF_RECOVERY_ENOUGH &&
-           sample->engine_ms >= HF_RECOVERY_ENOUGH_MS;
+    return sample->log_bytes != HF_RECOVERY_UNKNOWN && sample->engine_ms >= HF_RECOVERY_ENOUGH_MS &&
+           (sample->log_bytes >= HF_RECOVERY_ENOUGH ||
+            sample->calculated_ms >= HF_RECOVERY_ENOUGH_MS);
+}
+
+/* A small difference of two times that scatter would be any rate. */
+static uint64_t replay_ms_of(const struct asked *asked, const struct hf_recovery_sample *sample)
+{
+    return sample->engine_ms -
+           (asked->start_ms < sample->engine_ms / 2 ? asked->start_ms : sample->engine_ms / 2);
 }
 
 static uint64_t rate_of(const struct asked *asked, const struct hf_recovery_sample *sample)
 {
     if (!hf_recovery_tells_rate(sample) || !is_of_its_engine(asked, sample))
         return HF_RECOVERY_UNKNOWN;
-    /* A small difference of two times that scatter would be any rate. */
-    uint64_t start_ms =
-        asked->start_ms < sample->engine_ms / 2 ? asked->start_ms : sample->engine_ms / 2;
-    double rate = (double)sample->log_bytes * PERIOD_MS / (double)(sample->engine_ms - start_ms);
+    double rate = (double)sample->log_bytes * PERIOD_MS / (double)replay_ms_of(asked, sample);
     return rate < (double)HF_RECOVERY_RATE_MOST ? (uint64_t)rate : HF_RECOVERY_RATE_MOST;
+}
+
+static uint64_t correction_of(const struct asked *asked, const struct hf_recovery_sample *sample)
+{
+    if (sample->calculated_ms < HF_RECOVERY_ENOUGH_MS ||
+        rate_of(asked, sample) == HF_RECOVERY_UNKNOWN)
+        return HF_RECOVERY_UNKNOWN;
+    uint64_t percent = replay_ms_of(asked, sample) * 100 / sample->calculated_ms;
+    return percent < LEAST_PERCENT  ? LEAST_PERCENT
+           : percent < MOST_PERCENT ? percent
+                                    : MOST_PERCENT;
 }
 
 static int by_value(const void *a, const void *b)
@@ -117,6 +136,8 @@ void hf_recovery_expect(const struct hf_recovery_past *past, const char *instanc
     ret->start_ms = typical(&asked, start_of, HF_RECOVERY_START_MS, &ret->start_samples);
     asked.start_ms = ret->start_ms;
     ret->rate = typical(&asked, rate_of, HF_RECOVERY_RATE, &ret->rate_samples);
+    unsigned corrections;
+    ret->correction_percent = (unsigned)typical(&asked, correction_of, 0, &corrections);
     add_up(ret);
 }
 
@@ -127,38 +148,38 @@ void hf_recovery_measured(struct hf_recovery_estimate *estimate, uint64_t rate, 
     add_up(estimate);
 }
 
-void hf_recovery_assume(struct hf_recovery_estimate *estimate, uint64_t rate)
+static double transfer_s(double bytes, uint64_t speed)
 {
-    if (!rate || estimate->rate_samples)
-        return;
-    estimate->rate = rate;
-    add_up(estimate);
+    return bytes / (double)(speed ? speed : 1);
 }
 
-void hf_recovery_swells(struct hf_recovery_estimate *estimate, uint32_t swell)
+/* The smaller the spread, the more of the changed pages are neighbours and share a request. */
+static double pages_s(uint64_t bytes, double spread, uint64_t sequential, uint64_t scattered)
 {
-    if (swell <= 100)
-        return;
-    estimate->rate = estimate->rate * 100 / swell;
-    add_up(estimate);
+    return transfer_s((double)bytes * (1 - spread), sequential) +
+           transfer_s((double)bytes * spread, scattered);
 }
 
-uint64_t hf_recovery_swollen(uint64_t log_bytes, uint32_t swell)
+void hf_recovery_calculate(struct hf_recovery_estimate *estimate)
 {
-    return swell > 100 && log_bytes != HF_RECOVERY_UNKNOWN ? log_bytes / 100 * swell : log_bytes;
+    const struct hf_recovery_work *work = &estimate->work;
+    const struct hf_storage_speed *speed = &estimate->speed;
+    double seconds =
+        (double)work->records * RECORD_S + (double)work->read_bytes * READ_BYTE_S +
+        (double)work->write_bytes * WRITE_BYTE_S +
+        transfer_s((double)work->log_bytes, speed->read) +
+        pages_s(work->read_bytes, estimate->spread, speed->read, speed->scattered_read) +
+        pages_s(work->write_bytes, estimate->spread, speed->write, speed->scattered_write);
+    estimate->calculated_rate = (uint64_t)((double)work->log_bytes / seconds) + 1;
+    estimate->rate = estimate->calculated_rate * 100 /
+                     (estimate->correction_percent ? estimate->correction_percent : 100);
+    add_up(estimate);
 }
 
 bool hf_recovery_is_assumed(const struct hf_recovery_estimate *estimate)
 {
-    return !estimate->rate_samples && estimate->log_bytes >= HF_RECOVERY_ENOUGH;
-}
-
-uint64_t hf_recovery_likely_rate(double bytes, double records)
-{
-    double rate = bytes > 0 ? bytes / (bytes / COPIED_A_SECOND + records * SECONDS_A_RECORD) : 0;
-    if (rate > (double)LIKELY_MOST)
-        return LIKELY_MOST;
-    return rate > (double)HF_RECOVERY_RATE ? (uint64_t)rate : HF_RECOVERY_RATE;
+    return !estimate->rate_samples && !estimate->calculated_rate &&
+           estimate->log_bytes >= HF_RECOVERY_ENOUGH;
 }
 
 bool hf_recovery_has_moved(uint64_t from, uint64_t to)

@@ -11,15 +11,13 @@
  * log       bytes written since the engine's newest checkpoint: crash recovery begins at that
  *           checkpoint's redo position and ends where the log ends (PostgreSQL 15 documentation,
  *           30.5 "WAL Configuration"), and is one process that reads it once.
- * rate      bytes of log replayed a second, beyond start. Median of recoveries with enough log.
- *           A page that is compressed in the log is as much work as any: so measured and likely
- *           rates are of a log with all pages whole, which is larger by its swell, in percent.
+ * rate      bytes of log replayed per second. hf_recovery_calculate derives it from the contents of
+ *           the log and the speed of the storage. Until those are known, it is the median of
+ *           earlier recoveries.
  *
  * Each median is over the newest HF_RECOVERY_NEWEST measurements of this instance; when there is
  * none, over those of its engine (takeovers: of those fenced alike); before any, the default
- * below stands in. Medians, since one start on a busy machine must not spoil the answer. Two things
- * are not modelled: a file system with much to replay of its own, and pages that have to be read
- * again; both are in the measured rate as far as they were in the measured recoveries.
+ * below stands in. Medians, since one start on a busy machine must not spoil the answer.
  *
  * Pure. Times in milliseconds, log in bytes.
  */
@@ -30,6 +28,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/recovery_work.h"
 #include "core/limits.h"
 
 #define HF_RECOVERY_NEWEST 9u
@@ -54,10 +53,11 @@
 /* What one takeover or start took. */
 struct hf_recovery_sample {
     char instance[HF_NAME_MAX];
-    uint64_t wall_ms;     /* when it was online */
-    uint64_t log_bytes;   /* replayed, swollen; HF_RECOVERY_UNKNOWN: then engine_ms tells nothing */
-    uint64_t engine_ms;   /* from the engine's start until it served */
-    uint64_t takeover_ms; /* as above; HF_RECOVERY_UNKNOWN: it was no takeover of that kind */
+    uint64_t wall_ms;       /* when it was online */
+    uint64_t log_bytes;     /* replayed; HF_RECOVERY_UNKNOWN: then engine_ms tells nothing */
+    uint64_t engine_ms;     /* from the engine's start until it served */
+    uint64_t takeover_ms;   /* as above; HF_RECOVERY_UNKNOWN: it was no takeover of that kind */
+    uint64_t calculated_ms; /* replay time by the previous owner's calculated_rate; 0 = none */
 };
 
 struct hf_recovery_estimate {
@@ -68,6 +68,11 @@ struct hf_recovery_estimate {
     uint16_t patience_ms, others_ms; /* of detect_ms; of that, what only other instances ask for */
     /* Measurements behind each; 0 = the default. */
     unsigned rate_samples, takeover_samples, start_samples;
+    unsigned correction_percent; /* measured replay times relative to calculated ones; 0 = none */
+    uint64_t calculated_rate;    /* before that correction; 0 = the inputs below are unknown */
+    struct hf_recovery_work work;
+    struct hf_storage_speed speed;
+    double spread; /* see log_history.h */
 };
 
 struct hf_recovery_past {
@@ -89,23 +94,11 @@ bool hf_recovery_tells_rate(const struct hf_recovery_sample *sample);
 /* Puts a rate that another node has measured (replays.h) in the place of this one's. */
 void hf_recovery_measured(struct hf_recovery_estimate *estimate, uint64_t rate, unsigned samples);
 
-/* Puts rate (0 = none) in the place of the default, unless one was measured. */
-void hf_recovery_assume(struct hf_recovery_estimate *estimate, uint64_t rate);
-
-/* Last: the log swells so much; 0 = not known. */
-void hf_recovery_swells(struct hf_recovery_estimate *estimate, uint32_t swell);
-
-/* So many bytes of such a log, which may be HF_RECOVERY_UNKNOWN, with all its pages whole. */
-uint64_t hf_recovery_swollen(uint64_t log_bytes, uint32_t swell);
+/* Sets the rate from work, speed, spread and correction_percent. */
+void hf_recovery_calculate(struct hf_recovery_estimate *estimate);
 
 /* Whether it leans on a rate that was not measured, for log enough to matter. */
 bool hf_recovery_is_assumed(const struct hf_recovery_estimate *estimate);
-
-/* The rate to assume for a log of so many bytes in so many records: whole pages are only copied,
- * and each record is work. Never below the default, nor above four times that, for the disk is not
- * known.
- */
-uint64_t hf_recovery_likely_rate(double bytes, double records);
 
 /* Whether others should hear that the log, which may be HF_RECOVERY_UNKNOWN, went from one to the
  * other. */

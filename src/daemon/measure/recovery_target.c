@@ -1,13 +1,11 @@
 #include "daemon/measure/recovery_target.h"
 
 #define SECOND_MS 1000u
-#define US_PER_KIB 2.5 /* pgbench under max_wal_size = 64MB, beside 1GB: 20 us a page of 8 KiB */
-#define OVER_LOOKS 3   /* of the newest 16 */
-#define SAMPLE_BYTES                                                                               \
-    512e6 /* swollen, of two checkpoints: whole pages come at the beginning of each */
+#define US_PER_KIB 2.5   /* pgbench under max_wal_size = 64MB, beside 1GB: 20 us a page of 8 KiB */
+#define OVER_LOOKS 3     /* of the newest 16 */
 #define RECORD_BYTES 64u /* of a usual one without a whole page */
-#define SWELL_MOST 2000u
-#define GUESS_TIMES 2u /* a slow computer replays so much slower than is assumed */
+#define AIM_PERCENT 85u  /* of the target; the rest allows for errors of the estimate */
+#define GUESS_TIMES 2u   /* a slow computer replays so much slower than is assumed */
 
 /* Of whole pages in the log. bench/busy: 58 us of the server's for each of 8 KiB, and the kernel's.
  * A part is for each byte that is logged, and less when they are compressed. */
@@ -37,6 +35,13 @@ static uint64_t left_ms(const struct hf_target_ask *ask)
     return gone_ms < ask->within_ms ? ask->within_ms - gone_ms : 0;
 }
 
+/* With the shortest failover delay. */
+static uint64_t most_replay_ms(const struct hf_target_ask *ask)
+{
+    uint64_t gone_ms = before_replay_ms(ask) - ask->spare_ms;
+    return gone_ms < ask->within_ms ? ask->within_ms - gone_ms : 0;
+}
+
 static uint64_t least_replay_ms(const struct hf_target_ask *ask)
 {
     return ask->within_ms / (ask->twice ? 6 : 3);
@@ -59,9 +64,24 @@ uint16_t hf_target_await(struct hf_target_ask *ask, const struct hf_patience_cas
         else
             beyond_ms = ms;
     }
-    ask->expected.detect_ms += most(for_both_ms - fits_ms, patience_with(*of, 0));
+    uint64_t delay_ms = most(for_both_ms - fits_ms, patience_with(*of, 0));
+    struct hf_patience_case shortest = *of;
+    shortest.bounded = true;
+    shortest.bound_ms = 0;
+    ask->expected.detect_ms += delay_ms;
+    ask->spare_ms = delay_ms - patience_with(shortest, 0);
     ask->twice = patience_with(*of, ask->within_ms / 3) > patience_with(*of, 0);
     return patience_with(*of, fits_ms);
+}
+
+/* If the target is far out of reach, a tenth more hardly matters and avoids costly false alarms. */
+uint64_t hf_target_delay_ms(uint32_t within_ms, const struct hf_recovery_estimate *expected)
+{
+    uint64_t aim_ms = (uint64_t)within_ms * AIM_PERCENT / 100;
+    uint64_t needed_ms = expected->total_ms - expected->patience_ms;
+    if (needed_ms > within_ms)
+        return needed_ms / 10;
+    return aim_ms > needed_ms ? aim_ms - needed_ms : 0;
 }
 
 static uint64_t replayed_in(const struct hf_target_ask *ask, uint64_t ms)
@@ -115,16 +135,20 @@ static struct parts parts_of(const struct hf_target_look *from, const struct hf_
     return (struct parts){(double)plain, (double)(all - plain), (double)pages};
 }
 
-/* The share of those pages that it would log under its own limit as well. Between two checkpoints
- * each goes there once, so that limit has the same pages, and its other bytes for transactions. */
-static double own_share(const struct parts *log, uint64_t limit, uint64_t own_limit)
+/* The share of those pages that the server would also log under its own limit. Checkpoints that are
+ * `longer` times as far apart log 1 / (spread + (1 - spread) * longer) of them. */
+static double own_share(const struct parts *log, double spread, uint64_t limit, uint64_t own_limit)
 {
-    double plain = (double)limit * log->plain / (log->plain + log->packed);
-    return plain / (plain + (double)(own_limit - limit));
+    double plain = (double)limit * log->plain / (log->plain + log->packed), share = 0;
+    for (unsigned round = 0; round < 8; round++) {
+        double longer = (double)own_limit / (plain + share * ((double)limit - plain));
+        share = 1 / (spread + (1 - spread) * longer);
+    }
+    return share;
 }
 
 static uint32_t cost_of(const struct hf_target_look *from, const struct hf_target_look *to,
-                        uint64_t limit, unsigned processors)
+                        uint64_t limit, const struct hf_target_ask *ask)
 {
     if (!to->ours || limit >= to->own_limit)
         return 0;
@@ -133,10 +157,10 @@ static uint32_t cost_of(const struct hf_target_look *from, const struct hf_targe
     double own = (double)limit / (double)to->own_limit;
     if (log.pages > 0) { /* also those that backends write out before the checkpoint does */
         work_us = (log.pages * US_PER_PAGE_KIB + log.packed * US_PER_LOGGED_KIB) / 1024;
-        own = own_share(&log, limit, to->own_limit);
+        own = own_share(&log, ask->expected.spread, limit, to->own_limit);
     }
-    double lost_ms =
-        work_us / 1000 / (double)most(processors, 1) + (double)(to->waited_ms - from->waited_ms);
+    double lost_ms = work_us / 1000 / (double)most(ask->processors, 1) +
+                     (double)(to->waited_ms - from->waited_ms);
     double share = lost_ms / (double)(to->at_ms - from->at_ms);
     return (uint32_t)(1000 * (share < 1 ? share : 1) * (1 - own) + 0.5);
 }
@@ -145,11 +169,13 @@ static void weigh(struct hf_target *target, const struct hf_target_ask *ask,
                   const struct hf_target_look *look)
 {
     uint64_t limit = limit_of(target, ask);
-    uint32_t cost = cost_of(&target->window, look, limit, ask->processors);
+    uint32_t cost = cost_of(&target->window, look, limit, ask);
     uint32_t dear = look->pages ? HF_TARGET_COST_PERMILLE : DEAR_PERMILLE;
     target->cost_permille = target->cost_known ? (target->cost_permille + cost) / 2 : cost;
     target->cost_known = true;
     target->window = *look;
+    target->peaks_ms[1] = target->peaks_ms[0];
+    target->peaks_ms[0] = 0;
     if (ask->stated)
         target->affordable = 0;
     else if (cost > dear && target->cost_permille > dear)
@@ -174,26 +200,17 @@ static bool has_moved(uint64_t was, uint64_t now)
     return now > was + was / 8 || now < was - was / 8;
 }
 
-/* In steps: each new rate is a new limit. */
-static void sample(struct hf_target *target, const struct hf_target_look *look)
+void hf_target_steady(struct hf_target *target, const struct hf_recovery_estimate *expected)
 {
-    struct parts log = parts_of(&target->last, look);
-    if (log.plain <= 0)
+    if (expected->total_ms > target->peaks_ms[0] && expected->total_ms < UINT32_MAX)
+        target->peaks_ms[0] = (uint32_t)expected->total_ms;
+    if (!expected->calculated_rate || expected->log_bytes < HF_RECOVERY_LITTLE)
         return;
-    double fades = SAMPLE_BYTES / (SAMPLE_BYTES + log.plain + log.pages);
-    target->recorded = target->recorded * fades + log.plain + log.packed;
-    target->swollen = target->swollen * fades + log.plain + log.pages;
-    target->records = target->records * fades + (double)(look->records - target->last.records);
-    if (target->swollen < (double)HF_RECOVERY_ENOUGH)
-        return;
-    uint64_t rate = hf_recovery_likely_rate(target->swollen, target->records);
-    double swell = 100 * target->swollen / target->recorded + 0.5;
-    uint32_t percent = swell < SWELL_MOST ? (uint32_t)swell : SWELL_MOST;
-    if (target->swell && !has_moved(target->swell, percent) &&
-        !has_moved(target->likely_rate / target->swell, rate / percent))
-        return;
-    target->likely_rate = rate;
-    target->swell = percent;
+    /* A harmonic mean follows a drop quickly, such as when WAL compression begins. */
+    double was = (double)(target->mean_rate ? target->mean_rate : most(expected->rate, 1));
+    target->mean_rate = (uint64_t)(8 / (7 / was + 1 / (double)most(expected->rate, 1)) + 0.5);
+    if (has_moved(target->steady_rate, target->mean_rate))
+        target->steady_rate = target->mean_rate;
 }
 
 void hf_target_looked(struct hf_target *target, const struct hf_target_ask *ask,
@@ -205,17 +222,16 @@ void hf_target_looked(struct hf_target *target, const struct hf_target_ask *ask,
         target->rate = look->log_bytes / (HF_TARGET_WINDOW_MS / SECOND_MS); /* between two probes */
         return;
     }
-    sample(target, look);
     target->rate = (look->position - last->position) * SECOND_MS / (look->at_ms - last->at_ms);
     if (look->position - target->busy.position >= hf_target_budget(ask) / 4)
         target->busy = *look;
     if (look->at_ms >= target->since_ms + HF_TARGET_SETTLE_MS)
-        target->over =
-            (uint16_t)(target->over << 1 | (look->log_bytes > replayed_in(ask, left_ms(ask))));
+        target->over = (uint16_t)(target->over << 1 |
+                                  (look->log_bytes > replayed_in(ask, most_replay_ms(ask))));
     if (look->at_ms >= target->window.at_ms + HF_TARGET_WINDOW_MS)
         weigh(target, ask, look);
     target->last = *look;
-    if (is_still(target, ask) && look->log_bytes <= replayed_in(ask, left_ms(ask)))
+    if (is_still(target, ask) && look->log_bytes <= replayed_in(ask, most_replay_ms(ask)))
         target->over = 0;
 }
 
@@ -228,10 +244,10 @@ bool hf_target_rests(const struct hf_target *target, const struct hf_target_ask 
 
 enum hf_target_miss hf_target_miss(const struct hf_target *target, const struct hf_target_ask *ask)
 {
-    if (left_ms(ask) > 0 && __builtin_popcount(target->over) < OVER_LOOKS)
+    if (most_replay_ms(ask) > 0 && __builtin_popcount(target->over) < OVER_LOOKS)
         return HF_TARGET_KEPT;
     bool much_log = ask->expected.log_bytes > replayed_in(ask, before_replay_ms(ask));
-    if (left_ms(ask) < least_replay_ms(ask) && !much_log)
+    if (most_replay_ms(ask) < least_replay_ms(ask) && !much_log)
         return HF_TARGET_SHORT;
     if (limit_of(target, ask) > hf_target_budget(ask))
         return HF_TARGET_COSTLY;

@@ -31,8 +31,9 @@
 struct hf_target_ask {
     uint32_t within_ms;
     bool stated;
-    bool guessed; /* the rate of replay: no recovery was measured */
-    bool twice;   /* more log is also more patience */
+    bool guessed;      /* the rate of replay: neither calculated nor measured */
+    uint64_t spare_ms; /* of the failover delay in expected.detect_ms: it can be given up */
+    bool twice;        /* more log is also more patience */
     unsigned processors;
     struct hf_recovery_estimate expected;
 };
@@ -58,9 +59,8 @@ struct hf_target {
     uint64_t since_ms;
     struct hf_target_look last, window, busy; /* at_ms 0 = none */
     uint64_t rate;                            /* bytes of log a second */
-    double records, recorded, swollen;        /* of the newest log: what is older counts less */
-    uint32_t swell;                           /* by these (recovery_model.h); 0 = not known */
-    uint64_t likely_rate;                     /* of a replay, by these; 0 = not known */
+    uint64_t mean_rate, steady_rate;          /* of a replay: see hf_target_steady */
+    uint32_t peaks_ms[2]; /* the longest expected outage in this window and the previous one */
     bool cost_known;
     uint32_t cost_permille;
     uint16_t over; /* a bit for each of the newest looks: the target was passed */
@@ -78,6 +78,13 @@ enum hf_target_miss {
  * the log grows. This puts in the patience of the most log that keeps the target, and returns that.
  * of: with the cost of a takeover that has no log. */
 uint16_t hf_target_await(struct hf_target_ask *ask, const struct hf_patience_case *of);
+
+/* The longest failover delay that keeps the outage within the target, with the log as it is now. */
+uint64_t hf_target_delay_ms(uint32_t within_ms, const struct hf_recovery_estimate *expected);
+
+/* Call once a second. The calculated replay rate varies between two checkpoints, and each new limit
+ * is a reload. This sets steady_rate to an average that changes in steps. */
+void hf_target_steady(struct hf_target *target, const struct hf_recovery_estimate *expected);
 
 uint64_t hf_target_budget(const struct hf_target_ask *ask);
 

@@ -7,6 +7,7 @@
 struct replay {
     uint64_t rate;
     unsigned samples; /* 0 = none is known */
+    unsigned correction_percent;
 };
 
 static struct replay replay_of(const json_t *pair)
@@ -15,7 +16,9 @@ static struct replay replay_of(const json_t *pair)
     json_int_t samples = json_integer_value(json_array_get(pair, 1));
     if (rate < RATE_LEAST || rate > RATE_MOST || samples < 1 || samples > HF_RECOVERY_KEPT)
         return (struct replay){0};
-    return (struct replay){(uint64_t)rate, (unsigned)samples};
+    json_int_t percent = json_integer_value(json_array_get(pair, 2));
+    return (struct replay){(uint64_t)rate, (unsigned)samples,
+                           percent > 0 && percent <= UINT16_MAX ? (unsigned)percent : 0};
 }
 
 static bool is_slower(struct replay one, struct replay than)
@@ -35,7 +38,8 @@ json_t *hf_replays_json(const struct hf_recovery_past *past, hf_replays_engine_f
             continue;
         struct hf_recovery_estimate here;
         hf_recovery_expect(past, instance, 0, 0, &here);
-        json_t *pair = json_pack("[I, i]", (json_int_t)here.rate, (int)here.rate_samples);
+        json_t *pair = json_pack("[I, i, i]", (json_int_t)here.rate, (int)here.rate_samples,
+                                 (int)here.correction_percent);
         if (is_slower(replay_of(pair), replay_of(json_object_get(engines, engine))))
             (void)json_object_set(engines, engine, pair);
         (void)json_object_set_new(of, instance, pair);
@@ -68,4 +72,6 @@ void hf_replays_choose(json_t *const told[HF_NODES_MAX], unsigned next, const ch
         chosen = choose(told, next, "engines", engine);
     if (chosen.samples)
         hf_recovery_measured(estimate, chosen.rate, chosen.samples);
+    if (chosen.correction_percent)
+        estimate->correction_percent = chosen.correction_percent;
 }

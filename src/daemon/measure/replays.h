@@ -2,8 +2,8 @@
  * replays.h - whose rate of replay counts. A recovery is measured by the node that takes over, and
  * the log is limited by the owner: after a failback these are two. So each tells what it measured,
  *
- *     "replays": {"of": {INSTANCE: [rate, measurements]}, "engines": {ENGINE: the slowest of
- * those}}
+ *     "replays": {"of": {INSTANCE: [rate, measurements, correction_percent]},
+ *                 "engines": {ENGINE: the slowest of those}}
  *
  * and the owner goes by the next in line, which would do the replay; else by the slowest of all.
  * What any node knows of the instance itself comes before what is known of its engine.

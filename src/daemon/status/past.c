@@ -36,7 +36,7 @@ void hf_past_hear(struct hf_past *past, const struct hf_state *state, uint8_t no
         told->expected_ms = ms_of(expected, told->expected_ms);
         if (expected)
             told->assumed = hf_json_bool(target, "assumed");
-        told->swell = ms_of(json_object_get(target, "swell"), 0);
+        told->calculated_rate = ms_of(json_object_get(target, "calculated_rate"), 0);
         told->patience_ms = ms_of(json_array_get(json_object_get(patiences, spec->name), 0),
                                   ms_of(json_object_get(notes, "patience_ms"), 0));
         told->stated = state->spec.cluster.patience_stated;

@@ -14,10 +14,10 @@ struct hf_past_told {
     char name[HF_NAME_MAX];
     uint32_t generation;
     uint8_t node;
-    bool assumed;         /* the rate of replay behind expected_ms */
-    bool stated;          /* the patience */
-    uint32_t expected_ms; /* 0 = not told */
-    uint32_t swell;       /* of its log (measure/recovery_model.h); 0 = not told */
+    bool assumed;             /* the rate of replay behind expected_ms */
+    bool stated;              /* the patience */
+    uint32_t expected_ms;     /* 0 = not told */
+    uint32_t calculated_rate; /* see measure/recovery_model.h; 0 = not reported */
     uint32_t patience_ms;
     uint32_t within_ms; /* as in the specification */
 };

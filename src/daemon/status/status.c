@@ -139,6 +139,21 @@ static json_t *next_json(const struct hf_status_input *input, uint16_t instance)
     return hf_json_node(&input->state->spec, hf_status_next(input, instance));
 }
 
+static json_t *calculation_json(const struct hf_recovery_estimate *expected)
+{
+    if (!expected->calculated_rate)
+        return json_null();
+    return json_pack(
+        "{s:I, s:I, s:I, s:i, s:i, s:I, s:I, s:I, s:I}", "records",
+        (json_int_t)expected->work.records, "read_bytes", (json_int_t)expected->work.read_bytes,
+        "write_bytes", (json_int_t)expected->work.write_bytes, "scattered_percent",
+        (int)(100 * expected->spread), "correction_percent",
+        expected->correction_percent ? (int)expected->correction_percent : 100, "read_bytes_per_s",
+        (json_int_t)expected->speed.read, "write_bytes_per_s", (json_int_t)expected->speed.write,
+        "scattered_read_bytes_per_s", (json_int_t)expected->speed.scattered_read,
+        "scattered_write_bytes_per_s", (json_int_t)expected->speed.scattered_write);
+}
+
 /* What would follow if its node failed now, and what that comes from; null = not known. */
 static json_t *recovery_json(const struct hf_status_input *input, uint16_t instance)
 {
@@ -146,13 +161,13 @@ static json_t *recovery_json(const struct hf_status_input *input, uint16_t insta
     if (!hf_status_current(input) || !input->recovery ||
         !input->recovery(input->local_user, instance, &expected))
         return json_null();
-    return json_pack("{s:I, s:I, s:I, s:I, s:I, s:I, s:i, s:i, s:i}", "total_ms",
-                     (json_int_t)expected.total_ms, "log_bytes", (json_int_t)expected.log_bytes,
-                     "bytes_per_s", (json_int_t)expected.rate, "detect_ms",
-                     (json_int_t)expected.detect_ms, "takeover_ms",
-                     (json_int_t)expected.takeover_ms, "start_ms", (json_int_t)expected.start_ms,
-                     "rate_samples", (int)expected.rate_samples, "takeover_samples",
-                     (int)expected.takeover_samples, "start_samples", (int)expected.start_samples);
+    return json_pack(
+        "{s:I, s:I, s:I, s:I, s:I, s:I, s:i, s:i, s:i, s:o}", "total_ms",
+        (json_int_t)expected.total_ms, "log_bytes", (json_int_t)expected.log_bytes, "bytes_per_s",
+        (json_int_t)expected.rate, "detect_ms", (json_int_t)expected.detect_ms, "takeover_ms",
+        (json_int_t)expected.takeover_ms, "start_ms", (json_int_t)expected.start_ms, "rate_samples",
+        (int)expected.rate_samples, "takeover_samples", (int)expected.takeover_samples,
+        "start_samples", (int)expected.start_samples, "calculation", calculation_json(&expected));
 }
 
 void hf_status_add_times(const struct hf_status_input *input, uint16_t instance, json_t *json)

@@ -24,8 +24,9 @@ static const struct miss {
      "limit, raise that setting.",
      true},
     {"least", "meeting the target needs more frequent checkpoints than the server supports",
-     "Increase recovery.within. Holdfast shortens crash recovery by lowering PostgreSQL's "
-     "max_wal_size, which has a minimum, so a faster disk would not help much.",
+     "PostgreSQL's max_wal_size is at its minimum. Increase recovery.within, use faster storage, "
+     "or "
+     "use storage: replicated, which fails over without crash recovery.",
      true},
     {"short",
      "failure detection, takeover and server startup leave too little time for crash recovery",
@@ -34,7 +35,9 @@ static const struct miss {
      false},
     {"costly",
      "more frequent checkpoints would cost too much throughput (set recovery.within to enforce it)",
-     NULL, true},
+     "Set recovery.within to the time that you need, and accept the cost. Faster storage, or "
+     "storage: replicated, shortens a failover without more checkpoints.",
+     true},
     {"fixed", "a server setting that you configured lets the transaction log grow too large",
      "Remove that setting from engine.settings, or with ALTER SYSTEM RESET max_wal_size and a "
      "reload. Or set recovery.within to a duration to override that setting, or to unlimited to "
@@ -54,7 +57,8 @@ static const struct miss {
 
 struct target {
     uint32_t within_ms;
-    uint64_t expected_ms; /* 0 = not known */
+    uint64_t expected_ms;   /* 0 = not known */
+    uint64_t achievable_ms; /* if the target is missed; otherwise 0 */
     bool stated, assumed;
     bool doubted;                /* the default, which only an assumed rate speaks against */
     uint32_t patience_ms;        /* a stated one that takes much of it; 0 = none does */
@@ -131,6 +135,11 @@ static bool find(const struct hf_status_input *input, uint16_t i, struct target 
     bool by_time = ret->miss && (ret->miss->by_rate || strcmp(ret->word, "short") == 0);
     if (by_time && cluster->patience_stated && cluster->patience_ms > ret->within_ms / 2)
         ret->patience_ms = cluster->patience_ms;
+    json_int_t peak_ms = json_integer_value(json_object_get(told, "achievable_ms"));
+    uint64_t longest_ms =
+        peak_ms > (json_int_t)ret->expected_ms ? (uint64_t)peak_ms : ret->expected_ms;
+    if (ret->word && !ret->assumed && longest_ms >= ret->within_ms + SHOWN_MS)
+        ret->achievable_ms = longest_ms;
     ret->doubted = !ret->stated && ret->assumed && ret->miss && ret->miss->by_rate;
     return true;
 }
@@ -173,12 +182,14 @@ static void add_words(const struct target *target, struct hf_strbuf *out)
                       target->by || target->how ? " is met" : " is met without extra checkpoints");
     else
         hf_strbuf_add(out, " has not been evaluated yet");
+    if (target->achievable_ms && strcmp(target->word, "over") != 0)
+        hf_strbuf_addf(out, "; about %.1f s is achievable", (double)target->achievable_ms / 1000);
     if (target->patience_ms)
         hf_strbuf_addf(out, "; timings.patience alone is %g s", (double)target->patience_ms / 1000);
     add_means(target, out);
     if (target->assumed)
         hf_strbuf_add(out,
-                      "; the log replay rate is an assumption until a recovery has been measured");
+                      "; the log replay rate is an assumption until the storage has been measured");
 }
 
 /* Of a worker that failed at the file in which limits are noted; NULL = it did not. */
@@ -218,15 +229,17 @@ json_t *hf_status_target_json(const struct hf_status_input *input, uint16_t inst
         return json_null();
     add_words(&target, &text);
     bool known = (target.word || target.expected_ms) && !target.doubted;
-    return json_pack("{s:I, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "within_ms",
-                     (json_int_t)target.within_ms, "stated", target.stated, "kept",
-                     known ? json_boolean(!target.word) : json_null(), "why_not",
-                     hf_control_text(target.doubted ? "assumed" : target.word), "by",
-                     hf_control_text(target.by), "limit_bytes",
-                     json_is_integer(target.limit) ? json_integer(json_integer_value(target.limit))
-                                                   : json_null(),
-                     "cost_permille", cost_json(&target), "text", hf_control_text(text.data),
-                     "hint", hf_control_text(hint_of(&target)));
+    return json_pack(
+        "{s:I, s:o, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "within_ms",
+        (json_int_t)target.within_ms, "achievable_ms",
+        target.achievable_ms ? json_integer((json_int_t)target.achievable_ms) : json_null(),
+        "stated", target.stated, "kept", known ? json_boolean(!target.word) : json_null(),
+        "why_not", hf_control_text(target.doubted ? "assumed" : target.word), "by",
+        hf_control_text(target.by), "limit_bytes",
+        json_is_integer(target.limit) ? json_integer(json_integer_value(target.limit))
+                                      : json_null(),
+        "cost_permille", cost_json(&target), "text", hf_control_text(text.data), "hint",
+        hf_control_text(hint_of(&target)));
 }
 
 static void warn(const struct hf_status_input *input, json_t *list, uint16_t instance,

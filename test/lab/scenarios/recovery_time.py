@@ -59,6 +59,24 @@ def test_recovery_time(world):
         expect(_limit(world) == "1GB", "the next owner begins without one")
 
 
+def test_recovery_time_is_calculated_before_a_failure(world):
+    def calculation():
+        return (world.cluster.instance("msgbox", "db1")["recovery"] or {}).get("calculation") or {}
+
+    _state(world, "unlimited")
+    world.sql("msgbox", "CREATE TABLE pages WITH (fillfactor = 10) AS SELECT generate_series(1, 132000)")
+    world.sql("msgbox", "CHECKPOINT")
+    wait_until(lambda: (world.cluster.instance("msgbox", "db1")["recovery"] or {}).get("log_bytes", 1e9) < 1e6, SOON_S,
+               "the probe has seen the checkpoint")
+    world.sql("msgbox", "DELETE FROM pages")
+    wait_until(lambda: calculation().get("write_bytes", 0) > 10e6, SOON_S, "the changed pages are counted")
+    expect(calculation()["scattered_write_bytes_per_s"] > 0, "the storage is measured")
+    _state(world, "1s")
+    wait_until(lambda: _target(world) and _target(world)["kept"] is not None, SOON_S, "the target is evaluated")
+    expect(not world.cluster.instance("msgbox", "db2")["recovery_assumed"], "the estimate is not marked as assumed")
+    world.sql("msgbox", "DROP TABLE pages")
+
+
 def test_recovery_time_beside_a_patient_neighbour(world):
     """One without a disk takes long to start; without heartbeats, as under a power switch, all wait for all."""
     def waits_for_slow():

@@ -29,6 +29,8 @@ _Static_assert(HF_PATIENCE_VIRTUAL_MS == HF_HEARTBEAT_VIRTUAL_PAUSE_MS &&
                    HF_PATIENCE_INTERVALS == HF_HEARTBEAT_INTERVALS,
                "the next in line is no more patient than the rule");
 
+#define BOUND_STEP_MS 100u /* each change of a delay is a cluster message */
+
 struct delays {
     struct hf_host *host;
     uv_timer_t timer;
@@ -167,14 +169,30 @@ static uint16_t bound_ms(struct hf_host *host)
     return (uint16_t)least_ms;
 }
 
+/* The longest delay that the instance's own recovery time target allows now. */
+static uint16_t own_bound_ms(const struct delays *delays, uint16_t i)
+{
+    const struct hf_state *state = hf_core_state(delays->host->core);
+    const struct hf_instance_spec *spec = &state->spec.instances[i];
+    uint32_t within_ms = spec->recovery.within_ms ? spec->recovery.within_ms : HF_TARGET_DEFAULT_MS;
+    struct hf_recovery_estimate expected;
+    if (within_ms == HF_WITHIN_UNLIMITED || !(hf_engine(spec->engine.type)->is & HF_IS_PACED) ||
+        hf_spec_is_member(spec) || hf_copy_acts_as(state, i) == HF_COPY_FOLLOWS)
+        return delays->bound_ms;
+    if (!hf_recovery_now(delays->host, i, &expected))
+        expected = (struct hf_recovery_estimate){.total_ms = delays->costs_ms[i]};
+    uint64_t ms = hf_target_delay_ms(within_ms, &expected) / BOUND_STEP_MS * BOUND_STEP_MS;
+    return ms < delays->bound_ms ? (uint16_t)ms : delays->bound_ms;
+}
+
 /* Returns whether the instance is online here. */
 static bool case_of(const struct delays *delays, uint16_t i, struct hf_patience_case *ret)
 {
     struct hf_local_view here;
     hf_core_local_view(delays->host->core, i, &here);
     *ret = machine_of(delays);
-    ret->bounded = delays->bound_ms < HF_PATIENCE_MAX_MS;
-    ret->bound_ms = delays->bound_ms;
+    ret->bound_ms = here.phase == HF_ONLINE ? own_bound_ms(delays, i) : delays->bound_ms;
+    ret->bounded = ret->bound_ms < HF_PATIENCE_MAX_MS;
     ret->key_renewal = hf_key_renewal_switching(delays->host);
     if (here.phase == HF_ONLINE)
         ret->cost_ms = cost_ms(delays, i);

@@ -2,9 +2,9 @@
  * prewarm.c - implements recovery.warm.
  *
  * A worker records the cache contents of a busy server, at growing intervals and for at most 1% of
- * the time. Within a second of the next start, a worker reads that data in parallel with recovery.
- * Reading before the old owner is fenced could cache stale data. A failure only slows the next
- * start, and is logged once.
+ * the time. After the next start, a worker reads that data. It waits until the server is online,
+ * because it would compete with the recovery for the disk. A failure only slows the next start, and
+ * is logged once.
  */
 #include <inttypes.h>
 
@@ -121,10 +121,12 @@ static void done(struct prewarm *prewarm, uint16_t i, const struct hf_driver_rep
 static void on_observe(struct hf_host *host, uint16_t i, const struct hf_driver_reply *reply)
 {
     struct prewarm *prewarm = HF_STATE(host, prewarm);
-    if (reply->op == HF_OP_ENGINE_START && reply->more)
+    if (reply->op == HF_OP_ENGINE_START && !reply->more && reply->status == HF_DRV_OK) {
         begin(prewarm, i, true);
-    else if (reply->op == HF_OP_ENGINE_PROBE && !prewarm->of[i].pause_ms)
+        update(prewarm, i);
+    } else if (reply->op == HF_OP_ENGINE_PROBE && !prewarm->of[i].pause_ms) {
         begin(prewarm, i, false);
+    }
 }
 
 static void on_reply(struct hf_host *host, uint16_t instance, const struct hf_driver_reply *reply)

@@ -16,6 +16,7 @@
 #include "daemon/measure/takeover_time.h"
 #include "daemon/module/system.h"
 #include "daemon/modules/node_report/node_report.h"
+#include "daemon/modules/recovery_work/recovery_work.h"
 #include "daemon/words/group.h"
 #include "driver/heartbeat/rules.h"
 #include "group/corosync_conf.h"
@@ -27,6 +28,7 @@
 struct hf_recoveries {
     struct hf_host *host;
     unsigned seconds;
+    bool sampled;                           /* a log has changed since the last tick */
     uint64_t reported_ms[HF_INSTANCES_MAX]; /* 0 = unknown */
     size_t count;
     struct hf_recovery_sample samples[HF_RECOVERY_KEPT]; /* the newest last */
@@ -76,22 +78,24 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
         hf_report_changed(host);
     if (reply->op == HF_OP_ENGINE_PROBE)
         now->log_bytes = known(reply);
+    all->sampled |= reply->op == HF_OP_ENGINE_PROBE && reply->probe.is_sample;
     if (reply->op != HF_OP_ENGINE_START || reply->more)
         return;
     struct hf_local_view here;
     hf_core_local_view(host->core, instance, &here);
-    *now = (struct hf_recovery_now){
-        here.generation, known(reply), reply->took_ms, HF_RECOVERY_UNKNOWN, 0, 0};
+    *now = (struct hf_recovery_now){here.generation, known(reply), reply->took_ms,
+                                    HF_RECOVERY_UNKNOWN};
     hf_report_changed(host);
 }
 
-/* As reported by the previous owner. */
-static uint32_t swell_of(struct hf_host *host, uint16_t i)
+/* The replay time that the previous owner would have calculated, or 0. */
+static uint64_t calculated_ms(struct hf_host *host, uint16_t i, uint64_t log_bytes)
 {
     const struct hf_past_told *reported = &hf_report_past(host)->told[i][0];
-    return strcmp(reported->name, hf_core_state(host->core)->spec.instances[i].name) == 0
-               ? reported->swell
-               : 0;
+    if (log_bytes == HF_RECOVERY_UNKNOWN || !reported->calculated_rate ||
+        strcmp(reported->name, hf_core_state(host->core)->spec.instances[i].name) != 0)
+        return 0;
+    return log_bytes * 1000 / reported->calculated_rate;
 }
 
 static void record_sample(struct hf_host *host, const struct hf_history_record *record)
@@ -104,11 +108,11 @@ static void record_sample(struct hf_host *host, const struct hf_history_record *
                 now->generation == record->generation;
     struct hf_recovery_sample sample = {
         .wall_ms = record->wall_ms,
-        .log_bytes = here ? hf_recovery_swollen(now->replayed, swell_of(host, record->instance))
-                          : HF_RECOVERY_UNKNOWN,
+        .log_bytes = here ? now->replayed : HF_RECOVERY_UNKNOWN,
         .engine_ms = here ? now->engine_ms : HF_RECOVERY_UNKNOWN,
         .takeover_ms = hf_takeover_time_ms(state, record->instance, record->number),
     };
+    sample.calculated_ms = calculated_ms(host, record->instance, sample.log_bytes);
     memcpy(sample.instance, state->spec.instances[record->instance].name, sizeof(sample.instance));
     now->generation = 0; /* record each start once */
     if (sample.log_bytes == HF_RECOVERY_UNKNOWN && sample.takeover_ms == HF_RECOVERY_UNKNOWN)
@@ -254,8 +258,7 @@ bool hf_recovery_now(struct hf_host *host, uint16_t instance, struct hf_recovery
     ret->others_ms = (uint16_t)(patience_ms - here.patience_ms);
     hf_replays_choose(hf_report_all(host), next_of(state, instance), spec->name,
                       hf_engine(spec->engine.type)->word, ret);
-    hf_recovery_assume(ret, all->now[instance].likely_rate);
-    hf_recovery_swells(ret, all->now[instance].swell);
+    hf_recovery_work_apply(host, instance, ret);
     return true;
 }
 
@@ -272,8 +275,9 @@ static void on_tick(struct hf_host *host)
     if (all->config_version != state->config_version)
         hf_report_changed(host); /* the timings are part of the estimate */
     all->config_version = state->config_version;
-    if (all->seconds++ % REPORT_S != 0)
+    if (all->seconds++ % REPORT_S != 0 && !all->sampled)
         return;
+    all->sampled = false;
     for (uint16_t i = 0; i < state->instance_end; i++) {
         uint64_t now = expected_ms(host, i), before = all->reported_ms[i];
         if (!now != !before || (now > before ? now - before : before - now) > before / 8 + 100)

@@ -6,12 +6,10 @@
 
 /* Measurements of a server that runs on this node. */
 struct hf_recovery_now {
-    uint32_t generation;  /* of its start, 0 = none seen */
-    uint64_t replayed;    /* log bytes at that start, or HF_RECOVERY_UNKNOWN */
-    uint64_t engine_ms;   /* duration of that start */
-    uint64_t log_bytes;   /* to replay now, or HF_RECOVERY_UNKNOWN */
-    uint64_t likely_rate; /* replay rate estimated from the log's content; 0 = unknown */
-    uint32_t swell;       /* see recovery_model.h */
+    uint32_t generation; /* of its start, 0 = none seen */
+    uint64_t replayed;   /* log bytes at that start, or HF_RECOVERY_UNKNOWN */
+    uint64_t engine_ms;  /* duration of that start */
+    uint64_t log_bytes;  /* to replay now, or HF_RECOVERY_UNKNOWN */
 };
 
 /* The caller can update these with better measurements. */

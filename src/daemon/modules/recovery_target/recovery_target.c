@@ -81,9 +81,15 @@ static bool input_of(const struct hf_targets *targets, uint16_t i, struct hf_tar
                                   .processors = targets->processors};
     if (!hf_recovery_now(targets->host, i, &ret->expected))
         return false;
-    ret->guessed = !ret->expected.rate_samples;
+    ret->guessed = !ret->expected.rate_samples && !ret->expected.calculated_rate;
     (void)hf_failover_delay_at_target(targets->host, ret);
     return true;
+}
+
+static void use_steady_rate(const struct server *server, struct hf_target_ask *input)
+{
+    if (server->target.steady_rate)
+        input->expected.rate = server->target.steady_rate;
 }
 
 static uint32_t interval_ms(const struct server *server)
@@ -176,9 +182,9 @@ static void update(struct hf_targets *targets, uint16_t i, uint64_t now_ms)
         return;
     if (unlimited)
         server->target = (struct hf_target){0};
+    hf_target_steady(&server->target, &input.expected);
+    use_steady_rate(server, &input);
     uint64_t limit = unlimited ? 0 : hf_target_limit(&server->target, &input, now_ms);
-    hf_recovery_of(targets->host, i)->likely_rate = server->target.likely_rate;
-    hf_recovery_of(targets->host, i)->swell = server->target.swell;
     const char *miss = unlimited ? NULL : miss_of(server, &input);
     if (miss != server->miss || limit != server->limit)
         hf_report_changed(targets->host);
@@ -288,6 +294,7 @@ static void paced(struct hf_targets *targets, uint16_t i, const struct hf_driver
                                               .least = result->least,
                                               .ours = result->means == HF_PACE_SETTINGS ||
                                                       result->means == HF_PACE_COMMANDS};
+        use_steady_rate(server, &input);
         hf_target_looked(&server->target, &input, &sample);
     }
     record_result(targets, i, reply);
@@ -305,7 +312,7 @@ static void on_observe(struct hf_host *host, uint16_t i, const struct hf_driver_
     }
 }
 
-static json_t *server_json(const struct server *server, bool assumed)
+static json_t *server_json(const struct server *server, const struct hf_recovery_estimate *expected)
 {
     static const char *const words[] = {[HF_PACE_OWN] = NULL,
                                         [HF_PACE_SETTINGS] = "settings",
@@ -314,10 +321,15 @@ static json_t *server_json(const struct server *server, bool assumed)
     const char *by = server->limit && !server->failed ? words[server->means] : NULL;
     json_t *json = json_pack("{s:s*, s:s*, s:o}", "by", by, "miss", server->miss, "how",
                              hf_control_text(server->how));
-    if (assumed)
+    if (hf_recovery_is_assumed(expected))
         (void)json_object_set_new(json, "assumed", json_true());
-    if (server->target.swell > 100)
-        (void)json_object_set_new(json, "swell", json_integer(server->target.swell));
+    if (expected->calculated_rate)
+        (void)json_object_set_new(json, "calculated_rate",
+                                  json_integer((json_int_t)expected->calculated_rate));
+    const uint32_t *peaks_ms = server->target.peaks_ms;
+    if (server->miss && server->limit)
+        (void)json_object_set_new(json, "achievable_ms",
+                                  json_integer(peaks_ms[peaks_ms[1] > peaks_ms[0]]));
     if (server->stuck)
         (void)json_object_set_new(json, "stays", json_string(server->failed ? "failed" : "edited"));
     if (server->file_error)
@@ -337,11 +349,14 @@ static void on_report(struct hf_host *host, json_t *report)
     json_t *all = json_object();
     for (uint16_t i = 0; i < targets->end; i++) {
         const struct server *server = targets->server[i];
-        struct hf_recovery_estimate expected;
-        bool assumed =
-            server && hf_recovery_now(host, i, &expected) && hf_recovery_is_assumed(&expected);
-        if (server && (server->miss || server->stuck || server->limit || assumed))
-            (void)json_object_set_new(all, spec_of(targets, i)->name, server_json(server, assumed));
+        struct hf_recovery_estimate expected = {0};
+        if (!server)
+            continue;
+        (void)hf_recovery_now(host, i, &expected);
+        if (server->miss || server->stuck || server->limit || expected.calculated_rate ||
+            hf_recovery_is_assumed(&expected))
+            (void)json_object_set_new(all, spec_of(targets, i)->name,
+                                      server_json(server, &expected));
     }
     (void)json_object_set_new(report, "targets", all);
 }

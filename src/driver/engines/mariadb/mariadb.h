@@ -26,6 +26,9 @@
 #include "driver/engines/server/version.h"
 
 /* Its files in the instance's folder (engines/server/server.h). */
+/* Selects one InnoDB counter from information_schema.GLOBAL_STATUS. */
+#define HF_INNODB(name) "MAX(IF(VARIABLE_NAME='INNODB_" name "', VARIABLE_VALUE, NULL))"
+
 #define HF_MARIADB_SOCKET "mariadb.sock"
 #define HF_MARIADB_NOTIFY "notify" /* until it serves */
 #define HF_MARIADB_PIDFILE "mariadb.pid"

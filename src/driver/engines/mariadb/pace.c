@@ -28,7 +28,6 @@
 
 #define STATUS(name)                                                                               \
     "(SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS WHERE VARIABLE_NAME='" name "')"
-#define AMONG(name) "MAX(IF(VARIABLE_NAME='INNODB_" name "', VARIABLE_VALUE, NULL))"
 
 /* In the order in which they can be raised. */
 enum { CAPACITY_MAX, CAPACITY, LOW_WATER, SETTINGS };
@@ -38,8 +37,8 @@ enum { POSITION = SETTINGS, LOG, OWN_LIMIT, DIRTY, WRITTEN, PAGE, FACTS };
 static const char facts_question[] =
     "SELECT CONCAT_WS(' ', @@GLOBAL.innodb_io_capacity_max, @@GLOBAL.innodb_io_capacity, "
     "CAST(@@GLOBAL.innodb_max_dirty_pages_pct_lwm * 1000000 AS UNSIGNED), "
-    AMONG("LSN_CURRENT") ", " AMONG("CHECKPOINT_AGE") ", " AMONG("CHECKPOINT_MAX_AGE") ", "
-    AMONG("BUFFER_POOL_PAGES_DIRTY") ", " AMONG("BUFFER_POOL_PAGES_FLUSHED") ", "
+    HF_INNODB("LSN_CURRENT") ", " HF_INNODB("CHECKPOINT_AGE") ", " HF_INNODB("CHECKPOINT_MAX_AGE") ", "
+    HF_INNODB("BUFFER_POOL_PAGES_DIRTY") ", " HF_INNODB("BUFFER_POOL_PAGES_FLUSHED") ", "
     "@@GLOBAL.innodb_page_size) FROM information_schema.GLOBAL_STATUS";
 
 /* Its file; "" = it is not read at a start, or is being read now. */

@@ -16,6 +16,16 @@
 static const char log_question[] = "SELECT VARIABLE_VALUE FROM information_schema.GLOBAL_STATUS "
                                    "WHERE VARIABLE_NAME='INNODB_CHECKPOINT_AGE'";
 
+/* Recovery reads each page that became dirty since the checkpoint, and writes it after the start.
+ * InnoDB does not count redo records, which typically have about 20 bytes. */
+/* clang-format off */
+static const char work_question[] =
+    "SELECT CONCAT_WS(' ', " HF_INNODB("CHECKPOINT_AGE") ", " HF_INNODB("LSN_CURRENT") ", "
+    HF_INNODB("LSN_CURRENT") " DIV 20, CAST(" HF_INNODB("BUFFER_POOL_PAGES_DIRTY") " + "
+    HF_INNODB("PAGES_WRITTEN") " AS UNSIGNED) * @@GLOBAL.innodb_page_size, 0) "
+    "FROM information_schema.GLOBAL_STATUS";
+/* clang-format on */
+
 /* One connection above the limit is kept for administrators. */
 static const char connections_question[] =
     "SELECT IF(VARIABLE_VALUE >= @@GLOBAL.max_connections, "
@@ -131,6 +141,7 @@ static const struct hf_probe_kind kind = {.state = state,
                                           .main_process = main_process,
                                           .connections_question = connections_question,
                                           .log_question = log_question,
+                                          .work_question = work_question,
                                           .doubts_question = doubts_question,
                                           .commits_question = commits_question,
                                           .other_database = ""};

@@ -60,6 +60,11 @@ static const char log_question[] = LOG;
 static const char doubts_question[] = DOUBTS;
 static const char both_question[] = "SELECT pg_catalog.concat((" LOG "), ' ', (" DOUBTS "))";
 
+/* Recovery reads no data pages, because the WAL has an image of each page that it changes. */
+static const char work_question[] =
+    "SELECT pg_catalog.concat_ws(' ', (" LOG "), wal_bytes, wal_records, 0, wal_fpi * "
+    "pg_catalog.current_setting('block_size')::pg_catalog.int8) FROM pg_catalog.pg_stat_wal";
+
 static enum hf_probe_state state(const void *of)
 {
     switch (((const struct hf_connection *)of)->state) {
@@ -179,6 +184,7 @@ static const struct hf_probe_kind kind = {.state = state,
                                           .main_process = main_process,
                                           .connections_question = connections_question,
                                           .log_question = log_question,
+                                          .work_question = work_question,
                                           .doubts_question = doubts_question,
                                           .both_question = both_question,
                                           .commits_question = commits_question,

@@ -20,6 +20,7 @@ driver_sources += files(
   'server.c',
   'settings.c',
   'slips.c',
+  'speed.c',
   'start.c',
   'stop.c',
   'version.c',

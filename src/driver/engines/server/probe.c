@@ -10,6 +10,7 @@
 #include "base/cut.h"
 #include "base/pages.h"
 #include "driver/engines/server/checks.h"
+#include "driver/engines/server/pace.h"
 #include "driver/process/process.h"
 #include "driver/process/turns.h"
 
@@ -22,6 +23,9 @@
 #define BLOCKED_MS 5000u /* a shorter wait is not reported */
 #define RECHECK_MS 2000u /* while commits may be blocked */
 #define LOG_MUCH (UINT64_C(4) << 20)
+#define SAMPLE_MS 250u
+#define SAMPLE_BYTES (UINT64_C(16) << 10)
+#define SAMPLE_TRIES 8u
 
 struct probe {
     const struct hf_driver_request *request;
@@ -34,6 +38,9 @@ struct probe {
     uint64_t log_due_ms;
     bool log_known; /* at the last look */
     uint64_t log_bytes;
+    uint64_t sampled_bytes; /* log_bytes at the last sample */
+    unsigned samples_left;  /* unless the log changes again */
+    bool no_counters;       /* the server rejects work_question */
     uint64_t doubts_due_ms;
     uint32_t doubts;
     struct hf_server_work work; /* while it gives no answer: at the last look; at_ms 0 = none */
@@ -345,6 +352,54 @@ static int tell_log(const struct probe *probe, struct hf_driver_reply *reply,
     return send(user, reply);
 }
 
+static void note_log_change(struct probe *probe, uint64_t least_bytes)
+{
+    uint64_t was = probe->sampled_bytes, now = probe->log_bytes;
+    if ((now > was ? now - was : was - now) >= least_bytes)
+        probe->samples_left = SAMPLE_TRIES;
+}
+
+static bool take_sample(struct probe *probe, struct hf_driver_reply *reply)
+{
+    uint64_t n[5];
+    probe->samples_left--;
+    if (!ask_beside(probe, probe->kind->work_question, LOG_WAIT_MS) ||
+        !hf_pace_numbers(probe->main.value, n, 5)) {
+        probe->no_counters = probe->kind->state(probe->main.of) == HF_PROBE_IDLE;
+        probe->sampled_bytes = probe->log_bytes;
+        return false;
+    }
+    reply->log_bytes = probe->log_bytes = n[0];
+    reply->log_known = reply->probe.is_sample = true;
+    reply->probe.totals = (struct hf_recovery_work){n[1], n[2], n[3], n[4]};
+    note_log_change(probe, SAMPLE_BYTES);
+    probe->sampled_bytes = n[0];
+    return true;
+}
+
+/* Waits for the next health check, or until the connection ends. Checkpoints can be seconds apart
+ * under load, so the log is sampled meanwhile for as long as it changes quickly. */
+static int rest(struct probe *probe, struct hf_driver_reply *reply, hf_driver_reply_fn send,
+                void *user)
+{
+    const struct hf_probe_kind *kind = probe->kind;
+    const struct hf_driver_request *request = probe->request;
+    uint64_t until_ms = probe->obstacle[0] ? within(probe, RECHECK_MS) : probe->turn_ms;
+    bool samples = kind->work_question && reply->status == HF_DRV_OK && probe->log_known &&
+                   !request->copy.replicated && kind->state(probe->main.of) == HF_PROBE_IDLE;
+    note_log_change(probe, 16 * SAMPLE_BYTES);
+    while (samples && probe->samples_left && !probe->no_counters &&
+           hf_monotonic_ms() + SAMPLE_MS < until_ms) {
+        int r = take_sample(probe, reply) ? send(user, reply) : 0;
+        if (r == 0 && kind->state(probe->main.of) == HF_PROBE_IDLE)
+            kind->rest(probe->main.of, within(probe, SAMPLE_MS));
+        if (r < 0 || kind->state(probe->main.of) != HF_PROBE_IDLE)
+            return r;
+    }
+    kind->rest(probe->main.of, until_ms);
+    return 0;
+}
+
 void hf_server_probe(const struct hf_driver_request *request, const struct hf_probe_kind *kind,
                      const struct hf_probe_connection connections[2], hf_driver_reply_fn send,
                      void *user)
@@ -354,6 +409,7 @@ void hf_server_probe(const struct hf_driver_request *request, const struct hf_pr
     struct hf_driver_reply reply;
     int r;
     probe.interval_ms = request->interval_ms ? request->interval_ms : INTERVAL_DEFAULT_MS;
+    probe.samples_left = 1; /* the baseline for the first burst of writes */
     hf_pages_trim(&probe, sizeof(probe));
     /* An engine that has just said that it is ready has its clients to serve first. */
     hf_process_sleep(hf_monotonic_ms() + hf_process_first_ms(probe.interval_ms));
@@ -368,7 +424,8 @@ void hf_server_probe(const struct hf_driver_request *request, const struct hf_pr
             look_at_doubts(&probe);
             r = tell_log(&probe, &reply, send, user);
         }
-        kind->rest(probe.main.of, probe.obstacle[0] ? within(&probe, RECHECK_MS) : probe.turn_ms);
+        if (r == 0)
+            r = rest(&probe, &reply, send, user);
     } while (r == 0);
     kind->close(probe.main.of);
 }

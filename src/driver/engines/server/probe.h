@@ -68,6 +68,10 @@ struct hf_probe_kind {
     const char *doubts_question; /* answer: changes when commits cease to be synced; mostly "" */
     const char *both_question;   /* the answers to those two, a blank between them; NULL = none */
 
+    /* Answer: as log_question, then the fields of struct hf_recovery_work as running totals, all
+     * separated by blanks. May be NULL. */
+    const char *work_question;
+
     /* Answer: "", or why commits cannot complete. A "#" and an identifier of the oldest waiting
      * commit may follow. Commits count as blocked when the whole answer stays the same. */
     const char *commits_question;

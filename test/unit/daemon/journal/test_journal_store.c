@@ -251,6 +251,7 @@ static unsigned recovery_number;
 static struct hf_recovery_sample recovery_make(unsigned number)
 {
     struct hf_recovery_sample sample = {.wall_ms = 1700000000000u + number,
+                                        .calculated_ms = number,
                                         .log_bytes =
                                             number % 3 ? number * 1000ull : HF_RECOVERY_UNKNOWN,
                                         .engine_ms = number % 3 ? number : HF_RECOVERY_UNKNOWN,
@@ -268,6 +269,7 @@ static void recovery_compare(void *user, const struct hf_recovery_sample *sample
     assert_int_equal(sample->log_bytes, want.log_bytes);
     assert_int_equal(sample->engine_ms, want.engine_ms);
     assert_int_equal(sample->takeover_ms, want.takeover_ms);
+    assert_int_equal(sample->calculated_ms, want.calculated_ms);
 }
 
 /* What takeovers took stays beside snapshots, in order, and only the newest of it. */
@@ -297,6 +299,7 @@ static void recoveries_test(void **state)
 static void count_recovery(void *user, const struct hf_recovery_sample *sample)
 {
     assert_true(strnlen(sample->instance, sizeof(sample->instance)) < sizeof(sample->instance));
+    assert_int_equal(sample->calculated_ms, 0);
     ++*(unsigned *)user;
 }
 
@@ -309,6 +312,8 @@ static void strange_recoveries_test(void **state)
     (void)state;
     assert_int_equal(hf_store_open(&store, folder, &error), 0);
     static const char sql[] =
+        "DROP TABLE recovery; CREATE TABLE recovery (id INTEGER PRIMARY KEY," /* as in 0.1.0 */
+        " instance, wall_ms, log_bytes, engine_ms, takeover_ms);"
         "INSERT INTO recovery VALUES (1, printf('%.500c', 'x'), -1, -2, NULL, 3);"
         "INSERT INTO recovery VALUES (2, '', 0, 9223372036854775807, 0, 0)";
     assert_int_equal(sqlite3_exec(store.db, sql, NULL, NULL, NULL), SQLITE_OK);

@@ -29,7 +29,7 @@ static int begin(void **state)
 static void took(const char *instance, uint64_t log_bytes, uint64_t engine_ms, uint64_t takeover_ms)
 {
     struct hf_recovery_sample *sample = &samples[count++];
-    *sample = (struct hf_recovery_sample){"", count, log_bytes, engine_ms, takeover_ms};
+    *sample = (struct hf_recovery_sample){"", count, log_bytes, engine_ms, takeover_ms, 0};
     (void)snprintf(sample->instance, sizeof(sample->instance), "%s", instance);
 }
 

@@ -159,6 +159,10 @@ static void patience_and_replay_share_the_target(void **unused)
     }
     const struct hf_patience_case slow = {.is_virtual = true, .heartbeat_ms = 100, .cost_ms = 1200};
     struct played p = virtually(&slow, 1000);
+    assert_int_equal(miss(&p), HF_TARGET_KEPT); /* with a shorter delay */
+    const struct hf_patience_case slower = {
+        .is_virtual = true, .heartbeat_ms = 100, .cost_ms = 2000};
+    p = virtually(&slower, 1000);
     assert_int_equal(miss(&p), HF_TARGET_SHORT);
     p.least = 300 * MB; /* then most of it is log */
     play(&p, 60);
@@ -245,7 +249,7 @@ static void whole_pages_in_the_log_are_a_cost(void **unused)
 
 /* As PostgreSQL counted them, between two checkpoints of pgbench and half the way to the next:
  * 558,714 records with 51,719 pages in 100.8 MB. */
-static void compressed_pages_are_replayed_no_faster(void **unused)
+static void the_limit_returns_after_a_burst(void **unused)
 {
     (void)unused;
     struct played p = begin(3000, false);
@@ -257,43 +261,44 @@ static void compressed_pages_are_replayed_no_faster(void **unused)
     p.rate /= 4; /* what a burst made it give up comes back */
     play(&p, 120);
     assert_int_equal(p.limit, 100 * MB);
-    assert_in_range(p.target.swell, 420, 480);
     assert_in_range(p.target.cost_permille, 20, 40);
     assert_int_equal(miss(&p), HF_TARGET_KEPT);
-    struct hf_recovery_estimate likely = {.log_bytes = 100 * MB}, measured;
-    hf_recovery_assume(&likely, p.target.likely_rate);
-    hf_recovery_swells(&likely, p.target.swell);
-    assert_in_range(likely.total_ms, 2300, 2700);
-    /* One that took a second tells the same of a log of either kind. */
-    const struct hf_recovery_sample sample = {"pg", 1, hf_recovery_swollen(80 * MB, 450),
-                                              HF_RECOVERY_START_MS + 1000, 0};
-    hf_recovery_expect(&(struct hf_recovery_past){.samples = &sample, .count = 1}, "pg", 80 * MB, 0,
-                       &measured);
-    assert_int_equal(measured.rate, 360 * MB);
-    hf_recovery_swells(&measured, 450);
-    assert_int_equal(measured.total_ms, HF_RECOVERY_START_MS + 1000);
 }
 
-/* Whole pages are replayed faster than small records. */
-static void the_guess_follows_what_the_log_is_made_of(void **unused)
+/* Nearly every change hits a new page, so fewer checkpoints would save few page images. */
+static void a_large_database_keeps_its_limit(void **unused)
 {
     (void)unused;
-    struct played p = begin(3000, false);
-    p.rate = 20 * MB;
-    p.record = 2000;
-    play(&p, 30);
-    assert_int_equal(p.target.likely_rate, 4 * HF_RECOVERY_RATE);
-    p.record = 70;
-    play(&p, 120);
-    assert_in_range(p.target.likely_rate, HF_RECOVERY_RATE, HF_RECOVERY_RATE * 8 / 7);
-    p.ask.expected.log_bytes = 100 * MB;
-    hf_recovery_assume(&p.ask.expected, 100 * MB);
-    assert_int_equal(p.ask.expected.total_ms, 2000);
-    assert_true(hf_recovery_is_assumed(&p.ask.expected));
-    p.ask.expected.rate_samples = 1;
-    hf_recovery_assume(&p.ask.expected, 10 * MB);
-    assert_int_equal(p.ask.expected.total_ms, 2000);
-    assert_false(hf_recovery_is_assumed(&p.ask.expected));
+    struct played small = begin(3000, false);
+    small.rate = 10 * MB;
+    small.record = 300;
+    small.pages = 0.2;
+    struct played large = small;
+    large.ask.expected.spread = 0.99;
+    play(&small, 120);
+    play(&large, 120);
+    assert_int_equal(miss(&small), HF_TARGET_COSTLY);
+    assert_int_equal(miss(&large), HF_TARGET_KEPT);
+    assert_int_equal(large.limit, 100 * MB);
+}
+
+static void the_delay_never_breaks_a_reachable_target(void **unused)
+{
+    (void)unused;
+    for (uint64_t cost_ms = 100; cost_ms <= 60000; cost_ms += 100) {
+        const struct hf_recovery_estimate now = {.total_ms = 300 + 4000 + cost_ms,
+                                                 .patience_ms = 4000};
+        const struct hf_patience_case of = {.is_virtual = true,
+                                            .heartbeat_ms = 100,
+                                            .cost_ms = cost_ms,
+                                            .bounded = true,
+                                            .bound_ms = (uint16_t)hf_target_delay_ms(3000, &now)};
+        uint64_t delay_ms = hf_patience_of(&of).ms;
+        if (300 + HF_PATIENCE_VIRTUAL_MS + cost_ms <= 3000)
+            assert_in_range(delay_ms, HF_PATIENCE_VIRTUAL_MS, 3000 - 300 - cost_ms);
+        else
+            assert_in_range(delay_ms, cost_ms / 10, HF_PATIENCE_VIRTUAL_MS + cost_ms / 10);
+    }
 }
 
 /* notes: of the owner. why_not, text, warning: "(null)" = none. */
@@ -339,6 +344,11 @@ static void status_says_it(void **unused)
         5000, slow, "disk",
         "recovery time target of 5 s is not met: checkpoints cannot keep up with the write load",
         true);
+    expect_status(
+        5000, "{\"targets\":{\"msgbox\":{\"miss\":\"disk\",\"achievable_ms\":7400}}}", "disk",
+        "recovery time target of 5 s is not met: checkpoints cannot keep up with the write load; "
+        "about 7.4 s is achievable",
+        true);
     expect_status(0, slow, "disk",
                   "recovery time target of 3 s (the default) is not met: checkpoints cannot keep "
                   "up with the write load",
@@ -364,8 +374,9 @@ int main(void)
         cmocka_unit_test(very_much_log_goes_in_steps),
         cmocka_unit_test(counters_that_were_reset),
         cmocka_unit_test(whole_pages_in_the_log_are_a_cost),
-        cmocka_unit_test(the_guess_follows_what_the_log_is_made_of),
-        cmocka_unit_test(compressed_pages_are_replayed_no_faster),
+        cmocka_unit_test(a_large_database_keeps_its_limit),
+        cmocka_unit_test(the_delay_never_breaks_a_reachable_target),
+        cmocka_unit_test(the_limit_returns_after_a_burst),
         cmocka_unit_test(status_says_it),
     };
     return cmocka_run_group_tests_name("recovery_target", tests, NULL, NULL);

@@ -42,8 +42,8 @@ static const char *engine_of(const void *unused, const char *instance)
 static void replayed(unsigned node, const char *instance, uint64_t mib)
 {
     struct hf_recovery_sample *sample = &samples[node][counts[node]++];
-    *sample = (struct hf_recovery_sample){"", 1, mib * MIB, HF_RECOVERY_START_MS + 1000,
-                                          HF_RECOVERY_UNKNOWN};
+    *sample = (struct hf_recovery_sample){
+        "", 1, mib * MIB, HF_RECOVERY_START_MS + 1000, HF_RECOVERY_UNKNOWN, 0};
     (void)snprintf(sample->instance, sizeof(sample->instance), "%s", instance);
     const struct hf_recovery_past past = {.samples = samples[node], .count = counts[node]};
     json_decref(told[node]);

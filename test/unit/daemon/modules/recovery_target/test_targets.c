@@ -28,8 +28,7 @@ static struct {
     enum hf_phase phase;
     uint64_t log_bytes, position;
     bool refuses, hangs, full, fixed, edited, guessed;
-    uint64_t record;                  /* bytes of one */
-    uint64_t swell;                   /* its pages, whole, are so many times its bytes */
+    uint64_t calculated_rate;
     struct hf_driver_request open[2]; /* id 0 = none */
     unsigned paces, reads, notes, cancels;
     uint64_t limit;
@@ -50,8 +49,8 @@ bool hf_recovery_now(struct hf_host *host, uint16_t i, struct hf_recovery_estima
                                          .total_ms = 1000u + w.others_ms,
                                          .others_ms = w.others_ms,
                                          .rate_samples = !w.guessed};
-    hf_recovery_assume(ret, hf_recovery_of(host, i)->likely_rate);
-    hf_recovery_swells(ret, hf_recovery_of(host, i)->swell);
+    if (w.calculated_rate)
+        ret->rate = ret->calculated_rate = w.calculated_rate;
     return true;
 }
 
@@ -129,10 +128,7 @@ static void pass(unsigned seconds, uint64_t rate)
                 reply.pace = (struct hf_driver_paced){
                     .means = w.limit || w.edited ? HF_PACE_SETTINGS : HF_PACE_OWN,
                     .position = w.position,
-                    .at_file = w.full,
-                    .recorded = w.position,
-                    .pages = w.position * w.swell,
-                    .records = w.record ? w.position / w.record : 0};
+                    .at_file = w.full};
             if (o && w.fixed && !w.open[o].pace.insist)
                 reply.pace.means = HF_PACE_FIXED;
             reply.error = w.full ? ENOSPC : 0;
@@ -308,17 +304,31 @@ static void a_limit_that_stays_is_told(void **unused)
     expect_told("stays", "(null)");
 }
 
-static void a_log_of_whole_pages_gets_more_room(void **unused)
+static void the_limit_follows_the_calculated_rate_in_steps(void **unused)
 {
     (void)unused;
     start();
-    w.record = 2000;
     w.guessed = true;
-    pass(20, 10 * MB);
-    assert_in_range(w.limit, 400 * MB, 420 * MB);
-    w.swell = 4;
+    w.calculated_rate = 200 * MB;
+    pass(30, 10 * MB);
+    assert_int_equal(w.limit, 400 * MB);
+    w.calculated_rate = 190 * MB;
     pass(100, 10 * MB);
-    assert_in_range(w.limit, 85 * MB, 120 * MB); /* compressed ones do not */
+    assert_int_equal(w.limit, 400 * MB);
+    w.calculated_rate = 20 * MB;
+    pass(30, 10 * MB);
+    assert_in_range(w.limit, 40 * MB, 48 * MB);
+}
+
+static void warming_waits_for_the_end_of_recovery(void **unused)
+{
+    (void)unused;
+    w.phase = HF_RECOVERING;
+    answer((struct hf_driver_reply){.id = MSGBOX, .op = HF_OP_ENGINE_START, .more = true});
+    pass(5, 0);
+    assert_int_equal(w.reads, 0);
+    answer((struct hf_driver_reply){.id = MSGBOX, .op = HF_OP_ENGINE_START});
+    assert_int_equal(w.reads, 1);
 }
 
 static void no_worker_outlives_the_engine(void **unused)
@@ -347,7 +357,8 @@ int main(void)
         PLAYED(a_setting_that_defeats_the_default_is_told_at_once),
         PLAYED(the_patience_of_others_is_told_as_that),
         PLAYED(a_limit_that_stays_is_told),
-        PLAYED(a_log_of_whole_pages_gets_more_room),
+        PLAYED(the_limit_follows_the_calculated_rate_in_steps),
+        PLAYED(warming_waits_for_the_end_of_recovery),
         PLAYED(no_worker_outlives_the_engine),
     };
     return cmocka_run_group_tests_name("targets", tests, NULL, NULL);

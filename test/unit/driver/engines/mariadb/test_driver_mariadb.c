@@ -375,11 +375,15 @@ static void test_probe_tells_the_log(void **state)
     uint64_t until_ms = hf_monotonic_ms() + DEADLINE_MS;
     (void)state;
     (void)mariadb_must_start(&request);
+    mariadb_query(&request, "CREATE OR REPLACE TABLE mysql.dirty ENGINE=InnoDB SELECT 1", NULL, 0,
+                  NULL);
+    request.interval_ms = 1000;
     struct server_probe probe = begin_probe(&request);
     do
         reply = server_probe_expect(&probe, HF_DRV_OK);
-    while (!reply.log_known && hf_monotonic_ms() < until_ms);
+    while (!reply.probe.is_sample && hf_monotonic_ms() < until_ms);
     assert_true(reply.log_known);
+    assert_true(reply.probe.totals.log_bytes > 0 && reply.probe.totals.read_bytes >= 16384);
     server_probe_end(&probe);
     mariadb_must_stop(&request);
 }

@@ -141,6 +141,31 @@ static void test_probe_tells_the_log_at_once(void **state)
     server_must_stop(&request);
 }
 
+static void test_probe_counts_page_images(void **state)
+{
+    struct hf_driver_request request = server_request('a');
+    struct hf_driver_reply reply;
+    (void)state;
+    request.interval_ms = 1000;
+    request.log_interval_ms = 100;
+    (void)server_must_start(&request);
+    server_query(&request, "CREATE TABLE pages AS SELECT generate_series(1, 100000)", NULL, 0);
+    checkpoint(&request);
+    struct server_probe probe = server_probe(&request);
+    do
+        reply = server_probe_expect(&probe, HF_DRV_OK);
+    while (!reply.probe.is_sample);
+    const struct hf_recovery_work before = reply.probe.totals;
+    server_query(&request, "DELETE FROM pages", NULL, 0); /* 443 pages */
+    do
+        reply = server_probe_expect(&probe, HF_DRV_OK);
+    while (reply.probe.totals.write_bytes < before.write_bytes + 443 * 8192);
+    assert_true(reply.probe.totals.records >= before.records + 100000);
+    assert_true(reply.probe.totals.write_bytes < before.write_bytes + 700 * 8192);
+    server_probe_end(&probe);
+    server_must_stop(&request);
+}
+
 /* Puts another function in the place of the one that is asked, or the old one back. */
 static void replace_control_function(const struct hf_driver_request *request, const char *body)
 {
@@ -195,6 +220,7 @@ static int tests(void)
         cmocka_unit_test(test_control_file_that_is_not_known),
         SERVER(test_probe_tells_the_log),
         SERVER(test_probe_tells_the_log_at_once),
+        SERVER(test_probe_counts_page_images),
         SERVER(test_probe_whose_log_is_not_told),
     };
     return cmocka_run_group_tests_name("driver_postgresql_log", all, NULL, NULL);

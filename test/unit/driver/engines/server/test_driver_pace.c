@@ -29,6 +29,7 @@
 #include "base/clock.h"
 #include "driver/engines/postgresql/postgresql.h"
 #include "driver/engines/server/pace.h"
+#include "driver/engines/server/speed.h"
 #include "unit/driver/engines/mariadb/test_driver_mariadb_server.h"
 
 #define MIB (UINT64_C(1) << 20)
@@ -400,6 +401,27 @@ static void innodb_writes_ahead(void **state)
                         "0");
 }
 
+static void storage_is_measured_only_with_space_to_spare(void **state)
+{
+    struct hf_driver_reply roomy, tight;
+    (void)state;
+    request = server_request('a');
+    char *data = request.engine.data;
+    (void)snprintf(data, sizeof(request.engine.data), "%s/speed", servers_folder());
+    assert_int_equal(mkdir(data, 0755), 0);
+    assert_int_equal(mount("none", data, "tmpfs", 0, "size=1G"), 0);
+    hf_server_measure_storage(&request, &roomy);
+    int shrunk = mount("none", data, "tmpfs", MS_REMOUNT, "size=4k"); /* fails if data is left */
+    hf_server_measure_storage(&request, &tight);
+    assert_int_equal(umount(data), 0);
+    assert_int_equal(shrunk, 0);
+    assert_int_equal(roomy.status, HF_DRV_OK);
+    assert_true(roomy.speed.read && roomy.speed.write && roomy.speed.scattered_read &&
+                roomy.speed.scattered_write);
+    assert_int_equal(tight.error, ENOSPC);
+    assert_non_null(strstr(tight.text, "512 MiB"));
+}
+
 #define SERVER(test) cmocka_unit_test_teardown(test, end_server)
 
 static int tests(void)
@@ -412,6 +434,7 @@ static int tests(void)
         SERVER(no_room_for_the_file),
         SERVER(a_burst_that_is_over),
         SERVER(one_that_was_started_without),
+        cmocka_unit_test(storage_is_measured_only_with_space_to_spare),
         cmocka_unit_test(what_was_in_memory_is_read_again),
         cmocka_unit_test_teardown(innodb_writes_ahead, mariadb_end),
     };

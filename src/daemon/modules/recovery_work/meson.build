@@ -1,0 +1,1 @@
+module_sources += files('recovery_work.c')
