@@ -34,6 +34,7 @@
 #define ISOLATED_S 8u /* without quorum, plus jitter, until the other key is tried */
 #define ANNOUNCE_S 3u /* before the reload: every owner announces its longer failover delay */
 #define SWITCH_S 15u  /* the longer delay ends after this, even if the renewal waits for a node */
+#define REJOIN_S 12u  /* a reload waits for a missing node; exceeds the longer delay */
 
 #define CANNOT_STORE "cannot store the new key next to " HF_COROSYNC_KEY_PATH
 
@@ -70,7 +71,9 @@ struct renewal {
     json_int_t deferred_begin; /* answers that wait for the write */
     bool deferred_has;
     uint64_t reloading, reloaded, reloaded_members; /* fingerprints; members at that reload */
-    unsigned ask_in_s, isolated_s, switching_s;
+    unsigned ask_in_s, isolated_s, switching_s, rejoin_s;
+    bool announce_again; /* the membership changed, so the longer delay may have expired */
+    bool reload_agreed;  /* by all nodes, and the key files have not changed since */
 };
 
 static json_int_t random_id(void)
@@ -352,6 +355,7 @@ static void change_files(struct renewal *renewal, enum change change, struct hf_
 {
     if (renewal->write.task)
         return;
+    renewal->reload_agreed = false;
     renewal->write.change = change;
     renewal->write.choice = choice;
     renewal->write.id = renewal->round.id;
@@ -413,14 +417,22 @@ static void end_round(struct renewal *renewal)
         if (renewal->round.members & hf_bit(n))
             has[count++] = renewal->round.has[n];
     struct hf_key_choice choice = hf_key_choose(has, count, whole);
-    if (choice.key && !choice.in_all)
+    unsigned skew_s = asker ? 0 : 2; /* no node may wait longer than the asker */
+    if (choice.decided && choice.in_all && !whole && renewal->rejoin_s > skew_s)
+        return; /* a reload would lock out the missing node, which may still use the old key */
+    bool announce = !choice.in_all || (choice.decided && renewal->announce_again);
+    renewal->announce_again = false;
+    if (choice.key && announce)
         renewal->switching_s = SWITCH_S;
     if (!choice.key) {
         ended(renewal, 0);
     } else if (!choice.in_all) {
         change_files(renewal, INSTALL, choice);
     } else if (renewal->round.reloaded != choice.key) {
-        if (asker && hf_host_reload(renewal->host) == 0)
+        renewal->reload_agreed = whole && !announce;
+        if (asker && announce)
+            renewal->ask_in_s = ANNOUNCE_S;
+        else if (asker && hf_host_reload(renewal->host) == 0)
             renewal->reloading = choice.key;
     } else if (whole) {
         change_files(renewal, FORGET, choice);
@@ -476,6 +488,22 @@ static void on_reloaded(struct hf_host *host, int rc)
                        "corosync failed to reload its configuration (see journalctl -u corosync)");
 }
 
+static void on_members(struct hf_host *host)
+{
+    struct renewal *renewal = HF_STATE(host, key_renewal);
+    renewal->rejoin_s = REJOIN_S;
+    renewal->announce_again = true;
+}
+
+/* A reload reaches only the asker's side of a partition. The first node of each side repeats it. */
+static void repeat_reload(struct renewal *renewal)
+{
+    struct hf_host *host = renewal->host;
+    bool first = host->members && __builtin_ctzll(host->members) == hf_core_self(host->core);
+    if (first && host->ring_nodes != hf_spec_nodes(spec_of(renewal)) && hf_host_reload(host) == 0)
+        renewal->reload_agreed = false;
+}
+
 static void try_other(struct renewal *renewal)
 {
     hf_log_warning(
@@ -493,6 +521,10 @@ static void tick(struct hf_host *host)
         renewal->switching_s--;
     if (!renewal->own.next)
         return;
+    if (renewal->rejoin_s)
+        renewal->rejoin_s--;
+    if (renewal->reload_agreed && hf_core_condition(host->core) != HF_CORE_NO_GROUP)
+        repeat_reload(renewal);
     if (renewal->reloaded_members != renewal->host->members)
         renewal->reloaded = 0;
     if (hf_core_condition(renewal->host->core) != HF_CORE_NO_QUORUM)
@@ -557,6 +589,7 @@ const struct hf_module hf_key_renewal_module = {
     .open = open_module,
     .close = close_module,
     .tick = tick,
+    .members = on_members,
     .reloaded = on_reloaded,
     .tag = "HFSK",
     .message = receive,
