@@ -78,6 +78,7 @@ unit_tests = {
   'daemon/modules/failover_check/test_looks': [fake_host],
   'daemon/modules/heartbeats/test_beats': [fake_host],
   'daemon/modules/key_renewal/test_key': [daemon_modules],
+  'daemon/modules/key_renewal/test_key_partition': [fake_host, declare_dependency(link_args: '-Wl,--wrap=hf_corosync_key_forget')],
   'daemon/modules/names/test_names_kept': [fake_host],
   'daemon/modules/node_report/test_node_report': [fake_host],
   'daemon/modules/poolers/test_poolers': [pooler, daemon_modules],
