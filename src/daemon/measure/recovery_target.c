@@ -18,6 +18,9 @@
 #define CHEAP_PERMILLE (HF_TARGET_COST_PERMILLE / 2)
 /* Where it does: a limit that is a quarter lower costs a third more at most. */
 #define BEARABLE_PERMILLE (HF_TARGET_COST_PERMILLE * 3 / 4)
+/* From this spread on, doubling the recovery time saves only about a tenth of the cost. */
+#define WIDE_SPREAD 0.85
+#define WIDE_TIMES 2u
 
 static uint64_t most(uint64_t a, uint64_t b)
 {
@@ -170,7 +173,8 @@ static void weigh(struct hf_target *target, const struct hf_target_ask *ask,
 {
     uint64_t limit = limit_of(target, ask);
     uint32_t cost = cost_of(&target->window, look, limit, ask);
-    uint32_t dear = look->pages ? HF_TARGET_COST_PERMILLE : DEAR_PERMILLE;
+    uint32_t times = ask->expected.spread >= WIDE_SPREAD ? WIDE_TIMES : 1;
+    uint32_t dear = times * (look->pages ? HF_TARGET_COST_PERMILLE : DEAR_PERMILLE);
     target->cost_permille = target->cost_known ? (target->cost_permille + cost) / 2 : cost;
     target->cost_known = true;
     target->window = *look;
@@ -180,7 +184,7 @@ static void weigh(struct hf_target *target, const struct hf_target_ask *ask,
         target->affordable = 0;
     else if (cost > dear && target->cost_permille > dear)
         target->affordable = limit + limit / 2;
-    else if (target->cost_permille < (look->pages ? BEARABLE_PERMILLE : CHEAP_PERMILLE))
+    else if (target->cost_permille < times * (look->pages ? BEARABLE_PERMILLE : CHEAP_PERMILLE))
         target->affordable -= target->affordable / 4;
 }
 

@@ -23,7 +23,7 @@
 #include "daemon/measure/recovery_model.h"
 
 #define HF_TARGET_DEFAULT_MS 3000u
-#define HF_TARGET_COST_PERMILLE 50u /* of the default, at most */
+#define HF_TARGET_COST_PERMILLE 50u /* of the default; twice that for widely spread writes */
 #define HF_TARGET_QUIET_MS 300000u
 #define HF_TARGET_WINDOW_MS 10000u /* over which the cost is taken */
 #define HF_TARGET_SETTLE_MS 20000u /* after the limit began: the log is still of before */

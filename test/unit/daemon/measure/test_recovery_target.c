@@ -274,12 +274,16 @@ static void a_large_database_keeps_its_limit(void **unused)
     small.record = 300;
     small.pages = 0.2;
     struct played large = small;
-    large.ask.expected.spread = 0.99;
+    large.ask.expected.spread = 0.9;
     play(&small, 120);
     play(&large, 120);
     assert_int_equal(miss(&small), HF_TARGET_COSTLY);
     assert_int_equal(miss(&large), HF_TARGET_KEPT);
     assert_int_equal(large.limit, 100 * MB);
+    assert_in_range(large.target.cost_permille, HF_TARGET_COST_PERMILLE + 1, 100);
+    large.rate *= 4;
+    play(&large, 120);
+    assert_int_equal(miss(&large), HF_TARGET_COSTLY);
 }
 
 static void the_delay_never_breaks_a_reachable_target(void **unused)
