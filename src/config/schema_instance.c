@@ -408,7 +408,7 @@ static const struct hf_key recovery_keys[] = {
      .max = 24 * HOUR,
      .unlimited = true,
      .engines = HF_IS_PACED,
-     .unset = "3s, if that costs at most 5% of throughput",
+     .unset = "3s, if that costs little throughput",
      .example = "5s",
      .doc = "target for the downtime after the instance's node loses power (RTO). Holdfast makes "
             "checkpoints more frequent to shorten crash recovery"},

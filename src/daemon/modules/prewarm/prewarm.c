@@ -14,7 +14,7 @@
 #define FIRST_MS 15000u
 #define LONGEST_MS 300000u
 #define RECORD_MS 60000u
-#define READ_MS 600000u
+#define READ_MS 3600000u
 #define BUSY_MILLI 50u
 #define SHARE 100u
 

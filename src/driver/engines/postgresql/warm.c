@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,6 +33,9 @@
 #define PAGE_LEAST 4096u
 #define WINDOW (PIECE * 256u) /* of a file, looked at in one go */
 #define DEPTH_MOST 4u         /* pg_tblspc/TABLESPACE/VERSION/DATABASE */
+#define FULL_SPEED_MS 1000u
+#define BURST_MS 10u
+#define PAUSE_TIMES 7u
 
 static const char digits[] = "0123456789abcdef";
 
@@ -39,6 +43,7 @@ struct warm {
     const struct hf_driver_engine *engine;
     pid_t worker;
     uint64_t until_ms;
+    uint64_t burst_ms; /* start of the current burst of reads */
     uint64_t bytes, most;
     int list, write_error;
 };
@@ -174,6 +179,16 @@ static bool goes_on(const struct warm *warm)
     return warm->bytes < warm->most && hf_monotonic_ms() < warm->until_ms;
 }
 
+/* Reading a large database at full speed would slow down its clients for a long time. */
+static void yield_to_clients(struct warm *warm)
+{
+    uint64_t now_ms = hf_monotonic_ms();
+    if (now_ms < warm->burst_ms + BURST_MS)
+        return;
+    (void)poll(NULL, 0, hf_left_ms(now_ms + PAUSE_TIMES * (now_ms - warm->burst_ms)));
+    warm->burst_ms = hf_monotonic_ms();
+}
+
 /* Its last byte is waited for. */
 static bool read_piece(struct warm *warm, int fd, size_t at, size_t file_size)
 {
@@ -184,6 +199,7 @@ static bool read_piece(struct warm *warm, int fd, size_t at, size_t file_size)
     if (pread(fd, &last, 1, (off_t)(at + size - 1)) != 1)
         return false;
     warm->bytes += size;
+    yield_to_clients(warm);
     return true;
 }
 
@@ -233,6 +249,7 @@ void hf_postgresql_warm(const struct hf_driver_request *request, struct hf_drive
     struct warm warm = {.engine = &request->engine,
                         .worker = getpid(),
                         .until_ms = hf_driver_eighths(request, hf_monotonic_ms(), 7),
+                        .burst_ms = hf_monotonic_ms() + FULL_SPEED_MS,
                         .most = (uint64_t)memory.freeram * memory.mem_unit / 2};
     memset(reply, 0, sizeof(*reply));
     (void)hf_theirs_do(request->engine.user, read_list, &warm);
