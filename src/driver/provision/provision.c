@@ -113,8 +113,13 @@ static bool make_directory(struct hf_provision *job, const char *path)
 {
     struct hf_process_user user;
     const char *name = job->target.engine.user;
-    if (!hf_copy_make_directory(name, path) && hf_process_find_user(name, &user) >= 0)
-        (void)hf_folder_make(path, user.uid, user.gid);
+    if (!hf_copy_make_directory(name, path) && hf_process_find_user(name, &user) >= 0) {
+        /* The user adds directories there when this member becomes a replica. */
+        struct hf_ship_path home = hf_ship_path("%s.tablespaces", job->target.engine.data);
+        (void)hf_folder_make(hf_path_within(path, home.text) ? home.text : path, user.uid,
+                             user.gid);
+        (void)hf_copy_make_directory(name, path);
+    }
     return hf_theirs_access(name, path, W_OK) == 0 ||
            hf_provision_fail(job, "user %s cannot write to %s: %s", name, path, strerror(errno));
 }

@@ -81,9 +81,13 @@ static bool find_config(struct hf_provision *job)
 static bool place_tablespace(void *argument, const char *oid)
 {
     const struct hf_provision *job = argument;
-    return json_object_set_new(job->links, hf_ship_path("pg_tblspc/%s", oid).text,
-                               json_sprintf("%s.tablespaces/%s", job->target.engine.data, oid)) ==
-           0;
+    const char *data = job->target.engine.data;
+    bool whole = false;
+    for (uint32_t d = 0; d < job->target.disk_count; d++)
+        whole |= strcmp(job->target.disks[d].mount, data) == 0;
+    return json_object_set_new(
+               job->links, hf_ship_path("pg_tblspc/%s", oid).text,
+               json_sprintf("%s%s.tablespaces/%s", data, whole ? "/.holdfast" : "", oid)) == 0;
 }
 
 static bool check_places(struct hf_provision *job)
