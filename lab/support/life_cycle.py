@@ -1,9 +1,8 @@
 """Steps in the life of an archived database. Each runs the manual's commands under a writing client.
 
-    life = LifeCycle(world, shipped, instance)      # any online instance with `ship: folder` and the table `steps`
-    life.drop_and_restore()
-    life.upgrade()
-    life.lose_and_rebuild(destroy)
+    life = LifeCycle(world, shipped, instance)
+    life.adopt(yaml)                    # or use an online instance with `ship: folder` and the table `steps`
+    life.live(add_replica, destroy)     # or single steps, such as life.drop_and_restore()
 """
 
 import json
@@ -15,7 +14,8 @@ from pathlib import Path
 from typing import Any
 
 from . import database, manual
-from .marks import FOLDER, SERVED_S, Instance, Shipped, Writers
+from .adoption import Original
+from .marks import FOLDER, SERVED_S, TABLE, Instance, Shipped, Writers
 from .world import expect, wait_until
 
 NODE = "db3"
@@ -82,6 +82,75 @@ class LifeCycle:
                    all(one["copy"]["safe"] and one["copy"]["streams"] for one in self.replicas()),
                    SERVED_S, "all members are online and synchronized")
         self.shipped.wait_based()
+
+    def adopt(self, yaml: str, *options: str) -> None:
+        """A PostgreSQL database has its table `kept` in a tablespace."""
+        original = Original(self.world, self.instance.kind)
+        try:
+            original.start(tablespace=True).sql(TABLE if self.instance.kind == "postgresql" else f"USE hf; {TABLE}")
+            original.adopt(yaml, "--yes", *options, name=self.name)
+        finally:
+            original.remove()
+        self.wait_healthy()
+        expect(self.sql("SELECT n FROM kept") == "1", "the adopted database has its row")
+
+    def edit(self, script: str) -> None:
+        self.world.in_node(NODE, ["env", f"EDITOR=sed -i '{script}'", "holdfast", "config", "edit", "--yes"],
+                           timeout=COMMAND_S)
+
+    def add_replica(self, commands: Callable[[], None]) -> None:
+        count = len(self.replicas())
+        with self.writing() as writers:
+            commands()
+            wait_until(lambda: len(self.replicas()) == count + 1, SERVED_S, "there is one more replica")
+            self.wait_healthy()
+            writers.wait_more()
+        writers.expect_none_lost()
+
+    def change_restart_setting(self) -> None:
+        postgresql = self.instance.kind == "postgresql"
+        name = "max_connections" if postgresql else "back_log"
+        with self.writing() as writers:
+            self.edit(f"s/settings: {{/&{name}: 111, /")
+            expect(self.holdfast("restart", self.name, "--pending")["changed"], "the setting needs a restart")
+            writers.wait_more()
+        writers.expect_none_lost()
+        expect(self.sql(f"SHOW {name}" if postgresql else f"SELECT @@{name}") == "111", "the setting is in effect")
+        self.wait_healthy()
+
+    def live(self, add_replica: Callable[[], None], destroy: Callable[[], None]) -> None:
+        """All steps after `adopt`. The switchovers show that the replicas have the rows too."""
+        self.add_replica(add_replica)
+        self.change_restart_setting()
+        self.switch_over()
+        self.drop_and_restore()
+        if self.instance.kind == "postgresql":
+            self.upgrade()
+        self.switch_over()
+        self.holdfast("backup")
+        self.lose_and_rebuild(destroy)
+        expect(self.sql("SELECT n FROM kept") == "1", "the adopted row has survived every step")
+
+    def commit(self, row: int) -> str:
+        """Returns a time after the commit."""
+        self.sql(f"INSERT INTO steps VALUES (0, {row})")
+        return next_second()
+
+    def interrupt_at(self, step: str, *argv: str) -> None:
+        """Kills the command when it announces the step."""
+        script = ("""sh -c 'echo $$; exec holdfast "$@" --yes' sh "$@" 2>&1 | { read pid; while read -r line; do """
+                  """echo "$line"; case $line in *"$0"*) kill -KILL $pid; exit;; esac; done; false; }""")
+        self.world.in_node(NODE, ["sh", "-c", script, step, *argv], timeout=COMMAND_S)
+
+    def finish(self, *argv: str) -> Any:
+        """Commits a row, and then repeats an interrupted command."""
+        rows = self.rows() + 1
+        self.commit(rows)
+        report, = self.holdfast(*argv, "--yes")["instances"]
+        expect(report.get("resumed") and not report.get("warnings"), f"the interrupted command is finished: {report}")
+        expect(self.rows() == rows, "the commit after the interruption is kept")
+        self.wait_healthy()
+        return report
 
     def switch_over(self) -> None:
         with self.writing() as writers:

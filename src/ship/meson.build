@@ -8,6 +8,8 @@ ship_lib_sources = files(
   'part.c',
   'range.c',
   'replace.c',
+  'replace_build.c',
+  'replace_job.c',
   'restore.c',
   'retention.c',
   'store.c',

@@ -67,6 +67,18 @@ static void free_tasks(json_t **tasks)
     json_decref(*tasks);
 }
 
+/* An in-place restore can see the production directories. `locate` refuses a log whose replay would
+ * write to them, and has already run if the target is a time. */
+static int scan_log(struct hf_ship *ship, const json_t *base, const json_t *cut)
+{
+    json_auto_t *point = json_deep_copy(cut);
+    if (json_object_get(ship->order, "target_ms"))
+        return 0;
+    (void)json_object_set(point, "first", json_object_get(base, "first"));
+    (void)json_object_set(point, "position", json_object_get(base, "position"));
+    return hf_store_shipper(ship)->locate(ship, HF_SHIP_LATEST, point);
+}
+
 static int plan_one(struct hf_ship *ship, json_t *task)
 {
     const json_t *cut = json_object_get(task, "cut");
@@ -98,6 +110,8 @@ static int plan_one(struct hf_ship *ship, json_t *task)
     if (hf_verify_log(&verifier, base, cut) != HF_LOG_COMPLETE)
         return hf_ship_fail(ship, "the archived log file %s %s", verifier.file.text,
                             verifier.problem);
+    if (hf_json_bool(ship->order, "scan_log") && scan_log(ship, base, cut) < 0)
+        return -EIO;
     hf_ship_set_text(task, "base", hf_json_text(base, "path"));
     hf_ship_set_number(task, "bytes", verifier.log_bytes + hf_json_uint(base, "bytes"));
     return 0;

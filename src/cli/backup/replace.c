@@ -2,8 +2,9 @@
  * replace.c - replaces the data of instances, for an in-place restore, an upgrade or a rollback.
  *
  * Check everything, and stop all members. Start the primary while a job pauses that start and
- * replaces the data (ship/replace.c). Stop it, and configure the version of the new data. Start it,
- * rebuild the replicas and take a base backup. No state is kept, so the command can be repeated.
+ * replaces the data (ship/replace.h). Stop it, and configure the version of the new data. Start it,
+ * rebuild the replicas and take a base backup. If the job reports that the command repeats an
+ * interrupted one ("resumed"), the data stays and only the remaining steps run.
  */
 #include <signal.h>
 #include <stdio.h>
@@ -18,6 +19,7 @@
 #include "config/config.h"
 
 #define STALLED_MS 60000U
+#define EDITED (-1) /* instead of an exit code */
 
 /* A step works on one element of the report, to which `check` adds "primary" and "replicas". */
 typedef int step_fn(struct hf_backup_cluster *cluster, json_t *plan);
@@ -134,14 +136,24 @@ static int find_members(struct hf_backup_cluster *cluster, json_t *plan)
     }
     (void)json_object_update_new(plan, json_pack("{s:s, s:o, s:b}", "primary", member, "replicas",
                                                  replicas, "adopts", adopts));
+    const struct hf_instance_spec *spec = spec_of(cluster, member);
+    json_t *mounts = json_array();
+    for (unsigned d = 0; spec && d < spec->disk_count; d++)
+        hf_ship_add(mounts, "%s", spec->disks[d].mount);
+    (void)json_object_set_new(json_object_get(plan, "request"), "mounts", mounts);
     return can_run(cluster, member)
                ? HF_EXIT_OK
                : hf_backup_fail(cluster->verb, "no node that can run %s is in service", member);
 }
 
+static int64_t config_version(const struct hf_backup_cluster *cluster)
+{
+    return hf_json_int(json_object_get(cluster->status, "cluster"), "config_version");
+}
+
 /* Sets the version that `wanted` has. An instance without engine.version follows its data. */
-static int configure(struct hf_backup_cluster *cluster, const char *name, const json_t *wanted,
-                     bool dry_run)
+static int set_version(struct hf_backup_cluster *cluster, const char *name, const json_t *wanted,
+                       bool dry_run)
 {
     struct hf_strbuf HF_STRBUF_CLEANUP text;
     json_auto_t *reply = NULL;
@@ -169,6 +181,12 @@ static int configure(struct hf_backup_cluster *cluster, const char *name, const 
         return code;
     if (hf_config_write(cluster->spec, &text) < 0)
         return hf_backup_fail(cluster->verb, "out of memory");
+    int64_t edited = config_version(cluster);
+    code = hf_backup_open(cluster);
+    if (code != HF_EXIT_OK)
+        return code;
+    if (config_version(cluster) != edited)
+        return EDITED;
     if (!dry_run)
         hf_backup_say(
             cluster, name,
@@ -176,6 +194,17 @@ static int configure(struct hf_backup_cluster *cluster, const char *name, const 
     return hf_answer_get(
         json_pack("{s:s, s:s, s:b}", "verb", "apply", "text", text.data, "dry_run", dry_run),
         &reply);
+}
+
+/* Applying an outdated text would undo another administrator's edit, so the change is made again.
+ */
+static int configure(struct hf_backup_cluster *cluster, const char *name, const json_t *wanted,
+                     bool dry_run)
+{
+    int code = EDITED;
+    while (code == EDITED)
+        code = set_version(cluster, name, wanted, dry_run);
+    return code;
 }
 
 static int check_instance(const struct hf_backup_cluster *cluster, const char *name)
@@ -190,8 +219,8 @@ static int check_instance(const struct hf_backup_cluster *cluster, const char *n
     if (spec->copies.site[0])
         return hf_backup_fail(
             cluster->verb,
-            "%s has a replica at another site, which this command cannot rebuild. The manual's "
-            "restore and upgrade guides have the steps for this case",
+            "%s has a replica at another site, which this command cannot rebuild. Follow "
+            "\"Restore production\" or \"Upgrade PostgreSQL manually\" in the manual",
             name);
     if (hf_json_bool(hf_backup_status(cluster, name), "maintenance") ||
         hf_json_bool(json_object_get(cluster->status, "cluster"), "maintenance"))
@@ -216,16 +245,29 @@ static int check_nodes(struct hf_backup_cluster *cluster, const json_t *plan)
     return code;
 }
 
-/* The data already has the version. An interrupted command may have left replicas to rebuild. */
+/* The data is already replaced. An interrupted command may have left replicas to rebuild. */
 static void plan_remainder(const struct hf_backup_cluster *cluster, json_t *plan)
 {
     json_t *replicas = json_object_get(plan, "replicas");
     for (size_t n = json_array_size(replicas); n-- > 0;)
         if (hf_json_is(hf_backup_status(cluster, text_at(replicas, n)), "phase", "online"))
             (void)json_array_remove(replicas, n);
-    (void)json_object_update_new(
-        plan, json_pack("{s:b, s:o}", "current", true, "summary",
-                        json_sprintf("already at version %d", (int)hf_json_int(plan, "version"))));
+    (void)json_object_set(plan, "current", json_true());
+    if (!hf_json_bool(plan, "resumed"))
+        (void)json_object_set_new(
+            plan, "summary",
+            json_sprintf("already at version %d", (int)hf_json_int(plan, "version")));
+}
+
+static void take_output(json_t *plan, json_t *output)
+{
+    (void)json_object_del(output, "name"); /* callers have borrowed the plan's name */
+    (void)json_object_update(plan, output);
+    if (hf_json_bool(plan, "resumed"))
+        (void)json_object_set_new(
+            plan, "summary",
+            json_sprintf("finish the interrupted %s",
+                         hf_json_text(json_object_get(plan, "request"), "action")));
 }
 
 static int check(struct hf_backup_cluster *cluster, json_t *plan)
@@ -244,10 +286,14 @@ static int check(struct hf_backup_cluster *cluster, json_t *plan)
     if (code != HF_EXIT_OK || !online)
         return code;
     hf_backup_say(cluster, name, "checking the database");
+    json_auto_t *output = json_object();
     code = hf_backup_on_primary(
         cluster, (struct hf_backup_step){.word = "check", .instance = name, .request = wanted},
-        plan);
-    if (code != HF_EXIT_OK || is_action(plan, "restore"))
+        output);
+    take_output(plan, output);
+    if (code == HF_EXIT_OK && hf_json_bool(plan, "resumed"))
+        plan_remainder(cluster, plan);
+    if (code != HF_EXIT_OK || is_action(plan, "restore") || hf_json_bool(plan, "resumed"))
         return code;
     (void)json_object_update_existing(wanted, plan);
     (void)json_object_set(wanted, "locale", json_object_get(plan, "locale"));
@@ -293,8 +339,7 @@ static int await_job(struct hf_backup_cluster *cluster, json_t *plan)
                                   hf_json_text(output, "fault"));
         if (hf_json_bool(output, "done")) {
             hf_ship_set_text(plan, "node", node);
-            (void)json_object_del(output, "name"); /* callers have borrowed the plan's name */
-            (void)json_object_update(plan, output);
+            take_output(plan, output);
             return HF_EXIT_OK;
         }
         if (!outputs || hf_json_is(status, "phase", "online"))
@@ -337,6 +382,11 @@ static int start(struct hf_backup_cluster *cluster, json_t *plan)
     bool adopts = hf_json_bool(plan, "adopts");
     hf_backup_say(cluster, name, "starting the instance");
     int code = bring(cluster, adopts ? name : hf_json_text(plan, "primary"), "online");
+    if (code != HF_EXIT_OK && hf_json_bool(plan, "resumed") && is_action(plan, "restore"))
+        (void)hf_backup_fail(
+            cluster->verb,
+            "the data from the interrupted restore does not start. To restore it again, delete %s",
+            hf_json_text(plan, "record"));
     for (size_t n = 0; code == HF_EXIT_OK && !adopts && n < json_array_size(replicas); n++)
         code = request("recopy", text_at(replicas, n));
     return code;
@@ -349,7 +399,7 @@ static void warn(json_t *plan, const char *code, json_t *text)
                                 json_pack("{s:s, s:o}", "code", code, "text", text));
 }
 
-/* Failures are only warnings now, because repeating a restore would discard new commits. */
+/* Failures are only warnings now, because the instance serves the new data. */
 static int finish(struct hf_backup_cluster *cluster, json_t *plan)
 {
     const char *name = hf_json_text(plan, "name");
@@ -377,6 +427,19 @@ static int finish(struct hf_backup_cluster *cluster, json_t *plan)
     return HF_EXIT_OK;
 }
 
+/* From now on, the same command is a new attempt. */
+static int conclude(struct hf_backup_cluster *cluster, json_t *plan)
+{
+    json_auto_t *wanted = json_pack("{s:s}", "action", "finish");
+    const struct hf_backup_step step = {
+        .word = "check", .instance = hf_json_text(plan, "name"), .request = wanted};
+    if (hf_backup_refresh(cluster) != HF_EXIT_OK ||
+        hf_backup_on_primary(cluster, step, NULL) != HF_EXIT_OK)
+        warn(plan, "unfinished",
+             json_string("the primary is unavailable; repeat the command to finish"));
+    return HF_EXIT_OK;
+}
+
 static int each(struct hf_backup_cluster *cluster, const json_t *plans, step_fn *step)
 {
     int code = HF_EXIT_OK;
@@ -397,17 +460,11 @@ static int resume(struct hf_backup_cluster *cluster, json_t *plan)
     return code;
 }
 
-static volatile sig_atomic_t restored; /* the instances accept new commits */
-
 static void on_interrupt(int number)
 {
-    static const char early[] =
-        "\nInterrupted. The instance may stay offline until you repeat the command.\n";
-    static const char late[] =
-        "\nInterrupted. The data is restored, and the cluster rebuilds the replicas.\n"
-        "Do not repeat the command, because that would discard new commits.\n";
-    (void)!write(STDERR_FILENO, restored ? late : early,
-                 (restored ? sizeof(late) : sizeof(early)) - 1);
+    static const char text[] =
+        "\nInterrupted. Repeat the command to finish. The instance may stay offline until then.\n";
+    (void)!write(STDERR_FILENO, text, sizeof(text) - 1);
     (void)signal(number, SIG_DFL);
     (void)raise(number);
 }
@@ -426,9 +483,10 @@ static int execute(struct hf_backup_cluster *cluster, const json_t *plans)
     }
     if (code == HF_EXIT_OK)
         code = each(cluster, plans, start);
-    restored = code == HF_EXIT_OK && is_action(json_array_get(plans, 0), "restore");
     if (code == HF_EXIT_OK)
-        return each(cluster, plans, finish);
+        code = each(cluster, plans, finish);
+    if (code == HF_EXIT_OK)
+        return each(cluster, plans, conclude);
     (void)hf_backup_fail(cluster->verb, "the data was replaced, but the command did not finish; "
                                         "fix the cause and repeat the command");
     return code;
@@ -442,12 +500,18 @@ static void show(const json_t *plans, bool done, struct hf_strbuf *out)
         const json_t *warnings = json_object_get(plan, "warnings");
         hf_strbuf_addf(out, "%s: %s%s\n", hf_json_text(plan, "name"), hf_json_text(plan, "summary"),
                        done ? ": done" : "");
+        if (hf_json_bool(plan, "resumed") && is_action(plan, "restore"))
+            hf_strbuf_add(out, "  commits since that restore are kept; to discard them, run the "
+                               "command once more\n");
         if (hf_json_int(plan, "last_commit_ms"))
             hf_strbuf_addf(out, "  last commit: %s\n",
                            hf_time_zoned(hf_json_int(plan, "last_commit_ms")).text);
         if (json_object_get(plan, "previous"))
             hf_strbuf_addf(out, "  previous data: %s on %s\n", hf_json_text(plan, "previous"),
                            hf_json_text(plan, "node"));
+        const json_t *elsewhere = json_object_get(plan, "previous_elsewhere");
+        for (size_t n = 0; n < json_array_size(elsewhere); n++)
+            hf_strbuf_addf(out, "  previous data: %s\n", text_at(elsewhere, n));
         if (!done && !hf_json_bool(plan, "current"))
             hf_strbuf_addf(out, "  stop %s, and keep its current data next to the new data\n",
                            hf_json_text(plan, "primary"));
@@ -488,8 +552,8 @@ int hf_backup_replace(struct hf_backup_cluster *cluster, json_t *report)
     const json_t *first = json_array_get(plans, 0);
     hf_strbuf_init(&out);
     int code = each(cluster, plans, check);
-    bool needed =
-        !hf_json_bool(first, "current") || json_array_size(json_object_get(first, "replicas"));
+    bool needed = !hf_json_bool(first, "current") || hf_json_bool(first, "resumed") ||
+                  json_array_size(json_object_get(first, "replicas"));
     bool acts = needed && !cluster->options->dry_run;
     if (code == HF_EXIT_OK && acts)
         code = confirm(cluster, plans);
@@ -502,7 +566,7 @@ int hf_backup_replace(struct hf_backup_cluster *cluster, json_t *report)
         hf_strbuf_add(&out, "dry run: nothing was changed.\n");
     for (size_t p = 0; p < json_array_size(plans); p++)
         for (const char *const *key = HF_ARGV("request", "stopped", "adopts", "current", "done",
-                                              "locale", "layout", "answers");
+                                              "locale", "layout", "answers", "record");
              *key; key++)
             (void)json_object_del(json_array_get(plans, p), *key);
     return hf_backup_print(cluster->options, needed, report, &out);

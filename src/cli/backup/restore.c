@@ -189,10 +189,11 @@ static int restore(struct hf_backup_cluster *cluster, json_t *order)
                            when.text, hf_json_text(one, "folder"));
         if (!in_place)
             continue;
-        json_t *request = json_pack(
-            "{s:s, s:O, s:O*, s:O*, s:O*}", "action", "restore", "mark",
-            json_object_get(order, "mark"), "target_ms", json_object_get(order, "target_ms"),
-            "bytes", json_object_get(one, "bytes"), "layout", json_object_get(one, "layout"));
+        json_t *request =
+            json_pack("{s:s, s:s, s:O, s:O*, s:O*, s:O*}", "action", "restore", "base",
+                      hf_json_text(one, "base"), "mark", json_object_get(order, "mark"),
+                      "target_ms", json_object_get(order, "target_ms"), "bytes",
+                      json_object_get(one, "bytes"), "layout", json_object_get(one, "layout"));
         (void)json_object_del(one, "folder");
         (void)json_object_update_new(
             one, json_pack("{s:o, s:o}", "request", request, "summary",

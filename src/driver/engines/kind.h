@@ -47,7 +47,8 @@ struct hf_engine_driver {
     void (*together)(bool on); /* as hf_engine_examine_together; NULL = it saves nothing */
     bool (*is_installed)(const struct hf_driver_request *request);
     uint16_t (*data_version)(const struct hf_driver_request *request);
-    const struct hf_shipper *shipper; /* of a kind that is HF_IS_SHIPPED: driver/ship/ship.h */
+    const struct hf_shipper *shipper;    /* of a kind that is HF_IS_SHIPPED: driver/ship/ship.h */
+    const struct hf_data_layout *layout; /* set together with shipper */
     const struct hf_provisioner *provisioner; /* driver/provision/provision.h, or NULL */
 };
 

@@ -1,6 +1,8 @@
 """In-place restores, major upgrades and the loss of the cluster, on shared disks."""
 
 from differential.pair import Pair
+from scenarios.marks_copies import COPIES, GRANTS, configuration
+from support.arrays import GRANT, LOGIN, RULE
 from support.life_cycle import COMMAND_S, NEW_VERSION, NODE, LifeCycle, next_second
 from support.marks import FOLDER, LEFT, ORDERS, SERVED_S, TABLE, Shipped, refused
 from support.world import expect, wait_until
@@ -11,21 +13,33 @@ USAGE, NOT_CONFIRMED = 2, 10
 RECREATE = f"DROP TABLE steps; {TABLE}"
 
 
+def _add_replica(life):
+    world, owner = life.world, life.members()[0]["owner"]
+    if life.instance.kind == "postgresql":
+        world.in_node(owner, f"printf '%s\\n' '{RULE}' '{RULE.replace('replication', 'postgres')}' "
+                             f">> /srv/{life.name}/data/pg_hba.conf")
+        life.sql(f"CREATE ROLE copier REPLICATION LOGIN PASSWORD 'secret'; {GRANT}; SELECT pg_reload_conf()")
+    else:
+        world.in_node(owner, ["mariadb", "--no-defaults", "-S", f"/run/holdfast/{life.name}/mariadb.sock", "-e",
+                              f"CREATE USER copier IDENTIFIED BY 'secret'; GRANT {GRANTS} ON *.* TO copier"])
+    for node in world.lab.nodes:
+        node.put("copier\nsecret\n", LOGIN, 0o600)
+    world.in_node(NODE, ["mkfs.ext4", "-qF", world.lab.device(COPIES[life.instance][0])])
+    world.cluster.apply(configuration(world, life.shipped))
+
+
 def _live(world, instance):
-    pair = Pair(world, instance)
-    life = LifeCycle(world, pair.archive, instance)
-    life.sql(RECREATE)
+    shipped = Shipped(world)
+    shipped.instances = (instance,)
+    shipped.mount()
+    world.in_node("db1", ["blkdiscard", "-f", world.lab.device(instance.disk)])
+    life = LifeCycle(world, shipped, instance)
+    life.adopt(shipped.yaml(f"shipping: {{folder: {FOLDER}}}"))
 
     def destroy():
-        for lun in pair.disks.values():
+        for lun in (instance.disk, COPIES[instance][0]):
             world.in_node(NODE, ["mkfs.ext4", "-qF", world.lab.device(lun)])
-    life.switch_over()
-    life.drop_and_restore()
-    if instance.kind == "postgresql":
-        life.upgrade()
-    life.switch_over()
-    life.holdfast("backup")
-    life.lose_and_rebuild(destroy)
+    life.live(lambda: _add_replica(life), destroy)
 
 
 def test_life_cycle_postgresql(world):
@@ -45,11 +59,6 @@ def _single(world, instance, engine=""):
     return life
 
 
-def _commit(life, row):
-    life.sql(f"INSERT INTO steps VALUES (0, {row})")
-    return next_second()
-
-
 def _interrupt(life, command, path):
     """Kills the command as soon as the path exists on the owner, which is no longer serving."""
     pid = life.world.in_node(NODE, f"setsid holdfast {command} --yes >/dev/null 2>&1 & echo $!").out.strip()
@@ -61,7 +70,7 @@ def _interrupt(life, command, path):
 
 def _restore_repeatedly(world, instance):
     life = _single(world, instance)
-    first, second, third = (_commit(life, row) for row in (1, 2, 3))
+    first, second, third = (life.commit(row) for row in (1, 2, 3))
     command = ("restore", "--in-place", "--to")
     refused(world, "14:03", *command, "14:03", code=USAGE)
     refused(world, "2999", *command, "2999-01-01 00:00Z", code=USAGE)
@@ -86,13 +95,23 @@ def test_restore_repeatedly_mariadb(world):
     _restore_repeatedly(world, ORDERS)
 
 
-def test_restore_refuses_tablespaces_early(world):
-    life = _single(world, LEFT)
-    world.in_node(life.members()[0]["owner"], "install -d -o postgres /srv/left/space")
-    life.sql("CREATE TABLESPACE space LOCATION '/srv/left/space'")
-    life.holdfast("backup")
-    life.holdfast("offline", "left")
-    refused(world, "tablespaces", "restore", "--in-place", "--to", "latest", "--dry-run")
+def test_restore_interrupted_late(world):
+    life = LifeCycle(world, Pair(world, LEFT).archive, LEFT)
+    life.wait_healthy()
+    target = life.commit(1)
+    command = ("restore", "--in-place", "--to", target)
+    life.interrupt_at("rebuilding the replica", *command)
+    life.finish(*command)
+
+    life.interrupt_at("taking a base backup", *command)
+    expect(life.rows() == 1, "after a finished restore, the same command is a second attempt")
+    life.wait_healthy()
+    life.switch_over()
+    rows = life.rows()
+    life.holdfast("offline", "left-copy", "--yes")
+    expect(life.holdfast(*command, "--yes")["instances"][0]["resumed"] and life.rows() == rows,
+           "the new commits are kept on another primary, which was offline")
+    life.wait_healthy()
 
 
 def test_restore_follows_a_promotion(world):
@@ -100,10 +119,10 @@ def test_restore_follows_a_promotion(world):
     life = LifeCycle(world, Pair(world, LEFT).archive, LEFT)
     life.wait_healthy()
     (life.shipped.home / "left/base").chmod(0o500)
-    before = _commit(life, 1)
+    before = life.commit(1)
     world.cluster.run(NODE, "promote", "left-copy", timeout=SERVED_S)
-    after = _commit(life, 2)
-    _commit(life, 3)
+    after = life.commit(2)
+    life.commit(3)
     for target, rows in ((before, "1"), (after, "2"), ("latest", "3")):
         report, = life.shipped.restore(target)["instances"]
         expect(report["answers"][0]["rows"] == [["0", rows, rows]], f"{target} has {rows} rows: {report}")
@@ -123,13 +142,13 @@ def test_major_upgrade_and_back(world):
     expect(life.version() == 15, "the old version serves again after a failed conversion")
     life.sql(RECREATE)
     life.sql("ALTER SYSTEM SET work_mem = '7MB'")
-    _commit(life, 1)
+    life.commit(1)
 
     _interrupt(life, " ".join(command), "/srv/left/data.holdfast-new/data/pg_upgrade_output.d")
     expect(life.holdfast(*command)["changed"] and life.version() == 17, "the repeated upgrade succeeds")
     expect(life.sql("SHOW work_mem") == "7MB", "the settings are kept")
     expect(not life.holdfast(*command)["changed"], "a third run changes nothing")
-    upgraded = _commit(life, 2)
+    upgraded = life.commit(2)
 
     life.follow("upgrade-database.md", "Roll back a PostgreSQL upgrade")
     expect((life.version(), life.rows()) == (15, 1), "the old version serves the old data")

@@ -112,8 +112,9 @@ static void run(struct job *job)
     json_t *input = hf_order_instance(state, hf_copy_root(state, member), member,
                                       hf_host_program(HF_BACKUP_PROGRAM));
     (void)json_object_update_new(input,
-                                 json_pack("{s:o, s:O?}", "cluster", hf_order_cluster(&state->spec),
-                                           "request", json_object_get(job->start, "request")));
+                                 json_pack("{s:s, s:o, s:O?}", "node", job->host->node.name,
+                                           "cluster", hf_order_cluster(&state->spec), "request",
+                                           json_object_get(job->start, "request")));
     const struct hf_task_options options = {.argv = HF_ARGV(HF_BACKUP_PROGRAM, word),
                                             .input = input,
                                             .line = on_line,

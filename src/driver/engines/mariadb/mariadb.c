@@ -29,5 +29,6 @@ const struct hf_engine_driver hf_mariadb_driver = {
     .examine = hf_mariadb_examine,
     .is_installed = hf_mariadb_is_installed,
     .shipper = &hf_mariadb_shipper,
+    .layout = &hf_mariadb_layout,
     .provisioner = &hf_mariadb_provisioner,
 };

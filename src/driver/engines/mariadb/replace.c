@@ -1,5 +1,6 @@
 /* replace.c - prepares the replacement of a MariaDB data directory. */
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -8,30 +9,95 @@
 #include "driver/engines/mariadb/mariadb.h"
 #include "driver/engines/mariadb/shipper.h"
 
-static int check_directories(struct hf_ship *ship, const char *data)
+static int add(const struct hf_ship *ship, const char *role, const char *directory,
+               const char *files, json_t *ret)
 {
-    const json_t *settings = json_object_get(json_object_get(ship->order, "cluster"), "settings");
-    json_auto_t *options =
-        hf_mariadb_options(hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "my_print_defaults").path,
-                           ship->user, data, hf_json_text(settings, ship->name));
-    if (!options)
-        return hf_ship_fail(ship, "my_print_defaults cannot read %s/my.cnf", data);
-    for (const char *const *key = HF_ARGV("innodb_data_home_dir", "innodb_log_group_home_dir",
-                                          "innodb_undo_directory", "aria_log_dir_path");
-         *key; key++) {
-        const char *path = hf_json_text(options, *key);
-        if (path[0] && strcmp(path, ".") != 0 && strcmp(path, "./") != 0 &&
-            strcmp(path, ship->data) != 0)
-            return hf_ship_fail(ship, "%s is not the data directory", *key);
-    }
-    return 0;
+    struct hf_ship_path path = directory[0] == '/' ? hf_ship_path("%s", directory)
+                                                   : hf_ship_path("%s/%s", ship->data, directory);
+    struct stat own;
+    struct stat data;
+    if (hf_theirs_stat(ship->user, path.text, &own) == 0 &&
+        hf_theirs_stat(ship->user, ship->data, &data) == 0 && own.st_dev == data.st_dev &&
+        own.st_ino == data.st_ino)
+        return 0;
+    return json_object_set_new(
+        ret, role, json_pack("{s:s, s:s, s:i}", "path", path.text, "files", files, "bytes", 0));
 }
 
-int hf_mariadb_check_replace(struct hf_ship *ship, const json_t *cut)
+/* The binary log of the previous data has transactions that the restored data lacks. */
+static int add_log(const struct hf_ship *ship, const json_t *options, const char *key, json_t *ret)
 {
-    (void)cut;
-    return check_directories(ship, ship->data);
+    struct hf_ship_path path = hf_ship_path("%s", hf_json_text(options, key));
+    char *name = strrchr(path.text, '/');
+    if (!name)
+        return 0;
+    *name++ = '\0';
+    return add(
+        ship, key, path.text,
+        hf_ship_path("%.*s?(.*).@(+([0-9])|index|state|idx)", (int)strcspn(name, "."), name).text,
+        ret);
 }
+
+/* `directory` has the my.cnf to read. */
+static int describe(struct hf_ship *ship, const char *directory, json_t *ret)
+{
+    json_auto_t *options =
+        hf_mariadb_options(hf_ship_tool(ship, HF_ENGINE_MARIADB, 0, "my_print_defaults").path,
+                           ship->user, directory, hf_ship_settings(ship));
+    if (!options)
+        return hf_ship_fail(ship, "my_print_defaults cannot read %s/my.cnf", directory);
+    struct hf_ship_path list = hf_ship_path("%s", hf_json_text(options, "innodb_data_file_path"));
+    struct hf_ship_path names = hf_ship_path("ibdata1|ib_buffer_pool");
+    if (strchr(list.text, '/'))
+        return hf_ship_fail(ship, "innodb_data_file_path contains a directory");
+    for (char *rest = list.text; rest;) {
+        const char *file = strsep(&rest, ";");
+        names = hf_ship_path("%s|%.*s", names.text, (int)strcspn(file, ":"), file);
+    }
+    names = hf_ship_path("@(%s)", names.text);
+    const char *const kinds[][2] = {{"innodb_data_home_dir", names.text},
+                                    {"innodb_log_group_home_dir", "ib_logfile+([0-9])"},
+                                    {"innodb_undo_directory", "undo[0-9][0-9][0-9]"},
+                                    {"aria_log_dir_path", "aria_log@(.*|_control)"}};
+    int r = 0;
+    for (size_t n = 0; n < sizeof(kinds) / sizeof(kinds[0]); n++)
+        r |= add(ship, kinds[n][0], hf_json_text(options, kinds[n][0]), kinds[n][1], ret);
+    for (const char *const *key =
+             HF_ARGV("log_bin", "log_bin_index", "relay_log", "relay_log_index");
+         *key; key++)
+        r |= add_log(ship, options, *key, ret);
+    return r ? hf_ship_fail(ship, "a directory in the settings is not UTF-8") : 0;
+}
+
+static int locations(struct hf_ship *ship, const json_t *request, json_t *ret)
+{
+    const char *base = hf_json_text(request, "base");
+    bool own = hf_theirs_access(ship->user, hf_ship_path("%s/my.cnf", ship->data).text, F_OK) == 0;
+    return describe(ship, own || !base[0] ? ship->data : base, ret);
+}
+
+static int distribute(struct hf_ship *ship)
+{
+    struct hf_ship_path data = hf_ship_path("%s/data", ship->into);
+    json_auto_t *names = hf_ship_names(NULL, data.text);
+    json_auto_t *all = json_object();
+    int r = describe(ship, data.text, all);
+    for (void *at = json_object_iter(all); at && r == 0; at = json_object_iter_next(all, at)) {
+        struct hf_ship_path to = hf_ship_path("%s/%s", ship->into, json_object_iter_key(at));
+        if (hf_theirs_access(ship->user, to.text, F_OK) < 0)
+            return hf_ship_fail(ship, "the backup's my.cnf sets %s; add it to engine.settings",
+                                json_object_iter_key(at));
+        for (size_t n = 0; r == 0 && n < json_array_size(names); n++) {
+            const char *name = json_string_value(json_array_get(names, n));
+            if (fnmatch(hf_json_text(json_object_iter_value(at), "files"), name, FNM_EXTMATCH) == 0)
+                r = hf_ship_run(ship, data.text,
+                                json_pack("[s, s, s, s]", "mv", "--", name, to.text));
+        }
+    }
+    return r;
+}
+
+const struct hf_data_layout hf_mariadb_layout = {locations, distribute, "data"};
 
 /* After a crash, the next start changes the last file. The archiver then begins a new line. */
 void hf_mariadb_archive_rest(struct hf_ship *ship)
@@ -51,7 +117,7 @@ int hf_mariadb_keep_settings(struct hf_ship *ship)
 {
     struct hf_ship_path file = hf_ship_path("%s/my.cnf", ship->data);
     if (hf_theirs_access(ship->user, file.text, F_OK) < 0)
-        return check_directories(ship, hf_ship_path("%s/data", ship->into).text);
+        return 0;
     return hf_ship_run(
         ship, ship->into,
         json_pack("[s, s, s, s, s]", "cp", "-a", "--remove-destination", file.text, "data"));

@@ -442,7 +442,6 @@ const struct hf_shipper hf_mariadb_shipper = {
     .describe = describe,
     .extend = hf_mariadb_extend,
     .locate = hf_mariadb_locate,
-    .check_replace = hf_mariadb_check_replace,
     .archive_rest = hf_mariadb_archive_rest,
     .keep_settings = hf_mariadb_keep_settings,
     .unpack = hf_mariadb_unpack,

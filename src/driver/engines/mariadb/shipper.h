@@ -8,7 +8,7 @@
 #ifndef HF_DRIVER_MARIADB_SHIPPER_H
 #define HF_DRIVER_MARIADB_SHIPPER_H
 
-#include "driver/ship/ship.h"
+#include "driver/ship/layout.h"
 
 #define HF_MARIADB_RECORD "holdfast-shipped.json" /* in the data directory */
 #define HF_MARIADB_SHIPPED "%u.%06u"
@@ -64,7 +64,7 @@ int hf_mariadb_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point);
 
 /* ---- replace.c ---- */
 
-int hf_mariadb_check_replace(struct hf_ship *ship, const json_t *cut);
+extern const struct hf_data_layout hf_mariadb_layout;
 void hf_mariadb_archive_rest(struct hf_ship *ship);
 int hf_mariadb_keep_settings(struct hf_ship *ship);
 

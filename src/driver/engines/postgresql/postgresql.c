@@ -33,5 +33,6 @@ const struct hf_engine_driver hf_postgresql_driver = {
     .is_installed = hf_postgresql_is_installed,
     .data_version = hf_postgresql_data_version,
     .shipper = &hf_postgresql_shipper,
+    .layout = &hf_postgresql_layout,
     .provisioner = &hf_postgresql_provisioner,
 };

@@ -4,25 +4,137 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/child.h"
+#include "base/clock.h"
 #include "base/theirs.h"
 #include "driver/engines/postgresql/shipper.h"
+#include "driver/engines/server/server.h"
+
+#define READ_MAP_MS 60000U
 
 /* What the server or Holdfast creates in a data directory, apart from *.conf. */
 #define GENERATED                                                                                  \
     "@(base|global|log|pg_*|PG_VERSION|postmaster.*|backup_*|tablespace_map*|current_logfiles|*."  \
     "signal|holdfast[.-]*|lost+found|core*)"
 
-int hf_postgresql_check_replace(struct hf_ship *ship, const json_t *cut)
+/* Where an entry of the data directory leads if it is a link or a mount point; otherwise "". */
+static struct hf_ship_path target_of(const struct hf_ship *ship, const char *name)
 {
-    struct stat wal;
-    json_auto_t *tablespaces = hf_ship_names(NULL, hf_ship_path("%s/pg_tblspc", ship->data).text);
-    if (json_array_size(tablespaces) || strchr(hf_json_text(cut, "layout"), ' '))
-        return hf_ship_fail(ship, "the database has tablespaces");
-    if (hf_theirs_lstat(ship->user, hf_ship_path("%s/pg_wal", ship->data).text, &wal) == 0 &&
-        S_ISLNK(wal.st_mode))
-        return hf_ship_fail(ship, "pg_wal is outside the data directory");
+    struct hf_ship_path entry = hf_ship_path("%s/%s", ship->data, name);
+    struct hf_ship_path target = {""};
+    struct stat own;
+    struct stat data;
+    if (hf_theirs_readlink(ship->user, entry.text, target.text, sizeof(target.text) - 1) > 0)
+        return target.text[0] == '/' || hf_theirs_realpath(ship->user, entry.text, target.text)
+                   ? target
+                   : entry;
+    bool mounted = hf_theirs_stat(ship->user, entry.text, &own) == 0 &&
+                   hf_theirs_stat(ship->user, ship->data, &data) == 0 && own.st_dev != data.st_dev;
+    return mounted ? entry : target;
+}
+
+/* The role is the directory that hf_postgresql_unpack fills. */
+static int add_tablespace(struct hf_ship *ship, const json_t *request, const char *oid,
+                          const char *path, const char *trusted, json_t *ret)
+{
+    struct stat tar = {0};
+    json_t *about = json_pack("{s:s, s:o, s:o, s:b, s:s*}", "path", path, "link",
+                              json_sprintf("pg_tblspc/%s", oid), "files",
+                              json_sprintf("PG_%u_*", hf_postgresql_version_in(ship, ship->data)),
+                              "logged", true, "trusted", trusted);
+    if (hf_json_is(request, "action", "upgrade"))
+        (void)json_object_set_new(about, "converted",
+                                  json_sprintf("PG_%d_*", (int)hf_json_int(request, "version")));
+    if (hf_json_is(request, "action", "restore")) {
+        (void)hf_theirs_stat(
+            ship->user, hf_ship_path("%s/%s.tar", hf_json_text(request, "base"), oid).text, &tar);
+        hf_ship_set_number(about, "bytes", (uint64_t)tar.st_size);
+    }
+    return json_object_set_new(ret, hf_ship_path("tablespace-%s", oid).text, about) < 0
+               ? hf_ship_fail(ship, "the path of tablespace %s is not UTF-8", oid)
+               : 0;
+}
+
+/* The backup may be from another member, and a newer tablespace may have taken the directory. */
+static bool is_available(const struct hf_ship *ship, const json_t *request, const char *path)
+{
+    json_auto_t *names = hf_ship_names(ship->user, path);
+    return path[0] == '/' && !strchr(path, '\\') &&
+           json_array_size(names) == hf_json_contains(names, "lost+found") &&
+           (!json_array_size(json_object_get(request, "mounts")) ||
+            hf_ship_on_disks(request, path));
+}
+
+/* Adds the backup's tablespaces that have been dropped or lost. */
+static int add_missing(struct hf_ship *ship, const json_t *request, json_t *ret)
+{
+    static char map[1U << 18];
+    struct hf_server_command tar = {0};
+    const char *base = hf_json_text(request, "base");
+    bool whole = hf_json_contains(json_object_get(request, "mounts"), ship->data);
+    for (const char *const *word = HF_ARGV("/bin/tar", "-xO", "--occurrence", "tablespace_map");
+         *word; word++)
+        (void)hf_server_add(&tar, "%s", *word);
+    if (!hf_server_add(&tar, "--file=%s/base.tar", base) ||
+        hf_server_ask_program(&tar, ship->user, hf_monotonic_ms() + READ_MAP_MS, map,
+                              sizeof(map)) != 0)
+        return hf_ship_fail(ship, "%s/base.tar has no readable tablespace_map", base);
+    for (char *rest = map; rest;) {
+        char *path = strsep(&rest, "\n");
+        const char *oid = strsep(&path, " ");
+        if (!path || oid[strspn(oid, "0123456789")] ||
+            json_object_get(ret, hf_ship_path("tablespace-%s", oid).text))
+            continue;
+        struct hf_ship_path home =
+            hf_ship_path("%s%s.tablespaces", ship->data, whole ? "/.holdfast" : "");
+        struct hf_ship_path other = hf_ship_path("%s/%s", home.text, oid);
+        bool moves = hf_path_within(path, home.text) || !is_available(ship, request, path);
+        if (add_tablespace(ship, request, oid, moves ? other.text : path, moves ? home.text : NULL,
+                           ret) < 0)
+            return -EIO;
+    }
     return 0;
 }
+
+static int locations(struct hf_ship *ship, const json_t *request, json_t *ret)
+{
+    json_auto_t *oids = hf_ship_names(ship->user, hf_ship_path("%s/pg_tblspc", ship->data).text);
+    struct hf_ship_path wal = target_of(ship, "pg_wal");
+    bool in_backup = strchr(hf_json_text(request, "layout"), ' ') != NULL;
+    /* An external tool, or a log that cannot be scanned, could overwrite the current tablespaces.
+     */
+    if (hf_json_is(request, "action", "restore") && (in_backup || json_array_size(oids)) &&
+        (ship->by_commands || !hf_json_text(request, "base")[0]))
+        return hf_ship_fail(ship, "the database has tablespaces and uses `ship: commands`");
+    if (wal.text[0] &&
+        json_object_set_new(
+            ret, "pg_wal",
+            json_pack("{s:s, s:s, s:s, s:i}", "path", wal.text, "link", "pg_wal", "files",
+                      "@(+([0-9A-F])?(.*)|archive_status|summaries|RECOVERY*|xlogtemp.*|holdfast*)",
+                      "bytes", 0)) < 0)
+        return hf_ship_fail(ship, "the path of pg_wal is not UTF-8");
+    for (size_t n = 0; n < json_array_size(oids); n++) {
+        const char *oid = json_string_value(json_array_get(oids, n));
+        struct hf_ship_path path = target_of(ship, hf_ship_path("pg_tblspc/%s", oid).text);
+        if (path.text[0] && add_tablespace(ship, request, oid, path.text, NULL, ret) < 0)
+            return -EIO;
+    }
+    return in_backup ? add_missing(ship, request, ret) : 0;
+}
+
+static int distribute(struct hf_ship *ship)
+{
+    if (!target_of(ship, "pg_wal").text[0])
+        return 0;
+    if (hf_ship_run(ship, ship->into,
+                    json_pack("[s, s, s, s]", "cp", "-a", "data/pg_wal/.", "pg_wal/")) < 0)
+        return -EIO;
+    (void)hf_ship_remove(hf_ship_path("%s/data/pg_wal", ship->into).text);
+    return hf_ship_run(ship, ship->into,
+                       json_pack("[s, s, s, s]", "ln", "-sT", "../pg_wal", "data/pg_wal"));
+}
+
+const struct hf_data_layout hf_postgresql_layout = {locations, distribute, "pgsql_tmp"};
 
 void hf_postgresql_archive_rest(struct hf_ship *ship)
 {

@@ -380,7 +380,6 @@ const struct hf_shipper hf_postgresql_shipper = {
     .describe = describe,
     .extend = hf_postgresql_extend,
     .locate = hf_postgresql_locate,
-    .check_replace = hf_postgresql_check_replace,
     .archive_rest = hf_postgresql_archive_rest,
     .keep_settings = hf_postgresql_keep_settings,
     .upgrade = hf_postgresql_upgrade,

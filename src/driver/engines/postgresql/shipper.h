@@ -3,7 +3,7 @@
 #define HF_DRIVER_POSTGRESQL_SHIPPER_H
 
 #include "driver/driver.h"
-#include "driver/ship/ship.h"
+#include "driver/ship/layout.h"
 
 extern const struct hf_shipper hf_postgresql_shipper;
 
@@ -28,7 +28,7 @@ int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point);
 
 /* ---- replace.c ---- */
 
-int hf_postgresql_check_replace(struct hf_ship *ship, const json_t *cut);
+extern const struct hf_data_layout hf_postgresql_layout;
 void hf_postgresql_archive_rest(struct hf_ship *ship);
 int hf_postgresql_keep_settings(struct hf_ship *ship);
 int hf_postgresql_copy_settings(struct hf_ship *ship);

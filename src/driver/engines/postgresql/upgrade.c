@@ -78,8 +78,7 @@ static json_t *server_options(const struct hf_ship *ship, const char *data)
     struct hf_server_setting setting;
     struct hf_error error;
     json_t *options = json_array();
-    const json_t *settings = json_object_get(json_object_get(ship->order, "cluster"), "settings");
-    hf_cut(text, sizeof(text), "%s", hf_json_text(settings, ship->name));
+    hf_cut(text, sizeof(text), "%s", hf_ship_settings(ship));
     for (char *rest = text; hf_postgresql_next_setting(&rest, &setting, &error) > 0;)
         hf_ship_add(options, "--%s=%s", setting.key, setting.value);
     hf_ship_add(options, "--data_directory=%s", data);

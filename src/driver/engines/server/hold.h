@@ -9,10 +9,16 @@
 
 #include "driver/driver.h"
 
+/* Entries of the data directory. The first exists while only some files have been replaced. The
+ * second has the new and the previous data if the data directory is a mount point. */
+#define HF_HOLD_JOURNAL "holdfast-replacing.json"
+#define HF_HOLD_KEPT ".holdfast.kept"
+
 /* Returns the listening socket, or a negative errno. */
 int hf_hold_listen(const char *instance);
 
-/* Returns true if no job listens. Otherwise waits for the job and sends the start's last reply. */
+/* Returns true if the server may start. Otherwise waits for any job and sends the start's last
+ * reply. */
 bool hf_hold_wait(const struct hf_driver_request *request, hf_driver_reply_fn send, void *user);
 
 #endif
