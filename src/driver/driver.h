@@ -104,6 +104,9 @@ struct hf_driver_engine {
     bool port_shared;              /* another instance may use the same port on this node */
 
     char bindir[HF_DRIVER_PATH_MAX]; /* "" = search the package layouts */
+    /* shipping.folder ("" = no backups), and the instance's directory in it */
+    char backup_folder[HF_DRIVER_PATH_MAX];
+    char backup_home[HF_DRIVER_PATH_MAX + 2 * HF_DRIVER_NAME_MAX];
 };
 
 /* Bytes of the engine's log. */

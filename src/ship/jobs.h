@@ -48,6 +48,10 @@ int hf_restore_into(struct hf_ship *cluster, const char *into, json_t *ret);
 /* The recoverable time ranges and last verification of an instance, or NULL with an error. */
 json_t *hf_range_list(struct hf_ship *cluster, const char *name);
 
+/* For the tidy job: sets "ranges" to the newest ranges, and saves how far the log has been read.
+ * Returns whether recovery from the newest base backup is blocked, so that a new one is needed. */
+bool hf_range_update(struct hf_ship *ship, json_t *ret);
+
 /* The restore point that an order asks for: computed for "target_ms", or else the stored "mark". */
 json_t *hf_range_target(struct hf_ship *cluster);
 
@@ -64,6 +68,9 @@ bool hf_store_has_bases(const struct hf_ship *ship);
 
 /* What tells a point's base backups from others'. */
 json_t *hf_store_history(const json_t *point);
+
+/* Fails with errno for a path in the instance's directory, and explains a wrong owner. */
+int hf_store_fail(struct hf_ship *ship, const char *path);
 
 /* Makes a folder that is not there, and syncs the one above. */
 int hf_store_make(struct hf_ship *ship, const char *path, mode_t mode);

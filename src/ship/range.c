@@ -3,22 +3,31 @@
  *
  * A time means the data that production had at that time. It is reached from the last base backup
  * before it, so a history that a restore has abandoned stays reachable. A base backup's range ends
- * when the last log file of its unbroken history was archived.
+ * at the next base backup, or earlier if its log ends, has a gap or cannot be replayed.
+ *
+ * Copying a directory changes file times, so all times come from file contents: "closed_ms" in a
+ * log file's checksum record, or the last commit if version 0.1 archived the file.
  */
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "base/theirs.h"
 #include "daemon/words/orders.h"
 #include "ship/jobs.h"
 
+#define SCANNED "scanned.json"
+#define STATUS_RANGES 10U
+
 struct archive {
     struct hf_ship ship;
     const struct hf_shipper *shipper;
     json_t *part; /* borrowed */
-    json_t *order, *bases, *names;
-    json_t *ends;       /* for each usable base backup: its extended point, with "to_ms" */
-    uint64_t newest_ms; /* of any log file */
+    json_t *order, *names;
+    /* Each base backup's point, extended to the end of its log. "chain" has the stored names of its
+     * log up to the first gap, and "last" is the original name of the last of those files. */
+    json_t *bases;
+    json_t *scanned; /* by base backup: where the last scan of its log stopped */
 };
 
 static void close_archive(struct archive *archive)
@@ -26,16 +35,7 @@ static void close_archive(struct archive *archive)
     json_decref(archive->order);
     json_decref(archive->bases);
     json_decref(archive->names);
-    json_decref(archive->ends);
-}
-
-static uint64_t archived_ms(const struct archive *archive, const json_t *name)
-{
-    struct stat found;
-    if (stat(hf_ship_path("%s/log/%s", archive->ship.home, json_string_value(name)).text, &found) <
-        0)
-        return 0;
-    return (uint64_t)found.st_mtim.tv_sec * 1000 + (uint64_t)found.st_mtim.tv_nsec / 1000000;
+    json_decref(archive->scanned);
 }
 
 static uint64_t later(uint64_t a, uint64_t b)
@@ -43,63 +43,211 @@ static uint64_t later(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-/* Returns 0 if the log that was written during the base backup is not archived. */
-static uint64_t end_ms(struct archive *archive, const json_t *point, const json_t *damaged)
+/* When the server finished a log file; 0 = not recorded. */
+static uint64_t closed_ms(const struct archive *archive, const char *name)
 {
-    json_auto_t *files = json_array();
-    uint64_t last_ms = 0;
-    archive->shipper->needs(point, hf_json_text(point, "first"), files);
+    json_auto_t *record = hf_ship_read(
+        archive->ship.user,
+        hf_ship_path("%s/log/" HF_SHIP_CHECKSUMS "/%s", archive->ship.home, name).text);
+    return hf_json_uint(record, "closed_ms");
+}
+
+/* Whether a log file of owner's database is in the unbroken log of a base backup. */
+static bool reaches(const struct archive *archive, const json_t *base, const json_t *owner,
+                    const char *file)
+{
+    json_auto_t *names = json_pack("[s]", file);
     if (archive->shipper->stored_names)
-        archive->shipper->stored_names(&archive->ship, point, files);
-    for (size_t n = 0; n < json_array_size(files); n++) {
-        const json_t *name = json_array_get(files, n);
-        uint64_t time_ms = archived_ms(archive, name);
-        if (!time_ms ||
-            json_object_get(damaged, hf_ship_path("log/%s", json_string_value(name)).text))
-            return last_ms >= hf_json_uint(point, "time_ms") ? last_ms : 0;
-        last_ms = later(last_ms, time_ms);
-    }
-    return last_ms ? later(last_ms, hf_json_uint(point, "time_ms")) : 0;
+        archive->shipper->stored_names(&archive->ship, owner, names);
+    return hf_json_contains(json_object_get(base, "chain"),
+                            json_string_value(json_array_get(names, 0)));
+}
+
+/* Returns false if the log that was written during the base backup is not archived. */
+static bool follow_log(struct archive *archive, json_t *base, const json_t *intact)
+{
+    struct hf_ship_path own = hf_ship_path("%s", hf_json_text(base, "file"));
+    json_auto_t *files = json_array();
+    archive->shipper->extend(&archive->ship, archive->names, base);
+    archive->shipper->needs(base, hf_json_text(base, "first"), files);
+    json_auto_t *chain = json_deep_copy(files);
+    if (archive->shipper->stored_names)
+        archive->shipper->stored_names(&archive->ship, base, chain);
+    size_t count = 0;
+    while (json_object_get(intact, json_string_value(json_array_get(chain, count))))
+        count++;
+    for (size_t n = json_array_size(chain); n-- > count;)
+        (void)json_array_remove(chain, n);
+    (void)json_object_set(base, "chain", chain);
+    (void)json_object_set(base, "last", json_array_get(files, count - 1));
+    return count && (count == json_array_size(files) || reaches(archive, base, base, own.text));
 }
 
 /* Runs as the engine's user. */
-static int find_ends(void *argument)
+static int find_usable(void *argument)
 {
     struct archive *archive = argument;
+    json_auto_t *intact = json_object();
     struct hf_verifier HF_VERIFIER_CLEANUP verifier;
     hf_verifier_init(&verifier, &archive->ship, HF_VERIFY_QUICK);
-    for (size_t n = 0; n < json_array_size(archive->names); n++)
-        archive->newest_ms =
-            later(archive->newest_ms, archived_ms(archive, json_array_get(archive->names, n)));
+    const json_t *damaged = json_object_get(verifier.last, "damaged");
+    for (size_t n = 0; n < json_array_size(archive->names); n++) {
+        const char *name = json_string_value(json_array_get(archive->names, n));
+        struct hf_ship_path path = hf_ship_path("%s/log/%s", archive->ship.home, name);
+        if (json_object_get(damaged, hf_ship_path("log/%s", name).text))
+            continue;
+        if (access(path.text, R_OK) == 0)
+            (void)json_object_set(intact, name, json_true());
+        else if (errno == EACCES)
+            return hf_store_fail(&archive->ship, path.text);
+    }
     for (size_t b = 0; b < json_array_size(archive->bases); b++) {
-        json_auto_t *point = json_deep_copy(json_array_get(archive->bases, b));
-        archive->shipper->extend(&archive->ship, archive->names, point);
-        uint64_t to_ms = end_ms(archive, point, json_object_get(verifier.last, "damaged"));
-        hf_ship_set_number(point, "to_ms", to_ms);
-        if (to_ms && hf_verify_base(&verifier, point))
-            (void)json_array_append(archive->ends, point);
+        json_t *base = json_array_get(archive->bases, b);
+        if (follow_log(archive, base, intact) && hf_verify_base(&verifier, base))
+            (void)json_object_set(base, "usable", json_true());
     }
     return 0;
+}
+
+static int read_archive(struct archive *archive)
+{
+    struct hf_ship *ship = &archive->ship;
+    struct hf_ship_path log = hf_ship_path("%s/log", ship->home);
+    archive->scanned = hf_ship_read(ship->user, hf_ship_path("%s/" SCANNED, ship->home).text);
+    archive->shipper = hf_store_shipper(ship);
+    archive->bases = hf_store_bases(ship);
+    if (!archive->shipper || !archive->bases)
+        return -EIO;
+    if (!json_array_size(archive->bases))
+        return hf_ship_mounted(ship->folder, &ship->error);
+    if (ship->by_commands)
+        return 0;
+    archive->names = hf_ship_names(ship->user, log.text);
+    if ((archive->names || errno == ENOENT) && hf_theirs_do(ship->user, find_usable, archive) == 0)
+        return 0;
+    return ship->error.text[0] ? -EIO : hf_store_fail(ship, log.text);
 }
 
 static int open_archive(struct hf_ship *cluster, const char *name, struct archive *archive)
 {
-    struct hf_ship *ship = &archive->ship;
     archive->part = json_object_get(json_object_get(cluster->order, "archived"), name);
     if (!archive->part)
         return hf_ship_fail(cluster, "%s is not an instance with `ship` in cluster.yaml", name);
     archive->order = hf_order_marked(cluster->order, name, archive->part);
-    hf_ship_init(ship, archive->order);
-    archive->shipper = hf_store_shipper(ship);
-    archive->bases = hf_store_bases(ship);
-    if (!archive->shipper || !archive->bases ||
-        (!json_array_size(archive->bases) && hf_ship_mounted(ship->folder, &ship->error) < 0))
-        return hf_ship_fail(cluster, "%s: %s", name, ship->error.text);
-    archive->names = hf_ship_names(ship->user, hf_ship_path("%s/log", ship->home).text);
-    archive->ends = json_array();
-    if (!ship->by_commands && hf_theirs_do(ship->user, find_ends, archive) < 0)
-        return hf_ship_fail(cluster, "cannot read %s: %s", ship->home, strerror(errno));
+    hf_ship_init(&archive->ship, archive->order);
+    return read_archive(archive) < 0
+               ? hf_ship_fail(cluster, "%s: %s", name, archive->ship.error.text)
+               : 0;
+}
+
+/* Reads the log as a restore to until_ms would, resuming the last scan. Sets "scan" and "blocked".
+ */
+static bool scan_log(struct archive *archive, json_t *base, uint64_t until_ms)
+{
+    json_auto_t *point = json_copy(base);
+    json_t *saved = json_object_get(archive->scanned, basename(hf_json_text(base, "path")));
+    if (saved && hf_json_uint(saved, "commit_ms") < until_ms &&
+        reaches(archive, base, base, hf_json_text(saved, "file")))
+        (void)json_object_update(point, saved);
+    hf_ship_set_text(point, "file", hf_json_text(base, "last"));
+    if (archive->shipper->locate(&archive->ship, until_ms, point) < 0 &&
+        !hf_json_bool(point, "blocked"))
+        return false;
+    (void)json_object_update_new(base, json_pack("{s:b, s:{s:O, s:O*, s:O*}}", "blocked",
+                                                 hf_json_bool(point, "blocked"), "scan", "file",
+                                                 json_object_get(point, "file"), "position",
+                                                 json_object_get(point, "position"), "commit_ms",
+                                                 json_object_get(point, "commit_ms")));
+    return true;
+}
+
+/* After the rollback of an upgrade, the old log continues beyond the new version's base backup. */
+static uint64_t last_closed_ms(const struct archive *archive, const json_t *base, uint64_t until_ms)
+{
+    const json_t *chain = json_object_get(base, "chain");
+    for (size_t n = json_array_size(chain); n-- > 0;) {
+        uint64_t time_ms = closed_ms(archive, json_string_value(json_array_get(chain, n)));
+        if (time_ms < until_ms)
+            return time_ms;
+    }
     return 0;
+}
+
+/* The next base backup that is usable or belongs to another history, or NULL. */
+static const json_t *successor(const struct archive *archive, size_t b, bool *ret_continuous)
+{
+    for (size_t n = b + 1; n < json_array_size(archive->bases); n++) {
+        const json_t *next = json_array_get(archive->bases, n);
+        *ret_continuous =
+            reaches(archive, json_array_get(archive->bases, b), next, hf_json_text(next, "first"));
+        if (!*ret_continuous || hf_json_bool(next, "usable"))
+            return next;
+    }
+    *ret_continuous = false;
+    return NULL;
+}
+
+/* The end of a usable base backup's range, or 0 with an error. */
+static uint64_t end_ms(struct archive *archive, size_t b)
+{
+    bool continuous = false;
+    json_t *base = json_array_get(archive->bases, b);
+    const json_t *next = successor(archive, b, &continuous);
+    uint64_t from_ms = hf_json_uint(base, "time_ms");
+    uint64_t until_ms = next ? hf_json_uint(next, "time_ms") : HF_SHIP_LATEST;
+    if (!scan_log(archive, base, until_ms))
+        return 0;
+    uint64_t commit_ms = hf_json_uint(json_object_get(base, "scan"), "commit_ms");
+    if (hf_json_bool(base, "blocked"))
+        return later(from_ms, commit_ms);
+    if (continuous)
+        return later(from_ms, until_ms);
+    uint64_t to_ms = last_closed_ms(archive, base, until_ms);
+    to_ms = later(from_ms, to_ms ? to_ms : commit_ms + 1);
+    /* A target can be rounded down to a second, but undoing a restore needs the last commit. */
+    uint64_t rounded_ms = (later(to_ms, commit_ms) / 1000 + 1) * 1000;
+    bool abandoned =
+        hf_json_bool(next, "usable") && hf_json_is(base, "file", hf_json_text(base, "last"));
+    return abandoned && rounded_ms < until_ms ? rounded_ms : to_ms;
+}
+
+static json_t *find_ranges(struct archive *archive)
+{
+    json_t *ranges = json_array();
+    json_t *last = NULL;
+    for (size_t b = 0; b < json_array_size(archive->bases); b++) {
+        const json_t *base = json_array_get(archive->bases, b);
+        uint64_t to_ms = hf_json_bool(base, "usable") ? end_ms(archive, b) : 0;
+        if (!to_ms)
+            continue;
+        if (!last || hf_json_int(base, "time_ms") != hf_json_int(last, "to_ms")) {
+            last = json_pack("{s:O}", "from_ms", json_object_get(base, "time_ms"));
+            (void)json_array_append_new(ranges, last);
+        }
+        hf_ship_set_number(last, "to_ms", to_ms);
+    }
+    return ranges;
+}
+
+bool hf_range_update(struct hf_ship *ship, json_t *ret)
+{
+    __attribute__((cleanup(close_archive))) struct archive archive = {0};
+    json_auto_t *scanned = json_object();
+    const json_t *base = NULL;
+    hf_ship_init(&archive.ship, ship->order);
+    if (ship->by_commands || read_archive(&archive) < 0)
+        return false;
+    json_t *ranges = find_ranges(&archive);
+    while (json_array_size(ranges) > STATUS_RANGES)
+        (void)json_array_remove(ranges, 0);
+    (void)json_object_set_new(ret, "ranges", ranges);
+    for (size_t b = 0; b < json_array_size(archive.bases); b++) {
+        base = json_array_get(archive.bases, b);
+        (void)json_object_set(scanned, basename(hf_json_text(base, "path")),
+                              json_object_get(base, "scan"));
+    }
+    (void)hf_ship_write(scanned, ship->home, SCANNED, true, NULL); /* only a cache */
+    return hf_json_bool(base, "blocked");
 }
 
 json_t *hf_range_list(struct hf_ship *cluster, const char *name)
@@ -107,16 +255,8 @@ json_t *hf_range_list(struct hf_ship *cluster, const char *name)
     __attribute__((cleanup(close_archive))) struct archive archive = {0};
     if (open_archive(cluster, name, &archive) < 0)
         return NULL;
-    json_t *ranges = json_array();
-    json_t *last = NULL;
-    for (size_t b = 0; b < json_array_size(archive.ends); b++) {
-        const json_t *end = json_array_get(archive.ends, b);
-        if (!last || hf_json_int(end, "time_ms") > hf_json_int(last, "to_ms")) {
-            last = json_pack("{s:O}", "from_ms", json_object_get(end, "time_ms"));
-            (void)json_array_append_new(ranges, last);
-        }
-        hf_ship_set_number(last, "to_ms", hf_json_uint(end, "to_ms"));
-    }
+    json_t *ranges = find_ranges(&archive);
+    const json_t *last = json_array_get(ranges, json_array_size(ranges) - 1);
     struct hf_verifier HF_VERIFIER_CLEANUP verifier;
     hf_verifier_init(&verifier, &archive.ship, HF_VERIFY_QUICK);
     bool intact = !json_object_size(json_object_get(verifier.last, "damaged"));
@@ -138,38 +278,83 @@ static struct hf_ship_path utc_text(uint64_t time_ms)
     return hf_ship_path("%s.%03u UTC", text, (unsigned)(time_ms % 1000));
 }
 
-static int find_cut(struct archive *archive, uint64_t target_ms, json_t *cut)
+/* Whether a log file lies beyond the log of every usable base backup. */
+static bool is_unreachable(const struct archive *archive, const char *name)
+{
+    json_int_t line = 0;
+    json_int_t base_line = 0;
+    uint64_t place = archive->shipper->sequence(name, &line);
+    for (size_t b = 0; b < json_array_size(archive->bases); b++) {
+        const json_t *base = json_array_get(archive->bases, b);
+        if (hf_json_bool(base, "usable") &&
+            place <= archive->shipper->sequence(hf_json_text(base, "file"), &base_line) &&
+            line == base_line)
+            return false;
+    }
+    return place != 0;
+}
+
+static bool has_newer_log(const struct archive *archive, uint64_t to_ms)
+{
+    for (size_t n = json_array_size(archive->names); n-- > 0;) {
+        const char *name = json_string_value(json_array_get(archive->names, n));
+        uint64_t time_ms = closed_ms(archive, name);
+        if (time_ms ? time_ms > to_ms : is_unreachable(archive, name))
+            return true;
+    }
+    return false;
+}
+
+/* Returns the index of the last usable base backup before the target. */
+static int choose_base(struct archive *archive, uint64_t target_ms)
 {
     struct hf_ship *ship = &archive->ship;
-    size_t b = json_array_size(archive->ends);
+    uint64_t earliest_ms = 0;
     if (ship->by_commands)
         return hf_ship_fail(ship, "an external archive (`ship: commands`) cannot be searched by "
                                   "time; name a restore point, or use your backup tool");
-    if (!b)
+    for (size_t b = json_array_size(archive->bases); b-- > 0;) {
+        const json_t *base = json_array_get(archive->bases, b);
+        if (!hf_json_bool(base, "usable"))
+            continue;
+        earliest_ms = hf_json_uint(base, "time_ms");
+        if (earliest_ms <= target_ms)
+            return (int)b;
+    }
+    if (!earliest_ms)
         return hf_ship_fail(ship, "%s has no usable base backup", ship->home);
-    while (b > 0 && hf_json_uint(json_array_get(archive->ends, b - 1), "time_ms") > target_ms)
-        b--;
-    if (!b)
-        return hf_ship_fail(
-            ship, "the earliest recoverable time is %s; see `holdfast backup --list`",
-            utc_text(hf_json_uint(json_array_get(archive->ends, 0), "time_ms")).text);
-    (void)json_object_update(cut, json_array_get(archive->ends, b - 1));
+    return hf_ship_fail(ship, "the earliest recoverable time is %s; see `holdfast backup --list`",
+                        utc_text(earliest_ms).text);
+}
+
+static int find_cut(struct archive *archive, uint64_t target_ms, json_t *cut)
+{
+    struct hf_ship *ship = &archive->ship;
+    int b = choose_base(archive, target_ms);
+    if (b < 0)
+        return b;
+    (void)json_object_update(cut, json_array_get(archive->bases, (size_t)b));
     (void)json_object_update(cut, archive->part);
-    uint64_t to_ms = hf_json_uint(cut, "to_ms");
-    int found = archive->shipper->locate(ship, target_ms, cut);
-    if (found == 0 && target_ms != HF_SHIP_LATEST && target_ms > to_ms)
+    (void)json_object_del(cut, "chain");
+    uint64_t to_ms = end_ms(archive, (size_t)b);
+    hf_ship_set_number(cut, "to_ms", to_ms);
+    if (target_ms != HF_SHIP_LATEST) /* `latest` must fail at a gap, not stop there */
+        hf_ship_set_text(cut, "file", hf_json_text(cut, "last"));
+    if (!to_ms || archive->shipper->locate(ship, target_ms, cut) < 0)
+        return -EIO;
+    if (target_ms != HF_SHIP_LATEST && target_ms > to_ms)
         return hf_ship_fail(ship,
                             "the archive does not cover %s: the preceding range ends at %s. Choose "
                             "a time from `holdfast backup --list`, or `latest`",
                             utc_text(target_ms).text, utc_text(to_ms).text);
-    if (target_ms == HF_SHIP_LATEST && archive->newest_ms > to_ms)
+    if (target_ms == HF_SHIP_LATEST && has_newer_log(archive, to_ms))
         (void)json_object_set_new(
             cut, "warnings",
             json_pack("[{s:s, s:o}]", "code", "newer-log", "text",
                       json_sprintf("the restore ends at %s. The archive has newer files, but no "
                                    "usable base backup for them.",
                                    utc_text(to_ms).text)));
-    return found;
+    return 0;
 }
 
 static int add_cut(struct hf_ship *cluster, const char *name, json_t *mark)

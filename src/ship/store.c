@@ -48,6 +48,19 @@ json_t *hf_store_history(const json_t *point)
                         hf_json_text(point, "layout"));
 }
 
+int hf_store_fail(struct hf_ship *ship, const char *path)
+{
+    if (errno == EACCES)
+        return hf_ship_fail(
+            ship,
+            "user %s cannot access %s: %s. If the backups were copied, run `chown -R "
+            "%s: %s`, and check the modes of the parent directories",
+            ship->user, path, strerror(errno), ship->user, ship->home);
+    return hf_ship_fail(ship, "%s: %s", path,
+                        errno == ESRCH ? "the account in engine.user does not exist on this node"
+                                       : strerror(errno));
+}
+
 int hf_store_make(struct hf_ship *ship, const char *path, mode_t mode)
 {
     if (mkdir(path, mode) < 0)
@@ -140,9 +153,7 @@ json_t *hf_store_bases(struct hf_ship *ship)
     struct hf_ship_path folder = hf_ship_path("%s/base", ship->home);
     json_auto_t *names = hf_ship_names(ship->user, folder.text);
     if (!names && errno != ENOENT) {
-        (void)hf_ship_fail(ship, "%s: %s", folder.text,
-                           errno == ESRCH ? "the account in engine.user does not exist on this node"
-                                          : strerror(errno));
+        (void)hf_store_fail(ship, folder.text);
         return NULL;
     }
     json_t *bases = json_array();
@@ -154,7 +165,7 @@ json_t *hf_store_bases(struct hf_ship *ship)
             hf_ship_set_text(base, "path", path.text);
             insert_by_time(bases, base);
         } else if (errno != ENOENT && errno != ENOTDIR && errno != EBADMSG) {
-            (void)hf_ship_fail(ship, "%s: %s", path.text, strerror(errno));
+            (void)hf_store_fail(ship, path.text);
             json_decref(bases);
             return NULL;
         }

@@ -45,6 +45,15 @@ static int make_home(struct hf_ship *ship)
     return 0;
 }
 
+/* Runs as the engine's user. */
+static int make_writable(struct hf_ship *ship, const char *name)
+{
+    struct hf_ship_path path = hf_ship_path("%s/%s", ship->home, name);
+    if (access(path.text, W_OK) < 0 && errno == EACCES)
+        return hf_store_fail(ship, path.text);
+    return hf_store_make(ship, path.text, 0700);
+}
+
 /* Removes the restore points from before since_ms, except each instance's newest archived and
  * newest restorable one. Returns this instance's cuts in those that remain, the newest first, or
  * NULL. */
@@ -201,6 +210,10 @@ static int take_base(struct hf_ship *ship, const struct hf_shipper *shipper, con
         return r;
     }
     r = hf_durable_file_sync(AT_FDCWD, folder.text);
+    /* The backup is unusable until its log is archived. The look job reports a failure. */
+    json_auto_t *cut = json_object();
+    if (shipper->push && shipper->seal(ship, cut) == 0)
+        (void)shipper->push(ship);
     return r < 0 ? hf_ship_fail(ship, "%s: %s", folder.text, strerror(-r)) : 0;
 }
 
@@ -297,14 +310,17 @@ static int maintain(struct hf_ship *ship, const json_t *cuts, uint64_t since_ms,
     if (r < 0)
         return r;
     (void)json_object_set_new(ret, "history", hf_store_history(now));
-    uint64_t bytes, due_ms = tell_bases(&verifier, cuts, now, ret, &bytes),
-                    began_ms = hf_monotonic_ms();
+    uint64_t bytes, due_ms = tell_bases(&verifier, cuts, now, ret, &bytes);
+    if (due_ms && hf_range_update(ship, ret))
+        due_ms = 0;
+    uint64_t began_ms = hf_monotonic_ms();
     if (due_ms == 0 || hf_json_bool(json_object_get(ship->order, "request"), "now")) {
         hf_job_say(ret);
         if ((r = take_base(ship, shipper, now, bytes)) < 0 || (r = shipper->point(ship, now)) < 0)
             *fault = ship->error;
         else
             due_ms = tell_bases(&verifier, cuts, now, ret, &bytes);
+        (void)hf_range_update(ship, ret);
     }
     uint64_t again_ms = AGAIN_MS + 4 * (hf_monotonic_ms() - began_ms);
     if (full_pass_is_due(&verifier)) {
@@ -330,10 +346,8 @@ static int tidy(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *
     if (!cuts)
         fault = ship->error;
     if (hf_store_has_bases(ship) &&
-        ((r = shipper->connect(ship)) < 0 ||
-         (r = hf_store_make(ship, hf_ship_path("%s/log", ship->home).text, 0700)) < 0 ||
-         (r = hf_store_make(ship, hf_ship_path("%s/base", ship->home).text, 0700)) < 0 ||
-         (r = shipper->check(ship)) < 0 ||
+        ((r = shipper->connect(ship)) < 0 || (r = make_writable(ship, "log")) < 0 ||
+         (r = make_writable(ship, "base")) < 0 || (r = shipper->check(ship)) < 0 ||
          (r = maintain(ship, cuts, since_ms, ret, next_ms, &fault)) < 0))
         return r;
     if (ship->by_commands && shipper->archived) {

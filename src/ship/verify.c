@@ -89,7 +89,7 @@ static const char *compare(const struct hf_verifier *v, const char *file, const 
     if (!expected)
         return is_pass(v) || has_changed(v, found) ? NULL : last_problem(v, file);
     json_auto_t *actual = hf_ship_checksum(path_of(v, file).text);
-    if (json_equal(actual, expected))
+    if (actual && hf_json_is(actual, "sha256", hf_json_text(expected, "sha256")))
         return NULL;
     if (v->mode == HF_VERIFY_RESTORE) /* so that the next pass reads and reports the file */
         (void)utimensat(AT_FDCWD, path_of(v, file).text, NULL, 0);
@@ -121,7 +121,7 @@ static const char *check_log_file(struct hf_verifier *v, const char *name, const
     if (shipper->log_is_corrupt && shipper->log_is_corrupt(v->ship, path_of(v, file.text).text))
         return INVALID;
     if (!expected)
-        (void)hf_ship_record_checksum(path_of(v, file.text).text, log.text, name, NULL);
+        (void)hf_ship_record_checksum(path_of(v, file.text).text, log.text, name, 0, NULL);
     return NULL;
 }
 

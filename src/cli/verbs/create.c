@@ -198,6 +198,23 @@ static int admit(struct command *command)
     return code;
 }
 
+static bool check_backups(struct command *command)
+{
+    const struct hf_cluster_spec *cluster = &command->spec->cluster;
+    struct hf_provision *job = &command->job;
+    if (job->mode != HF_PROVISION_CREATE ||
+        command->spec->instances[command->slot].ship == HF_SHIP_NO)
+        return true;
+    struct hf_ship_path home =
+        hf_ship_path("%s/%s/%s", cluster->shipping.folder, cluster->name, job->target.instance);
+    int r = hf_ship_check_unused(cluster->shipping.folder, home.text, &job->error);
+    if (r == -EEXIST)
+        return hf_provision_fail(job,
+                                 "%s\n  Before a restore, apply the instance with `online: false`.",
+                                 job->error.text);
+    return r == 0;
+}
+
 static bool provision(struct command *command)
 {
     struct hf_provision *job = &command->job;
@@ -207,7 +224,7 @@ static bool provision(struct command *command)
                                  "this node is not a possible owner of %s\n"
                                  "  Run the command on a node in owners.possible.",
                                  job->target.instance);
-    if (!hf_create_check_unmanaged(job, command->current) ||
+    if (!check_backups(command) || !hf_create_check_unmanaged(job, command->current) ||
         !hf_create_check_nodes(job, &command->file, command->spec, command->slot))
         return false;
     if (chdir("/") < 0)

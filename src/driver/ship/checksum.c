@@ -67,12 +67,14 @@ json_t *hf_ship_checksums(const char *directory)
 }
 
 int hf_ship_record_checksum(const char *from, const char *directory, const char *name,
-                            struct hf_error *error)
+                            uint64_t closed_ms, struct hf_error *error)
 {
     struct hf_ship_path checksums = hf_ship_path("%s/" HF_SHIP_CHECKSUMS, directory);
     if (access(checksums.text, F_OK) < 0 && errno == ENOENT)
         return 0;
     json_auto_t *checksum = hf_ship_checksum(from);
+    if (closed_ms)
+        hf_ship_set_number(checksum, "closed_ms", closed_ms);
     if (checksum)
         return hf_ship_write(checksum, checksums.text, name, true, error);
     hf_error_set(error, "%s: %s", from, strerror(errno));

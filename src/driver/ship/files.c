@@ -61,6 +61,25 @@ int hf_ship_mounted(const char *folder, struct hf_error *error)
     return 0;
 }
 
+int hf_ship_check_unused(const char *folder, const char *home, struct hf_error *error)
+{
+    int r = folder[0] ? hf_ship_mounted(folder, error) : 0;
+    if (r < 0 || !folder[0])
+        return r;
+    json_auto_t *bases = hf_ship_names(NULL, hf_ship_path("%s/base", home).text);
+    if (!bases && errno != ENOENT) {
+        r = -errno;
+        hf_error_set(error, "cannot check %s for existing backups: %s", home, strerror(-r));
+    } else if (json_array_size(bases)) {
+        r = -EEXIST;
+        hf_error_set(error,
+                     "no empty database was created, because %s has backups. Run `holdfast restore "
+                     "%s --to latest --in-place`, or rename that directory",
+                     home, basename(home));
+    }
+    return r;
+}
+
 static ssize_t read_block(int fd, char *block, off_t offset)
 {
     size_t got = 0;
@@ -125,6 +144,14 @@ static int copy_verified(int to, void *user)
     return r == -EEXIST ? -EIO : r;
 }
 
+static uint64_t modified_ms(int fd)
+{
+    struct stat found;
+    if (fstat(fd, &found) < 0)
+        return 0;
+    return (uint64_t)found.st_mtim.tv_sec * 1000 + (uint64_t)found.st_mtim.tv_nsec / 1000000;
+}
+
 int hf_ship_put(const char *from, const char *folder, const char *name, struct hf_error *error)
 {
     struct hf_ship_path draft = hf_ship_path("%s/.%s.XXXXXX", folder, name);
@@ -143,6 +170,7 @@ int hf_ship_put(const char *from, const char *folder, const char *name, struct h
     r = hf_durable_file_write_at(AT_FDCWD, path.text, &file);
     if (r == -EEXIST)
         r = compare(source, path.text);
+    uint64_t closed_ms = modified_ms(source);
     (void)close(source);
     if (r == 0)
         r = hf_durable_file_sync(AT_FDCWD, folder);
@@ -153,7 +181,7 @@ int hf_ship_put(const char *from, const char *folder, const char *name, struct h
                      path.text);
     else if (r < 0)
         hf_error_set(error, "%s: %s", path.text, strerror(-r));
-    return r < 0 ? r : hf_ship_record_checksum(path.text, folder, name, error);
+    return r < 0 ? r : hf_ship_record_checksum(path.text, folder, name, closed_ms, error);
 }
 
 static int write_line(int fd, void *text)

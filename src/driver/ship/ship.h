@@ -98,6 +98,7 @@ struct hf_shipper {
      * restore. `extend` moves "file" and "line" of a copy of that point to the end of its archived
      * history. `locate` then makes it a cut before the first commit at or after time_ms and returns
      * 1, or at the end of the log and returns 0. It sets "commit_ms" to the last included commit.
+     * If recovery cannot pass an earlier record, it stops there, sets "blocked" and fails.
      */
     int (*describe)(struct hf_ship *ship, json_t *point);
     void (*extend)(struct hf_ship *ship, const json_t *archived_names, json_t *point);
@@ -158,6 +159,10 @@ __attribute__((format(printf, 1, 2))) struct hf_ship_path hf_ship_path(const cha
 /* Fails unless the folder is there, on a file system that is not this node's own, and mounted. */
 int hf_ship_mounted(const char *folder, struct hf_error *error);
 
+/* Fails if `home` has base backups or cannot be checked, because the backups of a new, empty
+ * database would supersede them. Succeeds if folder is "". */
+int hf_ship_check_unused(const char *folder, const char *home, struct hf_error *error);
+
 /* Copies a file into a folder, whole and synced or not at all. One of that name that is there
  * stays: fine when it has the same bytes, else -EEXIST. Runs of zeros take no room. The copy
  * is read back and compared, and hf_ship_record_checksum is called for it. */
@@ -189,9 +194,9 @@ json_t *hf_ship_checksum(const char *path);
 json_t *hf_ship_checksums(const char *directory);
 
 /* Stores the checksum of `from` as directory/HF_SHIP_CHECKSUMS/name, if that subdirectory exists.
- */
+ * closed_ms, stored with it, is when the server last wrote to the original; 0 = unknown. */
 int hf_ship_record_checksum(const char *from, const char *directory, const char *name,
-                            struct hf_error *error);
+                            uint64_t closed_ms, struct hf_error *error);
 
 /* ---- run.c ---- */
 

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/cut.h"
 #include "daemon/modules/backups/internal.h"
 #include "daemon/words/orders.h"
 #include "daemon/words/reply.h"
@@ -89,6 +90,10 @@ static void set_archive_command(struct hf_host *host, const struct hf_action *ac
     uint16_t root = hf_copy_root(state, action->instance);
     bool ships = state->spec.instances[root].ship != HF_SHIP_NO;
     json_auto_t *input = ships ? hf_backups_input(host, root) : NULL;
+    hf_cut(request->engine.backup_folder, sizeof(request->engine.backup_folder), "%s",
+           hf_json_text(input, "folder"));
+    hf_cut(request->engine.backup_home, sizeof(request->engine.backup_home), "%s",
+           hf_json_text(input, "home"));
     /* Never run a truncated command. With "false", the server retains its log. */
     if ((size_t)snprintf(ret, size, "%s", hf_json_text(input, "command")) >= size ||
         (ships && !ret[0]))

@@ -18,6 +18,7 @@
 #include "base/theirs.h"
 #include "driver/engines/mariadb/copy.h"
 #include "driver/engines/server/copy_member.h"
+#include "driver/ship/ship.h"
 
 #define LOGIN_FILE "copies.cnf"
 #define AGAIN_MS 1000u
@@ -404,7 +405,9 @@ static bool prepare(struct start *start)
         forget_positions(&request->engine);
     if (request->copy.role == HF_COPY_PRIMARY) {
         if (request->copy.data == HF_DATA_CREATE && !has_data)
-            return create(start);
+            return hf_ship_check_unused(request->engine.backup_folder, request->engine.backup_home,
+                                        &start->error) == 0 &&
+                   create(start);
         start->promotes = is_copy;
         return found != HF_FOUND_HALF ||
                fail(start, 0, "cannot start as primary: the replica was not completely built");

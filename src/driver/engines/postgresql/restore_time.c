@@ -148,9 +148,6 @@ int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point)
     int r = hf_wal_advance(&scan.wal);
     if (r < 0)
         return hf_ship_fail(ship, "cannot read the WAL in %s/log: %s", ship->home, strerror(-r));
-    if (scan.blocked && !scan.found)
-        return hf_ship_fail(ship, "a tablespace was created after the last base backup before this "
-                                  "time; choose a time before that, or after the next base backup");
     uint64_t position = scan.start ? scan.start : scan.wal.next;
     if (scan.found)
         hf_ship_set_text(point, "file", segment_name(point, scan.end - 1).text);
@@ -161,5 +158,9 @@ int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point)
         point, json_pack("{s:o, s:b, s:b}", "at",
                          json_sprintf("%X/%X", (unsigned)(position >> 32), (unsigned)position),
                          "inclusive", !scan.found, "immediate", !scan.start));
-    return scan.found;
+    if (scan.found || !scan.blocked)
+        return scan.found;
+    (void)json_object_set(point, "blocked", json_true());
+    return hf_ship_fail(ship, "a tablespace was created after the last base backup before this "
+                              "time; choose a time from `holdfast backup --list`");
 }
