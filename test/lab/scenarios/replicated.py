@@ -156,6 +156,7 @@ def test_replicated_adopts_debian_cluster(world):
     orders.wait_healthy()
     _wait_value(orders, "SELECT t.n, u.n FROM t, u", "1|2")
     world.in_node("db1", f"test $(readlink {DATA}/pg_wal) = {DATA}.wal && ls {DATA}.space/PG_* {DATA}.late/PG_*")
+    _wait_value(orders, "SELECT count(error) FROM pg_file_settings", "0")
 
 
 def test_replicated_new_database_without_address(world):

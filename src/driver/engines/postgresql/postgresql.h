@@ -159,6 +159,7 @@ int hf_postgresql_find_setting(const char *settings, const char *key, char *ret,
 
 /* reload.c: the file with engine.settings, next to the sockets. */
 #define HF_SETTINGS_FILE "holdfast-settings.conf"
+#define HF_OPTIONS_FILE "holdfast-options.conf" /* written by profile.c */
 int hf_postgresql_settings_write(const struct hf_driver_request *request,
                                  const struct hf_process_user *user);
 

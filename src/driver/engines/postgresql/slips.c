@@ -22,6 +22,7 @@ const char hf_postgresql_next_values[] =
     "SELECT pg_catalog.concat('=', s.name, ' ', coalesce(f.setting, s.boot_val, s.setting)) FROM "
     "pg_catalog.pg_settings s LEFT JOIN (SELECT DISTINCT ON (1) pg_catalog.lower(name) AS name, "
     "setting FROM pg_catalog.pg_file_settings WHERE sourcefile NOT LIKE '%/" HF_SETTINGS_FILE "' "
+    "AND sourcefile NOT LIKE '%/" HF_OPTIONS_FILE "' "
     "ORDER BY 1, seqno DESC) f USING (name) WHERE s.name "
     "IN ('shared_preload_libraries', 'dynamic_library_path', 'ssl', 'ssl_cert_file', "
     "'ssl_key_file', 'ssl_ca_file', 'hba_file', 'wal_level', 'max_wal_senders', 'archive_mode', "
