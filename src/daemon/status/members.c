@@ -1,6 +1,7 @@
 /* members.c - the role, state and progress of each member of a replicated instance. */
 #include "daemon/status/members.h"
 
+#include "core/maintenance.h"
 #include "daemon/status/copies.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/json.h"
@@ -40,6 +41,16 @@ static const char *starting_state(const struct hf_copy_state *copy)
     return copy->made ? "starting" : "building";
 }
 
+/* In maintenance mode, the phase stays online while the server is stopped (modules/maintenance). */
+static bool is_stopped_manually(const struct hf_status_input *input, uint16_t member)
+{
+    const struct hf_state *state = input->state;
+    const json_t *report = hf_status_notes_of(input, state->instances[member].owner);
+    const json_t *server =
+        json_object_get(json_object_get(report, "maintenance"), state->spec.instances[member].name);
+    return hf_in_maintenance(state, member) && json_is_false(json_object_get(server, "running"));
+}
+
 const char *hf_member_state(const struct hf_status_input *input, uint16_t member)
 {
     const struct hf_state *state = input->state;
@@ -58,6 +69,8 @@ const char *hf_member_state(const struct hf_status_input *input, uint16_t member
         return "failed";
     if (now->phase != HF_ONLINE)
         return starting_state(&now->copy);
+    if (is_stopped_manually(input, member))
+        return "stopped";
     if (now->copy.role == HF_COPY_PRIMARY)
         return "running";
     if (hf_copy_is_vacant(state, member))

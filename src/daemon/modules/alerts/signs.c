@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/json.h"
+#include "core/maintenance.h"
 #include "daemon/modules/alerts/voice.h"
 #include "daemon/status/said.h"
 #include "daemon/status/verdict.h"
@@ -32,6 +33,7 @@ enum {
     SHARED = 1 << 17,     /* every node knows it, although it names no node or instance */
     QUORUM = 1 << 18,     /* covered by the alert about quorum */
     SWITCHOVER = 1 << 19, /* expected for a short time after a switchover */
+    HEALTH = 1 << 20,     /* expected in maintenance mode */
 };
 
 /* The warnings, then the codes that only alerts use. */
@@ -259,7 +261,8 @@ static void add_warning(struct hf_sight *sight, const struct hf_state *state, js
     struct row row = row_of(hf_json_text(warning, "code"));
     char sign[HF_CODE_MAX];
     if (subject < HF_INSTANCES_MAX &&
-        follows_switchover(state, row.code, (uint16_t)subject, sight->scene.wall_ms)) {
+        ((row.traits & HEALTH && hf_in_maintenance(state, (uint16_t)subject)) ||
+         follows_switchover(state, row.code, (uint16_t)subject, sight->scene.wall_ms))) {
         hf_subjects_add(&sight->scene.unsure, subject);
         return;
     }

@@ -9,6 +9,7 @@
 #include "daemon/modules/engine_kinds/engine_kinds.h"
 #include "daemon/modules/node_report/node_report.h"
 #include "daemon/modules/requests/requests.h"
+#include "daemon/status/warning.h"
 #include "daemon/words/apply_refusal.h"
 #include "daemon/words/reply.h"
 
@@ -41,6 +42,38 @@ static void command_remove(struct hf_host *host, uint64_t connection,
     hf_command_submit(host, command, &out);
 }
 
+/* Maintenance mode is stored for each instance. A new replica shares the mode of its primary. */
+static void warn_outside_maintenance(const struct hf_state *state, const struct hf_spec *spec,
+                                     json_t *warnings)
+{
+    bool cluster_wide = false;
+    for (uint16_t i = 0; i < state->instance_end; i++)
+        cluster_wide |= state->instances[i].maintenance == HF_MAINTENANCE_CLUSTER;
+    for (unsigned i = 0; cluster_wide && i < HF_INSTANCES_MAX; i++) {
+        const struct hf_instance_spec *one = &spec->instances[i];
+        if (!one->name[0] || one->copies.follows || hf_spec_is_member(one) ||
+            hf_spec_find_instance(&state->spec, one->name) != HF_INSTANCE_NONE)
+            continue;
+        json_t *warning = hf_warning(warnings, HF_WARNING_MAINTENANCE,
+                                     "the cluster's maintenance mode does not cover the new "
+                                     "instance %s, which starts and fails over as usual",
+                                     one->name);
+        hf_warning_hint(warning, "To include it once it is online, run: holdfast maintenance on");
+        (void)json_object_set_new(warning, "instance", json_string(one->name));
+    }
+}
+
+static json_t *apply_result(const struct hf_state *state, const struct hf_apply *apply)
+{
+    json_t *result = hf_apply_json(apply->changes, apply->spec);
+    json_auto_t *warnings = json_array();
+    (void)json_array_extend(warnings, json_object_get(result, "warnings"));
+    warn_outside_maintenance(state, apply->spec, warnings);
+    if (json_array_size(warnings))
+        (void)json_object_set(result, "warnings", warnings);
+    return result;
+}
+
 static void command_apply(struct hf_host *host, uint64_t connection,
                           const struct hf_control_request *request)
 {
@@ -64,7 +97,7 @@ static void command_apply(struct hf_host *host, uint64_t connection,
     if (request->dry_run && against.code != HF_REASON_CONFIGURED)
         hf_host_answer(host, connection, hf_apply_refusal(&against, state, apply.spec));
     else if (request->dry_run || nothing)
-        hf_host_answer(host, connection, hf_control_ok(hf_apply_json(apply.changes, apply.spec)));
+        hf_host_answer(host, connection, hf_control_ok(apply_result(state, &apply)));
     else
         command = hf_command_new(host, connection);
     if (command) {
@@ -75,7 +108,7 @@ static void command_apply(struct hf_host *host, uint64_t connection,
                                        .config_version = state->config_version,
                                        .spec = apply.spec};
         set_author(host, connection, request->file_name, &out);
-        command->result = hf_apply_json(apply.changes, apply.spec);
+        command->result = apply_result(state, &apply);
         hf_command_submit(host, command, &out);
     }
     hf_apply_release(&apply);

@@ -559,6 +559,22 @@ static void the_severity_is_that_of_the_verdict(void **unused)
     assert_true(says(0, "severity", "warning") && says(1, "severity", "critical"));
 }
 
+static void maintenance_suspends_only_health_alerts(void **unused)
+{
+    (void)unused;
+    uint16_t i = hf_spec_find_instance(&state->spec, "msgbox");
+    state->instances[i].maintenance = HF_MAINTENANCE_ON;
+    see("not-responding", "no answer", "msgbox");
+    pass(120);
+    assert_int_equal(book->letter_count, 0);
+    see("disk-fills", "nearly full", "msgbox");
+    pass(120);
+    assert_int_equal(book->letter_count, 1);
+    state->instances[i].maintenance = HF_MAINTENANCE_OFF;
+    pass(8);
+    assert_true(says(0, "what", "nearly full") && says(1, "what", "no answer"));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -585,6 +601,7 @@ int main(void)
         TEST(a_switchover_alerts_only_if_the_replica_stays_away),
         TEST(older_data_raises_an_alert),
         TEST(the_severity_is_that_of_the_verdict),
+        TEST(maintenance_suspends_only_health_alerts),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
