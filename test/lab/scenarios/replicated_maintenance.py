@@ -1,6 +1,9 @@
 """Maintenance mode, restarts and reloaded settings of replicated instances."""
 
+import json
+
 from support.client import MariadbClient
+from support.pooler import Load, Pooler, put_password, stated
 from support.replicated import ADDRESS, DATA, DEADLINE_S, Replicated
 from support.world import expect, wait_until
 
@@ -39,6 +42,50 @@ def test_replicated_restart(world):
         restart(world, [], "--pending")
 
 
+def test_replicated_overridden_and_raised_settings(world):
+    def overrides():
+        return [one for one in world.cluster.status("db3")["warnings"] if one["code"] == "setting-overridden"]
+    orders = Replicated(world).begin()
+    world.cluster.apply(orders.yaml().replace("type: postgresql", "type: postgresql, settings: {work_mem: 7MB}"))
+    _shows(orders, "work_mem", "7MB")
+    orders.sql("ALTER SYSTEM SET work_mem = '9MB'")
+    orders.sql("SELECT pg_reload_conf()")
+    wait_pending(world, "orders@db1", "work_mem")
+    wait_pending(world, "orders@db2", "work_mem")
+    expect([one["instance"] for one in overrides()] == ["orders"], f"the override causes one warning: {overrides()}")
+    orders.sql("ALTER SYSTEM RESET work_mem")
+    wait_pending(world, "orders@db1")
+    expect("orders" in [one["instance"] for one in overrides()], "the override lasts until a reload")
+    orders.sql("SELECT pg_reload_conf()")
+    wait_until(lambda: not overrides(), DEADLINE_S, "the warning clears")
+
+    command(world, "maintenance", "on")
+    pg_ctl(world, "db1", DATA, "stop")
+    world.in_node("db1", f"sed -i 's/$/ \"-N\" \"150\"/' {DATA}/postmaster.opts")
+    pg_ctl(world, "db1", DATA, "restart")
+    command(world, "maintenance", "off")
+    for name in REPLICAS:
+        wait_pending(world, name, "max_connections")
+    orders.wait_healthy()
+    command(world, "restart", "orders@db1")
+    orders.wait_healthy()
+    restart(world, REPLICAS, "--pending")
+    _shows(orders, "max_connections", orders.sql("SHOW max_connections").strip())
+    restart(world, [], "--pending")
+
+
+def test_replicated_restart_pauses_poolers(world):
+    orders = Replicated(world).begin()
+    put_password(world.lab)
+    with Pooler(world.lab, 6432, {"orders": f"host={ADDRESS} dbname=postgres"}) as pooler:
+        world.cluster.apply(orders.yaml() + stated([pooler]))
+        with Load(pooler, "orders", clients=4, rate=10) as load:
+            restart(world, REPLICAS + PRIMARY)
+            load.wait_work()
+        expect(not load.errors, f"no transaction failed: {load.errors}")
+        expect(pooler.log().count("PAUSE 'orders'") == 1, "only the primary's restart pauses the pooler")
+
+
 def test_replicated_maintenance(world):
     orders = Replicated(world).begin()
     before = starts(world)
@@ -47,9 +94,14 @@ def test_replicated_maintenance(world):
         expect(not command(world, "maintenance", "ON", "orders")["changed"], "the command can be repeated")
         expect(world.cluster.status("db2")["cluster"]["maintenance"], "status shows the mode")
         expect(refusal(world, "db2", "offline", instance="orders") == "in-maintenance", "offline is refused")
+        added = f"  added: {{storage: replicated, engine: {{type: postgresql, port: 5440, data: {DATA}.added}}}}\n"
+        answer = json.loads(world.cluster.run("db3", "apply", "-", "--dry-run", "--json", stdin=orders.yaml() + added))
+        expect([(one["code"], one["instance"]) for one in answer["warnings"]] == [("maintenance", "added")],
+               f"apply warns that the mode does not cover a new instance: {answer}")
         for node in ("db2", "db1"):
             pg_ctl(world, node, DATA, "stop")
             wait_stopped(world, f"orders@{node}")
+            expect(orders.members("db3")[node]["state"] == "stopped", "the member table shows the stopped server")
             waited = world.cluster.attempt("db1", "wait", f"orders@{node}", "--timeout", "1")
             expect(waited.rc == 6, f"a stopped server does not count as online: {waited}")
             pg_ctl(world, node, DATA, "restart")

@@ -1,5 +1,5 @@
 /*
- * commands.c - delays a command that moves databases until their poolers are paused.
+ * commands.c - delays a command that moves or restarts databases until their poolers are paused.
  *
  * All owners check their poolers before any of them pauses, so that no client waits for another
  * instance's checkpoint. An obstacle, or an owner that does not respond, refuses the command before
@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/maintenance.h"
 #include "daemon/modules/poolers/internal.h"
 #include "daemon/modules/premove_check/premove_check.h"
 #include "daemon/words/group.h"
@@ -19,7 +20,7 @@
 
 #define SILENT_MS 30000u  /* in addition to the time for a checkpoint */
 #define WATCHED_MS 20000u /* for all nodes to check; less than the client's timeout */
-#define ANYWAY "Use --anyway to move regardless; clients might get errors."
+#define ANYWAY "Use --anyway to proceed regardless; clients might get errors."
 
 struct hf_pooler_command {
     struct hf_pooler_command *next;
@@ -74,6 +75,7 @@ static void refuse(struct hf_poolers *poolers, struct hf_pooler_command *pending
         json_decref(refusal);
         return;
     }
+    json_decref(command->result);
     memset(command, 0, sizeof(*command));
     hf_host_answer(poolers->host, connection, refusal);
 }
@@ -132,7 +134,8 @@ static bool can_move(const struct hf_core *core, uint16_t i, uint8_t to)
     return target != HF_INSTANCE_NONE && state->instances[target].phase == HF_ONLINE;
 }
 
-/* Omits instances that have no eligible node, because the core will not stop them. */
+/* Omits instances that have no eligible node, because the core will not stop them. A server in
+ * maintenance mode might be stopped already, and a pooler must not prevent its start. */
 static json_t *moved_by(const struct hf_poolers *poolers, const struct hf_control_request *request)
 {
     if (is_patch(request))
@@ -149,7 +152,9 @@ static json_t *moved_by(const struct hf_poolers *poolers, const struct hf_contro
     json_object_foreach_safe(moved, next, name, owner)
     {
         uint16_t i = hf_spec_find_instance(spec, name);
-        bool goes = request->verb == HF_CONTROL_RESUME || can_move(core, i, to);
+        bool goes = request->verb == HF_CONTROL_RESTART
+                        ? !hf_in_maintenance(hf_core_state(core), i)
+                        : request->verb == HF_CONTROL_RESUME || can_move(core, i, to);
         if (!goes || hf_poolers_address_owner(hf_core_state(core), i) == HF_INSTANCE_NONE ||
             !(poolers->host->members >> json_integer_value(owner) & 1))
             (void)json_object_del(moved, name);
@@ -299,6 +304,9 @@ static json_t *refusal_for(const struct hf_pooler_command *pending, const char *
             ? hf_control_errorf("pooler", json_string_value(whole),
                                 "a patch run cannot move instances off %s: %s", node,
                                 text ? text : "")
+        : pending->request.verb == HF_CONTROL_RESTART
+            ? hf_control_errorf("pooler", json_string_value(whole), "cannot restart %s: %s", name,
+                                text ? text : "")
             : hf_control_errorf("pooler", json_string_value(whole), "cannot move %s off %s: %s",
                                 name, node, text ? text : "");
     json_decref(whole);
@@ -348,7 +356,7 @@ void hf_pooler_commands_tick(struct hf_poolers *poolers)
     if (pending)
         refuse(poolers, pending,
                hf_control_error("pooler",
-                                "nothing was moved: a node did not confirm in time that the "
+                                "nothing was stopped: a node did not confirm in time that the "
                                 "connection poolers were paused",
                                 "Check `holdfast status`, then run the command again."));
 }

@@ -10,6 +10,7 @@
 
 #include "base/planted.h"
 #include "core/case.h"
+#include "core/maintenance.h"
 #include "daemon/modules/poolers/internal.h"
 
 #define QUERY_MS 3000u        /* to log in and run a query */
@@ -279,17 +280,20 @@ void hf_hold_tick(struct hf_pooler_target *target)
 
 /* ---- Stops that the core requests ---- */
 
-/* Whether a healthy instance stops in order to move or to be replaced by its replica. */
+/* Whether a healthy instance stops in order to move, to restart or to be replaced by its replica.
+ */
 static bool is_planned(const struct hf_poolers *poolers, uint16_t i)
 {
     const struct hf_state *state = hf_poolers_state(poolers);
     const struct hf_instance_state *now = &state->instances[i];
     bool goes_on =
         now->target != HF_NODE_NONE || (now->copy.turn == HF_TURN_GIVES_WAY && now->copy.planned);
+    bool moves = now->goal == HF_GOAL_STOP && goes_on && !hf_reason_is_failure(now->reason.code);
+    bool restarts = now->goal == HF_GOAL_RUN && now->phase == HF_RECOVERING &&
+                    now->reason.code == HF_REASON_REQUESTED_RESTART && !hf_in_maintenance(state, i);
     return state->spec.cluster.pooler_count &&
            hf_poolers_address_owner(state, i) != HF_INSTANCE_NONE && !poolers->starts[i] &&
-           now->goal == HF_GOAL_STOP && goes_on && !hf_reason_is_failure(now->reason.code) &&
-           hf_core_condition(poolers->host->core) == HF_CORE_MEMBER;
+           (moves || restarts) && hf_core_condition(poolers->host->core) == HF_CORE_MEMBER;
 }
 
 /* Whether the stop makes room for an instance that is down. */

@@ -4,17 +4,20 @@
  *
  * A server is checked after a start, when the configuration or its files have changed, and for a
  * dry run of `restart`. The node report gets "settings": {INSTANCE:
- * {"pending","raises","lowers","checked_ms"}}.
+ * {"pending","overridden","raises","lowers","checked_ms"}}.
  */
 #include <string.h>
 
 #include "core/maintenance.h"
 #include "core/size.h"
 #include "daemon/modules/node_report/node_report.h"
+#include "daemon/modules/poolers/poolers.h"
 #include "daemon/modules/requests/requests.h"
 #include "daemon/modules/restart_check/restart_check.h"
+#include "daemon/status/warning.h"
 #include "daemon/words/group.h"
 #include "daemon/words/reply.h"
+#include "driver/engines/reload.h"
 
 #define DEADLINE_MS 15000U
 #define RETRY_S 15U
@@ -113,13 +116,19 @@ static void on_reply(struct hf_host *host, uint16_t i, const struct hf_driver_re
         hf_log_warning("%s: %s", name, reply->text);
     if (reply->status != HF_DRV_OK || !server->config_version) /* a newer result was requested */
         return;
-    json_t *pending = json_array();
-    for (const char *at = reply->text; strchr(at, ' '); at = strchr(at, ' ') + 1)
-        (void)json_array_append_new(pending, json_stringn(at, strcspn(at, " ")));
+    json_t *pending = json_array(), *overridden = json_array();
+    for (const char *at = reply->text; strchr(at, ' '); at = strchr(at, ' ') + 1) {
+        const char *key = at + strspn(at, HF_RELOAD_OVERRIDDEN);
+        (void)json_array_append_new(key == at ? pending : overridden,
+                                    json_stringn(key, strcspn(key, " ")));
+    }
+    if (json_array_size(overridden)) /* the reload that ends an override changes no file */
+        server->retry_s = RETRY_S;
     (void)json_object_set_new(settings->results, name,
-                              json_pack("{s:o, s:b, s:b, s:I}", "pending", pending, "raises",
-                                        reply->reload.raises, "lowers", reply->reload.lowers,
-                                        "checked_ms", (json_int_t)hf_host_wall_ms(host)));
+                              json_pack("{s:o, s:o, s:b, s:b, s:I}", "pending", pending,
+                                        "overridden", overridden, "raises", reply->reload.raises,
+                                        "lowers", reply->reload.lowers, "checked_ms",
+                                        (json_int_t)hf_host_wall_ms(host)));
     hf_report_changed(host);
 }
 
@@ -128,6 +137,48 @@ static void on_report(struct hf_host *host, json_t *report)
     const struct settings *settings = HF_STATE(host, settings);
     if (json_object_size(settings->results))
         (void)json_object_set_new(report, "settings", json_copy(settings->results));
+}
+
+static const json_t *overridden_of(struct hf_host *host, uint16_t i)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    const struct hf_instance_state *now = &state->instances[i];
+    if (now->phase != HF_ONLINE || now->owner >= HF_NODES_MAX)
+        return NULL;
+    const json_t *all = json_object_get(hf_report_all(host)[now->owner], "settings");
+    return json_object_get(json_object_get(all, state->spec.instances[i].name), "overridden");
+}
+
+static void warn_overridden(const char *instance, const json_t *keys, json_t *warnings)
+{
+    struct hf_strbuf HF_STRBUF_CLEANUP list;
+    hf_strbuf_init(&list);
+    for (size_t k = 0; k < json_array_size(keys); k++) {
+        const char *key = json_string_value(json_array_get(keys, k));
+        hf_strbuf_addf(&list, "%s%s", k ? ", " : "", key ? key : "?");
+    }
+    json_t *warning =
+        hf_warning(warnings, HF_WARNING_SETTING_OVERRIDDEN,
+                   "ALTER SYSTEM overrides engine.settings of %s until the next restart: %s",
+                   instance, list.data);
+    hf_warning_hint(
+        warning,
+        "On the primary, run ALTER SYSTEM RESET for each setting and then "
+        "SELECT pg_reload_conf(). To keep the new value, remove the setting from engine.settings.");
+    (void)json_object_set_new(warning, "instance", json_string(instance));
+}
+
+/* Replicas copy the primary's files, so they usually need no warning of their own. */
+static void on_warn(struct hf_host *host, json_t *warnings)
+{
+    const struct hf_state *state = hf_core_state(host->core);
+    for (uint16_t i = 0; i < state->instance_end; i++) {
+        const json_t *keys = overridden_of(host, i);
+        uint16_t primary = hf_copy_leader(state, i);
+        if (json_array_size(keys) &&
+            (i == primary || !json_equal(keys, overridden_of(host, primary))))
+            warn_overridden(state->spec.instances[hf_group_served(state, i)].name, keys, warnings);
+    }
 }
 
 static void on_message(struct hf_host *host, unsigned node, json_t *json)
@@ -183,8 +234,8 @@ static void on_command(struct hf_host *host, uint64_t connection,
                                 json_sprintf("%s is restarting", state->spec.instances[i].name));
     command->follow.instance = i;
     command->follow.node = HF_NODE_NONE;
-    hf_command_submit(
-        host, command,
+    hf_poolers_submit(
+        host, command, request,
         &(struct hf_event_request){
             .verb = HF_VERB_RESTART, .force = request->force, .instance = i, .node = HF_NODE_NONE});
 }
@@ -214,6 +265,7 @@ const struct hf_module hf_settings_module = {
     .prepare = on_prepare,
     .reply = on_reply,
     .report = on_report,
+    .warn = on_warn,
     .message = on_message,
     .command = on_command,
 };

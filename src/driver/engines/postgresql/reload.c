@@ -4,7 +4,10 @@
  *
  * A reload cannot change command line options, so most settings are in a file that the profile
  * includes last. A setting that ALTER SYSTEM has also set goes on the command line, because
- * engine.settings takes precedence. A server that was started without the file is not reloaded.
+ * engine.settings takes precedence. A later ALTER SYSTEM overrides the file. It is reported and not
+ * reset, because that would delete the administrator's value.
+ *
+ * A server that was started without the file is not reloaded.
  * If the server does not answer, the result is HF_DRV_NO_ANSWER.
  */
 #include <errno.h>
@@ -16,9 +19,11 @@
 
 #include "base/clock.h"
 #include "driver/engines/postgresql/copy.h"
+#include "driver/engines/reload.h"
 #include "driver/engines/server/manual.h"
 
 #define FILE_MAX 65536U
+#define KEY_MAX 128U
 
 /* Holdfast also passes these as options, or removes them from a replica's options. */
 static const char *const options[] = {"config_file",
@@ -40,12 +45,15 @@ static const char *const files[] = {"include",  "include_dir", "include_if_exist
     " FROM pg_settings s LEFT JOIN (SELECT DISTINCT ON (1) lower(name) AS name, setting, error "   \
     "FROM pg_file_settings ORDER BY 1, seqno DESC) f ON f.name = lower(s.name) WHERE "
 
-/* A row is the name of a pending setting, or "NAME RUNNING NEXT" for a limit that a standby must
- * match. Unlike pg_settings.pending_restart, this needs no reload. */
+/* A row is the name of a pending or overridden setting, or "NAME RUNNING NEXT" for a limit that a
+ * standby must match. Unlike pg_settings.pending_restart, this needs no reload. */
 static const char pending_in_files[] =
     "SELECT s.name" WITH_FILES "context = 'postmaster' AND source NOT IN ('command line', "
     "'override') AND (error IS NOT NULL OR (f.name IS NULL AND source = 'configuration file' AND "
     "s.setting <> boot_val)) UNION ALL "
+    "SELECT '" HF_RELOAD_OVERRIDDEN "' || f.name FROM pg_settings s JOIN pg_file_settings f ON "
+    "lower(f.name) = lower(s.name) WHERE s.source = 'configuration file' AND s.sourcefile LIKE "
+    "'%/postgresql.auto.conf' AND f.sourcefile LIKE '%/" HF_SETTINGS_FILE "' UNION ALL "
     "SELECT concat_ws(' ', s.name, s.setting, coalesce(f.setting, boot_val))" WITH_FILES
     "s.name IN ('max_connections', 'max_worker_processes', 'max_wal_senders', "
     "'max_prepared_transactions', 'max_locks_per_transaction') ORDER BY 1";
@@ -134,6 +142,13 @@ static void compare_limit(const struct hf_driver_request *request, const char *n
     reply->reload.lowers |= next < running;
 }
 
+static void add_overridden(const char *key, struct hf_driver_reply *reply)
+{
+    char name[KEY_MAX + 1];
+    (void)snprintf(name, sizeof(name), HF_RELOAD_OVERRIDDEN "%s", key);
+    hf_server_add_pending(name, reply);
+}
+
 /* Compares the values that two command lines have for each option of `list`, which is one of them.
  */
 static void compare_options(const struct hf_driver_engine *engine,
@@ -141,7 +156,7 @@ static void compare_options(const struct hf_driver_engine *engine,
                             const struct hf_server_command *running,
                             const struct hf_server_command *next, struct hf_driver_reply *reply)
 {
-    char key[128];
+    char key[KEY_MAX];
     char configured[HF_DRIVER_SETTINGS_MAX];
     for (size_t a = 1; a < list->count; a++) {
         size_t length = strcspn(list->argv[a], "=");
@@ -153,12 +168,30 @@ static void compare_options(const struct hf_driver_engine *engine,
         key[length] = '\0';
         bool is_set =
             hf_postgresql_find_setting(engine->settings, key, configured, sizeof(configured)) > 0;
+        /* Only ALTER SYSTEM moves such a setting from the file to the command line. */
+        if (!has && is_set && engine->reloads &&
+            fits_in_file(&(struct hf_server_setting){.key = key, .value = configured}))
+            add_overridden(key, reply);
         if (!wants && is_set)
             wants = configured;
         bool by_role = is_own_option(key) && strncmp(key, "archive_", 8) != 0 &&
                        (!is_set || (engine->copied && !has));
         if (!by_role && (!has || !wants || strcmp(has, wants) != 0))
             hf_server_add_pending(key, reply);
+    }
+}
+
+/* copy_limits.c passes a raised limit as --NAME=VALUE, which hides the configured value. */
+static void list_raised_limits(const struct hf_server_command *running,
+                               struct hf_driver_reply *reply)
+{
+    char key[KEY_MAX];
+    for (size_t a = 1; a < running->count; a++) {
+        if (strncmp(running->argv[a], "--max_", strlen("--max_")) != 0)
+            continue;
+        const char *option = running->argv[a] + 2;
+        (void)snprintf(key, sizeof(key), "%.*s", (int)strcspn(option, "="), option);
+        hf_server_add_pending(key, reply);
     }
 }
 
@@ -174,6 +207,7 @@ static bool list_pending_options(const struct hf_driver_request *request,
         return false;
     compare_options(&request->engine, &running, &running, &next, reply);
     compare_options(&request->engine, &next, &running, &next, reply);
+    list_raised_limits(&running, reply);
     return true;
 }
 
