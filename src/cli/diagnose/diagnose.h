@@ -16,6 +16,9 @@ int hf_history_since(const char *instance, int64_t since_ms, size_t limit, json_
 /* Consumes the request and prints nothing. Returns the response's data, or NULL with an error. */
 json_t *hf_diagnose_ask(json_t *request, struct hf_error *error);
 
+/* Returns the configuration that holdfastd exports, or NULL. Prints nothing. */
+struct hf_spec *hf_diagnose_spec(void);
+
 struct hf_diagnosis {
     char self[HF_NAME_MAX];
     json_t *status;       /* NULL if holdfastd does not answer */
@@ -34,12 +37,19 @@ void hf_diagnosis_print_missing(const struct hf_diagnosis *diagnosis, const char
 /* Returns each node's answer by name: its facts if query is NULL, otherwise as hf_logs_local. */
 json_t *hf_diagnosis_gather(struct hf_diagnosis *diagnosis, const json_t *query);
 
-/* query has "lines", and optionally "node" and either "instance" or "all". spec can be NULL.
- * Returns {"logs": [{"name", "source", "text", "truncated"}]}. */
+/* query has "lines", and optionally "node", "since_ms" and either "instance" or "all". spec can be
+ * NULL. Returns {"logs": [{"name", "source", "text", "truncated"}]}.
+ *
+ * With "after": {NODE: {SOURCE: CURSOR}}, each log has a "cursor" for the next query, and a listed
+ * log has only its new lines. */
 json_t *hf_logs_local(const struct hf_spec *spec, const json_t *query);
 
 /* The same for a text that starts with HF_EXAMINE_LOGS. */
 json_t *hf_logs_requested(const struct hf_spec *spec, const char *text);
+
+/* Removes a log's lines before the first one with a timestamp of since_ms or later. If no line
+ * starts with a timestamp, keeps the text and sets "undated". */
+void hf_log_keep_since(json_t *log, int64_t since_ms);
 
 /* Opens the logging collector's current file, or returns -1. Can hang with the instance's disk. */
 int hf_logs_open_collector(const struct hf_engine_spec *engine);

@@ -1,8 +1,10 @@
 /* local_logs.c - reads the end of this node's logs, within the size and time limits of facts. */
 #include <fcntl.h>
 #include <glob.h>
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -18,10 +20,16 @@
 #define SERVER_LOGS "/var/log/holdfast/"
 #define TOTAL_BYTES (800U << 10) /* JSON escapes can double this; facts may have 2 MiB */
 #define TOTAL_MS 15000U
+#define COLLECTOR "logging_collector"
+/* Starts the last line of `journalctl --show-cursor`. For a file, the cursor is "INODE OFFSET". */
+#define CURSOR "-- cursor: "
 
 struct reader {
     json_t *logs;
     size_t lines;
+    int64_t since_ms; /* 0 = no limit */
+    bool follows;
+    const json_t *cursors; /* by source */
     uint64_t until_ms;
     struct hf_strbuf text; /* of the log that is being read */
 };
@@ -30,6 +38,7 @@ struct reader {
 static void set_tail(json_t *log, const char *text, size_t lines, size_t bytes)
 {
     size_t length = strlen(text), start = length;
+    bool at_limit = lines == HF_LOG_LINES_MAX;
     for (; start && lines; lines--) {
         const char *newline = memrchr(text, '\n', start - 1);
         size_t previous = newline ? (size_t)(newline - text) + 1 : 0;
@@ -39,7 +48,21 @@ static void set_tail(json_t *log, const char *text, size_t lines, size_t bytes)
         }
         start = previous;
     }
+    if (start && at_limit)
+        (void)json_object_set_new(log, "truncated", json_true());
     (void)json_object_set_new(log, "text", json_string(text + start));
+}
+
+/* Moves the cursor from the last line of the text to the log. */
+static void take_cursor(char *text, json_t *log)
+{
+    char *newline = memrchr(text, '\n', strlen(text) - 1);
+    char *last = newline ? newline + 1 : text;
+    if (strncmp(last, CURSOR, strlen(CURSOR)) != 0)
+        return;
+    const char *cursor = last + strlen(CURSOR);
+    (void)json_object_set_new(log, "cursor", json_stringn(cursor, strlen(cursor) - 1));
+    *last = '\0';
 }
 
 /* Adds the text that was read, if there is any. */
@@ -59,24 +82,56 @@ static bool finish_log(struct reader *reader, const char *name, const char *sour
         *end = '\n';
     }
     json_t *log = json_pack("{s:s, s:s, s:b}", "name", name, "source", source, "truncated", false);
-    set_tail(log, text->data, reader->lines, TOTAL_BYTES);
+    bool continues = json_object_get(reader->cursors, source) != NULL;
+    if (reader->follows)
+        take_cursor(text->data, log);
+    set_tail(log, text->data, continues ? HF_LOG_LINES_MAX : reader->lines, TOTAL_BYTES);
+    if (reader->since_ms && !continues)
+        hf_log_keep_since(log, reader->since_ms);
     hf_strbuf_clear(text);
     return json_array_append_new(reader->logs, log) == 0;
 }
 
-/* Closes fd. Reads one byte more than set_tail keeps, which then drops a cut first line. */
-static void read_end(int fd, struct hf_strbuf *out)
+/* Reads one byte more than set_tail keeps, which then drops a cut first line. Returns the offset at
+ * which to continue. When following, an unfinished last line is left for the next query. */
+static off_t read_end(struct reader *reader, int fd, off_t from)
 {
     static char bytes[TOTAL_BYTES + 1];
     struct stat file;
-    if (fd < 0)
-        return;
-    if (fstat(fd, &file) == 0 && S_ISREG(file.st_mode)) {
-        off_t from = file.st_size - (off_t)sizeof(bytes);
-        ssize_t got = pread(fd, bytes, sizeof(bytes), from > 0 ? from : 0);
-        hf_strbuf_add_bytes(out, bytes, got > 0 ? (size_t)got : 0);
+    if (fd < 0 || fstat(fd, &file) < 0 || !S_ISREG(file.st_mode))
+        return from;
+    bool skips = file.st_size - (off_t)sizeof(bytes) > from;
+    from = skips ? file.st_size - (off_t)sizeof(bytes) : from;
+    ssize_t got = pread(fd, bytes, sizeof(bytes), from);
+    size_t length = got > 0 ? (size_t)got : 0;
+    while (reader->follows && !skips && length && bytes[length - 1] != '\n')
+        length--;
+    hf_strbuf_add_bytes(&reader->text, bytes, length);
+    if (length && bytes[length - 1] != '\n')
+        hf_strbuf_add(&reader->text, "\n");
+    return from + (off_t)length;
+}
+
+/* Closes both files; either can be -1. After a rotation, the cursor points into the rotated file.
+ */
+static void read_files(struct reader *reader, const char *source, int rotated, int current)
+{
+    struct stat file = {0};
+    char *rest = NULL;
+    uintmax_t inode = strtoumax(hf_json_text(reader->cursors, source), &rest, 10);
+    off_t offset = strtoll(rest, NULL, 10);
+    bool exists = current >= 0 && fstat(current, &file) == 0;
+    if (!exists || file.st_ino != inode || file.st_size < offset) {
+        offset = read_end(reader, rotated, offset);
+        offset = exists ? 0 : offset;
     }
-    (void)close(fd);
+    offset = read_end(reader, current, offset);
+    if (reader->follows && (exists || rotated >= 0))
+        hf_strbuf_addf(&reader->text, CURSOR "%ju %jd\n", (uintmax_t)file.st_ino, (intmax_t)offset);
+    if (rotated >= 0)
+        (void)close(rotated);
+    if (current >= 0)
+        (void)close(current);
 }
 
 static bool add_file(struct reader *reader, const char *path)
@@ -84,8 +139,7 @@ static bool add_file(struct reader *reader, const char *path)
     const int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
     char rotated[PATH_MAX + 2];
     (void)snprintf(rotated, sizeof(rotated), "%s.1", path);
-    read_end(open(rotated, flags), &reader->text);
-    read_end(open(path, flags), &reader->text);
+    read_files(reader, path, open(rotated, flags), open(path, flags));
     return finish_log(reader, strrchr(path, '/') + 1, path);
 }
 
@@ -107,17 +161,23 @@ static void read_child(struct reader *reader, struct hf_child_spec spec)
 /* unit is NULL for the kernel's messages, which include those from before a reset. */
 static bool add_journal(struct reader *reader, const char *unit)
 {
-    char lines[32], match[HF_PATH_MAX + 32], name[HF_PATH_MAX + 8], source[HF_PATH_MAX + 48];
-    (void)snprintf(lines, sizeof(lines), "--lines=%zu", reader->lines);
+    char start[HF_PATH_MAX], match[HF_PATH_MAX + 32], name[HF_PATH_MAX + 8],
+        source[HF_PATH_MAX + 48];
     (void)snprintf(match, sizeof(match), "%s=%s", unit ? "--unit" : "_TRANSPORT",
                    unit ? unit : "kernel");
     (void)snprintf(name, sizeof(name), "%s.log", unit ? unit : "kernel");
     (void)snprintf(source, sizeof(source), "journalctl %s", match);
+    const char *cursor = hf_json_text(reader->cursors, source);
+    if (cursor[0])
+        (void)snprintf(start, sizeof(start), "--after-cursor=%s", cursor);
+    else /* one more line shows whether the log is cut */
+        (void)snprintf(start, sizeof(start), "--lines=%zu", reader->lines + 1);
     read_child(reader,
                (struct hf_child_spec){.argv = HF_ARGV("journalctl", "--quiet", "--no-pager",
-                                                      "--output=short-iso-precise", lines, match),
+                                                      "--output=short-iso-precise", start, match,
+                                                      reader->follows ? "--show-cursor" : NULL),
                                       .environment = HF_CHILD_C_ENVIRONMENT});
-    return finish_log(reader, name, source);
+    return finish_log(reader, name, source) || cursor[0];
 }
 
 static void add_service(struct reader *reader, const char *unit)
@@ -128,13 +188,18 @@ static void add_service(struct reader *reader, const char *unit)
         (void)add_file(reader, path);
 }
 
-static int print_collector(void *engine, int fd)
+struct collector {
+    struct reader *reader;
+    const struct hf_engine_spec *engine;
+};
+
+static int print_collector(void *user, int fd)
 {
-    struct hf_strbuf HF_STRBUF_CLEANUP text;
+    const struct collector *collector = user;
+    struct reader *reader = collector->reader;
     (void)fd;
-    hf_strbuf_init(&text);
-    read_end(hf_logs_open_collector(engine), &text);
-    return write(STDOUT_FILENO, text.data, text.length) < 0;
+    read_files(reader, COLLECTOR, -1, hf_logs_open_collector(collector->engine));
+    return write(STDOUT_FILENO, reader->text.data, reader->text.length) < 0;
 }
 
 static void add_instance(struct reader *reader, const struct hf_instance_spec *instance,
@@ -142,6 +207,7 @@ static void add_instance(struct reader *reader, const struct hf_instance_spec *i
 {
     char path[PATH_MAX];
     struct hf_engine_spec engine = instance->engine;
+    struct collector collector = {reader, &engine};
     (void)snprintf(path, sizeof(path), SERVER_LOGS "%s-%s.log", instance->name,
                    hf_engine(engine.type)->word);
     if (with_file)
@@ -150,10 +216,10 @@ static void add_instance(struct reader *reader, const struct hf_instance_spec *i
         add_service(reader, engine.unit);
     if (engine.type != HF_ENGINE_POSTGRESQL)
         return;
-    read_child(reader,
-               (struct hf_child_spec){.run = print_collector, .user = &engine, .name = "hf:logs"});
+    read_child(reader, (struct hf_child_spec){
+                           .run = print_collector, .user = &collector, .name = "hf:logs"});
     (void)snprintf(path, sizeof(path), "%s-collector.log", instance->name);
-    (void)finish_log(reader, path, "logging_collector");
+    (void)finish_log(reader, path, COLLECTOR);
 }
 
 /* wanted is an instance, a member, or NULL for all. */
@@ -209,6 +275,10 @@ json_t *hf_logs_local(const struct hf_spec *spec, const json_t *query)
         return json_pack("{s:[]}", "logs");
     struct reader reader = {.logs = json_array(),
                             .lines = hf_json_count(query, "lines"),
+                            .since_ms = hf_json_int(query, "since_ms"),
+                            .follows = json_object_get(query, "after") != NULL,
+                            .cursors = json_object_get(json_object_get(query, "after"),
+                                                       node.id ? node.name : "localhost"),
                             .until_ms = hf_monotonic_ms() + TOTAL_MS};
     hf_strbuf_init(&reader.text);
     if (hf_json_bool(query, "all"))

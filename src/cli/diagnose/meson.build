@@ -3,6 +3,7 @@ cli_sources += files(
   'collector.c',
   'history_pages.c',
   'local_logs.c',
+  'log_time.c',
   'query.c',
   'redact.c',
   'secrets.c',

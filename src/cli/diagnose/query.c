@@ -47,7 +47,7 @@ static struct hf_spec *stored_spec(struct hf_force *local, json_t *secrets)
     return spec;
 }
 
-static struct hf_spec *exported_spec(void)
+struct hf_spec *hf_diagnose_spec(void)
 {
     struct hf_error error;
     json_auto_t *data = hf_diagnose_ask(json_pack("{s:s}", "verb", "export"), &error);
@@ -71,7 +71,7 @@ int hf_diagnosis_open(struct hf_diagnosis *ret)
                    ret->status     ? hf_json_text(json_object_get(ret->status, "self"), "name")
                    : local.node.id ? local.node.name
                                    : "localhost");
-    ret->spec = ret->status ? exported_spec() : stored_spec(&local, ret->secrets);
+    ret->spec = ret->status ? hf_diagnose_spec() : stored_spec(&local, ret->secrets);
     if (ret->status)
         return hf_answer_may(ret->status, HF_ROLE_ADMINISTER);
     hf_diagnosis_miss(ret, ret->self, "status", error.text);
@@ -119,7 +119,8 @@ static void ask_nodes(const json_t *query, json_t *events, struct hf_error *erro
     json_auto_t *request = json_pack("{s:s, s:o*}", "verb", "facts", "text",
                                      line ? json_sprintf(HF_EXAMINE_LOGS "%s\n", line) : NULL);
     free(line);
-    hf_progress_wait(&progress, query ? "collecting logs" : "collecting system information");
+    if (!json_object_get(query, "after"))
+        hf_progress_wait(&progress, query ? "collecting logs" : "collecting system information");
     int result = hf_control_stream(request, GATHER_MS, keep_event, events, &reply, error);
     hf_progress_end(&progress);
     json_auto_t *data = data_of(result, reply, error);

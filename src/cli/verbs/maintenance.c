@@ -6,7 +6,6 @@
 #include "base/json.h"
 #include "cli/answer.h"
 #include "cli/options.h"
-#include "cli/progress.h"
 #include "cli/verbs.h"
 #include "cli/verbs/status_poll.h"
 
@@ -15,41 +14,31 @@ static bool has_given_up(const json_t *server)
     return hf_json_is(server, "phase", "stranded") || hf_json_is(server, "phase", "failed");
 }
 
-/* Returns the first of the instances that is not back in service, or NULL. Replicas may stay down.
- */
-static const json_t *unfinished(const json_t *servers, const json_t *names)
+/* Checks that the instances are back in service. Replicas may stay down. */
+static int check_supervised(void *names, const json_t *status, struct hf_error *now)
 {
     for (size_t k = 0; k < json_array_size(names); k++) {
-        const json_t *server =
-            json_object_get(servers, json_string_value(json_array_get(names, k)));
+        const char *name = json_string_value(json_array_get(names, k));
+        const json_t *server = name ? hf_status_server(status, name) : NULL;
         bool replica = hf_json_is(json_object_get(server, "copy"), "role", "copy");
         bool down = hf_json_bool(server, "wanted") && !hf_json_is(server, "phase", "online");
-        if (hf_json_bool(server, "maintenance") || (down && !replica))
-            return server;
+        bool ending = hf_json_bool(server, "maintenance");
+        if (!ending && (!down || replica))
+            continue;
+        hf_error_set(now, "%s is not back in service.\n  For details, run: holdfast why %s", name,
+                     name);
+        return has_given_up(server) && !ending ? HF_EXIT_REFUSED : HF_NOT_YET;
     }
-    return NULL;
+    return HF_EXIT_OK;
 }
 
-static int wait_for_supervision(const json_t *names, int timeout_s)
+static int wait_for_supervision(json_t *names, int timeout_s)
 {
+    struct hf_error now;
     uint64_t until_ms = hf_monotonic_ms() + (uint64_t)timeout_s * 1000;
-    struct hf_progress progress = hf_progress_begin();
-    json_auto_t *servers = NULL;
-    int code = hf_status_poll(&servers, UINT64_MAX);
-    const json_t *server = unfinished(servers, names);
-    while (code == HF_EXIT_OK && server) {
-        hf_progress_say(&progress, "waiting for the servers");
-        code = has_given_up(server) && !hf_json_bool(server, "maintenance")
-                   ? HF_EXIT_REFUSED
-                   : hf_status_poll(&servers, until_ms);
-        server = unfinished(servers, names);
-    }
-    hf_progress_end(&progress);
-    if (server)
-        (void)fprintf(stderr,
-                      "holdfast: maintenance mode was turned off, but %s is not back in service.\n "
-                      " For details, run: holdfast why %s\n",
-                      hf_json_text(server, "name"), hf_json_text(server, "name"));
+    int code = hf_status_poll(check_supervised, names, until_ms, &now);
+    if (code != HF_EXIT_OK && now.text[0])
+        (void)fprintf(stderr, "holdfast: maintenance mode was turned off, but %s\n", now.text);
     return code;
 }
 

@@ -11,8 +11,8 @@
 #include "base/clock.h"
 #include "base/json.h"
 #include "cli/answer.h"
+#include "cli/control_client.h"
 #include "cli/options.h"
-#include "cli/progress.h"
 #include "cli/verbs.h"
 #include "cli/verbs/status_poll.h"
 
@@ -22,15 +22,16 @@
 struct restart {
     struct hf_options options;
     bool only_pending;
-    json_t *group;   /* [{"name","primary","database"}] */
-    json_t *servers; /* the latest status */
-    json_t *before;  /* the status before the first restart */
-    struct hf_progress progress;
+    json_t *group;      /* [{"name","primary","database"}] */
+    json_t *servers;    /* the latest status */
+    json_t *before;     /* the status before the first restart */
+    const char *name;   /* of the server that is restarting */
+    int64_t generation; /* of that server, before its restart */
 };
 
 static const json_t *member(const struct restart *restart, const json_t *servers, size_t k)
 {
-    return json_object_get(servers, hf_json_text(json_array_get(restart->group, k), "name"));
+    return hf_status_server(servers, hf_json_text(json_array_get(restart->group, k), "name"));
 }
 
 static bool is_primary(const struct restart *restart, size_t k)
@@ -48,16 +49,25 @@ static bool is_pending(const json_t *server)
     return json_array_size(json_object_get(server, "pending_restart")) > 0;
 }
 
-static bool all_checked(const struct restart *restart)
+static void keep_status(json_t **kept, const json_t *status)
 {
+    json_decref(*kept);
+    *kept = json_incref((json_t *)status);
+}
+
+static int all_checked(void *user, const json_t *status, struct hf_error *progress)
+{
+    struct restart *restart = user;
+    keep_status(&restart->servers, status);
+    hf_error_set(progress, "checking the settings");
     for (size_t k = 0; k < json_array_size(restart->group); k++) {
         const json_t *now = member(restart, restart->servers, k);
         if (is_online(now) && hf_json_bool(json_array_get(restart->group, k), "database") &&
             json_equal(json_object_get(now, "settings_check"),
                        json_object_get(member(restart, restart->before, k), "settings_check")))
-            return false;
+            return HF_NOT_YET;
     }
-    return true;
+    return HF_EXIT_OK;
 }
 
 /* A server that does not answer can still be restarted. */
@@ -65,7 +75,9 @@ static int check_settings(struct restart *restart)
 {
     uint64_t until_ms = hf_monotonic_ms() + CHECK_MS;
     json_t *reply = NULL;
-    int code = hf_status_servers(&restart->before);
+    json_auto_t *status = NULL;
+    struct hf_error now;
+    int code = hf_answer_get(json_pack("{s:s}", "verb", "status"), &status);
     if (code == HF_EXIT_OK)
         code = hf_answer_get(json_pack("{s:s, s:s, s:b}", "verb", "restart", "instance",
                                        restart->options.arguments[0], "dry_run", true),
@@ -75,11 +87,9 @@ static int check_settings(struct restart *restart)
     json_decref(restart->group);
     restart->group = json_incref(json_object_get(json_object_get(reply, "data"), "servers"));
     json_decref(reply);
-    code = hf_status_servers(&restart->servers);
-    while (code == HF_EXIT_OK && !all_checked(restart)) {
-        hf_progress_say(&restart->progress, "checking the settings");
-        code = hf_status_poll(&restart->servers, until_ms);
-    }
+    keep_status(&restart->before, json_object_get(status, "data"));
+    keep_status(&restart->servers, restart->before);
+    code = hf_status_poll(all_checked, restart, until_ms, &now);
     return code == HF_EXIT_TIMED_OUT ? HF_EXIT_OK : code;
 }
 
@@ -156,27 +166,51 @@ static bool has_recovered(const struct restart *restart)
     return synchronized >= 0 || json_array_size(restart->group) == 1;
 }
 
+static int check_restarted(void *user, const json_t *status, struct hf_error *progress)
+{
+    struct restart *restart = user;
+    const json_t *now = hf_status_server(status, restart->name);
+    keep_status(&restart->servers, status);
+    hf_error_set(progress, "waiting for %s",
+                 is_online(now) ? "the servers to report" : restart->name);
+    if (hf_json_is(now, "phase", "unknown"))
+        return HF_NOT_YET;
+    if (hf_json_int(now, "generation") != restart->generation ||
+        !(is_online(now) || hf_json_is(now, "phase", "recovering")))
+        return HF_EXIT_REFUSED;
+    return is_online(now) && has_recovered(restart) ? HF_EXIT_OK : HF_NOT_YET;
+}
+
+/* With poolers, the answer comes after a checkpoint, which can outlast hf_answer_get's timeout. */
+static int request_restart(const struct restart *restart, uint64_t until_ms)
+{
+    json_auto_t *reply = NULL;
+    json_auto_t *request =
+        json_pack("{s:s, s:s, s:b, s:b}", "verb", "restart", "instance", restart->name, "force",
+                  restart->options.force, "anyway", restart->options.anyway);
+    struct hf_error error = {0};
+    unsigned tries = 0;
+    int r = 0;
+    do
+        r = hf_control_stream(request, hf_left_ms(until_ms), NULL, NULL, &reply, &error);
+    while (r == 0 && hf_answer_again(&reply, &tries));
+    if (r != 0)
+        return hf_answer_failed(r, &error);
+    return hf_json_bool(reply, "ok") ? HF_EXIT_OK : hf_answer_refused(reply);
+}
+
 static int restart_one(struct restart *restart, const char *name)
 {
+    struct hf_error now;
     uint64_t until_ms = hf_monotonic_ms() + (uint64_t)restart->options.timeout_s * 1000;
-    int64_t generation = hf_json_int(json_object_get(restart->servers, name), "generation");
-    json_t *reply = NULL;
-    int code = hf_answer_get(json_pack("{s:s, s:s, s:b}", "verb", "restart", "instance", name,
-                                       "force", restart->options.force),
-                             &reply);
+    restart->name = name;
+    restart->generation = hf_json_int(hf_status_server(restart->servers, name), "generation");
+    int code = request_restart(restart, until_ms);
     if (code != HF_EXIT_OK)
         return code;
-    json_decref(reply);
-    while (code == HF_EXIT_OK) {
-        code = hf_status_poll(&restart->servers, until_ms);
-        const json_t *now = json_object_get(restart->servers, name);
-        if (hf_json_int(now, "generation") != generation ||
-            !(is_online(now) || hf_json_is(now, "phase", "recovering") ||
-              hf_json_is(now, "phase", "unknown")))
-            code = HF_EXIT_REFUSED;
-        else if (code == HF_EXIT_OK && is_online(now) && has_recovered(restart))
-            return HF_EXIT_OK;
-    }
+    code = hf_status_poll(check_restarted, restart, until_ms, &now);
+    if (code == HF_EXIT_OK)
+        return code;
     (void)fprintf(stderr,
                   "holdfast: the restart of %s %s; no further server was restarted.\n  For "
                   "details, run: holdfast why %s\n",
@@ -191,7 +225,6 @@ static int run(struct restart *restart)
     int code = check_settings(restart);
     while (code == HF_EXIT_OK && !replicas_have_changes(restart) && hf_monotonic_ms() < until_ms)
         code = check_settings(restart);
-    hf_progress_end(&restart->progress);
     if (code == HF_EXIT_OK && !replicas_have_changes(restart) && !options->json)
         (void)puts("note: a replica does not list the primary's changed settings. Unless it has "
                    "already been restarted, check its configuration.");
@@ -220,11 +253,12 @@ static int run(struct restart *restart)
 
 int verb_restart(int argc, char **argv)
 {
-    struct restart restart = {.progress = hf_progress_begin()};
+    struct restart restart = {0};
     const struct hf_own_option own[] = {{"pending", &restart.only_pending, NULL}, {0}};
-    int code = hf_options_parse_own(
-        argc, argv, HF_OPTION_DRY_RUN | HF_OPTION_JSON | HF_OPTION_FORCE | HF_OPTION_TIMEOUT, own,
-        1, 1, "an instance name", &restart.options);
+    int code = hf_options_parse_own(argc, argv,
+                                    HF_OPTION_DRY_RUN | HF_OPTION_JSON | HF_OPTION_FORCE |
+                                        HF_OPTION_TIMEOUT | HF_OPTION_ANYWAY,
+                                    own, 1, 1, "an instance name", &restart.options);
     if (code == HF_EXIT_OK)
         code = run(&restart);
     json_decref(restart.group);

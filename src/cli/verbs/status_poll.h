@@ -6,12 +6,19 @@
 
 #include <jansson.h>
 
-/* Replaces *servers with the status of every instance and member, by name. Returns an exit code;
- * a failure has been reported. */
-int hf_status_servers(json_t **servers);
+#include "base/error.h"
 
-/* The same after a short pause. Returns HF_EXIT_TIMED_OUT, without a message, once the monotonic
- * clock has passed until_ms. */
-int hf_status_poll(json_t **servers, uint64_t until_ms);
+#define HF_NOT_YET (-1)
+
+/* Returns an exit code, or HF_NOT_YET. It can describe the current state in `now`. */
+typedef int hf_status_check_fn(void *user, const json_t *status, struct hf_error *now);
+
+/* Checks the status at least once, and again after each change, until `check` returns an exit code.
+ * Shows `now` as progress, and keeps waiting while the daemon is down. Returns HF_EXIT_TIMED_OUT,
+ * without a message, once the monotonic clock has passed until_ms. */
+int hf_status_poll(hf_status_check_fn *check, void *user, uint64_t until_ms, struct hf_error *now);
+
+/* Finds an instance or a member in a status. Returns a borrowed object, or NULL. */
+const json_t *hf_status_server(const json_t *status, const char *name);
 
 #endif

@@ -1,19 +1,17 @@
 /* holdfast wait: blocks until the cluster, an instance or a node is in a given state. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <strings.h>
 
 #include "base/clock.h"
-#include "base/file.h"
 #include "base/json.h"
 #include "cli/answer.h"
-#include "cli/control_client.h"
+#include "cli/diagnose/diagnose.h"
 #include "cli/options.h"
-#include "cli/progress.h"
 #include "cli/verbs.h"
+#include "cli/verbs/status_poll.h"
 
 #define VERB "wait"
-#define RECHECK_MS 1000 /* warnings and replication cause no event, and the daemon can be down */
-#define NOT_YET (-1)
 
 enum subject { CLUSTER, INSTANCE, NODE };
 
@@ -53,8 +51,11 @@ static bool is_synchronized(const json_t *instance, struct hf_error *now)
     bool replica = hf_json_is(copy, "role", "copy");
     if (!is_online(instance, now))
         return false;
-    hf_error_set(now, "%s %s", hf_json_text(instance, "name"),
-                 replica ? "is not synchronized" : "has too few synchronized replicas");
+    const char *why = hf_json_bool(instance, "maintenance") ? "maintenance mode is on"
+                                                            : hf_json_text(copy, "not_safe");
+    hf_error_set(now, "%s %s%s%s", hf_json_text(instance, "name"),
+                 replica ? "is not synchronized" : "has too few synchronized replicas",
+                 why[0] ? ": " : "", why);
     return replica ? hf_json_bool(copy, "safe") : count > 0 && count >= hf_json_int(copy, "wanted");
 }
 
@@ -123,7 +124,7 @@ static const struct state {
 
 struct goal {
     const char *name, *state, *on; /* NULL = not given */
-    struct hf_error now;
+    int64_t checked_version;       /* of the configuration in which `on` is a possible owner */
 };
 
 static bool applies(const struct state *state, const struct goal *goal)
@@ -137,11 +138,8 @@ static const json_t *find(const json_t *status, enum subject subject, const char
 {
     if (subject == CLUSTER)
         return status;
-    const json_t *list = json_object_get(status, subject == NODE ? "nodes" : "instances");
-    const json_t *found = hf_json_named(list, name);
-    for (size_t k = 0; !found && k < json_array_size(list); k++)
-        found = hf_json_named(json_object_get(json_array_get(list, k), "members"), name);
-    return found;
+    return subject == NODE ? hf_json_named(json_object_get(status, "nodes"), name)
+                           : hf_status_server(status, name);
 }
 
 static int invalid_goal(void)
@@ -177,55 +175,76 @@ static bool is_stopped_manually(const json_t *status, const json_t *instance, st
     return false;
 }
 
-/* Returns an exit code or NOT_YET. Without quorum, the status can be outdated. */
-static int evaluate(struct goal *goal, const json_t *status)
+/* Returns what in the configuration prevents synchronization, or NULL. */
+static const char *never_synchronized(const json_t *instance)
 {
-    if (!has_quorum(status, &goal->now))
-        return NOT_YET;
+    const json_t *members = json_object_get(instance, "members");
+    const json_t *copy = json_object_get(instance, "copy");
+    if (!json_is_object(copy)) /* a replicated instance has none during an election */
+        return members ? NULL : "it has no replicas";
+    if (hf_json_is(copy, "role", "copy") && hf_json_int(copy, "delay_ms"))
+        return "it is a delayed replica";
+    return hf_json_int(copy, "wanted") ? NULL : "no synchronous replica is configured";
+}
+
+static bool is_possible_owner(struct goal *goal, const json_t *status)
+{
+    int64_t version = hf_json_int(json_object_get(status, "cluster"), "config_version");
+    struct hf_spec *spec = version == goal->checked_version ? NULL : hf_diagnose_spec();
+    goal->checked_version = version;
+    if (!spec)
+        return true;
+    uint16_t i = hf_spec_find_instance(spec, goal->name);
+    uint8_t node = hf_spec_find_node(spec, goal->on);
+    bool possible = i == HF_INSTANCE_NONE || node == HF_NODE_NONE ||
+                    hf_spec_possible(spec, &spec->instances[i]) >> node & 1;
+    free(spec);
+    return possible;
+}
+
+/* Consumes text. */
+static int impossible(json_t *text)
+{
+    json_auto_t *refusal =
+        json_pack("{s:{s:s, s:o?, s:s}}", "error", "code", "impossible-goal", "text", text, "hint",
+                  "Run `holdfast export` to see the configuration.");
+    return hf_answer_refused(refusal);
+}
+
+/* Only the configuration makes a goal impossible: a script may be about to resume a drained node.
+ */
+static int check_state(struct goal *goal, const struct state *state, const json_t *status,
+                       struct hf_error *now)
+{
+    const json_t *one = find(status, state->subject, goal->name);
+    const char *never = state->holds == is_synchronized ? never_synchronized(one) : NULL;
+    bool must_run = state->holds == is_online || state->holds == all_online;
+    goal->state = state->name;
+    if (never)
+        return impossible(json_sprintf("%s cannot become synchronized: %s", goal->name, never));
+    if (goal->on && !hf_json_is(one, "owner", goal->on) && !is_possible_owner(goal, status))
+        return impossible(json_sprintf("%s is not a possible owner of %s", goal->on, goal->name));
+    if (!state->holds(one, now) || (must_run && is_stopped_manually(status, one, now)))
+        return HF_NOT_YET;
+    hf_error_set(now, "the instance runs on %s", hf_json_text(one, "owner"));
+    return !goal->on || hf_json_is(one, "owner", goal->on) ? HF_EXIT_OK : HF_NOT_YET;
+}
+
+/* Without quorum, the status can be outdated. */
+static int evaluate(void *user, const json_t *status, struct hf_error *now)
+{
+    struct goal *goal = user;
+    if (!has_quorum(status, now))
+        return HF_NOT_YET;
     if (goal->name && !find(status, INSTANCE, goal->name) && !find(status, NODE, goal->name))
         return unknown("unknown-instance", goal->name);
     if (goal->on && !find(status, NODE, goal->on))
         return unknown("unknown-node", goal->on);
     for (const struct state *state = states; state->name; state++) {
-        const json_t *one = applies(state, goal) ? find(status, state->subject, goal->name) : NULL;
-        if (!one)
-            continue;
-        goal->state = state->name;
-        bool must_run = state->holds == is_online || state->holds == all_online;
-        if (!state->holds(one, &goal->now) ||
-            (must_run && is_stopped_manually(status, one, &goal->now)))
-            return NOT_YET;
-        hf_error_set(&goal->now, "the instance runs on %s", hf_json_text(one, "owner"));
-        return !goal->on || hf_json_is(one, "owner", goal->on) ? HF_EXIT_OK : NOT_YET;
+        if (applies(state, goal) && find(status, state->subject, goal->name))
+            return check_state(goal, state, status, now);
     }
     return invalid_goal();
-}
-
-static int check(struct goal *goal, uint64_t until_ms)
-{
-    json_auto_t *request = json_pack("{s:s}", "verb", "status"), *reply = NULL;
-    uint64_t now_ms = hf_monotonic_ms();
-    int wait_ms = until_ms > now_ms + RECHECK_MS ? (int)(until_ms - now_ms) : RECHECK_MS;
-    if (hf_control_stream(request, wait_ms, NULL, NULL, &reply, &goal->now) != 0)
-        return NOT_YET;
-    return hf_json_bool(reply, "ok") ? evaluate(goal, json_object_get(reply, "data"))
-                                     : hf_answer_refused(reply);
-}
-
-static bool is_greeting(void *user, const json_t *event)
-{
-    (void)user;
-    return hf_json_is(event, "event", "subscribed");
-}
-
-static void await_change(void)
-{
-    struct hf_error error;
-    json_auto_t *request = json_pack("{s:s}", "verb", "subscribe"), *reply = NULL;
-    uint64_t until_ms = hf_monotonic_ms() + RECHECK_MS;
-    if (hf_control_stream(request, RECHECK_MS, is_greeting, NULL, &reply, &error) !=
-        HF_CLIENT_STOPPED)
-        (void)hf_file_wait(-1, 0, until_ms);
 }
 
 static int print_result(const struct goal *goal, uint64_t waited_ms, bool json)
@@ -252,18 +271,11 @@ int verb_wait(int argc, char **argv)
     for (const struct state *state = states; !applies(state, &goal);)
         if (!(++state)->name)
             return invalid_goal();
-    struct hf_progress progress = hf_progress_begin();
-    uint64_t until_ms = progress.begin_ms + (uint64_t)options.timeout_s * 1000;
-    while ((code = check(&goal, until_ms)) == NOT_YET && hf_monotonic_ms() < until_ms) {
-        goal.now.text[strcspn(goal.now.text, "\n")] = '\0';
-        hf_progress_wait(&progress, goal.now.text);
-        await_change();
-        hf_progress_end(&progress);
-    }
-    if (code != NOT_YET)
-        return code ? code
-                    : print_result(&goal, hf_monotonic_ms() - progress.begin_ms, options.json);
-    (void)fprintf(stderr, "holdfast " VERB ": timed out after %d s: %s\n", options.timeout_s,
-                  goal.now.text);
-    return HF_EXIT_TIMED_OUT;
+    struct hf_error now;
+    uint64_t begin_ms = hf_monotonic_ms();
+    code = hf_status_poll(evaluate, &goal, begin_ms + (uint64_t)options.timeout_s * 1000, &now);
+    if (code == HF_EXIT_TIMED_OUT)
+        (void)fprintf(stderr, "holdfast " VERB ": timed out after %d s: %s\n", options.timeout_s,
+                      now.text);
+    return code ? code : print_result(&goal, hf_monotonic_ms() - begin_ms, options.json);
 }

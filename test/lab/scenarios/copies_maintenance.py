@@ -1,5 +1,8 @@
 """Maintenance mode, restarts and reloaded settings of instances on shared disks."""
 
+import json
+import re
+
 from support import rolling
 from support.world import expect, wait_until
 
@@ -49,6 +52,17 @@ def test_many_settings_and_databases(world):
     restart(world, [], "--pending")
     world.in_node(family.of("orders")["owner"], f"echo 'shared_buffers = lots' >> {DATA}/postgresql.conf")
     expect(family.refusal("restart", instance="orders") == "would-not-start", "a broken configuration is refused")
+
+
+def test_wait_refuses_impossible_goals(world):
+    family = Family(world, count=1, copies="").begin_alone()
+    owner = family.of("orders")["owner"]
+    world.cluster.apply(re.sub(r"    owners:.*\n", "", family.yaml()) + f"    owners: {{possible: [{owner}]}}\n",
+                        "db1", "--yes")
+    for goal in (("--for", "synchronized"), ("--on", "db2" if owner == "db1" else "db1")):
+        done = world.cluster.attempt("db3", "wait", "orders", *goal, "--json")
+        expect(done.rc == 1 and json.loads(done.out)["error"]["code"] == "impossible-goal", f"{goal} fails: {done}")
+    command(world, "wait", "orders", "--on", owner)
 
 
 def test_shared_disk_mariadb_maintenance(world):

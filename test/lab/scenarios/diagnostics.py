@@ -124,12 +124,43 @@ def _check_wait(world):
     for goal in ("orders --for offline", "orders --on db3", "db2 --for drained"):
         _exits(world, TIMED_OUT, f"wait {goal} --timeout 1")
     _exits(world, REFUSED, "wait nothing")
+    _exits(world, REFUSED, "wait orders@db1 --on db2")
     _exits(world, USAGE, "wait orders --for drained")
+
+
+def _check_follow(world, orders):
+    log = "/var/log/holdfast/orders@db1-postgresql.log"
+
+    def followed(source):
+        entries = map(json.loads, world.in_node("db3", "cat /root/followed").out.split("\n")[:-1])
+        return "".join(one["text"] for one in entries if (one["node"], one["source"]) == ("db1", source))
+
+    def step(script, expected):
+        world.in_node("db1", script)
+        wait_until(lambda: followed(log).split() == expected.split(), DEADLINE_S, f"--follow prints {expected}")
+    world.in_node("db1", f"echo a >> {log}")
+    pid = world.in_node("db3", ": > /root/followed; setsid holdfast logs orders --follow -n 1 --json "
+                               "</dev/null >/root/followed 2>/dev/null & echo $!").out.strip()
+    try:
+        step("true", "a")
+        step(rf"printf 'a\na\nb' >> {log}", "a a a")
+        step(f"echo c >> {log}; cp {log} {log}.1; echo d > {log}", "a a a bc d")
+        for word in ("first", "second"):
+            orders.sql(f"DO $$BEGIN RAISE LOG 'marker %', '{word}'; END$$", "db1")
+            wait_until(lambda: f"marker {word}" in followed("logging_collector"), DEADLINE_S, "the collector's line")
+        expect(followed("logging_collector").count("marker first") == 1, "no line is repeated")
+    finally:
+        world.in_node("db3", f"kill {pid}")
+    for since, found in (("1h", True), ("2099-01-01", False)):
+        logs = _ask(world, "db3", f"logs orders@db1 --since {since}")["logs"]
+        expect(("marker first" in logs[-1]["text"]) == found, f"--since {since} selects by time: {logs}")
+    _exits(world, USAGE, "logs --since 03/04/2026")
 
 
 def test_wait_logs_and_report(world):
     orders = WithSecrets(world).begin()
     _check_wait(world)
+    _check_follow(world, orders)
     since, plain = (_ask(world, "db1", f"history --instance orders -n 5 {more}") for more in ("--since 1h", ""))
     expect(since["records"] == plain["records"], "--since selects the events of an instance's members")
     world.cluster.apply(ALERTS + orders.yaml().replace("-old", "-new"))

@@ -151,6 +151,22 @@ def _refused(world, verb, finding, *data):
     expect((after["generation"], after["since_ms"]) == (before["generation"], before["since_ms"]), "nothing stops")
 
 
+def test_poolers_are_paused_for_a_restart(world):
+    with Pooler(world.lab, 6432, {"shop": TO_SHOP}) as one:
+        _serve(world, [one])
+        with Load(one, "shop") as load:
+            world.cluster.run("db3", "restart", "shop")
+            _wait_report(world, 1)
+            load.wait_work()
+        expect(not load.errors, f"no client got an error: {load.errors}")
+        with _client(one, "shop", "BEGIN;"):
+            error = json.loads(world.cluster.attempt("db3", "restart", "shop", "--json").out)["error"]
+            expect(error["finding"] == "long-transaction", f"an open transaction prevents the restart: {error}")
+            world.cluster.run("db3", "restart", "shop", "--anyway")
+        _resumed(one)
+        expect(world.cluster.instance("shop", "db3")["attempt"] == 2, "the refused command restarted nothing")
+
+
 def _patch_report(world, node="db3"):
     """Empty while the node's daemon does not answer."""
     return json.loads(world.cluster.attempt(node, "patch", "report", "--json").out or "{}")

@@ -8,6 +8,8 @@
 
 #include <cmocka.h>
 
+#include "base/json.h"
+#include "cli/diagnose/diagnose.h"
 #include "cli/time_parse.h"
 
 #define NOW_MS INT64_C(1782907200000) /* 2026-07-01 12:00:00 UTC */
@@ -56,10 +58,37 @@ static void ambiguous_and_invalid_times_are_rejected(void **state)
     assert_int_equal(parse("2026-10-25 03:00", 0) - parse("2026-10-25 01:00", 0), 3 * HOUR_MS);
 }
 
+static json_t *log_since(const char *text, int64_t since_ms)
+{
+    json_t *log = json_pack("{s:s, s:b}", "text", text, "truncated", true);
+    hf_log_keep_since(log, since_ms);
+    return log;
+}
+
+static void log_lines_are_selected_by_time(void **state)
+{
+    (void)state;
+    EACH(text, "2026-07-01 04:00:00.123 UTC [7] LOG: a\n\tmore\n", "2026-07-01 06:00:00 CEST a\n",
+         "2026-07-01 07:00:00.123 +03 [7] a\n", "2026-07-01  6:00:00 0 [Note] a\n",
+         "2026-07-01 06:00:00.12 Server a\n", "2026-07-01T09:30:00.123456+05:30 db1 a\n",
+         "2026-07-01 04:00:00 UTC:app:[7]: a\n", "2026-07-01 06:00:00\n")
+    {
+        json_auto_t *kept = log_since(*text, NOW_MS - 8 * HOUR_MS);
+        json_auto_t *dropped = log_since(*text, NOW_MS - 8 * HOUR_MS + 1000);
+        assert_string_equal(hf_json_text(kept, "text"), *text);
+        assert_string_equal(hf_json_text(dropped, "text"), "");
+        assert_true(hf_json_bool(kept, "truncated") && !hf_json_bool(dropped, "truncated"));
+    }
+    json_auto_t *undated = log_since("a\n\n2026-07-01\n", NOW_MS);
+    assert_string_equal(hf_json_text(undated, "text"), "a\n\n2026-07-01\n");
+    assert_true(hf_json_bool(undated, "undated"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(spellings_agree),
+        cmocka_unit_test(log_lines_are_selected_by_time),
         cmocka_unit_test(incomplete_times_need_the_flag),
         cmocka_unit_test(ambiguous_and_invalid_times_are_rejected),
     };
