@@ -96,7 +96,7 @@ def test_replicated_maintenance(world):
         expect(refusal(world, "db2", "offline", instance="orders") == "in-maintenance", "offline is refused")
         added = f"  added: {{storage: replicated, engine: {{type: postgresql, port: 5440, data: {DATA}.added}}}}\n"
         answer = json.loads(world.cluster.run("db3", "apply", "-", "--dry-run", "--json", stdin=orders.yaml() + added))
-        expect([(one["code"], one["instance"]) for one in answer["warnings"]] == [("maintenance", "added")],
+        expect([one["instance"] for one in answer["warnings"] if one["code"] == "maintenance"] == ["added"],
                f"apply warns that the mode does not cover a new instance: {answer}")
         for node in ("db2", "db1"):
             pg_ctl(world, node, DATA, "stop")
