@@ -409,6 +409,8 @@ test('names', python, args: [files('names/test_names.py'), holdfast.full_path()]
 test('automation', python, args: [files('automation/test_automation.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)
 
+test('ansible', python, args: files('automation/test_ansible.py'), timeout: 300, suite: 'full')
+
 test('import', python, args: [files('import/test_import.py'), holdfast.full_path()],
   depends: holdfast, timeout: 120)
 

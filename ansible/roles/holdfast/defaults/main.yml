@@ -2,7 +2,7 @@
 # holdfast_config is required: the contents of cluster.yaml, as a mapping or as text.
 
 # The inventory names of all nodes. If no cluster exists, the first one creates it.
-holdfast_hosts: "{{ groups['holdfast'] }}"
+holdfast_hosts: "{{ groups.get('holdfast', []) }}"
 
 # This host's key under `nodes` in holdfast_config.
 holdfast_node_name: "{{ inventory_hostname_short }}"

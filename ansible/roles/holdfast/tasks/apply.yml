@@ -19,3 +19,12 @@
     msg: "{{ _holdfast_apply.stderr | default(_holdfast_apply.msg, true) }}"
   run_once: true
   when: _holdfast_apply.rc != 0
+
+# For example, apply succeeds but warns if a replica cannot be built.
+- name: Show the warnings from apply
+  ansible.builtin.debug:
+    msg: "{{ _holdfast_warnings }}"
+  run_once: true
+  when: _holdfast_warnings | length > 0
+  vars:
+    _holdfast_warnings: "{{ (_holdfast_apply.stdout | from_json).get('warnings', []) }}"

@@ -1,12 +1,7 @@
 ---
 - name: Check the role variables
-  ansible.builtin.assert:
-    that:
-      - holdfast_config is defined
-      - inventory_hostname in holdfast_hosts
-      - holdfast_node_name in _holdfast_config.nodes
-    fail_msg: This host must be listed in holdfast_hosts, and as {{ holdfast_node_name }} under `nodes` in holdfast_config.
-    quiet: true
+  ansible.builtin.import_tasks: variables.yml
+  any_errors_fatal: true
 
 # Hosts outside --limit count too. Otherwise a reinstalled first node would create a second cluster.
 - name: Find the existing members
