@@ -67,17 +67,31 @@ static CURLcode post(CURL *curl, const json_t *order, const char *body, struct c
     return code ? code : curl_easy_perform(curl);
 }
 
+static const char *hint_for(const json_t *order, long status)
+{
+    bool pagerduty = hf_json_is(order, "format", "pagerduty");
+    if (status / 100 == 3)
+        return "; redirects are not followed, so configure the final URL";
+    if (status == 400)
+        return pagerduty ? "; check alerts.routing_key" : "; check alerts.format and the URL";
+    if (status == 401 || status == 403)
+        return "; check the credentials in the URL or header";
+    if (status != 404 && status != 405 && status != 410)
+        return "";
+    if (hf_json_is(order, "format", "alertmanager"))
+        return "; check that the URL ends in /api/v2/alerts";
+    return pagerduty ? "; check that the URL ends in /v2/enqueue"
+                     : "; check that the URL is complete and the webhook still exists";
+}
+
 /* With 2xx it has the letter, whatever becomes of the rest of its answer. */
-static bool judge(CURL *curl, CURLcode code, const char *why, struct hf_error *said)
+static bool judge(CURL *curl, const json_t *order, CURLcode code, const char *why,
+                  struct hf_error *said)
 {
     long status = 0;
     (void)curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &status);
     if (status >= 200)
-        hf_error_set(said, "the webhook returned HTTP %ld%s", status,
-                     status / 100 == 3 ? "; redirects are not followed, so configure the final URL"
-                     : status == 401 || status == 403
-                         ? "; check the credentials in the URL or header"
-                         : "");
+        hf_error_set(said, "the webhook returned HTTP %ld%s", status, hint_for(order, status));
     else if (code == CURLE_SSL_CACERT_BADFILE)
         hf_error_set(said, "ca_file is missing, contains no certificate, or is not world-readable");
     else
@@ -158,7 +172,8 @@ bool hf_alert_webhook(const json_t *order, const json_t *letter, struct hf_error
         taken = true;
         for (size_t k = 0; taken && k < count; k++) {
             char *body = json_dumps(json_array_get(bodies, k), JSON_COMPACT);
-            taken = body && judge(curl, post(curl, order, body, headers, wait_ms), why, said);
+            taken =
+                body && judge(curl, order, post(curl, order, body, headers, wait_ms), why, said);
             free(body);
         }
         suggest_format(order, said);

@@ -82,6 +82,8 @@ class Services(BaseHTTPRequestHandler):
         try:
             assert self.headers["Content-Type"] == "application/json"
             self.send_response(getattr(self, self.path.rpartition("/")[2])(body))
+        except AttributeError:
+            self.send_response(404)
         except (AssertionError, KeyError, TypeError, ValueError):
             self.send_response(400)
         self.end_headers()
@@ -153,9 +155,17 @@ class Formats(unittest.TestCase):
     def test_a_wrong_format_or_key_is_reported(self):
         for service in ("discord", "pagerduty", "alertmanager"):
             self.assertFalse(self.deliver(service)["ok"])
-        self.assertFalse(self.deliver("pagerduty", format="pagerduty", routing_key="x" * 32)["ok"])
         self.assertIn("alerts.format: teams", self.deliver("triggers/manual/paths/invoke/teams")["text"])
         self.assertEqual(self.server.shown, [])
+
+    def test_a_refusal_names_the_setting_to_check_but_not_the_key(self):
+        for path, service, hint in (("pagerduty", "pagerduty", "alerts.routing_key"), ("", "pagerduty", "/v2/enqueue"),
+                                    ("", "alertmanager", "/api/v2/alerts"), ("deleted", "slack", "still exists"),
+                                    ("discord", "slack", "alerts.format")):
+            result = self.deliver(path, format=service, routing_key="x" * 32)
+            self.assertFalse(result["ok"])
+            self.assertIn(hint, result["text"])
+            self.assertNotIn("x" * 32, str(result))
 
 
 if __name__ == "__main__":

@@ -92,6 +92,15 @@ static void only_the_host_is_shown(void **unused)
     }
 }
 
+static void the_routing_key_is_masked(void **unused)
+{
+    (void)unused;
+    assert_int_equal(parse("{webhook: 'http://a', format: pagerduty, routing_key: " KEY "}", &one),
+                     0);
+    assert_true(hf_config_hide_secrets(&one));
+    assert_string_equal(one.cluster.alerts.routing_key, "(hidden)");
+}
+
 static void note(const struct hf_config_change *change, void *out)
 {
     hf_config_what_text(change, out);
@@ -172,6 +181,7 @@ int main(void)
         cmocka_unit_test(slips_are_told_and_quote_no_secret),
         cmocka_unit_test(mail_is_one_address_or_several),
         cmocka_unit_test(only_the_host_is_shown),
+        cmocka_unit_test(the_routing_key_is_masked),
         cmocka_unit_test(differences_show_no_secret),
         cmocka_unit_test(what_was_hidden_is_not_applied),
         cmocka_unit_test(an_older_node_is_spared),
