@@ -281,7 +281,11 @@ class DryRun(Case):
         apart = ROOMY.replace("  archive:\n", "  archive:\n    apart_from: [msgbox]\n")
         slip = status_of(warnings=[{"code": "would-not-start", "instance": "msgbox", "node": "db1", "text": "a slip"}])
         move = {"verb": "move", "instance": "msgbox"}
+        maintained = status_of()
+        next(one for one in maintained["instances"] if one["name"] == "msgbox").update(maintenance=True)
         for code, request, options in (
+                *(("in-maintenance", request, {"status": maintained}) for request in (
+                    move, {**move, "verb": "online"}, {**move, "verb": "offline"}, {"verb": "drain", "node": "db1"})),
                 ("unknown-instance", {**move, "instance": "msgbx"}, {}),
                 ("unknown-node", {**move, "node": "db9"}, {}),
                 ("unknown-node", {"verb": "resume", "node": "db9"}, {}),

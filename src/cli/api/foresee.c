@@ -235,6 +235,35 @@ static json_t *refuse_unknown(const struct hf_spec *spec, bool node, const char 
                              "%s %s does not exist", node ? "node" : "instance", name);
 }
 
+/* `server` is an instance or a member in the status. */
+static bool disturbs(const struct hf_control_request *request, const json_t *server)
+{
+    if (request->verb == HF_CONTROL_DRAIN)
+        return hf_json_is(server, "owner", request->node);
+    return (request->verb == HF_CONTROL_MOVE || request->verb == HF_CONTROL_ONLINE ||
+            request->verb == HF_CONTROL_OFFLINE) &&
+           hf_json_is(server, "name", request->instance);
+}
+
+static json_t *refuse_in_maintenance(const struct sight *sight)
+{
+    size_t k = 0;
+    const json_t *one = NULL;
+    json_array_foreach(json_object_get(sight->status, "instances"), k, one)
+    {
+        const json_t *members = json_object_get(one, "members");
+        bool disturbed = disturbs(sight->request, one);
+        for (size_t m = 0; m < json_array_size(members); m++)
+            disturbed |= disturbs(sight->request, json_array_get(members, m));
+        if (!disturbed || !hf_json_bool(one, "maintenance"))
+            continue;
+        struct hf_reason reason = hf_reason_make(HF_REASON_IN_MAINTENANCE);
+        reason.instance = hf_spec_find_instance(sight->spec, hf_json_text(one, "name"));
+        return hf_control_refusal(&reason, sight->spec, reason.instance);
+    }
+    return NULL;
+}
+
 static json_t *refuse_by_sight(struct sight *sight)
 {
     const struct hf_control_request *request = sight->request;
@@ -249,6 +278,9 @@ static json_t *refuse_by_sight(struct sight *sight)
         return refuse(sight,
                       hf_json_bool(cluster, "quorate") ? HF_REASON_NOT_SYNCED : HF_REASON_NO_QUORUM,
                       HF_NODE_NONE);
+    json_t *refusal = refuse_in_maintenance(sight);
+    if (refusal)
+        return refusal;
     if (request->verb == HF_CONTROL_MOVE)
         return refuse_move(sight);
     if (request->verb == HF_CONTROL_DRAIN)
