@@ -22,7 +22,7 @@
  *     copy?: Copy?, awaited?: {text: string}?, recovery_target?: {text: string, hint?: string?}?,
  *     primary?: string?, members?: Member[], maintenance?: boolean, pending_restart?: string[]}} Instance
  * @typedef {{name: string, node: string, owner: string?, role: string, state: string, synchronized: boolean,
- *     lag: Lag?, progress: string?, reason: Reason?, demand?: {counts: Amounts?}}} Member
+ *     lag: Lag?, progress: string?, reason: Reason?, demand?: {counts: Amounts?}, health?: Health}} Member
  * @typedef {{code: string, text: string, hint?: string, node?: string, instance?: string, since_ms?: number,
  *     retry_ms?: number, detail?: string, log?: Log, rejected?: Rejected[], severity?: Severity,
  *     member?: string}} Warning

@@ -18,7 +18,7 @@ import { button, choice, icon, note, quiet, refusal, scroller } from "./bits.js"
  * @property {Record<string, unknown>} fields
  * @property {Role} role that it takes
  * @property {string[][]} [nodes] to choose `fields.node` from: name, text
- * @property {() => import("../lib/dom.js").Content} [shows] below what it would do
+ * @property {(fields: Action["fields"]) => import("../lib/dom.js").Content} [shows] below what it would do
  * @property {string} [effect] describes a command that has no dry run
  * @property {() => void} [done]
  * @property {(failure: Failure) => Failure} [explain] a refusal in the words of the screen
@@ -182,7 +182,7 @@ function asking(now) {
             h("div.foretold", { "aria-live": "polite" },
                 !isSure() ? note("bad", "No node can accept commands.") : failure ? refused(action, failure)
                     : seen ? foretold(seen, action) : quiet("Calculating the effect…")),
-            action.shows?.(),
+            action.shows?.(action.fields),
             effect === "breaks-rule" && h("label.check", null,
                 h("input", { type: "checkbox", checked: now.override,
                     on: { change: () => change(now, { override: !now.override }) } }),

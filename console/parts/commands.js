@@ -1,9 +1,14 @@
 // What can be done to an instance and to a node.
 
+import { totalLag } from "../model/replication.js";
 import { state } from "../model/state.js";
 import { actionButton, openAction } from "./action.js";
+import { note } from "./bits.js";
+import { sayLag } from "./members.js";
 
 /** @import { Instance, Member, Node } from "../model/documents.js" */
+
+const NOTABLE_LAG_MS = 1000;
 
 /** All that holds of it. @param {Node} node */
 export function wordsOfNode({ state, quarantined, drained }) {
@@ -16,12 +21,20 @@ export function wordOfNode(node) {
     return wordsOfNode(node).join(", ");
 }
 
+/** Warns if the replica that would become the primary is behind. @param {Record<string, unknown>} fields */
+function lagWarning({ instance: name, node }) {
+    const instance = state.status?.instances.find(one => one.name === name);
+    const member = instance?.members?.find(one => one.node === node), lag = node ? member?.lag : instance?.copy?.lag;
+    return (totalLag(lag).ms ?? 0) >= NOTABLE_LAG_MS && note("warn", `${member?.name ?? name} is behind `,
+        `(${sayLag(lag)}). Clients wait while the replica catches up. If it cannot, the switchover is rolled back.`);
+}
+
 /** @param {Instance} instance @param {string} [to] else the next in line */
 export function askMove(instance, to) {
     const others = state.status?.nodes.filter(node => node.name !== instance.owner) ?? [];
     const nodes = others.map(node => [node.name, node.name === instance.next ? `${node.name} (failover target)`
         : wordOfNode(node) === "up" ? node.name : `${node.name} (${wordOfNode(node)})`]);
-    openAction({ title: `Move ${instance.name}`, word: "Move", verb: "move", role: "operate", nodes,
+    openAction({ title: `Move ${instance.name}`, word: "Move", verb: "move", role: "operate", nodes, shows: lagWarning,
         fields: { instance: instance.name, node: to ?? instance.next ?? others[0]?.name } });
 }
 
@@ -40,7 +53,7 @@ export function onlineButton({ name, wanted }) {
 /** @param {Instance} instance a replica, or the instance of `member` @param {Member} [member] */
 export function switchoverButton({ name }, member) {
     const word = "Switch over", title = `${word} to ${member?.name ?? name}`;
-    return actionButton(word, title, "operate", () => openAction({ title, word, role: "operate",
+    return actionButton(word, title, "operate", () => openAction({ title, word, role: "operate", shows: lagWarning,
         verb: member ? "move" : "promote", fields: { instance: name, node: member?.node } }));
 }
 

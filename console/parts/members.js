@@ -4,18 +4,19 @@ import { h } from "../lib/dom.js";
 import { duration, size } from "../lib/words.js";
 import { totalLag } from "../model/replication.js";
 import { isSure } from "../model/state.js";
+import { TONES } from "../model/verdict.js";
 import { badge, card, quiet } from "./bits.js";
 
 /** @import { Instance, Lag, Member } from "../model/documents.js" */
 
 /** @type {Record<string, import("../model/verdict.js").Tone>} The other states are transitions. */
-const TONES = { running: "good", streaming: "good", disconnected: "warn", failed: "bad", down: "bad", stopped: "none",
-    drained: "none", unknown: "none" };
+const STATE_TONES = { running: "good", streaming: "good", disconnected: "warn", failed: "bad", down: "bad",
+    stopped: "none", drained: "none", unknown: "none" };
 
-/** Its role if it works normally, and otherwise its state. @param {Member} member */
-export function memberBadge({ role, state }) {
-    const tone = TONES[state] ?? "busy";
-    return badge(isSure() ? tone : "none", tone === "good" ? role : state);
+/** The role and health of a working member, or the state of any other. @param {Member} member */
+export function memberBadge({ role, state, health }) {
+    const tone = STATE_TONES[state] ?? "busy", works = tone === "good";
+    return badge(!isSure() ? "none" : works && health ? TONES[health.severity] : tone, works ? role : state);
 }
 
 /** @param {Lag?} [lag] @param {boolean?} [streaming] */

@@ -14,8 +14,10 @@ const view = { search: "", most: 20 };
 const points = new Question("marks", 60_000);
 
 /** @param {Backup} backup @param {number} keepMs @param {number} nowMs */
-function range({ oldest_ms: from, base_ms, shipped_ms, lag_ms, damaged, bases, way }, keepMs, nowMs) {
+function range({ oldest_ms, base_ms, shipped_ms, lag_ms, damaged, bases, way }, keepMs, nowMs) {
     const list = h("code", null, "holdfast backup --list");
+    // Times are shown in whole seconds, and a time before the oldest backup cannot be restored.
+    const from = Math.ceil((oldest_ms ?? 0) / 1000) * 1000;
     if (!from && way === "commands")
         return note("none", "The recoverable time range depends on your backup tool.");
     if (bases === 0)

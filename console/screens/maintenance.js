@@ -37,7 +37,10 @@ export function maintenanceNotices({ cluster, instances, patch }) {
 function modeButton(active, instance) {
     const word = active ? "End maintenance" : "Start maintenance", title = `${word} for ${instance ?? "the cluster"}`;
     return actionButton(word, title, "operate", () => openAction({ title, word, role: "operate",
-        verb: active ? "maintenance-off" : "maintenance-on", fields: { instance } }));
+        verb: active ? "maintenance-off" : "maintenance-on", fields: { instance },
+        shows: () => note("warn", active
+            ? "Holdfast starts stopped servers, and may restart a server that you started manually."
+            : "An instance in maintenance mode is not restarted and does not fail over, even if its node fails.") }));
 }
 
 /** @param {Status} status */

@@ -49,7 +49,7 @@ function verdict({ verdict, heal, votes, votes_needed }, fresh) {
             h("b", null, heal.goal === "pair" ? "To tolerate two failures: " : "What would help: "), one.text, ".")),
         h("p.last", null, `Quorum requires ${votes_needed} of ${count(votes, "vote")}.`, unknown.some(Boolean)
             && ` Unknown and assumed to fit: ${unknown.filter(Boolean).join(", ")}.`)),
-        h("dl.facts", null, tally("Node failures tolerated", verdict.node), tally("Pairs", verdict.pair),
+        h("dl.facts", null, tally("Single failures tolerated", verdict.node), tally("Pairs", verdict.pair),
             tally("Sites", verdict.site)));
 }
 

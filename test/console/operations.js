@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { confirm, downloaded, go, LAPTOP, PHONE, press, runsOn, sees } from "./browser.js";
-import { api, apply, ask, instance, NODES, run, status, until, YAML } from "./lab.js";
+import { api, apply, ask, asUser, instance, NODES, run, status, until, YAML } from "./lab.js";
 
 const LAYOUTS = { sizes: [PHONE, LAPTOP], schemes: ["light", "dark"] };
 const DAY_MS = 86_400_000;
@@ -30,7 +30,9 @@ async function outages(page, name) {
 
 export default {
     async secrets_are_masked_and_kept(browser) {
-        await apply(YAML.replace("jobs.state}", 'jobs.state, fake: "password=sesame1"}'));
+        const routingKey = "sesame1".padEnd(32, "0");
+        await apply(YAML.replace("jobs.state}", 'jobs.state, fake: "password=sesame1"}')
+            + `alerts: {webhook: "http://127.0.0.1:9/", format: pagerduty, routing_key: ${routingKey}}\n`);
         const { version } = await api({ verb: "export" });
         const page = await browser.login(), editor = page.locator("textarea");
         const expectMasked = async () => assert.doesNotMatch(await page.content(), /sesame1/);
@@ -50,14 +52,15 @@ export default {
         await expectMasked();
         assert.doesNotMatch(await downloaded(page, "Download"), /sesame1/);
         await edit("12GiB", "11GiB");
-        assert.match(await exported(), /sesame1[^]*11GiB/);
-        await edit("(hidden)", "password=sesame2");
+        assert.match(await exported(), /password=sesame1[^]*11GiB/);
+        assert((await exported()).includes(routingKey));
+        await edit(/(?<=fake: "?)\(hidden\)/, "password=sesame2");
         assert.match(await exported(), /sesame2/);
         await page.getByRole("link", { name: `Version ${version}`, exact: true }).click();
         await press(page, `Roll back to version ${version}`);
         await expectMasked();
         await confirm(page, "Roll back");
-        assert.match(await exported(), /sesame1/);
+        assert.match(await exported(), /password=sesame1/);
     },
 
     async a_month_of_data(browser) {
@@ -88,7 +91,7 @@ export default {
         await browser.examine(page, "load", LAYOUTS);
         await go(page, "Backups");
         assert.deepEqual((await card(page, "main").locator(".range b").allTextContents()).map(Date.parse),
-            [backup.oldest_ms, now - backup.lag_ms].map(ms => ms - ms % 1000));
+            [backup.oldest_ms + 999, now - backup.lag_ms].map(ms => ms - ms % 1000));
         await card(page, "msgbox").locator(".badge.bad").waitFor();
         assert.equal(await card(page, "msgbox").locator(".range").count(), 0);
         await browser.examine(page, "backups", LAYOUTS);
@@ -136,11 +139,15 @@ export default {
             for (const target of ["main", "the cluster"]) {
                 await go(page, "Maintenance");
                 await press(page, `Start maintenance for ${target}`);
+                await sees(page.getByRole("dialog"), "does not fail over");
                 await confirm(page, "Start maintenance");
                 assert.equal((await instance("jobs")).maintenance, target !== "main");
                 await go(page, "Overview");
                 await page.locator("[data-instance=main] th .badge.warn").waitFor();
                 await browser.examine(page, "overview-in-maintenance");
+                await press(page, "Move main");
+                await sees(page.getByRole("dialog"), "main is in maintenance mode");
+                await press(page, "Cancel");
                 await page.getByRole("link", { name: "Details" }).click();
                 await browser.examine(page, `maintenance-${target.replace(" ", "-")}`, LAYOUTS);
                 await press(page, `End maintenance for ${target}`);
@@ -170,7 +177,18 @@ export default {
         await browser.examine(page, "backups-live");
 
         await go(page, "Overview");
+        const onMember = (node, statement) => run(node, asUser("postgres", "psql", "-h", `/run/holdfast/orders@${node}`,
+            "-p", "5440", "-c", statement));
+        await onMember("db3", "SELECT pg_wal_replay_pause()");
+        await onMember("db1", "CREATE TABLE unapplied ()");
+        await page.locator("[data-member='orders@db3'] .badge.warn").getByText("replica").waitFor();
+        await page.locator("[data-member='orders@db2'] .badge.good").waitFor();
         await press(page, "Switch over to orders@db3");
+        const behind = page.getByRole("dialog").getByText("orders@db3 is behind");
+        await behind.waitFor();
+        await browser.examine(page, "switchover-with-lag");
+        await onMember("db3", "SELECT pg_wal_replay_resume()");
+        await behind.waitFor({ state: "detached" });
         await confirm(page, "Switch over");
         await runsOn(page, "orders", "db3");
         await ready();
@@ -182,6 +200,15 @@ export default {
         await ready();
         assert.deepEqual(await outages(page, "orders"), ["true", "false"]);
         await browser.examine(page, "availability-live");
+
+        await api({ verb: "maintenance-on", instance: "orders" });
+        try {
+            await go(page, "Overview");
+            await press(page, `Drain ${(await instance("orders")).members.find(one => one.role === "replica").node}`);
+            await sees(page.getByRole("dialog"), "orders is in maintenance mode");
+        } finally {
+            await api({ verb: "maintenance-off" });
+        }
     },
 
     async replica_lag_and_switchover(browser) {
@@ -203,6 +230,9 @@ export default {
         await sql("db2", "10.77.0.102", "SELECT pg_logical_emit_message(true, 'test', repeat('x', 3000000))");
         await sees(page.locator("[data-instance=main] + .replica[data-instance=standby]"), /lag.*MiB/);
         await browser.examine(page, "replica", LAYOUTS);
+        await press(page, "Switch over to standby");
+        await sees(page.getByRole("dialog"), "standby is behind");
+        await press(page, "Cancel");
         await go(page, "Load");
         await page.getByLabel("Instance").selectOption("main");
         await until("the lag is stored", async () => (await api({ verb: "demand", instance: "standby" },
