@@ -285,7 +285,8 @@ static json_t *refuse_by_sight(struct sight *sight)
         return refuse_move(sight);
     if (request->verb == HF_CONTROL_DRAIN)
         return refuse_tied(sight, "", request->node);
-    return request->verb == HF_CONTROL_REMOVE ? refuse_remove(sight) : NULL;
+    return request->verb == HF_CONTROL_REMOVE && sight->node != HF_NODE_NONE ? refuse_remove(sight)
+                                                                             : NULL;
 }
 
 static json_t *refuse_role(const struct hf_control_request *request, const json_t *status)
