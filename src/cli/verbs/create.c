@@ -1,6 +1,5 @@
 /* create.c - `holdfast create` and `holdfast adopt`: prepare an instance's data, then apply it. */
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,14 +18,13 @@
 #include "cli/validate/settings.h"
 #include "cli/validate/source.h"
 #include "cli/verbs.h"
-#include "cli/verbs/apply_members.h"
 #include "cli/verbs/create_check.h"
+#include "cli/verbs/status_poll.h"
 #include "config/config.h"
 #include "daemon/words/disks.h"
 #include "driver/engines/kind.h"
 
 #define LOCK_FILE HF_SERVER_RUN "/provision.lock"
-#define POLL_MS 200
 #define TASK_MS 60000U
 
 struct command {
@@ -262,26 +260,28 @@ static int apply(struct command *command)
     return code;
 }
 
+static int check_online(void *name, const json_t *status, struct hf_error *now)
+{
+    const json_t *instance = hf_status_server(status, name);
+    hf_error_set(now, "waiting for the instance to start");
+    if (hf_json_is(instance, "phase", "online") || (instance && !hf_json_bool(instance, "wanted")))
+        return HF_EXIT_OK;
+    return hf_json_is(instance, "phase", "failed") ? HF_EXIT_REFUSED : HF_NOT_YET;
+}
+
 static int wait_online(struct command *command)
 {
-    const char *name = command->job.target.instance;
+    struct hf_error now;
+    char *name = command->job.target.instance;
     uint64_t until_ms = hf_monotonic_ms() + (uint64_t)command->options.timeout_s * 1000;
-    for (;; (void)poll(NULL, 0, POLL_MS)) {
-        json_auto_t *status = hf_apply_status();
-        const json_t *instance = hf_json_named(json_object_get(status, "instances"), name);
-        bool failed = hf_json_is(instance, "phase", "failed");
-        if (hf_json_is(instance, "phase", "online") ||
-            (instance && !hf_json_bool(instance, "wanted")))
-            return HF_EXIT_OK;
-        if (failed || !hf_left_ms(until_ms)) {
-            (void)hf_provision_fail(&command->job,
-                                    "instance %s exists, but %s\n  Run `holdfast why %s`.", name,
-                                    failed ? "failed to start" : "is not online yet", name);
-            (void)refuse(command);
-            return failed ? HF_EXIT_REFUSED : HF_EXIT_TIMED_OUT;
-        }
-        hf_progress_say(&command->progress, "waiting for the instance to start");
-    }
+    int code = hf_status_poll(check_online, name, until_ms, &now);
+    if (code == HF_EXIT_OK)
+        return code;
+    (void)hf_provision_fail(&command->job, "instance %s exists, but %s\n  Run `holdfast why %s`.",
+                            name, code == HF_EXIT_REFUSED ? "failed to start" : "is not online yet",
+                            name);
+    (void)refuse(command);
+    return code;
 }
 
 static int finish(struct command *command, bool existed)
