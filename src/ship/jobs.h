@@ -144,6 +144,9 @@ int hf_verify_new_base(struct hf_ship *ship, const char *path, const json_t *bas
 /* Checks the instance's directory and stores the result. As the engine's user. */
 int hf_verify_pass(struct hf_verifier *v, enum hf_verify_mode mode);
 
+/* Adds v->damaged to that result as "reported", so that `backup --list` agrees with the status. */
+void hf_verify_save_report(struct hf_verifier *v);
+
 /* ---- external.c ---- */
 
 /* Reads back newly archived files with shipping.fetch, and records gaps as backlog notes. Needs a

@@ -259,7 +259,9 @@ json_t *hf_range_list(struct hf_ship *cluster, const char *name)
     const json_t *last = json_array_get(ranges, json_array_size(ranges) - 1);
     struct hf_verifier HF_VERIFIER_CLEANUP verifier;
     hf_verifier_init(&verifier, &archive.ship, HF_VERIFY_QUICK);
-    bool intact = !json_object_size(json_object_get(verifier.last, "damaged"));
+    const json_t *reported = json_object_get(verifier.last, "reported");
+    bool intact =
+        !json_object_size(reported ? reported : json_object_get(verifier.last, "damaged"));
     return json_pack("{s:s, s:O?, s:O?, s:O?, s:O?, s:I, s:s, s:o}", "name", name, "from_ms",
                      json_object_get(json_array_get(ranges, 0), "from_ms"), "to_ms",
                      json_object_get(last, "to_ms"), "verified_ms",

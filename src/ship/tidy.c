@@ -217,12 +217,31 @@ static int take_base(struct hf_ship *ship, const struct hf_shipper *shipper, con
     return r < 0 ? hf_ship_fail(ship, "%s: %s", folder.text, strerror(-r)) : 0;
 }
 
+/* Point-in-time recovery can need any log file that follows a base backup. */
+static void add_damaged_logs(struct hf_verifier *verifier, const json_t *bases)
+{
+    const char *file = NULL;
+    json_t *problem = NULL;
+    json_auto_t *spans = json_array();
+    for (size_t b = 0; b < json_array_size(bases); b++)
+        (void)json_array_append_new(
+            spans, json_pack("{s:s}", "first", hf_json_text(json_array_get(bases, b), "first")));
+    json_object_foreach(json_object_get(verifier->last, "damaged"), file, problem)
+    {
+        if (strncmp(file, "log/", 4) == 0 &&
+            hf_retention_keeps(hf_store_shipper(verifier->ship), spans, file + 4) &&
+            access(hf_ship_path("%s/%s", verifier->ship->home, file).text, F_OK) == 0)
+            (void)json_object_set(verifier->damaged, file, problem);
+    }
+}
+
 /* Checks each base backup, and the log that a restore point or the current position needs. */
 static void report_damage(struct hf_verifier *verifier, const json_t *bases, const json_t *cuts,
                           const json_t *now, json_t *ret)
 {
     const json_t *checked = NULL;
     json_object_clear(verifier->damaged);
+    add_damaged_logs(verifier, bases);
     for (size_t b = 0; b < json_array_size(bases); b++) {
         json_t *base = json_array_get(bases, b);
         (void)hf_verify_base(verifier, base);
@@ -246,6 +265,7 @@ static void report_damage(struct hf_verifier *verifier, const json_t *bases, con
         (void)json_array_remove(list, REPORTED_FILES);
     }
     (void)json_object_set_new(ret, "damaged", list);
+    hf_verify_save_report(verifier);
     hf_ship_set_number(ret, "verified_ms", hf_json_uint(verifier->last, "full_ms"));
 }
 

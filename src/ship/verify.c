@@ -330,9 +330,17 @@ int hf_verify_pass(struct hf_verifier *v, enum hf_verify_mode mode)
                                mode == HF_VERIFY_ALL ? (json_int_t)hf_wall_ms()
                                                      : (json_int_t)hf_json_int(v->last, "full_ms"),
                                "damaged", json_copy(v->damaged));
+    (void)json_object_set(result, "reported", json_object_get(v->last, "reported"));
     json_decref(v->last);
     v->last = result;
     v->mode = HF_VERIFY_QUICK;
     v->problem = NULL;
     return hf_ship_write(result, v->ship->home, RESULT, true, &v->ship->error);
+}
+
+void hf_verify_save_report(struct hf_verifier *v)
+{
+    if (!json_equal(v->damaged, json_object_get(v->last, "reported")) &&
+        json_object_set_new(v->last, "reported", json_copy(v->damaged)) == 0)
+        (void)hf_ship_write(v->last, v->ship->home, RESULT, true, NULL);
 }

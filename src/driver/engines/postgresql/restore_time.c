@@ -49,12 +49,12 @@ static bool find_last(const struct hf_ship *ship, const json_t *names, unsigned 
     return false;
 }
 
-/* Where a promotion left the point's timeline, or 0. A restore's timeline is another history. */
-static uint64_t promoted_at(const struct hf_ship *ship, const json_t *point, const char *history)
+uint64_t hf_postgresql_promoted_at(const struct hf_ship *ship, const char *history,
+                                   uint64_t timeline)
 {
     static char text[1 << 18];
     uint64_t position = 0;
-    if (hf_theirs_text(ship->user, stored_path(ship, point, history).text, text, sizeof(text)) < 0)
+    if (hf_theirs_text(ship->user, history, text, sizeof(text)) < 0)
         return 0;
     for (char *rest = text; rest;) {
         char *row = strsep(&rest, "\n");
@@ -63,7 +63,7 @@ static uint64_t promoted_at(const struct hf_ship *ship, const json_t *point, con
         if (!parent || *row != '/')
             continue;
         position = high << 32 | strtoull(row + 1, &row, 16);
-        if (parent != hf_json_uint(point, "line") || strcmp(row, PROMOTION) != 0)
+        if (parent != timeline || strcmp(row, PROMOTION) != 0)
             position = 0;
     }
     return position;
@@ -79,7 +79,10 @@ void hf_postgresql_extend(struct hf_ship *ship, const json_t *names, json_t *poi
         const char *name = json_string_value(json_array_get(names, n));
         char *suffix = NULL;
         unsigned line = (unsigned)strtoul(name, &suffix, 16);
-        uint64_t fork = strcmp(suffix, ".history") == 0 ? promoted_at(ship, point, name) : 0;
+        if (strcmp(suffix, ".history") != 0)
+            continue;
+        uint64_t fork = hf_postgresql_promoted_at(ship, stored_path(ship, point, name).text,
+                                                  hf_json_uint(point, "line"));
         if (fork < hf_json_uint(point, "position") || !find_last(ship, names, line, point))
             continue;
         hf_ship_set_number(json_object_get(point, "forks"),

@@ -7,6 +7,7 @@
 
 #include "base/theirs.h"
 #include "driver/engines/postgresql/shipper.h"
+#include "driver/engines/postgresql/wal.h"
 
 unsigned hf_postgresql_version_in(const struct hf_ship *ship, const char *data)
 {
@@ -39,8 +40,40 @@ bool hf_postgresql_read_segment(const char *user, const char *path, struct hf_se
     return complete;
 }
 
+/* The last switch point within a segment, according to the history files in a directory, or 0. */
+static uint64_t find_switch(const struct hf_ship *ship, const char *directory, const char *segment,
+                            uint64_t segment_bytes)
+{
+    json_auto_t *names = hf_ship_names(ship->user, directory);
+    uint32_t timeline = (uint32_t)strtoul(hf_ship_path("%.8s", segment).text, NULL, 16);
+    uint64_t last = 0;
+    for (size_t n = 0; n < json_array_size(names); n++) {
+        const char *name = json_string_value(json_array_get(names, n));
+        char containing[HF_WAL_NAME_MAX];
+        if (!strstr(name, ".history"))
+            continue;
+        uint64_t at =
+            hf_postgresql_promoted_at(ship, hf_ship_path("%s/%s", directory, name).text, timeline);
+        hf_wal_name(timeline, at, segment_bytes, containing);
+        if (at > last && strcmp(containing, segment) == 0)
+            last = at;
+    }
+    return last;
+}
+
 /* Only an invalid record counts. pg_waldump also fails for a segment of another major version, and
  * for one that holds no complete record. hf_ship_become has selected its English messages. */
+static bool has_invalid_record(struct hf_ship *ship, const char *path, uint64_t end)
+{
+    json_t *argv =
+        json_pack("[s, s]", hf_postgresql_tool(ship, ship->data, "pg_waldump").text, "--quiet");
+    if (end)
+        hf_ship_add(argv, "--end=%X/%X", (unsigned)(end >> 32), (unsigned)end);
+    hf_ship_add(argv, "%s", path);
+    return hf_ship_run(ship, NULL, argv) < 0 && strstr(ship->error.text, "error in WAL record");
+}
+
+/* The last segment of a timeline has valid records only up to the switch point. */
 bool hf_postgresql_log_is_corrupt(struct hf_ship *ship, const char *path)
 {
     struct hf_segment_header header;
@@ -48,9 +81,14 @@ bool hf_postgresql_log_is_corrupt(struct hf_ship *ship, const char *path)
         return false;
     if (!hf_postgresql_read_segment(ship->user, path, &header))
         return true;
-    struct hf_ship_path tool = hf_postgresql_tool(ship, ship->data, "pg_waldump");
-    return hf_ship_run(ship, NULL, json_pack("[s, s, s]", tool.text, "--quiet", path)) < 0 &&
-           strstr(ship->error.text, "error in WAL record");
+    if (!has_invalid_record(ship, path, 0))
+        return false;
+    uint64_t end = find_switch(ship, hf_ship_path("%s/pg_wal", ship->data).text, basename(path),
+                               header.segment_bytes);
+    if (!end)
+        end = find_switch(ship, hf_ship_path("%s/log", ship->home).text, basename(path),
+                          header.segment_bytes);
+    return !end || has_invalid_record(ship, path, end);
 }
 
 /* The layout ends with the OIDs of the tablespaces, each of which has its own tar file. */

@@ -23,6 +23,10 @@ uint32_t hf_postgresql_timeline_at(const json_t *cut, uint64_t end);
 
 /* ---- restore_time.c ---- */
 
+/* The switch point in a history file, if a promotion from `timeline` wrote the file; otherwise 0.
+ * A restore does not count, because the WAL after its switch point remains recoverable. */
+uint64_t hf_postgresql_promoted_at(const struct hf_ship *ship, const char *history,
+                                   uint64_t timeline);
 void hf_postgresql_extend(struct hf_ship *ship, const json_t *names, json_t *point);
 int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point);
 

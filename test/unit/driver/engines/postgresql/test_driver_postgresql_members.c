@@ -440,6 +440,33 @@ static void a_failed_rewind_becomes_a_full_copy(void **unused)
     SHELL("d=%s; test $(readlink $d/pg_wal) = $d.wal", data(A));
 }
 
+static bool is_corrupt(unsigned m, const char *segment)
+{
+    struct hf_ship ship;
+    json_auto_t *order =
+        json_pack("{s:s, s:s, s:s, s:s}", "user", members[m].engine.user, "data", data(m), "home",
+                  servers_folder(), "bindir", members[m].engine.bindir);
+    hf_ship_init(&ship, order);
+    return hf_postgresql_log_is_corrupt(&ship, segment);
+}
+
+static void a_segment_may_end_at_a_timeline_switch(void **unused)
+{
+    (void)unused;
+    char name[64];
+    start_members(2);
+    sql(A, "SELECT pg_switch_wal(); INSERT INTO t SELECT 1 FROM generate_series(1, 1000)");
+    server_query(&members[A], "SELECT pg_walfile_name(pg_current_wal_lsn())", name, sizeof(name));
+    struct hf_ship_path segment = hf_ship_path("%s/pg_wal/%s", data(A), name);
+    crash(A);
+    detach(B);
+    assert_true(is_corrupt(B, segment.text)); /* no history file explains the early end */
+    promote(B, 0);
+    assert_false(is_corrupt(B, segment.text));
+    SHELL("printf %%064d 1 | dd of=%s bs=1 seek=20000 conv=notrunc status=none", segment.text);
+    assert_true(is_corrupt(B, segment.text));
+}
+
 static void other_data_is_never_overwritten(void **unused)
 {
     (void)unused;
@@ -529,6 +556,7 @@ static int tests(void)
         TEST(a_timeline_that_was_never_reached_is_not_trusted),
         TEST(an_interrupted_rewind_becomes_a_full_copy),
         TEST(a_failed_rewind_becomes_a_full_copy),
+        TEST(a_segment_may_end_at_a_timeline_switch),
         TEST(other_data_is_never_overwritten),
         TEST(patroni_members_are_adopted),
         TEST(slots_advance_on_every_member),
