@@ -14,6 +14,7 @@
 #include "base/match.h"
 #include "base/theirs.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/server/hold.h"
 
 struct claims {
     const struct hf_driver_request *request;
@@ -38,6 +39,27 @@ int hf_postgresql_make_directory(const struct hf_driver_request *request, const 
     hf_error_set(error, "cannot create directory %s: %s; run `install -d -o %s -m 700 %s`", path,
                  strerror(errno), user, path);
     return -EACCES;
+}
+
+static int remove_if_empty(void *path)
+{
+    return rmdir(path) < 0 && (errno == ENOTEMPTY || errno == EEXIST);
+}
+
+struct hf_ship_path hf_postgresql_find_kept(const struct hf_driver_engine *engine, bool with_data)
+{
+    json_auto_t *oids =
+        hf_ship_names(engine->user, hf_ship_path("%s/pg_tblspc", engine->data).text);
+    json_auto_t *prefixes = json_pack("[s, s*]", "pg_wal/", with_data ? "" : NULL);
+    for (size_t n = 0; n < json_array_size(oids); n++)
+        hf_ship_add(prefixes, "pg_tblspc/%s/", json_string_value(json_array_get(oids, n)));
+    for (size_t n = 0; n < json_array_size(prefixes); n++) {
+        struct hf_ship_path path = hf_ship_path("%s/%s" HF_HOLD_KEPT, engine->data,
+                                                json_string_value(json_array_get(prefixes, n)));
+        if (hf_theirs_do(engine->user, remove_if_empty, path.text) > 0)
+            return path;
+    }
+    return (struct hf_ship_path){""};
 }
 
 static bool claim_tablespace(void *argument, const char *oid)
@@ -109,6 +131,15 @@ int hf_postgresql_clear_member(const struct hf_driver_request *request, json_t *
     if (r < 0) {
         hf_error_set(error, "user %s does not exist on this node", engine->user);
         return r;
+    }
+    /* pg_basebackup requires empty WAL and tablespace directories. */
+    struct hf_ship_path kept = hf_postgresql_find_kept(engine, false);
+    if (kept.text[0]) {
+        hf_error_set(error,
+                     "cannot build the replica: %s has data from before a restore or upgrade; move "
+                     "or delete it",
+                     kept.text);
+        return -ENOTEMPTY;
     }
     (void)hf_postgresql_each_entry(engine->user, hf_ship_path("%s/pg_tblspc", engine->data).text,
                                    claim_tablespace, &claims);

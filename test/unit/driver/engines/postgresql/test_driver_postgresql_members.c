@@ -17,6 +17,7 @@
 #include "driver/disk/stamp.h"
 #include "driver/engines/kind.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/server/hold.h"
 #include "test_driver_postgresql_server.h"
 
 #define WAIT_MS 60000U
@@ -440,6 +441,25 @@ static void a_failed_rewind_becomes_a_full_copy(void **unused)
     SHELL("d=%s; test $(readlink $d/pg_wal) = $d.wal", data(A));
 }
 
+#define KEPT HF_HOLD_KEPT "/pgsql_tmp.before-restore"
+
+static void a_rejoin_preserves_the_data_from_before_a_restore(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    diverge();
+    SHELL("d=%s; mv $d/pg_wal $d.wal; ln -s $d.wal $d/pg_wal", data(A));
+    SHELL("cd %s; runuser -u postgres -- mkdir -p " KEPT " pg_wal/" KEPT, data(A));
+    assert_false(try_start(A, HF_DATA_REWIND));
+    assert_non_null(strstr(last.text, "pg_wal/" HF_HOLD_KEPT));
+    assert_false(try_start(A, HF_DATA_DISCARD));
+    assert_false(was_copied(A));
+    SHELL("rmdir %s/pg_wal/" KEPT, data(A));
+    start(A, HF_DATA_REWIND);
+    expect_sum(A, 3);
+    assert_true(was_copied(A) && server_has(&members[A], KEPT));
+}
+
 static bool is_corrupt(unsigned m, const char *segment)
 {
     struct hf_ship ship;
@@ -556,6 +576,7 @@ static int tests(void)
         TEST(a_timeline_that_was_never_reached_is_not_trusted),
         TEST(an_interrupted_rewind_becomes_a_full_copy),
         TEST(a_failed_rewind_becomes_a_full_copy),
+        TEST(a_rejoin_preserves_the_data_from_before_a_restore),
         TEST(a_segment_may_end_at_a_timeline_switch),
         TEST(other_data_is_never_overwritten),
         TEST(patroni_members_are_adopted),
