@@ -82,6 +82,7 @@ class LifeCycle:
                    all(one["copy"]["safe"] and one["copy"]["streams"] for one in self.replicas()),
                    SERVED_S, "all members are online and synchronized")
         self.shipped.wait_based()
+        expect(not self.shipped.warnings("backup-other-database"), "all backups are of the same database")
 
     def adopt(self, yaml: str, *options: str) -> None:
         """A PostgreSQL database has its table `kept` in a tablespace."""

@@ -153,6 +153,15 @@ void hf_verify_save_report(struct hf_verifier *v);
  * connection to the server. Lowers *next_ms if work remains. */
 int hf_verify_external(struct hf_ship *ship, uint64_t *next_ms);
 
+/* ---- lineage.c, as the engine's user ---- */
+
+/* Sets "lineage" in the base backups that lack it. */
+void hf_lineage_assign(const struct hf_shipper *shipper, json_t *bases);
+
+/* Returns the last backup of each database other than that of the newest backup, newest first. If
+ * such a backup is "damaged", the list also has the one before it. */
+json_t *hf_lineage_others(const struct hf_shipper *shipper, json_t *bases);
+
 /* ---- clock.c ---- */
 
 /* Advances the instance's retention clock. Returns its time, which is never after the system's. */
@@ -175,7 +184,8 @@ json_t *hf_base_for(const json_t *bases, const json_t *cut);
 
 /* Sets "kept" in the base backups that are needed to reach any time since since_ms, or one of the
  * cuts. Returns the spans of log that are: objects with "first", and "last" unless it is open.
- * A base backup with "damaged" never replaces an older one. */
+ * A base backup with "damaged" never replaces an older one. A base backup with "pinned" is always
+ * kept, with its log up to the file of that name. */
 json_t *hf_retention(json_t *bases, const json_t *cuts, uint64_t since_ms);
 
 /* Whether a log file is in one of the spans, or must stay for another reason. */

@@ -4,6 +4,7 @@ ship_lib_sources = files(
   'configuration.c',
   'drill.c',
   'external.c',
+  'lineage.c',
   'look.c',
   'part.c',
   'range.c',

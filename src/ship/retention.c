@@ -58,6 +58,11 @@ json_t *hf_retention(json_t *bases, const json_t *cuts, uint64_t since_ms)
             covered = !json_object_get(base, "damaged");
         }
     }
+    for (size_t b = 0; b < json_array_size(bases); b++) {
+        json_t *base = json_array_get(bases, b);
+        if (json_object_get(base, "pinned"))
+            keep(spans, base, hf_json_text(base, "pinned"));
+    }
     return spans;
 }
 

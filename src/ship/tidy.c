@@ -119,6 +119,23 @@ static int remove_logs(struct hf_ship *ship, const json_t *bases, const json_t *
     return 0;
 }
 
+/* The backups of this database do not replace those of another database. */
+static int pin_others(struct hf_ship *ship, json_t *bases)
+{
+    const struct hf_shipper *shipper = hf_store_shipper(ship);
+    struct hf_ship_path log = hf_ship_path("%s/log", ship->home);
+    json_auto_t *others = hf_lineage_others(shipper, bases);
+    for (size_t n = 0; n < json_array_size(others); n++) {
+        json_auto_t *end = json_deep_copy(json_array_get(others, n));
+        json_auto_t *names = hf_ship_names(NULL, log.text);
+        if (!names)
+            return hf_store_fail(ship, log.text);
+        shipper->extend(ship, names, end);
+        hf_ship_set_text(json_array_get(others, n), "pinned", hf_json_text(end, "file"));
+    }
+    return 0;
+}
+
 static int remove_expired(struct hf_verifier *verifier, const json_t *cuts, uint64_t since_ms)
 {
     struct hf_ship *ship = verifier->ship;
@@ -131,6 +148,8 @@ static int remove_expired(struct hf_verifier *verifier, const json_t *cuts, uint
         if (hf_verify_base(verifier, base) && hf_verify_log(verifier, base, base) == HF_LOG_DAMAGED)
             hf_ship_set_text(base, "damaged", verifier->file.text);
     }
+    if (pin_others(ship, bases) < 0)
+        return -EIO;
     hf_retention_correct_dates(bases, hf_wall_ms());
     json_auto_t *spans = hf_retention(bases, cuts, since_ms);
     remove_drafts(hf_ship_path("%s/base", ship->home).text, 0);
@@ -180,6 +199,10 @@ static int fill_base(struct hf_ship *ship, const struct hf_shipper *shipper, con
         return -EIO;
     const json_t *newest = json_array_get(bases, json_array_size(bases) - 1);
     hf_ship_set_number(base, "number", hf_json_uint(newest, "number") + 1);
+    hf_ship_set_text(base, "path", draft);
+    (void)json_array_append(bases, base);
+    hf_lineage_assign(shipper, bases);
+    (void)json_object_del(base, "path");
     return hf_ship_write(base, draft, HF_SHIP_BASE, false, &ship->error);
 }
 
@@ -284,6 +307,8 @@ static uint64_t tell_bases(struct hf_verifier *verifier, const json_t *cuts, con
     hf_ship_set_number(ret, "oldest_ms", hf_json_uint(json_array_get(bases, 0), "time_ms"));
     hf_ship_set_number(ret, "used_bytes", hf_ship_size(ship->home));
     report_damage(verifier, bases, cuts, now, ret);
+    json_auto_t *others = hf_lineage_others(hf_store_shipper(ship), bases);
+    hf_ship_set_text(ret, "other_database", hf_json_text(json_array_get(others, 0), "path"));
     if (json_object_get(newest, "damaged") || made_ms > now_ms + HF_SHIP_SKEW_MS ||
         hf_backlog_blocks(ship, newest, now) ||
         hf_verify_log(verifier, newest, now) == HF_LOG_DAMAGED)

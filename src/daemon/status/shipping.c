@@ -114,6 +114,14 @@ static void warn_instance(const struct hf_status_input *input, json_t *list, uin
               "instance", name,
               "Check the backup storage. `holdfast marks` shows the affected restore points. "
               "Holdfast takes a new base backup if the newest one is affected.");
+    if (hf_json_text(tidy, "other_database")[0])
+        about(hf_warning(list, HF_WARNING_BACKUP_OTHER_DATABASE,
+                         "%s: %s is a backup of a different database; `restore --to latest` "
+                         "restores the current database",
+                         name, hf_json_text(tidy, "other_database")),
+              "instance", name,
+              "To recover the other database, restore to a time from `holdfast backup --list`. Its "
+              "last backup does not expire; delete that directory when you do not need it.");
     if (hf_json_int(look, "lag_ms") >= BEHIND_MS || (waiting > 0 && waiting >= left / 2))
         about(
             hf_warning(list, HF_WARNING_SHIPPING_BEHIND,

@@ -71,6 +71,12 @@ struct hf_shipper {
     void (*stored_names)(const struct hf_ship *ship, const json_t *point, json_t *names);
     bool (*is_orphan)(const struct hf_ship *ship, const json_t *bases, const char *name);
 
+    /* `identify` returns the identifier of the data in a stored base backup, or "" if it is
+     * unknown. `continues` returns whether a backup with a new identifier is of the same database
+     * as the preceding backup, for example after a major upgrade. */
+    struct hf_ship_path (*identify)(const json_t *base);
+    bool (*continues)(const json_t *base, const json_t *preceding);
+
     /* The engine's own checks, as its user; either may be NULL. The second returns the name of a
      * corrupt file in the base backup, or "". */
     bool (*log_is_corrupt)(struct hf_ship *ship, const char *path);

@@ -106,6 +106,32 @@ static void wrong_dates_do_not_mislead_retention(void **state)
     expect_kept("[{'time_ms': 9000}, {'time_ms': 40}, {'time_ms': 60}]", "[]", "nyy");
 }
 
+static void expect_others(const char *bases_text, const char *expected)
+{
+    json_auto_t *bases = json_of(bases_text);
+    json_auto_t *others = hf_lineage_others(&hf_postgresql_shipper, bases);
+    assert_int_equal(json_array_size(others), strlen(expected));
+    for (size_t n = 0; expected[n]; n++)
+        assert_ptr_equal(json_array_get(others, n),
+                         json_array_get(bases, (size_t)(expected[n] - '0')));
+}
+
+#define BASE(system, major, position)                                                              \
+    "{'layout': '/" #system "', 'major': " #major ", 'position': " #position "}"
+
+static void backups_of_other_databases_are_found(void **state)
+{
+    (void)state;
+    expect_others("[" BASE(1, 15, 5) "," BASE(1, 15, 6) "," BASE(2, 15, 9) "]", "1");
+    expect_others("[" BASE(1, 15, 5) "," BASE(2, 17, 1) "," BASE(3, 15, 9) "]", "10");
+    expect_others("[" BASE(1, 15, 5) ", {'layout': '/1', 'damaged': 'f'}," BASE(2, 15, 0) "]",
+                  "10");
+    /* An upgrade and its rollback, also after the backups of the old version have expired. */
+    expect_others("[" BASE(1, 15, 5) "," BASE(2, 17, 9) "," BASE(1, 15, 6) "]", "");
+    expect_others("[{'lineage': ['1', '2'], 'major': 17}," BASE(1, 15, 6) "]", "");
+    expect_kept("[{'time_ms': 1}, {'time_ms': 2, 'pinned': 'f'}, {'time_ms': 3}]", "[]", "nyy");
+}
+
 static void the_retention_clock_does_not_jump(void **state)
 {
     json_auto_t *clock = json_of("{'time_ms': 1000}");
@@ -255,6 +281,7 @@ int main(void)
         cmocka_unit_test(a_file_is_never_replaced),
         cmocka_unit_test(retention_spares_what_a_mark_needs),
         cmocka_unit_test(a_damaged_backup_replaces_none),
+        cmocka_unit_test(backups_of_other_databases_are_found),
         cmocka_unit_test(wrong_dates_do_not_mislead_retention),
         cmocka_unit_test(the_retention_clock_does_not_jump),
         cmocka_unit_test(a_full_pass_finds_silent_corruption),

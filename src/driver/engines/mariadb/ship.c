@@ -382,9 +382,29 @@ static int cut(struct hf_ship *ship)
 static int describe(struct hf_ship *ship, json_t *ret)
 {
     json_auto_t *rows = json_array();
-    int r = hf_mariadb_ship_ask(ship, "SELECT @@lower_case_table_names", rows);
+    int r = hf_mariadb_ship_ask(
+        ship, "SELECT @@lower_case_table_names, @@gtid_slave_pos <> '' AND @@report_host <> ''",
+        rows);
+    (void)json_object_set_new(ret, "was_replica", json_boolean(hf_ship_cell(rows, 0, 1)[0] == '1'));
     hf_ship_set_text(ret, "lower_case", hf_ship_cell(rows, 0, 0));
     return r < 0 ? r : hf_mariadb_record_settings(ship, ret);
+}
+
+/* MariaDB has no system identifier, but each table definition contains a UUID. mariadb-install-db
+ * creates this table, and mariadb-upgrade does not alter it. */
+static struct hf_ship_path identify(const json_t *backup)
+{
+    json_auto_t *checksum = hf_ship_checksum(
+        hf_ship_path("%s/mysql/transaction_registry.frm", hf_json_text(backup, "path")).text);
+    return hf_ship_path("%.16s", hf_json_text(checksum, "sha256"));
+}
+
+/* A replica that was built from a dump has its own system tables. Backups from Holdfast 0.1 do not
+ * record whether the server was a replica. */
+static bool continues(const json_t *backup, const json_t *preceding)
+{
+    (void)preceding;
+    return !json_is_false(json_object_get(backup, "was_replica"));
 }
 
 static int seal(struct hf_ship *ship, json_t *ret)
@@ -429,6 +449,8 @@ const struct hf_shipper hf_mariadb_shipper = {
     .push = push,
     .point = point,
     .base = base,
+    .identify = identify,
+    .continues = continues,
     .log_is_corrupt = hf_mariadb_log_is_corrupt,
     .base_is_corrupt = hf_mariadb_base_is_corrupt,
     .verify_external = hf_mariadb_verify_external,

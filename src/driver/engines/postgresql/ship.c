@@ -295,6 +295,7 @@ static int note_settings(struct hf_ship *ship, json_t *ret)
 static int describe(struct hf_ship *ship, json_t *ret)
 {
     (void)json_object_set_new(ret, "forks", forks(ship));
+    hf_ship_set_number(ret, "major", (unsigned)PQserverVersion(ship->connection) / 10000);
     return note_settings(ship, ret);
 }
 
@@ -367,6 +368,8 @@ const struct hf_shipper hf_postgresql_shipper = {
     .spool = HF_POSTGRESQL_SPOOL,
     .stored_names = hf_postgresql_stored_names,
     .is_orphan = hf_postgresql_is_orphan,
+    .identify = hf_postgresql_identify,
+    .continues = hf_postgresql_continues,
     .log_is_corrupt = hf_postgresql_log_is_corrupt,
     .base_is_corrupt = hf_postgresql_base_is_corrupt,
     .verify_external = hf_postgresql_verify_external,

@@ -67,6 +67,20 @@ static uint64_t system_of_point(const json_t *point)
     return slash ? strtoull(slash + 1, NULL, 10) : 0;
 }
 
+struct hf_ship_path hf_postgresql_identify(const json_t *base)
+{
+    uint64_t system = system_of_point(base);
+    return system ? hf_ship_path("%" PRIu64, system) : (struct hf_ship_path){""};
+}
+
+/* pg_upgrade continues at the old WAL position. Backups from Holdfast 0.1 record no version. */
+bool hf_postgresql_continues(const json_t *base, const json_t *preceding)
+{
+    uint64_t major = hf_json_uint(preceding, "major");
+    return (!major || hf_json_uint(base, "major") > major) &&
+           hf_json_uint(base, "position") > hf_json_uint(preceding, "position");
+}
+
 /* initdb and pg_upgrade start again at timeline 1, with a new system identifier. If an earlier
  * system has taken the name of a file, the new file is stored as NAME.IDENTIFIER. */
 int hf_postgresql_put(struct hf_ship *ship, const char *path)

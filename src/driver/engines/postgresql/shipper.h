@@ -46,6 +46,8 @@ int hf_postgresql_upgrade(struct hf_ship *ship, const json_t *request, bool chec
 int hf_postgresql_put(struct hf_ship *ship, const char *path);
 void hf_postgresql_stored_names(const struct hf_ship *ship, const json_t *point, json_t *names);
 bool hf_postgresql_is_orphan(const struct hf_ship *ship, const json_t *bases, const char *name);
+struct hf_ship_path hf_postgresql_identify(const json_t *base);
+bool hf_postgresql_continues(const json_t *base, const json_t *preceding);
 
 #define HF_POSTGRESQL_SPOOL "pg_wal/holdfast-backlog"
 int hf_postgresql_fill_spool(struct hf_ship *ship);
