@@ -36,10 +36,10 @@
  *     nodes: Node[], instances: Instance[], last: Last?, warnings: Warning[], health?: Health,
  *     shipping?: Shipping, patch?: Patch?}} Status
  *
- * @typedef {{name: string, way: string, lag_ms: number?, oldest_ms: number?, shipped_ms: number?,
+ * @typedef {{name: string, way: string, lag_ms: number?, shipped_ms: number?,
  *     verified_ms?: number?, damaged?: {file: string, problem: string}[]?, fault: string?,
  *     base_fault: string?, base_ms: number?, bases: number?, waiting_bytes: number?, used_bytes: number?,
- *     free_bytes: number?}} Backup
+ *     free_bytes: number?, ranges?: {from_ms: number, to_ms: number}[]?}} Backup
  * @typedef {{instances: Backup[], keep_ms: number?, mark: {time_ms: number}?,
  *     drill: {time_ms: number?, took_ms: number?, fault: string?}?}} Shipping
  * @typedef {{state: string, paused: boolean, text: string, hint: string?, node: string?, detail: string?}} Patch

@@ -13,27 +13,39 @@ const view = { search: "", most: 20 };
 /** @type {Question<{marks: {name: string, time_ms: number, instances: {name: string, restorable?: boolean}[]}[]}>} */
 const points = new Question("marks", 60_000);
 
-/** @param {Backup} backup @param {number} keepMs @param {number} nowMs */
-function range({ oldest_ms, base_ms, shipped_ms, lag_ms, damaged, bases, way }, keepMs, nowMs) {
-    const list = h("code", null, "holdfast backup --list");
-    // Times are shown in whole seconds, and a time before the oldest backup cannot be restored.
-    const from = Math.ceil((oldest_ms ?? 0) / 1000) * 1000;
-    if (!from && way === "commands")
-        return note("none", "The recoverable time range depends on your backup tool.");
-    if (bases === 0)
-        return note("warn", "There is no base backup yet.");
-    if (!from || damaged?.length)
-        return note("none", "The recoverable time range is unknown. To check the backup directory, run ", list, ".");
+/**
+ * The daemon updates its ranges every few minutes, so the current range is extended to the last archived file.
+ * @param {Backup} backup @param {number} nowMs
+ */
+function recoverable({ ranges, base_ms, shipped_ms, lag_ms }, nowMs) {
     // While archiving lags, the file that was archived last is older than the time of its transfer.
-    const to = Math.max(from, base_ms ?? 0, Math.min(shipped_ms ?? 0, nowMs - (lag_ms ?? 0)));
-    const start = Math.min(from, nowMs - keepMs), whole = Math.max(nowMs, to) - start;
+    const archived = Math.min(shipped_ms ?? 0, nowMs - (lag_ms ?? 0));
+    return (ranges ?? []).map(({ from_ms, to_ms }, n, all) => {
+        const current = n === all.length - 1 && base_ms && from_ms <= base_ms && base_ms <= to_ms;
+        // Times are shown in whole seconds, and a time before the range cannot be restored.
+        const from = Math.ceil(from_ms / 1000) * 1000;
+        return { from, to: Math.max(from, to_ms, current ? archived : 0) };
+    });
+}
+
+/** @param {Backup} backup @param {number} keepMs @param {number} nowMs */
+function range(backup, keepMs, nowMs) {
+    const list = h("code", null, "holdfast backup --list"), ranges = recoverable(backup, nowMs);
+    if (backup.way === "commands")
+        return note("none", "The recoverable time range depends on your backup tool.");
+    if (backup.bases === 0)
+        return note("warn", "There is no base backup yet.");
+    if (!ranges.length || backup.damaged?.length)
+        return note("none", "The recoverable time range is unknown. To check the backup directory, run ", list, ".");
+    const start = Math.min(nowMs - keepMs, ...ranges.map(one => one.from));
+    const whole = Math.max(nowMs, ...ranges.map(one => one.to)) - start;
     return h("div.range", null,
-        h("p", null, "Recoverable from ", h("b", null, moment(from)), " to ", h("b", null, moment(to)),
-            ` ${Intl.DateTimeFormat().resolvedOptions().timeZone} (${ago(to, nowMs)})`),
-        h("div.lane", null, h("span.bar", { vars: { from: `${100 * (from - start) / whole}%`,
-            share: `${100 * (to - from) / whole}%` } })),
+        ranges.map(({ from, to }) => h("p", null, "Recoverable from ", h("b", null, moment(from)), " to ",
+            h("b", null, moment(to)), ` ${Intl.DateTimeFormat().resolvedOptions().timeZone} (${ago(to, nowMs)})`)),
+        h("div.lane", null, ranges.map(({ from, to }) => h("span.bar",
+            { vars: { from: `${100 * (from - start) / whole}%`, share: `${100 * (to - from) / whole}%` } }))),
         h("div.head.quiet", null, h("span", null, ago(start, nowMs)), h("span", null, "now")),
-        h("p.quiet", null, "A restore or a major upgrade can leave gaps. ", list, " shows the exact ranges."));
+        h("p.quiet", null, list, " shows all ranges with their exact times."));
 }
 
 /** @param {Backup} backup @param {Shipping} shipping @param {number} nowMs */

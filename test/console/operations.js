@@ -76,10 +76,11 @@ export default {
         await answerWith(page, "demand", () => ({ instances: [{ rows: Array.from({ length: 120 }, (_, n) =>
             ({ start_ms: now - (119 - n) * 60_000, cpu_milli: n < 50 || n > 60 ? { p95: n % 40 * 50 } : null })) }] }));
         await answerWith(page, "marks", () => ({ marks: [] }));
-        const backup = { way: "folder", oldest_ms: now - 5 * DAY_MS, shipped_ms: now, lag_ms: 600_000,
+        const ranges = [5, 2].map(days => ({ from_ms: now - days * DAY_MS, to_ms: now - (days - 1) * DAY_MS }));
+        const backup = { way: "folder", ranges, base_ms: now - 2 * DAY_MS, shipped_ms: now, lag_ms: 600_000,
             verified_ms: now, bases: 5 };
         await answerWith(page, "status", () => ({ ...real, shipping: { keep_ms: 7 * DAY_MS, instances: [
-            { ...backup, name: "main" }, { ...backup, name: "msgbox",
+            { ...backup, name: "main" }, { ...backup, name: "restored", base_ms: now }, { ...backup, name: "msgbox",
                 damaged: [{ file: "base.tar", problem: "is missing" }] }] } }));
         await page.reload();
         assert.deepEqual(await outages(page, "main"), ["false", "true"]);
@@ -90,8 +91,11 @@ export default {
         assert.equal((await card(page, "CPU").locator(".trace").first().getAttribute("d")).match(/M/g).length, 2);
         await browser.examine(page, "load", LAYOUTS);
         await go(page, "Backups");
-        assert.deepEqual((await card(page, "main").locator(".range b").allTextContents()).map(Date.parse),
-            [backup.oldest_ms + 999, now - backup.lag_ms].map(ms => ms - ms % 1000));
+        for (const [name, end] of [["main", now - backup.lag_ms], ["restored", ranges[1].to_ms]]) {
+            assert.deepEqual((await card(page, name).locator(".range b").allTextContents()).map(Date.parse),
+                [ranges[0].from_ms + 999, ranges[0].to_ms, ranges[1].from_ms + 999, end].map(ms => ms - ms % 1000));
+            assert.equal(await card(page, name).locator(".range .bar").count(), 2);
+        }
         await card(page, "msgbox").locator(".badge.bad").waitFor();
         assert.equal(await card(page, "msgbox").locator(".range").count(), 0);
         await browser.examine(page, "backups", LAYOUTS);
