@@ -19,7 +19,7 @@ int hf_job_part(struct hf_ship *ship, json_t *ret);
 int hf_job_backlog(struct hf_ship *ship, json_t *ret); /* also of a replica */
 int hf_job_flush(struct hf_ship *ship, json_t *ret);   /* archives the current log file */
 
-/* The steps of an in-place restore or an upgrade (replace.c). The order also has "cluster" and
+/* The steps of an in-place restore or an upgrade (replace_job.c). The order also has "cluster" and
  * "request", whose "action" is "restore", "upgrade" or "rollback". */
 int hf_job_installed(struct hf_ship *ship, json_t *ret);
 int hf_job_check(struct hf_ship *ship, json_t *ret);

@@ -110,10 +110,9 @@ struct hf_shipper {
     void (*extend)(struct hf_ship *ship, const json_t *archived_names, json_t *point);
     int (*locate)(struct hf_ship *ship, uint64_t time_ms, json_t *point);
 
-    /* Replacing ship->data by into/data, as the engine's user. `check_replace` refuses a database
-     * that has files elsewhere; cut may be NULL. `archive_rest` archives the log of the stopped
-     * server. `keep_settings` copies the current configuration files to the restored data. */
-    int (*check_replace)(struct hf_ship *ship, const json_t *cut);
+    /* Replacing ship->data by into/data, as the engine's user. `archive_rest` archives the log of
+     * the stopped server. `keep_settings` copies the current configuration files to the restored
+     * data. */
     void (*archive_rest)(struct hf_ship *ship);
     int (*keep_settings)(struct hf_ship *ship);
 
