@@ -57,7 +57,7 @@ def _rebuild(world, kind):
     world.cluster.apply(yaml.replace("    ship: folder\n", ""))
     life.holdfast("wait", "orders@db2", "--for", "synchronized")
     life.holdfast("offline", "orders", "--yes")
-    world.cluster.apply(yaml.replace(f"folder: {FOLDER}", f"folder: {FOLDER}, keep: 5s"), "db1", "--yes")
+    world.cluster.apply(yaml.replace(f"folder: {FOLDER}", f"folder: {FOLDER}, keep: 10s"), "db1", "--yes")
     life.holdfast("online", "orders", "--yes")
     text, = wait_until(lambda: shipped.warnings("backup-other-database"), SERVED_S, "status warns")
     expect(last.name in text, f"the warning names the last backup of the earlier database: {text}")
