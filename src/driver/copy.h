@@ -103,6 +103,7 @@ struct hf_driver_copies {
     uint64_t unapplied;    /* replica: bytes received and not yet applied */
     uint64_t apply_lag_ms; /* replica: how long received log waits until it is applied */
     bool readers_block;    /* replica: replay waits for readers, which a switchover ends */
+    bool replay_paused;    /* replica: an administrator has paused replay */
     uint64_t rules_sum, settings_sum; /* checksums of access rules and settings; 0 = not known */
     /* Primary: lists such as "database app (synchronous_commit=local)"; "" = none. */
     char unprotected[HF_COPY_LIST_MAX];    /* a promotion can lose their commits: a warning */

@@ -8,6 +8,7 @@
 #include "base/error.h"
 #include "base/finding_wire.h"
 #include "base/json.h"
+#include "daemon/status/copies.h"
 #include "daemon/status/warning.h"
 #include "daemon/words/group.h"
 #include "daemon/words/hint.h"
@@ -106,6 +107,24 @@ static json_t *refuse(const struct hf_status_input *input, uint16_t i, uint8_t n
                              name, spec->nodes[node].name, text);
 }
 
+/* The switchover would stop the primary, wait for the replica, and then be rolled back. */
+static json_t *refuse_paused(const struct hf_status_input *input, uint16_t primary, uint8_t node)
+{
+    const struct hf_state *state = input->state;
+    uint16_t members[HF_MEMBERS_MAX];
+    uint8_t target = node == HF_NODE_NONE ? hf_status_next(input, primary) : node;
+    for (unsigned k = 1, count = hf_copy_members(state, primary, members); k < count; k++)
+        if (state->instances[members[k]].owner == target &&
+            hf_json_bool(hf_copies_now(input, members[k]), "replay_paused"))
+            return hf_control_errorf(
+                "copy-apply-lag",
+                "The primary was not stopped. Run SELECT pg_wal_replay_resume() on the replica, "
+                "name another node, or use --force.",
+                "cannot switch over: WAL replay is paused on %s",
+                state->spec.instances[members[k]].name);
+    return NULL;
+}
+
 json_t *hf_status_refuse_move(const struct hf_status_input *input, uint16_t instance, uint8_t node)
 {
     const struct hf_instance_state *now = &input->state->instances[instance];
@@ -115,6 +134,9 @@ json_t *hf_status_refuse_move(const struct hf_status_input *input, uint16_t inst
                                  "To keep a replica on another node, change owners.possible.",
                                  "cannot move %s: a member stays on its node",
                                  input->state->spec.instances[instance].name);
+    uint16_t server = hf_group_server(input->state, instance);
+    if (hf_status_current(input) && hf_is_member(input->state, server))
+        return refuse_paused(input, server, node);
     if (!hf_status_current(input) || now->phase != HF_ONLINE)
         return NULL;
     json_t *refusal = refuse(input, instance, now->owner);

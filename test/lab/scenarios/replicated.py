@@ -54,6 +54,23 @@ def test_replicated_power_cut(world):
         expect(orders.primary() == "db2", "the switchover reaches its target")
 
 
+def test_replicated_move_to_paused_replica(world):
+    orders = Replicated(world).begin()
+
+    def warned():
+        return any(one["code"] == "copy-amiss" for one in world.cluster.status("db1")["warnings"])
+    generation = orders.members()["db1"]["generation"]
+    orders.sql("SELECT pg_wal_replay_pause()", "db2")
+    wait_until(warned, DEADLINE_S, "status reports the pause")
+    done = world.cluster.attempt("db1", "move", "orders", "db2", "--json")
+    expect(done.rc == 1 and "copy-apply-lag" in done.out, f"the move is refused: {done}")
+    expect(orders.members()["db1"]["generation"] == generation, "the primary was not stopped")
+    orders.sql("SELECT pg_wal_replay_resume()", "db2")
+    wait_until(lambda: not warned(), DEADLINE_S, "the warning clears")
+    world.cluster.run("db1", "move", "orders", "db2")
+    expect(orders.primary() == "db2", "the move succeeds after replay has resumed")
+
+
 def test_replicated_primary_fails(world):
     orders, lab = Replicated(world).begin(), world.lab
     with orders.rows() as client, _no_full_copy(world):

@@ -78,6 +78,8 @@ static void put_readiness(json_t *json, const struct hf_driver_copies *sample)
         put(json, "apply_lag_ms", sample->apply_lag_ms);
         (void)json_object_set_new(json, "readers_block", json_boolean(sample->readers_block));
     }
+    if (sample->replay_paused)
+        (void)json_object_set_new(json, "replay_paused", json_true());
     if (sample->unprotected[0])
         (void)json_object_set_new(json, "unprotected", hf_control_text(sample->unprotected));
     if (sample->sync_error[0])

@@ -266,7 +266,9 @@ static void tend(struct follow *f)
 {
     const struct hf_driver_request *request = f->request;
     const char *amiss = f->of_source[0] ? f->of_source : f->raised;
-    switch (hf_postgresql_limits_watch(request, &f->main)) {
+    enum hf_copy_replay replay = hf_postgresql_limits_watch(request, &f->main);
+    f->reply.copies.replay_paused = replay == HF_REPLAY_PAUSED;
+    switch (replay) {
     case HF_REPLAY_GOES_ON:
         if (is_stalled(f))
             amiss =
