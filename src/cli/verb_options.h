@@ -76,10 +76,12 @@
             "proceed even if this host has a Holdfast or Corosync configuration; it is replaced"   \
     }
 
-#define MOVING                                                                                     \
-    WAITING, FORCE(START_FAILS CWD_ON_DISK POOLER_FAILS "or if "), ADMITTED, ANYWAY, PREVIEW,      \
+#define MOVING(more)                                                                               \
+    WAITING, FORCE(START_FAILS CWD_ON_DISK POOLER_FAILS more "or if "), ADMITTED, ANYWAY, PREVIEW, \
         JSON_DATA
-#define MOVE_OPTIONS OPTIONS(IF_NEEDED("the instance is already online on NODE"), MOVING)
+#define MOVE_OPTIONS                                                                               \
+    OPTIONS(IF_NEEDED("the instance is already online on NODE"),                                   \
+            MOVING("WAL replay is paused on the target; "))
 #define RECOPY_OPTIONS                                                                             \
     OPTIONS({"--yes", "-y", NULL,                                                                  \
              "proceed without a prompt even if the data may contain commits that exist nowhere "   \
