@@ -184,6 +184,8 @@ class LifeCycle:
         expect(self.sql("SELECT n FROM invoices") == "1", "the dropped table is back")
         self.sql(f"DELETE FROM steps WHERE s > {discarded}")    # The client's numbers continued after a gap.
         expect(self.rows() == kept, "all earlier rows are restored")
+        for node in self.world.lab.nodes:       # A lab LUN has no space for a third copy, which an upgrade would add.
+            node.run(f"rm -rf /srv/{self.name}*/data.before-restore-*", check=True)
         self.wait_healthy()
 
     def version(self) -> int:
