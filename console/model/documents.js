@@ -22,7 +22,7 @@
  *     copy?: Copy?, awaited?: {text: string}?, recovery_target?: {text: string, hint?: string?}?,
  *     primary?: string?, members?: Member[], maintenance?: boolean, pending_restart?: string[]}} Instance
  * @typedef {{name: string, node: string, owner: string?, role: string, state: string, synchronized: boolean,
- *     lag: Lag?, progress: string?, reason: Reason?, demand?: {counts: Amounts?}}} Member
+ *     lag: Lag?, progress: string?, reason: Reason?, demand?: {counts: Amounts?}, health?: Health}} Member
  * @typedef {{code: string, text: string, hint?: string, node?: string, instance?: string, since_ms?: number,
  *     retry_ms?: number, detail?: string, log?: Log, rejected?: Rejected[], severity?: Severity,
  *     member?: string}} Warning
@@ -36,10 +36,10 @@
  *     nodes: Node[], instances: Instance[], last: Last?, warnings: Warning[], health?: Health,
  *     shipping?: Shipping, patch?: Patch?}} Status
  *
- * @typedef {{name: string, way: string, lag_ms: number?, oldest_ms: number?, shipped_ms: number?,
+ * @typedef {{name: string, way: string, lag_ms: number?, shipped_ms: number?,
  *     verified_ms?: number?, damaged?: {file: string, problem: string}[]?, fault: string?,
  *     base_fault: string?, base_ms: number?, bases: number?, waiting_bytes: number?, used_bytes: number?,
- *     free_bytes: number?}} Backup
+ *     free_bytes: number?, ranges?: {from_ms: number, to_ms: number}[]?}} Backup
  * @typedef {{instances: Backup[], keep_ms: number?, mark: {time_ms: number}?,
  *     drill: {time_ms: number?, took_ms: number?, fault: string?}?}} Shipping
  * @typedef {{state: string, paused: boolean, text: string, hint: string?, node: string?, detail: string?}} Patch

@@ -19,7 +19,7 @@ int hf_job_part(struct hf_ship *ship, json_t *ret);
 int hf_job_backlog(struct hf_ship *ship, json_t *ret); /* also of a replica */
 int hf_job_flush(struct hf_ship *ship, json_t *ret);   /* archives the current log file */
 
-/* The steps of an in-place restore or an upgrade (replace.c). The order also has "cluster" and
+/* The steps of an in-place restore or an upgrade (replace_job.c). The order also has "cluster" and
  * "request", whose "action" is "restore", "upgrade" or "rollback". */
 int hf_job_installed(struct hf_ship *ship, json_t *ret);
 int hf_job_check(struct hf_ship *ship, json_t *ret);
@@ -48,6 +48,10 @@ int hf_restore_into(struct hf_ship *cluster, const char *into, json_t *ret);
 /* The recoverable time ranges and last verification of an instance, or NULL with an error. */
 json_t *hf_range_list(struct hf_ship *cluster, const char *name);
 
+/* For the tidy job: sets "ranges" to the newest ranges, and saves how far the log has been read.
+ * Returns whether recovery from the newest base backup is blocked, so that a new one is needed. */
+bool hf_range_update(struct hf_ship *ship, json_t *ret);
+
 /* The restore point that an order asks for: computed for "target_ms", or else the stored "mark". */
 json_t *hf_range_target(struct hf_ship *cluster);
 
@@ -64,6 +68,9 @@ bool hf_store_has_bases(const struct hf_ship *ship);
 
 /* What tells a point's base backups from others'. */
 json_t *hf_store_history(const json_t *point);
+
+/* Fails with errno for a path in the instance's directory, and explains a wrong owner. */
+int hf_store_fail(struct hf_ship *ship, const char *path);
 
 /* Makes a folder that is not there, and syncs the one above. */
 int hf_store_make(struct hf_ship *ship, const char *path, mode_t mode);
@@ -137,11 +144,23 @@ int hf_verify_new_base(struct hf_ship *ship, const char *path, const json_t *bas
 /* Checks the instance's directory and stores the result. As the engine's user. */
 int hf_verify_pass(struct hf_verifier *v, enum hf_verify_mode mode);
 
+/* Adds v->damaged to that result as "reported", so that `backup --list` agrees with the status. */
+void hf_verify_save_report(struct hf_verifier *v);
+
 /* ---- external.c ---- */
 
 /* Reads back newly archived files with shipping.fetch, and records gaps as backlog notes. Needs a
  * connection to the server. Lowers *next_ms if work remains. */
 int hf_verify_external(struct hf_ship *ship, uint64_t *next_ms);
+
+/* ---- lineage.c, as the engine's user ---- */
+
+/* Sets "lineage" in the base backups that lack it. */
+void hf_lineage_assign(const struct hf_shipper *shipper, json_t *bases);
+
+/* Returns the last backup of each database other than that of the newest backup, newest first. If
+ * such a backup is "damaged", the list also has the one before it. */
+json_t *hf_lineage_others(const struct hf_shipper *shipper, json_t *bases);
 
 /* ---- clock.c ---- */
 
@@ -165,7 +184,8 @@ json_t *hf_base_for(const json_t *bases, const json_t *cut);
 
 /* Sets "kept" in the base backups that are needed to reach any time since since_ms, or one of the
  * cuts. Returns the spans of log that are: objects with "first", and "last" unless it is open.
- * A base backup with "damaged" never replaces an older one. */
+ * A base backup with "damaged" never replaces an older one. A base backup with "pinned" is always
+ * kept, with its log up to the file of that name. */
 json_t *hf_retention(json_t *bases, const json_t *cuts, uint64_t since_ms);
 
 /* Whether a log file is in one of the spans, or must stay for another reason. */

@@ -45,6 +45,15 @@ static int make_home(struct hf_ship *ship)
     return 0;
 }
 
+/* Runs as the engine's user. */
+static int make_writable(struct hf_ship *ship, const char *name)
+{
+    struct hf_ship_path path = hf_ship_path("%s/%s", ship->home, name);
+    if (access(path.text, W_OK) < 0 && errno == EACCES)
+        return hf_store_fail(ship, path.text);
+    return hf_store_make(ship, path.text, 0700);
+}
+
 /* Removes the restore points from before since_ms, except each instance's newest archived and
  * newest restorable one. Returns this instance's cuts in those that remain, the newest first, or
  * NULL. */
@@ -110,6 +119,23 @@ static int remove_logs(struct hf_ship *ship, const json_t *bases, const json_t *
     return 0;
 }
 
+/* The backups of this database do not replace those of another database. */
+static int pin_others(struct hf_ship *ship, json_t *bases)
+{
+    const struct hf_shipper *shipper = hf_store_shipper(ship);
+    struct hf_ship_path log = hf_ship_path("%s/log", ship->home);
+    json_auto_t *others = hf_lineage_others(shipper, bases);
+    for (size_t n = 0; n < json_array_size(others); n++) {
+        json_auto_t *end = json_deep_copy(json_array_get(others, n));
+        json_auto_t *names = hf_ship_names(NULL, log.text);
+        if (!names)
+            return hf_store_fail(ship, log.text);
+        shipper->extend(ship, names, end);
+        hf_ship_set_text(json_array_get(others, n), "pinned", hf_json_text(end, "file"));
+    }
+    return 0;
+}
+
 static int remove_expired(struct hf_verifier *verifier, const json_t *cuts, uint64_t since_ms)
 {
     struct hf_ship *ship = verifier->ship;
@@ -122,6 +148,8 @@ static int remove_expired(struct hf_verifier *verifier, const json_t *cuts, uint
         if (hf_verify_base(verifier, base) && hf_verify_log(verifier, base, base) == HF_LOG_DAMAGED)
             hf_ship_set_text(base, "damaged", verifier->file.text);
     }
+    if (pin_others(ship, bases) < 0)
+        return -EIO;
     hf_retention_correct_dates(bases, hf_wall_ms());
     json_auto_t *spans = hf_retention(bases, cuts, since_ms);
     remove_drafts(hf_ship_path("%s/base", ship->home).text, 0);
@@ -171,6 +199,10 @@ static int fill_base(struct hf_ship *ship, const struct hf_shipper *shipper, con
         return -EIO;
     const json_t *newest = json_array_get(bases, json_array_size(bases) - 1);
     hf_ship_set_number(base, "number", hf_json_uint(newest, "number") + 1);
+    hf_ship_set_text(base, "path", draft);
+    (void)json_array_append(bases, base);
+    hf_lineage_assign(shipper, bases);
+    (void)json_object_del(base, "path");
     return hf_ship_write(base, draft, HF_SHIP_BASE, false, &ship->error);
 }
 
@@ -201,7 +233,29 @@ static int take_base(struct hf_ship *ship, const struct hf_shipper *shipper, con
         return r;
     }
     r = hf_durable_file_sync(AT_FDCWD, folder.text);
+    /* The backup is unusable until its log is archived. The look job reports a failure. */
+    json_auto_t *cut = json_object();
+    if (shipper->push && shipper->seal(ship, cut) == 0)
+        (void)shipper->push(ship);
     return r < 0 ? hf_ship_fail(ship, "%s: %s", folder.text, strerror(-r)) : 0;
+}
+
+/* Point-in-time recovery can need any log file that follows a base backup. */
+static void add_damaged_logs(struct hf_verifier *verifier, const json_t *bases)
+{
+    const char *file = NULL;
+    json_t *problem = NULL;
+    json_auto_t *spans = json_array();
+    for (size_t b = 0; b < json_array_size(bases); b++)
+        (void)json_array_append_new(
+            spans, json_pack("{s:s}", "first", hf_json_text(json_array_get(bases, b), "first")));
+    json_object_foreach(json_object_get(verifier->last, "damaged"), file, problem)
+    {
+        if (strncmp(file, "log/", 4) == 0 &&
+            hf_retention_keeps(hf_store_shipper(verifier->ship), spans, file + 4) &&
+            access(hf_ship_path("%s/%s", verifier->ship->home, file).text, F_OK) == 0)
+            (void)json_object_set(verifier->damaged, file, problem);
+    }
 }
 
 /* Checks each base backup, and the log that a restore point or the current position needs. */
@@ -210,6 +264,7 @@ static void report_damage(struct hf_verifier *verifier, const json_t *bases, con
 {
     const json_t *checked = NULL;
     json_object_clear(verifier->damaged);
+    add_damaged_logs(verifier, bases);
     for (size_t b = 0; b < json_array_size(bases); b++) {
         json_t *base = json_array_get(bases, b);
         (void)hf_verify_base(verifier, base);
@@ -233,6 +288,7 @@ static void report_damage(struct hf_verifier *verifier, const json_t *bases, con
         (void)json_array_remove(list, REPORTED_FILES);
     }
     (void)json_object_set_new(ret, "damaged", list);
+    hf_verify_save_report(verifier);
     hf_ship_set_number(ret, "verified_ms", hf_json_uint(verifier->last, "full_ms"));
 }
 
@@ -251,6 +307,8 @@ static uint64_t tell_bases(struct hf_verifier *verifier, const json_t *cuts, con
     hf_ship_set_number(ret, "oldest_ms", hf_json_uint(json_array_get(bases, 0), "time_ms"));
     hf_ship_set_number(ret, "used_bytes", hf_ship_size(ship->home));
     report_damage(verifier, bases, cuts, now, ret);
+    json_auto_t *others = hf_lineage_others(hf_store_shipper(ship), bases);
+    hf_ship_set_text(ret, "other_database", hf_json_text(json_array_get(others, 0), "path"));
     if (json_object_get(newest, "damaged") || made_ms > now_ms + HF_SHIP_SKEW_MS ||
         hf_backlog_blocks(ship, newest, now) ||
         hf_verify_log(verifier, newest, now) == HF_LOG_DAMAGED)
@@ -297,14 +355,17 @@ static int maintain(struct hf_ship *ship, const json_t *cuts, uint64_t since_ms,
     if (r < 0)
         return r;
     (void)json_object_set_new(ret, "history", hf_store_history(now));
-    uint64_t bytes, due_ms = tell_bases(&verifier, cuts, now, ret, &bytes),
-                    began_ms = hf_monotonic_ms();
+    uint64_t bytes, due_ms = tell_bases(&verifier, cuts, now, ret, &bytes);
+    if (due_ms && hf_range_update(ship, ret))
+        due_ms = 0;
+    uint64_t began_ms = hf_monotonic_ms();
     if (due_ms == 0 || hf_json_bool(json_object_get(ship->order, "request"), "now")) {
         hf_job_say(ret);
         if ((r = take_base(ship, shipper, now, bytes)) < 0 || (r = shipper->point(ship, now)) < 0)
             *fault = ship->error;
         else
             due_ms = tell_bases(&verifier, cuts, now, ret, &bytes);
+        (void)hf_range_update(ship, ret);
     }
     uint64_t again_ms = AGAIN_MS + 4 * (hf_monotonic_ms() - began_ms);
     if (full_pass_is_due(&verifier)) {
@@ -330,10 +391,8 @@ static int tidy(struct hf_ship *ship, const struct hf_shipper *shipper, json_t *
     if (!cuts)
         fault = ship->error;
     if (hf_store_has_bases(ship) &&
-        ((r = shipper->connect(ship)) < 0 ||
-         (r = hf_store_make(ship, hf_ship_path("%s/log", ship->home).text, 0700)) < 0 ||
-         (r = hf_store_make(ship, hf_ship_path("%s/base", ship->home).text, 0700)) < 0 ||
-         (r = shipper->check(ship)) < 0 ||
+        ((r = shipper->connect(ship)) < 0 || (r = make_writable(ship, "log")) < 0 ||
+         (r = make_writable(ship, "base")) < 0 || (r = shipper->check(ship)) < 0 ||
          (r = maintain(ship, cuts, since_ms, ret, next_ms, &fault)) < 0))
         return r;
     if (ship->by_commands && shipper->archived) {

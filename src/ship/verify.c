@@ -89,7 +89,7 @@ static const char *compare(const struct hf_verifier *v, const char *file, const 
     if (!expected)
         return is_pass(v) || has_changed(v, found) ? NULL : last_problem(v, file);
     json_auto_t *actual = hf_ship_checksum(path_of(v, file).text);
-    if (json_equal(actual, expected))
+    if (actual && hf_json_is(actual, "sha256", hf_json_text(expected, "sha256")))
         return NULL;
     if (v->mode == HF_VERIFY_RESTORE) /* so that the next pass reads and reports the file */
         (void)utimensat(AT_FDCWD, path_of(v, file).text, NULL, 0);
@@ -121,7 +121,7 @@ static const char *check_log_file(struct hf_verifier *v, const char *name, const
     if (shipper->log_is_corrupt && shipper->log_is_corrupt(v->ship, path_of(v, file.text).text))
         return INVALID;
     if (!expected)
-        (void)hf_ship_record_checksum(path_of(v, file.text).text, log.text, name, NULL);
+        (void)hf_ship_record_checksum(path_of(v, file.text).text, log.text, name, 0, NULL);
     return NULL;
 }
 
@@ -330,9 +330,17 @@ int hf_verify_pass(struct hf_verifier *v, enum hf_verify_mode mode)
                                mode == HF_VERIFY_ALL ? (json_int_t)hf_wall_ms()
                                                      : (json_int_t)hf_json_int(v->last, "full_ms"),
                                "damaged", json_copy(v->damaged));
+    (void)json_object_set(result, "reported", json_object_get(v->last, "reported"));
     json_decref(v->last);
     v->last = result;
     v->mode = HF_VERIFY_QUICK;
     v->problem = NULL;
     return hf_ship_write(result, v->ship->home, RESULT, true, &v->ship->error);
+}
+
+void hf_verify_save_report(struct hf_verifier *v)
+{
+    if (!json_equal(v->damaged, json_object_get(v->last, "reported")) &&
+        json_object_set_new(v->last, "reported", json_copy(v->damaged)) == 0)
+        (void)hf_ship_write(v->last, v->ship->home, RESULT, true, NULL);
 }

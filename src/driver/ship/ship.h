@@ -71,6 +71,12 @@ struct hf_shipper {
     void (*stored_names)(const struct hf_ship *ship, const json_t *point, json_t *names);
     bool (*is_orphan)(const struct hf_ship *ship, const json_t *bases, const char *name);
 
+    /* `identify` returns the identifier of the data in a stored base backup, or "" if it is
+     * unknown. `continues` returns whether a backup with a new identifier is of the same database
+     * as the preceding backup, for example after a major upgrade. */
+    struct hf_ship_path (*identify)(const json_t *base);
+    bool (*continues)(const json_t *base, const json_t *preceding);
+
     /* The engine's own checks, as its user; either may be NULL. The second returns the name of a
      * corrupt file in the base backup, or "". */
     bool (*log_is_corrupt)(struct hf_ship *ship, const char *path);
@@ -98,15 +104,15 @@ struct hf_shipper {
      * restore. `extend` moves "file" and "line" of a copy of that point to the end of its archived
      * history. `locate` then makes it a cut before the first commit at or after time_ms and returns
      * 1, or at the end of the log and returns 0. It sets "commit_ms" to the last included commit.
+     * If recovery cannot pass an earlier record, it stops there, sets "blocked" and fails.
      */
     int (*describe)(struct hf_ship *ship, json_t *point);
     void (*extend)(struct hf_ship *ship, const json_t *archived_names, json_t *point);
     int (*locate)(struct hf_ship *ship, uint64_t time_ms, json_t *point);
 
-    /* Replacing ship->data by into/data, as the engine's user. `check_replace` refuses a database
-     * that has files elsewhere; cut may be NULL. `archive_rest` archives the log of the stopped
-     * server. `keep_settings` copies the current configuration files to the restored data. */
-    int (*check_replace)(struct hf_ship *ship, const json_t *cut);
+    /* Replacing ship->data by into/data, as the engine's user. `archive_rest` archives the log of
+     * the stopped server. `keep_settings` copies the current configuration files to the restored
+     * data. */
     void (*archive_rest)(struct hf_ship *ship);
     int (*keep_settings)(struct hf_ship *ship);
 
@@ -158,6 +164,10 @@ __attribute__((format(printf, 1, 2))) struct hf_ship_path hf_ship_path(const cha
 /* Fails unless the folder is there, on a file system that is not this node's own, and mounted. */
 int hf_ship_mounted(const char *folder, struct hf_error *error);
 
+/* Fails if `home` has base backups or cannot be checked, because the backups of a new, empty
+ * database would supersede them. Succeeds if folder is "". */
+int hf_ship_check_unused(const char *folder, const char *home, struct hf_error *error);
+
 /* Copies a file into a folder, whole and synced or not at all. One of that name that is there
  * stays: fine when it has the same bytes, else -EEXIST. Runs of zeros take no room. The copy
  * is read back and compared, and hf_ship_record_checksum is called for it. */
@@ -189,9 +199,9 @@ json_t *hf_ship_checksum(const char *path);
 json_t *hf_ship_checksums(const char *directory);
 
 /* Stores the checksum of `from` as directory/HF_SHIP_CHECKSUMS/name, if that subdirectory exists.
- */
+ * closed_ms, stored with it, is when the server last wrote to the original; 0 = unknown. */
 int hf_ship_record_checksum(const char *from, const char *directory, const char *name,
-                            struct hf_error *error);
+                            uint64_t closed_ms, struct hf_error *error);
 
 /* ---- run.c ---- */
 

@@ -3,7 +3,7 @@
 #define HF_DRIVER_POSTGRESQL_SHIPPER_H
 
 #include "driver/driver.h"
-#include "driver/ship/ship.h"
+#include "driver/ship/layout.h"
 
 extern const struct hf_shipper hf_postgresql_shipper;
 
@@ -23,12 +23,16 @@ uint32_t hf_postgresql_timeline_at(const json_t *cut, uint64_t end);
 
 /* ---- restore_time.c ---- */
 
+/* The switch point in a history file, if a promotion from `timeline` wrote the file; otherwise 0.
+ * A restore does not count, because the WAL after its switch point remains recoverable. */
+uint64_t hf_postgresql_promoted_at(const struct hf_ship *ship, const char *history,
+                                   uint64_t timeline);
 void hf_postgresql_extend(struct hf_ship *ship, const json_t *names, json_t *point);
 int hf_postgresql_locate(struct hf_ship *ship, uint64_t time_ms, json_t *point);
 
 /* ---- replace.c ---- */
 
-int hf_postgresql_check_replace(struct hf_ship *ship, const json_t *cut);
+extern const struct hf_data_layout hf_postgresql_layout;
 void hf_postgresql_archive_rest(struct hf_ship *ship);
 int hf_postgresql_keep_settings(struct hf_ship *ship);
 int hf_postgresql_copy_settings(struct hf_ship *ship);
@@ -42,6 +46,8 @@ int hf_postgresql_upgrade(struct hf_ship *ship, const json_t *request, bool chec
 int hf_postgresql_put(struct hf_ship *ship, const char *path);
 void hf_postgresql_stored_names(const struct hf_ship *ship, const json_t *point, json_t *names);
 bool hf_postgresql_is_orphan(const struct hf_ship *ship, const json_t *bases, const char *name);
+struct hf_ship_path hf_postgresql_identify(const json_t *base);
+bool hf_postgresql_continues(const json_t *base, const json_t *preceding);
 
 #define HF_POSTGRESQL_SPOOL "pg_wal/holdfast-backlog"
 int hf_postgresql_fill_spool(struct hf_ship *ship);

@@ -17,6 +17,7 @@
 #include "driver/disk/stamp.h"
 #include "driver/engines/kind.h"
 #include "driver/engines/postgresql/copy_member.h"
+#include "driver/engines/server/hold.h"
 #include "test_driver_postgresql_server.h"
 
 #define WAIT_MS 60000U
@@ -440,6 +441,52 @@ static void a_failed_rewind_becomes_a_full_copy(void **unused)
     SHELL("d=%s; test $(readlink $d/pg_wal) = $d.wal", data(A));
 }
 
+#define KEPT HF_HOLD_KEPT "/pgsql_tmp.before-restore"
+
+static void a_rejoin_preserves_the_data_from_before_a_restore(void **unused)
+{
+    (void)unused;
+    start_members(2);
+    diverge();
+    SHELL("d=%s; mv $d/pg_wal $d.wal; ln -s $d.wal $d/pg_wal", data(A));
+    SHELL("cd %s; runuser -u postgres -- mkdir -p " KEPT " pg_wal/" KEPT, data(A));
+    assert_false(try_start(A, HF_DATA_REWIND));
+    assert_non_null(strstr(last.text, "pg_wal/" HF_HOLD_KEPT));
+    assert_false(try_start(A, HF_DATA_DISCARD));
+    assert_false(was_copied(A));
+    SHELL("rmdir %s/pg_wal/" KEPT, data(A));
+    start(A, HF_DATA_REWIND);
+    expect_sum(A, 3);
+    assert_true(was_copied(A) && server_has(&members[A], KEPT));
+}
+
+static bool is_corrupt(unsigned m, const char *segment)
+{
+    struct hf_ship ship;
+    json_auto_t *order =
+        json_pack("{s:s, s:s, s:s, s:s}", "user", members[m].engine.user, "data", data(m), "home",
+                  servers_folder(), "bindir", members[m].engine.bindir);
+    hf_ship_init(&ship, order);
+    return hf_postgresql_log_is_corrupt(&ship, segment);
+}
+
+static void a_segment_may_end_at_a_timeline_switch(void **unused)
+{
+    (void)unused;
+    char name[64];
+    start_members(2);
+    sql(A, "SELECT pg_switch_wal(); INSERT INTO t SELECT 1 FROM generate_series(1, 1000)");
+    server_query(&members[A], "SELECT pg_walfile_name(pg_current_wal_lsn())", name, sizeof(name));
+    struct hf_ship_path segment = hf_ship_path("%s/pg_wal/%s", data(A), name);
+    crash(A);
+    detach(B);
+    assert_true(is_corrupt(B, segment.text)); /* no history file explains the early end */
+    promote(B, 0);
+    assert_false(is_corrupt(B, segment.text));
+    SHELL("printf %%064d 1 | dd of=%s bs=1 seek=20000 conv=notrunc status=none", segment.text);
+    assert_true(is_corrupt(B, segment.text));
+}
+
 static void other_data_is_never_overwritten(void **unused)
 {
     (void)unused;
@@ -529,6 +576,8 @@ static int tests(void)
         TEST(a_timeline_that_was_never_reached_is_not_trusted),
         TEST(an_interrupted_rewind_becomes_a_full_copy),
         TEST(a_failed_rewind_becomes_a_full_copy),
+        TEST(a_rejoin_preserves_the_data_from_before_a_restore),
+        TEST(a_segment_may_end_at_a_timeline_switch),
         TEST(other_data_is_never_overwritten),
         TEST(patroni_members_are_adopted),
         TEST(slots_advance_on_every_member),
