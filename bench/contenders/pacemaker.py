@@ -70,7 +70,8 @@ def resources(instance, device, nodes, timing):
     if instance.engine == "mariadb":
         engine = _primitive("engine", ("ocf", "heartbeat", "mysql"), {
             "binary": "/usr/sbin/mariadbd", "config": "/etc/mariadb-empty.cnf", "datadir": instance.data,
-            "log": "/var/log/mariadb.log", "additional_parameters": "--" + instance.settings.replace(" ", " --")},
+            "log": "/var/log/mariadb.log", "pid": "/run/mariadb/pid", "socket": "/run/mariadb/socket",
+            "additional_parameters": "--" + instance.settings.replace(" ", " --")},
             timing.engine_s, 120)
     fence = _primitive("power", ("stonith", None, "fence_lab"), {
         "pcmk_host_list": " ".join(nodes), "pcmk_host_check": "static-list"}, 60, 60)
