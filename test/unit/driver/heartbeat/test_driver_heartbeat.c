@@ -364,8 +364,8 @@ static int note_first(void *user, const struct hf_driver_reply *reply)
 
 static pid_t start_writer(void)
 {
-    pid_t pid = fork();
     memset(heard, 0, sizeof(*heard));
+    pid_t pid = fork();
     if (pid == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL); /* nothing stays when a check fails */
         request.op = HF_OP_HEARTBEAT;
