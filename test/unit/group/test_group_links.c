@@ -266,7 +266,7 @@ static void what_is_so_is_told_once(void **unused)
 {
     (void)unused;
     struct world *world = begin(say_always, LONG_MS);
-    RUN_UNTIL(world, shared->beats == 20);
+    RUN_UNTIL(world, shared->beats >= 20);
     RUN_UNTIL(world, world->known);
     assert_int_equal(world->told, 1);
     assert_memory_equal(&world->last, &some, sizeof(some));
@@ -281,10 +281,10 @@ static void stopped_and_started_it_is_known_again(void **unused)
 {
     (void)unused;
     struct world *world = begin(say_always, LONG_MS);
-    RUN_UNTIL(world, world->known == 1);
+    RUN_UNTIL(world, world->known >= 1);
     hf_links_stop(world->links);
     hf_links_start(world->links);
-    RUN_UNTIL(world, world->known == 2);
+    RUN_UNTIL(world, world->known >= 2);
     finish(world);
 }
 
@@ -292,11 +292,11 @@ static void silence_is_not_believed(void **unused)
 {
     (void)unused;
     struct world *world = begin(say_once_and_hang, SHORT_MS);
-    RUN_UNTIL(world, world->known == 1);
+    RUN_UNTIL(world, world->known >= 1);
     assert_int_equal(world->unknown, 0);
-    RUN_UNTIL(world, world->unknown == 1);
+    RUN_UNTIL(world, world->unknown >= 1);
     assert_non_null(strstr(world->why, "timed out"));
-    RUN_UNTIL(world, world->known == 2);
+    RUN_UNTIL(world, world->known >= 2);
     assert_true(shared->born >= 2);
     finish(world);
 }
@@ -305,8 +305,8 @@ static void an_end_is_told_and_another_started(void **unused)
 {
     (void)unused;
     struct world *world = begin(say_once_and_end, LONG_MS);
-    RUN_UNTIL(world, world->known == 2);
-    assert_int_equal(shared->born, 2);
+    RUN_UNTIL(world, world->known >= 2);
+    assert_true(shared->born >= 2); /* a child's exit can be seen before its report */
     assert_true(world->unknown >= 1);
     assert_non_null(strstr(world->why, "exited"));
     finish(world);
@@ -317,7 +317,7 @@ static void what_never_works_is_tried_less_and_less(void **unused)
     (void)unused;
     struct world *world = begin(end_at_once, LONG_MS);
     uint64_t begun = hf_boottime_ms();
-    RUN_UNTIL(world, shared->born == 5);
+    RUN_UNTIL(world, shared->born >= 5);
     assert_true(hf_boottime_ms() - begun >= START_MS * (1 + 2 + 4 + 8 + 16) - 5);
     assert_int_equal(world->told, 1);
     assert_int_equal(world->unknown, 1);
@@ -328,7 +328,7 @@ static void one_that_never_says_anything_is_replaced(void **unused)
 {
     (void)unused;
     struct world *world = begin(hang_at_once, SHORT_MS);
-    RUN_UNTIL(world, shared->born == 2);
+    RUN_UNTIL(world, shared->born >= 2);
     assert_int_equal(world->known, 0);
     assert_int_equal(world->told, 1);
     finish(world);
@@ -337,7 +337,7 @@ static void one_that_never_says_anything_is_replaced(void **unused)
 static void replaced_unheard(hf_child_fn run, uint64_t silent_ms, const char *why)
 {
     struct world *world = begin(run, silent_ms);
-    RUN_UNTIL(world, world->known == 1);
+    RUN_UNTIL(world, world->known >= 1);
     assert_true(shared->born >= 2);
     assert_int_equal(world->unknown, 1);
     assert_non_null(strstr(world->why, why));
@@ -375,7 +375,7 @@ static void after_standing_still_it_goes_on(void **unused)
     (void)unused;
     const uint64_t silent_ms = 2000;
     struct world *world = begin(say_always, silent_ms);
-    RUN_UNTIL(world, world->known == 1);
+    RUN_UNTIL(world, world->known >= 1);
     uint64_t due = hf_boottime_ms() + silent_ms;
     int before = shared->beats;
     while (hf_boottime_ms() <= due || shared->beats < before + 2)
