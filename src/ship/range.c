@@ -131,13 +131,16 @@ static int read_archive(struct archive *archive)
 static int open_archive(struct hf_ship *cluster, const char *name, struct archive *archive)
 {
     archive->part = json_object_get(json_object_get(cluster->order, "archived"), name);
-    if (!archive->part)
-        return hf_ship_fail(cluster, "%s is not an instance with `ship` in cluster.yaml", name);
+    if (!archive->part) {
+        (void)hf_ship_fail(cluster, "%s is not an instance with `ship` in cluster.yaml", name);
+        return -ENOENT;
+    }
     archive->order = hf_order_marked(cluster->order, name, archive->part);
     hf_ship_init(&archive->ship, archive->order);
-    return read_archive(archive) < 0
-               ? hf_ship_fail(cluster, "%s: %s", name, archive->ship.error.text)
-               : 0;
+    int r = read_archive(archive);
+    if (r < 0)
+        (void)hf_ship_fail(cluster, "%s: %s", name, archive->ship.error.text);
+    return r;
 }
 
 /* Reads the log as a restore to until_ms would, resuming the last scan. Sets "scan" and "blocked".

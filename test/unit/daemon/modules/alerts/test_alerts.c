@@ -1,4 +1,5 @@
 /* From a state and the warnings of `status` to letters: what they say, and the bounds of a book. */
+#include "fake_host.h"
 #include "test_alerts_fixture.h"
 
 static void a_thousand_failovers_are_one_short_letter(void **unused)

@@ -12,7 +12,6 @@
 
 #include "daemon/modules/alerts/letter.h"
 #include "daemon/status/warning.h"
-#include "fake_host.h"
 #include "unit/daemon/status/test_health_world.h"
 
 static struct hf_state *state;
@@ -36,7 +35,7 @@ static void pass(unsigned seconds)
         hf_sight_begin(&sight, state, book, input.wall_ms);
         hf_sight_add(&sight, state, warnings, HF_NODE_NONE);
         hf_sight_add(&sight, state, seen, DB3);
-        for (uint8_t n = DB1; n <= DB3; n++)
+        for (uint8_t n = DB1; n <= (uint8_t)DB3; n++)
             hf_sight_add(&sight, state, links[n], n);
         hf_sight_close(&sight, state, book);
         struct hf_desk desk = {state, "demo", "db3", input.wall_ms, sight.items};
@@ -101,12 +100,12 @@ static int set_up(void **unused)
     state->instance_end = SSO + 1;
     state->node_end = DB3 + 1;
     state->nodes[DB1].up = true;
-    for (uint16_t i = 0; i <= SSO; i++)
+    for (uint16_t i = 0; i <= (uint16_t)SSO; i++)
         state->spec.instances[i].possible = 0;
     book = hf_book_new();
     memset(&watch, 0, sizeof(watch));
     seen = json_array();
-    for (uint8_t n = DB1; n <= DB3; n++)
+    for (uint8_t n = DB1; n <= (uint8_t)DB3; n++)
         links[n] = json_array();
     mood = (struct hf_mood){0};
     now_ms = stopped = 0;
@@ -121,7 +120,7 @@ static int tear_down(void **unused)
     (void)unused;
     hf_book_free(book);
     json_decref(seen);
-    for (uint8_t n = DB1; n <= DB3; n++)
+    for (uint8_t n = DB1; n <= (uint8_t)DB3; n++)
         json_decref(links[n]);
     free(state);
     return 0;
