@@ -16,6 +16,8 @@ import unittest
 from pathlib import Path
 
 HOLDFAST = HOLDFASTD = TABLES = PAGES = FOLDER = None
+# Invalid options for the commands that would otherwise wait for a daemon.
+ENDLESS = {"wait": ["--for", "nothing"], "logs": ["--since", "never"]}
 
 
 def shown(page):
@@ -161,7 +163,7 @@ class Verbs(unittest.TestCase):
                 if name not in own and name.startswith("--") and any(one.startswith(name) for one in own):
                     continue    # short for one of its own
                 value = own.get(name, every[name])
-                invalid = ["--for", "nothing"] if verb["name"] == "wait" else []      # or it would wait for a daemon
+                invalid = ENDLESS.get(verb["name"], [])
                 done = run(verb["name"], name, *(["1"] if value else []), *invalid)
                 refused = re.search("(unknown|no) option '|not a valid option|unknown command '-", done.stderr)
                 self.assertEqual(bool(refused), name not in own,
