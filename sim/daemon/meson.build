@@ -5,7 +5,7 @@ foreach directory, names : {
   'daemon/control': ['parse.c', 'verbs.c'],
   'daemon/module': ['message.c', 'module.c'],
   'daemon/modules/backups': ['backups.c', 'restore_points.c'],
-  'daemon/modules/key_renewal': ['key_renewal.c', 'rules.c', 'seal.c'],
+  'daemon/modules/key_renewal': ['command.c', 'key_renewal.c', 'rules.c', 'seal.c'],
   'daemon/modules/poolers': ['commands.c', 'monitor.c', 'pause.c', 'poolers.c', 'record.c', 'run.c'],
   'daemon/modules/premove_check': ['stopped.c'],
   'daemon/modules/shutdown': ['shutdown.c', 'systemd_jobs.c', 'undo.c'],

@@ -1,4 +1,5 @@
 module_sources += files(
+  'command.c',
   'files.c',
   'key_renewal.c',
   'rules.c',
