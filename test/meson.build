@@ -76,6 +76,7 @@ unit_tests = {
   'daemon/modules/facts/test_gather': [daemon_modules],
   'daemon/modules/facts/test_gather_trial': [daemon_modules],
   'daemon/modules/failover_check/test_looks': [fake_host],
+  'daemon/modules/failover_delay/test_failover_delay': [fake_host],
   'daemon/modules/heartbeats/test_beats': [fake_host],
   'daemon/modules/key_renewal/test_key': [daemon_modules],
   'daemon/modules/key_renewal/test_key_partition': [fake_host, declare_dependency(link_args: '-Wl,--wrap=hf_corosync_key_forget')],
@@ -171,6 +172,7 @@ unit_tests = {
   'validate/test_validate_volumes': [validate],
 }
 helpers = {
+  'test_failover_delay': files('unit/daemon/status/test_control_world.c'),
   'test_targets': files('unit/daemon/status/test_control_world.c'),
   'test_verdict': files('unit/daemon/status/test_control_world.c'),
   'test_driver_availability': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),

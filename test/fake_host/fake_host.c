@@ -23,6 +23,8 @@ static void close_host(struct hf_host *host)
     if (!host->modules)
         return;
     HF_NOTIFY(host, close, host);
+    if (fake.loop) /* finishes closing the handles */
+        (void)uv_run(fake.loop, UV_RUN_NOWAIT);
     hf_modules_free(host);
     memset(host, 0, sizeof(*host));
 }
@@ -179,7 +181,7 @@ const char *hf_host_program(const char *name)
 uv_loop_t *hf_host_loop(struct hf_host *host)
 {
     (void)host;
-    return NULL;
+    return fake.loop;
 }
 
 struct hf_journal *hf_host_journal(struct hf_host *host)

@@ -13,6 +13,7 @@ struct fake_world {
     const struct hf_state *state;
     struct hf_core_view view;
     uint64_t now_ms, wall_ms;
+    uv_loop_t *loop; /* only for modules that create handles */
     int send_error;
     bool driver_hangs;
     void (*local_view)(uint8_t node, uint16_t instance, struct hf_local_view *ret);
