@@ -247,7 +247,10 @@ static json_t *switch_to_member(struct ask *ask)
                    ask->lead_name, ask->name);
     if (ask->one->phase != HF_ONLINE)
         return refuse(ask, HF_REASON_NO_REPLICA_READY, hf_copy_root(ask->state, ask->i));
-    return check_switchover(ask);
+    json_t *refusal = ask->request->force
+                          ? NULL
+                          : hf_status_refuse_move(ask->input, ask->leader, ask->one->owner);
+    return refusal ? refusal : check_switchover(ask);
 }
 
 static json_t *promote(struct ask *ask)

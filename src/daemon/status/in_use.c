@@ -119,7 +119,7 @@ static json_t *refuse_paused(const struct hf_status_input *input, uint16_t prima
             return hf_control_errorf(
                 "copy-apply-lag",
                 "The primary was not stopped. Run SELECT pg_wal_replay_resume() on the replica, "
-                "name another node, or use --force.",
+                "move the instance to another node, or use --force.",
                 "cannot switch over: WAL replay is paused on %s",
                 state->spec.instances[members[k]].name);
     return NULL;
@@ -150,7 +150,7 @@ json_t *hf_status_refuse_drain(const struct hf_status_input *input, uint8_t node
     json_t *refusal = NULL;
     for (uint16_t i = 0; i < HF_INSTANCES_MAX && !refusal; i++)
         if (input->state->spec.instances[i].name[0] && input->state->instances[i].owner == node &&
-            !hf_is_member(input->state, i))
+            !hf_is_replica_member(input->state, i))
             refusal = hf_status_refuse_move(input, i, HF_NODE_NONE);
     return refusal;
 }

@@ -62,8 +62,9 @@ def test_replicated_move_to_paused_replica(world):
     generation = orders.members()["db1"]["generation"]
     orders.sql("SELECT pg_wal_replay_pause()", "db2")
     wait_until(warned, DEADLINE_S, "status reports the pause")
-    done = world.cluster.attempt("db1", "move", "orders", "db2", "--json")
-    expect(done.rc == 1 and "copy-apply-lag" in done.out, f"the move is refused: {done}")
+    for words in (["move", "orders", "db2"], ["promote", "orders@db2"], ["drain", "db1", "--yes"]):
+        done = world.cluster.attempt("db1", *words, "--json")
+        expect(done.rc == 1 and "copy-apply-lag" in done.out, f"{words} is refused: {done}")
     expect(orders.members()["db1"]["generation"] == generation, "the primary was not stopped")
     orders.sql("SELECT pg_wal_replay_resume()", "db2")
     wait_until(lambda: not warned(), DEADLINE_S, "the warning clears")
