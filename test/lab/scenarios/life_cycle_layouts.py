@@ -127,7 +127,6 @@ def test_layout_restore_mariadb(world):
         printf '%s\\n' '[mysqld]' innodb_log_group_home_dir={LOG}/redo innodb_data_home_dir={SPACE} \\
             innodb_undo_directory={LOG}/redo innodb_undo_tablespaces=2 log_bin={LOG}/bin/log >> my.cnf""")
     life.holdfast("online", "orders", "--yes")
-    _run(life, f"until grep -qs {LOG}/bin {DATA}/holdfast*; do sleep 0.1; done")    # The archiver has the new log.
     life.holdfast("backup")
     command = ("restore", "--in-place", "--to", life.commit(1))
     life.commit(2)

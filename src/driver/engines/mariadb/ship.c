@@ -270,18 +270,20 @@ static int start_new_line(struct hf_ship *ship)
 }
 
 /* The file that the server is writing cannot have been archived, unless its number is reused. */
-static int check_line(struct hf_ship *ship)
+static bool number_is_reused(const struct hf_ship *ship)
 {
-    int r = find_log(ship);
-    if (r < 0)
-        return r;
     json_auto_t *record = hf_ship_read(NULL, hf_ship_path("%s/" RECORD, ship->data).text);
     struct hf_ship_path archived =
         hf_ship_path("%s/log/%s", ship->home, shipped_name(log_now.number).text);
-    bool reused = (hf_json_int(record, "line") == log_now.line &&
-                   hf_json_int(record, "next") > log_now.number) ||
-                  (!ship->by_commands && hf_theirs_access(ship->user, archived.text, F_OK) == 0);
-    return reused ? start_new_line(ship) : 0;
+    return (hf_json_int(record, "line") == log_now.line &&
+            hf_json_int(record, "next") > log_now.number) ||
+           (!ship->by_commands && hf_theirs_access(ship->user, archived.text, F_OK) == 0);
+}
+
+static int check_line(struct hf_ship *ship)
+{
+    int r = find_log(ship);
+    return r == 0 && number_is_reused(ship) ? start_new_line(ship) : r;
 }
 
 /* A file that the server has removed by itself is a gap: only a newer base backup gets over it, and
@@ -345,9 +347,13 @@ static void tell_point(const struct hf_ship *ship, json_t *ret)
     hf_ship_set_layout(ship, "", hf_json_text(record, "gap"), ret);
 }
 
+/* A base backup must not begin on a line that the archiver is about to leave. The lock is taken
+ * only in that case, because a slow archive command can hold it for a long time. */
 static int point(struct hf_ship *ship, json_t *ret)
 {
     int r = find_log(ship);
+    if (r == 0 && number_is_reused(ship))
+        r = locked(ship, check_line);
     if (r == 0)
         tell_point(ship, ret);
     return r;
