@@ -276,6 +276,28 @@ static size_t count_attempts(const struct hf_status_input *input)
     return count;
 }
 
+static uint64_t fenced_ms(const struct hf_status_input *input)
+{
+    json_auto_t *why = hf_why_json(input, MSGBOX);
+    const json_t *attempts = json_object_get(why, "fence_attempts");
+    return (uint64_t)json_integer_value(json_object_get(json_array_get(attempts, 0), "time_ms"));
+}
+
+static void fencing_precedes_the_early_takeover_that_needed_it(void **unused)
+{
+    (void)unused;
+    struct hf_state *state = world_new();
+    struct hf_status_input input = world_input(state);
+    struct hf_takeover *takeover = &state->instances[MSGBOX].takeover;
+    takeover->to = DB2;
+    takeover->cause.code = HF_REASON_HEARTBEAT_STOPPED;
+    remember_power(state, DB1, HF_REASON_POWER_WAS_OFF, takeover->decided_ms + 250);
+    assert_int_equal(fenced_ms(&input), takeover->decided_ms + 250); /* with a reservation */
+    state->spec.instances[MSGBOX].disks[0].type = HF_FS_NFS;
+    assert_int_equal(fenced_ms(&input), takeover->decided_ms);
+    free(state);
+}
+
 /* Of the node that the instance had, since that node was last up. */
 static void why_tells_what_was_done_to_fence(void **unused)
 {
@@ -320,6 +342,7 @@ int main(void)
         cmocka_unit_test(time_offline_is_no_part_of_a_start),
         cmocka_unit_test(history_of_anything),
         cmocka_unit_test(why_tells_what_was_done_to_fence),
+        cmocka_unit_test(fencing_precedes_the_early_takeover_that_needed_it),
         cmocka_unit_test(no_outage_is_too_short),
         cmocka_unit_test(what_was_decided_late_says_so),
         cmocka_unit_test(no_order_chose_the_target_of_a_move),
