@@ -66,11 +66,12 @@ void hf_show_patience(const json_t *data, const struct hf_terminal *terminal, st
     const json_t *patience = json_object_get(data, "patience");
     int64_t ms = hf_json_int(data, "patience_ms"), pause_ms = hf_json_int(patience, "pause_ms");
     int64_t takeover_ms = hf_json_int(patience, "takeover_ms");
-    char text[800], takeover[100] = "", pause[160] = "";
+    char text[800], takeover[120] = "", pause[160] = "";
     if (ms <= 0 && !json_is_object(patience))
         return;
     if (takeover_ms > 0)
-        (void)snprintf(takeover, sizeof(takeover), " The failover itself would take about %s.",
+        (void)snprintf(takeover, sizeof(takeover),
+                       " The measured steps after the delay add up to about %s.",
                        hf_time_took(takeover_ms).text);
     if (pause_ms > 0)
         (void)snprintf(

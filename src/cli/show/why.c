@@ -137,6 +137,10 @@ static void show_recovery(const json_t *data, const struct hf_terminal *terminal
     (void)snprintf(text, sizeof(text), "%s%s.%s%s", expected, said, hint[0] ? " " : "", hint);
     hf_strbuf_add(out, "\nexpected outage: ");
     hf_terminal_wrap(terminal, out, 17, 2, text);
+    if (hf_json_bool(data, "last_vote"))
+        hf_terminal_wrap(terminal, out, 0, 2,
+                         "However, no failover is possible if the owner loses power now, because "
+                         "the cluster would lose quorum.");
 }
 
 static void show_attempts(const json_t *data, const struct hf_terminal *terminal,

@@ -79,9 +79,9 @@ static void add_words(const struct failover *one, const char *from, struct hf_st
         hf_strbuf_addf(out,
                        " %s%.1f s%s spent waiting for %s in case it was only paused: the failover "
                        "delay (timings.patience) %s %g s, in addition to three heartbeats.",
-                       2 * one->waited_ms > one->took_ms ? "Most of it, " : "",
+                       2 * one->waited_ms > one->took_ms ? "Most of the outage, " : "",
                        seconds(one->waited_ms),
-                       2 * one->waited_ms > one->took_ms ? ", was" : " of that was", from,
+                       2 * one->waited_ms > one->took_ms ? ", was" : " of the outage was", from,
                        one->told.stated ? "is configured as" : "was automatically set to",
                        seconds(one->told.patience_ms));
     if (one->beyond_ms && one->fenced)

@@ -197,6 +197,9 @@ void hf_status_add_newest(const struct hf_status_input *input, uint16_t instance
 /* lacks.c: [{"node","reason"}], possible owners in service that could not run instance now. */
 json_t *hf_status_could_not_json(const struct hf_status_input *input, uint16_t instance);
 
+/* votes.c: whether the failure of any node would end the quorum. */
+bool hf_status_last_vote(const struct hf_status_input *input);
+
 /* HF_NODE_NONE = nobody. */
 uint8_t hf_status_next(const struct hf_status_input *input, uint16_t instance);
 

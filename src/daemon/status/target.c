@@ -30,7 +30,9 @@ static const struct miss {
      true},
     {"short",
      "failure detection, takeover and server startup leave too little time for crash recovery",
-     "Increase recovery.within, or reduce timings.token or timings.patience to fail over sooner. "
+     "Increase recovery.within, or set a shorter timings.patience: on virtual machines, the "
+     "automatic failover delay is at least 0.5 s. Detection also takes three times "
+     "timings.heartbeat, or depends on timings.token if there is no disk heartbeat. "
      "For the time of each step, see `recovery` in holdfast status --json on the instance's node.",
      false},
     {"costly",
@@ -138,8 +140,8 @@ static bool find(const struct hf_status_input *input, uint16_t i, struct target 
     json_int_t peak_ms = json_integer_value(json_object_get(told, "achievable_ms"));
     uint64_t longest_ms =
         peak_ms > (json_int_t)ret->expected_ms ? (uint64_t)peak_ms : ret->expected_ms;
-    if (ret->word && !ret->assumed && longest_ms >= ret->within_ms + SHOWN_MS)
-        ret->achievable_ms = longest_ms;
+    if (ret->word && !ret->assumed && longest_ms > ret->within_ms)
+        ret->achievable_ms = (longest_ms + 99) / 100 * 100; /* so that it works as a target */
     ret->doubted = !ret->stated && ret->assumed && ret->miss && ret->miss->by_rate;
     return true;
 }
@@ -169,7 +171,7 @@ static void add_means(const struct target *target, struct hf_strbuf *out)
 
 static void add_words(const struct target *target, struct hf_strbuf *out)
 {
-    bool less_now = target->expected_ms && target->expected_ms < target->within_ms + SHOWN_MS;
+    bool less_now = target->expected_ms && target->expected_ms <= target->within_ms;
     hf_strbuf_addf(out, "recovery time target of %g s%s", (double)target->within_ms / 1000,
                    target->stated ? "" : " (the default)");
     if (target->doubted)

@@ -4,13 +4,20 @@
  */
 #include "daemon/status/warning.h"
 
+bool hf_status_last_vote(const struct hf_status_input *input)
+{
+    const struct hf_core_view *view = &input->view;
+    return view->condition == HF_CORE_MEMBER && view->votes &&
+           view->votes <= view->expected / 2 + 1;
+}
+
 void hf_warn_votes(const struct hf_status_input *input, json_t *list)
 {
     const struct hf_core_view *view = &input->view;
     uint64_t nodes = hf_spec_nodes(&input->state->spec);
     int here = __builtin_popcountll(view->members & nodes);
     uint32_t needed = view->expected / 2 + 1;
-    if (view->condition != HF_CORE_MEMBER || here < 2 || !view->votes || view->votes > needed)
+    if (here < 2 || !hf_status_last_vote(input))
         return;
     json_t *warning = hf_warning(list, HF_WARNING_LAST_VOTE,
                                  "one more node failure would stop all instances: %u of %u votes "

@@ -425,6 +425,7 @@ json_t *hf_why_json(const struct hf_status_input *input, uint16_t named)
     (void)json_object_set_new(json, "failures", hf_status_failures_json(input, instance));
     (void)json_object_set_new(json, "failover", hf_status_failover_json(input, instance));
     hf_status_add_times(input, instance, json);
+    (void)json_object_set_new(json, "last_vote", json_boolean(hf_status_last_vote(input)));
     hf_status_add_said(input, instance, json);
     hf_status_add_condition(input, instance, json);
     hf_copies_why(input, instance, json);

@@ -162,9 +162,11 @@ static void keep(struct pace *pace)
     if (!set(pace, to))
         return;
     pace->reply->pace.means = HF_PACE_SETTINGS;
-    (void)snprintf(pace->reply->text, sizeof(pace->reply->text),
-                   "flushing dirty pages with innodb_io_capacity = %" PRIu64 "%s", to[CAPACITY],
-                   bounded ? ", limited by innodb_io_capacity_max" : "");
+    (void)snprintf(
+        pace->reply->text, sizeof(pace->reply->text),
+        "early page flushing (innodb_max_dirty_pages_pct_lwm) at innodb_io_capacity = %" PRIu64
+        "%s",
+        to[CAPACITY], bounded ? ", limited by innodb_io_capacity_max" : "");
 }
 
 void hf_mariadb_pace(const struct hf_driver_request *request, struct hf_driver_reply *reply)

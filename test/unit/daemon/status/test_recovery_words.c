@@ -115,6 +115,25 @@ static void kept_is_not_said_beside_more(void **unused)
     both_say("too slow", false);
 }
 
+static void achievable_time_is_rounded_up(void **unused)
+{
+    (void)unused;
+    look(1200, "{'recovery':{'msgbox':1238},'targets':{'msgbox':{'miss':'short'}}}");
+    both_say("about 1.3 s is achievable", true);
+    both_say("consistently", false);
+    both_say("timings.heartbeat", true);
+}
+
+static void estimate_needs_quorum_after_the_failure(void **unused)
+{
+    (void)unused;
+    look(0, "{'recovery':{'msgbox':2000}}");
+    says(&w.why_text, "no failover is possible", true);
+    w.input.view.votes++;
+    look(0, "{'recovery':{'msgbox':2000}}");
+    says(&w.why_text, "no failover is possible", false);
+}
+
 static void the_same_is_said_once(void **unused)
 {
     const struct hf_terminal terminal = {0};
@@ -231,7 +250,8 @@ static void a_failover_beside_what_was_expected(void **unused)
     look(0, "{}");
     says(&w.why_text,
          "The failover took 9.1 s from the last heartbeat, more than the target of 3 s (the "
-         "default). The estimate was 9.0 s. Most of it, 8.3 s, was spent waiting for db1 in case "
+         "default). The estimate was 9.0 s. Most of the outage, 8.3 s, was spent waiting for db1 "
+         "in case "
          "it was only paused: the failover delay (timings.patience) is configured as 8 s, in "
          "addition to three heartbeats.",
          true);
@@ -281,6 +301,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         SEEN(kept_is_not_said_beside_more),
+        SEEN(achievable_time_is_rounded_up),
+        SEEN(estimate_needs_quorum_after_the_failure),
         SEEN(the_same_is_said_once),
         SEEN(a_guess_is_called_one),
         SEEN(no_verdict_yet),
