@@ -83,11 +83,15 @@ def _close(name, said, counted, low, high):
 
 def test_demand_measured(world):
     """A minute of a known load: its row is what cgroup and interface counted in that minute."""
+    # The journal's median equals the counters' mean only without bursts, so avoid checkpoints during the load.
+    address = f"    address: {INSTANCES['msgbox']['address']}\n"
+    world.cluster.apply(world.yaml.replace(address, address + "    recovery: unlimited\n", 1), "db1", "--yes")
     world.sql("msgbox", "DROP DATABASE IF EXISTS load")
     world.sql("msgbox", "CREATE DATABASE load")
     made = world.lab.client_run([f"{BIN}/pgbench", "-h", INSTANCES["msgbox"]["address"], "-U",
                                  "postgres", "-q", "-i", "-s", "2", "load"], capture_output=True)
     expect(made.returncode == 0, f"the load's tables are made: {made.stderr}")
+    world.sql("msgbox", "CHECKPOINT")
     load = _load(world, "msgbox", 600)
     try:
         pids = (_meter(world, "db1"), world.pid("db1", "holdfastd"))
