@@ -255,6 +255,44 @@ unsigned sim_assumption_12_preempt(struct sim_world *world)
     return runs(world, "assumption_12_preempt", RUNS, by_preempt, 0, holds_by_key);
 }
 
+static void by_power(struct sim_world *world, struct hf_spec *spec)
+{
+    add_level(&spec->cluster, HF_FENCING_AGENT);
+    spec->cluster.agents[0].leave_off = world->seed % 5 == 0;
+}
+
+/* The device acts after the node has rejoined. A much later power loss has another cause. */
+static void rejoins_during_power_off(struct sim_world *world)
+{
+    const struct hf_agent_spec *agent = &world->spec->cluster.agents[0];
+    bool unrelated = world->seed % 5 == 1;
+    world->switches = SIM_SWITCH_LATE;
+    sim_daemon_kill(world, OWNER);
+    run_for(world, 8000, 12000);
+    if (sim_state_of(world)->nodes[OWNER].power != HF_POWER_OFF)
+        sim_violation(world, "no power-off was requested");
+    sim_daemon_start(world, OWNER);
+    run_for(world, 2000, 3000);
+    if (!sim_state_of(world)->nodes[OWNER].up)
+        sim_violation(world, "the node did not rejoin");
+    world->switches = SIM_SWITCH_WORKS;
+    if (world->seed % 2) /* then no instance waits for the node */
+        (void)sim_ask(world, sim_member(world), HF_VERB_DRAIN, HF_INSTANCE_NONE, OWNER, NULL);
+    if (world->seed % 3 == 0 && !unrelated) /* another coordinator has to remember it */
+        sim_daemon_kill(world, 0);
+    run_for(world, unrelated ? agent->timeout_ms : 0, unrelated ? agent->timeout_ms : 10000);
+    sim_power_off(world, OWNER);
+    sim_run(world, world->now + 60 * SIM_S);
+    if (world->node[OWNER].powered != (!unrelated && !agent->leave_off))
+        sim_violation(world, "the node is %s", world->node[OWNER].powered ? "on" : "left off");
+    sim_ends_well(world);
+}
+
+unsigned sim_late_power_off(struct sim_world *world)
+{
+    return runs(world, "late_power_off", 60, by_power, 0, rejoins_during_power_off);
+}
+
 static void by_watchdog(struct sim_world *world, struct hf_spec *spec)
 {
     (void)world;

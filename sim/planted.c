@@ -61,6 +61,7 @@ static const struct directed {
     {HF_PLANT_PATH_OPENED_UNCLEAN, sim_assumption_02_fabric},
     {HF_PLANT_PATH_FENCES_ALL, sim_assumption_02_fabric},
     {HF_PLANT_HUNG_NFS_RESTARTED, sim_hung_nfs},
+    {HF_PLANT_CANCELLED_OFF_FORGOTTEN, sim_late_power_off},
     {HF_PLANT_HUNG_NFS_KEPT, sim_hung_nfs},
     {HF_PLANT_ARRAY_FENCES_NFS, sim_assumption_02_fabric},
     {HF_PLANT_PREEMPT_IS_FENCE, sim_assumption_12_preempt},

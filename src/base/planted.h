@@ -60,6 +60,7 @@
     X(PATH_OPENED_UNCLEAN, 0, "a node opens its path before it has cleaned up")                    \
     X(ARRAY_FENCES_NFS, 0, "a reservation or a disabled storage port counts as a fence for NFS")   \
     X(HUNG_NFS_RESTARTED, 0, "a server is restarted in place although its NFS mount hangs")        \
+    X(CANCELLED_OFF_FORGOTTEN, 0, "a node that rejoins during its power-off is left off")          \
     X(HUNG_NFS_KEPT, 0, "a node that cannot unmount NFS blocks the failover indefinitely")         \
     X(MAINTENANCE_SUPERVISED, 0, "a server that is stopped in maintenance mode has failed")        \
     X(MAINTENANCE_UNFENCED, 0, "a server in maintenance mode keeps running without quorum")        \

@@ -153,12 +153,20 @@ static enum hf_reason_code off_ended(uint8_t status)
     return status == HF_STEP_STILL_ON ? HF_REASON_POWER_STILL_ON : HF_REASON_POWER_FAILED;
 }
 
+/* The node left the ring soon after a cancelled power-off. The attempt is repeated even if no
+ * instance waits for it, so that the power-on follows a confirmed "off". */
+static bool went_off_late(const struct hf_core *core, uint8_t n)
+{
+    return core->away[n].since_ms < core->late_off[n].until_ms && !(core->quorum.nodes & hf_bit(n));
+}
+
 /* Found off after an attempt that seemed to fail: the switch may have been late, not idle. */
 static bool was_switched(const struct hf_core *core, uint8_t n, uint8_t status)
 {
     const struct hf_node_state *state = &core->state.nodes[n];
     const struct hf_cut *cut = &core->cut[n];
     return status == HF_STEP_OK || state->power_tried || state->power_retry_ms ||
+           went_off_late(core, n) ||
            (cut->said && cut->status != HF_STEP_OFF_ALREADY && cut->status != HF_STEP_FABRIC);
 }
 
@@ -315,8 +323,8 @@ static void begin(struct hf_core *core, uint8_t n, struct hf_proposal *proposal)
 {
     const struct hf_node_state *state = &core->state.nodes[n];
     uint8_t level = next_level(core, n, 0), by = first_runner(core, n);
-    if (level == NO_LEVEL || !is_waited_for(core, n, false) || hf_power_spared(core, n) ||
-        hf_power_rests(core, n))
+    if (level == NO_LEVEL || !(is_waited_for(core, n, false) || went_off_late(core, n)) ||
+        hf_power_spared(core, n) || hf_power_rests(core, n))
         return;
     HF_ASSERT(by < HF_NODES_MAX && by != n);
     struct hf_change change = hf_power_change(n, HF_POWER_OFF, HF_REASON_POWER_BEGINS, by);

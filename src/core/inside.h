@@ -116,6 +116,7 @@ struct hf_core {
     uint64_t beside;   /* a heartbeat that this node writes: 16 bits instance + 1, then its place */
     struct hf_shot shot[HF_NODES_MAX];
     struct hf_cut cut[HF_NODES_MAX];
+    struct hf_late_off late_off[HF_NODES_MAX];
 
     uint32_t queue_count;
     struct hf_queued queue[HF_QUEUE_MAX];

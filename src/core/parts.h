@@ -187,6 +187,12 @@ struct hf_power_work {
     char text[HF_PATH_MAX];
 };
 
+/* A power-off is cancelled when the node rejoins, but the fence device may still carry it out. */
+struct hf_late_off {
+    uint64_t until_ms;   /* a loss of the node before this time may be that power-off */
+    uint32_t timeout_ms; /* of the power-off in progress; 0 = none that a power-on follows */
+};
+
 /* How an attempt ended, as the node that made it told all. */
 struct hf_power_said {
     uint64_t order;

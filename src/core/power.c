@@ -99,9 +99,28 @@ static void run(struct hf_core *core, uint8_t n)
         begin(core, n);
 }
 
+/* Every node tracks this, because any of them may be the coordinator at the next loss. */
+static void track_late_off(struct hf_core *core, uint8_t n)
+{
+    const struct hf_node_state *state = &core->state.nodes[n];
+    struct hf_late_off *late = &core->late_off[n];
+    if (state->up && late->timeout_ms && !HF_PLANTED(CANCELLED_OFF_FORGOTTEN))
+        late->until_ms = core->now_ms + late->timeout_ms;
+    if (state->fenced || state->power_retry_ms || hf_path_shut(state))
+        late->until_ms = 0;
+    late->timeout_ms = 0;
+    if (state->power != HF_POWER_OFF || hf_path_meant(&core->state, n))
+        return;
+    const struct hf_agent_spec *agent =
+        hf_spec_agent(&core->state.spec.cluster, hf_level_tried(state));
+    if (agent && !agent->leave_off)
+        late->timeout_ms = agent->timeout_ms;
+}
+
 void hf_power_run(struct hf_core *core)
 {
     for (uint8_t n = 0; n < core->state.node_end; n++) {
+        track_late_off(core, n);
         if (n != core->config.node)
             run(core, n);
     }
