@@ -6,6 +6,7 @@ CLUSTER = "layers-paths"
 
 
 def test_layouts_over_multipath(world):
+    world.allow_slow_restarts()     # With several loaded instances, a lab node's daemon can lag by many seconds.
     layers.test_layouts_survive_a_move_and_a_power_cut(world)
     layers.test_layouts_survive_a_frozen_owner(world)
     layers.test_layouts_survive_a_cold_start(world)
