@@ -3,7 +3,7 @@
 from support.database import BIN
 from support.life_cycle import COMMAND_S, NEW_VERSION, NODE, LifeCycle
 from support.marks import FOLDER, SETTINGS, Instance, Shipped, refused
-from support.world import expect
+from support.world import expect, wait_until
 
 CLUSTER = "native"
 OWNER = "db1"
@@ -118,6 +118,25 @@ def test_layout_upgrade_postgresql(world):
     _expect_postgresql(life, 15, 2)
     expect("before-rollback" in previous and _run(life, f"cat {previous}/PG_VERSION") == "17", "version 17 is kept")
     expect(not _run(life, f"find {' '.join(MOUNTS)} -name '*before-upgrade*'"), "no directory has a misleading name")
+
+
+def test_binary_log_reset_to_the_same_number(world):
+    """The reset drops row 1 from the binary log and leaves no gap in the file numbers."""
+    life = _begin(world, "mariadb")
+    client = "mariadb --no-defaults -NB -S /run/holdfast/orders/mariadb.sock -e"
+
+    def base_ms():
+        return life.shipped.shipping()["instances"][0]["base_ms"] or 0
+    before = base_ms()
+    life.commit(1)
+    number = int(_run(life, f"{client} 'SHOW MASTER STATUS'").split()[0].rpartition(".")[2])
+    _run(life, f"{client} 'RESET MASTER TO {number}'")
+    wait_until(lambda: base_ms() > before, COMMAND_S, "a new base backup is taken without a command")
+    life.wait_healthy()
+    target = life.commit(2)
+    life.commit(3)
+    life.restore(target)
+    expect(life.rows() == 2, "the restore has the rows from before and after the reset")
 
 
 def test_layout_restore_mariadb(world):

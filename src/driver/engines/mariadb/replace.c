@@ -106,6 +106,8 @@ void hf_mariadb_archive_rest(struct hf_ship *ship)
         hf_ship_read(NULL, hf_ship_path("%s/" HF_MARIADB_RECORD, ship->data).text);
     unsigned line = (unsigned)hf_json_int(record, "line");
     unsigned next = (unsigned)hf_json_int(record, "next");
+    if (hf_mariadb_log_was_replaced(ship, record, hf_json_text(record, "stem")))
+        return;
     while (hf_json_is(record, "to", ship->home) &&
            hf_ship_put(hf_ship_path("%s.%06u", hf_json_text(record, "stem"), next).text,
                        hf_ship_path("%s/log", ship->home).text,

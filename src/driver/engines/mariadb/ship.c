@@ -6,6 +6,7 @@
  * server is frozen. A transaction of which only a part was written by then is rolled back by the
  * restore.
  */
+#include <endian.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -154,6 +155,35 @@ static struct hf_ship_path shipped_name(unsigned number)
     return hf_ship_path(HF_MARIADB_SHIPPED, log_now.line, number);
 }
 
+/* Returns the time of the file's first event, or 0 if it cannot be read. */
+static uint32_t creation_time(const struct hf_ship *ship, const char *stem, unsigned number)
+{
+    uint32_t seconds = 0;
+    int fd = hf_theirs_open(ship->user, hf_ship_path("%s.%06u", stem, number).text, O_RDONLY, 0);
+    if (fd < 0)
+        return 0;
+    bool complete = pread(fd, &seconds, sizeof(seconds), EMPTY) == (ssize_t)sizeof(seconds);
+    (void)close(fd);
+    return complete ? le32toh(seconds) : 0;
+}
+
+/* "created" has its own file number, because an older version advances "next" without it. */
+static int write_record(struct hf_ship *ship, json_t *record)
+{
+    unsigned next = (unsigned)hf_json_int(record, "next");
+    if (hf_json_int(record, "created_file") != next) {
+        hf_ship_set_number(record, "created_file", next);
+        hf_ship_set_number(record, "created", creation_time(ship, log_now.stem.text, next));
+    }
+    return hf_ship_write(record, ship->data, RECORD, true, &ship->error);
+}
+
+bool hf_mariadb_log_was_replaced(const struct hf_ship *ship, const json_t *record, const char *stem)
+{
+    uint32_t found = creation_time(ship, stem, (unsigned)hf_json_int(record, "created_file"));
+    return found && hf_json_uint(record, "created") && found != hf_json_uint(record, "created");
+}
+
 /* "next": the first file that is not shipped. What went elsewhere does not count. */
 static json_t *read_record(const struct hf_ship *ship)
 {
@@ -266,17 +296,19 @@ static int start_new_line(struct hf_ship *ship)
     log_now.line = line_from(&now);
     json_auto_t *record = read_record(ship);
     hf_ship_set_number(record, "next", log_now.number);
-    return hf_ship_write(record, ship->data, RECORD, true, &ship->error);
+    return write_record(ship, record);
 }
 
-/* The file that the server is writing cannot have been archived, unless its number is reused. */
+/* True if the server's current file number is archived already, or if a different file has taken
+ * the number of one that was not archived yet. */
 static bool number_is_reused(const struct hf_ship *ship)
 {
     json_auto_t *record = hf_ship_read(NULL, hf_ship_path("%s/" RECORD, ship->data).text);
     struct hf_ship_path archived =
         hf_ship_path("%s/log/%s", ship->home, shipped_name(log_now.number).text);
     return (hf_json_int(record, "line") == log_now.line &&
-            hf_json_int(record, "next") > log_now.number) ||
+            (hf_json_int(record, "next") > log_now.number ||
+             hf_mariadb_log_was_replaced(ship, record, log_now.stem.text))) ||
            (!ship->by_commands && hf_theirs_access(ship->user, archived.text, F_OK) == 0);
 }
 
@@ -298,7 +330,7 @@ static int push_all(struct hf_ship *ship)
     unsigned first = (unsigned)hf_json_int(record, "next"), next = first;
     r = switch_file(ship, record, &changed);
     if (r == 0 && changed)
-        r = hf_ship_write(record, ship->data, RECORD, true, &ship->error);
+        r = write_record(ship, record);
     for (; r == 0 && next < log_now.number; next++) {
         if (hf_theirs_access(ship->user, path_of(next).text, F_OK) < 0 && errno == ENOENT)
             hf_ship_set_text(record, "gap", shipped_name(next).text);
@@ -307,7 +339,7 @@ static int push_all(struct hf_ship *ship)
         hf_ship_set_number(record, "next", next + 1);
         hf_ship_set_text(record, "last", shipped_name(next).text);
         hf_ship_set_number(record, "shipped_ms", hf_wall_ms());
-        r = hf_ship_write(record, ship->data, RECORD, true, &ship->error);
+        r = write_record(ship, record);
     }
     if (r == 0 && next > first)
         purge(ship, next);

@@ -23,6 +23,10 @@ int hf_mariadb_ship_ask(struct hf_ship *ship, const char *statement, json_t *row
 
 /* What follows the last dot of a file's name; 0 = no number. */
 unsigned hf_mariadb_file_number(const char *name);
+/* Whether the next file to archive was created anew since `record` (HF_MARIADB_RECORD) was written.
+ * `stem` is the path of the binary logs without their number. */
+bool hf_mariadb_log_was_replaced(const struct hf_ship *ship, const json_t *record,
+                                 const char *stem);
 
 /* Adds "settings" to a cut; writes into/my.cnf for the server that is restored to a cut. */
 int hf_mariadb_record_settings(struct hf_ship *ship, json_t *cut);
