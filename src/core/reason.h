@@ -189,7 +189,7 @@
     X(POWER_LEFT_OFF, "power-left-off", "no node could power %n back on; power it on manually")    \
     X(NODE_REMOVED, "node-removed", "%n was removed from the cluster")                             \
     X(REMOVE_RUNS, "remove-runs",                                                                  \
-      "%i is running on %n or is moving to or from it; run 'holdfast drain %n' first")             \
+      "%n runs %i or is its move or failover target; run 'holdfast drain %n' first")               \
     X(REMOVE_ONLY_OWNER, "remove-only-owner",                                                      \
       "%n is the only possible owner of %i; add other owners or remove the instance in "           \
       "cluster.yaml, then apply the file")                                                         \
@@ -201,7 +201,7 @@
     X(REMOVE_NEEDS_ALL, "remove-needs-all",                                                        \
       "all other nodes must be up to remove %n; start them or use --force; missing: %s")           \
     X(VOTES_BUSY, "votes-busy",                                                                    \
-      "another node or witness is being added or removed; try again later")                        \
+      "a node or witness is being added, drained or removed; try again later")                     \
     X(REMOVE_WITNESS, "remove-witness",                                                            \
       "only one node would remain, and %n could form a separate quorum with the witness; first "   \
       "remove the witness from cluster.yaml and apply the file while both nodes are up")           \

@@ -151,6 +151,8 @@ static struct hf_reason left_behind(struct hf_core *core, uint8_t node)
             continue;
         /* It may begin to take the instance over, or has: a drain ends that. */
         if (core->state.instances[i].heir == node && !hf_heir_allows(core, i, HF_NODE_NONE)) {
+            if (up && core->state.nodes[node].drained) /* it is about to give the role up */
+                return hf_reason_make(HF_REASON_VOTES_BUSY);
             struct hf_reason reason = hf_reason_node(HF_REASON_REMOVE_RUNS, node);
             reason.instance = i;
             return reason;

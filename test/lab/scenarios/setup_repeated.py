@@ -40,7 +40,6 @@ def test_setup_can_be_repeated(world):
     world.cluster.wait_members(3)
 
     world.cluster.run("db1", "drain", "db3", "--yes")      # Without reservations, a failover target cannot be removed.
-    world.cluster.wait_settled()
     _expect(world, True, "db1", "node", "remove", "db3", "--if-needed", "--yes")
     token = _expect(world, True, "db1", "node", "add", "db3", "--if-needed")["token"]
     for changes in (True, False):
