@@ -193,6 +193,7 @@ struct hf_engine {
     const char *shipping[HF_ENGINE_SHIPPING_MAX]; /* Holdfast's as well while its log is shipped */
 
     const char *crash_unsafe; /* the tables that can lose rows in a crash; NULL = none */
+    uint16_t detach_ms;       /* time for a replica to disconnect from a dead primary */
     uint16_t backup_port;     /* a new replica fetches its data from this port; 0 = none */
 
     bool one_address;  /* it listens on one IP address or on all, but not on a list */

@@ -147,6 +147,30 @@ static json_t *refuse_unserved(const struct sight *sight, const json_t *instance
                              hf_json_text(instance, "phase"), hf_json_text(reason, "text"));
 }
 
+static json_t *refuse_paused(const struct sight *sight, const json_t *instance, const char *target)
+{
+    const json_t *members = json_object_get(instance, "members");
+    for (size_t m = 0; m < json_array_size(members) && !sight->request->force; m++) {
+        const json_t *member = json_array_get(members, m);
+        if (hf_json_is(member, "node", target) &&
+            hf_json_bool(json_object_get(member, "lag"), "apply_paused"))
+            return hf_control_replay_paused(hf_json_text(member, "name"));
+    }
+    return NULL;
+}
+
+static json_t *refuse_drain(const struct sight *sight)
+{
+    const json_t *instances = json_object_get(sight->status, "instances");
+    json_t *refusal = refuse_tied(sight, "", sight->request->node);
+    for (size_t i = 0; i < json_array_size(instances) && !refusal; i++) {
+        const json_t *instance = json_array_get(instances, i);
+        if (hf_json_is(instance, "owner", sight->request->node))
+            refusal = refuse_paused(sight, instance, hf_json_text(instance, "next"));
+    }
+    return refusal;
+}
+
 static json_t *refuse_move(const struct sight *sight)
 {
     const struct hf_control_request *request = sight->request;
@@ -163,6 +187,8 @@ static json_t *refuse_move(const struct sight *sight)
     if (hf_json_is(instance, "owner", target))
         return refuse(sight, HF_REASON_ALREADY_THERE, node);
     json_t *refusal = refuse_tied(sight, request->instance, hf_json_text(instance, "owner"));
+    if (!refusal)
+        refusal = refuse_paused(sight, instance, target);
     if (!refusal)
         refusal = refuse_target(sight, target);
     struct hf_reason reason = hf_api_no_place(sight->input, sight->instance, node);
@@ -284,7 +310,7 @@ static json_t *refuse_by_sight(struct sight *sight)
     if (request->verb == HF_CONTROL_MOVE)
         return refuse_move(sight);
     if (request->verb == HF_CONTROL_DRAIN)
-        return refuse_tied(sight, "", request->node);
+        return refuse_drain(sight);
     return request->verb == HF_CONTROL_REMOVE && sight->node != HF_NODE_NONE ? refuse_remove(sight)
                                                                              : NULL;
 }

@@ -116,12 +116,7 @@ static json_t *refuse_paused(const struct hf_status_input *input, uint16_t prima
     for (unsigned k = 1, count = hf_copy_members(state, primary, members); k < count; k++)
         if (state->instances[members[k]].owner == target &&
             hf_json_bool(hf_copies_now(input, members[k]), "replay_paused"))
-            return hf_control_errorf(
-                "copy-apply-lag",
-                "The primary was not stopped. Run SELECT pg_wal_replay_resume() on the replica, "
-                "move the instance to another node, or use --force.",
-                "cannot switch over: WAL replay is paused on %s",
-                state->spec.instances[members[k]].name);
+            return hf_control_replay_paused(state->spec.instances[members[k]].name);
     return NULL;
 }
 

@@ -45,6 +45,10 @@ static const struct miss {
      "reload. Or set recovery.within to a duration to override that setting, or to unlimited to "
      "turn off this message.",
      false},
+    {"replica", "detecting the failure and promoting a replica take longer",
+     "Increase recovery.within, or reduce the replicas' apply lag (UNAPPLIED in holdfast status). "
+     "Detection depends on timings.token and timings.patience.",
+     false},
     {"others", "another instance on the same node has a longer failover delay",
      "Set recovery.within for this instance to cap the failover delay of all instances on its "
      "node.",
@@ -112,7 +116,8 @@ static bool find(const struct hf_status_input *input, uint16_t i, struct target 
     uint32_t within_ms = spec->recovery.within_ms;
     if (!(hf_engine(spec->engine.type)->is & HF_IS_PACED) || within_ms == HF_WITHIN_UNLIMITED)
         return false;
-    if (hf_copy_is_replicated(input->state, i)) /* a failover needs no crash recovery */
+    bool replicated = hf_copy_is_replicated(input->state, i);
+    if (replicated && !within_ms) /* a failover needs no crash recovery */
         return false;
     if (input->state->instances[i].copy.role ==
         HF_COPY_FOLLOWS) /* its checkpoints are its source's */
@@ -130,7 +135,7 @@ static bool find(const struct hf_status_input *input, uint16_t i, struct target 
     if (serves(input, i))
         ret->expected_ms = hf_status_expected_ms(input, i, &ret->assumed);
     if (!ret->word && ret->expected_ms >= ret->within_ms + SHOWN_MS)
-        ret->word = "over";
+        ret->word = replicated ? "replica" : "over";
     for (size_t m = 0; ret->word && m < sizeof(misses) / sizeof(misses[0]); m++)
         if (strcmp(ret->word, misses[m].word) == 0)
             ret->miss = &misses[m];

@@ -84,3 +84,12 @@ json_t *hf_control_text(const char *text)
     free(clean);
     return json;
 }
+
+json_t *hf_control_replay_paused(const char *member)
+{
+    return hf_control_errorf(
+        "copy-apply-lag",
+        "The primary was not stopped. Run SELECT pg_wal_replay_resume() on the replica, "
+        "move the instance to another node, or use --force.",
+        "cannot switch over: WAL replay is paused on %s", member);
+}

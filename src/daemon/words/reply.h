@@ -27,6 +27,9 @@ __attribute__((format(printf, 3, 4))) json_t *hf_control_errorf(const char *code
 json_t *hf_control_refusal(const struct hf_reason *reason, const struct hf_spec *spec,
                            uint16_t instance);
 
+/* The refusal of a switchover to a member whose WAL replay is paused. */
+json_t *hf_control_replay_paused(const char *member);
+
 /* A text from outside as a JSON string: what is not UTF-8 or not printable becomes '?'. NULL gives
  * null. */
 json_t *hf_control_text(const char *text);

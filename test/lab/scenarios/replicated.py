@@ -55,19 +55,23 @@ def test_replicated_power_cut(world):
 
 
 def test_replicated_move_to_paused_replica(world):
-    orders = Replicated(world).begin()
+    orders = Replicated(world, more="    recovery: {within: 8s}\n").begin()
 
-    def warned():
-        return any(one["code"] == "copy-amiss" for one in world.cluster.status("db1")["warnings"])
+    def warned(code="copy-amiss"):
+        return any(one["code"] == code for one in world.cluster.status("db1")["warnings"])
     generation = orders.members()["db1"]["generation"]
     orders.sql("SELECT pg_wal_replay_pause()", "db2")
     wait_until(warned, DEADLINE_S, "status reports the pause")
+    orders.sql("CREATE TABLE unapplied ()", "db1")
     for words in (["move", "orders", "db2"], ["promote", "orders@db2"], ["drain", "db1", "--yes"]):
-        done = world.cluster.attempt("db1", *words, "--json")
-        expect(done.rc == 1 and "copy-apply-lag" in done.out, f"{words} is refused: {done}")
+        for more in (["--dry-run"], []):
+            done = world.cluster.attempt("db1", *words, *more, "--json")
+            expect(done.rc == 1 and "copy-apply-lag" in done.out, f"{words + more} is refused: {done}")
+    world.cluster.run("db1", "move", "orders", "db2", "--dry-run", "--force")
     expect(orders.members()["db1"]["generation"] == generation, "the primary was not stopped")
+    wait_until(lambda: warned("recovery-not-kept"), DEADLINE_S, "the apply lag exceeds the recovery time target")
     orders.sql("SELECT pg_wal_replay_resume()", "db2")
-    wait_until(lambda: not warned(), DEADLINE_S, "the warning clears")
+    wait_until(lambda: not warned() and not warned("recovery-not-kept"), DEADLINE_S, "the warnings clear")
     world.cluster.run("db1", "move", "orders", "db2")
     expect(orders.primary() == "db2", "the move succeeds after replay has resumed")
 

@@ -17,12 +17,14 @@
 #include "daemon/module/system.h"
 #include "daemon/modules/node_report/node_report.h"
 #include "daemon/modules/recovery_work/recovery_work.h"
+#include "daemon/modules/replica_stats/replica_stats.h"
 #include "daemon/words/group.h"
 #include "driver/heartbeat/rules.h"
 #include "group/corosync_conf.h"
 
 #define REPORT_S 10u
 #define PROMOTION_MS 300u /* assumed until a promotion has been measured */
+#define BACKLOG_MS 1000U
 #define TIEBREAK_MS 2000u /* beyond quorum_loss_stop; see core/tiebreak.h */
 
 struct hf_recoveries {
@@ -222,10 +224,15 @@ static struct hf_recovery_estimate expect_promotion(struct hf_host *host, uint16
     const struct hf_state *state = hf_core_state(host->core);
     const struct hf_takeover *last = &state->instances[primary].takeover;
     bool measured = last->choice.code == HF_REASON_PROMOTED_IN_PLACE && last->online_ms;
+    uint64_t promotion_ms = PROMOTION_MS;
+    /* A much longer promotion mostly applied a backlog, which says nothing about the next one. */
+    if (measured && last->timings[HF_TIMING_TOTAL] < BACKLOG_MS)
+        promotion_ms = last->timings[HF_TIMING_TOTAL];
+    promotion_ms += hf_engine(state->spec.instances[primary].engine.type)->detach_ms +
+                    hf_replica_stats_apply_lag_ms(host, primary);
     struct hf_recovery_estimate expected = {.rate = HF_RECOVERY_RATE,
                                             .detect_ms = detect_ms(host, primary, patience_ms),
-                                            .takeover_ms = measured ? last->timings[HF_TIMING_TOTAL]
-                                                                    : PROMOTION_MS,
+                                            .takeover_ms = promotion_ms,
                                             .patience_ms = patience_ms};
     if (__builtin_popcountll(hf_state_voters(state)) == 2 && !hf_state_on_witness(state))
         expected.detect_ms += state->spec.cluster.quorum_loss_stop_ms + TIEBREAK_MS;

@@ -5,10 +5,11 @@
  * everything. What does not fit in a message waits for the next tick. The statistics of a primary
  * that is down are lost if all daemons restart.
  */
+#include "daemon/modules/replica_stats/replica_stats.h"
+
 #include <string.h>
 
 #include "base/clock.h"
-#include "daemon/module/module.h"
 #include "daemon/status/copies.h"
 #include "daemon/words/reply.h"
 
@@ -222,6 +223,21 @@ static void on_observe(struct hf_host *host, uint16_t instance, const struct hf_
         hf_log_at(hf_warning_if(reply->text[0]), "%s: replication: %s",
                   state->spec.instances[instance].name,
                   reply->text[0] ? reply->text : "no problems");
+}
+
+uint64_t hf_replica_stats_apply_lag_ms(struct hf_host *host, uint16_t primary)
+{
+    const struct stats *stats = HF_STATE(host, replica_stats);
+    const struct hf_state *state = hf_core_state(host->core);
+    uint16_t members[HF_MEMBERS_MAX];
+    uint64_t lag_ms = 0;
+    for (unsigned k = 0, count = hf_copy_members(state, primary, members); k < count; k++) {
+        uint16_t i = members[k];
+        const json_t *one = json_object_get(stats->received, state->spec.instances[i].name);
+        if (i != primary && state->instances[i].copy.stand == HF_STAND_SAFE)
+            lag_ms = most(lag_ms, hf_json_uint(one, "apply_lag_ms"));
+    }
+    return lag_ms;
 }
 
 static void on_describe(struct hf_host *host, struct hf_status_input *input)
