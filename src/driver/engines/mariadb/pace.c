@@ -5,8 +5,8 @@
  * Happy path: InnoDB is told (SET GLOBAL, which ends with the server) to write changed pages all
  * the time, the oldest first, and so many a second that each is written before half of the limit
  * has gone by; its checkpoint follows. It is never told to write less than by its own settings, nor
- * more than its innodb_io_capacity_max unless the request insists. Those settings are noted first,
- * to be given back; a value that is not the one we set is somebody's new own one.
+ * more than a configured innodb_io_capacity_max unless the request insists. Those settings are
+ * noted first, to be given back; a value that is not the one we set is somebody's new own one.
  * Failure modes: no connection, no answer, no file -> HF_DRV_FAILED; what held before holds on.
  */
 #include <errno.h>
@@ -24,6 +24,7 @@
 #define ALWAYS 1000u   /* millionths of a per cent of changed pages from which it writes */
 #define CATCH_UP_S 4.0 /* for what is beyond half of the limit already */
 #define LOOK_MS 20u
+#define DEFAULT_CAPACITY_MAX 2000U
 #define PAGES_MOST 200000u /* a second */
 
 #define STATUS(name)                                                                               \
@@ -124,14 +125,16 @@ static bool note(struct pace *pace, const uint64_t *before, const uint64_t *ours
 /* The server lowers innodb_io_capacity with its maximum, where it must. */
 static bool set(struct pace *pace, const uint64_t to[SETTINGS])
 {
-    char statement[256];
+    char statement[256], maximum[64] = "";
     if (memcmp(to, pace->facts, SETTINGS * sizeof(*to)) == 0)
         return true;
+    if (to[CAPACITY_MAX] != pace->facts[CAPACITY_MAX]) /* SET would erase the value's origin */
+        (void)snprintf(maximum, sizeof(maximum), "GLOBAL innodb_io_capacity_max = %" PRIu64 ", ",
+                       to[CAPACITY_MAX]);
     (void)snprintf(statement, sizeof(statement),
-                   "SET GLOBAL innodb_io_capacity_max = %" PRIu64
-                   ", GLOBAL innodb_io_capacity = %" PRIu64
+                   "SET %sGLOBAL innodb_io_capacity = %" PRIu64
                    ", GLOBAL innodb_max_dirty_pages_pct_lwm = %" PRIu64 "e-6",
-                   to[CAPACITY_MAX], to[CAPACITY], to[LOW_WATER]);
+                   maximum, to[CAPACITY], to[LOW_WATER]);
     return note(pace, pace->facts, to) && ask(pace, statement) && note(pace, to, to);
 }
 
@@ -146,11 +149,24 @@ static uint64_t pages_needed(const struct pace *pace)
     return pages < PAGES_MOST ? (uint64_t)pages : PAGES_MOST;
 }
 
+/* The server's default says nothing about the storage, and is too low for a large database. */
+static bool maximum_is_default(struct pace *pace)
+{
+    static const char question[] =
+        "SELECT GLOBAL_VALUE_ORIGIN IN ('CONFIG', 'COMMAND-LINE') FROM "
+        "information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME = 'INNODB_IO_CAPACITY_MAX'";
+    if (pace->own[CAPACITY_MAX] != DEFAULT_CAPACITY_MAX)
+        return false;
+    return pace->facts[CAPACITY_MAX] > DEFAULT_CAPACITY_MAX ||
+           (ask(pace, question) && pace->connection.value[0] == '0');
+}
+
 static void keep(struct pace *pace)
 {
     uint64_t to[SETTINGS], pages = pages_needed(pace);
     memcpy(to, pace->own, sizeof(to));
-    bool bounded = pages > to[CAPACITY_MAX] && !pace->request->pace.insist;
+    bool bounded =
+        pages > to[CAPACITY_MAX] && !pace->request->pace.insist && !maximum_is_default(pace);
     if (bounded)
         pages = to[CAPACITY_MAX];
     if (pages > to[CAPACITY_MAX])

@@ -354,6 +354,34 @@ static bool is_on_disk(const char *name)
                      !(found.map.fm_extents[0].fe_flags & FIEMAP_EXTENT_DELALLOC));
 }
 
+static bool raises_maximum(const char *settings)
+{
+    request = mariadb_request();
+    mariadb_settings(&request, settings);
+    (void)mariadb_must_start(&request);
+    (void)pace(2 * MIB, 0, false);
+    (void)value("CREATE DATABASE IF NOT EXISTS c");
+    (void)pace(0, 0, false);
+    (void)value("CREATE OR REPLACE TABLE c.t AS SELECT seq FROM c.seq_1_to_5000");
+    (void)pace(2 * MIB, 100000 * MIB, false);
+    bool raised = value("SELECT @@innodb_io_capacity > 2000")[0] == '1';
+    (void)pace(0, 0, false);
+    assert_string_equal(value(three), "200 2000 0.000000");
+    return raised;
+}
+
+static void innodb_default_maximum_is_raised(void **state)
+{
+    (void)state;
+    assert_true(raises_maximum(""));
+}
+
+static void innodb_configured_maximum_is_kept(void **state)
+{
+    (void)state;
+    assert_false(raises_maximum("innodb_io_capacity_max = 2000"));
+}
+
 static void innodb_writes_ahead(void **state)
 {
     struct hf_driver_reply reply;
@@ -437,6 +465,8 @@ static int tests(void)
         cmocka_unit_test(storage_is_measured_only_with_space_to_spare),
         cmocka_unit_test(what_was_in_memory_is_read_again),
         cmocka_unit_test_teardown(innodb_writes_ahead, mariadb_end),
+        cmocka_unit_test_teardown(innodb_default_maximum_is_raised, mariadb_end),
+        cmocka_unit_test_teardown(innodb_configured_maximum_is_kept, mariadb_end),
     };
     return cmocka_run_group_tests_name("driver_pace", all, NULL, NULL);
 }
