@@ -9,7 +9,7 @@
 #include "cli/validate/source.h"
 #include "validate/facts.h"
 
-/* The daemons give each other 30 s (daemon/modules/facts/gather.h). */
+/* The daemons give each other 40 s (daemon/modules/facts/gather.h). */
 #define WAIT_MS 60000
 #define NAMES_SHOWN 3u
 

@@ -104,7 +104,8 @@ static void was_read(void *user, int status, const struct hf_strbuf *out)
 
 static void timed_out(void *answer)
 {
-    send_reason(answer, "validation timed out: a disk or program is hung");
+    send_reason(answer,
+                "validation timed out: the node is overloaded, or a disk or program is hung");
 }
 
 /* Runs the program with that input, which is freed. */

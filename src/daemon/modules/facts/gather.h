@@ -28,7 +28,7 @@
 #include <uv.h>
 
 #define HF_GATHER_ASKS 4u
-#define HF_GATHER_WAIT_MS 30000u  /* for the facts of a node */
+#define HF_GATHER_WAIT_MS 40000u  /* for the facts of a node */
 #define HF_GATHER_HEARD_MS 10000u /* for its word that it was asked */
 #define HF_GATHER_TELL_MS 1000u   /* between two events while nothing comes */
 #define HF_GATHER_TRY_MS 50000u   /* for the program that tries a disk; who asked waits 5 s more */

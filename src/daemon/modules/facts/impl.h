@@ -8,7 +8,8 @@
 #include "daemon/modules/facts/gather.h"
 #include "daemon/modules/facts/wire.h"
 
-#define HF_GATHER_PROGRAM_MS 20000u
+/* External programs may take 17 s of this. A busy node needs the rest for the other facts. */
+#define HF_GATHER_PROGRAM_MS 30000u
 
 /* What one node has said to a question so far. */
 struct hf_gather_heard {
