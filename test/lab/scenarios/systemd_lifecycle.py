@@ -6,6 +6,7 @@ from contextlib import suppress
 from holdfast_lab import NodeGone
 from support import manual
 from support.answers import history_end, records
+from support.cluster import TOLERANT
 from support.systemd_world import SLOW_S
 from support.world import HOME, expect, wait_until
 
@@ -13,6 +14,8 @@ CLUSTER = "tutorial"
 NODES = ("db1", "db2", "db3")
 PATCH_S = 1200
 WARNING = 4
+# A cold start waits daemon_grace for the last node. Nodes that share processors finish booting far apart.
+UNEVEN_BOOTS = TOLERANT.replace("}", ", daemon_grace: 90s, watchdog: 120s}")
 EXPORT = """mkdir /srv/backup; mount -t tmpfs backup /srv/backup
 echo '/srv/backup 10.77.0.0/24(rw,fsid=0,no_root_squash,no_subtree_check)' >/etc/exports; systemctl start nfs-server"""
 MOUNT = """mkdir /mnt/backup; echo '10.77.0.13:/ /mnt/backup nfs4 defaults 0 0' >/etc/fstab
@@ -81,6 +84,7 @@ def test_systemd_reboot(world):
 
 
 def test_systemd_cold_start_after_shutdown(world):
+    world.cluster.apply(UNEVEN_BOOTS + world.yaml)
     since = history_end(world)
     with world.rows():
         world.on_all("systemctl poweroff")
