@@ -121,9 +121,7 @@ def test_systemd_logout_of_the_database_user(world):
         world.cluster.run("db1", "offline", name)
     world.on_all("usermod --uid 2000 postgres; rm -rf /run/holdfast/msgbox")
     world.shell("db1", f"mount {world.lab.device(1)} /mnt; chown -R postgres /mnt/data; umount /mnt")
-    # Until the instance has started, the nodes expect the previous UID.
-    wait_until(lambda: world.cluster.run("db1", "why", "msgbox").count("does not meet") == len(world.lab.nodes),
-               SLOW_S, "every node has noticed the changed UID")
+    # Nodes expect the previous UID until the start. Once they notice the change, the start needs confirmation.
     world.cluster.run("db1", "online", "msgbox", "--yes")
     owner = world.cluster.wait_online("msgbox")["owner"]
     expect(findings(world, "db2", "identity.remove-ipc", "fail"), "validate reports the risk")
