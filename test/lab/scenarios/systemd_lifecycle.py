@@ -11,6 +11,9 @@ from support.systemd_world import SLOW_S
 from support.world import HOME, expect, wait_until
 
 CLUSTER = "tutorial"
+# The tutorial cuts the power with default timings, under which a second node that stalls costs the quorum.
+ALONE = ("systemd_power_cut", "systemd_reboot", "systemd_cold_start_after_shutdown",
+         "systemd_cold_start_with_late_disks", "systemd_patch", "systemd_purge")
 NODES = ("db1", "db2", "db3")
 PATCH_S = 1200
 WARNING = 4
