@@ -11,7 +11,7 @@ from support.systemd_world import SLOW_S
 from support.world import HOME, expect, wait_until
 
 CLUSTER = "tutorial"
-# The tutorial cuts the power with default timings, under which a second node that stalls costs the quorum.
+# The tutorial cuts the power with default timings. If another node stalls then, the cluster loses quorum.
 ALONE = ("systemd_power_cut", "systemd_reboot", "systemd_cold_start_after_shutdown",
          "systemd_cold_start_with_late_disks", "systemd_patch", "systemd_purge")
 NODES = ("db1", "db2", "db3")
