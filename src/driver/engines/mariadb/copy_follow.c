@@ -33,6 +33,10 @@ struct follow {
     uint64_t again_ms, purge_ms, login_ms, events_ms, readers_ms;
     uint64_t failed_ms; /* since then an error has kept it from applying anything; 0 = none */
     struct hf_apply_timer timer;
+    MYSQL *source;          /* NULL = not connected */
+    struct hf_gtids sample; /* the primary's position at sampled_ms */
+    uint64_t sampled_ms;    /* wall clock; 0 = no sample is waiting to be received */
+    uint64_t next_sample_ms;
     char events[32]; /* checksum of the events and their status */
 };
 
@@ -68,8 +72,13 @@ static void check_source(struct follow *f, uint64_t now_ms)
     if (said == HF_SOURCE_ADMITS) {
         hf_mariadb_events_sync(&f->own, f->request, source);
         hf_mariadb_config_compare(&f->own, f->request, source, &names);
+        /* This ends the session if the replica's node fails. */
+        (void)mysql_query(source, "SET wait_timeout = 60");
+        mysql_close(f->source);
+        f->source = source;
+    } else {
+        mysql_close(source);
     }
-    mysql_close(source);
     if (said == HF_SOURCE_REFUSES)
         hf_cut(f->reply.text, sizeof(f->reply.text), HF_COPY_LOCKED_OUT "%s", error.text);
     else if (names.length)
@@ -77,6 +86,36 @@ static void check_source(struct follow *f, uint64_t now_ms)
                "these settings differ from the primary's (check my.cnf, then restart the server "
                "that is out of date): %s",
                names.data);
+}
+
+static void sample_source(struct follow *f, uint64_t now_ms)
+{
+    uint64_t wall_ms = hf_wall_ms();
+    json_auto_t *answer = hf_mariadb_source_pairs(f->source, "SELECT 'at', @@gtid_binlog_pos");
+    const char *position = json_string_value(json_object_get(answer, "at"));
+    f->next_sample_ms = now_ms + TELL_MS;
+    f->sample.count = 0;
+    if (position && hf_gtids_add(&f->sample, position)) {
+        f->sampled_ms = wall_ms;
+        return;
+    }
+    mysql_close(f->source);
+    f->source = NULL;
+    f->login_ms = now_ms + AGAIN_MS;
+}
+
+/* heard_ms bounds the loss of a forced promotion. Seconds_Behind_Master cannot supply it, because
+ * it is 0 whenever the relay log is applied, however much the replica has yet to receive. */
+static void measure_lag(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
+{
+    if (!f->reply.copies.streams)
+        f->sampled_ms = 0;
+    else if (f->source && !f->sampled_ms && now_ms >= f->next_sample_ms)
+        sample_source(f, now_ms);
+    if (f->sampled_ms && hf_gtids_cover(&replica->received, &f->sample)) {
+        f->reply.copies.heard_ms = f->sampled_ms;
+        f->sampled_ms = 0;
+    }
 }
 
 static bool events_changed(struct follow *f, uint64_t now_ms)
@@ -144,8 +183,6 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
     note_progress(f, &replica, now_ms);
     if (f->request->copy.detach)
         return detach(f, &replica);
-    if (copies->streams && replica.level)
-        copies->heard_ms = hf_wall_ms() - AGAIN_MS; /* so long a silent source goes unnoticed */
     if (f->request->copy.switchover) {
         hurry(f, now_ms);
         return say(f, 0, replica.apply_text);
@@ -156,6 +193,7 @@ static uint64_t one_round(struct follow *f, uint64_t now_ms)
         check_source(f, now_ms);
     else if (!copies->streams && replica.receive_text[0])
         (void)say(f, 0, replica.receive_text);
+    measure_lag(f, &replica, now_ms);
     if (!runs && now_ms >= f->again_ms) {
         bool forked = false;
         if (!hf_mariadb_replica_begin(&f->own, f->request, &forked))
@@ -196,5 +234,6 @@ void hf_mariadb_follow(const struct hf_driver_request *request, hf_driver_reply_
         }
         hf_process_sleep(now_ms + (switchover ? HF_COPY_SWITCHOVER_LOOK_MS : LOOK_MS));
     }
+    mysql_close(f.source);
     hf_mariadb_close(&f.own);
 }

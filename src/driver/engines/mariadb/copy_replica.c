@@ -58,8 +58,6 @@ static void take_status(void *user, const char *column, const char *value)
         replica->connects = !replica->receives && strcmp(value, "No") != 0;
     } else if (!strcmp(column, "Slave_SQL_Running")) {
         replica->applies = !strcmp(value, "Yes");
-    } else if (!strcmp(column, "Seconds_Behind_Master")) {
-        replica->level = !strcmp(value, "0");
     } else if (!strcmp(column, "Slave_SQL_Running_State")) {
         replica->locked = strstr(value, "Waiting for") && strstr(value, " lock");
     } else if (!strcmp(column, "Master_Host")) {

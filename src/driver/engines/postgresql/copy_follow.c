@@ -35,7 +35,8 @@ static const char question[] =
     "PREPARE look AS SELECT concat_ws(' ', coalesce(w.pid, 0), "
     "coalesce(greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) - '0/0', 0), "
     "coalesce(pg_last_wal_replay_lsn() - '0/0', 0), coalesce(received_tli, 0), "
-    "coalesce(latest_end_lsn - '0/0', 0), " MS("last_msg_receipt_time") ", "
+    "coalesce(latest_end_lsn - '0/0', 0), "
+    MS("least(last_msg_send_time, last_msg_receipt_time)") ", "
     MS("pg_last_xact_replay_timestamp()") ", txid_snapshot_xmax(txid_current_snapshot()), "
     "CASE WHEN pg_last_wal_receive_lsn() > pg_last_wal_replay_lsn() THEN " HF_REPLAY_WAIT_SQL
     " ELSE 0 END) "
@@ -148,7 +149,8 @@ static bool look(struct follow *f, uint64_t now_ms)
     f->timeline = f->facts[TIMELINE];
     if (copies->source_position < f->facts[SOURCE_END])
         copies->source_position = f->facts[SOURCE_END];
-    if (f->facts[RECEIVED] >= f->facts[SOURCE_END])
+    /* A keepalive message lowers SOURCE_END to the position that was sent. */
+    if (f->facts[RECEIVED] >= copies->source_position)
         copies->heard_ms = f->facts[HEARD_MS];
     return true;
 }

@@ -231,6 +231,33 @@ static void a_switchover_applies_the_backlog(void **state)
     synchronize();
 }
 
+static uint64_t committed_ms;
+
+static bool has_waited(const struct hf_driver_reply *reply)
+{
+    return reply->copies.streams && hf_wall_ms() > committed_ms + 3500;
+}
+
+static bool has_all_commits(const struct hf_driver_reply *reply)
+{
+    return reply->copies.heard_ms > committed_ms;
+}
+
+static void a_slow_link_counts_as_lag(void **state)
+{
+    (void)state;
+    sql(&primary, "SET GLOBAL rpl_semi_sync_master_enabled = 0");
+    sql(&replica, "STOP SLAVE");
+    sql(&replica, "SET GLOBAL read_binlog_speed_limit = 1"); /* KB/s */
+    for (unsigned n = 0; n < 100; n++)
+        sql(&primary, hf_ship_path("DROP VIEW IF EXISTS /* %0200u */ d.none", n).text);
+    committed_ms = hf_wall_ms();
+    assert_in_range(stream_until(&replica, has_waited).copies.heard_ms, 0, committed_ms);
+    sql(&replica, "SET GLOBAL read_binlog_speed_limit = 0");
+    (void)stream_until(&replica, has_all_commits);
+    (void)stream_until(&primary, is_proved);
+}
+
 static bool has_text(const struct hf_driver_reply *reply)
 {
     return reply->text[0];
@@ -455,6 +482,7 @@ static int all(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(settings_are_inherited_and_compared),
         cmocka_unit_test(a_switchover_applies_the_backlog),
+        cmocka_unit_test(a_slow_link_counts_as_lag),
         cmocka_unit_test(events_run_after_a_promotion),
         cmocka_unit_test(maintenance_statements_need_no_rebuild),
         cmocka_unit_test(a_local_statement_hides_no_commit),

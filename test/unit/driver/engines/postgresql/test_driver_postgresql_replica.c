@@ -93,6 +93,31 @@ static void a_switchover_reaches_the_final_position(void **unused)
     assert_true(server_stop(&primary, HF_STOP_PLANNED).copies.applied == HF_POSITION_UNKNOWN);
 }
 
+static void time_in_transit_counts_as_lag(void **unused)
+{
+    (void)unused;
+    start(&replica);
+    wait_received();
+    pid_t receiver = (pid_t)number(&replica, "pid FROM pg_stat_wal_receiver");
+    pid_t sender = (pid_t)number(&primary, "pid FROM pg_stat_replication");
+    assert_true(receiver > 0 && sender > 0);
+    assert_int_equal(kill(receiver, SIGSTOP), 0);
+    sql(&primary, "SET synchronous_commit = local; INSERT INTO t VALUES (1)");
+    uint64_t sent = number(&primary, "pg_current_wal_flush_lsn() - '0/0'");
+    UNTIL(number(&primary, "sent_lsn - '0/0' FROM pg_stat_replication JOIN pg_stat_activity USING "
+                           "(pid) WHERE wait_event = 'WalSenderMain'") >= sent);
+    assert_int_equal(kill(sender, SIGSTOP), 0);
+    uint64_t stopped_ms = hf_wall_ms() + 1; /* the server rounds */
+    UNTIL(hf_wall_ms() > stopped_ms + 10);
+    assert_int_equal(kill(receiver, SIGCONT), 0);
+    watch(&replica);
+    UNTIL(next()->position >= sent && last.copies.streams);
+    assert_int_equal(kill(sender, SIGCONT), 0);
+    assert_in_range(last.copies.heard_ms, 0, stopped_ms);
+    insert_rows();
+    UNTIL(next()->heard_ms > stopped_ms);
+}
+
 static void a_standby_that_accepts_no_session_is_promoted(void **unused)
 {
     (void)unused;
@@ -243,6 +268,7 @@ static int tests(void)
         TEST(a_partial_last_record_allows_a_promotion),
         TEST(a_promotion_ends_blocking_readers),
         TEST(a_switchover_reaches_the_final_position),
+        TEST(time_in_transit_counts_as_lag),
         TEST(a_standby_that_accepts_no_session_is_promoted),
         TEST(a_bad_login_keeps_the_working_connection),
         TEST(what_a_promotion_loses_is_listed),
