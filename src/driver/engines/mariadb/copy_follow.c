@@ -132,6 +132,14 @@ static bool events_changed(struct follow *f, uint64_t now_ms)
     return true;
 }
 
+static bool waits_for_lock(struct follow *f, uint64_t now_ms)
+{
+    static const char query[] =
+        "SELECT COUNT(*) FROM information_schema.PROCESSLIST WHERE COMMAND "
+        "IN ('Slave_SQL', 'Slave_worker') AND STATE LIKE 'Waiting for% lock%'";
+    return hf_mariadb_do(&f->own, f->request, query, now_ms + AGAIN_MS) && f->own.value[0] != '0';
+}
+
 static void note_progress(struct follow *f, const struct hf_replica *replica, uint64_t now_ms)
 {
     struct hf_driver_copies *copies = &f->reply.copies;
@@ -143,7 +151,8 @@ static void note_progress(struct follow *f, const struct hf_replica *replica, ui
     copies->applied = hf_gtids_position(&replica->applied);
     copies->apply_lag_ms =
         hf_apply_lag_ms(&f->timer, hf_gtids_position(&replica->received), copies->applied, now_ms);
-    copies->readers_block = replica->locked;
+    copies->readers_block =
+        !hf_gtids_cover(&replica->applied, &replica->received) && waits_for_lock(f, now_ms);
 }
 
 /* The SQL thread's state does not show a wait for a row lock, so lag counts as well. */

@@ -29,6 +29,13 @@ static const char faithful[] =
     "GLOBAL sync_relay_log = 1, GLOBAL sync_binlog = 1, GLOBAL innodb_flush_log_at_trx_commit = 1, "
     "GLOBAL slave_net_timeout = 2, GLOBAL rpl_semi_sync_slave_kill_conn_timeout = 1";
 
+/* The I/O thread holds the relay log's lock during each sync, which starves an SQL thread that both
+ * reads and applies. A worker avoids that. With more than one, GTID domains could commit out of
+ * order, which copy_relay.c does not support. */
+static const char streaming[] =
+    "SET GLOBAL slave_parallel_threads = 1, GLOBAL slave_parallel_mode = minimal, "
+    "GLOBAL rpl_semi_sync_slave_enabled = 1";
+
 /* The locks of one, as of a dump, would hold up the promotion, or the writers after it. */
 static const char end_readers[] = HF_MARIADB_END_WHERE
     "ID <> CONNECTION_ID() AND USER NOT IN ('system user', 'event_scheduler')" HF_MARIADB_END_THEM;
@@ -58,8 +65,6 @@ static void take_status(void *user, const char *column, const char *value)
         replica->connects = !replica->receives && strcmp(value, "No") != 0;
     } else if (!strcmp(column, "Slave_SQL_Running")) {
         replica->applies = !strcmp(value, "Yes");
-    } else if (!strcmp(column, "Slave_SQL_Running_State")) {
-        replica->locked = strstr(value, "Waiting for") && strstr(value, " lock");
     } else if (!strcmp(column, "Master_Host")) {
         hf_cut(replica->source, sizeof(replica->source), "%s", value);
     } else if (!strcmp(column, "Gtid_IO_Pos")) {
@@ -194,8 +199,7 @@ bool hf_mariadb_replica_begin(struct hf_mariadb *own, const struct hf_driver_req
     hf_gtids_text(&relay.last, text);
     (void)snprintf(statement, sizeof(statement), "SET GLOBAL gtid_slave_pos = '%s'", text);
     return ask(own, request, statement) && name_source(own, request) &&
-           ask(own, request, "SET GLOBAL rpl_semi_sync_slave_enabled = 1") &&
-           ask(own, request, "START SLAVE");
+           ask(own, request, streaming) && ask(own, request, "START SLAVE");
 }
 
 /* The relay log may be the only record of acknowledged commits, so a promotion applies it even if a

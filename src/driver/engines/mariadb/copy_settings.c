@@ -23,6 +23,7 @@ static const char *const of_copy[] = {"read-only=1",
                                       "relay-log=" HF_MARIADB_RELAY,
                                       "relay-log-index=" HF_MARIADB_RELAY ".index",
                                       "relay-log-recovery=0",
+                                      "replicate-annotate-row-events=0",
                                       "slave-skip-errors=OFF"};
 
 /* Another one with each edition: what is made anew numbers its binary logs from 1 again. */
