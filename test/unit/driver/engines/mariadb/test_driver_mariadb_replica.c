@@ -355,31 +355,6 @@ static void a_rewind_saves_options_and_discarded_transactions(void **state)
     assert_string_equal(stream_until(&replica, streams).text, "");
 }
 
-/* The SQL thread reads ahead of its worker, and deletes relay logs as it goes. */
-static void a_crash_keeps_a_backlog_that_spans_relay_logs(void **state)
-{
-    struct hf_mariadb reader;
-    (void)state;
-    sql(&primary, "CREATE TABLE d.wide (t TEXT)");
-    sql(&replica, "SET GLOBAL max_relay_log_size = 65536");
-    mariadb_query(&replica, "LOCK TABLES d.t READ", NULL, 0, &reader);
-    sql(&primary, "BEGIN NOT ATOMIC START TRANSACTION; INSERT INTO d.wide SELECT REPEAT('x', 1000) "
-                  "FROM d.seq_1_to_1000; INSERT INTO d.t VALUES (1000); COMMIT; END");
-    sql(&primary, "FLUSH BINARY LOGS");
-    sql(&primary, "INSERT INTO d.wide VALUES ('last')");
-    (void)stream_until(&replica, lags);
-    wait_for(&replica,
-             "SELECT command FROM information_schema.processlist WHERE state LIKE '%metadata lock'",
-             "Slave_worker");
-    expect_ok(mariadb_stop(&primary, HF_STOP_PLANNED));
-    (void)mariadb_stop(&replica, HF_STOP_KILL);
-    hf_mariadb_close(&reader);
-    expect_ok(start(&replica));
-    promote();
-    assert_string_equal(sql(&primary, "SELECT COUNT(*) FROM d.wide"), "1001");
-    synchronize();
-}
-
 static bool rules_out_a_dump(const struct hf_driver_reply *reply)
 {
     return reply->copies.said & HF_SAID_NO_DUMP;
@@ -502,6 +477,31 @@ static void a_physical_backup_copies_any_table(void **state)
     assert_int_equal(access(hf_ship_path("%s/d/remote.ibd", replica.engine.data).text, F_OK), 0);
 }
 
+/* The SQL thread reads ahead of its worker, and deletes relay logs as it goes. */
+static void a_crash_keeps_a_backlog_that_spans_relay_logs(void **state)
+{
+    struct hf_mariadb reader;
+    (void)state;
+    sql(&primary, "DROP TABLE d.words, d.cache"); /* not crash-safe */
+    sql(&primary, "CREATE TABLE d.wide (t TEXT)");
+    sql(&replica, "SET GLOBAL max_relay_log_size = 65536");
+    mariadb_query(&replica, "LOCK TABLES d.t READ", NULL, 0, &reader);
+    sql(&primary, "BEGIN NOT ATOMIC START TRANSACTION; INSERT INTO d.wide SELECT REPEAT('x', 1000) "
+                  "FROM d.seq_1_to_1000; INSERT INTO d.t VALUES (1000); COMMIT; END");
+    sql(&primary, "FLUSH BINARY LOGS");
+    sql(&primary, "INSERT INTO d.wide VALUES ('last')");
+    (void)stream_until(&replica, lags);
+    wait_for(&replica,
+             "SELECT command FROM information_schema.processlist WHERE state LIKE '%metadata lock'",
+             "Slave_worker");
+    expect_ok(mariadb_stop(&primary, HF_STOP_PLANNED));
+    (void)mariadb_stop(&replica, HF_STOP_KILL);
+    hf_mariadb_close(&reader);
+    expect_ok(start(&replica));
+    promote();
+    assert_string_equal(sql(&primary, "SELECT COUNT(*) FROM d.wide"), "1001");
+}
+
 static int all(void)
 {
     const struct CMUnitTest tests[] = {
@@ -513,13 +513,13 @@ static int all(void)
         cmocka_unit_test(a_local_statement_hides_no_commit),
         cmocka_unit_test(a_rewind_spares_other_databases),
         cmocka_unit_test(a_rewind_saves_options_and_discarded_transactions),
-        cmocka_unit_test(a_crash_keeps_a_backlog_that_spans_relay_logs),
         cmocka_unit_test(a_float_column_rules_out_a_dump),
         cmocka_unit_test(a_crash_with_myisam_tables_stops_the_replica),
         cmocka_unit_test(a_killed_wait_is_reported),
         cmocka_unit_test(obstacles_are_listed_together),
         cmocka_unit_test(a_wrong_key_or_failed_backup_is_detected),
         cmocka_unit_test(a_physical_backup_copies_any_table),
+        cmocka_unit_test(a_crash_keeps_a_backlog_that_spans_relay_logs),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);
 }
