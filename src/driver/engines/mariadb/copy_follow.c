@@ -24,7 +24,8 @@
 
 /* Whoever changed one of these by hand has taken from it what it promises. */
 static const char in_order[] =
-    "SELECT @@sync_relay_log = 1 AND @@sync_binlog = 1 AND @@innodb_flush_log_at_trx_commit = 1";
+    "SELECT @@sync_relay_log = 1 AND @@sync_binlog = 1 AND @@innodb_flush_log_at_trx_commit = 1 "
+    "AND @@slave_parallel_threads <= 1";
 
 struct follow {
     const struct hf_driver_request *request;

@@ -258,6 +258,21 @@ static void a_slow_link_counts_as_lag(void **state)
     (void)stream_until(&primary, is_proved);
 }
 
+static bool has_one_worker(const struct hf_driver_reply *reply)
+{
+    return reply->copies.streams && !strcmp(sql(&replica, "SELECT @@slave_parallel_threads"), "1");
+}
+
+static void extra_workers_are_removed(void **state)
+{
+    (void)state;
+    sql(&replica, "STOP SLAVE");
+    sql(&replica, "SET GLOBAL slave_parallel_threads = 4");
+    sql(&replica, "START SLAVE");
+    assert_int_equal(stream_until(&replica, has_one_worker).copies.said, 0);
+    (void)stream_until(&primary, is_proved);
+}
+
 static bool has_text(const struct hf_driver_reply *reply)
 {
     return reply->text[0];
@@ -508,6 +523,7 @@ static int all(void)
         cmocka_unit_test(settings_are_inherited_and_compared),
         cmocka_unit_test(a_switchover_applies_the_backlog),
         cmocka_unit_test(a_slow_link_counts_as_lag),
+        cmocka_unit_test(extra_workers_are_removed),
         cmocka_unit_test(events_run_after_a_promotion),
         cmocka_unit_test(maintenance_statements_need_no_rebuild),
         cmocka_unit_test(a_local_statement_hides_no_commit),
