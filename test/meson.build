@@ -196,6 +196,7 @@ helpers = {
   'test_driver_filesystem': files('unit/driver/disk/test_driver_loop.c'),
   'test_driver_stamp': files('unit/driver/disk/test_driver_loop.c'),
   'test_driver_free': files('unit/driver/disk/test_driver_loop.c'),
+  'test_driver_owned': files('unit/driver/disk/test_driver_loop.c'),
   'test_journal_store': files('unit/driver/disk/test_driver_loop.c'),
   'test_driver_guards': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),
   'test_driver_mariadb': files('unit/driver/engines/mariadb/test_driver_mariadb_server.c', 'unit/driver/engines/postgresql/test_driver_postgresql_server.c'),

@@ -1,6 +1,6 @@
 /*
- * Whose is a disk? By planted folders of /sys, whether two devices are one; by two loop devices of
- * this machine, which nobody opens, whether another instance has one.
+ * Whose is a disk? By planted folders of /sys, whether two devices are one; by two loop devices
+ * that the test attaches, whether another instance has one.
  */
 #include <errno.h>
 #include <setjmp.h>
@@ -20,6 +20,7 @@
 #include "driver/disk/kin.h"
 #include "driver/disk/owned.h"
 #include "driver/disk/uses.h"
+#include "test_driver_loop.h"
 
 /* ---- Kin ---- */
 
@@ -126,8 +127,10 @@ static int remove_sys(void **state)
 
 /* ---- Instances ---- */
 
-#define DISK "/dev/loop0"
-#define OTHER "/dev/loop1"
+static struct loop_disk loops[2];
+
+#define DISK loops[0].device
+#define OTHER loops[1].device
 #define TAG 7
 
 static char alias[] = "/tmp/hf-alias-XXXXXX"; /* a second name of DISK */
@@ -157,21 +160,24 @@ static struct hf_driver_request request_of(const char *instance, uint16_t node, 
 
 static int open_owned(void **state)
 {
-    dev_t one, two;
     (void)state;
-    if (hf_disk_number(DISK, &one) < 0 || hf_disk_number(OTHER, &two) < 0) {
-        print_message("there is no " DISK " here\n");
+    if (geteuid() != 0 || access("/dev/loop-control", R_OK | W_OK) < 0) {
+        print_message("skipped: needs root and loop devices\n");
         exit(77);
     }
+    loop_attach(&loops[0], 1);
+    loop_attach(&loops[1], 1);
     int fd = mkstemp(alias);
     assert_true(fd >= 0 && close(fd) == 0 && unlink(alias) == 0);
     assert_int_equal(symlink(DISK, alias), 0);
     return hf_owned_open();
 }
 
-static int remove_alias(void **state)
+static int remove_disks(void **state)
 {
     (void)state;
+    loop_detach(&loops[0]);
+    loop_detach(&loops[1]);
     return unlink(alias);
 }
 
@@ -227,8 +233,8 @@ static void disks_of_others_are_left(void **state)
     static struct hf_driver_request a, own;
     (void)state;
     a = request_of("a", 1, 1, true);
-    snprintf(a.disks[a.disk_count++].device, HF_DRIVER_PATH_MAX, DISK);
-    snprintf(a.disks[a.disk_count++].device, HF_DRIVER_PATH_MAX, OTHER);
+    snprintf(a.disks[a.disk_count++].device, HF_DRIVER_PATH_MAX, "%s", DISK);
+    snprintf(a.disks[a.disk_count++].device, HF_DRIVER_PATH_MAX, "%s", OTHER);
     tell(0, "a", 0, 1, true, 10, "");
     tell(1, "b", 2, 5, true, 11, alias);
     assert_int_equal(hf_owned_leave(&a, &own)->disk_count, 2);
@@ -248,7 +254,7 @@ static void a_disk_in_use_is_an_instances(void **state)
     char text[HF_DRIVER_TEXT_MAX];
     (void)state;
     a = request_of("a", 1, 1, true);
-    snprintf(a.disks[a.disk_count++].device, HF_DRIVER_PATH_MAX, DISK);
+    snprintf(a.disks[a.disk_count++].device, HF_DRIVER_PATH_MAX, "%s", DISK);
     tell(0, "a", 1, 1, false, 10, DISK);
     tell(1, "b", 2, 5, true, 11, alias);
     assert_int_equal(hf_uses_explain(&a, DISK, text, sizeof(text)), HF_FINDING_OTHER);
@@ -272,5 +278,5 @@ int main(void)
         cmocka_unit_test(a_disk_in_use_is_an_instances),
     };
     int failed = cmocka_run_group_tests_name("kin", kin_tests, NULL, NULL);
-    return failed ? failed : cmocka_run_group_tests_name("owned", tests, open_owned, remove_alias);
+    return failed ? failed : cmocka_run_group_tests_name("owned", tests, open_owned, remove_disks);
 }
