@@ -31,7 +31,8 @@ class Result:
     name: str
     cuts: list[Cut] = field(default_factory=list)
     rates: list[float] = field(default_factory=list)       # transactions per second in each turn
-    log_bytes: float = 0               # per transaction, as is used_us
+    log_bytes: float = 0               # per transaction, as are the next two
+    written_bytes: float = 0
     used_us: float = 0
 
 
@@ -64,6 +65,7 @@ def _throughput(result: Result, results: list[Result]) -> dict[str, str]:
     return {"Transactions/s": f"{mean(result.rates):,.0f}",
             "Ratio": f"{mean(result.rates) / mean(first.rates):.2f}" + (f" ± {scatter:.2f}" if scatter else ""),
             "Log per transaction (B)": f"{result.log_bytes:,.0f}",
+            "Writes per transaction (kB)": f"{result.written_bytes / 1000:.1f}",
             "CPU per transaction (µs)": f"{result.used_us:.0f}"}
 
 

@@ -10,6 +10,7 @@ import math
 import re
 import statistics
 import time
+from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -30,6 +31,16 @@ class Turns:
         """Of processor time, so far."""
         text = (self.group / "cpu.stat").read_text(encoding="ascii") if self.group else "usage_usec 0"
         return int(re.findall(r"usage_usec (\d+)", text)[0]) / 1e6
+
+    def written(self) -> int:
+        """Returns the bytes that the server's processes have written to storage so far."""
+        total = 0
+        for procs in self.group.rglob("cgroup.procs") if self.group else ():
+            for pid in procs.read_text(encoding="ascii").split():
+                with suppress(FileNotFoundError, ProcessLookupError):
+                    text = Path(f"/proc/{pid}/io").read_text(encoding="ascii")
+                    total += int(re.findall(r"(?m)^write_bytes: (\d+)", text)[0])
+        return total
 
 
 def take(everybody: list[Turns], seconds: float) -> None:
