@@ -3,8 +3,8 @@
  * what its buffer pool has.
  *
  * Happy path: InnoDB is told (SET GLOBAL, which ends with the server) to write changed pages all
- * the time, the oldest first, and so many a second that each is written before half of the limit
- * has gone by; its checkpoint follows. It is never told to write less than by its own settings, nor
+ * the time, the oldest first, and so many a second that each is written before the log reaches the
+ * limit; its checkpoint follows. It is never told to write less than by its own settings, nor
  * more than a configured innodb_io_capacity_max unless the request insists. Those settings are
  * noted first, to be given back; a value that is not the one we set is somebody's new own one.
  * Failure modes: no connection, no answer, no file -> HF_DRV_FAILED; what held before holds on.
@@ -22,7 +22,9 @@
 #include "driver/engines/server/pace.h"
 
 #define ALWAYS 1000u   /* millionths of a per cent of changed pages from which it writes */
-#define CATCH_UP_S 4.0 /* for what is beyond half of the limit already */
+#define CATCH_UP_S 4.0 /* for the log that exceeds the aim */
+#define AIM 0.9        /* of the limit */
+#define MARGIN_S 3.0   /* of log: InnoDB flushes once a second, and its checkpoint follows later */
 #define LOOK_MS 20u
 #define DEFAULT_CAPACITY_MAX 2000U
 #define PAGES_MOST 200000u /* a second */
@@ -138,13 +140,17 @@ static bool set(struct pace *pace, const uint64_t to[SETTINGS])
     return note(pace, pace->facts, to) && ask(pace, statement) && note(pace, to, to);
 }
 
+/* The longer a page stays dirty, the more changes share one write. */
 static uint64_t pages_needed(const struct pace *pace)
 {
     const struct hf_driver_pace *asked = &pace->request->pace;
-    double half = (double)asked->limit / 2, log = (double)pace->facts[LOG];
-    double rounds = (double)asked->rate / half; /* through all changed pages, a second */
-    if (log > half)
-        rounds += (log - half) / log / CATCH_UP_S;
+    double limit = (double)asked->limit, log = (double)pace->facts[LOG];
+    double aim = limit * AIM - (double)asked->rate * MARGIN_S;
+    if (aim < limit / 2)
+        aim = limit / 2;
+    double rounds = (double)asked->rate / aim; /* through all changed pages, a second */
+    if (log > aim)
+        rounds += (log - aim) / log / CATCH_UP_S;
     double pages = rounds * (double)pace->facts[DIRTY];
     return pages < PAGES_MOST ? (uint64_t)pages : PAGES_MOST;
 }
