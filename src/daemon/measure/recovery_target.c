@@ -150,6 +150,11 @@ static double own_share(const struct parts *log, double spread, uint64_t limit, 
     return share;
 }
 
+static uint32_t extra_permille(double share, double own)
+{
+    return (uint32_t)(1000 * (share < 1 ? share : 1) * (1 - own) + 0.5);
+}
+
 static uint32_t cost_of(const struct hf_target_look *from, const struct hf_target_look *to,
                         uint64_t limit, const struct hf_target_ask *ask)
 {
@@ -164,8 +169,24 @@ static uint32_t cost_of(const struct hf_target_look *from, const struct hf_targe
     }
     double lost_ms = work_us / 1000 / (double)most(ask->processors, 1) +
                      (double)(to->waited_ms - from->waited_ms);
-    double share = lost_ms / (double)(to->at_ms - from->at_ms);
-    return (uint32_t)(1000 * (share < 1 ? share : 1) * (1 - own) + 0.5);
+    return extra_permille(lost_ms / (double)(to->at_ms - from->at_ms), own);
+}
+
+/* The share of the disk's time for extra page writes, during which commits can wait. Each page is
+ * written twice. An engine that counts its pages also reports its waits, which cost_of includes. */
+static uint32_t disk_cost_of(const struct hf_target_look *from, const struct hf_target_look *to,
+                             uint64_t limit, const struct hf_target_ask *ask)
+{
+    if (!to->ours || limit >= to->own_limit || to->pages || !ask->expected.speed.write)
+        return 0;
+    double busy_s = 2 * (double)(to->written - from->written) / (double)ask->expected.speed.write;
+    return extra_permille(busy_s * SECOND_MS / (double)(to->at_ms - from->at_ms),
+                          (double)limit / (double)to->own_limit);
+}
+
+uint32_t hf_target_cost(const struct hf_target *target)
+{
+    return (uint32_t)most(target->cost_permille, target->disk_permille);
 }
 
 static void weigh(struct hf_target *target, const struct hf_target_ask *ask,
@@ -173,18 +194,22 @@ static void weigh(struct hf_target *target, const struct hf_target_ask *ask,
 {
     uint64_t limit = limit_of(target, ask);
     uint32_t cost = cost_of(&target->window, look, limit, ask);
+    uint32_t disk = disk_cost_of(&target->window, look, limit, ask);
     uint32_t times = ask->expected.spread >= WIDE_SPREAD ? WIDE_TIMES : 1;
     uint32_t dear = times * (look->pages ? HF_TARGET_COST_PERMILLE : DEAR_PERMILLE);
     target->cost_permille = target->cost_known ? (target->cost_permille + cost) / 2 : cost;
+    target->disk_permille = target->cost_known ? (target->disk_permille + disk) / 2 : disk;
     target->cost_known = true;
     target->window = *look;
     target->peaks_ms[1] = target->peaks_ms[0];
     target->peaks_ms[0] = 0;
     if (ask->stated)
         target->affordable = 0;
-    else if (cost > dear && target->cost_permille > dear)
+    else if ((cost > dear && target->cost_permille > dear) ||
+             (disk > HF_TARGET_DISK_PERMILLE && target->disk_permille > HF_TARGET_DISK_PERMILLE))
         target->affordable = limit + limit / 2;
-    else if (target->cost_permille < times * (look->pages ? BEARABLE_PERMILLE : CHEAP_PERMILLE))
+    else if (target->cost_permille < times * (look->pages ? BEARABLE_PERMILLE : CHEAP_PERMILLE) &&
+             target->disk_permille < HF_TARGET_DISK_PERMILLE * 3 / 4)
         target->affordable -= target->affordable / 4;
 }
 
@@ -242,7 +267,7 @@ void hf_target_looked(struct hf_target *target, const struct hf_target_ask *ask,
 bool hf_target_rests(const struct hf_target *target, const struct hf_target_ask *ask)
 {
     uint64_t budget = hf_target_budget(ask), log = ask->expected.log_bytes;
-    return target->cost_known && target->cost_permille == 0 && is_still(target, ask) &&
+    return target->cost_known && hf_target_cost(target) == 0 && is_still(target, ask) &&
            log <= budget && log <= target->last.log_bytes + budget / 16;
 }
 

@@ -23,7 +23,8 @@
 #include "daemon/measure/recovery_model.h"
 
 #define HF_TARGET_DEFAULT_MS 3000u
-#define HF_TARGET_COST_PERMILLE 50u /* of the default; twice that for widely spread writes */
+#define HF_TARGET_COST_PERMILLE 50u  /* of the default; twice that for widely spread writes */
+#define HF_TARGET_DISK_PERMILLE 250u /* of the disk's time, for the default's page writes */
 #define HF_TARGET_QUIET_MS 300000u
 #define HF_TARGET_WINDOW_MS 10000u /* over which the cost is taken */
 #define HF_TARGET_SETTLE_MS 20000u /* after the limit began: the log is still of before */
@@ -62,7 +63,7 @@ struct hf_target {
     uint64_t mean_rate, steady_rate;          /* of a replay: see hf_target_steady */
     uint32_t peaks_ms[2]; /* the longest expected outage in this window and the previous one */
     bool cost_known;
-    uint32_t cost_permille;
+    uint32_t cost_permille, disk_permille;
     uint16_t over; /* a bit for each of the newest looks: the target was passed */
 };
 
@@ -95,6 +96,9 @@ uint64_t hf_target_limit(struct hf_target *target, const struct hf_target_ask *a
 /* The engine has answered to a limit. */
 void hf_target_looked(struct hf_target *target, const struct hf_target_ask *ask,
                       const struct hf_target_look *look);
+
+/* The estimated loss of throughput in thousandths: processor or disk time, whichever is more. */
+uint32_t hf_target_cost(const struct hf_target *target);
 
 /* Whether its log neither grows nor is too much: until that changes, it need not be looked at. */
 bool hf_target_rests(const struct hf_target *target, const struct hf_target_ask *ask);

@@ -238,7 +238,7 @@ static void record_result(struct hf_targets *targets, uint16_t i,
                           ? hf_driver_status_text((enum hf_driver_status)reply->status)
                           : reply->text;
     bool other = failed != server->failed || means != server->means;
-    uint32_t cost = server->target.cost_permille, reported = server->reported_permille;
+    uint32_t cost = hf_target_cost(&server->target), reported = server->reported_permille;
     if (other)
         hf_log_at(hf_warning_if(failed), "%s: recovery time target: %s%s",
                   spec_of(targets, i)->name,
@@ -339,7 +339,7 @@ static json_t *server_json(const struct server *server, const struct hf_recovery
         (void)json_object_set_new(json, "limit_bytes", json_integer((json_int_t)server->limit));
     if (by && server->target.cost_known)
         (void)json_object_set_new(json, "cost_permille",
-                                  json_integer(server->target.cost_permille));
+                                  json_integer(hf_target_cost(&server->target)));
     return json;
 }
 

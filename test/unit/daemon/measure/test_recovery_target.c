@@ -113,6 +113,32 @@ static void only_the_default_gives_way(void **unused)
     assert_int_equal(miss(&by_default), HF_TARGET_KEPT);
 }
 
+static void page_writes_cost_disk_time(void **unused)
+{
+    (void)unused;
+    struct played fast = begin(3000, false);
+    fast.ask.processors = 64;
+    fast.ask.expected.speed.write = 400 * MB;
+    fast.rate = 10 * MB;
+    fast.hot = 200 * MB;
+    struct played slow = fast;
+    slow.ask.expected.speed.write = 50 * MB;
+    struct played stated = slow;
+    stated.ask.stated = true;
+    play(&fast, 300);
+    play(&slow, 300);
+    play(&stated, 300);
+    assert_int_equal(hf_target_cost(&fast.target), 90); /* 20 MB/s twice, less 10 % */
+    assert_int_equal(miss(&fast), HF_TARGET_KEPT);
+    assert_in_range(hf_target_cost(&slow.target), 100, HF_TARGET_DISK_PERMILLE);
+    assert_int_equal(miss(&slow), HF_TARGET_COSTLY);
+    assert_int_equal(hf_target_cost(&stated.target), 720);
+    assert_int_equal(miss(&stated), HF_TARGET_KEPT);
+    slow.hot = 20 * MB;
+    play(&slow, 300);
+    assert_int_equal(miss(&slow), HF_TARGET_KEPT);
+}
+
 static void a_guessed_rate_has_a_margin(void **unused)
 {
     (void)unused;
@@ -372,6 +398,7 @@ int main(void)
         cmocka_unit_test(held_under_load_and_given_back),
         cmocka_unit_test(only_the_default_gives_way),
         cmocka_unit_test(patience_and_replay_share_the_target),
+        cmocka_unit_test(page_writes_cost_disk_time),
         cmocka_unit_test(a_guessed_rate_has_a_margin),
         cmocka_unit_test(a_disk_that_does_not_keep_up),
         cmocka_unit_test(a_target_that_no_checkpoint_reaches),
