@@ -8,7 +8,7 @@
 
 /* Processor time of a recovery, fitted to bench/busy. */
 #define RECORD_S 1.5e-6
-#define READ_BYTE_S (16e-6 / 16384)
+#define READ_BYTE_S (26e-6 / 16384)
 #define WRITE_BYTE_S (20e-6 / 8192)
 
 #define LEAST_PERCENT 50u

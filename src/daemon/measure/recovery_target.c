@@ -21,6 +21,7 @@
 /* From this spread on, doubling the recovery time saves only about a tenth of the cost. */
 #define WIDE_SPREAD 0.85
 #define WIDE_TIMES 2u
+#define NARROW_SPREAD 0.7
 
 static uint64_t most(uint64_t a, uint64_t b)
 {
@@ -97,11 +98,18 @@ uint64_t hf_target_budget(const struct hf_target_ask *ask)
     return most(replayed_in(ask, most(left_ms(ask), least_replay_ms(ask))), HF_RECOVERY_LITTLE);
 }
 
+/* The limit that meets the default target. */
+static uint64_t default_limit(const struct hf_target *target, const struct hf_target_ask *ask)
+{
+    uint64_t replay_ms = target->short_delay ? most_replay_ms(ask) * AIM_PERCENT / 100 : 0;
+    return most(hf_target_budget(ask), replayed_in(ask, replay_ms));
+}
+
 static uint64_t limit_of(const struct hf_target *target, const struct hf_target_ask *ask)
 {
     if (ask->stated)
         return hf_target_budget(ask) / (ask->guessed ? GUESS_TIMES : 1);
-    return most(hf_target_budget(ask), target->affordable);
+    return most(default_limit(target, ask), target->affordable);
 }
 
 /* By default a server that is found with very much log is brought down in steps. */
@@ -189,6 +197,14 @@ uint32_t hf_target_cost(const struct hf_target *target)
     return (uint32_t)most(target->cost_permille, target->disk_permille);
 }
 
+/* More log saves writes only if pages change repeatedly. The two thresholds avoid oscillation. */
+static bool wants_short_delay(const struct hf_target *target, double spread)
+{
+    if (target->short_delay)
+        return target->disk_permille > CHEAP_PERMILLE / 2 && spread < WIDE_SPREAD;
+    return target->disk_permille > DEAR_PERMILLE && spread < NARROW_SPREAD;
+}
+
 static void weigh(struct hf_target *target, const struct hf_target_ask *ask,
                   const struct hf_target_look *look)
 {
@@ -199,6 +215,7 @@ static void weigh(struct hf_target *target, const struct hf_target_ask *ask,
     uint32_t dear = times * (look->pages ? HF_TARGET_COST_PERMILLE : DEAR_PERMILLE);
     target->cost_permille = target->cost_known ? (target->cost_permille + cost) / 2 : cost;
     target->disk_permille = target->cost_known ? (target->disk_permille + disk) / 2 : disk;
+    target->short_delay = wants_short_delay(target, ask->expected.spread);
     target->cost_known = true;
     target->window = *look;
     target->peaks_ms[1] = target->peaks_ms[0];
@@ -278,7 +295,7 @@ enum hf_target_miss hf_target_miss(const struct hf_target *target, const struct 
     bool much_log = ask->expected.log_bytes > replayed_in(ask, before_replay_ms(ask));
     if (most_replay_ms(ask) < least_replay_ms(ask) && !much_log)
         return HF_TARGET_SHORT;
-    if (limit_of(target, ask) > hf_target_budget(ask))
+    if (limit_of(target, ask) > default_limit(target, ask))
         return HF_TARGET_COSTLY;
     return hf_target_budget(ask) < target->last.least ? HF_TARGET_LEAST : HF_TARGET_DISK;
 }

@@ -62,6 +62,7 @@ struct hf_target {
     uint64_t rate;                            /* bytes of log a second */
     uint64_t mean_rate, steady_rate;          /* of a replay: see hf_target_steady */
     uint32_t peaks_ms[2]; /* the longest expected outage in this window and the previous one */
+    bool short_delay;     /* page writes are costly, so the log gets time from the failover delay */
     bool cost_known;
     uint32_t cost_permille, disk_permille;
     uint16_t over; /* a bit for each of the newest looks: the target was passed */

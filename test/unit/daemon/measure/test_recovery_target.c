@@ -139,6 +139,35 @@ static void page_writes_cost_disk_time(void **unused)
     assert_int_equal(miss(&slow), HF_TARGET_KEPT);
 }
 
+static void costly_page_writes_get_time_from_the_delay(void **unused)
+{
+    (void)unused;
+    struct played p = begin(3000, false);
+    p.ask.expected.detect_ms += p.ask.spare_ms = 1000;
+    p.ask.expected.speed.write = 400 * MB;
+    p.rate = 10 * MB;
+    p.hot = 60 * MB;
+    struct played wide = p;
+    wide.ask.expected.spread = 0.8;
+    play(&wide, 60);
+    assert_int_equal(wide.limit, 50 * MB);
+    for (unsigned round = 0; round < 10; round++) {
+        play(&p, 30);
+        assert_int_equal(p.limit, 85 * MB);
+    }
+    wide = p;
+    wide.ask.expected.spread = 0.9;
+    play(&wide, 30);
+    assert_int_equal(wide.limit, 50 * MB);
+    assert_int_equal(miss(&p), HF_TARGET_KEPT);
+    p.least = 300 * MB;
+    play(&p, 60);
+    assert_int_equal(miss(&p), HF_TARGET_DISK);
+    p.least = p.hot = 0;
+    play(&p, 60);
+    assert_int_equal(p.limit, 50 * MB);
+}
+
 static void a_guessed_rate_has_a_margin(void **unused)
 {
     (void)unused;
@@ -399,6 +428,7 @@ int main(void)
         cmocka_unit_test(only_the_default_gives_way),
         cmocka_unit_test(patience_and_replay_share_the_target),
         cmocka_unit_test(page_writes_cost_disk_time),
+        cmocka_unit_test(costly_page_writes_get_time_from_the_delay),
         cmocka_unit_test(a_guessed_rate_has_a_margin),
         cmocka_unit_test(a_disk_that_does_not_keep_up),
         cmocka_unit_test(a_target_that_no_checkpoint_reaches),
