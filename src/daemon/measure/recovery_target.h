@@ -24,7 +24,7 @@
 
 #define HF_TARGET_DEFAULT_MS 3000u
 #define HF_TARGET_COST_PERMILLE 50u  /* of the default; twice that for widely spread writes */
-#define HF_TARGET_DISK_PERMILLE 250u /* of the disk's time, for the default's page writes */
+#define HF_TARGET_DISK_PERMILLE 350u /* of the disk's time, for the default's page writes */
 #define HF_TARGET_QUIET_MS 300000u
 #define HF_TARGET_WINDOW_MS 10000u /* over which the cost is taken */
 #define HF_TARGET_SETTLE_MS 20000u /* after the limit began: the log is still of before */
