@@ -62,10 +62,11 @@ def _outage(cuts: list[Cut]) -> dict[str, str]:
 def _throughput(result: Result, results: list[Result]) -> dict[str, str]:
     first = next(r for r in results if r.rates and (r.engine, r.scale) == (result.engine, result.scale))
     scatter = slices.scatter(result.rates, first.rates)
+    direct_io = result.engine == "mariadb"     # With buffered I/O, the kernel counts dirtied cache instead of writes.
     return {"Transactions/s": f"{mean(result.rates):,.0f}",
             "Ratio": f"{mean(result.rates) / mean(first.rates):.2f}" + (f" ± {scatter:.2f}" if scatter else ""),
             "Log per transaction (B)": f"{result.log_bytes:,.0f}",
-            "Writes per transaction (kB)": f"{result.written_bytes / 1000:.1f}",
+            "Writes per transaction (kB)": f"{result.written_bytes / 1000:.1f}" if direct_io else "",
             "CPU per transaction (µs)": f"{result.used_us:.0f}"}
 
 
