@@ -244,7 +244,7 @@ foreach path, libraries : unit_tests
   name = path.split('/')[-1]
   program = executable(name, 'unit' / path + '.c', helpers.get(name, []),
     include_directories: [includes, include_directories('unit', '../bench')],
-    c_args: ['-Wno-conversion', '-DHF_SOURCE_ROOT="' + meson.project_source_root() + '"'],
+    c_args: '-Wno-conversion',
     dependencies: [libraries, cmocka])
   test(name, program, timeout: 300, workdir: meson.project_source_root(),
     depends: name == 'test_driver_mariadb_files' ? mariadb_plugin : [],

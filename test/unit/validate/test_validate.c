@@ -17,7 +17,7 @@
 
 #define NODES 4
 #define ALL -1
-#define FILES HF_SOURCE_ROOT "/test/validate/"
+#define FILES "test/validate/"
 
 static char *yaml;    /* of the sound cluster */
 static json_t *sound; /* its facts and status */
@@ -565,7 +565,7 @@ static void ids_are_unique_and_the_table_is_documented(void **state)
 {
     size_t count = 0;
     const struct hf_check *checks = hf_checks(&count);
-    char *page = file_text(HF_SOURCE_ROOT "/docs/reference/validation.md");
+    char *page = file_text("docs/reference/validation.md");
     (void)state;
     for (size_t k = 0; k < count; k++) {
         for (size_t j = 0; j < k; j++)
