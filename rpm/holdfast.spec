@@ -153,5 +153,8 @@ fi
 %{_mandir}/man8/holdfast-guard.8*
 
 %changelog
+* Wed Dec 30 2026 Holdfast developers <holdfast@localhost> - 0.3.0-1
+- New version; see the release notes.
+
 * Mon Dec 28 2026 Holdfast developers <holdfast@localhost> - 0.2.0-1
 - Add RPM packages.
