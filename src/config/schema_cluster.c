@@ -122,7 +122,8 @@ static const struct hf_key quarantine_keys[] = {
      .max = HF_RESTARTS_KEPT,
      .example = "3",
      .doc = "number of failures within quarantine.period after which a node is quarantined: it "
-            "receives no instances until you run holdfast resume. 0 disables quarantine"},
+            "receives no instance that another node could run, until you run holdfast resume. "
+            "0 disables quarantine"},
     {.name = "period",
      .kind = HF_KIND_DURATION,
      CLUSTER(quarantine_period_ms),

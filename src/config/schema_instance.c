@@ -396,7 +396,7 @@ static const struct hf_key failure_keys[] = {
      .max = 7 * 24 * HOUR,
      .example = "1h",
      .doc = "longest wait between attempts to start a failed instance. The wait starts at one "
-            "minute and doubles"},
+            "minute and doubles. With replicated storage, the default is 1min"},
     {0},
 };
 
